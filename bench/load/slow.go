@@ -20,8 +20,10 @@ func (c *Client) Trickle(ctx context.Context, key string, size int, piece []byte
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // interrupts a blocked read or write
+
 	req := fasthttp.AcquireRequest()
 	defer fasthttp.ReleaseRequest(req)
+
 	step := func() (int, error) { return conn.Write(piece) }
 	if size > 0 {
 		c.prepare(req, fasthttp.MethodPut, key, "", nil)
@@ -33,14 +35,17 @@ func (c *Client) Trickle(ctx context.Context, key string, size int, piece []byte
 			return int(n), err
 		}
 	}
+
 	req.Header.SetRequestURIBytes(req.URI().RequestURI())
 	w := bufio.NewWriter(conn)
 	if err := errors.Join(req.Header.Write(w), w.Flush()); err != nil {
 		return 0, err
 	}
+
 	for second := time.Tick(time.Second); ; <-second {
 		n, err := step()
-		if moved += int64(n); err != nil {
+		moved += int64(n)
+		if err != nil {
 			return moved, nil //nolint:nilerr // the end of ctx, or a refusal: moved tells which
 		}
 	}

@@ -40,11 +40,13 @@ func run(ctx context.Context, b build, processors []string, out, push string) er
 	if len(processors) == 0 || b.programs == "" || b.version == "" {
 		return errors.New("specify -programs, -version and the architectures")
 	}
+
 	images := slices.DeleteFunc(slices.Clone(images), func(i image) bool { // toolbox.sh has printed why the toolbox is missing
 		_, err := os.Stat(filepath.Join(b.programs, processors[0], toolboxFolder))
 		return i.toolbox && err != nil
 	})
 	together := map[string]v1.ImageIndex{} // the multi-architecture index of each image
+
 	for _, processor := range processors {
 		made, files := &layers{map[string]v1.Layer{}}, map[string]map[string]v1.Image{}
 		for _, i := range images {
@@ -52,18 +54,22 @@ func run(ctx context.Context, b build, processors []string, out, push string) er
 			if err != nil {
 				return fmt.Errorf("%s for %s: %w", i.name, processor, err)
 			}
+
 			file := archives(b.version, processor)[i.name]
 			if files[file] == nil {
 				files[file] = map[string]v1.Image{}
 			}
+
 			files[file][i.name] = img
 			if together[i.name] == nil {
 				together[i.name] = empty.Index
 			}
+
 			together[i.name] = mutate.AppendManifests(together[i.name], mutate.IndexAddendum{
 				Add: img, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: processor}},
 			})
 		}
+
 		for file, imgs := range files {
 			if err := write(filepath.Join(out, file), imgs, b.version, b.created); err != nil {
 				return err
@@ -71,6 +77,7 @@ func run(ctx context.Context, b build, processors []string, out, push string) er
 			fmt.Println(filepath.Join(out, file))
 		}
 	}
+
 	if push == "" {
 		return nil
 	}
@@ -95,15 +102,18 @@ func write(file string, imgs map[string]v1.Image, version string, created time.T
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
+
 	path, err := layout.Write(dir, empty.Index)
 	if err != nil {
 		return err
 	}
+
 	type entry struct {
 		Config   string
 		RepoTags []string
 		Layers   []string
 	}
+
 	var forDocker []entry
 	blob := func(h v1.Hash) string { return "blobs/" + h.Algorithm + "/" + h.Hex }
 	for _, i := range images {
@@ -111,6 +121,7 @@ func write(file string, imgs map[string]v1.Image, version string, created time.T
 		if img == nil {
 			continue
 		}
+
 		tag := i.name + ":" + version
 		if err := path.AppendImage(img, layout.WithAnnotations(map[string]string{
 			"org.opencontainers.image.ref.name": tag,
@@ -118,16 +129,19 @@ func write(file string, imgs map[string]v1.Image, version string, created time.T
 		})); err != nil {
 			return err
 		}
+
 		m, err := img.Manifest()
 		if err != nil {
 			return err
 		}
+
 		e := entry{Config: blob(m.Config.Digest), RepoTags: []string{tag}}
 		for _, l := range m.Layers {
 			e.Layers = append(e.Layers, blob(l.Digest))
 		}
 		forDocker = append(forDocker, e)
 	}
+
 	manifest, err := json.Marshal(forDocker)
 	if err != nil {
 		return err
@@ -145,15 +159,18 @@ func pack(dir, file string, created time.Time) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+
 	w := tar.NewWriter(f)
 	err = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || !e.Type().IsRegular() {
 			return err
 		}
+
 		info, err := e.Info()
 		if err != nil {
 			return err
 		}
+
 		name, err := filepath.Rel(dir, path)
 		if err != nil {
 			return err
@@ -161,6 +178,7 @@ func pack(dir, file string, created time.Time) (err error) {
 		if err := w.WriteHeader(&tar.Header{Name: filepath.ToSlash(name), Mode: 0o644, Size: info.Size(), ModTime: created, Format: tar.FormatPAX}); err != nil {
 			return err
 		}
+
 		in, err := os.Open(path)
 		if err != nil {
 			return err

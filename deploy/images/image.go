@@ -74,6 +74,7 @@ func (b build) image(i image, processor string, layers *layers) (v1.Image, error
 	if err != nil {
 		return nil, err
 	}
+
 	all := []v1.Layer{base}
 	for _, p := range i.programs {
 		l, err := layers.program(b, filepath.Join(b.programs, processor, p))
@@ -82,6 +83,7 @@ func (b build) image(i image, processor string, layers *layers) (v1.Image, error
 		}
 		all = append(all, l)
 	}
+
 	if i.toolbox {
 		l, err := layers.toolbox(b, processor)
 		if err != nil {
@@ -89,14 +91,17 @@ func (b build) image(i image, processor string, layers *layers) (v1.Image, error
 		}
 		all = append(all, l)
 	}
+
 	img, err := mutate.AppendLayers(mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON), all...)
 	if err != nil {
 		return nil, err
 	}
+
 	config, err := img.ConfigFile()
 	if err != nil {
 		return nil, err
 	}
+
 	config = config.DeepCopy()
 	config.OS, config.Architecture, config.Created = "linux", processor, v1.Time{Time: b.created}
 	for n := range config.History {
@@ -117,6 +122,7 @@ func (b build) config(i image) v1.Config {
 			"org.opencontainers.image.created": b.created.Format(time.RFC3339), "org.opencontainers.image.licenses": "Apache-2.0",
 		},
 	}
+
 	if i.entrypoint != "" {
 		c.Entrypoint = []string{i.entrypoint}
 		c.Env[0] = "PATH=" + toolPath + ":/bin:/"
@@ -127,12 +133,14 @@ func (b build) config(i image) v1.Config {
 	if i.root {
 		c.User = ""
 	}
+
 	if len(i.health) == 0 {
 		c.Healthcheck = nil
 	}
 	for _, p := range i.ports {
 		c.ExposedPorts[p] = struct{}{}
 	}
+
 	if i.name != "hangar-gateway" { // gateways are stateless
 		c.Volumes = map[string]struct{}{"/data": {}}
 	}

@@ -33,6 +33,7 @@ func programs(t *testing.T) build {
 			must(t, os.WriteFile(filepath.Join(dir, processor, p), []byte(p+" for "+processor), 0o755))
 		}
 	}
+
 	licence := filepath.Join(dir, "LICENSE")
 	must(t, os.WriteFile(licence, []byte("as you like"), 0o644))
 	return build{programs: dir, version: "1.2.3", revision: "abc", licence: licence, created: time.Unix(1700000000, 0).UTC()}
@@ -61,11 +62,13 @@ func TestArchives(t *testing.T) {
 				if image == "hangar-minio" { // like MinIO's image
 					user, healthcheck = "", false
 				}
+
 				if config.Architecture != processor || config.Config.User != user || (config.Config.Healthcheck != nil) != healthcheck || len(config.Config.Entrypoint) != 1 {
 					t.Errorf("%s for %s is %+v", image, processor, config)
 				}
 			}
 		}
+
 		for file, content := range made {
 			if before != nil && !bytes.Equal(content, before[file]) {
 				t.Errorf("%s is different each time", file)
@@ -79,6 +82,7 @@ func TestArchives(t *testing.T) {
 func TestPush(t *testing.T) {
 	s := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
 	t.Cleanup(s.Close)
+
 	place := strings.TrimPrefix(s.URL, "http://") + "/hangar"
 	must(t, run(t.Context(), programs(t), []string{"amd64", "arm64"}, t.TempDir(), place))
 	for _, i := range images {

@@ -37,6 +37,7 @@ func (l *layers) toolbox(b build, processor string) (v1.Layer, error) {
 		for _, dir := range []string{"etc/", "etc/ssl/", "etc/ssl/certs/", "root/", "usr/", "usr/bin/"} {
 			files = append(files, file{Header: tar.Header{Name: dir, Typeflag: tar.TypeDir, Mode: 0o755}})
 		}
+
 		// A Compose file may choose any user, and a new volume inherits the mode of this directory.
 		files = append(files, file{Header: tar.Header{Name: "data/", Typeflag: tar.TypeDir, Mode: 0o777}})
 		for _, f := range toolboxFiles {
@@ -46,6 +47,7 @@ func (l *layers) toolbox(b build, processor string) (v1.Layer, error) {
 			}
 			files = append(files, file{tar.Header{Name: f.path, Mode: f.mode}, content})
 		}
+
 		// Docker takes HOME from /etc/passwd, and MinIO's certificates are in /root/.minio/certs.
 		files = append(files, file{tar.Header{Name: "etc/passwd", Mode: 0o644}, []byte("root:x:0:0:root:/root:/bin/sh\n")},
 			file{tar.Header{Name: "etc/group", Mode: 0o644}, []byte("root:x:0:\n")})
@@ -58,6 +60,7 @@ func (l *layers) toolbox(b build, processor string) (v1.Layer, error) {
 		for _, name := range []string{"curl", "mc", "docker-entrypoint.sh"} {
 			link("usr/bin/"+name, "/minio-tools")
 		}
+
 		for name := range strings.FieldsSeq(applets) {
 			link("usr/bin/"+name, "busybox")
 		}

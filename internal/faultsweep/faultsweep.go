@@ -67,9 +67,11 @@ func (in *Injector) At(operation string, possible ...Fault) Fault {
 func Run(t *testing.T, sample int, scenario func(*testing.T, *Injector)) {
 	t.Helper()
 	clean := newInjector(None, "")
-	if scenario(t, clean); t.Failed() || len(clean.points) == 0 {
+	scenario(t, clean)
+	if t.Failed() || len(clean.points) == 0 {
 		t.Fatal("without a fault, the scenario must pass and announce its operations")
 	}
+
 	faults := slices.Sorted(maps.Keys(clean.points))
 	for offset, f := range faults {
 		points := slices.Sorted(slices.Values(clean.points[f]))
@@ -77,11 +79,13 @@ func Run(t *testing.T, sample int, scenario func(*testing.T, *Injector)) {
 		if sample > 0 {
 			n = min(n, sample)
 		}
+
 		for i := range n {
 			// The offset makes the samples of different faults hit different operations.
 			in := newInjector(f, points[(i*len(faults)+offset)*len(points)/(n*len(faults))])
 			t.Run(fmt.Sprintf("%s at %s", f, in.at), func(t *testing.T) {
-				if scenario(t, in); !in.fired {
+				scenario(t, in)
+				if !in.fired {
 					t.Error("the scenario did not reach the operation")
 				}
 			})

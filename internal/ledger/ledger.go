@@ -88,13 +88,15 @@ func (l *Ledger) Record(o Outcome, item Item) {
 func (l *Ledger) Add(groups ...Group) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	for _, g := range groups {
 		if g.Count == 0 {
 			continue
 		}
 		i := l.groups.index(g.Outcome)
 		if i < 0 {
-			i, l.groups = len(l.groups), append(l.groups, Group{Outcome: g.Outcome})
+			i = len(l.groups)
+			l.groups = append(l.groups, Group{Outcome: g.Outcome})
 		}
 		sum := &l.groups[i]
 		sum.Count, sum.Bytes = sum.Count+g.Count, sum.Bytes+g.Bytes
@@ -155,6 +157,7 @@ func (r Report) Err() error {
 		}
 		failures = append(failures, text)
 	}
+
 	if len(failures) == 0 {
 		return nil
 	}

@@ -10,11 +10,13 @@ func walkAccess(t *testing.T, do doing) {
 			t.Errorf("%s: %s", action, a.body)
 		}
 	}
+
 	do(400, "CheckAccess", "", m{"action": "fly", "bucket": "analyzed"})
 	do(200, "ListBucketAccess", "?bucket=analyzed", nil)
 	do(404, "ListBucketAccess", "?bucket=missing", nil)
 	do(200, "ListDenials", "", nil)
 	do(200, "GetKeyInfo", "?access=true&id="+key, nil)
+
 	for _, query := range []string{"", "?folderPolicy=true"} {
 		a := do(200, "DenyBucketKey", query, m{"bucketId": id, "accessKeyId": key, "permissions": m{"read": true}})
 		if remains := a.json["remainingAccess"] != nil; remains != (query == "") {

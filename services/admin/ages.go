@@ -32,6 +32,7 @@ func (s *Service) trackAges(ctx context.Context) error {
 			last = time.Now()
 			clear(stored)
 		}
+
 		err := s.storeAges(ctx, highest, func(n ops.Node) bool {
 			was := stored[n.ID]
 			stored[n.ID] = n.Started
@@ -42,10 +43,12 @@ func (s *Service) trackAges(ctx context.Context) error {
 		}
 		return errors.Join(err, s.ops.Layouts.TakePlaces(ctx))
 	})
+
 	// The other processes may be shutting down too, and then no process would record their logical
 	// clocks.
 	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalAgesTimeout)
 	defer cancel()
+
 	if err := s.storeAges(end, highest, func(ops.Node) bool { return true }); err != nil {
 		s.deps.Log.DebugContext(ctx, "cannot store the ages of nodes at shutdown", "error", err)
 	}
@@ -78,10 +81,12 @@ func keepHighestAges(last map[object.NodeID]nodeapi.Age, nodes []ops.Node, self 
 // given filter selects. The given map holds the highest clock value seen for each node: see
 // keepHighestAges.
 func (s *Service) storeAges(ctx context.Context, last map[object.NodeID]nodeapi.Age, which func(ops.Node) bool) error {
-	v, trusted := s.deps.Mirror.View(), s.deps.Mirror.Doubt() == nil
+	v := s.deps.Mirror.View()
+	trusted := s.deps.Mirror.Doubt() == nil
 	if v.Layout == nil || !trusted {
 		return nil
 	}
+
 	nodes := s.fleet.Nodes()
 	keepHighestAges(last, nodes, s.deps.Conn.Node())
 	highest := map[object.NodeID]nodeapi.Age{}

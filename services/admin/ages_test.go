@@ -17,6 +17,7 @@ func TestRolledBackNodeKeepsItsHigherAge(t *testing.T) {
 	copied := nodeapi.Age(0).Begun()
 	before := copied.Grown(1).Grown(1).Grown(1)
 	again := before.Begun()
+
 	for _, c := range []struct {
 		what, version string
 		now, stored   nodeapi.Age

@@ -32,6 +32,7 @@ func (c *Config) targets() (all map[setting.Target]target.Target, audited []sett
 	if all, err = target.Parse(c.EventTargets); err != nil {
 		return nil, nil, fmt.Errorf("HANGAR_EVENT_TARGETS: %w", err)
 	}
+
 	for i, name := range c.Audit.Targets {
 		for t, to := range all {
 			if t.Name == name && !target.TakesAudit(to) {
@@ -68,6 +69,7 @@ func (s *Service) startAuditJobs(g *lifecycle.Group) {
 	if s.auditor == nil {
 		return
 	}
+
 	c := s.cfg.Audit
 	k := &auditor.Pruner{
 		Auditor: s.auditor, Days: map[audit.Log]int{audit.Changes: int(c.Days), audit.Requests: int(c.RequestDays)}, Bytes: max(int64(c.Bytes), minAuditBytes),
@@ -80,6 +82,7 @@ func (s *Service) startAuditJobs(g *lifecycle.Group) {
 			return sum
 		},
 	}
+
 	g.Go("audit log", s.auditor.Run)
 	if s.deps.Clock != nil {
 		k.Confirmed = func() time.Time {

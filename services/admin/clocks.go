@@ -23,6 +23,7 @@ func (f *fleet) clockSkewWarnings() (warnings []string) {
 		}
 	}
 	f.mu.Unlock()
+
 	if len(all) == 0 {
 		return nil
 	}
@@ -31,6 +32,7 @@ func (f *fleet) clockSkewWarnings() (warnings []string) {
 	})
 	middle := all[len(all)/2].ahead
 	named := map[string]bool{}
+
 	for _, r := range all {
 		off := (r.ahead - middle).Round(time.Second)
 		if off.Abs() <= clockTolerance || named[r.node.Hostname] {

@@ -28,6 +28,7 @@ func TestStoredTokenHashDoesNotSignSessions(t *testing.T) {
 		resp.Body.Close()
 		return resp
 	}
+
 	cookie := send(http.MethodPost, "/console/login", `{"token":"`+token+`"}`, "").Cookies()[0]
 	id, random, _ := strings.Cut(token, ".")
 	hash := sha256.Sum256([]byte(random))

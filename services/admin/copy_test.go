@@ -123,6 +123,7 @@ func adoptSettings(t *testing.T, do doing) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	giveTarget(t, do, id.String())
 	data := func() m {
 		var all adminapi.ControlRecords
@@ -134,6 +135,7 @@ func adoptSettings(t *testing.T, do doing) {
 		}
 		return value.Data
 	}
+
 	adopt := func(which int, settings bool) (done adminapi.ImportedRecords) {
 		record := data()
 		for name, values := range settingsOf {
@@ -143,10 +145,12 @@ func adoptSettings(t *testing.T, do doing) {
 			{"key": "bucket." + id.String(), "value": m{"format": feature.Newest, "data": record}}}}), &done)
 		return done
 	}
+
 	for which := range 2 {
 		if left := adopt(which, true).Kept; len(left) > 0 {
 			t.Errorf("not set: %+v", left)
 		}
+
 		now, kept := data(), adopt(1-which, false).Kept
 		for _, k := range setting.Kinds() {
 			name := k.About().Name
@@ -155,6 +159,7 @@ func adoptSettings(t *testing.T, do doing) {
 				t.Errorf("give the setting %s two values above: a backup has to bring it back", name)
 				continue
 			}
+
 			var want any
 			if err := json.Unmarshal([]byte(values[which]), &want); err != nil {
 				t.Fatal(err)
@@ -168,7 +173,8 @@ func adoptSettings(t *testing.T, do doing) {
 }
 
 func walkCopiedBlocks(t *testing.T, do doing, bucket string) {
-	version, manifest := object.NewVersionID().String(), object.NewManifestID().String()
+	version := object.NewVersionID().String()
+	manifest := object.NewManifestID().String()
 	owner := url.Values{"bucketId": {bucket}, "key": {"a b"}, "version": {version}, "manifest": {manifest}, "part": {"3"}}
 	content := strings.Repeat("x", 2<<20) // above the body limit of other operations
 	do(200, "ImportBlock", "?"+owner.Encode(), content)
@@ -176,6 +182,7 @@ func walkCopiedBlocks(t *testing.T, do doing, bucket string) {
 	if a := do(200, "ExportBlock", "?hash="+hash.String(), nil); len(a.body) != len(content)+2 {
 		t.Errorf("a block of %d bytes came back with %d", len(content)+2, len(a.body))
 	}
+
 	do(404, "ExportBlock", "?hash="+object.Hash{1}.String(), nil)
 	do(400, "ExportBlock", "?hash=x", nil)
 	for hash, there := range map[object.Hash]bool{hash: true, {1}: false} {
@@ -184,10 +191,12 @@ func walkCopiedBlocks(t *testing.T, do doing, bucket string) {
 			t.Errorf("%s, want %v", a.body, there)
 		}
 	}
+
 	a := do(200, "ReferenceBlocks", "", m{"owner": m{"bucketId": bucket, "key": "a", "version": version, "manifest": manifest}, "hashes": []string{hash.String(), object.Hash{1}.String()}, "read": true})
 	if want := fmt.Sprintf("[%s]", object.Hash{1}); a.json["complete"] != false || fmt.Sprint(a.json["missing"]) != want {
 		t.Errorf("%s, want %s missing", a.body, want)
 	}
+
 	for name, bad := range map[string]string{"key": "", "version": "x", "manifest": "", "part": "-1"} {
 		wrong := url.Values{}
 		for k, v := range owner {

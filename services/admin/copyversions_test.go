@@ -22,7 +22,8 @@ func savedVersions(bucket object.BucketID, key string, n int) (rows []adminapi.R
 		head.Attributes = record.Attributes{Named: true, Serial: uint64(head.Modified.UnixMicro())}
 		v := head.Alone(record.ObjectBody{Kind: record.Inline}.Append(nil, record.NoChecksum))
 		row := adminapi.Row{Head: v.Head, Body: v.Body, Count: 1, Version: head.Portable()}
-		if row.RowName = (adminapi.RowName{Table: uint8(metaapi.Objects), Bucket: bucket, Key: []byte(key)}); i > 0 {
+		row.RowName = (adminapi.RowName{Table: uint8(metaapi.Objects), Bucket: bucket, Key: []byte(key)})
+		if i > 0 {
 			row.Sub = []byte(head.Name().String())
 		}
 		rows = append(rows, row)

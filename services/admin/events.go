@@ -17,6 +17,7 @@ func (s *Service) setUpEvents() error {
 	if err != nil || s.deps.Rows == nil {
 		return err
 	}
+
 	unknown := &unknownTargets{s: s}
 	warnings := unknown.warnings
 	if len(targets) > 0 {
@@ -27,6 +28,7 @@ func (s *Service) setUpEvents() error {
 		warnings = func() []string { return append(s.notify.Warnings(), unknown.warnings()...) }
 		s.deps.Registry.MustRegister(eventMetrics{s.notify})
 	}
+
 	s.deps.Registry.MustRegister(unknown)
 	s.deps.Warn("events", warnings)
 	return nil

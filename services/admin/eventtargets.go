@@ -30,6 +30,7 @@ type unknownTargets struct {
 func (u *unknownTargets) find() map[string][]notify.Route {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+
 	if v := u.s.deps.Mirror.View(); v != u.view {
 		u.view, u.routes = v, map[string][]notify.Route{}
 		for _, b := range v.Notifying() {
@@ -38,6 +39,7 @@ func (u *unknownTargets) find() map[string][]notify.Route {
 			}
 		}
 	}
+
 	if len(u.routes) == 0 {
 		return nil
 	}
@@ -47,6 +49,7 @@ func (u *unknownTargets) find() map[string][]notify.Route {
 			known = append(known, n.Targets...)
 		}
 	}
+
 	unknown := maps.Clone(u.routes)
 	maps.DeleteFunc(unknown, func(target string, _ []notify.Route) bool { return slices.Contains(known, target) })
 	return unknown

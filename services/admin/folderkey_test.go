@@ -20,6 +20,7 @@ func TestKeyForAFolder(t *testing.T) {
 		}
 		return m{"name": "scanner", "folder": f}
 	}
+
 	for name, body := range map[string]m{
 		"no bucket": folder(m{"bucketId": "00"}), "nothing allowed": folder(m{"read": false}), "a pattern": folder(m{"prefix": "*"}),
 		"a policy too": {"folder": folder(nil)["folder"], "policy": m{"Version": "2012-10-17", "Statement": []m{{"Effect": "Allow", "Action": "*", "Resource": "*"}}}},
@@ -28,11 +29,13 @@ func TestKeyForAFolder(t *testing.T) {
 			t.Errorf("%s: %d", name, status)
 		}
 	}
+
 	k := s.want(200, "POST", "/v2/CreateKey", folder(nil)).json
 	part := k["policyBuckets"].([]any)[0].(m)
 	if within := part["within"].(m); part["prefixes"].([]any)[0] != "in/" || within["read"] != true || within["write"] != false {
 		t.Errorf("got %v, want read-only access to in/", part)
 	}
+
 	other := s.want(200, "POST", "/v2/CreateKey", m{"name": "other"}).json
 	ids := other["accessKeyId"].(string) + ",GKgone," + k["accessKeyId"].(string)
 	var got []m

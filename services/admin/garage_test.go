@@ -29,11 +29,13 @@ func (s *site) play(all []asked) {
 			}
 			return text
 		}
+
 		method, path, _ := strings.Cut(fill(a.request), " ")
 		got := s.send(method, path, fill(a.body))
 		if got.status != a.status || !strings.Contains(string(got.body), fill(a.part)) {
 			s.t.Errorf("%s %s\n%d %s\nwant %d with %s", fill(a.request), fill(a.body), got.status, got.body, a.status, fill(a.part))
 		}
+
 		for name, field := range a.keeps {
 			known[name] = fmt.Sprint(got.json[field])
 			known[name+" begins"] = known[name][:min(9, len(known[name]))]
@@ -141,6 +143,7 @@ func TestGarageOnlyFeatures(t *testing.T) {
 	s.operatedStorage(newOperated("gc"), newOperated("scrub-tranquility"))
 	bucket := s.want(200, "POST", "/v2/CreateBucket", m{"globalAlias": "quay"}).json["id"].(string)
 	s.want(200, "POST", "/v2/UpdateBucket?id="+bucket, m{"lifecycleRules": []m{{"ID": "r", "Status": "Enabled", "Filter": m{"Prefix": "a"}, "Expiration": m{"Days": 9}}}})
+
 	for _, c := range []struct {
 		path string
 		at   []string // JSON path of the object that has the expected fields; "" selects the first element
@@ -162,18 +165,21 @@ func TestGarageOnlyFeatures(t *testing.T) {
 				case []any:
 					v = inner[0]
 				case m:
-					if v = inner[step]; step == "" {
+					v = inner[step]
+					if step == "" {
 						v = inner[slices.Min(slices.Collect(maps.Keys(inner)))]
 					}
 				}
 			}
 			return strings.Join(slices.Sorted(maps.Keys(v.(m))), " ")
 		}
+
 		for _, agent := range []string{"OpenAPI-Generator/1.0.0/go", "terraform-provider-garage/1.2.2"} {
 			if got := names(agent); got != c.want {
 				t.Errorf("%s to %s:\n%s, want\n%s", c.path, agent, got, c.want)
 			}
 		}
+
 		if names("curl/8") == c.want {
 			t.Errorf("%s to others lacks what is Hangar's own", c.path)
 		}

@@ -14,6 +14,7 @@ func TestWarningWhileAllGatewaysServeRequestsOnly(t *testing.T) {
 	full := sighting{node: nodeapi.Node{Service: "gateway"}}
 	down := sighting{node: full.node, at: longAgo, silent: longAgo}
 	requestsOnly := sighting{node: nodeapi.Node{Service: "gateway", RequestsOnly: true}}
+
 	for name, c := range map[string]struct {
 		seen []sighting
 		warn bool

@@ -19,6 +19,7 @@ func TestImportUsers(t *testing.T) {
 		}
 		return m{"Version": "2012-10-17", "Statement": []m{statement}}
 	}
+
 	user := func(id, field string, names ...string) m {
 		return m{"accessKeyId": id, "secretAccessKey": "12345678", field: names}
 	}
@@ -34,6 +35,7 @@ func TestImportUsers(t *testing.T) {
 			{"accessKeyId": "of-first", "secretAccessKey": "12345678", "parent": first.ID},
 		},
 	}
+
 	for _, counts := range []string{"3 0", "0 3"} {
 		out := s.want(200, "POST", "/v2/ImportUsers", in).json
 		var failed []string
@@ -46,6 +48,7 @@ func TestImportUsers(t *testing.T) {
 			t.Errorf("got %s, want %s: %v", got, want, out)
 		}
 	}
+
 	for _, id := range []string{"bob", "eve", "of-first"} {
 		s.want(404, "GET", "/v2/GetKeyInfo?id="+id, nil)
 	}

@@ -62,6 +62,7 @@ func (d joinServers) Invite(ctx context.Context, addrs []string) (line string, e
 	if err := d.fleet.Refresh(ctx, nodeapi.Window); err != nil {
 		return "", err
 	}
+
 	order := nodeapi.InviteOrder{Cluster: d.fleet.mirror.View().Cluster.ID, Addrs: addrs}
 	err = fault.New(fault.Precondition, "machines join through hangar nats, and no such server of this version runs, or all have HANGAR_CLUSTER_ADDR=off")
 	for _, o := range d.all() {
@@ -88,10 +89,12 @@ func (d joinServers) List(ctx context.Context) (all []Machine, err error) {
 		}
 		err = o.call(ctx, func(ctx context.Context) error {
 			guests, err := o.Guests(ctx)
-			all, answered = mergeGuests(all, guests), answered || err == nil
+			all = mergeGuests(all, guests)
+			answered = answered || err == nil
 			return err
 		})
 	}
+
 	if answered {
 		return all, nil
 	}
@@ -103,7 +106,8 @@ func mergeGuests(all []Machine, guests []nodeapi.Guest) []Machine {
 	for _, g := range guests {
 		i := slices.IndexFunc(all, func(m Machine) bool { return m.ID == g.ID })
 		if i < 0 {
-			i, all = len(all), append(all, Machine{ID: g.ID, Name: g.Name, Zone: g.Zone})
+			i = len(all)
+			all = append(all, Machine{ID: g.ID, Name: g.Name, Zone: g.Zone})
 		}
 		m := &all[i]
 		if g.Up || len(m.Nodes) == 0 { // a connected machine reports to its own server first
@@ -123,12 +127,15 @@ func (d joinServers) Remove(ctx context.Context, id string, _ bool) (unconfirmed
 		case failed == nil:
 			confirmed = append(confirmed, o.Name)
 		case !fault.Is(failed, fault.NotFound): // a server that does not know the machine does not admit it
-			unconfirmed, err = append(unconfirmed, o.Name), errors.Join(err, failed)
+			unconfirmed = append(unconfirmed, o.Name)
+			err = errors.Join(err, failed)
 		}
 	}
+
 	if len(confirmed) == 0 {
 		return nil, fault.Wrap(fault.Unavailable, cmp.Or(err, errors.New("no NATS server knows the machine")), "the machine is not locked out")
 	}
+
 	// A replaced container stays listed for a while under the same name as its successor.
 	return slices.DeleteFunc(slices.Compact(unconfirmed), func(name string) bool { return slices.Contains(confirmed, name) }), nil
 }
@@ -138,6 +145,7 @@ func (s *Service) serveProposals(g *lifecycle.Group) error {
 	if s.deps.Machines != nil {
 		return nil
 	}
+
 	stop, err := nodeapi.ServeProposals(s.deps.Conn, func(ctx context.Context, all []nodeapi.Proposal) error {
 		var roles []catalog.Role
 		for _, p := range all {

@@ -27,6 +27,7 @@ func TestFeatureLevel(t *testing.T) {
 			s.announce(r.Service, r.Node, feature.Newest)
 		}
 	}
+
 	old := object.NewNodeID()
 	leave := s.announce("gateway", old, 0) // released versions announce no level
 	outdated := func(want ...string) {
@@ -41,12 +42,14 @@ func TestFeatureLevel(t *testing.T) {
 			return require.That(all, "got %s", got)
 		})
 	}
+
 	outdated("1", "gateway node "+old.String(), "is down")
 	for _, r := range s.mirrors[0].View().Layout.Roles {
 		if r.Service == "blocks" {
 			s.announce(r.Service, r.Node, feature.Newest)
 		}
 	}
+
 	outdated("1", "gateway node "+old.String())
 	leave()
 	s.announce("gateway", old, feature.Newest)
@@ -65,6 +68,7 @@ func TestFeatureLevelIsHeld(t *testing.T) {
 	for _, r := range s.mirrors[0].View().Layout.Roles {
 		s.announce(r.Service, r.Node, feature.Newest)
 	}
+
 	awaitRise := func(from, want feature.Level) {
 		t.Helper()
 		ctx, mirror := s.ctx(), s.mirrors[0]
@@ -78,6 +82,7 @@ func TestFeatureLevelIsHeld(t *testing.T) {
 			t.Fatalf("the feature level is %d, want %d", got, want)
 		}
 	}
+
 	awaitRise(feature.Released, feature.MinIO)
 	if got := s.want(200, "GET", "/v2/GetClusterStatus", nil).json["maxFeatureLevel"]; got != float64(feature.MinIO) {
 		t.Errorf("the status shows the limit %v", got)
@@ -94,19 +99,23 @@ func (s *site) setBack() {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	kv, err := js.KeyValue(s.ctx(), "hangar_control")
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	e, err := kv.Get(s.ctx(), "cluster")
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	old := strings.Replace(string(e.Value()), fmt.Sprintf(`"format":%d`, feature.Newest), `"format":1`, 1)
 	rev, err := kv.Update(s.ctx(), "cluster", []byte(old), e.Revision())
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	for _, m := range append(s.mirrors, mirror) {
 		if err := m.WaitRevision(s.ctx(), rev); err != nil {
 			s.t.Fatal(err)

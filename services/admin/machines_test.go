@@ -20,6 +20,7 @@ func TestMachineRemovalPreconditions(t *testing.T) {
 		{ID: "cc33", Name: "pi", Zone: "c", Up: true},
 		{ID: "cc44", Name: "pi", Zone: "d"},
 	}
+
 	s.machines.unheard = []string{"pi"}
 	for _, c := range []struct {
 		in     m
@@ -41,6 +42,7 @@ func TestMachineRemovalPreconditions(t *testing.T) {
 			t.Errorf("%v: %d %s, want %d with %s", c.in, a.status, a.body, c.status, c.want)
 		}
 	}
+
 	if a := s.want(200, "GET", "/v2/ListMachines", nil); strings.Contains(string(a.body), "attic") || strings.Count(string(a.body), `"name":"pi"`) != 1 {
 		t.Errorf("after that there are %s", a.body)
 	}

@@ -39,6 +39,7 @@ func (s managedSite) manage(who, call, query, body string, status int, want stri
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	a, err := s.api.Manage(s.ctx(), adminapi.ManagementCall{KeyID: who, Method: method, Command: command, Query: values, Body: []byte(body)})
 	if err != nil {
 		s.t.Errorf("%s?%s: %v", call, query, err)
@@ -75,6 +76,7 @@ func TestManagementAuthorization(t *testing.T) {
 			}
 		}
 	}
+
 	refused("app")
 	refused("nobody")
 	refused("")
@@ -187,6 +189,7 @@ func TestBucketsOfUsers(t *testing.T) {
 	if _, err := buckets.Create(s.ctx(), "app", "fresh"); !fault.Is(err, fault.Denied) {
 		t.Errorf("a user without policies makes a bucket: %v", err)
 	}
+
 	s.manage("root", "POST idp/builtin/policy/attach", "", `{"policies":["readwrite"],"user":"app"}`, 200, "")
 	id, err := buckets.Create(s.ctx(), "app", "fresh")
 	if err != nil {
@@ -195,11 +198,13 @@ func TestBucketsOfUsers(t *testing.T) {
 	if b := s.mirrors[0].View().Bucket(id); b.Keys["root"] != catalog.AllPermissions || b.Keys["app"] != (catalog.Permission{}) {
 		t.Errorf("rights on the new bucket: %+v", b.Keys)
 	}
+
 	for _, name := range []string{"notifications", "encryption"} {
 		if err := buckets.Set(s.ctx(), "app", id, setting.Change{Name: name}); err != nil {
 			t.Errorf("readwrite removes %s: %v", name, err)
 		}
 	}
+
 	s.manage("root", "PUT set-bucket-quota", "bucket=fresh", `{"size":1000,"quotatype":"hard"}`, 200, "")
 	s.manage("root", "GET get-bucket-quota", "bucket=fresh", "", 200, `"size":1000`)
 	s.manage("root", "PUT set-bucket-quota", "bucket=fresh", `{"rate":1000}`, 501, "rate")

@@ -22,18 +22,21 @@ func TestRootUser(t *testing.T) {
 		if k.ID != o.ID || k.Secret != o.Secret || !k.AllowCreateBucket {
 			t.Errorf("got %+v, want the same id and secret, allowed to create buckets", k)
 		}
+
 		v := s.mirrors[0].View()
 		for _, b := range v.Buckets() {
 			if b.Keys[o.ID] != catalog.AllPermissions {
 				t.Errorf("%s may not do everything with bucket %s: %+v", o.ID, b.ID, b.Keys)
 			}
 		}
+
 		for _, id := range o.Former {
 			if id != o.ID && v.Key(id) != nil {
 				t.Errorf("%s is the owner still", id)
 			}
 		}
 	}
+
 	own(admin.Owner{ID: "bob", Secret: "password", Buckets: []string{"photos", "first"}})
 	photos := s.mirrors[0].View().Alias("photos")
 	s.want(200, "POST", "/v2/DeleteBucket?id="+photos.ID.String(), nil)
@@ -41,6 +44,7 @@ func TestRootUser(t *testing.T) {
 	if s.mirrors[0].View().Alias("photos") != nil {
 		t.Error("a bucket that was deleted is back")
 	}
+
 	own(admin.Owner{ID: "eve", Secret: "password", Former: []string{"bob", "nobody"}})
 	own(admin.Owner{ID: "bob", Secret: "password", Former: []string{"bob", "eve"}}) // recreates the deleted key
 	if a := s.want(400, "POST", "/v2/ImportKey", m{"accessKeyId": "tim", "secretAccessKey": "a-secret-long-enough"}); !slices.Contains([]any{"InvalidRequest"}, a.json["code"]) {

@@ -27,10 +27,12 @@ func walkPointInTime(t *testing.T, s *site, do doing) {
 		w.Write(body)
 	}))
 	t.Cleanup(gateway.Close)
+
 	hostname, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s.svc.UseGateway(forward.Endpoint{Addrs: []string{gateway.Listener.Addr().String()}, Hostname: hostname, Secret: secret})
 	id := do(200, "CreateBucket", "", m{"globalAlias": "rewound"}).json["id"].(string)
 	do(200, "UpdateBucket", "?id="+id, m{"settings": m{"versioning": "Enabled"}})

@@ -78,6 +78,7 @@ func (f *survey) decide() (v verdict, why string) {
 			newest = o
 		}
 	}
+
 	newerSeen := fmt.Sprintf("%s node %s has seen revision %d, this process %d", newest.Service, newest.ID, newest.Known.Revision, f.revision)
 	switch {
 	case f.doubt == nil && f.hasCluster && newest.ID.IsZero():
@@ -100,11 +101,13 @@ func (f *survey) decide() (v verdict, why string) {
 	case !newest.ID.IsZero():
 		return after(f.waited, knownClusterWait, refuse), control.Reason(f.doubt) + ", and the copy here is not the newest: " + newerSeen
 	}
+
 	for _, m := range f.members {
 		if !f.answered(m) {
 			return after(f.waited, knownClusterWait, refuse), fmt.Sprintf("%s, and storage node %s is unreachable and may have a newer copy", control.Reason(f.doubt), m)
 		}
 	}
+
 	if slices.ContainsFunc(informed, f.precedes) {
 		return wait, control.Reason(f.doubt)
 	}
@@ -140,6 +143,7 @@ func (s *Service) takeSurvey(ctx context.Context) (f survey, err error) {
 			return f, err
 		}
 	}
+
 	f.doubt = s.deps.Mirror.Doubt() // read last, so that the mirror has had time to catch up with the other processes
 	f.cluster, f.revision = s.deps.Mirror.Known()
 	if l := s.deps.Mirror.View().Layout; l != nil {
@@ -154,12 +158,15 @@ func (s *Service) takeSurvey(ctx context.Context) (f survey, err error) {
 // exists yet. The parameter `copies` is the replication factor of a new cluster. If Recall cannot
 // tell whether NATS has the latest control state, the error tells the operator how to recover.
 func (s *Service) Recall(ctx context.Context, copies int) error {
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		f, err := s.takeSurvey(ctx)
 		if err != nil {
 			return err
 		}
-		f.expected, f.waited = copies, time.Since(began)
+
+		f.expected = copies
+		f.waited = time.Since(began)
 		v, why := f.decide()
 		switch v {
 		case proceed:
@@ -171,6 +178,7 @@ func (s *Service) Recall(ctx context.Context, copies int) error {
 		case restore:
 			s.restore(ctx, why)
 		}
+
 		if err := patience.Sleep(ctx, recoveryPollInterval); err != nil {
 			return fmt.Errorf("waiting for the control state (%s): %w", why, err)
 		}
@@ -212,7 +220,8 @@ func (s *Service) askLateNodes(ctx context.Context, waited time.Duration) (agree
 
 // watchControlState restores the control state when NATS loses it while this process runs.
 func (s *Service) watchControlState(ctx context.Context) error {
-	began, agreed := time.Now(), false
+	began := time.Now()
+	agreed := false
 	lastInSync := began
 	return s.deps.Jobs.Repeat(ctx, "control-recovery", work.Schedule{Period: recoveryDelay}, func(ctx context.Context) error {
 		if waited := time.Since(began); !agreed && waited < lateNodesWait && s.deps.Mirror.Doubt() == nil {
@@ -222,11 +231,13 @@ func (s *Service) watchControlState(ctx context.Context) error {
 			lastInSync = time.Now()
 			return nil
 		}
+
 		f, err := s.takeSurvey(ctx)
 		if err != nil {
 			s.deps.Log.WarnContext(ctx, "the control state is not restored yet", "error", err)
 			return err
 		}
+
 		f.waited = time.Since(lastInSync)
 		switch v, why := f.decide(); v {
 		case restore:

@@ -19,9 +19,12 @@ func TestControlStateRecoveryDecision(t *testing.T) {
 	knows := func(b byte, service, cluster string, rev catalog.Revision) nodeapi.Starting {
 		return nodeapi.Starting{ID: id(b), Service: service, Known: nodeapi.Known{Cluster: cluster, Revision: rev}}
 	}
-	lost, old, foreign := fault.New(fault.NotFound, "lost"), fault.New(fault.Conflict, "old"), fault.New(fault.Invalid, "foreign")
+	lost := fault.New(fault.NotFound, "lost")
+	old := fault.New(fault.Conflict, "old")
+	foreign := fault.New(fault.Invalid, "foreign")
 	members := []object.NodeID{id(1), id(2)}
 	both := []nodeapi.Starting{knows(1, "meta", "c", 9), knows(2, "blocks", "c", 7)}
+
 	for _, c := range []struct {
 		what string
 		survey

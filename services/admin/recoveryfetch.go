@@ -50,6 +50,7 @@ func (f *survey) bestSource() (from nodeapi.Starting, err error) {
 			newest = max(newest, o.Known.Revision)
 		}
 	}
+
 	for _, o := range f.others {
 		switch {
 		case o.Known.Cluster != cluster || cluster == "":
@@ -59,6 +60,7 @@ func (f *survey) bestSource() (from nodeapi.Starting, err error) {
 			from = o
 		}
 	}
+
 	if from.ID.IsZero() {
 		return from, fault.New(fault.NotFound, "no storage node has the latest state")
 	}
@@ -72,6 +74,7 @@ func (s *Service) restoreCopyOf(ctx context.Context, f *survey, from nodeapi.Sta
 	if err != nil {
 		return 0, err
 	}
+
 	c, err := control.DecodeCopy(bytes.NewReader(export))
 	if err != nil {
 		return 0, err
@@ -79,6 +82,7 @@ func (s *Service) restoreCopyOf(ctx context.Context, f *survey, from nodeapi.Sta
 	if c.Cluster != f.cluster || c.Revision < from.Known.Revision {
 		return 0, fault.New(fault.Unavailable, "the copy of storage node %s ends at revision %d, and %d is known", from.ID, c.Revision, from.Known.Revision)
 	}
+
 	for _, m := range c.Members() {
 		if !f.answered(m) {
 			return 0, fault.New(fault.Unavailable, "storage node %s is unreachable and may have a newer copy", m)

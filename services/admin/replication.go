@@ -41,6 +41,7 @@ func (s *Service) watchReplication(ctx context.Context) error {
 	w := &replicationWatch{ops: s.ops}
 	s.deps.Registry.MustRegister(w)
 	defer s.deps.Registry.Unregister(w)
+
 	s.deps.Warn("replication", w.warn)
 	var seen *control.View
 	var buckets []*catalog.Bucket
@@ -48,6 +49,7 @@ func (s *Service) watchReplication(ctx context.Context) error {
 		const share = 50 // poll less often if a long backlog is slow to count
 		return max(replicationPollInterval, share*min(took, 5*time.Second))
 	}}
+
 	return s.deps.Jobs.Repeat(ctx, "replication-status", when, func(ctx context.Context) error {
 		if v := s.ops.View(); v != seen {
 			seen, buckets = v, v.Replicated()
@@ -59,7 +61,9 @@ func (s *Service) watchReplication(ctx context.Context) error {
 func (w *replicationWatch) poll(ctx context.Context, v *control.View, buckets []*catalog.Bucket) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	lags, warnings := map[string]lag{}, []string(nil)
+
+	lags := map[string]lag{}
+	warnings := []string(nil)
 	var unrecorded error
 	for _, b := range buckets {
 		for i := range b.Remotes {
@@ -67,10 +71,12 @@ func (w *replicationWatch) poll(ctx context.Context, v *control.View, buckets []
 			if len(b.RulesFor(r.ID)) == 0 {
 				continue
 			}
+
 			s, err := w.ops.Remotes.RemoteStatus(ctx, b, r)
 			if err != nil {
 				return err
 			}
+
 			unrecorded = errors.Join(unrecorded, w.ops.Remotes.RecordIdentity(ctx, b, r, &s))
 			lags[r.Name] = lags[r.Name].plus(&s, w.ops.Now())
 			name := v.BucketLabel(b.ID)
@@ -83,6 +89,7 @@ func (w *replicationWatch) poll(ctx context.Context, v *control.View, buckets []
 			}
 		}
 	}
+
 	const maxWarnings = 10
 	w.mu.Lock()
 	defer w.mu.Unlock()

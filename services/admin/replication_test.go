@@ -34,6 +34,7 @@ func walkReplication(t *testing.T, do doing) {
 	do(409, "CompareReplicationTarget", of, m{"name": "parents"})
 	do(200, "SetReplicationTarget", of, m{"name": "parents", "rule": m{"prefix": "a/"}, "limit": m{"send": m{"bitsPerSecond": 1_000_000}}})
 	do(200, "CompareReplicationTarget", of, m{"name": "parents"})
+
 	for _, wrong := range []m{
 		{}, {"url": store + "/other"}, target("other", m{"name": "parents"}), target("copy", m{"name": "second"}), target("a/b", m{}),
 		target("other", m{"name": "a b"}), target("other", m{"authority": "no certificate"}), target("other", m{"region": "a\nb"}),
@@ -41,6 +42,7 @@ func walkReplication(t *testing.T, do doing) {
 	} {
 		do(400, "SetReplicationTarget", of, wrong)
 	}
+
 	for i := range 10 {
 		do(map[bool]int{true: 200, false: 400}[i < 9], "SetReplicationTarget", of, target(fmt.Sprint("copy", i), m{}))
 	}
@@ -48,11 +50,13 @@ func walkReplication(t *testing.T, do doing) {
 	if all := status.json["targets"].([]any); len(all) != 10 || all[0].(m)["state"] != "copying" || all[1].(m)["state"] != "off" {
 		t.Errorf("got %s, want 10 targets, the first copying and the second off", status.body)
 	}
+
 	for _, a := range []answer{set, status, do(200, "ListReplicationTargets", "", nil), do(200, "GetBucketInfo", "?globalAlias=replicated", nil)} {
 		if strings.Contains(string(a.body), secret) {
 			t.Errorf("the secret is in %s", a.body)
 		}
 	}
+
 	do(200, "RemoveReplicationTarget", of, m{"name": "parents"})
 	do(404, "RemoveReplicationTarget", of, m{"name": "parents"})
 	do(200, "DeleteBucket", strings.Replace(of, "bucketId", "id", 1), nil)

@@ -12,6 +12,7 @@ func walkSeals(t *testing.T, s *site, do doing) {
 	if a := do(200, "GetSealStatus", "", nil); !strings.Contains(string(a.body), "has no key") {
 		t.Errorf("without a key: %s", a.body)
 	}
+
 	do(400, "SteerSealing", "", m{})
 	root := sealkey.New()
 	s.mirrors[0].Unlock([]sealkey.Line{{ID: root.ID(), Key: &root}})
@@ -22,6 +23,7 @@ func walkSeals(t *testing.T, s *site, do doing) {
 	for _, action := range []string{"create", "rotate", "retire"} {
 		do(200, "ChangeSealKey", "", m{"action": action, "key": "payroll"})
 	}
+
 	do(400, "ChangeSealKey", "", m{"action": "retire", "key": root.ID().String()})
 	do(400, "ChangeSealKey", "", m{"action": "reset"})
 	a := do(200, "GetSealStatus", "", nil)

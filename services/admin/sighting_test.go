@@ -21,6 +21,7 @@ func TestDeadProcessDetection(t *testing.T) {
 		if !s.up(asked) || !s.maybeUp(asked) {
 			t.Errorf("%s: a process that nobody has asked is gone", name)
 		}
+
 		for since := time.Duration(0); since <= upFor; since += pollInterval {
 			s = s.missed(asked.Add(since))
 		}

@@ -17,6 +17,7 @@ func TestAdminAPIVersion1(t *testing.T) {
 	if b["id"] != id || len(b["globalAliases"].([]any)) != 2 {
 		t.Errorf("got %v, want the same bucket with 2 global aliases", b)
 	}
+
 	if k := s.want(200, "GET", "/v1/key?search=old", nil).json; len(k["buckets"].([]any)[0].(m)["localAliases"].([]any)) != 1 {
 		t.Errorf("got %v, want one local alias", k)
 	}

@@ -13,10 +13,12 @@ func TestCapacityCountsTheDataDirectories(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cases := map[string]int64{"": 7, a + "=5MB," + b + "=5MB,main=1MB": 11e6, a + "=5MB," + b + "=ro": 5e6, a + "=900PB": disk.TotalBytes}
 	if disk.FileSystem != "" {
 		cases[a+","+b] = disk.TotalBytes
 	}
+
 	for dirs, want := range cases {
 		c := blocks.Config{Dir: t.TempDir(), DataDirs: dirs}
 		if got := c.Capacity(7); got != want {

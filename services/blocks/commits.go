@@ -58,12 +58,14 @@ func (c *commitCounter) recordCommit(b *kv.Batch) {
 	if files == nil {
 		return
 	}
+
 	text := fmt.Appendf(nil, "%020d\n", c.count)
 	write := func(slot volume.Slot) {
 		if f := (*files)[slot]; f != nil {
 			_, _ = f.WriteAt(text, 0) // a stale count is safe
 		}
 	}
+
 	write(0)
 	last := volume.Slot(0)
 	for slot := range index.ChangedSlots(b) {

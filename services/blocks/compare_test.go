@@ -21,10 +21,12 @@ func TestIdenticalReplicasCompareInOneRequest(t *testing.T) {
 	for p := range ring.Assign {
 		ring.Assign[p] = []uint16{uint16(p % 3), uint16((p + 1) % 3)}
 	}
+
 	c.ctl.set(ring)
 	for range 40 {
 		c.put(blocktest.Owner(), blocktest.Random(100))
 	}
+
 	rounds := func(n float64) {
 		from := c.rounds(c.ids[0])
 		c.until("the node has compared", func() bool { return c.rounds(c.ids[0]) >= from+n })
@@ -35,12 +37,14 @@ func TestIdenticalReplicasCompareInOneRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer nc.Close()
+
 	all := func() (n int64) {
 		for _, id := range c.ids {
 			n += int64(c.rounds(id))
 		}
 		return n
 	}
+
 	var questions atomic.Int64
 	before := all()
 	if _, err := nc.Subscribe("hangar.blocks.n.>", func(m *nats.Msg) {
@@ -50,6 +54,7 @@ func TestIdenticalReplicasCompareInOneRequest(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+
 	rounds(3)
 	if asked, begun := questions.Load(), all()-before+3; asked == 0 || asked > 2*begun {
 		t.Errorf("%d questions in %d rounds", asked, begun)
@@ -66,6 +71,7 @@ func TestDigestsFollowWrites(t *testing.T) {
 		}
 		c.put(blocktest.Owner(), blocktest.Random(100))
 	}
+
 	for _, bytes := range []int{3, 1 << 14} {
 		if _, err := node.Sum(t.Context(), make(blockapi.Partitions, bytes)); !fault.Is(err, fault.Invalid) {
 			t.Errorf("%d partitions: %v", 8*bytes, err)

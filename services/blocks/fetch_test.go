@@ -22,11 +22,13 @@ func TestFetchNoticeFetchesBlocks(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(client.Close)
+
 	owner := blocktest.Owner()
 	c.meta.kill(owner) // until the object has a row, the metadata reports the block's manifest as dead
 	if _, err := client.Put(t.Context(), owner, blocktest.Random(100_000)); err != nil {
 		t.Fatal(err)
 	}
+
 	c.until("three copies", func() bool {
 		all := blockapi.Digest{}
 		for _, id := range c.ids {
@@ -34,6 +36,7 @@ func TestFetchNoticeFetchesBlocks(t *testing.T) {
 		}
 		return all.Refs == 3 && all.Blocks == 3
 	})
+
 	sent, fetched := 0.0, 0.0
 	for _, id := range c.ids {
 		sent += c.count(id, "hangar_blocks_puts_total")

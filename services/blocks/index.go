@@ -41,6 +41,7 @@ func (m repairableIndex) detectRollback() error {
 			return err
 		})
 	}
+
 	if err != nil {
 		return err
 	}
@@ -51,6 +52,7 @@ func (m repairableIndex) detectRollback() error {
 		files, _ := os.ReadDir(volume.SegmentsOf(d)) // opening the directory later reports any error
 		segments = segments || len(files) > 0
 	}
+
 	switch seen := m.commits.count; {
 	case !claimed && (segments || newest > 0):
 		err = m.Distrust("it is gone")

@@ -21,6 +21,7 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 	if err := idx.trackDirectories(st); err != nil {
 		return err
 	}
+
 	w, err := set.Worker(work.WorkerOptions{Name: "mend", Notes: func() (all []string) {
 		for _, d := range idx.Damage() {
 			all = append(all, d.String())
@@ -30,12 +31,14 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 	if err != nil {
 		return err
 	}
+
 	s.deps.Telemetry.Health.Warn(service+" index", func() (all []string) {
 		for _, d := range idx.Damage() {
 			all = append(all, "the block index is being repaired: "+d.String())
 		}
 		return all
 	})
+
 	var searched int // number of Damage entries at the last completed search
 	w.Go(g, func(ctx context.Context) error {
 		return w.Patiently(ctx, indexCheckInterval, indexRepairMaxDelay, func(ctx context.Context) error {
@@ -43,6 +46,7 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 			if len(lost) == 0 {
 				return nil
 			}
+
 			known := store.Lost{Key: idx.Lost, RolledBack: idx.rolledBack(), Replicated: s.held, Sole: s.soleReplica, Census: s.deps.Census}
 			if len(lost) != searched {
 				if err := idx.dropStaleKeys(); err != nil {
@@ -53,12 +57,14 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 				}
 				searched = len(lost)
 			}
+
 			if err := st.Rebuilder.Reindex(ctx, known, w.Rest); err != nil {
 				return err
 			}
 			if err := idx.clearDamage(lost); err != nil {
 				return err
 			}
+
 			searched = 0
 			r.mended()
 			return nil

@@ -28,12 +28,14 @@ func TestCorruptIndexIsRepaired(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctl.set(ringOf(1, id))
 	n := start(t, nats, nil, ctl, dir)
 	c := client(t, nats, nil, ctl)
 	stored := make(map[object.Hash][]byte)
 	ctl.owners = make(map[object.Hash]blockapi.Owner)
 	older := t.TempDir()
+
 	for i := range 300 {
 		if i == 200 { // a copy of the open index looks like the index after a crash
 			if err := os.CopyFS(older, os.DirFS(filepath.Join(dir, "index"))); err != nil {
@@ -48,6 +50,7 @@ func TestCorruptIndexIsRepaired(t *testing.T) {
 		}
 		stored[h], ctl.owners[h] = plain, owner
 	}
+
 	for _, at := range []float64{0.1, 0.6, 0.9, 0, inLog, noLog, emptyLog, noIndex, oldIndex} {
 		killed := t.TempDir()
 		if err := os.CopyFS(killed, os.DirFS(dir)); err != nil {
@@ -59,6 +62,7 @@ func TestCorruptIndexIsRepaired(t *testing.T) {
 		if at < 0 {
 			dir = killed
 		}
+
 		switch at {
 		case noIndex, oldIndex:
 			index := filepath.Join(dir, "index")
@@ -72,6 +76,7 @@ func TestCorruptIndexIsRepaired(t *testing.T) {
 		default:
 			damage(t, dir, at)
 		}
+
 		n = start(t, nats, nil, ctl, dir)
 		require.Eventually(t, fmt.Sprintf("the corruption at %v is repaired", at), func() error {
 			missing := 0
@@ -83,6 +88,7 @@ func TestCorruptIndexIsRepaired(t *testing.T) {
 			warnings := n.telemetry.Health.Check(t.Context()).Warnings
 			return require.That(missing == 0 && len(warnings) == 0, "%d of %d blocks are missing, with warnings %v", missing, len(stored), warnings)
 		})
+
 		operator := nodeapi.Remote{Caller: rpctest.Connect(t, nats, rpc.Options{}), Service: "blocks", Node: id}
 		for h, owner := range ctl.owners {
 			if info, err := operator.BlockInfo(t.Context(), h.String()); err != nil || len(info.Owners) != 1 || info.Owners[0].Key != owner.Key {
@@ -113,10 +119,12 @@ func damage(t *testing.T, dir string, at float64) {
 	case inLog, noLog, emptyLog:
 		files = "*.mem"
 	}
+
 	tables, err := glob.In(dir, "index", files)
 	if err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
 	}
+
 	var largest string
 	var size int64
 	for _, path := range tables {
@@ -124,6 +132,7 @@ func damage(t *testing.T, dir string, at float64) {
 			largest, size = path, info.Size()
 		}
 	}
+
 	switch at {
 	case noLog:
 		if err := os.Remove(largest); err != nil {
@@ -147,11 +156,13 @@ func damage(t *testing.T, dir string, at float64) {
 		}
 		at = float64(len(bytes.TrimRight(b, "\x00"))) / 2 / float64(size)
 	}
+
 	f, err := os.OpenFile(largest, os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	if _, err := f.WriteAt(bytes.Repeat([]byte{0xa5, 0x17}, 32), int64(at*float64(size))); err != nil {
 		t.Fatal(err)
 	}
@@ -166,6 +177,7 @@ func TestBlocksOfALostFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctl.set(ringOf(1, id))
 	n := start(t, nats, nil, ctl, dir)
 	c := client(t, nats, nil, ctl)
@@ -174,6 +186,7 @@ func TestBlocksOfALostFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctl.owners = map[object.Hash]blockapi.Owner{h: owner}
 	if err := n.stop(); err != nil {
 		t.Fatal(err)
@@ -181,6 +194,7 @@ func TestBlocksOfALostFile(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "segments", "0000000000000001.seg")); err != nil {
 		t.Fatal(err)
 	}
+
 	await := func(want string) {
 		t.Helper()
 		require.Eventually(t, fmt.Sprintf("the warning %q", want), func() error {
@@ -188,6 +202,7 @@ func TestBlocksOfALostFile(t *testing.T) {
 			return require.That(got == "map[]" && want == "" || want != "" && strings.Contains(got, want), "got %s", got)
 		})
 	}
+
 	for range 2 {
 		n = start(t, nats, nil, ctl, dir)
 		await("data is lost")
@@ -198,10 +213,12 @@ func TestBlocksOfALostFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	n = start(t, nats, nil, ctl, dir)
 	if _, err := c.Put(t.Context(), blocktest.Owner(), plain); err != nil {
 		t.Fatal(err)
 	}
+
 	await("")
 	if got, err := c.Get(t.Context(), h); err != nil || !bytes.Equal(got, plain) {
 		t.Error(len(got), err)

@@ -28,6 +28,7 @@ func (o *operator) lostPage(ctx context.Context, cursor []byte) (page nodeapi.Lo
 		return page, err
 	}
 	defer o.gate.leave()
+
 	entries, next, err := o.missingPage(ctx, cursor)
 	if err == nil {
 		entries, err = o.withoutReplica(ctx, entries)
@@ -35,19 +36,23 @@ func (o *operator) lostPage(ctx context.Context, cursor []byte) (page nodeapi.Lo
 	if err != nil {
 		return page, err
 	}
+
 	var owners []blockapi.Owner
 	blockOf := map[blockapi.Owner]object.Hash{}
 	for _, e := range entries {
 		for _, owner := range e.Owners {
 			if _, seen := blockOf[owner]; !seen {
-				owners, blockOf[owner] = append(owners, owner), e.Hash
+				owners = append(owners, owner)
+				blockOf[owner] = e.Hash
 			}
 		}
 	}
+
 	judged := make([]blockapi.Judged, len(owners))
 	if verifier := o.service.deps.Verifier; verifier != nil && len(owners) > 0 {
 		judged = verifier.VerifyMany(ctx, owners)
 	}
+
 	page.Next = next
 	for i, owner := range owners {
 		if judged[i].Verdict != blockapi.Dead { // without a verdict it may be needed
@@ -65,20 +70,25 @@ func (o *operator) missingPage(ctx context.Context, cursor []byte) (entries []bl
 	if err != nil {
 		return nil, nil, err
 	}
+
 	var position []byte
 	if len(cursor) > len(last) {
-		hashes, position = slices.Insert(hashes, 0, last), cursor
+		hashes = slices.Insert(hashes, 0, last)
+		position = cursor
 	}
+
 	owners := 0
 	for _, h := range hashes {
 		page, err := o.store.Peer.List(ctx, blockapi.Listing{Span: blockapi.One(h), After: position, Bytes: lostOwnersBytes})
-		if entries = append(entries, page.Entries...); err != nil || page.Next != nil {
+		entries = append(entries, page.Entries...)
+		if err != nil || page.Next != nil {
 			return entries, page.Next, err
 		}
 		for _, e := range page.Entries {
 			owners += len(e.Owners)
 		}
-		if position, next = nil, h[:]; owners >= lostPageOwners {
+		position, next = nil, h[:]
+		if owners >= lostPageOwners {
 			break
 		}
 	}
@@ -97,6 +107,7 @@ func (o *operator) withoutReplica(ctx context.Context, missing []blockapi.Entry)
 		if !failed && o.service.held(blockapi.LeafOf(e.Hash)) {
 			continue
 		}
+
 		switch needed, err := o.lost(ctx, e.Hash); {
 		case fault.Is(err, fault.Conflict): // a replica can read it
 		case err != nil:

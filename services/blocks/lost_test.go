@@ -13,9 +13,11 @@ import (
 
 // lostReferences reads all pages of a node's lost references.
 func (c *cluster) lostReferences(id object.NodeID) (all []nodeapi.LostReference, err error) {
-	for page := (nodeapi.LostPage{}); ; {
+	page := (nodeapi.LostPage{})
+	for {
 		page, err = c.operate(id).LostBlocks(c.t.Context(), page.Next)
-		if all = append(all, page.References...); err != nil || page.Next == nil {
+		all = append(all, page.References...)
+		if err != nil || page.Next == nil {
 			return all, err
 		}
 	}
@@ -43,6 +45,7 @@ func TestBlockIsLostOnlyIfNoReplicaHasIt(t *testing.T) {
 	c.damage(b)
 	c.stop(b)
 	c.corruptLastBlock(a)
+
 	c.until("the list admits that a replica is offline", func() bool {
 		lost, err := c.lostReferences(a)
 		if len(lost) > 0 {
@@ -50,6 +53,7 @@ func TestBlockIsLostOnlyIfNoReplicaHasIt(t *testing.T) {
 		}
 		return fault.Is(err, fault.Unavailable)
 	})
+
 	c.start(b)
 	c.awaitLossReported(a, true)
 	if lost, err := c.lostReferences(a); err != nil || len(lost) != 1 || lost[0].Block != h {
@@ -76,6 +80,7 @@ func TestLostListPagesThroughAllLiveOwners(t *testing.T) {
 		c.meta.kill(deleted)
 		c.corruptLastBlock(c.ids[0])
 	}
+
 	if lost, err := c.lostReferences(c.ids[0]); err != nil || len(lost) != blocks*owners {
 		t.Errorf("%d lost references, want %d: %v", len(lost), blocks*owners, err)
 	}

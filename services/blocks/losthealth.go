@@ -42,14 +42,17 @@ func (s *Service) startLossMonitor(g *lifecycle.Group, o *operator) error {
 	if err := o.Variable(work.Variable{Name: "accept-loss", Get: m.acceptedLoss, Set: m.accept}); err != nil {
 		return err
 	}
+
 	w, err := o.Worker(work.WorkerOptions{Name: "lost-data", Notes: m.current})
 	if err != nil {
 		return err
 	}
+
 	stop, err := nodeapi.ServeLostBlocks(s.deps.Server, service, s.node, o.lostPage)
 	if err != nil {
 		return err
 	}
+
 	g.Defer("lost data endpoint", func(context.Context) error { stop(); return nil })
 	s.deps.Telemetry.Health.Warn("lost-data", m.current)
 	when := work.Schedule{Period: maxLossCheckInterval, Prompt: true, Pause: func(took time.Duration) time.Duration {
@@ -71,6 +74,7 @@ func (m *lossMonitor) update(ctx context.Context) error {
 	if err != nil && versions == 0 {
 		return err
 	}
+
 	var warnings []string
 	if versions > 0 {
 		count := fmt.Sprint(versions)
@@ -80,6 +84,7 @@ func (m *lossMonitor) update(ctx context.Context) error {
 		warnings = []string{fmt.Sprintf("data is lost: no replica has all blocks of some object versions (%s). "+
 			"List them with hangar object lost, then restore a backup or upload them again", count)}
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.warnings = warnings
@@ -93,6 +98,7 @@ func (m *lossMonitor) count(ctx context.Context) (versions int, complete bool, e
 			return 0, true, err
 		}
 	}
+
 	seen := map[object.VersionID]bool{}
 	var page nodeapi.LostPage
 	for references := 0; references < maxCountedReferences; references += len(page.References) {
@@ -110,7 +116,8 @@ func (m *lossMonitor) count(ctx context.Context) (versions int, complete bool, e
 // fingerprint identifies the set of missing blocks, so that accepting one loss does not hide the next.
 func (m *lossMonitor) fingerprint() (string, error) {
 	sum := sha256.New()
-	for last := (object.Hash{}); ; {
+	last := (object.Hash{})
+	for {
 		hashes, err := m.store.Inventory.Missing(last, maxListed)
 		if err != nil || len(hashes) == 0 {
 			return hex.EncodeToString(sum.Sum(nil)), err

@@ -17,6 +17,7 @@ func (c *cluster) spreadOver(disks []object.NodeID, all map[object.Hash][]byte, 
 	for _, id := range disks {
 		in.Nodes = append(in.Nodes, layout.Node{ID: id, Zone: "box", Capacity: 1 << 40})
 	}
+
 	a, err := layout.Compute(in)
 	if err != nil {
 		c.t.Fatal(err)
@@ -24,6 +25,7 @@ func (c *cluster) spreadOver(disks []object.NodeID, all map[object.Hash][]byte, 
 	if len(disks) > 2 {
 		a = a.WithPartitionWitnesses(in.Nodes)
 	}
+
 	joint := c.begin(a, dead...)
 	for _, n := range disks {
 		order := nodeapi.Transfer{Epoch: joint.Epoch, Skip: dead}
@@ -37,6 +39,7 @@ func (c *cluster) spreadOver(disks []object.NodeID, all map[object.Hash][]byte, 
 			return err == nil && len(progress.Done) == len(order.Partitions)
 		})
 	}
+
 	for h, plain := range all {
 		c.mustHold(map[object.Hash][]byte{h: plain}, joint.Sets(layout.OfHash(h, bits))[1][:2]...)
 	}
@@ -58,6 +61,7 @@ func TestEveryBlockStaysOnTwoDisks(t *testing.T) {
 	all := written(t, c.Client, 30)
 	c.spreadOver(c.ids[:3], all)
 	c.spreadOver(c.ids, all)
+
 	for disks := c.ids; len(disks) > 2; disks = disks[1:] {
 		c.until("each block is stored twice", func() bool { return c.references(disks) == 2*len(all) })
 		c.stop(disks[0])

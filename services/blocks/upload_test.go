@@ -36,6 +36,7 @@ func TestInterruptedUpload(t *testing.T) {
 			require.NoError(t, err)
 			ctl.set(ringOf(1, id))
 			n, store := start(t, nats, c.lane, ctl, dir), client(t, nats, c.lane, ctl)
+
 			restart := func() {
 				require.NoError(t, n.stop())
 				if c.refused {
@@ -45,7 +46,9 @@ func TestInterruptedUpload(t *testing.T) {
 				}
 				n = start(t, nats, c.lane, ctl, dir)
 			}
-			upload, contents := store.NewUpload(blocktest.Owner()), make(map[object.Hash][]byte)
+
+			upload := store.NewUpload(blocktest.Owner())
+			contents := make(map[object.Hash][]byte)
 			write := func() {
 				plain := blocktest.Random(5000)
 				require.NoError(t, upload.Write(t.Context(), append(store.Buffer(len(plain))[:0], plain...), func(h object.Hash) { contents[h] = plain }))
@@ -54,6 +57,7 @@ func TestInterruptedUpload(t *testing.T) {
 			if c.restart {
 				restart()
 			}
+
 			if c.move {
 				_, err := store.At(id).List(t.Context(), blockapi.Listing{Epoch: 2}) // makes the old node adopt the epoch
 				require.NoError(t, err)
@@ -63,14 +67,17 @@ func TestInterruptedUpload(t *testing.T) {
 				ctl.set(ringOf(2, id))
 				n = start(t, nats, c.lane, ctl, dir)
 			}
+
 			write()
-			if err = upload.Commit(t.Context()); c.refused {
+			err = upload.Commit(t.Context())
+			if c.refused {
 				if !fault.Is(err, fault.Unavailable) {
 					t.Fatalf("Commit after the loss of a staged block: %v", err)
 				}
 				return
 			}
 			require.NoError(t, err)
+
 			restart()
 			for h, want := range contents {
 				if got, err := store.Get(t.Context(), h); err != nil || !bytes.Equal(got, want) {
@@ -106,6 +113,7 @@ func TestReplicasWriteSequentially(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if err := upload.Commit(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -120,31 +128,39 @@ func TestReplicasWriteSequentially(t *testing.T) {
 			t.Errorf("node %s: %d syncs", id, n)
 		}
 	}
+
 	c.stop(spare)
 	if err := os.RemoveAll(first); err != nil {
 		t.Fatal(err)
 	}
+
 	startOn(first + "=lost," + second)
 	c.until("the replaced disk is refilled", func() bool {
 		d, err := c.At(spare).Digests(t.Context(), 0, blockapi.Span{}, blockapi.Digest{})
 		return err == nil && d.Complete
 	})
 	listed := 0
-	for l := (blockapi.Listing{DiskOrder: blockapi.Partitions{0xff}, Bytes: 2000}); ; {
+	l := (blockapi.Listing{DiskOrder: blockapi.Partitions{0xff}, Bytes: 2000})
+
+	for {
 		page, err := c.At(spare).List(t.Context(), l)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, e := range page.Entries {
 			if position[e.Hash] != listed {
 				t.Fatalf("block %d is in place %d", position[e.Hash], listed)
 			}
 			listed++
 		}
-		if l.After = page.Next; l.After == nil {
+
+		l.After = page.Next
+		if l.After == nil {
 			break
 		}
 	}
+
 	if listed != count {
 		t.Errorf("%d of %d blocks are listed", listed, count)
 	}

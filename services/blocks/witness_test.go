@@ -135,6 +135,7 @@ func TestFullReplicaIsReplacedBesideAWitness(t *testing.T) {
 	c.stop(a)
 	c.start(b)
 	joint := c.begin(assignment(spare, b).WithWitness(witness), a)
+
 	c.until("the new node says that it waits", func() bool {
 		done, complaint := c.order(joint, spare)
 		if done {
@@ -142,6 +143,7 @@ func TestFullReplicaIsReplacedBesideAWitness(t *testing.T) {
 		}
 		return complaint != ""
 	})
+
 	c.finish(joint, a)
 	c.mustHold(before, spare, b)
 	c.mustHold(meanwhile, spare, b)
@@ -164,6 +166,7 @@ func TestAWitnessIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(writer.Close)
+
 	all := written(t, writer, 40)
 	c.stop(witness)
 	c.finish(c.begin(assignment(a, b).WithWitness(spare), witness))

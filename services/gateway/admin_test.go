@@ -42,6 +42,7 @@ func askAdmin(t *testing.T, gw *Gateway, command string, as aws.Credentials, pre
 	require.NoError(t, err)
 	hash := sigv4.HashPayload(nil)
 	r.Header.Set("X-Amz-Content-Sha256", hash)
+
 	switch signer := v4.NewSigner(); {
 	case presign:
 		r.URL.RawQuery = "X-Amz-Expires=60"
@@ -53,6 +54,7 @@ func askAdmin(t *testing.T, gw *Gateway, command string, as aws.Credentials, pre
 	case as.AccessKeyID != "":
 		require.NoError(t, signer.SignHTTP(t.Context(), as, r, hash, "s3", "us-east-1", time.Now()))
 	}
+
 	resp, err := http.DefaultClient.Do(r)
 	require.NoError(t, err)
 	return resp
@@ -69,17 +71,20 @@ func TestMinIOAdminAPIAuthorization(t *testing.T) {
 		require.NoError(t, err)
 		return credentialsOf(made)
 	}
+
 	root := make(catalog.Key{Account: &catalog.Account{Owner: true}})
 	limit, err := policy.OfMinIO([]byte(`{"Statement":[{"Effect":"Allow","Action":["s3:*"],"Resource":["arn:aws:s3:::*"]}]}`))
 	require.NoError(t, err)
 	temporary, err := session.Issue(session.Grant{Parent: root.AccessKeyID, Expires: time.Now().Add(time.Hour)}, root.SecretAccessKey)
 	require.NoError(t, err)
+
 	child := make(catalog.Key{Parent: root.AccessKeyID})
 	forged, err := session.Issue(session.Grant{Parent: child.AccessKeyID, Expires: time.Now().Add(time.Hour)}, child.SecretAccessKey)
 	require.NoError(t, err)
 	ended := time.Now().Add(-time.Minute)
 	admin := new(management)
 	gw := c.serveWith(t, func(d *Deps) { d.Management = admin }, "HANGAR_S3_MINIO_ADMIN=true")
+
 	for name, q := range map[string]struct {
 		as      aws.Credentials
 		presign bool
@@ -115,12 +120,14 @@ func TestTrace(t *testing.T) {
 	require.NoError(t, err)
 	root, _, err := store.CreateKey(t.Context(), catalog.Key{Account: &catalog.Account{Owner: true}})
 	require.NoError(t, err)
+
 	gw := c.serveWith(t, func(*Deps) {}, "HANGAR_S3_MINIO_ADMIN=true")
 	resp := askAdmin(t, gw, "trace?s3=true&err=false", credentialsOf(root), false)
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		t.Fatal(resp.Status)
 	}
+
 	_, err = c.client("http://"+gw.Addr().String(), http.DefaultClient).HeadBucket(t.Context(), &sdk.HeadBucketInput{Bucket: aws.String("photos")})
 	require.NoError(t, err)
 	line, err := bufio.NewReader(resp.Body).ReadString('\n')

@@ -13,6 +13,7 @@ func (g *Gateway) withClockGuard(c objects.Config) objects.Config {
 	if clock == nil {
 		return c
 	}
+
 	c.Now, c.Confirm, c.Confirmed = clock.Now, clock.Confirm, clock.Confirmed
 	c.MayWrite = func(id object.BucketID) error {
 		if b := g.deps.View().Bucket(id); b != nil && (b.ObjectLock != nil || expiry.Objects(b.Lifecycle)) {

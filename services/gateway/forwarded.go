@@ -23,7 +23,9 @@ type forwarding struct {
 // start generates the secret that signs forwarded requests, and returns the TLS configuration of
 // the S3 port. conf is nil for plain HTTP.
 func (f *forwarding) start(conf *tls.Config) *tls.Config {
-	if f.secret, f.tls = forward.NewSecret(), conf != nil; conf == nil {
+	f.secret = forward.NewSecret()
+	f.tls = conf != nil
+	if conf == nil {
 		return nil
 	}
 	return f.secret.ServerTLS(conf)
@@ -78,7 +80,9 @@ func (e forwardedEdge) restoreClient(r *httpd.Request) bool {
 	}
 	client, ok := e.secret.Verify(value, r.Method, r.RawPath+"?"+r.RawQuery)
 	if ok {
-		r.Remote, r.TLS, r.TLSVersion = netip.AddrPortFrom(client.Addr, 0), client.Secure, client.TLSVersion
+		r.Remote = netip.AddrPortFrom(client.Addr, 0)
+		r.TLS = client.Secure
+		r.TLSVersion = client.TLSVersion
 	}
 	return ok
 }

@@ -68,6 +68,7 @@ func (h heldEdge) await(ctx context.Context) bool {
 	default:
 		return false
 	}
+
 	select {
 	case <-h.open:
 		return true
@@ -86,10 +87,12 @@ func (g *Gateway) servePrivate(ctx context.Context, group *lifecycle.Group, api 
 	if g.deps.Hold == nil {
 		return nil
 	}
+
 	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("private S3 address: %w", err)
 	}
+
 	g.private = ln.Addr()
 	server := httpd.New(httpd.Config{StallTimeout: g.cfg.StallTimeout, Grace: g.cfg.Grace}, api, g.deps.Telemetry.Logger)
 	group.Go("private S3 API", func(ctx context.Context) error {

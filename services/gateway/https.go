@@ -17,6 +17,7 @@ func (g *Gateway) manageCertificates(ctx context.Context, group *lifecycle.Group
 	if len(g.cfg.ACME.Names()) == 0 {
 		return files
 	}
+
 	t := g.deps.Telemetry
 	methods := []string{acmecert.TLSALPN01}
 	var challenges net.Listener
@@ -28,6 +29,7 @@ func (g *Gateway) manageCertificates(ctx context.Context, group *lifecycle.Group
 			t.Logger.WarnContext(ctx, "cannot listen on HANGAR_ACME_HTTP_ADDR, so certificates need port 443 of the domain to lead to HANGAR_S3_ADDR or HANGAR_WEB_ADDR", "error", err)
 		}
 	}
+
 	m := acmecert.New(acmecert.Options{
 		Config: g.cfg.ACME, Rows: g.deps.Rows, Keys: g.keys, Methods: methods, Log: t.Logger, Now: g.deps.Now,
 		Supported: func() error { return g.deps.View().Cluster.Require(feature.Replicas, "HANGAR_TLS_DOMAIN") },
@@ -35,6 +37,7 @@ func (g *Gateway) manageCertificates(ctx context.Context, group *lifecycle.Group
 	if challenges != nil {
 		group.Go("ACME challenges", func(ctx context.Context) error { return m.ServeChallenges(ctx, challenges) })
 	}
+
 	group.Go("certificates", m.Run)
 	t.Health.Warn("https", m.Warnings)
 	seen.add(m.Collectors()...)

@@ -35,10 +35,12 @@ func (g *Gateway) minioMetrics(ctx context.Context, r *httpd.Request) *httpd.Res
 	if g.cfg.MinIOMetrics != metricsPublic && !g.mayScrape(view, r.Header("Authorization")) {
 		return &httpd.Response{Status: http.StatusForbidden, Body: []byte("Prometheus needs the bearer token of an administrator: mc admin prometheus generate ALIAS prints one.\n")}
 	}
+
 	families, err := g.minioFamilies(ctx, strings.TrimPrefix(r.RawPath, metricsPath), view, view.Buckets())
 	if err == nil && families == nil {
 		return &httpd.Response{Status: http.StatusNotFound}
 	}
+
 	var text []byte
 	if err == nil {
 		text, err = miniometrics.Text(families)
@@ -47,6 +49,7 @@ func (g *Gateway) minioMetrics(ctx context.Context, r *httpd.Request) *httpd.Res
 		g.deps.Telemetry.Logger.WarnContext(ctx, "cannot serve MinIO's metrics", "error", err)
 		return &httpd.Response{Status: http.StatusServiceUnavailable}
 	}
+
 	answer := &httpd.Response{Status: http.StatusOK, Body: text}
 	answer.Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	return answer
@@ -58,6 +61,7 @@ func (g *Gateway) mayScrape(view *control.View, header string) bool {
 	if !ok {
 		return false
 	}
+
 	var claims jwt.RegisteredClaims
 	_, err := jwt.ParseWithClaims(raw, &claims, func(*jwt.Token) (any, error) {
 		key, principal := view.UsableKey(claims.Subject, g.deps.Now())
@@ -87,6 +91,7 @@ func (g *Gateway) minioFamilies(ctx context.Context, page string, view *control.
 	if !v3 && page != "cluster" && page != "node" && page != "bucket" {
 		return nil, nil
 	}
+
 	held := make([]miniometrics.Bucket, 0, len(buckets))
 	store := g.store.Load()
 	for _, b := range buckets {
@@ -97,6 +102,7 @@ func (g *Gateway) minioFamilies(ctx context.Context, page string, view *control.
 		}
 		held = append(held, miniometrics.Bucket{Name: name, Objects: used.Objects, Bytes: used.Bytes})
 	}
+
 	if page == "bucket" {
 		return miniometrics.Buckets(held), nil
 	}

@@ -22,6 +22,7 @@ func TestMetricsAsMinIO(t *testing.T) {
 	require.NoError(t, err)
 	other, _, err := store.CreateKey(t.Context(), catalog.Key{ID: "prometheus", Secret: "minio123", Name: "another"})
 	require.NoError(t, err)
+
 	owner, _, err := store.CreateKey(t.Context(), catalog.Key{Account: &catalog.Account{Owner: true}})
 	require.NoError(t, err)
 	signed := func(secret, subject, issuer string, ends time.Duration) string {
@@ -29,6 +30,7 @@ func TestMetricsAsMinIO(t *testing.T) {
 		require.NoError(t, err)
 		return token
 	}
+
 	read := func(g *Gateway, page, token string) (int, string) {
 		t.Helper()
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+g.Addr().String()+"/minio/v2/metrics/"+page, nil)
@@ -43,6 +45,7 @@ func TestMetricsAsMinIO(t *testing.T) {
 		require.NoError(t, err)
 		return resp.StatusCode, string(body)
 	}
+
 	guarded := c.serve(t, "HANGAR_S3_MINIO_METRICS=jwt")
 	require.NoError(t, put(t.Context(), c.client("http://"+guarded.Addr().String(), http.DefaultClient), "cat.jpg", 1000))
 	for name, token := range map[string]string{
@@ -54,6 +57,7 @@ func TestMetricsAsMinIO(t *testing.T) {
 			t.Errorf("%s: %d %s", name, status, body)
 		}
 	}
+
 	mine := signed(owner.Secret, owner.ID, "prometheus", time.Hour)
 	for page, wants := range map[string]string{
 		"bucket":  `minio_bucket_usage_total_bytes{bucket="photos"} 1000`,
@@ -64,6 +68,7 @@ func TestMetricsAsMinIO(t *testing.T) {
 			t.Errorf("%s: %d %s", page, status, body)
 		}
 	}
+
 	if status, body := read(guarded, "bucket", signed(other.Secret, other.ID, "prometheus", time.Hour)); status != http.StatusForbidden {
 		t.Errorf("a key without rights: %d %s", status, body)
 	}

@@ -30,6 +30,7 @@ func (g *Gateway) startRequestLogs(group *lifecycle.Group, api *s3.API, seen *me
 	if g.deps.Conn == nil {
 		return nil
 	}
+
 	stop, err := activity.Serve(g.deps.Conn, g.deps.Conn.Node(), &g.requests.Denials, &g.requests.Keys)
 	if err == nil {
 		group.Defer("activity queries", func(context.Context) error { stop(); return nil })

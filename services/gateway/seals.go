@@ -49,6 +49,7 @@ func (g *Gateway) missingKeys() (warnings []string) {
 			needed = append(needed, *id)
 		}
 	}
+
 	for _, e := range ring.Stored().Keys {
 		needed = append(needed, e.ID)
 	}
@@ -60,6 +61,7 @@ func (g *Gateway) missingKeys() (warnings []string) {
 			warnings = append(warnings, w)
 		}
 	}
+
 	if n := len(v.Refused()); n > 0 {
 		warnings = append(warnings, fmt.Sprintf("%d records of the control state are forged or outdated, and are ignored: see hangar seal status", n))
 	}

@@ -28,6 +28,7 @@ func (g *Gateway) serveSites(ctx context.Context, group *lifecycle.Group, conf *
 	if g.cfg.WebAddr == "" {
 		return nil
 	}
+
 	t := g.deps.Telemetry
 	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", g.cfg.WebAddr)
 	if _, port, _ := net.SplitHostPort(g.cfg.WebAddr); neterr.IsAddrInUse(err) && port == UsualWebPort {
@@ -37,6 +38,7 @@ func (g *Gateway) serveSites(ctx context.Context, group *lifecycle.Group, conf *
 	if err != nil {
 		return fmt.Errorf("HANGAR_WEB_ADDR: %w", err)
 	}
+
 	seen := newMetrics(t.Registry, "web")
 	sites := site.New(site.Options{Options: g.apiOptions(seen), Objects: objects, RootDomain: g.cfg.WebRootDomain})
 	server := httpd.New(httpd.Config{MaxRequests: g.cfg.MaxRequests, StallTimeout: g.cfg.StallTimeout, Grace: g.cfg.Grace, TLS: conf}, sites, t.Logger)
@@ -68,6 +70,7 @@ func (e edge) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if e.g.isMinIOHealth(r) {
 		return e.g.minioHealth(ctx, r)
 	}
+
 	if e.g.isMinIOMetrics(r) {
 		if e.g.cfg.MinIOMetrics == metricsPublic {
 			if _, err := r.Admit(ctx, ""); err != nil {
@@ -76,6 +79,7 @@ func (e edge) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 		}
 		return e.g.minioMetrics(ctx, r)
 	}
+
 	if e.admin != nil && minioadmin.Asked(r) {
 		return e.admin.Serve(ctx, r)
 	}

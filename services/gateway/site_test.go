@@ -48,6 +48,7 @@ func (c *cluster) serveWith(t *testing.T, change func(*Deps), environ ...string)
 	require.NoError(t, mirror.WaitSynced(t.Context()))
 	tel, err := telemetry.New(t.Context(), telemetry.Config{LogLevel: slog.LevelError}, "gateway", "test")
 	require.NoError(t, err)
+
 	var cfg Config
 	defaults(t, &cfg, append(environ, "HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=127.0.0.1:0")...)
 	deps := Deps{Rows: metatest.NewItems(), Blocks: blocktest.NewStore(),
@@ -55,6 +56,7 @@ func (c *cluster) serveWith(t *testing.T, change func(*Deps), environ ...string)
 	change(&deps)
 	gw, err := New(cfg, deps)
 	require.NoError(t, err)
+
 	run(t, gw.Run)
 	<-gw.Ready()
 	return gw
@@ -84,10 +86,12 @@ func TestSites(t *testing.T) {
 		_, err := s3.PutObject(t.Context(), &sdk.PutObjectInput{Bucket: aws.String("blog.example.org"), Key: &key, Body: strings.NewReader(body), ContentType: aws.String("text/x-test")})
 		require.NoError(t, err)
 	}
+
 	_, err := s3.PutObject(t.Context(), &sdk.PutObjectInput{Bucket: aws.String("blog.example.org"), Key: aws.String("sent"), WebsiteRedirectLocation: aws.String("/posts/")})
 	require.NoError(t, err)
 	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	t.Cleanup(client.CloseIdleConnections)
+
 	for _, v := range []struct {
 		method, host, path string
 		status             int
@@ -122,6 +126,7 @@ func TestSites(t *testing.T) {
 			t.Errorf("%s %s%s: %s to %q: %s", v.method, v.host, v.path, resp.Status, resp.Header.Get("Location"), body)
 		}
 	}
+
 	// The S3 API still refuses anonymous reads, and conditional requests work as in S3.
 	resp, err := client.Get("http://" + gw.Addr().String() + "/blog.example.org/index.html")
 	require.NoError(t, err)
@@ -129,12 +134,14 @@ func TestSites(t *testing.T) {
 	if resp.StatusCode != http.StatusForbidden {
 		t.Errorf("S3 without a signature: %s", resp.Status)
 	}
+
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+gw.WebAddr().String()+"/", nil)
 	require.NoError(t, err)
 	r.Host = "blog.example.org"
 	r.Header.Set("Range", "bytes=1-2")
 	resp, err = client.Do(r)
 	require.NoError(t, err)
+
 	part, err := io.ReadAll(resp.Body)
 	resp.Body.Close()
 	require.NoError(t, err)
@@ -167,6 +174,7 @@ func newProvider(t *testing.T) *provider {
 		e := big.NewInt(int64(key.E)).Bytes()
 		fmt.Fprintf(w, `{"keys":[{"kty":"RSA","alg":"RS256","use":"sig","kid":"1","n":%q,"e":%q}]}`, encode(key.N.Bytes()), encode(e))
 	})
+
 	p.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if away := p.away.Load(); away != nil && strings.HasPrefix(r.URL.Path, *away) {
 			http.Error(w, "later", http.StatusBadGateway)
@@ -204,17 +212,20 @@ func TestTemporaryCredentials(t *testing.T) {
 		_, err := client.ListObjectsV2(t.Context(), &sdk.ListObjectsV2Input{Bucket: aws.String("photos")})
 		return err
 	}
+
 	me, err := tokens.GetCallerIdentity(t.Context(), nil)
 	require.NoError(t, err)
 	if *me.UserId != c.key.ID {
 		t.Errorf("the caller is %+v", me)
 	}
+
 	session, err := tokens.GetSessionToken(t.Context(), nil)
 	require.NoError(t, err)
 	require.NoError(t, list(session.Credentials.AccessKeyId, session.Credentials.SecretAccessKey, session.Credentials.SessionToken))
 	if left := time.Until(*session.Credentials.Expiration); left > 12*time.Hour || left < 12*time.Hour-time.Minute {
 		t.Errorf("without a duration it ends in %s", left)
 	}
+
 	role, err := tokens.AssumeRole(t.Context(), &sts.AssumeRoleInput{RoleArn: aws.String("arn:aws:iam::000000000000:role/any"), RoleSessionName: aws.String("build"), DurationSeconds: aws.Int32(900),
 		Policy: aws.String(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:GetObject","Resource":"*"}]}`)})
 	require.NoError(t, err)
@@ -224,6 +235,7 @@ func TestTemporaryCredentials(t *testing.T) {
 	if err := list(role.Credentials.AccessKeyId, role.Credentials.SecretAccessKey, role.Credentials.SessionToken); err == nil || !strings.Contains(err.Error(), "AccessDenied") {
 		t.Errorf("a session that may only read objects lists them: %v", err)
 	}
+
 	hour := time.Now().Add(time.Hour).Unix()
 	in := func(token string) (*sts.AssumeRoleWithWebIdentityOutput, error) {
 		return tokens.AssumeRoleWithWebIdentity(context.WithoutCancel(t.Context()), &sts.AssumeRoleWithWebIdentityInput{
@@ -231,6 +243,7 @@ func TestTemporaryCredentials(t *testing.T) {
 	}
 	ann, err := in(idp.token(t, map[string]any{"aud": "hangar", "exp": hour, "policy": []string{"other", c.key.Name}}))
 	require.NoError(t, err)
+
 	require.NoError(t, list(ann.Credentials.AccessKeyId, ann.Credentials.SecretAccessKey, ann.Credentials.SessionToken))
 	for want, token := range map[string]string{
 		"ExpiredTokenException": idp.token(t, map[string]any{"aud": "hangar", "exp": time.Now().Add(-time.Hour).Unix(), "policy": c.key.Name}),
@@ -241,6 +254,7 @@ func TestTemporaryCredentials(t *testing.T) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
+
 	// An empty policy claim in the identity token does not match an access key with an empty name.
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
 	require.NoError(t, err)

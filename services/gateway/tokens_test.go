@@ -23,6 +23,7 @@ func ask(t *testing.T, endpoint string, parameters url.Values, inAddress bool, s
 	if inAddress {
 		body, target = "", target+"?"+body
 	}
+
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, target, strings.NewReader(body))
 	require.NoError(t, err)
 	if !inAddress {
@@ -31,9 +32,11 @@ func ask(t *testing.T, endpoint string, parameters url.Values, inAddress bool, s
 	if sign != nil {
 		sign(r, body)
 	}
+
 	resp, err := http.DefaultClient.Do(r)
 	require.NoError(t, err)
 	defer resp.Body.Close()
+
 	b, err := io.ReadAll(resp.Body)
 	require.NoError(t, err)
 	return resp.StatusCode, string(b)
@@ -53,6 +56,7 @@ func TestTokensForMinIOsClients(t *testing.T) {
 	role := url.Values{"Action": {"AssumeRole"}, "Version": week["Version"], "DurationSeconds": week["DurationSeconds"]}
 	person := url.Values{"Action": {"AssumeRoleWithWebIdentity"}, "Version": week["Version"], "DurationSeconds": week["DurationSeconds"],
 		"WebIdentityToken": {idp.token(t, map[string]any{"aud": "hangar", "exp": time.Now().Add(time.Hour).Unix(), "policy": c.key.Name})}}
+
 	for _, inAddress := range []bool{false, true} {
 		for _, q := range []struct {
 			parameters url.Values
@@ -69,6 +73,7 @@ func TestTokensForMinIOsClients(t *testing.T) {
 			}
 		}
 	}
+
 	role.Set("DurationSeconds", "899")
 	if status, answer := ask(t, endpoint, role, false, sign); status != http.StatusBadRequest || !strings.Contains(answer, "ValidationError") {
 		t.Errorf("less than a quarter of an hour: %d %s", status, answer)

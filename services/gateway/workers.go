@@ -45,6 +45,7 @@ func (g *Gateway) openWorkers() (w workers, err error) {
 	if w.reencryption, err = w.Worker(work.WorkerOptions{Name: "reencryption"}); err != nil {
 		return w, err
 	}
+
 	w.sweep, err = w.Task(work.TaskOptions{
 		WorkerOptions: work.WorkerOptions{Name: "block-lists", Tranquility: "10"}, Interval: work.Daily, Step: (&sweeper{g: g}).step,
 	})
@@ -93,8 +94,11 @@ func (s *sweeper) step(ctx context.Context, cursor []byte) (work.Step, error) {
 				return work.Step{Done: true, Progress: "left to gateway " + holder.String()}, nil
 			}
 		}
-		s.buckets, s.next, s.after = s.g.deps.View().BucketIDs(), 0, ""
+		s.buckets = s.g.deps.View().BucketIDs()
+		s.next = 0
+		s.after = ""
 	}
+
 	if s.next == len(s.buckets) {
 		return work.Step{Done: true, Progress: "100 %"}, nil
 	}
@@ -103,7 +107,9 @@ func (s *sweeper) step(ctx context.Context, cursor []byte) (work.Step, error) {
 		// Retries could fail forever on a corrupt row, so the rest of the bucket waits for the next run.
 		s.g.workers.sweep.Result(fmt.Errorf("bucket %s: %w", s.buckets[s.next], err))
 	}
-	if s.after = after; !more {
+
+	s.after = after
+	if !more {
 		s.next, s.after = s.next+1, ""
 	}
 	return work.Step{Cursor: []byte("running"), Progress: fmt.Sprintf("%d %%", 100*s.next/len(s.buckets))}, nil

@@ -29,6 +29,7 @@ func (c *cluster) startGateway(t *testing.T) *Gateway {
 	require.NoError(t, mirror.WaitSynced(t.Context()))
 	tel, err := telemetry.New(t.Context(), telemetry.Config{LogLevel: slog.LevelError}, "gateway", "test")
 	require.NoError(t, err)
+
 	var cfg Config
 	defaults(t, &cfg, "HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=")
 	gw, err := New(cfg, Deps{
@@ -36,6 +37,7 @@ func (c *cluster) startGateway(t *testing.T) *Gateway {
 		View: mirror.View, Await: mirror.WaitRevision, Fresh: mirror.Fresh, Telemetry: tel,
 	})
 	require.NoError(t, err)
+
 	run(t, gw.Run)
 	<-gw.Ready()
 	return gw
@@ -73,11 +75,13 @@ func TestSweepCoversAllPagesAndSkipsACorruptBucket(t *testing.T) {
 	require.NoError(t, err)
 	_, _, err = store.CreateBucket(t.Context(), control.NewBucket{Name: "videos"})
 	require.NoError(t, err)
+
 	gw := c.startGateway(t)
 	require.NoError(t, gw.workers.SetVariable(t.Context(), "block-lists-tranquility", "0"))
 	rows, buckets := gw.deps.Rows, gw.deps.View().BucketIDs()
 	_, err = rows.Put(t.Context(), record.ManifestKey(buckets[0], object.NewManifestID(), 0), &metaapi.Value{Head: []byte{0xFF}})
 	require.NoError(t, err)
+
 	putOrphans(t, rows, buckets[1], 501) // a page has 500 rows
 	if status := sweep(t, gw); status.Errors != 1 || status.Progress != "100 %" || hasBlockLists(t, rows, buckets[1]) {
 		t.Errorf("after the sweep: %+v; orphans left: %t", status, hasBlockLists(t, rows, buckets[1]))
@@ -94,10 +98,12 @@ func TestOnlyTheOldestGatewaySweeps(t *testing.T) {
 		require.NoError(t, err)
 		return stop
 	}
+
 	older := object.NewNodeID()
 	announce(nodeapi.Node{ID: object.NewNodeID(), Started: time.Unix(1, 0), RequestsOnly: true})
 	stopOlder := announce(nodeapi.Node{ID: older, Started: time.Unix(2, 0)})
 	announce(nodeapi.Node{ID: c.conn.Node(), Started: time.Unix(3, 0)})
+
 	// On an overloaded machine, the newer gateway can fail to discover the older gateway, and then
 	// both run the sweep.
 	require.Until(t, "the sweep is left to the older gateway", func() bool {
@@ -107,6 +113,7 @@ func TestOnlyTheOldestGatewaySweeps(t *testing.T) {
 	if !hasBlockLists(t, rows, bucket) {
 		t.Error("the newer gateway has swept")
 	}
+
 	require.NoError(t, stopOlder())
 	if status := sweep(t, gw); hasBlockLists(t, rows, bucket) {
 		t.Errorf("the oldest eligible gateway has not swept: %+v", status)
@@ -123,12 +130,14 @@ func TestWorkersOfAGatewayProcess(t *testing.T) {
 			cfg.Process.Telemetry.OpsAddr = ""
 			run(t, func(ctx context.Context) error { return RunProcess(ctx, cfg, "v1.2.3") })
 			var nodes []nodeapi.Node
+
 			require.Until(t, "the gateway is listed", func() bool {
 				var err error
 				nodes, _, err = nodeapi.List(t.Context(), c.conn.NATS(), nodeapi.Quiet)
 				require.NoError(t, err)
 				return len(nodes) > 0
 			}, require.Within(2*time.Minute))
+
 			if nodes[0].RequestsOnly != (want == nil) {
 				t.Errorf("announced %+v", nodes[0])
 			}

@@ -28,12 +28,14 @@ func TestTombstonesFromTheFuture(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c := newControl()
 	ring := ringOf(1, node)
 	c.set(ring)
 	r := run(t, nats, c, cfg)
 	clock := register.NewClock(register.NewNode(), func() time.Time { return time.Now().AddDate(1, 0, 0) })
 	wrong := metaclient.New(rpctest.Connect(t, nats, rpc.Options{}), metatest.NewRings(ring), clock, metaclient.Options{})
+
 	for i := range 20 {
 		for _, v := range []*metaapi.Value{{Count: 1}, nil} {
 			if _, err := wrong.Put(t.Context(), key(fmt.Sprint(i)), v); err != nil {
@@ -41,6 +43,7 @@ func TestTombstonesFromTheFuture(t *testing.T) {
 			}
 		}
 	}
+
 	require.Eventually(t, "20 dropped tombstones", func() error {
 		got := metric(t, r, "hangar_meta_forgotten_rows_total")
 		return require.That(got == 20, "got %v", got)
@@ -60,11 +63,13 @@ func TestAbsentNodeIsReported(t *testing.T) {
 	if err := c.running[2].stop(); err != nil {
 		t.Fatal(err)
 	}
+
 	const rows = 1500
 	each(t, rows, func(ctx context.Context, k metaapi.RowKey, _ int) error {
 		_, err := c.rows.Put(ctx, k, nil)
 		return err
 	})
+
 	await := func(what string, is func(string) bool) {
 		t.Helper()
 		require.Eventually(t, what, func() error {
@@ -72,6 +77,7 @@ func TestAbsentNodeIsReported(t *testing.T) {
 			return require.That(is(warnings), "the warnings are %q", warnings)
 		})
 	}
+
 	await("a node is away", func(s string) bool { return strings.Contains(s, "layout remove "+c.nodes[2].String()) })
 	c.start(t, 2)
 	await("it is back", func(s string) bool { return s == "" })

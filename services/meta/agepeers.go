@@ -90,10 +90,12 @@ func (o *agePeers) start(g *lifecycle.Group, known func() nodeapi.Age) (alone bo
 	if o == nil {
 		return false, nil
 	}
+
 	stop, err := o.deps.Server.Handle(agesSubject, o.ages.handleQuestion)
 	if err != nil {
 		return false, err
 	}
+
 	g.Defer("ages", func(context.Context) error { stop(); return nil })
 	for logged := false; ; logged = true {
 		nodes := o.nodes()
@@ -153,13 +155,15 @@ func (o *agePeers) ask(ctx context.Context, nodes []object.NodeID) (heard int, o
 	if err != nil || len(nodes) == 0 {
 		return 0, nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, agesTimeout)
 	defer cancel()
 	// The error is ignored: a missing answer is no evidence of a rollback.
 	_ = o.deps.Caller.Gather(ctx, rpc.Target{Subject: agesSubject, Nodes: nodes}, rpc.Message{Head: head}, func(a rpc.Answer) bool {
 		var w rollback.Message
 		if a.Err == nil && json.Unmarshal(a.Head, &w) == nil && w.Node == a.From {
-			if heard++; o.ages.memory.Observe(w) {
+			heard++
+			if o.ages.memory.Observe(w) {
 				old = append(old, w.Node)
 			}
 		}
@@ -176,14 +180,18 @@ func (o *agePeers) exchange(ctx context.Context) (alone bool) {
 	if o == nil {
 		return false
 	}
+
 	nodes := o.nodes()
-	if o.agreed = nil; o.deps.Stirred != nil {
+	o.agreed = nil
+	if o.deps.Stirred != nil {
 		o.agreed = o.snapshot()
 	}
+
 	answers, old := o.ask(ctx, nodes)
 	if answers < len(nodes) || len(old) > 0 {
 		o.agreed = nil
 	}
+
 	dir := filepath.Dir(o.ages.folder)
 	if heard := o.ages.memory.Retain(nodes); len(heard) > 0 && (!maps.Equal(heard, o.persisted) || !datadir.HasHeard(dir)) {
 		if datadir.WriteHeard(dir, heard) == nil { // a failed write is tried again at the next exchange

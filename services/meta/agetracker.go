@@ -57,10 +57,12 @@ func openAgeTracker(v *control.View, node object.NodeID, folder string) (*ageTra
 	if err != nil {
 		return nil, err
 	}
+
 	p := &ageTracker{folder: folder, node: node, startAge: nodeapi.Age(read)}
 	if restored {
 		p.startAge = nodeapi.RestoredAge(time.Now())
 	}
+
 	known := v.Age(node)
 	member := v.Layout != nil && slices.Contains(v.Layout.Meta.Nodes, node)
 	if member && !restored && p.startAge.Before(known) {
@@ -70,6 +72,7 @@ func openAgeTracker(v *control.View, node object.NodeID, folder string) (*ageTra
 		}
 		return nil, p.rollbackError("the control state", known)
 	}
+
 	p.startAge = max(p.startAge, known)
 	heard, err := datadir.ReadHeard[nodeapi.Age](filepath.Dir(folder))
 	if err != nil {
@@ -152,6 +155,7 @@ func (p *ageTracker) start(g *lifecycle.Group, jobs *work.Set, changes func() ui
 			return err
 		}
 	}
+
 	g.Go("age", func(ctx context.Context) error {
 		var last time.Time // wall clock time, which jumps when a machine resumes from a snapshot
 		alone := true
@@ -159,6 +163,7 @@ func (p *ageTracker) start(g *lifecycle.Group, jobs *work.Set, changes func() ui
 			if err := p.check(known()); err != nil {
 				return work.Fatal(err)
 			}
+
 			soon := !p.hasRunAge() && (!alone || p.askedByPeer.Load())
 			if !soon && time.Since(last).Abs() < p.peers.ageStep() {
 				return nil
@@ -168,6 +173,7 @@ func (p *ageTracker) start(g *lifecycle.Group, jobs *work.Set, changes func() ui
 				p.skippedSteps++ // count the step as skipped, as if the rows had not changed
 				return nil
 			}
+
 			p.askedByPeer.Store(false)
 			last = time.Now().Round(0)
 			if !alone {

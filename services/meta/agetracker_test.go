@@ -46,6 +46,7 @@ func TestRolledBackNodeRefusesToStart(t *testing.T) {
 			if err := os.Mkdir(folder, 0o700); err != nil {
 				t.Fatal(err)
 			}
+
 			err := error(nil)
 			if c.damaged {
 				err = os.WriteFile(datadir.AgeFileIn(folder), []byte("?"), 0o600)
@@ -58,6 +59,7 @@ func TestRolledBackNodeRefusesToStart(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		v := &control.View{Layout: &catalog.Layout{Meta: layout.Ring{Nodes: []object.NodeID{other}}}, Ages: &catalog.Ages{Nodes: map[string]nodeapi.Age{}}}
 		if c.member {
 			v.Layout.Meta.Nodes = append(v.Layout.Meta.Nodes, node)
@@ -65,6 +67,7 @@ func TestRolledBackNodeRefusesToStart(t *testing.T) {
 		if c.known > 0 {
 			v.Ages.Nodes[node.String()] = c.known
 		}
+
 		p, err := openAgeTracker(v, node, folder)
 		if refused := fault.Is(err, fault.Precondition); refused != c.refused || !refused && err != nil {
 			t.Errorf("%s: %v", c.what, err)
@@ -100,7 +103,8 @@ func TestAgeFollowsChanges(t *testing.T) {
 		{what: "the file is removed", removed: true, grown: 8},
 		{what: "nothing after that", grown: 8},
 	} {
-		if changes += c.changes; c.removed {
+		changes += c.changes
+		if c.removed {
 			if err := os.Remove(datadir.AgeFileIn(folder)); err != nil {
 				t.Fatal(err)
 			}
@@ -108,6 +112,7 @@ func TestAgeFollowsChanges(t *testing.T) {
 		if err := p.step(); err != nil {
 			t.Fatal(err)
 		}
+
 		kept, _, err := datadir.ReadAge(folder)
 		if is := nodeapi.Age(p.age.Load()); err != nil || nodeapi.Age(kept) != is || is>>16 != run(3+c.grown)>>16 {
 			t.Errorf("step %d, %s: it has grown by %d, and %d is kept, %v", i, c.what, is>>16-run(3)>>16, kept>>16, err)

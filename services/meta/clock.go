@@ -15,6 +15,7 @@ func (s *Service) persistClock(g *lifecycle.Group, set *work.Set) error {
 	if clock == nil {
 		return nil
 	}
+
 	clock.Save()
 	g.Defer("clock", func(context.Context) error { clock.Save(); return nil })
 	// The variable never holds a date: its stored value is set again at each start.

@@ -111,6 +111,7 @@ func (m *corruptionRepairer) warnings() []string {
 			last = d.Found
 		}
 	}
+
 	if len(files) == 0 {
 		return nil
 	}
@@ -126,6 +127,7 @@ func (m *corruptionRepairer) repair(ctx context.Context) error {
 	if len(lost) == 0 {
 		return nil
 	}
+
 	for _, d := range lost {
 		if !overlapsPrefix(&d, record.RowPrefix()) {
 			continue
@@ -138,26 +140,31 @@ func (m *corruptionRepairer) repair(ctx context.Context) error {
 			return fmt.Errorf("restoring the rows of a corrupt table file: %w", err)
 		}
 	}
+
 	m.rows.Uncounted(true)
 	if err := m.checkpoint(); err != nil {
 		return err
 	}
+
 	for _, d := range lost {
 		if err := m.store.Forget(d); err != nil {
 			return err
 		}
 	}
+
 	for _, what := range []table.Derived{table.Digests, table.Sums} {
 		if _, err := m.rows.RecountIn(ctx, m.store.ViewRest, what, m.work.Rest); err != nil {
 			return err
 		}
 	}
+
 	m.rows.InvalidateListIndex() // before the damage is marked as repaired
 	for _, d := range lost {
 		if err := m.store.Mended(d); err != nil {
 			return err
 		}
 	}
+
 	m.rows.Uncounted(false)
 	m.rows.InvalidateListIndex() // all rows are readable now, so the rebuild can succeed
 	return m.rows.Total(ctx, m.work.Rest)

@@ -23,6 +23,7 @@ func damage(t *testing.T, cfg meta.Config, at float64) {
 	if err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
 	}
+
 	var largest string
 	var size int64
 	for _, path := range tables {
@@ -30,21 +31,25 @@ func damage(t *testing.T, cfg meta.Config, at float64) {
 			largest, size = path, info.Size()
 		}
 	}
+
 	if at == 0 {
 		if err := os.Truncate(largest, size/2); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
+
 	f, err := os.OpenFile(largest, os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	noise := make([]byte, 64)
 	for i := range noise {
 		noise[i] = byte(0xa5 + 31*i)
 	}
+
 	if _, err := f.WriteAt(noise, int64(at*float64(size))); err != nil {
 		t.Fatal(err)
 	}
@@ -77,15 +82,18 @@ func TestCorruptNodeIsRepaired(t *testing.T) {
 			return err
 		})
 	}
+
 	for i, at := range []float64{0.8, 0, 0.3} {
 		if err := c.running[i].stop(); err != nil {
 			t.Fatal(err)
 		}
+
 		damage(t, c.configs[i], at)
 		c.start(t, i)
 		if lost := metric(t, c.running[i], "hangar_meta_lost_ranges"); lost == 0 && at != 0.3 {
 			t.Errorf("node %d does not tell of its damage", i)
 		}
+
 		check()
 		require.Eventually(t, fmt.Sprintf("node %d is repaired", i), func() error {
 			lost := metric(t, c.running[i], "hangar_meta_lost_ranges")
@@ -106,6 +114,7 @@ func TestSingleReplicaRefusesReadsOfLostRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	control.set(ringOf(1, node))
 	r := run(t, nats, control, cfg)
 	rows := client(t, nats, control)
@@ -113,6 +122,7 @@ func TestSingleReplicaRefusesReadsOfLostRows(t *testing.T) {
 	if err := r.stop(); err != nil {
 		t.Fatal(err)
 	}
+
 	damage(t, cfg, 0.8)
 	r = run(t, nats, control, cfg)
 	lost := 0
@@ -127,6 +137,7 @@ func TestSingleReplicaRefusesReadsOfLostRows(t *testing.T) {
 	if lost == 0 || lost > 60 {
 		t.Errorf("%d of %d rows are refused", lost, n)
 	}
+
 	t.Logf("%d rows are refused", lost)
 	if w := r.telemetry.Health.Check(t.Context()).Warnings["meta"]; len(w) != 1 {
 		t.Errorf("warnings %v", w)

@@ -35,10 +35,12 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 			blockrpc.Release(ctx, s.deps.Caller, process.Rings{Mirror: s.deps.Control}.HintsTogether(), all...)
 		},
 	}
+
 	clock := s.deps.Clock
 	if clock != nil {
 		e.Versions.Now, e.Versions.Confirm = clock.Now, clock.Confirm
 	}
+
 	return n.set.Task(work.TaskOptions{
 		WorkerOptions: work.WorkerOptions{Name: "expiry", Tranquility: restful, Notes: func() []string {
 			return []string{fmt.Sprintf("since the start: %d objects checked, %d of them expired or lost old versions, %d are locked",

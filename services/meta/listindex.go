@@ -49,18 +49,21 @@ func (r *listIndexWorker) maintain(ctx context.Context) error {
 		}
 		r.claimed = true
 	}
+
 	select {
 	case <-r.rows.ListIndexDue():
 		r.pending = true
 	default:
 	}
+
 	for r.pending && ctx.Err() == nil {
 		began := time.Now()
 		done, err := r.rows.MaintainListIndex(ctx)
 		if err != nil {
 			return err
 		}
-		if r.pending = done; done {
+		r.pending = done
+		if done {
 			_ = r.work.Rest(ctx, time.Since(began)) // fails only when ctx ends
 		}
 	}

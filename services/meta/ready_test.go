@@ -34,6 +34,7 @@ func TestReadyAfterAllSubscriptions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	control := newControl()
 	control.set(ringOf(1, node))
 	var r *running
@@ -48,12 +49,14 @@ func TestReadyAfterAllSubscriptions(t *testing.T) {
 			}
 		}}
 	})
+
 	close(launched)
 	select {
 	case <-r.ready:
 	case <-r.ended:
 		t.Fatalf("the node stopped before it was ready: %v", r.stop())
 	}
+
 	if err := r.stop(); err != nil {
 		t.Error(err)
 	}

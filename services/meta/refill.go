@@ -38,6 +38,7 @@ func (f *refiller) refill(ctx context.Context, key metaapi.RowKey) error {
 	if ring == nil || ring.Joint() {
 		return fault.New(fault.Unavailable, "the layout is being changed")
 	}
+
 	for range refillTries {
 		row, holder, lacking, err := f.ask(ctx, ring, key)
 		if err != nil || row.Tag.IsZero() {
@@ -66,6 +67,7 @@ func (f *refiller) ask(ctx context.Context, ring *layout.Ring, key metaapi.RowKe
 			target.Nodes = append(target.Nodes, n)
 		}
 	}
+
 	q := metarpc.Asked{Key: &key, Request: register.Request{Kind: register.Read, Epoch: ring.Epoch}}
 	q.BodyFrom.All = true
 	heard := 0
@@ -78,7 +80,9 @@ func (f *refiller) ask(ctx context.Context, ring *layout.Ring, key metaapi.RowKe
 			err = cmp.Or(a.Err, err)
 			return false
 		}
-		switch heard++; {
+
+		heard++
+		switch {
 		case heard == 1:
 			newest, holder = reply.Row, a.From
 		case newest.Tag.Less(reply.Row.Tag):
@@ -88,6 +92,7 @@ func (f *refiller) ask(ctx context.Context, ring *layout.Ring, key metaapi.RowKe
 		}
 		return false
 	})
+
 	if heard >= antientropy.RestoreQuorum(len(set)) {
 		return newest, holder, lacking, nil
 	}

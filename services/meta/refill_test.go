@@ -36,6 +36,7 @@ func TestRefillNeedsAQuorumOfAnswers(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(server.Close)
+
 		if err := server.Follow(ring); err != nil {
 			t.Fatal(err)
 		}

@@ -41,12 +41,14 @@ func PrepareRefill(ctx context.Context, dir string, conn *rpc.Conn, m *control.M
 	log.WarnContext(ctx, "this node refuses to serve its outdated rows; it restarts empty if other nodes hold them all", "why", why)
 	wait, cancel := context.WithTimeout(ctx, refillTimeout)
 	defer cancel()
+
 	switch err := process.AwaitOthers(wait, conn, m, conn.Node()); {
 	case fault.Is(err, fault.Precondition):
 		return ErrTooFewCopies
 	case err != nil:
 		return ErrOthersOffline
 	}
+
 	aside, err := datadir.SetAside(dir, conn.Node(), rowsDir, bodiesDir, incarnationFile)
 	if err == nil {
 		log.WarnContext(ctx, "this node restarts empty, and the others refill it: keep its former rows until the layout change has finished and hangar health reports no problem", "kept", aside)

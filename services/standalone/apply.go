@@ -57,15 +57,18 @@ func (s *server) applyAtStart(ctx context.Context, adm *admin.Service) error {
 		s.releaseClients()
 		return nil
 	}
+
 	api := s.ownAPI(adm)
 	if _, err := s.applyWhenAvailable(ctx, api, apply.SkipReplication); err != nil {
 		return err
 	}
+
 	s.releaseClients() // a replication target may be this server, or a server that is waiting for this server
 	result, err := s.applyWhenAvailable(ctx, api, apply.OnlyReplication)
 	if err != nil {
 		return err
 	}
+
 	s.c.Notices = append(s.c.Notices, s.c.Apply.notices(result)...)
 	if result.TargetsFailed {
 		s.t.Health.Warn("apply", func() []string {

@@ -34,6 +34,7 @@ func (c *Config) openDisks() (err error) {
 	case c.Dir != "" && membership.IsGuest(c.Dir):
 		return errors.New("HANGAR_DISKS: this machine has joined a cluster of separate processes: use HANGAR_BLOCKS_DATA_DIRS")
 	}
+
 	o := disks.Options{
 		Paths: c.Disks, Dir: c.Dir, Origin: c.origin, Spread: c.Blocks.DataDirs != "", Copies: c.DiskCopies, MustExist: !c.NewStore, Check: takeover.CheckDataDir,
 	}
@@ -43,11 +44,14 @@ func (c *Config) openDisks() (err error) {
 	if c.disks, err = disks.Open(o); err != nil {
 		return err
 	}
+
 	c.Meta.Disks, c.Blocks.Disks = max(c.disks.Len(), 2), max(c.disks.Len(), 2)
 	if c.Dir == "" && c.dataLink == "" {
 		c.Notices = append(c.Notices, fmt.Sprintf("Commands need --data with a working disk, or with the data directory: hangar --data %s status", shell.Path(c.disks.Dir)))
 	}
-	c.Dir, c.Notices = c.disks.Dir, append(c.Notices, c.disks.Notices...)
+
+	c.Dir = c.disks.Dir
+	c.Notices = append(c.Notices, c.disks.Notices...)
 	return nil
 }
 
@@ -87,15 +91,18 @@ func (s *server) startDiskNode(g *lifecycle.Group, d disks.Disk, service string,
 			return nil, err
 		}
 	}
+
 	if service == membership.Blocks {
 		c := s.c.Blocks
-		if c.Dir = filepath.Join(d.Path, service); !d.Origin {
+		c.Dir = filepath.Join(d.Path, service)
+		if !d.Origin {
 			c.DataDirs = ""
 		}
 		failing, err = s.startBlocks(n, c, rows)
 	} else {
 		c := s.c.Meta
-		c.Dir, n.clock = filepath.Join(d.Path, service), process.GuardClock(g, n.t, s.now, s.mirror, service, n.conn)
+		c.Dir = filepath.Join(d.Path, service)
+		n.clock = process.GuardClock(g, n.t, s.now, s.mirror, service, n.conn)
 		failing, err = s.startMeta(n, c, func(_ context.Context, err error) error {
 			if meta.NeedsRefill(err) {
 				return fmt.Errorf("%w: %w", disks.ErrOutdated, err)

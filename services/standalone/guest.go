@@ -42,16 +42,19 @@ func (c *Config) startGuest(g *lifecycle.Group, notice string) (err error) {
 	if s.telemetry, err = c.telemetry(); err != nil {
 		return err
 	}
+
 	// The health checks of container images and service managers use the address of the Admin API.
 	own := telemetry.Config{LogLevel: s.telemetry.LogLevel, LogFormat: s.telemetry.LogFormat, OpsAddr: c.Admin.Addr}
 	own.OpsTLSCert, own.OpsTLSKey = c.Admin.TLSCert, c.Admin.TLSKey
 	if s.t, err = process.Observe(g, own, "hangar", c.Version); err != nil {
 		return err
 	}
+
 	sdnotify.Ready("waiting for the cluster") // it may be down for days, which must not block the boot
 	if s.member, err = membership.StartGuest(g, c.membership(s.t)); err != nil {
 		return err
 	}
+
 	c.renewLocalCertificate(g, s.t.Jobs, s.t.Logger)
 	services := s.member.Services()
 	for i, service := range services {
@@ -59,10 +62,12 @@ func (c *Config) startGuest(g *lifecycle.Group, notice string) (err error) {
 			return err
 		}
 	}
+
 	welcome, err := s.member.ProposeRoles(g.Context(), c.Blocks.Capacity)
 	if err != nil {
 		return err
 	}
+
 	s.t.Health.Register("ready", func(context.Context) error { return nil })
 	sdnotify.Ready("serving")
 	return s.announce(welcome, notice)
@@ -79,6 +84,7 @@ func (s *guest) serve(service string, ops bool) error {
 		s.member.SetNode(n)
 		first()
 	}
+
 	p.NATS.Adapt = func(o *rpc.Options) {
 		o.Lane = s.lane
 		s.member.ConfigureRPC(service, o)
@@ -86,6 +92,7 @@ func (s *guest) serve(service string, ops bool) error {
 	if !ops {
 		p.Telemetry.OpsAddr = ""
 	}
+
 	return process.Serve(s.g, service, func(ctx context.Context) error {
 		switch service {
 		case membership.Meta:
@@ -102,12 +109,14 @@ func healthError(r telemetry.Report) error {
 	if r.OK() {
 		return nil
 	}
+
 	var wrong []string
 	for name, state := range r.Checks {
 		if state != "ok" {
 			wrong = append(wrong, name+": "+state)
 		}
 	}
+
 	slices.Sort(wrong)
 	kind := fault.Unavailable
 	if r.Serves() {
@@ -127,10 +136,12 @@ func (s *guest) announce(welcome, notice string) error {
 		}
 		return endpoint(s.c.Gateway.TLSCert != "", net.JoinHostPort(host, port))
 	}
+
 	a := datadir.Access{S3Endpoint: at(s.c.Gateway.S3Addr, gw.S3Addr), K2VEndpoint: at(s.c.Gateway.K2VAddr, gw.K2VAddr), CA: s.c.localCA(), Loopback: true, Guest: true}
 	if err := datadir.WriteAccess(s.c.Dir, a); err != nil {
 		return err
 	}
+
 	a = s.c.advertised(a)
 	fmt.Fprint(s.c.Out, "\nHangar is ready.\n\n")
 	if serves {
@@ -138,6 +149,7 @@ func (s *guest) announce(welcome, notice string) error {
 	} else {
 		notice = ""
 	}
+
 	for _, line := range []string{welcome, notice} {
 		if line != "" {
 			fmt.Fprintf(s.c.Out, "%s\n\n", line)

@@ -47,6 +47,7 @@ func (c *Config) validateHTTPS() error {
 	case c.Gateway.TLSCert+c.Admin.TLSCert != "":
 		return errors.New("HANGAR_TLS_DOMAIN and HANGAR_TLS_LOCAL replace HANGAR_TLS_CERT and HANGAR_ADMIN_TLS_CERT: set only one of the two kinds")
 	}
+
 	for _, name := range c.localNames() {
 		if !secrets.ValidName(name) {
 			return fmt.Errorf("HANGAR_TLS_LOCAL_NAMES: %q is not a host name or IP address: write it like nas.lan or 192.168.1.5, without scheme or port", name)
@@ -62,11 +63,13 @@ func (c *Config) localNames() (names []string) {
 	for _, name := range c.LocalTLS.Names {
 		add(strings.TrimSpace(name))
 	}
+
 	for _, addr := range []string{c.Gateway.S3Addr, c.Gateway.K2VAddr, c.Gateway.WebAddr, c.Admin.Addr} {
 		if host, _, err := net.SplitHostPort(addr); err == nil && secrets.ValidName(strings.ToLower(host)) && !net.ParseIP(host).IsUnspecified() {
 			add(host)
 		}
 	}
+
 	for _, root := range []string{c.Gateway.RootDomain, c.Gateway.WebRootDomain} {
 		if root = strings.Trim(root, "."); root != "" {
 			add(root)
@@ -83,17 +86,20 @@ func (c *Config) useLocalCA() (notice string, err error) {
 	if c.localCA() == "" {
 		return "", nil
 	}
+
 	dir := filepath.Join(c.Dir, localCADir)
 	prints, err := secrets.MakeLocal(dir, c.localNames(), time.Now())
 	if err != nil {
 		return "", err
 	}
+
 	file := filepath.Join(dir, secrets.LocalServerFile)
 	c.Gateway.TLSCert, c.Gateway.TLSKey, c.Admin.TLSCert, c.Admin.TLSKey = file, file, file, file
 	notice = "HTTPS uses a local CA."
 	if names := c.Gateway.ACME.Names(); len(names) > 0 {
 		notice = fmt.Sprintf("HTTPS uses ACME certificates for %s: hangar status warns while one is missing.\nOther names and addresses use a local CA.", strings.Join(names, ", "))
 	}
+
 	ca := filepath.Join(c.Dir, c.localCA())
 	return fmt.Sprintf("%s\n\n  CA certificate  %s\n  CA SHA-256      %s\n  Server SHA-256  %s\n  To trust it     %s",
 		notice, ca, prints.CA, prints.Server, trustCommand(runtime.GOOS, ca)), nil
@@ -120,7 +126,9 @@ func (c *Config) renewLocalCertificate(g *lifecycle.Group, jobs *work.Set, log *
 	if c.localCA() == "" {
 		return
 	}
-	dir, names := filepath.Join(c.Dir, localCADir), c.localNames()
+
+	dir := filepath.Join(c.Dir, localCADir)
+	names := c.localNames()
 	g.Go("local certificate", func(ctx context.Context) error {
 		return jobs.Repeat(ctx, "local-certificate", work.Schedule{Period: 24 * time.Hour}, func(ctx context.Context) error {
 			_, err := secrets.MakeLocal(dir, names, time.Now())

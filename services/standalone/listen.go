@@ -43,17 +43,20 @@ func (c *Config) listen() (notice string) {
 			*a.used = a.safe
 		}
 	}
+
 	if c.Gateway.WebAddr != c.Listen.Web { // HANGAR_WEB_ADDR is not set
 		host, _, _ := net.SplitHostPort(c.Gateway.S3Addr)
 		_, port, _ := net.SplitHostPort(c.Gateway.WebAddr)
 		c.Gateway.WebAddr = net.JoinHostPort(host, port)
 	}
+
 	var reachable []string
 	for _, api := range [][2]string{{"S3", c.Gateway.S3Addr}, {"K2V", c.Gateway.K2VAddr}, {"websites", c.Gateway.WebAddr}, {"the Admin API", c.Admin.Addr}} {
 		if exposed(api[1]) {
 			reachable = append(reachable, api[0])
 		}
 	}
+
 	switch {
 	case old && len(closed) > 0:
 		return "Other machines can connect too, as before. To allow only local connections: " + strings.Join(closed, " ")

@@ -45,12 +45,14 @@ func TestListenAddresses(t *testing.T) {
 			if err := config.Parse(&cfg, c.env); err != nil {
 				t.Fatal(err)
 			}
+
 			cfg.Dir = t.TempDir()
 			if c.before != nil {
 				if err := datadir.WriteAccess(cfg.Dir, *c.before); err != nil {
 					t.Fatal(err)
 				}
 			}
+
 			notice := cfg.listen()
 			if got := strings.Join([]string{cfg.Gateway.S3Addr, cfg.Gateway.K2VAddr, cfg.Admin.Addr}, " "); got != c.want {
 				t.Errorf("listens on %s, want %s", got, c.want)
@@ -58,6 +60,7 @@ func TestListenAddresses(t *testing.T) {
 			if !strings.HasPrefix(notice, c.notice) || (notice == "") != (c.notice == "") {
 				t.Errorf("says %q, want %q", notice, c.notice)
 			}
+
 			access, err := cfg.recall()
 			if want := c.before == nil || c.before.Loopback; err != nil || access.Loopback != want {
 				t.Errorf("what is kept for the next start: %t, want %t; %v", access.Loopback, want, err)

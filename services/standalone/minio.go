@@ -33,11 +33,13 @@ func (c commands) MinIO(ctx context.Context, args []string) error {
 	if err := trustCAs(start.CAs); err != nil {
 		return err
 	}
+
 	for {
 		cfg, err := parseMinIO(start)
 		if err != nil {
 			return err
 		}
+
 		cfg.Version = c.version
 		cfg.Out = os.Stdout
 		cfg.Owned = true
@@ -48,6 +50,7 @@ func (c commands) MinIO(ctx context.Context, args []string) error {
 		if job != nil || start.KeyName != "" || len(start.DefaultBuckets) > 0 {
 			cfg.setup = minioSetup(start, job)
 		}
+
 		if err := Run(ctx, cfg); !errors.Is(err, takeover.ErrAgain) {
 			return start.Explain(err)
 		}
@@ -73,6 +76,7 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 	if err := cmp.Or(config.Parse(&settings, config.Select(start.Environ, settings)), config.Parse(&commandLine, config.Select(start.Environ, commandLine))); err != nil {
 		return nil, err
 	}
+
 	c.dataLink = commandLine.DataLink
 	if len(start.Drives) == 1 {
 		if plain, err := takeover.IsPlainStore(start.Drives[0]); plain || err != nil {
@@ -83,22 +87,27 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 			return nil, c.applyStoredSettings(start, &takeover.Volume{Settings: settings, Store: c.Dir}, nil)
 		}
 	}
+
 	v := takeover.Volume{Drives: disks.Readable(start.Drives), Reserve: c.Blocks.ReserveMiB << 20,
 		MasterKey: start.MasterKey, RootUser: c.AccessKey, RootPassword: c.SecretKey, Settings: settings}
 	if !slices.ContainsFunc(takeover.Folders(v.Drives), disks.IsMember) {
 		v.Drives = start.Drives // only a store with redundancy starts without a failed drive
 	}
+
 	usable, absent, err := settings.Mounted(v.Drives)
 	if err != nil {
 		return nil, err
 	}
+
 	v.Absent = absent
 	create, err := c.placeStore(&v, start.Drives, usable)
 	if err != nil {
 		return nil, err
 	}
+
 	job, notice, err := takeover.Prepare(v)
-	if c.Notices = append(c.Notices, notice); err == nil && create != nil {
+	c.Notices = append(c.Notices, notice)
+	if err == nil && create != nil {
 		err = create()
 	}
 	if err != nil {
@@ -107,6 +116,7 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 	if err := c.applyStoredSettings(start, &v, job); err != nil {
 		return nil, err
 	}
+
 	c.volume, c.takeoverDir = usable[0], v.Store
 	c.Buckets, notice, err = c.bucketFolders()
 	c.Notices = append(c.Notices, notice)
@@ -133,6 +143,7 @@ func (s *server) watchFolders(ctx context.Context, adm *admin.Service) error {
 		if err == nil && slices.Equal(folders, seen) {
 			return nil
 		}
+
 		buckets, _, err := s.c.bucketFolders()
 		if err == nil && slices.ContainsFunc(buckets, func(name string) bool { return !slices.Contains(s.c.Buckets, name) }) {
 			_, err = adm.Own(ctx, admin.Owner{ID: s.c.AccessKey, Secret: s.c.SecretKey, Buckets: buckets, Settings: s.c.bucketSettings()})
@@ -152,6 +163,7 @@ func (c *Config) linkDataDir() {
 	if link == "" || c.Dir == "" {
 		return
 	}
+
 	dir, err := filepath.Abs(c.Dir)
 	if _, notLink := os.Readlink(link); err == nil && notLink == nil {
 		err = os.Remove(link)
@@ -171,12 +183,15 @@ func minioSetup(start *minio.Start, job *takeover.Job) setup {
 		if err := ensureNamedKey(ctx, adm, start.KeyName); err != nil {
 			notices = append(notices, fmt.Sprintf("Clients cannot name the key %s for SSE-KMS: %s", start.KeyName, control.Reason(err)))
 		}
+
 		if job != nil {
 			more, err := job.Run(ctx, t)
-			if notices = append(notices, more...); err != nil {
+			notices = append(notices, more...)
+			if err != nil {
 				return nil, err
 			}
 		}
+
 		for _, b := range start.DefaultBuckets {
 			if err := createDefaultBucket(ctx, t, b); err != nil {
 				notices = append(notices, fmt.Sprintf("MINIO_DEFAULT_BUCKETS: %s: %v", b.Name, err))
@@ -211,6 +226,7 @@ func createDefaultBucket(ctx context.Context, t takeover.Target, b minio.Default
 		return err
 	}
 	defer bucket.Close()
+
 	resp, err := bucket.Raw(ctx, http.MethodHead, "", nil, nil)
 	if err != nil {
 		return err

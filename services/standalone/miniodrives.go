@@ -33,9 +33,11 @@ func (c *Config) placeStore(v *takeover.Volume, named, usable []string) (create 
 		if err := datadir.Emptied(filepath.Dir(place.Store), filepath.Join(place.Store, "meta")); err != nil {
 			return nil, errors.New(control.Reason(err))
 		}
+
 		_, unused := recovery.Find(place.Store)
 		if len(usable) == 1 || c.DiskCopies < 2 && (unused == nil || c.Blocks.DataDirs != "") {
-			if c.Dir = place.Store; c.spreadBlocks(place.Blocks) {
+			c.Dir = place.Store
+			if c.spreadBlocks(place.Blocks) {
 				create = place.Create
 				c.Notices = append(c.Notices, fmt.Sprintf("Hangar spreads one copy of the data over these %d drives, so a failed drive loses objects. For two copies, start with HANGAR_DISK_COPIES=2.", len(usable)))
 			}
@@ -68,8 +70,10 @@ func (c *Config) placeDisks(v *takeover.Volume, named, usable []string) error {
 		}
 		c.Disks = append(c.Disks, folder)
 	}
+
 	c.spreadBlocks(blockFolders)
-	v.Store, v.Copies = takeover.Newest(folders), cmp.Or(c.DiskCopies, 2)
+	v.Store = takeover.Newest(folders)
+	v.Copies = cmp.Or(c.DiskCopies, 2)
 	v.BlockFolders = append(slices.DeleteFunc(folders, func(dir string) bool { return dir == v.Store }), blockFolders...)
 	return nil
 }

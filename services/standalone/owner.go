@@ -51,12 +51,16 @@ func (s *server) bootstrap(ctx context.Context, adm *admin.Service, before datad
 	// Record the new owner key before creating it. Even after a crash, a later change of the owner
 	// key must revoke this key.
 	if !strings.HasSuffix(" "+before.Owners, " "+s.c.owners()) {
-		before.Owners, before.AdminToken = before.Owners+" "+s.c.owners(), s.c.Admin.Token
+		before.Owners = before.Owners + " " + s.c.owners()
+		before.AdminToken = s.c.Admin.Token
 		if err := datadir.WriteAccess(s.c.Dir, before); err != nil {
 			return made, err
 		}
 	}
-	in.AccessKey, in.SecretKey, in.Bucket, in.LeaveKeys = "", "", "", true
+	in.AccessKey = ""
+	in.SecretKey = ""
+	in.Bucket = ""
+	in.LeaveKeys = true
 	if made, err = adm.Bootstrap(ctx, in); err != nil {
 		return made, err
 	}

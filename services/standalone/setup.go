@@ -25,6 +25,7 @@ func (s *server) runSetup(adm *admin.Service, before datadir.Access, made admin.
 	if _, err := s.remember(before, made); err != nil { // so that hangar status works meanwhile
 		return err
 	}
+
 	var progress atomic.Pointer[[]string]
 	progress.Store(new([]string))
 	s.t.Health.Warn("takeover", func() []string { return *progress.Load() })
@@ -37,6 +38,7 @@ func (s *server) runSetup(adm *admin.Service, before datadir.Access, made admin.
 			progress.Store(&[]string{"S3 clients wait while MinIO's volume is taken over: " + line})
 		},
 	}
+
 	s.g.Go("start", func(ctx context.Context) error {
 		notices, err := s.c.setup(ctx, target, adm)
 		if ctx.Err() != nil {
@@ -45,6 +47,7 @@ func (s *server) runSetup(adm *admin.Service, before datadir.Access, made admin.
 		if err != nil {
 			return err
 		}
+
 		progress.Store(new([]string))
 		s.c.Notices = append(notices, s.c.Notices...)
 		if err := s.applyAtStart(ctx, adm); err != nil {

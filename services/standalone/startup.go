@@ -87,6 +87,7 @@ func (s *server) servePartitioned(storage, management func() error, finish func(
 			return err
 		}
 	}
+
 	s.t.Health.Register("ready", func(context.Context) error { return errors.New("waiting for the other machines: see hangar status") })
 	if err := management(); err != nil {
 		return err
@@ -94,6 +95,7 @@ func (s *server) servePartitioned(storage, management func() error, finish func(
 	if s.startup.StaleReads {
 		fmt.Fprintln(s.c.Out, "The other machines do not respond. Buckets with stale reads can be read meanwhile.")
 	}
+
 	sdnotify.Ready("waiting for the other machines") // they may be down for days, which must not block the boot
 	s.g.Go("start", func(ctx context.Context) error {
 		if err := s.member.AwaitControl(ctx); err != nil {

@@ -38,10 +38,12 @@ func (s *server) firstLayout(n conns, in *admin.BootstrapInput) error {
 		in.ReplicationFactor, in.MetaCopies = plan.Replicas()
 		return nil
 	}
+
 	disk, err := process.Disk(s.c.Dir)
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.c.Dir, err)
 	}
+
 	in.Roles = []catalog.Role{
 		{Node: n.meta.Node(), Service: membership.Meta, Zone: s.c.Zone, CapacityBytes: disk.TotalBytes},
 		{Node: n.blocks.Node(), Service: membership.Blocks, Zone: s.c.Zone, CapacityBytes: s.c.Blocks.Capacity(disk.TotalBytes)},
@@ -64,6 +66,7 @@ func (s *server) storage(n conns, adm *admin.Service, rows metaapi.Rows) (err er
 		failing, err = s.startBlocks(storageNode{g: s.g, t: s.t, conn: n.blocks, clock: s.clock, name: "blocks"}, s.c.Blocks, rows)
 		s.failing = append(s.failing, failing)
 	}
+
 	if err == nil {
 		s.member.MarkServing()
 	}
@@ -95,6 +98,7 @@ func (s *server) startBlocks(n storageNode, c blocks.Config, rows metaapi.Rows) 
 	if err != nil {
 		return nil, err
 	}
+
 	id := identity("blocks", s.c, n.conn, c.Dir)
 	id.Failing, id.Disks = b.Failing, b.Disks
 	err = s.serveNode(n, "blocks", id, b.Run, b.Ready())
@@ -113,7 +117,8 @@ func (s *server) serveNode(n storageNode, name string, id process.Identity, run 
 	if err := process.Serve(n.g, name, run, ready); err != nil {
 		return err
 	}
-	if id.Log, id.Clock, id.Node.DiskPath = n.t.Logger, n.clock, n.disk; n.t != s.t {
+	id.Log, id.Clock, id.Node.DiskPath = n.t.Logger, n.clock, n.disk
+	if n.t != s.t {
 		id.Health = n.t.Health
 	}
 	return s.register(n.g, n.conn, id)

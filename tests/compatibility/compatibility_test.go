@@ -82,10 +82,12 @@ func TestNothingIsRemoved(t *testing.T) {
 			if *record != "" {
 				extendList(t, file, list.sorted(t, treeAt(t, *record)))
 			}
+
 			text, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 			release := strings.TrimPrefix(lines[0], "# ")
 			for _, entry := range removed(lines[1:], list.sorted(t, os.DirFS(root))) {
@@ -111,6 +113,7 @@ func TestRemovalsAreFound(t *testing.T) {
 		"shared/a/a.go":          source,
 		"shared/a/internal/b.go": "package b\nfunc Private()\n",
 	}
+
 	entries := func(edit *strings.Replacer) (all []string) {
 		tree := fstest.MapFS{}
 		for name, text := range files {
@@ -122,6 +125,7 @@ func TestRemovalsAreFound(t *testing.T) {
 		slices.Sort(all)
 		return all
 	}
+
 	released := entries(strings.NewReplacer())
 	for _, c := range []struct{ before, after, want string }{
 		{"--json", "--yaml", "hangar --json"},

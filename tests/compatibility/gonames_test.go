@@ -22,6 +22,7 @@ func listGoNames(tree fs.FS) (entries []string, err error) {
 		if err != nil || name == "." {
 			return err
 		}
+
 		top, _, _ := strings.Cut(name, "/")
 		if d.IsDir() && (!slices.Contains(importableRoots, top) || d.Name() == "internal" || d.Name() == "testdata") {
 			return fs.SkipDir
@@ -29,14 +30,17 @@ func listGoNames(tree fs.FS) (entries []string, err error) {
 		if d.IsDir() || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
 			return nil
 		}
+
 		source, err := fs.ReadFile(tree, name)
 		if err != nil {
 			return err
 		}
+
 		file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.SkipObjectResolution)
 		if err != nil || file.Name.Name == "main" {
 			return err
 		}
+
 		for _, declaration := range file.Decls {
 			for _, entry := range declared(declaration) {
 				entries = append(entries, path.Dir(name)+" "+entry)
@@ -89,6 +93,7 @@ func members(typ ast.Expr) (entries []string) {
 	case *ast.InterfaceType:
 		fields = typ.Methods.List
 	}
+
 	for _, field := range fields {
 		fieldType := " " + types.ExprString(field.Type)
 		if function, ok := field.Type.(*ast.FuncType); ok {
@@ -100,6 +105,7 @@ func members(typ ast.Expr) (entries []string) {
 		if len(field.Names) == 0 && ast.IsExported(fieldType[1+strings.LastIndexAny(fieldType, " *."):]) {
 			entries = append(entries, "(embedded)"+fieldType)
 		}
+
 		for _, name := range field.Names {
 			if !name.IsExported() {
 				continue

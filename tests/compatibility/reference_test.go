@@ -85,6 +85,7 @@ func listOperations(tree fs.FS) (entries []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var document struct {
 		Paths      map[string]map[string]struct{ Parameters []struct{ Name string } }
 		Components struct{ Schemas map[string]any }
@@ -92,6 +93,7 @@ func listOperations(tree fs.FS) (entries []string, err error) {
 	if err := json.Unmarshal(text, &document); err != nil {
 		return nil, fmt.Errorf("docs/openapi.json: %w", err)
 	}
+
 	for name := range document.Components.Schemas {
 		entries = append(entries, "schema "+name)
 	}

@@ -22,6 +22,7 @@ func newDeployment(t *testing.T, environ ...string) *deployment {
 	if out, err := exec.Command("docker", "info").CombinedOutput(); err != nil {
 		t.Skipf("Docker is not here: %s", bytes.TrimSpace(out))
 	}
+
 	d := &deployment{t: t, dir: t.TempDir()}
 	d.secrets = d.file("secrets")
 	d.environ = slices.DeleteFunc(os.Environ(), func(e string) bool {
@@ -32,6 +33,7 @@ func newDeployment(t *testing.T, environ ...string) *deployment {
 	for _, name := range []string{"S3", "K2V", "WEB", "ADMIN", "ADMIN2", "JOIN"} {
 		d.environ = append(d.environ, "HANGAR_"+name+"_PORT="+freePort(t))
 	}
+
 	d.environ = append(d.environ, environ...)
 	t.Cleanup(func() {
 		if t.Failed() {

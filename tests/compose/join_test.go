@@ -42,6 +42,7 @@ func newBox(d *deployment, network, host string, options []string, command ...st
 		}
 		b.destroy()
 	})
+
 	args := []string{"run", "-d", "--name", b.name, "--hostname", host, "--network", network, "-v", b.name + ":/data", "--read-only", "--cap-drop", "ALL"}
 	d.run("docker", append(append(append(args, options...), image), command...)...)
 	d.says("Ctrl-C stops it.", 1, "docker", "logs", b.name)
@@ -107,6 +108,7 @@ func (p photo) check(t *testing.T, c *s3.Client) {
 		got, err = io.ReadAll(out.Body)
 		return err
 	}, require.Within(2*time.Minute))
+
 	if !bytes.Equal(got, p.content) {
 		t.Fatalf("%s came back different", p.key)
 	}

@@ -116,6 +116,7 @@ func TestMinIOFiles(t *testing.T) {
 			if _, err := c.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: aws.String("uploads"), Key: aws.String("a photo")}); err != nil {
 				t.Error(err)
 			}
+
 			id := strings.TrimSpace(p.run("docker", "ps", "-q", "--filter", "label=com.docker.compose.project=hangar-test-"+f.file))
 			if out := p.run("docker", "exec", id, "hangar", "bucket", "list"); !strings.Contains(out, "uploads") {
 				t.Errorf("hangar bucket list: %s", out)
@@ -145,6 +146,7 @@ func takeOverVolume(t *testing.T, server, client string) {
 		}
 		return all
 	}
+
 	p.up(minio)
 	p.compose("run", "--rm", "-T", "fill")
 	want := versions()
@@ -154,6 +156,7 @@ func takeOverVolume(t *testing.T, server, client string) {
 			t.Fatalf("with %s:\n%s\nwant\n%s", image, got, want)
 		}
 	}
+
 	p.compose("exec", "-T", "minio", "hangar", "status")
 	p.compose("exec", "-T", "minio", "hangar", "minio", "cleanup", "--yes")
 	if left := p.compose("exec", "-T", "minio", "ls", "-A", "/export"); strings.TrimSpace(left) != ".hangar" || versions() != want {
@@ -184,12 +187,14 @@ func peerImage(t *testing.T, server, command, entrypoint string) string {
 	program, err := elf.Open(path)
 	require.NoError(t, err)
 	defer program.Close()
+
 	if section := program.Section(".interp"); section != nil { // conda-forge's builds need the dynamic loader, although they load no library
 		name, err := section.Data()
 		require.NoError(t, err)
 		loader := strings.TrimRight(string(name), "\x00")
 		files[loader] = loader
 	}
+
 	for to, from := range files {
 		content, err := os.ReadFile(from)
 		require.NoError(t, err)
@@ -197,11 +202,13 @@ func peerImage(t *testing.T, server, command, entrypoint string) string {
 		require.NoError(t, os.MkdirAll(filepath.Dir(to), 0o755))
 		require.NoError(t, os.WriteFile(to, content, 0o700))
 	}
+
 	require.NoError(t, os.WriteFile(filepath.Join(folder, "Dockerfile"), fmt.Appendf(nil, `FROM %s
 RUN rm /usr/bin/%s
 COPY root /
 ENTRYPOINT [%q]
 `, server, command, entrypoint), 0o600))
+
 	name := "hangar-test-" + command
 	if out, err := exec.CommandContext(t.Context(), "docker", "build", "-q", "-t", name, folder).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -23,6 +23,7 @@ func TestTestcontainers(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	t.Cleanup(func() { _ = exec.Command("docker", "network", "rm", network).Run() }) // the test's context has ended
+
 	for _, module := range []struct{ folder, needs, script string }{
 		{"go", "go", `GOWORK=off go run . "$@"`},
 		{"java", "mvn", `mvn -q -B -ntp dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=jars && java -cp 'jars/*' Start.java "$@"`},

@@ -35,6 +35,7 @@ func (d *deployment) underLoad(name string, step func()) {
 	ctx, stop := context.WithCancel(d.t.Context())
 	var workers sync.WaitGroup
 	var rounds [2]int
+
 	for i, size := range []int{600, 200_000} { // stored inline, and in a block
 		workers.Go(func() {
 			for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
@@ -62,6 +63,7 @@ func useObject(ctx context.Context, client *s3.Client, size int) error {
 	if err := features.CheckObject(ctx, client, bucket, key, body); err != nil {
 		return err
 	}
+
 	list, err := client.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &bucket, Prefix: &key})
 	if err != nil {
 		return err
@@ -137,6 +139,7 @@ func (d *deployment) renewCertificates() {
 		defer conn.Close()
 		return conn.ConnectionState().PeerCertificates[0].SerialNumber.String()
 	}
+
 	before := serial()
 	d.compose("run", "--rm", "-T", "secrets", "--renew")
 	require.Eventually(d.t, "the balancer serves the renewed certificate", func() error {

@@ -25,6 +25,7 @@ func TestAbsentReplica(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	gateway := workload.NewClient(c.Members()[len(c.Members())-1].API, c.Client(zone)).Patient()
 	var all []workload.Object
 	write := func(when string) {
@@ -51,6 +52,7 @@ func TestAbsentReplica(t *testing.T) {
 		}
 		wg.Wait()
 	}
+
 	write("all")
 	require.Eventually(t, "the returned node catches up", func() error { // the next scheduled comparison is long after this test
 		rounds, err := c.Metric(ctx, "blocks-1", "hangar_blocks_compare_rounds_total")
@@ -59,6 +61,7 @@ func TestAbsentReplica(t *testing.T) {
 		}
 		return err
 	}, require.During(ctx))
+
 	if err := c.Signal("blocks-1", child.Pause); err != nil {
 		t.Fatal(err)
 	}
@@ -69,6 +72,7 @@ func TestAbsentReplica(t *testing.T) {
 	if err := c.Kill("blocks-2"); err != nil {
 		t.Fatal(err)
 	}
+
 	write("dead")
 	for _, m := range c.Members() {
 		if m.Name == "blocks-2" {
@@ -78,6 +82,7 @@ func TestAbsentReplica(t *testing.T) {
 			t.Errorf("%s took %d MiB, %v", m.Name, peak>>20, err)
 		}
 	}
+
 	if err := c.Start("blocks-2"); err != nil {
 		t.Fatal(err)
 	}
@@ -87,6 +92,7 @@ func TestAbsentReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, o := range all {
 		if err := gateway.ReadBack(ctx, o); err != nil {
 			t.Errorf("with the node that hung alone: %v", err)

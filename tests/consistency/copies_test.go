@@ -33,6 +33,7 @@ func TestReplicationFactorChangeUnderFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rng := rand.New(rand.NewPCG(s, 36))
 	change := func(ctx context.Context, n *nemesis.Nemesis, copies int, abort bool) error {
 		if err := c.Layouts().Copies(ctx, copies); err != nil {
@@ -41,11 +42,13 @@ func TestReplicationFactorChangeUnderFaults(t *testing.T) {
 		if err := c.Layouts().Apply(ctx, []fleet.Role{}); err != nil {
 			return err
 		}
+
 		time.Sleep(time.Duration(rng.Int64N(int64(time.Second)))) // a random moment
 		if abort {
 			n.Say("aborted")
 			return c.Layouts().Abort(ctx)
 		}
+
 		victims := append(n.Named(fleet.Meta), append(n.Named(fleet.Blocks), "admin-1")...)
 		victim := victims[rng.IntN(len(victims))]
 		n.Say("%d copies: %s is killed", copies, victim)
@@ -58,10 +61,12 @@ func TestReplicationFactorChangeUnderFaults(t *testing.T) {
 		if err := c.AwaitHealthy(ctx, victim); err != nil {
 			return err
 		}
+
 		began := time.Now()
 		defer func() { n.Say("%d copies after another %v", copies, time.Since(began).Round(time.Millisecond)) }()
 		return c.Layouts().AwaitStable(ctx)
 	}
+
 	r := Run{
 		Cluster: c, Plan: plan.Plan{Seed: s}, Evidence: evidence(t, s), Say: t.Logf, Versioned: s%2 == 1,
 		Load: Load{Registers: 4, Readers: 1, Keys: 3, Writers: 2, Listers: 1, Objects: 2, Items: 2, Think: 30 * time.Millisecond},
@@ -77,11 +82,13 @@ func TestReplicationFactorChangeUnderFaults(t *testing.T) {
 			return nil
 		},
 	}
+
 	ctx := harness.Context(t)
 	rep, err := r.Do(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Logf("%s", rep.Text)
 	if !rep.OK() || rep.Trouble != nil {
 		t.Errorf("seed %d: the cluster broke its promise: %v", s, rep.Trouble)
@@ -97,14 +104,17 @@ func TestReplicationFactorChangeIsTransparent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var clients []*s3.Client
 	for _, m := range c.Members() {
 		if m.Service == fleet.Gateway {
 			clients = append(clients, harness.SDK(m.API, func(o *s3.Options) { o.RetryMaxAttempts = 1 }))
 		}
 	}
+
 	stop := useData(t, ctx, "during", clients)
 	defer stop()
+
 	for _, copies := range []int{2, 1} {
 		err := c.Layouts().Copies(ctx, copies)
 		if err == nil {
@@ -128,11 +138,13 @@ func TestTwoReplicasSurviveOneLoss(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	d := &driven{fenceRun: fenceRun{t, c, ctx}}
 	objects := put(ctx, d.client("gateway-1").Patient(), 60, d.object)
 	if len(objects) < 60 {
 		t.Fatalf("only %d objects were written", len(objects))
 	}
+
 	var leave []fleet.Role
 	for _, name := range []string{"meta-2", "blocks-2"} {
 		id, err := d.member(name).NodeID()
@@ -140,6 +152,7 @@ func TestTwoReplicasSurviveOneLoss(t *testing.T) {
 		leave = append(leave, fleet.Role{ID: id, Remove: true})
 		require.NoError(d.t, c.Remove(name))
 	}
+
 	require.NoError(d.t, c.Layouts().Copies(ctx, 1))
 	require.NoError(d.t, c.Layouts().Apply(ctx, leave))
 	require.Until(d.t, "the cluster sees both nodes as down", func() bool {
@@ -147,6 +160,7 @@ func TestTwoReplicasSurviveOneLoss(t *testing.T) {
 		l := require.Value(c.Layouts().Get(ctx))(d.t)
 		return len(l.Skipped()) == 2 || !l.Changing()
 	}, require.During(ctx))
+
 	require.NoError(d.t, c.Layouts().AwaitStable(ctx))
 	check := func(when string) {
 		t.Helper()
@@ -156,6 +170,7 @@ func TestTwoReplicasSurviveOneLoss(t *testing.T) {
 			}
 		}
 	}
+
 	check("alone")
 	var join []fleet.Role
 	for _, service := range []string{fleet.Meta, fleet.Blocks} {
@@ -166,6 +181,7 @@ func TestTwoReplicasSurviveOneLoss(t *testing.T) {
 		require.NoError(d.t, err)
 		join = append(join, fleet.Role{ID: id, Zone: zoneName(2), Capacity: fleet.Capacity})
 	}
+
 	require.NoError(d.t, c.Layouts().Copies(ctx, 2))
 	require.NoError(d.t, c.Layouts().Apply(ctx, join))
 	require.NoError(d.t, c.Layouts().AwaitStable(ctx))

@@ -29,6 +29,7 @@ func TestSeveralDisks(t *testing.T) {
 			replace := func(d *drills.Disk) {
 				harness.Command(t, nil, harness.Bin(t, "hangar"), "--data", server.Dir, "disk", "replace", d.Path)
 			}
+
 			faults := []func(d *drills.Disk){
 				func(d *drills.Disk) { d.Wipe(); pause(); replace(d) },
 				func(d *drills.Disk) { d.Unmount(); pause(); d.Mount() },
@@ -48,6 +49,7 @@ func TestSeveralDisks(t *testing.T) {
 					server.Restart()
 				},
 			}
+
 			r := Run{Server: server, Plan: plan.Plan{Seed: s}, Load: Usual, Evidence: evidence(t, s), Say: t.Logf, Versioned: n == 3}
 			r.Load.Objects = 1 // the disks are small
 			r.Script = func(context.Context, *nemesis.Nemesis) error {
@@ -60,8 +62,10 @@ func TestSeveralDisks(t *testing.T) {
 				}
 				return nil
 			}
+
 			rep, err := r.Do(t.Context())
-			if t.Log(rep.Text); err != nil || !rep.OK() || rep.Trouble != nil {
+			t.Log(rep.Text)
+			if err != nil || !rep.OK() || rep.Trouble != nil {
 				t.Errorf("HANGAR_SEED=%d: %v, %v", s, err, rep.Trouble)
 			}
 		})

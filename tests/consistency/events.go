@@ -39,6 +39,7 @@ func listen(ctx context.Context, t testing.TB, hosts *netns.Network, l *workload
 func (r Run) checkEvents(ctx context.Context, rep *Report, registers, sets []check.Op) {
 	ctx, cancel := context.WithTimeout(ctx, toldWithin)
 	defer cancel()
+
 	for {
 		heard := r.Listener.Heard()
 		all, missing := check.Events(registers, heard, workload.RegisterContent, false)
@@ -47,6 +48,7 @@ func (r Run) checkEvents(ctx context.Context, rep *Report, registers, sets []che
 			time.Sleep(2 * time.Second) // polls another process
 			continue
 		}
+
 		all.Merge(once)
 		rep.Merge(all)
 		rep.Text += fmt.Sprintf("events: %d writes checked, %d violations\n", all.Checked, len(all.Violations))

@@ -34,10 +34,12 @@ func TestHungBroker(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	times := 1
 	if harness.IsLong() {
 		times = 3
 	}
+
 	for round := range times {
 		h := &hung{t: t, ctx: ctx, c: c, round: round}
 		h.freeze()
@@ -62,11 +64,13 @@ func (h *hung) besides(leader string) {
 			zone = m.Zone
 		}
 	}
+
 	for _, service := range []string{fleet.Admin, fleet.Gateway} {
 		name := fmt.Sprintf("%s-%d", service, h.round+2)
 		require.NoError(h.t, h.c.Add(name, service, zone))
 		require.NoError(h.t, h.c.AwaitHealthy(h.ctx, name))
 	}
+
 	for _, m := range h.c.Members() {
 		switch m.Service {
 		case fleet.Admin:
@@ -138,6 +142,7 @@ func (h *hung) deny(id, secret string) {
 		require.NoError(h.t, err)
 		break
 	}
+
 	h.t.Logf("a policy: %.1f s", time.Since(began).Seconds())
 	for i := range h.gateways {
 		out, err := h.client(i, id, secret).GetObject(h.ctx, &s3.GetObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("seen")})

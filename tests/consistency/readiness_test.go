@@ -22,6 +22,7 @@ func TestEmptyNodeIsNotReady(t *testing.T) {
 	member := func(name string) fleet.Member {
 		return f.Members()[slices.IndexFunc(f.Members(), func(m fleet.Member) bool { return m.Name == name })]
 	}
+
 	probe := func(name string, want int) error {
 		require.NoError(t, f.AwaitHealthy(ctx, name))
 		resp, err := http.Get(member(name).Ops + "/health?strict")
@@ -32,6 +33,7 @@ func TestEmptyNodeIsNotReady(t *testing.T) {
 		}
 		return nil
 	}
+
 	awaitReady := func(name string) {
 		require.Eventually(t, name+" is ready", func() error { return probe(name, http.StatusOK) })
 	}
@@ -52,6 +54,7 @@ func TestEmptyNodeIsNotReady(t *testing.T) {
 		require.NoError(t, err)
 		roles = append(roles, fleet.Role{ID: lostID, Remove: true}, fleet.Role{ID: emptyID, Zone: "zone-1", Capacity: fleet.Capacity, Tags: []string{}})
 	}
+
 	require.NoError(t, f.Layouts().Apply(ctx, roles))
 	awaitReady("meta-5")
 	awaitReady("blocks-5")

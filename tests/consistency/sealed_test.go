@@ -27,13 +27,17 @@ func rootKey(t *testing.T) map[string][]string {
 
 func endure(t *testing.T, r Run, length time.Duration) {
 	t.Helper()
-	r.Evidence, r.Say, r.Versioned = evidence(t, r.Plan.Seed), t.Logf, r.Plan.Seed%2 == 1
+	r.Evidence = evidence(t, r.Plan.Seed)
+	r.Say = t.Logf
+	r.Versioned = r.Plan.Seed%2 == 1
 	ctx, cancel := context.WithTimeout(t.Context(), length+5*time.Minute)
 	defer cancel()
+
 	rep, err := r.Do(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Logf("%s", rep.Text)
 	if !rep.OK() || rep.Trouble != nil {
 		t.Errorf("seed %d: the cluster broke its promise: %v", r.Plan.Seed, rep.Trouble)
@@ -62,12 +66,14 @@ func TestOldDataEncryptionUnderFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s, admin := seed(t), ""
 	for _, m := range c.Members() {
 		if m.Service == fleet.Admin {
 			admin = m.API
 		}
 	}
+
 	restart := func(ctx context.Context, names ...string) error {
 		for _, do := range []func(string) error{c.Kill, c.Start, func(name string) error { return c.AwaitHealthy(ctx, name) }} {
 			for _, name := range names {
@@ -78,17 +84,20 @@ func TestOldDataEncryptionUnderFaults(t *testing.T) {
 		}
 		return nil
 	}
+
 	script := func(ctx context.Context, n *nemesis.Nemesis) error {
 		rng := rand.New(rand.NewPCG(s, 33))
 		if err := awaitObjects(ctx, admin, 100); err != nil { // stored in plaintext
 			return err
 		}
+
 		for service, setting := range env {
 			c.SetEnv(service, setting...)
 		}
 		if err := restart(ctx, append(n.Named(fleet.Gateway), "admin-1")...); err != nil {
 			return err
 		}
+
 		for _, victim := range []string{"gateway-1", "admin-1", "meta-2", "gateway-2", "blocks-3"} {
 			time.Sleep(time.Duration(rng.Int64N(int64(2 * time.Second)))) // a random moment
 			n.Say("%s is killed", victim)
@@ -126,6 +135,7 @@ func awaitSealed(ctx context.Context, admin string, n *nemesis.Nemesis) error {
 				Problem           string
 			}
 		}
+
 		err := harness.AdminCall(admin, http.MethodGet, "/v2/GetSealStatus", nil, &status)
 		if err == nil && status.SecretsSealed && (status.OldData.Finished || status.OldData.Waiting) {
 			n.Say("old data: %+v", status.OldData)

@@ -20,12 +20,14 @@ func TestSplitIsTransparent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var clients []*s3.Client
 	for _, m := range c.Members() {
 		if m.Service == fleet.Gateway {
 			clients = append(clients, harness.SDK(m.API, func(o *s3.Options) { o.RetryMaxAttempts = 1 }))
 		}
 	}
+
 	_, err = clients[0].HeadBucket(ctx, &s3.HeadBucketInput{Bucket: aws.String(harness.Bucket)})
 	if err == nil {
 		stop := useData(t, ctx, "during", clients)
@@ -38,6 +40,7 @@ func TestSplitIsTransparent(t *testing.T) {
 	if err == nil {
 		err = c.Layouts().AwaitStable(ctx)
 	}
+
 	if err != nil {
 		t.Error(err)
 	}

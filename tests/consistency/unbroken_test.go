@@ -25,6 +25,7 @@ func useData(t *testing.T, ctx context.Context, prefix string, clients []*s3.Cli
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	done, slowest := 0, time.Duration(0)
+
 	note := func(what string, began time.Time, err error) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -34,6 +35,7 @@ func useData(t *testing.T, ctx context.Context, prefix string, clients []*s3.Cli
 			t.Errorf("%s after %.1f s: %v", what, time.Since(began).Seconds(), err)
 		}
 	}
+
 	for c, client := range clients {
 		for w, size := range []int{100, 2 << 20} {
 			wg.Go(func() {
@@ -44,7 +46,8 @@ func useData(t *testing.T, ctx context.Context, prefix string, clients []*s3.Cli
 					began := time.Now()
 					err := writeOnce(limited, client, key, body)
 					note("a write", began, err)
-					if began = time.Now(); err == nil {
+					began = time.Now()
+					if err == nil {
 						note("a read", began, readOnce(limited, client, key, body))
 					}
 					enough()
@@ -53,6 +56,7 @@ func useData(t *testing.T, ctx context.Context, prefix string, clients []*s3.Cli
 			})
 		}
 	}
+
 	return func() {
 		cancel()
 		wg.Wait()

@@ -23,12 +23,14 @@ func TestAWitnessUnderFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	members := c.Members()
 	third := members[slices.IndexFunc(members, func(m fleet.Member) bool { return m.Name == "blocks-3" })]
 	id, err := third.NodeID()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	become := func(ctx context.Context, witness bool, copies int) error {
 		err := c.Layouts().Copies(ctx, copies)
 		if err == nil {
@@ -39,17 +41,21 @@ func TestAWitnessUnderFaults(t *testing.T) {
 		}
 		return c.Layouts().AwaitStable(ctx)
 	}
+
 	faults := harness.Length(t, 2*shortRun)
 	ctx, cancel := context.WithTimeout(t.Context(), faults+6*time.Minute)
 	defer cancel()
+
 	r := Run{Cluster: c, Plan: plan.New(s, faults, nemesis.Kinds(c, false)), Load: Usual, Evidence: evidence(t, s), Say: t.Logf, Versioned: s%2 == 1}
 	if err := become(ctx, true, 2); err != nil {
 		t.Fatal(err)
 	}
+
 	rep, err := r.Do(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Logf("%s", rep.Text)
 	if !rep.OK() || rep.Trouble != nil {
 		t.Errorf("seed %d: the cluster broke its promise: %v", s, rep.Trouble)

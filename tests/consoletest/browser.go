@@ -41,10 +41,12 @@ func Launch(t *testing.T, extra ...chromedp.ExecAllocatorOption) context.Context
 	if err != nil {
 		t.Skip("chromium is not installed: run `make clients`, or install it yourself")
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	t.Cleanup(cancel)
 	// The sandbox works neither for root nor in most containers.
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.WSURLReadTimeout(3*time.Minute))
+
 	// A killed Chromium leaves its socket behind. The path of t.TempDir can be too long for one.
 	temp, err := os.MkdirTemp("", "chromium") //nolint:usetesting // see above
 	if err != nil {
@@ -55,9 +57,11 @@ func Launch(t *testing.T, extra ...chromedp.ExecAllocatorOption) context.Context
 			t.Error(err)
 		}
 	})
+
 	options = append(options, chromedp.Env("TMPDIR="+temp))
 	ctx, quit := chromedp.NewExecAllocator(ctx, append(options, extra...)...)
 	t.Cleanup(quit)
+
 	ctx, closeTab := chromedp.NewContext(ctx)
 	t.Cleanup(closeTab)
 	return ctx

@@ -114,6 +114,7 @@ func (b *Browser) previews() {
 		b.Press("Close")
 		b.DialogClosed()
 	}
+
 	// The Content-Security-Policy allows scripts from the console's origin, so an object must not be
 	// loadable as a script.
 	loaded := b.Eval(`const [{ s3URL }, { me }] = [await import('/console/lib.js'), await import('/console/app.js')];

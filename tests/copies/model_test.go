@@ -162,6 +162,7 @@ func (w *world) add(s *store, v version) {
 	if v.id == null {
 		w.remove(s, func(old version) bool { return old.key == v.key && old.id == null })
 	}
+
 	if v.marker() {
 		w.mayLose(v.key, func(t *store, _ version) bool { return t.kind == unversioned })
 	}
@@ -212,11 +213,13 @@ func (w *world) settle() []targetStatus {
 			statuses[i] = l.from.awaitRest(bucketName, l.to.server)
 		}
 	}
+
 	again := false
 	for i, l := range w.links {
 		if statuses[i].State != "current" {
 			_, err := l.from.try("replicate", "compare", bucketName, l.to.name)
-			if statuses[i], again = l.from.awaitRest(bucketName, l.to.server), true; (err == nil) != (statuses[i].State == "current") {
+			statuses[i], again = l.from.awaitRest(bucketName, l.to.server), true
+			if (err == nil) != (statuses[i].State == "current") {
 				failf("status: the comparison ends with %v in the state %s", err, statuses[i].State)
 			}
 		} else if again {
@@ -232,6 +235,7 @@ func (w *world) check() {
 	if w.checked {
 		return
 	}
+
 	statuses := w.settle()
 	var problems []error
 	for _, s := range w.stores {
@@ -247,6 +251,7 @@ func (w *world) check() {
 			return slices.ContainsFunc(seen, v.hasContentOf) || v.id == null && exists && now.write > v.write
 		})
 	}
+
 	for i, l := range w.links {
 		problems = append(problems, l.untruths(&statuses[i])...)
 	}
@@ -271,6 +276,7 @@ func (s *store) differences(seen []version, receives bool) (problems []error) {
 			problems = append(problems, fmt.Errorf("rolled back: %s had %v, and has %v", s.name, v, seen[i]))
 		}
 	}
+
 	for _, v := range seen {
 		if !receives && !slices.ContainsFunc(s.versions, v.is) {
 			problems = append(problems, fmt.Errorf("surplus: %s has %v", s.name, v))

@@ -145,6 +145,7 @@ func (w *world) multipart(n int) {
 	if n%16 == 15 {
 		size += partBytes
 	}
+
 	content, metadata := w.newContent(size)
 	upload := value(s.CreateMultipartUpload(w.ctx, &s3.CreateMultipartUploadInput{Bucket: aws.String(bucketName), Key: &key, Metadata: metadata}))
 	var parts []types.CompletedPart
@@ -153,6 +154,7 @@ func (w *world) multipart(n int) {
 		out := value(s.UploadPart(w.ctx, &s3.UploadPartInput{Bucket: upload.Bucket, Key: &key, UploadId: upload.UploadId, PartNumber: number, Body: bytes.NewReader(part)}))
 		parts = append(parts, types.CompletedPart{ETag: out.ETag, PartNumber: number})
 	}
+
 	out := value(s.CompleteMultipartUpload(w.ctx, &s3.CompleteMultipartUploadInput{
 		Bucket: upload.Bucket, Key: &key, UploadId: upload.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts},
 	}))
@@ -211,6 +213,7 @@ func (w *world) deleteVersion(n int) {
 	if chosen == nil {
 		return
 	}
+
 	v := *chosen
 	_, err := s.DeleteObject(w.ctx, &s3.DeleteObjectInput{Bucket: aws.String(bucketName), Key: &v.key, VersionId: &v.id})
 	if v.retained || v.held {
@@ -241,6 +244,7 @@ func (w *world) lifecycle(n int) {
 	} else {
 		rule.Expiration = &types.LifecycleExpiration{Date: aws.Time(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC))}
 	}
+
 	rules := &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{rule}}
 	value(s.PutBucketLifecycleConfiguration(w.ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: aws.String(bucketName), LifecycleConfiguration: rules}))
 	if noncurrent {
@@ -258,6 +262,7 @@ func (w *world) lifecycle(n int) {
 		w.mayLose(key, func(_ *store, v version) bool { return v.id == null })
 		s.receives = s.kind != unversioned
 	}
+
 	s.hangar("repair", "lifecycle", "--wait")
 	if noncurrent {
 		s.restart()
@@ -277,6 +282,7 @@ func (w *world) restore(n int) {
 	if w.backup == nil {
 		return
 	}
+
 	s, overwrite := w.store(0), n%3 == 2
 	s.overwritten = s.overwritten || overwrite
 	s.hangar(append([]string{"restore", s.path("backup")}, [][]string{nil, {"--bucket", bucketName}, {"--bucket", bucketName, "--overwrite"}}[n%3]...)...)
@@ -291,6 +297,7 @@ func (w *world) restore(n int) {
 			}
 		}
 	}
+
 	for _, v := range w.backup.versions {
 		_, exists := s.current(v.key)
 		if s.kind == unversioned && exists && !overwrite {
@@ -302,6 +309,7 @@ func (w *world) restore(n int) {
 		v.optional = v.marker() && v.id == null
 		s.versions = append(s.versions, v)
 	}
+
 	s.receives = true
 	w.checked = false
 	w.check()
@@ -317,11 +325,13 @@ func (w *world) newStore(int) {
 	if w.backup == nil {
 		return
 	}
+
 	s := w.store(0)
 	if w.linked(1, 0) && !slices.ContainsFunc(w.backup.links, func(l link) bool { return l.to == s }) {
 		w.stores[1].hangar("replicate", "remove", bucketName, s.name, "--yes")
 		w.links = slices.DeleteFunc(w.links, func(l link) bool { return l.to == s })
 	}
+
 	w.links = slices.DeleteFunc(w.links, func(l link) bool { return l.from == s })
 	s.lost = slices.DeleteFunc(slices.Clone(s.versions), func(v version) bool { return v.marker() || v.write <= w.backup.clock })
 	if i := slices.IndexFunc(w.backup.links, func(l link) bool { return l.from == s }); i >= 0 {
@@ -329,6 +339,7 @@ func (w *world) newStore(int) {
 	} else {
 		s.lost = nil // no replication target is left to report the lost versions
 	}
+
 	// In a two-way replication, a newer delete marker may arrive during the restore, and the restore
 	// removes that marker.
 	for _, t := range w.stores {
@@ -336,6 +347,7 @@ func (w *world) newStore(int) {
 			t.versions[i].optional = t.versions[i].optional || t.versions[i].marker()
 		}
 	}
+
 	s.deleted, w.clones = nil, slices.Clone(w.backup.clones)
 	s.wipe()
 	s.useDisk(w.disk)
@@ -351,20 +363,25 @@ func (w *world) importBucket(int) {
 	if w.chained {
 		return
 	}
+
 	from := w.store(0)
-	if w.imported, w.kinds[2] = true, from.kind; from.kind == suspended {
+	w.imported, w.kinds[2] = true, from.kind
+	if from.kind == suspended {
 		w.kinds[2] = versioned
 	}
+
 	to := w.store(2)
 	if to.kind == unversioned && from.kind != unversioned {
 		to.kind = versioned
 	}
+
 	to.hangar("import", from.s3URL, bucketName, "--accept-missing") // replication rules are not imported
 	for _, v := range from.versions {
 		if v.id != null && !slices.ContainsFunc(to.versions, v.is) {
 			to.versions = append(to.versions, v)
 		}
 	}
+
 	to.receives, w.checked = true, false
 	w.check()
 	for _, v := range from.versions {
@@ -379,13 +396,16 @@ func (w *world) link(from, to int, deletes bool, flags ...string) {
 	if w.linked(from, to) {
 		return
 	}
+
 	l := link{w.store(from), w.store(to), deletes}
 	if deletes {
 		flags = append(flags, "--deletes")
 	}
+
 	l.from.replicate(bucketName, l.to.server, flags...)
 	w.links = append(w.links, l)
 	slices.SortStableFunc(w.links, func(a, b link) int { return strings.Compare(a.from.name, b.from.name) })
+
 	// A new target receives the source's state, except that an unversioned target keeps a newer
 	// object.
 	for i, v := range l.to.versions {

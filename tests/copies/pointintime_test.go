@@ -73,9 +73,11 @@ func (s *store) pointInTime(m moment, args ...string) (unknown []string) {
 
 // rewind returns to an earlier moment, which may be the one before another rewind.
 func (w *world) rewind(n int) {
-	if w.mark(0); len(w.moments) < 2 {
+	w.mark(0)
+	if len(w.moments) < 2 {
 		return
 	}
+
 	s, m := w.store(0), w.moments[n%(len(w.moments)-1)]
 	unknown := s.pointInTime(m, "bucket", "rewind", bucketName, "--to", m.at, "--yes")
 	before, want := currentWrites(s.versions), currentWrites(m.versions)
@@ -84,6 +86,7 @@ func (w *world) rewind(n int) {
 			w.mayLose(key, func(t *store, _ version) bool { return t.kind == unversioned })
 		}
 	}
+
 	for key := range want {
 		w.mayLose(key, func(t *store, _ version) bool { return t.kind == unversioned })
 	}
@@ -128,13 +131,15 @@ func (w *world) checkClones() {
 				failf("clone: %s has the surplus object %s", c.name, *o.Key)
 			}
 		}
+
 		for key, write := range c.writes {
 			if write < 0 {
 				continue
 			}
 			out := value(s.GetObject(w.ctx, &s3.GetObjectInput{Bucket: &c.name, Key: &key}))
 			content := value(io.ReadAll(out.Body))
-			if must(out.Body.Close()); !bytes.Equal(content, w.contents[write]) {
+			must(out.Body.Close())
+			if !bytes.Equal(content, w.contents[write]) {
 				failf("clone: %s/%s is not the content of write %d", c.name, key, write)
 			}
 		}

@@ -56,6 +56,7 @@ func draw(seed uint64) sequence {
 	for _, op := range operations {
 		names = append(names, slices.Repeat([]string{op.name}, op.weight)...)
 	}
+
 	s := sequence{{"buckets", random.IntN(len(setups))}}
 	// Most operations need an object, a replication target or a backup, so the steps that create them
 	// come early.
@@ -83,6 +84,7 @@ func (s sequence) run(t *testing.T) error {
 			if operations[i].quiet {
 				w.check()
 			}
+
 			w.checked = false
 			if slices.Contains(rewritesHistory, st.name) {
 				w.moments = nil
@@ -119,10 +121,12 @@ func (s sequence) test(t *testing.T) {
 	if err == nil {
 		return
 	}
+
 	t.Errorf("%v\nHANGAR_TEST_SEQUENCE=%q", err, s)
 	if os.Getenv("HANGAR_TEST_SHRINK") == "off" {
 		return
 	}
+
 	last := err
 	short := shrink(s, func(shorter sequence) bool {
 		again := shorter.run(t)
@@ -141,12 +145,14 @@ func TestSequences(t *testing.T) {
 		parse(t, text).test(t)
 		return
 	}
+
 	first, last := uint64(1), harness.Size[uint64](2, 500)
 	if text := os.Getenv("HANGAR_TEST_SEEDS"); text != "" {
 		if _, err := fmt.Sscanf(text, "%d-%d", &first, &last); err != nil {
 			t.Fatalf("HANGAR_TEST_SEEDS is written like 1-500: %v", err)
 		}
 	}
+
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			t.Parallel()

@@ -142,7 +142,8 @@ func (s *server) awaitHealth(want int) (body string) {
 		default:
 		}
 		status, text, err := s.get(s.adminURL+"/health", "")
-		if body = text; err == nil && (status != want || strings.Contains(text, "ready: ")) {
+		body = text
+		if err == nil && (status != want || strings.Contains(text, "ready: ")) {
 			err = fmt.Errorf("%d %s", status, text)
 		}
 		return err

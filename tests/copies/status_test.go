@@ -93,9 +93,11 @@ func TestARenamedNullVersionIsPassedOn(t *testing.T) {
 			w.put(0)
 			a.awaitState(bucketName, b.server, "current")
 		}
+
 		c.start()
 		w.checked = false
-		if w.check(); len(c.versions) != 2 {
+		w.check()
+		if len(c.versions) != 2 {
 			failf("c has %v", c.versions)
 		}
 	})
@@ -154,7 +156,8 @@ func TestAnUnknownEventTargetIsReported(t *testing.T) {
 		// Without a valid token, /health shows only the general topic of a warning.
 		wantIn(page(s.adminURL+"/health", harness.AdminToken), "webhook:orders")
 		for _, public := range []string{page(s.adminURL+"/health", ""), page(s.adminURL+"/health", "wrong"), page("http://"+ops+"/health", "")} {
-			if wantIn(public, "warnings about events"); strings.Contains(public, "orders") {
+			wantIn(public, "warnings about events")
+			if strings.Contains(public, "orders") {
 				failf("/health names the target:\n%s", public)
 			}
 		}

@@ -38,6 +38,7 @@ func main() {
 			failed = true
 		}
 	}
+
 	if failed {
 		os.Exit(1)
 	}
@@ -49,6 +50,7 @@ func vetTarget(dir, target string, patterns []string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	findings := map[string]bool{} // a package and its test variant report the same lines
 	for _, p := range roots {
 		for _, e := range p.Errors {
@@ -58,11 +60,13 @@ func vetTarget(dir, target string, patterns []string) ([]string, error) {
 	if len(findings) > 0 {
 		return slices.Sorted(maps.Keys(findings)), nil
 	}
+
 	detachDependencies(roots)
 	graph, err := checker.Analyze(analyzers(), roots, nil)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, action := range graph.Roots {
 		if action.Err != nil {
 			return nil, fmt.Errorf("%s: %w", action, action.Err)
@@ -88,10 +92,12 @@ func load(dir, target string, patterns []string) ([]*packages.Package, error) {
 	if !ok {
 		return nil, fmt.Errorf("the target %q is not of the form GOOS/GOARCH", target)
 	}
+
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
 	}
+
 	roots, err := packages.Load(&packages.Config{
 		Mode:  packages.LoadAllSyntax | packages.NeedModule,
 		Dir:   dir,
@@ -104,6 +110,7 @@ func load(dir, target string, patterns []string) ([]*packages.Package, error) {
 			return parseDeclarations(fset, name, src)
 		},
 	}, patterns...)
+
 	// The generated main packages of tests lie outside dir.
 	roots = slices.DeleteFunc(roots, func(p *packages.Package) bool { return strings.HasSuffix(p.ID, ".test") })
 	if err == nil && len(roots) == 0 {

@@ -18,6 +18,7 @@ func TestFindingsDependOnTheTarget(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for target, want := range map[string]string{
 		"windows/amd64": "undefined: syscall.Kill",
 		"darwin/arm64":  "format %d has arg",

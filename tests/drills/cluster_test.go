@@ -66,17 +66,20 @@ func (c *cluster) live(day int) {
 	for i := range 20 {
 		c.put(fmt.Sprintf("object-%d-%d", day, i), strings.Repeat("x", 100*i))
 	}
+
 	id, secret := c.makeKey()
 	c.Stop()
 	c.yesterday = c.t.TempDir()
 	for _, name := range []string{"nats-1", "meta-1", "meta-2", "meta-3"} {
 		CopyFolder(c.t, filepath.Join(c.Dir, name), filepath.Join(c.yesterday, name))
 	}
+
 	c.devCluster = startDev(c.t, c.Dir)
 	c.revoke(id, secret)
 	for i := range 10 {
 		c.remove(fmt.Sprintf("object-%d-%d", day, i))
 	}
+
 	c.put(fmt.Sprint("since-", day), "y")
 	c.makeBucket(fmt.Sprint("since-", day))
 	c.awaitForgotten(c.t, 10)
@@ -94,20 +97,24 @@ func TestRollbackOfAllMetadataNodesNeedsConfirmation(t *testing.T) {
 	for _, name := range nodes {
 		c.takeBack(name)
 	}
+
 	p := harness.LaunchCluster(t, c.Dir, filepath.Dir(harness.Bin(t, "hangar")), devEnv(), devArgs()...).Process
 	for _, name := range nodes {
 		c.awaitLog(c.t, name, "refuses to serve its outdated rows")
 	}
+
 	<-p.Done() // the nodes wait for one with newer rows before they offer the override
 	for _, name := range nodes {
 		c.awaitLog(c.t, name, "confirm that with")
 	}
+
 	if p.Ready() {
 		c.t.Errorf("expected no start on outdated rows, got:\n%s", p.Output())
 	}
 	for _, name := range nodes {
 		require.NoError(c.t, os.WriteFile(filepath.Join(c.Dir, name, "rows", "age"), []byte("restored\n"), 0o600))
 	}
+
 	c.devCluster = startDev(c.t, c.Dir)
 	delete(c.Objects, "since-100") // lost, as the operator has accepted
 	for i := range 10 {            // the rollback undoes these deletions
@@ -139,6 +146,7 @@ func (c *cluster) oldMachine() {
 			time.Sleep(10 * time.Millisecond) // limits the load
 		}
 	}()
+
 	before := c.layout()
 	c.restart(c.t, "nats-1", func() {
 		c.takeBack("nats-1")
@@ -146,6 +154,7 @@ func (c *cluster) oldMachine() {
 		c.kill(c.t, "meta-2")
 		c.takeBack("meta-2")
 	})
+
 	c.await(c.t, "old copy of the control state")
 	c.awaitPlace("meta-2", "is an old copy", before)
 	c.awaitS3(c.t)
@@ -183,6 +192,7 @@ func (c *cluster) tornCopy() {
 		require.NoError(c.t, err)
 		return strings.Count(string(b), words)
 	}
+
 	for try := range 10 {
 		before, already := c.layout(), said()
 		c.put(fmt.Sprint("torn-", try), "z")

@@ -65,14 +65,17 @@ func (f *Facts) Check(ctx context.Context, c *s3.Client) error {
 	if err := f.CheckObjects(ctx, c); err != nil {
 		return err
 	}
+
 	list, err := c.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: aws.String(harness.Bucket)})
 	if err != nil {
 		return err
 	}
+
 	var listed []string
 	for _, o := range list.Contents {
 		listed = append(listed, *o.Key)
 	}
+
 	if want := slices.Sorted(maps.Keys(f.Objects)); !slices.Equal(listed, want) {
 		return fmt.Errorf("%w: the listing is %q, want %q", ErrWrong, listed, want)
 	}
@@ -80,6 +83,7 @@ func (f *Facts) Check(ctx context.Context, c *s3.Client) error {
 	if err != nil {
 		return err
 	}
+
 	for _, name := range f.Buckets {
 		if !slices.ContainsFunc(buckets.Buckets, func(b types.Bucket) bool { return *b.Name == name }) {
 			return fmt.Errorf("%w: bucket %s is gone", ErrWrong, name)

@@ -104,7 +104,8 @@ func findTable(folder string) (largest string, size int64) {
 	tables, _ := glob.In(folder, "*.sst") // the pattern is valid
 	for _, path := range tables {
 		if info, err := os.Stat(path); err == nil && info.Size() > size {
-			largest, size = path, info.Size()
+			largest = path
+			size = info.Size()
 		}
 	}
 	return largest, size

@@ -46,6 +46,7 @@ func checkObjectSurvivesKill(t *testing.T, s *harness.Server) {
 	if _, err := harness.SDK(s.S3).PutObject(t.Context(), &s3.PutObjectInput{Bucket: bucket, Key: key, Body: bytes.NewReader(want)}); err != nil {
 		t.Fatal(err)
 	}
+
 	s.Kill()
 	s.Restart()
 	out, err := harness.SDK(s.S3).GetObject(t.Context(), &s3.GetObjectInput{Bucket: bucket, Key: key})
@@ -53,6 +54,7 @@ func checkObjectSurvivesKill(t *testing.T, s *harness.Server) {
 		t.Fatal(err)
 	}
 	defer out.Body.Close()
+
 	if got, err := io.ReadAll(out.Body); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("read %d bytes that differ from the upload: %v", len(got), err)
 	}

@@ -105,11 +105,13 @@ func TestCopiedServer(t *testing.T) {
 	for i := range 20 {
 		f.put(fmt.Sprint("object-", i), "x")
 	}
+
 	s.Kill()
 	TearJournal(t, filepath.Join(s.Dir, "meta"))
 	age := filepath.Join(s.Dir, "meta", "rows", "age")
 	refusesToStart(t, s, "`echo restored > "+age+"`")
 	require.NoError(t, os.WriteFile(age, []byte("restored\n"), 0o600))
+
 	for range 2 {
 		s.Restart()
 		f.put("since", "y")
@@ -129,6 +131,7 @@ func TestDiskIsNotMounted(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), "unshare", append(slices.Clone(inside), "true")...).CombinedOutput(); err != nil {
 		t.Skipf("nothing can be mounted here: %v %s", err, out)
 	}
+
 	disk, notes := t.TempDir(), t.TempDir()
 	addr := func() string { return harness.FreeAddr(t) }
 	admin := addr()
@@ -137,6 +140,7 @@ func TestDiskIsNotMounted(t *testing.T) {
 			"XDG_STATE_HOME=" + notes, "HANGAR_S3_ADDR=" + addr(), "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=", "HANGAR_ADMIN_ADDR=" + admin,
 		}, "unshare", append(slices.Clone(inside), "sh", "-c", before+` exec "$0" server --data "$1"`, harness.Bin(t, "hangar"), filepath.Join(disk, "store"))...)
 	}
+
 	p := run("mount -t tmpfs -o size=3g none " + disk + " &&") // the mount ends with the server
 	p.AwaitHealthy("http://" + admin + "/health")
 	p.Stop()
@@ -147,6 +151,7 @@ func TestDiskIsNotMounted(t *testing.T) {
 	if left, err := os.ReadDir(disk); err != nil || len(left) > 0 {
 		t.Errorf("it has left %v in the mount point, %v", left, err)
 	}
+
 	p = run("mount -t tmpfs -o size=3g none " + disk + " &&")
 	p.AwaitHealthy("http://" + admin + "/health")
 	p.Stop()
@@ -175,15 +180,18 @@ func TestStartedAsRoot(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can start it as somebody else")
 	}
+
 	const user = 12345
 	dir, err := os.MkdirTemp("/tmp", "hangar-owned")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+
 	program := filepath.Join(dir, "hangar") // readable by every user
 	data := filepath.Join(dir, "data")
 	b, err := os.ReadFile(harness.Bin(t, "hangar"))
 	require.NoError(t, errors.Join(err, os.Chmod(dir, 0o755), os.Mkdir(data, 0o700), os.Chown(data, user, user), os.WriteFile(program, b, 0o755)))
 	admin := harness.FreeAddr(t)
+
 	run := func(uid uint32) *harness.Process {
 		cmd := exec.Command(program, "server", "--data", data)
 		cmd.Env = []string{"HANGAR_S3_ADDR=" + harness.FreeAddr(t), "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=", "HANGAR_ADMIN_ADDR=" + admin}
@@ -191,15 +199,18 @@ func TestStartedAsRoot(t *testing.T) {
 			return child.RunAs(cmd, uid, uid)
 		})
 	}
+
 	for _, uid := range []uint32{user, 0} {
 		p := run(uid)
 		p.AwaitHealthy("http://" + admin + "/health")
 		p.Stop()
 	}
+
 	p := run(user)
 	if exit, err := p.Wait(time.Minute); err != nil || exit != 1 {
 		t.Fatalf("exit %d, %v\n%s", exit, err, p.Output())
 	}
+
 	_, command, found := strings.Cut(strings.TrimSpace(p.Output()), "run: ")
 	if !found || !strings.HasPrefix(command, "chown ") {
 		t.Fatalf("it names no command:\n%s", p.Output())
@@ -207,6 +218,7 @@ func TestStartedAsRoot(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), "sh", "-c", command).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v %s", command, err, out)
 	}
+
 	p = run(user)
 	p.AwaitHealthy("http://" + admin + "/health")
 	p.Stop()

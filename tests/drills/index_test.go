@@ -22,6 +22,7 @@ func TestLostIndexOfBlocks(t *testing.T) {
 	old := filepath.Join(t.TempDir(), "index")
 	CopyFolder(t, index, old)
 	s.Restart()
+
 	for _, d := range []struct {
 		what string
 		do   func()
@@ -59,6 +60,7 @@ func TestLostIndexInACluster(t *testing.T) {
 			nodes = append(nodes, p)
 		}
 	}
+
 	for i, lost := range []string{"index", "segments/0000000000000001.seg"} {
 		node, folder := nodes[i], filepath.Join(c.Dir, nodes[i].Name)
 		segments := filepath.Join(folder, "segments")
@@ -72,6 +74,7 @@ func TestLostIndexInACluster(t *testing.T) {
 			said, err := ask(t.Context(), "http://"+node.Ops+"/health")
 			return err == nil && json.Unmarshal([]byte(said), &health) == nil && len(health.Warnings) == 0
 		})
+
 		if lost != "index" {
 			require.Until(t, "copy of the lost blocks", func() bool { return bytesIn(t, segments) >= before })
 		} else if grown := bytesIn(t, segments) - before; grown > 600_000 { // 400,000 bytes are new objects

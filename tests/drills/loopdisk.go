@@ -21,13 +21,15 @@ func NewDisks(t testing.TB, n int) (disks []*Disk, paths []string) {
 	if _, err := os.Stat("/dev/loop-control"); err != nil || os.Getuid() != 0 {
 		t.Skip("needs root and loop devices")
 	}
+
 	harness.Program(t, "xfs_io")
 	for range n {
 		d := &Disk{Path: filepath.Join(t.TempDir(), "disk"), t: t}
 		t.Cleanup(func() { d.run("! mountpoint -q disk || umount --lazy disk") })
 		d.run("mkdir disk")
 		d.MountNew()
-		disks, paths = append(disks, d), append(paths, d.Path)
+		disks = append(disks, d)
+		paths = append(paths, d.Path)
 	}
 	return disks, paths
 }

@@ -39,6 +39,7 @@ func TestFilesRemovedUnderAServer(t *testing.T) {
 	f.some("before")
 	s.Stop() // flushes Badger's memtables to table files
 	s.Restart()
+
 	for _, pattern := range []string{"meta/bodies/*.seg", "blocks/segments/*.seg", "meta/rows/*", "blocks/index/*"} {
 		f.some(pattern)
 		files, err := glob.In(s.Dir, pattern)
@@ -48,6 +49,7 @@ func TestFilesRemovedUnderAServer(t *testing.T) {
 				require.NoError(t, os.Remove(path))
 			}
 		}
+
 		f.some(pattern + " removed")
 		last := files[0]
 		if strings.HasSuffix(pattern, "/*") {
@@ -56,6 +58,7 @@ func TestFilesRemovedUnderAServer(t *testing.T) {
 		require.Until(t, last+" is removed", func() bool { _, err := os.Stat(last); return !errors.Is(err, fs.ErrNotExist) })
 		f.some(pattern + " back")
 	}
+
 	s.Kill()
 	s.Restart()
 	f.hold("files were removed")

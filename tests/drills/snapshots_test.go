@@ -84,12 +84,14 @@ func (m *machines) twoMachines() {
 	for _, name := range old {
 		require.NoError(m.t, m.Start(name))
 	}
+
 	require.Eventually(m.t, "the outdated nodes refuse to serve", func() error {
 		if logs := m.Logs(); strings.Count(logs, "this node refuses to serve its outdated rows") < len(old) {
 			return errors.New("not every old node says that it does not serve:\n" + logs)
 		}
 		return nil
 	})
+
 	for _, name := range old {
 		require.NoError(m.t, m.Kill(name))
 	}
@@ -157,6 +159,7 @@ func (m *machines) awaitHeard(node string, by ...string) {
 	require.NoError(m.t, err)
 	id, err := m.member(node).NodeID()
 	require.NoError(m.t, err)
+
 	require.Eventually(m.t, "the peers record a later state", func() error {
 		for _, name := range by {
 			if m.heard(m.member(name), id) <= then {
@@ -218,6 +221,7 @@ func (m *machines) settle(what, old string) {
 		}
 		return err
 	})
+
 	m.hold(what)
 	for _, folder := range aside {
 		require.NoError(m.t, os.RemoveAll(folder))

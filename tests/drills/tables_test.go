@@ -116,11 +116,13 @@ func warnings(t *testing.T, url string) map[string][]string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
+
 	var report struct {
 		Warnings map[string][]string `json:"warnings"`
 	}
@@ -221,6 +223,7 @@ func TestDamagedTableHeals(t *testing.T) {
 			node = p
 		}
 	}
+
 	rows := filepath.Join(cluster.Dir, node.Name, "rows")
 	cluster.Signal(node.Name, syscall.SIGKILL) // the restart flushes the node's memtable to table files
 	require.Until(t, "tables", func() bool { _, size := findTable(rows); return size > 0 })
@@ -231,6 +234,7 @@ func TestDamagedTableHeals(t *testing.T) {
 	if n, err := listSmall(t.Context(), c); err != nil || n != smallObjects {
 		t.Errorf("%d of %d objects are listed: %v", n, smallObjects, err)
 	}
+
 	require.Eventually(t, "the node listens again", func() error { _, err := ask(t.Context(), "http://"+node.Ops+"/health"); return err })
 	require.Until(t, "the repair ends", func() bool { return len(warnings(t, "http://"+node.Ops+"/health")) == 0 })
 	if refused := readSmall(t, c); refused > 0 {

@@ -46,10 +46,12 @@ func (a *accessScenario) policy(t *testing.T, ofBucket bool) json.RawMessage {
 		if !a.exact {
 			pattern = a.oneOf(pattern, pattern, pattern, "*.jpg", "pub/a.???", "top.txt", "${aws:SecureTransport}/*")
 		}
+
 		resources := []string{fmt.Sprint(arn, "/", pattern), arn}[:1+a.IntN(2)]
 		for i := range a.padding {
 			resources = append(resources, fmt.Sprint(arn, "/unused", i, "/*"))
 		}
+
 		s[a.oneOf("Resource", "Resource", "Resource", "NotResource").(string)] = resources
 		if !a.exact && a.IntN(3) == 0 {
 			s["Condition"] = json.RawMessage(a.oneOf(`{"IpAddress":{"aws:SourceIp":"127.0.0.0/8"}}`, `{"IpAddress":{"aws:SourceIp":"192.0.2.0/24"}}`,
@@ -63,6 +65,7 @@ func (a *accessScenario) policy(t *testing.T, ofBucket bool) json.RawMessage {
 		}
 		statements = append(statements, s)
 	}
+
 	text, err := json.Marshal(anyJSON{"Version": "2012-10-17", "Statement": statements})
 	require.NoError(t, err)
 	t.Logf("policy: %s", text)
@@ -80,17 +83,20 @@ func (a *accessScenario) create(t *testing.T) {
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &a.bucket, ObjectOwnership: types.ObjectOwnershipObjectWriter,
 		ACL: types.BucketCannedACL(a.oneOf("private", "private", "public-read", "public-read-write", "authenticated-read").(string))})
 	require.NoError(t, err)
+
 	for _, key := range a.objects {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &a.bucket, Key: &key, Tagging: aws.String(a.oneOf("shared=yes", "shared=no").(string)),
 			ACL: types.ObjectCannedACL(a.oneOf("private", "private", "public-read", "authenticated-read").(string))})
 		require.NoError(t, err)
 	}
+
 	var info adminv2.BucketInfo
 	require.NoError(t, harness.AdminCall(a.s.Admin, http.MethodGet, "/v2/GetBucketInfo?globalAlias="+a.bucket, nil, &info))
 	a.id = string(info.ID)
 	for _, id := range a.keys[:2] {
 		post("ImportKey", adminv2.KeyImport{AccessKeyID: id, SecretAccessKey: scenarioSecret})
 	}
+
 	post("UpdateKey?id="+a.keys[1], anyJSON{"policy": a.policy(t, false)})
 	post("ImportUsers", adminv2.UserImport{
 		Policies:        map[string]json.RawMessage{a.bucket + "-own": a.policy(t, false), a.bucket + "-shared": a.policy(t, false)},
@@ -98,10 +104,12 @@ func (a *accessScenario) create(t *testing.T) {
 		Users:           []adminv2.ImportedUser{{AccessKeyID: a.keys[2], SecretAccessKey: scenarioSecret, Policies: []string{a.bucket + "-own"}, Groups: []string{a.bucket}}},
 		ServiceAccounts: []adminv2.ImportedServiceAccount{{AccessKeyID: a.keys[3], SecretAccessKey: scenarioSecret, Parent: a.keys[2], Policy: a.policy(t, false)}},
 	})
+
 	for _, id := range a.keys[:3] {
 		post("AllowBucketKey", anyJSON{"bucketId": a.id, "accessKeyId": id, "permissions": anyJSON{"read": a.IntN(3) == 0, "write": a.IntN(3) == 0, "owner": a.IntN(3) == 0}})
 		post("UpdateKey?id="+id, anyJSON{"disabled": a.IntN(8) == 0})
 	}
+
 	post("UpdateBucket?id="+a.id, anyJSON{"settings": anyJSON{
 		"policy":            anyJSON{"bucket": a.bucket, "document": a.policy(t, true)},
 		"publicAccessBlock": anyJSON{"ignorePublicAcls": a.IntN(2) == 0, "restrictPublicBuckets": a.IntN(4) == 0},
@@ -124,6 +132,7 @@ func (a *accessScenario) send(t *testing.T, c *s3.Client, action, object string)
 	case "s3:PutBucketTagging":
 		_, err = c.DeleteBucketTagging(ctx, &s3.DeleteBucketTaggingInput{Bucket: &a.bucket})
 	}
+
 	if err != nil && !slices.Contains([]string{"Forbidden", "AccessDenied", "InvalidAccessKeyId"}, code(err)) {
 		t.Fatal(err)
 	}
@@ -142,6 +151,7 @@ func listedAccess(list adminv2.BucketAccess, key, action, object string, website
 		}
 		return n
 	}
+
 	for _, p := range list.Principals {
 		own := p.ID == key && p.Kind != adminv2.PrincipalAnyKey
 		for _, g := range p.Grants {
@@ -166,11 +176,13 @@ func TestAccessAnalysisMatchesRealRequests(t *testing.T) {
 			if seed%6 == 1 {
 				a.padding = 55 // too many to analyze one by one
 			}
+
 			a.create(t)
 			var list adminv2.BucketAccess
 			var info adminv2.BucketInfo
 			require.NoError(t, harness.AdminCall(s.Admin, http.MethodGet, "/v2/ListBucketAccess?bucket="+a.bucket, nil, &list))
 			require.NoError(t, harness.AdminCall(s.Admin, http.MethodGet, "/v2/GetBucketInfo?id="+a.id, nil, &info))
+
 			for _, p := range list.Principals {
 				for _, g := range p.Grants {
 					if a.exact && slices.Contains(append(a.keys, ""), p.ID) && g.Conditional && g.Rule.Mechanism != "object ACL" {
@@ -178,6 +190,7 @@ func TestAccessAnalysisMatchesRealRequests(t *testing.T) {
 					}
 				}
 			}
+
 			if anonymous := len(list.Principals) > 0 && list.Principals[0].Kind == adminv2.PrincipalAnonymous; anonymous != (info.Public != nil) {
 				t.Errorf("anonymous is listed: %t, but the bucket's mark is %+v", anonymous, info.Public)
 			}
@@ -187,6 +200,7 @@ func TestAccessAnalysisMatchesRealRequests(t *testing.T) {
 					t.Errorf("%q %s %s (website: %t): allowed is %t, against the list", key, action, object, website, allowed)
 				}
 			}
+
 			for i := 0; info.WebsiteAccess && i < len(a.objects); i++ {
 				r, err := http.NewRequest(http.MethodHead, "http://"+web+"/"+a.objects[i], nil)
 				require.NoError(t, err)
@@ -196,15 +210,18 @@ func TestAccessAnalysisMatchesRealRequests(t *testing.T) {
 				resp.Body.Close()
 				compare("", "s3:GetObject", a.objects[i], true, resp.StatusCode == http.StatusOK)
 			}
+
 			clients := map[string]*s3.Client{"": harness.SDK(s.S3, func(o *s3.Options) { o.Credentials = aws.AnonymousCredentials{} })}
 			for _, key := range a.keys {
 				clients[key] = harness.SDKWithKey(s.S3, key, scenarioSecret)
 			}
+
 			for _, action := range []string{"s3:GetObject", "s3:ListBucket", "s3:PutBucketTagging", "s3:PutObject", "s3:DeleteObject"} {
 				objects := a.objects
 				if strings.Contains(action, "Bucket") {
 					objects = objects[:2]
 				}
+
 				for _, key := range append(a.keys, "") {
 					for _, object := range objects {
 						var d adminv2.AccessDecision
@@ -224,6 +241,7 @@ func TestAccessAnalysisMatchesRealRequests(t *testing.T) {
 			}
 		})
 	}
+
 	t.Log(seen)
 	const kinds = 12 // six mechanisms allow, four deny, and buckets are public or private
 	if len(seen) != kinds {

@@ -22,6 +22,7 @@ func TestAnswers(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d files: %v", len(files), err)
 	}
+
 	s := harness.Start(t, "HANGAR_S3_DISKS_ENCRYPTED=true") // S3 always encrypts
 	service := &answers.Service{
 		Endpoint: s.S3, Region: harness.Region, Client: &http.Client{Transport: &http.Transport{DisableCompression: true}},
@@ -31,12 +32,14 @@ func TestAnswers(t *testing.T) {
 			"a phantom": {AccessKeyID: "GKnobody0000000000000000001", SecretAccessKey: harness.SecretKey},
 		},
 	}
+
 	n := 0
 	for _, file := range files {
 		cases, err := answers.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for i := range cases {
 			c := &cases[i]
 			n++
@@ -44,6 +47,7 @@ func TestAnswers(t *testing.T) {
 				"host": strings.TrimPrefix(s.S3, "http://"), "region": harness.Region, "key-id": harness.AccessKey,
 				"bucket": fmt.Sprintf("case-%03d", n), "other": fmt.Sprintf("case-%03d-other", n), // this bucket does not exist yet
 			}
+
 			t.Run(strings.TrimSuffix(filepath.Base(file), ".txt")+"/"+c.Title, func(t *testing.T) {
 				t.Parallel()
 				bucket := answers.Case{Steps: []answers.Step{{Method: http.MethodPut, Status: http.StatusOK}}}

@@ -33,10 +33,12 @@ func newApart(t *testing.T, net *netns.Network, servers int) *apart {
 		c.nats, urls = append(c.nats, h), append(urls, "nats://"+h.AddrPort(4222))
 		secrets = append(secrets, "--nats-host", h.Addr().String())
 	}
+
 	c.office.Hangar(secrets...)
 	for _, h := range c.nats {
 		c.startNATS(h)
 	}
+
 	for service, more := range map[string][]string{
 		"admin": {
 			"HANGAR_NATS_CONTROL_USER=control", "HANGAR_NATS_CONTROL_INBOX=_INBOX_control", "HANGAR_NATS_CONTROL_PASSWORD_FILE=" + c.secret("admin/control.password"),
@@ -50,6 +52,7 @@ func newApart(t *testing.T, net *netns.Network, servers int) *apart {
 			"HANGAR_NATS_PASSWORD_FILE="+c.secret(service+"/nats.password"), "HANGAR_NATS_INBOX=_INBOX_"+service, "HANGAR_ZONE=office", "HANGAR_OPS_ADDR=")
 		harness.RunWith(t, service, cmd, c.office.Start)
 	}
+
 	c.office.Hangar("init", "secrets", "--s3", "http://127.0.0.1:3900")
 	c.office.Hangar("init", "cluster", "--meta", "1", "--blocks", "1", "--disks", "--quiet")
 	c.office.Hangar("key", "import", harness.AccessKey, harness.SecretKey)
@@ -85,12 +88,14 @@ func (c *apart) keptToRights(guests ...*home) {
 			t.Errorf("%s has refused a message:\n%s", h.Name(), out)
 		}
 	}
+
 	for _, name := range []string{"admin/admin.token", "admin/control.password", "admin/nats.password", "meta/nats.password", "blocks/nats.password", "gateway/nats.password"} {
 		secret, err := os.ReadFile(c.secret(name))
 		for _, h := range guests {
 			for _, file := range []string{"machine.json", "credentials.json"} {
 				b, failed := os.ReadFile(filepath.Join(h.Dir, file))
-				if err = errors.Join(err, failed); strings.Contains(string(b), strings.TrimSpace(string(secret))) {
+				err = errors.Join(err, failed)
+				if strings.Contains(string(b), strings.TrimSpace(string(secret))) {
 					t.Errorf("%s of %s holds %s", file, h.Name(), name)
 				}
 			}
@@ -122,7 +127,9 @@ func TestJoinSeparateProcesses(t *testing.T) {
 	t.Parallel()
 	net, ctx := netns.New(t), harness.Context(t)
 	c, all := newApart(t, net, 3), stored{}
-	office, attic, kiosk := c.office, newHome(t, net, "attic"), newHome(t, net, "kiosk")
+	office := c.office
+	attic := newHome(t, net, "attic")
+	kiosk := newHome(t, net, "kiosk")
 	all.add(ctx, office, "before", 3<<20)
 	if conn, err := attic.DialContext(ctx, "tcp", c.nats[0].AddrPort(3901)); err == nil {
 		conn.Close()
@@ -182,7 +189,9 @@ func TestGuestsOfOneService(t *testing.T) {
 	harness.Long(t)
 	net, ctx := netns.New(t), harness.Context(t)
 	c, all := newApart(t, net, 1), stored{}
-	office, rows, content := c.office, newHome(t, net, "rows"), newHome(t, net, "content")
+	office := c.office
+	rows := newHome(t, net, "rows")
+	content := newHome(t, net, "content")
 	all.add(ctx, office, "before", 3<<20)
 	rows.start(nil, append(rows.join(office), "--services", "meta")...)
 	content.start(nil, append(content.join(office), "--services", "blocks")...)
@@ -221,7 +230,9 @@ func TestAWitnessJoinsSeparateProcesses(t *testing.T) {
 	harness.Long(t)
 	net, ctx := netns.New(t), harness.Context(t)
 	c, all := newApart(t, net, 1), stored{}
-	office, attic, small := c.office, newHome(t, net, "attic"), newHome(t, net, "small")
+	office := c.office
+	attic := newHome(t, net, "attic")
+	small := newHome(t, net, "small")
 	all.add(ctx, office, "before", 3<<20)
 	attic.start(nil, attic.join(office)...)
 	small.start(nil, append(small.join(office), "--witness")...)
@@ -248,12 +259,14 @@ func TestEveryChoiceOfServices(t *testing.T) {
 		h.start(nil, append(h.join(first), "--services", services)...)
 		joined[services] = h
 	}
+
 	first.says(ctx, "buckets, keys and layout", 3, "machine", "list")
 	first.Hangar("layout", "config", "--copies", "3")
 	first.Hangar("layout", "apply", "--yes", "--wait")
 	for service, want := range map[string]int{" meta ": 4, " blocks ": 4} {
 		first.says(ctx, service, want, "layout", "show")
 	}
+
 	all.add(ctx, joined["meta,gateway"], "after", 2<<20)
 	first.Kill()
 	all.check(ctx, joined["blocks,gateway"])

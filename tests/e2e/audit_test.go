@@ -122,18 +122,21 @@ func TestAuditOfRequests(t *testing.T) {
 		heard += string(body) + "\n"
 	}))
 	defer siem.Close()
+
 	cluster := harness.StartClusterOf(t, harness.Root(t)+"/bin", []string{
 		"HANGAR_EVENT_TARGETS=siem=" + siem.URL + "#batch=10", "HANGAR_AUDIT_TARGETS=siem", "HANGAR_AUDIT_REQUESTS=all", "HANGAR_TRUSTED_PROXIES=127.0.0.1",
 	}, "--meta", "1", "--blocks", "1", "--gateways", "1", "--replication-factor", "1")
 	ctx, c := harness.Context(t), harness.SDK(cluster.S3[0], behindProxy)
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: aws.String("made")})
 	require.NoError(t, err)
+
 	require.NoError(t, put(ctx, c, "a", []byte("text")))
 	_, err = c.DeleteObjects(ctx, &s3.DeleteObjectsInput{Bucket: aws.String(harness.Bucket), Delete: &types.Delete{Objects: []types.ObjectIdentifier{{Key: aws.String("a")}, {Key: aws.String("b")}}}})
 	require.NoError(t, err)
 	if _, err := get(ctx, c, "a"); code(err) != "NoSuchKey" {
 		t.Fatal(err)
 	}
+
 	require.Until(t, "the failed request in the log", func() bool {
 		return len(auditEntries(t, cluster.Admin, "--requests", "--failed", "--operation", "GetObject")) == 1
 	}, require.During(ctx))
@@ -144,12 +147,15 @@ func TestAuditOfRequests(t *testing.T) {
 	if all := auditEntries(t, cluster.Admin, "--bucket", "made"); len(all) != 1 || all[0].Operation != "CreateBucket" || all[0].Address != "192.0.2.7" {
 		t.Errorf("changes: %+v", all)
 	}
+
 	require.Until(t, "the backlog in the status", func() bool {
 		return regexp.MustCompile(`audit-requests +webhook:siem +[1-9].*503`).MatchString(operate(t, cluster.Admin, "events", "status"))
 	}, require.During(ctx))
+
 	mu.Lock()
 	down = false
 	mu.Unlock()
+
 	for _, want := range []string{`"log":"audit-changes"`, `"name":"PutObject","bucket":"` + harness.Bucket + `","object":"a"`, `{"objectName":"b"}`, `"error":"NoSuchKey"`} {
 		require.Until(t, want+" at the target", func() bool {
 			mu.Lock()
@@ -246,6 +252,7 @@ func TestConsoleShowsLogs(t *testing.T) {
 		p.script(`location.hash = '#/` + hash + `'`)
 		p.shows(text)
 	}
+
 	if all := auditEntries(t, s.Admin, "--operation", "CreateKey"); len(all) != 1 || all[0].Via != audit.ViaConsole {
 		t.Errorf("got %+v, want one entry through the console", all)
 	}
@@ -263,6 +270,7 @@ func TestAuditOfSignIns(t *testing.T) {
 	var token struct{ SecretToken string }
 	s.AdminCall(http.MethodPost, "/v2/CreateAdminToken", map[string]any{"name": "ada", "scope": []string{"ListBuckets"}}, &token)
 	const mistyped = "a-secret-in-the-wrong-field"
+
 	for _, c := range []struct {
 		method, path, bearer, body string
 		status                     int
@@ -279,20 +287,24 @@ func TestAuditOfSignIns(t *testing.T) {
 	} {
 		r, err := http.NewRequestWithContext(ctx, c.method, s.Admin+c.path, strings.NewReader(c.body))
 		require.NoError(t, err)
-		if r.Header.Set("X-Hangar-Console", "1"); c.bearer != "" {
+		r.Header.Set("X-Hangar-Console", "1")
+		if c.bearer != "" {
 			r.Header.Set("Authorization", "Bearer "+c.bearer)
 		}
 		resp, err := http.DefaultClient.Do(r)
 		require.NoError(t, err)
-		if resp.Body.Close(); resp.StatusCode != c.status {
+		resp.Body.Close()
+		if resp.StatusCode != c.status {
 			t.Fatalf("%s %s: %s", c.path, c.body, resp.Status)
 		}
 	}
+
 	require.Until(t, "the last entry", func() bool { return len(auditEntries(t, s.Admin, "--operation", "ListBuckets")) > 0 }, require.During(ctx))
 	var got []string
 	for _, e := range auditEntries(t, s.Admin, "--who", "127.0.0.1")[1:] {
 		got = append(got, e.Operation+" "+cmp.Or(e.Key, e.Name)+" "+e.Error)
 	}
+
 	want := []string{
 		"SignIn HANGAR_ADMIN_TOKEN ", "SignIn ada ", "SignIn " + harness.AccessKey + " ", "SignIn " + harness.AccessKey + " AccessDenied",
 		"SignIn  AccessDenied", "SignIn  AccessDenied", "ListKeys ada AccessDenied", "ListBuckets  AccessDenied",

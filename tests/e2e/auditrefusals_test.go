@@ -45,7 +45,8 @@ func TestLogsOfRefusalsAndCopies(t *testing.T) {
 		}
 		return slices.Contains(refused, "remove-user")
 	}, require.During(s.ctx))
-	if slices.Sort(refused); !slices.Equal(refused, []string{"CreateBucket", "DeleteBucket", "PutBucketPolicy", "remove-user"}) {
+	slices.Sort(refused)
+	if !slices.Equal(refused, []string{"CreateBucket", "DeleteBucket", "PutBucketPolicy", "remove-user"}) {
 		t.Errorf("refused changes: %q", refused)
 	}
 	require.Until(t, "the copy is in the log of its source", func() bool {

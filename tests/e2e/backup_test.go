@@ -56,6 +56,7 @@ func everything(ctx context.Context, t *testing.T, c *s3.Client, bucket string) 
 				types.ObjectAttributesObjectParts, types.ObjectAttributesChecksum, types.ObjectAttributesEtag,
 			}})
 			require.NoError(t, err)
+
 			told, err := json.Marshal([]any{
 				o.LastModified, out.ETag, out.ContentType, out.CacheControl, out.Metadata, out.ChecksumCRC32, out.ChecksumSHA256, out.ChecksumCRC64NVME,
 				parts.ObjectParts, parts.Checksum,
@@ -108,12 +109,14 @@ func fillStore(ctx context.Context, t *testing.T, s *harness.Server, c *s3.Clien
 	for i := range 60 {
 		require.NoError(t, put(ctx, c, fmt.Sprintf("small/%02d", i), content(uint64(i), 100+300*i)))
 	}
+
 	_, err := c.PutObject(ctx, &s3.PutObjectInput{
 		Bucket: aws.String(harness.Bucket), Key: aws.String("große Datei"), Body: bytes.NewReader(content(100, 3<<20)),
 		ContentType: aws.String("image/x-test"), CacheControl: aws.String("max-age=7"), Metadata: map[string]string{"who": "me"},
 		ChecksumAlgorithm: types.ChecksumAlgorithmSha256,
 	})
 	require.NoError(t, err)
+
 	in := &s3.CreateMultipartUploadInput{Bucket: aws.String(harness.Bucket), Key: aws.String("in/parts"), ChecksumAlgorithm: types.ChecksumAlgorithmCrc32}
 	up, err := c.CreateMultipartUpload(ctx, in)
 	require.NoError(t, err)
@@ -126,6 +129,7 @@ func fillStore(ctx context.Context, t *testing.T, s *harness.Server, c *s3.Clien
 		require.NoError(t, err)
 		parts = append(parts, types.CompletedPart{PartNumber: n, ETag: p.ETag, ChecksumCRC32: p.ChecksumCRC32})
 	}
+
 	_, err = c.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
 		Bucket: in.Bucket, Key: in.Key, UploadId: up.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts},
 	})
@@ -134,6 +138,7 @@ func fillStore(ctx context.Context, t *testing.T, s *harness.Server, c *s3.Clien
 		{AllowedMethods: []string{"GET"}, AllowedOrigins: []string{"https://example.org"}},
 	}}})
 	require.NoError(t, err)
+
 	var b struct{ ID string }
 	s.AdminCall("GET", "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &b)
 	s.AdminCall("POST", "/v2/UpdateBucket?id="+b.ID, map[string]any{"quotas": map[string]any{"maxSize": 1 << 30, "maxObjects": 1000}}, nil)
@@ -224,10 +229,12 @@ func loseMetadata(ctx context.Context, t *testing.T, s *harness.Server, c *s3.Cl
 			hangarOn(t, s, 0, "meta", "restore", "--empty", n.ID, "--to", filepath.Join(s.Dir, "meta"))
 		}
 	}
+
 	s.Restart()
 	if left := everything(ctx, t, c, harness.Bucket); len(left) > 0 {
 		t.Errorf("%d objects are left without metadata", len(left))
 	}
+
 	var done struct{ Copied int64 }
 	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "restore", place, "--json")), &done))
 	if done.Copied != 0 {
@@ -244,6 +251,7 @@ func damage(t *testing.T, s *harness.Server, place string) {
 	if err != nil || len(blocks) == 0 {
 		t.Fatalf("%d blocks, %v", len(blocks), err)
 	}
+
 	sound, err := os.ReadFile(blocks[0])
 	require.NoError(t, err)
 	bad := slices.Clone(sound)
@@ -254,6 +262,7 @@ func damage(t *testing.T, s *harness.Server, place string) {
 	if now, err := os.ReadFile(blocks[0]); err != nil || !bytes.Equal(now, sound) || done.Damaged != 1 || done.Lacking != 0 {
 		t.Errorf("after a verification: %+v, %v", done, err)
 	}
+
 	// Pruning old backups must leave the newest backup complete.
 	var thinned struct{ Dropped, Freed int }
 	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "backup", place, "--keep", "1s", "--json")), &thinned))

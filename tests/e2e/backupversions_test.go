@@ -35,9 +35,12 @@ func (s *side) wantInventory(want, when string) {
 func TestBackupHoldsEveryVersion(t *testing.T) {
 	t.Parallel()
 	old, dir := harness.Start(t), t.TempDir()
-	place, current, key := filepath.Join(dir, "all"), filepath.Join(dir, "current"), filepath.Join(dir, "backup.key")
+	place := filepath.Join(dir, "all")
+	current := filepath.Join(dir, "current")
+	key := filepath.Join(dir, "backup.key")
 	addRootKey(t, key)
-	locked, mixed := sideOn(t, old, "locked", withLocks), sideOn(t, old, "mixed", withoutVersions)
+	locked := sideOn(t, old, "locked", withLocks)
+	mixed := sideOn(t, old, "mixed", withoutVersions)
 	first := locked.put("doc", string(content(1, 100_000)))
 	locked.retain("doc", first, time.Hour)
 	locked.putParts("doc", 1)
@@ -94,10 +97,14 @@ func TestBackupHoldsEveryVersion(t *testing.T) {
 // lost its blocks. The test also restores an encrypted backup into a store with another root key.
 func TestRestoreIntoAnEncryptedStore(t *testing.T) {
 	t.Parallel()
-	disk, spare, plain, sealed := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
+	disk := t.TempDir()
+	spare := t.TempDir()
+	plain := t.TempDir()
+	sealed := t.TempDir()
 	s := harness.Start(t, "HANGAR_BLOCKS_DATA_DIRS="+disk)
 	env, rootKey := slices.Clone(s.Env), "HANGAR_SEAL_KEY="+newRootKey(t)
-	flat, kept := sideOn(t, s, "flat", withoutVersions), sideOn(t, s, "kept", withVersions)
+	flat := sideOn(t, s, "flat", withoutVersions)
+	kept := sideOn(t, s, "kept", withVersions)
 	for i, b := range []*side{flat, kept, kept} {
 		b.tag("k", b.put("k", string(content(uint64(i), 100_000))), "private")
 		b.put("small", fmt.Sprint("small ", i))

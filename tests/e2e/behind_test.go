@@ -27,6 +27,7 @@ func aGatewayThatSlept(ctx context.Context, t *testing.T, c *harness.Cluster) {
 	c.Signal(sleepers, child.Pause)
 	wake := func() { c.Signal(sleepers, child.Resume) }
 	t.Cleanup(wake)
+
 	late := newKey(ctx, t, c, map[string]any{"name": "made meanwhile"})
 	bucket := "made-meanwhile"
 	if _, err := k.clients[awake].CreateBucket(ctx, &s3.CreateBucketInput{Bucket: aws.String(bucket)}); err != nil {
@@ -38,12 +39,14 @@ func aGatewayThatSlept(ctx context.Context, t *testing.T, c *harness.Cluster) {
 	if err := itemsOf(t, c.K2V[awake], bucket, k).InsertItem(ctx, "p", "s", k2v.Unseen, []byte("x")); err != nil {
 		t.Fatal(err)
 	}
+
 	refusedDeletion(ctx, t, c.S3[awake], bucket, k) // must also work while a gateway hangs
 	type waiting struct {
 		target string
 		answer *bufio.Reader
 		method string
 	}
+
 	var asked []waiting
 	for _, q := range []struct {
 		method, target string
@@ -63,12 +66,14 @@ func aGatewayThatSlept(ctx context.Context, t *testing.T, c *harness.Cluster) {
 		}
 		asked = append(asked, waiting{q.method + " " + w.target, bufio.NewReader(conn), q.method})
 	}
+
 	wake()
 	for _, w := range asked {
 		if a := readAnswer(t, w.answer, w.method); a.StatusCode != http.StatusOK && a.StatusCode != http.StatusServiceUnavailable {
 			t.Errorf("%s: %v", w.target, a)
 		}
 	}
+
 	// The SDK retries a 503.
 	if err := reading(ctx, bucket, "k")(k.clients[sleeper]); err != nil {
 		t.Error(err)
@@ -92,6 +97,7 @@ func refusedDeletion(ctx context.Context, t *testing.T, endpoint, bucket string,
 	})
 	over, wrote := make(chan struct{}), make(chan error)
 	var writes atomic.Int64
+
 	go func() {
 		for {
 			_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("k")})
@@ -108,11 +114,13 @@ func refusedDeletion(ctx context.Context, t *testing.T, endpoint, bucket string,
 			}
 		}
 	}()
+
 	for tries := 0; tries < 10 || writes.Load() == 0; tries++ {
 		if _, err := c.DeleteBucket(ctx, &s3.DeleteBucketInput{Bucket: aws.String(bucket)}); code(err) != "BucketNotEmpty" {
 			t.Errorf("a bucket that is not empty: %v", err)
 		}
 	}
+
 	close(over)
 	if err := <-wrote; err != nil {
 		t.Errorf("a write while somebody tried to delete the bucket: %v", err)
@@ -157,14 +165,17 @@ func theSameAtOnce(ctx context.Context, t *testing.T, c *harness.Cluster) {
 		if first, second := code(errs[0]), code(errs[1]); first+second != "BucketAlreadyOwnedByYou" || errs[0] != nil && errs[1] != nil {
 			t.Errorf("two who make a bucket: %v", errs)
 		}
+
 		up, err := k.clients[0].CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: bucket, Key: aws.String("k")})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		part, err := k.clients[1].UploadPart(ctx, &s3.UploadPartInput{Bucket: bucket, Key: aws.String("k"), UploadId: up.UploadId, PartNumber: aws.Int32(1)})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		whole := &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(1), ETag: part.ETag}}}
 		var answers [2]*s3.CompleteMultipartUploadOutput
 		errs = twoAtOnce(func(i int) (err error) {
@@ -172,6 +183,7 @@ func theSameAtOnce(ctx context.Context, t *testing.T, c *harness.Cluster) {
 				Bucket: bucket, Key: aws.String("k"), UploadId: up.UploadId, MultipartUpload: whole})
 			return err
 		})
+
 		if err := errors.Join(errs[:]...); err != nil || aws.ToString(answers[0].ETag) != aws.ToString(answers[1].ETag) {
 			t.Errorf("two who complete an upload: %v", err)
 		}

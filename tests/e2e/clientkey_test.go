@@ -22,7 +22,8 @@ func TestClientKeys(t *testing.T) {
 	if out, err := exec.Command(harness.Bin(t, "hangar"), "init", "secrets", "--data", secrets, "--host", "127.0.0.1").CombinedOutput(); err != nil {
 		t.Fatalf("expected the command to succeed, got %v:\n%s", err, out)
 	}
-	certificate, authority := filepath.Join(secrets, "balancer", "tls.pem"), filepath.Join(secrets, "ca.crt")
+	certificate := filepath.Join(secrets, "balancer", "tls.pem")
+	authority := filepath.Join(secrets, "ca.crt")
 	c := collect(t)
 	s := harness.Start(t, append(c.env(), "HANGAR_TLS_CERT="+certificate, "HANGAR_TLS_KEY="+certificate, "HANGAR_LOG_LEVEL=DEBUG", "HANGAR_TRACE_NAMES=true")...)
 	endpoint := strings.Replace(s.S3, "http://", "https://", 1)
@@ -60,7 +61,8 @@ func TestClientKeys(t *testing.T) {
 	var b struct{ ID string }
 	s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &b)
 	var o struct{ Versions []struct{ Encrypted bool } }
-	if s.AdminCall(http.MethodGet, "/v2/InspectObject?bucketId="+b.ID+"&key=aws", nil, &o); len(o.Versions) != 1 || !o.Versions[0].Encrypted {
+	s.AdminCall(http.MethodGet, "/v2/InspectObject?bucketId="+b.ID+"&key=aws", nil, &o)
+	if len(o.Versions) != 1 || !o.Versions[0].Encrypted {
 		t.Errorf("operators see %+v", o)
 	}
 
@@ -91,6 +93,7 @@ func mcWithKey(t *testing.T, env []string, home, endpoint, authority, key, file 
 	require.NoError(t, os.MkdirAll(filepath.Join(config, "certs", "CAs"), 0o755))
 	pem, err := os.ReadFile(authority)
 	require.NoError(t, err)
+
 	writeFile(t, filepath.Join(config, "certs", "CAs", "ca.crt"), pem)
 	env = append(env, "MC_CONFIG_DIR="+config)
 	with := "hangar/" + harness.Bucket + "/=" + base64.RawStdEncoding.EncodeToString([]byte(key))

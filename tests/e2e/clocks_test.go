@@ -49,7 +49,8 @@ func TestClockJumpOnOneServerDeletesNothing(t *testing.T) {
 	setClock := func(offset time.Duration) *s3.Client { // returns a client on the same machine
 		rewrite(t, clock, offset.String())
 		return harness.SDK(s.S3, func(o *s3.Options) {
-			o.HTTPSignerV4, o.Retryer = skewedSigner{v4.NewSigner(), offset}, aws.NopRetryer{}
+			o.HTTPSignerV4 = skewedSigner{v4.NewSigner(), offset}
+			o.Retryer = aws.NopRetryer{}
 		})
 	}
 	c, vault, key := setClock(0), new("vault"), new("key")
@@ -108,7 +109,8 @@ func TestExpiryNeedsAMajorityOfClocks(t *testing.T) {
 	t.Parallel()
 	net, ctx := netns.New(t), harness.Context(t)
 	a, b := newHome(t, net, "a"), newHome(t, net, "b")
-	clockA, clockB := filepath.Join(t.TempDir(), "clock"), filepath.Join(t.TempDir(), "clock")
+	clockA := filepath.Join(t.TempDir(), "clock")
+	clockB := filepath.Join(t.TempDir(), "clock")
 	a.found("HANGAR_TEST_CLOCK_FILE=" + clockA)
 	b.start([]string{"HANGAR_TEST_CLOCK_FILE=" + clockB}, b.join(a)...)
 	a.Hangar("layout", "apply", "--yes", "--wait")
@@ -117,12 +119,14 @@ func TestExpiryNeedsAMajorityOfClocks(t *testing.T) {
 	for i := range objects {
 		require.NoError(t, put(ctx, a.s3(), strconv.Itoa(i), nil))
 	}
+
 	left := func() int {
 		a.Hangar("repair", "lifecycle", "--wait")
 		var info struct{ Objects int }
 		require.NoError(t, json.Unmarshal([]byte(a.Hangar("bucket", "info", harness.Bucket, "--json")), &info))
 		return info.Objects
 	}
+
 	rewrite(t, clockB, "60h")
 	if n := left(); n != objects {
 		t.Fatalf("one clock of two is ahead, and %d of %d objects are left", n, objects)

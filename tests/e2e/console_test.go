@@ -55,6 +55,7 @@ func openConsole(t *testing.T, s *harness.Server) page {
 	p.shows("Healthy")
 	resp, err := http.Get(link) // the link has been used already
 	require.NoError(t, err)
+
 	resp.Body.Close()
 	if len(resp.Cookies()) > 0 {
 		t.Error("the link signs in a second time")
@@ -76,6 +77,7 @@ func TestConsole(t *testing.T) {
 	const odd = `<img src=x onerror=document.title='broken'>.txt`
 	_, err := harness.SDK(s.S3).PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: aws.String(odd), Body: strings.NewReader("text")})
 	require.NoError(t, err)
+
 	p := openConsole(t, s)
 	for hash, text := range map[string]string{
 		"buckets": bucket, "keys": "New key", "layout": "can be used", "work": "Running", "tokens": "from the configuration", "plan": "4.0 TB", "overview": "Nodes",
@@ -83,6 +85,7 @@ func TestConsole(t *testing.T) {
 		p.script(`location.hash = '#/` + hash + `'`)
 		p.shows(text)
 	}
+
 	p.script(`location.hash = '#/buckets/` + bucketID(t, s, bucket) + `/files'`)
 	p.shows(odd) // the name is rendered as text, not as HTML
 	// A multipart upload from the browser to a gateway.
@@ -91,6 +94,7 @@ func TestConsole(t *testing.T) {
 		return document.querySelector('[role=status]').innerText`); got != `"2 of 2 uploaded."` {
 		t.Errorf("uploads gave %s", got)
 	}
+
 	for key, size := range map[string]int64{"in/a folder/large": 17 << 20, "in/small": 5} {
 		head, err := harness.SDK(s.S3).HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
 		require.NoError(t, err)
@@ -98,6 +102,7 @@ func TestConsole(t *testing.T) {
 			t.Errorf("%s has %d bytes", key, *head.ContentLength)
 		}
 	}
+
 	// The statistics of the last day appear once the gateways have been polled.
 	p.script(`location.hash = '#/overview'`)
 	p.shows("in the last day")
@@ -129,10 +134,12 @@ func TestConsoleRestoresFiles(t *testing.T) {
 		_, err := c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(body)})
 		require.NoError(t, err)
 	}
+
 	for range 2 { // the second deletion adds another delete marker
 		_, err := c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
 		require.NoError(t, err)
 	}
+
 	is := func(want string) {
 		t.Helper()
 		ctx := harness.Context(t)
@@ -146,6 +153,7 @@ func TestConsoleRestoresFiles(t *testing.T) {
 			return require.That(string(b) == want, "got %q", b)
 		}, require.During(ctx))
 	}
+
 	p := openConsole(t, s)
 	p.script(`location.hash = '#/buckets/` + bucketID(t, s, bucket) + `/files/letters%2F'`)
 	p.press("Deleted files")
@@ -169,6 +177,7 @@ func TestConsoleResumesUploads(t *testing.T) {
 	const part = 16 << 20 // the part size in upload.js
 	begun, err := c.CreateMultipartUpload(t.Context(), &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &key, ChecksumAlgorithm: types.ChecksumAlgorithmCrc32})
 	require.NoError(t, err)
+
 	_, err = c.UploadPart(t.Context(), &s3.UploadPartInput{
 		Bucket: &bucket, Key: &key, UploadId: begun.UploadId, PartNumber: aws.Int32(1), ChecksumAlgorithm: types.ChecksumAlgorithmCrc32, Body: bytes.NewReader(bytes.Repeat([]byte("a"), part)),
 	})
@@ -180,6 +189,7 @@ func TestConsoleResumesUploads(t *testing.T) {
 		return upload('` + bucket + `', '', [{ file, path: 'film' }])`); got != "true" {
 		t.Errorf("the upload gave %s", got)
 	}
+
 	out, err := c.GetObject(t.Context(), &s3.GetObjectInput{Bucket: &bucket, Key: &key, Range: aws.String("bytes=16777210-")})
 	require.NoError(t, err)
 	b, err := io.ReadAll(out.Body)
@@ -203,6 +213,7 @@ func TestConsoleRefusesUnauthorizedRequests(t *testing.T) {
 		resp.Body.Close()
 		return resp
 	}
+
 	if resp := login(`{"token":"wrong"}`); resp.StatusCode != http.StatusForbidden || len(resp.Cookies()) > 0 {
 		t.Errorf("a wrong token: %s", resp.Status)
 	}
@@ -210,6 +221,7 @@ func TestConsoleRefusesUnauthorizedRequests(t *testing.T) {
 	if len(cookies) != 1 || !cookies[0].HttpOnly || cookies[0].SameSite != http.SameSiteStrictMode || strings.Contains(cookies[0].Value, harness.SecretKey) {
 		t.Fatalf("cookies %v", cookies)
 	}
+
 	admin := login(`{"token":"` + harness.AdminToken + `"}`).Cookies()
 	for _, c := range []struct {
 		name, path string
@@ -235,6 +247,7 @@ func TestConsoleRefusesUnauthorizedRequests(t *testing.T) {
 			t.Errorf("%s: %s, want %d", c.name, resp.Status, c.status)
 		}
 	}
+
 	if left := time.Until(cookies[0].Expires); left > 13*time.Hour {
 		t.Errorf("a session lasts for %s", left)
 	}
@@ -249,12 +262,14 @@ func TestConsoleShowsSoundAndTags(t *testing.T) {
 	wav := append([]byte("RIFF\x64\x1f\x00\x00WAVEfmt \x10\x00\x00\x00\x01\x00\x01\x00\x40\x1f\x00\x00\x40\x1f\x00\x00\x01\x00\x08\x00data\x40\x1f\x00\x00"), make([]byte, 8000)...) // one second of audio
 	_, err := c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: bytes.NewReader(wav)})
 	require.NoError(t, err)
+
 	p := openConsole(t, s)
 	p.script(`location.hash = '#/buckets/` + bucketID(t, s, bucket) + `/files'`)
 	p.press(key)
 	if got := p.script(`for (let i = 0; i < 600; i++) { const a = document.querySelector('audio'); if (a?.duration) return a.duration; await new Promise(w => setTimeout(w, 50)); }`); got != "1" {
 		t.Errorf("the sound lasts %s seconds", got)
 	}
+
 	p.shows("Tags")
 	p.script(`document.querySelector('[aria-label="Change tags"]').click()`)
 	p.script(`document.querySelector('dialog textarea').value = 'team=maps\nyear=2026'`)
@@ -278,6 +293,7 @@ func TestConsoleMovesNodes(t *testing.T) {
 	if got := p.script(`return [...document.querySelectorAll('.node strong')].map(e => e.innerText).sort().join()`); got != `"Files,Metadata"` {
 		t.Errorf("nodes that hold data: %s", got)
 	}
+
 	p.press("Change")
 	p.script(`document.querySelector('dialog input').value = 'attic'`)
 	p.press("Stage")
@@ -288,6 +304,7 @@ func TestConsoleMovesNodes(t *testing.T) {
 		if (send(attic, 'dragover')) throw new Error('it cannot be dropped there');
 		send(attic, 'drop');
 		send(node, 'dragend');`)
+
 	var l struct{ StagedRoleChanges []struct{ Zone string } }
 	require.Eventually(t, "two staged changes", func() error {
 		require.NoError(t, harness.AdminCall(s.Admin, "GET", "/v2/GetClusterLayout", nil, &l))
@@ -311,6 +328,7 @@ func TestConsoleGrantsAFolder(t *testing.T) {
 		_, err := c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("text")})
 		require.NoError(t, err)
 	}
+
 	p := openConsole(t, s)
 	p.script(`location.hash = '#/buckets'`)
 	p.press("Size") // sorting by size needs the sizes of all buckets
@@ -339,6 +357,7 @@ func TestConsoleGrantsAFolder(t *testing.T) {
 	link := p.script(`return document.querySelector('dialog:last-of-type pre').innerText`)
 	resp, err := http.Get(strings.Trim(strings.ReplaceAll(link, `\u0026`, "&"), `"`))
 	require.NoError(t, err)
+
 	body, err := io.ReadAll(resp.Body)
 	require.NoError(t, errors.Join(err, resp.Body.Close()))
 	if string(body) != "text" {

@@ -46,12 +46,14 @@ func TestConsoleAccess(t *testing.T) {
 	b.Eval(`await until(() => /Public access\s+public: read, write/.test(document.body.innerText));`)
 	b.CheckLayout("access-bucket")
 	for title, confirms := range map[string]bool{"CORS": false, "Tags": false, "Block public access": false, "Object Lock": true, "Lifecycle": true} {
-		if b.Press("Change " + title); confirms {
+		b.Press("Change " + title)
+		if confirms {
 			b.Press("Next")
 		}
 		b.Press("Save")
 		b.DialogClosed()
-		if s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?id="+before.ID, nil, &after); string(after.Settings) != string(before.Settings) {
+		s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?id="+before.ID, nil, &after)
+		if string(after.Settings) != string(before.Settings) {
 			t.Fatalf("saving the unchanged form %s turned\n%s into\n%s", title, before.Settings, after.Settings)
 		}
 	}

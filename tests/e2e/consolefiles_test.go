@@ -82,6 +82,7 @@ func TestConsoleFiles(t *testing.T) {
 	server := harness.Start(t, "HANGAR_TLS_CERT="+certificate, "HANGAR_TLS_KEY="+certificate, "HANGAR_ADMIN_TRUSTED_PROXIES=127.0.0.1")
 	ca, err := os.ReadFile(filepath.Join(secrets, "ca.crt"))
 	require.NoError(t, err)
+
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)
 	https := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
@@ -131,6 +132,7 @@ func (f consoleFiles) scope() {
 	for _, bucket := range buckets {
 		f.must(f.admin.object(http.MethodPut, bucket, "scope", "text"))
 	}
+
 	large := string(content(1, 4<<20)) // the refusal of a large upload must reach the client too
 	for scope, want := range map[string][]bool{
 		"ListBuckets":  {false, false, false, false},
@@ -151,6 +153,7 @@ func (f consoleFiles) scope() {
 			f.t.Errorf("%s deletes or creates buckets through S3", scope)
 		}
 	}
+
 	key := f.consoleSession(anyJSON{"accessKeyId": harness.AccessKey, "secretAccessKey": harness.SecretKey})
 	if !f.succeeds(key.object(http.MethodGet, harness.Bucket, "scope", "")) || f.succeeds(key.object(http.MethodGet, "keyless", "scope", "")) {
 		f.t.Error("an access key does not have its own permissions")
@@ -170,6 +173,7 @@ func (f consoleFiles) audit() {
 	if e := entries.Entries[0]; e.Operation != "PutObject" || e.Name != "ada" || e.Key != "" || e.Via != audit.ViaConsole || e.Address != "192.0.2.7" {
 		f.t.Errorf("the upload is audited as %+v", e)
 	}
+
 	if link := ada.share(harness.Bucket, "audited"); !strings.Contains(link, "Credential=token-"+id) {
 		f.t.Errorf("the link is not signed with the token's key: %s", link)
 	}
@@ -195,6 +199,7 @@ func (f consoleFiles) revocation() {
 		} else {
 			f.adminAPI("UpdateAdminToken?id="+id, change, nil)
 		}
+
 		if n, err := io.Copy(io.Discard, download.Body); err == nil {
 			f.t.Errorf("a running download of a token that is %s got all %d bytes", name, n)
 		}
@@ -203,6 +208,7 @@ func (f consoleFiles) revocation() {
 			f.t.Errorf("a token that is %s still has access", name)
 		}
 	}
+
 	// Deleting the stored token behind HANGAR_ADMIN_TOKEN revokes the token's presigned URLs. The
 	// next use of HANGAR_ADMIN_TOKEN creates a new stored token.
 	old := f.admin.share("keyless", "shared")
@@ -222,17 +228,20 @@ func (f consoleFiles) urlToken() {
 	var me struct{ URLToken string }
 	_, body := f.must(f.inConsole(f.admin.signIn, http.MethodGet, "/console/me", ""))
 	require.NoError(f.t, json.Unmarshal([]byte(body), &me))
+
 	open := func(method, token string) *http.Request {
 		r := f.admin.object(method, "keyless", "page.html", "")
 		r.Header.Del("X-Hangar-Console")
 		r.URL.RawQuery += "&preview=text/html&query=response-content-type%3Dtext/html&token=" + token
 		return r
 	}
+
 	h, _ := f.must(open(http.MethodGet, me.URLToken))
 	if h.Get("Content-Type") != "application/octet-stream" || h.Get("Content-Disposition") != "attachment; filename=page.html" ||
 		!strings.HasPrefix(h.Get("Content-Security-Policy"), "sandbox;") || h.Get("Access-Control-Allow-Origin") != "" {
 		f.t.Errorf("HTML is served with %v", h)
 	}
+
 	cookieless := open(http.MethodGet, me.URLToken)
 	cookieless.Header.Del("Cookie")
 	for name, r := range map[string]*http.Request{"no token": open(http.MethodGet, ""), "no cookie": cookieless, "a deletion": open(http.MethodDelete, me.URLToken)} {
@@ -254,6 +263,7 @@ func (f consoleFiles) clientAddress() {
 	f.adminAPI("UpdateBucket?id="+bucket.ID, anyJSON{"settings": anyJSON{"policy": anyJSON{"bucket": "office", "document": anyJSON{"Version": "2012-10-17", "Statement": []anyJSON{
 		deny(anyJSON{"NotIpAddress": anyJSON{"aws:SourceIp": "127.0.0.0/8"}}), deny(anyJSON{"Bool": anyJSON{"aws:SecureTransport": "false"}}),
 	}}}}}, nil)
+
 	for _, c := range []struct {
 		address, proto string
 		allowed        bool
@@ -265,6 +275,7 @@ func (f consoleFiles) clientAddress() {
 			f.t.Errorf("%+v: allowed is %t", c, got)
 		}
 	}
+
 	link := f.admin.share("office", "a")
 	if plain, unsigned := f.direct(link), f.direct(link, "X-Hangar-Forwarded", "127.0.0.2,true,,00"); plain != http.StatusOK || unsigned != http.StatusForbidden {
 		f.t.Errorf("the link gives %d, and %d with an unsigned client address", plain, unsigned)

@@ -38,6 +38,7 @@ func BenchmarkDeletions(b *testing.B) {
 				binary.LittleEndian.PutUint64(body, uint64(from))
 				return put(b.Context(), client, fmt.Sprint(from), body)
 			})
+
 			before, began := usage(b, c), time.Now()
 			inParallel(b, *deletions, at, func(from, to int) error { return deleteObjects(b, client, from, to) })
 			took := time.Since(began)
@@ -48,6 +49,7 @@ func BenchmarkDeletions(b *testing.B) {
 				u := usage(b, c)
 				after.dropped, after.lost, freed = u.dropped, u.lost, u.blocks
 			}
+
 			n := float64(*deletions)
 			b.ReportMetric(n/took.Seconds(), "deletes/s")
 			b.ReportMetric(float64(after.messages-before.messages)/3/n, "messages/delete/node")
@@ -76,6 +78,7 @@ func inParallel(b *testing.B, n, at int, work func(from, to int) error) {
 			}
 		})
 	}
+
 	for from := 0; from < n; from += at {
 		next <- from
 	}
@@ -92,10 +95,12 @@ func deleteObjects(b *testing.B, c *s3.Client, from, to int) error {
 		_, err := c.DeleteObject(b.Context(), &s3.DeleteObjectInput{Bucket: bucket, Key: aws.String(fmt.Sprint(from))})
 		return err
 	}
+
 	var keys []types.ObjectIdentifier
 	for i := from; i < to; i++ {
 		keys = append(keys, types.ObjectIdentifier{Key: aws.String(fmt.Sprint(i))})
 	}
+
 	out, err := c.DeleteObjects(b.Context(), &s3.DeleteObjectsInput{Bucket: bucket, Delete: &types.Delete{Objects: keys, Quiet: aws.Bool(true)}})
 	if err == nil && len(out.Errors) > 0 {
 		return fmt.Errorf("%d objects were not deleted: %s", len(out.Errors), aws.ToString(out.Errors[0].Message))
@@ -132,6 +137,7 @@ func total(b *testing.B, p harness.ClusterProcess, name string) (sum int) {
 	resp, err := http.Get("http://" + p.Ops + "/metrics")
 	require.NoError(b, err)
 	defer resp.Body.Close()
+
 	text, err := io.ReadAll(resp.Body)
 	require.NoError(b, err)
 	for line := range strings.Lines(string(text)) {

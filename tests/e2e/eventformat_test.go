@@ -75,17 +75,20 @@ func causeEvents(ctx context.Context, t *testing.T, c *s3.Client) map[string]str
 	require.NoError(t, err)
 	upload, err := c.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: bucket, Key: parts})
 	require.NoError(t, err)
+
 	part, err := c.UploadPart(ctx, &s3.UploadPartInput{Bucket: bucket, Key: parts, UploadId: upload.UploadId, PartNumber: new(int32(1)), Body: strings.NewReader("part")})
 	require.NoError(t, err)
 	completed, err := c.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: bucket, Key: parts, UploadId: upload.UploadId,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: new(int32(1)), ETag: part.ETag}}}})
 	require.NoError(t, err)
+
 	copied, err := c.CopyObject(ctx, &s3.CopyObjectInput{Bucket: bucket, Key: new("new files/old"), CopySource: new(harness.Bucket + "/new%20files/parts")})
 	require.NoError(t, err)
 	_, err = c.PutObjectTagging(ctx, &s3.PutObjectTaggingInput{Bucket: bucket, Key: empty, Tagging: &types.Tagging{TagSet: []types.Tag{{Key: new("k"), Value: new("v")}}}})
 	require.NoError(t, err)
 	_, err = c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: bucket, Key: parts})
 	require.NoError(t, err)
+
 	_, err = c.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: bucket, LifecycleConfiguration: &types.BucketLifecycleConfiguration{
 		Rules: []types.LifecycleRule{{Status: "Enabled", Filter: &types.LifecycleRuleFilter{Prefix: new("new files/old")},
 			Expiration: &types.LifecycleExpiration{Date: new(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC))}}}}})

@@ -67,12 +67,16 @@ func (l *listener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = json.Unmarshal(body, &message)
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.calls++; l.calls%5 == 0 || err != nil || r.Header.Get("Authorization") != "Bearer secret" {
+
+	l.calls++
+	if l.calls%5 == 0 || err != nil || r.Header.Get("Authorization") != "Bearer secret" {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
+
 	for _, e := range message.Records {
 		key, err := url.QueryUnescape(e.S3.Object.Key)
 		if err != nil {
@@ -135,6 +139,7 @@ func TestEvents(t *testing.T) {
 	if err := notify(ctx, c, queue("arn:hangar:sqs::nobody:webhook", "s3:ObjectCreated:*")); code(err) != "InvalidArgument" {
 		t.Errorf("a target that nobody knows: %v", err)
 	}
+
 	if err := notify(ctx, c, q, queue("arn:minio:sqs::orders:webhook", "s3:ObjectCreated:Put", "s3:ObjectTagging:*")); err != nil {
 		t.Fatal(err)
 	}
@@ -142,11 +147,13 @@ func TestEvents(t *testing.T) {
 	if err != nil || len(got.QueueConfigurations) != 2 || aws.ToString(got.QueueConfigurations[0].Id) != "texts" || len(got.QueueConfigurations[0].Filter.Key.FilterRules) != 2 {
 		t.Fatalf("got %+v, %v; want 2 queues, the first named texts with 2 filter rules", got, err)
 	}
+
 	for _, key := range []string{"in/a b.txt", "out/a.txt"} {
 		if err := put(ctx, c, key, []byte("text")); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if _, err := c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("in/a b.txt")}); err != nil {
 		t.Fatal(err)
 	}
@@ -158,12 +165,14 @@ func TestEvents(t *testing.T) {
 	if made := l.await(t, ctx, "out/a.txt", 1)[0]; made.Name != "s3:ObjectCreated:Put" || made.Source != "minio:s3" {
 		t.Errorf("event %+v, want one as MinIO sends it", made)
 	}
+
 	var status struct {
 		Routes []struct {
 			Target string `json:"target"`
 			Known  bool   `json:"known"`
 		} `json:"routes"`
 	}
+
 	s.AdminCall(http.MethodGet, "/v2/ListEventRoutes", nil, &status)
 	if len(status.Routes) != 1 || status.Routes[0].Target != "webhook:orders" || !status.Routes[0].Known {
 		t.Errorf("status %+v", status)
@@ -188,6 +197,7 @@ func TestEventsOfDeletions(t *testing.T) {
 	if _, err := c.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: kept, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}}); err != nil {
 		t.Fatal(err)
 	}
+
 	for prefix, bucket := range map[string]*string{"plain/": aws.String(harness.Bucket), "kept/": kept} {
 		deleteInTwoWays(t, ctx, c, bucket, prefix)
 	}
@@ -197,6 +207,7 @@ func TestEventsOfDeletions(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	s.Env = append(s.Env[:len(s.Env):len(s.Env)], "HANGAR_TEST_CLOCK_OFFSET=49h")
 	s.Restart()
 	for key, want := range map[string][]string{
@@ -228,6 +239,7 @@ func deleteInTwoWays(t *testing.T, ctx context.Context, c *s3.Client, bucket *st
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rule := types.LifecycleRule{
 		ID: aws.String("old"), Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{Prefix: aws.String(prefix + "old")},
 		Expiration: &types.LifecycleExpiration{Days: aws.Int32(1)}, NoncurrentVersionExpiration: &types.NoncurrentVersionExpiration{NoncurrentDays: aws.Int32(1)},
@@ -235,6 +247,7 @@ func deleteInTwoWays(t *testing.T, ctx context.Context, c *s3.Client, bucket *st
 	if _, err := c.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: bucket, LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{rule}}}); err != nil {
 		t.Fatal(err)
 	}
+
 	var first *string
 	for _, name := range []string{"a", "b", "old", "old", "old"} {
 		out, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: bucket, Key: aws.String(prefix + name), Body: strings.NewReader(name)})
@@ -245,10 +258,12 @@ func deleteInTwoWays(t *testing.T, ctx context.Context, c *s3.Client, bucket *st
 			first = out.VersionId
 		}
 	}
+
 	batches := [][]types.ObjectIdentifier{{{Key: aws.String(prefix + "a")}, {Key: aws.String(prefix + "b")}}}
 	if first != nil {
 		batches = append(batches, []types.ObjectIdentifier{{Key: aws.String(prefix + "a"), VersionId: first}})
 	}
+
 	for _, batch := range batches {
 		out, err := c.DeleteObjects(ctx, &s3.DeleteObjectsInput{Bucket: bucket, Delete: &types.Delete{Objects: batch}})
 		if err != nil || len(out.Errors) > 0 {
@@ -269,6 +284,7 @@ func TestEventsOutliveProcesses(t *testing.T) {
 		queue("arn:hangar:sqs::orders:webhook", "s3:ObjectCreated:*"), queue("arn:hangar:sqs::second:webhook", "s3:ObjectCreated:*")); err != nil {
 		t.Fatal(err)
 	}
+
 	const writers, writes = 4, 60
 	acked := make([]map[string][]string, writers) // by writer and key: ETags
 	var writing sync.WaitGroup
@@ -287,6 +303,7 @@ func TestEventsOutliveProcesses(t *testing.T) {
 			}
 		})
 	}
+
 	for i, p := range victims(cluster) {
 		for range writers * writes / 8 {
 			<-progress
@@ -296,6 +313,7 @@ func TestEventsOutliveProcesses(t *testing.T) {
 	}
 	writing.Wait()
 	told := 0
+
 	for _, keys := range acked {
 		for key, etags := range keys {
 			l.awaitOrder(t, ctx, key, etags)
@@ -303,6 +321,7 @@ func TestEventsOutliveProcesses(t *testing.T) {
 			told += len(etags)
 		}
 	}
+
 	if told == 0 {
 		t.Error("no write was acknowledged")
 	}
@@ -328,7 +347,8 @@ func (l *listener) awaitOrder(t *testing.T, ctx context.Context, key string, eta
 func victims(c *harness.Cluster) (names []string) {
 	most := map[string]int{"gateway": 1, "meta": 2, "admin": 1}
 	for _, p := range c.Processes {
-		if most[p.Service]--; most[p.Service] >= 0 {
+		most[p.Service]--
+		if most[p.Service] >= 0 {
 			names = append(names, p.Name)
 		}
 	}

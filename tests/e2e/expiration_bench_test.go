@@ -34,6 +34,7 @@ func BenchmarkExpiration(b *testing.B) {
 			if out, err := fill.CombinedOutput(); err != nil {
 				b.Fatalf("%v: %s", err, out)
 			}
+
 			s.Restart()
 			for b.Loop() {
 				expire(b, s, objects)
@@ -46,12 +47,14 @@ func BenchmarkExpiration(b *testing.B) {
 func expire(b *testing.B, s *harness.Server, objects int) {
 	ctx, cancel := context.WithTimeout(b.Context(), time.Hour)
 	defer cancel()
+
 	c := harness.SDK(s.S3)
 	_, err := c.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: aws.String(harness.Bucket), LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{
 		{ID: aws.String("old"), Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{}, Expiration: &types.LifecycleExpiration{Days: aws.Int32(30)}},
 	}}})
 	require.NoError(b, err)
 	beside := 0
+
 	requests := func(until func() bool) []time.Duration {
 		var took []time.Duration
 		for ; !until(); beside++ {
@@ -62,12 +65,14 @@ func expire(b *testing.B, s *harness.Server, objects int) {
 		slices.Sort(took)
 		return took
 	}
+
 	began := time.Now()
 	alone := requests(func() bool { return time.Since(began) > 10*time.Second })
 	spent := processorTime(b, s.PID())
 	s.AdminCall(http.MethodPost, "/v2/LaunchRepairOperation?node=*", map[string]any{"repairType": "lifecycle"}, nil)
 	began = time.Now()
 	looked := began
+
 	with := requests(func() bool {
 		if time.Since(looked) < time.Second {
 			return false
@@ -77,6 +82,7 @@ func expire(b *testing.B, s *harness.Server, objects int) {
 		s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &bucket)
 		return bucket.Objects == objects-objects/100+beside || ctx.Err() != nil
 	})
+
 	require.NoError(b, ctx.Err())
 	b.ReportMetric(time.Since(began).Seconds(), "s/pass")
 	b.ReportMetric((processorTime(b, s.PID()) - spent).Seconds(), "cpu-s/pass")

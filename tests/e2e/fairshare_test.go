@@ -80,6 +80,7 @@ func (r *sharingRig) occupy(t testing.TB) (stop func()) {
 			}
 		})
 	}
+
 	awaitActive(t, r.Server, func(active float64) bool { return active >= requestsPerKey+downloads })
 	return func() {
 		cancel()
@@ -96,10 +97,12 @@ func trickle(ctx context.Context, addr string, w *wireRequest, second <-chan tim
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
+
 	move := c.Read
 	if w.method == "PUT" {
 		move = c.Write
 	}
+
 	head, _ := w.head(addr)
 	for _, err = io.WriteString(c, head); err == nil; _, err = move(make([]byte, 1)) {
 		<-second
@@ -185,6 +188,7 @@ func BenchmarkBesideSlowKey(b *testing.B) {
 				beside += r.rate(b, size)
 				stop()
 			}
+
 			b.ReportMetric(alone/float64(b.N), "alone/s")
 			b.ReportMetric(beside/float64(b.N), "beside/s")
 			b.ReportMetric(100*beside/alone, "%kept")

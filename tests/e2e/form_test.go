@@ -26,12 +26,14 @@ func TestFormsOfMinIO(t *testing.T) {
 	bucket := newBucket(t, s)
 	c, err := minio.New(s.S3[len("http://"):], &minio.Options{Creds: credentials.NewStaticV4(harness.AccessKey, harness.SecretKey, ""), Region: harness.Region})
 	require.NoError(t, err)
+
 	policy := minio.NewPostPolicy()
 	require.NoError(t, policy.SetBucket(bucket))
 	require.NoError(t, policy.SetKeyStartsWith("share/"))
 	require.NoError(t, policy.SetExpires(time.Now().Add(time.Hour)))
 	url, fields, err := c.PresignedPostPolicy(t.Context(), policy)
 	require.NoError(t, err)
+
 	file := filepath.Join(t.TempDir(), "large.bin")
 	writeFile(t, file, content(1, 3<<20)) // large enough for curl to send Expect: 100-continue
 	args := []string{"-sS", "-w", "%{http_code}", url.String()}
@@ -40,6 +42,7 @@ func TestFormsOfMinIO(t *testing.T) {
 			args = append(args, "-F", name+"="+value)
 		}
 	}
+
 	if out := harness.Command(t, nil, "curl", append(args, "-F", "key=share/${filename}", "-F", "file=@"+file)...); out != "204" {
 		t.Fatalf("curl printed %s", out)
 	}

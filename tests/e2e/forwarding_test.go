@@ -36,6 +36,7 @@ func checkForwarding(s minioServer, proxy string, roots *x509.CertPool) {
 				return dialer.DialContext(ctx, network, proxy)
 			},
 		}).RoundTrip(r)
+
 		require.NoError(s.t, err)
 		s.t.Cleanup(func() { resp.Body.Close() })
 		if resp.StatusCode != want {
@@ -79,7 +80,8 @@ func TestConsoleUnderASubPath(t *testing.T) {
 		t.Errorf("the console cannot use its session: %s", got)
 	}
 	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(origin+"/pages/page.html")))
-	if p.shows("uploaded"); p.script(useSession) == "200" {
+	p.shows("uploaded")
+	if p.script(useSession) == "200" {
 		t.Error("an uploaded page can use the console's session")
 	}
 }
@@ -91,6 +93,7 @@ func TestServiceAccountsShareTheirUsersConsoleTransfers(t *testing.T) {
 	s.must(s.signed(minioRoot, "PUT", s.S3+"/videos/long", strings.Repeat("x", 32<<20)))
 	account := aws.Credentials{AccessKeyID: "account", SecretAccessKey: "account-secret"}
 	s.mcAdmin("PUT", "add-service-account", fmt.Sprintf(`{"accessKey":%q,"secretKey":%q}`, account.AccessKeyID, account.SecretAccessKey))
+
 	for i := range 17 {
 		as := []aws.Credentials{minioRoot, account}[i%2]
 		session := s.consoleSession(anyJSON{"accessKeyId": as.AccessKeyID, "secretAccessKey": as.SecretAccessKey})

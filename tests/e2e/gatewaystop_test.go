@@ -21,6 +21,7 @@ func TestStoppedGatewayIsNotListedAsDown(t *testing.T) {
 	for _, p := range cluster.Processes {
 		names[p.PID] = p.Name
 	}
+
 	awaitGateways := func(want map[string]bool) {
 		t.Helper()
 		require.Eventually(t, fmt.Sprint("the gateways are ", want), func() error {
@@ -28,6 +29,7 @@ func TestStoppedGatewayIsNotListedAsDown(t *testing.T) {
 			if err := harness.AdminCall(cluster.Admin, http.MethodGet, "/v2/GetClusterStatus", nil, &status); err != nil {
 				return err
 			}
+
 			up := map[string]bool{}
 			for _, n := range status.Nodes {
 				if n.Service == "gateway" {
@@ -40,6 +42,7 @@ func TestStoppedGatewayIsNotListedAsDown(t *testing.T) {
 			return nil
 		})
 	}
+
 	awaitGateways(map[string]bool{"gateway-1": true, "gateway-2": true, "gateway-3": true})
 	cluster.Signal("gateway-2", syscall.SIGTERM)
 	cluster.Signal("gateway-3", syscall.SIGKILL)

@@ -161,7 +161,10 @@ func (h *home) nodes() (ids []string) {
 func TestMachinesLeave(t *testing.T) {
 	t.Parallel()
 	net := netns.New(t)
-	a, b, c, d := newHome(t, net, "a"), newHome(t, net, "b"), newHome(t, net, "c"), newHome(t, net, "d")
+	a := newHome(t, net, "a")
+	b := newHome(t, net, "b")
+	c := newHome(t, net, "c")
+	d := newHome(t, net, "d")
 	ctx := harness.Context(t)
 	a.start([]string{
 		"HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey, "HANGAR_DEFAULT_BUCKET=" + harness.Bucket, "HANGAR_ZONE=a",
@@ -234,11 +237,13 @@ func TestTheFirstOfTwoLeaves(t *testing.T) {
 	if err := put(ctx, a.s3(), "kept", content(2, 100_000)); err != nil {
 		t.Fatal(err)
 	}
+
 	b.start(nil, b.join(a)...)
 	b.leaves(a)
 	b.makesBucket(ctx)
 	b.Stop()
 	b.start(nil, "server")
+
 	require.Eventually(t, "the object at b", func() error {
 		got, err := get(ctx, b.s3(), "kept")
 		if err == nil && !bytes.Equal(got, content(2, 100_000)) {
@@ -299,11 +304,13 @@ func TestSurvivorOfTwoMachinesContinues(t *testing.T) {
 	if err := put(ctx, a.s3(), "kept", content(2, 100_000)); err != nil {
 		t.Fatal(err)
 	}
+
 	b.Stop()
 	a.Kill()
 	if out, err := b.TryHangar("control", "restore"); err == nil || !strings.Contains(out, "--force --yes") {
 		t.Errorf("without a word that the other one is lost: %v\n%s", err, out)
 	}
+
 	b.Hangar("control", "restore", "--force", "--yes")
 	b.start(nil, "server")
 	b.Hangar("layout", "config", "--copies", "1")
@@ -315,6 +322,7 @@ func TestSurvivorOfTwoMachinesContinues(t *testing.T) {
 		}
 		return err
 	})
+
 	if err := put(ctx, b.s3(), "new", content(3, 100)); err != nil {
 		t.Error(err)
 	}

@@ -64,6 +64,7 @@ func fetchPage(ctx context.Context, c *http.Client, url string) (page string, le
 	if err != nil {
 		return "", nil, err
 	}
+
 	resp, err := c.Do(req)
 	if err != nil {
 		return "", nil, err
@@ -156,7 +157,9 @@ func TestHTTPSWithADomain(t *testing.T) {
 func TestTwoGatewaysShareAndRenewACertificate(t *testing.T) {
 	t.Parallel()
 	const domain, lifetime = "s3.hangar.test", 12 * time.Second
-	ctx, nats, online := harness.Context(t), harness.FreeAddr(t), make(chan struct{})
+	ctx := harness.Context(t)
+	nats := harness.FreeAddr(t)
+	online := make(chan struct{})
 	harness.Start(t, "HANGAR_NATS_LISTEN="+nats, "HANGAR_NATS_TOKEN=token")
 	s3Addrs, httpAddrs := []string{harness.FreeAddr(t), harness.FreeAddr(t)}, []string{harness.FreeAddr(t), harness.FreeAddr(t)}
 	pebble := acmetest.Start(t, acmetest.Options{HTTPAddr: httpAddrs[1], TLSAddr: s3Addrs[1], Lifetime: lifetime, Online: online})

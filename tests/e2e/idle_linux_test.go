@@ -37,8 +37,10 @@ func TestIdleServerLeavesItsDiskAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	w := watchFolder(t, s.Dir)
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		what := w.use(t, s, idleFor)
 		if what == "" {
 			return
@@ -63,6 +65,7 @@ func watchFolder(t *testing.T, dir string) *folderWatch {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = unix.Close(fd) })
+
 	w := &folderWatch{dir, fd, map[int32]string{}}
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.IsDir() {
@@ -93,6 +96,7 @@ func (w *folderWatch) use(t *testing.T, s *harness.Server, while time.Duration) 
 			}
 			_ = r.Body.Close()
 		}
+
 		ready, err := unix.Poll([]unix.PollFd{{Fd: int32(w.fd), Events: unix.POLLIN}}, 1000)
 		if err != nil && !errors.Is(err, unix.EINTR) {
 			t.Fatal(err)
@@ -101,6 +105,7 @@ func (w *folderWatch) use(t *testing.T, s *harness.Server, while time.Duration) 
 			return w.events(t)
 		}
 	}
+
 	if mapped != nil {
 		t.Logf("it is not known which mapped files are used: %v", mapped)
 		return ""
@@ -116,6 +121,7 @@ func (w *folderWatch) events(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var all []string
 	for at := 0; at+unix.SizeofInotifyEvent <= n; {
 		e := (*unix.InotifyEvent)(unsafe.Pointer(&buf[at])) //nolint:gosec // the kernel aligns them
@@ -136,6 +142,7 @@ func (w *folderWatch) referenced(t *testing.T, smaps string) string {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	file := ""
 	lines := bufio.NewScanner(f)
 	for lines.Scan() {
@@ -147,6 +154,7 @@ func (w *folderWatch) referenced(t *testing.T, smaps string) string {
 			return file + " is used through memory"
 		}
 	}
+
 	if err := lines.Err(); err != nil {
 		t.Fatal(err)
 	}

@@ -149,6 +149,7 @@ func inFront(t *testing.T, of string, pass func(*http.Request) bool) (at string)
 		r.SetURL(to)
 		r.Out.Host = r.In.Host // the Host header is signed
 	}}
+
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !pass(r) {
 			w.WriteHeader(http.StatusForbidden)
@@ -231,6 +232,7 @@ func TestImportKeepsConcurrentWrites(t *testing.T) {
 	old, now := harness.SDK(from.S3), harness.SDK(to.S3)
 	_, err := old.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("old")})
 	require.NoError(t, err)
+
 	reading, written := make(chan struct{}, 1), make(chan struct{})
 	source := inFront(t, from.S3, func(r *http.Request) bool {
 		if r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, "/"+key) && !r.URL.Query().Has("tagging") {
@@ -239,6 +241,7 @@ func TestImportKeepsConcurrentWrites(t *testing.T) {
 		}
 		return true
 	})
+
 	p := harness.Run(t, append(harness.ClientEnv(t.TempDir(), source), "HANGAR_ADMIN_ENDPOINT="+to.Admin, "HANGAR_ADMIN_TOKEN="+harness.AdminToken),
 		harness.Bin(t, "hangar"), "import", source, bucket, "--s3", to.S3)
 	select {
@@ -246,6 +249,7 @@ func TestImportKeepsConcurrentWrites(t *testing.T) {
 	case <-ctx.Done():
 		t.Fatal(p.Output())
 	}
+
 	hangarOn(t, to, 0, "bucket", "allow", bucket, harness.AccessKey, "--read", "--write")
 	_, err = now.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("new")})
 	require.NoError(t, err)
@@ -253,9 +257,11 @@ func TestImportKeepsConcurrentWrites(t *testing.T) {
 	if exit, err := p.Wait(time.Minute); err != nil || exit != 0 {
 		t.Errorf("exit %d, %v\n%s", exit, err, p.Output())
 	}
+
 	out, err := now.GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
 	require.NoError(t, err)
 	defer out.Body.Close()
+
 	if body, err := io.ReadAll(out.Body); err != nil || string(body) != "new" {
 		t.Errorf("it has %q, %v", body, err)
 	}
@@ -271,6 +277,7 @@ func TestSourceTime(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "key", "create", t.Name(), "--json")), &key))
 	hangarOn(t, s, 0, "bucket", "allow", bucket, key.AccessKeyID, "--read", "--write")
 	then := time.Date(2011, 2, 3, 4, 5, 6, 0, time.UTC)
+
 	for who, c := range map[string]*s3.Client{"owner": harness.SDK(s.S3), "writer": harness.SDKWithKey(s.S3, key.AccessKeyID, key.SecretAccessKey)} {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &who, Body: strings.NewReader("x")},
 			s3.WithAPIOptions(smithyhttp.SetHeaderValue("X-Minio-Source-Mtime", then.Format(time.RFC3339Nano))))

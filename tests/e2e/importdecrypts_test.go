@@ -35,7 +35,8 @@ func TestImportReportsDecryptedObjects(t *testing.T) {
 	require.NoError(t, err)
 
 	const warning = "without the encryption that the source had: "
-	plain, sealed := harness.Start(t), harness.Start(t, "HANGAR_SEAL_KEY_FILE="+key)
+	plain := harness.Start(t)
+	sealed := harness.Start(t, "HANGAR_SEAL_KEY_FILE="+key)
 	if out := hangarOn(t, plain, 0, "import", source.S3, bucket, "--s3", plain.S3); !strings.Contains(out, warning+"3 objects") {
 		t.Errorf("into a store without a key:\n%s", out)
 	}

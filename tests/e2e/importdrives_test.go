@@ -126,6 +126,7 @@ func fillMinIO(ctx context.Context, t *testing.T, c *s3.Client, plain, locked st
 	require.NoError(t, err)
 	_, err = c.PutBucketTagging(ctx, &s3.PutBucketTaggingInput{Bucket: &plain, Tagging: &types.Tagging{TagSet: []types.Tag{{Key: aws.String("x"), Value: aws.String("y")}}}})
 	require.NoError(t, err)
+
 	put := func(bucket, key, body string, more ...func(*s3.PutObjectInput)) {
 		t.Helper()
 		in := &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(body), ContentType: aws.String("text/x")}
@@ -135,11 +136,15 @@ func fillMinIO(ctx context.Context, t *testing.T, c *s3.Client, plain, locked st
 		_, err := c.PutObject(ctx, in)
 		require.NoError(t, err)
 	}
+
 	sealed := func(in *s3.PutObjectInput) { in.ServerSideEncryption = types.ServerSideEncryptionAes256 }
 	long := strings.Repeat("a line of text\n", 200_000)
 	put(plain, "a", "small", func(in *s3.PutObjectInput) {
-		in.Metadata, in.Tagging, in.CacheControl = map[string]string{"of": "me"}, aws.String("v=1&w=a%20b"), aws.String("no-cache")
+		in.Metadata = map[string]string{"of": "me"}
+		in.Tagging = aws.String("v=1&w=a%20b")
+		in.CacheControl = aws.String("no-cache")
 	})
+
 	put(plain, "b/empty", "")
 	put(plain, "folder/", "")
 	put(plain, "packed.txt", long)
@@ -152,8 +157,10 @@ func fillMinIO(ctx context.Context, t *testing.T, c *s3.Client, plain, locked st
 	put(locked, "k", long)
 	_, err = c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &locked, Key: aws.String("k")})
 	require.NoError(t, err)
+
 	put(locked, "k", "3", func(in *s3.PutObjectInput) {
-		in.ObjectLockMode, in.ObjectLockRetainUntilDate = types.ObjectLockModeGovernance, aws.Time(time.Now().Add(time.Hour))
+		in.ObjectLockMode = types.ObjectLockModeGovernance
+		in.ObjectLockRetainUntilDate = aws.Time(time.Now().Add(time.Hour))
 		in.ObjectLockLegalHoldStatus = types.ObjectLockLegalHoldStatusOn
 	})
 }
@@ -196,6 +203,7 @@ func states(ctx context.Context, t *testing.T, c *s3.Client, bucket string) stri
 		sum := md5.New()
 		_, err = io.Copy(sum, o.Body)
 		require.NoError(t, err)
+
 		o.Body.Close()
 		tags, err := c.GetObjectTagging(ctx, &s3.GetObjectTaggingInput{Bucket: &bucket, Key: v.Key, VersionId: v.VersionId})
 		require.NoError(t, err)
@@ -203,10 +211,12 @@ func states(ctx context.Context, t *testing.T, c *s3.Client, bucket string) stri
 		for _, tag := range tags.TagSet {
 			set = append(set, *tag.Key+"="+*tag.Value)
 		}
+
 		slices.Sort(set)
 		fmt.Fprintln(&all, *v.Key, *v.VersionId, *v.ETag, *v.Size, *v.IsLatest, v.LastModified.Truncate(time.Second), fmt.Sprintf("%x", sum.Sum(nil)), aws.ToString(o.ContentType),
 			aws.ToString(o.CacheControl), o.Metadata, set, o.ObjectLockMode, aws.ToTime(o.ObjectLockRetainUntilDate).Truncate(time.Second), o.ObjectLockLegalHoldStatus)
 	}
+
 	for _, m := range out.DeleteMarkers {
 		fmt.Fprintln(&all, *m.Key, "deleted", *m.VersionId, *m.IsLatest)
 	}

@@ -32,6 +32,7 @@ func (v *minioVolume) downgrade(object, content string) {
 		_, after, _ := bytes.Cut(meta, []byte("EcIndex"))
 		distribution = append(distribution, int(after[0]))
 	}
+
 	type m = map[string]any
 	for i, folder := range folders {
 		parts, err := glob.In(folder, "*/part.1")
@@ -39,6 +40,7 @@ func (v *minioVolume) downgrade(object, content string) {
 		require.NoError(t, os.Rename(parts[0], folder+"/part.1"))
 		require.NoError(t, os.Remove(filepath.Dir(parts[0])))
 		require.NoError(t, os.Remove(folder+"/xl.meta"))
+
 		text, err := json.Marshal(m{
 			"version": "1.0.1", "format": "xl", "stat": m{"size": len(content), "modTime": "2019-03-04T05:06:07.5Z"},
 			"meta": m{"etag": fmt.Sprintf("%x", md5.Sum([]byte(content))), "content-type": "text/old", "X-Amz-Meta-Year": "2019"},

@@ -29,7 +29,9 @@ type garageNode struct {
 }
 
 func startGarage(t *testing.T) *garageNode {
-	program, dir, addr := harness.Program(t, "garage"), t.TempDir(), []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
+	program := harness.Program(t, "garage")
+	dir := t.TempDir()
+	addr := []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
 	require.NoError(t, os.WriteFile(dir+"/garage.toml", fmt.Appendf(nil, `metadata_dir = %q
 data_dir = %q
 db_engine = "sqlite"
@@ -41,6 +43,7 @@ k2v_api = { api_bind_addr = %q }
 rpc_bind_addr = %q
 rpc_public_addr = %[8]q
 `, dir+"/meta", dir+"/data", strings.Repeat("ab", 32), addr[0], harness.AdminToken, addr[1], addr[2], addr[3]), 0o600))
+
 	g := &garageNode{t, "http://" + addr[0], "http://" + addr[1], "http://" + addr[2]}
 	p := harness.Run(t, nil, program, "-c", dir+"/garage.toml", "server")
 	var status struct{ Nodes []struct{ ID string } }
@@ -83,6 +86,7 @@ func garageView(t *testing.T, at *garageNode, keys ...garageRecord) (view string
 				Permissions                 struct{ Read, Write, Owner bool }
 			}
 		}
+
 		require.NoError(t, harness.AdminCall(at.admin, "GET", "/v2/GetKeyInfo?id="+k.AccessKeyID, nil, &info))
 		var lines []string
 		for _, b := range info.Buckets {
@@ -98,11 +102,13 @@ func garageView(t *testing.T, at *garageNode, keys ...garageRecord) (view string
 			if at, err := k.s3(at.s3).GetBucketLocation(ctx, &s3.GetBucketLocationInput{Bucket: &b.ID}); err == nil {
 				line += string(at.LocationConstraint)
 			}
+
 			if cors, err := k.s3(at.s3).GetBucketCors(ctx, &s3.GetBucketCorsInput{Bucket: &b.ID}); err == nil && b.Permissions.Owner {
 				line += fmt.Sprint(cors.CORSRules[0].AllowedOrigins)
 			}
 			lines = append(lines, line)
 		}
+
 		for item, err := range k.items(t, at.k2v).Items(ctx, k2v.Query{PartitionKey: "inbox"}) {
 			slices.SortFunc(item.Values, bytes.Compare)
 			lines = append(lines, fmt.Sprintf("%q %q %t", item.SortKey, item.Values, err == nil))
@@ -117,9 +123,11 @@ func garageView(t *testing.T, at *garageNode, keys ...garageRecord) (view string
 func TestImportFromGarage(t *testing.T) {
 	t.Parallel()
 	g, to, ctx := startGarage(t), harness.Start(t), harness.Context(t)
-	anna, bert := g.post("CreateKey", `{"name":"app","allow":{"createBucket":true}}`), g.post("CreateKey", `{"name":"app","allow":{"createBucket":true},"expiration":"2099-01-01T00:00:00Z"}`)
+	anna := g.post("CreateKey", `{"name":"app","allow":{"createBucket":true}}`)
+	bert := g.post("CreateKey", `{"name":"app","allow":{"createBucket":true},"expiration":"2099-01-01T00:00:00Z"}`)
 	expired := g.post("CreateKey", `{"name":"old","expiration":"2020-01-01T00:00:00Z"}`)
-	site, nameless := g.post("CreateBucket", `{"globalAlias":"example.org"}`), g.post("CreateBucket", `{}`)
+	site := g.post("CreateBucket", `{"globalAlias":"example.org"}`)
+	nameless := g.post("CreateBucket", `{}`)
 	const grant = `{"bucketId":%q,"accessKeyId":%q,"permissions":{"read":%t,"write":true,"owner":%t}}`
 	put := func(c *s3.Client, bucket, body string) {
 		t.Helper()
@@ -149,7 +157,8 @@ func TestImportFromGarage(t *testing.T) {
 	require.NoError(t, err)
 	write := func(endpoint, key, value string, replace bool) {
 		t.Helper()
-		c, in := anna.items(t, endpoint), k2v.Insert{PartitionKey: "inbox", SortKey: key, Value: []byte(value), Delete: value == "-"}
+		c := anna.items(t, endpoint)
+		in := k2v.Insert{PartitionKey: "inbox", SortKey: key, Value: []byte(value), Delete: value == "-"}
 		for item := range c.Items(ctx, k2v.One("inbox", key)) {
 			if replace {
 				in.Token = item.Token
@@ -187,7 +196,8 @@ func TestImportFromGarage(t *testing.T) {
 	run(to, 0, "4 K2V items copied", steps[0][1])
 	compare()
 	rules, err := anna.s3(to.S3).GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: aws.String("www.example.org")})
-	if require.NoError(t, err); !rules.Rules[0].Expiration.Date.Equal(date) || *rules.Rules[0].Filter.And.Prefix != "tmp/" {
+	require.NoError(t, err)
+	if !rules.Rules[0].Expiration.Date.Equal(date) || *rules.Rules[0].Filter.And.Prefix != "tmp/" {
 		t.Errorf("lifecycle rules: %+v", rules.Rules)
 	}
 
@@ -210,7 +220,8 @@ func TestImportFromGarage(t *testing.T) {
 	run(to, 0, "Differs: permission write for "+anna.AccessKeyID, withoutK2V+" --accept-missing")
 	run(to, 4, "GARAGE_ADMIN_TOKEN", "export GARAGE_ADMIN_TOKEN=wrong; "+withoutK2V)
 	var keys []garageRecord
-	if require.NoError(t, harness.AdminCall(g.admin, "GET", "/v2/ListKeys", nil, &keys)); len(keys) != 3 {
+	require.NoError(t, harness.AdminCall(g.admin, "GET", "/v2/ListKeys", nil, &keys))
+	if len(keys) != 3 {
 		t.Errorf("Garage is left with the keys %v", keys)
 	}
 

@@ -12,7 +12,8 @@ import (
 // TestImportFromRunningMinIO covers invented ETags, and the settings that only MinIO has.
 func TestImportFromRunningMinIO(t *testing.T) {
 	t.Parallel()
-	v, to := newMinIOVolume(t, "d1", "AWS_ACCESS_KEY_ID=root-user", "AWS_SECRET_ACCESS_KEY=root-password"), harness.Start(t)
+	v := newMinIOVolume(t, "d1", "AWS_ACCESS_KEY_ID=root-user", "AWS_SECRET_ACCESS_KEY=root-password")
+	to := harness.Start(t)
 	v.startMinIO("--no-compat")
 	v.admin(`mb m/plain m/rules
 		quota set m/plain --size 1GiB
@@ -20,6 +21,7 @@ func TestImportFromRunningMinIO(t *testing.T) {
 		version enable m/rules --excluded-prefixes tmp/
 		ilm rule add m/rules --noncurrent-expire-newer 3 --size-gt 1MiB
 		ilm rule add m/rules --expire-days 30 --expire-all-object-versions --prefix logs/ --tags a=b`)
+
 	v.put("plain", "=1+1", "small")
 	inParts(v.ctx, t, v.root, "plain", "parts", "")
 	run := func(exit int, want string, args ...string) {
@@ -33,6 +35,7 @@ func TestImportFromRunningMinIO(t *testing.T) {
 			t.Errorf("the report lacks %q: %v\n%s", want, err, report)
 		}
 	}
+
 	v.hangar(0, `"keepNoncurrent": 3`, "bucket", "info", "rules", "--json", "--data", to.Dir)
 	v.hangar(0, `"maxSize": 1073741824`, "bucket", "info", "plain", "--json", "--data", to.Dir)
 	hangar := minioVolume{ctx: v.ctx, addr: strings.TrimPrefix(to.S3, "http://")}

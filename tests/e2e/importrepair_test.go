@@ -14,10 +14,13 @@ import (
 func TestImportOverwriteRepairsCorruptCopies(t *testing.T) {
 	t.Parallel()
 	from, to, ctx := sharedServer(t), harness.Start(t), harness.Context(t)
-	source, plain, versioned := harness.SDK(from.S3), newBucket(t, from), newBucket(t, from)
+	source := harness.SDK(from.S3)
+	plain := newBucket(t, from)
+	versioned := newBucket(t, from)
 	_, err := source.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &versioned,
 		VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}})
 	require.NoError(t, err)
+
 	bodies := map[string][]byte{plain: content(1, 2<<20), versioned: content(2, 2<<20)}
 	for bucket, corrupt := range bodies {
 		for key, body := range map[string][]byte{"corrupt": corrupt, "intact": content(3, 100_000)} {
@@ -26,6 +29,7 @@ func TestImportOverwriteRepairsCorruptCopies(t *testing.T) {
 		}
 		moveIn(t, to, bucket)
 	}
+
 	corruptAndScrub(t, to, bodies[plain][1<<20:], bodies[versioned][1<<20:])
 	for bucket := range bodies {
 		if got := moveIn(t, to, bucket, "--overwrite"); got != (moved{Objects: 2, Copied: 1, AlreadyThere: 1}) {

@@ -34,6 +34,7 @@ func TestImportMadeUpETags(t *testing.T) {
 			s3.WithAPIOptions(smithyhttp.SetHeaderValue("X-Minio-Source-Mtime", at)))
 		require.NoError(t, err)
 	}
+
 	put(from, "a", "first", 3*time.Hour)
 	put(from, "b", "first", 3*time.Hour)
 	source := sealing(t, from.S3)
@@ -67,21 +68,25 @@ func TestImportBackToMadeUpETags(t *testing.T) {
 	source, target := harness.SDK(from.S3), harness.SDK(old.S3)
 	_, err := source.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket})
 	require.NoError(t, err)
+
 	for key, size := range map[string]int{"large": 1 << 20, "small": 5} {
 		_, err = source.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(strings.Repeat("x", size))})
 		require.NoError(t, err)
 	}
+
 	parts := "parts"
 	up, err := source.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &parts})
 	require.NoError(t, err)
 	part, err := source.UploadPart(ctx, &s3.UploadPartInput{Bucket: &bucket, Key: &parts, UploadId: up.UploadId, PartNumber: aws.Int32(1), Body: strings.NewReader("part")})
 	require.NoError(t, err)
+
 	_, err = source.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: &bucket, Key: &parts, UploadId: up.UploadId,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(1), ETag: part.ETag}}}})
 	require.NoError(t, err)
 	if got, want := moveFrom(t, sealing(t, old.S3), from, 0, bucket, "--s3", from.S3, "--back"), (moved{Objects: 3, Copied: 3}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
+
 	for _, key := range []string{"large", "small", parts} {
 		_, err := target.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
 		require.NoError(t, err)
@@ -98,6 +103,7 @@ func sealing(t *testing.T, store string) string {
 	other := func(text []byte) []byte {
 		return tag.ReplaceAllFunc(text, func(s []byte) []byte { s = slices.Clone(s); slices.Reverse(s[len(s)-32:]); return s })
 	}
+
 	server := httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(at); r.Out.Host = r.In.Host },
 		ModifyResponse: func(r *http.Response) error {

@@ -40,6 +40,7 @@ func TestImportSmall(t *testing.T) {
 	ctx, bucket := harness.Context(t), newBucket(t, from)
 	old, now := harness.SDK(from.S3), harness.SDK(to.S3)
 	keys := []string{"plain", "a//b", "folder/", "ü +%&=?#\"'<>", "100%25", " x ", "tab\tand\nline", "(*)!~;:@$,", "tagged"}
+
 	for i, key := range keys {
 		in := &s3.PutObjectInput{
 			Bucket: &bucket, Key: &key, Body: strings.NewReader(strings.Repeat(key, i)), ContentType: aws.String("text/x; a=b"),
@@ -53,6 +54,7 @@ func TestImportSmall(t *testing.T) {
 		_, err := old.PutObject(ctx, in)
 		require.NoError(t, err)
 	}
+
 	var mu sync.Mutex
 	asked := map[string]int{}
 	count := func(r *http.Request) bool {
@@ -63,11 +65,13 @@ func TestImportSmall(t *testing.T) {
 		}
 		return true
 	}
+
 	if got := moveFrom(t, inFront(t, from.S3, count), to, 0, bucket, "--s3", inFront(t, to.S3, count)); got != (moved{Objects: int64(len(keys)), Copied: int64(len(keys))}) {
 		t.Errorf("got %+v, want all objects copied", got)
 	}
 	hangarOn(t, to, 0, "bucket", "allow", bucket, harness.AccessKey, "--read", "--write", "--owner")
 	sameObjects(t, "the copy", everything(ctx, t, now, bucket), everything(ctx, t, old, bucket))
+
 	for _, key := range keys {
 		if got, want := told(ctx, t, now, bucket, key), told(ctx, t, old, bucket, key); got != want {
 			t.Errorf("%q is\n%s, was\n%s", key, got, want)
@@ -78,6 +82,7 @@ func TestImportSmall(t *testing.T) {
 			}
 		}
 	}
+
 	if len(asked) != 2*len(keys) {
 		t.Error("there were other requests:", asked)
 	}
@@ -98,6 +103,7 @@ func TestImportHidesUnsolicitedResponseLogs(t *testing.T) {
 		fmt.Fprint(conn, answer+answer)
 	}))
 	defer source.Close()
+
 	const failed = 1
 	if out := hangarOn(t, sharedServer(t), failed, "import", source.URL); strings.Contains(out, "Unsolicited") {
 		t.Error(out)

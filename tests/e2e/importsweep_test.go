@@ -44,6 +44,7 @@ func TestImportFaultSweep(t *testing.T) {
 		fillSuspended(ctx, t, old, bucket, "x")
 		running, kill := context.WithCancel(ctx)
 		defer kill()
+
 		proxy := func(side, endpoint string) string { return faultyProxy(t, in, side, endpoint, kill) }
 		first := exec.CommandContext(running, harness.Bin(t, "hangar"), "import", proxy("source", from.S3), bucket, "--s3", proxy("target", to.S3), "--data", to.Dir)
 		first.Env = append(harness.Environ(), "AWS_ACCESS_KEY_ID="+harness.AccessKey, "AWS_SECRET_ACCESS_KEY="+harness.SecretKey)
@@ -51,6 +52,7 @@ func TestImportFaultSweep(t *testing.T) {
 		if err != nil {
 			moveFrom(t, from.S3, to, 0, bucket, "--s3", to.S3)
 		}
+
 		hangarOn(t, to, 0, "bucket", "allow", bucket, harness.AccessKey, "--read", "--owner")
 		if got, want := suspendedState(ctx, t, harness.SDK(to.S3), bucket), suspendedState(ctx, t, old, bucket); got != want {
 			t.Errorf("got\n%s\nwant\n%s\nthe first run: %v\n%s", got, want, err, out)
@@ -63,13 +65,15 @@ func faultyProxy(t *testing.T, in *faultsweep.Injector, side, endpoint string, k
 	backend, err := url.Parse(endpoint)
 	require.NoError(t, err)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		proxy, content := httputil.NewSingleHostReverseProxy(backend), strings.HasSuffix(r.URL.Path, "/k") && !r.URL.Query().Has("tagging")
+		proxy := httputil.NewSingleHostReverseProxy(backend)
+		content := strings.HasSuffix(r.URL.Path, "/k") && !r.URL.Query().Has("tagging")
 		faults := []faultsweep.Fault{faultsweep.Kill, faultsweep.Unavailable}
 		if r.Method == http.MethodPut {
 			faults = append(faults, faultsweep.NoSpace)
 		} else if content && r.Method == http.MethodGet {
 			faults = append(faults, faultsweep.IOError, faultsweep.FlippedByte, faultsweep.MissingFile)
 		}
+
 		switch in.At(fmt.Sprint(side, " ", r.Method, slices.Sorted(maps.Keys(r.URL.Query()))), faults...) {
 		case faultsweep.Kill:
 			kill()
@@ -132,6 +136,7 @@ func (v *minioVolume) spoilFiles(in *faultsweep.Injector, step string) (reached,
 		if strings.HasSuffix(pattern, "part.1") { // an object without xl.meta is a deleted object
 			faults = append(faults, faultsweep.MissingFile, faultsweep.IOError, faultsweep.Kill)
 		}
+
 		files, err := glob.In(v.drives, pattern)
 		require.NoError(v.t, err)
 		for _, file := range files {
@@ -139,6 +144,7 @@ func (v *minioVolume) spoilFiles(in *faultsweep.Injector, step string) (reached,
 			if fault == faultsweep.None {
 				continue
 			}
+
 			content, err := os.ReadFile(file)
 			require.NoError(v.t, errors.Join(err, os.Rename(file, v.mc+"/intact")))
 			switch fault {
@@ -179,12 +185,14 @@ func TestTakeoverSecondAttempts(t *testing.T) {
 	fillSuspended(original.ctx, t, original.root, "docs", strings.Repeat("x", 200_000))
 	want := suspendedState(original.ctx, t, original.root, "docs")
 	p.Stop()
+
 	check := func(v *minioVolume) {
 		v.t.Helper()
 		if got := suspendedState(v.ctx, v.t, v.root, "docs"); got != want {
 			v.t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
 	}
+
 	t.Run("fault sweep", func(t *testing.T) {
 		faultsweep.Run(t, harness.Size(1, 0), func(t *testing.T, in *faultsweep.Injector) {
 			v, injected := original.copyOfVolume(t), false
@@ -192,11 +200,13 @@ func TestTakeoverSecondAttempts(t *testing.T) {
 				if injected {
 					return
 				}
+
 				reached, repair := v.spoilFiles(in, step)
 				if injected = repair != nil; !injected {
 					return
 				}
 				defer repair()
+
 				if p := start(); reached != nil {
 					reached()
 					p.Kill()
@@ -204,6 +214,7 @@ func TestTakeoverSecondAttempts(t *testing.T) {
 					t.Fatalf("the %s has not noticed the fault: %v\n%s", step, err, p.Output())
 				}
 			}
+
 			attempt("takeover", func() *harness.Process { return v.startHangar() })
 			v.awaitLog(v.startHangar(), hangarReady)
 			attempt("cleanup", func() *harness.Process {
@@ -213,6 +224,7 @@ func TestTakeoverSecondAttempts(t *testing.T) {
 			check(v)
 		})
 	})
+
 	t.Run("never copied", func(t *testing.T) {
 		v := original.copyOfVolume(t)
 		parts, err := glob.In(v.drives, "docs/k/*/part.1")
@@ -223,6 +235,7 @@ func TestTakeoverSecondAttempts(t *testing.T) {
 		v.hangar(0, "", "import", v.drives, "docs")
 		check(v)
 	})
+
 	t.Run("the store is never hidden", func(t *testing.T) {
 		v := original.copyOfVolume(t)
 		v.env = append(v.env, "HANGAR_MINIO_TAKEOVER=again")
@@ -233,6 +246,7 @@ func TestTakeoverSecondAttempts(t *testing.T) {
 		v.awaitLog(v.startHangar(), hangarReady)
 		check(v)
 	})
+
 	t.Run("taken over by 1.0", func(t *testing.T) {
 		v := original.copyOfVolume(t)
 		p := v.awaitLog(v.startHangar(), hangarReady)
@@ -240,6 +254,7 @@ func TestTakeoverSecondAttempts(t *testing.T) {
 		_, err := v.root.PutBucketPolicy(v.ctx, &s3.PutBucketPolicyInput{Bucket: aws.String("docs"),
 			Policy: aws.String(`{"Statement":{"Effect":"Allow","Principal":{"AWS":"anna"},"Action":"s3:*","Resource":"arn:aws:s3:::docs/*"}}`)})
 		require.NoError(t, err)
+
 		v.hangar(0, "3 versions copied, and deleted", "minio", "cleanup", "--dry-run", "--accept-missing")
 		p.Stop()
 		file := v.drives + "/.hangar/takeover.json"

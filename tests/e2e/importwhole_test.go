@@ -38,6 +38,7 @@ func reticent(t *testing.T, of, hide string, subresources ...string) (at string,
 			return nil
 		},
 	}
+
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if code := int(refuse.Load()); code != 0 && slices.ContainsFunc(subresources, r.URL.Query().Has) {
 			w.WriteHeader(code)
@@ -156,6 +157,7 @@ func TestImportComparesHistories(t *testing.T) {
 	ctx, bucket := harness.Context(t), newBucket(t, from)
 	old, now := harness.SDK(from.S3), harness.SDK(to.S3)
 	keepVersions(ctx, t, old, bucket)
+
 	for key, gone := range map[string]int{"first": 0, "middle": 2, "newest": 3} {
 		ids := letters(ctx, t, old, bucket, key, "ab-d")
 		moveIn(t, to, bucket)
@@ -163,6 +165,7 @@ func TestImportComparesHistories(t *testing.T) {
 		require.NoError(t, err)
 		letters(ctx, t, old, bucket, key, "e-")
 	}
+
 	if got := moveIn(t, to, bucket); got.Failed != 0 || got.ChangedInTarget != 0 || got.OnlyInTarget != 3 {
 		t.Errorf("got %+v, want no failed or changed objects, and 3 only in the target", got)
 	}

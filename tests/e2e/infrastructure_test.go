@@ -33,12 +33,14 @@ func newProvisioner(t *testing.T, tool string) *provisioner {
 	p.server = harness.Start(t, listen(t).target(), "HANGAR_SEAL_KEY="+newRootKey(t))
 	awaitSealed(t, p.server.Admin)
 	hangarOn(t, p.server, 0, "seal", "key", "create", "payroll")
+
 	// Any request that is not for the server ends at this proxy and fails the test.
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		t.Errorf("%s tried to reach %s", tool, r.Host)
 		w.WriteHeader(http.StatusForbidden)
 	}))
 	t.Cleanup(proxy.Close)
+
 	p.env = harness.BareEnv(p.home, p.server.S3)
 	for name, value := range map[string]string{"http_proxy": proxy.URL, "https_proxy": proxy.URL, "no_proxy": "127.0.0.1"} {
 		p.env = append(p.env, name+"="+value, strings.ToUpper(name)+"="+value)

@@ -36,7 +36,9 @@ func rewrite(t *testing.T, path, text string) {
 func TestWrongInvitations(t *testing.T) {
 	t.Parallel()
 	net, ctx := netns.New(t), harness.Context(t)
-	a, b, other := newHome(t, net, "a"), newHome(t, net, "b"), newHome(t, net, "other")
+	a := newHome(t, net, "a")
+	b := newHome(t, net, "b")
+	other := newHome(t, net, "other")
 	clock := filepath.Join(t.TempDir(), "clock")
 	rewrite(t, clock, "0s")
 	a.found("HANGAR_TEST_CLOCK_FILE=" + clock)
@@ -131,7 +133,8 @@ func (h *home) joinByName(by *home) {
 	const name = "home.hangar.test"
 	by.Stop()
 	by.start([]string{"HANGAR_CLUSTER_ANNOUNCE=" + name + ":3901"}, "server")
-	hosts, resolver := filepath.Join(h.t.TempDir(), "hosts"), filepath.Join(h.t.TempDir(), "resolv.conf")
+	hosts := filepath.Join(h.t.TempDir(), "hosts")
+	resolver := filepath.Join(h.t.TempDir(), "resolv.conf")
 	rewrite(h.t, hosts, "127.0.0.1 localhost\n")
 	rewrite(h.t, resolver, "nameserver 127.0.0.1\n")
 	script := `mount --bind "$0" /etc/hosts && mount --bind "$1" /etc/resolv.conf && shift && exec "$@"`

@@ -92,12 +92,15 @@ func (d *keylessDrill) triesCommands(line string) {
 	for _, service := range []string{"S3", "ADMIN", "K2V", "WEB", "CLUSTER"} {
 		env = append(env, "HANGAR_"+service+"_ADDR="+harness.FreeAddr(t))
 	}
+
 	witness := harness.Run(t, env, harness.Bin(t, "hangar"), "join", line, "--witness", "--data", dir)
 	defer witness.Stop()
+
 	witness.AwaitReady(require.During(d.ctx))
 	if !regexp.MustCompile(`S3 endpoint +none`).MatchString(witness.Output()) {
 		t.Errorf("a machine for storage only serves S3:\n%s", witness.Output())
 	}
+
 	there := func(args ...string) (string, error) {
 		return harness.TryCommand(t, nil, harness.Bin(t, "hangar"), append([]string{"--data", dir}, args...)...)
 	}
@@ -112,6 +115,7 @@ func (d *keylessDrill) triesCommands(line string) {
 			t.Errorf("hangar %s: %s %v", command, out, err)
 		}
 	}
+
 	if out, _ := there("key", "info", harness.AccessKey, "--show-secret"); strings.Contains(out, harness.SecretKey) {
 		t.Error("the witness is shown a secret")
 	}

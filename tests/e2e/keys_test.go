@@ -46,6 +46,7 @@ func TestOrdinaryKeys(t *testing.T) {
 	home := t.TempDir()
 	file, host := filepath.Join(home, "file"), strings.TrimPrefix(s.S3, "http://")
 	writeFile(t, file, []byte("hello"))
+
 	for name, k := range map[string]madeKey{"whole": whole, "folder": folder} {
 		t.Run(name, func(t *testing.T) {
 			env, at := k.env(t.TempDir(), s.S3), bucket+"/incoming/"+name
@@ -55,6 +56,7 @@ func TestOrdinaryKeys(t *testing.T) {
 					t.Errorf("%v: %s, want %q in it", args, out, want)
 				}
 			}
+
 			run("", "rclone", "copy", file, "hangar:"+at)
 			run("hello", "rclone", "cat", "hangar:"+at+"/file")
 			run("file", "aws", "s3", "ls", "s3://"+at+"/", "--endpoint-url", s.S3)
@@ -70,6 +72,7 @@ func TestOrdinaryKeys(t *testing.T) {
 			run("no errors", "restic", "check")
 		})
 	}
+
 	if out, err := harness.TryCommand(t, folder.env(home, s.S3), "aws", "s3", "ls", "s3://"+bucket, "--endpoint-url", s.S3); err == nil {
 		t.Errorf("the key of a folder lists what is beside it: %s", out)
 	}
@@ -89,12 +92,14 @@ func TestKeyOfAFolderBelongsToItsBucket(t *testing.T) {
 			t.Errorf("%s: %v, want %s", bucket, err, want)
 		}
 	}
+
 	use(bucket, "NoSuchKey")
 	for _, args := range [][]string{{"bucket", "info", bucket}, {"key", "info", k.ID}} {
 		if out := hangarOn(t, s, 0, args...); !strings.Contains(out, "read, write in in/") {
 			t.Errorf("%v does not say so: %s", args, out)
 		}
 	}
+
 	hangarOn(t, s, 0, "bucket", "alias", bucket, bucket+"-new")
 	hangarOn(t, s, 0, "bucket", "unalias", bucket, bucket)
 	use(bucket+"-new", "NoSuchKey")
@@ -123,6 +128,7 @@ func TestConsoleWithTheKeyOfAFolder(t *testing.T) {
 	k := makeKey(t, s, "app-"+bucket, "--bucket", bucket, "--prefix", "in/", "--read", "--write")
 	_, err := harness.SDKWithKey(s.S3, k.ID, k.Secret).PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: aws.String("in/mine.txt"), Body: strings.NewReader("x")})
 	require.NoError(t, err)
+
 	p := openPage(t)
 	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(s.Admin+"/console/"), chromedp.WaitVisible("form")))
 	p.script(`const { own } = await import('./lib.js'); await own('login', { accessKeyId: '` + k.ID + `', secretAccessKey: '` + k.Secret + `' });`)

@@ -42,6 +42,7 @@ func sendAtOnce(t *testing.T, s *harness.Server, count int, w *wireRequest) []*w
 		writers.Go(func() { _, _ = (&net.Buffers{[]byte(head), w.body}).WriteTo(c) }) // the server may respond before it has read the body
 		conns[i] = c
 	}
+
 	for i, c := range conns {
 		answers[i] = readAnswer(t, bufio.NewReader(c), w.method)
 		c.Close()
@@ -76,6 +77,7 @@ func TestRefusalsFitInLittleMemory(t *testing.T) {
 		return &wireRequest{method: "PUT", target: objectPath("a.tar"), body: bytes.Repeat(member, count),
 			headers: [][2]string{{"x-amz-meta-snowball-auto-extract", "true"}, {"x-amz-meta-minio-snowball-ignore-errors", "true"}}}
 	}
+
 	for name, c := range map[string]struct {
 		request *wireRequest
 		status  int
@@ -95,6 +97,7 @@ func TestRefusalsFitInLittleMemory(t *testing.T) {
 			}
 		}
 	}
+
 	t.Run("unfinished documents", func(t *testing.T) {
 		const count = 200 // 800 MiB, if the server read all bodies
 		w := document("<Delete>", " ", "")
@@ -109,6 +112,7 @@ func TestRefusalsFitInLittleMemory(t *testing.T) {
 		awaitActive(t, s, func(active float64) bool { return active >= count })
 		require.NoError(t, put(t.Context(), harness.SDK(s.S3, noRetry), "meanwhile", content(1, 2<<20)))
 	})
+
 	awaitActive(t, s, func(active float64) bool { return active == 0 })
 	if size := len(s.Output()); size > 200<<10 {
 		t.Errorf("the log has %d bytes", size)
@@ -125,6 +129,7 @@ func TestIdleConnectionsAreEvicted(t *testing.T) {
 	head, _ := (&wireRequest{method: "PUT", target: objectPath("k"), body: []byte("ab")}).head(upload.RemoteAddr().String())
 	_, err := io.WriteString(upload, head+"a")
 	require.NoError(t, err)
+
 	awaitActive(t, s, func(active float64) bool { return active == 1 })
 	// After a complete request, a connection may stay idle for minutes.
 	const limit = 2048
@@ -140,6 +145,7 @@ func TestIdleConnectionsAreEvicted(t *testing.T) {
 			require.NoError(t, c.SetDeadline(time.Now().Add(2*time.Minute)))
 		}
 	}
+
 	if _, err := oldest.ReadByte(); err != io.EOF { //nolint:errorlint // a clean close
 		t.Errorf("the oldest idle connection: %v", err)
 	}
@@ -156,6 +162,7 @@ func TestPolicyOnKMSKeyHoldsForEverySpelling(t *testing.T) {
 	awaitSealed(t, s.Admin)
 	hangarOn(t, s, 0, "seal", "key", "create", "payroll")
 	c := harness.SDK(s.S3)
+
 	for operator, wantDenied := range map[string]bool{"StringEquals": true, "StringNotEquals": false} {
 		_, err := c.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: aws.String(harness.Bucket), Policy: aws.String(
 			`{"Statement":{"Effect":"Deny","Principal":"*","Action":"s3:PutObject","Resource":"arn:aws:s3:::` + harness.Bucket + `/*","Condition":{"` + operator +
@@ -186,8 +193,10 @@ func TestIdleConnectionsDoNotLockOutAdministrators(t *testing.T) {
 			t.Fatalf("connection %d: %v", i, a)
 		}
 	}
+
 	var keys []madeKey
-	if s.AdminCall("GET", "/v2/ListKeys", nil, &keys); len(keys) != 1 {
+	s.AdminCall("GET", "/v2/ListKeys", nil, &keys)
+	if len(keys) != 1 {
 		t.Errorf("keys: %v", keys)
 	}
 }

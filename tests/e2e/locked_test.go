@@ -28,9 +28,13 @@ func TestUploadsToLockedBuckets(t *testing.T) {
 			ObjectLockEnabled: "Enabled", Rule: &types.ObjectLockRule{DefaultRetention: &types.DefaultRetention{Mode: "GOVERNANCE", Days: aws.Int32(1)}},
 		}})
 		require.NoError(t, err)
-		cfg, file, host := filepath.Join(home, "s3cfg"), filepath.Join(home, "file"), strings.TrimPrefix(s.S3, "http://")
+
+		cfg := filepath.Join(home, "s3cfg")
+		file := filepath.Join(home, "file")
+		host := strings.TrimPrefix(s.S3, "http://")
 		writeFile(t, cfg, fmt.Appendf(nil, "[default]\naccess_key = %s\nsecret_key = %s\nhost_base = %s\nhost_bucket = %[3]s\nuse_https = False\n", harness.AccessKey, harness.SecretKey, host))
 		writeFile(t, file, make([]byte, 11<<20))
+
 		for key, args := range map[string][]string{"whole": {"--disable-multipart"}, "parts": {"--multipart-chunk-size-mb=5"}} {
 			harness.Command(t, harness.ClientEnv(home, s.S3), "s3cmd", append([]string{"-c", cfg, "put", file, "s3://" + bucket + "/" + key}, args...)...)
 			o, err := c.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: &bucket, Key: &key})

@@ -96,6 +96,7 @@ func TestCorruptObjectsAreNamedAndRepairedByUploadingAgain(t *testing.T) {
 				t.Errorf("copy of the lost %q to %q: %v", source, target, err)
 			}
 		}
+
 		upload, err := c.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: new(harness.Bucket), Key: new("copy")})
 		require.NoError(t, err)
 		_, err = c.UploadPartCopy(ctx, &s3.UploadPartCopyInput{
@@ -127,7 +128,8 @@ func TestGivingUpLostVersionsKeepsLockedAndIntactOnes(t *testing.T) {
 		return "vault/" + key + " " + *out.VersionId
 	}
 	shared := content(1, 100_000)
-	held, old := upload("held", shared, types.ObjectLockLegalHoldStatusOn), upload("report", shared, "")
+	held := upload("held", shared, types.ObjectLockLegalHoldStatusOn)
+	old := upload("report", shared, "")
 	upload("report", content(2, 100_000), "")
 	corruptAndScrub(t, s, shared)
 	wantLost(t, s, held, old)

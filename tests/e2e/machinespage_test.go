@@ -69,6 +69,7 @@ func (p machinesPage) join(zone string) *harness.Process {
 	for _, service := range []string{"S3", "ADMIN", "K2V", "WEB", "CLUSTER"} {
 		env = append(env, "HANGAR_"+service+"_ADDR="+harness.FreeAddr(p.t))
 	}
+
 	args := append(strings.Fields(command)[1:], "--zone", zone, "--data", p.t.TempDir())
 	machine := harness.Run(p.t, env, harness.Bin(p.t, "hangar"), args...)
 	machine.AwaitReady(require.During(p.ctx))

@@ -55,6 +55,7 @@ func TestAuthorizationMatrix(t *testing.T) {
 				t.Errorf("%s with %s: %v", operation, name, a)
 			}
 		}
+
 		(&wireRequest{method: "PUT", target: "/of-" + bucket, keyID: id, secret: secret}).send(t, s.S3).
 			want(t, "a new bucket with "+name, http.StatusForbidden, "AccessDenied")
 		// An expired key is refused for every operation, regardless of its permissions.
@@ -88,6 +89,7 @@ func TestDenyCoversEquivalentRequests(t *testing.T) {
 	version := kept.Header.Get("X-Amz-Version-Id")
 	request(t, s, "PUT", "/"+bucket+"/kept?tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>").want(t, "tags", http.StatusOK, "")
 	type way struct{ method, target, body, header, value string }
+
 	for action, ways := range map[string][]way{
 		"s3:GetObject":        {{method: "GET", target: "/kept"}, {method: "GET", target: "/kept?attributes", header: "x-amz-object-attributes", value: "ETag"}, {method: "PUT", target: "/copy", header: "x-amz-copy-source", value: "%s/kept"}},
 		"s3:GetObjectVersion": {{method: "GET", target: "/kept?versionId=" + version}, {method: "PUT", target: "/copy", header: "x-amz-copy-source", value: "%s/kept?versionId=" + version}},

@@ -22,6 +22,7 @@ func TestMCWithOrdinaryKeys(t *testing.T) {
 	hangarOn(t, s, 0, "bucket", "allow", bucket, "whole-"+bucket, "--read", "--write")
 	folder := makeKey(t, s, "folder-"+bucket, "--bucket", bucket, "--prefix", "incoming/", "--read", "--write")
 	writeFile(t, filepath.Join(home, "from", "file"), []byte("hello"))
+
 	for name, k := range map[string]madeKey{"whole": whole, "folder": folder} {
 		env := append(k.env(home, s.S3), "MC_CONFIG_DIR="+filepath.Join(home, "mc"))
 		at := name + "/" + bucket + "/incoming/" + name
@@ -45,6 +46,7 @@ func TestMCWithOrdinaryKeys(t *testing.T) {
 			}
 		}
 	}
+
 	env := append(folder.env(home, s.S3), "MC_CONFIG_DIR="+filepath.Join(home, "mc"))
 	if out, err := harness.TryCommand(t, env, "mc", "ls", "folder/"+bucket+"/"); err == nil && out != "" {
 		t.Errorf("the key of a folder lists what is beside it: %s", out)

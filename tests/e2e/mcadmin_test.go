@@ -21,6 +21,7 @@ func TestMCAdmin(t *testing.T) {
 	env := append(harness.ClientEnv(home, "http://"+addr), "MC_CONFIG_DIR="+filepath.Join(home, "mc"))
 	reading := filepath.Join(home, "reading.json")
 	require.NoError(t, os.WriteFile(reading, []byte(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:GetObject","s3:ListBucket"],"Resource":["arn:aws:s3:::photos","arn:aws:s3:::photos/*"]}]}`), 0o600))
+
 	for _, c := range []struct{ want, command string }{
 		{"Added", "alias set root http://" + addr + " root password"},
 		{"1 drive online", "admin info root"},

@@ -48,6 +48,7 @@ func writeOneKey(t *testing.T, gateways []string, clients, writes int) {
 				case kind <= 5:
 					put.IfMatch = seen
 				}
+
 				if (i/len(gateways)+n)%8 != 0 {
 					_, err = c.PutObject(t.Context(), put)
 				}

@@ -52,6 +52,7 @@ func signIn(t *testing.T, issuer string) string {
 		}
 		return nil
 	}}
+
 	var about struct {
 		Authorization string `json:"authorization_endpoint"`
 		Token         string `json:"token_endpoint"`
@@ -64,6 +65,7 @@ func signIn(t *testing.T, issuer string) string {
 		require.NoError(t, err)
 		return string(b)
 	}
+
 	require.NoError(t, json.Unmarshal([]byte(read(browser.Get(issuer+".well-known/openid-configuration"))), &about))
 	page := read(browser.Get(about.Authorization + "?" + url.Values{
 		"client_id": {openIDClient}, "redirect_uri": {openIDBack}, "response_type": {"code"}, "scope": {"openid"}, "state": {"x"},
@@ -72,10 +74,12 @@ func signIn(t *testing.T, issuer string) string {
 	if id == nil {
 		t.Fatalf("no form to sign in: %s", page)
 	}
+
 	resp, err := browser.PostForm(issuer+"login/username", url.Values{"id": {id[1]}, "username": {"test-user@127.0.0.1"}, "password": {"verysecure"}})
 	if !errors.Is(err, errBack) {
 		t.Fatalf("nobody signed in: %s", read(resp, err))
 	}
+
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, about.Token, strings.NewReader(url.Values{
 		"grant_type": {"authorization_code"}, "code": {back}, "redirect_uri": {openIDBack},
 	}.Encode()))

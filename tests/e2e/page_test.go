@@ -46,9 +46,11 @@ func TestPageWithPresignedURLsAndForms(t *testing.T) {
 	bucket := newBucket(t, s)
 	maker := node(t, "links.mjs")
 	p := openPage(t)
-	maker.Env, maker.Stderr = append(programEnv(t, s, bucket), "PAGE="+p.origin), os.Stderr
+	maker.Env = append(programEnv(t, s, bucket), "PAGE="+p.origin)
+	maker.Stderr = os.Stderr
 	links, err := maker.Output()
 	require.NoError(t, err)
+
 	shareWith(t, harness.SDK(s.S3), bucket, p.origin)
 	script, err := os.ReadFile(filepath.Join(javascript, "page.js"))
 	require.NoError(t, err)
@@ -74,6 +76,7 @@ func TestUppy(t *testing.T) {
 	app.Env, app.Stderr = programEnv(t, s, bucket), os.Stderr
 	input, err := app.StdinPipe()
 	require.NoError(t, err)
+
 	output, err := app.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, app.Start())
@@ -83,10 +86,12 @@ func TestUppy(t *testing.T) {
 			t.Error(err)
 		}
 	})
+
 	address := ""
 	for lines := bufio.NewScanner(output); !strings.HasPrefix(address, "http://") && lines.Scan(); {
 		address = lines.Text()
 	}
+
 	p := openPage(t)
 	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(address)))
 	c := harness.SDK(s.S3)
@@ -94,10 +99,12 @@ func TestUppy(t *testing.T) {
 	files := map[string]int{"small ä.txt": 5, "large.txt": 12 << 20}
 	names, err := json.Marshal(files)
 	require.NoError(t, err)
+
 	type result struct{ Done, Failed []string }
 	if got := evaluate[result](p, fmt.Sprintf("upload(%s)", names)); len(got.Done) != len(files) || len(got.Failed) > 0 {
 		t.Errorf("got %+v, want all files uploaded", got)
 	}
+
 	for name, size := range files {
 		head, err := c.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: &bucket, Key: aws.String("uppy/" + name)})
 		if err != nil || *head.ContentLength != int64(size) || *head.ContentType != "text/plain" || len(head.Metadata) == 0 {

@@ -19,11 +19,13 @@ func TestUploadAfterAPause(t *testing.T) {
 	s := harness.Start(t, "HANGAR_S3_STALL_TIMEOUT="+stall.String())
 	connections := &http.Transport{MaxConnsPerHost: 1, ExpectContinueTimeout: time.Minute}
 	defer connections.CloseIdleConnections()
+
 	c := harness.SDK(s.S3, func(o *s3.Options) {
 		o.HTTPClient, o.Retryer = &http.Client{Transport: connections}, aws.NopRetryer{}
 		o.ContinueHeaderThresholdBytes = 1
 	})
 	ctx := harness.Context(t)
+
 	for i := range 3 {
 		if err := put(ctx, c, uniqueKey(t), content(uint64(i), 100<<10)); err != nil {
 			t.Fatalf("upload %d: %v", i+1, err)

@@ -39,6 +39,7 @@ func TestCapacityMatchesThePlan(t *testing.T) {
 		require.NoError(t, harness.AdminCall(c.Admin, "GET", "/v2/GetClusterLayout", nil, &l))
 		return l
 	}
+
 	for _, want := range []string{"a:4 a:4 b:8 c:6", "a:4 a:4 b:3 b:9", "4 4 8"} {
 		before, changes := read(), []role{}
 		words := strings.Fields(want)
@@ -50,15 +51,19 @@ func TestCapacityMatchesThePlan(t *testing.T) {
 				changes = append(changes, role{ID: r.ID, Remove: true})
 				continue
 			}
+
 			zone, size, placed := strings.Cut(words[0], ":")
 			if !placed {
 				zone, size = "a", words[0]
 			}
+
 			var tb int64
 			_, err := fmt.Sscan(size, &tb)
 			require.NoError(t, err)
-			changes, words = append(changes, role{ID: r.ID, Zone: zone, Capacity: tb * 1e12}), words[1:]
+			changes = append(changes, role{ID: r.ID, Zone: zone, Capacity: tb * 1e12})
+			words = words[1:]
 		}
+
 		require.NoError(t, harness.AdminCall(c.Admin, "POST", "/v2/UpdateClusterLayout", map[string]any{"roles": changes}, nil))
 		require.NoError(t, harness.AdminCall(c.Admin, "POST", "/v2/ApplyClusterLayout", map[string]any{"version": before.Version + 1}, nil))
 		after := read()
@@ -68,6 +73,7 @@ func TestCapacityMatchesThePlan(t *testing.T) {
 		}, require.During(ctx))
 		out, err := exec.Command(harness.Bin(t, "hangar"), append([]string{"plan", "--json"}, strings.Fields(want)...)...).Output()
 		require.NoError(t, err)
+
 		var planned struct{ UsableBytes int64 }
 		require.NoError(t, json.Unmarshal(out, &planned))
 		room := after.PartitionSize * after.Parameters.Partitions

@@ -82,13 +82,16 @@ func TestConsoleUndo(t *testing.T) {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: new(fmt.Sprint(i)), Body: strings.NewReader("x")})
 		require.NoError(t, err)
 	}
+
 	wantFiles := func(want int) {
 		t.Helper()
 		list, err := c.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: new(harness.Bucket)})
-		if require.NoError(t, err); len(list.Contents) != want {
+		require.NoError(t, err)
+		if len(list.Contents) != want {
 			t.Fatalf("%d files, want %d", len(list.Contents), want)
 		}
 	}
+
 	b.Press("Rewind")
 	b.Fill("Restore the files as they were at", empty.Format("2006-01-02T15:04:05"))
 	b.Press("Preview")

@@ -48,11 +48,13 @@ func TestPolicyChangesDuringAnUpload(t *testing.T) {
 			conn, err := net.Dial("tcp", strings.TrimPrefix(s.S3, "http://"))
 			require.NoError(t, err)
 			defer conn.Close()
+
 			require.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
 			// The body exceeds the socket buffers, so the handler is running once all but its end is sent.
 			const size = 32 << 20
 			_, err = fmt.Fprintf(conn, "PUT /%s/%s%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", bucket, key, c.query, size, make([]byte, size-1))
 			require.NoError(t, err)
+
 			setPolicy(t, `,{"Effect":"Deny",`+uploads+`,"Condition":{"StringEquals":{`+c.condition+`}}}`)
 			_, err = fmt.Fprint(conn, "x")
 			require.NoError(t, err)

@@ -43,6 +43,7 @@ func TestProxies(t *testing.T) {
 	for _, name := range proxyNames {
 		args = append(args, "--host", name)
 	}
+
 	if out, err := exec.Command(harness.Bin(t, "hangar"), args...).CombinedOutput(); err != nil {
 		t.Fatalf("expected the command to succeed, got %v:\n%s", err, out)
 	}
@@ -56,6 +57,7 @@ func TestProxies(t *testing.T) {
 			for _, file := range regexp.MustCompile("(?s)```[a-z]+\n(.*?)```").FindAllStringSubmatch(section, -1) {
 				files = append(files, file[1])
 			}
+
 			if len(files) == 0 {
 				t.Fatal("the page has no such configuration")
 			}
@@ -139,10 +141,12 @@ func startTraefik(t *testing.T, config, addr string) {
 	if !found {
 		t.Fatal("Traefik needs two files")
 	}
+
 	own = strings.ReplaceAll(own, "/etc/traefik/", dir+"/") + "global: {checkNewVersion: false, sendAnonymousUsage: false}\n"
 	writeFile(t, filepath.Join(dir, "hangar.yaml"), []byte(hangar))
 	writeFile(t, filepath.Join(dir, "traefik.yaml"), []byte(own))
 	startProxy(t, addr, nil, program, "--configFile="+filepath.Join(dir, "traefik.yaml"))
+
 	// Traefik listens before it has read the second configuration file, and closes connections until
 	// that file is loaded.
 	early := &http.Client{Transport: &http.Transport{DialContext: harness.DialTo(addr), TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
@@ -222,14 +226,17 @@ func refusedEarly(ctx context.Context, t *testing.T, web *http.Client) {
 	// ends.
 	stop := context.AfterFunc(ctx, func() { body.CloseWithError(ctx.Err()) })
 	defer stop()
+
 	go func() {
-		for piece := make([]byte, 1<<10); ; {
+		piece := make([]byte, 1<<10)
+		for {
 			if _, err := body.Write(piece); err != nil {
 				return // the client has its answer
 			}
 			time.Sleep(10 * time.Millisecond) // simulates a slow link
 		}
 	}()
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodPut, "https://"+proxyNames[0]+"/"+harness.Bucket+"/refused", io.MultiReader(bytes.NewReader(content(8, 1<<20)), rest))
 	require.NoError(t, err)
 	req.ContentLength = 1 << 30

@@ -34,6 +34,7 @@ func (h holder) uses(ctx context.Context, t *testing.T, s *harness.Server, bucke
 	if h.Token != "" {
 		return err
 	}
+
 	items, failed := k2v.New(k2v.Options{Endpoint: s.K2V, Region: harness.Region, Bucket: bucket, AccessKeyID: h.ID, SecretAccessKey: h.Secret})
 	require.NoError(t, failed)
 	_, failed = items.ReadIndex(ctx, k2v.IndexQuery{})

@@ -33,6 +33,7 @@ func startMoving(t *testing.T, bucket string) *moving {
 	if err != nil {
 		t.Skip("MinIO's server is not installed: run `make clients`")
 	}
+
 	t.Setenv("MINIO_KMS_SECRET_KEY", miniosKey)
 	m := &moving{t: t, ctx: harness.Context(t), bucket: bucket}
 	m.hangar = harness.Start(t, "HANGAR_S3_MINIO_HEALTH=true", "HANGAR_S3_DISKS_ENCRYPTED=true")
@@ -104,7 +105,8 @@ func (m *moving) agree(after string) {
 	require.Eventually(m.t, "both stores agree after "+after, func() error {
 		want, got := m.ids(m.from), m.ids(m.to)
 		if want == got {
-			want, got = states(m.ctx, m.t, m.from, m.bucket), states(m.ctx, m.t, m.to, m.bucket)
+			want = states(m.ctx, m.t, m.from, m.bucket)
+			got = states(m.ctx, m.t, m.to, m.bucket)
 		}
 		return require.That(want == got, "MinIO has\n%s\nand Hangar\n%s", want, got)
 	})
@@ -127,7 +129,9 @@ func TestMinIOReplicates(t *testing.T) {
 	long := strings.Repeat("a line of text\n", 200_000)
 	m.put("existing", "newer than all that come later")
 	first := m.put("a", "small", func(in *s3.PutObjectInput) {
-		in.Metadata, in.Tagging, in.CacheControl = map[string]string{"of": "me"}, aws.String("v=1&w=a%20b"), aws.String("no-cache")
+		in.Metadata = map[string]string{"of": "me"}
+		in.Tagging = aws.String("v=1&w=a%20b")
+		in.CacheControl = aws.String("no-cache")
 	})
 	second := m.put("a", long)
 	m.put("empty", "")
@@ -138,14 +142,16 @@ func TestMinIOReplicates(t *testing.T) {
 	inParts(ctx, t, m.from, m.bucket, "sealed-parts", types.ServerSideEncryptionAes256)
 	m.mc("cp", "old/moving/parts", "old/moving/copy of ü+parts")
 	held := m.put("held", "x", func(in *s3.PutObjectInput) {
-		in.ObjectLockMode, in.ObjectLockRetainUntilDate = types.ObjectLockModeGovernance, aws.Time(time.Now().Add(time.Hour))
+		in.ObjectLockMode = types.ObjectLockModeGovernance
+		in.ObjectLockRetainUntilDate = aws.Time(time.Now().Add(time.Hour))
 		in.ObjectLockLegalHoldStatus = types.ObjectLockLegalHoldStatusOn
 	})
 	marker := m.remove("a", nil)
 	m.resync()
 	m.agree("writes")
 	head, err := m.to.HeadObject(ctx, &s3.HeadObjectInput{Bucket: b, Key: aws.String("a"), VersionId: first})
-	if require.NoError(t, err); head.ReplicationStatus != types.ReplicationStatusReplica {
+	require.NoError(t, err)
+	if head.ReplicationStatus != types.ReplicationStatusReplica {
 		t.Errorf("the status of a replica is %q", head.ReplicationStatus)
 	}
 
@@ -179,6 +185,7 @@ func TestMinIOReplicatesOldObjects(t *testing.T) {
 	require.NoError(t, err)
 	_, err = m.to.CreateBucket(m.ctx, &s3.CreateBucketInput{Bucket: &m.bucket})
 	require.NoError(t, err)
+
 	m.put("a", "from before versioning")
 	m.put("b", strings.Repeat("b", 100_000))
 	for _, c := range []*s3.Client{m.from, m.to} {
@@ -187,6 +194,7 @@ func TestMinIOReplicatesOldObjects(t *testing.T) {
 		})
 		require.NoError(t, err)
 	}
+
 	m.replicate()
 	m.put("a", "with an id")
 	m.put("folder/", "")
@@ -205,6 +213,7 @@ func TestImportBesideReplication(t *testing.T) {
 		_, err := c.CreateBucket(m.ctx, &s3.CreateBucketInput{Bucket: &m.bucket, ObjectLockEnabledForBucket: aws.Bool(true)})
 		require.NoError(t, err)
 	}
+
 	first := m.put("a", "1")
 	m.put("a", strings.Repeat("long ", 100_000))
 	m.remove("a", nil)
@@ -212,6 +221,7 @@ func TestImportBesideReplication(t *testing.T) {
 	inParts(m.ctx, t, m.from, m.bucket, "parts", "")
 	m.replicate()
 	m.put("a", "replicated before the older versions")
+
 	copyAll := func(more ...string) {
 		t.Helper()
 		out, err := harness.TryCommand(t, []string{
@@ -222,14 +232,17 @@ func TestImportBesideReplication(t *testing.T) {
 			t.Fatalf("got %s%v; want success", out, err)
 		}
 	}
+
 	copyAll()
 	m.agree("an import")
 	m.resync()
 	for i := range 20 {
-		if m.put("a", fmt.Sprint(i)); i%5 == 0 {
+		m.put("a", fmt.Sprint(i))
+		if i%5 == 0 {
 			copyAll("--delete")
 		}
 	}
+
 	m.mc("tag", "set", "old/beside/a", "--version-id", *first, "new=tag")
 	m.agree("imports between writes, and new tags")
 	m.remove("a", first)

@@ -32,6 +32,7 @@ func BenchmarkReplication(b *testing.B) {
 		require.NoError(b, err)
 		return name
 	}
+
 	for _, run := range []struct {
 		name    string
 		targets int
@@ -45,6 +46,7 @@ func BenchmarkReplication(b *testing.B) {
 				"url": w.URL + "/" + create(there), "accessKeyId": harness.AccessKey, "secretAccessKey": harness.SecretKey, "rule": struct{}{},
 			}, nil)
 		}
+
 		if run.hang {
 			w.disturb(func(http.ResponseWriter, *http.Request) bool { <-ctx.Done(); return true })
 		}
@@ -59,6 +61,7 @@ func BenchmarkReplication(b *testing.B) {
 					}
 				}
 			})
+
 			if run.targets > 0 && !run.hang {
 				awaitTarget(b, s.Admin, bucket, "current", func(status targetStatus) bool { return status.State == "current" })
 			}

@@ -27,7 +27,9 @@ func TestReplication(t *testing.T) {
 	t.Parallel()
 	key := filepath.Join(t.TempDir(), "seal.key")
 	harness.Command(t, nil, harness.Bin(t, "hangar"), "seal", "key", "new", key)
-	here, there := harness.Start(t, "HANGAR_SEAL_KEY_FILE="+key, "HANGAR_BEHIND_TLS=true"), harness.Start(t)
+	here := harness.Start(t, "HANGAR_SEAL_KEY_FILE="+key, "HANGAR_BEHIND_TLS=true")
+	there := harness.Start(t)
+
 	for name, c := range map[string]struct {
 		from, to int
 		test     func(t *testing.T, from, to *side)
@@ -62,8 +64,10 @@ func copiesEverything(t *testing.T, from, to *side, w *wire) {
 	ids := !w.plain.Load()
 	const odd = "folder/a b+c%20&ü?#.txt"
 	old := from.put("notes", "first", func(in *s3.PutObjectInput) {
-		in.Metadata, in.CacheControl = map[string]string{"author": "me"}, aws.String("no-cache")
-		in.Tagging, in.ChecksumAlgorithm = aws.String("a=b%20c&d=e"), types.ChecksumAlgorithmSha256
+		in.Metadata = map[string]string{"author": "me"}
+		in.CacheControl = aws.String("no-cache")
+		in.Tagging = aws.String("a=b%20c&d=e")
+		in.ChecksumAlgorithm = types.ChecksumAlgorithmSha256
 	})
 	from.remove("notes", nil)
 	from.put("notes", "second")
@@ -97,7 +101,8 @@ func copiesEverything(t *testing.T, from, to *side, w *wire) {
 	from.agree(to, ids, "after deletions")
 
 	before := w.writes.Load()
-	if from.says(" 0 repaired", "compare"); w.writes.Load() != before {
+	from.says(" 0 repaired", "compare")
+	if w.writes.Load() != before {
 		t.Error("the comparison of equal buckets has written to the target")
 	}
 	copied, err := to.HeadObject(to.ctx, &s3.HeadObjectInput{Bucket: &to.bucket, Key: aws.String("film")})
@@ -120,6 +125,7 @@ func copiesLatest(t *testing.T, from, to *side) {
 	if status := from.awaitState("current"); status.Mode != "latest" || status.CopiedVersions != 2 {
 		t.Errorf("got %+v, want mode latest with 2 copied versions", status)
 	}
+
 	from.remove("a", from.put("a", "a mistake"))
 	from.tag("a", nil, "good")
 	from.remove("c", nil)
@@ -127,8 +133,10 @@ func copiesLatest(t *testing.T, from, to *side) {
 	if ours, theirs := from.describe(aws.String("a"), nil), to.describe(aws.String("a"), nil); to.keys() != "a c" || ours != theirs {
 		t.Errorf("without --deletes the target has %s, and a as %s, not as %s", to.keys(), theirs, ours)
 	}
+
 	from.replicateOver(w, to, "--deletes")
-	if from.awaitState("current"); to.keys() != "a" {
+	from.awaitState("current")
+	if to.keys() != "a" {
 		t.Errorf("with --deletes the target has %s", to.keys())
 	}
 }
@@ -161,32 +169,40 @@ func followsRulesOfOwners(t *testing.T, from, to *side) {
 		}})
 		return err
 	}
+
 	for _, destination := range []string{"arn:aws:s3:::" + to.bucket, to.endpoint() + "/" + to.bucket} {
 		if err := rules(destination); code(err) != "InvalidArgument" {
 			t.Errorf("the destination %s, which no operator has set up: %v", destination, err)
 		}
 	}
+
 	kept := from.put("a/1", "1")
 	from.put("b/draft", "2")
 	from.put("b/final", "3", func(in *s3.PutObjectInput) { in.Tagging = aws.String("state=final") })
 	from.replicate(to, "--prefix", "a/")
 	from.awaitState("current")
 	from.remove("a/1", kept)
-	if from.awaitState("current"); to.keys() != "a/1" {
+	from.awaitState("current")
+	if to.keys() != "a/1" {
 		t.Errorf("by prefix, and without --deletes, the target has %s", to.keys())
 	}
+
 	require.NoError(t, rules("arn:aws:s3:::"+to.bucket))
 	from.put("a/2", "4")
 	from.put("b/later", "5")
 	from.tag("b/later", nil, "final")
 	from.remove("b/final", nil)
-	if from.awaitState("current"); to.keys() != "a/1 b/final b/later" {
+	from.awaitState("current")
+	if to.keys() != "a/1 b/final b/later" {
 		t.Errorf("by tag, and without delete markers, the target has %s", to.keys())
 	}
+
 	got, err := from.GetBucketReplication(from.ctx, &s3.GetBucketReplicationInput{Bucket: &from.bucket})
-	if require.NoError(t, err); *got.ReplicationConfiguration.Rules[0].Filter.And.Prefix != "b/" {
+	require.NoError(t, err)
+	if *got.ReplicationConfiguration.Rules[0].Filter.And.Prefix != "b/" {
 		t.Errorf("the rules come back as %+v", got.ReplicationConfiguration.Rules)
 	}
+
 	_, err = from.DeleteBucketReplication(from.ctx, &s3.DeleteBucketReplicationInput{Bucket: &from.bucket})
 	require.NoError(t, err)
 	from.says("No rule of the bucket names the target", "status")
@@ -202,9 +218,11 @@ func followsHangarsOwnWork(t *testing.T, from, to *side, s *harness.Server) {
 	from.put("logs/1", "x")
 	from.put("restored", "x")
 	from.remove("restored", nil)
-	if from.awaitState("current"); to.keys() != "logs/1" {
+	from.awaitState("current")
+	if to.keys() != "logs/1" {
 		t.Errorf("of what is new the target has %s", to.keys())
 	}
+
 	_, err := from.PutBucketLifecycleConfiguration(from.ctx, &s3.PutBucketLifecycleConfigurationInput{
 		Bucket: &from.bucket, LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{{
 			Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{Prefix: aws.String("logs/")},
@@ -212,6 +230,7 @@ func followsHangarsOwnWork(t *testing.T, from, to *side, s *harness.Server) {
 		}}},
 	})
 	require.NoError(t, err)
+
 	env := []string{"HANGAR_ADMIN_ENDPOINT=" + s.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}
 	harness.Command(t, env, harness.Bin(t, "hangar"), "object", "restore", from.bucket, "restored")
 	require.Eventually(t, "the rule deletes", func() error {
@@ -221,8 +240,10 @@ func followsHangarsOwnWork(t *testing.T, from, to *side, s *harness.Server) {
 		}
 		return nil
 	})
+
 	from.put("wake", "x") // wakes the replicator, which otherwise polls every 15 s
-	if from.awaitState("current"); to.keys() != "restored wake" {
+	from.awaitState("current")
+	if to.keys() != "restored wake" {
 		t.Errorf("the target has %s", to.keys())
 	}
 }
@@ -241,6 +262,7 @@ func copiesManyPages(t *testing.T, from, to *side) {
 	for i := range 20 {
 		from.put("many", fmt.Sprint(i))
 	}
+
 	from.put("next", "x")
 	from.replicate(to)
 	if status := from.awaitState("current"); status.CopiedVersions != 1011 {
@@ -254,21 +276,25 @@ func namesWhatCannotBeCopied(t *testing.T, from, to *side) {
 	secret := content(3, 32)
 	digest := md5.Sum(secret)
 	private := from.put("private", "x", func(in *s3.PutObjectInput) {
-		in.SSECustomerAlgorithm, in.SSECustomerKey = aws.String("AES256"), aws.String(base64.StdEncoding.EncodeToString(secret))
+		in.SSECustomerAlgorithm = aws.String("AES256")
+		in.SSECustomerKey = aws.String(base64.StdEncoding.EncodeToString(secret))
 		in.SSECustomerKeyMD5 = aws.String(base64.StdEncoding.EncodeToString(digest[:]))
 	})
+
 	from.put("held", "x", func(in *s3.PutObjectInput) { in.ObjectLockLegalHoldStatus = types.ObjectLockLegalHoldStatusOn })
 	from.put("usual", "x")
 	status := from.await("incomplete, with one copy", func(s targetStatus) bool { return s.State == "incomplete" && s.CopiedVersions > 0 })
 	if status.Refused != 2 || to.keys() != "usual" {
 		t.Errorf("%+v, and the target has %s", status, to.keys())
 	}
+
 	for _, text := range []string{"SSE-C", "Object Lock", "Encrypted objects are decrypted"} {
 		from.says(text, "status")
 	}
 	if out, err := from.try(aws.Credentials{}, "compare"); err == nil || !strings.Contains(out, "2 changes could not be copied") {
 		t.Errorf("compare says %s", out)
 	}
+
 	from.remove("private", private)
 	_, err := to.PutObjectLockConfiguration(to.ctx, &s3.PutObjectLockConfigurationInput{
 		Bucket: &to.bucket, ObjectLockConfiguration: &types.ObjectLockConfiguration{ObjectLockEnabled: types.ObjectLockEnabledEnabled},
@@ -283,7 +309,8 @@ func namesWhatCannotBeCopied(t *testing.T, from, to *side) {
 func TestReplicationBothWays(t *testing.T) {
 	t.Parallel()
 	servers := []*harness.Server{harness.Start(t), harness.Start(t)}
-	a, b := sideOn(t, servers[0], "photos", withoutVersions), sideOn(t, servers[1], "photos", withoutVersions)
+	a := sideOn(t, servers[0], "photos", withoutVersions)
+	b := sideOn(t, servers[1], "photos", withoutVersions)
 	for _, s := range []*side{a, b} {
 		s.put("before-versions", "of "+s.endpoint())
 		s.keepVersions()
@@ -342,7 +369,8 @@ func TestReplicationBothWays(t *testing.T) {
 	}
 	writes := wires[0].writes.Load() + wires[1].writes.Load()
 	a.says(" 0 repaired", "compare")
-	if b.says(" 0 repaired", "compare"); wires[0].writes.Load()+wires[1].writes.Load() != writes {
+	b.says(" 0 repaired", "compare")
+	if wires[0].writes.Load()+wires[1].writes.Load() != writes {
 		t.Error("the two go on writing to each other")
 	}
 }
@@ -351,11 +379,14 @@ func TestReplicationBothWays(t *testing.T) {
 // clients write.
 func TestReplicationOutlivesProcesses(t *testing.T) {
 	t.Parallel()
-	cluster, target := harness.StartCluster(t, "--meta", "3", "--blocks", "3", "--gateways", "2", "--restart", "100ms"), harness.Start(t)
-	from, to := newSide(t, harness.SDK(cluster.S3[0]), cluster.Admin, "photos", withVersions), sideOn(t, target, "photos", withVersions)
+	cluster := harness.StartCluster(t, "--meta", "3", "--blocks", "3", "--gateways", "2", "--restart", "100ms")
+	target := harness.Start(t)
+	from := newSide(t, harness.SDK(cluster.S3[0]), cluster.Admin, "photos", withVersions)
+	to := sideOn(t, target, "photos", withVersions)
 	from.replicate(to)
 	const writers, writes = 4, 45
 	acked, progress := make(chan string, writers*writes), make(chan struct{})
+
 	for w := range writers {
 		go func() {
 			c := harness.SDK(cluster.S3[w%2])
@@ -368,21 +399,29 @@ func TestReplicationOutlivesProcesses(t *testing.T) {
 			}
 		}()
 	}
-	kills, most := []func(){func() { target.Kill(); target.Restart() }}, map[string]int{"gateway": 2, "meta": 1, "blocks": 1, "admin": 1}
+
+	kills := []func(){func() { target.Kill(); target.Restart() }}
+	most := map[string]int{"gateway": 2, "meta": 1, "blocks": 1, "admin": 1}
 	for _, p := range cluster.Processes {
-		if most[p.Service]--; most[p.Service] >= 0 {
+		most[p.Service]--
+		if most[p.Service] >= 0 {
 			kills = append(kills, func() { cluster.Signal(p.Name, syscall.SIGKILL) })
 		}
 	}
+
 	for n := range writers * writes {
-		if <-progress; n%25 == 24 && len(kills) > 0 {
+		<-progress
+		if n%25 == 24 && len(kills) > 0 {
 			kills[0]()
 			kills = kills[1:]
 		}
 	}
-	if close(acked); len(acked) == 0 {
+
+	close(acked)
+	if len(acked) == 0 {
 		t.Fatal("no write was acknowledged")
 	}
+
 	from.awaitState("current")
 	theirs := to.inventory(true)
 	for id := range acked {

@@ -24,7 +24,8 @@ func TestFetchOrdersByArrival(t *testing.T) {
 		w := newWire(t, to.endpoint())
 		w.plain.Store(mode != "replicas")
 		from.replicateOver(w, to)
-		if sources = append(sources, from); mode == "replicas" {
+		sources = append(sources, from)
+		if mode == "replicas" {
 			version := from.put("deleted", "on purpose")
 			from.agree(to, true, "before the backup")
 			from.remove("deleted", version)
@@ -45,7 +46,8 @@ func TestFetchOrdersByArrival(t *testing.T) {
 		from = from.on(s)
 		from.awaitState("ahead")
 		from.says("Fetched 1 change", "fetch")
-		if from.awaitState("current"); from.keys() != "imported" {
+		from.awaitState("current")
+		if from.keys() != "imported" {
 			t.Errorf("in mode %s, the bucket has %q after the fetch", from.bucket, from.keys())
 		}
 	}

@@ -22,6 +22,7 @@ func TestReplicationToMinIO(t *testing.T) {
 	if err != nil {
 		t.Skip("MinIO's server is not installed: run `make clients`")
 	}
+
 	_, minio := startMinIO(harness.Context(t), t, program, t.TempDir())
 	home, s3Addr, admin := t.TempDir(), harness.FreeAddr(t), harness.FreeAddr(t)
 	p := harness.Run(t, []string{
@@ -34,12 +35,14 @@ func TestReplicationToMinIO(t *testing.T) {
 			test(t, newSide(t, hangar, "http://"+admin, name, ours), newSide(t, minio, "", name+"-copy", theirs))
 		})
 	}
+
 	run("everything", withLocks, withLocks, func(t *testing.T, from, to *side) { copiesEverything(t, from, to, newWire(t, to.endpoint())) })
 	run("history", withLocks, withLocks, func(t *testing.T, from, to *side) {
 		w := newWire(t, to.endpoint())
 		w.plain.Store(true)
 		copiesEverything(t, from, to, w)
 	})
+
 	run("latest", withVersions, withoutVersions, copiesLatest)
 	run("many", withVersions, withVersions, copiesManyPages)
 	run("parts", withVersions, withVersions, goesOnWithParts)

@@ -88,6 +88,7 @@ func (s *side) putParts(key string, parts int) {
 	})
 	require.NoError(s.t, err)
 	var done []types.CompletedPart
+
 	for i := range parts + 1 {
 		number, body := aws.Int32(int32(2*i+1)), content(uint64(i), 5<<20)
 		if i == parts {
@@ -97,6 +98,7 @@ func (s *side) putParts(key string, parts int) {
 		require.NoError(s.t, err)
 		done = append(done, types.CompletedPart{ETag: out.ETag, PartNumber: number})
 	}
+
 	_, err = s.CompleteMultipartUpload(s.ctx, &s3.CompleteMultipartUploadInput{
 		Bucket: &s.bucket, Key: &key, UploadId: up.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: done},
 	})
@@ -147,6 +149,7 @@ func (s *side) inventory(ids bool) string {
 		}
 		return fmt.Sprintf("%q %v %s %d", *key, *latest, strings.ReplaceAll(*id, "-", ""), modified.Unix())
 	}
+
 	for pages := s3.NewListObjectVersionsPaginator(s, &s3.ListObjectVersionsInput{Bucket: &s.bucket}); pages.HasMorePages(); {
 		page, err := pages.NextPage(s.ctx)
 		require.NoError(s.t, err)
@@ -166,6 +169,7 @@ func (s *side) describe(key, version *string) string {
 		return code(err)
 	}
 	defer o.Body.Close()
+
 	body, err := io.ReadAll(o.Body)
 	require.NoError(s.t, err)
 	var tags []string
@@ -177,6 +181,7 @@ func (s *side) describe(key, version *string) string {
 		}
 		slices.Sort(tags)
 	}
+
 	delete(o.Metadata, "hangar-version")
 	return fmt.Sprintf("%x %s %s %s %v %v %s %d %v", md5.Sum(body), *o.ETag, aws.ToString(o.ContentType), aws.ToString(o.CacheControl), o.Metadata, tags,
 		o.ObjectLockMode, aws.ToTime(o.ObjectLockRetainUntilDate).Unix(), o.ObjectLockLegalHoldStatus == types.ObjectLockLegalHoldStatusOn)
@@ -286,7 +291,8 @@ func (s *side) awaitState(state string) targetStatus {
 func (s *side) agree(to *side, ids bool, when string) {
 	s.t.Helper()
 	s.awaitState("current")
-	ours, theirs := strings.Split(s.inventory(ids)+"\nthe end", "\n"), strings.Split(to.inventory(ids)+"\nthe end", "\n")
+	ours := strings.Split(s.inventory(ids)+"\nthe end", "\n")
+	theirs := strings.Split(to.inventory(ids)+"\nthe end", "\n")
 	for i := range min(len(ours), len(theirs)) {
 		if ours[i] != theirs[i] {
 			s.t.Fatalf("%s the bucket has\n%s\nwhere its target has\n%s", when, ours[i], theirs[i])
@@ -317,12 +323,14 @@ func newWire(t testing.TB, to string) *wire {
 			if w.plain.Load() {
 				r.Header.Del("X-Amz-Id-2")
 			}
-			if r.Header.Set("Server", "proxy"); r.StatusCode < 300 && r.Request.Method != http.MethodGet && r.Request.Method != http.MethodHead {
+			r.Header.Set("Server", "proxy")
+			if r.StatusCode < 300 && r.Request.Method != http.MethodGet && r.Request.Method != http.MethodHead {
 				w.writes.Add(1)
 			}
 			return nil
 		},
 	}
+
 	w.Server = httptest.NewServer(http.HandlerFunc(func(to http.ResponseWriter, r *http.Request) {
 		if trouble := w.trouble.Load(); trouble != nil && (*trouble)(to, r) {
 			return

@@ -16,7 +16,8 @@ func TestReplicationStatusOfObjects(t *testing.T) {
 	t.Parallel()
 	server := harness.Start(t)
 	for name, kind := range map[string]int{"versions": withVersions, "plain": withoutVersions} {
-		from, to := sideOn(t, server, name, kind), sideOn(t, server, name+"-copy", kind)
+		from := sideOn(t, server, name, kind)
+		to := sideOn(t, server, name+"-copy", kind)
 		status := func(s *side, key string, version *string) string {
 			t.Helper()
 			head, err := s.HeadObject(s.ctx, &s3.HeadObjectInput{Bucket: &s.bucket, Key: &key, VersionId: version})

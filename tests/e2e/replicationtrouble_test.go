@@ -24,8 +24,10 @@ func refusesWrongTargets(t *testing.T, from, to *side) {
 	var followed atomic.Bool
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { followed.Store(true) }))
 	defer elsewhere.Close()
+
 	redirecting := httptest.NewServer(http.RedirectHandler(elsewhere.URL, http.StatusTemporaryRedirect))
 	defer redirecting.Close()
+
 	key, good, dead := to.key(), to.endpoint()+"/"+to.bucket, newWire(t, to.endpoint())
 	dead.cut()
 	for _, c := range []struct {
@@ -49,6 +51,7 @@ func refusesWrongTargets(t *testing.T, from, to *side) {
 			t.Errorf("of the target %s it is not said %q, or a secret is: %s", c.url, c.want, out)
 		}
 	}
+
 	if followed.Load() {
 		t.Error("a redirect was followed")
 	}
@@ -56,6 +59,7 @@ func refusesWrongTargets(t *testing.T, from, to *side) {
 	private.Config.ErrorLog = log.New(io.Discard, "", 0)
 	private.StartTLS()
 	defer private.Close()
+
 	if out, err := from.try(key, "add", private.URL+"/"+to.bucket); err == nil || !strings.Contains(out, "certificate") {
 		t.Errorf("a target with an unknown certificate: %s", out)
 	}
@@ -67,6 +71,7 @@ func refusesWrongTargets(t *testing.T, from, to *side) {
 	if out, err := to.try(from.key(), "add", from.endpoint()+"/"+from.bucket); err == nil || !strings.Contains(out, "loses writes") {
 		t.Errorf("both ways without versions: %s", out)
 	}
+
 	for _, command := range [][]string{{"replicate", "list"}, {"replicate", "status"}, {"bucket", "info"}} {
 		env := []string{"HANGAR_ADMIN_ENDPOINT=" + from.admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}
 		if out := harness.Command(t, env, harness.Bin(t, "hangar"), append(command, from.bucket, "--json")...); strings.Contains(out, key.SecretAccessKey) {
@@ -139,6 +144,7 @@ func goesOnWithParts(t *testing.T, from, to *side) {
 		}
 		return false
 	})
+
 	from.putParts("film", 2)
 	from.awaitState("blocked")
 	w.disturb(func(_ http.ResponseWriter, r *http.Request) bool {
@@ -150,9 +156,11 @@ func goesOnWithParts(t *testing.T, from, to *side) {
 		}
 		return false
 	})
+
 	from.agree(to, true, "after the line was cut")
 	left, err := to.ListMultipartUploads(to.ctx, &s3.ListMultipartUploadsInput{Bucket: &to.bucket})
-	if require.NoError(t, err); firsts.Load() != 1 || len(left.Uploads) > 0 {
+	require.NoError(t, err)
+	if firsts.Load() != 1 || len(left.Uploads) > 0 {
 		t.Errorf("the first part was sent %d times, and %d uploads are left", firsts.Load(), len(left.Uploads))
 	}
 }
@@ -161,9 +169,11 @@ func keepsToTheLimit(t *testing.T, from, to *side) {
 	hour := time.Now().UTC().Hour()
 	from.put("large", string(content(1, 500_000)))
 	from.replicate(to, "--hours", fmt.Sprintf("%02d-%02d=0", hour, (hour+2)%24), "--time-zone", "UTC")
-	if from.awaitState("paused"); to.keys() != "" {
+	from.awaitState("paused")
+	if to.keys() != "" {
 		t.Error("something is sent at an hour when nothing may be")
 	}
+
 	began := time.Now()
 	from.says("at most 2 Mbit/s", "limit", "2Mbit")
 	from.awaitState("current")
@@ -176,7 +186,8 @@ func keepsToTheLimit(t *testing.T, from, to *side) {
 func TestConsoleReplicates(t *testing.T) {
 	t.Parallel()
 	s := sharedServer(t)
-	from, to := sideOn(t, s, "console-original", withVersions), sideOn(t, s, "console-copy", withVersions)
+	from := sideOn(t, s, "console-original", withVersions)
+	to := sideOn(t, s, "console-copy", withVersions)
 	from.put("file", "text")
 	p := openConsole(t, s)
 	p.script(`location.hash = '#/buckets/` + bucketID(t, s, from.bucket) + `'`)

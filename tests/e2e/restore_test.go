@@ -21,7 +21,10 @@ import (
 // copy the blocks back, although the rows already match the backup.
 func TestRestoreRepairsALostDisk(t *testing.T) {
 	t.Parallel()
-	ctx, disk, spare, place := harness.Context(t), t.TempDir(), t.TempDir(), t.TempDir()
+	ctx := harness.Context(t)
+	disk := t.TempDir()
+	spare := t.TempDir()
+	place := t.TempDir()
 	s := harness.Start(t, "HANGAR_BLOCKS_DATA_DIRS="+disk)
 	require.NoError(t, put(ctx, harness.SDK(s.S3), "whole", content(1, 3<<20)))
 	require.NoError(t, put(ctx, harness.SDK(s.S3), "changed", content(2, 2<<20)))
@@ -53,7 +56,9 @@ func TestRestoreIsComplete(t *testing.T) {
 	t.Parallel()
 	ctx, place := harness.Context(t), filepath.Join(t.TempDir(), "usb")
 	s := harness.Start(t)
-	c, bucket, key := harness.SDK(s.S3), aws.String(harness.Bucket), aws.String("cat")
+	c := harness.SDK(s.S3)
+	bucket := aws.String(harness.Bucket)
+	key := aws.String("cat")
 	_, err := c.PutBucketOwnershipControls(ctx, &s3.PutBucketOwnershipControlsInput{Bucket: bucket, OwnershipControls: &types.OwnershipControls{
 		Rules: []types.OwnershipControlsRule{{ObjectOwnership: types.ObjectOwnershipObjectWriter}}}})
 	require.NoError(t, err)
@@ -74,7 +79,8 @@ func TestRestoreIsComplete(t *testing.T) {
 	}
 	answer, err := http.Get(s.S3 + "/" + harness.Bucket + "/cat")
 	require.NoError(t, err)
-	if require.NoError(t, answer.Body.Close()); answer.StatusCode != http.StatusOK {
+	require.NoError(t, answer.Body.Close())
+	if answer.StatusCode != http.StatusOK {
 		t.Errorf("who has no key gets %s", answer.Status)
 	}
 	var done struct{ Set []any }

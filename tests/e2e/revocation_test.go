@@ -110,6 +110,7 @@ func (u revocable) derive(marker, causality string) map[string]probe {
 			all[kind+": console session"] = u.signsIn(as)
 		}
 	}
+
 	require.Until(u.t, "all polls wait", func() bool {
 		_, metrics := u.must(u.request(http.MethodGet, u.Admin+"/metrics", "", "Authorization", "Bearer "+harness.AdminToken))
 		return strings.Contains(metrics, "hangar_k2v_polls_waiting 4\n")
@@ -134,6 +135,7 @@ func TestRevocationOfKeys(t *testing.T) {
 		r.revoke(u)
 		s.must(s.signed(minioRoot, http.MethodPut, s.S3+"/data/"+marker, "new"))
 		s.must(s.signed(minioRoot, http.MethodPut, item, "new"))
+
 		for name, hasAccess := range probes {
 			want := slices.ContainsFunc(r.survive, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 			if got := hasAccess(); got != want {
@@ -168,11 +170,13 @@ func TestRevocationOfTokens(t *testing.T) {
 		if s.succeeds(s.inConsole(byLink, http.MethodPost, "/v2/CreateAdminToken", `{"neverExpires":true}`)) {
 			t.Error("the link of a token that expires made a permanent token")
 		}
+
 		for _, e := range auditEntries(t, s.Admin, "--operation", "CreateAdminToken", "--failed") {
 			if e.Via != audit.ViaConsole || !strings.HasPrefix(e.Name, "ada-") || e.Token == "" {
 				t.Errorf("the link acts as %+v", e.Actor)
 			}
 		}
+
 		revoke(token.ID)
 		for what, r := range map[string]*http.Request{
 			"the token":              s.request(http.MethodGet, s.Admin+"/v2/ListKeys", "", "Authorization", "Bearer "+token.SecretToken),

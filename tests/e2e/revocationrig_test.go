@@ -36,7 +36,9 @@ var minioRoot = aws.Credentials{AccessKeyID: harness.AccessKey, SecretAccessKey:
 
 func startMinIOMode(t *testing.T, env ...string) minioServer {
 	t.Helper()
-	s3, k2v, console := harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)
+	s3 := harness.FreeAddr(t)
+	k2v := harness.FreeAddr(t)
+	console := harness.FreeAddr(t)
 	env = append(env, "HOME="+t.TempDir(), "MINIO_ROOT_USER="+harness.AccessKey, "MINIO_ROOT_PASSWORD="+harness.SecretKey,
 		"HANGAR_ADMIN_TOKEN="+harness.AdminToken, "HANGAR_K2V_ADDR="+k2v)
 	p := harness.Run(t, env, harness.Bin(t, "hangar"), "minio", "server", t.TempDir(), "--address", s3, "--console-address", console)
@@ -56,7 +58,8 @@ func (s minioServer) request(method, url, body string, header ...string) *http.R
 
 // The method `signed` builds a signed request for S3, K2V or MinIO's admin API.
 func (s minioServer) signed(as aws.Credentials, method, url, body string, header ...string) *http.Request {
-	r, service := s.request(method, url, body, append(header, "X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")...), "s3"
+	r := s.request(method, url, body, append(header, "X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")...)
+	service := "s3"
 	if strings.HasPrefix(url, s.K2V+"/") {
 		service = "k2v"
 	}
@@ -158,7 +161,8 @@ func (s minioServer) presigns(as aws.Credentials) probe {
 }
 
 func (s minioServer) scrapes(as aws.Credentials) probe {
-	encode, mac := base64.RawURLEncoding.EncodeToString, hmac.New(sha512.New, []byte(as.SecretAccessKey))
+	encode := base64.RawURLEncoding.EncodeToString
+	mac := hmac.New(sha512.New, []byte(as.SecretAccessKey))
 	claims := fmt.Sprintf(`{"iss":"prometheus","sub":%q,"exp":%d}`, as.AccessKeyID, time.Now().Add(time.Hour).Unix())
 	token := encode([]byte(`{"alg":"HS512","typ":"JWT"}`)) + "." + encode([]byte(claims))
 	mac.Write([]byte(token))
@@ -186,12 +190,14 @@ func (s minioServer) streams(as aws.Credentials, path, marker string) probe {
 	if resp.StatusCode != http.StatusOK {
 		s.t.Fatalf("%s: %s", path, resp.Status)
 	}
+
 	return func() bool {
 		defer resp.Body.Close()
 		var read []byte
 		for chunk := make([]byte, 4096); !bytes.Contains(read, []byte(marker)); {
 			n, err := resp.Body.Read(chunk)
-			if read = append(read, chunk[:n]...); err != nil {
+			read = append(read, chunk[:n]...)
+			if err != nil {
 				require.NoError(s.t, s.ctx.Err())
 				break
 			}

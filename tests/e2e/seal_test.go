@@ -30,16 +30,19 @@ func holds(dir string, texts ...string) error {
 		return err
 	}
 	defer unpack.Close()
+
 	files, found := 0, error(nil)
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
+
 		files++
 		b, err := os.ReadFile(path)
 		if err == nil && filepath.Ext(path) == ".zst" {
 			b, err = unpack.DecodeAll(b, nil)
 		}
+
 		for _, text := range texts {
 			if slices.ContainsFunc(spellings(text), func(s string) bool { return bytes.Contains(b, []byte(s)) }) {
 				found = errors.Join(found, fmt.Errorf("%q is in %s", text, path))
@@ -47,6 +50,7 @@ func holds(dir string, texts ...string) error {
 		}
 		return err
 	})
+
 	if files == 0 {
 		return errors.New("there is nothing in " + dir)
 	}
@@ -91,6 +95,7 @@ func TestStolenDisks(t *testing.T) {
 		Bucket: aws.String(harness.Bucket), Key: aws.String(visible), Tagging: aws.String(url.Values{mark: {mark}}.Encode()),
 	})
 	require.NoError(t, err)
+
 	items := itemsOf(t, c.K2V[0], harness.Bucket, &gatewayKey{ID: harness.AccessKey, Secret: harness.SecretKey})
 	require.NoError(t, items.InsertItem(ctx, "p", "small", "", []byte(mark)))
 	require.NoError(t, items.InsertItem(ctx, "p", "large", "", []byte(strings.Repeat(mark, 1000))))
@@ -103,6 +108,7 @@ func TestStolenDisks(t *testing.T) {
 	c.Stop()
 	// These files hold the local command line's credentials for the development cluster.
 	require.NoError(t, errors.Join(os.Remove(filepath.Join(c.Dir, "credentials.json")), os.Remove(filepath.Join(c.Dir, "cluster.json"))))
+
 	for _, dir := range []string{c.Dir, place} {
 		unfound(t, dir, mark, "text/secret", root.text, harness.SecretKey, first.SecretAccessKey, renewed.SecretAccessKey, token.SecretToken)
 		if holds(dir, visible) == nil || holds(dir, first.AccessKeyID) == nil {
@@ -150,7 +156,8 @@ func TestMissingSealKey(t *testing.T) {
 	holds("sealed", "with the key")
 	require.Eventually(t, "the key is known", func() error {
 		var status struct{ SealKeys []string }
-		if s.AdminCall(http.MethodGet, "/v2/GetClusterStatus", nil, &status); len(status.SealKeys) != 1 {
+		s.AdminCall(http.MethodGet, "/v2/GetClusterStatus", nil, &status)
+		if len(status.SealKeys) != 1 {
 			return errors.New("it is not yet")
 		}
 		return nil

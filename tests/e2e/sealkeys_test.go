@@ -140,18 +140,21 @@ func TestAllRootKeysAreLost(t *testing.T) {
 	t.Parallel()
 	lost, young := newRootKey(t), newRootKey(t)
 	s, ctx := harness.Start(t, "HANGAR_SEAL_KEY="+lost), harness.Context(t)
-	c, env := harness.SDK(s.S3), slices.DeleteFunc(slices.Clone(s.Env), func(e string) bool { return strings.HasPrefix(e, "HANGAR_SEAL") })
+	c := harness.SDK(s.S3)
+	env := slices.DeleteFunc(slices.Clone(s.Env), func(e string) bool { return strings.HasPrefix(e, "HANGAR_SEAL") })
 	require.NoError(t, put(ctx, c, "old", []byte("old")))
 	restartLockedOut(s, env, "HANGAR_SEAL_KEY="+young)
 	if err := put(ctx, c, "young", nil); code(err) != "KMS.NotFoundException" {
 		t.Errorf("with a wrong key: %v", err)
 	}
+
 	hangarOn(t, s, 0, "seal", "reset", "--yes")
 	restartWith(s, env, "HANGAR_SEAL_KEY="+young) // the restart sets the default key's secret again
 	require.NoError(t, put(ctx, c, "young", []byte("young")))
 	if _, err := get(ctx, c, "old"); code(err) != "KMS.NotFoundException" {
 		t.Errorf("without its key: %v", err)
 	}
+
 	restartWith(s, env, "HANGAR_SEAL_KEY="+young+","+lost)
 	for _, key := range []string{"old", "young"} {
 		if b, err := get(ctx, c, key); err != nil || string(b) != key {
@@ -164,27 +167,32 @@ func TestAllRootKeysAreLost(t *testing.T) {
 // store in encrypted form.
 func TestRulesMatchEncryptedTags(t *testing.T) {
 	t.Parallel()
-	s, ctx := harness.Start(t, "HANGAR_SEAL_KEY="+newRootKey(t)), harness.Context(t)
+	s := harness.Start(t, "HANGAR_SEAL_KEY="+newRootKey(t))
+	ctx := harness.Context(t)
 	c, bucket, env := harness.SDK(s.S3), aws.String(harness.Bucket), s.Env
 	for key, tags := range map[string]string{"goes": "kind=log&a=b", "stays": "kind=diary"} {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: bucket, Key: &key, Tagging: &tags})
 		require.NoError(t, err)
 	}
+
 	_, err := c.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: bucket, LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{{
 		Status: types.ExpirationStatusEnabled, Expiration: &types.LifecycleExpiration{Days: aws.Int32(1)},
 		Filter: &types.LifecycleRuleFilter{Tag: &types.Tag{Key: aws.String("kind"), Value: aws.String("log")}},
 	}}}})
 	require.NoError(t, err)
+
 	s.Stop()
 	require.NoError(t, os.Remove(filepath.Join(s.Dir, "meta", "work.json"))) // resets the workers' schedules
 	restartWith(s, env, "HANGAR_TEST_CLOCK_OFFSET=49h")
 	require.Eventually(t, "an object expires", func() error {
 		var info struct{ Objects int64 }
-		if s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &info); info.Objects != 1 {
+		s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &info)
+		if info.Objects != 1 {
 			return fmt.Errorf("%d objects", info.Objects)
 		}
 		return nil
 	})
+
 	restartWith(s, env)
 	_, err = get(ctx, c, "stays")
 	require.NoError(t, err)
@@ -219,7 +227,8 @@ func TestRootKeyInVault(t *testing.T) {
 	policy(allowed)
 	require.NoError(t, order("auth/token/create", map[string]any{"id": "of-hangar", "policies": []string{"hangar"}}))
 
-	file, settings := filepath.Join(home, "seal.key"), []string{"HANGAR_SEAL_VAULT_ADDR=http://" + addr, "HANGAR_SEAL_VAULT_TOKEN=of-hangar"}
+	file := filepath.Join(home, "seal.key")
+	settings := []string{"HANGAR_SEAL_VAULT_ADDR=http://" + addr, "HANGAR_SEAL_VAULT_TOKEN=of-hangar"}
 	words := strings.Fields(harness.Command(t, settings, harness.Bin(t, "hangar"), "seal", "key", "new", file, "--vault", "hangar"))
 	paper := words[len(words)-1]
 	unfound(t, home, paper)
@@ -255,6 +264,7 @@ func TestMCEncrypt(t *testing.T) {
 	file, at := filepath.Join(home, "file"), "h/"+harness.Bucket
 	writeFile(t, file, []byte("hello"))
 	env := append(harness.ClientEnv(home, s.S3), "MC_CONFIG_DIR="+filepath.Join(home, "mc"))
+
 	for _, c := range []struct{ want, args string }{
 		{"Added", "alias set h " + s.S3 + " " + harness.AccessKey + " " + harness.SecretKey},
 		{"success", "encrypt set sse-kms payroll " + at},

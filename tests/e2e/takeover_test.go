@@ -370,6 +370,7 @@ func TestMinIOCertificates(t *testing.T) {
 	template := &x509.Certificate{DNSNames: []string{"minio"}, NotAfter: time.Now().Add(time.Hour)}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
 	require.NoError(t, err)
+
 	key, err := x509.MarshalPKCS8PrivateKey(private)
 	require.NoError(t, err)
 	v.writeCertificate("public.crt", "CERTIFICATE", certificate)

@@ -54,18 +54,21 @@ func TestTakeoverWithSpaceForOneCopy(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("needs root")
 	}
+
 	v := newMinIOVolume(t, "d{1...4}", "HANGAR_BLOCKS_RESERVE_MIB=1000")
 	for i := 1; i <= 4; i++ { // MinIO takes 20 MiB of each drive, and each copy takes 10
 		drive := fmt.Sprint(v.dir, "/d", i)
 		harness.Command(t, nil, "mount", "--mkdir", "-t", "tmpfs", "-o", "size=1039m", "drive", drive)
 		t.Cleanup(func() { harness.Command(t, nil, "umount", "--lazy", drive) })
 	}
+
 	p := v.startMinIO()
 	facts := v.fill(160, 256<<10)
 	p.Stop()
 	if p = v.awaitLog(v.startHangar(), "Hangar is ready"); !strings.Contains(p.Output(), "2 copies do not fit") {
 		t.Fatalf("no warning:\n%s", p.Output())
 	}
+
 	v.hangar(6, "--accept-no-redundancy", "minio", "cleanup", "--yes")
 	v.hangar(0, "are deleted", "minio", "cleanup", "--yes", "--accept-no-redundancy")
 	v.hangar(0, "complete", "disk", "copies", "2")

@@ -36,6 +36,7 @@ func sendSigned(t *testing.T, service, secret, method, url string, body []byte, 
 		key := aws.Credentials{AccessKeyID: harness.AccessKey, SecretAccessKey: secret}
 		require.NoError(t, v4.NewSigner().SignHTTP(t.Context(), key, req, "UNSIGNED-PAYLOAD", service, "hangar", time.Now()))
 	}
+
 	for pair := range slices.Chunk(headers, 2) {
 		req.Header.Set(pair[0], pair[1])
 	}
@@ -78,6 +79,7 @@ func TestTraceparentNeedsASecretKey(t *testing.T) {
 	object, item := s.S3+"/"+harness.Bucket+"/k", s.K2V+"/"+harness.Bucket+"/p?sort_key=s"
 	presigned, err := s3.NewPresignClient(harness.SDK(s.S3)).PresignPutObject(t.Context(), &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: new("k")})
 	require.NoError(t, err)
+
 	for name, tc := range map[string]struct {
 		service, secret, url, flags string
 		status                      int
@@ -97,6 +99,7 @@ func TestTraceparentNeedsASecretKey(t *testing.T) {
 		status, id := sendSigned(t, tc.service, tc.secret, http.MethodPut, tc.url, []byte("x"), "traceparent", header, "Expect", "100-continue")
 		trace, root := c.awaitRequest(t, id)
 		got := "ignored"
+
 		c.mu.Lock()
 		if trace == fmt.Sprintf("%x", callerTrace) && root.parent == callerSpan {
 			got = "continued"
@@ -104,6 +107,7 @@ func TestTraceparentNeedsASecretKey(t *testing.T) {
 			got = "linked"
 		}
 		c.mu.Unlock()
+
 		if got != tc.want || status != tc.status || (root.attrs["hangar.error_code"] != "") != (status >= 400) {
 			t.Errorf("%s: %d, %s; want %d, %s; span %+v", name, status, got, tc.status, tc.want, root)
 		}
@@ -122,12 +126,14 @@ func TestOnlySampledRequestsBecomeExemplars(t *testing.T) {
 	if forced := c.named("s3.GetObject"); len(forced) > 0 {
 		t.Errorf("a wrong signature forced sampling: %v", forced)
 	}
+
 	for _, endpoint := range []string{"http://" + ops, s.Admin} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, endpoint+"/metrics", nil)
 		require.NoError(t, err)
 		req.Header.Set("Accept", "application/openmetrics-text; version=1.0.0")
 		resp, err := http.DefaultClient.Do(req)
 		require.NoError(t, err)
+
 		text, err := io.ReadAll(resp.Body)
 		require.NoError(t, errors.Join(err, resp.Body.Close()))
 		var histograms []string
@@ -138,6 +144,7 @@ func TestOnlySampledRequestsBecomeExemplars(t *testing.T) {
 				t.Errorf("an exemplar without a trace: %s", line)
 			}
 		}
+
 		if !slices.Equal(slices.Compact(histograms), []string{"hangar_rpc", "hangar_s3"}) {
 			t.Errorf("%s has exemplars in %v", endpoint, histograms)
 		}
@@ -156,11 +163,13 @@ func TestUnavailableNamesFailedNodes(t *testing.T) {
 			killed = append(killed, strings.Split(string(id), "\n")[1])
 			cluster.Signal(name, syscall.SIGKILL)
 		}
+
 		slices.Sort(killed)
 		status, id := sendSigned(t, "s3", harness.SecretKey, http.MethodPut, cluster.S3[0]+"/"+harness.Bucket+"/k", content(1, 100_000))
 		if _, root := c.awaitRequest(t, id); status != http.StatusServiceUnavailable || !root.failed || root.attrs["hangar.failed_nodes"] != strings.Join(killed, ",") {
 			t.Errorf("without the %s nodes %v: status %d, span %+v", service, killed, status, root)
 		}
+
 		log, err := os.ReadFile(filepath.Join(cluster.Dir, "gateway-1.log"))
 		require.NoError(t, err)
 		if !slices.ContainsFunc(strings.Split(string(log), "\n"), func(line string) bool {
@@ -179,6 +188,7 @@ func TestCollectorKeepsSlowAndContinuedTraces(t *testing.T) {
 	if path == "" {
 		t.Skip("COLLECTOR_BIN is not set: see make trace-test")
 	}
+
 	kept, listen := collect(t), harness.FreeAddr(t)
 	collector := harness.Run(t, nil, path, "--config", shippedBut(t, "otel-collector.yaml", [][2]string{
 		{"0.0.0.0:4318", listen}, {"0.0.0.0:4317", harness.FreeAddr(t)},
@@ -186,6 +196,7 @@ func TestCollectorKeepsSlowAndContinuedTraces(t *testing.T) {
 		{"decision_wait: 5m", "decision_wait: 2s"}, {"root_received: 10s", "root_received: 1s"}, {"sampling_percentage: 5}", "sampling_percentage: 0}"},
 		{"service:\n", "service:\n  telemetry: {metrics: {level: none}}\n"},
 	}))
+
 	require.Eventually(t, "the collector starts", func() error { return containsText(collector.Output(), "Everything is ready") })
 	s := harness.Start(t, append(exportTo("http://"+listen), "HANGAR_TRACE_RATE=0")...)
 	require.NoError(t, put(t.Context(), harness.SDK(s.S3), "film", content(1, 64<<20))) // more than socket buffers hold
@@ -194,6 +205,7 @@ func TestCollectorKeepsSlowAndContinuedTraces(t *testing.T) {
 	_, continued := sendSigned(t, "s3", harness.SecretKey, http.MethodHead, s.S3+"/"+harness.Bucket, nil, "traceparent", header)
 	film, err := harness.SDK(s.S3).GetObject(t.Context(), &s3.GetObjectInput{Bucket: new(harness.Bucket), Key: new("film")})
 	require.NoError(t, err)
+
 	time.Sleep(5 * time.Second) // the stall
 	_, err = io.Copy(io.Discard, film.Body)
 	require.NoError(t, errors.Join(err, film.Body.Close()))

@@ -93,6 +93,7 @@ func objectLifetime(ctx context.Context, c *s3.Client, key string, body []byte) 
 	if err := put(ctx, c, key, body); err != nil {
 		return err
 	}
+
 	got, err := get(ctx, c, key)
 	if err != nil {
 		return err
@@ -103,6 +104,7 @@ func objectLifetime(ctx context.Context, c *s3.Client, key string, body []byte) 
 	if _, err := c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: bucket, Key: &key}); err != nil {
 		return err
 	}
+
 	if _, err := c.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: bucket}); err != nil {
 		return err
 	}

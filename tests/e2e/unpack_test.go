@@ -23,6 +23,7 @@ func TestManyObjectsAtOnce(t *testing.T) {
 	ctx, bucket := harness.Context(t), newBucket(t, s)
 	at, err := url.Parse(s.S3)
 	require.NoError(t, err)
+
 	c, err := minio.New(at.Host, &minio.Options{Creds: credentials.NewStaticV4(harness.AccessKey, harness.SecretKey, "")})
 	require.NoError(t, err)
 	const count = 300
@@ -32,14 +33,17 @@ func TestManyObjectsAtOnce(t *testing.T) {
 		for i := range count {
 			all <- minio.SnowballObject{Key: fmt.Sprint(prefix, i), Size: 3, ModTime: time.Now(), Content: strings.NewReader("abc"), Headers: http.Header{"Content-Type": {"text/x"}}}
 		}
+
 		close(all)
 		require.NoError(t, c.PutObjectsSnowball(ctx, bucket, minio.SnowballOptions{InMemory: true, Compress: compress}, all))
 		found := 0
 		for o := range c.ListObjects(ctx, bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
-			if found++; o.Err != nil || o.Size != 3 {
+			found++
+			if o.Err != nil || o.Size != 3 {
 				t.Errorf("got %+v, want an object of 3 bytes", o)
 			}
 		}
+
 		if info, err := c.StatObject(ctx, bucket, prefix+"7", minio.StatObjectOptions{}); found != count || err != nil || info.ContentType != "text/x" {
 			t.Errorf("%s has %d objects; one is %+v, %v", prefix, found, info, err)
 		}

@@ -30,6 +30,7 @@ func BenchmarkVersions(b *testing.B) {
 	_, err = c.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: versioned, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}})
 	require.NoError(b, err)
 	var all []*overwritten
+
 	for _, bucket := range []*string{aws.String(harness.Bucket), versioned} {
 		for _, writes := range []int{1, 1000, 100_000} {
 			o := &overwritten{c: c, bucket: bucket, key: aws.String(fmt.Sprintf("written-%d", writes))}
@@ -37,6 +38,7 @@ func BenchmarkVersions(b *testing.B) {
 			all = append(all, o)
 		}
 	}
+
 	for _, op := range []struct {
 		name string
 		run  func(*overwritten, context.Context) error
@@ -110,7 +112,8 @@ func (o *overwritten) list(ctx context.Context) error {
 
 func (o *overwritten) listVersions(ctx context.Context) error {
 	in := &s3.ListObjectVersionsInput{Bucket: o.bucket, Prefix: o.key, MaxKeys: aws.Int32(100)}
-	if in.VersionIdMarker = o.old.Load(); in.VersionIdMarker != nil {
+	in.VersionIdMarker = o.old.Load()
+	if in.VersionIdMarker != nil {
 		in.KeyMarker = o.key
 	}
 	_, err := o.c.ListObjectVersions(ctx, in)
@@ -124,6 +127,7 @@ func processorTime(b *testing.B, pid int) (used time.Duration) {
 	if err != nil || len(threads) == 0 {
 		b.Fatalf("no threads of process %d: %v", pid, err)
 	}
+
 	for _, t := range threads {
 		text, err := os.ReadFile(t)
 		var ns int64

@@ -23,12 +23,14 @@ func TestWatch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	write := func(key string) {
 		t.Helper()
 		if _, err := c.PutObject(ctx, bucket, key, strings.NewReader("text"), 4, minio.PutObjectOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	events := c.ListenBucketNotification(ctx, bucket, "in/", ".txt", []string{"s3:ObjectRemoved:*", "s3:ObjectCreated:*"})
 	for connected := false; !connected; {
 		write("in/first.txt")
@@ -38,12 +40,14 @@ func TestWatch(t *testing.T) {
 		case <-time.After(100 * time.Millisecond): // not connected yet: write again
 		}
 	}
+
 	write("in/a b.txt")
 	write("out/a.txt")
 	write("in/a.jpg")
 	if err := c.RemoveObject(ctx, bucket, "in/a b.txt", minio.RemoveObjectOptions{}); err != nil {
 		t.Fatal(err)
 	}
+
 	var heard []notification.Event
 	for len(heard) < 2 {
 		info := <-events
@@ -56,6 +60,7 @@ func TestWatch(t *testing.T) {
 			}
 		}
 	}
+
 	made, gone := heard[0], heard[1]
 	if made.EventName != "s3:ObjectCreated:Put" || made.S3.Object.Key != "in/a b.txt" || made.S3.Object.Size != 4 || made.S3.Bucket.Name != bucket || made.UserIdentity.PrincipalID != harness.AccessKey ||
 		gone.EventName != "s3:ObjectRemoved:Delete" || gone.S3.Object.Key != made.S3.Object.Key {

@@ -89,7 +89,10 @@ func (h *home) holds(ctx context.Context, least, most int64) {
 // twoHomes starts two storage machines and a witness machine as tie-breaker. Two objects are
 // written before the witness joins.
 func twoHomes(ctx context.Context, t *testing.T, net *netns.Network) (a, b, w *home, all stored) {
-	a, b, w, all = newHome(t, net, "a"), newHome(t, net, "b"), newHome(t, net, "w"), stored{}
+	a = newHome(t, net, "a")
+	b = newHome(t, net, "b")
+	w = newHome(t, net, "w")
+	all = stored{}
 	a.found()
 	all.add(ctx, a, "old photo", 3<<20)
 	all.add(ctx, a, "old note", 10_000)
@@ -191,7 +194,8 @@ func TestAFullWitness(t *testing.T) {
 	all.add(ctx, a, "tiny", 500)
 	all.check(ctx, a)
 	err := put(ctx, a.s3(), "refused", content(99, 2<<20))
-	if t.Log(err); err == nil {
+	t.Log(err)
+	if err == nil {
 		t.Error("a photo was acknowledged that one disk alone has")
 	}
 	b.start(nil, "server")

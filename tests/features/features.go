@@ -24,8 +24,10 @@ func testEncryption(f *fixture) {
 	if out.ServerSideEncryption != types.ServerSideEncryptionAes256 {
 		f.t.Errorf("the object's encryption is %q, want AES256", out.ServerSideEncryption)
 	}
+
 	require.NoError(f.t, CheckObject(f.ctx, f.s3, f.bucket, "secret", content))
-	dir, searched := f.t.TempDir(), 0
+	dir := f.t.TempDir()
+	searched := 0
 	f.hangar("backup", dir, "--new")
 	require.NoError(f.t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -84,6 +86,7 @@ func testIPPolicy(f *fixture) {
 		fmt.Sprintf(statement, f.bucket, "other-clients", "NotIpAddress", f.ClientIP))
 	_, err := f.s3.PutBucketPolicy(f.ctx, &s3.PutBucketPolicyInput{Bucket: &f.bucket, Policy: &policy})
 	require.NoError(f.t, err)
+
 	for key, want := range map[string]int{"this-client": http.StatusOK, "other-clients": http.StatusForbidden} {
 		f.put(key)
 		for _, header := range []http.Header{{}, {"X-Forwarded-For": {"192.0.2.7"}}} {

@@ -80,6 +80,7 @@ func (r *Receiver) addEvents(body []byte) error {
 			}
 		}
 	}
+
 	if err := json.Unmarshal(body, &message); err != nil {
 		return err
 	}
@@ -94,6 +95,7 @@ func (r *Receiver) addSpans(body []byte) error {
 	if err := proto.Unmarshal(body, &export); err != nil {
 		return err
 	}
+
 	for _, resource := range export.ResourceSpans {
 		for _, scope := range resource.ScopeSpans {
 			for _, span := range scope.Spans {

@@ -56,8 +56,10 @@ func (d Deployment) Client(t *testing.T) *s3.Client {
 		require.NoError(t, err)
 		roots.AppendCertsFromPEM(ca)
 	}
+
 	web := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
 	t.Cleanup(web.CloseIdleConnections)
+
 	return harness.SDK(access.S3Endpoint, func(o *s3.Options) {
 		o.Region, o.HTTPClient, o.Retryer = access.Region, web, aws.NopRetryer{}
 		o.Credentials = credentials.NewStaticCredentialsProvider(access.AccessKey, access.SecretKey, "")

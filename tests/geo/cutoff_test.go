@@ -120,6 +120,7 @@ func BenchmarkCutOff(b *testing.B) {
 		}
 		return time.Since(began)
 	}
+
 	for b.Loop() {
 		eventually(b, "writing", func(ctx context.Context) error { return put(ctx, home, "accepted", "x") })
 		c.Net.Cut(c.Zone(3), netns.Everyone)
@@ -127,6 +128,7 @@ func BenchmarkCutOff(b *testing.B) {
 		next += refusal()
 		c.Net.Heal()
 	}
+
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(first.Seconds()/float64(b.N), "first-s")
 	b.ReportMetric(next.Seconds()/float64(b.N), "next-s")

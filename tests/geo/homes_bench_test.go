@@ -34,6 +34,7 @@ func BenchmarkIdleHome(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+
 	time.Sleep(settle)
 	began := time.Now()
 	b.ReportMetric(float64(h.traffic(window))*24/window.Hours()/1e6, "MB/day")
@@ -83,6 +84,7 @@ func BenchmarkLimitedRepair(b *testing.B) {
 	for i := range photos {
 		eventually(b, "storing a photo", func(ctx context.Context) error { return put(ctx, at.s3, fmt.Sprint(i), noise(i, photoBytes)) })
 	}
+
 	h.lines(50)
 	away.Launch(nil, "server")
 	eventually(b, "the repair begins", func(context.Context) error {
@@ -91,6 +93,7 @@ func BenchmarkLimitedRepair(b *testing.B) {
 		}
 		return nil
 	})
+
 	before := h.net.Brought(away.Zone())
 	time.Sleep(window)
 	b.ReportMetric(100*float64(h.net.Brought(away.Zone())-before)/window.Seconds()/limit, "%-of-limit")

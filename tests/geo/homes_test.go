@@ -50,7 +50,8 @@ func joinHomes(t testing.TB) *homes {
 			Host: host, t: t, Server: harness.NewMachine(t, host, filepath.Join(t.TempDir(), "data")), items: &items{client, "http://127.0.0.1:3904"},
 			s3: harness.SDK("http://127.0.0.1:3900", impatient, func(o *s3.Options) { o.HTTPClient = client }),
 		}
-		if h.all[i] = at; i == 0 {
+		h.all[i] = at
+		if i == 0 {
 			at.Launch([]string{
 				"HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey,
 				"HANGAR_DEFAULT_BUCKET=" + harness.Bucket, "HANGAR_ZONE=" + at.Zone(),
@@ -60,6 +61,7 @@ func joinHomes(t testing.TB) *homes {
 		}
 		at.Process.AwaitReady()
 	}
+
 	h.elsewhere = h.net.Host(t, "elsewhere", "internet")
 	first := h.all[0]
 	eventually(t, "three machines keep the control state", func(context.Context) error {
@@ -68,6 +70,7 @@ func joinHomes(t testing.TB) *homes {
 		}
 		return nil
 	})
+
 	first.retry("layout", "config", "--copies", "3")
 	first.retry("layout", "apply", "--yes", "--wait")
 	h.lines(0)
@@ -151,7 +154,8 @@ func TestJoinedSites(t *testing.T) {
 func joinedIdle(t *testing.T, h *homes) {
 	harness.Long(t)
 	const window, most = 2 * time.Second, 1000
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		rate := h.traffic(window) / int64(window/time.Second)
 		if rate <= most {
 			return
@@ -168,6 +172,7 @@ func itemsCrossOnce(t *testing.T, h *homes) {
 	const writers, size = 4, 200_000
 	h.lines(2)
 	defer h.lines(0)
+
 	at := h.all[0]
 	before := h.net.Carried(at.Zone())
 	var writing sync.WaitGroup
@@ -179,9 +184,11 @@ func itemsCrossOnce(t *testing.T, h *homes) {
 		})
 	}
 	writing.Wait()
+
 	// The count includes connection setup, and the extra traffic between sites after a layout change.
 	crossed := float64(h.net.Carried(at.Zone())-before) / (writers * size)
-	if t.Logf("%.2f bytes left the home for each byte of an item", crossed); crossed > 1.6 {
+	t.Logf("%.2f bytes left the home for each byte of an item", crossed)
+	if crossed > 1.6 {
 		t.Error("items crossed the line more than once")
 	}
 }

@@ -18,6 +18,7 @@ import (
 func limitedRepair(t *testing.T, c *geo.Cluster) {
 	c.Net.LinkZones(netns.Link{}) // comparing takes a round trip for each partition
 	defer c.Net.LinkZones(netns.Link{Delay: 10 * time.Millisecond})
+
 	const objects, size, limit, enough = 8, 2 << 20, 8_000_000 / 8, 11 << 20 // limit is in bytes a second
 	// Some blocks arrive unthrottled: blocks that writers report as missed, and transfers that start
 	// before the node has learned the bandwidth limit.
@@ -28,8 +29,10 @@ func limitedRepair(t *testing.T, c *geo.Cluster) {
 			t.Fatal(err)
 		}
 	}
+
 	set(map[string]any{"receive": map[string]any{"bitsPerSecond": limit * 8}})
 	defer set(map[string]any{})
+
 	away := c.Process("blocks-3")
 	away.Kill()
 	content := make([]byte, size)
@@ -39,6 +42,7 @@ func limitedRepair(t *testing.T, c *geo.Cluster) {
 			t.Fatal(err)
 		}
 	}
+
 	away.Start()
 	began, before := time.Now(), received(t, away)
 	eventually(t, "fetching what was missed", func(context.Context) error {
@@ -60,6 +64,7 @@ func received(t *testing.T, p *geo.Process) (bytes int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for line := range strings.Lines(string(all)) {
 		name, figures, ok := strings.Cut(line, ":")
 		if n := int64(0); ok && strings.TrimSpace(name) != "lo" {

@@ -36,6 +36,7 @@ func BenchmarkLine(b *testing.B) {
 						}
 					})
 				}
+
 				time.Sleep(3 * time.Second) // until the link is saturated
 				before, began := c.Net.Carried(c.Zone(1)), time.Now()
 				busy := roundTrip(b, c, 15*time.Second)

@@ -26,6 +26,7 @@ import (
 func crossedOnce(t *testing.T, c *geo.Cluster) {
 	c.Net.LinkZones(netns.Link{Delay: 5 * time.Millisecond, Rate: 10_000_000 / 8})
 	defer c.Net.LinkZones(netns.Link{Delay: 10 * time.Millisecond})
+
 	const size = 3 << 20
 	photo := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{3}).Read(photo) // never fails
@@ -43,6 +44,7 @@ func crossedOnce(t *testing.T, c *geo.Cluster) {
 			t.Errorf("%s: %.2f bytes left the zone for each byte uploaded, more than %.1f", key, crossed, most)
 		}
 	}
+
 	whole := func(key string, content []byte) error { return put(t.Context(), client, key, string(content)) }
 	upload(t, "first", photo[:1<<20], 3, whole) // lets the gateway measure the slower links
 	upload(t, "photo", photo, 1.4, whole)
@@ -53,10 +55,12 @@ func crossedOnce(t *testing.T, c *geo.Cluster) {
 		if err != nil {
 			return err
 		}
+
 		part, err := client.UploadPart(ctx, &s3.UploadPartInput{Bucket: bucket, Key: &key, UploadId: made.UploadId, PartNumber: aws.Int32(1), Body: bytes.NewReader(content)})
 		if err != nil {
 			return err
 		}
+
 		_, err = client.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
 			Bucket: bucket, Key: &key, UploadId: made.UploadId,
 			MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{ETag: part.ETag, PartNumber: aws.Int32(1)}}},
@@ -76,23 +80,27 @@ func copied(ctx context.Context, c *geo.Cluster) error {
 		if err != nil {
 			return err
 		}
+
 		transport := p.Host.Transport() // connects locally, so that the request adds no link traffic
 		answer, err := transport.RoundTrip(r)
 		if err != nil {
 			return err
 		}
+
 		text, err := io.ReadAll(answer.Body)
 		err = errors.Join(err, answer.Body.Close())
 		transport.CloseIdleConnections()
 		if err != nil {
 			return err
 		}
+
 		var figures []string
 		for _, m := range blockFigures.FindAllStringSubmatch(string(text), -1) {
 			figures = append(figures, m[1]+" "+m[2])
 		}
 		zones[strings.Join(figures, ", ")] = append(zones[strings.Join(figures, ", ")], p.Name)
 	}
+
 	for figures := range zones {
 		if len(zones) > 1 || !strings.Contains(figures, "resync_queue_length 0") {
 			return fmt.Errorf("not the same everywhere, or waiting: %v", zones)

@@ -30,6 +30,7 @@ func BenchmarkAbort(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
+
 		next := make(chan int32)
 		var wg sync.WaitGroup
 		for range 64 {
@@ -44,6 +45,7 @@ func BenchmarkAbort(b *testing.B) {
 				}
 			})
 		}
+
 		for i := range *parts {
 			next <- int32(i + 1)
 		}
@@ -53,6 +55,7 @@ func BenchmarkAbort(b *testing.B) {
 		if _, err := client.AbortMultipartUpload(b.Context(), &s3.AbortMultipartUploadInput{Bucket: bucket, Key: key, UploadId: up.UploadId}); err != nil {
 			b.Error(err)
 		}
+
 		b.StopTimer()
 		left, err := client.ListMultipartUploads(b.Context(), &s3.ListMultipartUploadsInput{Bucket: bucket})
 		if err != nil || len(left.Uploads) > 0 {

@@ -91,6 +91,7 @@ func (u *uploader) measure(name string, clients, size int, store func(key, conte
 		u.seed++
 		contents[i] = noise(u.seed, size)
 	}
+
 	for u.traffic(time.Second/2) > 10_000 { // waits until earlier uploads are fully replicated
 	}
 	var uploading errgroup.Group
@@ -99,6 +100,7 @@ func (u *uploader) measure(name string, clients, size int, store func(key, conte
 	for i, content := range contents {
 		uploading.Go(func() error { return store(u.key(i), content) })
 	}
+
 	if err := uploading.Wait(); err != nil {
 		u.b.Fatalf("%s, after %v: %v", name, time.Since(began), err)
 	}
@@ -142,6 +144,7 @@ func (u *uploader) roundTrips() (end func() (median, high time.Duration)) {
 			all = append(all, time.Since(began))
 		}
 	})
+
 	return func() (_, _ time.Duration) {
 		cancel()
 		measuring.Wait()
@@ -163,6 +166,7 @@ func (u *uploader) inParts(key, content string) error {
 	if err != nil {
 		return err
 	}
+
 	done := make([]types.CompletedPart, len(content)/partBytes)
 	var sending errgroup.Group
 	for i := range done {
@@ -177,6 +181,7 @@ func (u *uploader) inParts(key, content string) error {
 			return err
 		})
 	}
+
 	if err := sending.Wait(); err != nil {
 		return err
 	}

@@ -48,11 +48,13 @@ func TestInPodLoad(t *testing.T) {
 		_, err = c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket})
 	}
 	require.NoError(t, err)
+
 	keys := strings.Fields(string(earlier))
 	content := func(i int) []byte { return bytes.Repeat([]byte(keys[i]), []int{5000, 10}[i%2]) } // in a block, or inline
 	stop := make(chan error, 1)
 	go func() { _, err := io.Copy(io.Discard, os.Stdin); stop <- err }()
 	tick := time.Tick(200 * time.Millisecond)
+
 	for first := len(keys); len(stop) == 0; <-tick {
 		i := len(keys)
 		keys = append(keys, rand.Text())
@@ -64,10 +66,12 @@ func TestInPodLoad(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", time.Now().Format(time.TimeOnly), err)
 		}
+
 		if i == first {
 			fmt.Println(loadStarted)
 		}
 	}
+
 	require.NoError(t, <-stop)
 	require.NoError(t, os.WriteFile("acknowledged", []byte(strings.Join(keys, "\n")), 0o600))
 	for i, key := range keys {

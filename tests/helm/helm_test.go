@@ -44,6 +44,7 @@ func TestRollback(t *testing.T) {
 	if _, err := os.Stat(previous); err != nil {
 		t.Skip("run.sh has not built the previous release")
 	}
+
 	r := newRelease(t, previous)
 	r.install("meta.storage.size=5Gi", "blocks.storage.size=5Gi", "networkPolicy.admin[0].podSelector.matchLabels.app=client")
 	level := r.status().FeatureLevel
@@ -55,6 +56,7 @@ func TestRollback(t *testing.T) {
 			r.t.Errorf("the feature level is %d with the limit %d, want %d", s.FeatureLevel, s.MaxFeatureLevel, level)
 		}
 	})
+
 	r.stepUnderLoad("rollback", func(r release) {
 		r.helm("rollback", "hangar")
 		r.hangar("health --strict")
@@ -90,7 +92,9 @@ func testRenewal(r release) {
 		require.NoError(r.t, err)
 		return pair
 	}
-	ca, secrets := load("hangar-credentials", "ca"), []string{"hangar-nats", "hangar-admin", "hangar-gateway"}
+
+	ca := load("hangar-credentials", "ca")
+	secrets := []string{"hangar-nats", "hangar-admin", "hangar-gateway"}
 	for _, secret := range secrets {
 		leaf := load(secret, "tls").Leaf
 		leaf.NotAfter = time.Now().AddDate(0, 0, 100)
@@ -100,6 +104,7 @@ func testRenewal(r release) {
 		require.NoError(r.t, err)
 		r.kubectl("patch", "secret", secret, "-p", string(patch))
 	}
+
 	r.kubectl("create", "job", "renew-now", "--from=cronjob/hangar-renew")
 	r.wait("condition=Complete", "job/renew-now")
 	for _, secret := range secrets {
@@ -117,6 +122,7 @@ func testLostVolumes(r release) {
 		r.kubectl("delete", "pod", pod)
 	}
 	loseVolume("hangar-nats-1") // NATS refills a server by itself
+
 	for _, service := range storageServices {
 		pod := "hangar-" + service + "-1"
 		lost := r.node(pod, "serving")
@@ -129,6 +135,7 @@ func testLostVolumes(r release) {
 		r.hangar(fmt.Sprintf("layout assign %s --capacity %dB", empty.ID, *lost.Role.Capacity))
 		r.hangar("layout remove " + lost.ID)
 	}
+
 	r.hangar("layout apply --yes")
 	for _, pod := range []string{"hangar-meta-0", "hangar-blocks-0", "hangar-nats-0"} {
 		uid := r.get("pod/"+pod, ".metadata.uid")
@@ -142,12 +149,14 @@ func testLostVolumes(r release) {
 func testScaling(r release) {
 	move := func(from, to int) {
 		for _, service := range storageServices {
-			source, target := r.node(fmt.Sprintf("hangar-%s-%d", service, from), "serving"), r.node(fmt.Sprintf("hangar-%s-%d", service, to), "none")
+			source := r.node(fmt.Sprintf("hangar-%s-%d", service, from), "serving")
+			target := r.node(fmt.Sprintf("hangar-%s-%d", service, to), "none")
 			r.hangar(fmt.Sprintf("layout assign %s --zone %s --capacity %dB", target.ID, source.Role.Zone, *source.Role.Capacity))
 			r.hangar("layout remove " + source.ID)
 		}
 		r.hangar("layout apply --yes --wait")
 	}
+
 	r.upgrade("gateway.replicas=3", "meta.replicas=4", "blocks.replicas=4") // the new pods become ready without a role
 	move(2, 3)
 	move(3, 2)

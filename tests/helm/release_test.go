@@ -43,6 +43,7 @@ func newRelease(t *testing.T, chart string) release {
 	if tag == "" {
 		t.Skip("needs a cluster and images: see make kubernetes-test")
 	}
+
 	r := release{t: t, namespace: "hangar-test-" + strings.ToLower(rand.Text()[:6]), chart: chart}
 	r.kubectl("create", "namespace", r.namespace)
 	t.Cleanup(func() {
@@ -52,11 +53,13 @@ func newRelease(t *testing.T, chart string) release {
 		}
 		r.kubectl("delete", "namespace", r.namespace)
 	})
+
 	r.kubectl("label", "namespace", r.namespace, "pod-security.kubernetes.io/enforce=restricted")
 	r.wait("create", "serviceaccount/default")
 	image := path.Join(os.Getenv("HANGAR_IMAGES_REGISTRY"), "hangar-minio:"+tag)
 	r.run(bytes.Replace(readFile(t, "testdata/client.yaml"), []byte("IMAGE"), []byte(image), 1), "kubectl", "create", "-f", "-")
 	r.wait("condition=Ready", "pod/client")
+
 	// Package harness looks for bin/hangar beside go.work.
 	r.shell(readFile(t, built(t, "client.test")), "cat >client.test && chmod +x client.test && touch go.work && mkdir bin && ln -s /hangar bin/")
 	return r

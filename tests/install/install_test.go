@@ -33,6 +33,7 @@ func goOutside(t *testing.T) *outside {
 	if err := os.Mkdir(o.dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	repository := filepath.Join(dir, "repository")
 	o.run("git", "init", "--quiet", "--bare", "--initial-branch=main", repository)
 	o.run("git", "-C", repository, "config", "receive.shallowUpdate", "true")

@@ -72,11 +72,13 @@ func render(values string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	chart.Metadata.AppVersion = "1.2.3" // set by make images in a packaged chart
 	var given map[string]any
 	if err := yaml.Unmarshal([]byte(values), &given); err != nil {
 		return nil, err
 	}
+
 	kubernetes := chartutil.DefaultCapabilities.Copy()
 	kubernetes.KubeVersion = chartutil.KubeVersion{Version: "v1.37.0", Major: "1", Minor: "37"}
 	all, err := chartutil.ToRenderValues(chart, given, chartutil.ReleaseOptions{Name: "hangar", Namespace: "storage", IsInstall: true, Revision: 1}, kubernetes)
@@ -93,12 +95,14 @@ func objects(t *testing.T, values string) []runtime.Object {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	types := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{scheme.AddToScheme, gateway.Install, monitoring.AddToScheme} {
 		if err := add(types); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	decoder := serializer.NewCodecFactory(types, serializer.EnableStrict).UniversalDeserializer()
 	var all []runtime.Object
 	for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -144,6 +148,7 @@ func TestChart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, values := range installations {
 		t.Run(name, func(t *testing.T) {
 			all := objects(t, values)
@@ -182,6 +187,7 @@ func selected(t *testing.T, all []runtime.Object) {
 			t.Errorf("%s selects the pods of %v, want those of %d", what, found, want)
 		}
 	}
+
 	by := func(s *metav1.LabelSelector) labels.Selector {
 		selector, err := metav1.LabelSelectorAsSelector(s)
 		if err != nil {
@@ -189,6 +195,7 @@ func selected(t *testing.T, all []runtime.Object) {
 		}
 		return selector
 	}
+
 	for _, o := range all {
 		switch o := o.(type) {
 		case *corev1.Service:
@@ -212,6 +219,7 @@ func documented(t *testing.T) map[string]map[string]bool {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sections := map[string]map[string]bool{}
 	for _, section := range strings.Split(string(page), "\n## `")[1:] {
 		program, rows, _ := strings.Cut(section, "`")
@@ -221,11 +229,13 @@ func documented(t *testing.T) map[string]map[string]bool {
 		}
 		sections[program] = names
 	}
+
 	command := sections["hangar"] // every binary accepts these settings
 	images := map[string]map[string]bool{"hangar": sections["hangar server"], "nats": sections["hangar nats"]}
 	for _, service := range []string{"gateway", "meta", "blocks", "admin"} {
 		images[service] = sections[service]
 	}
+
 	for image, names := range images {
 		if len(names) < 10 {
 			t.Fatalf("docs/config.md has only %d settings of %s", len(names), image)
@@ -252,6 +262,7 @@ func TestOneReplicaStopsAtATime(t *testing.T) {
 			}
 		}
 	}
+
 	found := 0
 	for _, o := range all {
 		if o, ok := o.(*policyv1.PodDisruptionBudget); ok {

@@ -66,12 +66,14 @@ func admitted(t *testing.T, all []runtime.Object, from labels.Set, to corev1.Pod
 		}
 		return selector.Matches(of)
 	}
+
 	open := true
 	for _, o := range all {
 		p, ok := o.(*networkingv1.NetworkPolicy)
 		if !ok || !selects(&p.Spec.PodSelector, to.Labels) {
 			continue
 		}
+
 		open = false
 		for _, rule := range p.Spec.Ingress {
 			onPort := len(rule.Ports) == 0 || slices.ContainsFunc(rule.Ports, func(p networkingv1.NetworkPolicyPort) bool { return number(to, *p.Port) == port })

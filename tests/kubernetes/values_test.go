@@ -33,6 +33,7 @@ func TestOperatorValuesReachEveryPod(t *testing.T) {
 		if len(all) != count {
 			t.Errorf("%s has %d workloads, want %d", mode, len(all), count)
 		}
+
 		for name, pod := range all {
 			if pod.Annotations["team"] != "storage" || len(pod.Spec.Tolerations) != 1 {
 				t.Errorf("%s: annotations %v, tolerations %v", name, pod.Annotations, pod.Spec.Tolerations)
@@ -40,6 +41,7 @@ func TestOperatorValuesReachEveryPod(t *testing.T) {
 			if pod.Spec.RestartPolicy == corev1.RestartPolicyNever {
 				continue // Jobs take no settings
 			}
+
 			c, env := pod.Spec.Containers[0], map[string]corev1.EnvVar{}
 			for _, e := range c.Env {
 				env[e.Name] = e

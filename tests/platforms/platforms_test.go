@@ -94,6 +94,7 @@ func (o objects) verify(t *testing.T, endpoint string) {
 	if len(list.Contents) != len(o) {
 		t.Errorf("the bucket lists %d objects, want %d", len(list.Contents), len(o))
 	}
+
 	for key, want := range o {
 		out, err := client.GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: &key})
 		if err != nil {

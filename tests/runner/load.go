@@ -20,10 +20,12 @@ func startLoad(n int) (stop func() error, err error) {
 		}
 		return err
 	}
+
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
+
 	for range n {
 		cmd := exec.Command(self)
 		cmd.Env = append(os.Environ(), burnerEnv+"=1")

@@ -33,11 +33,13 @@ func main() {
 		burn()
 		return
 	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	o, err := parseArgs(os.Args[1:])
 	if err == nil {
 		err = run(ctx, o, os.Stdout)
 	}
+
 	stop()
 	if err != nil {
 		if !errors.Is(err, errTestsFailed) {
@@ -52,6 +54,7 @@ func parseArgs(args []string) (options, error) {
 	if i := slices.Index(args, "--"); i >= 0 {
 		args, o.testFlags = args[:i], args[i+1:]
 	}
+
 	flags := flag.NewFlagSet("runner", flag.ExitOnError)
 	flags.IntVar(&o.rounds, "rounds", 0, "repeat the tests this often in shuffled order, and print failure rates")
 	flags.IntVar(&o.load, "load", 0, "keep this many other processes busy while the tests run")
@@ -61,6 +64,7 @@ func parseArgs(args []string) (options, error) {
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
+
 	for _, arg := range flags.Args() {
 		s, err := parseSuite(arg)
 		if err != nil {
@@ -68,6 +72,7 @@ func parseArgs(args []string) (options, error) {
 		}
 		o.suites = append(o.suites, s)
 	}
+
 	if len(o.suites) == 0 {
 		return o, errors.New("name at least one suite, such as tests:./e2e/")
 	}

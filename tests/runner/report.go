@@ -112,10 +112,12 @@ func (r *report) finish(id testID, e event) {
 	if id.name == "" {
 		r.failUnfinished(id)
 	}
+
 	var output string
 	if b := r.output[id]; b != nil {
 		output = b.String()
 	}
+
 	explained := r.explained[id]
 	delete(r.output, id)
 	delete(r.running, id)
@@ -124,6 +126,7 @@ func (r *report) finish(id testID, e event) {
 	if id.topLevel() {
 		r.seconds[id] = max(r.seconds[id], e.Elapsed)
 	}
+
 	switch {
 	case e.Action == "fail" && explained:
 		r.printf("%s", output) // for example, the server logs of the failed subtest
@@ -191,6 +194,7 @@ func (r *report) printProgress() {
 	for id := range r.running {
 		names = append(names, id.name)
 	}
+
 	slices.Sort(names)
 	const most = 6
 	doing := "compiling"

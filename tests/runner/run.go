@@ -35,6 +35,7 @@ func parseSuite(arg string) (suite, error) {
 	if !ok {
 		return suite{}, fmt.Errorf("%q is not MODULE:PATTERN[,PATTERN]", arg)
 	}
+
 	s := suite{dir: dir}
 	for word := range strings.SplitSeq(list, ",") {
 		if strings.HasPrefix(word, "-") {
@@ -43,10 +44,12 @@ func parseSuite(arg string) (suite, error) {
 			s.patterns = append(s.patterns, word)
 		}
 	}
+
 	work, err := os.ReadFile("go.work")
 	if err != nil {
 		return s, fmt.Errorf("run this in the root of the repository: %w", err)
 	}
+
 	s.outside = !slices.ContainsFunc(strings.Fields(string(work)), func(use string) bool {
 		return filepath.Clean(use) == filepath.Clean(dir)
 	})
@@ -119,14 +122,17 @@ func (s suite) run(ctx context.Context, flags []string, r *report) error {
 	if s.outside {
 		cmd.Env = append(os.Environ(), "GOWORK=off")
 	}
+
 	pipe, err := cmd.StdoutPipe()
 	if err != nil {
 		return err
 	}
+
 	cmd.Stderr = cmd.Stdout
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+
 	r.suite = s
 	failures := len(r.failures)
 	readErr := follow(pipe, r)
@@ -147,8 +153,10 @@ func follow(output io.Reader, r *report) error {
 		}
 		done <- scanner.Err()
 	}()
+
 	tick := time.NewTicker(progressInterval)
 	defer tick.Stop()
+
 	for {
 		select {
 		case line := <-lines:

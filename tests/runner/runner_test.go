@@ -32,10 +32,12 @@ func runOn(t *testing.T, tests string, args ...string) (string, error) {
 			t.Fatal(err)
 		}
 	}
+
 	o, err := parseArgs(append(args, ".:./...,-vet=off"))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var out strings.Builder
 	err = run(t.Context(), o, &out)
 	return out.String(), err
@@ -62,11 +64,13 @@ func TestBad(t *testing.T) {
 	if !errors.Is(err, errTestsFailed) {
 		t.Errorf("got %v", err)
 	}
+
 	wantText(t, out, "1 passed, 3 failed, 1 skipped\n", "got 1, want 2",
 		"  set HANGAR_LONG=1\n      sample.TestLong\n", "may not skip here: rclone is not installed")
 	if strings.Contains(out, "quiet") {
 		t.Errorf("the log of a passed test is shown:\n%s", out)
 	}
+
 	_, command, _ := strings.Cut(out, "  sample TestBad/it's_(wrong)\n      ")
 	command, _, _ = strings.Cut(command, "\n")
 	again, err := exec.Command("sh", "-c", command).CombinedOutput()

@@ -58,27 +58,32 @@ func (r *report) printFailures(withRates bool) {
 		}
 		return
 	}
+
 	r.printf("\nFailed:\n")
 	counts := map[testID]int{}
 	for _, f := range r.failures {
 		counts[f.id]++
 	}
+
 	for _, f := range r.failures {
 		count := counts[f.id]
 		delete(counts, f.id)
 		if count == 0 { // listed already
 			continue
 		}
+
 		r.printf("  %s", f.id)
 		if withRates {
 			runs := max(r.runs[f.id], count)
 			r.printf(": %d of %d runs (%d %%)", count, runs, 100*count/runs)
 		}
+
 		r.printf("\n      %s\n", f.repeat)
 		for _, line := range lastMessages(f.output) {
 			r.printf("      | %.300s\n", line)
 		}
 	}
+
 	if withRates {
 		r.printf("All other tests have a failure rate of 0 %%.\n")
 	}
@@ -114,6 +119,7 @@ func (s suite) repeatCommand(id testID, shuffleSeed string) string {
 			words = append(words, name+"="+shellQuote(value))
 		}
 	}
+
 	if s.outside {
 		words = append(words, "GOWORK=off")
 	}
@@ -127,6 +133,7 @@ func (s suite) repeatCommand(id testID, shuffleSeed string) string {
 			words = append(words, shellQuote(f))
 		}
 	}
+
 	if id.name != "" {
 		levels := strings.Split(id.name, "/")
 		for i, level := range levels {

@@ -32,7 +32,9 @@ func (s *store) testProbe(t *testing.T) {
 			lacks = append(lacks, feature)
 		}
 	}
-	if slices.Sort(lacks); !slices.Equal(lacks, s.lacks) {
+
+	slices.Sort(lacks)
+	if !slices.Equal(lacks, s.lacks) {
 		t.Errorf("the store is said to lack %v, want %v", lacks, s.lacks)
 	}
 	if left := s.inventory(t, bucket); len(left) > 0 {
@@ -51,11 +53,13 @@ func (s *store) inventory(t *testing.T, bucket string) (keys []string) {
 		}
 		return keys
 	}
+
 	out, err := s.direct.ListObjectVersions(t.Context(), &s3.ListObjectVersionsInput{Bucket: &bucket})
 	require.NoError(t, err)
 	for _, v := range out.Versions {
 		keys = append(keys, *v.Key)
 	}
+
 	for _, m := range out.DeleteMarkers {
 		keys = append(keys, *m.Key)
 	}
@@ -102,6 +106,7 @@ func (s *store) testCorruption(t *testing.T) {
 		if key == "multipart" {
 			src.Parts = make([]remote.Part, 1)
 		}
+
 		src.Read = func(_ context.Context, _ remote.Span, use func(io.Reader, int64) error) error {
 			return use(bytes.NewReader(data), src.Size)
 		}
@@ -112,6 +117,7 @@ func (s *store) testCorruption(t *testing.T) {
 		if stored, _ := get(t, s.direct, bucket, key); stored != nil {
 			t.Errorf("%s: corrupt content is stored", key)
 		}
+
 		_, err := b.Copy(t.Context(), &remote.Object{Key: key}, src)
 		require.NoError(t, err)
 		if stored, _ := get(t, s.direct, bucket, key); !bytes.Equal(stored, data) {
@@ -133,10 +139,15 @@ func (s *store) testKeys(t *testing.T) {
 		}
 		if err == nil {
 			written = append(written, key)
-		} else if t.Logf("%q: %v", key, err); s.name == "hangar" || s.name == "amazon" || slices.Contains([]string{"x", "a/b", "e\u0301", "t"}, key) {
+			continue
+		}
+
+		t.Logf("%q: %v", key, err)
+		if s.name == "hangar" || s.name == "amazon" || slices.Contains([]string{"x", "a/b", "e\u0301", "t"}, key) {
 			t.Errorf("%q is refused", key)
 		}
 	}
+
 	for _, key := range written {
 		if data, err := b.ReadFile(t.Context(), key); string(data) != key || err != nil {
 			t.Errorf("%q has the content %q, %v", key, data, err)

@@ -49,6 +49,7 @@ func putParts(t *testing.T, c *s3.Client, bucket, key string, algorithm types.Ch
 		ChecksumType: map[bool]types.ChecksumType{false: types.ChecksumTypeFullObject}[algorithm == types.ChecksumAlgorithmSha256],
 	})
 	require.NoError(t, err)
+
 	done := &types.CompletedMultipartUpload{}
 	for i, size := range sizes {
 		n := int32(i + 1)
@@ -69,9 +70,11 @@ func fill(t *testing.T, c *s3.Client, bucket string, locks bool) {
 	put(t, c, bucket, "summed", []byte("summed"), func(in *s3.PutObjectInput) { in.ChecksumAlgorithm = types.ChecksumAlgorithmSha256 })
 	put(t, c, bucket, "locked", []byte("locked"), func(in *s3.PutObjectInput) {
 		if locks {
-			in.ObjectLockMode, in.ObjectLockRetainUntilDate = types.ObjectLockModeCompliance, new(time.Now().Add(time.Hour))
+			in.ObjectLockMode = types.ObjectLockModeCompliance
+			in.ObjectLockRetainUntilDate = new(time.Now().Add(time.Hour))
 		}
 	})
+
 	put(t, c, bucket, "empty", nil)
 	put(t, c, bucket, "folder/", nil)
 	put(t, c, bucket, "notes", []byte("first"))
@@ -153,7 +156,8 @@ func (s *store) misorder(t *testing.T, c *s3.Client, from, to, key string) {
 // replication statuses report the features that the store cannot preserve.
 func (s *store) testReplication(t *testing.T, source *harness.Server) {
 	c := harness.SDK(source.S3)
-	from, to := makeBucket(t, c, s.name+"-original", true, true), s.bucket(t, "copy")
+	from := makeBucket(t, c, s.name+"-original", true, true)
+	to := s.bucket(t, "copy")
 	fill(t, c, from, true)
 	if s.mode == "history" {
 		s.misorder(t, c, from, to, "interrupted")
@@ -177,7 +181,8 @@ func (s *store) testReplication(t *testing.T, source *harness.Server) {
 		}
 	}
 	for _, key := range []string{"summed", "parts", "crc32", "crc64"} {
-		got, want := checksum(head(t, s.direct, to, key)), checksum(head(t, c, from, key))
+		got := checksum(head(t, s.direct, to, key))
+		want := checksum(head(t, c, from, key))
 		if s.keeps("checksums") && (key != "parts" || !s.recuts) && strings.TrimSuffix(got, "-2") != strings.TrimSuffix(want, "-2") {
 			t.Errorf("%s has the checksum %q, want %q", key, got, want)
 		}
@@ -259,12 +264,14 @@ func (s *store) testBackup(t *testing.T) {
 		}})
 		require.NoError(t, err)
 	}
+
 	at, corrupt := s.corrupting(t)
 	corrupt.Store(1)
 	place := "s3://" + bucket + "/hangar"
 	if out, err := s.try(t, small, at, "backup", place, "--new"); err != nil || corrupt.Load() > 0 {
 		t.Fatalf("%s%v; %d uploads still to corrupt", out, err, corrupt.Load())
 	}
+
 	if s.name == "amazon" || s.start != nil { // pruning takes 768 listings
 		require.Eventually(t, "the backup expires", func() error {
 			s.run(t, small, "backup", place, "--keep", "1s")
@@ -274,6 +281,7 @@ func (s *store) testBackup(t *testing.T) {
 			return nil
 		}, require.Within(3*time.Minute))
 	}
+
 	_, err := c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &kept, Key: new("file")})
 	require.NoError(t, err)
 	s.run(t, small, "restore", place, "--bucket", kept)

@@ -81,6 +81,7 @@ func TestConformance(t *testing.T) {
 			} else if p.rules != nil {
 				s.url = standIn(t, backend.S3, p.rules()...)
 			}
+
 			s.provider = &p
 			t.Run("probe", s.testProbe)
 			t.Run("corruption", s.testCorruption)
@@ -105,7 +106,8 @@ func makeBucket(t *testing.T, c *s3.Client, name string, versions, locks bool) s
 		in.ObjectLockEnabledForBucket = &locks
 	}
 	_, err := c.CreateBucket(t.Context(), in)
-	if require.NoError(t, err); versions && !locks {
+	require.NoError(t, err)
+	if versions && !locks {
 		on := &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}
 		_, err = c.PutBucketVersioning(t.Context(), &s3.PutBucketVersioningInput{Bucket: &name, VersioningConfiguration: on})
 		require.NoError(t, err)
@@ -189,8 +191,12 @@ func startMinIO(t *testing.T) *store {
 }
 
 func startGarage(t *testing.T) *store {
-	program, dir, addr, rpc := peer(t, "garage"), t.TempDir(), harness.FreeAddr(t), harness.FreeAddr(t)
+	program := peer(t, "garage")
+	dir := t.TempDir()
+	addr := harness.FreeAddr(t)
+	rpc := harness.FreeAddr(t)
 	config := filepath.Join(dir, "garage.toml")
+
 	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, `metadata_dir = "%[1]s/meta"
 data_dir = "%[1]s/data"
 db_engine = "sqlite"
@@ -202,6 +208,7 @@ rpc_secret = %[3]q
 s3_region = "garage"
 api_bind_addr = %[4]q
 `, dir, rpc, strings.Repeat("ab", 32), addr), 0o600))
+
 	env := []string{"GARAGE_CONFIG_FILE=" + config}
 	harness.Run(t, env, program, "server")
 	require.Eventually(t, "Garage answers", func() error { _, err := harness.TryCommand(t, env, program, "status"); return err }, require.Within(3*time.Minute))

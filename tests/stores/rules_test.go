@@ -164,16 +164,19 @@ func quickWrites(tooSoon func(x *exchange, last time.Time, next func() reply) re
 		repeated bool
 	}
 	var writes sync.Map
+
 	return func(x *exchange, next func() reply) reply {
 		if !x.commits() {
 			return next()
 		}
+
 		name, now := x.bucket+"/"+x.key, time.Now()
 		stored, written := writes.Load(name)
 		if last, _ := stored.(write); written && (!last.repeated || now.Sub(last.at) < time.Second) {
 			writes.Store(name, write{last.at, true})
 			return tooSoon(x, last.at, next)
 		}
+
 		out := next()
 		if out.status == http.StatusOK {
 			writes.Store(name, write{now, written})
@@ -205,12 +208,14 @@ func normalizesUnicode() rule {
 	var spellings sync.Map // by normalized key
 	return func(x *exchange, next func() reply) reply {
 		spelled := x.key
-		if x.key = norm.NFC.String(x.key); x.commits() && !norm.NFD.IsNormalString(x.key) {
+		x.key = norm.NFC.String(x.key)
+		if x.commits() && !norm.NFD.IsNormalString(x.key) {
 			spellings.Store(x.key, spelled)
 		}
 		if x.query.Has("prefix") {
 			x.query.Set("prefix", norm.NFC.String(x.query.Get("prefix")))
 		}
+
 		out := next()
 		if x.query.Has("list-type") {
 			for normal, spelled := range spellings.Range {

@@ -47,10 +47,15 @@ func archivesAndTranscodes(x *exchange, next func() reply) reply {
 
 func TestImportFromUnusualSource(t *testing.T) {
 	t.Parallel()
-	from, to, ctx, bucket := harness.Start(t), harness.Start(t), harness.Context(t), "unusual"
-	source, old := standIn(t, from.S3, listsMarkersLast, archivesAndTranscodes), harness.SDK(from.S3)
+	from := harness.Start(t)
+	to := harness.Start(t)
+	ctx := harness.Context(t)
+	bucket := "unusual"
+	source := standIn(t, from.S3, listsMarkersLast, archivesAndTranscodes)
+	old := harness.SDK(from.S3)
 	makeBucket(t, old, bucket, true, false)
 	env := []string{"AWS_ACCESS_KEY_ID=" + harness.AccessKey, "AWS_SECRET_ACCESS_KEY=" + harness.SecretKey}
+
 	// Each write is KEY=CONTENT, or a bare key for a delete marker.
 	for _, round := range []struct {
 		writes string
@@ -67,11 +72,14 @@ func TestImportFromUnusualSource(t *testing.T) {
 			}
 			require.NoError(t, err)
 		}
+
 		out, err := harness.TryCommand(t, env, harness.Bin(t, "hangar"), "import", source, bucket, "--data", to.Dir, "--json")
 		var got []struct{ Copied, Failed int }
-		if require.NoError(t, json.Unmarshal([]byte(out), &got)); err == nil || got[0].Failed != 2 || got[0].Copied != round.copied {
+		require.NoError(t, json.Unmarshal([]byte(out), &got))
+		if err == nil || got[0].Failed != 2 || got[0].Copied != round.copied {
 			t.Fatalf("after %s: %v\n%s", round.writes, err, out)
 		}
+
 		harness.Command(t, nil, harness.Bin(t, "hangar"), "bucket", "allow", bucket, harness.AccessKey, "--read", "--data", to.Dir)
 		var current [2]string
 		for i, c := range []*s3.Client{old, harness.SDK(to.S3)} {
@@ -81,6 +89,7 @@ func TestImportFromUnusualSource(t *testing.T) {
 				current[i] += *o.Key + *o.ETag
 			}
 		}
+
 		if current[0] != current[1] {
 			t.Errorf("the source has %s, and Hangar %s", current[0], current[1])
 		}

@@ -81,6 +81,7 @@ func standIn(t *testing.T, backend string, rules ...rule) string {
 		if x.body, err = io.ReadAll(r.Body); err != nil {
 			panic(http.ErrAbortHandler)
 		}
+
 		removeHeaders(r.Header, "X-Minio-", "X-Hangar-", "Expect")
 		var apply func(i int) reply
 		apply = func(i int) reply {
@@ -89,10 +90,13 @@ func standIn(t *testing.T, backend string, rules ...rule) string {
 			}
 			return rules[i](x, func() reply { return apply(i + 1) })
 		}
+
 		out := apply(0)
-		if removeHeaders(out.header, "X-Hangar-", "X-Amz-Id-2"); r.Method != http.MethodHead {
+		removeHeaders(out.header, "X-Hangar-", "X-Amz-Id-2")
+		if r.Method != http.MethodHead {
 			out.header.Set("Content-Length", fmt.Sprint(len(out.body)))
 		}
+
 		maps.Copy(w.Header(), out.header)
 		w.WriteHeader(out.status)
 		w.Write(out.body)
@@ -108,10 +112,12 @@ func forward(backend string, x *exchange) reply {
 	if x.key != "" {
 		path += "/" + httpbinding.EscapePath(x.key, false)
 	}
+
 	r, err := http.NewRequestWithContext(x.Context(), x.Method, backend+path+"?"+x.query.Encode(), bytes.NewReader(x.body))
 	if err != nil {
 		return refuse(http.StatusBadGateway, "BadGateway", err.Error())
 	}
+
 	r.Header = x.Header.Clone()
 	removeHeaders(r.Header, "Authorization", "X-Amz-Date", "Content-Length", "Accept-Encoding")
 	r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
@@ -120,11 +126,13 @@ func forward(backend string, x *exchange) reply {
 	if err := signer.SignHTTP(x.Context(), key, r, "UNSIGNED-PAYLOAD", "s3", harness.Region, time.Now()); err != nil {
 		return refuse(http.StatusBadGateway, "BadGateway", err.Error())
 	}
+
 	resp, err := backendTransport.RoundTrip(r)
 	if err != nil {
 		return refuse(http.StatusBadGateway, "BadGateway", err.Error())
 	}
 	defer resp.Body.Close()
+
 	body, err := io.ReadAll(resp.Body)
 	if err != nil {
 		return refuse(http.StatusBadGateway, "BadGateway", err.Error())

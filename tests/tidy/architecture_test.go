@@ -14,6 +14,7 @@ func TestTheArchitectureNamesEveryPackage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, packages, _ := strings.Cut(string(page), "## The services")
 	for _, p := range load(t) {
 		parts := strings.Split(p.dir, "/")
@@ -28,6 +29,7 @@ func TestTheArchitectureNamesEveryPackage(t *testing.T) {
 		default:
 			continue
 		}
+
 		_, section, _ := strings.Cut(packages, begins)
 		section, _, _ = strings.Cut(section, ends)
 		section, _, _ = strings.Cut(section, "\n## ")

@@ -68,6 +68,7 @@ func TestDocumentedLimits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	page := string(text)
 	for _, l := range documentedLimits {
 		found := regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(l.phrase), "#", `(\d+(?:[,.]\d+)*)(?: (bytes|[KMGT]iB|s|min)\b)?`)).FindStringSubmatch(page)
@@ -75,6 +76,7 @@ func TestDocumentedLimits(t *testing.T) {
 			t.Errorf("the page lacks %q", l.phrase)
 			continue
 		}
+
 		page = strings.Replace(page, found[0], l.phrase, 1)
 		for i, expression := range strings.Fields(l.expressions) {
 			result, err := types.Eval(token.NewFileSet(), nil, token.NoPos, expandConstants(t, packageSource(t, l.dir), expression))
@@ -88,6 +90,7 @@ func TestDocumentedLimits(t *testing.T) {
 			}
 		}
 	}
+
 	page = regexp.MustCompile(`status \d{3}`).ReplaceAllString(page, "")
 	for _, line := range regexp.MustCompile(`.* \d.*`).FindAllString(page, -1) {
 		t.Errorf("add the numbers of this line to documentedLimits: %s", line)
@@ -100,6 +103,7 @@ func packageSource(t *testing.T, dir string) (source string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, f := range files {
 		if strings.HasSuffix(f.Name(), ".go") && !strings.HasSuffix(f.Name(), "_test.go") {
 			text, err := os.ReadFile(filepath.Join(dir, f.Name()))

@@ -28,7 +28,8 @@ func anchors(page string) (all []string) {
 	for _, h := range heading.FindAllStringSubmatch(fencedCode.ReplaceAllString(page, ""), -1) {
 		text := strings.ToLower(link.ReplaceAllString(h[1], "$1"))
 		anchor := strings.ReplaceAll(notInAnchor.ReplaceAllString(text, ""), " ", "-")
-		if seen[anchor]++; seen[anchor] > 1 {
+		seen[anchor]++
+		if seen[anchor] > 1 {
 			anchor = fmt.Sprint(anchor, "-", seen[anchor]-1)
 		}
 		all = append(all, anchor)
@@ -41,6 +42,7 @@ func targets(name, text string) (all []string) {
 	if path.Ext(name) != ".md" {
 		return pageInSource.FindAllString(text, -1)
 	}
+
 	prose := inlineCode.ReplaceAllString(fencedCode.ReplaceAllString(text, ""), "")
 	for _, l := range link.FindAllStringSubmatch(prose, -1) {
 		switch target := l[2]; {
@@ -76,6 +78,7 @@ func brokenLinks(t *testing.T, tree fs.FS) (broken []string) {
 		if !slices.Contains([]string{".md", ".go", ".js", ".yaml", ".sh"}, path.Ext(name)) || d.IsDir() || strings.HasSuffix(name, "_test.go") {
 			return nil
 		}
+
 		text, err := fs.ReadFile(tree, name)
 		for _, target := range targets(name, string(text)) {
 			if !resolves(tree, target) {

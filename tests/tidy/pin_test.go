@@ -14,14 +14,17 @@ func TestThePinnedClientIsThisOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pin := regexp.MustCompile(regexp.QuoteMeta(module+"client") + ` v\S+-([0-9a-f]{12})\n`).FindSubmatch(mod)
 	if pin == nil {
 		t.Fatal("go.mod pins no commit of the client: run make pin")
 	}
+
 	commit := string(pin[1])
 	if err := exec.CommandContext(t.Context(), "git", "-C", root, "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
 		t.Skipf("no history here that has %s", commit)
 	}
+
 	changed, err := exec.CommandContext(t.Context(), "git", "-C", root, "diff", "--stat", commit, "--", "client").CombinedOutput()
 	if err != nil {
 		t.Fatalf("git diff: %v\n%s", err, changed)

@@ -45,12 +45,14 @@ func TestUseCasesDoNotDependOnHTTP(t *testing.T) {
 		if !within(p.dir, useCases) {
 			continue
 		}
+
 		seen++
 		for imp, file := range p.imports {
 			if within(imp, edges) {
 				t.Errorf("%s imports %s: use cases know nothing of HTTP and XML", file, imp)
 			}
 		}
+
 		files, _ := glob.In(root, p.dir, "*.go") // the pattern is well-formed
 		for _, file := range files {
 			if strings.HasPrefix(p.dir, "services/gateway") && !strings.HasSuffix(file, "_test.go") {
@@ -58,6 +60,7 @@ func TestUseCasesDoNotDependOnHTTP(t *testing.T) {
 			}
 		}
 	}
+
 	if seen < len(useCases) {
 		t.Errorf("found %d packages of use cases, fewer than are named", seen)
 	}

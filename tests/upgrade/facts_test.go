@@ -107,6 +107,7 @@ func (s *store) look(ctx context.Context) facts {
 		Created any
 		Names   []string `json:"globalAliases"`
 	}
+
 	s.call(http.MethodGet, "ListBuckets", nil, &buckets)
 	for _, b := range buckets {
 		var info map[string]any
@@ -120,6 +121,7 @@ func (s *store) look(ctx context.Context) facts {
 			s.describeVersions(ctx, f)
 		}
 	}
+
 	var keys []struct{ ID string }
 	s.call(http.MethodGet, "ListKeys", nil, &keys)
 	for _, k := range keys {
@@ -127,6 +129,7 @@ func (s *store) look(ctx context.Context) facts {
 		s.call(http.MethodGet, "GetKeyInfo?showSecretKey=true&id="+k.ID, nil, &info)
 		f.add(s.t, "key "+k.ID, info)
 	}
+
 	var tokens []map[string]any
 	s.call(http.MethodGet, "ListAdminTokens", nil, &tokens)
 	for _, token := range tokens {
@@ -149,10 +152,12 @@ func (s *store) lookInto(ctx context.Context, f facts, bucket string) {
 			}
 		}
 	}
+
 	uploads, err := c.ListMultipartUploads(ctx, &s3.ListMultipartUploadsInput{Bucket: name})
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	for _, u := range uploads.Uploads {
 		parts, err := c.ListParts(ctx, &s3.ListPartsInput{Bucket: name, Key: u.Key, UploadId: u.UploadId})
 		if err != nil {
@@ -164,6 +169,7 @@ func (s *store) lookInto(ctx context.Context, f facts, bucket string) {
 		}
 		f.add(s.t, "upload "+bucket+"/"+*u.Key, about)
 	}
+
 	for item, err := range s.items(bucket).Partitions(ctx, k2v.IndexQuery{}) {
 		if err != nil {
 			s.t.Fatal(err)
@@ -196,11 +202,13 @@ func (s *store) object(ctx context.Context, c *s3.Client, bucket, key string) an
 		s.t.Fatalf("%s/%s: %v", bucket, key, err)
 	}
 	defer out.Body.Close()
+
 	h := sha256.New()
 	n, err := io.Copy(h, out.Body)
 	if err != nil {
 		s.t.Fatalf("%s/%s: %v", bucket, key, err)
 	}
+
 	return map[string]any{
 		"size": n, "sha256": fmt.Sprintf("%x", h.Sum(nil)), "etag": out.ETag, "modified": out.LastModified, "metadata": out.Metadata,
 		"type": out.ContentType, "cache": out.CacheControl, "disposition": out.ContentDisposition, "encoding": out.ContentEncoding, "class": out.StorageClass,

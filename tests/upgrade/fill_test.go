@@ -52,7 +52,9 @@ func (s *store) fill(ctx context.Context) {
 		put(key, []byte(key))
 	}
 	put("described", []byte("text"), func(in *s3.PutObjectInput) {
-		in.ContentType, in.CacheControl, in.ContentDisposition = aws.String("text/plain; charset=utf-8"), aws.String("max-age=60"), aws.String("inline")
+		in.ContentType = aws.String("text/plain; charset=utf-8")
+		in.CacheControl = aws.String("max-age=60")
+		in.ContentDisposition = aws.String("inline")
 		in.Metadata, in.StorageClass = map[string]string{"who": "me"}, types.StorageClassStandardIa
 	})
 	put("overwritten", body(1, 40_000))
@@ -85,6 +87,7 @@ func (s *store) fillUploads(ctx context.Context, c *s3.Client, bucket *string) {
 			require.NoError(s.t, err)
 			parts = append(parts, types.CompletedPart{PartNumber: &n, ETag: p.ETag, ChecksumSHA256: p.ChecksumSHA256})
 		}
+
 		if *parts[0].PartNumber > *parts[1].PartNumber {
 			parts[0], parts[1] = parts[1], parts[0]
 		}
@@ -131,7 +134,8 @@ func (s *store) load(ctx context.Context) map[string]int {
 		wg.Go(func() {
 			c := harness.SDK(s.s3, func(o *s3.Options) { o.RetryMaxAttempts = 1 })
 			for i := 0; ctx.Err() == nil; i++ {
-				key, size := fmt.Sprintf("%s%d/%d", loaded, w, i), []int{100, 5_000, 60_000}[i%3]
+				key := fmt.Sprintf("%s%d/%d", loaded, w, i)
+				size := []int{100, 5_000, 60_000}[i%3]
 				_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: aws.String(harness.Bucket), Key: &key, Body: bytes.NewReader(body(size, size))})
 				if err == nil {
 					mu.Lock()

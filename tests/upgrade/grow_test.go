@@ -24,10 +24,12 @@ func TestReleasedDataCanBeReplicated(t *testing.T) {
 	if err := json.Unmarshal(b, &want); err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	if err := unpack(packed, filepath.Join(dir, "first")); err != nil {
 		t.Fatal(err)
 	}
+
 	ctx := harness.Context(t)
 	nats := harness.FreeAddr(t)
 	server := harness.StartOn(t, filepath.Join(dir, "first"), "HANGAR_NATS_LISTEN="+nats, "HANGAR_NATS_TOKEN=secret")
@@ -39,6 +41,7 @@ func TestReleasedDataCanBeReplicated(t *testing.T) {
 		}, harness.Bin(t, service))
 		t.Cleanup(p.Stop)
 	}
+
 	s.awaitLevel(ctx, newest)
 	var join, leave []map[string]any
 	for len(join) < 2 {
@@ -55,6 +58,7 @@ func TestReleasedDataCanBeReplicated(t *testing.T) {
 		}
 		pause(ctx, t)
 	}
+
 	for i, change := range []map[string]any{
 		{"roles": join, "parameters": map[string]int{"copies": 2}},
 		{"roles": leave, "parameters": map[string]int{"copies": 1}},
@@ -63,11 +67,13 @@ func TestReleasedDataCanBeReplicated(t *testing.T) {
 		s.call("POST", "ApplyClusterLayout", map[string]int{"version": i + 2}, nil)
 		for {
 			var l struct{ Change any }
-			if s.call("GET", "GetClusterLayout", nil, &l); l.Change == nil {
+			s.call("GET", "GetClusterLayout", nil, &l)
+			if l.Change == nil {
 				break
 			}
 			pause(ctx, t)
 		}
+
 		for _, wrong := range want.Facts.differences(s.look(ctx)) {
 			t.Errorf("change %d: %s", i+1, wrong)
 		}

@@ -57,11 +57,14 @@ func TestHeldLevelAllowsRollback(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
 	const hold = "HANGAR_MAX_FEATURE_LEVEL=17"
-	ctx, old, current := harness.Context(t), filepath.Join(released(t, "78a1c6f"), "hangar"), harness.Bin(t, "hangar")
+	ctx := harness.Context(t)
+	old := filepath.Join(released(t, "78a1c6f"), "hangar")
+	current := harness.Bin(t, "hangar")
 	a, b := newJoinedMachine(t), newJoinedMachine(t)
 	a.restart(old, "HANGAR_DEFAULT_ACCESS_KEY="+harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY="+harness.SecretKey, "HANGAR_DEFAULT_BUCKET="+harness.Bucket)
 	a.restart(current, hold)
-	client, objects := harness.SDK(a.S3), map[string]string{"inline": "small", "body": strings.Repeat("body", 2000), "blocks": strings.Repeat("large", 1<<20)}
+	client := harness.SDK(a.S3)
+	objects := map[string]string{"inline": "small", "body": strings.Repeat("body", 2000), "blocks": strings.Repeat("large", 1<<20)}
 	for key, content := range objects {
 		if _, err := client.PutObject(ctx, &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: &key, Body: strings.NewReader(content)}); err != nil {
 			t.Fatal(err)

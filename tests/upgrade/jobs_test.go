@@ -157,7 +157,8 @@ func TestCompareJSONAllowsOnlyAdditions(t *testing.T) {
 		`{"n": 1, "keys": [1, 2]}`:               {false, false},
 		`{"keys": ["a", "b"]}`:                   {false, false},
 	} {
-		values, types := compareJSON(decode(text), old, false), compareJSON(decode(text), old, true)
+		values := compareJSON(decode(text), old, false)
+		types := compareJSON(decode(text), old, true)
 		if (values == nil) != want.values || (types == nil) != want.types {
 			t.Errorf("%s: got %v and %v, want equal %+v", text, values, types, want)
 		}

@@ -22,8 +22,12 @@ func TestRollbackThroughBackup(t *testing.T) {
 	harness.Long(t)
 	for release, commit := range map[string]string{"0.3": "aa9e205", "1.0": "78a1c6f"} {
 		t.Run(release, func(t *testing.T) {
-			ctx, dir, nightly, rollback := harness.Context(t), released(t, commit), t.TempDir(), t.TempDir()
-			old, upgraded := harness.StartClusterOf(t, dir, nil, "--meta", "3", "--blocks", "3", "--gateways", "1"), harness.Start(t)
+			ctx := harness.Context(t)
+			dir := released(t, commit)
+			nightly := t.TempDir()
+			rollback := t.TempDir()
+			old := harness.StartClusterOf(t, dir, nil, "--meta", "3", "--blocks", "3", "--gateways", "1")
+			upgraded := harness.Start(t)
 			run := func(binary, admin string, args ...string) {
 				harness.Command(t, []string{"HANGAR_ADMIN_ENDPOINT=" + admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}, binary, args...)
 			}

@@ -52,6 +52,7 @@ func TestRollingUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx := harness.Context(t)
 	s := &store{t: t}
 	for _, m := range c.Members() {
@@ -59,12 +60,14 @@ func TestRollingUpgrade(t *testing.T) {
 			s.admin = m.API
 		}
 	}
+
 	var bucket struct{ ID string }
 	s.call("GET", "GetBucketInfo?globalAlias="+harness.Bucket, nil, &bucket)
 	tag := func() error {
 		return harness.AdminCall(s.admin, "POST", "/v2/UpdateBucket?id="+bucket.ID, map[string]any{"settings": map[string]any{"tags": []any{map[string]any{"key": "k", "value": "v"}}}}, nil)
 	}
 	members := c.Members()
+
 	upgrade := func(ctx context.Context, n *nemesis.Nemesis) error {
 		for i, m := range members {
 			if err := replace(ctx, c, m.Name, now); err != nil {
@@ -81,6 +84,7 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		return nil
 	}
+
 	suffer(ctx, t, consistency.Run{Cluster: c, Script: upgrade})
 	s.awaitLevel(ctx, newest)
 	if err := tag(); err != nil {
@@ -132,11 +136,13 @@ func replace(ctx context.Context, c *fleet.Fleet, name, bin string) error {
 // by its seven-digit hash.
 func TestRollingUpgradeKeepsVersions(t *testing.T) {
 	t.Parallel()
-	old, now := released(t, cmp.Or(os.Getenv("HANGAR_TEST_UPGRADE_FROM"), previous)), filepath.Dir(harness.Bin(t, "hangar"))
+	old := released(t, cmp.Or(os.Getenv("HANGAR_TEST_UPGRADE_FROM"), previous))
+	now := filepath.Dir(harness.Bin(t, "hangar"))
 	c, err := consistency.Start(t, consistency.Shape{Meta: 3, Blocks: 3, Gateways: 2, Bin: old})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx := harness.Context(t)
 	suffer(ctx, t, consistency.Run{Cluster: c, Versioned: true, Script: func(ctx context.Context, _ *nemesis.Nemesis) error {
 		for _, m := range c.Members() {
@@ -154,11 +160,14 @@ func TestRollingUpgradeKeepsVersions(t *testing.T) {
 func TestRollingUpgradeDeliversEvents(t *testing.T) {
 	t.Parallel()
 	from := cmp.Or(os.Getenv("HANGAR_TEST_UPGRADE_FROM"), previous)
-	old, now, listener := released(t, from), filepath.Dir(harness.Bin(t, "hangar")), new(workload.Listener)
+	old := released(t, from)
+	now := filepath.Dir(harness.Bin(t, "hangar"))
+	listener := new(workload.Listener)
 	c, err := consistency.Start(t, consistency.Shape{Meta: 3, Blocks: 3, Gateways: 2, Hosts: true, Bin: old, Listener: listener})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx := harness.Context(t)
 	suffer(ctx, t, consistency.Run{Cluster: c, Listener: listener, Script: func(ctx context.Context, _ *nemesis.Nemesis) error {
 		for _, m := range c.Members() {
@@ -166,6 +175,7 @@ func TestRollingUpgradeDeliversEvents(t *testing.T) {
 				return err
 			}
 		}
+
 		// Keep the load running while the feature level rises, and afterwards.
 		for level := 0; level != newest && ctx.Err() == nil; {
 			if err := listener.AwaitEvents(ctx, 10); err != nil {
@@ -177,6 +187,7 @@ func TestRollingUpgradeDeliversEvents(t *testing.T) {
 		}
 		return listener.AwaitEvents(ctx, 500)
 	}})
+
 	if level, err := c.Layouts().Level(ctx); err != nil || level != newest {
 		t.Errorf("the feature level is %d, want %d: %v", level, newest, err)
 	}
@@ -191,6 +202,7 @@ func outgrown(ctx context.Context, t *testing.T, c *fleet.Fleet, old string, mem
 		if late[m.Service] != "" || m.Service == fleet.NATS || m.Service == fleet.Admin {
 			continue
 		}
+
 		late[m.Service] = m.Name
 		if err := c.Install(m.Name, old); err != nil {
 			t.Fatal(err)
@@ -202,13 +214,16 @@ func outgrown(ctx context.Context, t *testing.T, c *fleet.Fleet, old string, mem
 			t.Fatal(err)
 		}
 	}
+
 	patience, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
+
 	for service, name := range late {
 		if err := c.AwaitHealthy(patience, name); err == nil {
 			t.Errorf("a %s process of the first release serves at feature level %d", service, newest)
 		}
 	}
+
 	if b, err := json.Marshal(late); err == nil {
 		t.Logf("refused: %s", fmt.Sprint(string(b)))
 	}

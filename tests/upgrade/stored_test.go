@@ -59,10 +59,12 @@ func openFixture(t *testing.T, commit string) {
 	if len(want.Facts) < 30 || len(want.Load) < 10 {
 		t.Fatalf("%s has %d facts and a load of %d", responses, len(want.Facts), len(want.Load))
 	}
+
 	dir := filepath.Join(t.TempDir(), "data")
 	if err := unpack(packed, dir); err != nil {
 		t.Fatal(err)
 	}
+
 	ctx := harness.Context(t)
 	server := harness.StartOn(t, dir)
 	s := &store{t: t, s3: server.S3, k2v: server.K2V, admin: server.Admin}
@@ -112,20 +114,24 @@ func (s *store) awaitLevel(ctx context.Context, want int) {
 // goOn completes a multipart upload that the earlier release began.
 func (s *store) goOn(ctx context.Context) {
 	s.t.Helper()
-	c, in := s.client(), &s3.ListPartsInput{Bucket: aws.String(harness.Bucket), Key: aws.String("unfinished")}
+	c := s.client()
+	in := &s3.ListPartsInput{Bucket: aws.String(harness.Bucket), Key: aws.String("unfinished")}
 	uploads, err := c.ListMultipartUploads(ctx, &s3.ListMultipartUploadsInput{Bucket: in.Bucket})
 	if err != nil || len(uploads.Uploads) != 1 {
 		s.t.Fatalf("got %+v, %v; want one upload", uploads, err)
 	}
+
 	in.UploadId = uploads.Uploads[0].UploadId
 	parts, err := c.ListParts(ctx, in)
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	var done types.CompletedMultipartUpload
 	for _, p := range parts.Parts {
 		done.Parts = append(done.Parts, types.CompletedPart{PartNumber: p.PartNumber, ETag: p.ETag, ChecksumSHA256: p.ChecksumSHA256})
 	}
+
 	if _, err := c.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: in.Bucket, Key: in.Key, UploadId: in.UploadId, MultipartUpload: &done}); err != nil {
 		s.t.Fatal(err)
 	}
@@ -173,10 +179,12 @@ func pack(dir, file string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+
 	z, err := gzip.NewWriterLevel(f, gzip.BestCompression)
 	if err != nil {
 		return err
 	}
+
 	w := tar.NewWriter(z)
 	if err := w.AddFS(os.DirFS(dir)); err != nil {
 		return err
@@ -192,11 +200,14 @@ func unpack(file, dir string) error {
 		return err
 	}
 	defer f.Close()
+
 	z, err := gzip.NewReader(f)
 	if err != nil {
 		return err
 	}
-	for r := tar.NewReader(z); ; {
+
+	r := tar.NewReader(z)
+	for {
 		h, err := r.Next()
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -204,6 +215,7 @@ func unpack(file, dir string) error {
 		if err != nil {
 			return err
 		}
+
 		path := filepath.Join(dir, filepath.FromSlash(h.Name))
 		if h.FileInfo().IsDir() {
 			err = os.MkdirAll(path, 0o700)
@@ -220,19 +232,23 @@ func write(r io.Reader, path string, mode fs.FileMode, size int64) (err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
+
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+
 	page, nothing := make([]byte, 64<<10), make([]byte, 64<<10)
-	for at := int64(0); ; {
+	at := int64(0)
+	for {
 		n, err := io.ReadFull(r, page)
 		if n > 0 && !bytes.Equal(page[:n], nothing[:n]) {
 			if _, err := f.WriteAt(page[:n], at); err != nil {
 				return err
 			}
 		}
+
 		at += int64(n)
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			return f.Truncate(size)

@@ -35,11 +35,13 @@ func limitCPU(pid int, share float64) (release func() error, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	parent, v2 := cpuCgroup(string(membership))
 	dir := filepath.Join(parent, fmt.Sprint("hangar-bench-", pid))
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return nil, err
 	}
+
 	write := func(file string, values ...any) error {
 		return os.WriteFile(filepath.Join(dir, file), fmt.Append(nil, values...), 0)
 	}
@@ -50,6 +52,7 @@ func limitCPU(pid int, share float64) (release func() error, err error) {
 	} else {
 		err = errors.Join(write("cpu.cfs_period_us", period), write("cpu.cfs_quota_us", quota))
 	}
+
 	release = func() error { return errors.Join(write("../cgroup.procs", pid), os.Remove(dir)) }
 	if err := errors.Join(err, write("cgroup.procs", pid)); err != nil {
 		return nil, errors.Join(err, release())

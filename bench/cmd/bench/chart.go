@@ -27,6 +27,7 @@ func (c *comparison) chart() string {
 		if panel < 0 {
 			continue
 		}
+
 		fmt.Fprintf(&b, `<g transform="translate(%d %d)">`+"\n", panel%2*panelWidth, panel/2*panelHeight)
 		fmt.Fprintf(&b, `<text x="%d" y="%d" font-weight="bold">%s</text>`+"\n", labelWidth, rowHeight, html.EscapeString(w.title()))
 		best := w.best(c.servers)
@@ -35,7 +36,8 @@ func (c *comparison) chart() string {
 			if i == 0 {
 				color = "#1f6feb"
 			}
-			y, width := (i+2)*rowHeight, int(barWidth*throughput(r)/best)
+			y := (i + 2) * rowHeight
+			width := int(barWidth * throughput(r) / best)
 			fmt.Fprintf(&b, `<text x="%d" y="%d" text-anchor="end">%s</text>`, labelWidth-8, y, html.EscapeString(v.name))
 			fmt.Fprintf(&b, `<rect x="%d" y="%d" width="%d" height="18" fill="%s"/>`, labelWidth, y-14, width, color)
 			fmt.Fprintf(&b, `<text x="%d" y="%d">%s</text>`+"\n", labelWidth+width+6, y, w.rate(r))

@@ -51,6 +51,7 @@ func dayWork(cl *load.Client, upload load.Work) load.Work {
 	for _, set := range daySets {
 		add(set.reads, set.get(cl))
 	}
+
 	add(20, func(c, i int) (int64, int64, error) {
 		_, err := cl.Do(http.MethodHead, stock4K.key(c, i), "", nil, false)
 		return 0, 0, err
@@ -59,9 +60,11 @@ func dayWork(cl *load.Client, upload load.Work) load.Work {
 		r, err := cl.Do(http.MethodGet, "", load.Query("list-type", "2", "max-keys", fmt.Sprint(pageKeys), "prefix", stock4K.prefix+"/", "start-after", stock4K.key(c, i)), nil, true)
 		return r.Bytes, 0, err
 	})
+
 	// A client deletes the objects that it wrote, oldest first. Each client owns its counters.
 	var written, deleted [dayClients]int
-	turn, small := rand.Uint32(), newBodies(dayClients, 32*kib)
+	turn := rand.Uint32()
+	small := newBodies(dayClients, 32*kib)
 	put := func(c int, key string) (int64, int64, error) {
 		_, err := cl.Do(http.MethodPut, key, "", small.next(c), true)
 		return 32 * kib, 0, err
@@ -72,6 +75,7 @@ func dayWork(cl *load.Client, upload load.Work) load.Work {
 		return put(c, own(c, written[c]))
 	}
 	add(12, write)
+
 	add(8, func(c, i int) (int64, int64, error) {
 		if deleted[c] == written[c] {
 			return write(c, i)
@@ -80,6 +84,7 @@ func dayWork(cl *load.Client, upload load.Work) load.Work {
 		_, err := cl.Do(http.MethodDelete, own(c, deleted[c]), "", nil, true)
 		return 0, 0, err
 	})
+
 	add(4, func(c, i int) (int64, int64, error) { return put(c, fmt.Sprintf("expiring/%x/%d/%d", turn, c, i)) })
 	add(1, upload)
 	rand.New(rand.NewPCG(1, 1)).Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
@@ -93,11 +98,13 @@ func (s *side) during(ctx context.Context, w workload, turn func() (load.Result,
 	if w.name != dayName || len(s.repairs) == 0 {
 		return turn()
 	}
+
 	var answer struct{ Success, Error map[string]any }
 	order := func(repair any) error {
 		answer.Success, answer.Error = nil, nil
 		return s.admin.call(ctx, http.MethodPost, "LaunchRepairOperation?node=*", map[string]any{"repairType": repair}, &answer)
 	}
+
 	for _, repair := range s.repairs {
 		if err := order(repair); err != nil {
 			return load.Result{}, err
@@ -106,6 +113,7 @@ func (s *side) during(ctx context.Context, w workload, turn func() (load.Result,
 			return load.Result{}, fmt.Errorf("no node starts the repair %v: %v", repair, answer.Error)
 		}
 	}
+
 	r, err := turn()
 	// A node that has finished its scrub refuses the cancellation, but the request still succeeds.
 	return r, errors.Join(err, order(map[string]string{"scrub": "cancel"}))

@@ -76,8 +76,10 @@ func runFaults(ctx context.Context, o options) (err error) {
 	if o.only == nil {
 		o.only = regexp.MustCompile("10MiB") // these workloads load the block nodes most
 	}
+
 	out := tabwriter.NewWriter(os.Stdout, 0, 8, 2, ' ', tabwriter.AlignRight)
 	defer func() { err = errors.Join(err, out.Flush()) }() // also prints the results from before an error
+
 	fmt.Fprintln(out, "server\tworkload\tone node is\tMiB/s before\tthen\tratio\tp99 before\tthen\tlongest\terrors\tlargest process\tMiB\t")
 	var done []faultResult
 	for _, v := range all {
@@ -113,12 +115,14 @@ func (v server) measureFault(ctx context.Context, o options, w workload, f fault
 		return faultResult{}, err
 	}
 	defer s.stop()
+
 	if err := w.prepareAll([]*side{s}); err != nil {
 		return faultResult{}, err
 	}
 	if err := calm(ctx, o.dir, []*side{s}); err != nil {
 		return faultResult{}, err
 	}
+
 	node := s.members[slices.IndexFunc(s.members, func(m member) bool { return m.name == v.node })]
 	began := make(chan error, 1)
 	end := func() {}
@@ -128,18 +132,22 @@ func (v server) measureFault(ctx context.Context, o options, w workload, f fault
 		end, err = f.begin(node.pid)
 		began <- err
 	}()
+
 	r, err := load.Run(s.pids(node.name), w.clients, 2*o.turn+faultGrace, 1<<30, w.work(s.client))
 	if failed := <-began; failed != nil {
 		return faultResult{}, fmt.Errorf("%s: %w", node.name, failed)
 	}
+
 	end()
 	if err != nil {
 		return faultResult{}, fmt.Errorf("%s: %w", v.name, err)
 	}
+
 	done := faultResult{server: v.name, fault: f.name, workload: w, before: r.Before(o.turn), after: r.After(o.turn + faultGrace)}
 	if done.after.FirstError != nil {
 		fmt.Fprintf(os.Stderr, "first error: %v\n", done.after.FirstError)
 	}
+
 	for _, m := range s.members {
 		if m.name == node.name {
 			continue

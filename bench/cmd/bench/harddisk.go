@@ -30,6 +30,7 @@ func diskSection(name string, disks int, rows []diskRow, names ...string) sectio
 		if err != nil {
 			return err
 		}
+
 		results := map[[2]string][]diskResult{} // by row and server
 		rows := selectRows(rows, o.only)
 		for _, v := range slices.Repeat(all, o.rounds) {
@@ -75,17 +76,24 @@ func diskTable(rows []diskRow, all []server, results map[[2]string][]diskResult)
 		for i, v := range all {
 			rounds := slices.SortedFunc(slices.Values(results[[2]string{row.name, v.name}]), func(a, b diskResult) int { return cmp.Compare(a.Elapsed, b.Elapsed) })
 			r := rounds[len(rounds)/2]
-			cells, rates, peaks[i] = append(cells, row.cell(r)), append(rates, r.MiBPerSecond()), max(peaks[i], r.Peak)
+			cells = append(cells, row.cell(r))
+			rates = append(rates, r.MiBPerSecond())
+			peaks[i] = max(peaks[i], r.Peak)
 		}
+
 		if len(all) == 1 {
 			rates = append(rates, float64(harddisk.BytesPerSecond)/mib)
 		}
 		body = append(body, append(cells, ratio(rates[0], rates[len(rates)-1])))
 	}
+
 	for i, v := range all {
-		header, memory = append(header, v.name), append(memory, commas(int(peaks[i]/mib))+" MiB")
+		header = append(header, v.name)
+		memory = append(memory, commas(int(peaks[i]/mib))+" MiB")
 	}
-	if header = append(header, "ratio"); len(all) == 1 {
+
+	header = append(header, "ratio")
+	if len(all) == 1 {
 		header[2] = "ratio to one disk's sequential speed"
 	}
 	return table(slices.Concat([][]string{header}, body, [][]string{append(memory, "")}))
@@ -119,11 +127,13 @@ func (d *diskRun) measure(row diskRow) (r diskResult, err error) {
 			break
 		}
 	}
+
 	d.cached[row.objects] = true
 	work, err := row.prepare(d, row)
 	if err := errors.Join(err, d.sync()); err != nil {
 		return r, err
 	}
+
 	reads, flushes, err := harddisk.Requests(d.disks)
 	if err != nil {
 		return r, err
@@ -134,6 +144,7 @@ func (d *diskRun) measure(row diskRow) (r diskResult, err error) {
 	if row.uploads() {
 		d.stored += r.Bytes
 	}
+
 	r.reads, r.flushes, err = harddisk.Requests(d.disks)
 	r.reads, r.flushes = r.reads-reads, r.flushes-flushes
 	return r, errors.Join(err, r.FirstError)
@@ -147,6 +158,7 @@ func (d *diskRun) restartCold() error {
 		}
 		<-p.done
 	}
+
 	d.programs, d.members = nil, nil
 	clear(d.cached)
 	for _, disk := range d.disks {
@@ -154,14 +166,18 @@ func (d *diskRun) restartCold() error {
 			return err
 		}
 	}
+
 	if err := d.server.start(d.ctx, d.side, d.o); err != nil {
 		return err
 	}
-	last, changed := int64(0), time.Now()
+	last := int64(0)
+	changed := time.Now()
+
 	return d.await(d.ctx, func() error {
 		reads, flushes, err := harddisk.Requests(d.disks)
 		if reads+flushes != last {
-			last, changed = reads+flushes, time.Now()
+			last = reads + flushes
+			changed = time.Now()
 		}
 		if err == nil && time.Since(changed) < 2*look {
 			return errors.New("its disks are still busy")

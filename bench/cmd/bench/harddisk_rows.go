@@ -115,7 +115,8 @@ func (d *diskRun) awsCopy(row diskRow) (work load.Work, err error) {
 	}
 	return func(int, int) (int64, int64, error) {
 		cmd := exec.CommandContext(d.ctx, "aws", "--endpoint-url", "http://"+d.client.Host, "--region", region, "s3", "cp", "--only-show-errors", from, to)
-		cmd.Env, cmd.Stderr = peerEnv(d.side, "AWS_ACCESS_KEY_ID="+keyID, "AWS_SECRET_ACCESS_KEY="+secret), os.Stderr
+		cmd.Env = peerEnv(d.side, "AWS_ACCESS_KEY_ID="+keyID, "AWS_SECRET_ACCESS_KEY="+secret)
+		cmd.Stderr = os.Stderr
 		return int64(row.objects.size), 0, cmd.Run()
 	}, err
 }

@@ -17,6 +17,7 @@ func runIdle(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
+
 	var sides []*side
 	for _, v := range all {
 		if v.writesOnly { // fsync makes no difference to an idle server
@@ -30,12 +31,14 @@ func runIdle(ctx context.Context, o options) error {
 		defer s.stop()
 		sides = append(sides, s)
 	}
+
 	fmt.Fprintf(os.Stderr, "resting for %v…\n", o.idle)
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(o.idle):
 	}
+
 	var b strings.Builder
 	fmt.Fprintf(&b, "Taken on %s with %s, after %v without a request.%s\n\n", time.Now().UTC().Format(time.DateOnly), machine(), o.idle, versions(ctx, o, all))
 	b.WriteString("| | resident | private | each process, resident (private), in MiB |\n|---|---|---|---|\n")

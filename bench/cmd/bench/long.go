@@ -40,16 +40,19 @@ func (v server) measureLong(ctx context.Context, o options) error {
 		return err
 	}
 	defer s.stop()
+
 	w := mixed()
 	if err := w.prepareAll([]*side{s}); err != nil {
 		return err
 	}
+
 	fmt.Printf("%s, the largest size of each process in MiB:\n", v.name)
 	out := tabwriter.NewWriter(os.Stdout, 11, 8, 2, ' ', tabwriter.AlignRight)
 	names := make([]string, len(s.members))
 	for i, m := range s.members {
 		names[i] = m.name
 	}
+
 	fmt.Fprintf(out, "after\top/s\tMiB/s\tp99\terrors\t%s\t\n", strings.Join(names, "\t"))
 	sizes := make([][]int64, len(s.members))
 	work := w.work(s.client)
@@ -61,6 +64,7 @@ func (v server) measureLong(ctx context.Context, o options) error {
 		if err != nil {
 			return err
 		}
+
 		fmt.Fprintf(out, "%s\t%.0f\t%.0f\t%s\t%d\t", time.Duration(i+1)*o.long/samples, r.PerSecond(), r.MiBPerSecond(), r.P99.Round(time.Millisecond), r.Errors)
 		for j, m := range s.members {
 			size, err := load.PeakMemory(m.pid)
@@ -70,6 +74,7 @@ func (v server) measureLong(ctx context.Context, o options) error {
 			sizes[j] = append(sizes[j], size)
 			fmt.Fprintf(out, "%d\t", size>>20)
 		}
+
 		fmt.Fprintln(out)
 		if err := out.Flush(); err != nil {
 			return err
@@ -78,6 +83,7 @@ func (v server) measureLong(ctx context.Context, o options) error {
 			fmt.Fprintf(os.Stderr, "first error: %v\n", r.FirstError)
 		}
 	}
+
 	for j, name := range names {
 		early, late, grows := growth(sizes[j])
 		fmt.Printf("%s: %d MiB in the second quarter, %d in the last: %s\n", name, early>>20, late>>20, map[bool]string{true: "it grows", false: "flat"}[grows])

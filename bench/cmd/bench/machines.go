@@ -13,7 +13,8 @@ import (
 // factor 3. Requests go to the first machine.
 func startMachines(ctx context.Context, s *side, o options) error {
 	const machines = 3
-	program, first := filepath.Join(o.bin, "hangar"), filepath.Join(s.dir, "data-1")
+	program := filepath.Join(o.bin, "hangar")
+	first := filepath.Join(s.dir, "data-1")
 	command := func(args ...string) (string, error) {
 		cmd := exec.CommandContext(ctx, program, append(args, "--data", first)...)
 		cmd.Env = []string{"HANGAR_ADMIN_TOKEN=" + adminToken}
@@ -23,6 +24,7 @@ func startMachines(ctx context.Context, s *side, o options) error {
 		}
 		return string(out), nil
 	}
+
 	clusterAddrs, err := addresses(ctx, machines)
 	if err != nil {
 		return err
@@ -30,15 +32,18 @@ func startMachines(ctx context.Context, s *side, o options) error {
 	if err := s.startOne(ctx, o, first, "HANGAR_CLUSTER_ADDR="+clusterAddrs[0], "HANGAR_WEB_ADDR="); err != nil {
 		return err
 	}
+
 	for n := 2; n <= machines; n++ {
 		invitation, err := command("invite", "--address", clusterAddrs[0])
 		if err != nil {
 			return err
 		}
+
 		at, err := addresses(ctx, 2)
 		if err != nil {
 			return err
 		}
+
 		name := fmt.Sprint("hangar-", n)
 		env := append(os.Environ(), "HANGAR_CLUSTER_ADDR="+clusterAddrs[n-1], "HANGAR_S3_ADDR="+at[0], "HANGAR_ADMIN_ADDR="+at[1],
 			"HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=", "HANGAR_OPS_ADDR=")
@@ -50,6 +55,7 @@ func startMachines(ctx context.Context, s *side, o options) error {
 			return err
 		}
 	}
+
 	err = s.await(ctx, func() error {
 		list, err := command("machine", "list")
 		if err == nil && strings.Count(list, "buckets, keys and layout") != machines {
@@ -60,6 +66,7 @@ func startMachines(ctx context.Context, s *side, o options) error {
 	if err != nil {
 		return err
 	}
+
 	if _, err := command("layout", "config", "--copies", fmt.Sprint(machines)); err != nil {
 		return err
 	}

@@ -69,6 +69,7 @@ func runPage(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
+
 	for _, s := range selected {
 		fmt.Fprintf(os.Stderr, "== %s\n", s.name)
 		began := time.Now()
@@ -90,18 +91,22 @@ func (o options) selectSections() (selected []section, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("-sections: %w", err)
 	}
+
 	var names []string
 	for _, s := range sections() {
-		if names = append(names, s.name); !match.MatchString(s.name) {
+		names = append(names, s.name)
+		if !match.MatchString(s.name) {
 			continue
 		}
-		if selected = append(selected, s); o.write == "" {
+		selected = append(selected, s)
+		if o.write == "" {
 			continue
 		}
 		if _, _, err := aroundSection(o.write, s.name); err != nil {
 			return nil, err
 		}
 	}
+
 	if len(selected) == 0 {
 		return nil, fmt.Errorf("no section matches %q; there are: %s", o.sections, strings.Join(names, ", "))
 	}
@@ -152,10 +157,12 @@ func reportSetup(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
+
 	alone, err := measureDisk(o.dir)
 	if err != nil {
 		return err
 	}
+
 	version, err := exec.CommandContext(ctx, filepath.Join(o.bin, "hangar"), "--version").Output()
 	if err != nil {
 		return fmt.Errorf("hangar --version: %w", err)
@@ -253,6 +260,7 @@ func compareInTurn(ctx context.Context, o options, all []server, works []workloa
 			}
 		}
 	}
+
 	c := &comparison{o: o, servers: all}
 	for _, w := range works {
 		results := map[string]load.Result{}

@@ -31,11 +31,14 @@ func TestSummaryComparesWithTheBestPeer(t *testing.T) {
 | get 10 MiB, 20 clients | 2,000 MiB/s | 500 MiB/s | 1,000 MiB/s | 2.00 |
 | peak memory (less is better) | 300 MiB | 1,200 MiB | 200 MiB | 1.50 |
 `
+
 	c := threeStores()
 	if got := c.summary("ratio"); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	if c.servers = c.servers[:1]; !strings.HasPrefix(c.summary("ratio"), "|  | Hangar |\n") {
+
+	c.servers = c.servers[:1]
+	if !strings.HasPrefix(c.summary("ratio"), "|  | Hangar |\n") {
 		t.Errorf("without peers, the table is\n%s", c.summary("ratio"))
 	}
 }
@@ -46,6 +49,7 @@ func TestChartBarsAreProportional(t *testing.T) {
 			Width int `xml:"width,attr"`
 		} `xml:"g>rect"`
 	}
+
 	if err := xml.Unmarshal([]byte(threeStores().chart()), &svg); err != nil {
 		t.Fatal(err)
 	}
@@ -53,6 +57,7 @@ func TestChartBarsAreProportional(t *testing.T) {
 	for _, bar := range svg.Bars {
 		got = append(got, bar.Width)
 	}
+
 	if want := []int{barWidth / 2, barWidth, barWidth / 10, barWidth, barWidth / 4, barWidth / 2}; !slices.Equal(got, want) {
 		t.Errorf("bars of %v, want %v", got, want)
 	}

@@ -94,15 +94,18 @@ func chosen(o options, usual string) ([]server, error) {
 	if o.servers == "" {
 		o.servers = usual
 	}
+
 	match, err := regexp.Compile(o.servers)
 	if err != nil {
 		return nil, fmt.Errorf("-servers: %w", err)
 	}
+
 	var all []server
 	for _, v := range servers() {
 		if !match.MatchString(v.name) {
 			continue
 		}
+
 		if v.program != "" {
 			if o.peers == "" {
 				continue
@@ -114,6 +117,7 @@ func chosen(o options, usual string) ([]server, error) {
 		}
 		all = append(all, v)
 	}
+
 	if len(all) == 0 {
 		return nil, fmt.Errorf("no server matches %q, or its binary is missing in the directory of -peers", o.servers)
 	}
@@ -127,6 +131,7 @@ func (v server) open(ctx context.Context, o options) (*side, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s := &side{name: v.name, dir: dir, env: v.env}
 	for i := range v.disks {
 		disk, err := harddisk.New(s.mountPoint(i))
@@ -136,6 +141,7 @@ func (v server) open(ctx context.Context, o options) (*side, error) {
 		}
 		s.disks = append(s.disks, disk)
 	}
+
 	err = v.start(ctx, s, o)
 	first := func() error { return fill("first", 100, 4*kib)(s.client) }
 	if err == nil && v.program == "weed" { // its gateway accepts requests before its volumes exist
@@ -166,6 +172,7 @@ func runPeers(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return err
 	}
+
 	sides := make([]*side, len(all))
 	for i, v := range all {
 		fmt.Fprintf(os.Stderr, "starting %s…\n", v.name)
@@ -174,19 +181,23 @@ func runPeers(ctx context.Context, o options) (err error) {
 		}
 		defer sides[i].stop()
 	}
+
 	alone, err := measureDisk(o.dir)
 	if err != nil {
 		return fmt.Errorf("the disk alone: %w", err)
 	}
+
 	fmt.Println(alone)
 	c := comparison{o: o, disk: alone, servers: all, versions: versions(ctx, o, all)}
 	out := tabwriter.NewWriter(os.Stdout, 0, 8, 2, ' ', tabwriter.AlignRight)
 	defer func() { err = errors.Join(err, out.Flush()) }() // also prints the results from before an error
+
 	fmt.Fprintln(out, header)
 	for _, w := range append(workloads(listed), day()) {
 		if !o.runs(w) || w.name == multipartName {
 			continue
 		}
+
 		fmt.Fprintf(os.Stderr, "running %s…\n", w.name)
 		var taking []*side
 		for i, v := range all {
@@ -194,15 +205,18 @@ func runPeers(ctx context.Context, o options) (err error) {
 				taking = append(taking, sides[i])
 			}
 		}
+
 		results, err := w.measure(ctx, o, taking...)
 		if err != nil {
 			return fmt.Errorf("%s: %w", w.name, err)
 		}
+
 		done := map[string]load.Result{}
 		for i, s := range taking {
 			w.row(out, s.name, results[i], results[0])
 			done[s.name] = results[i]
 		}
+
 		c.add(w, done)
 		if err := c.write(); err != nil { // after each workload, because a run may be interrupted
 			return err
@@ -237,6 +251,7 @@ func startGarage(nodes int, sync bool) func(context.Context, *side, options) err
 		if err != nil {
 			return err
 		}
+
 		rpc, s3, admin := at[:nodes], at[nodes:2*nodes], at[2*nodes:]
 		for i := range nodes {
 			name := fmt.Sprintf("garage-%d", i+1)
@@ -259,10 +274,12 @@ admin_token = %[10]q
 `, filepath.Join(s.dir, name, "meta"), filepath.Join(s.dir, name, "data"), sync, nodes, rpc[i], secret, s3[i], region, admin[i], garageToken), 0o600); err != nil {
 				return err
 			}
+
 			if err := s.run(ctx, name, peerEnv(s), filepath.Join(o.peers, "garage"), "-c", config, "server"); err != nil {
 				return err
 			}
 		}
+
 		if err := s.layOutGarage(ctx, rpc, admin); err != nil {
 			return err
 		}
@@ -280,6 +297,7 @@ func (s *side) layOutGarage(ctx context.Context, rpc, admin []string) error {
 		Capacity int64    `json:"capacity"`
 		Tags     []string `json:"tags"`
 	}
+
 	var peers []string
 	var roles []role
 	for i := range admin {
@@ -294,6 +312,7 @@ func (s *side) layOutGarage(ctx context.Context, rpc, admin []string) error {
 			roles = append(roles, role{id, fmt.Sprint("zone-", i+1), 1 << 40, []string{}})
 		}
 	}
+
 	var made struct{ ID string }
 	first := adminAPI{admin[0], garageToken}
 	post := func(operation string, in any) error { return first.call(ctx, http.MethodPost, operation, in, &made) }
@@ -305,6 +324,7 @@ func (s *side) layOutGarage(ctx context.Context, rpc, admin []string) error {
 	if err := post("UpdateClusterLayout", map[string]any{"roles": roles}); err != nil {
 		return err
 	}
+
 	if err := post("ApplyClusterLayout", map[string]int{"version": 1}); err != nil {
 		return err
 	}
@@ -316,6 +336,7 @@ func (s *side) layOutGarage(ctx context.Context, rpc, admin []string) error {
 	if err := post("CreateBucket", map[string]string{"globalAlias": bucket}); err != nil {
 		return err
 	}
+
 	return post("AllowBucketKey", map[string]any{
 		"bucketId": made.ID, "accessKeyId": keyID, "permissions": map[string]bool{"read": true, "write": true, "owner": true},
 	})
@@ -330,16 +351,19 @@ func (a adminAPI) call(ctx context.Context, method, operation string, in, out an
 	if err != nil {
 		return err
 	}
+
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+a.addr+"/v2/"+operation, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
+
 	req.Header.Set("Authorization", "Bearer "+a.token)
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
+
 	answer, err := io.ReadAll(resp.Body)
 	if err != nil {
 		return err
@@ -360,6 +384,7 @@ func startMinIO(processes, driveCount int) func(context.Context, *side, options)
 		if err != nil {
 			return err
 		}
+
 		drives := make([]string, driveCount)
 		for i := range drives {
 			drives[i] = s.drive(i)
@@ -367,6 +392,7 @@ func startMinIO(processes, driveCount int) func(context.Context, *side, options)
 				drives[i] = "http://" + at[i] + drives[i]
 			}
 		}
+
 		env := peerEnv(s, "MINIO_ROOT_USER="+keyID, "MINIO_ROOT_PASSWORD="+secret, "MINIO_SITE_REGION="+region,
 			// Disable the update check, and accept drives on the root file system.
 			"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_ROOTDRIVE_THRESHOLD_SIZE=1")
@@ -405,10 +431,12 @@ func startSeaweedFS(sync bool) func(context.Context, *side, options) error {
 		if err != nil {
 			return err
 		}
+
 		keys, err := s.weedKeys()
 		if err != nil {
 			return err
 		}
+
 		weed := filepath.Join(o.peers, "weed")
 		args := []string{"server", "-dir=" + s.dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
 			"-master.peers=none", "-master.telemetry=false", "-master.port=" + port(at[0]), "-master.port.grpc=" + port(at[1]),
@@ -416,14 +444,17 @@ func startSeaweedFS(sync bool) func(context.Context, *side, options) error {
 			"-filer", "-filer.port=" + port(at[4]), "-filer.port.grpc=" + port(at[5]), "-filer.localSocket=" + filepath.Join(s.dir, "filer.sock"),
 			"-s3", "-s3.port=" + port(at[6]), "-s3.port.grpc=" + port(at[7]),
 			"-s3.config=" + keys, "-s3.localSocket=" + filepath.Join(s.dir, "s3.sock")}
+
 		if err := s.run(ctx, "weed", peerEnv(s), weed, append(args, withoutCatalogs(ctx, weed, "-s3.")...)...); err != nil {
 			return err
 		}
 		if err := s.makeBucket(ctx, at[6]); err != nil || !sync {
 			return err
 		}
+
 		cmd := exec.CommandContext(ctx, weed, "shell", "-master="+weedAddress(at[0], at[1]), "-filer="+weedAddress(at[4], at[5]))
-		cmd.Env, cmd.Dir = peerEnv(s), s.dir
+		cmd.Env = peerEnv(s)
+		cmd.Dir = s.dir
 		cmd.Stdin = strings.NewReader("fs.configure -locationPrefix=/buckets/ -fsync -apply\n")
 		if output, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(output, []byte(`"fsync"`)) {
 			return errors.Join(fmt.Errorf("fs.configure printed %s", output), err)
@@ -438,10 +469,12 @@ func startSeaweedFSApart(ctx context.Context, s *side, o options) error {
 	if err != nil {
 		return err
 	}
+
 	keys, err := s.weedKeys()
 	if err != nil {
 		return err
 	}
+
 	weed := filepath.Join(o.peers, "weed")
 	master, filer := weedAddress(at[0], at[1]), weedAddress(at[4], at[5])
 	for i, args := range [][]string{

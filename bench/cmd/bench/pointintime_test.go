@@ -19,14 +19,17 @@ func BenchmarkPointInTime(b *testing.B) {
 	for _, c := range []struct{ objects, size, clients int }{{10_000, 4 << 10, 64}, {100_000, 4 << 10, 64}, {2560, 4 << 20, 4}} {
 		b.Run(fmt.Sprintf("%dx%dKiB", c.objects, c.size>>10), func(b *testing.B) {
 			check := func(err error) {
-				if b.Helper(); err != nil {
+				b.Helper()
+				if err != nil {
 					b.Fatal(err)
 				}
 			}
+
 			bin, err := filepath.Abs("../../../bin")
 			check(err)
 			o, s := options{bin: bin}, &side{name: "hangar", dir: b.TempDir()}
 			defer s.stop()
+
 			check(s.startOne(b.Context(), o, s.dataDir()))
 			hangar := func(args ...string) error { return s.operator(o).do(b.Context(), args...) }
 			put := func(size int) error {
@@ -39,6 +42,7 @@ func BenchmarkPointInTime(b *testing.B) {
 				})
 				return err
 			}
+
 			measure := func(name string, f func() error) {
 				before, err := load.CPU(s.pids()...)
 				check(err)
@@ -52,6 +56,7 @@ func BenchmarkPointInTime(b *testing.B) {
 				check(err)
 				b.ReportMetric(float64(private>>20), name+"-private-MiB")
 			}
+
 			stored := func() (bytes float64) {
 				check(filepath.Walk(s.dataDir(), func(_ string, info fs.FileInfo, err error) error {
 					if err == nil { // compaction may delete a file meanwhile
@@ -61,6 +66,7 @@ func BenchmarkPointInTime(b *testing.B) {
 				}))
 				return bytes
 			}
+
 			check(hangar("bucket", "set", bucket, "--history", "30d"))
 			measure("put", func() error { return put(c.size) })
 			good, before := time.Now().Format(time.RFC3339Nano), stored()

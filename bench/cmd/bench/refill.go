@@ -29,14 +29,17 @@ func refillSection(name string, disks int) section {
 func reportRefill(ctx context.Context, o options, section string, disks int) error {
 	cluster := servers()[slices.IndexFunc(servers(), func(v server) bool { return v.name == threeCopies })]
 	largeMiB := o.refill
-	if cluster.disks = disks; disks > 0 {
+	cluster.disks = disks
+	if disks > 0 {
 		largeMiB /= 5 // simulated disks keep their data in memory
 	}
+
 	rows := [][]string{{"objects", "cp and sync", "refill", "ratio"}}
 	for _, objects := range []stock{{"large", max(largeMiB/10, 1), 10 * mib}, {"small", max(o.refill, 1) * 2, 64 * kib}} {
 		if !o.runs(workload{name: objects.prefix}) {
 			continue
 		}
+
 		err := cluster.with(ctx, o, func(s *side) error {
 			copies, refills, err := measureRefill(ctx, o, s, cluster.node, objects)
 			if err != nil {
@@ -63,6 +66,7 @@ func measureRefill(ctx context.Context, o options, s *side, name string, objects
 	if err := errors.Join(os.MkdirAll(s.mountPoint(0), 0o700), os.MkdirAll(s.mountPoint(2), 0o700)); err != nil {
 		return nil, nil, err
 	}
+
 	node, err := takeOver(ctx, s, name)
 	if err != nil {
 		return nil, nil, err
@@ -73,6 +77,7 @@ func measureRefill(ctx context.Context, o options, s *side, name string, objects
 	if err := objects.fill(s.client); err != nil {
 		return nil, nil, err
 	}
+
 	if _, err := node.awaitMetric(ctx, "hangar_blocks_stored_blocks", float64(objects.count*((objects.size+mib-1)/mib))); err != nil {
 		return nil, nil, err
 	}
@@ -80,6 +85,7 @@ func measureRefill(ctx context.Context, o options, s *side, name string, objects
 	if err != nil {
 		return nil, nil, err
 	}
+
 	timed := func(rates *[]float64, step func() error) error {
 		if err := errors.Join(calm(ctx, s.dir, []*side{s}), s.sync(), evictTree(s.dir)); err != nil {
 			return err
@@ -89,6 +95,7 @@ func measureRefill(ctx context.Context, o options, s *side, name string, objects
 		*rates = append(*rates, size/mib/time.Since(began).Seconds())
 		return err
 	}
+
 	refill := func() error {
 		if err := node.startOnNewDisk(ctx, o); err != nil {
 			return err
@@ -96,6 +103,7 @@ func measureRefill(ctx context.Context, o options, s *side, name string, objects
 		_, err := node.awaitMetric(ctx, node.diskMetric(), size)
 		return err
 	}
+
 	copied := s.drive(0)
 	for range o.rounds {
 		cp := exec.CommandContext(ctx, "cp", "-r", "--reflink=never", node.disk, copied)
@@ -167,11 +175,13 @@ func (n *blockNode) awaitMetric(ctx context.Context, series string, least float6
 		if err != nil {
 			return err
 		}
+
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
 			return err
 		}
 		defer resp.Body.Close()
+
 		page, err := io.ReadAll(resp.Body)
 		if err != nil {
 			return err

@@ -43,11 +43,13 @@ func (c *comparison) write() error {
 	if c.o.write == "" {
 		return nil
 	}
+
 	for _, part := range []string{oneProcessSection, separateSection} {
 		group := slices.DeleteFunc(slices.Clone(c.servers), func(v server) bool { return v.separate != (part == separateSection) })
 		if len(group) == 0 {
 			continue
 		}
+
 		var b strings.Builder
 		fmt.Fprintf(&b, "Taken on %s with %s: the median of %d turns of %v. %s%s\n\n",
 			time.Now().UTC().Format(time.DateOnly), machine(), c.o.rounds, c.o.turn, c.disk, c.versions)
@@ -111,6 +113,7 @@ func (c *comparison) summary(ratioTitle string) string {
 		}
 		return cells
 	}
+
 	rows := [][]string{row("", func(v server) string { return v.name }, func() string { return ratioTitle })}
 	peak := map[string]int64{}
 	for _, w := range c.done {
@@ -120,6 +123,7 @@ func (c *comparison) summary(ratioTitle string) string {
 			peak[name] = max(peak[name], r.Peak)
 		}
 	}
+
 	return table(append(rows, row("peak memory (less is better)", func(v server) string { return commas(int(peak[v.name]>>20)) + " MiB" }, func() string {
 		leanest := slices.MinFunc(others, func(a, b server) int { return cmp.Compare(peak[a.name], peak[b.name]) })
 		return ratio(float64(peak[c.servers[0].name]), float64(peak[leanest.name]))
@@ -154,10 +158,12 @@ func (c *comparison) rates(b *strings.Builder, group []server) {
 	for _, v := range group {
 		fmt.Fprintf(b, " | %s", v.name)
 	}
+
 	fmt.Fprintf(b, " |\n|---|%s\n|", strings.Repeat("---|", len(group)))
 	for _, v := range group {
 		fmt.Fprintf(b, " | %s", v.durability)
 	}
+
 	b.WriteString(" |\n")
 	for _, w := range c.done {
 		fmt.Fprintf(b, "| %s", w.title())
@@ -187,6 +193,7 @@ func (c *comparison) whereAhead(b *strings.Builder, group []server) {
 			if !known || !taken {
 				continue
 			}
+
 			for i, times := range []float64{
 				throughput(r) / throughput(ours), float64(ours.P99) / float64(r.P99),
 				float64(ours.CPUPerOp()) / float64(max(1, r.CPUPerOp())), float64(ours.Peak) / float64(r.Peak),
@@ -196,6 +203,7 @@ func (c *comparison) whereAhead(b *strings.Builder, group []server) {
 				}
 			}
 		}
+
 		fmt.Fprintf(b, "| %s", w.title())
 		for _, names := range cells {
 			if len(names) == 0 {

@@ -29,6 +29,7 @@ func TestReport(t *testing.T) {
 	if err := os.WriteFile(page, []byte("Before\n<!-- one process: written by bench -->\nold\n<!-- end of one process -->\nAfter\n<!-- separate processes: written by bench -->\nkept\n<!-- end of separate processes -->\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	result := func(ops int64, peak int64) load.Result {
 		return load.Result{Ops: ops, Bytes: ops * 10 * mib, Elapsed: time.Second, P99: time.Second, CPU: time.Second, Peak: peak}
 	}
@@ -37,10 +38,12 @@ func TestReport(t *testing.T) {
 	if err := c.write(); err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got := string(b)
 	for _, want := range []string{
 		"Before\n", "\nAfter\n", "\nkept\n", "| PUT 10 MiB, 8 clients | 1,000 MiB/s | 1,500 MiB/s |  | 900 MiB/s |",

@@ -34,6 +34,7 @@ func reportScale(ctx context.Context, o options) error {
 			return err
 		}
 		defer s.stop()
+
 		f := &filledStore{side: s, objects: n}
 		if err := f.fill(ctx, o); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
@@ -41,8 +42,12 @@ func reportScale(ctx context.Context, o options) error {
 		if err := f.measureUpkeep(ctx, o); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
-		stores, sides, objects[s.client] = append(stores, f), append(sides, s), f.objects
+
+		stores = append(stores, f)
+		sides = append(sides, s)
+		objects[s.client] = f.objects
 	}
+
 	few, many := stores[0], stores[1]
 	rows := [][]string{{"", few.name, many.name, "ratio"}}
 	var peaks [2]int64
@@ -54,6 +59,7 @@ func reportScale(ctx context.Context, o options) error {
 		rows = append(rows, []string{w.title(), w.cell(r[0]), w.cell(r[1]), ratio(r[1].PerSecond(), r[0].PerSecond())})
 		peaks = [2]int64{max(peaks[0], r[0].Peak), max(peaks[1], r[1].Peak)}
 	}
+
 	add := func(name, unit string, a, b float64) {
 		rows = append(rows, []string{name, thousands(a) + " " + unit, thousands(b) + " " + unit, ratio(b, a)})
 	}
@@ -74,6 +80,7 @@ func (f *filledStore) fill(ctx context.Context, o options) error {
 	if err := f.terminate(ctx, "hangar"); err != nil {
 		return err
 	}
+
 	fmt.Fprintf(os.Stderr, "writing %s…\n", f.name)
 	cmd := exec.CommandContext(ctx, filepath.Join(o.bin, "fill"), "-data", f.metaDir(), "-bucket", info.ID, "-objects", fmt.Sprint(f.objects))
 	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
@@ -93,18 +100,22 @@ func (f *filledStore) measureUpkeep(ctx context.Context, o options) error {
 	if err := f.terminate(ctx, "hangar"); err != nil {
 		return err
 	}
+
 	began := time.Now()
 	if err := f.startOne(ctx, o, f.dataDir()); err != nil {
 		return err
 	}
+
 	f.start = time.Since(began)
 	if err := f.awaitIdle(ctx); err != nil {
 		return err
 	}
+
 	var err error
 	if f.memory, err = load.PrivateMemory(f.pids()[0]); err != nil {
 		return err
 	}
+
 	fmt.Fprintf(os.Stderr, "repairing %s…\n", f.name)
 	began = time.Now()
 	err = f.operator(o).do(ctx, "repair", "tables", "--wait")

@@ -32,6 +32,7 @@ func reportScaling(ctx context.Context, o options) error {
 		return &workload{name: name, limit: 1 << 30, work: putWork(size, 6*scalingClients)}
 	}
 	rows := [][]string{{"tier", "workload", "processes", "throughput", "ratio to linear", "the tier's use of its CPU limit"}}
+
 	for _, group := range []struct {
 		clusters []topology
 		series   []scalingSeries
@@ -62,6 +63,7 @@ func reportScaling(ctx context.Context, o options) error {
 				return err
 			}
 		}
+
 		for _, series := range group.series {
 			rows = append(rows, results[series]...)
 		}
@@ -77,19 +79,23 @@ func (series scalingSeries) measure(o options, s *side) (r load.Result, processe
 			pids = append(pids, m.pid)
 		}
 	}
+
 	w, clients := series.workload, len(pids)*scalingClients
 	if err := w.prepareAll([]*side{s}); err != nil {
 		return r, 0, err
 	}
+
 	var gateways []load.Work
 	for _, client := range s.gateways {
 		gateways = append(gateways, w.work(client))
 	}
+
 	work := func(c, i int) (int64, int64, error) { return gateways[c%len(gateways)](c, i) }
 	// A first turn opens the connections and allocates the buffers.
 	if _, err := load.Run(pids, clients, time.Second, w.limit, work); err != nil {
 		return r, 0, err
 	}
+
 	for _, pid := range s.pids() {
 		release, failed := limitCPU(pid, o.share)
 		if failed != nil {
@@ -97,6 +103,7 @@ func (series scalingSeries) measure(o options, s *side) (r load.Result, processe
 		}
 		defer func() { err = errors.Join(err, release()) }()
 	}
+
 	turns := make([]load.Result, o.rounds)
 	for i := range turns {
 		if turns[i], err = load.Run(pids, clients, o.turn, w.limit, work); err != nil {

@@ -118,11 +118,13 @@ func (s *side) run(ctx context.Context, name string, env []string, bin string, a
 		defer log.Close()
 		cmd.Stdout, cmd.Stderr, cmd.Dir = log, log, s.dir
 	}
+
 	child.EndWithParent(cmd)
 	if s.dir == "" { // shut down cleanly, because the data may be reused
 		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 		cmd.WaitDelay = stopTimeout
 	}
+
 	p := &program{name: name, stop: stop, done: make(chan struct{})}
 	started := make(chan error)
 	go func() {
@@ -134,10 +136,12 @@ func (s *side) run(ctx context.Context, name string, env []string, bin string, a
 		}
 		close(p.done)
 	}()
+
 	if err := <-started; err != nil {
 		stop()
 		return fmt.Errorf("%w: run `make build` first", err)
 	}
+
 	p.pid = cmd.Process.Pid
 	s.programs = append(s.programs, p)
 	s.members = append(s.members, member{name, p.pid})
@@ -153,13 +157,16 @@ func (s *side) await(ctx context.Context, ready func() error) error {
 func (s *side) awaitFor(ctx context.Context, timeout time.Duration, ready func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	tick := time.NewTicker(50 * time.Millisecond) // polls another process
 	defer tick.Stop()
+
 	for {
 		err := ready()
 		if err == nil {
 			return nil
 		}
+
 		for _, p := range s.programs {
 			select {
 			case <-p.done:
@@ -167,6 +174,7 @@ func (s *side) awaitFor(ctx context.Context, timeout time.Duration, ready func()
 			default:
 			}
 		}
+
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -249,11 +257,13 @@ func (s *side) startServer(ctx context.Context, o options, settings []string, fl
 	if err != nil {
 		return err
 	}
+
 	env := append(hangarEnv(), "HANGAR_S3_ADDR="+at[0], "HANGAR_K2V_ADDR="+at[1], "HANGAR_ADMIN_ADDR="+at[2], "HANGAR_WEB_ADDR=")
 	env = slices.Concat(env, s.env, settings)
 	if o.ops != "" {
 		env = append(env, "HANGAR_OPS_ADDR="+o.ops, "HANGAR_PPROF=true")
 	}
+
 	s.client = load.NewClient(at[0], region, keyID, secret, bucket)
 	s.k2v = load.NewK2VClient(at[1], region, keyID, secret, bucket)
 	s.admin, s.repairs = adminAPI{at[2], adminToken}, hangarRepairs
@@ -284,7 +294,8 @@ func (s *side) linkNodes(dir string) error {
 
 // start runs Hangar's services as separate processes, with a NATS server and an admin process.
 func (t topology) start(ctx context.Context, s *side, o options) error {
-	dir, n := filepath.Join(s.dir, "cluster"), fmt.Sprint(t.nodes)
+	dir := filepath.Join(s.dir, "cluster")
+	n := fmt.Sprint(t.nodes)
 	description := filepath.Join(dir, "cluster.json") // written when the cluster is ready
 	previous, err := os.ReadFile(description)
 	if errors.Is(err, os.ErrNotExist) {
@@ -293,10 +304,12 @@ func (t topology) start(ctx context.Context, s *side, o options) error {
 	if err != nil {
 		return err
 	}
+
 	if err := s.run(ctx, "hangar-dev", hangarEnv(), filepath.Join(o.bin, "hangar"), "dev", "--data", dir,
 		"--meta", n, "--blocks", n, "--replication-factor", fmt.Sprint(t.copies), "--gateways", fmt.Sprint(t.gateways)); err != nil {
 		return err
 	}
+
 	var cluster struct {
 		S3        []string
 		Admin     string
@@ -305,6 +318,7 @@ func (t topology) start(ctx context.Context, s *side, o options) error {
 			PID  int
 		}
 	}
+
 	if err := s.await(ctx, func() error {
 		b, err := os.ReadFile(description)
 		if err != nil || slices.Equal(b, previous) {
@@ -314,12 +328,15 @@ func (t topology) start(ctx context.Context, s *side, o options) error {
 	}); err != nil {
 		return err
 	}
+
 	s.gateways = nil
 	for _, url := range cluster.S3 {
 		s.gateways = append(s.gateways, load.NewClient(strings.TrimPrefix(url, "http://"), region, keyID, secret, bucket))
 	}
+
 	s.client = s.gateways[0]
-	s.admin, s.repairs = adminAPI{strings.TrimPrefix(cluster.Admin, "http://"), adminToken}, hangarRepairs
+	s.admin = adminAPI{strings.TrimPrefix(cluster.Admin, "http://"), adminToken}
+	s.repairs = hangarRepairs
 	s.members = nil // do not measure `hangar dev` itself
 	for _, p := range cluster.Processes {
 		s.members = append(s.members, member{p.Name, p.PID})

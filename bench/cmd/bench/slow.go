@@ -34,15 +34,20 @@ func (s *side) trickle(ctx context.Context, clients int) error {
 	if err := errors.Join(stock10M.fill(s.client), load.ResetPeak(s.pids()...)); err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, slowFor)
 	defer cancel()
+
 	moved, errs := make([]int64, clients), make([]error, clients)
 	var running sync.WaitGroup
 	for c := range clients {
 		running.Go(func() {
-			key, size, piece := stock10M.key(c, 0), 0, make([]byte, slowPiece)
+			key := stock10M.key(c, 0)
+			size := 0
+			piece := make([]byte, slowPiece)
 			if c%2 == 1 {
-				key, size = fmt.Sprint("slow/", c), 10*mib
+				key = fmt.Sprint("slow/", c)
+				size = 10 * mib
 				_, _ = rand.NewChaCha8([32]byte{byte(c), byte(c >> 8)}).Read(piece) // never fails
 			}
 			moved[c], errs[c] = s.client.Trickle(ctx, key, size, piece)
@@ -52,12 +57,14 @@ func (s *side) trickle(ctx context.Context, clients int) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
+
 	var served [2]int // downloads, uploads
 	for c, n := range moved {
 		if n >= mib {
 			served[c%2]++
 		}
 	}
+
 	fmt.Printf("%s, %d clients at %d KiB/s for %v: %d downloads got a MiB or more, %d uploads sent as much into their sockets\n",
 		s.name, clients, slowPiece/kib, slowFor, served[0], served[1])
 	for _, m := range s.members {

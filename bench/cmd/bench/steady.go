@@ -46,6 +46,7 @@ func (v server) measureSteady(ctx context.Context, o options, out *tabwriter.Wri
 		return err
 	}
 	defer s.stop()
+
 	if err := calm(ctx, o.dir, []*side{s}); err != nil {
 		return err
 	}
@@ -60,6 +61,7 @@ func (v server) measureSteady(ctx context.Context, o options, out *tabwriter.Wri
 	if diskErr != nil {
 		return diskErr
 	}
+
 	if len(took) == 0 {
 		return fmt.Errorf("nothing was written: %w", errs[0])
 	}
@@ -88,9 +90,11 @@ func steady(ctx context.Context, length time.Duration, work load.Work) (took []t
 				if after > length {
 					return
 				}
+
 				due := begun.Add(after)
 				time.Sleep(time.Until(due))
 				_, _, err := work(c, int(i))
+
 				mu.Lock()
 				if err != nil {
 					errs = append(errs, err)
@@ -114,6 +118,7 @@ func longestSync(ctx context.Context, dir string) (longest time.Duration, err er
 	}
 	defer func() { _ = os.Remove(f.Name()) }() // a leftover file only wastes space
 	defer f.Close()
+
 	for ctx.Err() == nil {
 		took, err := timedSync(f, make([]byte, 4*kib), 0)
 		if err != nil {

@@ -51,6 +51,7 @@ var hookBodies = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 func (h *hook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body := hookBodies.Get().(*bytes.Buffer)
 	defer hookBodies.Put(body)
+
 	body.Reset()
 	switch _, err := body.ReadFrom(r.Body); {
 	case err != nil:
@@ -89,17 +90,21 @@ func runTargets(ctx context.Context, o options) error {
 	web := httptest.NewServer(hooks)
 	defer web.Close()
 	defer end()
+
 	var all []*notifyingSide
 	var sides []*side
 	for n, a := range targetSetups {
 		if n > 0 && o.only != nil && !o.only.MatchString(a.name) {
 			continue
 		}
+
 		t := &notifyingSide{side: &side{name: a.name}}
 		defer t.stop()
+
 		var targets, rules strings.Builder
 		for i := range a.working + a.hanging + a.filtered {
-			h, filter := &hook{hangs: i >= a.working, ended: ended.Done()}, ""
+			h := &hook{hangs: i >= a.working, ended: ended.Done()}
+			filter := ""
 			if i < a.working {
 				t.working = append(t.working, h)
 			} else if i >= a.working+a.hanging {
@@ -109,6 +114,7 @@ func runTargets(ctx context.Context, o options) error {
 			fmt.Fprintf(&targets, "t%d=%s/%d/%[1]d#batch=%[4]d;", i, web.URL, n, a.batch)
 			fmt.Fprintf(&rules, "<QueueConfiguration><Queue>arn:hangar:sqs::t%d:webhook</Queue><Event>s3:ObjectCreated:*</Event>%s</QueueConfiguration>", i, filter)
 		}
+
 		own := o
 		if n == 0 {
 			own.ops = "" // only the other server serves profiles
@@ -119,8 +125,10 @@ func runTargets(ctx context.Context, o options) error {
 		if _, err := t.client.Do(http.MethodPut, "", "notification", []byte("<NotificationConfiguration>"+rules.String()+"</NotificationConfiguration>"), true); err != nil {
 			return err
 		}
-		all, sides = append(all, t), append(sides, t.side)
+		all = append(all, t)
+		sides = append(sides, t.side)
 	}
+
 	for range o.rounds {
 		for _, t := range all {
 			if err := calm(ctx, o.dir, sides); err != nil {
@@ -131,6 +139,7 @@ func runTargets(ctx context.Context, o options) error {
 			}
 		}
 	}
+
 	if err := printTargets(all); err != nil {
 		return err
 	}
@@ -148,10 +157,12 @@ func printSending(ctx context.Context, message []byte, targets int, plain load.R
 	const messages = 10_000
 	web := httptest.NewServer(new(hook))
 	defer web.Close()
+
 	before, err := load.CPU(os.Getpid())
 	if err != nil {
 		return err
 	}
+
 	for range messages {
 		r, err := http.NewRequestWithContext(ctx, http.MethodPost, web.URL, bytes.NewReader(message))
 		if err != nil {
@@ -163,10 +174,12 @@ func printSending(ctx context.Context, message []byte, targets int, plain load.R
 		}
 		answer.Body.Close()
 	}
+
 	after, err := load.CPU(os.Getpid())
 	if err != nil {
 		return err
 	}
+
 	perWrite := (after - before) * time.Duration(targets) / time.Duration(messages*eventsIn(message))
 	fmt.Printf("Sending alone, to %d webhooks on this machine, takes %s of processor time for each write: %.1f %% of all cores at the rate without targets.\n",
 		targets, perWrite.Round(100*time.Nanosecond), 100*perWrite.Seconds()*plain.PerSecond()/float64(runtime.NumCPU()))
@@ -181,10 +194,12 @@ func (t *notifyingSide) turn(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
+
 	r, err := load.Run(t.pids(), clients, o.turn, 1<<30, putWork(4*kib, clients)(t.client))
 	if err != nil || r.FirstError != nil {
 		return cmp.Or(err, r.FirstError)
 	}
+
 	t.written += r.Ops
 	ended := time.Now()
 	for _, h := range t.working {
@@ -195,10 +210,12 @@ func (t *notifyingSide) turn(ctx context.Context, o options) error {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}
+
 	t.lag = max(t.lag, time.Since(ended))
 	if err := calm(ctx, o.dir, []*side{t.side}); err != nil {
 		return err
 	}
+
 	after, err := load.CPU(t.pids()...)
 	r.CPU = after - before
 	t.turns = append(t.turns, r)
@@ -210,7 +227,8 @@ func printTargets(all []*notifyingSide) error {
 	out := tabwriter.NewWriter(os.Stdout, 0, 8, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(out, "targets\tPUT 4KiB/s\tratio\tp99\tCPU µs/op with delivery\tlast event after\tevents due\theard\t")
 	for _, t := range all {
-		r, received := median(t.turns), int64(0)
+		r := median(t.turns)
+		received := int64(0)
 		for _, h := range t.working {
 			received += h.received.Load()
 		}

@@ -28,6 +28,7 @@ func versions(ctx context.Context, o options, all []server) string {
 			found = append(found, version)
 		}
 	}
+
 	if len(found) == 0 {
 		return ""
 	}

@@ -33,6 +33,7 @@ func runVisitors(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
+
 	fmt.Println("| server | load | starved | peak RSS, MiB | CPU | p99 of 4 KiB | p99 of 200 KiB | bytes read per byte | from disk | to disk |\n|---|---|---|---|---|---|---|---|---|---|")
 	for _, v := range all {
 		err := v.with(ctx, o, func(s *side) error {
@@ -66,7 +67,8 @@ func (c *audience) pace(began time.Time, transfer func([]byte) (int, error)) err
 		if _, err := transfer(piece); err != nil {
 			return err
 		}
-		if c.moved.Add(visitorRate); time.Since(due) > playerBuffer {
+		c.moved.Add(visitorRate)
+		if time.Since(due) > playerBuffer {
 			return fmt.Errorf("%v late", time.Since(due))
 		}
 	}
@@ -101,6 +103,7 @@ func (c *audience) upload(v *load.Visitor, i int) error {
 	if _, err := io.CopyN(v, body, int64(headStart(i))); err != nil {
 		return err
 	}
+
 	if err := c.pace(began, func(p []byte) (int, error) {
 		if _, err := io.ReadFull(body, p); err != nil {
 			return 0, err
@@ -109,6 +112,7 @@ func (c *audience) upload(v *load.Visitor, i int) error {
 	}); err != nil {
 		return err
 	}
+
 	time.Sleep(time.Until(c.end))
 	if _, err := io.Copy(v, body); err != nil {
 		return err
@@ -122,10 +126,12 @@ func (s *side) besideAudience(ctx context.Context, name string, length time.Dura
 	if err := load.ResetPeak(s.pids()...); err != nil {
 		return err
 	}
+
 	arrived := time.Now().Add(time.Duration(visitors)*arrivalGap + 3*time.Second)
 	c := &audience{end: arrived.Add(length)}
 	ctx, cancel := context.WithDeadline(ctx, c.end.Add(time.Minute))
 	defer cancel()
+
 	var running sync.WaitGroup
 	for i := range visitors {
 		running.Go(func() {
@@ -139,6 +145,7 @@ func (s *side) besideAudience(ctx context.Context, name string, length time.Dura
 			}
 		})
 	}
+
 	time.Sleep(time.Until(arrived))
 	// The probes read files too, so the cost of the audience is measured before they begin.
 	before, beforeErr := s.audienceCounters(c)
@@ -150,6 +157,7 @@ func (s *side) besideAudience(ctx context.Context, name string, length time.Dura
 	if err := errors.Join(err, beforeErr, afterErr, probeErr); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
+
 	fmt.Printf("| %s | %s | %d | %d | %.0f %% | %v | %v |", s.name, name, c.starved.Load(), peak>>20, 100*(after["cpu"]-before["cpu"])/float64(length/3), p99[0], p99[1])
 	for _, counter := range []string{"rchar", "read_bytes", "write_bytes"} {
 		if moved := after["moved"] - before["moved"]; moved > 0 {
@@ -172,7 +180,8 @@ func (s *side) audienceCounters(c *audience) (map[string]float64, error) {
 		for line := range strings.Lines(string(text)) {
 			name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 			n, parseErr := strconv.ParseFloat(value, 64)
-			counters[name], err = counters[name]+n, errors.Join(err, parseErr)
+			counters[name] = counters[name] + n
+			err = errors.Join(err, parseErr)
 		}
 	}
 	return counters, err
@@ -184,6 +193,7 @@ func (s *side) probeAnonymously(ctx context.Context, end time.Time, keys ...stri
 	if err != nil {
 		return nil, err
 	}
+
 	took := make([][]time.Duration, len(keys))
 	for i := 0; i < len(keys) || time.Now().Before(end); i++ {
 		began := time.Now()
@@ -197,6 +207,7 @@ func (s *side) probeAnonymously(ctx context.Context, end time.Time, keys ...stri
 		took[i%len(keys)] = append(took[i%len(keys)], time.Since(began))
 		time.Sleep(time.Millisecond)
 	}
+
 	for _, all := range took {
 		slices.Sort(all)
 		p99 = append(p99, all[len(all)*99/100].Round(10*time.Microsecond))

@@ -120,7 +120,8 @@ func (w *warp) get(sdk *minio.Client) load.Work {
 // fast one. It deletes the objects that it uploaded, and uploads another if there is none.
 func (w *warp) mixed(sdk *minio.Client) load.Work {
 	var next atomic.Int64
-	get, deletable := w.get(sdk), make(chan string, 10*warpClients)
+	get := w.get(sdk)
+	deletable := make(chan string, 10*warpClients)
 	return func(c, i int) (int64, int64, error) {
 		switch warpMix[int(next.Add(1))%len(warpMix)] {
 		case 'G':
@@ -135,6 +136,7 @@ func (w *warp) mixed(sdk *minio.Client) load.Work {
 			default:
 			}
 		}
+
 		key, err := w.upload(sdk, c)
 		select {
 		case deletable <- key:

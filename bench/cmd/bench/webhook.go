@@ -17,6 +17,7 @@ func reportWebhook(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
+
 	results := make([]notifyingSide, len(all))
 	for range o.rounds {
 		for i, v := range all {
@@ -25,6 +26,7 @@ func reportWebhook(ctx context.Context, o options) error {
 			}
 		}
 	}
+
 	rows := [][]string{{"", "PUT 4 KiB, 16 clients", "ratio to " + all[len(all)-1].name, "p99", "server CPU per PUT and event", "last event after"}}
 	for i, v := range all {
 		r := median(results[i].turns)
@@ -41,18 +43,22 @@ func (t *notifyingSide) webhookTurn(ctx context.Context, o options, v server) er
 	h := new(hook)
 	web := httptest.NewServer(h)
 	defer web.Close()
+
 	queue, err := os.MkdirTemp(o.dir, "queue-")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(queue) }() // a leftover directory only wastes space
+
 	arn, env := "arn:hangar:sqs::bench:webhook", []string{"HANGAR_EVENT_TARGETS=bench=" + web.URL}
 	if v.program == "minio" {
-		arn, env = "arn:minio:sqs:"+region+":bench:webhook", []string{
+		arn = "arn:minio:sqs:" + region + ":bench:webhook"
+		env = []string{
 			"MINIO_NOTIFY_WEBHOOK_ENABLE_bench=on", "MINIO_NOTIFY_WEBHOOK_ENDPOINT_bench=" + web.URL,
 			"MINIO_NOTIFY_WEBHOOK_QUEUE_DIR_bench=" + filepath.Join(queue, "events"),
 		}
 	}
+
 	v.env = slices.Concat(v.env, env)
 	return v.with(ctx, o, func(s *side) error {
 		t.side, t.working, t.written = s, []*hook{h}, 0

@@ -28,6 +28,7 @@ func New(dir string) (*Disk, error) {
 	if err := d.attach(); err != nil {
 		return nil, fmt.Errorf("a simulated hard disk needs root, /dev/fuse and loop devices: %w", err)
 	}
+
 	// These are Linux's long-standing defaults for a SATA disk. The device is not marked as rotational,
 	// because recent kernels would then raise its read-ahead, and results would depend on the kernel.
 	err := errors.Join(
@@ -48,6 +49,7 @@ func (d *Disk) attach() error {
 	if err := os.Mkdir(d.Dir, 0o755); err != nil {
 		return err
 	}
+
 	server := exec.Command("/proc/self/exe", "-"+ServeFlag, d.Dir)
 	server.Stderr = os.Stderr
 	mounted, err := server.StdoutPipe()

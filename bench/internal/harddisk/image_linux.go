@@ -25,6 +25,7 @@ func Serve(dir string) error {
 	if err != nil {
 		return err
 	}
+
 	_ = syscall.Madvise(data, syscall.MADV_HUGEPAGE) // only saves CPU time
 	root := new(fs.Inode)
 	server, err := fs.Mount(dir, root, &fs.Options{

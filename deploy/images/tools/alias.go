@@ -52,6 +52,7 @@ func (c *mcCall) alias(name string) (alias, error) {
 		a.AccessKey, a.SecretKey, _ = strings.Cut(rest[:max(at, 0)], ":")
 		return a, nil
 	}
+
 	config, err := c.readConfig()
 	if a, ok := config.Aliases[name]; ok || err != nil {
 		return a, err
@@ -68,11 +69,13 @@ func (c *mcCall) transport() (*http.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	dir := filepath.Join(c.configDir, "certs", "CAs")
 	files, err := os.ReadDir(dir)
 	if err != nil && !os.IsNotExist(err) && !os.IsPermission(err) { // the home directory may be another user's
 		return nil, err
 	}
+
 	for _, file := range files {
 		pem, err := os.ReadFile(filepath.Join(dir, file.Name()))
 		if err != nil {
@@ -119,6 +122,7 @@ func setAlias(c *mcCall) error {
 	if len(c.args) >= 4 {
 		a.AccessKey, a.SecretKey = c.args[2], c.args[3]
 	}
+
 	client, err := c.client(a, 1)
 	if err != nil {
 		return err
@@ -128,15 +132,18 @@ func setAlias(c *mcCall) error {
 			return err
 		}
 	}
+
 	config, err := c.readConfig()
 	if err != nil {
 		return err
 	}
+
 	config.Aliases[c.args[0]] = a
 	text, err := json.Marshal(config)
 	if err = cmp.Or(err, os.MkdirAll(c.configDir, 0o700)); err != nil {
 		return err
 	}
+
 	// Replace the file atomically: health checks run this command while start scripts read the file.
 	temporary := filepath.Join(c.configDir, fmt.Sprint("config.json.", os.Getpid()))
 	if err := os.WriteFile(temporary, text, 0o600); err != nil {

@@ -39,6 +39,7 @@ func curl(ctx context.Context, args []string, out io.Writer) error {
 	if err := f.Parse(args); err != nil {
 		return status{curlUsage, fmt.Errorf("%w (this image has a small curl, for health checks)", err)}
 	}
+
 	if f.NArg() != 1 {
 		return status{curlUsage, errors.New("name one URL")}
 	}
@@ -48,11 +49,13 @@ func curl(ctx context.Context, args []string, out io.Writer) error {
 		}
 		return status{code, err}
 	}
+
 	if *limit > 0 {
 		var stop context.CancelFunc
 		ctx, stop = context.WithTimeout(ctx, seconds(*limit))
 		defer stop()
 	}
+
 	url := f.Arg(0)
 	if !strings.Contains(url, "://") {
 		url = "http://" + url
@@ -60,14 +63,17 @@ func curl(ctx context.Context, args []string, out io.Writer) error {
 	if *method == "" && *head {
 		*method = http.MethodHead
 	}
+
 	req, err := http.NewRequestWithContext(ctx, *method, url, nil)
 	if err != nil {
 		return said(curlUsage, err)
 	}
+
 	for _, h := range *headers {
 		name, value, _ := strings.Cut(h, ":")
 		req.Header.Set(name, strings.TrimSpace(value))
 	}
+
 	client := http.Client{Transport: &http.Transport{
 		DialContext:     (&net.Dialer{Timeout: seconds(*connect)}).DialContext,
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: *insecure}, //nolint:gosec // asked for by -k
@@ -75,6 +81,7 @@ func curl(ctx context.Context, args []string, out io.Writer) error {
 	if !*follow {
 		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	}
+
 	resp, err := client.Do(req)
 	if err != nil {
 		return said(codeOf(err), err)
@@ -83,6 +90,7 @@ func curl(ctx context.Context, args []string, out io.Writer) error {
 	if *fail && resp.StatusCode >= http.StatusBadRequest {
 		return said(curlStatus, fmt.Errorf("the server answered %s", resp.Status))
 	}
+
 	to := out
 	if *output != "-" {
 		file, err := os.Create(*output)
@@ -92,6 +100,7 @@ func curl(ctx context.Context, args []string, out io.Writer) error {
 		defer file.Close()
 		to = file
 	}
+
 	if code, err := show(resp, to, *head || *include); err != nil {
 		return said(code, err)
 	}

@@ -32,10 +32,12 @@ func bitnami(root string) (args []string, err error) {
 		err = cmp.Or(err, os.Unsetenv(name)) // otherwise the server reports an unknown variable
 		return value
 	}
+
 	dir := "/data"
 	if _, missing := os.Stat(root); missing == nil { // the directory exists only if a volume is mounted there
 		dir = root + "/minio/data"
 	}
+
 	args = []string{
 		"server", "--address", cmp.Or(os.Getenv("MINIO_ADDRESS"), ":"+take("MINIO_API_PORT_NUMBER", "9000")),
 		"--console-address", cmp.Or(os.Getenv("MINIO_CONSOLE_ADDRESS"), ":"+take("MINIO_CONSOLE_PORT_NUMBER", "9001")),
@@ -46,6 +48,7 @@ func bitnami(root string) (args []string, err error) {
 	if os.Getenv("MINIO_VOLUMES") == "" {
 		args = append(args, take("MINIO_DATA_DIR", dir))
 	}
+
 	if !anySet("MINIO_ROOT_USER", "MINIO_ACCESS_KEY", "HANGAR_DEFAULT_ACCESS_KEY", "MINIO_CONFIG_ENV") {
 		err = cmp.Or(err, os.Setenv("MINIO_ROOT_USER", "minio"))
 		if !anySet("MINIO_ROOT_PASSWORD", "MINIO_SECRET_KEY", "HANGAR_DEFAULT_SECRET_KEY") {

@@ -38,6 +38,7 @@ func main() {
 			return errors.New("run this binary through a symbolic link named curl, mc or docker-entrypoint.sh")
 		}
 	}
+
 	err := run(ctx, os.Args[1:], os.Stdout)
 	stop()
 	code := 0

@@ -86,6 +86,7 @@ func mc(ctx context.Context, args []string, out io.Writer) error {
 	if slices.Contains(args, "ilm") { // mc rm must not accept a filter that it would ignore
 		c.rule.define(f)
 	}
+
 	// These flags are accepted and ignored.
 	f.BoolP("quiet", "q", false, "")
 	f.BoolP("exit", "x", false, "")
@@ -94,6 +95,7 @@ func mc(ctx context.Context, args []string, out io.Writer) error {
 	for _, name := range []string{"no-color", "json", "cluster-read", "maintenance"} {
 		f.Bool(name, false, "")
 	}
+
 	unknown := f.Parse(args)
 	var known []string
 	for _, command := range slices.Concat(mcCommands, lifecycleCommands, adminCommands) {
@@ -129,6 +131,7 @@ func awaitReady(c *mcCall) error {
 		if err := c.say("The cluster '%s' is not ready: %v", c.args[0], err); err != nil {
 			return err
 		}
+
 		select {
 		case <-time.After(time.Second):
 		case <-c.ctx.Done():
@@ -150,17 +153,21 @@ func (c *mcCall) health(check string) error {
 	if err != nil {
 		return err
 	}
+
 	transport, err := c.transport()
 	if err != nil {
 		return err
 	}
 	defer transport.CloseIdleConnections()
+
 	ctx, stop := context.WithTimeout(c.ctx, 10*time.Second)
 	defer stop()
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(a.URL, "/")+"/minio/health/"+check, nil)
 	if err != nil {
 		return err
 	}
+
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
 		return err
@@ -180,6 +187,7 @@ func makeBuckets(c *mcCall) (failed error) {
 		if err != nil {
 			return err
 		}
+
 		err = t.MakeBucket(c.ctx, t.bucket, minio.MakeBucketOptions{Region: c.region, ObjectLocking: c.withLock})
 		if code := minio.ToErrorResponse(err).Code; (c.ignoreExisting || t.key != "") && strings.HasPrefix(code, "BucketAlready") {
 			err = nil
@@ -208,10 +216,12 @@ func setAnonymous(c *mcCall) error {
 	if !ok {
 		return fmt.Errorf("%q is not one of private, download, upload and public", c.args[0])
 	}
+
 	t, err := c.target(c.args[1])
 	if err != nil {
 		return err
 	}
+
 	text, err := t.GetBucketPolicy(c.ctx, t.bucket)
 	doc := policy.BucketAccessPolicy{Version: "2012-10-17"}
 	if err == nil && text != "" {
@@ -220,8 +230,10 @@ func setAnonymous(c *mcCall) error {
 	if err != nil {
 		return err
 	}
+
 	var changed []byte // an empty document deletes the policy
-	if doc.Statements = policy.SetPolicy(doc.Statements, access, t.bucket, t.key); len(doc.Statements) > 0 {
+	doc.Statements = policy.SetPolicy(doc.Statements, access, t.bucket, t.key)
+	if len(doc.Statements) > 0 {
 		if changed, err = json.Marshal(doc); err != nil {
 			return err
 		}

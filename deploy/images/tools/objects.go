@@ -28,6 +28,7 @@ func list(c *mcCall, t target) error {
 		}
 		return err
 	}
+
 	folder, _ := path.Split(t.key)
 	for o := range t.ListObjectsIter(c.ctx, t.bucket, minio.ListObjectsOptions{Prefix: t.key, Recursive: c.recursive, WithVersions: c.versions}) {
 		if o.Err != nil {
@@ -63,6 +64,7 @@ func upload(c *mcCall) error {
 	if err != nil {
 		return err
 	}
+
 	for _, source := range sources {
 		base := filepath.Dir(source)
 		err := filepath.WalkDir(source, func(file string, e fs.DirEntry, err error) error {
@@ -72,10 +74,12 @@ func upload(c *mcCall) error {
 			if err != nil || e.IsDir() {
 				return err
 			}
+
 			name, err := filepath.Rel(base, file)
 			if err != nil {
 				return err
 			}
+
 			key := path.Join(t.key, name)
 			if file == source && len(sources) == 1 && t.key != "" && !strings.HasSuffix(t.key, "/") {
 				key = t.key

@@ -48,6 +48,7 @@ func TestScripts(t *testing.T) {
 		}
 	}))
 	t.Cleanup(s.Close)
+
 	bin := links(t)
 	for _, c := range []struct {
 		args string // the script for sh -c
@@ -96,10 +97,12 @@ func TestBitnami(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			for variable := range strings.FieldsSeq(c.env) {
 				name, value, _ := strings.Cut(variable, "=")
 				t.Setenv(name, value)
 			}
+
 			args, err := bitnami(c.root)
 			if got := strings.Join(append(args, os.Getenv("MINIO_ROOT_USER"), os.Getenv("MINIO_ROOT_PASSWORD")), " "); err != nil || got != c.want {
 				t.Errorf("got %q, %v, want %q", got, err, c.want)

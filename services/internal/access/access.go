@@ -100,8 +100,10 @@ func (w *Who) standing(v Directory, now time.Time) (s standing, err error) {
 	if err := w.Person.Check(v, now); err != nil {
 		return s, err
 	}
+
 	s.limit, s.until = w.Limit, w.Until
-	signer, secret := s.key, cmp.Or(w.Secret, s.key.Secret)
+	signer := s.key
+	secret := cmp.Or(w.Secret, s.key.Secret)
 	if w.Child.ID != "" {
 		if signer, err = Key(v, w.Child.ID, now); err != nil {
 			return s, err
@@ -111,6 +113,7 @@ func (w *Who) standing(v Directory, now time.Time) (s standing, err error) {
 		}
 		s.limit, secret, s.until = signer.Policy, w.Child.Secret, s.key.ValidSecrets(now)[0].Until
 	}
+
 	for _, valid := range signer.ValidSecrets(now) {
 		if valid.Text == secret {
 			s.generation, s.until = valid.Generation, catalog.Earlier(s.until, valid.Until)

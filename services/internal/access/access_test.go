@@ -63,6 +63,7 @@ func TestBucket(t *testing.T) {
 			}
 		}
 	}
+
 	all := &catalog.Bucket{State: catalog.BucketDeleting, Keys: map[string]catalog.Permission{"k": {Read: true, Write: true, Owner: true}}}
 	if _, err := Bucket(directory{bucket: all}, k, nil, &Ask{Bucket: "b", Need: Write}); !errors.Is(err, ErrBucketBusy) {
 		t.Errorf("write while deleting: %v", err)
@@ -88,6 +89,7 @@ func TestPoliciesMeanTheBucketNotTheName(t *testing.T) {
 		}
 		return d
 	}
+
 	for _, written := range append(all, "other") {
 		k := &catalog.Key{ID: "k", Aliases: map[string]object.BucketID{"mine": b.ID, "other": object.NewBucketID()}}
 		v.key = k

@@ -75,14 +75,24 @@ func (a *Admission) Admit(ctx context.Context, from Source, now func() time.Time
 		return nil, err
 	}
 	if from.Used != nil && s.key != nil && s.key.Token == nil {
-		if from.Used(cmp.Or(who.Child.ID, who.KeyID), s.generation); who.Child.ID != "" {
+		from.Used(cmp.Or(who.Child.ID, who.KeyID), s.generation)
+		if who.Child.ID != "" {
 			from.Used(who.KeyID, 0)
 		}
 	}
-	if who.Limit = s.limit; s.key != nil && who.Secret == "" {
+
+	who.Limit = s.limit
+	if s.key != nil && who.Secret == "" {
 		who.Secret = s.key.Secret
 	}
-	a.from, a.now, a.view, a.who, a.key, a.seen, a.generation = from, now, view, who, s.key, new(policy.Seen), s.generation
+
+	a.from = from
+	a.now = now
+	a.view = view
+	a.who = who
+	a.key = s.key
+	a.seen = new(policy.Seen)
+	a.generation = s.generation
 	a.expireAt(s.until)
 	revision, _ := view.AsOf()
 	a.held.Store(revision)
@@ -150,8 +160,14 @@ func (a *Admission) Object(ctx context.Context, acts ...Act) error {
 	if err := ctx.Err(); err != nil { // there may be many more
 		return fault.Wrap(fault.Canceled, err, "")
 	}
+
 	one := a.grants[0].ask
-	one.Each, one.Need, one.Action, one.Key, one.Facts, one.Also = false, acts[0].Need, acts[0].Action, acts[0].Key, acts[0].Facts, acts[1:]
+	one.Each = false
+	one.Need = acts[0].Need
+	one.Action = acts[0].Action
+	one.Key = acts[0].Key
+	one.Facts = acts[0].Facts
+	one.Also = acts[1:]
 	one.Resource = acts[0].Resource
 	one.MinIOAction = acts[0].MinIOAction
 	b, err := Decide(ctx, a.from, &a.view, func(v Directory) (*catalog.Bucket, error) { return Bucket(v, a.key, a.who.Limit, &one) })
@@ -181,6 +197,7 @@ func (a *Admission) Service(ctx context.Context, ask Ask) error {
 		if a.key.Token != nil { // administrators list and create buckets through the Admin API
 			return struct{}{}, WithReason(errDenied, "an admin token cannot list or create buckets through S3")
 		}
+
 		k := v.Key(a.key.ID)
 		for _, act := range append([]Act{{Action: ask.Action, Facts: ask.Facts, Resource: ask.Resource}}, ask.Also...) {
 			why := act.evaluate(func(facts func(string) []string) refusal {
@@ -233,6 +250,7 @@ func (a *Admission) Current(ctx context.Context, atLeast catalog.Revision) (cata
 		v = a.from.View()
 		revision, changed = v.AsOf()
 	}
+
 	if a.key != nil && a.key.Token != nil {
 		changed = revision // changes of admin tokens do not count as changes of access
 	}
@@ -243,6 +261,7 @@ func (a *Admission) Current(ctx context.Context, atLeast catalog.Revision) (cata
 	if err := a.confirm(ctx, &v, a.check); err != nil {
 		return 0, err
 	}
+
 	revision, _ = v.AsOf()
 	a.held.Store(revision) // that of another goroutine is as good
 	return revision, nil
@@ -348,6 +367,7 @@ func (s Source) Newer(ctx context.Context, v Directory) (Directory, error) {
 	if err := s.Fresh(ctx); err != nil {
 		return nil, fault.Wrap(fault.Unavailable, err, "this process's control state may be out of date")
 	}
+
 	newest := s.View()
 	revision, _ := newest.AsOf()
 	// Any change of the control state counts: a new admin token adds an access key, but does not

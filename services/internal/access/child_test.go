@@ -58,6 +58,7 @@ func TestDerivedKeysInheritPermissions(t *testing.T) {
 	if k, err := a.Admit(t.Context(), from, func() time.Time { return now }, v, who); err != nil || k.ID != "app" {
 		t.Fatalf("got %+v, %v; want the key app", k, err)
 	}
+
 	if _, err := a.Bucket(t.Context(), Ask{Bucket: "photos", Need: Write, Action: "s3:PutObject", Key: "k"}); !fault.Is(err, fault.Denied) {
 		t.Errorf("beyond its policy: %v", err)
 	}
@@ -67,6 +68,7 @@ func TestDerivedKeysInheritPermissions(t *testing.T) {
 	if err := a.check(v); err != nil {
 		t.Error(err)
 	}
+
 	for name, change := range map[string]func(k *catalog.Key){
 		"another secret": func(k *catalog.Key) { k.Secret = "t" },
 		"another parent": func(k *catalog.Key) { k.Parent = "eve" },
@@ -80,6 +82,7 @@ func TestDerivedKeysInheritPermissions(t *testing.T) {
 			t.Errorf("%s, and the admission holds", name)
 		}
 	}
+
 	v.keys["ci"] = &child
 	delete(v.keys, "app")
 	if err := a.check(v); err == nil {

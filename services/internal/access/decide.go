@@ -44,6 +44,7 @@ func (ask *Ask) applyPolicies(why refusal, b *catalog.Bucket, k *catalog.Key, li
 			return why
 		}
 	}
+
 	if d := b.Policy; d != nil {
 		if restricted(b) && d.Public() {
 			if why = ask.applyPolicy(why, d, BucketPolicy, r, policyBlocked); why.explicit() || k == nil {
@@ -53,6 +54,7 @@ func (ask *Ask) applyPolicies(why refusal, b *catalog.Bucket, k *catalog.Key, li
 		}
 		why = ask.applyPolicy(why, d, BucketPolicy, r, ownersOnly(act.Need == Own))
 	}
+
 	if why.refused() {
 		return why
 	}
@@ -80,13 +82,15 @@ func decideWithoutPolicies(v Directory, b *catalog.Bucket, k *catalog.Key, ask *
 	apply := func(m Mechanism, applies, effective bool, otherwise string) {
 		switch {
 		case applies && effective:
-			if why = (refusal{}); ask.allowedBy != nil {
+			why = (refusal{})
+			if ask.allowedBy != nil {
 				*ask.allowedBy = append(*ask.allowedBy, Rule{Mechanism: m})
 			}
 		case applies && why.refused():
 			why.cause = otherwise
 		}
 	}
+
 	permitted := k != nil && permits(v, b, k, act.Need)
 	apply(Permission, permitted && k.Token == nil, true, "")
 	apply(TokenScope, permitted && k.Token != nil, true, "")
@@ -104,6 +108,7 @@ func (ask *Ask) applyPolicy(why refusal, d *policy.Document, m Mechanism, r *pol
 	if ask.allowedBy == nil {
 		collect = nil
 	}
+
 	switch verdict, denying := d.Explain(r, collect); {
 	case verdict == policy.Denied:
 		return refusal{cause: explicitDeny, rule: Rule{m, denying}}

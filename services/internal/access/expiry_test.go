@@ -35,10 +35,12 @@ func TestAdmissionsExpire(t *testing.T) {
 		if _, err := a.Admit(t.Context(), from, func() time.Time { return now }, v, Who{KeyID: "k", Secret: "old", Until: c.session}); err != nil {
 			t.Fatal(name, err)
 		}
+
 		v, now = revised{directory{key: &c.later}, 2}, end.Add(-time.Second)
 		if _, err := a.Current(t.Context(), 0); err != nil {
 			t.Errorf("%s, before the end: %v", name, err)
 		}
+
 		now = end
 		if _, err := a.Current(t.Context(), 0); !fault.Is(err, fault.Denied) {
 			t.Errorf("%s, at the end: %v", name, err)

@@ -41,6 +41,7 @@ func TestDenialNamesTheCommandThatGrantsAccess(t *testing.T) {
 		if _, err := a.Admit(t.Context(), Source{View: func() Directory { return v }}, time.Now, v, c.who); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
+
 		want := "Access Denied"
 		if c.flag != "" {
 			want += ": the key has no permission on this bucket. An administrator can grant it with: hangar bucket allow photos GK1 " + c.flag

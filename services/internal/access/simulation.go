@@ -38,19 +38,24 @@ func (s Simulation) PrincipalFact(key string) ([]string, bool) {
 // Check returns the rules that allow a request. A request without an existing bucket needs a key.
 // Errors: those of Bucket.
 func (s Simulation) Check(ask Ask) (rules []Rule, err error) {
-	if ask.allowedBy = &rules; ask.Need != Known {
+	ask.allowedBy = &rules
+	if ask.Need != Known {
 		_, err = Bucket(s.View, s.Key, s.limit, &ask)
 		return rules, err
 	}
+
 	r := policy.Request{Action: ask.Action, Principal: s.Key.ID, Facts: ask.Facts}
 	if ask.Bucket != "" {
 		r.Buckets = []string{ask.Bucket}
 	}
+
 	why := decideService(s.Key, s.limit, &ask, &r)
 	if !why.refused() && ask.Action == "s3:CreateBucket" && !MayCreateBucket(s.Key, ask.Bucket) {
 		why.cause = "the key may not create buckets"
 	}
-	if why.action = ask.Action; why.refused() {
+
+	why.action = ask.Action
+	if why.refused() {
 		return nil, why.asError(s.Key)
 	}
 	return rules, nil
@@ -69,10 +74,12 @@ func (s Simulation) Prefixes(b *catalog.Bucket, facts func(string) []string) []s
 	if s.Key != nil {
 		all = append(all, s.Key.Policy.Prefixes(r)...)
 	}
+
 	anyAct := &Act{Need: Any}
 	if len(all) == 0 && decideWithoutPolicies(s.View, b, s.Key, &Ask{Site: s.Key == nil, Listed: true}, anyAct).refused() && (s.Key == nil || s.Key.Token == nil) {
 		return nil
 	}
+
 	all = append(all, "")
 	slices.Sort(all)
 	resources := len(all)

@@ -24,6 +24,7 @@ func permits(v Directory, b *catalog.Bucket, k *catalog.Key, need Need) bool {
 	if k.Token == nil {
 		return allows(b.Keys[k.ID], need)
 	}
+
 	t := k.Token
 	switch {
 	case need == Own: // administrators configure buckets through the Admin API
@@ -34,6 +35,7 @@ func permits(v Directory, b *catalog.Bucket, k *catalog.Key, need Need) bool {
 	case !t.Allows(catalog.ScopeKeySecrets):
 		return false
 	}
+
 	for id, permission := range b.Keys {
 		if other := v.Key(id); other != nil && !other.Expired(time.Now()) && allows(permission, need) {
 			return true

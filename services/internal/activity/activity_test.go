@@ -29,12 +29,14 @@ func TestKeyUseMergesGateways(t *testing.T) {
 	second.Record("app", k.Generation(), start.Add(time.Hour))
 	second.Record("app", k.Generation()-1, start.Add(2*time.Hour))
 	second.Record("deleted", 1, start)
+
 	for _, gateway := range []*KeyTracker{&first, &second} {
 		err := gateway.Flush(t.Context(), rows, func(id string) *catalog.Key { return map[string]*catalog.Key{"app": k}[id] }, start.AddDate(0, 1, 0))
 		if err != nil || len(gateway.unstored()) > 0 {
 			t.Fatalf("%v remains: %v", gateway.unstored(), err)
 		}
 	}
+
 	use := KeyUse{}
 	if err := use.Load(t.Context(), rows); err != nil || len(use) != 1 {
 		t.Fatalf("loaded %v: %v", use, err)

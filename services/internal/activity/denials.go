@@ -30,16 +30,21 @@ func (d *Denials) Add(e audit.Entry) {
 	if len(e.Objects) > 0 {
 		texts = append(texts, &e.Objects[0].Key, &e.Objects[0].Version)
 	}
+
 	for _, text := range texts {
 		*text = strings.Clone((*text)[:min(len(*text), maxTextBytes)])
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	queue := &d.ofKeys
 	if e.Key == "" && e.Token == "" {
 		queue = &d.strangers
 	}
-	if *queue = append(*queue, &e); len(*queue) > keptDenials {
+
+	*queue = append(*queue, &e)
+	if len(*queue) > keptDenials {
 		(*queue)[0], *queue = nil, (*queue)[1:]
 	}
 }

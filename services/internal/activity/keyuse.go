@@ -61,6 +61,7 @@ func (u KeyUse) prune(key func(id string) *catalog.Key, now time.Time) {
 		for _, at := range secrets {
 			latest = max(latest, at)
 		}
+
 		maps.DeleteFunc(secrets, func(generation, at int64) bool {
 			if now.Sub(time.Unix(at, 0)) < 24*time.Hour {
 				return false
@@ -68,6 +69,7 @@ func (u KeyUse) prune(key func(id string) *catalog.Key, now time.Time) {
 			k := key(id)
 			return k == nil || at < latest && generation < k.Generation()-1
 		})
+
 		if len(secrets) == 0 {
 			delete(u, id)
 		}
@@ -144,6 +146,7 @@ func (t *KeyTracker) Flush(ctx context.Context, rows metaapi.Rows, key func(id s
 		}
 		byShard[shard][id] = secrets
 	}
+
 	for shard, fresh := range byShard {
 		_, err := rows.Update(ctx, rowOf(shard), func(current metaapi.Row) (*metaapi.Value, error) {
 			all := KeyUse{}
@@ -158,6 +161,7 @@ func (t *KeyTracker) Flush(ctx context.Context, rows metaapi.Rows, key func(id s
 		if err != nil {
 			return err
 		}
+
 		t.mu.Lock()
 		maps.DeleteFunc(t.pending, func(id string, secrets map[int64]int64) bool { return maps.Equal(secrets, fresh[id]) })
 		t.mu.Unlock()

@@ -126,7 +126,9 @@ func Run(ctx context.Context, api *adminclient.Client, file *applyfile.File, o O
 		api: api, file: file, options: o, result: Result{Changes: []Change{}},
 		repeats: map[string]int{}, failed: map[string]bool{}, reported: map[[2]string]bool{}, hasData: map[adminv2.BucketID]bool{},
 	}
-	for conflicts := 0; ; {
+	conflicts := 0
+
+	for {
 		done, err := r.round(ctx)
 		if isConflict(err) && conflicts < maxConflicts {
 			conflicts++
@@ -154,23 +156,28 @@ func (r *run) round(ctx context.Context) (done bool, _ error) {
 	if err != nil {
 		return false, err
 	}
+
 	steps := slices.DeleteFunc(p.steps, func(s step) bool { return r.failed[s.id()] || !r.options.Scope.includes(s.phase) })
 	if r.options.DryRun || len(steps) == 0 {
 		for _, s := range steps {
 			r.result.Changes = append(r.result.Changes, s.changes...)
 		}
+
 		if r.options.Prune && r.options.Scope == Everything {
 			p.noticeUndeclaredAccess(ctx)
 		}
 		if r.inheritedKeys {
 			p.notice("This file has no name, and counts as the new version of an earlier unnamed file. If a store has several files, give each a name field.")
 		}
-		r.result.Notices, r.result.Failures = p.notices, append(p.failures, r.result.Failures...)
+
+		r.result.Notices = p.notices
+		r.result.Failures = append(p.failures, r.result.Failures...)
 		if r.late {
 			r.result.Notices = append(r.result.Notices, "The changes are stored, but some process of the cluster has not confirmed them yet.")
 		}
 		return true, nil
 	}
+
 	earliest := slices.MinFunc(steps, func(a, b step) int { return int(a.phase - b.phase) }).phase
 	for _, s := range steps {
 		if s.phase != earliest {
@@ -191,6 +198,7 @@ func (r *run) execute(ctx context.Context, s step) error {
 	if r.repeats[id] == maxRepeats {
 		return errors.New("the store still differs from the file after the change: is another file being applied at the same time?")
 	}
+
 	switch err := s.do(ctx); {
 	case errors.Is(err, errSkipped):
 	case err != nil && s.phase == phaseTargets && !isConflict(err) && ctx.Err() == nil:

@@ -21,13 +21,15 @@ func TestApplyMakesTheStoreMatch(t *testing.T) {
 	const first = appKey + "buckets: {photos: {permissions: {app: [read, write]}, maxBytes: 1GiB}}"
 	changes := []string{"+ key app", "+ bucket photos", "+ bucket photos: maxBytes: 1GiB", "+ bucket photos: permissions of app: [read, write]"}
 	empty := s.records()
-	if s.expect(first, dryRun, changes...); s.records() != empty {
+	s.expect(first, dryRun, changes...)
+	if s.records() != empty {
 		t.Fatal("a dry run changed the store")
 	}
 	s.expect(first, plain, changes...)
 	s.expectS3(200, "app", firstSecret, http.MethodPut, "photos/cat")
 	applied := s.records()
-	if s.expect(first, prune); s.records() != applied {
+	s.expect(first, prune)
+	if s.records() != applied {
 		t.Fatal("a second run changed the store")
 	}
 
@@ -57,6 +59,7 @@ func TestConflictsWithTheStoreChangeNothing(t *testing.T) {
 			t.Errorf("%s: %v, want %s", text, err, want)
 		}
 	}
+
 	if s.records() != before {
 		t.Error("a refused file changed the store")
 	}

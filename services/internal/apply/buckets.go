@@ -32,7 +32,8 @@ type bucketPlan struct {
 // matchBuckets finds the existing bucket of each declaration, by any of its global names.
 func (p *planner) matchBuckets() error {
 	for name, want := range applyfile.Sorted(p.file.Buckets) {
-		path, names := applyfile.Path{"buckets", name}, append([]string{name}, want.Aliases...)
+		path := applyfile.Path{"buckets", name}
+		names := append([]string{name}, want.Aliases...)
 		var found *adminv2.ApplyBucket
 		for _, alias := range names {
 			b := p.store.buckets[alias]
@@ -40,6 +41,7 @@ func (p *planner) matchBuckets() error {
 				return p.file.Errorf(path.With("aliases"), "%s is a name of another bucket: see hangar bucket info %s", alias, alias)
 			}
 		}
+
 		for _, alias := range names {
 			p.named[alias] = found
 		}
@@ -118,7 +120,8 @@ func (b *bucketPlan) planNames(have, want []string, part func(string) string, re
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(have, want)))) {
 		declared := slices.Contains(want, name)
 		c, differs := b.diff(part(name), present[slices.Contains(have, name)], present[declared], declared)
-		switch c.From, c.To = "", ""; {
+		c.From, c.To = "", ""
+		switch {
 		case differs && declared:
 			b.add(phaseGrant, b.call(adminclient.AddBucketAlias(request(&name)).Request), c)
 		case differs:
@@ -204,6 +207,7 @@ func (b *bucketPlan) prune(ctx context.Context) error {
 		b.notice("%s is no longer under buckets, and is kept because the file still refers to it", b.label)
 		return b.planPermissions()
 	}
+
 	hasData, err := b.checkData(ctx)
 	if err != nil {
 		return fmt.Errorf("%s: %w", b.label, err)
@@ -212,6 +216,7 @@ func (b *bucketPlan) prune(ctx context.Context) error {
 		b.notice("%s is no longer in the file, and is kept with its settings because it has data", b.label)
 		return b.planPermissions()
 	}
+
 	b.add(phaseDelete, func(ctx context.Context) error {
 		_, err := b.post(ctx, adminclient.DeleteBucket.With("id", b.id).Request)
 		if hasCode(err, "BucketNotEmpty") { // the server checks again while it blocks writes

@@ -29,12 +29,14 @@ func Export(ctx context.Context, api *adminclient.Client) (file *applyfile.File,
 	if err != nil {
 		return nil, nil, err
 	}
+
 	e := &exporter{store: s, file: &applyfile.File{Keys: map[string]*applyfile.Key{}, Buckets: map[string]*applyfile.Bucket{}}, variables: map[string]bool{}}
 	for id, k := range applyfile.Sorted(s.keys) {
 		if err := e.addKey(id, k); err != nil {
 			return nil, nil, fmt.Errorf("key %s: %w", id, err)
 		}
 	}
+
 	for name, b := range applyfile.Sorted(s.buckets) {
 		if name != nameOf(b, "") {
 			continue
@@ -43,6 +45,7 @@ func Export(ctx context.Context, api *adminclient.Client) (file *applyfile.File,
 			return nil, nil, fmt.Errorf("bucket %s: %w", name, err)
 		}
 	}
+
 	for _, b := range s.Buckets {
 		if len(b.Info.GlobalAliases) == 0 {
 			e.omit("bucket %s: it has no global name", b.Info.ID)
@@ -91,12 +94,14 @@ func (e *exporter) addBucket(name string, stored *adminv2.ApplyBucket) error {
 	if err != nil {
 		return err
 	}
+
 	maps.DeleteFunc(b.Permissions, func(id string, _ []applyfile.Permission) bool { return e.file.Keys[id] == nil })
 	maps.DeleteFunc(b.LocalAliases, func(id string, _ []string) bool { return e.file.Keys[id] == nil })
 	if b.Logging != nil && e.keys[b.Logging.Key] == nil {
 		e.omit("logging of bucket %s: its access key was deleted", name)
 		b.Logging = nil
 	}
+
 	for target, t := range applyfile.Sorted(b.Replication) {
 		t.Secret = e.secret(name + "_" + target)
 	}

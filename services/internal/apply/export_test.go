@@ -59,10 +59,12 @@ func TestExportNamesOmittedKeys(t *testing.T) {
 		},
 		ServiceAccounts: []adminv2.ImportedServiceAccount{{AccessKeyID: "robot", SecretAccessKey: firstSecret, Parent: "ann"}},
 	})
+
 	f, omitted, err := apply.Export(t.Context(), s.api)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := []string{
 		"Not exported: key ann: its policies were attached with mc admin", "Not exported: key bob: it is disabled",
 		"Not exported: key robot: it is a service account of mc admin",

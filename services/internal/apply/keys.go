@@ -31,6 +31,7 @@ func (p *planner) planKey(id string, want *applyfile.Key) error {
 	if !exists {
 		k = &adminv2.ApplyKey{Info: adminv2.KeyInfo{AccessKeyID: id, Name: id}}
 	}
+
 	r := p.keyResource(k)
 	if err := r.checkKey(k, want, exists); err != nil {
 		return err
@@ -65,8 +66,10 @@ func (r *resource) checkKey(k *adminv2.ApplyKey, want *applyfile.Key, exists boo
 func (r *resource) createKey(id, secret string) {
 	c := Change{Action: Add, Resource: r.label}
 	if secret == "" {
-		secret, c.To = catalog.NewSecret(), "with a random secret; see hangar key info "+shell.Quote(id)+" --show-secret"
+		secret = catalog.NewSecret()
+		c.To = "with a random secret; see hangar key info " + shell.Quote(id) + " --show-secret"
 	}
+
 	mark := adminv2.AppliedChange{AccessKeyID: id, File: r.owner, Add: []string{keyPart}}
 	r.add(phaseCreate, func(ctx context.Context) error {
 		_, err := r.post(ctx, adminclient.SetKeySecret(adminv2.KeySecret{AccessKeyID: id, SecretAccessKey: secret, Create: true}).Request)
@@ -89,6 +92,7 @@ func (r *resource) planSecret(k *adminv2.ApplyKey, secret string) {
 		rotation = "rotation " + k.Info.Renewed.UTC().Format(time.RFC3339Nano)
 		r.live[rotation] = true
 	}
+
 	unseenRotation := rotation != "" && k.Applied[rotation] == ""
 	switch {
 	case k.Secret == adminv2.SecretSame && unseenRotation:
@@ -145,7 +149,8 @@ func (r *resource) planAttributes(k *adminv2.ApplyKey, want *applyfile.Key) erro
 		update.Name, changes = want.Name, append(changes, Change{Update, r.label, "name", k.Info.Name, *want.Name})
 	}
 	if differs("createBuckets", flagText(have.CreateBuckets), flagText(want.CreateBuckets), want.CreateBuckets != nil) {
-		if update.Allow = (&adminv2.KeyPermChange{CreateBucket: true}); flagText(want.CreateBuckets) == "" {
+		update.Allow = (&adminv2.KeyPermChange{CreateBucket: true})
+		if flagText(want.CreateBuckets) == "" {
 			update.Allow, update.Deny = nil, update.Allow
 		}
 	}

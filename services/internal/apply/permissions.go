@@ -32,18 +32,23 @@ func (b *bucketPlan) planPermissions() error {
 				return b.file.Errorf(at, "the root user and service accounts take no permissions of their own")
 			}
 		}
-		have, want := applyfile.Flags(b.have.Permissions[id]), applyfile.Flags(list)
+
+		have := applyfile.Flags(b.have.Permissions[id])
+		want := applyfile.Flags(list)
 		c, differs := b.diff(permissionsPart(id), permissionsText(have), permissionsText(want), declared)
 		if !differs {
 			continue
 		}
-		extra, missing := catalog.Permission(have).Without(catalog.Permission(want)), catalog.Permission(want).Without(catalog.Permission(have))
+
+		extra := catalog.Permission(have).Without(catalog.Permission(want))
+		missing := catalog.Permission(want).Without(catalog.Permission(have))
 		if extra != (catalog.Permission{}) { // a later round grants the missing permissions
 			batches.add(phaseRevoke, id, extra, c)
 		} else {
 			batches.add(phaseGrant, id, missing, c)
 		}
 	}
+
 	for _, batch := range batches {
 		batch.request.BucketID = b.id
 		change := adminclient.AllowBucketKey
@@ -72,10 +77,12 @@ func (all *permissionBatches) add(at phase, keyID string, p catalog.Permission, 
 			continue
 		}
 		larger := batch.request
-		if larger.MoreAccessKeyIDs = append(larger.MoreAccessKeyIDs, keyID); !larger.Fits() {
+		larger.MoreAccessKeyIDs = append(larger.MoreAccessKeyIDs, keyID)
+		if !larger.Fits() {
 			break
 		}
-		batch.request, batch.changes = larger, append(batch.changes, c)
+		batch.request = larger
+		batch.changes = append(batch.changes, c)
 		return
 	}
 	first := adminv2.PermissionChange{AccessKeyID: keyID, Permissions: &flags}

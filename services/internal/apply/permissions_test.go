@@ -31,6 +31,7 @@ func TestPermissionsChangeInBatches(t *testing.T) {
 		keys += " " + id + ": {secret: {env: SECRET_APP}}\n"
 		permissions += "   " + id + ": [read]\n"
 	}
+
 	s.apply(keys+permissions, plain)
 	s.expectS3(200, id, firstSecret, http.MethodGet, "shared")
 	s.apply(keys+"buckets: {shared: {}}", prune)

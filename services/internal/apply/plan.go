@@ -69,6 +69,7 @@ func (r *run) plan(ctx context.Context) (*planner, error) {
 			return nil, err
 		}
 	}
+
 	p := &planner{
 		run: r, store: s, declared: map[adminv2.BucketID]string{}, named: map[string]*adminv2.ApplyBucket{},
 		usedKeys: map[string]bool{}, usedBuckets: map[adminv2.BucketID]bool{},
@@ -76,16 +77,19 @@ func (r *run) plan(ctx context.Context) (*planner, error) {
 	if err := p.matchBuckets(); err != nil {
 		return nil, err
 	}
+
 	for id, k := range applyfile.Sorted(r.file.Keys) {
 		if err := p.planKey(id, k); err != nil {
 			return nil, err
 		}
 	}
+
 	for name, b := range applyfile.Sorted(r.file.Buckets) {
 		if err := p.planBucket(name, b, p.named[name]); err != nil {
 			return nil, err
 		}
 	}
+
 	if err := p.pruneBuckets(ctx); err != nil {
 		return nil, err
 	}
@@ -98,6 +102,7 @@ func credentialsOf(f *applyfile.File) (all []adminv2.Credential) {
 			all = append(all, adminv2.Credential{URL: url, AccessKeyID: id, SecretAccessKey: s.Value()})
 		}
 	}
+
 	for id, k := range f.Keys {
 		add("", id, k.Secret)
 	}
@@ -137,6 +142,7 @@ func (r *resource) diff(part, have, want string, declared bool) (c Change, diffe
 	if declared && have != "" && want != "" {
 		r.adopt(part)
 	}
+
 	switch {
 	case have == want:
 		return c, false
@@ -169,7 +175,8 @@ func (p *planner) notice(format string, args ...any) {
 
 // useKey checks a reference to an access key.
 func (p *planner) useKey(id string, at applyfile.Path) error {
-	switch p.usedKeys[id] = true; {
+	p.usedKeys[id] = true
+	switch {
 	case p.file.Keys[id] != nil, p.store.keys[id] != nil:
 		return nil
 	case p.store.keysByName[id] != "":

@@ -33,6 +33,7 @@ func (b *bucketPlan) planReplication() error {
 			remaining[name] = have
 		}
 	}
+
 	if len(remaining)+len(b.want.Replication) > catalog.MaxRemotes {
 		return b.file.Errorf(path, "with its other targets, the bucket would have more than %d", catalog.MaxRemotes)
 	}
@@ -78,8 +79,10 @@ func (b *bucketPlan) planTarget(name string, want *applyfile.Target, path applyf
 	case stored.Secret == adminv2.SecretUnreadable:
 		b.failUnreadable("the secret of " + targetPart(name))
 	}
+
 	if have != nil {
-		merged.Region, merged.CA = cmp.Or(want.Region, have.Region), cmp.Or(want.CA, have.CA)
+		merged.Region = cmp.Or(want.Region, have.Region)
+		merged.CA = cmp.Or(want.CA, have.CA)
 		if want.Line() == nil {
 			merged.Limit, merged.Hours, merged.TimeZone = have.Limit, have.Hours, have.TimeZone
 		}
@@ -89,6 +92,7 @@ func (b *bucketPlan) planTarget(name string, want *applyfile.Target, path applyf
 		r := want.Rules[0]
 		request.Rule = &adminv2.ReplicationChoice{Prefix: r.Prefix, Tags: r.Tags, OnlyNew: r.OnlyNew, Markers: r.Markers, Deletes: r.Deletes, StorageClass: r.StorageClass}
 	}
+
 	var changes []Change
 	if c, differs := b.diff(targetPart(name), connectionText(have), connectionText(&merged), true); differs {
 		changes = append(changes, c)
@@ -117,6 +121,7 @@ func (b *bucketPlan) planRules(remaining map[string]*applyfile.Target, path appl
 	for _, t := range applyfile.Sorted(remaining) {
 		rules = append(rules, t.Rules...)
 	}
+
 	for name, want := range applyfile.Sorted(b.want.Replication) {
 		c := Change{Action: Add, Resource: b.label, Field: targetPart(name) + " rules", To: rulesText(want.Rules)}
 		stored := b.storedTarget(name)
@@ -127,18 +132,21 @@ func (b *bucketPlan) planRules(remaining map[string]*applyfile.Target, path appl
 				rule.Destination = stored.Info.ARN
 				rules = append(rules, rule)
 			}
-			if c.From = rulesText(stored.Info.Rules); c.To == "" {
+			c.From = rulesText(stored.Info.Rules)
+			if c.To == "" {
 				c.Action = Remove
 			} else if c.From != "" {
 				c.Action = Update
 			}
 		}
+
 		// Except in a dry run, a replication target that is still missing in this phase could not be
 		// created.
 		if c.From != c.To && (stored != nil || b.options.DryRun) {
 			changes = append(changes, c)
 		}
 	}
+
 	if err := applyfile.Set(new(setting.Settings), applyfile.ReplicationSetting, slices.Concat(rules, pending)); err != nil {
 		return b.file.Errorf(path, "together with the rules of the bucket's other targets: %v", err)
 	}

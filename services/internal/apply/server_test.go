@@ -49,6 +49,7 @@ func start(t *testing.T, env ...string) *server {
 	if err := config.Parse(&cfg, env); err != nil {
 		t.Fatal(err)
 	}
+
 	out, ended := readyWriter{make(chan struct{})}, make(chan error, 1)
 	cfg.Dir, cfg.Version, cfg.Out = t.TempDir(), "test", out
 	ctx, cancel := context.WithCancel(context.Background())
@@ -65,10 +66,12 @@ func start(t *testing.T, env ...string) *server {
 			t.Error(err)
 		}
 	})
+
 	access, err := datadir.ReadAccess(cfg.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// A shared transport may keep an unused connection, which delays the server's shutdown.
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	api := &adminclient.Client{Access: adminclient.Access{Endpoint: access.AdminEndpoint, Token: access.AdminToken}, HTTP: client}
@@ -147,17 +150,20 @@ func (s *server) s3(id, secret, method, target string) (int, string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	bucket, key, _ := strings.Cut(u.Path, "/")
 	b, err := remote.Open(remote.Address{Endpoint: s.access.S3Endpoint, Name: bucket, Region: s.access.Region, KeyID: id, Secret: secret})
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	defer b.Close()
+
 	resp, err := b.Raw(s.t.Context(), method, key, u.Query(), nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	defer resp.Body.Close()
+
 	body, err := io.ReadAll(resp.Body)
 	if err != nil {
 		s.t.Fatal(err)

@@ -39,6 +39,7 @@ func (b *bucketPlan) planSettings() error {
 			b.live[name] = true
 			continue
 		}
+
 		c, differs := b.diff(name, applyfile.Inline(name, kind.Value(&b.have.Settings)), applyfile.Inline(name, value), declared)
 		if !differs {
 			continue
@@ -49,7 +50,8 @@ func (b *bucketPlan) planSettings() error {
 		if err := b.checkSupport(name); err != nil {
 			return err
 		}
-		changes, values[name] = append(changes, c), value
+		changes = append(changes, c)
+		values[name] = value
 	}
 	if len(changes) > 0 {
 		b.add(phaseConfigure, b.updateSettings(values), changes...)
@@ -86,6 +88,7 @@ func (b *bucketPlan) boundSettings() (s setting.Settings, err error) {
 			}
 		}
 	}
+
 	if s.Logging == nil {
 		return s, nil
 	}
@@ -93,6 +96,7 @@ func (b *bucketPlan) boundSettings() (s setting.Settings, err error) {
 	if id, err = b.useBucket(s.Logging.Bucket, b.path.With("logging", "bucket")); err != nil {
 		return s, err
 	}
+
 	logging := *s.Logging
 	logging.BucketID, s.Logging = string(id), &logging
 	return s, b.useKey(logging.Key, b.path.With("logging", "key"))

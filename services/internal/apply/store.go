@@ -28,6 +28,7 @@ func readStore(ctx context.Context, api *adminclient.Client, credentials []admin
 	if err != nil {
 		return nil, err
 	}
+
 	s := &store{
 		ApplyState: state, keys: map[string]*adminv2.ApplyKey{}, keysByName: map[string]string{},
 		buckets: map[string]*adminv2.ApplyBucket{}, bucketsByID: map[adminv2.BucketID]*adminv2.ApplyBucket{},
@@ -36,6 +37,7 @@ func readStore(ctx context.Context, api *adminclient.Client, credentials []admin
 		k := &s.Keys[i]
 		s.keys[k.Info.AccessKeyID], s.keysByName[k.Info.Name] = k, k.Info.AccessKeyID
 	}
+
 	for i := range s.Buckets {
 		b := &s.Buckets[i]
 		slices.Sort(b.Info.GlobalAliases)
@@ -93,10 +95,12 @@ func (s *store) describeKey(k *adminv2.ApplyKey, folderBucket string) (*applyfil
 	if len(k.Info.Policy) == 0 || k.Attached || k.Info.Parent != "" {
 		return out, nil
 	}
+
 	document, err := policy.ForKey(k.Info.Policy)
 	if err != nil {
 		return nil, err
 	}
+
 	f, isFolder := document.Folder()
 	if name := nameOf(s.bucketByID(f.Bucket), folderBucket); isFolder && name != "" {
 		out.Folder = &applyfile.Folder{Bucket: name, Prefix: f.Prefix, Read: f.Read, Write: f.Write}
@@ -114,6 +118,7 @@ func (s *store) describeBucket(b *adminv2.ApplyBucket, name, logBucket string) (
 		Permissions: map[string][]applyfile.Permission{}, LocalAliases: map[string][]string{},
 		Settings: b.Info.Settings, Replication: map[string]*applyfile.Target{},
 	}
+
 	for _, k := range b.Info.Keys {
 		if list := applyfile.Permissions(k.Permissions); len(list) > 0 {
 			out.Permissions[k.AccessKeyID] = list
@@ -122,6 +127,7 @@ func (s *store) describeBucket(b *adminv2.ApplyBucket, name, logBucket string) (
 			out.LocalAliases[k.AccessKeyID] = slices.Sorted(slices.Values(k.BucketLocalAliases))
 		}
 	}
+
 	for _, t := range b.Targets {
 		target := &applyfile.Target{URL: t.Info.URL, Region: t.Info.Region, AccessKeyID: t.Info.AccessKeyID, CA: t.Authority, Rules: t.Info.Rules}
 		if send := t.Info.Limit.Send; send.BitsPerSecond != nil || len(send.Hours) > 0 {
@@ -129,13 +135,16 @@ func (s *store) describeBucket(b *adminv2.ApplyBucket, name, logBucket string) (
 		}
 		out.Replication[t.Info.Name] = target
 	}
+
 	if out.Logging != nil && out.Logging.BucketID != "" {
 		logging := *out.Logging
 		// Logging to a deleted bucket has no effect, even if a new bucket has the same name.
-		if logging.Bucket, out.Logging = nameOf(s.bucketByID(logging.BucketID), logBucket), &logging; logging.Bucket == "" {
+		logging.Bucket, out.Logging = nameOf(s.bucketByID(logging.BucketID), logBucket), &logging
+		if logging.Bucket == "" {
 			out.Logging = nil
 		}
 	}
+
 	if old := policyBucket(out.Policy); old != "" && old != name {
 		const arn = `"arn:aws:s3:::`
 		text := strings.NewReplacer(arn+old+`"`, arn+name+`"`, arn+old+"/", arn+name+"/").Replace(out.Policy.String())

@@ -19,11 +19,13 @@ func (p *planner) noticeUndeclaredAccess(ctx context.Context) {
 		if name == "" && !p.includes(b.Applied[bucketPart]) && !p.includes(b.Applied[adoptedPrefix+bucketPart]) {
 			continue
 		}
+
 		list, err := adminclient.ListBucketAccess.With("bucket", string(b.Info.ID)).Fetch(ctx, p.api)
 		if err != nil { // an older server, or a token without this scope
 			p.notice("Access that the file does not declare could not be listed: %v", err)
 			return
 		}
+
 		for _, who := range list.Principals {
 			for _, g := range who.Grants {
 				if !p.declaresGrant(name, who, access.Mechanism(g.Rule.Mechanism)) {

@@ -43,10 +43,12 @@ func openBucket(name string, env func(string) string) (Repository, error) {
 	case id == "" || secret == "":
 		return nil, errors.New("s3:// needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment, and AWS_ENDPOINT_URL unless the store is Amazon S3")
 	}
+
 	transport, err := remote.BundleTransport(env)
 	if err != nil {
 		return nil, err
 	}
+
 	client, err := remote.Open(remote.Address{
 		Endpoint: cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL")), Name: b, Region: cmp.Or(env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
 		KeyID: id, Secret: secret, Token: env("AWS_SESSION_TOKEN"), Transport: transport,

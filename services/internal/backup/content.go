@@ -27,6 +27,7 @@ func listsOf(r *adminapi.Row) (lists []list, err error) {
 	if metaapi.Table(r.Table) != metaapi.Objects {
 		return nil, nil
 	}
+
 	head, err := record.DecodeObject(&metaapi.Value{Head: r.Head, Body: r.Body})
 	if err != nil {
 		return nil, fmt.Errorf("%q: %w", r.Key, err)
@@ -34,10 +35,12 @@ func listsOf(r *adminapi.Row) (lists []list, err error) {
 	if head.Marker {
 		return nil, nil
 	}
+
 	body, err := head.Body()
 	if err != nil {
 		return nil, fmt.Errorf("%q: %w", r.Key, err)
 	}
+
 	owner := blockapi.Owner{Bucket: r.Bucket, Key: string(r.Key), Version: head.Version, Manifest: body.Manifest.ID}
 	switch body.Kind {
 	case record.Listed:

@@ -59,10 +59,12 @@ func (t *backupRun) bucket(ctx context.Context, id object.BucketID) (Contents, e
 			return err
 		})
 	}
+
 	err := t.walk(ctx, id, begin)
 	if e := g.Wait(); e != nil {
 		err = e // this error also caused the walk to fail
 	}
+
 	c := Contents{Bucket: id, Rows: []string{}}
 	for _, name := range files {
 		if *name != "" {
@@ -84,7 +86,8 @@ func (t *backupRun) walk(ctx context.Context, id object.BucketID, file func([]ad
 				return err
 			}
 			for i := range page {
-				if rows = append(rows, page[i]); cut.ends(&page[i]) {
+				rows = append(rows, page[i])
+				if cut.ends(&page[i]) {
 					file(rows)
 					rows = nil
 				}
@@ -102,6 +105,7 @@ func (t *backupRun) file(ctx context.Context, heads []adminapi.Row) (string, err
 	if name := nameOfRows(heads); t.known[name] {
 		return name, t.recordSaved(heads)
 	}
+
 	var rows []*adminapi.Row
 	err := isolate(heads, func(some []adminapi.Row) error {
 		read, err := t.read(ctx, some...)
@@ -111,6 +115,7 @@ func (t *backupRun) file(ctx context.Context, heads []adminapi.Row) (string, err
 	if err != nil {
 		return "", err
 	}
+
 	kept, err := t.copyRows(ctx, rows)
 	if err != nil || len(kept) == 0 {
 		return "", err
@@ -129,10 +134,12 @@ func (t *backupRun) copyRows(ctx context.Context, rows []*adminapi.Row) (kept []
 		if r == nil {
 			continue
 		}
+
 		weight := min(1+r.Bytes>>20, parallelBlocks)
 		if blocks.Acquire(work, weight) != nil {
 			break // a row has failed, or ctx is done
 		}
+
 		g.Go(func() error {
 			defer blocks.Release(weight)
 			copied, err := t.row(work, r)
@@ -142,6 +149,7 @@ func (t *backupRun) copyRows(ctx context.Context, rows []*adminapi.Row) (kept []
 			return err
 		})
 	}
+
 	if err := cmp.Or(g.Wait(), ctx.Err()); err != nil {
 		return nil, err
 	}
@@ -168,7 +176,8 @@ func (t *backupRun) recordLost(r adminapi.Row, why error) {
 func (t *backupRun) read(ctx context.Context, listed ...adminapi.Row) ([]*adminapi.Row, error) {
 	names := make([]adminapi.RowName, len(listed))
 	for i, r := range listed {
-		if names[i] = r.RowName; r.Version != nil {
+		names[i] = r.RowName
+		if r.Version != nil {
 			head, err := record.DecodeObjectHead(r.Version)
 			if err != nil {
 				return nil, err
@@ -176,10 +185,12 @@ func (t *backupRun) read(ctx context.Context, listed ...adminapi.Row) ([]*admina
 			names[i].Sub = []byte(head.Name().String())
 		}
 	}
+
 	rows, err := t.from.rows(ctx, names)
 	if err != nil {
 		return nil, err
 	}
+
 	for i, r := range rows {
 		if was := &listed[i]; was.Version != nil && len(was.Sub) == 0 {
 			if rows[i], err = t.asCurrent(ctx, was.RowName, r); err != nil {
@@ -216,6 +227,7 @@ func (t *backupRun) row(ctx context.Context, r *adminapi.Row) (*adminapi.Row, er
 		if !concernsItem(err) && !errors.Is(err, errListGone) && !fault.Is(err, fault.Corrupt) {
 			return nil, err
 		}
+
 		now, e := t.read(ctx, *r)
 		if e != nil {
 			return nil, e
@@ -225,6 +237,7 @@ func (t *backupRun) row(ctx context.Context, r *adminapi.Row) (*adminapi.Row, er
 		}
 		r = now[0]
 	}
+
 	if r != nil {
 		t.recordLost(*r, err)
 	}
@@ -237,6 +250,7 @@ func (t *backupRun) content(ctx context.Context, r *adminapi.Row) error {
 	if err != nil {
 		return err
 	}
+
 	for i := range lists {
 		l := &lists[i]
 		for p, err := range l.each(ctx, t.from.listPage) {
@@ -257,7 +271,8 @@ func (t *backupRun) content(ctx context.Context, r *adminapi.Row) error {
 // writeIfMissing writes an immutable file, unless the repository has an intact copy.
 func (t *backupRun) writeIfMissing(ctx context.Context, name string, make func() ([]byte, error)) error {
 	defer t.writing.Lock(name)()
-	if t.files.set(name, needed); t.files.is(name, present) {
+	t.files.set(name, needed)
+	if t.files.is(name, present) {
 		return nil
 	}
 	data, err := make()

@@ -30,7 +30,8 @@ func (t *backupRun) downgradeRecords(all []control.Record) (kept []control.Recor
 				t.log.Record(tooNew, failure(t.names.record(r.Key), err))
 				continue
 			}
-			if r = older; len(removed) > 0 {
+			r = older
+			if len(removed) > 0 {
 				t.log.Record(tooNew, ledger.Item{Name: strings.Join(removed, ", ") + " of " + t.names.record(r.Key)})
 			}
 		}
@@ -49,10 +50,12 @@ func (t *backupRun) downgradeRow(r *adminapi.Row) (*adminapi.Row, error) {
 	if r == nil || t.options.Level == 0 || metaapi.Table(r.Table) != metaapi.Objects {
 		return r, nil
 	}
+
 	o, err := record.DecodeObject(&metaapi.Value{Head: r.Head, Body: r.Body})
 	if err != nil || rowLevel(&o.ObjectHead) <= t.options.Level {
 		return r, err
 	}
+
 	body, err := o.Body()
 	if err != nil {
 		return nil, err
@@ -61,10 +64,12 @@ func (t *backupRun) downgradeRow(r *adminapi.Row) (*adminapi.Row, error) {
 		t.log.Record(tooNew, ledger.Item{Name: t.names.row(r)})
 		return nil, nil
 	}
+
 	o.Checksum, o.Composite, body.Checksum = record.NoChecksum, false, nil
 	for i := range body.Parts {
 		body.Parts[i].Checksum = nil
 	}
+
 	v := o.Alone(body.Append(nil, record.NoChecksum))
 	r.Head, r.Body, r.Version = v.Head, v.Body, nil
 	return r, nil

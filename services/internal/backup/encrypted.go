@@ -40,11 +40,13 @@ func Encrypt(p Repository, keyFile string) (Repository, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--key-file: %w", err)
 	}
+
 	const contentKeyBytes = 32
 	secret, err := hkdf.Key(sha256.New, key.Secret(), nil, "hangar backup", contentKeyBytes+daead.AESSIVKeySize)
 	if err != nil {
 		return nil, err
 	}
+
 	e := &encrypted{Repository: p, key: key.ID()}
 	if e.contents, err = aead.NewXChaCha20Poly1305(secret[:contentKeyBytes]); err != nil {
 		return nil, err

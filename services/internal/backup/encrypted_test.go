@@ -38,17 +38,20 @@ func newEncrypted(t *testing.T) (raw, p Repository) {
 
 func TestEncryptedFilesAreBoundToHiddenNames(t *testing.T) {
 	raw, p := newEncrypted(t)
-	ctx, names := t.Context(), []string{blockFile(object.Hash{0, 1}), blockFile(object.Hash{0, 2})}
+	ctx := t.Context()
+	names := []string{blockFile(object.Hash{0, 1}), blockFile(object.Hash{0, 2})}
 	if err := errors.Join(p.Write(ctx, names[0], []byte("first secret")), p.Write(ctx, names[1], []byte("second secret"))); err != nil {
 		t.Fatal(err)
 	}
 	if listed, err := listNames(ctx, p, "blocks/00"); err != nil || !slices.Equal(listed, names) {
 		t.Errorf("listed %q, %v", listed, err)
 	}
+
 	stored, err := listNames(ctx, raw, "blocks/00")
 	if err != nil || len(stored) != 2 {
 		t.Fatalf("stored %q, %v", stored, err)
 	}
+
 	sealed, err := raw.Read(ctx, stored[0])
 	if err != nil || strings.Contains(string(sealed), "secret") || strings.Contains(stored[0], "00000000") {
 		t.Fatalf("%s holds %q, %v", stored[0], sealed, err)
@@ -56,6 +59,7 @@ func TestEncryptedFilesAreBoundToHiddenNames(t *testing.T) {
 	if err := raw.Write(ctx, stored[1], sealed); err != nil {
 		t.Fatal(err)
 	}
+
 	_, first := p.Read(ctx, names[0])
 	_, second := p.Read(ctx, names[1])
 	if first != nil && second != nil || !errors.Is(errors.Join(first, second), errCorrupt) {
@@ -72,6 +76,7 @@ func TestWrongBackupKeyIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	other := sealkey.New().Text()
 	for _, c := range []struct {
 		place      Repository
@@ -88,6 +93,7 @@ func TestWrongBackupKeyIsRefused(t *testing.T) {
 			t.Errorf("got %v, want %q", err, c.want)
 		}
 	}
+
 	if err := initialize(t.Context(), raw); err == nil || !strings.Contains(err.Error(), "--key-file") {
 		t.Errorf("without the key: %v", err)
 	}

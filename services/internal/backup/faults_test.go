@@ -41,9 +41,11 @@ type faulty struct {
 
 // do runs an operation on a file. Damage occurs before a read, and after a write.
 func (f *faulty) do(operation, name string, run func() error, faults ...faultsweep.Fault) (err error) {
-	if faults = append(faults, faultsweep.Kill, faultsweep.IOError, faultsweep.SecondRun); f.provider != nil && operation != "sync" {
+	faults = append(faults, faultsweep.Kill, faultsweep.IOError, faultsweep.SecondRun)
+	if f.provider != nil && operation != "sync" {
 		faults = append(faults, faultsweep.Unavailable)
 	}
+
 	kind, _, _ := strings.Cut(name, "/")
 	ctx := f.t.Context()
 	switch injected := f.in.At(operation+" "+kind, faults...); injected {
@@ -61,7 +63,8 @@ func (f *faulty) do(operation, name string, run func() error, faults ...faultswe
 		f.secondRun()
 	case faultsweep.FlippedByte, faultsweep.MissingFile:
 		damage := func() error { return flip(ctx, f.Repository, name) }
-		if f.victim.Store(&name); injected == faultsweep.MissingFile {
+		f.victim.Store(&name)
+		if injected == faultsweep.MissingFile {
 			damage = func() error { return f.Repository.Remove(ctx, name) }
 		}
 		if operation == "write" {
@@ -113,6 +116,7 @@ func (f *faulty) RoundTrip(r *http.Request) (*http.Response, error) {
 	if f.provider != nil { // the sweep of the directory covers the store's faults
 		faults = nil
 	}
+
 	switch injected := f.in.At(path.Base(r.URL.Path), faults...); {
 	case injected == faultsweep.Kill:
 		f.kill()
@@ -158,6 +162,7 @@ func newSweep(t *testing.T) *sweep {
 		s.s3(t, "PUT", name+"?partNumber=1&uploadId="+upload, m[name])
 		s.s3(t, "POST", name+"?uploadId="+upload, fmt.Sprintf("<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>%x</ETag></Part></CompleteMultipartUpload>", md5.Sum([]byte(m[name]))))
 	}
+
 	putParts("photos/parts")
 	s.s3(t, "PUT", "notes?versioning", enabled)
 	s.s3(t, "PUT", "notes/small", "edited")
@@ -168,6 +173,7 @@ func newSweep(t *testing.T) *sweep {
 	for range 3 {
 		require.NoError(t, take(t.Context(), s.Store, p, backup.Options{}))
 	}
+
 	w := &sweep{source: s, template: p.String(), saved: maps.Clone(m), current: m}
 	putParts("photos/new")
 	return w
@@ -195,6 +201,7 @@ func TestFaultSweep(t *testing.T) {
 	if os.Getenv("HANGAR_LONG") != "" {
 		sample = 0
 	}
+
 	for _, c := range []struct {
 		name     string
 		job      func(context.Context, *testing.T, *faulty)
@@ -213,10 +220,12 @@ func TestFaultSweep(t *testing.T) {
 			faultsweep.Run(t, sample, func(t *testing.T, in *faultsweep.Injector) {
 				ctx, kill := context.WithCancel(t.Context())
 				defer kill()
+
 				f := &faulty{Repository: directory(t), t: t, in: in, kill: kill, provider: c.provider}
 				if c.provider != nil {
 					f.Repository = c.provider.location(t)
 				}
+
 				f.secondRun = func() {
 					if err := take(t.Context(), w.source.Store, f.Repository, nightly); err != nil && !errors.Is(err, backup.ErrLocked) {
 						t.Errorf("the second run: %v", err)
@@ -242,7 +251,8 @@ func (w *sweep) backUp(ctx context.Context, t *testing.T, f *faulty) {
 
 func (w *sweep) prune(ctx context.Context, t *testing.T, f *faulty) {
 	r, err := backup.Prune(ctx, f, nightly.Keep, nil, nil)
-	if err = cmp.Or(err, r.Err()); !f.destroyed() {
+	err = cmp.Or(err, r.Err())
+	if !f.destroyed() {
 		require.NoError(t, verify(t.Context(), f.Repository))
 	}
 	if err == nil && slices.Contains(files(t, f.Repository, "backups"), "backups/00000001.zst") {
@@ -267,10 +277,12 @@ func (w *sweep) runNext(t *testing.T, f *faulty, first error) {
 	if slices.Contains([]faultsweep.Fault{faultsweep.None, faultsweep.Unavailable, faultsweep.SecondRun}, f.in.Fault) {
 		require.NoError(t, first)
 	}
+
 	ctx, p, o := t.Context(), f.Repository, nightly
 	if f.in.Fault == faultsweep.FlippedByte { // only reading finds it
 		o.Verify = backup.Everything
 	}
+
 	err := take(ctx, w.source.Store, p, o)
 	for round := 0; round < 4 && f.destroyed(); round++ {
 		if err = cmp.Or(err, verify(ctx, p)); err == nil {
@@ -301,6 +313,7 @@ func (w *sweep) restore(ctx context.Context, t *testing.T, f *faulty) {
 			t.Error("the backup of a half-restored store has succeeded")
 		}
 	}
+
 	f.secondRun = func() {
 		scheduled()
 		if err := restore(t.Context(), s.Store, f.Repository, backup.RestoreOptions{}); err != nil {
@@ -310,11 +323,13 @@ func (w *sweep) restore(ctx context.Context, t *testing.T, f *faulty) {
 	if restore(ctx, f.wrap(s), f, backup.RestoreOptions{}) == nil {
 		s.expect(t, w.saved)
 	}
+
 	for range 4 { // enough to prune all earlier backups
 		scheduled()
 	}
 	err := restore(t.Context(), s.Store, f.Repository, backup.RestoreOptions{})
 	missing := s.lacks(t, w.saved)
+
 	switch kind := f.victimKind(); {
 	case err == nil && len(missing) == 0:
 	case err != nil && f.destroyed() && (kind == "blocks" || kind == "lists") && len(missing) == 1:

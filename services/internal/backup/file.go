@@ -135,6 +135,7 @@ func packLines[T any](values ...T) ([]byte, error) {
 			return nil, err
 		}
 	}
+
 	sum := blake3.Sum256(b.Bytes())
 	if err := enc.Encode(trailer{hex.EncodeToString(sum[:])}); err != nil {
 		return nil, err
@@ -150,12 +151,14 @@ func unpackLines[T any](packed []byte) (values []T, err error) {
 	if err != nil {
 		return nil, errCorrupt
 	}
+
 	end := bytes.LastIndexByte(bytes.TrimSuffix(b, []byte("\n")), '\n') + 1
 	var s trailer
 	sum := blake3.Sum256(b[:end])
 	if json.Unmarshal(b[end:], &s) != nil || s.BLAKE3 != hex.EncodeToString(sum[:]) {
 		return nil, errCorrupt
 	}
+
 	dec := json.NewDecoder(bytes.NewReader(b[:end]))
 	for dec.More() {
 		var v T

@@ -31,10 +31,12 @@ func TestAChangeTouchesFewFiles(t *testing.T) {
 		head := make([]byte, 100+random.IntN(400))
 		rows = append(rows, adminapi.Row{RowName: adminapi.RowName{Table: uint8(metaapi.Items), Key: fmt.Appendf(nil, "key %06d", i)}, Head: head})
 	}
+
 	before := cutAll(rows)
 	if len(before) < 8 || len(before) > 50 {
 		t.Fatalf("%d files of about 7 MB of rows", len(before))
 	}
+
 	for range 50 {
 		changed := slices.Clone(rows)
 		at := random.IntN(len(rows))
@@ -46,6 +48,7 @@ func TestAChangeTouchesFewFiles(t *testing.T) {
 		case 2:
 			changed = slices.Insert(changed, at, adminapi.Row{RowName: adminapi.RowName{Table: uint8(metaapi.Items), Key: append(slices.Clone(rows[at].Key), 0)}})
 		}
+
 		fresh := 0
 		for _, name := range cutAll(changed) {
 			if !slices.Contains(before, name) {
@@ -66,6 +69,7 @@ func TestDamageOfAFileIsNoticed(t *testing.T) {
 	if got, err := unpackLines[string](packed); err != nil || !slices.Equal(got, []string{"a", "b"}) {
 		t.Fatalf("got %v, %v; want the lines a and b", got, err)
 	}
+
 	for i := range packed {
 		bad := slices.Clone(packed)
 		bad[i] ^= 0x10

@@ -61,6 +61,7 @@ func readHistory(ctx context.Context, p Repository) (*history, error) {
 	if err := p.List(ctx, backupsFolder, func(f File) { files = append(files, f.Name) }); err != nil {
 		return nil, err
 	}
+
 	last, err := readOne[checkpoint](ctx, p, checkpointFile)
 	if err != nil && !isDamage(err) {
 		return nil, err
@@ -69,6 +70,7 @@ func readHistory(ctx context.Context, p Repository) (*history, error) {
 	if last != nil && !slices.ContainsFunc(files, func(file string) bool { return backupNumber(file) >= last.Backup.Number }) {
 		files = append(files, last.File)
 	}
+
 	h := &history{checkpoint: last}
 	for _, file := range files {
 		if backupNumber(file) == 0 {
@@ -154,6 +156,7 @@ func (h *history) choose(p Repository, o RestoreOptions, cluster string, log *le
 			return tooNew
 		})
 	}
+
 	if heads := lineageHeads(candidates); len(heads) > 1 {
 		return nil, fmt.Errorf("%s holds backups of different stores, such as %s and %s: see --list, and choose one with --backup NUMBER", p, heads[1], heads[0])
 	}
@@ -169,6 +172,7 @@ func (h *history) choose(p Repository, o RestoreOptions, cluster string, log *le
 			return x, nil
 		}
 	}
+
 	switch {
 	case len(h.backups) == 0:
 		return nil, fmt.Errorf("%s holds no finished backup", p)
@@ -185,7 +189,8 @@ func All(ctx context.Context, p Repository) (all []*Backup, _ ledger.Report, err
 		return nil, nil, err
 	}
 	for _, x := range s.backups {
-		if all = append(all, x.Backup); x.err != nil {
+		all = append(all, x.Backup)
+		if x.err != nil {
 			s.log.Record(backupBroken, failure(x.String(), x.err))
 		}
 	}

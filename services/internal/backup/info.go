@@ -23,6 +23,7 @@ func checkRepository(ctx context.Context, p Repository) (format int, err error) 
 	if err == nil && (json.Unmarshal(b, &a) != nil || a.Format < formatCurrent) {
 		err = errCorrupt
 	}
+
 	switch err = asDamage(ctx, infoFile, err); {
 	case errors.Is(err, errMissingFile):
 		err = fmt.Errorf("%s %w: is the disk mounted? Create the first backup with hangar backup %s --new", p, ErrNoRepository, quoted(p.String()))
@@ -41,6 +42,7 @@ func checkRepository(ctx context.Context, p Repository) (format int, err error) 
 	default:
 		err = fmt.Errorf("%s is encrypted with key %s, and --key-file has key %s", p, a.Key, key)
 	}
+
 	if h, e := readHistory(ctx, p); e == nil && slices.ContainsFunc(h.backups, (*index).regular) {
 		return 0, nil
 	}
@@ -56,6 +58,7 @@ func (s *session) requireFormat(ctx context.Context, format int) error {
 	if s.format >= format {
 		return nil
 	}
+
 	b, err := json.Marshal(repositoryInfo{format, key})
 	if err == nil {
 		err = raw.Write(ctx, infoFile, append(b, '\n'))

@@ -17,10 +17,12 @@ func TestVersionsDoNotLockAnEarlierReleaseOut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, s := t.Context(), newSession(p)
 		if err := cmp.Or(initialize(ctx, p), writeLines(ctx, s, backupFile(1), Backup{Number: 1, Level: level}), s.open(ctx)); err != nil {
 			t.Fatal(err)
 		}
+
 		file, err := s.indexFileFor(ctx, &Backup{Number: 2, Versions: 1})
 		err = cmp.Or(err, s.open(ctx))
 		if got := fmt.Sprint(file, " in format ", s.format); err != nil || got != want {

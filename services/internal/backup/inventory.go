@@ -48,7 +48,8 @@ func (v *inventory) set(name string, f fileFlags) bool {
 	defer v.mu.Unlock()
 	id := idOf(name)
 	was := v.flags[id]
-	if v.flags[id] |= f; f == present {
+	v.flags[id] |= f
+	if f == present {
 		delete(v.damaged, name)
 	}
 	return was&f == 0
@@ -62,7 +63,8 @@ func (v *inventory) drop(name string, damage error) bool {
 	id := idOf(name)
 	was := v.flags[id]
 	v.flags[id] &^= present
-	if delete(v.damaged, name); damage != nil {
+	delete(v.damaged, name)
+	if damage != nil {
 		v.damaged[name] = damage
 	}
 	return was&present != 0

@@ -30,16 +30,19 @@ func TestAnotherStoreCannotDisplaceBackups(t *testing.T) {
 
 func TestUnfinishedRestoreMarksBackupsUntilAbandoned(t *testing.T) {
 	t.Parallel()
-	ctx, s := t.Context(), startWith(t, model{"photos/a": large("a"), "photos/b": "b"})
+	ctx := t.Context()
+	s := startWith(t, model{"photos/a": large("a"), "photos/b": "b"})
 	p := s.firstBackup(t)
 	require.NoError(t, flip(ctx, p, files(t, p, "blocks")[0]))
 	s = start(t)
 	wantFailure(t, restore(ctx, s.Store, p, backup.RestoreOptions{}), "photos/a")
 	wantFailure(t, take(ctx, s.Store, p, nightly), "--backup 1")
 	var status adminv2.BackupStatus
-	if s.admin(t, "GET", "GetBackupStatus", nil, &status); status.Last.Result != adminv2.BackupPartial || status.LastComplete != nil {
+	s.admin(t, "GET", "GetBackupStatus", nil, &status)
+	if status.Last.Result != adminv2.BackupPartial || status.LastComplete != nil {
 		t.Errorf("the recorded status is %+v", status.Last)
 	}
+
 	wantFailure(t, restore(ctx, start(t).Store, p, backup.RestoreOptions{}), "for the remaining data")
 	_, err := backup.Abandon(ctx, s.Store)
 	require.NoError(t, cmp.Or(err, take(ctx, s.Store, p, nightly)))
@@ -56,7 +59,8 @@ func TestStoreIsNotBackedUpIntoItself(t *testing.T) {
 
 func TestRequestsDoNotGrowWithStoredBlocks(t *testing.T) {
 	t.Parallel()
-	s, offsite := startWith(t, model{"photos/first": large("first")}), newProvider(t, start(t))
+	s := startWith(t, model{"photos/first": large("first")})
+	offsite := newProvider(t, start(t))
 	p := offsite.location(t)
 	cost := func() int64 {
 		for range 5 { // until each run prunes one backup
@@ -66,10 +70,12 @@ func TestRequestsDoNotGrowWithStoredBlocks(t *testing.T) {
 		}
 		return offsite.requests.Load()
 	}
+
 	few := cost()
 	for i := range 30 {
 		s.s3(t, "PUT", fmt.Sprint("photos/", i), large(fmt.Sprint(i)))
 	}
+
 	if many := cost(); many != few {
 		t.Errorf("a small change costs %d requests beside 1 block, and %d beside 31", few, many)
 	}
@@ -116,6 +122,7 @@ func TestDamagedIndexCostsOnlyItsBackup(t *testing.T) {
 	if all, r, err := backup.All(ctx, p); err != nil || r.Err() == nil || len(all) != 2 || all[0].Objects != 1 || all[1].Damage == "" {
 		t.Fatalf("listed %v, %v, %v", all, r, err)
 	}
+
 	s.s3(t, "DELETE", "photos/a", "")
 	wantFailure(t, restore(ctx, s.Store, p, backup.RestoreOptions{}), "an older one was used")
 	s.expect(t, m)
@@ -127,15 +134,18 @@ func TestDamagedIndexCostsOnlyItsBackup(t *testing.T) {
 
 func TestSharesCoverAllFilesAndDamageIsRemembered(t *testing.T) {
 	t.Parallel()
-	ctx, s := t.Context(), startWith(t, model{"photos/a": large("a"), "photos/b": large("b"), "photos/c": large("c")})
+	ctx := t.Context()
+	s := startWith(t, model{"photos/a": large("a"), "photos/b": large("b"), "photos/c": large("c")})
 	p := s.firstBackup(t)
 	for _, name := range files(t, p, "blocks") {
 		require.NoError(t, flip(ctx, p, name))
 	}
+
 	for i := range 4 {
 		_, err := backup.Verify(ctx, p, backup.Share{Index: i, Of: 4}, nil)
 		require.NoError(t, err)
 	}
+
 	if taken, err := backup.Take(ctx, s.Store, p, nightly); err != nil || taken.Damaged != 3 {
 		t.Errorf("got %+v, %v; want 3 damaged objects", taken, err)
 	}

@@ -83,6 +83,7 @@ func (l *lease) hold(ctx context.Context) error {
 	if l == nil {
 		return nil
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// The monotonic clock stops while a machine is suspended, and the wall clock can be set back.
@@ -90,6 +91,7 @@ func (l *lease) hold(ctx context.Context) error {
 	if max(now.Sub(l.renewed), now.Round(0).Sub(l.renewed)) < lockRenewal {
 		return nil
 	}
+
 	l.serial++
 	next := fmt.Sprintf("%s/%s-%d", locksFolder, l.id, l.serial)
 	// A full repository must still be pruned. Until a lock file fits, each change checks for others.
@@ -102,6 +104,7 @@ func (l *lease) hold(ctx context.Context) error {
 		l.remove(ctx, next)
 		return err
 	}
+
 	l.remove(ctx, l.current)
 	l.current, l.renewed = next, now
 	return nil
@@ -166,7 +169,8 @@ func (l *lease) release(ctx context.Context) {
 		return
 	}
 	// The local file stays as long as a lock file may be left, and proves that it is stale.
-	if l.alive.Close(); !l.leftover {
+	l.alive.Close()
+	if !l.leftover {
 		_ = os.Remove(l.alive.Name()) // an empty temporary file
 	}
 }

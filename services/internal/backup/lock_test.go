@@ -15,9 +15,11 @@ func TestLeaseIsExclusiveUntilItExpires(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	first, second := newLease(p), newLease(p)
 	defer first.release(ctx)
 	defer second.release(ctx)
+
 	renew := func(l *lease, want error) {
 		t.Helper()
 		l.renewed = time.Time{}
@@ -25,12 +27,14 @@ func TestLeaseIsExclusiveUntilItExpires(t *testing.T) {
 			t.Fatalf("got %v, want %v", err, want)
 		}
 	}
+
 	pause := func(l *lease) {
 		past := time.Now().Add(-lockTTL - time.Minute)
 		if err := os.Chtimes(filepath.Join(p.String(), l.current), past, past); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	renew(first, nil)
 	renew(second, ErrLocked)
 	pause(first)

@@ -46,6 +46,7 @@ func namesOf(records []control.Record) (*bucketNames, error) {
 				n.local[name], n.shown[id] = append(n.local[name], id), cmp.Or(n.shown[id], name)
 			}
 		}
+
 		if err != nil {
 			return nil, fmt.Errorf("record %q: %w", r.Key, err)
 		}

@@ -41,6 +41,7 @@ func (c *counters) count(rows ...adminapi.Row) error {
 		if metaapi.Table(rows[i].Table) != metaapi.Objects {
 			continue
 		}
+
 		head, err := record.DecodeObjectHead(rows[i].Head)
 		if err != nil {
 			return err
@@ -48,7 +49,9 @@ func (c *counters) count(rows ...adminapi.Row) error {
 		if l := rowLevel(&head); l > feature.Released {
 			c.level.Store(int64(l))
 		}
-		if c.bytes.Add(head.Size); len(rows[i].Sub) == 0 {
+
+		c.bytes.Add(head.Size)
+		if len(rows[i].Sub) == 0 {
 			c.objects.Add(1)
 		} else {
 			c.versions.Add(1)
@@ -73,10 +76,12 @@ func report(onProgress func(Progress), now func() Progress) (stop func()) {
 	if onProgress == nil {
 		return func() {}
 	}
+
 	done := make(chan struct{})
 	var wait sync.WaitGroup
 	wait.Go(func() {
-		for tick := time.Tick(reportEvery); ; {
+		tick := time.Tick(reportEvery)
+		for {
 			select {
 			case <-tick:
 				onProgress(now())

@@ -43,7 +43,8 @@ func expiredBackups(began []time.Time, keep time.Duration, confirmed time.Time) 
 			continue
 		}
 
-		age, days := now.Sub(began[i]), began[i].Unix()/int64(day/time.Second)
+		age := now.Sub(began[i])
+		days := began[i].Unix() / int64(day/time.Second)
 		p := period{1, days}
 		if age > keepDailyFor {
 			p = period{7, days / 7}
@@ -71,17 +72,22 @@ func (s *session) expired(lineage int, keep time.Duration, confirmed time.Time) 
 	var lastComplete *index
 	for _, x := range s.backups {
 		if x.regular() && x.Lineage == lineage {
-			if regular, began = append(regular, x), append(began, x.Began); len(x.Unreadable) == 0 {
+			regular = append(regular, x)
+			began = append(began, x.Began)
+			if len(x.Unreadable) == 0 {
 				lastComplete = x
 			}
 		}
 	}
+
 	newest := 0
 	for _, i := range expiredBackups(began, keep, confirmed) {
 		if regular[i] != lastComplete && !regular[i].endsLegacyStore(regular[i+1]) {
-			drop, newest = append(drop, regular[i]), max(newest, regular[i].Number)
+			drop = append(drop, regular[i])
+			newest = max(newest, regular[i].Number)
 		}
 	}
+
 	// A backup from the middle of a restore displaces no other backup, and expires with a later one.
 	for _, x := range s.backups {
 		if len(x.Restoring) > 0 && x.Lineage == lineage && x.Number < newest {
@@ -109,6 +115,7 @@ func (t *backupRun) confirmTime(local time.Time, store *time.Time) {
 func Prune(ctx context.Context, p Repository, keep time.Duration, forget []int, onProgress func(Progress)) (ledger.Report, error) {
 	s := newSession(p)
 	defer report(onProgress, func() Progress { return s.withFileCounts(Progress{}) })()
+
 	err := s.exclusively(ctx, false, func() error {
 		drop := slices.DeleteFunc(slices.Clone(s.backups), func(x *index) bool { return !slices.Contains(forget, x.Number) })
 		for _, n := range forget {
@@ -116,11 +123,13 @@ func Prune(ctx context.Context, p Repository, keep time.Duration, forget []int, 
 				return fmt.Errorf("%s holds no backup %d: see hangar restore %s --list", p, n, quoted(p.String()))
 			}
 		}
+
 		for _, head := range lineageHeads(s.backups) {
 			if keep > 0 {
 				drop = append(drop, s.expired(head.Lineage, keep, time.Now())...)
 			}
 		}
+
 		if err := s.takeInventory(ctx); err != nil {
 			return err
 		}
@@ -158,12 +167,14 @@ func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error
 			return err
 		}
 	}
+
 	if x := s.unreadIndex(); x != nil { // any file may belong to it
 		if thorough || len(drop) > 0 {
 			s.log.Record(notPruned, failure("unused files", fmt.Errorf("%w; if %s stays unreadable, delete it with --forget %d", x.err, x, x.Number)))
 		}
 		return nil
 	}
+
 	due := thorough || len(drop) > 0
 	live := slices.Sorted(slices.Values(s.rowFiles()))
 	if err := s.repository.List(ctx, rowsFolder, func(f File) {
@@ -172,6 +183,7 @@ func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error
 	}); err != nil || !thorough {
 		return err
 	}
+
 	if err := s.repository.Sync(ctx); err != nil { // otherwise a crash could bring back an index without its files
 		return err
 	}

@@ -24,6 +24,7 @@ func TestOldBackupsAreThinnedOut(t *testing.T) {
 			kept = slices.Delete(kept, i, i+1)
 		}
 	}
+
 	count := func(from, to time.Duration) (n int) {
 		for _, at := range kept {
 			if age := now.Sub(at); age >= from && age < to {
@@ -32,6 +33,7 @@ func TestOldBackupsAreThinnedOut(t *testing.T) {
 		}
 		return n
 	}
+
 	for _, c := range []struct {
 		from, to     time.Duration
 		least, limit int
@@ -55,6 +57,7 @@ func TestAClockThatIsWrongOnceDropsNothing(t *testing.T) {
 			times = append(times, now)
 		}
 	}
+
 	if drop := expiredBackups(began[:3], time.Second, now); len(drop) > 0 {
 		t.Error("the newest three went")
 	}

@@ -101,11 +101,13 @@ func (f *folder) Write(_ context.Context, name string, data []byte) error {
 	if err := f.makeDir(dir); err != nil {
 		return err
 	}
+
 	file, err := atomicfile.Create(path)
 	if err != nil {
 		return err
 	}
 	defer file.Discard()
+
 	if _, err := file.Write(data); err != nil {
 		return err
 	}
@@ -153,6 +155,7 @@ func (f *folder) List(ctx context.Context, dir string, each func(File)) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+
 	f.markDirty(f.path(dir)) // an interrupted run may not have synced the files that are listed here
 	for i := 0; i < len(entries) && err == nil; i++ {
 		switch e, name := entries[i], dir+"/"+entries[i].Name(); {
@@ -188,6 +191,7 @@ func (f *folder) Lock() (release func(), err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	switch err = osfile.TryLock(file); {
 	case err == nil:
 		return func() { file.Close() }, nil

@@ -104,14 +104,17 @@ func Restore(ctx context.Context, from Repository, to Store, o RestoreOptions) (
 	if err := s.open(ctx); err != nil {
 		return out, err
 	}
+
 	store, err := to.records(ctx, afterAllRecords)
 	if e, ok := errors.AsType[*adminclient.Error](err); err != nil && (!ok || !e.Refused()) { // a token may be limited to imports
 		return out, err
 	}
+
 	x, err := s.choose(from, o, store.Cluster, &s.log)
 	if err != nil {
 		return out, err
 	}
+
 	r := &restoreRun{from: from, to: to, options: o, log: &s.log, slots: semaphore.NewWeighted(parallelBlocks), absent: map[string]bool{}}
 	if r.backup, _, err = s.read(ctx, from, x.file); err != nil {
 		return out, err
@@ -119,6 +122,7 @@ func Restore(ctx context.Context, from Repository, to Store, o RestoreOptions) (
 	if r.names, err = namesOf(r.backup.Control); err != nil {
 		return out, err
 	}
+
 	stop := report(o.Progress, r.progress)
 	err = r.run(ctx)
 	stop()
@@ -130,6 +134,7 @@ func (r *restoreRun) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	this := adminapi.Restore{Cluster: r.backup.Cluster, Backup: r.backup.Number, Source: r.from.String(), Prefix: r.options.Prefix}
 	if r.options.Bucket != "" {
 		this.Bucket = buckets[0].Bucket.String()
@@ -137,10 +142,12 @@ func (r *restoreRun) run(ctx context.Context) error {
 	if _, err := r.to.importRows(ctx, adminapi.RowsImport{Begin: &this}); err != nil {
 		return err
 	}
+
 	r.recordGaps(buckets)
 	if err := r.importRecords(ctx, records); err != nil {
 		return err
 	}
+
 	buckets = slices.DeleteFunc(slices.Clone(buckets), func(c Contents) bool { return r.absent[bucketKey(c.Bucket)] })
 	if err = r.notify(ctx, buckets, false); err == nil {
 		err = r.buckets(ctx, records, buckets)
@@ -153,6 +160,7 @@ func (r *restoreRun) run(ctx context.Context) error {
 	if err := cmp.Or(err, r.notify(ctx, buckets, true)); err != nil {
 		return err
 	}
+
 	result := r.log.Report()
 	if result.Of(rowDamaged).Count+result.Of(itemRefused).Count+result.Of(newerUnread).Count+result.Of(backupPartial).Count > 0 {
 		r.log.Record(restoreOpen, ledger.Item{Name: "repeat it, or accept the store as it is with hangar restore " + quoted(this.Source) + " --abandon"})
@@ -198,14 +206,17 @@ func (r *restoreRun) selection() (records []control.Record, _ []Contents, err er
 	if name == "" {
 		return b.Control, b.Buckets, nil
 	}
+
 	id, ok := r.names.global[name]
 	if !ok {
 		id, err = object.ParseBucketID(name)
 	}
+
 	i := slices.IndexFunc(b.Buckets, func(c Contents) bool { return c.Bucket == id })
 	if i < 0 || err != nil {
 		return nil, nil, fmt.Errorf("the backup of %s has no bucket %q", b.Began.Format(time.DateTime), name)
 	}
+
 	for _, saved := range b.Control {
 		alias, isAlias := strings.CutPrefix(saved.Key, "alias.")
 		if control.IsKeyring(saved.Key) || saved.Key == bucketKey(id) || isAlias && r.names.global[alias] == id {
@@ -225,11 +236,13 @@ func (r *restoreRun) recordGaps(buckets []Contents) {
 			r.log.Record(backupPartial, ledger.Item{Name: "for the remaining data, run " + restoreCommand(unfinished)})
 		}
 	}
+
 	for _, name := range r.backup.Unreadable {
 		if bucket, key, _ := strings.Cut(name, "/"); selected(bucket) && strings.HasPrefix(key, r.options.Prefix) {
 			r.log.Record(rowOmitted, ledger.Item{Name: name})
 		}
 	}
+
 	// The objects that the index does not name may be among the selected ones.
 	r.log.Add(ledger.Group{Outcome: rowOmitted, Count: max(0, r.backup.Omitted-int64(len(r.backup.Unreadable)))})
 }
@@ -243,10 +256,12 @@ func (r *restoreRun) notify(ctx context.Context, buckets []Contents, ended bool)
 		for _, c := range buckets[:n] {
 			notice.Buckets = append(notice.Buckets, c.Bucket)
 		}
+
 		answer, err := r.to.importRows(ctx, adminapi.RowsImport{Notice: &notice})
 		if err != nil {
 			return err
 		}
+
 		for _, id := range answer.Unnamed {
 			if name := r.names.shown[id]; ended && name != "" {
 				r.log.Record(bucketUnnamed, ledger.Item{Name: name, Detail: "name it with hangar bucket alias " + id.String() + " NAME"})
@@ -269,6 +284,7 @@ func (r *restoreRun) result() Restored {
 		}
 		return keys, count
 	}
+
 	out := Restored{
 		Backup: r.backup.Summary(), Progress: r.progress(), Ledger: l, Written: r.written.Load(), Mended: l.Of(rowRepaired).Count,
 		Unversioned: l.Of(rowUnversioned).Count, Deleted: append([]string{}, r.deleted...), Set: r.differing,

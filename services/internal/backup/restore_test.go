@@ -85,11 +85,15 @@ buckets:
   used:
     permissions: {%[2]s: [read, write]}
 `, filepath.Join(dir, "secret"), keyID), 0o600))
+
 	env := []string{"HANGAR_APPLY_FILE=" + filepath.Join(dir, "hangar.yaml"), "HANGAR_DEFAULT_BUCKET=default"}
-	old, s, m := start(t, env...), start(t, env...), model{"uploads/phone/a": "a", "incoming/b": "b", "default/c": "c"}
+	old := start(t, env...)
+	s := start(t, env...)
+	m := model{"uploads/phone/a": "a", "incoming/b": "b", "default/c": "c"}
 	for name, content := range m {
 		old.s3(t, "PUT", name, content)
 	}
+
 	m["used/new"] = "written before the restore"
 	s.s3(t, "PUT", "used/new", m["used/new"])
 	wantFailure(t, restore(t.Context(), s.Store, old.firstBackup(t), backup.RestoreOptions{}), "1 of the restored buckets left without a name (used")
@@ -114,14 +118,18 @@ func roundTripBuckets(t testing.TB, count, padding int) {
 		} {
 			value, err := json.Marshal(map[string]any{"format": 1, "data": data})
 			require.NoError(t, err)
-			batch, want[name] = append(batch, control.Record{Key: name, Value: value}), true
+			batch = append(batch, control.Record{Key: name, Value: value})
+			want[name] = true
 		}
+
 		if len(batch) > 100 || i == count-1 {
 			old.admin(t, "POST", "ImportControlRecords", adminapi.ControlRecords{Records: batch}, nil)
 			batch = nil
 		}
 	}
-	lastKey, lastObject := fmt.Sprintf("GK%024d", count-1), fmt.Sprint("bucket-", count-1, "/a")
+
+	lastKey := fmt.Sprintf("GK%024d", count-1)
+	lastObject := fmt.Sprint("bucket-", count-1, "/a")
 	old.request(t, lastKey, "PUT", lastObject, "content")
 	began := time.Now()
 	p := old.firstBackup(t)
@@ -134,6 +142,7 @@ func roundTripBuckets(t testing.TB, count, padding int) {
 	for _, r := range got.Records {
 		delete(want, r.Key)
 	}
+
 	if content, _ := s.request(t, lastKey, "GET", lastObject, ""); len(want) > 0 || content != "content" {
 		t.Errorf("%d records are missing, and the last bucket's object is %q", len(want), content)
 	}

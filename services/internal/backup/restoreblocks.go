@@ -43,12 +43,14 @@ func (r *restoreRun) withBlocks(ctx context.Context, size int64, lists []list, w
 			return err
 		}
 	}
+
 	if _, err := r.content(ctx, lists); err != nil {
 		return err
 	}
 	if err := writeRow(); err != nil || claims == nil {
 		return err
 	}
+
 	// The object's row now protects the blocks from garbage collection, so let the record.Claim rows
 	// expire.
 	over := record.Claim{Until: time.UnixMilli(1)}.Append(nil)
@@ -88,15 +90,19 @@ func (r *restoreRun) content(ctx context.Context, lists []list) (sent bool, err 
 			if err != nil {
 				return sent, err
 			}
+
 			some, err := r.blocks(ctx, l.owner, p.all())
-			if sent = sent || some; err != nil {
+			sent = sent || some
+			if err != nil {
 				return sent, err
 			}
 			if p.row == nil {
 				continue
 			}
+
 			outcomes, err := r.to.write(ctx, true, *p.row)
-			if sent = sent || slices.Contains(outcomes, adminapi.RowWritten); err != nil {
+			sent = sent || slices.Contains(outcomes, adminapi.RowWritten)
+			if err != nil {
 				return sent, err
 			}
 		}
@@ -115,10 +121,12 @@ func (r *restoreRun) blocks(ctx context.Context, owner blockapi.Owner, hashes []
 		if len(missing) == 0 {
 			continue
 		}
+
 		sent = true
 		if err := forEachBlock(ctx, r.slots, missing, func(ctx context.Context, h object.Hash) error { return r.block(ctx, owner, h) }); err != nil {
 			return sent, err
 		}
+
 		if len(missing) < len(some) { // the failed call may not have referenced the blocks that were present
 			if missing, err = r.to.reference(ctx, owner, some); err == nil && len(missing) > 0 {
 				err = fmt.Errorf("%d blocks cannot be read although they were written", len(missing))

@@ -38,20 +38,25 @@ func (r *restoreRun) importBatch(ctx context.Context, records []control.Record) 
 	if err != nil {
 		return err
 	}
+
 	r.records.Add(int64(len(records)))
 	r.log.Add(ledger.Group{Outcome: recordRestored, Count: int64(len(records) - len(answer.Deleted) - len(answer.Kept))})
 	if whole && answer.MissingKey != "" {
 		r.log.Record(keyMissing, ledger.Item{Name: "the secrets of access keys", Detail: answer.MissingKey})
 	}
+
 	for _, name := range answer.Replaced {
 		r.log.Record(bucketReplaced, ledger.Item{Name: name})
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	for _, key := range answer.Deleted {
 		r.absent[key], r.deleted = true, append(r.deleted, key)
 		r.log.Record(recordDeleted, ledger.Item{Name: r.names.record(key)})
 	}
+
 	for _, k := range answer.Kept {
 		r.recordDiffering(k)
 	}

@@ -21,11 +21,13 @@ func (r *restoreRun) buckets(ctx context.Context, records []control.Record, all 
 	for _, c := range records {
 		saved[c.Key] = c
 	}
+
 	type rowFile struct {
 		bucket    object.BucketID
 		versioned bool
 		name      string
 	}
+
 	var files []rowFile
 	for _, c := range all {
 		b, err := control.DecodeBucket(saved[bucketKey(c.Bucket)])
@@ -61,6 +63,7 @@ func (r *restoreRun) file(ctx context.Context, bucket object.BucketID, versioned
 	if err != nil {
 		return r.recordFailure(r.names.bucket(bucket)+"/"+rowsFile(name), err)
 	}
+
 	var objects, items []*pendingRow
 	for _, row := range all {
 		switch {
@@ -74,6 +77,7 @@ func (r *restoreRun) file(ctx context.Context, bucket object.BucketID, versioned
 			objects = append(objects, &pendingRow{Row: row})
 		}
 	}
+
 	if err := r.restoreVersions(ctx, objects); err != nil {
 		return err
 	}
@@ -100,6 +104,7 @@ func (r *restoreRun) restoreVersions(ctx context.Context, rows []*pendingRow) er
 		}
 		return err
 	}, r.refuseRow)
+
 	if err := cmp.Or(err, r.count(plainRows(matched)...)); err != nil {
 		return err
 	}
@@ -127,6 +132,7 @@ func (r *restoreRun) plan(ctx context.Context, row *pendingRow) (write bool, sen
 	if m.Obstacle == adminapi.RowUnversioned || m.Obstacle == adminapi.RowKept && !r.options.Overwrite {
 		return false, nil, r.recordOutcome(ctx, row, m.Obstacle)
 	}
+
 	lists, err := listsOf(&row.Row)
 	if err != nil {
 		return false, nil, &damageError{"its row", err}
@@ -134,6 +140,7 @@ func (r *restoreRun) plan(ctx context.Context, row *pendingRow) (write bool, sen
 	if m.Row == nil {
 		return true, lists, nil
 	}
+
 	readable, err := r.checkCopy(ctx, row, lists)
 	same := string(m.Row.Head) == string(row.Head) && (m.Row.Version == nil || string(m.Row.Version) == string(row.Version))
 	switch {
@@ -180,17 +187,20 @@ func (r *restoreRun) write(ctx context.Context, rows ...*pendingRow) error {
 
 // recordOutcome enters a row into the ledger, given the store's answer.
 func (r *restoreRun) recordOutcome(ctx context.Context, row *pendingRow, answer adminapi.Outcome) (err error) {
-	outcome, item := rowPresent, ledger.Item{Name: r.names.row(&row.Row), Bytes: row.Bytes}
+	outcome := rowPresent
+	item := ledger.Item{Name: r.names.row(&row.Row), Bytes: row.Bytes}
 	if answer == adminapi.RowWritten {
 		outcome = rowRestored
 		r.written.Add(1)
 	}
+
 	readable := true
 	if answer == adminapi.RowKept && metaapi.Table(row.Table) == metaapi.Objects {
 		if readable, err = r.currentIsReadable(ctx, row.RowName); err != nil && !concernsItem(err) {
 			return err
 		}
 	}
+
 	switch {
 	case answer == adminapi.RowUnversioned:
 		outcome = rowUnversioned

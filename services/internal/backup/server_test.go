@@ -60,18 +60,21 @@ func start(t testing.TB, env ...string) *server {
 	cfg.Dir, cfg.Version, cfg.Out = t.TempDir(), "test", ready
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() { ended <- standalone.Run(ctx, cfg) }()
+
 	select {
 	case <-ready:
 	case err := <-ended:
 		t.Errorf("the server ended: %v", err)
 		ended <- nil
 	}
+
 	transport := &http.Transport{MaxIdleConnsPerHost: 16}
 	t.Cleanup(func() {
 		transport.CloseIdleConnections()
 		cancel()
 		require.NoError(t, <-ended)
 	})
+
 	access, err := datadir.ReadAccess(cfg.Dir)
 	require.NoError(t, err)
 	api := &adminclient.Client{Access: adminclient.Access{Endpoint: access.AdminEndpoint, Token: access.AdminToken}, HTTP: &http.Client{Transport: transport}}
@@ -196,14 +199,17 @@ func newProvider(t *testing.T, s *server) *provider {
 	require.NoError(t, err)
 	p, proxy := &provider{}, httputil.NewSingleHostReverseProxy(target)
 	proxy.Transport = &http.Transport{DisableKeepAlives: true}
+
 	front := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if p.requests.Add(1); p.busy.Swap(false) {
+		p.requests.Add(1)
+		if p.busy.Swap(false) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		} else {
 			proxy.ServeHTTP(w, r)
 		}
 	}))
 	t.Cleanup(front.Close)
+
 	bundle := filepath.Join(t.TempDir(), "ca.crt")
 	require.NoError(t, os.WriteFile(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: front.Certificate().Raw}), 0o600))
 	p.env = map[string]string{"AWS_ENDPOINT_URL": front.URL, "AWS_REGION": s.region, "AWS_ACCESS_KEY_ID": keyID, "AWS_SECRET_ACCESS_KEY": secret, "AWS_CA_BUNDLE": bundle}

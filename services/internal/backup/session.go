@@ -52,6 +52,7 @@ func (s *session) exclusively(ctx context.Context, create bool, work func() erro
 	if err != nil {
 		return err
 	}
+
 	release, err := raw.Lock()
 	if errors.Is(err, errors.ErrUnsupported) {
 		s.lease = newLease(raw)
@@ -63,6 +64,7 @@ func (s *session) exclusively(ctx context.Context, create bool, work func() erro
 	if err != nil {
 		return err
 	}
+
 	if s.history, err = readHistory(ctx, s.repository); err != nil {
 		return err
 	}
@@ -109,6 +111,7 @@ func (s *session) saveDamage(ctx context.Context) (err error) {
 	default:
 		err = writeLines(ctx, s, damageFile, names...)
 	}
+
 	if err != nil {
 		return err
 	}
@@ -166,12 +169,14 @@ func (s *session) references(ctx context.Context, file string, visit func(name s
 		return err
 	}
 	defer func() { s.noteDamage(err) }()
+
 	rows, err := readLines[adminapi.Row](ctx, s.repository, file)
 	for i := range rows {
 		lists, err := listsOf(&rows[i])
 		if err != nil {
 			return err
 		}
+
 		for _, l := range lists {
 			for n := range max(l.pages, 1) {
 				if l.pages > 0 && !visit(listFile(l.owner.Manifest, n)) {

@@ -73,7 +73,8 @@ func (s Store) records(ctx context.Context, after string) (adminapi.ControlRecor
 		if !page.More && page.Restores == nil {
 			return page, err
 		}
-		if all = append(all, page.Records...); !page.More || len(page.Records) == 0 {
+		all = append(all, page.Records...)
+		if !page.More || len(page.Records) == 0 {
 			page.Records = all
 			return page, err
 		}
@@ -138,6 +139,7 @@ func (s Store) match(ctx context.Context, rows []adminapi.Row) ([]adminapi.Versi
 	for i, r := range rows {
 		heads[i] = adminapi.Row{RowName: r.RowName, Head: r.Head, Version: r.Version}
 	}
+
 	out := make([]adminapi.VersionMatch, 0, len(rows))
 	for len(out) < len(rows) {
 		some := batches(heads[len(out):], maxRowsPerRequest, rowBytes)[0]
@@ -181,7 +183,8 @@ func batches[T any](items []T, maxItems int, sizeOf func(T) int) (all [][]T) {
 		for size := 0; n < len(items) && n < maxItems && (n == 0 || size+sizeOf(items[n]) < maxBytes); n++ {
 			size += sizeOf(items[n])
 		}
-		all, items = append(all, items[:n]), items[n:]
+		all = append(all, items[:n])
+		items = items[n:]
 	}
 	return all
 }

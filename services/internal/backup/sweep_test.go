@@ -32,6 +32,7 @@ func TestSweepKeepsReferencedFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	random := rand.NewChaCha8([32]byte{1})
 	wanted := map[object.Hash]bool{}
 	var files []string
@@ -42,7 +43,8 @@ func TestSweepKeepsReferencedFiles(t *testing.T) {
 			for i := range 16 {
 				var h object.Hash
 				_, _ = random.Read(h[:]) // never fails
-				if wanted[h] = i%2 == 0; wanted[h] {
+				wanted[h] = i%2 == 0
+				if wanted[h] {
 					hashes = append(hashes, h[:]...)
 				}
 				if err := p.Write(ctx, blockFile(h), []byte("x")); err != nil {
@@ -51,15 +53,19 @@ func TestSweepKeepsReferencedFiles(t *testing.T) {
 			}
 			rows = append(rows, listed(fmt.Sprintf("%d-%d", f, o), hashes))
 		}
+
 		packed, err := packLines(rows...)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		name := nameOfRows(rows)
-		if files = append(files, name); p.Write(ctx, rowsFile(name), packed) != nil {
+		files = append(files, name)
+		if p.Write(ctx, rowsFile(name), packed) != nil {
 			t.Fatal("no file of rows")
 		}
 	}
+
 	s := newSession(p)
 	s.history = &history{backups: []*index{newIndex("", &Backup{Buckets: []Contents{{Rows: files}}})}}
 	err = cmp.Or(s.takeInventory(ctx), s.prune(ctx, nil, true))
@@ -67,6 +73,7 @@ func TestSweepKeepsReferencedFiles(t *testing.T) {
 	if err != nil || freed != 4*5*8 {
 		t.Errorf("%d files removed, want %d: %v", freed, 4*5*8, err)
 	}
+
 	for h, need := range wanted {
 		if _, err := p.Read(ctx, blockFile(h)); (err == nil) != need {
 			t.Fatalf("block %s: needed %v, %v", h, need, err)

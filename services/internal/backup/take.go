@@ -86,18 +86,21 @@ func Take(ctx context.Context, from Store, to Repository, o Options) (out Taken,
 	err = t.exclusively(ctx, o.New || o.Init, func() error { return t.run(ctx) })
 	stop()
 	if t.written != nil {
-		if out.Backup = t.written.Backup; err != nil {
+		out.Backup = t.written.Backup
+		if err != nil {
 			t.log.Record(upkeepFailed, failure(to.String(), err))
 		}
 		err = nil
 	} else if isFull(err) {
 		err = fmt.Errorf("%w; to free space, pass a shorter --keep, or delete backups with --forget NUMBER", err)
 	}
+
 	if err := from.recordBackup(ctx, statusOf(to, out.Backup, t.log.Report(), err)); err != nil {
 		t.log.Record(notRecorded, failure("the console will not show this backup", err))
 	}
 	r := t.log.Report()
-	out.Ledger, out.Progress = r, t.withFileCounts(t.progress())
+	out.Ledger = r
+	out.Progress = t.withFileCounts(t.progress())
 	out.Damaged, out.Lacking, out.Dropped, out.Freed = r.Of(fileDamaged).Count, r.Of(backupBroken).Count, r.Of(backupPruned).Count, r.Of(fileFreed).Count
 	return out, err
 }
@@ -109,7 +112,8 @@ func statusOf(to Repository, b *Backup, r ledger.Report, err error) adminv2.Back
 	}
 	status := adminv2.BackupReport{Result: adminv2.BackupComplete, Destination: to.String(), Objects: b.Objects, Bytes: b.Bytes}
 	if err := r.Err(); err != nil {
-		status.Result, status.Error = adminv2.BackupPartial, err.Error()
+		status.Result = adminv2.BackupPartial
+		status.Error = err.Error()
 	}
 	return status
 }
@@ -131,12 +135,14 @@ func (t *backupRun) run(ctx context.Context) error {
 	if err := t.takeInventory(ctx); err != nil {
 		return err
 	}
+
 	verify := t.options.Verify
 	if verify.Of > 0 {
 		if err := t.verifyShare(ctx, verify); err != nil {
 			return err
 		}
 	}
+
 	// Checking the backups reads all row files, so a series of partial verifications does it once.
 	check := verify.Of > 0 && (verify.Index == 0 || !t.matchesCheckpoint() || len(t.savedDamage) > 0 || t.unreadIndex() != nil)
 	if err = t.take(ctx, b); isFull(err) && t.prunes(b) {
@@ -145,6 +151,7 @@ func (t *backupRun) run(ctx context.Context) error {
 		}
 		err = t.take(ctx, b)
 	}
+
 	if err != nil {
 		return err
 	}
@@ -249,6 +256,7 @@ func (t *backupRun) take(ctx context.Context, b *Backup) error {
 	if err := cmp.Or(t.saveDamage(ctx), t.requireFormat(ctx, formatCurrent)); err != nil {
 		return err
 	}
+
 	// After an interrupted run or a loss of files, each row is checked against the inventory instead.
 	t.known, t.attempt = map[string]bool{}, new(ledger.Ledger)
 	if t.matchesCheckpoint() && t.options.Level == 0 {
@@ -262,12 +270,14 @@ func (t *backupRun) take(ctx context.Context, b *Backup) error {
 	if !t.mayBeEmpty && !t.options.New && !slices.ContainsFunc(b.Buckets, func(c Contents) bool { return len(c.Rows) > 0 }) {
 		return fmt.Errorf("the store is empty, but the last backup in %s is not: restore it with hangar restore %s, or pass --new to back up the empty store", t.repository, quoted(t.repository.String()))
 	}
+
 	if err := t.finishIndex(ctx, b); err != nil {
 		return err
 	}
 	if err := t.commit(ctx, b); err != nil {
 		return err
 	}
+
 	t.log.Add(t.attempt.Report()...)
 	for _, r := range b.Restoring {
 		t.log.Record(midRestore, ledger.Item{Name: "finish it, or add --abandon to accept the store as it is", Detail: restoreCommand(r)})
@@ -283,18 +293,25 @@ func (t *backupRun) finishIndex(ctx context.Context, b *Backup) error {
 	if err != nil {
 		return err
 	}
+
 	isKeyring := func(r control.Record) bool { return control.IsKeyring(r.Key) }
 	if i := slices.IndexFunc(now.Records, isKeyring); i >= 0 {
 		b.Control = append(slices.DeleteFunc(b.Control, isKeyring), now.Records[i])
 	}
+
 	b.noteRestores(now.Restores)
 	lost := t.attempt.Report().Of(rowLost)
-	b.Ended, b.Unreadable, b.Omitted = time.Now().UTC(), lost.Names(), lost.Count
-	b.Objects, b.Versions, b.Bytes = t.objects.Load(), t.versions.Load(), t.bytes.Load()
+	b.Ended = time.Now().UTC()
+	b.Unreadable = lost.Names()
+	b.Omitted = lost.Count
+	b.Objects = t.objects.Load()
+	b.Versions = t.versions.Load()
+	b.Bytes = t.bytes.Load()
 	b.Level = max(feature.Released, feature.Level(t.level.Load()))
 	if b.Versions > 0 {
 		b.Level = max(b.Level, feature.Identities)
 	}
+
 	for _, r := range b.Control {
 		b.Level = max(b.Level, r.Level())
 	}
@@ -315,6 +332,7 @@ func (t *backupRun) commit(ctx context.Context, b *Backup) error {
 	if missing > 0 {
 		return fmt.Errorf("%d files have disappeared from %s during the backup: make sure that nothing else deletes files there, and run the backup again", missing, t.repository)
 	}
+
 	for _, x := range t.backups {
 		if x.spare {
 			if err := writeLines(ctx, t.session, x.file, &t.checkpoint.Backup); err != nil {
@@ -323,6 +341,7 @@ func (t *backupRun) commit(ctx context.Context, b *Backup) error {
 			t.log.Record(fileDamaged, ledger.Item{Name: x.file, Detail: "replaced by its spare copy"})
 		}
 	}
+
 	file, err := t.indexFileFor(ctx, b)
 	if err := cmp.Or(err, t.repository.Sync(ctx)); err != nil {
 		return err
@@ -330,6 +349,7 @@ func (t *backupRun) commit(ctx context.Context, b *Backup) error {
 	if err := cmp.Or(writeLines(ctx, t.session, file, b), t.repository.Sync(ctx)); err != nil {
 		return err
 	}
+
 	t.written = newIndex(file, b)
 	t.backups = append(t.backups, t.written)
 	return nil
@@ -345,7 +365,8 @@ func (t *backupRun) upkeep(ctx context.Context, b *Backup, check bool) error {
 	} else if x := t.unreadIndex(); x != nil {
 		t.log.Record(backupUnread, failure(x.String(), fmt.Errorf("%w; run a backup with --verify", x.err)))
 	}
-	if t.files.clearNeeded(); t.prunes(b) {
+	t.files.clearNeeded()
+	if t.prunes(b) {
 		if err := t.prune(ctx, t.expired(b.Lineage, t.options.Keep, t.confirmed), false); err != nil {
 			return err
 		}

@@ -35,10 +35,12 @@ func TestObjectDeletedAtTheLastAttempt(t *testing.T) {
 		}
 	}))
 	defer server.Close()
+
 	to, err := OpenRepository(t.TempDir(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	api := &adminclient.Client{Access: adminclient.Access{Endpoint: server.URL, Token: "token"}, HTTP: server.Client()}
 	run := &backupRun{from: Store{API: api}, session: newSession(to), attempt: new(ledger.Ledger), slots: semaphore.NewWeighted(1)}
 	row, err := run.row(t.Context(), version())

@@ -33,6 +33,7 @@ func (s Share) includes(name string) bool {
 func Verify(ctx context.Context, p Repository, share Share, onProgress func(Progress)) (ledger.Report, error) {
 	s := newSession(p)
 	defer report(onProgress, func() Progress { return s.withFileCounts(Progress{}) })()
+
 	verify := func() error {
 		if err := s.takeInventory(ctx); err != nil {
 			return err
@@ -46,6 +47,7 @@ func Verify(ctx context.Context, p Repository, share Share, onProgress func(Prog
 		if s.format == 0 {
 			s.log.Record(fileRedundant, ledger.Item{Name: infoFile})
 		}
+
 		if slices.ContainsFunc(s.backups, func(x *index) bool { return x.spare }) {
 			s.log.Record(fileRedundant, ledger.Item{Name: s.checkpoint.File})
 		}
@@ -54,6 +56,7 @@ func Verify(ctx context.Context, p Repository, share Share, onProgress func(Prog
 		}
 		return nil
 	}
+
 	err := s.exclusively(ctx, false, verify)
 	if s.history == nil && isReadOnly(err) {
 		s.lease = nil
@@ -121,6 +124,7 @@ func (s *session) checkBackups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	damage := s.files.damage()
 	superseded := map[int]bool{} // the lineages that have a newer, whole backup
 	for _, x := range slices.Backward(s.backups) {
@@ -131,6 +135,7 @@ func (s *session) checkBackups(ctx context.Context) error {
 				s.files.drop(name.(string), why) // so that the next partial verification checks the backups again
 			}
 		}
+
 		switch {
 		case why == nil:
 			superseded[x.Lineage] = superseded[x.Lineage] || x.regular() && len(x.Unreadable) == 0

@@ -65,7 +65,8 @@ type Credentials struct {
 
 // Issue creates temporary credentials for g, signed with the secret of the parent access key.
 func Issue(g Grant, parentSecret string) (Credentials, error) {
-	g.Expires, g.Unique = g.Expires.UTC().Truncate(time.Second), make([]byte, 12)
+	g.Expires = g.Expires.UTC().Truncate(time.Second)
+	g.Unique = make([]byte, 12)
 	_, _ = rand.Read(g.Unique) // never fails on the platforms Go supports
 	body, err := json.Marshal(g)
 	if err != nil {
@@ -103,10 +104,12 @@ func Read(text string) (*Token, error) {
 	if !ok || mac == "" || len(text) > MaxTokenBytes {
 		return nil, invalid
 	}
+
 	plain, err := encoding.DecodeString(body)
 	if err != nil {
 		return nil, invalid
 	}
+
 	t := &Token{text: text}
 	if json.Unmarshal(plain, &t.Grant) != nil || t.Parent == "" {
 		return nil, invalid

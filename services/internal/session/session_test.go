@@ -15,6 +15,7 @@ func TestTokens(t *testing.T) {
 	if len(c.KeyID) != 20 || !strings.HasPrefix(c.KeyID, "ASIA") || len(c.Secret) != 64 {
 		t.Errorf("%+v", c)
 	}
+
 	read, err := Read(c.Token)
 	if err != nil {
 		t.Fatal(err)
@@ -25,6 +26,7 @@ func TestTokens(t *testing.T) {
 	if id, secret, ok := read.Verify("secret"); !ok || id != c.KeyID || secret != c.Secret {
 		t.Errorf("%s %s %t", id, secret, ok)
 	}
+
 	if _, _, ok := read.Verify("another"); ok {
 		t.Error("a token holds with another secret")
 	}
@@ -32,6 +34,7 @@ func TestTokens(t *testing.T) {
 	if err != nil || again.KeyID == c.KeyID {
 		t.Errorf("two sessions have one id: %v", err)
 	}
+
 	for i := range len(c.Token) {
 		changed := []byte(c.Token)
 		changed[i] ^= 1
@@ -41,6 +44,7 @@ func TestTokens(t *testing.T) {
 			}
 		}
 	}
+
 	for _, text := range []string{"", ".", "a.b", "e30.x", strings.Repeat("a", MaxTokenBytes) + ".a"} {
 		if _, err := Read(text); err == nil {
 			t.Errorf("%.20q is read", text)

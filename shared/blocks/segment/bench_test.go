@@ -41,6 +41,7 @@ func BenchmarkOpen(b *testing.B) {
 				}
 				durable[id] = fileHeader
 			}
+
 			o := Options{OpenFile: func(path string, _ bool) (File, error) { return unheld{path: path}, nil }}
 			waiting := time.Duration(0)
 			for b.Loop() {

@@ -32,11 +32,13 @@ func TestWritersShareSyncsOnAHardDisk(t *testing.T) {
 					return hardDiskFile{f}, err
 				},
 			}, nil)
+
 			block := blockapi.Block{Data: []byte("data"), PlainBytes: 4}
 			add(t, l, block) // creates the file
 			syncs.Store(0)
 			began := time.Now()
 			var wg sync.WaitGroup
+
 			for i := range writers {
 				wg.Go(func() {
 					for range rounds {

@@ -35,7 +35,8 @@ const soleRun, firstRun, longRun = 1 << 20, 4 << 20, 16 << 20
 func (l *Log) writeBehind(s *file, end int64) {
 	run := int64(soleRun)
 	if slices.ContainsFunc(l.active[:], func(f *file) bool { return f != nil && f != s && f.unsettled.Load() > 0 }) {
-		if run = longRun; s.unsettled.Load() < firstRun>>20 {
+		run = longRun
+		if s.unsettled.Load() < firstRun>>20 {
 			run = firstRun
 		}
 	}

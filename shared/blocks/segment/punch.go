@@ -30,14 +30,17 @@ func (l *Log) Give(at Location) error {
 	if from >= to {
 		return nil
 	}
+
 	s, err := l.acquire(at.Segment)
 	if err != nil {
 		return err
 	}
+
 	g, ok := s.f.(holePuncher)
 	if !ok || !l.canPunchHoles() {
 		return errors.Join(ErrSolid, s.release())
 	}
+
 	held, err := g.Give(from, to)
 	if err == nil {
 		holes := max(s.written.Load()-held, 0)

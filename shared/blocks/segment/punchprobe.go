@@ -27,6 +27,7 @@ func probeHolePunching(dir string) (works bool, err error) {
 	if !osfile.CanPunchHoles {
 		return false, nil
 	}
+
 	yes, no := 0, 0
 	for yes <= trials/2 && no <= trials/2 {
 		freed, err := punchTrial(dir)
@@ -50,6 +51,7 @@ func punchTrial(dir string) (freed bool, err error) {
 		return false, err
 	}
 	defer func() { err = errors.Join(err, f.Close(), os.Remove(f.Name())) }()
+
 	record := make([]byte, trialRecord)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(record) // never fails; random data defeats compression
 	file := &osFile{File: f}
@@ -58,10 +60,12 @@ func punchTrial(dir string) (freed bool, err error) {
 			return false, err
 		}
 	}
+
 	before, err := freeAfterSync(f, dir)
 	if err != nil {
 		return false, err
 	}
+
 	cut := int64(0)
 	for i := int64(0); i < trialRecords; i += 2 {
 		from, to := wholePages(Location{Offset: fileHeader + i*trialRecord + recordHeader, StoredBytes: trialRecord - recordHeader})

@@ -32,6 +32,7 @@ func mounted(t *testing.T, kind string) string {
 	if os.Getuid() != 0 {
 		t.Skip("it takes root to mount")
 	}
+
 	dir := t.TempDir()
 	image, at := filepath.Join(dir, "image"), filepath.Join(dir, "mounted")
 	for _, c := range [][]string{

@@ -66,10 +66,13 @@ func (l *Log) readAhead(s *file, at Location, buf []byte) error {
 	if at.StoredBytes <= prefetchFrom {
 		return s.read(at, buf)
 	}
+
 	// Behind a long queue, a fast disk is slow too. The queue is ignored during read-ahead,
 	// which keeps the waits of a hard disk short.
-	began, slow := time.Now(), time.Duration(l.reading.Add(1)+1)*seekTime
+	began := time.Now()
+	slow := time.Duration(l.reading.Add(1)+1) * seekTime
 	defer l.reading.Add(-1)
+
 	if l.prefetchesLeft.Add(-1) >= 0 && s.prefetch(at) {
 		slow = seekTime
 	}
@@ -108,6 +111,7 @@ type run struct{ start, end, consumed, requested int64 }
 func (a *readAhead) plan(from, to int64) (int64, int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	r, slot := run{start: from, end: to}, len(a.runs)-1
 	for i, old := range a.runs {
 		if old.consumed > 0 && from > old.end-reorderBytes && to < old.end+reorderBytes {
@@ -115,6 +119,7 @@ func (a *readAhead) plan(from, to int64) (int64, int64) {
 			break
 		}
 	}
+
 	frontier := r.end
 	r.start, r.end = min(r.start, from), max(r.end, to)
 	r.consumed = min(r.consumed+to-from, r.end-r.start)
@@ -125,6 +130,7 @@ func (a *readAhead) plan(from, to int64) (int64, int64) {
 	} else if from-frontier <= gapBytes {
 		from = min(from, frontier) // the read has probably overtaken the ones in between
 	}
+
 	copy(a.runs[1:slot+1], a.runs[:slot])
 	a.runs[0] = r
 	return from, to

@@ -50,6 +50,7 @@ func TestConcurrentWritersWriteLongRuns(t *testing.T) {
 			last = &coldFile{File: f}
 			return last, err
 		}}, nil)
+
 		l.opts.SegmentBytes = 1 << 30
 		block := blocktest.BlockOf(blocktest.Random(1 << 20))
 		for i := range 32 * lanes {
@@ -57,6 +58,7 @@ func TestConcurrentWritersWriteLongRuns(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if !slices.Equal(last.writebacks, runs) {
 			t.Errorf("%d lanes: runs of %v bytes, want %v", lanes, last.writebacks, runs)
 		}
@@ -77,6 +79,7 @@ func testDiskReadsPerObject(t *testing.T) {
 	for range 80 {
 		records = append(records, add(t, l, block))
 	}
+
 	for _, c := range []struct {
 		name                          string
 		blocks, stride, requests, mib int
@@ -127,6 +130,7 @@ func TestBusyFastDiskIsNotPrefetched(t *testing.T) {
 		block := blocktest.BlockOf(blocktest.Random(2 * prefetchFrom))
 		at := add(t, l, block)
 		var readers sync.WaitGroup
+
 		for range 16 {
 			time.Sleep(time.Microsecond) // fixes the order of the queue
 			readers.Go(func() {

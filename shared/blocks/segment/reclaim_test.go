@@ -68,11 +68,13 @@ func (d *disk) compact(t *testing.T, spare int64) {
 		if turns > most {
 			t.Fatalf("no end: %d segments of %d bytes, %d dead", len(d.segments), d.segmentBytes, d.dead())
 		}
+
 		at := slices.IndexFunc(d.segments, func(s Waste) bool { return s.ID == w.ID })
 		if w.Active {
 			d.segments[at].Active = false
 			continue
 		}
+
 		d.write(w.NeededBytes)
 		d.segments = slices.Delete(d.segments, at, at+1)
 		d.moved += w.NeededBytes
@@ -101,6 +103,7 @@ func TestDeletionsFreeSpaceOnAFullDisk(t *testing.T) {
 				for i := range d.segments {
 					d.segments[i].NeededBytes -= int64(dead(i) * float64(d.segments[i].TakenBytes))
 				}
+
 				was := d.dead()
 				d.compact(t, d.segmentBytes)
 				regained := was - d.dead()
@@ -110,8 +113,10 @@ func TestDeletionsFreeSpaceOnAFullDisk(t *testing.T) {
 				if regained <= 0 || float64(d.moved) > float64(regained)/minDeadShare {
 					t.Errorf("%d bytes moved for %d regained", d.moved, regained)
 				}
+
 				moved := d.moved
-				if d.compact(t, d.segmentBytes); d.moved != moved {
+				d.compact(t, d.segmentBytes)
+				if d.moved != moved {
 					t.Errorf("%d more bytes are moved although nothing was deleted", d.moved-moved)
 				}
 			})
@@ -127,6 +132,7 @@ func TestEndlessOverwritesDoNotFillTheDisk(t *testing.T) {
 		for i := range d.segments { // a fifth of the disk is free at first
 			d.segments[i].NeededBytes = d.segments[i].TakenBytes * 4 / 5
 		}
+
 		d.compact(t, d.segmentBytes)
 		var written int64
 		for d.moved = 0; written < 2*size; {
@@ -143,6 +149,7 @@ func TestEndlessOverwritesDoNotFillTheDisk(t *testing.T) {
 			written += n
 			d.compact(t, d.segmentBytes)
 		}
+
 		if d.moved > 5*written {
 			t.Errorf("%d GB: %d bytes moved for %d written", size/1e9, d.moved, written)
 		}

@@ -31,6 +31,7 @@ var errDirectoryGone = errors.New("is gone")
 func (l *Log) Guard(ctx context.Context) error {
 	tick := time.NewTicker(rescueEvery)
 	defer tick.Stop()
+
 	logged := ""
 	for {
 		select {
@@ -38,6 +39,7 @@ func (l *Log) Guard(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
+
 		err := l.Rescue()
 		if err == nil {
 			logged = ""
@@ -71,6 +73,7 @@ func (l *Log) rescueAll() error {
 	if l.opts.ReadOnly {
 		return nil
 	}
+
 	dir, err := os.Stat(l.dir)
 	if errors.Is(err, fs.ErrNotExist) && l.Bytes() > 0 {
 		if err = os.Mkdir(l.dir, 0o700); err == nil { // succeeds only if the parent directory still exists
@@ -83,13 +86,16 @@ func (l *Log) rescueAll() error {
 	if dir.ModTime().Equal(l.intactAt) {
 		return nil
 	}
+
 	l.mu.RLock()
 	files := slices.Collect(maps.Values(l.files))
 	l.mu.RUnlock()
+
 	var errs []error
 	for _, s := range files {
 		errs = append(errs, l.rescue(s))
 	}
+
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
@@ -109,14 +115,17 @@ func (l *Log) rescue(s *file) error {
 		return nil
 	}
 	defer func() { _ = s.release() }() // the file was only read
+
 	was, err := open.Stat()
 	if err != nil {
 		return fault.Wrap(fault.StorageFull, err, "%s", s.path)
 	}
+
 	is, err := os.Stat(s.path)
 	if err == nil && os.SameFile(was, is) || !l.holds(s) {
 		return nil
 	}
+
 	file, fileErr := osfile.Fstat(open)
 	dir, dirErr := osfile.Stat(l.dir)
 	if err := errors.Join(fileErr, dirErr); err != nil {
@@ -125,6 +134,7 @@ func (l *Log) rescue(s *file) error {
 	if file.Device != dir.Device {
 		return fault.New(fault.StorageFull, "%s is on another file system than before: was its disk unmounted? Mount it, and start again", l.dir)
 	}
+
 	l.opts.Log.Error("a file was removed while it was in use: restoring its content", slog.String("file", s.path))
 	if err := l.opts.SyncDir(filepath.Dir(l.dir)); err != nil { // the directory itself may be new
 		return fault.Wrap(fault.StorageFull, err, "%s was removed", s.path)
@@ -149,7 +159,8 @@ func (l *Log) holds(s *file) bool {
 func (l *Log) rotateFrom(s *file) error {
 	l.appending.Lock()
 	defer l.appending.Unlock()
-	if l.closeSideLane(s.id); l.active[0] != s {
+	l.closeSideLane(s.id)
+	if l.active[0] != s {
 		return nil
 	}
 	if err := l.end(s, s.broken()); err != nil {
@@ -169,17 +180,21 @@ func (l *Log) restoreFile(s *file) error {
 	if err := errors.Join(os.Rename(path, s.path), l.opts.SyncDir(l.dir)); err != nil {
 		return err
 	}
+
 	size, held, err := extent(s.path)
 	if err != nil {
 		return err
 	}
+
 	f, err := l.opts.OpenFile(s.path, false)
 	if err != nil {
 		return err
 	}
+
 	saved := l.newFile(s.id, s.path, f, size, held)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if l.files[s.id] != s { // the log has meanwhile removed the segment because it was empty
 		return errors.Join(saved.release(), os.Remove(s.path))
 	}
@@ -202,10 +217,12 @@ func (l *Log) copySparse(path string, from File, size int64) error {
 	if err := ignoreMissing(os.Remove(path)); err != nil { // left by a crash
 		return err
 	}
+
 	to, err := l.opts.OpenFile(path, true)
 	if err != nil {
 		return err
 	}
+
 	buf := make([]byte, 1<<20)
 	for at := int64(0); at < size && err == nil; {
 		piece := buf[:min(size-at, int64(len(buf)))]
@@ -217,6 +234,7 @@ func (l *Log) copySparse(path string, from File, size int64) error {
 		err = writePages(to, piece, at)
 		at += int64(len(piece))
 	}
+
 	if err == nil {
 		err = to.Truncate(size)
 	}
@@ -226,7 +244,8 @@ func (l *Log) copySparse(path string, from File, size int64) error {
 // writePages writes the pages of b that are not all zeros.
 func writePages(to File, b []byte, at int64) error {
 	for len(b) > 0 {
-		n, empty := 0, isZero(b[:min(pageBytes, len(b))])
+		n := 0
+		empty := isZero(b[:min(pageBytes, len(b))])
 		for n < len(b) && isZero(b[n:min(n+pageBytes, len(b))]) == empty {
 			n = min(n+pageBytes, len(b))
 		}

@@ -30,6 +30,7 @@ func TestRescue(t *testing.T) {
 			if ordered {
 				opts.ZeroAhead = 10_000
 			}
+
 			l := open(t, dir, opts, nil)
 			var places []Location
 			var blocks []blockapi.Block
@@ -39,6 +40,7 @@ func TestRescue(t *testing.T) {
 					blocks, places = append(blocks, b), append(places, add(t, l, b))
 				}
 			}
+
 			write()
 			for _, seg := range l.Segments() {
 				file := Path(dir, seg.ID)
@@ -51,6 +53,7 @@ func TestRescue(t *testing.T) {
 					}
 				}
 			}
+
 			if name != "all gone" { // without the directory, writes fail until the directory is recreated
 				write()
 			}
@@ -61,10 +64,12 @@ func TestRescue(t *testing.T) {
 			if after := l.Bytes(); after < before || after > before+2*fileHeader+pageBytes {
 				t.Errorf("%s: %d bytes became %d", name, before, after)
 			}
+
 			write()
 			for i, at := range places {
 				check(t, l, at, blocks[i].Data)
 			}
+
 			if err := l.Close(); err != nil {
 				t.Fatal(err)
 			}
@@ -82,11 +87,13 @@ func TestRescueSkipsAnUnchangedDirectory(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("needs Unix: it replaces open files and removes their directory")
 	}
+
 	dir := filepath.Join(t.TempDir(), "segments")
 	l := open(t, dir, Options{SegmentBytes: 10_000}, nil)
 	for range 5 {
 		add(t, l, blocktest.BlockOf(blocktest.Random(9000)))
 	}
+
 	if err := l.Remove(1); err != nil {
 		t.Fatal(err)
 	}
@@ -97,10 +104,12 @@ func TestRescueSkipsAnUnchangedDirectory(t *testing.T) {
 	if err := l.Rescue(); err != nil || !l.intactAt.Equal(old.Truncate(time.Nanosecond)) {
 		t.Errorf("got %v, %v; want an unchanged time of the last intact state", err, l.intactAt)
 	}
+
 	files, err := os.ReadDir(dir)
 	if err != nil || len(files) != 4 {
 		t.Error(files, err)
 	}
+
 	// Rescue returns an error if it cannot restore the files.
 	if err := os.RemoveAll(filepath.Dir(dir)); err != nil {
 		t.Fatal(err)

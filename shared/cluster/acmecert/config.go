@@ -55,6 +55,7 @@ func (c Config) Validate() error {
 	if len(names) > maxDomains {
 		return fmt.Errorf("HANGAR_TLS_DOMAIN has %d names, and the limit is %d: use a reverse proxy for more", len(names), maxDomains)
 	}
+
 	for _, name := range names {
 		switch {
 		case strings.HasPrefix(name, "*.") || strings.HasPrefix(name, "."):
@@ -65,6 +66,7 @@ func (c Config) Validate() error {
 			return fmt.Errorf("HANGAR_TLS_DOMAIN: %q is not a domain name: write it like s3.example.org, in ASCII and without scheme or port", name)
 		}
 	}
+
 	if u, err := url.Parse(c.Directory); err != nil || u.Scheme != "https" || u.Host == "" {
 		return fmt.Errorf("HANGAR_ACME_DIRECTORY: %q is not an https URL", c.Directory)
 	}

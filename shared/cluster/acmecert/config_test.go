@@ -13,6 +13,7 @@ func TestValidate(t *testing.T) {
 	if err := good.Validate(); err != nil || !slices.Equal(good.Names(), []string{"s3.example.org", "xn--bcher-kva.example"}) {
 		t.Errorf("%q: %v", good.Names(), err)
 	}
+
 	for name, want := range map[string]string{
 		"*.example.org": "wildcard", ".s3.example.org": "wildcard",
 		"192.0.2.1": "HANGAR_TLS_LOCAL", "::1": "HANGAR_TLS_LOCAL", "localhost": "HANGAR_TLS_LOCAL", "nas.local": "HANGAR_TLS_LOCAL",
@@ -23,10 +24,12 @@ func TestValidate(t *testing.T) {
 			t.Errorf("%q: %v, want %q", name, err, want)
 		}
 	}
+
 	var many []string
 	for i := range maxDomains + 1 {
 		many = append(many, fmt.Sprintf("n%d.example.org", i))
 	}
+
 	for want, c := range map[string]Config{
 		"the limit is 50":       {Domains: many, Directory: directory},
 		"HANGAR_ACME_DIRECTORY": {Domains: good.Domains, Directory: "http://127.0.0.1/dir"},

@@ -36,10 +36,12 @@ func (p *keyPair) parse(domain string) (*tls.Certificate, error) {
 	if len(p.Chain) == 0 {
 		return nil, errors.New("the certificate chain is empty")
 	}
+
 	leaf, err := x509.ParseCertificate(p.Chain[0])
 	if err != nil {
 		return nil, err
 	}
+
 	key, err := parseKey(p.Key)
 	if err != nil {
 		return nil, err

@@ -106,6 +106,7 @@ func (m *Manager) refresh(ctx context.Context, d *domain) time.Duration {
 	if err == nil {
 		m.install(d, r)
 	}
+
 	d.markLoaded()
 	if err == nil && len(m.o.Methods) > 0 && r.mayOrder(d.name, m.o.Now()) {
 		if r, err = m.attempt(ctx, d.name); err == nil {
@@ -161,10 +162,12 @@ func (r *record) renewalTime(domain string) time.Time {
 // Warnings names the domains whose certificate is missing or cannot be renewed.
 func (m *Manager) Warnings() (warnings []string) {
 	for _, d := range m.domains {
-		cert, problem := d.certificate.Load(), *d.problem.Load()
+		cert := d.certificate.Load()
+		problem := *d.problem.Load()
 		state := "there is no certificate for " + d.name + " yet"
 		if cert != nil {
-			left, whole := cert.Leaf.NotAfter.Sub(m.o.Now()), lifetime(cert.Leaf)
+			left := cert.Leaf.NotAfter.Sub(m.o.Now())
+			whole := lifetime(cert.Leaf)
 			if left > whole/3 || problem == "" && left > whole/4 {
 				continue
 			}

@@ -54,11 +54,13 @@ func newCluster(t *testing.T, intercept func(http.ResponseWriter, *http.Request)
 			c.front.serveChallenge(w, r)
 		}
 	}))
+
 	secure := httptest.NewUnstartedServer(http.NotFoundHandler())
 	c.tlsAddr = secure.Listener.Addr().String()
 	c.pebble = acmetest.Start(t, acmetest.Options{HTTPAddr: plain.Listener.Addr().String(), TLSAddr: c.tlsAddr, Lifetime: 90 * day, Intercept: intercept})
 	c.front = c.manager()
-	secure.Listener, secure.Config.ErrorLog = tls.NewListener(secure.Listener, c.front.TLSConfig(nil)), log.New(io.Discard, "", 0)
+	secure.Listener = tls.NewListener(secure.Listener, c.front.TLSConfig(nil))
+	secure.Config.ErrorLog = log.New(io.Discard, "", 0)
 	for _, s := range []*httptest.Server{plain, secure} {
 		s.Start()
 		t.Cleanup(s.Close)
@@ -173,6 +175,7 @@ func TestClientsCauseNoOrder(t *testing.T) {
 			t.Errorf("server name %q: %v", name, err)
 		}
 	}
+
 	for _, name := range []string{"stranger.hangar.test", testDomain} {
 		if _, err := c.handshake(name, "acme-tls/1"); err == nil {
 			t.Errorf("%s answers a TLS challenge that is not pending", name)
@@ -227,7 +230,8 @@ type crashingRows struct {
 }
 
 func (c *crashingRows) Update(ctx context.Context, key metaapi.RowKey, decide metaapi.Update) (metaapi.Written, error) {
-	if c.writes--; c.writes < 0 {
+	c.writes--
+	if c.writes < 0 {
 		return metaapi.Written{}, errors.New("crashed")
 	}
 	return c.Rows.Update(ctx, key, decide)

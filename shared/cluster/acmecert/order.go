@@ -84,6 +84,7 @@ func (m *Manager) attempt(ctx context.Context, domain string) (record, error) {
 	if err != nil {
 		return claimed, err
 	}
+
 	o.method = claimed.Method
 	pair, failure := o.run(ctx, claimed.Pending)
 	// The outcome is stored even if the process is stopping, because storing it releases the lease on
@@ -104,7 +105,8 @@ func (o *order) recordFailure(r *record, failure error) {
 		retryAfter, _ := acme.RateLimit(refusal) // 0 for other errors
 		pause = max(pause, min(retryAfter, longestPause))
 	}
-	r.Challenge, r.NextAttempt = nil, o.m.o.Now().Add(pause)
+	r.Challenge = nil
+	r.NextAttempt = o.m.o.Now().Add(pause)
 	r.Error = fmt.Sprintf("%.1000v (next attempt at %s)", failure.Error(), r.NextAttempt.UTC().Format(time.RFC3339))
 }
 
@@ -126,13 +128,16 @@ func (o *order) run(ctx context.Context, pending *pendingOrder) (pair *keyPair, 
 			o.m.o.Log.WarnContext(ctx, "cannot obtain a certificate", "domain", o.domain, "error", err)
 		}
 	}()
+
 	limited, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
+
 	client, err := o.m.o.httpClient()
 	if err != nil {
 		return nil, err
 	}
 	defer client.CloseIdleConnections()
+
 	if err := o.register(limited, client); err != nil {
 		return nil, fmt.Errorf("account at %s: %w", o.m.o.Directory, err)
 	}
@@ -162,10 +167,12 @@ func (o *order) register(ctx context.Context, client *http.Client) error {
 	if err != nil {
 		return err
 	}
+
 	key, err := parseKey(account.AccountKey)
 	if err != nil {
 		return err
 	}
+
 	o.client = &acme.Client{Key: key, DirectoryURL: o.m.o.Directory, HTTPClient: client, UserAgent: "hangar", RetryBackoff: retryBackoff}
 	if _, err := o.client.Register(ctx, new(acme.Account), acme.AcceptTOS); !errors.Is(err, acme.ErrAccountAlreadyExists) {
 		return err
@@ -190,6 +197,7 @@ func (o *order) resume(ctx context.Context, pending *pendingOrder) (*keyPair, er
 	if err == nil && state.Status == acme.StatusProcessing {
 		state, err = o.client.WaitOrder(ctx, pending.URL)
 	}
+
 	var chain [][]byte
 	if err == nil && state.Status == acme.StatusValid {
 		chain, err = o.client.FetchCert(ctx, state.CertURL, true)
@@ -197,6 +205,7 @@ func (o *order) resume(ctx context.Context, pending *pendingOrder) (*keyPair, er
 	if refusal, ok := errors.AsType[*acme.Error](err); ok && refusal.StatusCode < http.StatusTooManyRequests {
 		return nil, nil
 	}
+
 	fetched := record{Certificate: &keyPair{Chain: chain, Key: pending.Key}}
 	if err != nil || !o.m.o.Now().Before(fetched.renewalTime(o.domain)) {
 		return nil, err
@@ -210,11 +219,13 @@ func (o *order) issue(ctx context.Context) (*keyPair, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, url := range placed.AuthzURLs {
 		if err := o.authorize(ctx, url); err != nil {
 			return nil, err
 		}
 	}
+
 	if _, err := o.client.WaitOrder(ctx, placed.URI); err != nil {
 		return nil, err
 	}
@@ -222,14 +233,17 @@ func (o *order) issue(ctx context.Context) (*keyPair, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	signer, err := parseKey(key)
 	if err != nil {
 		return nil, err
 	}
+
 	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{DNSNames: []string{o.domain}}, signer)
 	if err != nil {
 		return nil, err
 	}
+
 	// The private key is stored durably before the certificate is issued: see order.resume.
 	if _, err := o.update(ctx, func(r *record) { r.Challenge, r.Pending = nil, &pendingOrder{URL: placed.URI, Key: key} }); err != nil {
 		return nil, err
@@ -250,10 +264,12 @@ func (o *order) authorize(ctx context.Context, url string) error {
 	if err != nil || authz.Status == acme.StatusValid {
 		return err
 	}
+
 	i := slices.IndexFunc(authz.Challenges, func(c *acme.Challenge) bool { return c.Type == o.method })
 	if i < 0 {
 		return fmt.Errorf("the ACME server does not offer the challenge %s", o.method)
 	}
+
 	response, err := o.response(authz.Challenges[i].Token)
 	if err != nil {
 		return err
@@ -264,6 +280,7 @@ func (o *order) authorize(ctx context.Context, url string) error {
 	if _, err := o.client.Accept(ctx, authz.Challenges[i]); err != nil {
 		return err
 	}
+
 	if _, err := o.client.WaitAuthorization(ctx, url); err != nil {
 		return fmt.Errorf("%s: %w", methodAdvice[o.method], err)
 	}

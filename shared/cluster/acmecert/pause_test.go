@@ -7,7 +7,8 @@ import "testing"
 func TestEndlessFailuresDoNotPauseTheName(t *testing.T) {
 	budget := 1152.0
 	for r := (record{Attempts: 1}); r.Attempts < 10000; r.Attempts++ {
-		if budget--; budget < 0 {
+		budget--
+		if budget < 0 {
 			t.Fatalf("the name is paused after %d attempts", r.Attempts)
 		}
 		budget += r.failurePause().Hours() / 24

@@ -56,6 +56,7 @@ func (m *Manager) TLSConfig(fallback *tls.Config) *tls.Config {
 					return cert, nil
 				}
 			}
+
 			if fallback == nil {
 				return nil, fmt.Errorf("there is no certificate for %s yet", d.name)
 			}
@@ -70,6 +71,7 @@ func (m *Manager) challengeConfig(hello *tls.ClientHelloInfo) (*tls.Config, erro
 	if !slices.Equal(hello.SupportedProtos, protocols) {
 		return nil, nil
 	}
+
 	c, err := m.challenge(hello.Context(), hello.ServerName)
 	if err != nil {
 		return nil, err
@@ -77,6 +79,7 @@ func (m *Manager) challengeConfig(hello *tls.ClientHelloInfo) (*tls.Config, erro
 	if c == nil || c.Certificate == nil {
 		return nil, errors.New("no tls-alpn-01 challenge is pending")
 	}
+
 	cert, err := c.Certificate.parse(hello.ServerName)
 	if err != nil {
 		return nil, err
@@ -88,12 +91,15 @@ func (m *Manager) challengeConfig(hello *tls.ClientHelloInfo) (*tls.Config, erro
 // this lookup, so only one metadata read per domain runs at a time. All callers that arrived before
 // a read began share the result of that read.
 func (m *Manager) challenge(ctx context.Context, name string) (*challenge, error) {
-	d, arrived := m.find(name), time.Now()
+	d := m.find(name)
+	arrived := time.Now()
 	if d == nil {
 		return nil, nil
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.challengeRead.After(arrived) {
 		return d.challenge, nil
 	}

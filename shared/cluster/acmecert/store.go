@@ -103,6 +103,7 @@ func (m *Manager) encode(domain string, r record) (*metaapi.Value, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	ring := m.o.Keys()
 	if ring.Seals() {
 		id := ring.Stored().Secrets
@@ -126,7 +127,9 @@ func (m *Manager) decode(domain string, v *metaapi.Value) (r record, err error) 
 	if v == nil {
 		return r, nil
 	}
-	ring, body := m.o.Keys(), v.Body
+
+	ring := m.o.Keys()
+	body := v.Body
 	var h head
 	err = json.Unmarshal(v.Head, &h)
 	switch {
@@ -138,6 +141,7 @@ func (m *Manager) decode(domain string, v *metaapi.Value) (r record, err error) 
 			return r, nil
 		}
 	}
+
 	if err == nil {
 		err = json.Unmarshal(body, &r)
 	}

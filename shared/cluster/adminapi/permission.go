@@ -80,6 +80,7 @@ func ScopeOf(k *catalog.Key, command string, facts func(key string) []string) Sc
 	if !known {
 		p = anyOf("Unknown")
 	}
+
 	scope := NoScope
 	for _, action := range p.actions {
 		switch k.JudgeAdmin("admin:"+action, facts) {

@@ -72,18 +72,21 @@ func (c sealedCaller) Call(ctx context.Context, t rpc.Target, m rpc.Message) (an
 	if !ring.Stored().Authenticated {
 		return c.Caller.Call(ctx, t, m)
 	}
+
 	stamp := make([]byte, nonceBytes)
 	_, _ = rand.Read(stamp) // never fails
 	stamp = binary.BigEndian.AppendUint64(stamp, uint64(time.Now().Unix()))
 	if m, err = sealMessage(ring, stamp, m, "request "+t.Subject); err != nil {
 		return answer, err
 	}
+
 	for range keylessTries {
 		if answer, err = c.Caller.Call(ctx, t, m); !lacksRootKey(err) {
 			break
 		}
 		err = fault.New(fault.Unavailable, keyless) // the client may retry
 	}
+
 	if err != nil {
 		return answer, err
 	}
@@ -124,7 +127,8 @@ type sealedServer struct {
 
 func (s *sealedServer) HandleQueue(subject string, h rpc.Handler) (stop func(), err error) {
 	return s.Server.HandleQueue(subject, func(ctx context.Context, m rpc.Message) (rpc.Message, error) {
-		ring, sealed := s.keys(), string(m.Head) == sealedHead
+		ring := s.keys()
+		sealed := string(m.Head) == sealedHead
 		switch {
 		case !sealed && !ring.Stored().Authenticated:
 			return h(ctx, m)
@@ -136,6 +140,7 @@ func (s *sealedServer) HandleQueue(subject string, h rpc.Handler) (stop func(), 
 			}
 			return rpc.Message{}, fault.New(fault.NoRootKey, keyless)
 		}
+
 		stamp, request, err := openMessage(ring, stampBytes, m, "request "+subject)
 		if err == nil {
 			err = s.checkReplay(stamp)
@@ -143,6 +148,7 @@ func (s *sealedServer) HandleQueue(subject string, h rpc.Handler) (stop func(), 
 		if err != nil {
 			return rpc.Message{}, fault.Wrap(fault.Unavailable, err, "the request of a gateway is refused")
 		}
+
 		answer, err := h(ctx, request)
 		if err != nil {
 			return answer, err
@@ -153,12 +159,15 @@ func (s *sealedServer) HandleQueue(subject string, h rpc.Handler) (stop func(), 
 
 // checkReplay refuses a request that is too old or was already served.
 func (s *sealedServer) checkReplay(stamp []byte) error {
-	now, sent := time.Now(), time.Unix(int64(binary.BigEndian.Uint64(stamp[nonceBytes:])), 0)
+	now := time.Now()
+	sent := time.Unix(int64(binary.BigEndian.Uint64(stamp[nonceBytes:])), 0)
 	if now.Sub(sent).Abs() > maxAge {
 		return fault.New(fault.Denied, "it is old, or the clocks of gateway and admin process differ by more than %s", maxAge)
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if now.Sub(s.pruned) > time.Minute {
 		maps.DeleteFunc(s.seen, func(_ string, sent time.Time) bool { return now.Sub(sent) > maxAge })
 		s.pruned = now

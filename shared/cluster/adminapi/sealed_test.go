@@ -63,6 +63,7 @@ func TestAdminWithoutRootKey(t *testing.T) {
 		if !fault.Is(err, fault.Unavailable) || len(link.seen) != 2*keylessTries {
 			t.Errorf("level %d, no process has the key: %v after %d messages", level, err, len(link.seen))
 		}
+
 		// Gateways of release 1.0 match this text.
 		if _, err = link.Call(t.Context(), to, link.seen[0]); !fault.Is(err, want) || !strings.HasSuffix(err.Error(), "this admin process has no root key") {
 			t.Errorf("level %d: the refusal is %v, want the kind %v", level, err, want)
@@ -85,16 +86,19 @@ func TestEncryptedRequests(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	request := rpc.Message{Head: []byte("a password")}
 	answer, err := SealedCaller(link, with).Call(t.Context(), to, request)
 	if err != nil || string(answer.Head) != "ok" || !bytes.Equal(answer.Payload, request.Head) {
 		t.Fatalf("got %+v, %v; want ok, with the request's head as payload", answer, err)
 	}
+
 	for _, m := range link.seen {
 		if bytes.Contains(append(m.Head, m.Payload...), request.Head) {
 			t.Error("the secret is on the wire")
 		}
 	}
+
 	sealed, sealedAnswer := link.seen[2], link.seen[3]
 	for name, m := range map[string]rpc.Message{"plain": request, "replayed": sealed, "reflected": sealedAnswer, "cut": {Head: sealed.Head, Payload: sealed.Payload[:9]}} {
 		for range link.handlers {

@@ -64,14 +64,17 @@ func TestSettingsBetweenVersions(t *testing.T) {
 		if err := NewClient(&s).Set(t.Context(), "k", object.NewBucketID(), c.change); err != nil {
 			t.Fatal(err)
 		}
+
 		var old released
 		if err := json.Unmarshal(s.body, &old); (err == nil) != c.understood || s.op != rpc.AnySubject(service, c.op) {
 			t.Errorf("%+v is sent as %s %s, which released versions read as %+v, %v", c.change, s.op, s.body, old, err)
 		}
+
 		var q setRequest
 		if err := json.Unmarshal(s.body, &q); err != nil {
 			t.Fatal(err)
 		}
+
 		var h recordingBuckets
 		named := map[string]string{opSet: "cors", opLifecycle: "lifecycle"}[c.op]
 		if _, err := q.serve(t.Context(), &h, named); err != nil || len(h.settings) != 1 || h.settings[0].Name != c.change.Name || string(h.settings[0].Value) != string(c.change.Value) && string(h.settings[0].Value) != "null" {

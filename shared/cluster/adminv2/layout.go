@@ -36,6 +36,7 @@ func (z *ZoneRedundancy) UnmarshalJSON(b []byte) error {
 		*z = 0
 		return nil
 	}
+
 	var least struct {
 		AtLeast *int `json:"atLeast"`
 	}

@@ -33,7 +33,10 @@ type PlannedNode struct {
 // Cluster converts the request to the planner's input.
 func (p *PlannedCluster) Cluster() plan.Cluster {
 	c := plan.Cluster{Copies: p.Copies, Witness: p.Witness, Disks: p.Disks}
-	c.Bandwidth, c.Objects, c.ObjectBytes, c.DiskFailures = int64(p.Mbit*1e6/8), p.Objects, p.ObjectBytes, p.DiskFailures
+	c.Bandwidth = int64(p.Mbit * 1e6 / 8)
+	c.Objects = p.Objects
+	c.ObjectBytes = p.ObjectBytes
+	c.DiskFailures = p.DiskFailures
 	c.Attention = time.Duration(p.AttentionDays * 24 * float64(time.Hour))
 	if p.Partitions > 1 {
 		c.PartitionBits = uint8(bits.Len(uint(p.Partitions)) - 1)

@@ -100,11 +100,13 @@ func (r Rate) validate() error {
 	for _, h := range r.Hours {
 		all = append(all, h.BitsPerSecond)
 	}
+
 	for _, n := range all {
 		if n != nil && *n != 0 && *n < minRate {
 			return fault.New(fault.Invalid, "a limit of %d bit/s is too low: want 0 or at least %d", *n, minRate)
 		}
 	}
+
 	opens := false
 	for c := range Clock(day) {
 		within := 0
@@ -119,6 +121,7 @@ func (r Rate) validate() error {
 		n := r.at(c)
 		opens = opens || n == nil || *n > 0
 	}
+
 	if !opens {
 		return fault.New(fault.Invalid, "with a limit of 0 all day, lost replicas would never be repaired")
 	}

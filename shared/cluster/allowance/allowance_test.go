@@ -15,6 +15,7 @@ func TestRateFollowsTheLocalTimeOfDay(t *testing.T) {
 	if err := l.Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	for at, want := range map[string]int64{ // UTC is one hour behind Berlin in winter, and two in summer
 		"2027-01-15T12:00:00Z": 5e6, "2027-01-15T00:00:00Z": 40e6, "2027-01-15T05:00:00Z": 5e6, "2027-07-15T04:00:00Z": 5e6, "2027-07-15T03:59:00Z": 40e6,
 		"2027-01-15T21:30:00Z": 0, "2027-01-15T23:59:00Z": 0,
@@ -28,6 +29,7 @@ func TestRateFollowsTheLocalTimeOfDay(t *testing.T) {
 			t.Errorf("%s: %v, want %d", at, got, want)
 		}
 	}
+
 	retryAt, err := json.Marshal(l)
 	if err != nil || !strings.Contains(string(retryAt), `{"from":"01:00","to":"06:00","bitsPerSecond":40000000}`) || strings.Contains(string(retryAt), "receive") {
 		t.Errorf("got %s, %v; want the night's limit, and none for receiving", retryAt, err)

@@ -56,6 +56,7 @@ func (c caller) chargeRequest(ctx context.Context, nodes []object.NodeID, messag
 	if isClientWork(ctx) {
 		return nil, message, nil
 	}
+
 	all := m.o.Map()
 	for _, n := range nodes {
 		to, back := len(all.directions(m.o.Self, n)) > 0, len(all.directions(n, m.o.Self)) > 0

@@ -19,6 +19,7 @@ func Left(d time.Duration, pace float64, now time.Time, lines []Line) time.Durat
 	if !slices.ContainsFunc(lines, func(l Line) bool { return len(l.Send.Hours)+len(l.Receive.Hours) > 0 }) {
 		return d
 	}
+
 	done := time.Duration(0) // the completed work, expressed as time at the current rate
 	for after := time.Duration(0); after < leftHorizon; after += leftStep {
 		part := time.Duration(float64(leftStep) * share(pace, now, now.Add(after), lines))
@@ -51,6 +52,7 @@ func share(pace float64, now, then time.Time, lines []Line) float64 {
 			}
 		}
 	}
+
 	if least < 0 {
 		return 1
 	}

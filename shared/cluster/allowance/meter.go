@@ -69,6 +69,7 @@ func (m *Map) directions(from, to object.NodeID) (limits []direction) {
 	if m == nil || len(m.Lines) == 0 {
 		return nil
 	}
+
 	a, b := m.Zones[from], m.Zones[to]
 	if a == b || a == "" || b == "" {
 		return nil
@@ -129,9 +130,11 @@ func (m *Meter) try(from, to object.NodeID, bytes int64) (wait time.Duration, en
 	if len(limits) == 0 {
 		return 0, func() {}
 	}
+
 	m.subscribe()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	now := m.o.Now()
 	var booked []*account
 	for _, s := range limits {
@@ -140,6 +143,7 @@ func (m *Meter) try(from, to object.NodeID, bytes int64) (wait time.Duration, en
 			booked = append(booked, a)
 		}
 	}
+
 	if wait > 0 {
 		return wait, nil
 	}
@@ -147,6 +151,7 @@ func (m *Meter) try(from, to object.NodeID, bytes int64) (wait time.Duration, en
 	for _, a := range booked {
 		a.booked += size
 	}
+
 	return 0, func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -192,6 +197,7 @@ func (m *Meter) soonest(nodes []object.NodeID) (soonest object.NodeID) {
 	at := m.o.Map()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	now := m.o.Now()
 	least := time.Duration(-1)
 	for _, n := range nodes {
@@ -215,6 +221,7 @@ func (m *Meter) charge(at *Map, from, to object.NodeID, bytes int64) {
 	if len(limits) == 0 {
 		return
 	}
+
 	size := wireSize(bytes)
 	m.mu.Lock()
 	now := m.o.Now()
@@ -224,6 +231,7 @@ func (m *Meter) charge(at *Map, from, to object.NodeID, bytes int64) {
 			m.sharing.add(s.name, size)
 		}
 	}
+
 	report := m.sharing.due(now)
 	m.mu.Unlock()
 	if report != nil {

@@ -61,7 +61,9 @@ func bits(n int64) *int64 { return &n }
 // and location of workers.
 func TestRates(t *testing.T) {
 	const limit = 2 << 20 // bytes per second
-	attic, cellar, barn := object.NewNodeID(), object.NewNodeID(), object.NewNodeID()
+	attic := object.NewNodeID()
+	cellar := object.NewNodeID()
+	barn := object.NewNodeID()
 	for name, c := range map[string]struct {
 		workers int // in each of two zones, which fetch from the third
 		kib     int // the size of each response
@@ -87,10 +89,12 @@ func TestRates(t *testing.T) {
 				passed := int64(0)
 				ctx, cancel := context.WithTimeout(t.Context(), c.lasts)
 				defer cancel()
+
 				var working sync.WaitGroup
 				for i, self := range []object.NodeID{cellar, barn} {
 					m := New(Options{Self: self, Map: func() *Map { return at }, Caller: between, Server: between})
 					defer m.Close()
+
 					for range c.workers {
 						working.Go(func() {
 							if i > 0 {
@@ -134,6 +138,7 @@ func TestUnthrottledTransfers(t *testing.T) {
 		between := &network{}
 		m := New(Options{Self: a, Map: func() *Map { return at }, Caller: between, Server: between})
 		defer m.Close()
+
 		m.charge(at, far, a, 1<<20)
 		took := func(ctx context.Context, nodes ...object.NodeID) time.Duration {
 			began := time.Now()
@@ -144,6 +149,7 @@ func TestUnthrottledTransfers(t *testing.T) {
 			end()
 			return time.Since(began)
 		}
+
 		if d := took(t.Context(), b); d > 0 {
 			t.Errorf("within the zone: %v", d)
 		}
@@ -156,6 +162,7 @@ func TestUnthrottledTransfers(t *testing.T) {
 		if d := took(t.Context(), far); d < 2*time.Minute || d > 3*time.Minute { // 1 MiB at 8 kB/s
 			t.Errorf("over the line: %v", d)
 		}
+
 		if d := m.Await(t.Context(), b); d != nil {
 			t.Error(d)
 		}

@@ -90,12 +90,15 @@ func (m *Meter) handleReport(_ context.Context, message rpc.Message) (none rpc.M
 	if err := json.Unmarshal(message.Head, &r); err != nil {
 		return none, err
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	from := process{r.Node, r.Start}
 	if from == (process{m.o.Self, m.sharing.start}) {
 		return none, nil
 	}
+
 	known := m.sharing.peerTotals[from]
 	if known == nil {
 		if len(m.sharing.peerTotals) >= maxProcesses {
@@ -104,6 +107,7 @@ func (m *Meter) handleReport(_ context.Context, message rpc.Message) (none rpc.M
 		known = make(map[string]int64)
 		m.sharing.peerTotals[from] = known
 	}
+
 	for name, total := range r.Total {
 		before, heard := known[name]
 		if !heard {
@@ -122,12 +126,15 @@ func (m *Meter) handleReport(_ context.Context, message rpc.Message) (none rpc.M
 func (m *Meter) subscribe() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	now := m.o.Now()
 	if m.sharing.stop != nil || m.sharing.closed || now.Before(m.sharing.retryAt) {
 		return
 	}
+
 	m.sharing.retryAt = now.Add(subscribeRetry)
 	m.mu.Unlock()
+
 	stop, err := m.o.Server.Handle(Subject, m.handleReport)
 	m.mu.Lock()
 	if err != nil {

@@ -26,6 +26,7 @@ func (l *Limits) UnmarshalText(text []byte) error {
 		if len(words) == 1 {
 			return fmt.Errorf("limit %q: want a zone and a rate, such as attic 5Mbit", words[0])
 		}
+
 		rate, err := ParseRate(words[1], words[2:])
 		if err != nil {
 			return err
@@ -33,6 +34,7 @@ func (l *Limits) UnmarshalText(text []byte) error {
 		if _, twice := all[words[0]]; twice {
 			return fmt.Errorf("zone %s has two limits", words[0])
 		}
+
 		line := Line{Send: rate, Receive: rate}
 		if len(rate.Hours) > 0 {
 			line.TimeZone = LocalZone()
@@ -52,12 +54,14 @@ func ParseRate(rate string, hours []string) (r Rate, err error) {
 	if r.BitsPerSecond, err = parseBits(rate); err != nil {
 		return r, err
 	}
+
 	for _, text := range hours {
 		span, rate, given := strings.Cut(text, "=")
 		from, to, ends := strings.Cut(span, "-")
 		if !given || !ends {
 			return r, fmt.Errorf("hours %q: want a value such as 01-06=40Mbit", text)
 		}
+
 		var h Hours
 		if err := h.From.UnmarshalText([]byte(from)); err != nil {
 			return r, err

@@ -15,6 +15,7 @@ func TestParseLimits(t *testing.T) {
 		"office": {Send: Rate{BitsPerSecond: &fifty}, Receive: Rate{BitsPerSecond: &fifty}},
 		"barn":   {},
 	}
+
 	var got Limits
 	if err := got.UnmarshalText([]byte(" attic 5Mbit 01-06=40Mbit; office 50Mbit/s ;barn off;")); err != nil {
 		t.Fatal(err)
@@ -22,6 +23,7 @@ func TestParseLimits(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
+
 	for _, wrong := range []string{"attic", "attic 5", "attic 5Mbit 01=4Mbit", "attic 5Mbit; attic 6Mbit", "attic 0", "attic 5Mbit 01-06=1Mbit 02-03=1Mbit"} {
 		if err := got.UnmarshalText([]byte(wrong)); err == nil {
 			t.Errorf("%q is taken", wrong)

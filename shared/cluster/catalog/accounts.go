@@ -85,10 +85,13 @@ func (k *Key) Disable(disabled bool, now time.Time) { k.setState(disabled, k.Exp
 func (k *Key) setState(disabled bool, expires *time.Time, now time.Time) {
 	if disabled {
 		a := k.account()
-		a.Disabled, a.Until, k.Expiration = true, expires, new(now.UTC())
+		a.Disabled = true
+		a.Until = expires
+		k.Expiration = new(now.UTC())
 		return
 	}
-	if k.Expiration = expires; k.Disabled() {
+	k.Expiration = expires
+	if k.Disabled() {
 		a := k.account()
 		a.Disabled, a.Until = false, nil
 	}

@@ -16,12 +16,14 @@ func TestDisabledAndExpiredAreSeparate(t *testing.T) {
 	if changed.Expiration.After(now) {
 		t.Error("earlier versions would let the disabled key in")
 	}
+
 	// Earlier versions overwrote the expiration of a disabled key.
 	for _, k := range []Key{changed, {Expiration: &end, Account: &Account{Disabled: true}}} {
 		if !k.Expired(now) || !k.Expires(now).Equal(end) {
 			t.Errorf("disabled: expired %t, expires %v", k.Expired(now), k.Expires(now))
 		}
-		if k.Disable(false, now); k.Expired(now) || !k.Expired(end) {
+		k.Disable(false, now)
+		if k.Expired(now) || !k.Expired(end) {
 			t.Errorf("enabled: expires %v", k.Expiration)
 		}
 	}

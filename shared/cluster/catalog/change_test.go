@@ -23,6 +23,7 @@ func TestHistory(t *testing.T) {
 			t.Errorf("version %d again: %v", l.Version, err)
 		}
 	}
+
 	note(Layout{Version: 1}, LayoutCurrent)
 	note(Layout{Version: 2, Change: &Change{}}, LayoutHistorical, LayoutChanging)
 	note(Layout{Version: 2}, LayoutHistorical, LayoutCurrent)
@@ -34,6 +35,7 @@ func TestHistory(t *testing.T) {
 	for v := range uint64(20) {
 		_ = h.Note(&Layout{Version: 6 + v}, time.Now())
 	}
+
 	if len(h.Layouts) != maxHistory || h.Layouts[maxHistory-1].Version != 25 {
 		t.Errorf("%d layouts remembered", len(h.Layouts))
 	}
@@ -41,6 +43,7 @@ func TestHistory(t *testing.T) {
 	if len(h.Layouts) != 10 {
 		t.Errorf("%d layouts within the bound of roles", len(h.Layouts))
 	}
+
 	_ = h.Note(&Layout{Version: 27, Roles: make([]Role, 1)}, time.Now())
 	if len(h.Layouts) != 1 {
 		t.Errorf("%d layouts beyond the bound of roles", len(h.Layouts))
@@ -54,6 +57,7 @@ func TestTheLeaseMovesOnWhenItsHolderFallsSilent(t *testing.T) {
 	if held == nil || held.Holder != "a" {
 		t.Fatalf("a free lease: %+v", held)
 	}
+
 	// The clocks of the candidates a and b differ greatly, so b must measure the lease expiry on its
 	// own clock.
 	expiry := int(LeaseExpiry / time.Second)
@@ -66,11 +70,13 @@ func TestTheLeaseMovesOnWhenItsHolderFallsSilent(t *testing.T) {
 		{9000 + expiry, 6, false}, // renewed
 		{9000 + 2*expiry - 1, 6, false}, {9000 + 2*expiry, 6, true},
 	}
+
 	for _, s := range steps {
 		if got := b.Consider(at(s.at), held, s.rev); (got != nil) != s.want {
 			t.Errorf("after %d s at revision %d: %+v", s.at, s.rev, got)
 		}
 	}
+
 	if got := a.Consider(at(1), held, 6); got == nil || got.Beat != held.Beat+1 {
 		t.Errorf("renewal: %+v", got)
 	}

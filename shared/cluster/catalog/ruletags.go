@@ -35,10 +35,12 @@ func (b *Bucket) SealRuleTags(ring *sealkey.Ring) (changed bool) {
 	for _, rule := range b.Lifecycle {
 		for _, t := range rule.Tags {
 			if !asked[t] {
-				asked[t], tags = true, append(tags, t)
+				asked[t] = true
+				tags = append(tags, t)
 			}
 		}
 	}
+
 	all := slices.DeleteFunc(slices.Clone(b.RuleTags), func(t RuleTag) bool { return !asked[t.Tag] })
 	changed = len(all) < len(b.RuleTags)
 	for _, e := range ring.Stored().Keys {
@@ -48,7 +50,8 @@ func (b *Bucket) SealRuleTags(ring *sealkey.Ring) (changed bool) {
 		for _, t := range tags {
 			sealed, err := ring.SealTag(e.ID, b.ID, t.Key, t.Value)
 			if err == nil && !slices.ContainsFunc(all, func(have RuleTag) bool { return bytes.Equal(have.Sealed, sealed) }) {
-				all, changed = append(all, RuleTag{t, sealed}), true
+				all = append(all, RuleTag{t, sealed})
+				changed = true
 			}
 		}
 	}

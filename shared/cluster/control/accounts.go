@@ -70,7 +70,8 @@ func (s *Store) SetPolicy(ctx context.Context, name string, text json.RawMessage
 		return 0, err
 	}
 	return upsert(ctx, s, prefixPol+escapeName(name), func(p *catalog.NamedPolicy) error {
-		if p.Text = text; p.Created.IsZero() {
+		p.Text = text
+		if p.Created.IsZero() {
 			p.Created = now.UTC()
 		}
 		p.Updated = now.UTC()

@@ -31,6 +31,7 @@ func (s *Store) NoteAges(ctx context.Context, heard map[object.NodeID]nodeapi.Ag
 				next[id] = was
 			}
 		}
+
 		if !raised {
 			return catalog.ErrUnchanged
 		}

@@ -16,6 +16,7 @@ func (s *Store) SetLine(ctx context.Context, zone string, l allowance.Line) (cat
 	if err := l.Validate(); err != nil {
 		return 0, err
 	}
+
 	return upsert(ctx, s, keyLines, func(all *catalog.Lines) error {
 		if l.IsZero() {
 			if _, limited := all.Zones[zone]; !limited {

@@ -41,18 +41,22 @@ func compress(b, value []byte) (_ []byte, short bool) {
 	if slices.ContainsFunc(value, func(c byte) bool { return c < ' ' }) {
 		return append(b, value...), false
 	}
+
 	s := phraseReplacer.Replace(string(value))
 	for i := 0; i < len(s); {
 		n := 0
 		for i+n < len(s) && n < 2*maxHexRun && isHex(s[i+n]) {
 			n++
 		}
-		if n /= 2; n < minHexRun {
+
+		n /= 2
+		if n < minHexRun {
 			n = max(n*2, 1)
 			b = append(b, s[i:i+n]...)
 			i += n
 			continue
 		}
+
 		b = append(b, hexRun, byte(n))
 		b, _ = hex.AppendDecode(b, []byte(s[i:i+2*n])) // the input was checked with isHex
 		i += 2 * n

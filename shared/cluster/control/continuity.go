@@ -39,6 +39,7 @@ func (s *state) continues(known *state) error {
 	if err := s.cluster.Level.Outgrown(); err != nil {
 		return fault.New(fault.NotImplemented, "%s", err)
 	}
+
 	switch was, now := known.cluster.ID, s.cluster.ID; {
 	case now == "":
 		return fault.New(fault.NotFound, "NATS has lost the control state of cluster %s", was)
@@ -47,6 +48,7 @@ func (s *state) continues(known *state) error {
 	case s.revision < known.revision:
 		return fault.New(fault.Conflict, "NATS holds an old copy of the control state: revision %d, but %d is known", s.revision, known.revision)
 	}
+
 	restored := true // the stream was restored if all its records are newer than the given state
 	for now := range under(s.records, "") {
 		if restored = now.rev() > known.revision; !restored {
@@ -67,6 +69,7 @@ func (s *state) continues(known *state) error {
 func (s *state) differing(known *state) (wrong int) {
 	next, stop := iter.Pull(under(known.records, ""))
 	defer stop()
+
 	was, more := next()
 	missing := func() { // a missing record may have been deleted since, if delete markers were removed
 		if !was.is(isMarker) && s.markers.Gone <= known.revision {
@@ -74,10 +77,12 @@ func (s *state) differing(known *state) (wrong int) {
 		}
 		was, more = next()
 	}
+
 	for now := range under(s.records, "") {
 		for more && was.key() < now.key() {
 			missing()
 		}
+
 		before := packedRecord("")
 		if more && was.key() == now.key() {
 			before = was
@@ -86,11 +91,14 @@ func (s *state) differing(known *state) (wrong int) {
 		if before == now || now.rev() > known.revision {
 			continue
 		}
-		lived, lives := before != "" && !before.is(isMarker), !now.is(isMarker)
+
+		lived := before != "" && !before.is(isMarker)
+		lives := !now.is(isMarker)
 		if lived != lives || lives && !equalJSON(before.value(), now.value()) {
 			wrong++
 		}
 	}
+
 	for more {
 		missing()
 	}
@@ -140,7 +148,8 @@ func (m *Mirror) accept(ctx context.Context, s *state) bool {
 // process has never seen a cluster.
 func (m *Mirror) distrust(ctx context.Context, why error) {
 	m.mu.Lock()
-	shown, known := cmp.Or(m.state, m.known), m.known
+	shown := cmp.Or(m.state, m.known)
+	known := m.known
 	m.mu.Unlock()
 	if shown == nil || shown.cluster.ID == "" {
 		return

@@ -146,6 +146,7 @@ func TestOutdatedStreamIsDetectedDespiteAHigherRevision(t *testing.T) {
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), gone.ID); err != nil {
 		t.Fatal(err)
 	}
+
 	b.sync(s, m)
 	b.swap(func(dir string) {
 		copyTree(t, backup, dir)
@@ -158,6 +159,7 @@ func TestOutdatedStreamIsDetectedDespiteAHigherRevision(t *testing.T) {
 			}
 		}
 	})
+
 	doubted(t, m, fault.Corrupt)
 	if m.View().Key(gone.ID) != nil {
 		t.Error("a deleted key lives again")
@@ -189,10 +191,12 @@ func TestALostStreamIsNotForgotten(t *testing.T) {
 	if _, _, err := other.CreateCluster(ctx(t), catalog.Cluster{ID: "two", Region: "r", ReplicationFactor: 1, PartitionBits: 1}); err != nil {
 		t.Fatal(err)
 	}
+
 	doubted(t, m, fault.Invalid)
 	if m.View().Key(kept.ID) == nil || m.View().Cluster.ID != "one" {
 		t.Errorf("it shows cluster %s", m.View().Cluster.ID)
 	}
+
 	c, err := ReadCopy(file)
 	for fault.Is(err, fault.NotFound) && patience.SleepAbout(ctx(t), resyncPause) == nil { // the export is written once a second
 		c, err = ReadCopy(file)
@@ -216,6 +220,7 @@ func TestRecover(t *testing.T) {
 	if err := m.Export(file); err != nil {
 		t.Fatal(err)
 	}
+
 	c := require.Value(ReadCopy(file))(t)
 	if why, err := s.Recover(ctx(t), c); why != nil || err != nil {
 		t.Fatalf("nothing is wrong: %v, %v", why, err)
@@ -223,6 +228,7 @@ func TestRecover(t *testing.T) {
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), gone.ID); err != nil {
 		t.Fatal(err)
 	}
+
 	since, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "since"})
 	if err != nil {
 		t.Fatal(err)
@@ -233,10 +239,12 @@ func TestRecover(t *testing.T) {
 	if why, err := s.Recover(ctx(t), c); !fault.Is(why, fault.Corrupt) || err != nil {
 		t.Fatalf("a missing record: %v, %v", why, err)
 	}
+
 	v := b.sync(s, b.mirror(MirrorOptions{}))
 	if v.Key(kept.ID) == nil || v.Key(since.ID) == nil || v.Key(gone.ID) != nil {
 		t.Errorf("after the recovery: %v", v.Keys())
 	}
+
 	fresh := startBroker(t)
 	if why, err := fresh.store().Recover(ctx(t), c); !fault.Is(why, fault.NotFound) || err != nil {
 		t.Fatalf("an empty stream: %v, %v", why, err)
@@ -244,6 +252,7 @@ func TestRecover(t *testing.T) {
 	if v := fresh.sync(fresh.store(), fresh.mirror(MirrorOptions{})); v.Cluster.ID != "one" || len(v.Keys()) != 2 {
 		t.Errorf("after the recovery: %+v", v.Cluster)
 	}
+
 	c.state.cluster.ID = "two"
 	if _, err := s.Recover(ctx(t), c); !fault.Is(err, fault.Invalid) {
 		t.Errorf("another cluster's state: %v", err)
@@ -261,6 +270,7 @@ func TestExportFileKeepsOlderExports(t *testing.T) {
 	if err := os.WriteFile(secret, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	exportFile := &exportFile{file: file, log: quiet}
 	if c, err := exportFile.load(nil); c != nil || err != nil {
 		t.Fatalf("got %v, %v; want no state and no error", c, err)
@@ -268,6 +278,7 @@ func TestExportFileKeepsOlderExports(t *testing.T) {
 	if _, err := os.Stat(secret); !os.IsNotExist(err) {
 		t.Errorf("an unfinished copy stays: %v", err)
 	}
+
 	began := time.Now()
 	for i := range 2 * olderCopies {
 		if _, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "more"}); err != nil {
@@ -282,10 +293,12 @@ func TestExportFileKeepsOlderExports(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	older := OlderCopies(file)
 	if len(older) != olderCopies {
 		t.Fatalf("older copies: %v", older)
 	}
+
 	last := require.Value(ReadCopy(file))(t).Revision
 	for _, name := range older {
 		c := require.Value(ReadCopy(name))(t)
@@ -294,6 +307,7 @@ func TestExportFileKeepsOlderExports(t *testing.T) {
 		}
 		last = c.Revision
 	}
+
 	other := startBroker(t)
 	om := other.mirror(MirrorOptions{})
 	other.createCluster(other.store(), om, "two")
@@ -321,6 +335,7 @@ func TestExportOfAnEarlierReleaseIsRead(t *testing.T) {
 	if head, err := readHeaderOf(c.File); err != nil || head.Cluster != c.Cluster {
 		t.Errorf("its header says cluster %s, %v", head.Cluster, err)
 	}
+
 	b := startBroker(t)
 	s := b.store()
 	if _, err := s.Recover(context.Background(), c); err != nil {

@@ -44,6 +44,7 @@ func ReadCopy(file string) (*Copy, error) {
 		return nil, fault.Wrap(fault.Denied, err, "copy of the control state")
 	}
 	defer f.Close()
+
 	c, err := DecodeCopy(f)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
@@ -63,6 +64,7 @@ func DecodeCopy(r io.Reader) (*Copy, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for key, rev := range head.Markers {
 		s.apply(key, nil, true, rev)
 	}
@@ -103,10 +105,12 @@ func Newest(files []string) (newest string, revision catalog.Revision, err error
 		if head.Cluster != "" {
 			of, by = head.Cluster, name
 		}
+
 		if newest == "" || head.Revision > revision {
 			newest, revision = name, head.Revision
 		}
 	}
+
 	if newest == "" {
 		return "", 0, fault.New(fault.NotFound, "there is no export: none of the files exists")
 	}
@@ -121,6 +125,7 @@ func readHeaderOf(name string) (exportHeader, error) {
 		return exportHeader{}, err
 	}
 	defer f.Close()
+
 	cluster := ""
 	head, _, err := readExport(f, func(_ exportHeader, l exportLine) {
 		if l.Key != keyCluster {
@@ -146,6 +151,7 @@ func readExport(r io.Reader, take func(exportHeader, exportLine)) (head exportHe
 	if head, err = x.section(take); err != nil {
 		return head, false, err
 	}
+
 	for !x.atEnd() {
 		var lines []exportLine
 		next, err := x.section(func(_ exportHeader, l exportLine) {
@@ -158,6 +164,7 @@ func readExport(r io.Reader, take func(exportHeader, exportLine)) (head exportHe
 		if err != nil {
 			return head, false, err
 		}
+
 		for _, l := range lines {
 			take(next, l)
 		}
@@ -177,9 +184,11 @@ func (x *exportReader) atEnd() bool {
 }
 
 func (x *exportReader) line() ([]byte, error) {
-	for x.buf = x.buf[:0]; ; {
+	x.buf = x.buf[:0]
+	for {
 		part, err := x.br.ReadSlice('\n')
-		if x.buf = append(x.buf, part...); len(x.buf) > maxExportLine {
+		x.buf = append(x.buf, part...)
+		if len(x.buf) > maxExportLine {
 			return nil, errors.New("a line is too long")
 		}
 		if !errors.Is(err, bufio.ErrBufferFull) {
@@ -200,12 +209,14 @@ func (x *exportReader) section(take func(exportHeader, exportLine)) (head export
 	if head.Format != exportFormat {
 		return head, fault.New(fault.NotImplemented, "the export has format %d, but this version supports %d", head.Format, exportFormat)
 	}
+
 	sum := sha256.New()
 	for n := range head.Records {
 		line, err := x.line()
 		if err != nil {
 			return head, errDamagedExport
 		}
+
 		_, _ = sum.Write(line) // never fails
 		l, err := parseExportLine(line)
 		if err != nil {
@@ -216,6 +227,7 @@ func (x *exportReader) section(take func(exportHeader, exportLine)) (head export
 		}
 		take(head, l)
 	}
+
 	if hex.EncodeToString(sum.Sum(nil)) != head.SHA256 {
 		return head, errDamagedExport
 	}

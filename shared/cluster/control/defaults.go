@@ -22,7 +22,8 @@ func (s *Store) NoteDefaults(ctx context.Context, key, bucket string) error {
 		known := true
 		for list, name := range map[*[]string]string{&d.Keys: key, &d.Buckets: bucket} {
 			if name != "" && !slices.Contains(*list, name) {
-				*list, known = append(*list, name), false
+				*list = append(*list, name)
+				known = false
 			}
 		}
 		if known {

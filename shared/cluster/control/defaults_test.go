@@ -18,6 +18,7 @@ func TestDefaultsAreRememberedWithoutTombstones(t *testing.T) {
 		}
 		return key, bucket
 	}
+
 	if key, bucket := was(); key || bucket {
 		t.Error("something was deleted that never was")
 	}
@@ -26,6 +27,7 @@ func TestDefaultsAreRememberedWithoutTombstones(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if key, bucket := was(); !key || !bucket {
 		t.Errorf("deleted defaults are forgotten: key %t, bucket %t", key, bucket)
 	}

@@ -20,6 +20,7 @@ func DowngradeBucket(r Record, level feature.Level) (_ Record, removed []string,
 	if err != nil {
 		return r, nil, err
 	}
+
 	var changes []setting.Change
 	for _, kind := range setting.Kinds() {
 		change, err := setting.Of(kind.About().Name, kind.Value(&b.Settings))
@@ -32,19 +33,22 @@ func DowngradeBucket(r Record, level feature.Level) (_ Record, removed []string,
 		if kind.Value(&b.Settings) == nil {
 			continue
 		}
+
 		if needs, _, err := change.Needs(); err != nil || needs > level {
 			removed = append(removed, change.Name)
 		} else {
 			changes = append(changes, change)
 		}
 	}
+
 	hadPolicy := b.Policy != nil
 	b.Settings = setting.Settings{}
 	if err := b.Apply(changes...); err != nil {
 		return r, nil, err
 	}
 	if hadPolicy && b.Policy == nil { // its Deny statements no longer limit the keys
-		b.Keys, removed = nil, append(removed, "permissions of keys")
+		b.Keys = nil
+		removed = append(removed, "permissions of keys")
 	}
 	r.Value, err = encodeRecord(b)
 	return r, removed, err

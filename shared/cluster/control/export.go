@@ -72,6 +72,7 @@ func (v *View) export(path string) (size int64, err error) {
 	if v = v.unverified(); v.records == nil { // an export must match the control stream, including records that failed verification
 		return 0, errNotCaughtUp
 	}
+
 	head := exportHeader{Format: exportFormat, Revision: v.Revision, Cluster: v.Cluster.ID, Access: v.Access, Markers: map[string]catalog.Revision{}}
 	lines := func(yield func(exportLine) bool) {
 		for s := range under(v.records, "") {
@@ -80,6 +81,7 @@ func (v *View) export(path string) (size int64, err error) {
 			}
 		}
 	}
+
 	for s := range under(v.records, "") {
 		if s.is(isMarker) {
 			head.Markers[s.key()] = s.rev()
@@ -103,11 +105,13 @@ func (v *View) exportChanges(path string, keys []string) (size int64, err error)
 			}
 		}
 	}
+
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
 		return 0, err
 	}
 	defer f.Close()
+
 	w := &countingWriter{w: f}
 	err = errors.Join(writeSection(w, head, lines), f.Sync())
 	return w.n, err
@@ -126,12 +130,15 @@ func writeSection(w io.Writer, head exportHeader, lines iter.Seq[exportLine]) er
 		}
 		return n, nil
 	}
+
 	sum := sha256.New()
 	n, err := write(sum)
 	if err != nil {
 		return err
 	}
-	head.Records, head.SHA256 = n, hex.EncodeToString(sum.Sum(nil))
+
+	head.Records = n
+	head.SHA256 = hex.EncodeToString(sum.Sum(nil))
 	b := bufio.NewWriterSize(w, 64<<10)
 	if err := json.NewEncoder(b).Encode(head); err != nil {
 		return err

@@ -37,6 +37,7 @@ func (m *Mirror) Fresh(ctx context.Context) error {
 		if last.err != nil && time.Since(last.since) > unreachableAfter {
 			return fault.Wrap(fault.Unavailable, last.err, "cannot check the control state for changes at the moment")
 		}
+
 		patience.Wake(m.doubt)
 		select {
 		case <-last.next:

@@ -25,6 +25,7 @@ func TestFreshShowsEarlierChanges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	other, err := asked.SubscribeSync(StreamInfoSubject)
 	if err != nil {
 		t.Fatal(err)
@@ -32,6 +33,7 @@ func TestFreshShowsEarlierChanges(t *testing.T) {
 	if err := asked.Flush(); err != nil {
 		t.Fatal(err)
 	}
+
 	const many = 500
 	began := time.Now()
 	var all sync.WaitGroup
@@ -43,6 +45,7 @@ func TestFreshShowsEarlierChanges(t *testing.T) {
 		})
 	}
 	all.Wait()
+
 	// Polls have a minimum interval, so the allowed number of polls depends on the elapsed time.
 	most := int(time.Since(began)/(minPollGap/2)) + 2
 	if n, _, _ := questions.Pending(); n > most {
@@ -51,6 +54,7 @@ func TestFreshShowsEarlierChanges(t *testing.T) {
 	if n, _, _ := other.Pending(); n > most {
 		t.Errorf("%d questions for %d who asked", n, many)
 	}
+
 	for range 20 {
 		k, _, err := s.CreateKey(ctx(t), catalog.Key{})
 		if err != nil {
@@ -60,10 +64,12 @@ func TestFreshShowsEarlierChanges(t *testing.T) {
 			t.Fatalf("a key made before is not shown: %v", err)
 		}
 	}
+
 	b.srv.Shutdown()
 	if err := m.Fresh(ctx(t)); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("without a control state: %v", err)
 	}
+
 	b.start(b.url[len("nats://"):])
 	limit := ctx(t)
 	require.Eventually(t, "the mirror recovers", func() error {
@@ -83,10 +89,12 @@ func TestACopyWithoutALeaderIsNotFresh(t *testing.T) {
 		if err != nil {
 			return // the mirror asks again
 		}
+
 		var info map[string]json.RawMessage
 		if err := json.Unmarshal(answer.Data, &info); err != nil {
 			t.Error(err)
 		}
+
 		info["cluster"] = json.RawMessage(`{"name":"hangar","replicas":[{"name":"other","current":false}]}`)
 		alone, err := json.Marshal(info)
 		if err != nil {
@@ -97,6 +105,7 @@ func TestACopyWithoutALeaderIsNotFresh(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := nc.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -104,6 +113,7 @@ func TestACopyWithoutALeaderIsNotFresh(t *testing.T) {
 	if err := late.WaitSynced(ctx(t)); err != nil {
 		t.Fatal(err)
 	}
+
 	k, rev, err := s.CreateKey(ctx(t), catalog.Key{})
 	if err != nil {
 		t.Fatal(err)
@@ -111,8 +121,10 @@ func TestACopyWithoutALeaderIsNotFresh(t *testing.T) {
 	if err := late.WaitRevision(ctx(t), rev); err != nil || late.View().Key(k.ID) == nil {
 		t.Fatalf("a key that the copy has is not shown: %v", err)
 	}
+
 	soon, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
+
 	if err := late.Fresh(soon); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("a copy without a leader is called fresh: %v", err)
 	}

@@ -64,6 +64,7 @@ func (v *View) NewBucketName(k *catalog.Key, name string) error {
 			return nil
 		}
 	}
+
 	// A name that merely has the form of a bucket id is harmless: ids are random, so no later bucket
 	// gets that id.
 	if _, known := get(v.records, prefixBkt, name); known {
@@ -110,6 +111,7 @@ func (v *View) NamedLikeIDs() (names []string) {
 			names = append(names, name)
 		}
 	}
+
 	for l := range scanIndex(v.index, indexAlias) {
 		add(l[bucketIDBytes:], object.BucketID([]byte(l[:bucketIDBytes])))
 	}

@@ -52,7 +52,8 @@ func (m *Mirror) Unlock(roots []sealkey.Line) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	g := m.View().verifier
-	if g.roots = &roots; g.latest != nil {
+	g.roots = &roots
+	if g.latest != nil {
 		g.gone = math.MaxUint64 // forces a check of all records
 		m.view.Store(g.filter(g.latest, g.source, nil))
 	}
@@ -91,6 +92,7 @@ func (s *Store) ChangeKeyring(ctx context.Context, change func(*sealkey.Draft) e
 		}
 		roots = valueOf(v.roots.Load())
 	}
+
 	rev, err := upsert(ctx, s, keyKeyring, func(k *keyringRecord) error {
 		next, err := sealkey.Open(roots, &k.Keyring).Change(time.Now(), change)
 		if errors.Is(err, sealkey.ErrUnchanged) {
@@ -104,6 +106,7 @@ func (s *Store) ChangeKeyring(ctx context.Context, change func(*sealkey.Draft) e
 	if err != nil || s.mirror == nil {
 		return rev, err
 	}
+
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
 	return rev, fault.Wrap(fault.Indeterminate, s.mirror.WaitRevision(ctx, rev), "the keyring was changed, and this process has yet to see the change")
@@ -121,10 +124,12 @@ func (s *Store) mergeKeyrings(ctx context.Context, records map[string][]byte) er
 		}
 		restored = k.Keyring
 	}
+
 	present, _, err := load[keyringRecord](ctx, s, keyKeyring)
 	if err != nil && !fault.Is(err, fault.Corrupt) { // a corrupt record has no keys to keep
 		return err
 	}
+
 	joined := sealkey.Join(sealkey.Join(restored, *s.seals().Stored()), valueOf(present).Keyring)
 	joined.Authenticated = restored.Authenticated // the flag says whether the restored records are signed
 	if !reflect.DeepEqual(joined, restored) {

@@ -22,6 +22,7 @@ func Keepers(ctx context.Context, nc *nats.Conn) (names []string, err error) {
 	if err != nil {
 		return nil, unavailable(err)
 	}
+
 	var info jetstream.StreamInfo
 	if err := json.Unmarshal(m.Data, &info); err != nil {
 		return nil, unavailable(err)
@@ -29,6 +30,7 @@ func Keepers(ctx context.Context, nc *nats.Conn) (names []string, err error) {
 	if info.Cluster == nil || info.Cluster.Leader == "" {
 		return nil, fault.New(fault.Unavailable, "no NATS server leads the control state")
 	}
+
 	names = []string{info.Cluster.Leader}
 	for _, r := range info.Cluster.Replicas {
 		if r.Current && !r.Offline && !slices.Contains(names, r.Name) {

@@ -47,7 +47,8 @@ func (k *Markers) step(now time.Time, rev catalog.Revision) (taken bool) {
 	default:
 		return false
 	}
-	k.Next, k.Since = rev, now.UTC()
+	k.Next = rev
+	k.Since = now.UTC()
 	return true
 }
 
@@ -57,6 +58,7 @@ func (s *Store) ForgetMarkers(ctx context.Context, m *Mirror, now time.Time) err
 	if _, err := s.known(); err != nil {
 		return err
 	}
+
 	written, old := m.oldMarkers()
 	if written.step(now, m.View().Revision) {
 		_, err := upsert(ctx, s, keyMarkers, func(k *Markers) error {
@@ -67,6 +69,7 @@ func (s *Store) ForgetMarkers(ctx context.Context, m *Mirror, now time.Time) err
 		})
 		return err
 	}
+
 	for key, rev := range old {
 		// A record that was re-created under this key has a higher revision, and is not purged.
 		err := s.stream.Purge(ctx, jetstream.WithPurgeSubject(subjectPrefix+key), jetstream.WithPurgeSequence(rev+1))

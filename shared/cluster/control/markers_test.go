@@ -21,11 +21,13 @@ func TestTombstonesArePurged(t *testing.T) {
 	if _, err := s.put(ctx(t), keyOfAlias("gone"), catalog.Alias{}, 0); err != nil {
 		t.Fatal(err)
 	}
+
 	b.sync(s, m)
 	file := filepath.Join(t.TempDir(), "control.export")
 	if err := m.Export(file); err != nil {
 		t.Fatal(err)
 	}
+
 	late := require.Value(ReadCopy(file))(t).state
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), withdrawn.ID); err != nil {
 		t.Fatal(err)
@@ -36,6 +38,7 @@ func TestTombstonesArePurged(t *testing.T) {
 	if _, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "since"}); err != nil { // becomes the newest change that affects authorization
 		t.Fatal(err)
 	}
+
 	access := b.sync(s, m).Access
 	now := time.Now()
 	for _, day := range []int{0, 1, 8, 8} {
@@ -47,16 +50,19 @@ func TestTombstonesArePurged(t *testing.T) {
 			t.Errorf("on day %d: %+v, %v", day, e, err)
 		}
 	}
+
 	if e, err := s.read(ctx(t), keyOfAlias("gone")); err != nil || e.rev != 0 {
 		t.Fatalf("the marker stays: %+v, %v", e, err)
 	}
 	if e, err := s.read(ctx(t), keyOfKey(withdrawn.ID)); err != nil || !e.marker || e.rev == 0 {
 		t.Errorf("it is forgotten that a key was withdrawn: %+v, %v", e, err)
 	}
+
 	fresh := b.mirror(MirrorOptions{PersistTo: file}) // the export file still has the deleted alias
 	if v := b.sync(s, fresh); len(aliases(v)) > 0 || v.Key(withdrawn.ID) != nil || v.Key(kept.ID) == nil || v.Access != access || fresh.Doubt() != nil {
 		t.Errorf("a process that was away: access %d instead of %d, %v", v.Access, access, fresh.Doubt())
 	}
+
 	behind := readerFrom(b.connect(), new(sync.Mutex), quiet, late) // a reader that stopped before the deletion
 	if _, _, err := behind.readNext(ctx(t), m.View().Revision); !fault.Is(err, fault.Conflict) {
 		t.Errorf("a process that was cut off does not read anew: %v", err)

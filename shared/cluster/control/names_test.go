@@ -18,6 +18,7 @@ func FuzzNamesAreLiteralKeys(f *testing.F) {
 	f.Add("anna+s3@example.org")
 	f.Add("a=40%40")
 	f.Add(strings.Repeat("ü", 64))
+
 	f.Fuzz(func(t *testing.T, s string) {
 		if catalog.ValidBucketName(s) == nil && validRecordKey(keyOfAlias(s)) != nil {
 			t.Errorf("bucket name %q is no key", s)

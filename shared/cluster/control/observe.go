@@ -32,6 +32,7 @@ func (s *Store) writeObserved(ctx context.Context, key string, e entry, expect c
 	if err := s.checkLeader(ctx, key, expect); err != nil {
 		return 0, err
 	}
+
 	observe, _ := ctx.Value(observerKey{}).(Observer)
 	before := entry{marker: true}
 	if observe != nil && expect != 0 {
@@ -39,6 +40,7 @@ func (s *Store) writeObserved(ctx context.Context, key string, e entry, expect c
 			return 0, err
 		}
 	}
+
 	rev, err := s.writeAfter(ctx, key, e, expect, known)
 	if observe != nil && (err == nil || fault.Is(err, fault.Indeterminate)) {
 		observe(key, before.data(), e.data())

@@ -17,10 +17,12 @@ func (s *Store) AllowKeys(ctx context.Context, id object.BucketID, keyIDs []stri
 			return 0, err
 		}
 	}
+
 	rev, err := s.permit(ctx, id, keyIDs, func(have catalog.Permission) catalog.Permission { return have.With(p) })
 	if err != nil {
 		return 0, err
 	}
+
 	// A concurrent deletion of a key may have missed this bucket.
 	var deleted error
 	for _, keyID := range keyIDs {
@@ -47,7 +49,8 @@ func (s *Store) permit(ctx context.Context, id object.BucketID, keyIDs []string,
 		next := map[string]catalog.Permission{}
 		maps.Copy(next, b.Keys)
 		for _, keyID := range keyIDs {
-			if next[keyID] = change(next[keyID]); next[keyID] == (catalog.Permission{}) {
+			next[keyID] = change(next[keyID])
+			if next[keyID] == (catalog.Permission{}) {
 				delete(next, keyID)
 			}
 		}

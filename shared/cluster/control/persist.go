@@ -62,10 +62,12 @@ func (s *exportFile) load(known *Copy) (*Copy, error) {
 	if err != nil {
 		return nil, fault.Wrap(fault.Denied, err, "an unfinished copy of the control state")
 	}
+
 	c := known
 	if known == nil || known.File != s.file {
 		c, err = ReadCopy(s.file)
 	}
+
 	switch {
 	case err == nil:
 		s.cluster, s.revision, s.washes = c.Cluster, c.Revision, c.state.keyring.stored.Washes
@@ -82,6 +84,7 @@ func (s *exportFile) load(known *Copy) (*Copy, error) {
 	default:
 		return nil, err
 	}
+
 	for _, older := range OlderCopies(s.file) {
 		if c, err := ReadCopy(older); err == nil {
 			return c, nil
@@ -98,14 +101,17 @@ func (s *exportFile) put(v *View, changed []string, all bool) error {
 		return fault.New(fault.Conflict, "%s belongs to cluster %s at revision %d: it is not replaced by a copy of cluster %q at revision %d",
 			s.file, s.cluster, s.revision, v.Cluster.ID, v.Revision)
 	}
+
 	var aside bool
 	var err error
 	washes := v.Seals().Stored().Washes
 	if washes > s.washes {
-		all, err = true, s.removeOlderCopies()
+		all = true
+		err = s.removeOlderCopies()
 	} else {
 		aside, err = s.rotate(v.Revision)
 	}
+
 	if err != nil {
 		return fault.Wrap(fault.Denied, err, "keep an older copy of the control state")
 	}
@@ -120,6 +126,7 @@ func (s *exportFile) put(v *View, changed []string, all bool) error {
 	} else if n, err = v.exportChanges(s.file, changed); err != nil {
 		return fault.Wrap(fault.Internal, err, "export changes of the control state")
 	}
+
 	s.size = was + n
 	s.cluster, s.revision, s.washes = v.Cluster.ID, v.Revision, washes
 	return nil
@@ -140,6 +147,7 @@ func (s *exportFile) rotate(next catalog.Revision) (aside bool, err error) {
 	if err != nil {
 		return false, err
 	}
+
 	older := OlderCopies(s.file)
 	if len(older) > 0 && generation(next) == generation(s.revision) {
 		last, err := os.Stat(older[0])
@@ -147,6 +155,7 @@ func (s *exportFile) rotate(next catalog.Revision) (aside bool, err error) {
 			return false, err
 		}
 	}
+
 	if err := atomicfile.LinkOrCopy(s.file, fmt.Sprintf("%s.%d", s.file, s.revision)); err != nil && !errors.Is(err, os.ErrExist) {
 		return false, err
 	}
@@ -212,13 +221,17 @@ func (m *Mirror) save() error {
 	if m.guest.Load() && m.exportFile.cluster == "" {
 		return nil
 	}
+
 	m.mu.Lock()
-	v, changed, all := m.View(), m.unsaved, m.unsavedAll
+	v := m.View()
+	changed := m.unsaved
+	all := m.unsavedAll
 	m.unsaved, m.unsavedAll = nil, false
 	m.mu.Unlock()
 	if v.Revision == 0 || v.Revision == m.exportFile.revision && v.Cluster.ID == m.exportFile.cluster {
 		return nil
 	}
+
 	err := m.exportFile.put(v, changed, all)
 	if err != nil {
 		m.mu.Lock()

@@ -24,6 +24,7 @@ func TestPollIntervalGrowsWhileIdle(t *testing.T) {
 		}
 		return n
 	}
+
 	if n := questions(24); n < 24*6 || n > 24*6+12 {
 		t.Errorf("%d questions in a quiet day", n)
 	}
@@ -34,6 +35,7 @@ func TestPollIntervalGrowsWhileIdle(t *testing.T) {
 	if n := questions(1); n < 12 {
 		t.Errorf("%d questions in the hour after", n)
 	}
+
 	if !polls.due(polls.lastPoll, 8) {
 		t.Error("nobody asks after the connection was made anew")
 	}
@@ -54,6 +56,7 @@ func TestMirrorRecoversFromALostNotification(t *testing.T) {
 	if _, err := js.UpdateStream(ctx(t), silent); err != nil {
 		t.Fatal(err)
 	}
+
 	k, _, err := s.CreateKey(ctx(t), catalog.Key{})
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +64,9 @@ func TestMirrorRecoversFromALostNotification(t *testing.T) {
 	if err := Stir(b.connect()); err != nil {
 		t.Fatal(err)
 	}
-	for limit := ctx(t); ; {
+
+	limit := ctx(t)
+	for {
 		next := m.Updated()
 		if m.View().Key(k.ID) != nil {
 			return

@@ -96,11 +96,13 @@ func (s *Store) Adopt(ctx context.Context, records []Record, revive bool) (out A
 			return out, err
 		}
 	}
+
 	for _, r := range records {
 		if err := s.checkName(ctx, r); err != nil {
 			return out, err
 		}
 	}
+
 	for _, r := range records {
 		if r.Key == keyKeyring { // the keyring is sorted first, because it decrypts the secrets of the other records
 			if out.Revision, err = s.adoptKeyring(ctx, r); err != nil {
@@ -108,6 +110,7 @@ func (s *Store) Adopt(ctx context.Context, records []Record, revive bool) (out A
 			}
 			continue
 		}
+
 		if r.Value, err = s.resealed(ctx, r); err != nil {
 			return out, err
 		}
@@ -128,6 +131,7 @@ func (s *Store) Adopt(ctx context.Context, records []Record, revive bool) (out A
 			out.Deleted = append(out.Deleted, r.Key)
 			continue
 		}
+
 		rev, err := s.write(ctx, r.Key, entry{value: r.Value}, now.rev)
 		if err != nil {
 			return out, fault.Wrap(fault.KindOf(err), err, "take over %q", r.Key)
@@ -169,6 +173,7 @@ func adoptable(r Record) (json.RawMessage, error) {
 	if kind, _ := kindAndName(r.Key); kind != "bucket" || !bytes.Contains(r.Value, []byte(`"state"`)) {
 		return r.Value, nil
 	}
+
 	b, err := decodeRecord[catalog.Bucket](r.Value)
 	if err != nil {
 		return nil, err
@@ -183,10 +188,12 @@ func (s *Store) checkName(ctx context.Context, r Record) error {
 	if kind != "alias" {
 		return nil
 	}
+
 	want, err := decodeRecord[catalog.Alias](r.Value)
 	if err != nil {
 		return err
 	}
+
 	have, _, err := load[catalog.Alias](ctx, s, r.Key)
 	if err != nil || have == nil || have.Bucket == want.Bucket {
 		return err

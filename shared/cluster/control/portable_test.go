@@ -21,6 +21,7 @@ func TestAdoptSkipsDeletedRecords(t *testing.T) {
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), gone.ID); err != nil {
 		t.Fatal(err)
 	}
+
 	out, err := s.Adopt(ctx(t), saved, false)
 	if err != nil || out.Written != 0 || !slices.Equal(out.Deleted, []string{keyOfKey(gone.ID)}) {
 		t.Errorf("an old backup: %+v, %v", out, err)
@@ -43,6 +44,7 @@ func TestAdoptReportsKeptRecords(t *testing.T) {
 	if out, err := s.Adopt(ctx(t), saved, false); err != nil || len(out.Kept) > 0 {
 		t.Errorf("when nothing differs: %+v, %v", out, err)
 	}
+
 	if _, _, err := s.UpdateKey(ctx(t), key.ID, func(k *catalog.Key) error { k.Name = "another"; return nil }); err != nil {
 		t.Fatal(err)
 	}

@@ -32,6 +32,7 @@ func (s *Store) Wash(ctx context.Context, applied func(context.Context, catalog.
 	if err != nil {
 		return err
 	}
+
 	v, err := s.Sync(ctx, s.mirror)
 	if err != nil {
 		return err
@@ -39,6 +40,7 @@ func (s *Store) Wash(ctx context.Context, applied func(context.Context, catalog.
 	if exposed, _ := v.Unsealed(); len(exposed) > 0 {
 		return fault.New(fault.Conflict, "%q has a secret that is not yet encrypted with the current key", exposed[0])
 	}
+
 	for r := range under(v.unverified().records, "") {
 		if r.rev() >= rev {
 			continue
@@ -61,6 +63,7 @@ func (s *Store) pad(ctx context.Context, applied func(context.Context, catalog.R
 	if err != nil {
 		return 0, err
 	}
+
 	rev, filled := last.rev, len(last.value) > 0
 	piece := entry{value: make([]byte, paddingBytes), marker: true}
 	err = applied(ctx, s.mirror.View().Revision)
@@ -71,6 +74,7 @@ func (s *Store) pad(ctx context.Context, applied func(context.Context, catalog.R
 			err = applied(ctx, rev)
 		}
 	}
+
 	if !filled {
 		return 0, err
 	}

@@ -79,10 +79,12 @@ func (r *reader) fromStart() *reader {
 func (r *reader) pollExtent(ctx context.Context) (extent, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
+
 	subject := InfoSubject
 	if r.sameAccount {
 		subject = StreamInfoSubject
 	}
+
 	now, err := readExtent(ctx, r.nc, subject)
 	if errors.Is(err, nats.ErrNoResponders) && !r.sameAccount {
 		now, err = readExtent(ctx, r.nc, StreamInfoSubject)
@@ -91,6 +93,7 @@ func (r *reader) pollExtent(ctx context.Context) (extent, error) {
 	if err != nil {
 		return now, err
 	}
+
 	switch {
 	case now.last < r.state.revision || r.state.revision > 0 && generation(now.last) != generation(r.state.revision):
 		return now, errRestored
@@ -99,6 +102,7 @@ func (r *reader) pollExtent(ctx context.Context) (extent, error) {
 	case !now.created.Equal(r.created):
 		return now, errRestored
 	}
+
 	if now.messages == 0 {
 		r.gone = now.last
 	}
@@ -115,19 +119,24 @@ func (r *reader) resume(ctx context.Context) error {
 		r.interrupted, r.reconnects = false, reconnects
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
+
 	r.mu.Lock()
 	last := s.last(resumeRecords)
 	r.mu.Unlock()
+
 	from := make([]catalog.Revision, len(last))
 	for i, was := range last {
 		from[i] = was.rev()
 	}
+
 	found, err := readFirst(ctx, r.nc, from)
 	if err != nil {
 		return err
 	}
+
 	for i, was := range last {
 		switch now := found[i]; {
 		case now == nil: // the replica that answered may be behind
@@ -163,10 +172,12 @@ func (r *record) is(known packedRecord) bool {
 func (r *reader) readNext(ctx context.Context, end catalog.Revision) (changed, more bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
+
 	s := r.state
 	if s.revision > 0 && s.revision >= end {
 		return false, false, nil
 	}
+
 	var records []record
 	if next := s.revision + 1; s.revision > 0 && end-next < maxSingleReads {
 		records, err = readNear(ctx, r.nc, next, end)
@@ -174,17 +185,21 @@ func (r *reader) readNext(ctx context.Context, end catalog.Revision) (changed, m
 	} else {
 		records, more, err = r.readBatch(ctx, next)
 	}
+
 	if err != nil {
 		return false, false, err
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if len(records) > 0 && s.revision > 0 && generation(records[0].rev) != generation(s.revision) {
 		return false, false, errRestored
 	}
 	for _, r := range records {
 		s.apply(r.key, r.value, r.marker, r.rev)
 	}
+
 	if s.complete > 0 && s.markers.Gone > s.complete {
 		return false, false, errMissed
 	}
@@ -218,10 +233,12 @@ func (r *reader) lacksRecords(leader extent) bool {
 func (r *reader) checkCount(now extent) (counted bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if !r.countPending || r.state.revision > now.last {
 		return !r.countPending, nil
 	}
-	held, forgotten := uint64(r.state.records.Len()), uint64(0)
+	held := uint64(r.state.records.Len())
+	forgotten := uint64(0)
 	for range r.state.removableMarkers() {
 		forgotten++
 	}

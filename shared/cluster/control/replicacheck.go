@@ -27,6 +27,7 @@ func (m *Mirror) Verify(ctx context.Context) (mismatch, err error) {
 		known = known.clone(m.log)
 	}
 	m.mu.Unlock()
+
 	held, err := (&Store{nc: m.nc}).readStream(ctx, nil)
 	if err != nil {
 		return nil, unavailable(err)

@@ -44,7 +44,8 @@ func TestEmptyReplicaIsAwaited(t *testing.T) {
 	b := startBroker(t)
 	s := b.store()
 	m := require.Value(NewMirror(b.connect(), MirrorOptions{Log: quiet}))(t)
-	at, leader := readerFrom(m.nc, &m.mu, quiet, nil), extent{last: 1, messages: 1, led: true}
+	at := readerFrom(m.nc, &m.mu, quiet, nil)
+	leader := extent{last: 1, messages: 1, led: true}
 	if err := m.catchUp(ctx(t), at, leader); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("while the replica is empty: %v", err)
 	}
@@ -62,10 +63,12 @@ func TestPartlyFilledReplicaIsAwaited(t *testing.T) {
 	s := b.store()
 	m := require.Value(NewMirror(b.connect(), MirrorOptions{Log: quiet}))(t)
 	require.Value(s.put(ctx(t), "future.record", catalog.StagedLayout{}, 0))(t)
-	at, leader := readerFrom(m.nc, &m.mu, quiet, nil), extent{last: 2, messages: 2, led: true}
+	at := readerFrom(m.nc, &m.mu, quiet, nil)
+	leader := extent{last: 2, messages: 2, led: true}
 	if err := m.catchUp(ctx(t), at, leader); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("while the replica lacks a record: %v", err)
 	}
+
 	require.Value(s.put(ctx(t), keyStaged, catalog.StagedLayout{}, 0))(t)
 	if err := m.catchUp(ctx(t), at, leader); err != nil || revOf(m, keyStaged) != 2 {
 		t.Errorf("the record is at revision %d: %v", revOf(m, keyStaged), err)

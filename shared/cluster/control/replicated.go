@@ -14,10 +14,12 @@ func (m *Mirror) saveReplicated(v *View) {
 		return
 	}
 	err := m.exportFile.put(v, m.unsaved, m.unsavedAll)
-	if m.unsaved, m.unsavedAll = nil, err != nil; err == nil {
+	m.unsaved, m.unsavedAll = nil, err != nil
+	if err == nil {
 		err = m.replicate()
 	}
-	if m.unreplicated = err; err != nil {
+	m.unreplicated = err
+	if err != nil {
 		m.log.Error("cannot copy the control state to the disks", "error", err)
 	}
 }

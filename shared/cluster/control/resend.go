@@ -26,11 +26,13 @@ func requestWithResend(ctx context.Context, nc *nats.Conn, request *nats.Msg, fi
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	defer cancel()
+
 	type reply struct {
 		msg *nats.Msg
 		err error
 	}
 	replies := make(chan reply)
+
 	send := func() {
 		lost++
 		asking.Go(func() {
@@ -41,8 +43,10 @@ func requestWithResend(ctx context.Context, nc *nats.Conn, request *nats.Msg, fi
 			}
 		})
 	}
+
 	again := time.NewTicker(resendAfter)
 	defer again.Stop()
+
 	send()
 	for open := 1; open > 0; {
 		select {

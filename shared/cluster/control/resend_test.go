@@ -24,10 +24,12 @@ func TestUnansweredRequestIsResent(t *testing.T) {
 	} {
 		n := 0
 		sub, err := server.Subscribe("insist", func(m *nats.Msg) {
-			if n++; n <= len(c.answers) && c.answers[n-1] != "" {
+			n++
+			if n <= len(c.answers) && c.answers[n-1] != "" {
 				_ = m.Respond([]byte(c.answers[n-1])) // a failure shows up as a missing response
 			}
 		})
+
 		if err := errors.Join(err, server.Flush()); err != nil {
 			t.Fatal(err)
 		}
@@ -39,6 +41,7 @@ func TestUnansweredRequestIsResent(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if _, lost, err := requestWithResend(ctx(t), asker, nats.NewMsg("nobody"), nil); !errors.Is(err, nats.ErrNoResponders) || lost != 0 {
 		t.Errorf("without anybody who listens: %d lost, %v", lost, err)
 	}

@@ -51,10 +51,12 @@ func (s *Store) replaceable(ctx context.Context, c *Copy) error {
 	if info.State.Msgs == 0 {
 		return nil
 	}
+
 	now, _, err := load[catalog.Cluster](ctx, s, keyCluster)
 	if err != nil {
 		return err
 	}
+
 	interrupted := now == nil && generation(info.State.LastSeq) > 0
 	older := now != nil && now.ID == c.Cluster && info.State.LastSeq < c.Revision
 	if interrupted || older || now != nil && now.ID != c.Cluster && untouched(info.State.Subjects) {
@@ -101,10 +103,12 @@ func (s *Store) replace(ctx context.Context, records map[string][]byte, last cat
 	if err := s.mergeKeyrings(ctx, records); err != nil {
 		return 0, err
 	}
+
 	next := (generation(max(info.State.LastSeq, last)) + 1) << generationBits
 	if err := s.stream.Purge(ctx, jetstream.WithPurgeSequence(next+1)); err != nil {
 		return 0, fault.Wrap(fault.Indeterminate, err, "empty the control stream")
 	}
+
 	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(records)), func(key string) bool { return key == keyCluster })
 	if _, ok := records[keyCluster]; ok {
 		keys = append(keys, keyCluster)
@@ -112,10 +116,12 @@ func (s *Store) replace(ctx context.Context, records map[string][]byte, last cat
 	if len(keys) == 0 {
 		return 0, nil
 	}
+
 	end := keys[len(keys)-1]
 	if err := s.writeAll(ctx, keys[:len(keys)-1], records); err != nil {
 		return 0, fault.Wrap(fault.Indeterminate, err, "restore the control state: repeat it")
 	}
+
 	rev, err := s.writeAfter(ctx, end, entry{value: records[end]}, 0, 0)
 	if err != nil {
 		return 0, fault.Wrap(fault.KindOf(err), err, "restore %q", end)
@@ -129,6 +135,7 @@ func (s *Store) writeAll(ctx context.Context, keys []string, records map[string]
 	if err != nil {
 		return err
 	}
+
 	acks := make([]jetstream.PubAckFuture, 0, len(keys))
 	for _, key := range keys {
 		if err := validRecordKey(key); err != nil {
@@ -140,6 +147,7 @@ func (s *Store) writeAll(ctx context.Context, keys []string, records map[string]
 		}
 		acks = append(acks, ack)
 	}
+
 	for i, ack := range acks {
 		select {
 		case <-ack.Ok():
@@ -163,7 +171,10 @@ func (s *Store) Doubt(ctx context.Context, c *Copy) (why, err error) {
 	now, why, err := s.compare(ctx, c)
 	if why == nil && err == nil {
 		c.changed, c.changedAll = now.changed, now.origin == nil
-		c.state, now.changed, now.origin, now.complete = now, nil, nil, now.revision
+		c.state = now
+		now.changed = nil
+		now.origin = nil
+		now.complete = now.revision
 	}
 	return why, err
 }
@@ -187,6 +198,7 @@ func (s *Store) Recover(ctx context.Context, c *Copy) (why, err error) {
 	if why == nil || err != nil {
 		return why, err
 	}
+
 	records := c.state.live()
 	for r := range under(now.records, "") {
 		switch {
@@ -238,7 +250,8 @@ func (s *Store) RestoreKnown(ctx context.Context, m *Mirror) (catalog.Revision, 
 		m.mu.Unlock()
 		return 0, fault.New(fault.NotFound, "this process has no copy of the control state")
 	}
-	records, last := known.live(), known.revision
+	records := known.live()
+	last := known.revision
 	m.mu.Unlock()
 	if err := s.ensureStream(ctx); err != nil {
 		return 0, err

@@ -27,6 +27,7 @@ func dropNextRequest(t *testing.T, b *broker, s *Store) {
 			t.Error(err)
 		}
 	})
+
 	if err := errors.Join(err, relay.Flush()); err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,8 @@ func manyBuckets(n int) iter.Seq2[string, any] {
 			b := catalog.Bucket{ID: object.NewBucketID(), Created: made.Add(time.Duration(i) * time.Second)}
 			k := catalog.Key{ID: catalog.NewKeyID(), Name: fmt.Sprint("user ", i), Secret: catalog.NewSecret(), Created: b.Created}
 			ok := yield(keyOfKey(k.ID), k) && yield(keyOfAlias(fmt.Sprint("bucket-", i)), catalog.Alias{Bucket: b.ID}) && yield(keyOfBucket(b.ID), b)
-			if b.Keys = map[string]catalog.Permission{k.ID: catalog.AllPermissions}; !ok || !yield(keyOfBucket(b.ID), b) {
+			b.Keys = map[string]catalog.Permission{k.ID: catalog.AllPermissions}
+			if !ok || !yield(keyOfBucket(b.ID), b) {
 				return
 			}
 		}
@@ -118,6 +119,7 @@ func TestStartFromACopyDetectsMissingRecords(t *testing.T) {
 	if _, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "last"}); err != nil {
 		t.Fatal(err)
 	}
+
 	b.sync(s, m)
 	file := filepath.Join(t.TempDir(), "control.export")
 	if err := m.Export(file); err != nil {
@@ -172,7 +174,8 @@ func heap() uint64 {
 func BenchmarkCrowd(b *testing.B) {
 	for _, n := range []int{1000, 10_000, 100_000} {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
-			br, file := startBrokerThat(b, true), filepath.Join(b.TempDir(), "control.export")
+			br := startBrokerThat(b, true)
+			file := filepath.Join(b.TempDir(), "control.export")
 			br.populate(manyBuckets(n))
 			s := br.store()
 			spent := cputime.Process()
@@ -186,6 +189,7 @@ func BenchmarkCrowd(b *testing.B) {
 			b.ReportMetric(float64(heap()-before)/(1<<20), "MiB-mirror")
 			began := time.Now()
 			const changes = 100
+
 			for range changes {
 				_, rev, err := s.CreateKey(ctx(b), catalog.Key{})
 				if err != nil {
@@ -195,10 +199,12 @@ func BenchmarkCrowd(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
+
 			b.ReportMetric(float64(time.Since(began).Microseconds())/changes, "µs-change")
 			if err := m.Export(file + ".copy"); err != nil {
 				b.Fatal(err)
 			}
+
 			spent = cputime.Process()
 			late := br.mirror(MirrorOptions{PersistTo: file + ".copy"})
 			br.sync(s, late)
@@ -216,6 +222,7 @@ func BenchmarkChange(b *testing.B) {
 			for key, v := range manyBuckets(n) {
 				s.apply(key, require.Value(encodeRecord(v))(b), false, s.revision+1)
 			}
+
 			s.complete = s.revision
 			v := s.snapshot(emptyView())
 			bucket := v.BucketIDs()[n/2]

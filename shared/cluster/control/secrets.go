@@ -93,6 +93,7 @@ func openSecrets(ring *sealkey.Ring, key string, record any) {
 	if !ok {
 		return
 	}
+
 	for _, secret := range r.Secrets() {
 		b, sealed := ciphertextOf(*secret)
 		// A process that cannot verify the record must not accept a plaintext secret, which may be
@@ -115,22 +116,26 @@ func (s *Store) sealSecrets(ctx context.Context, key string, record any) (undo f
 	if !ok {
 		return func() {}, nil
 	}
+
 	secrets := r.Secrets()
 	if len(secrets) > 0 {
 		if err := s.createInitialKeyring(ctx); err != nil {
 			return nil, err
 		}
 	}
+
 	ring := s.seals()
 	if b, ok := record.(*catalog.Bucket); ok {
 		b.SealRuleTags(ring)
 	}
+
 	other := make([]string, len(secrets))
 	for i, secret := range secrets {
 		if other[i], err = sealSecret(ring, key, *secret); err != nil {
 			return nil, err
 		}
 	}
+
 	swap := func() {
 		for i, secret := range secrets {
 			*secret, other[i] = other[i], *secret
@@ -195,6 +200,7 @@ func (v *View) Unsealed() (exposedKeys, outdated []string) {
 			exposedKeys = append(exposedKeys, s.key())
 		}
 	}
+
 	for s := range under(v.records, prefixBkt) {
 		value := s.value()
 		if !s.exists() || !bytes.Contains(value, []byte(`"secret"`)) && !bytes.Contains(value, []byte(`"lifecycle"`)) {
@@ -221,6 +227,7 @@ func (s *Store) SealRecords(ctx context.Context, v *View) (written int, err erro
 			return 0, err
 		}
 	}
+
 	for _, key := range append(exposedKeys, outdated...) {
 		if IsBucket(key) {
 			err = rewriteUnchanged[catalog.Bucket](ctx, s, key)
@@ -261,6 +268,7 @@ func reseal[T any](ctx context.Context, s *Store, r Record) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// If this cluster has no keyring, decrypted secrets would be stored in plaintext.
 	if err := s.createInitialKeyring(ctx); err != nil || !s.seals().Begun() {
 		return r.Value, err

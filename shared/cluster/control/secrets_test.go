@@ -104,7 +104,8 @@ func TestEncryptedSecretIsBoundToItsRecord(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.keyed(MirrorOptions{}, sealkey.New())
 	mine, other := newKey(t, s), newKey(t, s)
-	from, to := require.Value(s.read(ctx(t), keyOfKey(mine.ID)))(t), require.Value(s.read(ctx(t), keyOfKey(other.ID)))(t)
+	from := require.Value(s.read(ctx(t), keyOfKey(mine.ID)))(t)
+	to := require.Value(s.read(ctx(t), keyOfKey(other.ID)))(t)
 	require.Value(s.write(ctx(t), keyOfKey(other.ID), entry{value: bytes.ReplaceAll(from.value, []byte(mine.ID), []byte(other.ID))}, to.rev))(t)
 	if v := b.sync(s, m); v.CheckSecret(v.Key(other.ID).Secret) == nil {
 		t.Error("a secret was moved to another key")
@@ -120,20 +121,24 @@ func TestPlaintextSecretsArePurged(t *testing.T) {
 	if err := os.WriteFile(file+".1", []byte(kept.Secret), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	away := filepath.Join(t.TempDir(), "control.export") // the export of a node that is down during Wash
 	b.sync(s, m)
 	if err := m.Export(away); err != nil {
 		t.Fatal(err)
 	}
+
 	unlock(m, sealkey.New())
 	require.Value(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))(t)
 	pieces, late := 0, errors.New("a process is behind")
 	err := s.Wash(ctx(t), func(context.Context, catalog.Revision) error {
-		if pieces++; pieces > 3 {
+		pieces++
+		if pieces > 3 {
 			return late
 		}
 		return nil
 	})
+
 	if left := require.Value(s.read(ctx(t), keyPadding))(t); !errors.Is(err, late) || pieces != 4 || len(left.value) > 0 {
 		t.Errorf("the padding goes on past a process that is behind, or stays: %v", err)
 	}
@@ -146,6 +151,7 @@ func TestPlaintextSecretsArePurged(t *testing.T) {
 	if err := s.Wash(ctx(t), m.WaitRevision); err != nil {
 		t.Fatal(err)
 	}
+
 	b.sync(s, b.mirror(MirrorOptions{PersistTo: away}))
 	require.Eventually(t, "no file contains a secret", func() error {
 		var found []string
@@ -154,6 +160,7 @@ func TestPlaintextSecretsArePurged(t *testing.T) {
 		}
 		return require.That(found == nil, "secrets are in %v", found)
 	}, require.Within(30*time.Second))
+
 	b.restart()
 	v := b.sync(s, m)
 	if was := require.Value(s.WasKey(ctx(t), deleted.ID))(t); !was || v.Key(kept.ID).Secret != kept.Secret || v.Cluster.ID != "c" || m.Doubt() != nil {
@@ -170,6 +177,7 @@ func TestSecretsOfABackup(t *testing.T) {
 		b.sync(s, m)
 		return k, require.Value(m.Portable())(t)
 	}
+
 	b := startBrokerThat(t, true)
 	s, m := b.keyed(MirrorOptions{}, root)
 	for _, roots := range [][]sealkey.Key{nil, {root}} {
@@ -195,11 +203,13 @@ func TestRulesMatchEncryptedTags(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	unlock(m, sealkey.New())
 	require.Value(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(false) }))(t)
 	require.Value(s.SealRecords(ctx(t), b.sync(s, m)))(t)
 	ring := b.sync(s, m).Seals()
 	_, node := b.keyed(MirrorOptions{})
+
 	for value, want := range map[string]bool{"v": true, "w": false} {
 		sealed := require.Value(ring.SealTag(ring.Stored().Tags, made.ID, "k", value))(t)
 		if got, ok := node.View().Bucket(made.ID).RuleTagOf(string(sealed)); ok != want || ok && got != tag {
@@ -221,12 +231,14 @@ func TestARestoreKeepsYoungerKeys(t *testing.T) {
 		}
 		return require.Value(os.ReadFile(file))(t)
 	}
+
 	plain := export()
 	unlock(m, root)
 	require.Value(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))(t)
 	require.Value(s.SealRecords(ctx(t), m.View()))(t)
 	sealed := export()
 	require.Value(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Create("payroll") }))(t)
+
 	for _, old := range [][]byte{sealed, plain} {
 		require.Value(b.store().Restore(ctx(t), bytes.NewReader(old), true))(t)
 		_, fresh := b.keyed(MirrorOptions{}, root)

@@ -112,6 +112,7 @@ func (s *Store) verified(ctx context.Context, key string, e entry) (entry, error
 	if s.mirror == nil || e.marker && key != keyKeyring || key != keyKeyring && !isSigned(key) {
 		return e, nil
 	}
+
 	// A View that was not verified may not yet contain the change that makes signatures mandatory.
 	if v := s.mirror.View(); !v.signs() || v.CheckSigning() != nil {
 		return e, nil
@@ -119,8 +120,10 @@ func (s *Store) verified(ctx context.Context, key string, e entry) (entry, error
 	if _, err := s.known(); err != nil {
 		return e, err
 	}
+
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
+
 	if err := s.mirror.WaitRevision(ctx, e.rev); err != nil {
 		return e, unavailable(err)
 	}
@@ -128,12 +131,14 @@ func (s *Store) verified(ctx context.Context, key string, e entry) (entry, error
 	if v.refused[key].placeholder {
 		return e, fault.New(fault.Conflict, "the record %s has no valid signature: see hangar seal status", key)
 	}
+
 	trusted := entry{marker: true}
 	if raw, ok := get(v.unverified().records, key); ok {
 		trusted.rev = raw.rev()
 	}
 	if r, ok := get(v.records, key); ok && !r.is(isMarker) {
-		trusted.value, trusted.marker = r.value(), false
+		trusted.value = r.value()
+		trusted.marker = false
 	}
 	return trusted, nil
 }
@@ -150,6 +155,7 @@ func (s *Store) Authenticate(ctx context.Context) error {
 		if !v.signs() {
 			return fault.New(fault.NotImplemented, "signed records need a keyring and feature level %d", feature.Authenticated)
 		}
+
 		complete := true
 		for r := range under(v.records, "") {
 			if !isSigned(r.key()) || r.is(isMarker|isUnreadable) {
@@ -163,6 +169,7 @@ func (s *Store) Authenticate(ctx context.Context) error {
 				return err
 			}
 		}
+
 		if complete {
 			_, err := s.ChangeKeyring(ctx, (*sealkey.Draft).Authenticate)
 			return err

@@ -58,7 +58,10 @@ func newState(log *slog.Logger) *state {
 // clone returns an independent copy of s.
 func (s *state) clone(log *slog.Logger) *state {
 	c := *s
-	c.log, c.records, c.index, c.changed = log, s.records.Clone(), s.index.Clone(), nil
+	c.log = log
+	c.records = s.records.Clone()
+	c.index = s.index.Clone()
+	c.changed = nil
 	return &c
 }
 
@@ -68,11 +71,15 @@ func (s *state) apply(key string, value []byte, marker bool, rev catalog.Revisio
 	if had && rev <= was.rev() {
 		return
 	}
+
 	s.revision = max(s.revision, rev)
 	if decidesAccess(key) {
 		s.access = max(s.access, rev)
 	}
-	flags, index, err := byte(isMarker), []string(nil), s.applySingleton(key, value, marker)
+
+	flags := byte(isMarker)
+	index := []string(nil)
+	err := s.applySingleton(key, value, marker)
 	if !marker && err == nil {
 		flags, index, err = indexRecord(key, value)
 	}
@@ -82,6 +89,7 @@ func (s *state) apply(key string, value []byte, marker bool, rev catalog.Revisio
 		flags, index = isUnreadable, nil
 		s.log.Error("control record refused", "key", key, "revision", rev, "error", err)
 	}
+
 	s.reindex(was, index)
 	s.records.ReplaceOrInsert(packRecord(key, flags, rev, value))
 	if s.complete > 0 {
@@ -135,6 +143,7 @@ func indexRecord(key string, value []byte) (flags byte, index []string, err erro
 		if err != nil {
 			return 0, nil, err
 		}
+
 		for name, id := range k.Aliases {
 			index = append(index, localAliasPrefix(id)+k.ID+indexSeparator+name)
 		}
@@ -157,12 +166,14 @@ func indexRecord(key string, value []byte) (flags byte, index []string, err erro
 		if err != nil {
 			return 0, nil, err
 		}
+
 		switch b.State {
 		case catalog.BucketDeleted:
 			flags = isDeleted
 		case catalog.BucketDeleting:
 			flags = isDeleting
 		}
+
 		for id := range b.Keys {
 			index = append(index, permissionPrefix(id)+string(b.ID[:]))
 		}

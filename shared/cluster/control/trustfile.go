@@ -76,6 +76,7 @@ func readTrustFile(export string, log *slog.Logger) trustFile {
 	if export == "" {
 		return trustFile{}
 	}
+
 	l := trustFile{file: filepath.Join(filepath.Dir(export), trustFileName)}
 	text, err := os.ReadFile(l.file)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -20,18 +20,22 @@ func rewriteRecord[T any](stored []byte, v *T) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var e envelope
 	if err := json.Unmarshal(stored, &e); err != nil {
 		return nil, fault.Wrap(fault.Corrupt, err, "control record")
 	}
+
 	before, err := json.Marshal(was)
 	if err != nil {
 		return nil, fault.Wrap(fault.Internal, err, "encode control record")
 	}
+
 	after, err := json.Marshal(v)
 	if err != nil {
 		return nil, fault.Wrap(fault.Internal, err, "encode control record")
 	}
+
 	data, err := withUnknown(e.Data, before, after)
 	if err != nil {
 		return nil, fault.Wrap(fault.Internal, err, "encode control record")
@@ -48,6 +52,7 @@ func withUnknown(stored, before, after json.RawMessage) (json.RawMessage, error)
 	case bytes.Equal(before, after):
 		return stored, nil
 	}
+
 	if s, b, a, ok := unmarshalAll[map[string]json.RawMessage](stored, before, after); ok {
 		return fieldsWithUnknown(s, b, a)
 	}
@@ -55,10 +60,12 @@ func withUnknown(stored, before, after json.RawMessage) (json.RawMessage, error)
 	if !ok || len(s) != len(b) {
 		return after, nil
 	}
+
 	at := make(map[string]int, len(b))
 	for i, element := range b {
 		at[string(element)] = i
 	}
+
 	for i, element := range a {
 		if j, had := at[string(element)]; had {
 			a[i] = s[j]

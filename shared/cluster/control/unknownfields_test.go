@@ -26,6 +26,7 @@ func TestUnknownFieldsStay(t *testing.T) {
 		Named map[string]part `json:"named,omitempty"`
 		Count int             `json:"count"`
 	}
+
 	const stored = `{"count":1,"more":[1,2],"part":{"name":"a","size":3,"on":false},` +
 		`"parts":[{"name":"x","size":1},{"name":"y","size":2}],"named":{"k":{"name":"n","size":4},"l":{"name":"m","size":5}}}`
 	for _, c := range []struct {
@@ -45,11 +46,13 @@ func TestUnknownFieldsStay(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		c.change(v)
 		b, err := rewriteRecord([]byte(`{"format":2,"data":`+stored+`}`), v)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var got struct {
 			Format feature.Level
 			Data   any
@@ -61,6 +64,7 @@ func TestUnknownFieldsStay(t *testing.T) {
 		if err := json.Unmarshal([]byte(c.want), &want); err != nil {
 			t.Fatal(err)
 		}
+
 		if d := cmp.Diff(want, got.Data); d != "" || got.Format != 2 {
 			t.Errorf("%s (format %d, -want +got):\n%s", c.what, got.Format, d)
 		}
@@ -75,10 +79,12 @@ func TestEveryChangeKeepsUnknownFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	bkt, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "photos"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, token, _, err := s.CreateToken(ctx(t), catalog.Token{Name: "t"})
 	if err != nil {
 		t.Fatal(err)
@@ -86,27 +92,33 @@ func TestEveryChangeKeepsUnknownFields(t *testing.T) {
 	if _, err := s.ApplyLayout(ctx(t), catalog.Layout{Version: 1}, 0, 0); err != nil {
 		t.Fatal(err)
 	}
+
 	keys := []string{keyOfKey(k.ID), keyOfBucket(bkt.ID), keyOfToken(token.ID), keyLayout}
 	for _, key := range keys {
 		e := require.Value(s.read(ctx(t), key))(t)
 		e.value = []byte(strings.Replace(string(e.value), `"data":{`, `"data":{"later":{"a":[1]},`, 1))
 		require.Value(s.write(ctx(t), key, e, e.rev))(t)
 	}
+
 	require.Value(s.Allow(ctx(t), bkt.ID, k.ID, catalog.AllPermissions))(t)
 	require.Value(s.Deny(ctx(t), bkt.ID, k.ID, catalog.Permission{Owner: true}))(t)
 	require.Value(s.AddLocalAlias(ctx(t), bkt.ID, k.ID, "mine"))(t)
 	if _, _, err := s.UpdateToken(ctx(t), token.ID, func(t *catalog.Token) error { t.Name = "u"; return nil }); err != nil {
 		t.Fatal(err)
 	}
+
 	l, rev, err := s.Layout(ctx(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.Version, l.Roles = 2, []catalog.Role{{Node: object.NewNodeID(), Service: catalog.ServiceMeta, Zone: "z"}}
+
+	l.Version = 2
+	l.Roles = []catalog.Role{{Node: object.NewNodeID(), Service: catalog.ServiceMeta, Zone: "z"}}
 	require.Value(s.ApplyLayout(ctx(t), *l, rev, 0))(t)
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), k.ID); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, key := range keys[1:] {
 		if e := require.Value(s.read(ctx(t), key))(t); !strings.Contains(string(e.value), `"later":{"a":[1]}`) {
 			t.Errorf("%s: %s", key, e.value)

@@ -51,6 +51,7 @@ func (g *verifier) load(o MirrorOptions, known *state) {
 	if known == nil || !g.trustFile.bindCluster(known.cluster.ID) {
 		return
 	}
+
 	g.keyring = known.keyring
 	if kept := g.trustFile.Kept[keyKeyring]; kept != "" {
 		if k, err := decodeRecord[keyringRecord](kept.value()); err == nil {
@@ -76,12 +77,14 @@ func (g *verifier) filter(raw *View, s *state, changed []string) *View {
 		g.checked = nil
 		return raw
 	}
+
 	g.trustFile.bindCluster(raw.Cluster.ID)
 	shared := g.shared != nil && g.shared()
 	if g.checked != nil && !shared && generation(raw.Revision) != generation(g.checked.Revision) {
 		g.forget() // only the operator can have restored the stream
 	}
 	defer g.trustFile.save(g.log)
+
 	ring := g.checkKeyring(raw)
 	if !ring.Verifies() && (g.checked == nil || g.ring == nil && !ring.Pending()) {
 		g.forget()
@@ -92,10 +95,12 @@ func (g *verifier) filter(raw *View, s *state, changed []string) *View {
 		}
 		return raw
 	}
+
 	g.trustFile.require()
 	if all || ring != g.ring {
 		changed = g.allSignedKeys(raw)
 	}
+
 	refused := g.check(ring, raw, slices.AppendSeq(slices.Clip(changed), maps.Keys(g.trustFile.Kept)))
 	g.checked, g.gone = raw, s.markers.Gone
 	if ring.Verifies() || g.ring != nil {
@@ -165,12 +170,14 @@ func (g *verifier) check(ring *sealkey.Ring, raw *View, keys []string) map[strin
 	if g.checked != nil {
 		floor, known = g.trustFile.Floor, g.checked.Revision
 	}
+
 	next := max(floor, min(g.source.markers.Gone, known))
 	slices.Sort(keys)
 	for _, key := range slices.Compact(keys) {
 		if !isSigned(key) {
 			continue
 		}
+
 		was := g.trusted(key)
 		now, exists := get(raw.records, key)
 		if !exists && was != "" {
@@ -180,6 +187,7 @@ func (g *verifier) check(ring *sealkey.Ring, raw *View, keys []string) map[strin
 			g.trustFile.release(key)
 			continue
 		}
+
 		ok, signed := g.mayReplace(ring, was, now, floor)
 		if ok {
 			g.trustFile.release(key)
@@ -193,6 +201,7 @@ func (g *verifier) check(ring *sealkey.Ring, raw *View, keys []string) map[strin
 		g.trustFile.retain(key, was)
 		refused[key] = Refusal{Key: key, Outdated: signed}
 	}
+
 	if _, kept := g.trustFile.Kept[keyKeyring]; kept {
 		refused[keyKeyring] = Refusal{Key: keyKeyring, Outdated: true}
 	}
@@ -228,6 +237,7 @@ func (g *verifier) overlay(raw *View, refused map[string]Refusal) *View {
 	if len(refused) == 0 {
 		return &v
 	}
+
 	shown := state{records: raw.records.Clone(), index: raw.index.Clone()}
 	for key, refusal := range refused {
 		now, _ := get(raw.records, key)
@@ -241,7 +251,11 @@ func (g *verifier) overlay(raw *View, refused map[string]Refusal) *View {
 		shown.reindex(now, index)
 		shown.records.ReplaceOrInsert(kept)
 	}
-	v.records, v.index, v.nameCache, v.found = shown.records, shown.index, new(sync.Map), new(foundBuckets)
+
+	v.records = shown.records
+	v.index = shown.index
+	v.nameCache = new(sync.Map)
+	v.found = new(foundBuckets)
 	return &v
 }
 
@@ -255,10 +269,12 @@ func placeholder(key string, refused packedRecord) packedRecord {
 	if !IsBucket(key) || err != nil || keyOfBucket(id) != key {
 		return marker
 	}
+
 	closed := catalog.Bucket{ID: id, Guarded: true}
 	if b, err := decodeRecord[catalog.Bucket](refused.value()); err == nil {
 		closed.Created, closed.Versioning, closed.ObjectLock = b.Created, b.Versioning, b.ObjectLock
 	}
+
 	value, err := encodeRecord(closed)
 	if err != nil {
 		return marker

@@ -40,6 +40,7 @@ func newSignedCluster(t *testing.T, shared bool) *signedCluster {
 	c.keyless = c.store()
 	_, _, err := c.keyless.CreateCluster(ctx(t), catalog.Cluster{ID: "c", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8})
 	c.ok(0, err)
+
 	// As in an upgraded cluster, the records exist before signing is turned on.
 	c.key = newKey(t, c.keyless)
 	b, _, err := c.keyless.CreateBucket(ctx(t), NewBucket{Name: "photos", Keys: map[string]catalog.Permission{c.key.ID: catalog.AllPermissions}})
@@ -47,6 +48,7 @@ func newSignedCluster(t *testing.T, shared bool) *signedCluster {
 	c.bucket = b.ID
 	c.restart(sealkey.Line{ID: c.root.ID(), Key: &c.root})
 	t.Cleanup(func() { c.stop() })
+
 	c.ok(c.s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(false) }))
 	require.Value(c.s.SealRecords(ctx(t), c.view()))(t)
 	c.ok(0, c.s.Authenticate(ctx(t)))
@@ -68,6 +70,7 @@ func (c *signedCluster) restart(roots ...sealkey.Line) {
 	if roots == nil {
 		roots = []sealkey.Line{{ID: c.root.ID(), Key: &c.root}}
 	}
+
 	m := require.Value(NewMirror(c.connect(), c.options))(c.t)
 	run, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -95,7 +98,8 @@ func (c *signedCluster) wantRefused(keys ...string) *View {
 	for _, r := range v.Refused() {
 		refused = append(refused, r.Key)
 	}
-	if slices.Sort(keys); !slices.Equal(refused, keys) || !v.Seals().Verifies() {
+	slices.Sort(keys)
+	if !slices.Equal(refused, keys) || !v.Seals().Verifies() {
 		c.t.Fatalf("refused are %q, want %q; verifies: %t", refused, keys, v.Seals().Verifies())
 	}
 	return v
@@ -142,15 +146,19 @@ func TestForgedRecordsAreIgnored(t *testing.T) {
 	}
 	v := c.view()
 	c.ok(c.s.Reject(ctx(t), v, v.Refused()))
-	if c.wantRefused(); !c.raw(keyOfToken(token.ID)).marker {
+	c.wantRefused()
+	if !c.raw(keyOfToken(token.ID)).marker {
 		t.Error("the forged token stays in the stream")
 	}
 }
 
 func TestReplayedRecordsAreIgnored(t *testing.T) {
 	c := newSignedCluster(t, true)
-	key, bucket, before := c.raw(keyOfKey(c.key.ID)), c.raw(keyOfBucket(c.bucket)), c.export()
+	key := c.raw(keyOfKey(c.key.ID))
+	bucket := c.raw(keyOfBucket(c.bucket))
+	before := c.export()
 	c.ok(c.s.DeleteKey(ctx(t), c.view(), c.key.ID))
+
 	revoked := func() {
 		t.Helper()
 		for range 2 {
@@ -160,6 +168,7 @@ func TestReplayedRecordsAreIgnored(t *testing.T) {
 			c.restart()
 		}
 	}
+
 	after := c.export()
 	c.ok(c.keyless.Restore(ctx(t), bytes.NewReader(after), true)) // the restore leaves no delete marker, as when the control state moves to other servers
 	c.wantRefused()
@@ -244,6 +253,7 @@ func TestAProcessWithoutTheKeyChangesNoAccess(t *testing.T) {
 			t.Errorf("a change without the key: %v", err)
 		}
 	}
+
 	if _, _, err := s.UpdateKey(ctx(t), c.key.ID, func(*catalog.Key) error { return nil }); err != nil {
 		t.Errorf("a start without the key cannot confirm its owner: %v", err)
 	}

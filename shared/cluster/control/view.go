@@ -100,6 +100,7 @@ func (v *View) Bucket(id object.BucketID) *catalog.Bucket {
 	if v.records == nil {
 		return nil
 	}
+
 	slot := &v.found[int(id[len(id)-1])%len(v.found)]
 	f := slot.Load()
 	if f == nil || f.id != id {
@@ -359,6 +360,7 @@ func (v *View) namesFor(keyID string) (names []namedID) {
 			return known.([]namedID)
 		}
 	}
+
 	var own map[string]object.BucketID
 	ids := map[object.BucketID]bool{}
 	if k := v.Key(keyID); k != nil {
@@ -371,6 +373,7 @@ func (v *View) namesFor(keyID string) (names []namedID) {
 			}
 		}
 	}
+
 	for id := range v.permittedBuckets(keyID) {
 		ids[id] = true
 	}
@@ -388,6 +391,7 @@ func (v *View) sortedNames(ids iter.Seq[object.BucketID], own map[string]object.
 	for name, id := range own {
 		mine[id] = append(mine[id], name)
 	}
+
 	for id := range ids {
 		for name := range scanIndex(v.index, aliasPrefix(id)) {
 			// A local alias takes precedence over a global one.

@@ -30,15 +30,18 @@ func Call[Out any](ctx context.Context, c *Conn, in any) (out Out, err error) {
 	if err != nil {
 		return out, err
 	}
+
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+Host+"/?"+base64.RawURLEncoding.EncodeToString(argument), nil)
 	if err != nil {
 		return out, err
 	}
+
 	var result callResult[Out]
 	resp, err := c.send(r, c.secret.Sign(Client{Addr: netip.IPv6Loopback()}, callMethod, r.URL.RawQuery))
 	if err == nil {
 		err = errors.Join(json.NewDecoder(resp.Body).Decode(&result), resp.Body.Close())
 	}
+
 	switch {
 	case err != nil:
 		return out, fault.New(fault.Indeterminate, "the request to the gateway failed: %v", err)
@@ -63,7 +66,8 @@ func ServeCall[In, Out any](ctx context.Context, query string, f func(context.Co
 		result.Value, err = f(ctx, in)
 	}
 	if err != nil {
-		result.Kind, result.Error = fault.KindOf(err), err.Error()
+		result.Kind = fault.KindOf(err)
+		result.Error = err.Error()
 	}
 	return json.Marshal(result)
 }

@@ -11,6 +11,7 @@ func TestOnlySignedCallsAreAccepted(t *testing.T) {
 	if !s.IsCall(s.Sign(c, callMethod, "q"), "q") {
 		t.Error("a call is refused")
 	}
+
 	for name, header := range map[string]string{
 		"no signature":        "",
 		"a browser's request": s.Sign(c, http.MethodPost, "q"),

@@ -33,6 +33,7 @@ func (e Endpoint) Dial(ctx context.Context) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	err = fmt.Errorf("the gateway on %s listens only on loopback", e.Hostname)
 	for _, addr := range e.Addrs {
 		if ip, notIP := netip.ParseAddrPort(addr); notIP == nil && ip.Addr().IsLoopback() && e.Hostname != hostname {

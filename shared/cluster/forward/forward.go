@@ -85,12 +85,14 @@ func (s Secret) tlsKey() ed25519.PrivateKey { return ed25519.NewKeyFromSeed(s.ma
 // ServerTLS returns a TLS configuration that presents the key derived from the secret to clients
 // that ask for the server name Host. All other clients get the given configuration.
 func (s Secret) ServerTLS(conf *tls.Config) *tls.Config {
-	key, both := s.tlsKey(), conf.Clone()
+	key := s.tlsKey()
+	both := conf.Clone()
 	template := &x509.Certificate{DNSNames: []string{Host}}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		panic(err) // the template and the type of the key are constant
 	}
+
 	own := &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
 	both.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		switch {

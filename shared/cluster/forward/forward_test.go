@@ -39,8 +39,11 @@ func TestAnnouncementNeedsTheKeyring(t *testing.T) {
 	lines := []sealkey.Line{{ID: root.ID(), Key: &root}}
 	keyring, err := sealkey.Open(lines, nil).Change(time.Now(), func(d *sealkey.Draft) error { return d.Begin(false) })
 	require.NoError(t, err)
-	none, keyed, keyless := sealkey.Open(nil, nil), sealkey.Open(lines, keyring), sealkey.Open(nil, keyring)
+	none := sealkey.Open(nil, nil)
+	keyed := sealkey.Open(lines, keyring)
+	keyless := sealkey.Open(nil, keyring)
 	e := Endpoint{Addrs: []string{"gateway:3900"}, Secret: NewSecret()}
+
 	for name, c := range map[string]struct {
 		writer, reader *sealkey.Ring
 		valid          bool
@@ -70,6 +73,7 @@ func startGateway(t *testing.T, secure bool) Endpoint {
 		server.Start()
 	}
 	t.Cleanup(server.Close)
+
 	hostname, err := os.Hostname()
 	require.NoError(t, err)
 	return Endpoint{Addrs: []string{server.Listener.Addr().String()}, Hostname: hostname, TLS: secure, Secret: secret}

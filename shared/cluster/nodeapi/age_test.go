@@ -29,6 +29,7 @@ func TestAgeOfRestoredData(t *testing.T) {
 	for range 1000 {
 		long = long.Grown(1)
 	}
+
 	restored := RestoredAge(now)
 	if !long.Before(restored) || !restored.Before(RestoredAge(now.Add(AgeStep))) {
 		t.Errorf("%d, then %d", long, restored)
@@ -39,6 +40,7 @@ func TestAgeOfRestoredData(t *testing.T) {
 	if by := restored.Ahead(long); by != 0 {
 		t.Errorf("it is said to have run for %v", by)
 	}
+
 	if RestoredAge(time.Unix(-1, 0)) != 0 {
 		t.Error("a clock from before 1970 gives an age")
 	}

@@ -35,6 +35,7 @@ func ServeControlCopy(srv rpc.Server, service string, self object.NodeID, file s
 		if err := json.Unmarshal(m.Head, &want); err != nil || want.Offset < 0 {
 			return rpc.Message{}, fault.New(fault.Invalid, "the request for a copy of the control state has no valid offset")
 		}
+
 		f, err := os.Open(file)
 		if errors.Is(err, os.ErrNotExist) {
 			return rpc.Message{}, fault.Wrap(fault.NotFound, err, "copy of the control state")
@@ -43,6 +44,7 @@ func ServeControlCopy(srv rpc.Server, service string, self object.NodeID, file s
 			return rpc.Message{}, fault.Wrap(fault.Denied, err, "copy of the control state")
 		}
 		defer f.Close()
+
 		part := make([]byte, controlPartBytes)
 		n, err := f.ReadAt(part, want.Offset)
 		if err != nil && !errors.Is(err, io.EOF) {
@@ -61,6 +63,7 @@ func (r Remote) ControlCopy(ctx context.Context) (whole []byte, err error) {
 		if err != nil {
 			return nil, fault.Wrap(fault.Internal, err, "ask for the control state")
 		}
+
 		to := rpc.Target{Subject: rpc.NodeSubject(r.Service, opControlCopy, r.Node), Nodes: []object.NodeID{r.Node}}
 		m, err := r.Caller.Call(ctx, to, rpc.Message{Head: head})
 		if err != nil {

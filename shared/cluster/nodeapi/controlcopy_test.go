@@ -22,10 +22,12 @@ func TestControlCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop()
+
 	node := nodeapi.Remote{Caller: p.Client, Service: "meta", Node: p.Nodes[0]}
 	if _, err := node.ControlCopy(t.Context()); !fault.Is(err, fault.NotFound) {
 		t.Errorf("a node without a copy: %v", err)
 	}
+
 	want := bytes.Repeat([]byte("0123456789"), 150_000)
 	if err := os.WriteFile(file, want, 0o600); err != nil {
 		t.Fatal(err)

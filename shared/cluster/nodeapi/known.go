@@ -46,6 +46,7 @@ func Appear(nc *nats.Conn, self Starting) (stop func() error, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("describing this node: %w", err)
 	}
+
 	s, err := micro.AddService(nc, micro.Config{
 		Name: namePrefix + self.Service, Version: semantic(""), Description: "Hangar " + self.Service + " " + self.ID.String() + " starts",
 		Metadata: map[string]string{startingKey: string(info)},
@@ -53,6 +54,7 @@ func Appear(nc *nats.Conn, self Starting) (stop func() error, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("registering this node: %w", err)
 	}
+
 	// An outage of NATS must not abort the startup: the NATS client subscribes when it has
 	// reconnected.
 	if err := rpc.Confirm(nc, flushTimeout); err != nil && nc.IsClosed() {
@@ -70,11 +72,13 @@ func WhoKnows(ctx context.Context, nc *nats.Conn, service string, silence time.D
 		if json.Unmarshal(answer, &s) != nil || !strings.HasPrefix(s.Name, namePrefix) {
 			return false
 		}
+
 		var one Starting
 		if json.Unmarshal([]byte(s.Metadata[startingKey]), &one) == nil {
 			all = append(all, one)
 			return true
 		}
+
 		n, ok := parse(answer)
 		if ok {
 			one = Starting{ID: n.ID, Service: n.Service}

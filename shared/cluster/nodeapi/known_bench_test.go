@@ -26,6 +26,7 @@ func BenchmarkWhoKnows(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+
 	heard, spent, answers := ask.Stats().InBytes, cputime.Process(), 0
 	for b.Loop() {
 		all, err := nodeapi.WhoKnows(b.Context(), ask, "meta", time.Second)
@@ -34,6 +35,7 @@ func BenchmarkWhoKnows(b *testing.B) {
 		}
 		answers += len(all)
 	}
+
 	b.ReportMetric(float64((cputime.Process()-spent).Microseconds())/1000/float64(b.N), "cpu-ms/op")
 	b.ReportMetric(float64(ask.Stats().InBytes-heard)/1000/float64(b.N), "KB/op")
 	b.ReportMetric(float64(answers)/float64(b.N), "answers/op")

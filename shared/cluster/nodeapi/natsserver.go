@@ -21,13 +21,16 @@ const natsServerName = "nats-server-of-hangar"
 // RegisterNATS makes a NATS server visible to List, until the returned function is called or the
 // connection closes. The callback returns the server's current status, and must not block.
 func RegisterNATS(nc *nats.Conn, self Node, status func() Status) (stop func() error, err error) {
-	if self.Service = ServiceNATS; self.ID.IsZero() {
+	self.Service = ServiceNATS
+	if self.ID.IsZero() {
 		self.ID = object.NewNodeID()
 	}
+
 	info, err := json.Marshal(self)
 	if err != nil {
 		return nil, fmt.Errorf("describing this server: %w", err)
 	}
+
 	s, err := micro.AddService(nc, micro.Config{
 		Name: natsServerName, Version: semantic(self.Version), Description: "NATS server on " + self.Hostname,
 		Metadata:     map[string]string{infoKey: string(info)},
@@ -36,6 +39,7 @@ func RegisterNATS(nc *nats.Conn, self Node, status func() Status) (stop func() e
 	if err != nil {
 		return nil, fmt.Errorf("registering this server: %w", err)
 	}
+
 	// The micro package reports statistics per endpoint, so the service needs an endpoint.
 	err = s.AddEndpoint("status", micro.HandlerFunc(func(r micro.Request) { _ = r.Respond(info) }),
 		micro.WithEndpointSubject("hangar.nats.n.status."+self.ID.String()))

@@ -96,6 +96,7 @@ func (r *Ring) Change(now time.Time, change func(*Draft) error) (*Keyring, error
 	for i := range d.next.Keys {
 		d.next.Keys[i].Wrapped = maps.Clone(d.next.Keys[i].Wrapped)
 	}
+
 	if err := change(d); err != nil {
 		return nil, err
 	}
@@ -199,6 +200,7 @@ func (d *Draft) rewrap() (changed bool) {
 			changed = true
 		}
 	}
+
 	for i := range d.next.Keys {
 		e := &d.next.Keys[i]
 		if e.ID != d.next.Secrets && d.keys[e.ID] != nil && (len(e.Wrapped) != 1 || e.Wrapped[d.next.Secrets] == nil) {
@@ -281,6 +283,7 @@ func (d *Draft) RetireRoot(id ID) error {
 	if err := d.open(); err != nil {
 		return err
 	}
+
 	e := d.find(id)
 	if e == nil || e.Use != Root {
 		return noSuchKey(id.String())
@@ -288,13 +291,17 @@ func (d *Draft) RetireRoot(id ID) error {
 	if e.Retired {
 		return ErrUnchanged
 	}
+
 	others := slices.DeleteFunc(d.ring.Roots(), func(other ID) bool { return other == id || d.keys[other] == nil })
 	if !slices.ContainsFunc(d.usable(), func(given ID) bool { return slices.Contains(others, given) }) {
 		return fault.New(fault.Invalid, "key %s is the only root key of this admin process: make another with hangar seal key new, and start the process with both", id)
 	}
-	if e.Retired, d.next.Stained = true, true; d.keys[id] != nil {
+
+	e.Retired, d.next.Stained = true, true
+	if d.keys[id] != nil {
 		e.Retirement = d.keys[id].tag(retirement)
 	}
+
 	d.next.Secrets = d.add(Secrets, "", others...)
 	d.rewrap()
 	return nil

@@ -55,6 +55,7 @@ func TestARootKeyIsReplaced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	retire := func(d *sealkey.Draft) error { return d.RetireRoot(old.ID()) }
 	if _, err := open(t, k, old).Change(time.Now(), retire); !fault.Is(err, fault.Invalid) {
 		t.Errorf("the only key of the process was retired: %v", err)
@@ -62,6 +63,7 @@ func TestARootKeyIsReplaced(t *testing.T) {
 	if id, err := open(t, k, young, old).Root(); err != nil || id != old.ID() {
 		t.Errorf("a key that other processes lack seals: %s, %v", id, err)
 	}
+
 	k = change(t, open(t, k, old, young), (*sealkey.Draft).Tend)
 	opensAll(t, open(t, k, old))
 	k = change(t, open(t, k, old, young), retire)
@@ -72,6 +74,7 @@ func TestARootKeyIsReplaced(t *testing.T) {
 			t.Errorf("got %q, %v; want the plaintext", plain, err)
 		}
 	}
+
 	if _, err := open(t, k, old).Root(); !errors.Is(err, sealkey.ErrMissing) || !strings.Contains(err.Error(), young.ID().String()) {
 		t.Errorf("the retired key opens the keyring, or the error names no other: %v", err)
 	}
@@ -92,6 +95,7 @@ func TestNamedKeys(t *testing.T) {
 	if second, err := open(t, k, root).ByName("payroll"); err != nil || second == first {
 		t.Errorf("after a rotation: %s, %v", second, err)
 	}
+
 	k = change(t, open(t, k, root), func(d *sealkey.Draft) error { return d.Retire("payroll") })
 	r := open(t, k, root)
 	opensAll(t, r)
@@ -101,11 +105,13 @@ func TestNamedKeys(t *testing.T) {
 	if _, err := r.ByName("other"); !errors.Is(err, sealkey.ErrUnknown) {
 		t.Error(err)
 	}
+
 	for _, name := range []string{"", "payroll", "a b", "0123abcd", "-a", strings.Repeat("a", 65)} {
 		if _, err := r.Change(time.Now(), func(d *sealkey.Draft) error { return d.Create(name) }); err == nil {
 			t.Errorf("a key %q was made", name)
 		}
 	}
+
 	k.Keys[len(k.Keys)-2].Name = "renamed"
 	if _, err := open(t, k, root).ByName("renamed"); !errors.Is(err, sealkey.ErrMissing) {
 		t.Errorf("a key opens under another name: %v", err)
@@ -130,7 +136,8 @@ func TestLostKeyIsRecovered(t *testing.T) {
 
 func TestKeysOfABackupAreAdded(t *testing.T) {
 	theirs, ours := sealkey.New(), sealkey.New()
-	backup, k := change(t, open(t, nil, theirs), begin), change(t, open(t, nil, ours), begin)
+	backup := change(t, open(t, nil, theirs), begin)
+	k := change(t, open(t, nil, ours), begin)
 	standard, _ := open(t, k, ours).ByName(sealkey.DefaultName)
 	k = change(t, open(t, k, ours), func(d *sealkey.Draft) error { return d.Merge(backup) })
 	if said := open(t, k, ours).Missing(backup.Tags); !strings.Contains(said, theirs.ID().String()) {
@@ -154,6 +161,7 @@ func TestTagsAreEqualInOneBucketOnly(t *testing.T) {
 		}
 		return sealed
 	}
+
 	tag := seal(a, "ab", "c")
 	if !bytes.Equal(tag, seal(a, "ab", "c")) || bytes.Equal(tag, seal(b, "ab", "c")) || bytes.Equal(tag, seal(a, "a", "bc")) {
 		t.Error("tags are equal that should not be, or the other way round")

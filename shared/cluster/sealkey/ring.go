@@ -65,23 +65,28 @@ func Open(given []Line, stored *Keyring) *Ring {
 	if stored == nil {
 		stored = new(Keyring)
 	}
+
 	r := &Ring{given: given, stored: stored, entries: map[ID]*Entry{}, names: map[string]*Entry{}, keys: map[ID]*opened{}}
 	wrappedBy := map[ID][]*Entry{}
 	for i := range stored.Keys {
 		e := &stored.Keys[i]
-		if r.entries[e.ID] = e; e.Use == Named {
+		r.entries[e.ID] = e
+		if e.Use == Named {
 			r.names[e.Name] = e
 		}
 		for by := range e.Wrapped {
 			wrappedBy[by] = append(wrappedBy[by], e)
 		}
 	}
+
 	var reached []ID
 	for _, l := range given {
 		if l.Key != nil {
-			r.keys[l.ID], reached = newOpened(*l.Key), append(reached, l.ID)
+			r.keys[l.ID] = newOpened(*l.Key)
+			reached = append(reached, l.ID)
 		}
 	}
+
 	for ; len(reached) > 0; reached = reached[1:] {
 		by := reached[0]
 		for _, e := range wrappedBy[by] {
@@ -89,7 +94,8 @@ func Open(given []Line, stored *Keyring) *Ring {
 				continue
 			}
 			if k, ok := e.unwrap(r.keys[by], by); ok {
-				r.keys[e.ID], reached = newOpened(k), append(reached, e.ID)
+				r.keys[e.ID] = newOpened(k)
+				reached = append(reached, e.ID)
 			}
 		}
 	}
@@ -144,12 +150,14 @@ func (r *Ring) Missing(id ID) string {
 	if id.IsZero() && r.stored.Authenticated {
 		return "the keyring is missing from the control state: see \"Refused records\" in docs/encryption.md"
 	}
+
 	roots := r.openers(id)
 	for _, l := range r.given {
 		if l.Wrapped != nil && l.Key == nil && slices.Contains(roots, l.ID) {
 			return "key " + l.ID.String() + " is missing, as long as the key service (" + l.Wrapped.Service + ") does not unwrap the key"
 		}
 	}
+
 	names := make([]string, len(roots))
 	for i, root := range roots {
 		names[i] = root.String()
@@ -201,6 +209,7 @@ func (r *Ring) Root() (ID, error) {
 	if _, err := r.opened(r.stored.Secrets); err != nil {
 		return ID{}, err
 	}
+
 	slots := r.entries[r.stored.Secrets].slots()
 	for _, l := range r.given {
 		if slots[l.ID] != nil && r.Has(l.ID) {

@@ -156,6 +156,7 @@ func parseLine(text string) (l Line, err error) {
 	if k, ok := parseRaw(text); ok {
 		return Line{ID: k.ID(), Key: &k}, nil
 	}
+
 	fields := strings.SplitN(text, ":", 4)
 	if fields[0] != Vault && fields[0] != KES {
 		k, err := parse(strings.ToUpper(normalizeKeyText.Replace(text)))
@@ -164,6 +165,7 @@ func parseLine(text string) (l Line, err error) {
 	if len(fields) < 4 || fields[1] == "" || fields[3] == "" {
 		return l, fmt.Errorf("a key of a key service is written %s:NAME:ID:CIPHERTEXT", fields[0])
 	}
+
 	l.Wrapped = &Wrapped{Service: fields[0], Name: fields[1], Ciphertext: fields[3]}
 	err = l.ID.UnmarshalText([]byte(fields[2]))
 	return l, err

@@ -30,12 +30,14 @@ func TestKeysInHexAndBase64(t *testing.T) {
 		inBase64 = "+/+/AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxw="
 		forURLs  = "-_-_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxw"
 	)
+
 	for _, text := range []string{inHex, strings.ToUpper(inHex) + "\r\n", inBase64 + "\n", strings.TrimSuffix(inBase64, "="), forURLs, " " + forURLs + "="} {
 		keys, err := sealkey.Parse(text)
 		if err != nil || len(keys) != 1 || fmt.Sprintf("%x", keys[0].Key.Secret()) != inHex || keys[0].ID != keys[0].Key.ID() {
 			t.Errorf("%q: %v, %v", text, keys, err)
 		}
 	}
+
 	truncated := sealkey.New().Text()[:42] + "A" // valid base64 of 32 bytes
 	for _, wrong := range []string{inHex[1:], inHex[2:], inHex[:32], inHex + "00", inBase64[4:], "AAAA" + inBase64, inBase64 + "=", truncated, strings.ToLower(truncated[:42]) + "4"} {
 		if _, err := sealkey.Parse(wrong); err == nil || strings.Contains(err.Error(), wrong[8:20]) {
@@ -50,6 +52,7 @@ func TestTyposAreDetected(t *testing.T) {
 	if text[20] == other {
 		other = 'C'
 	}
+
 	for name, wrong := range map[string]string{
 		"another letter": text[:20] + string(other) + text[21:],
 		"too short":      text[1:],

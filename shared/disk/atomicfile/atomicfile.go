@@ -76,6 +76,7 @@ func write(path string, data []byte, move func(from, to string) error) error {
 		return err
 	}
 	defer f.Discard()
+
 	if _, err := f.Write(data); err != nil {
 		return err
 	}

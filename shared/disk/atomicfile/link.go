@@ -31,11 +31,13 @@ func copyNew(from, to string) error {
 		return err
 	}
 	defer in.Close()
+
 	out, err := Create(to)
 	if err != nil {
 		return err
 	}
 	defer out.Discard()
+
 	if _, err := io.Copy(out, in); err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@ func TestOneWriterWinsWithoutHardLinks(t *testing.T) {
 	if len(winners) != 1 {
 		t.Fatalf("%d writers created the file", len(winners))
 	}
+
 	if err := copyNew(path, path+".1"); err != nil {
 		t.Fatal(err)
 	}

@@ -46,6 +46,7 @@ func ReadAge(folder string) (age uint64, restored bool, err error) {
 	if err != nil {
 		return 0, false, fault.Wrap(fault.Denied, err, "cannot read %s", file)
 	}
+
 	text := strings.TrimSuffix(string(b), "\n")
 	if text == restoredAge {
 		return 0, true, nil
@@ -86,6 +87,7 @@ func ReadHeard[Age ~uint64](path string) (map[object.NodeID]Age, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fault.Wrap(fault.Denied, err, "cannot read %s", file)
 	}
+
 	heard := map[object.NodeID]Age{}
 	for line := range strings.Lines(string(b)) {
 		id, text, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")

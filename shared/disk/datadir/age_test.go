@@ -22,6 +22,7 @@ func TestAgeFile(t *testing.T) {
 			t.Errorf("%d became %d, %v, %v", want, got, restored, err)
 		}
 	}
+
 	if err := WriteRestored(dir); err != nil {
 		t.Fatal(err)
 	}
@@ -34,6 +35,7 @@ func TestAgeFile(t *testing.T) {
 	if _, _, err := ReadAge(dir); !fault.Is(err, fault.Corrupt) {
 		t.Errorf("a damaged age: %v", err)
 	}
+
 	if err := WriteAge(filepath.Join(dir, "none"), 1); !fault.Is(err, fault.Denied) {
 		t.Errorf("no folder: %v", err)
 	}
@@ -45,15 +47,18 @@ func TestPeerAgesFileIgnoresMalformedLines(t *testing.T) {
 	if heard, err := ReadHeard[uint64](dir); err != nil || len(heard) > 0 {
 		t.Errorf("of nobody: %v, %v", heard, err)
 	}
+
 	want := map[object.NodeID]uint64{object.NewNodeID(): 1, object.NewNodeID(): 1 << 60}
 	if err := WriteHeard(dir, want); err != nil {
 		t.Fatal(err)
 	}
+
 	file := filepath.Join(dir, heardFile)
 	b, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	damaged := "\x00\x00\n" + object.NewNodeID().String() + "\n" + string(b) + object.NewNodeID().String() + " 12x"
 	if err := os.WriteFile(file, []byte(damaged), 0o600); err != nil {
 		t.Fatal(err)

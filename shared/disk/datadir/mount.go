@@ -35,10 +35,12 @@ func mounted(path, content string, device func(string) (uint64, bool)) error {
 	if record == "" {
 		return nil
 	}
+
 	text, err := os.ReadFile(record)
 	if err != nil {
 		return nil //nolint:nilerr // there is no record, as at the first start
 	}
+
 	at, number, _ := strings.Cut(strings.TrimSuffix(string(text), "\n"), "\n")
 	now := findMount(path, device)
 	_, missing := os.Stat(filepath.Join(path, content))

@@ -31,6 +31,7 @@ func TestMounted(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("needs Unix mount points")
 	}
+
 	homes := t.TempDir()
 	for i, c := range []struct {
 		what        string
@@ -53,6 +54,7 @@ func TestMounted(t *testing.T) {
 		if err := writeMountRecord(c.path, disks(c.before...)); err != nil {
 			t.Fatal(err)
 		}
+
 		err := mounted(c.path, idFile, disks(c.now...))
 		if fault.Is(err, fault.Precondition) != c.refused || !c.refused && err != nil {
 			t.Errorf("%s: %v", c.what, err)
@@ -60,6 +62,7 @@ func TestMounted(t *testing.T) {
 		if !c.refused || err == nil {
 			continue
 		}
+
 		_, note, _ := strings.Cut(err.Error(), "run: rm ")
 		if err := os.Remove(strings.Trim(note, "'")); err != nil {
 			t.Errorf("%s: what it says to type: %v", c.what, err)
@@ -93,16 +96,19 @@ func TestEmptiedDirectory(t *testing.T) {
 	if err := errors.Join(os.Remove(rows), Emptied(folder, rows)); err != nil {
 		t.Errorf("the first start: %v", err)
 	}
+
 	if err := errors.Join(os.Mkdir(rows, 0o700), writeMountRecord(rows, oneDisk), Emptied(folder, rows)); err != nil {
 		t.Errorf("the second: %v", err)
 	}
 	if err := os.Remove(rows); err != nil {
 		t.Fatal(err)
 	}
+
 	err := Emptied(folder, rows)
 	if !fault.Is(err, fault.Precondition) {
 		t.Fatalf("the folder is empty: %v", err)
 	}
+
 	_, note, _ := strings.Cut(err.Error(), "run: rm ")
 	if err := errors.Join(os.Remove(strings.Trim(note, "'")), Emptied(folder, rows)); err != nil {
 		t.Errorf("after what it says to type: %v", err)

@@ -35,6 +35,7 @@ func ReadOwner(folder string) (o Owner, found bool, err error) {
 	if err != nil {
 		return o, false, fault.Wrap(fault.Denied, err, "cannot read %s", file)
 	}
+
 	cluster, rest, _ := strings.Cut(string(text), "\n")
 	node, err := object.ParseNodeID(strings.TrimSuffix(rest, "\n"))
 	if err != nil || cluster == "" {

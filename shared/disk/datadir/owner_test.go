@@ -15,6 +15,7 @@ func TestOwner(t *testing.T) {
 	if _, found, err := ReadOwner(rows); found || err != nil {
 		t.Fatalf("nobody's data: %v, %v", found, err)
 	}
+
 	for range 2 {
 		want := Owner{Cluster: "cluster", Node: object.NewNodeID()}
 		if err := WriteOwner(rows, want); err != nil {
@@ -24,6 +25,7 @@ func TestOwner(t *testing.T) {
 			t.Errorf("%v became %v, %v, %v", want, got, found, err)
 		}
 	}
+
 	for _, text := range []string{"", "cluster\n", "\n00112233445566778899aabbccddeeff\n"} {
 		if err := os.WriteFile(filepath.Join(rows, ownerFile), []byte(text), 0o600); err != nil {
 			t.Fatal(err)

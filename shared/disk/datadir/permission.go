@@ -21,22 +21,28 @@ func Explain(dir string, err error) error {
 	if err == nil || os.Geteuid() == 0 || !errors.Is(err, fs.ErrPermission) && !strings.Contains(err.Error(), "permission denied") {
 		return err
 	}
+
 	var file, owner string
 	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, _ error) error { // an unreadable directory is itself reported by the checks below
 		if e == nil {
 			return nil
 		}
+
 		info, err := e.Info()
 		if err != nil {
 			return nil //nolint:nilerr // the file was removed meanwhile
 		}
+
 		uid, _, ok := osfile.Owner(info)
 		if !ok || uid == os.Geteuid() || osfile.Accessible(path) {
 			return nil
 		}
-		file, owner = path, userName(uid)
+
+		file = path
+		owner = userName(uid)
 		return fs.SkipAll
 	})
+
 	if file == "" {
 		return err
 	}

@@ -13,11 +13,13 @@ func TestSetAside(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range []string{"rows", "stays"} {
 		if err := os.Mkdir(filepath.Join(dir, name), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	to, err := SetAside(dir, was, "rows", "missing")
 	if err != nil {
 		t.Fatal(err)
@@ -28,6 +30,7 @@ func TestSetAside(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "stays")); err != nil {
 		t.Error(err)
 	}
+
 	if now, err := Open(dir, "meta", "rows", 1); err != nil || now == was {
 		t.Errorf("it is node %v still, %v", now, err)
 	}

@@ -50,6 +50,7 @@ func quotaGroup(dir string) (string, error) {
 		return "", err
 	}
 	defer f.Close()
+
 	var lookup struct {
 		tree, object uint64
 		_            [4080]byte
@@ -60,6 +61,7 @@ func quotaGroup(dir string) (string, error) {
 		uuid [16]byte
 		_    [992]byte
 	}
+
 	for request, result := range map[uintptr]unsafe.Pointer{btrfsLookup: unsafe.Pointer(&lookup), btrfsInfo: unsafe.Pointer(&info)} {
 		if _, _, failed := unix.Syscall(unix.SYS_IOCTL, f.Fd(), request, uintptr(result)); failed != 0 {
 			return "", failed // not Btrfs
@@ -79,15 +81,18 @@ func qgroupSpace(folder string) (quotaSpace, error) {
 		}
 		return n, err
 	}
+
 	flags, err := read("limit_flags")
 	if err != nil || flags&btrfsMaxReferenced == 0 {
 		return unlimited, err
 	}
+
 	size, err := read("max_referenced")
 	free := size
 	for _, name := range []string{"referenced", "rsv_data", "rsv_meta_pertrans", "rsv_meta_prealloc"} {
 		n, missing := read(name)
-		free, err = free-n, errors.Join(err, missing)
+		free = free - n
+		err = errors.Join(err, missing)
 	}
 	return quotaSpace{max(free, 0), size}, err
 }
@@ -98,20 +103,24 @@ func ownerQuotaSpace(dir string, kind, id int) (quotaSpace, error) {
 	if os.Geteuid() == 0 {
 		return unlimited, nil
 	}
+
 	f, err := os.Open(dir)
 	if err != nil {
 		return unlimited, err
 	}
 	defer f.Close()
+
 	var q struct {
 		hardKiB, softKiB, bytes uint64
 		_                       [5]uint64
 		_                       uint64 // dqb_valid
 	}
+
 	_, _, failed := unix.Syscall6(unix.SYS_QUOTACTL_FD, f.Fd(), getQuota<<8|uintptr(kind), uintptr(id), uintptr(unsafe.Pointer(&q)), 0, 0)
 	if failed != 0 {
 		return unlimited, failed // quotas are off, or the kernel lacks quotactl_fd
 	}
+
 	limit := cmp.Or(q.hardKiB, q.softKiB)
 	if limit == 0 {
 		return unlimited, nil

@@ -22,6 +22,7 @@ func TestSeenRereadsOnlyAfterACommitOrError(t *testing.T) {
 			t.Error(err)
 		}
 	}()
+
 	reads, fails := 0, errors.New("unreadable")
 	var s kv.Seen[string]
 	get := func(broken error) (string, error) {
@@ -35,6 +36,7 @@ func TestSeenRereadsOnlyAfterACommitOrError(t *testing.T) {
 			return value, err
 		})
 	}
+
 	if _, err := get(fails); !errors.Is(err, fails) {
 		t.Errorf("got %v", err)
 	}
@@ -50,6 +52,7 @@ func TestSeenRereadsOnlyAfterACommitOrError(t *testing.T) {
 			}
 		}
 	}
+
 	if reads != 4 {
 		t.Errorf("%d reads, not 4", reads)
 	}

@@ -120,11 +120,13 @@ func Fstat(f Descriptor) (Info, error) {
 	if err := windows.GetFileInformationByHandle(handle, &basic); err != nil {
 		return Info{}, os.NewSyscallError("GetFileInformationByHandle", err)
 	}
+
 	var standard struct { // FILE_STANDARD_INFO
 		AllocationSize, EndOfFile int64
 		NumberOfLinks             uint32
 		DeletePending, Directory  bool
 	}
+
 	err := windows.GetFileInformationByHandleEx(handle, windows.FileStandardInfo, (*byte)(unsafe.Pointer(&standard)), uint32(unsafe.Sizeof(standard)))
 	if err != nil {
 		return Info{}, os.NewSyscallError("GetFileInformationByHandleEx", err)

@@ -56,7 +56,8 @@ func TestOpenFileSurvivesRenameAndRemove(t *testing.T) {
 }
 
 func TestRenameReplacesFileThatIsBeingRead(t *testing.T) {
-	from, to := filepath.Join(t.TempDir(), "new"), filepath.Join(t.TempDir(), "old")
+	from := filepath.Join(t.TempDir(), "new")
+	to := filepath.Join(t.TempDir(), "old")
 	require.NoError(t, errors.Join(os.WriteFile(from, []byte("new"), 0o600), os.WriteFile(to, []byte("old"), 0o600)))
 	reader, err := os.Open(to)
 	require.NoError(t, err)
@@ -109,6 +110,7 @@ func TestStat(t *testing.T) {
 	require.NoError(t, err)
 	byPath, err := Stat(f.Name())
 	require.NoError(t, err)
+
 	byHandle, err := Fstat(f)
 	require.NoError(t, err)
 	for _, info := range []Info{byPath, byHandle} {
@@ -118,6 +120,7 @@ func TestStat(t *testing.T) {
 			t.Errorf("a file of 1 MiB with two links: %+v", info)
 		}
 	}
+
 	other, err := Stat(t.TempDir())
 	if err != nil || other.Device != dir.Device || byPath.Device != byHandle.Device {
 		t.Errorf("devices differ: directories %+v and %+v, file %+v and %+v, %v", dir, other, byPath, byHandle, err)

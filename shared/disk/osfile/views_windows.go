@@ -33,6 +33,7 @@ func flushViews(path string) (flushed int, err error) {
 		if region.Type != memMapped || region.Protect != windows.PAGE_READWRITE || !mapsFile(region.BaseAddress, path, name) {
 			continue
 		}
+
 		// After a concurrent unmap the modified pages are in the file's cache, which the caller flushes.
 		if err := windows.FlushViewOfFile(region.BaseAddress, 0); err != nil && mapsFile(region.BaseAddress, path, name) {
 			return flushed, os.NewSyscallError("FlushViewOfFile", err)

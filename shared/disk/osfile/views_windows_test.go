@@ -16,6 +16,7 @@ func TestFlushViewsFindsMappingsOfTheFile(t *testing.T) {
 			t.Errorf("%s: flushed %d views, want %d: %v", path, got, want, err)
 		}
 	}
+
 	mapping, err := windows.CreateFileMapping(windows.Handle(f.Fd()), nil, windows.PAGE_READWRITE, 0, 0, nil)
 	require.NoError(t, err)
 	view, err := windows.MapViewOfFile(mapping, windows.FILE_MAP_WRITE, 0, 0, 0)

@@ -104,6 +104,7 @@ func matches(r *setting.LifecycleRule, v *Version) bool {
 		r.LargerThan != nil && v.Size <= *r.LargerThan || r.SmallerThan != nil && v.Size >= *r.SmallerThan {
 		return false
 	}
+
 	for _, want := range r.Tags {
 		found := false
 		for _, t := range v.Tags {

@@ -70,6 +70,7 @@ func TestCurrent(t *testing.T) {
 			t.Errorf("%+v of %+v: %v, want %s by %q", c.rules, c.v, got, c.want, c.rule)
 		}
 	}
+
 	due := Due{At: at(t, "2014-01-19")}
 	if due.Passed(due.At.Add(-time.Second)) || !due.Passed(due.At) || (Due{}).Passed(due.At) {
 		t.Error("a day begins at midnight, and never is not now")
@@ -139,6 +140,7 @@ func TestUpload(t *testing.T) {
 			t.Errorf("%+v, %s: %v, want %s", c.rules, c.key, got, c.want)
 		}
 	}
+
 	if !Uploads(setting.Lifecycle{days, uploads}) || Uploads(setting.Lifecycle{days}) || Objects(setting.Lifecycle{off, uploads}) ||
 		!Objects(setting.Lifecycle{markers}) || !Versions(setting.Lifecycle{keepThree}) || Versions(setting.Lifecycle{days}) {
 		t.Error("what rules are about")

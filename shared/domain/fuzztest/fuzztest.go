@@ -84,7 +84,8 @@ func (b Budget) Check(size int, work func()) error {
 func measure(work func()) (alloc int64, cpu time.Duration) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	allocBefore, cpuBefore := allocated(), cputime.Thread()
+	allocBefore := allocated()
+	cpuBefore := cputime.Thread()
 	work()
 	return allocated() - allocBefore, cputime.Thread() - cpuBefore
 }

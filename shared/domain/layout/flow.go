@@ -69,11 +69,13 @@ func newPlacement(in Input, nodes []Node, size int64) *placement {
 		p.zoneOf = append(p.zoneOf, len(p.zones)-1)
 		p.room = append(p.room, int(min(n.Capacity/size, int64(p.parts))))
 	}
+
 	cells := p.parts * len(p.zones)
 	p.spread, p.rest = make([]int, cells), make([]int, cells)
 	p.held, p.before = make([][]int, p.parts), heldBefore(in.Previous, nodes, p.parts)
 	p.spreadLeft = slices.Repeat([]int{in.ZoneRedundancy}, p.parts)
 	p.restLeft = slices.Repeat([]int{p.mostRest}, p.parts)
+
 	// Each vertex starts its search at a pseudo-random arc, with a fixed seed. With a common starting
 	// point, neighbouring partitions would all land on the same few nodes, and a lost node could be
 	// rebuilt only from those few nodes.
@@ -94,10 +96,12 @@ func heldBefore(prev *Ring, nodes []Node, parts int) [][]int {
 	if prev == nil {
 		return held
 	}
+
 	index := make(map[object.NodeID]int, len(nodes))
 	for i, n := range nodes {
 		index[n.ID] = i
 	}
+
 	for part := range min(parts, len(prev.Assign)) {
 		for _, a := range prev.Assign[part] {
 			if i, ok := index[prev.Nodes[a]]; ok && prev.Nodes[a] != prev.WitnessOf(Partition(part)) {
@@ -133,6 +137,7 @@ func (p *placement) keepPrevious() {
 			default:
 				continue
 			}
+
 			p.held[part] = append(p.held[part], n)
 			p.room[n]--
 			p.missing--
@@ -146,6 +151,7 @@ func (p *placement) measure() bool {
 	for v := range p.distance {
 		p.distance[v], p.next[v] = nowhere, 0
 	}
+
 	for n := range p.heldBy {
 		p.heldBy[n] = p.heldBy[n][:0]
 	}
@@ -161,6 +167,7 @@ func (p *placement) measure() bool {
 			p.reach(p.restOf(part), 0)
 		}
 	}
+
 	farthest := slices.Repeat([]int{nowhere}, len(p.zones)) // an upper bound for the distances of each zone's nodes
 	for len(p.queue) > 0 {
 		v := p.queue[0]
@@ -175,7 +182,8 @@ func (p *placement) reach(v, distance int) {
 	if distance >= p.distance[v] {
 		return
 	}
-	if p.distance[v] = distance; !p.queued[v] {
+	p.distance[v] = distance
+	if !p.queued[v] {
 		p.queued[v], p.queue = true, append(p.queue, v)
 	}
 }
@@ -218,11 +226,13 @@ func (p *placement) leaveCell(c, distance int, farthest []int) {
 	if p.rest[c] > 0 {
 		p.reach(p.restOf(part), distance)
 	}
+
 	for _, n := range p.before[part] {
 		if p.zoneOf[n] == zone && !slices.Contains(p.held[part], n) {
 			p.reach(p.node(n), distance-costly)
 		}
 	}
+
 	if distance >= farthest[zone] {
 		return
 	}
@@ -328,6 +338,7 @@ func (p *placement) fromNode(v, n int) bool {
 		p.room[n]--
 		return true
 	}
+
 	for ; p.next[v] < len(p.heldBy[n]); p.next[v]++ {
 		part := p.heldBy[n][p.next[v]]
 		to := p.cellVertex(p.cell(part, p.zoneOf[n]))
@@ -348,6 +359,7 @@ func (p *placement) result(size int64) Assignment {
 	for _, n := range p.nodes {
 		a.Nodes = append(a.Nodes, n.ID)
 	}
+
 	for part, nodes := range p.held {
 		slices.Sort(nodes)
 		for _, n := range nodes {

@@ -17,7 +17,9 @@ import (
 // partition. The node must not be part of the assignment yet.
 func (a Assignment) WithWitness(node object.NodeID) Assignment {
 	index := uint16(len(a.Nodes))
-	a.Witness, a.Nodes, a.Assign = node, append(slices.Clone(a.Nodes), node), slices.Clone(a.Assign)
+	a.Witness = node
+	a.Nodes = append(slices.Clone(a.Nodes), node)
+	a.Assign = slices.Clone(a.Assign)
 	for p, set := range a.Assign {
 		a.Assign[p] = append(slices.Clone(set), index)
 	}
@@ -35,9 +37,13 @@ func (a Assignment) WithPartitionWitnesses(nodes []Node) Assignment {
 	for _, n := range nodes {
 		zones[n.ID] = n.Zone
 	}
-	a.LastIsWitness, a.Nodes, a.Assign = true, slices.Clone(a.Nodes), slices.Clone(a.Assign)
+
+	a.LastIsWitness = true
+	a.Nodes = slices.Clone(a.Nodes)
+	a.Assign = slices.Clone(a.Assign)
 	for p, set := range a.Assign {
-		witness, best := object.NodeID{}, math.Inf(1)
+		witness := object.NodeID{}
+		best := math.Inf(1)
 		for _, n := range nodes {
 			sum := sha256.Sum256(binary.BigEndian.AppendUint16(n.ID[:], uint16(p)))
 			cost := -math.Log((float64(binary.BigEndian.Uint32(sum[:]))+0.5)/(1<<32)) / float64(n.Capacity)
@@ -48,6 +54,7 @@ func (a Assignment) WithPartitionWitnesses(nodes []Node) Assignment {
 				witness, best = n.ID, cost
 			}
 		}
+
 		if !slices.Contains(a.Nodes, witness) {
 			a.Nodes = append(a.Nodes, witness)
 		}

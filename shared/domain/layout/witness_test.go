@@ -32,11 +32,13 @@ func TestPartitionWitnessProperties(t *testing.T) {
 			nodes = append(nodes, nodeN(i, fmt.Sprint(i%zones), (1+rng.Int64N(16))<<40))
 			zoneOf[nodes[i].ID] = nodes[i].Zone
 		}
+
 		joint := changeWithWitnesses(t, nil, nodes)
 		ring := joint.End(false)
 		if joint.Copies() != 2 || ring.Copies() != 2 || joint.End(true).Witnessed() {
 			t.Fatalf("seed %d: a witness counts as a replica, or survives an abort", seed)
 		}
+
 		split := ring.Split(DefaultBits + 1)
 		for p := range Partition(ring.Partitions()) {
 			set, witness := ring.Sets(p)[0], ring.WitnessOf(p)
@@ -48,6 +50,7 @@ func TestPartitionWitnessProperties(t *testing.T) {
 				t.Fatalf("seed %d: the wrong node stands by for partition %d", seed, p)
 			}
 		}
+
 		if moves := changeWithWitnesses(t, ring, nodes).Moves(); moves > 0 {
 			t.Fatalf("seed %d: the same nodes change %d partitions", seed, moves)
 		}
@@ -59,6 +62,7 @@ func TestPartitionWitnessesAreEvenAndStable(t *testing.T) {
 	for i := range 5 {
 		nodes = append(nodes, nodeN(i, "box", 1<<40))
 	}
+
 	joint := changeWithWitnesses(t, changeWithWitnesses(t, nil, nodes[:4]).End(false), nodes)
 	added, load := nodes[4].ID, map[object.NodeID]int{}
 	for p := range Partition(joint.Partitions()) {
@@ -67,6 +71,7 @@ func TestPartitionWitnessesAreEvenAndStable(t *testing.T) {
 			t.Errorf("partition %d changes without the added disk: %v", p, joint.Sets(p))
 		}
 	}
+
 	for _, n := range nodes {
 		if mean := joint.Partitions() / len(nodes); load[n.ID] < mean*2/3 || load[n.ID] > mean*4/3 {
 			t.Errorf("a disk is the witness of %d partitions, and the mean is %d", load[n.ID], mean)

@@ -25,15 +25,18 @@ func (f *Forecast) With(c Cluster, more Node) (*Growth, error) {
 	if err := c.complete(); err != nil {
 		return nil, err
 	}
+
 	c.Nodes = append(slices.Clone(c.Nodes), more)
 	larger, err := Make(c)
 	if err != nil {
 		return nil, err
 	}
+
 	a, err := layout.Compute(c.input(f.placement))
 	if err != nil {
 		return nil, err
 	}
+
 	gained := make([]int64, len(c.Nodes))
 	for p, set := range a.Assign {
 		for _, n := range set {

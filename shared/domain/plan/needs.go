@@ -42,15 +42,18 @@ func (f *Forecast) needs(c *Cluster) Needs {
 	inZone := map[string]int64{}
 	for _, s := range f.Nodes {
 		used, most = used+s.Used, max(most, s.Used)
-		if inZone[s.Zone] += s.Used; c.Disks { // a zone is one machine
+		inZone[s.Zone] += s.Used
+		if c.Disks { // a zone is one machine
 			most = max(most, inZone[s.Zone])
 		}
 	}
+
 	share := float64(n.Objects) * float64(f.Copies) * float64(most) / float64(max(used, 1)) // replicas on the most loaded machine
 	blocks := 0.0
 	if c.ObjectBytes > inlineBytes {
 		blocks = math.Ceil(float64(c.ObjectBytes) / blockBytes)
 	}
+
 	metadata := share * (rowBytes + blocks*entryBytes)
 	n.Metadata = int64(metadata)
 	n.Memory = restingBytes + int64(hotShare*metadata)

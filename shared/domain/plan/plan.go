@@ -128,10 +128,12 @@ func Make(c Cluster) (*Forecast, error) {
 	if err := c.complete(); err != nil {
 		return nil, err
 	}
+
 	a, err := layout.Compute(c.input(nil))
 	if err != nil {
 		return nil, err
 	}
+
 	ring := &layout.Ring{Epoch: 1, Bits: c.PartitionBits, Nodes: a.Nodes, Assign: a.Assign}
 	f := &Forecast{Copies: c.Copies, Usable: a.PartitionBytes << c.PartitionBits, placement: ring, partition: a.PartitionBytes}
 	f.Objects = f.Usable / c.ObjectBytes
@@ -139,10 +141,12 @@ func Make(c Cluster) (*Forecast, error) {
 	f.Away, f.Lost = Tolerated(ring, c.zones())
 	f.risk(&c)
 	f.Needs = f.needs(&c)
-	if f.Witness = f.witness(&c, a); c.Witness {
+	f.Witness = f.witness(&c, a)
+	if c.Witness {
 		f.Away = f.Witness.Away
 	} else if c.Disks {
-		if f.Witness = nil; c.Copies == 2 && len(c.Nodes) > 2 {
+		f.Witness = nil
+		if c.Copies == 2 && len(c.Nodes) > 2 {
 			a = a.WithPartitionWitnesses(c.input(nil).Nodes)
 			f.Away, _ = Tolerated(&layout.Ring{Nodes: a.Nodes, Assign: a.Assign, LastIsWitness: true}, c.zones())
 		}
@@ -158,19 +162,24 @@ func (c *Cluster) complete() error {
 	if len(c.Nodes) > maxNodes {
 		return fault.New(fault.Invalid, "plans are for up to %d nodes", maxNodes)
 	}
+
 	for _, n := range c.Nodes {
 		if n.Bytes() <= 0 {
 			return fault.New(fault.Invalid, "node %s has no disk", n.Name)
 		}
 	}
+
 	if c.Disks {
-		c.Copies, c.PartitionBits = cmp.Or(c.Copies, min(2, len(c.Nodes))), cmp.Or(c.PartitionBits, layout.DefaultBits)
+		c.Copies = cmp.Or(c.Copies, min(2, len(c.Nodes)))
+		c.PartitionBits = cmp.Or(c.PartitionBits, layout.DefaultBits)
 	}
 	if c.Copies == 0 {
-		if c.Copies = min(3, len(c.Nodes)); c.Witness {
+		c.Copies = min(3, len(c.Nodes))
+		if c.Witness {
 			c.Copies = 2
 		}
 	}
+
 	if c.Witness && c.Copies%2 == 1 {
 		return fault.New(fault.Invalid, "a witness needs an even replication factor, not %d", c.Copies)
 	}
@@ -238,7 +247,8 @@ func Tolerated(ring *layout.Ring, zones map[object.NodeID]string) (away, lost To
 		members, keepers, others := map[string]int{}, map[string]int{}, -1
 		for _, n := range set {
 			node := ring.Nodes[n]
-			if members[zones[node]]++; node != ring.WitnessOf(layout.Partition(p)) {
+			members[zones[node]]++
+			if node != ring.WitnessOf(layout.Partition(p)) {
 				keepers[zones[node]]++
 				others++
 			}
@@ -259,7 +269,8 @@ func (t Tolerance) Least(other Tolerance) Tolerance {
 // The zones with the most replicas are assumed to fail first.
 func harmless(copies map[string]int, most int) (zones int) {
 	for _, n := range slices.Backward(slices.Sorted(maps.Values(copies))) {
-		if most -= n; most < 0 {
+		most -= n
+		if most < 0 {
 			break
 		}
 		zones++
@@ -281,15 +292,18 @@ func (f *Forecast) risk(c *Cluster) {
 		}
 		sets[fmt.Sprint(slices.Sorted(slices.Values(set)))] = combinations
 	}
+
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
 		for _, d := range n.Disks {
 			most = max(most, int64(float64(d)*float64(n.Used)/float64(n.Bytes())))
 		}
 	}
+
 	f.Repair = time.Duration(float64(most) / float64(c.Bandwidth) * float64(time.Second))
 	window := float64(c.Attention+f.Repair) / float64(year)
 	byDisks := LossRate(c.Copies, 1, c.DiskFailures, window)
+
 	// The loss of a zone destroys the replicas in it, so data is lost only if every zone that holds
 	// one of its replicas fails.
 	spans := f.Lost.Zones + 1
@@ -298,6 +312,7 @@ func (f *Forecast) risk(c *Cluster) {
 	for _, n := range sets {
 		all += n
 	}
+
 	// A node keeps an object's blocks on one disk, but the blocks are spread over the replica sets,
 	// and the loss of any one destroys the object.
 	blocks := max(1, math.Ceil(float64(c.ObjectBytes)/(1<<20)))

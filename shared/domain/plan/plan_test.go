@@ -42,12 +42,14 @@ func TestUsableCapacity(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
+
 		limits := ""
 		for i, n := range f.Nodes {
 			if n.Limits {
 				limits += fmt.Sprint(i + 1)
 			}
 		}
+
 		if got := float64(f.Usable) / tb; math.Abs(got-c.usable) > 0.02*c.usable || limits != c.limits || f.Away != c.away || f.Lost != c.lost {
 			t.Errorf("%s: %.2f TB, limited by %s, away %v, lost %v", name, got, limits, f.Away, f.Lost)
 		}
@@ -69,6 +71,7 @@ func TestAWitnessIsProposed(t *testing.T) {
 			t.Errorf("planned %v: %+v, away %+v, lost %+v", c.Witness, w, f.Away, f.Lost)
 		}
 	}
+
 	if f, err := Make(Cluster{Nodes: nodes(4, 4, 4)}); err != nil || f.Witness != nil {
 		t.Errorf("three copies: %+v, %v", f, err)
 	}
@@ -92,10 +95,12 @@ func TestGrowthByOneNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	g, err := f.With(c, Node{Name: "new", Disks: []int64{4 * tb}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// A quarter of all replicas moves to the new node, and nothing else moves.
 	if got := float64(g.Moves) / tb; math.Abs(got-3) > 0.05 || math.Abs(float64(g.Usable)/tb-16.0/3) > 0.05 {
 		t.Errorf("%.2f TB move, %.2f fit in", got, float64(g.Usable)/tb)
@@ -112,6 +117,7 @@ func TestLossRate(t *testing.T) {
 	if rate := LossRate(20, 17, 0.0041, 6.5/365); rate < 1e-12 || rate > 1e-10 {
 		t.Errorf("17 of 20: %g a year", rate)
 	}
+
 	rng := rand.New(rand.NewPCG(3, 3))
 	for _, c := range []struct {
 		copies           int
@@ -131,6 +137,7 @@ func TestLossRate(t *testing.T) {
 				broken++
 			}
 		}
+
 		got, want := float64(losses)/years, LossRate(c.copies, 1, c.failures, c.window)
 		if got < 0.85*want || got > 1.1*want {
 			t.Errorf("%d copies: %g losses a year, the formula says %g", c.copies, got, want)

@@ -66,11 +66,13 @@ func (f *Forecast) Summary(c Cluster) (Summary, error) {
 	for _, n := range f.Nodes {
 		s.Nodes = append(s.Nodes, NodeSummary{n.Name, n.Zone, n.Bytes(), n.Used, n.Limits})
 	}
+
 	s.Needs = NeedsSummary{f.Needs.Objects, f.Needs.Memory, f.Needs.Metadata, f.Needs.Cores}
 	g, err := f.Grow(c)
 	if err != nil {
 		return s, err
 	}
+
 	s.Growth = GrowthSummary{g.Node.Bytes(), g.Node.Zone, g.Node.Zone == NewPlace, g.Usable, g.Moves, int64(g.Takes.Seconds()), g.ObjectLoss}
 	if s.Growth.NewZone {
 		s.Growth.Zone = ""

@@ -26,7 +26,9 @@ func (f *Forecast) witness(c *Cluster, a layout.Assignment) *Witness {
 	if c.Copies%2 == 1 {
 		return nil
 	}
-	node, zones := idOf(len(c.Nodes)), c.zones()
+
+	node := idOf(len(c.Nodes))
+	zones := c.zones()
 	zones[node] = NewPlace
 	a = a.WithWitness(node)
 	away, _ := Tolerated(&layout.Ring{Nodes: a.Nodes, Assign: a.Assign, Witness: node}, zones)

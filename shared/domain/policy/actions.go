@@ -83,7 +83,8 @@ func (s *actionSet) has(i int) bool { return s[i/64]&(1<<(i%64)) != 0 }
 // addNamed adds the actions that match a wildcard pattern, ignoring case, and reports whether any
 // action matched.
 func (s *actionSet) addNamed(name string, minio bool) bool {
-	p, found := glob(strings.ToLower(name)), false
+	p := glob(strings.ToLower(name))
+	found := false
 	for i, a := range catalogue {
 		if (minio || i < firstOfMinIO) && p.matches(&matchText{text: a.lower}) {
 			s.add(i)

@@ -57,6 +57,7 @@ func (s *statement) matchesResource(t *template, name *matchText, r *Request) (f
 	if r.Bound == Exact {
 		return t.matches(name, r)
 	}
+
 	p, whole := t.knownPart(r)
 	if p == nil {
 		return false, false
@@ -67,6 +68,7 @@ func (s *statement) matchesResource(t *template, name *matchText, r *Request) (f
 	if endsWithStar := len(p) > 1 && p[len(p)-1:].minLength() == 0; whole && endsWithStar && p.matches(name) {
 		return true, true
 	}
+
 	prefix, wildcard := p.literalPrefix()
 	some := name.text == prefix || (wildcard || !whole) && strings.HasPrefix(name.text, prefix) ||
 		r.KeyIsPrefix && r.WholeSubtree && strings.HasPrefix(prefix, name.text)
@@ -80,6 +82,7 @@ func (d *Document) Prefixes(r Request) (prefixes []string) {
 	if d == nil {
 		return nil
 	}
+
 	r.Key, r.KeyIsPrefix = "", true
 	buckets := d.resources(&r)
 	for i := range d.statements {
@@ -90,6 +93,7 @@ func (d *Document) Prefixes(r Request) (prefixes []string) {
 		if s.exceptResources {
 			prefixes = append(prefixes, "")
 		}
+
 		for j := range s.resources {
 			p, _ := s.resources[j].knownPart(&r)
 			if p == nil {

@@ -76,6 +76,7 @@ func bindConditions(element json.RawMessage, claims map[string][]string) (_ json
 		if !strings.Contains(operator, "String") {
 			continue
 		}
+
 		for key, operands := range conditions {
 			conditions[key], err = substituteClaims(operands, claims)
 			if err != nil {
@@ -85,6 +86,7 @@ func bindConditions(element json.RawMessage, claims map[string][]string) (_ json
 				delete(conditions, key)
 			}
 		}
+
 		if len(conditions) == 0 {
 			delete(blocks, operator)
 		}

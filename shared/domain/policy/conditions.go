@@ -77,6 +77,7 @@ var operators = func() map[string]baseOperator {
 			all[opposite] = baseOperator{k, true}
 		}
 	}
+
 	add("StringEquals", "StringNotEquals", operatorFamily{readText(literal), sameText})
 	add("StringEqualsIgnoreCase", "StringNotEqualsIgnoreCase", operatorFamily{readText(literal), sameTextFold})
 	add("StringLike", "StringNotLike", operatorFamily{readText(glob), sameText})
@@ -85,6 +86,7 @@ var operators = func() map[string]baseOperator {
 	add("BinaryEquals", "", operatorFamily{readBinary, sameText})
 	add("Bool", "", operatorFamily{readBool, sameBool})
 	add("IpAddress", "NotIpAddress", operatorFamily{readNet, inNet})
+
 	compared := func(ordered func(c int) bool) (number, date operatorFamily) {
 		return operatorFamily{readNumber, func(o *operand, value *matchText, _ *Request) bool {
 				n, err := readNumber(value.text, false)
@@ -94,6 +96,7 @@ var operators = func() map[string]baseOperator {
 				return err == nil && ordered(at.Compare(o.moment))
 			}}
 	}
+
 	for name, ordered := range map[string]func(int) bool{
 		"Equals": func(c int) bool { return c == 0 }, "LessThan": func(c int) bool { return c < 0 }, "LessThanEquals": func(c int) bool { return c <= 0 },
 		"GreaterThan": func(c int) bool { return c > 0 }, "GreaterThanEquals": func(c int) bool { return c >= 0 },
@@ -102,6 +105,7 @@ var operators = func() map[string]baseOperator {
 		add("Numeric"+name, "", number)
 		add("Date"+name, "", date)
 	}
+
 	all["NumericNotEquals"] = baseOperator{all["NumericEquals"].operatorFamily, true}
 	all["DateNotEquals"] = baseOperator{all["DateEquals"].operatorFamily, true}
 	return all
@@ -206,6 +210,7 @@ func findOperator(name string) (op operator, read func(string, bool) (operand, e
 		op.null = true
 		return op, readBool, op.qualifier == single
 	}
+
 	rest, op.ifExists = strings.CutSuffix(rest, "IfExists")
 	found, known := operators[rest]
 	op.fits, op.negated = found.fits, found.not
@@ -232,6 +237,7 @@ func (c *condition) holdsFor(values []string, r *Request) bool {
 	case len(values) == 0:
 		return c.ifExists || c.qualifier == allOf || c.negated && c.qualifier == single
 	}
+
 	for _, value := range values {
 		good := c.accepts(&matchText{text: value}, r)
 		// Without a set qualifier, a negated operator must hold for every value.

@@ -15,6 +15,7 @@ func FuzzPolicyCost(f *testing.F) {
 		head      = `{"Version":"2012-10-17","Statement":[` + statement
 		like      = head + `,"Condition":{"StringLike":{"aws:UserAgent":["`
 	)
+
 	seeds := []fuzztest.Seed{
 		{Head: head + "}", Unit: "," + statement + "}", Tail: "]}"},
 		{Head: head + `,"Principal":{"AWS":["GK1"`, Unit: `,"GK1"`, Tail: "]}}]}"},
@@ -24,6 +25,7 @@ func FuzzPolicyCost(f *testing.F) {
 		{Head: like, Unit: "${aws:UserAgent}*", Tail: `"]}}}]}`},
 		{Head: `{"Statement":`, Unit: "["},
 	}
+
 	// A policy above the size limit is rejected before parsing, so add seeds just below the limit
 	// too.
 	for _, s := range seeds {
@@ -31,6 +33,7 @@ func FuzzPolicyCost(f *testing.F) {
 	}
 	long := strings.Repeat("a", 1024)
 	request := &Request{Action: "s3:GetObject", Principal: "GK1", Buckets: []string{"photos"}, Key: long, Facts: facts("aws:useragent", long)}
+
 	fuzztest.Run(f, fuzztest.Budget{AllocPerByte: 1024, CPUPerByte: 20 * time.Microsecond}, seeds, func(_ *testing.T, text []byte) {
 		if d, err := ForBucket(text, "photos"); err == nil {
 			d.Judge(request)

@@ -94,14 +94,17 @@ func (d *Document) UnmarshalJSON(b []byte) error {
 	if err := json.Unmarshal(b, &s); err != nil {
 		return &Error{Detail: err.Error()}
 	}
+
 	bucket := &s.Bucket
 	if s.Bucket == "" {
 		bucket = nil
 	}
+
 	read, err := parse(s.Document, bucket, s.MinIO)
 	if err != nil {
 		return err
 	}
+
 	*d = *read
 	d.written = s.Written
 	return nil
@@ -151,10 +154,12 @@ func parse(text []byte, bucket *string, minio bool) (*Document, error) {
 	if !minio && len(text) > MaxBytes {
 		return nil, malformed("", "A policy has at most %d bytes", MaxBytes)
 	}
+
 	compact, top, err := parseTopLevel(text, "Version", "Id", "Statement")
 	if err != nil {
 		return nil, err
 	}
+
 	variables := false // version 2008-10-17, the default, has no variables
 	switch version := ""; {
 	case top["Version"] == nil:
@@ -163,6 +168,7 @@ func parse(text []byte, bucket *string, minio bool) (*Document, error) {
 	default:
 		variables = version == "2012-10-17"
 	}
+
 	if top["Statement"] == nil {
 		return nil, malformed("Missing required field Statement", "")
 	}
@@ -170,12 +176,15 @@ func parse(text []byte, bucket *string, minio bool) (*Document, error) {
 	if bucket != nil {
 		d.bucket = *bucket
 	}
+
 	for i, one := range asList(top["Statement"]) {
 		s, err := parseStatement(one, bucket, variables, minio)
 		if err != nil {
 			return nil, err
 		}
-		if s.index = i; s.folder {
+
+		s.index = i
+		if s.folder {
 			hold, err := s.splitLegalHold()
 			if err != nil {
 				return nil, err
@@ -184,6 +193,7 @@ func parse(text []byte, bucket *string, minio bool) (*Document, error) {
 		}
 		d.statements = append(d.statements, *s)
 	}
+
 	if len(d.statements) == 0 && !minio {
 		return nil, malformed("Could not parse the policy: Statement is empty!", "")
 	}
@@ -244,6 +254,7 @@ func parseStrings(text json.RawMessage, plain bool) ([]string, error) {
 		}
 		all = append(all, word)
 	}
+
 	if len(all) == 0 {
 		return nil, malformed("", "an empty list")
 	}
@@ -263,6 +274,7 @@ func rejectDuplicateKeys(d *json.Decoder) error {
 		if err != nil {
 			return malformed("Policies must be valid JSON and the first byte must be '{'", "")
 		}
+
 		inObject := len(open) > 0 && open[len(open)-1] != nil
 		switch token := token.(type) {
 		case json.Delim:
@@ -295,6 +307,7 @@ func parseStatement(text []byte, bucket *string, variables, minio bool) (*statem
 	if err != nil {
 		return nil, err
 	}
+
 	s := statement{minio: minio}
 	switch effect := ""; {
 	case in["Effect"] == nil:
@@ -304,6 +317,7 @@ func parseStatement(text []byte, bucket *string, variables, minio bool) (*statem
 	default:
 		s.deny = effect == "Deny"
 	}
+
 	if sid := in["Sid"]; sid != nil && (sid[0] != '"' || json.Unmarshal(sid, &s.sid) != nil) {
 		return nil, malformed("Invalid policy syntax.", "Sid must be a string")
 	}
@@ -342,14 +356,18 @@ func (s *statement) parsePrincipals(in map[string]json.RawMessage, bucket *strin
 		s.principals.all = true
 		return nil
 	}
+
 	const invalid = "Invalid principal in policy"
 	text, not, err := elementOrNegation(in, "Principal")
 	if err != nil {
 		return err
 	}
-	if s.principals.except = not; not && !s.deny {
+
+	s.principals.except = not
+	if not && !s.deny {
 		return malformed(invalid, "NotPrincipal is only valid with Deny: it would allow everybody else")
 	}
+
 	if text[0] == '{' {
 		kinds, err := parseObject(text, "AWS", "Service")
 		if err != nil || len(kinds) == 0 {
@@ -364,16 +382,19 @@ func (s *statement) parsePrincipals(in map[string]json.RawMessage, bucket *strin
 	} else if string(text) != `"*"` {
 		return malformed(invalid, "%.100s", text)
 	}
+
 	names, err := parseStrings(text, false)
 	if err != nil {
 		return withReason(invalid, err)
 	}
+
 	s.principals.ids = map[string]bool{}
 	for _, name := range names {
 		if name == "*" {
 			s.principals.all = true
 			continue
 		}
+
 		id := name
 		if rest, isARN := strings.CutPrefix(name, "arn:aws:iam::"); isARN {
 			_, user, _ := strings.Cut(rest, ":")
@@ -396,6 +417,7 @@ func (s *statement) parseActions(in map[string]json.RawMessage, bucket *string, 
 	if err != nil {
 		return err
 	}
+
 	names, err := parseStrings(text, false)
 	if err != nil {
 		return withReason(invalid, err)
@@ -403,12 +425,15 @@ func (s *statement) parseActions(in map[string]json.RawMessage, bucket *string, 
 	if s.minio {
 		return s.parseMinIOActions(names, not)
 	}
+
 	for _, name := range names {
 		if !s.actions.addNamed(name, false) {
 			return malformed(invalid, "%q", name)
 		}
 	}
-	if s.exceptActions = not; not {
+
+	s.exceptActions = not
+	if not {
 		s.actions = s.actions.complement()
 	}
 	s.folder = bucket == nil && !not && !s.deny && isLegacyFolderPolicy(names)
@@ -422,15 +447,18 @@ func (s *statement) parseResources(in map[string]json.RawMessage, bucket *string
 	if s.outsideS3 {
 		return nil
 	}
+
 	text, not, err := elementOrNegation(in, "Resource")
 	if err != nil {
 		return err
 	}
+
 	s.exceptResources = not
 	names, err := parseStrings(text, false)
 	if err != nil {
 		return withReason(invalid, err)
 	}
+
 	aims := map[resourceKind]bool{}
 	for _, name := range names {
 		resource, isARN := strings.CutPrefix(name, resourcePrefix)
@@ -440,6 +468,7 @@ func (s *statement) parseResources(in map[string]json.RawMessage, bucket *string
 		if s.skipsClaims(not) && hasClaimVariable(resource) {
 			continue
 		}
+
 		t, err := parseTemplate(resource, glob, variables)
 		if err != nil {
 			return withReason(invalid, err)
@@ -447,12 +476,14 @@ func (s *statement) parseResources(in map[string]json.RawMessage, bucket *string
 		if bucket != nil && !matchesBucket(resource, *bucket) {
 			return malformed(invalid, "%q is not in the bucket %s", name, *bucket)
 		}
+
 		aims[onBucket] = aims[onBucket] || !strings.Contains(resource, "/")
 		aims[onObject] = aims[onObject] || strings.ContainsAny(resource, "/*")
 		if !s.ignoresValue(resource, not) {
 			s.resources = append(s.resources, t)
 		}
 	}
+
 	if bucket == nil || not {
 		return nil
 	}
@@ -474,25 +505,30 @@ func (s *statement) parseConditions(in map[string]json.RawMessage, _ *string, va
 	if in["Condition"] == nil {
 		return nil
 	}
+
 	var blocks map[string]map[string]json.RawMessage
 	if err := json.Unmarshal(in["Condition"], &blocks); err != nil || blocks == nil {
 		return malformed("Invalid policy syntax.", "a Condition is an object of operators, each with keys and values")
 	}
+
 	for name, facts := range blocks {
 		op, read, known := findOperator(name)
 		if !known {
 			return malformed("Invalid Condition type : "+name, "")
 		}
+
 		for fact, text := range facts {
 			c := condition{operator: op, deny: s.deny, minio: s.minio || s.anonymous, anonymous: s.anonymous}
 			skips := s.skipsClaims(op.negated || op.null || op.ifExists || op.qualifier == allOf)
 			if c.key, known = s.findKey(fact); !known && (!skips || !isClaim(fact)) {
 				return malformed("Policy has an invalid condition key", "%q", fact)
 			}
+
 			values, err := parseStrings(text, true)
 			if err != nil {
 				return withReason("Invalid condition value", err)
 			}
+
 			for _, value := range values {
 				if skips && (!known || hasClaimVariable(value)) {
 					continue
@@ -503,6 +539,7 @@ func (s *statement) parseConditions(in map[string]json.RawMessage, _ *string, va
 				if c.key.name == kmsKeyID {
 					value = kmsKeyName(value)
 				}
+
 				o, err := read(value, variables)
 				if err != nil {
 					return withReason("Invalid condition value for "+fact, err)

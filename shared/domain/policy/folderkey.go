@@ -66,10 +66,12 @@ func (d *Document) Folder() (f Folder, ok bool) {
 	if len(parts) != 1 {
 		return f, false
 	}
+
 	all := []Folder{{parts[0], true, false}, {parts[0], false, true}, {parts[0], true, true}}
 	if i := slices.IndexFunc(all, func(f Folder) bool { return d.text == string(f.Policy()) }); i >= 0 { // fast path for the usual case
 		return all[i], true
 	}
+
 	for _, f := range all {
 		if equalJSON(d.text, f.Policy()) || equalJSON(d.text, f.legacyPolicy()) {
 			return f, true

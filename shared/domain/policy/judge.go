@@ -101,14 +101,17 @@ func (d *Document) Explain(r *Request, allowing *[]Statement) (Verdict, Statemen
 	if d.minio && strings.HasPrefix(r.Action, adminPrefix) {
 		return d.judgeAdmin(r), Statement{}
 	}
+
 	at, ok := actionIndex[strings.ToLower(r.Action)]
 	if !ok {
 		return Denied, Statement{}
 	}
+
 	other := at
 	if r.MinIOAction != "" {
 		other = actionIndex[strings.ToLower(r.MinIOAction)]
 	}
+
 	resources := d.resources(r)
 	verdict := Silent
 	for i := range d.statements {
@@ -123,10 +126,13 @@ func (d *Document) Explain(r *Request, allowing *[]Statement) (Verdict, Statemen
 		if s.deny {
 			return Denied, Statement{d.text, s.index, s.sid}
 		}
-		if verdict = Allowed; allowing != nil {
+
+		verdict = Allowed
+		if allowing != nil {
 			*allowing = append(*allowing, Statement{d.text, s.index, s.sid})
 		}
 	}
+
 	if verdict == Allowed && d.minio && !d.permitsObjectACL(r) {
 		verdict = Silent
 	}
@@ -139,12 +145,15 @@ func (d *Document) resources(r *Request) []matchText {
 	if d.bucket != "" {
 		buckets = []string{d.bucket}
 	}
+
 	names := make([]matchText, max(1, len(buckets)))
 	for i, bucket := range buckets {
-		if names[i].text = bucket; r.Key != "" || r.KeyIsPrefix {
+		names[i].text = bucket
+		if r.Key != "" || r.KeyIsPrefix {
 			names[i].text += "/" + r.Key
 		}
 	}
+
 	if d.bucket == "" && r.BucketID != "" && slices.ContainsFunc(buckets, func(name string) bool { return !r.isID(name) }) {
 		for i, bucket := range buckets {
 			names[i].byID = r.isID(bucket)
@@ -184,6 +193,7 @@ func (s *statement) covers(r *Request, resources []matchText) bool {
 			if resources[j].byID && s.deny == s.exceptResources && !r.isID(s.resources[i].start()) {
 				continue
 			}
+
 			fits, filled := s.matchesResource(&s.resources[i], &resources[j], r)
 			if s.minio || s.anonymous {
 				fits = s.matchesInMinIO(fits, &s.resources[i], resources[j].text, r)

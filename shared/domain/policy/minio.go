@@ -54,11 +54,13 @@ func joinWithPrincipals(texts [][]byte, edit func(map[string]json.RawMessage) (b
 		if err != nil {
 			return nil, err
 		}
+
 		for _, one := range statements {
 			var s map[string]json.RawMessage
 			if err := json.Unmarshal(one, &s); err != nil || s == nil {
 				return nil, malformed("Invalid policy syntax.", "%.100s is not a JSON object", one)
 			}
+
 			// MinIO's libraries write unused elements as null or [].
 			maps.DeleteFunc(s, func(_ string, v json.RawMessage) bool { return string(v) == "null" || string(v) == "[]" })
 			keep, err := edit(s)
@@ -70,6 +72,7 @@ func joinWithPrincipals(texts [][]byte, edit func(map[string]json.RawMessage) (b
 			}
 		}
 	}
+
 	text, err := json.Marshal(joined)
 	if err != nil {
 		return nil, &Error{Detail: err.Error()}
@@ -82,6 +85,7 @@ func minioStatements(text []byte) ([]json.RawMessage, error) {
 	if len(text) > MaxBytes {
 		return nil, malformed("", "A policy has at most %d bytes", MaxBytes)
 	}
+
 	_, top, err := parseTopLevel(text, "Version", "ID", "Id", "Statement")
 	if err != nil {
 		return nil, err
@@ -141,16 +145,19 @@ func (s *statement) parseMinIOActions(names []string, not bool) error {
 			return malformed(invalid, "%q", name)
 		}
 	}
+
 	if s.deny && !s.outsideS3 && not != slices.Contains(names, "*") {
 		s.admin = []pattern{glob("*")}
 	}
 	s.exceptActions = not
 	s.addMinIOAliases()
+
 	for action, checked := range minioAlso {
 		// A wildcard must not grant more than the action that MinIO checks.
 		explicit := slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, action) })
 		if strings.HasSuffix(checked, "policy") && !explicit && s.actions.has(actionIndex[checked]) == s.deny {
-			if s.actions.remove(actionIndex[action]); s.deny {
+			s.actions.remove(actionIndex[action])
+			if s.deny {
 				s.actions.add(actionIndex[action])
 			}
 		}
@@ -172,6 +179,7 @@ func (s *statement) addMinIOAliases() {
 			s.actions.add(actionIndex[action])
 		}
 	}
+
 	permits := s.deny == not // the named actions are allowed, or exempt from a denial
 	for action, checked := range minioInstead {
 		if s.actions.has(actionIndex[checked]) {
@@ -180,6 +188,7 @@ func (s *statement) addMinIOAliases() {
 			s.actions.remove(actionIndex[action])
 		}
 	}
+
 	// MinIO also looks for a denial of DeleteObjectVersion.
 	if at := actionIndex["s3:deleteobjectversion"]; s.deny && not && !named.has(at) {
 		s.actions.remove(at)
@@ -207,7 +216,8 @@ func (s *statement) skipsClaims(inverted bool) bool { return s.minio && !s.deny 
 // judgeAdmin is like Judge, for an action of MinIO's admin API. Only statements that name actions
 // with the prefix "admin:" can allow it. As in MinIO, a Deny of "*" or with NotAction also denies it.
 func (d *Document) judgeAdmin(r *Request) Verdict {
-	action, verdict := &matchText{text: strings.ToLower(r.Action)}, Silent
+	action := &matchText{text: strings.ToLower(r.Action)}
+	verdict := Silent
 	for i := range d.statements {
 		s := &d.statements[i]
 		if !slices.ContainsFunc(s.admin, func(p pattern) bool { return p.matches(action) }) || !s.conditionsHold(r) {

@@ -24,16 +24,19 @@ func TestOnlyMinIOsPoliciesHaveItsMeaning(t *testing.T) {
 	if err != nil || json.Unmarshal(text, &minio) != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
+
 	aws, err := ForKey([]byte(minio.String()))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, r := range []Request{{Action: "s3:ListBucket"}, {Action: "s3:PutObjectTagging", MinIOAction: "s3:PutObject", Key: "k"}} {
 		r.Buckets = []string{"photos"}
 		if minio.Judge(&r) != Allowed || aws.Judge(&r) != Silent {
 			t.Errorf("%s: %d for MinIO, %d for AWS", r.Action, minio.Judge(&r), aws.Judge(&r))
 		}
 	}
+
 	for _, action := range []string{"admin:*", "s3:ListenBucketNotification"} {
 		if _, err := ForKey([]byte(`{"Statement":{"Effect":"Allow","Action":"` + action + `","Resource":"*"}}`)); err == nil {
 			t.Errorf("a policy of AWS has %s", action)

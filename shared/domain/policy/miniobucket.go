@@ -37,11 +37,13 @@ func FromMinIOBucket(text []byte, bucket string) (d *Document, dropped []string,
 		if !namesAnonymous(s["Principal"]) {
 			return false, nil
 		}
+
 		s["Principal"] = json.RawMessage(`{"AWS":["*"]}`)
 		s["Sid"] = fmt.Appendf(nil, `"%s%d%s`, anonymousSid, number, cmp.Or(strings.TrimPrefix(string(s["Sid"]), `"`), `"`))
 		keep, err := convertAnonymous(s, bucket)
 		if err != nil && string(s["Effect"]) == `"Allow"` {
-			dropped, err = append(dropped, fmt.Sprintf("statement %d: %s", number, err)), nil
+			dropped = append(dropped, fmt.Sprintf("statement %d: %s", number, err))
+			err = nil
 		}
 		if keep {
 			kept++

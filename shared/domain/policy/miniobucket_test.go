@@ -15,6 +15,7 @@ func TestImportedBucketPolicyKeepsMinIOsMeaning(t *testing.T) {
 	if err != nil || len(dropped) != 1 || d.MayExceedMinIO() {
 		t.Fatal(d, dropped, err)
 	}
+
 	for r, want := range map[*Request]Verdict{
 		{Action: "s3:GetObject", Key: "k"}:                                             Allowed,
 		{Action: "s3:GetObject", Key: "k", Principal: "anna"}:                          Silent,
@@ -26,6 +27,7 @@ func TestImportedBucketPolicyKeepsMinIOsMeaning(t *testing.T) {
 			t.Errorf("%+v: %d, want %d", *r, got, want)
 		}
 	}
+
 	if _, _, err := FromMinIOBucket([]byte(`{"Statement":[{"Effect":"Deny","Action":"s3:*",`+anyone+`*","Condition":{"Null":{"aws:groups":true}}}]}`), "b"); err == nil {
 		t.Error("a Deny with an unknown condition key was dropped")
 	}

@@ -39,9 +39,11 @@ func minioValues(key string, values []string, r *Request) [][]string {
 	reads := tags && slices.Contains(readsTagsInMinIO, strings.Replace(r.Action, "Version", "", 1))
 	if tags {
 		if source := r.values("s3:x-amz-copy-source"); len(source) > 0 && !isUnknown(source) {
-			all, reads = append(all, nil), false
+			all = append(all, nil)
+			reads = false
 		}
 	}
+
 	switch {
 	case key == "s3:requestobjecttagkeys" && !reads:
 		return all
@@ -55,6 +57,7 @@ func minioValues(key string, values []string, r *Request) [][]string {
 		key == "s3:object-lock-remaining-retention-days" && r.Action != "s3:PutObjectRetention":
 		return append(all, nil)
 	}
+
 	if others := r.values(MinIOFact + key); !isUnknown(others) {
 		all = slices.AppendSeq(all, slices.Chunk(others, 1))
 	}
@@ -131,7 +134,9 @@ func (d *Document) StricterThanMinIO() string {
 			}
 		}
 	}
-	if slices.Sort(parts); len(parts) == 0 {
+
+	slices.Sort(parts)
+	if len(parts) == 0 {
 		return ""
 	}
 	return "may be stricter than in MinIO for " + strings.Join(slices.Compact(parts), ", ") + ": see docs/operations/import.md#permissions"

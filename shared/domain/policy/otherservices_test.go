@@ -57,7 +57,8 @@ func TestStoredDenyKeepsItsMeaning(t *testing.T) {
 		stored := require.Value(require.Value(aws.AsInMinIO(c.previous))(t).MarshalJSON())(t)
 		require.NoError(t, d.UnmarshalJSON(stored))
 
-		user, visitor := d.Judge(&Request{Action: "s3:ListBucket", Principal: "k"}), d.Judge(&Request{Action: "s3:ListBucket"})
+		user := d.Judge(&Request{Action: "s3:ListBucket", Principal: "k"})
+		visitor := d.Judge(&Request{Action: "s3:ListBucket"})
 		if user != c.want || visitor != Denied || d.Written() != text {
 			t.Errorf("after %s: user %v, visitor %v, text %s; want %v, %v and the same text", name, user, visitor, d.Written(), c.want, Denied)
 		}

@@ -20,6 +20,7 @@ func (d *Document) Parts() (parts []Part) {
 	if json.Unmarshal([]byte(d.text), &doc) != nil {
 		return nil // cannot happen, as the text was parsed before
 	}
+
 	const pattern = "*?$"
 	for _, one := range asList(doc.Statement) {
 		var s struct {
@@ -29,6 +30,7 @@ func (d *Document) Parts() (parts []Part) {
 		if json.Unmarshal(one, &s) != nil || s.Effect != "Allow" || s.Resource == nil {
 			continue
 		}
+
 		names, _ := parseStrings(s.Resource, false)
 		for _, name := range names {
 			bucket, prefix, inside := strings.Cut(strings.TrimPrefix(name, resourcePrefix), "/")

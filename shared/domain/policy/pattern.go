@@ -31,6 +31,7 @@ func glob(text string) (p pattern) {
 	for part := range strings.SplitSeq(text, "*") {
 		p = append(p, piece{text: part})
 	}
+
 	if !strings.Contains(text, "?") {
 		return p
 	}
@@ -95,7 +96,8 @@ func (s *matchText) index() {
 	if s.positions != nil {
 		return
 	}
-	s.runes, s.positions = []rune(s.text), map[rune][]uint64{}
+	s.runes = []rune(s.text)
+	s.positions = map[rune][]uint64{}
 	words := (len(s.runes) + wordBits - 1) / wordBits
 	for i, r := range s.runes {
 		if s.positions[r] == nil {
@@ -111,6 +113,7 @@ func (p pattern) matches(s *matchText) bool {
 		s.index()
 		return p.matchesRunes(s)
 	}
+
 	last := len(p) - 1
 	rest, ok := strings.CutPrefix(s.text, p[0].text)
 	if last == 0 {
@@ -119,6 +122,7 @@ func (p pattern) matches(s *matchText) bool {
 	if !ok || !strings.HasSuffix(rest, p[last].text) {
 		return false
 	}
+
 	rest = rest[:len(rest)-len(p[last].text)]
 	for _, piece := range p[1:last] {
 		if _, rest, ok = strings.Cut(rest, piece.text); !ok {
@@ -134,10 +138,12 @@ func (p pattern) matchesRunes(s *matchText) bool {
 	if len(p) == 1 {
 		return n == len(first) && s.find(first, 0, n) == 0
 	}
+
 	end := n - len(last)
 	if end < len(first) || s.find(first, 0, len(first)) != 0 || s.find(last, end, n) != end {
 		return false
 	}
+
 	from := len(first)
 	for _, piece := range p[1 : len(p)-1] {
 		i := s.find(piece.runes, from, end)
@@ -159,6 +165,7 @@ func (s *matchText) find(piece []rune, from, to int) int {
 	if len(piece) == 0 {
 		return from
 	}
+
 	low, high := from/wordBits, (to-len(piece))/wordBits
 	left := slices.Repeat([]uint64{^uint64(0)}, high-low+1)
 	left[0] &= ^uint64(0) << (from % wordBits)
@@ -167,18 +174,22 @@ func (s *matchText) find(piece []rune, from, to int) int {
 		if r == anyOne {
 			continue
 		}
+
 		places, some := s.positions[r], uint64(0)
 		if places == nil {
 			return -1
 		}
+
 		for i := range left {
 			left[i] &= shifted(places, low+i, at)
 			some |= left[i]
 		}
+
 		if some == 0 {
 			return -1
 		}
 	}
+
 	for i, word := range left {
 		if word != 0 {
 			return (low+i)*wordBits + bits.TrailingZeros64(word)

@@ -20,20 +20,24 @@ func TestPatterns(t *testing.T) {
 		}
 		return string(b)
 	}
+
 	patterns := 60_000
 	if testing.Short() {
 		patterns = 15_000
 	}
+
 	for i := range patterns {
 		p, s := text("ab*?ü", 6), text("abü", 8)
 		if i%3 == 0 { // longer than one word of the position bit set
 			p, s = text("a*?", 9)+"b"+text("a?", 70)+text("a*?", 4), text("aab", 200)
 		}
+
 		re := regexp.MustCompile("^" + strings.NewReplacer("*", ".*", "?", ".").Replace(p) + "$")
 		want := re.MatchString(s)
 		if got := glob(p).matches(&matchText{text: s}); got != want {
 			t.Fatalf("%q of %q: %t", p, s, got)
 		}
+
 		// Build the same pattern by concatenating two pieces, as happens around a policy variable.
 		cut := rng.IntN(len([]rune(p)) + 1)
 		before, after := string([]rune(p)[:cut]), string([]rune(p)[cut:])
@@ -60,19 +64,23 @@ func TestPatternMatchingCostIsBounded(t *testing.T) {
 					list = append(list, fmt.Sprintf(pattern, len(list)))
 				}
 			}
+
 			all := `"` + strings.Join(list, `","`) + `"`
 			statement := `{"Effect":"Deny","Principal":"*","Action":"s3:*","Resource":[` + all + `]}`
 			if where == "conditions" {
 				statement = `{"Effect":"Deny","Principal":"*","Action":"s3:*","Resource":"` + photos + `/*","Condition":{"StringLike":{"aws:Referer":[` + all + `]}}}`
 			}
+
 			d := bucketPolicy(t, statement)
 			r := Request{Action: "s3:DeleteObject", Facts: facts("aws:useragent", strings.Repeat("a", 8<<10), "aws:referer", strings.Repeat("a", 8<<10)), Seen: new(Seen)}
 			before := cputime.Process()
 			for i := range keys {
-				if r.Key = strings.Repeat("a", 1000) + fmt.Sprint(i); d.Judge(&r) != Silent {
+				r.Key = strings.Repeat("a", 1000) + fmt.Sprint(i)
+				if d.Judge(&r) != Silent {
 					t.Fatalf("%s in %s: denied", name, where)
 				}
 			}
+
 			if took := cputime.Process() - before; took > 2*time.Second {
 				t.Errorf("%s in %s: %d keys took %v", name, where, keys, took)
 			} else {

@@ -170,6 +170,7 @@ func TestRefused(t *testing.T) {
 			t.Errorf("%.200s: %v, want %s", text, err, reason)
 		}
 	}
+
 	if _, err := ForKey([]byte(one(`"Effect":"Allow","Action":"s3:*",` + rest))); err == nil {
 		t.Error("a key's policy names a principal")
 	}
@@ -217,10 +218,13 @@ func TestDenyWins(t *testing.T) {
 		return fmt.Sprintf(`{"Effect":%q,"Principal":%s,"%s":%q,"%s":"%s%s"}`, effect, pick(`"*"`, `{"AWS":"GK1"}`, `{"AWS":["GK2","GK3"]}`),
 			pick("Action", "Action", "NotAction"), pick("s3:*", "s3:GetObject", "s3:Put*", "s3:*Object"), pick("Resource", "Resource", "NotResource"), photos, pick("/*", "/a/*", "*", "/?"))
 	}
+
 	for range 2000 {
 		allow, deny := random("Allow"), random("Deny")
 		r := &Request{Action: pick("s3:GetObject", "s3:PutObject", "s3:DeleteObject"), Principal: pick("", "GK1", "GK2"), Key: pick("a", "a/b", "ab")}
-		both, one, other := bucketPolicy(t, allow, deny).Judge(r), bucketPolicy(t, allow).Judge(r), bucketPolicy(t, deny).Judge(r)
+		both := bucketPolicy(t, allow, deny).Judge(r)
+		one := bucketPolicy(t, allow).Judge(r)
+		other := bucketPolicy(t, deny).Judge(r)
 		if both != one.And(other) || other == Allowed || one == Denied {
 			t.Fatalf("%s and %s of %+v: %d, alone %d and %d", allow, deny, r, both, one, other)
 		}

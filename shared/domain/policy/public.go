@@ -28,6 +28,7 @@ func (c condition) restrictsCallers() bool {
 	if c.negated || c.null || c.ifExists || c.qualifier == allOf {
 		return false
 	}
+
 	switch c.key.name {
 	case "aws:sourceip":
 		return !slices.ContainsFunc(c.operands, func(o operand) bool {

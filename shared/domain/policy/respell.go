@@ -38,6 +38,7 @@ func respell(v any, names []string) (changed bool) {
 	for _, one := range list {
 		changed = respell(one, names) || changed
 	}
+
 	members, _ := v.(map[string]any)
 	for _, name := range names {
 		for written, value := range members {

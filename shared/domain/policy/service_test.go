@@ -41,6 +41,7 @@ func TestLoggingServicePrincipal(t *testing.T) {
 		if err != nil {
 			continue
 		}
+
 		for _, client := range []string{"", "GK1", logService} {
 			if v := d.Judge(&Request{Action: "s3:PutObject", Principal: client, Key: "k"}); (v == Allowed) != (client == c.allowed) {
 				t.Errorf("%s says %v of %q", text, v, client)

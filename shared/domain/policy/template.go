@@ -25,6 +25,7 @@ func parseTemplate(text string, read func(string) pattern, variables bool) (temp
 		if !found {
 			break
 		}
+
 		name, after, closed := strings.Cut(rest, "}")
 		if !closed {
 			return t, malformed("", "a variable in %q has no closing brace", text)
@@ -32,12 +33,15 @@ func parseTemplate(text string, read func(string) pattern, variables bool) (temp
 		if before != "" {
 			t.parts = append(t.parts, part{pattern: read(before)})
 		}
+
 		variable, err := parseVariable(name)
 		if err != nil {
 			return t, err
 		}
-		t.parts, text = append(t.parts, variable), after
+		t.parts = append(t.parts, variable)
+		text = after
 	}
+
 	if t.parts == nil {
 		t.fixed = read(text)
 	} else if text != "" {
@@ -52,11 +56,13 @@ func parseVariable(text string) (part, error) {
 	if text == "*" || text == "?" || text == "$" {
 		return part{pattern: literal(text)}, nil
 	}
+
 	name, fallback, has := strings.Cut(text, ",")
 	key, known := findKey(strings.TrimSpace(name))
 	if !known || key.multiValued {
 		return part{}, malformed("", "there is no variable %q here", "${"+text+"}")
 	}
+
 	v := part{variable: key.name}
 	if has {
 		quoted := strings.TrimSpace(fallback)
@@ -113,6 +119,7 @@ func (t *template) fill(r *Request, most int) (p pattern, filled bool) {
 		}
 		all, least = append(all, next), least+next.minLength()
 	}
+
 	if least > most {
 		return nil, true
 	}

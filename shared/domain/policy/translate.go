@@ -43,20 +43,24 @@ func translateStatement(s map[string]json.RawMessage) (keep bool, err error) {
 		if s[element] == nil {
 			continue
 		}
+
 		names, err := parseStrings(s[element], false)
 		if err != nil {
 			return false, withReason("Policy has invalid action", err)
 		}
+
 		var here []string
 		for _, name := range names {
 			lower := strings.ToLower(name)
 			if at, known := actionIndex[lower]; outsideS3(lower) || known && at >= firstOfMinIO {
 				continue
 			}
-			if here = append(here, name); versionedActions[lower] != "" {
+			here = append(here, name)
+			if versionedActions[lower] != "" {
 				here = append(here, versionedActions[lower])
 			}
 		}
+
 		if len(here) == 0 && element == "Action" {
 			return false, nil
 		}

@@ -21,6 +21,7 @@ func TestPoliciesWrittenForMinIO(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for action, want := range map[string]Verdict{
 		"s3:GetObject": Allowed, "s3:GetObjectVersion": Allowed, "s3:PutObject": Allowed,
 		"s3:DeleteObject": Denied, "s3:DeleteObjectVersion": Denied, "s3:GetObjectTagging": Silent,
@@ -29,6 +30,7 @@ func TestPoliciesWrittenForMinIO(t *testing.T) {
 			t.Errorf("%s: %d, want %d", action, got, want)
 		}
 	}
+
 	for wrong, why := range map[string]string{
 		`{"Version":"2008-10-17","Statement":[]}`: "version",
 		`[]`:                              "valid JSON",

@@ -21,6 +21,7 @@ func next(text string) (n float64, unit, rest string, ok bool, err error) {
 	if m == nil {
 		return 0, "", text, false, nil
 	}
+
 	digits, unit, rest := m[1], m[2], text[len(m[0]):]
 	whole, part, comma := strings.Cut(digits, ",")
 	switch {
@@ -39,7 +40,8 @@ func next(text string) (n float64, unit, rest string, ok bool, err error) {
 var sizes = func() map[string]float64 {
 	all := map[string]float64{"b": 1, "byte": 1, "bytes": 1}
 	for i, letter := range []string{"k", "m", "g", "t", "p", "e"} {
-		decimal, binary := math.Pow(1000, float64(i+1)), math.Pow(1024, float64(i+1))
+		decimal := math.Pow(1000, float64(i+1))
+		binary := math.Pow(1024, float64(i+1))
 		all[letter], all[letter+"b"], all[letter+"i"], all[letter+"ib"] = decimal, decimal, binary, binary
 	}
 	return all
@@ -71,7 +73,8 @@ func Bytes(text string) (int64, error) {
 var rates = func() map[string]float64 {
 	all := map[string]float64{"bit": 1}
 	for i, letter := range []string{"k", "m", "g"} {
-		decimal, binary := math.Pow(1000, float64(i+1)), math.Pow(1024, float64(i+1))
+		decimal := math.Pow(1000, float64(i+1))
+		binary := math.Pow(1024, float64(i+1))
 		all[letter+"bit"], all[letter+"bps"], all[letter+"b"], all[letter+"ib"] = decimal, decimal, 8*decimal, 8*binary
 	}
 	return all
@@ -84,6 +87,7 @@ func Rate(text string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	letters := strings.ToLower(unit)
 	factor := rates[letters]
 	switch {
@@ -91,10 +95,12 @@ func Rate(text string) (int64, error) {
 	default:
 		factor = 0
 	}
+
 	if ok && n == 0 && unit == "" && rest == "" {
 		return 0, nil
 	}
-	if n *= factor; !ok || factor == 0 || n >= math.MaxInt64 {
+	n *= factor
+	if !ok || factor == 0 || n >= math.MaxInt64 {
 		return 0, fmt.Errorf("rate %q: want a number with a unit, such as 5Mbit or 2MB/s", text)
 	}
 	return int64(math.Round(n)), nil
@@ -120,13 +126,16 @@ func Span(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil && d >= 0 && d <= longest { // handles 0 and 1m0.5s, among others
 		return d, nil
 	}
-	rest, sum := strings.TrimSpace(text), 0.0
+
+	rest := strings.TrimSpace(text)
+	sum := 0.0
 	for first := true; first || rest != ""; first = false {
 		n, unit, behind, ok, err := next(rest)
 		if err != nil {
 			return 0, err
 		}
-		if sum += n * float64(spans[unit]); !ok || spans[unit] == 0 || sum > float64(longest) {
+		sum += n * float64(spans[unit])
+		if !ok || spans[unit] == 0 || sum > float64(longest) {
 			return 0, wrong
 		}
 		rest = strings.TrimLeft(behind, " ")

@@ -69,6 +69,7 @@ func TestMoment(t *testing.T) {
 			t.Errorf("%s: %v, %v; want %v", s, got, err, want)
 		}
 	}
+
 	for _, s := range []string{"", "31.01.2027", "01/31/2027", "2027-02-30", "2027-01-31 25:00", "2027-01-31 12", "tomorrow", "2027", "2027-01-31 12:00:00 PST"} {
 		if got, err := Moment(s, zone); err == nil || !strings.Contains(err.Error(), "2027-01-31T12:00:00Z") {
 			t.Errorf("%q: %v, %v", s, got, err)

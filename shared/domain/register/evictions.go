@@ -57,6 +57,7 @@ func (p *Promises) recordEviction(row uint64, a Accepted, before Tag) {
 func (p *Promises) seen(row uint64, op, floor Tag) (bool, Tag) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
+
 	for _, e := range [...]*evictions{&p.evicted.young, &p.evicted.old} {
 		lowest, some := e.floors[row]
 		if !some {
@@ -68,6 +69,7 @@ func (p *Promises) seen(row uint64, op, floor Tag) (bool, Tag) {
 		if !e.covers(row, floor) {
 			break
 		}
+
 		if floor = lowest; floor.Less(op) {
 			return false, Tag{}
 		}

@@ -135,7 +135,8 @@ type gap struct {
 func (t *traces) forTag(tag Tag) *trace {
 	i := slices.IndexFunc(t.tags, func(one trace) bool { return one.tag == tag })
 	if i < 0 {
-		i, t.tags = len(t.tags), append(t.tags, trace{tag: tag})
+		i = len(t.tags)
+		t.tags = append(t.tags, trace{tag: tag})
 	}
 	return &t.tags[i]
 }
@@ -153,6 +154,7 @@ func (t *traces) record(c *Coordinator) {
 		if r.Code != Promised || r.Seen && r.SeenAt.IsZero() {
 			continue
 		}
+
 		t.addGap(i, r.SeenAt, c.ballot)
 		for at, rest := r.SeenAt, r.Earlier; !at.IsZero(); at, rest = rest[0], rest[1:] {
 			if !at.Less(c.settled) && c.without&ruleOthersTags == 0 {

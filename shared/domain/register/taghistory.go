@@ -65,6 +65,7 @@ func (p *Promises) recordTag(now Accepted, before Tag) {
 func (p *Promises) earlierTags(op, at Tag) (tags []Tag) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
+
 	for !at.IsZero() && len(tags) < maxEarlier {
 		one := Accepted{op, at}
 		tag, ok := p.tagHistory.young[one]
@@ -73,7 +74,8 @@ func (p *Promises) earlierTags(op, at Tag) (tags []Tag) {
 				break
 			}
 		}
-		tags, at = append(tags, tag), tag
+		tags = append(tags, tag)
+		at = tag
 	}
 	return tags
 }

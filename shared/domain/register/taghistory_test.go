@@ -25,6 +25,7 @@ func TestReplicaReportsEarlierBallots(t *testing.T) {
 		{"refused", []Request{write(10), carry(10, 30), carry(10, 20)}, 0, []Tag{at(10)}},
 		{"long ago", []Request{write(10), carry(10, 10+tagHistoryMaxAge)}, 0, nil},
 	}
+
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			p, row := NewPromises(0), new(State)

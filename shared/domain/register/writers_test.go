@@ -26,10 +26,12 @@ func TestWritersOfOneRow(t *testing.T) {
 					if r.status == OK || r.status == Declined {
 						continue
 					}
-					if failed++; m.far == 0 {
+					failed++
+					if m.far == 0 {
 						t.Fatalf("seed %d: a write ended %d\n%s", seed, r.status, s.transcript())
 					}
 				}
+
 				if m.far > 0 { // this much concurrency makes the linearizability check too slow
 					continue
 				}
@@ -37,6 +39,7 @@ func TestWritersOfOneRow(t *testing.T) {
 					t.Fatalf("seed %d: %s", seed, v)
 				}
 			}
+
 			if failed*1000 > all { // with long round trips, a few operations time out
 				t.Errorf("%d of %d operations failed", failed, all)
 			}

@@ -118,6 +118,7 @@ func validLifecycle(rules Lifecycle) error {
 	if len(rules) > maxLifecycleRules {
 		return malformed("A bucket has at most %d lifecycle rules.", maxLifecycleRules)
 	}
+
 	ids := make(map[string]bool, len(rules))
 	for i := range rules {
 		r := &rules[i]
@@ -129,6 +130,7 @@ func validLifecycle(rules Lifecycle) error {
 			return err
 		}
 	}
+
 	if b, err := json.Marshal(rules); err != nil || len(b) > maxLifecycleBytes {
 		return invalidRule("The lifecycle rules of a bucket are limited to %d bytes in their stored form.", maxLifecycleBytes)
 	}
@@ -143,6 +145,7 @@ func (r *LifecycleRule) validate() error {
 	if err := r.Filter.validate(); err != nil {
 		return err
 	}
+
 	expires := r.ExpireAfterDays != 0 || !r.ExpireAt.IsZero() || r.ExpireMarkers != nil
 	switch {
 	case r.ID == "" || len(r.ID) > maxLifecycleRuleID || !utf8.ValidString(r.ID):
@@ -173,6 +176,7 @@ func (r *LifecycleRule) checkFilter() error {
 	case r.ExpireMarkers != nil:
 		what = "ExpiredObjectDeleteMarker"
 	}
+
 	switch {
 	case what != "" && len(r.Tags) > 0:
 		return fault.New(fault.Invalid, "%s cannot be specified with Tags.", what)
@@ -195,6 +199,7 @@ func (f *Filter) validate() error {
 	case !slices.Contains([]string{formFilter, formEmpty, formAnd, formAndEmpty, formBare}, f.Form):
 		return fault.New(fault.Invalid, "a filter of the form %q", f.Form)
 	}
+
 	keys := map[string]bool{}
 	for _, t := range f.Tags {
 		if keys[t.Key] {

@@ -15,6 +15,7 @@ func TestValidLifecycle(t *testing.T) {
 		}
 		return rules
 	}
+
 	for name, rules := range map[string]Lifecycle{
 		"none": nil, "as many as may be": many(maxLifecycleRules, "tenants/0123456789/"), "longest": {{ID: strings.Repeat("i", 255), Filter: Filter{Prefix: strings.Repeat("p", 1024)}, AbortUploadsAfterDays: 1}},
 	} {
@@ -22,6 +23,7 @@ func TestValidLifecycle(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	for name, rules := range map[string]Lifecycle{
 		"one too many": many(maxLifecycleRules+1, ""), "long in all": many(maxLifecycleRules, strings.Repeat("<", 100)),
 		"no id": {{AbortUploadsAfterDays: 1}}, "long id": {{ID: strings.Repeat("i", 256), AbortUploadsAfterDays: 1}},

@@ -93,6 +93,7 @@ func (d *lifecycleDocument) read() (Lifecycle, error) {
 	default:
 		return nil, fault.New(fault.Invalid, "Invalid TransitionDefaultMinimumObjectSize found: %s", d.TransitionSize)
 	}
+
 	if len(d.Rules) == 0 || len(d.Rules) > maxLifecycleRules {
 		return nil, malformed("A lifecycle configuration must have between 1 and %d rules.", maxLifecycleRules)
 	}
@@ -118,6 +119,7 @@ func (d *ruleDocument) rule() (r LifecycleRule, err error) {
 	case len(d.Transitions)+len(d.NoncurrentTransitions) > 0:
 		return r, fault.New(fault.NotImplemented, "Objects cannot move to another storage class by a lifecycle rule: there is only one.")
 	}
+
 	r = LifecycleRule{ID: d.ID, Enabled: d.Status == "Enabled"}
 	if r.ID == "" {
 		r.ID = rand.Text()
@@ -140,6 +142,7 @@ func (d *ruleDocument) actions(r *LifecycleRule) (err error) {
 			return err
 		}
 	}
+
 	if n := d.Noncurrent; n != nil {
 		if n.Days == nil {
 			return malformed("NoncurrentVersionExpiration requires NoncurrentDays.")
@@ -151,10 +154,12 @@ func (d *ruleDocument) actions(r *LifecycleRule) (err error) {
 			return err
 		}
 	}
+
 	e := d.Expiration
 	if e == nil {
 		return nil
 	}
+
 	r.ExpireMarkers = e.Markers
 	if e.Date != nil {
 		r.ExpireAt = e.Date.UTC()
@@ -183,16 +188,19 @@ func (d *filterDocument) filter() (f Filter, err error) {
 	if d.Tag != nil {
 		f.Tags, err = readTags([]tagElement{*d.Tag})
 	}
+
 	f.LargerThan, f.SmallerThan = d.LargerThan, d.SmallerThan
 	if a := d.And; a != nil {
 		f = Filter{Form: formAnd, LargerThan: a.LargerThan, SmallerThan: a.SmallerThan}
 		if a.Prefix != nil {
-			if f.Prefix = *a.Prefix; f.Prefix == "" {
+			f.Prefix = *a.Prefix
+			if f.Prefix == "" {
 				f.Form = formAndEmpty
 			}
 		}
 		f.Tags, err = readTags(a.Tags)
 	}
+
 	switch {
 	case err != nil:
 		return f, err
@@ -218,12 +226,14 @@ func writeLifecycle(rules Lifecycle) *lifecycleDocument {
 		if r.AbortUploadsAfterDays > 0 {
 			out.Abort = &abortDocument{&r.AbortUploadsAfterDays}
 		}
+
 		if r.NoncurrentDays > 0 {
 			out.Noncurrent = &noncurrentDocument{Days: &r.NoncurrentDays}
 			if r.KeepNoncurrent > 0 {
 				out.Noncurrent.Keep = &r.KeepNoncurrent
 			}
 		}
+
 		switch {
 		case r.ExpireAfterDays > 0:
 			out.Expiration = &expirationDocument{Days: &r.ExpireAfterDays}

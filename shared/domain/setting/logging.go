@@ -100,6 +100,7 @@ func (l *Logging) validate() error {
 	case len(l.Grants) > maxLogGrants:
 		return invalidRule("TargetGrants take at most %d bytes.", maxLogGrants)
 	}
+
 	for _, g := range l.grants() {
 		if !g.Permission.Valid() {
 			return malformed("a Grant requires a Permission")
@@ -176,12 +177,15 @@ func (d *loggingDocument) read() (l *Logging, err error) {
 	case e.Bucket == "":
 		return nil, malformed("LoggingEnabled requires a TargetBucket")
 	}
+
 	l = &Logging{Bucket: e.Bucket, Prefix: e.Prefix}
 	if f := e.Format; f != nil {
-		if l.Simple = f.Simple != nil; f.Partitioned != nil {
+		l.Simple = f.Simple != nil
+		if f.Partitioned != nil {
 			l.Partitioned = cmp.Or(f.Partitioned.Source, DeliveryTime)
 		}
 	}
+
 	if e.Grants != nil {
 		l.Grants, err = e.Grants.read()
 	}

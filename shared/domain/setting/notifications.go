@@ -197,6 +197,7 @@ func validNotifications(all Notifications) error {
 	if len(all) > maxNotifications {
 		return invalidRule("A bucket has at most %d notification configurations.", maxNotifications)
 	}
+
 	ids, targets := map[string]bool{}, map[Target]bool{}
 	for i := range all {
 		n := &all[i]
@@ -217,12 +218,15 @@ func validNotifications(all Notifications) error {
 		case len(n.Prefix) > object.MaxKeyBytes || len(n.Suffix) > object.MaxKeyBytes:
 			return invalidRule("Size of filter rule value cannot exceed %d bytes in UTF-8 representation", object.MaxKeyBytes)
 		}
+
 		for _, e := range n.Events {
 			if !slices.Contains(eventNames, e) && (!n.minio() || !slices.Contains(minioOnlyEvents, e)) {
 				return invalidRule("The event '%.100s' is not supported for notifications", e)
 			}
 		}
-		if ids[n.ID], targets[t] = true, true; len(targets) > maxTargets {
+
+		ids[n.ID], targets[t] = true, true
+		if len(targets) > maxTargets {
 			return invalidRule("A bucket can notify at most %d targets.", maxTargets)
 		}
 	}
@@ -262,6 +266,7 @@ func (d *notificationDocument) read() (all Notifications, err error) {
 	if d.Bridge != nil {
 		return nil, fault.New(fault.Invalid, "EventBridge is not supported: use a configured target in a QueueConfiguration.")
 	}
+
 	for _, q := range slices.Concat(d.Topics, d.Functions) {
 		return nil, unknownTarget(q.Topic + q.Function)
 	}
@@ -292,9 +297,11 @@ func (q *queueDocument) read() (Notification, error) {
 			default:
 				return n, invalidRule("filter rule name must be either prefix or suffix")
 			}
-			seen, written = append(seen, name), append(written, r.Name)
+			seen = append(seen, name)
+			written = append(written, r.Name)
 		}
 	}
+
 	if n.ID == "" {
 		n.ID = n.generatedID()
 	}
@@ -323,6 +330,7 @@ func writeNotifications(all Notifications) *notificationDocument {
 		if len(n.RuleNames) == 0 {
 			n.RuleNames = n.canonicalRuleNames()
 		}
+
 		var rules []filterRule
 		for _, name := range n.RuleNames {
 			rule := filterRule{name, n.Suffix}
@@ -331,6 +339,7 @@ func writeNotifications(all Notifications) *notificationDocument {
 			}
 			rules = append(rules, rule)
 		}
+
 		if rules != nil {
 			q.Filter = &keyFilterDocument{&struct {
 				Rules []filterRule `xml:"FilterRule"`

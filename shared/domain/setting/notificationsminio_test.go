@@ -26,11 +26,14 @@ func TestOnlyMinIOsFormHasItsFiltersAndEvents(t *testing.T) {
 			}
 		}
 	}
+
 	own := Notifications{{ID: "1", ARN: "arn:minio:sqs::x:webhook", Events: []string{RetentionEvent}}}
 	if err := validNotifications(own); err != nil || notificationsLevel(own) != feature.MinIO {
 		t.Errorf("an event of MinIO: level %d, %v", notificationsLevel(own), err)
 	}
-	if own[0].ARN = "arn:hangar:sqs::x:webhook"; validNotifications(own) == nil {
+
+	own[0].ARN = "arn:hangar:sqs::x:webhook"
+	if validNotifications(own) == nil {
 		t.Error("Amazon's form takes an event of MinIO")
 	}
 }

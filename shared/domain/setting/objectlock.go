@@ -49,10 +49,12 @@ func (r *Retention) validate() error {
 	if r.Mode != Governance && r.Mode != Compliance {
 		return malformed("the retention mode must be %s or %s", Governance, Compliance)
 	}
+
 	n, most := r.Days, int32(maxRetentionYears*365)
 	if n == nil {
 		n, most = r.Years, maxRetentionYears
 	}
+
 	switch {
 	case n == nil || r.Days != nil && r.Years != nil:
 		return malformed("a retention requires either days or years")

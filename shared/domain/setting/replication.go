@@ -121,6 +121,7 @@ func validReplication(all Replication) error {
 	if len(all) > maxReplicationRules {
 		return invalidRule("A bucket has at most %d replication rules.", maxReplicationRules)
 	}
+
 	ids := map[string]bool{}
 	for _, r := range all {
 		switch {
@@ -143,6 +144,7 @@ func validReplication(all Replication) error {
 		case len(r.Tags) > maxReplicationTags:
 			return invalidRule("A replication rule has at most %d tags.", maxReplicationTags)
 		}
+
 		if err := ValidTags(r.Tags, "Your TagKey cannot be prefixed with aws:"); err != nil {
 			return err
 		}

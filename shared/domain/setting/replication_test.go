@@ -18,10 +18,12 @@ func readReplication(document string) (Replication, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	change, err := replication.Read(doc)
 	if err != nil {
 		return nil, err
 	}
+
 	var s Settings
 	err = s.Apply(change)
 	return s.Replication, err
@@ -51,13 +53,17 @@ func TestReplicationDocuments(t *testing.T) {
 			}
 			continue
 		}
+
 		replication.canonicalize(got)
-		if want.ID, want.Destination = "rule-1", "arn:aws:s3:::b"; err != nil || !reflect.DeepEqual(got, Replication{*want}) {
+		want.ID, want.Destination = "rule-1", "arn:aws:s3:::b"
+		if err != nil || !reflect.DeepEqual(got, Replication{*want}) {
 			t.Errorf("%s is read as %+v, %v", rule, got, err)
 			continue
 		}
+
 		again, err := writeReplication(got).read()
-		if replication.canonicalize(again); err != nil || !reflect.DeepEqual(again, got) {
+		replication.canonicalize(again)
+		if err != nil || !reflect.DeepEqual(again, got) {
 			t.Errorf("%s is written as %+v, %v", rule, again, err)
 		}
 	}

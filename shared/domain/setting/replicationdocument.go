@@ -100,7 +100,8 @@ func (d *replicationDocument) read() (all Replication, err error) {
 		if err != nil {
 			return nil, err
 		}
-		r.ID, r.Role = cmp.Or(r.ID, "rule-"+strconv.Itoa(i+1)), d.Role
+		r.ID = cmp.Or(r.ID, "rule-"+strconv.Itoa(i+1))
+		r.Role = d.Role
 		all = append(all, r)
 	}
 	return all, nil
@@ -116,14 +117,18 @@ func (d *replicationRuleDocument) read() (r ReplicationRule, err error) {
 	case to.Translation != nil || to.Encryption != nil || to.Time != nil && to.Time.Status == switchedOn:
 		return r, fault.New(fault.NotImplemented, "AccessControlTranslation, EncryptionConfiguration and ReplicationTime of a destination are not implemented.")
 	}
+
 	r = ReplicationRule{ID: d.ID, Destination: to.Bucket, Disabled: d.Status == switchedOff, StorageClass: to.StorageClass}
 	if r.Prefix, r.Tags, err = d.selection(); err != nil {
 		return r, err
 	}
+
 	existing, err := d.Existing.read(true)
-	if r.OnlyNew = !existing; err != nil {
+	r.OnlyNew = !existing
+	if err != nil {
 		return r, err
 	}
+
 	// Rules in S3's original replication schema, which has no Filter, replicate delete markers by
 	// default.
 	if r.Markers, err = d.Markers.read(d.Filter == nil); err != nil {
@@ -135,6 +140,7 @@ func (d *replicationRuleDocument) read() (r ReplicationRule, err error) {
 	if d.Priority != nil {
 		r.Priority = *d.Priority
 	}
+
 	r.Form = d.form()
 	err = d.Criteria.read(&r)
 	return r, err
@@ -165,9 +171,11 @@ func (d *replicationRuleDocument) selection() (prefix string, tags []Tag, err er
 			if f.And.LargerThan != nil || f.And.SmallerThan != nil {
 				return "", nil, malformed("replication rules cannot filter by size")
 			}
-			prefixes, elements = append(prefixes, f.And.Prefix), append(elements, f.And.Tags...)
+			prefixes = append(prefixes, f.And.Prefix)
+			elements = append(elements, f.And.Tags...)
 		}
 	}
+
 	for _, p := range prefixes {
 		if p != nil && *p != "" {
 			if prefix != "" {

@@ -48,7 +48,8 @@ func (f *ReplicationForm) valid() bool {
 }
 
 func (d *replicationRuleDocument) form() *ReplicationForm {
-	filter, criteria := cmp.Or(d.Filter, &replicationFilter{}), cmp.Or(d.Criteria, &selectionDocument{})
+	filter := cmp.Or(d.Filter, &replicationFilter{})
+	criteria := cmp.Or(d.Criteria, &selectionDocument{})
 	and := cmp.Or(filter.And, &andDocument{}) // MinIO's clients write an empty And instead of omitting it
 	stated := map[string]bool{
 		statedPriority: d.Priority != nil, statedFilter: d.Filter != nil, statedAnd: and.Prefix != nil || len(and.Tags) > 0,
@@ -97,16 +98,19 @@ func (r *ReplicationRule) document() replicationRuleDocument {
 		}
 		return writeSwitch(on)
 	}
+
 	d := replicationRuleDocument{
 		ID: r.ID, Status: writeSwitch(!r.Disabled).Status,
 		Destination: &destinationDocument{Bucket: r.Destination, StorageClass: r.StorageClass, Account: f.Account},
 		Existing:    optional(statedExisting, !r.OnlyNew, true), Deletes: optional(statedDeletes, r.Deletes, false),
 	}
+
 	d.Prefix, d.Filter = r.filter(f.Stated)
 	d.Markers = optional(statedMarkers, r.Markers, d.Filter == nil)
 	if r.Priority != 0 || slices.Contains(f.Stated, statedPriority) {
 		d.Priority = &r.Priority
 	}
+
 	criteria := selectionDocument{optional(statedKMS, !r.SkipKMS, true), optional(statedModifications, !r.SkipReplicaChanges, true)}
 	if criteria != (selectionDocument{}) {
 		d.Criteria = &criteria

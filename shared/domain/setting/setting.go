@@ -212,6 +212,7 @@ func (k *definition[T, D]) decode(value json.RawMessage) (v T, err error) {
 	if len(value) == 0 {
 		return v, nil
 	}
+
 	d := json.NewDecoder(bytes.NewReader(value))
 	d.DisallowUnknownFields()
 	err = d.Decode(&v)
@@ -224,6 +225,7 @@ func (k *definition[T, D]) decode(value json.RawMessage) (v T, err error) {
 	if isUnset(v) {
 		return *new(T), nil
 	}
+
 	if k.valid != nil {
 		err = k.valid(v)
 	}
@@ -259,7 +261,8 @@ func Of(name string, v any) (Change, error) {
 func (c Change) kind() (Kind, error) {
 	names := make([]string, len(kinds))
 	for i, k := range kinds {
-		if names[i] = k.About().Name; names[i] == c.Name {
+		names[i] = k.About().Name
+		if names[i] == c.Name {
 			return k, nil
 		}
 	}
@@ -296,6 +299,7 @@ func (s *Settings) Apply(changes ...Change) error {
 			return err
 		}
 	}
+
 	for _, k := range kinds {
 		for _, c := range changes {
 			if c.Name != k.About().Name {

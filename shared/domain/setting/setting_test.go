@@ -19,12 +19,14 @@ func TestEverySettingIsAField(t *testing.T) {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		fields[name] = true
 	}
+
 	for _, k := range Kinds() {
 		if !fields[k.About().Name] || k.About().Title == "" {
 			t.Errorf("got %+v, want a known name and a title", k.About())
 		}
 		delete(fields, k.About().Name)
 	}
+
 	if len(fields) > 0 {
 		t.Errorf("fields that cannot be set: %v", fields)
 	}
@@ -75,9 +77,11 @@ func TestApply(t *testing.T) {
 			t.Errorf("%s = %.80s: refused, and set", c.name, c.value)
 		}
 	}
+
 	if s.Versioning != Enabled || s.ObjectLock == nil || s.ObjectLock.Default != nil || len(s.Tags) != 1 || *s.MaxBytes != 5 || s.Level() != feature.Versions {
 		t.Errorf("%+v at level %d", s, s.Level())
 	}
+
 	// Versioning and Object Lock can be set together, in any order.
 	both := Settings{}
 	if err := both.Apply(Change{"objectLock", json.RawMessage(`{}`)}, Change{"versioning", json.RawMessage(`"Enabled"`)}); err != nil {

@@ -126,6 +126,7 @@ func (w *Website) validate() error {
 	case len(w.Rules) > maxRoutingRules:
 		return invalidRule("%d routing rules provided, the number of routing rules in a website configuration is limited to %d.", len(w.Rules), maxRoutingRules)
 	}
+
 	for i := range w.Rules {
 		if err := w.Rules[i].validate(); err != nil {
 			return err
@@ -173,16 +174,19 @@ func (d *websiteDocument) read() (*Website, error) {
 		w.IndexDocument = d.Index.Suffix
 	}
 	if d.Error != nil {
-		if w.ErrorDocument = d.Error.Key; w.ErrorDocument == "" {
+		w.ErrorDocument = d.Error.Key
+		if w.ErrorDocument == "" {
 			return nil, malformed("an ErrorDocument requires a Key")
 		}
 	}
+
 	if d.Rules == nil {
 		return w, nil
 	}
 	if len(d.Rules.Rules) == 0 {
 		return nil, malformed("RoutingRules requires a RoutingRule")
 	}
+
 	for i := range d.Rules.Rules {
 		r, err := d.Rules.Rules[i].read()
 		if err != nil {
@@ -202,6 +206,7 @@ func (d *routingRuleDocument) read() (r RoutingRule, err error) {
 		}
 		return n
 	}
+
 	if d.Redirect == nil {
 		return r, malformed("a RoutingRule requires a Redirect")
 	}
@@ -219,6 +224,7 @@ func writeWebsite(w *Website) *websiteDocument {
 	if w.RedirectAll != nil {
 		return &websiteDocument{All: w.RedirectAll}
 	}
+
 	d := &websiteDocument{Index: &indexDocument{w.IndexDocument}}
 	if w.ErrorDocument != "" {
 		d.Error = &errorDocument{w.ErrorDocument}
@@ -226,6 +232,7 @@ func writeWebsite(w *Website) *websiteDocument {
 	if len(w.Rules) == 0 {
 		return d
 	}
+
 	d.Rules = &routingRules{}
 	number := func(n int) string {
 		if n == 0 {
@@ -233,6 +240,7 @@ func writeWebsite(w *Website) *websiteDocument {
 		}
 		return strconv.Itoa(n)
 	}
+
 	for _, r := range w.Rules {
 		var out routingRuleDocument
 		if r.KeyPrefix != "" || r.ErrorCode != 0 {

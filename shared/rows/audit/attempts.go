@@ -86,6 +86,7 @@ func (a *Attempts) Run(ctx context.Context) error {
 	writing, end := context.WithCancel(context.WithoutCancel(ctx)) // ends only after the last hour's summary entry is added
 	var counting sync.WaitGroup
 	defer counting.Wait()
+
 	counting.Go(func() {
 		defer end()
 		for {

@@ -49,6 +49,7 @@ func TestReadingByTime(t *testing.T) {
 	for i := range n {
 		w.Add(Entry{Time: noon.Add(time.Duration(i) * apart), ID: fmt.Sprint(i), Operation: "GetObject"})
 	}
+
 	flush(t, w)
 	for _, c := range [][2]int{{0, n}, {4, 5}, {13, 2990}, {n, n + 1}} {
 		got := readAll(t, rows, Filter{Since: noon.Add(time.Duration(c[0]) * apart), Until: noon.Add(time.Duration(c[1]) * apart)})
@@ -70,18 +71,21 @@ func TestFilters(t *testing.T) {
 	for i := range 120 {
 		batch.Objects = append(batch.Objects, Object{Key: fmt.Sprintf("%03d", i)})
 	}
+
 	batch.Objects[77].Error = "AccessDenied"
 	w.Add(batch)
 	w.Add(Entry{Time: noon, ID: "denied", Operation: "GetObject", Bucket: "local-name", BucketID: "1", Error: "AccessDenied", Objects: []Object{{Key: "x"}},
 		Actor: Actor{Address: "192.0.2.1", Agent: strings.Repeat("ü", 5000)}})
 	flush(t, w)
+
 	for f, want := range map[Filter]int{
 		{}: 121, {Who: "GK1"}: 120, {Who: "phone"}: 120, {Who: "192.0.2.1"}: 1, {Who: "GK"}: 0, {Bucket: "photos"}: 120, {Bucket: "photos", BucketID: "1"}: 121,
 		{Operation: "delete"}: 120, {Prefix: "11"}: 10, {Failed: true}: 2, {Failed: true, Prefix: "07"}: 1,
 	} {
 		objects, bytesIn := 0, int64(0)
 		for _, e := range readAll(t, rows, f) {
-			if objects, bytesIn = objects+len(e.Objects), bytesIn+e.BytesIn; len(e.Agent) > maxText+len("…") {
+			objects, bytesIn = objects+len(e.Objects), bytesIn+e.BytesIn
+			if len(e.Agent) > maxText+len("…") {
 				t.Errorf("an agent of %d bytes", len(e.Agent))
 			}
 		}
@@ -100,6 +104,7 @@ func TestEntriesWaitWithinBounds(t *testing.T) {
 	for range n {
 		w.Add(Entry{Time: time.Now(), Input: strings.Repeat("x", 1<<20)})
 	}
+
 	if err := w.Flush(t.Context()); err == nil || w.waiting > maxWaiting+2<<20 {
 		t.Fatalf("%d bytes wait, %v", w.waiting, err)
 	}
@@ -121,6 +126,7 @@ func TestPrune(t *testing.T) {
 	for i := range n {
 		w.Add(Entry{Time: noon.Add(time.Duration(i) * time.Hour), ID: fmt.Sprintf("%04d", i)})
 	}
+
 	flush(t, w)
 	prune := func(before time.Time, most int64, want int, wantMissed ...string) int64 {
 		t.Helper()
@@ -134,6 +140,7 @@ func TestPrune(t *testing.T) {
 		}
 		return size.Bytes
 	}
+
 	prune(time.Time{}, 1<<30, n)
 	size := prune(noon.Add((n-100)*time.Hour), 1<<30, 100, "dead")
 	prune(noon, size/4, 25, "dead")
@@ -143,7 +150,8 @@ func BenchmarkAdd(b *testing.B) {
 	w := writer(nil, always)
 	e := Entry{Time: noon, ID: "0123456789ABCDEF", Via: ViaS3, Operation: "PutObject", Bucket: "photos", Objects: []Object{{Key: "2026/01/a.jpg"}}, Status: 200}
 	for b.Loop() {
-		if w.Add(e); len(w.closed) > 0 {
+		w.Add(e)
+		if len(w.closed) > 0 {
 			w.closed, w.waiting = nil, 0
 		}
 	}

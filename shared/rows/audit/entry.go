@@ -154,6 +154,7 @@ func (e Entry) lines() (all [][]byte, err error) {
 	for _, text := range []*string{&e.Operation, &e.Key, &e.Name, &e.Agent, &e.Bucket, &e.Source, &e.Error, &e.Reason, &e.Subject, &e.Person} {
 		*text = clip(*text)
 	}
+
 	for rest := e.Objects; len(all) == 0 || len(rest) > 0; e.BytesIn, e.BytesOut = 0, 0 {
 		e.Objects = make([]Object, min(len(rest), maxObjects))
 		for i := range e.Objects {
@@ -199,10 +200,12 @@ func (f *Filter) selects(e *Entry) bool {
 		!strings.HasPrefix(strings.ToLower(e.Operation), strings.ToLower(f.Operation)):
 		return false
 	}
+
 	singly := f.Failed && e.Error == ""
 	if f.Prefix == "" && !singly {
 		return true
 	}
+
 	e.Objects = slices.DeleteFunc(e.Objects, func(o Object) bool {
 		return !strings.HasPrefix(o.Key, f.Prefix) || singly && o.Error == ""
 	})

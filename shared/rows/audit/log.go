@@ -95,7 +95,8 @@ func timeOf(key string) time.Time {
 // store writes a page of audit entries, and then queues the page in the outbox of each target.
 // store is idempotent.
 func (l Log) store(ctx context.Context, rows metaapi.Rows, p Page, targets []string) error {
-	body, entries := snappy.Encode(nil, p.Lines), int64(bytes.Count(p.Lines, []byte("\n")))
+	body := snappy.Encode(nil, p.Lines)
+	entries := int64(bytes.Count(p.Lines, []byte("\n")))
 	h, err := json.Marshal(head{Bytes: int64(len(body)), For: targets})
 	if err != nil {
 		return err
@@ -103,6 +104,7 @@ func (l Log) store(ctx context.Context, rows metaapi.Rows, p Page, targets []str
 	if _, err := rows.Put(ctx, l.row(p.Key), &metaapi.Value{Head: h, Body: body, Count: entries, Bytes: int64(len(body))}); err != nil {
 		return err
 	}
+
 	for _, name := range targets {
 		q := l.Queue(rows, name)
 		note, err := outbox.Leave(q.Reader, 0, map[string]time.Time{"time": timeOf(p.Key)})
@@ -133,6 +135,7 @@ func entriesOf(v *metaapi.Value) (all []Entry, err error) {
 	if n, err := snappy.DecodedLen(v.Body); err != nil || n > maxPageBytes {
 		return nil, fault.New(fault.Corrupt, "a page of the audit log is damaged")
 	}
+
 	lines, err := snappy.Decode(nil, v.Body)
 	for line := range bytes.Lines(lines) {
 		var e Entry
@@ -162,6 +165,7 @@ func (l Log) Read(ctx context.Context, rows metaapi.Rows, f Filter, after string
 	if err != nil {
 		return nil, "", err
 	}
+
 	var keys []metaapi.RowKey
 	for _, p := range listed.Entries {
 		if !f.Until.IsZero() && timeOf(p.Key).After(f.Until.Add(pageSpan)) {
@@ -170,21 +174,26 @@ func (l Log) Read(ctx context.Context, rows metaapi.Rows, f Filter, after string
 		}
 		keys = append(keys, l.row(p.Key))
 	}
+
 	for read := 0; read < len(keys) && len(found) < entriesPerRead; {
 		for _, got := range rows.GetMany(ctx, keys[read:min(read+pagesAtOnce, len(keys))]) {
 			if len(found) >= entriesPerRead {
 				break
 			}
+
 			entries, err := entriesOf(got.Value)
 			if err = errors.Join(got.Err, err); err != nil {
 				return nil, "", err
 			}
+
 			for i := range entries {
 				if f.selects(&entries[i]) {
 					found = append(found, entries[i])
 				}
 			}
-			if next, read = keys[read].Key, read+1; read == len(keys) && !listed.More {
+
+			next, read = keys[read].Key, read+1
+			if read == len(keys) && !listed.More {
 				next = ""
 			}
 		}
@@ -214,12 +223,15 @@ func (l Log) Prune(ctx context.Context, rows metaapi.Rows, before time.Time, mos
 				notes[name] = append(notes[name], metaapi.RowKey{Table: metaapi.OutboxOf(l.Queue(rows, name).Reader), Bucket: l.Bucket(), Key: p.Key, Sub: name})
 			}
 		}
+
 		for name, keys := range notes { // delete the outbox entries first, because only the pages record their targets
 			n, failed := metaapi.Remove(ctx, rows, keys)
-			if err = errors.Join(err, failed); n > 0 && !slices.Contains(missed, name) {
+			err = errors.Join(err, failed)
+			if n > 0 && !slices.Contains(missed, name) {
 				missed = append(missed, name)
 			}
 		}
+
 		if err == nil {
 			_, err = metaapi.Remove(ctx, rows, pages)
 		}

@@ -92,13 +92,15 @@ func (w *Writer) append(at time.Time, line []byte) {
 	if len(w.open) == 0 || at.After(w.newest) {
 		w.newest = at
 	}
-	w.open, w.waiting = append(w.open, line...), w.waiting+len(line)
+	w.open = append(w.open, line...)
+	w.waiting = w.waiting + len(line)
 }
 
 // closePage assigns a key to the open page and moves it to w.closed. The caller holds w.mu.
 func (w *Writer) closePage() {
 	if len(w.open) > 0 {
-		w.closed, w.open = append(w.closed, Page{Key: keyAt(w.newest) + rand.Text()[:12], Lines: w.open}), nil
+		w.closed = append(w.closed, Page{Key: keyAt(w.newest) + rand.Text()[:12], Lines: w.open})
+		w.open = nil
 	}
 }
 
@@ -122,7 +124,8 @@ func (w *Writer) Resume(pages []Page) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, p := range pages {
-		w.closed, w.waiting = append(w.closed, p), w.waiting+len(p.Lines)
+		w.closed = append(w.closed, p)
+		w.waiting = w.waiting + len(p.Lines)
 		patience.Wake(w.added)
 	}
 }
@@ -135,10 +138,13 @@ func (w *Writer) Flush(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+
 	err := w.store(ctx, w.Waiting())
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.problem = err; w.lost > 0 {
+
+	w.problem = err
+	if w.lost > 0 {
 		patience.Wake(w.added) // there may now be room for the OperationLost entry
 	}
 	return err
@@ -151,15 +157,18 @@ func (w *Writer) store(ctx context.Context, pages []Page) error {
 	if err := w.o.Ready(); err != nil {
 		return err
 	}
+
 	ctx = metaapi.WithAdmission(ctx, nil) // write the log even if the actor's permissions were revoked since
 	for _, p := range pages {
 		if err := w.o.Log.store(ctx, w.o.Rows, p, w.o.Targets); err != nil {
 			return err
 		}
 		w.mu.Lock()
-		w.closed, w.waiting = slices.Delete(w.closed, 0, 1), w.waiting-len(p.Lines)
+		w.closed = slices.Delete(w.closed, 0, 1)
+		w.waiting = w.waiting - len(p.Lines)
 		w.mu.Unlock()
 	}
+
 	if w.o.Stored != nil {
 		w.o.Stored()
 	}
@@ -181,6 +190,7 @@ func (w *Writer) Run(ctx context.Context) error {
 		case <-w.added:
 		case <-ctx.Done():
 		}
+
 		if delay.Sleep(ctx) != nil {
 			break
 		}
@@ -193,8 +203,10 @@ func (w *Writer) Run(ctx context.Context) error {
 		}
 		patience.Wake(w.added)
 	}
+
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
+
 	if err := w.Flush(last); err != nil {
 		w.o.Logger.WarnContext(ctx, "audit log entries could not be stored before shutdown", "log", w.o.Log, "error", err)
 	}

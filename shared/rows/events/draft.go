@@ -91,8 +91,10 @@ func (d *Drafts) lookUp(p *Place, e *outbox.Entry) (found *draft, rule []byte, e
 		}
 		return found, quote(found.rule), nil
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.drafts == nil {
 		d.drafts, d.rules = map[draftKey]*draft{}, map[string][]byte{}
 	}
@@ -103,6 +105,7 @@ func (d *Drafts) lookUp(p *Place, e *outbox.Entry) (found *draft, rule []byte, e
 		}
 		d.drafts[key] = found
 	}
+
 	if rule = d.rules[id]; rule == nil {
 		rule = quote(id)
 		d.rules[id] = rule

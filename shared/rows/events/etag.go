@@ -25,7 +25,8 @@ type Keys interface {
 
 // withSizeAndETag copies the object's size and ETag into the event.
 func (c Change) withSizeAndETag(h *record.ObjectHead) Change {
-	if c.Size = h.Size; h.Seal == (record.SealID{}) {
+	c.Size = h.Size
+	if h.Seal == (record.SealID{}) {
 		c.ETag = formatETag(h.MD5, h.Parts)
 		return c
 	}

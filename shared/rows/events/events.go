@@ -130,6 +130,7 @@ func TellOn(ctx context.Context, on *Occasion, m *outbox.Meter, rules setting.No
 			subscriptions = append(slices.Grow(subscriptions, len(rules)-i), subscription{&rules[i], reader, form})
 		}
 	}
+
 	if len(subscriptions) == 0 {
 		return nil
 	}
@@ -168,12 +169,14 @@ func (t *Teller) Seen(tag register.Tag) (all []outbox.Entry, err error) {
 		if c.Event == "" {
 			continue
 		}
+
 		c.Rule, c.Form = setting.MinIOConfigurationID, setting.MinIO
 		c = Change{Event: c.Event, Time: c.Time, Rule: c.Rule, Form: c.Form, Size: c.Size, ETag: c.ETag, Masked: c.Masked, Whole: new(c)}
 		text, err := json.Marshal(&c)
 		if err != nil {
 			return nil, fault.Wrap(fault.Internal, err, "encode a change")
 		}
+
 		n, err := outbox.Leave("", i, &c)
 		if err != nil {
 			return nil, err
@@ -227,6 +230,7 @@ func (t *Teller) Deciding(decide func(*versions.Change) error) func(*versions.Ch
 		if err := decide(c); err != nil {
 			return err
 		}
+
 		latest := c.Latest()
 		made, content := c.New()
 		switch gone := c.Removed(); {
@@ -298,7 +302,8 @@ func (c *Change) addMetadata(h *record.ObjectHead, content []byte) error {
 	if err != nil {
 		return err
 	}
-	if c.ContentType, c.Metadata = body.Metadata.ContentType, body.Metadata.User; c.MinIO != nil {
+	c.ContentType, c.Metadata = body.Metadata.ContentType, body.Metadata.User
+	if c.MinIO != nil {
 		c.MinIO.Headers = standardHeaders(&body.Metadata)
 	}
 	return nil
@@ -334,18 +339,22 @@ func (t *Teller) notes() (all []register.Note) {
 			if listed || !h.rule.Tells(c.Event, t.key) {
 				continue
 			}
+
 			rule := h.rule.ConfigurationID()
 			readers = append(readers, outbox.Reader{Name: h.reader, Terms: terms(rule, h.form)})
 			if t.common {
 				continue
 			}
-			if c.Rule, c.Form = rule, ""; h.form == setting.MinIO {
+
+			c.Rule, c.Form = rule, ""
+			if h.form == setting.MinIO {
 				c.Form = h.form
 			}
 			if note, err := outbox.Leave(h.reader, i, &c); err == nil {
 				all = append(all, note)
 			}
 		}
+
 		if !t.common || len(readers) == 0 {
 			continue
 		}

@@ -138,6 +138,7 @@ func (p *Place) record(key string, c *Change) *Record {
 			},
 		},
 	}
+
 	if !strings.HasPrefix(c.Event, removed) && !strings.HasPrefix(c.Event, expired) {
 		r.S3.Object.Size = &c.Size
 	}

@@ -62,7 +62,10 @@ func standardHeaders(m *record.Metadata) map[string]string {
 // toMinIO converts r, the record of the change c, from Amazon's format to MinIO's.
 func (p *Place) toMinIO(r *Record, key string, c *Change) {
 	details := cmp.Or(c.MinIO, &MinIODetails{})
-	r.EventVersion, r.EventSource, r.Name = "2.0", "minio:s3", setting.MinIOEvent(c.Event)
+	r.EventVersion = "2.0"
+	r.EventSource = "minio:s3"
+	r.Name = setting.MinIOEvent(c.Event)
+
 	// Messages for watching clients may omit the requester's identity. In such a message the
 	// principal stays empty, because Amazon's default would attribute the change to the service
 	// itself.
@@ -72,13 +75,16 @@ func (p *Place) toMinIO(r *Record, key string, c *Change) {
 	r.ResponseElements["x-minio-deployment-id"], r.ResponseElements["x-minio-origin-endpoint"] = p.Owner, details.Endpoint
 	r.Source = &source{Host: c.Address, UserAgent: details.Agent}
 	o := &r.S3.Object
-	if o.Key = key; !p.Watched {
+	o.Key = key
+	if !p.Watched {
 		o.Key = url.QueryEscape(key)
 	}
+
 	if c.Size == 0 {
 		o.Size = nil
 	}
-	if o.ContentType = cmp.Or(c.ContentType, details.Headers["content-type"]); o.ContentType != "" {
+	o.ContentType = cmp.Or(c.ContentType, details.Headers["content-type"])
+	if o.ContentType != "" {
 		o.Metadata["content-type"] = o.ContentType
 	}
 	maps.Copy(o.Metadata, details.Headers)

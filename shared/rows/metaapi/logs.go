@@ -34,6 +34,7 @@ func Remove(ctx context.Context, rows Rows, keys []RowKey) (removed int, err err
 			return nil, nil
 		}}
 	}
+
 	for _, c := range rows.UpdateMany(ctx, changes) {
 		if c.Err == nil {
 			removed++

@@ -44,6 +44,7 @@ func ParsePast(head []byte) (p Past, rest []byte, err error) {
 	if len(head) < 2 || head[1] > 1 {
 		return p, nil, fault.New(fault.Corrupt, "an object's head has a malformed version summary")
 	}
+
 	p.Hidden, rest = head[1] == 1, head[2:]
 	for _, into := range [...]*int64{&p.Count, &p.Bytes} {
 		v, n := binary.Uvarint(rest)

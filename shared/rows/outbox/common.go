@@ -62,6 +62,7 @@ func decodeCommon(key string, head []byte) (readers []Reader, change []byte, err
 		at += n + int(length)
 		return text[at-int(length) : at]
 	}
+
 	for ; whole && count > 0; count-- {
 		readers = append(slices.Grow(readers, int(count)), Reader{Name: next(), Terms: next()})
 	}
@@ -89,6 +90,7 @@ func byReader(rows []metaapi.Entry) (map[string][]Entry, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		for _, r := range readers {
 			entries := all[r.Name]
 			if entries == nil {
@@ -124,10 +126,12 @@ func (c Common) Sort(ctx context.Context, from string, offer Offer) (sorted int,
 	if err != nil {
 		return 0, "", err
 	}
+
 	all, err := byReader(rows)
 	if err != nil {
 		return 0, "", err
 	}
+
 	var offering sync.WaitGroup
 	failures := make(chan error, len(all))
 	for reader, changes := range all {
@@ -142,10 +146,12 @@ func (c Common) Sort(ctx context.Context, from string, offer Offer) (sorted int,
 			return 0, "", err
 		}
 	}
+
 	deletions := make([]metaapi.Change, len(rows))
 	for i, row := range rows {
 		deletions[i] = metaapi.Change{Key: c.row(row.Key, row.Sub), Blind: true}
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
 	defer cancel()
 	return len(rows), next, updateAll(ctx, c.Rows, deletions)
@@ -183,6 +189,7 @@ func (q *Queue) Free(ctx context.Context, offered []Entry) ([]Entry, error) {
 	if len(offered) == 0 {
 		return nil, nil
 	}
+
 	own, err := q.Rows.Scan(ctx, q.from(offered[0].Key))
 	if err != nil {
 		return nil, err
@@ -190,6 +197,7 @@ func (q *Queue) Free(ctx context.Context, offered []Entry) ([]Entry, error) {
 	if len(own.Entries) == 0 {
 		return offered, nil
 	}
+
 	waits := make(map[string]bool, len(own.Entries))
 	for i := range own.Entries {
 		waits[own.Entries[i].Key] = true
@@ -203,20 +211,24 @@ func (q *Queue) Free(ctx context.Context, offered []Entry) ([]Entry, error) {
 // must be sorted by key.
 func (q *Queue) firstUnsorted(ctx context.Context, rows []metaapi.Entry) (map[string]string, error) {
 	first := map[string]string{}
-	for r := q.common().from(rows[0].Key); ; {
+	r := q.common().from(rows[0].Key)
+	for {
 		page, err := q.Rows.Scan(ctx, r)
 		if err != nil {
 			return nil, err
 		}
+
 		all, err := byReader(page.Entries)
 		if err != nil {
 			return nil, err
 		}
+
 		for _, e := range all[q.Reader] {
 			if _, seen := first[e.Key]; !seen {
 				first[e.Key] = e.Sub
 			}
 		}
+
 		if !page.More {
 			return first, nil
 		}
@@ -243,7 +255,8 @@ func (q *Queue) Unsorted(ctx context.Context, from string) (b Batch, err error) 
 		return b, err
 	}
 	all, err := byReader(page.Entries)
-	if b.Entries = all[q.Reader]; page.More {
+	b.Entries = all[q.Reader]
+	if page.More {
 		b.Next = nextKey(from, page.Entries)
 	}
 	return b, err

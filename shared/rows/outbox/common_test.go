@@ -51,6 +51,7 @@ func TestOwnEntriesWaitForCommonEntries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range many {
 		leave(t, rows, fmt.Sprint("m", i), forBoth)
 	}
@@ -61,6 +62,7 @@ func TestOwnEntriesWaitForCommonEntries(t *testing.T) {
 	if b, err := q.Next(t.Context(), ""); err != nil || len(b.Entries) != 1 || b.Entries[0].Key != "a" {
 		t.Fatalf("got %+v, %v; want one entry for a", b, err)
 	}
+
 	if n, err := q.Backlog(t.Context()); n != many+3 || err != nil {
 		t.Errorf("%d wait, %v", n, err)
 	}
@@ -71,6 +73,7 @@ func TestOwnEntriesWaitForCommonEntries(t *testing.T) {
 	if free, err := q.Free(t.Context(), unsorted.Entries); len(free) > 0 || err != nil {
 		t.Errorf("free although an own note waits: %+v, %v", free, err)
 	}
+
 	if n, _, err := (outbox.Common{Rows: rows, Bucket: bucket}).Sort(t.Context(), "z", takeNone); n != 1 || err != nil {
 		t.Fatal(n, err)
 	}
@@ -90,7 +93,8 @@ func TestFullCommonOutbox(t *testing.T) {
 	if has(false) || !has(true) {
 		t.Error("an empty common outbox is for the feature level")
 	}
-	if leave(t, rows, "k", forBoth); has(true) {
+	leave(t, rows, "k", forBoth)
+	if has(true) {
 		t.Error("a full common outbox takes notes")
 	}
 }

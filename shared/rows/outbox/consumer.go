@@ -46,21 +46,28 @@ type Consumer struct {
 // around and then covers the whole outbox. Pass returns the number of removed entries, whether the
 // outbox had dropped changes, and the last error.
 func (c *Consumer) Pass(ctx context.Context, h Handler) (removed int, hadGap bool, failed error) {
-	for from, fromStart := c.resume, c.resume == ""; ; {
+	from, fromStart := c.resume, c.resume == ""
+	for {
 		batch, err := c.Queue.Next(ctx, from)
 		if err != nil {
 			return removed, hadGap, err
 		}
+
 		var o Outcome
 		if len(batch.Entries) > 0 {
 			o = h.Deliver(ctx, batch.Entries)
 		}
-		removed, hadGap, failed, c.resume = removed+o.Removed, hadGap || batch.Gap, cmp.Or(o.Err, failed), o.Resume
+
+		removed = removed + o.Removed
+		hadGap = hadGap || batch.Gap
+		failed = cmp.Or(o.Err, failed)
+		c.resume = o.Resume
 		if from = batch.Next; o.Stop || from == "" && fromStart {
 			break
 		}
 		fromStart = fromStart || from == ""
 	}
+
 	if hadGap && failed == nil {
 		failed = c.closeGap(ctx, h)
 	}
@@ -75,11 +82,13 @@ func (c *Consumer) closeGap(ctx context.Context, h Handler) error {
 		return err
 	}
 	if gap != c.gap {
-		c.gap, c.gapSeen = gap, time.Now()
+		c.gap = gap
+		c.gapSeen = time.Now()
 	}
 	if time.Since(c.gapSeen) < c.GapAfter {
 		return nil
 	}
+
 	if err := h.HandleGap(ctx, gap); err != nil {
 		return err
 	}

@@ -49,10 +49,12 @@ func TestConsumer(t *testing.T) {
 		for i := 0; i < changes && err == nil; i++ {
 			_, err = q.Rows.Put(ctx, objectRow(fmt.Sprintf("%05d", i)), nil)
 		}
+
 		dropChange := func() bool { return (&outbox.Meter{Rows: q.Rows, Most: 1}).Full(t.Context(), bucket, reader) }
 		if err != nil || !dropChange() {
 			t.Fatalf("the outbox has no gap: %v", err)
 		}
+
 		c, h := outbox.Consumer{Queue: q, GapAfter: outbox.GapAfter}, &handler{queue: q, reject: "00000"}
 		pass := func(step string, wantRemoved int, wantGap bool, wantErr error, wantHandled int) {
 			t.Helper()
@@ -62,6 +64,7 @@ func TestConsumer(t *testing.T) {
 			}
 			time.Sleep(outbox.GapAfter)
 		}
+
 		pass("the first object fails", 0, true, errRejected, 0)
 		pass("the pass resumes behind it and wraps around", changes-1, true, errRejected, 0)
 		h.reject, h.gapErr = "", errRejected

@@ -74,6 +74,7 @@ func (m *Meter) Full(ctx context.Context, b object.BucketID, reader string) bool
 	if m == nil {
 		return false
 	}
+
 	k := meterKey{b, reader}
 	m.mu.Lock()
 	l := m.seen[k]
@@ -84,18 +85,23 @@ func (m *Meter) Full(ctx context.Context, b object.BucketID, reader string) bool
 		l = &fullness{}
 		m.seen[k] = l
 	}
+
 	valid := time.Now().Before(l.until)
 	if valid || l.checking {
 		defer m.mu.Unlock()
 		return valid && l.full
 	}
+
 	l.checking = true
 	m.mu.Unlock()
+
 	until := time.Now().Add(checkTTL)
 	full, err := m.check(ctx, k)
 	if err != nil {
-		full, until = false, time.Now().Add(failedCheckTTL)
+		full = false
+		until = time.Now().Add(failedCheckTTL)
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	l.until, l.full, l.checking = until, full, false
@@ -115,16 +121,19 @@ const allReaders = ""
 func (m *Meter) check(ctx context.Context, k meterKey) (full bool, err error) {
 	ctx, cancel := context.WithTimeout(metaapi.WithAdmission(ctx, nil), checkTimeout)
 	defer cancel()
+
 	most := cmp.Or(m.Most, Most)
 	if k.reader == allReaders {
 		waiting, err := m.Rows.Counters(ctx, metaapi.CommonOutbox, k.bucket)
 		return waiting.Count >= most, err
 	}
+
 	q := Queue{Rows: m.Rows, Bucket: k.bucket, Reader: k.reader}
 	waiting, err := q.Waiting(ctx)
 	if err != nil || waiting.Count < most {
 		return false, err
 	}
+
 	text, err := json.Marshal(Gap{Since: time.Now().UTC()})
 	if err == nil {
 		_, err = m.Rows.Update(ctx, q.gap(), func(now metaapi.Row) (*metaapi.Value, error) {

@@ -23,6 +23,7 @@ func TestFullOutbox(t *testing.T) {
 		}
 		return []register.Note{n}
 	})
+
 	for i := range most {
 		if m := (outbox.Meter{Rows: rows, Most: most}); m.Full(t.Context(), bucket, reader) {
 			t.Fatalf("%d changes are too many", i)
@@ -31,6 +32,7 @@ func TestFullOutbox(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	full := func() {
 		t.Helper()
 		m := outbox.Meter{Rows: rows, Most: most}
@@ -40,19 +42,23 @@ func TestFullOutbox(t *testing.T) {
 			}
 		}
 	}
+
 	full()
 	gap, err := q.Gap(t.Context())
 	if err != nil || gap.Since.IsZero() {
 		t.Fatal(gap, err)
 	}
+
 	b, err := q.Next(t.Context(), "")
 	if err != nil || !b.Gap || len(b.Entries) != most {
 		t.Fatalf("got %+v, %v; want a full batch with a gap", b, err)
 	}
+
 	full() // a writer drops more changes
 	if err := q.Mended(t.Context(), gap); err != nil {
 		t.Fatal(err)
 	}
+
 	again, err := q.Gap(t.Context())
 	if err != nil || !again.Since.Equal(gap.Since) {
 		t.Fatalf("a gap that grew was forgotten: %v, %v", again, err)

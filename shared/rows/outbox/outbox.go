@@ -122,6 +122,7 @@ func (q *Queue) Next(ctx context.Context, from string) (b Batch, err error) {
 	if err != nil {
 		return b, err
 	}
+
 	for _, e := range rows {
 		if e.Sub == gapSub {
 			b.Gap = true
@@ -130,6 +131,7 @@ func (q *Queue) Next(ctx context.Context, from string) (b Batch, err error) {
 		if sub, ok := unsorted[e.Key]; ok && sub <= e.Sub {
 			continue
 		}
+
 		var n Note
 		if err := json.Unmarshal(e.Head, &n); err != nil {
 			return b, fault.Wrap(fault.Corrupt, err, "decode an outbox entry of %q", e.Key)
@@ -160,6 +162,7 @@ func listTwice(ctx context.Context, rows metaapi.Rows, r metaapi.Range, between 
 			return nil, "", err
 		}
 	}
+
 	second, err := rows.Scan(ctx, r)
 	if err != nil {
 		return nil, "", err

@@ -90,6 +90,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		}
 		w.servers = append(w.servers, srv)
 	}
+
 	w.members = w.nodes[:3]
 	w.adopt(metatest.EvenRing(1, 3, w.members...))
 	timing := register.DefaultTiming()
@@ -132,6 +133,7 @@ func (w *world) run() {
 	for i := range writers {
 		writing.Go(func() { w.write(i) })
 	}
+
 	ended, end := context.WithCancel(context.Background())
 	for _, r := range readers {
 		others.Go(func() {
@@ -140,11 +142,13 @@ func (w *world) run() {
 			}
 		})
 	}
+
 	others.Go(func() {
 		for ended.Err() == nil {
 			w.sort()
 		}
 	})
+
 	others.Go(func() {
 		for ended.Err() == nil {
 			w.injectFault()
@@ -157,6 +161,7 @@ func (w *world) run() {
 	for again := true; again; {
 		again = w.sort() || w.drain(readers[0]) || w.drain(readers[1])
 	}
+
 	for _, complaint := range w.missed {
 		w.t.Error(complaint)
 	}
@@ -176,10 +181,12 @@ func (w *world) run() {
 func (w *world) write(writer int) {
 	rng := rand.New(rand.NewPCG(uint64(writer), 9)) //nolint:gosec // the same each time
 	for n := 1; n <= writes; n++ {
-		key, number := fmt.Sprintf("%d/%d", writer, rng.IntN(objects)), n*writers+writer
+		key := fmt.Sprintf("%d/%d", writer, rng.IntN(objects))
+		number := n*writers + writer
 		if rng.IntN(4) == 0 {
 			key = "shared"
 		}
+
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		notes := w.notes(number, rng.IntN(4) > 0)
 		ctx = metaapi.WithNotes(ctx, func(*metaapi.Value) []register.Note { return notes })
@@ -187,12 +194,14 @@ func (w *world) write(writer int) {
 		if rng.IntN(5) > 0 {
 			value = &metaapi.Value{Head: fmt.Append(nil, number), Count: 1}
 		}
+
 		var err error
 		if rng.IntN(2) == 0 {
 			_, err = w.client.Put(ctx, objectRow(key), value)
 		} else {
 			_, err = w.client.Update(ctx, objectRow(key), func(metaapi.Row) (*metaapi.Value, error) { return value, nil })
 		}
+
 		cancel()
 		if err == nil {
 			w.mu.Lock()
@@ -224,6 +233,7 @@ func (w *world) queue(reader string) *outbox.Queue {
 func (w *world) sort() (again bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
+
 	n, _, err := outbox.Common{Rows: w.client, Bucket: bucket}.Sort(ctx, "", func(ctx context.Context, reader string, left []outbox.Entry) []outbox.Entry {
 		free, _ := w.queue(reader).Free(ctx, left) // empty after an error
 		for _, taken := range free[:min(len(free), rand.IntN(2*len(free)+1))] {
@@ -244,6 +254,7 @@ func (w *world) drain(reader string) (again bool) {
 	for from, more := "", true; more; more = from != "" {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
+
 		batch, err := q.Next(ctx, from)
 		if err != nil {
 			if !fault.Is(err, fault.Unavailable) && !errors.Is(err, context.DeadlineExceeded) {
@@ -251,6 +262,7 @@ func (w *world) drain(reader string) (again bool) {
 			}
 			return true
 		}
+
 		for _, e := range batch.Entries {
 			w.receive(reader, &e)
 		}
@@ -268,13 +280,16 @@ func (w *world) receive(reader string, e *outbox.Entry) {
 	if err := json.Unmarshal(e.Change, &n); err != nil {
 		w.t.Error(err)
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	received := w.received[reader+" "+e.Key]
 	w.received[reader+" "+e.Key] = append(received, n)
 	if e.Key == "shared" || slices.Contains(received, n) {
 		return
 	}
+
 	for _, before := range w.acked[e.Key] {
 		if before < n && !slices.Contains(received, before) {
 			w.missed = append(w.missed, fmt.Sprintf("write %d of %s was told before %d, which had been acknowledged", n, e.Key, before))
@@ -312,6 +327,7 @@ func (w *world) move() {
 	for i, n := range w.rng.Perm(len(w.nodes))[:3] {
 		next[i] = w.nodes[n]
 	}
+
 	joint := &layout.Ring{Epoch: w.epoch + 1, Bits: layout.DefaultBits, Nodes: slices.Clone(w.members), Assign: metatest.EvenAssignment(3, 3)}
 	var at []uint16
 	for _, n := range next {
@@ -321,6 +337,7 @@ func (w *world) move() {
 		}
 		at = append(at, uint16(i))
 	}
+
 	joint.Next = slices.Repeat([][]uint16{at}, len(joint.Assign))
 	w.adopt(joint)
 	rows := map[metaapi.RowKey]bool{}
@@ -329,11 +346,13 @@ func (w *world) move() {
 			rows[k] = true
 		}
 	}
+
 	for k := range rows {
 		for w.client.Recommit(context.Background(), k) != nil {
 			continue
 		}
 	}
+
 	w.epoch += 2
 	w.adopt(metatest.EvenRing(w.epoch, 3, next...))
 	for _, n := range w.members {

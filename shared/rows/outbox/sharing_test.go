@@ -19,6 +19,7 @@ func TestReadersShareAnOutbox(t *testing.T) {
 			other = name
 		}
 	}
+
 	rows := metatest.NewRows()
 	const changes = 3
 	ctx := metaapi.WithNotes(t.Context(), func(*metaapi.Value) (all []register.Note) {
@@ -33,6 +34,7 @@ func TestReadersShareAnOutbox(t *testing.T) {
 		}
 		return all
 	})
+
 	if _, err := rows.Put(ctx, objectRow("k"), nil); err != nil {
 		t.Fatal(err)
 	}
@@ -42,11 +44,13 @@ func TestReadersShareAnOutbox(t *testing.T) {
 		if err != nil || len(b.Entries) != changes {
 			t.Fatalf("%s hears %+v, %v", who, b, err)
 		}
+
 		for i, e := range b.Entries {
 			if string(e.Change) != fmt.Sprint(i) {
 				t.Errorf("change %d is %s", i, e.Change)
 			}
 		}
+
 		if err := q.Take(t.Context(), b.Entries); err != nil {
 			t.Fatal(err)
 		}

@@ -66,13 +66,16 @@ type HistoryPage struct {
 // Past returns the summary of the object's noncurrent versions and delete markers, which metadata
 // nodes add to their counters.
 func (o *Object) Past() (p metaapi.Past) {
-	if p.Hidden = o.Marker; p.Hidden {
+	p.Hidden = o.Marker
+	if p.Hidden {
 		p.Count = 1
 	}
+
 	for i := range o.Recent {
 		p.Count++
 		p.Bytes += o.Recent[i].Size
 	}
+
 	for _, list := range o.Older {
 		for i := range list {
 			p.Counters = p.Plus(list[i].Counters)
@@ -85,7 +88,8 @@ func (o *Object) Past() (p metaapi.Past) {
 // written in the original format, which releases without versioning can read.
 func (o *Object) Value() *metaapi.Value {
 	const roughHead = 80
-	past, head := o.Past(), make([]byte, 0, roughHead)
+	past := o.Past()
+	head := make([]byte, 0, roughHead)
 	v := &metaapi.Value{Body: o.Content}
 	if !o.Marker {
 		v.Count, v.Bytes = 1, o.Size
@@ -94,6 +98,7 @@ func (o *Object) Value() *metaapi.Value {
 		v.Head = o.Append(head)
 		return v
 	}
+
 	v.Head = o.appendVersion(metaapi.AppendPast(head, past))
 	history := o.appendHistory(nil)
 	v.Body = make([]byte, 0, binary.MaxVarintLen32+len(history)+len(o.Content))
@@ -123,8 +128,10 @@ func decodeLatest(v *metaapi.Value) (o Object, history []byte, err error) {
 		o.Content = v.Body
 		return o, nil, nil
 	}
+
 	d := decoder{rest: v.Body, what: versionsOfObject}
-	if history = d.take(int(d.uint(uint64(len(d.rest))))); d.err != nil {
+	history = d.take(int(d.uint(uint64(len(d.rest)))))
+	if d.err != nil {
 		return o, nil, d.err
 	}
 	if !o.Marker {
@@ -145,6 +152,7 @@ func DecodeObject(v *metaapi.Value) (o Object, err error) {
 	if err != nil || !metaapi.HasPast(v.Head) {
 		return o, err
 	}
+
 	h := decoder{rest: history, what: versionsOfObject}
 	o.History = h.history()
 	past, _, err := metaapi.ParsePast(v.Head)
@@ -246,6 +254,7 @@ func (d *decoder) pages() []PageRef {
 	if n == 0 {
 		return nil
 	}
+
 	const most = 1<<63 - 1
 	all := make([]PageRef, n)
 	for i := range all {
@@ -270,7 +279,8 @@ func (p *HistoryPage) Append(b []byte) []byte {
 // DecodeHistoryPage decodes the output of HistoryPage.Append.
 func DecodeHistoryPage(b []byte) (p HistoryPage, err error) {
 	d := decode("page of versions", b)
-	p.Versions, p.Pages = d.versions(), d.pages()
+	p.Versions = d.versions()
+	p.Pages = d.pages()
 	return p, d.finish()
 }
 

@@ -88,7 +88,8 @@ func ParseVersionName(s string) (n VersionName, ok bool) {
 	if err != nil {
 		return n, false
 	}
-	if n, ok = (VersionName{UUID: id}), true; digits == s {
+	n, ok = (VersionName{UUID: id}), true
+	if digits == s {
 		n, ok = n.Unhyphenated()
 	}
 	return n, ok && n.String() == s

@@ -45,8 +45,14 @@ type Stamps struct{ Tags, Retention, Hold uint64 }
 // Own returns only the tags, locks and ACL. It clears the attributes that describe the version's
 // identity, order, storage and replication.
 func (a Attributes) Own() Attributes {
-	a.Serial, a.Named, a.Marker, a.Apart = 0, false, false, false
-	a.Replica, a.Given, a.Changed, a.Arrived = false, VersionName{}, Stamps{}, 0
+	a.Serial = 0
+	a.Named = false
+	a.Marker = false
+	a.Apart = false
+	a.Replica = false
+	a.Given = VersionName{}
+	a.Changed = Stamps{}
+	a.Arrived = 0
 	return a
 }
 
@@ -183,6 +189,7 @@ func (a *Attributes) append(b []byte) []byte {
 	if state&isTagged != 0 {
 		b = appendString(b, string(a.Tags))
 	}
+
 	if state&isShared != 0 {
 		b = append(b, byte(a.Readers))
 	}
@@ -195,6 +202,7 @@ func (a *Attributes) append(b []byte) []byte {
 	if more&hasUUID != 0 {
 		b = append(b, a.Given.UUID[:]...)
 	}
+
 	if more&hasStamps != 0 {
 		for _, stamp := range [...]uint64{a.Changed.Tags, a.Changed.Retention, a.Changed.Hold} {
 			b = binary.AppendUvarint(b, stamp)
@@ -212,6 +220,7 @@ func (d *decoder) attributes() (a Attributes) {
 	if state&isHeld != 0 {
 		a.Hold = Held
 	}
+
 	a.Serial = d.uint(1<<64 - 1)
 	if state&isRetained != 0 {
 		a.Retention = Retention{Mode: LockMode(d.byte()), Until: d.time()}
@@ -219,18 +228,23 @@ func (d *decoder) attributes() (a Attributes) {
 			d.fail("unknown mode of retention %d", m)
 		}
 	}
+
 	if state&isTagged != 0 {
 		a.Tags = Tags(d.string(maxTagsBytes))
 		packed := decoder{rest: []byte(a.Tags), what: d.what}
-		if packed.tags(); packed.err != nil || a.Tags == "" {
+		packed.tags()
+		if packed.err != nil || a.Tags == "" {
 			d.fail("bad tags")
 		}
 	}
+
 	if state&isShared != 0 {
-		if a.Readers = Readers(d.byte()); a.Readers != KeyHolders && a.Readers != Everybody {
+		a.Readers = Readers(d.byte())
+		if a.Readers != KeyHolders && a.Readers != Everybody {
 			d.fail("unknown readers %d", a.Readers)
 		}
 	}
+
 	if state&hasMore != 0 {
 		d.moreAttributes(&a)
 	}
@@ -243,6 +257,7 @@ func (d *decoder) moreAttributes(a *Attributes) {
 	if more&isLifted != 0 && a.Hold != Held {
 		a.Hold = Lifted
 	}
+
 	a.Replica = more&isReplica != 0
 	if more&hasGivenID != 0 {
 		a.Given.Serial = a.Serial
@@ -250,6 +265,7 @@ func (d *decoder) moreAttributes(a *Attributes) {
 	} else if more&hasUUID != 0 {
 		a.Given.UUID = d.id()
 	}
+
 	if more&hasStamps != 0 {
 		a.Changed = Stamps{Tags: d.uint(1<<64 - 1), Retention: d.uint(1<<64 - 1), Hold: d.uint(1<<64 - 1)}
 	}

@@ -78,6 +78,7 @@ func Count(ctx context.Context, q *outbox.Queue) (b Backlog, err error) {
 			if err != nil {
 				return false, err
 			}
+
 			b.Changes, b.Bytes = b.Changes+1, b.Bytes+c.Bytes()
 			if c.Ahead {
 				b.Ahead++
@@ -95,8 +96,10 @@ func Count(ctx context.Context, q *outbox.Queue) (b Backlog, err error) {
 	if err != nil || whole {
 		return b, err
 	}
+
 	all, err := q.Waiting(ctx)
-	if b.Estimated = true; b.Changes > 0 && all.Count > b.Changes {
+	b.Estimated = true
+	if b.Changes > 0 && all.Count > b.Changes {
 		b.Changes, b.Bytes = all.Count, int64(float64(b.Bytes)/float64(b.Changes)*float64(all.Count))
 	}
 	return b, err
@@ -111,6 +114,7 @@ func walk(ctx context.Context, q *outbox.Queue, visit func([]outbox.Entry) (more
 		if err != nil {
 			return false, err
 		}
+
 		var own []outbox.Entry
 		for _, e := range page.Entries {
 			var n outbox.Note
@@ -119,6 +123,7 @@ func walk(ctx context.Context, q *outbox.Queue, visit func([]outbox.Entry) (more
 			}
 			from.FromKey, from.FromSub, from.FromExcluded = e.Key, e.Sub, true
 		}
+
 		if more, err := visit(own); err != nil || !more || !page.More {
 			return !page.More, err
 		}
@@ -166,7 +171,8 @@ func (r Route) Status(ctx context.Context, round uint64) (s Status, err error) {
 	// Read the replication rows in the order in which a change moves through them, so that a change
 	// that moves concurrently is not missed.
 	gap, err := r.Waiting().Gap(ctx)
-	if s.Gap = gap.Since; err != nil {
+	s.Gap = gap.Since
+	if err != nil {
 		return s, err
 	}
 	if s.Waiting, err = Count(ctx, r.Waiting()); err != nil {
@@ -175,15 +181,19 @@ func (r Route) Status(ctx context.Context, round uint64) (s Status, err error) {
 	if s.State, err = r.State(ctx); err != nil {
 		return s, err
 	}
+
 	if s.Refused, err = Count(ctx, r.Refused()); err != nil {
 		return s, err
 	}
 	if s.Waiting.Estimated && !s.CaughtUp.IsZero() && s.CaughtUp.Before(s.Waiting.Oldest) {
 		s.Waiting.Oldest = s.CaughtUp
 	}
-	if s.Pending = s.Comparing != nil || s.Compared == nil || s.Compared.Round != round; !s.Pending {
+
+	s.Pending = s.Comparing != nil || s.Compared == nil || s.Compared.Round != round
+	if !s.Pending {
 		return s, nil
 	}
+
 	for _, table := range []metaapi.Table{metaapi.Objects, metaapi.Versions} {
 		held, err := r.Rows.Counters(ctx, table, r.Bucket)
 		if err != nil {
@@ -191,6 +201,7 @@ func (r Route) Status(ctx context.Context, round uint64) (s Status, err error) {
 		}
 		s.Uncompared += held.Bytes
 	}
+
 	if c := s.Comparing; c != nil && c.Round == round {
 		s.Uncompared = max(0, s.Uncompared-c.Bytes)
 	}

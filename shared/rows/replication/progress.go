@@ -51,10 +51,12 @@ func (r Route) Progress(ctx context.Context, o *Original, round uint64) (Progres
 	if err != nil || waits {
 		return Pending, err
 	}
+
 	gap, err := r.Waiting().Gap(ctx)
 	if err != nil || !gap.Since.IsZero() {
 		return Pending, err
 	}
+
 	state, err := r.State(ctx)
 	if err != nil {
 		return Pending, err
@@ -62,6 +64,7 @@ func (r Route) Progress(ctx context.Context, o *Original, round uint64) (Progres
 	if state.Mode == Latest && !o.Latest {
 		return NotCopied, nil
 	}
+
 	switch refused, err := containsVersion(ctx, r.Refused(), o); {
 	case refused:
 		return Failed, err
@@ -72,6 +75,7 @@ func (r Route) Progress(ctx context.Context, o *Original, round uint64) (Progres
 	case state.Retry.IsZero():
 		return Completed, nil
 	}
+
 	if listed, err := r.Refused().Waiting(ctx); err != nil || listed.Count >= outbox.Most { // a full list of failed changes may lack this version's failure
 		return Pending, err
 	}
@@ -100,6 +104,7 @@ func containsVersion(ctx context.Context, q *outbox.Queue, o *Original) (bool, e
 	if err != nil {
 		return false, err
 	}
+
 	for _, e := range page.Entries {
 		var n outbox.Note
 		if json.Unmarshal(e.Head, &n) != nil || n.For != q.Reader { // the function walk skips such entries too

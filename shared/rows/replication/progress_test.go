@@ -22,6 +22,7 @@ func TestProgress(t *testing.T) {
 	thorough := func(round uint64, after string, began time.Time) *replication.Comparison {
 		return &replication.Comparison{Round: round, Thorough: true, After: after, Began: began}
 	}
+
 	for name, c := range map[string]struct {
 		state            replication.State
 		waiting, refused string // version ids
@@ -43,7 +44,8 @@ func TestProgress(t *testing.T) {
 		"the weekly comparison":      {state: replication.State{Compared: compared, Comparing: compared}, want: "COMPLETED"},
 		"only the latest are copied": {state: replication.State{Mode: replication.Latest}},
 	} {
-		ctx, r := t.Context(), replication.Route{Rows: metatest.NewRows(), Bucket: object.BucketID{1}, Target: replication.NewID(nil)}
+		ctx := t.Context()
+		r := replication.Route{Rows: metatest.NewRows(), Bucket: object.BucketID{1}, Target: replication.NewID(nil)}
 		err := r.Save(ctx, c.state, func(*replication.State) bool { return true })
 		if err == nil && c.waiting != "" {
 			note, _ := outbox.Leave(r.Waiting().Reader, 0, replication.Change{Kind: replication.Made, Version: c.waiting})
@@ -56,6 +58,7 @@ func TestProgress(t *testing.T) {
 		if err != nil || c.gap && !(&outbox.Meter{Rows: r.Rows, Most: 1}).Full(ctx, r.Bucket, r.Waiting().Reader) {
 			t.Fatal(name, err)
 		}
+
 		if got, err := r.Progress(ctx, &replication.Original{Key: "k", Version: "v", Modified: now}, round); got.String() != c.want || err != nil {
 			t.Errorf("%s: %q, %v; want %q", name, got, err, c.want)
 		}

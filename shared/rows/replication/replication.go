@@ -186,6 +186,7 @@ func (t *Teller) changes() (all []Change) {
 		head, _ := record.DecodeObjectHead(t.value.Head) // cannot fail: the writer has just encoded it
 		return []Change{{Kind: Made, Version: record.NullVersion, Size: t.value.Bytes, Modified: head.Modified}}
 	}
+
 	add := func(kind Kind, h *record.ObjectHead) {
 		change := Change{Kind: kind, Version: h.Name().String(), Marker: h.Marker, Size: h.Size, Replica: c.Replicated()}
 		if change.Version == record.NullVersion {
@@ -196,6 +197,7 @@ func (t *Teller) changes() (all []Change) {
 		}
 		all = append(all, change)
 	}
+
 	if gone := c.Removed(); !t.KeepsRemoved {
 		for i := range gone {
 			add(Removed, &gone[i])

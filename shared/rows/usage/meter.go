@@ -92,6 +92,7 @@ func (m *Meter) Count(now time.Time, l Line) {
 	at := hourly{now.Unix() / hour * hour, pair{l.Key, l.Bucket}}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	line := m.pending[at]
 	if line == nil && len(m.pending) >= maxLines {
 		at.pair, l.Name = pair{key: Others}, ""
@@ -102,8 +103,10 @@ func (m *Meter) Count(now time.Time, l Line) {
 		m.pending[at] = line
 		patience.Wake(m.counted)
 	}
+
 	line.add(&l)
-	if m.sum.add(&l); !m.signaled && (m.sum.Writes > 0 || m.sum.Requests >= manyRequests || m.sum.BytesIn+m.sum.BytesOut >= manyBytes) {
+	m.sum.add(&l)
+	if !m.signaled && (m.sum.Writes > 0 || m.sum.Requests >= manyRequests || m.sum.BytesIn+m.sum.BytesOut >= manyBytes) {
 		m.signaled = true
 		patience.Wake(m.worthWriting)
 	}
@@ -116,7 +119,8 @@ func (s *periodTotals) add(l *Line) {
 	}
 	i, known := s.index[pair{blank.Key, blank.Bucket}]
 	if !known {
-		i, s.lines = len(s.lines), append(s.lines, blank)
+		i = len(s.lines)
+		s.lines = append(s.lines, blank)
 		s.index[pair{blank.Key, blank.Bucket}] = i
 	}
 	s.lines[i].add(l)
@@ -130,6 +134,7 @@ func (m *Meter) Flush(ctx context.Context, now time.Time) error {
 	fresh := m.pending
 	m.pending, m.sum, m.signaled = map[hourly]*Line{}, Line{}, false
 	m.mu.Unlock()
+
 	for at, l := range fresh {
 		for _, step := range steps {
 			p := period{step, step.start(time.Unix(at.hour, 0))}
@@ -142,6 +147,7 @@ func (m *Meter) Flush(ctx context.Context, now time.Time) error {
 	defer maps.DeleteFunc(m.periods, func(p period, s *periodTotals) bool {
 		return len(s.changed) == 0 && p.start < p.step.start(now) || p.start < now.Add(-Hour.Kept()).Unix()
 	})
+
 	for p, s := range m.periods {
 		for n := range s.changed {
 			if err := m.ready(); err != nil {
@@ -154,6 +160,7 @@ func (m *Meter) Flush(ctx context.Context, now time.Time) error {
 			delete(s.changed, n)
 		}
 	}
+
 	if m.AfterFlush != nil && m.ready() == nil {
 		return m.AfterFlush(ctx, now)
 	}
@@ -171,6 +178,7 @@ func (m *Meter) Run(ctx context.Context, now func() time.Time) error {
 		}
 		return ctx.Err() == nil
 	}
+
 	for await(m.counted, nil) && await(m.worthWriting, time.After(idleFlushDelay)) && await(nil, time.After(flushDelay)) {
 		attempt, cancel := context.WithTimeout(ctx, flushDelay)
 		if err := m.Flush(attempt, now()); err != nil {
@@ -180,8 +188,10 @@ func (m *Meter) Run(ctx context.Context, now func() time.Time) error {
 		}
 		cancel()
 	}
+
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
+
 	if err := m.Flush(last, now()); err != nil {
 		m.log.InfoContext(ctx, "the latest usage counts could not be stored before shutdown", "error", err)
 	}

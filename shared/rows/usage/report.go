@@ -62,10 +62,12 @@ func Report(ctx context.Context, rows metaapi.Rows, q Query) ([]Row, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	all := make([]Row, 0, len(r.rows))
 	for _, row := range r.rows {
 		all = append(all, *row)
 	}
+
 	slices.SortFunc(all, func(a, b Row) int {
 		return cmp.Or(a.Start.Compare(b.Start), cmp.Compare(b.Requests, a.Requests), cmp.Compare(b.StoredBytes, a.StoredBytes),
 			cmp.Compare(a.Key, b.Key), slices.Compare(a.Bucket[:], b.Bucket[:]))
@@ -79,6 +81,7 @@ func (r *report) add(start int64, lines []Line) error {
 		if r.Key != "" && l.Key != r.Key || r.Bucket != (object.BucketID{}) && l.Bucket != r.Bucket {
 			continue
 		}
+
 		var blank Row
 		if r.ByTime {
 			blank.Start = time.Unix(start, 0).UTC()
@@ -89,6 +92,7 @@ func (r *report) add(start int64, lines []Line) error {
 		if r.ByBucket {
 			blank.Bucket, blank.Name = l.Bucket, l.Name
 		}
+
 		at := hourly{blank.Start.Unix(), pair{blank.Key, blank.Bucket}}
 		if r.rows[at] == nil {
 			if len(r.rows) == MaxRows {
@@ -111,6 +115,7 @@ func (r *report) addStored(ctx context.Context, rows metaapi.Rows, first, last i
 	if !r.ByTime {
 		first = last
 	}
+
 	var held []Line
 	for start := first; start <= last; start += int64(r.Step.Length() / time.Second) {
 		n, _ := slices.BinarySearchFunc(keys, start+1, func(k metaapi.RowKey, start int64) int { return cmp.Compare(startOf(k.Key), start) })

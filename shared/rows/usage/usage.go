@@ -125,7 +125,8 @@ func list(ctx context.Context, rows metaapi.Rows, log object.BucketID, from, bef
 			if startOf(e.Key) >= before {
 				return keys, nil
 			}
-			after, keys = e.Key, append(keys, metaapi.RowKey{Table: metaapi.Logs, Bucket: log, Key: e.Key})
+			after = e.Key
+			keys = append(keys, metaapi.RowKey{Table: metaapi.Logs, Bucket: log, Key: e.Key})
 		}
 		more = page.More
 	}
@@ -172,6 +173,7 @@ func WriteStored(ctx context.Context, rows metaapi.Rows, now time.Time, buckets 
 		if err != nil {
 			return err
 		}
+
 		for n := 0; n == 0 || n*pageLines < len(buckets); n++ {
 			key := fmt.Sprintf("%s %04d", keyAt(start), n)
 			if err := put(ctx, rows, s.stored(), key, buckets[n*pageLines:min((n+1)*pageLines, len(buckets))]); err != nil {
@@ -179,6 +181,7 @@ func WriteStored(ctx context.Context, rows metaapi.Rows, now time.Time, buckets 
 			}
 			earlier = slices.DeleteFunc(earlier, func(k metaapi.RowKey) bool { return k.Key == key })
 		}
+
 		if _, err := metaapi.Remove(ctx, rows, earlier); err != nil {
 			return err
 		}

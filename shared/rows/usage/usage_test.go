@@ -64,11 +64,13 @@ func TestSums(t *testing.T) {
 	if a.Flush(t.Context(), midnight) == nil {
 		t.Fatal("no error")
 	}
+
 	rows.lose = nil
 	require.NoError(t, a.Flush(t.Context(), midnight))
 	a.Count(midnight.Add(-time.Second), Line{Key: "k", Bucket: docs, Requests: 4}) // the clock was set back
 	b.Count(midnight.Add(time.Hour), Line{Key: "l", Bucket: photos, Requests: 8})
 	require.NoError(t, errors.Join(a.Flush(t.Context(), midnight), b.Flush(t.Context(), midnight.Add(time.Hour))))
+
 	from, until := midnight.Add(-day), midnight.Add(day)
 	want(t, rows, Query{Step: Day, From: from, Until: until}, "01T00 /0: 15 0")
 	want(t, rows, Query{Step: Day, From: from, Until: midnight}, "01T00 /0: 5 0")
@@ -130,6 +132,7 @@ func TestWhenCountsAreWritten(t *testing.T) {
 				t.Errorf("%d writes", n)
 			}
 		}
+
 		after(30*day, false)
 		m.Count(time.Now(), Line{Requests: 1})
 		after(idleFlushDelay, false)

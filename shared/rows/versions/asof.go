@@ -27,6 +27,7 @@ func (s Store) AsOf(ctx context.Context, at Location, t time.Time) (State, error
 		if err != nil {
 			return state, err
 		}
+
 		state.Latest = c.Latest()
 		state.Then, err = c.newest(func(h *record.ObjectHead) bool {
 			// A time that the user has copied from a listing selects that version, although the
@@ -36,6 +37,7 @@ func (s Store) AsOf(ctx context.Context, at Location, t time.Time) (State, error
 			state.Null = state.Null || !existed && !h.Named
 			return existed
 		})
+
 		state.Gap = slices.ContainsFunc(c.object.Gaps, func(g record.Gap) bool {
 			return g.Oldest <= micros && micros < g.Deleted && (state.Then == nil || g.Newest > state.Then.WrittenMicros())
 		})

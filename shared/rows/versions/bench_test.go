@@ -19,12 +19,14 @@ func BenchmarkVersions(b *testing.B) {
 			}
 			w.want = w.want[:0]
 		}
+
 		b.Run(fmt.Sprint("put/", n), func(b *testing.B) {
 			for b.Loop() {
 				w.put(true, false)
 				w.want = w.want[:0]
 			}
 		})
+
 		b.Run(fmt.Sprint("list/", n), func(b *testing.B) {
 			for b.Loop() {
 				if _, _, err := w.s.List(b.Context(), w.at, &old, 100); err != nil {
@@ -32,6 +34,7 @@ func BenchmarkVersions(b *testing.B) {
 				}
 			}
 		})
+
 		b.Run(fmt.Sprint("get/", n), func(b *testing.B) {
 			for b.Loop() {
 				if _, err := w.s.Version(b.Context(), w.at, old); err != nil {

@@ -42,18 +42,22 @@ func (c *Census) bucketOwners(ctx context.Context, bucket object.BucketID, visit
 		if err != nil {
 			return err
 		}
+
 		head, err := record.DecodeManifestHead(e.Head)
 		if err != nil {
 			return err
 		}
+
 		body, err := c.body(ctx, metaapi.RowKey{Table: metaapi.Manifests, Bucket: bucket, Key: e.Key}, e)
 		if err != nil || body == nil {
 			return err
 		}
+
 		page, err := record.DecodePage(body)
 		if err != nil || page.Hashes.Len() == 0 {
 			return err
 		}
+
 		return visit(blockapi.Owner{
 			Bucket: bucket, Key: head.Key, Version: head.Version, Manifest: id, Part: int32(head.Part),
 		}, page.Hashes.List())
@@ -61,6 +65,7 @@ func (c *Census) bucketOwners(ctx context.Context, bucket object.BucketID, visit
 	if err != nil {
 		return err
 	}
+
 	if err := c.inlineOwners(ctx, bucket, metaapi.Objects, visit); err != nil {
 		return err
 	}
@@ -82,10 +87,12 @@ func (c *Census) inlineOwners(ctx context.Context, bucket object.BucketID, t met
 			}
 			decode = record.DecodeContent
 		}
+
 		head, err := record.DecodeObjectHead(encoded)
 		if err != nil || !head.Blocks || head.Manifests {
 			return err
 		}
+
 		row, err := c.rows.Get(ctx, metaapi.RowKey{Table: t, Bucket: bucket, Key: e.Key, Sub: e.Sub})
 		if fault.Is(err, fault.Corrupt) || err == nil && row.Value == nil {
 			return nil // the row was deleted or is corrupt: see Census.body
@@ -93,6 +100,7 @@ func (c *Census) inlineOwners(ctx context.Context, bucket object.BucketID, t met
 		if err != nil {
 			return err
 		}
+
 		head, body, err := decode(row.Value)
 		if err != nil || body.Kind != record.Listed {
 			return err
@@ -113,11 +121,13 @@ func decodeLatest(v *metaapi.Value) (record.ObjectHead, record.ObjectBody, error
 
 // each calls visit for every row of a bucket in table t.
 func (c *Census) each(ctx context.Context, bucket object.BucketID, t metaapi.Table, visit func(*metaapi.Entry) error) error {
-	for at := (metaapi.Range{Table: t, Bucket: bucket, Limit: metaapi.MaxScanLimit}); ; {
+	at := (metaapi.Range{Table: t, Bucket: bucket, Limit: metaapi.MaxScanLimit})
+	for {
 		page, err := c.rows.Scan(ctx, at)
 		if err != nil {
 			return err
 		}
+
 		for i := range page.Entries {
 			e := &page.Entries[i]
 			if err := visit(e); err != nil {
@@ -125,6 +135,7 @@ func (c *Census) each(ctx context.Context, bucket object.BucketID, t metaapi.Tab
 			}
 			at.FromKey, at.FromSub, at.FromExcluded = e.Key, e.Sub, true
 		}
+
 		if !page.More {
 			return nil
 		}

@@ -105,6 +105,7 @@ func (c *Change) find(n record.VersionName) (*record.ObjectHead, error) {
 	if i := indexOf(c.object.Recent, n); i >= 0 {
 		return &c.object.Recent[i], nil
 	}
+
 	for _, list := range c.older {
 		path, err := c.search(list, n)
 		if err != nil {
@@ -212,10 +213,12 @@ func (c *Change) Remove(n record.VersionName, bypass bool) (record.ObjectHead, e
 	if err != nil {
 		return record.ObjectHead{}, err
 	}
+
 	gone := *found
 	if err := checkLock(&gone, c.RetentionTime(gone.Retention), bypass); err != nil {
 		return gone, err
 	}
+
 	c.removed = append(c.removed, gone)
 	if !gone.Marker && c.s.Gaps != nil && c.s.Gaps() {
 		written := gone.WrittenMicros()
@@ -249,13 +252,19 @@ func (c *Change) Alter(n record.VersionName, f func(*record.Attributes) error) e
 	if err != nil {
 		return err
 	}
+
 	now := found.Attributes
 	if err := f(&now); err != nil {
 		return err
 	}
-	now.Serial, now.Named, now.Marker, now.Apart = found.Serial, found.Named, found.Marker, found.Apart
+
+	now.Serial = found.Serial
+	now.Named = found.Named
+	now.Marker = found.Marker
+	now.Apart = found.Apart
 	now.Replica, now.Given, now.Arrived = found.Replica, found.Given, found.Arrived
-	n, c.altered = found.Name(), new(*found)
+	n = found.Name()
+	c.altered = new(*found)
 	c.altered.Attributes = now
 	if found == c.Latest() || indexOf(c.object.Recent, n) >= 0 {
 		found.Attributes = now
@@ -272,7 +281,10 @@ func (c *Change) Recast(n record.VersionName, head record.ObjectHead, content []
 	if err != nil {
 		return err
 	}
-	n, head.Attributes, head.Modified = found.Name(), found.Attributes, found.Modified
+
+	n = found.Name()
+	head.Attributes = found.Attributes
+	head.Modified = found.Modified
 	if head.Name() != n { // the version id was derived from the old content id
 		head.Given = n
 	}
@@ -280,6 +292,7 @@ func (c *Change) Recast(n record.VersionName, head record.ObjectHead, content []
 		c.writeContent(&head, content)
 		c.released = append(c.released, found.Version)
 	}
+
 	if found == c.Latest() {
 		c.object.Content = content
 	}
@@ -307,6 +320,7 @@ func (c *Change) finish() (*metaapi.Value, error) {
 	if err := c.releaseContent(); err != nil || !c.exists {
 		return nil, err
 	}
+
 	err := c.proveContent()
 	if err == nil {
 		c.object.Content, err = c.contentOf(c.Latest())
@@ -314,6 +328,7 @@ func (c *Change) finish() (*metaapi.Value, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c.flushPages()
 	err = each(c.writes, func(w *newRow) error {
 		_, err := c.s.Rows.Put(c.ctx, w.key, w.value)

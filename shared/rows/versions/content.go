@@ -48,6 +48,7 @@ func (c *Change) contentOf(h *record.ObjectHead) ([]byte, error) {
 	if scheduled := c.scheduled(h.Version); scheduled != nil {
 		return scheduled.value.Body, nil
 	}
+
 	row, err := c.s.Rows.Get(c.ctx, record.ContentOf(c.at.Bucket, c.at.Key, h.Version))
 	if err != nil {
 		return nil, err
@@ -64,10 +65,12 @@ func (c *Change) releaseContent() error {
 	if len(c.released) == 0 {
 		return nil
 	}
+
 	unused := make(map[object.VersionID]bool, len(c.released))
 	for _, id := range c.released {
 		unused[id] = true
 	}
+
 	if err := c.eachContentID(func(id object.VersionID) { delete(unused, id) }); err != nil {
 		return err
 	}
@@ -103,10 +106,12 @@ func (c *Change) proveContent() error {
 		if c.scheduled(u.head.Version) != nil {
 			continue
 		}
+
 		row, err := c.s.Rows.Get(c.ctx, record.ContentOf(c.at.Bucket, c.at.Key, u.head.Version))
 		if err != nil {
 			return err
 		}
+
 		users := 0
 		if row.Value != nil && !u.head.Apart {
 			err = c.eachContentID(func(id object.VersionID) {
@@ -115,6 +120,7 @@ func (c *Change) proveContent() error {
 				}
 			})
 		}
+
 		if err != nil {
 			return err
 		}
@@ -132,6 +138,7 @@ func (s Store) WithContentRow(ctx context.Context, at Location, name record.Vers
 	if err != nil || !f.Latest || !f.Named || f.Marker || !mayBeRestored(&f.ObjectHead) {
 		return f, err
 	}
+
 	_, err = s.Update(ctx, at, func(c *Change) error {
 		if c.exists && c.object.Name() == name {
 			c.setApart()
@@ -196,6 +203,7 @@ func (c *Change) eachContentID(visit func(object.VersionID)) error {
 	if c.exists {
 		visit(c.object.Version)
 	}
+
 	for i := range c.object.Recent {
 		visit(c.object.Recent[i].Version)
 	}
@@ -209,6 +217,7 @@ func (c *Change) eachContentID(visit func(object.VersionID)) error {
 			if !cached {
 				unread = append(unread, p)
 			}
+
 			for _, id := range index.contents {
 				visit(id)
 			}
@@ -216,6 +225,7 @@ func (c *Change) eachContentID(visit func(object.VersionID)) error {
 				below = append(below, &page{PageRef: record.PageRef{ID: id}})
 			}
 		}
+
 		if err := c.s.load(c.ctx, c.at, unread...); err != nil {
 			return err
 		}

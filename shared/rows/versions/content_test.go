@@ -43,11 +43,13 @@ func TestSharedContentOutlivesEachVersion(t *testing.T) {
 	if testing.Short() {
 		seeds = 6 // each size with and without the page cache
 	}
+
 	for seed := range seeds {
 		r, w := rand.New(rand.NewPCG(seed, 42)), newWorld(t)
 		if seed%2 == 0 {
 			w.s.Pages = versions.NewPageCache()
 		}
+
 		for range []int{4, 20, 150}[seed%3] { // 150 versions do not fit in the object's row
 			if i := r.IntN(2*len(w.want) + 1); i < len(w.want) && !w.want[i].marker {
 				w.restoreAsReleased(i)
@@ -55,6 +57,7 @@ func TestSharedContentOutlivesEachVersion(t *testing.T) {
 				w.put(true, r.IntN(5) == 0)
 			}
 		}
+
 		for len(w.want) > 0 {
 			w.remove(r.IntN(len(w.want)))
 			w.readAll()

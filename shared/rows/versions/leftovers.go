@@ -54,6 +54,7 @@ func (c *Change) refers(n record.VersionName, o blockapi.Owner) (bool, error) {
 	if h == c.Latest() {
 		return refers(c.Row.Value, o)
 	}
+
 	row, err := c.s.Rows.Get(c.ctx, record.ContentOf(c.at.Bucket, c.at.Key, h.Version))
 	if err == nil && row.Value == nil {
 		err = missing(c.at, "the content of version "+n.String())
@@ -92,6 +93,7 @@ func (l *Leftovers) Clear(ctx context.Context, key metaapi.RowKey, head []byte) 
 	if err != nil || now.Sub(written) < minLeftoverAge {
 		return false, err
 	}
+
 	if at := (Location{key.Bucket, key.Key}); l.referenced == nil || at != l.of || now.Sub(l.since) > referencesTTL {
 		l.referenced = nil
 		if l.referenced, err = retryIfMissing(func() (map[string]bool, error) { return l.referencedRows(ctx, at) }); err != nil {
@@ -99,6 +101,7 @@ func (l *Leftovers) Clear(ctx context.Context, key metaapi.RowKey, head []byte) 
 		}
 		l.of, l.since = at, now
 	}
+
 	if l.referenced[key.Sub] {
 		return false, nil
 	}
@@ -126,10 +129,12 @@ func (s Store) referencedRows(ctx context.Context, at Location) (map[string]bool
 	if err != nil {
 		return nil, err
 	}
+
 	c, err := s.begin(ctx, at, row)
 	if err != nil {
 		return nil, err
 	}
+
 	referenced := map[string]bool{}
 	add := func(all ...record.ObjectHead) {
 		for i := range all {
@@ -138,6 +143,7 @@ func (s Store) referencedRows(ctx context.Context, at Location) (map[string]bool
 			}
 		}
 	}
+
 	if c.exists {
 		add(c.object.ObjectHead)
 	}

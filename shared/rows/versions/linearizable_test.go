@@ -92,6 +92,7 @@ func (s step) on(all []seen) (ok bool, next []seen) {
 	case "list":
 		return slices.Equal(texts(all), s.found), all
 	}
+
 	i := slices.IndexFunc(all, func(k seen) bool { return k.id == s.id })
 	var refused error
 	switch {
@@ -100,6 +101,7 @@ func (s step) on(all []seen) (ok bool, next []seen) {
 	case s.verb == "remove" && (all[i].lock == held || all[i].lock == governed && !s.bypass):
 		refused = versions.ErrLocked
 	}
+
 	if ok = s.open || errors.Is(s.refused, refused); !ok || refused != nil {
 		return ok, all
 	}
@@ -151,8 +153,10 @@ func (c *cluster) do(client int, s step, run func() ([]string, error)) error {
 	called := time.Since(c.began)
 	found, err := run()
 	returned := time.Since(c.began)
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	reads := s.verb == "list" || s.verb == "latest"
 	switch {
 	case err == nil:
@@ -167,6 +171,7 @@ func (c *cluster) do(client int, s step, run func() ([]string, error)) error {
 	default:
 		s.open, returned = true, time.Hour
 	}
+
 	c.ops = append(c.ops, porcupine.Operation{ClientId: c.next, Input: s, Call: int64(called), Return: int64(returned)})
 	c.next++ // an operation with an unknown outcome overlaps all later operations, so it needs its own client id
 	return err
@@ -220,13 +225,17 @@ func (p *gateway) put(ctx context.Context) {
 	if p.r.IntN(4) == 0 {
 		head.Marker, head.Size, content = true, 0, nil
 	}
+
 	head.Apart = !head.Marker && p.r.IntN(2) == 0
 	verb, add := "put", (*versions.Change).Put
 	if p.r.IntN(3) == 0 {
 		verb, add = "replicate", (*versions.Change).Insert
-		head.Replica, head.Apart, head.Given.UUID = true, !head.Marker, object.NewVersionID()
+		head.Replica = true
+		head.Apart = !head.Marker
+		head.Given.UUID = object.NewVersionID()
 		head.Serial = 1 + uint64(binary.BigEndian.Uint32(head.Version[:]))
 	}
+
 	_ = p.do(p.client, step{verb: verb, id: short(&head), as: as}, func() ([]string, error) {
 		if head.Apart {
 			if err := p.s.ContentRow(ctx, p.at, &head, content); err != nil {
@@ -265,6 +274,7 @@ func (p *gateway) change(ctx context.Context, verb string) {
 	if err != nil || len(all) == 0 {
 		return
 	}
+
 	read, one := &all[p.r.IntN(len(all))], &all[p.r.IntN(len(all))]
 	if _, err := p.s.Version(ctx, p.at, read.Name()); fault.Is(err, fault.Corrupt) {
 		p.mu.Lock()
@@ -274,6 +284,7 @@ func (p *gateway) change(ctx context.Context, verb string) {
 	if _, known := p.unlocked[one.Version]; p.unlocked != nil && !known {
 		p.unlocked[one.Version] = lockOf(one) == ""
 	}
+
 	st := step{verb: verb, id: short(one), bypass: p.r.IntN(2) == 0}
 	to := one.Attributes
 	var how func(ch *versions.Change) error
@@ -291,6 +302,7 @@ func (p *gateway) change(ctx context.Context, verb string) {
 			return ch.Alter(one.Name(), func(a *record.Attributes) error { a.Hold, a.Retention = to.Hold, to.Retention; return nil })
 		}
 	}
+
 	_ = p.do(p.client, st, func() ([]string, error) {
 		out, err := p.s.Update(ctx, p.at, how)
 		if err == nil {
@@ -358,6 +370,7 @@ func violations(t *testing.T, gateways, steps int, loss float64, m mutation) []s
 	c.net.Lose(loss)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
+
 	timing := register.DefaultTiming()
 	timing.Round = 20 * time.Millisecond
 	var playing sync.WaitGroup
@@ -368,6 +381,7 @@ func violations(t *testing.T, gateways, steps int, loss float64, m mutation) []s
 		if m.rows != nil {
 			rows = m.rows(rows)
 		}
+
 		p := &gateway{
 			cluster: c, client: i, r: rand.New(rand.NewPCG(7, uint64(i))),
 			s: versions.Store{Rows: rows, Now: func() time.Time { return time.Now().Add(skew) }},
@@ -382,6 +396,7 @@ func violations(t *testing.T, gateways, steps int, loss float64, m mutation) []s
 	if len(c.bad) > 0 {
 		return c.bad
 	}
+
 	if porcupine.CheckOperationsTimeout(model, c.ops, 20*time.Second) == porcupine.Illegal {
 		return []string{"the history of versions is not linearizable"}
 	}

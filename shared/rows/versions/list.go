@@ -26,10 +26,12 @@ func (s Store) list(ctx context.Context, at Location, after *record.VersionName,
 	if err != nil || row.Value == nil {
 		return nil, err
 	}
+
 	c, err := s.begin(ctx, at, row)
 	if err != nil {
 		return nil, err
 	}
+
 	l := lister{s: s, ctx: ctx, at: at, below: record.VersionName{Serial: ^uint64(0)}, limit: limit}
 	if after != nil && after.Serial > 0 {
 		l.below = *after
@@ -40,6 +42,7 @@ func (s Store) list(ctx context.Context, at Location, after *record.VersionName,
 			return nil, err
 		}
 	}
+
 	l.add(c.object.ObjectHead)
 	l.add(c.object.Recent...)
 	for _, list := range c.older {
@@ -82,6 +85,7 @@ func (l *lister) walk(pages []*page) error {
 			}
 			n++
 		}
+
 		if err := l.s.load(l.ctx, l.at, pages[:n]...); err != nil {
 			return err
 		}

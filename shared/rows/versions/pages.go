@@ -46,6 +46,7 @@ func (s Store) load(ctx context.Context, at Location, pages ...*page) error {
 		if p.loaded {
 			return nil
 		}
+
 		row, err := s.Rows.Get(ctx, record.PageKey(at.Bucket, at.Key, p.ID))
 		if err != nil {
 			return err
@@ -53,6 +54,7 @@ func (s Store) load(ctx context.Context, at Location, pages ...*page) error {
 		if row.Value == nil {
 			return missing(at, "a page of the versions")
 		}
+
 		got, err := record.DecodeHistoryPage(row.Value.Body)
 		p.loaded, p.versions, p.pages = err == nil, got.Versions, pagesOf(got.Pages)
 		return err
@@ -103,6 +105,7 @@ func (c *Change) editPage(n record.VersionName, f func(leaf *page, i int)) error
 		if path == nil {
 			continue
 		}
+
 		for _, p := range path {
 			c.rewrite(p)
 		}
@@ -128,10 +131,12 @@ func (c *Change) refillRecent() error {
 		if i < 0 {
 			return nil
 		}
+
 		newest := c.older[i][0]
 		if err := c.s.load(c.ctx, c.at, newest); err != nil {
 			return err
 		}
+
 		c.rewrite(newest)
 		c.older[i] = c.older[i][1:]
 		if i == 0 {
@@ -149,6 +154,7 @@ func (c *Change) flushPages() {
 	if spare := c.cutOverflow(); spare != nil {
 		c.prependPage(0, &page{loaded: true, changed: true, versions: spare})
 	}
+
 	for i := 0; i < len(c.older); i++ {
 		c.older[i] = c.flushList(c.older[i])
 		if list := c.older[i]; len(list) > maxListed {
@@ -156,6 +162,7 @@ func (c *Change) flushPages() {
 			c.prependPage(i+1, &page{loaded: true, changed: true, pages: slices.Clone(list[listedAfterSpill:])})
 		}
 	}
+
 	for len(c.older) > 0 && len(c.older[len(c.older)-1]) == 0 {
 		c.older = c.older[:len(c.older)-1]
 	}
@@ -244,6 +251,7 @@ func (c *Change) write(p *page) {
 			Null: !h.Named, UUIDs: h.Given.IsUUID(),
 		})
 	}
+
 	for _, below := range p.pages {
 		p.include(below.PageRef)
 	}
@@ -259,7 +267,8 @@ func (p *page) include(r record.PageRef) {
 	if p.Count == 0 {
 		p.Newest = r.Newest
 	}
-	p.Counters, p.Oldest = p.Plus(r.Counters), r.Oldest
+	p.Counters = p.Plus(r.Counters)
+	p.Oldest = r.Oldest
 	p.Null, p.UUIDs = p.Null || r.Null, p.UUIDs || r.UUIDs
 }
 

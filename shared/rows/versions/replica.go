@@ -28,6 +28,7 @@ func (c *Change) Original(replica *record.ObjectHead) (*record.ObjectHead, error
 	if name.IsNull() {
 		name = derivedID(replica)
 	}
+
 	found, err := c.Find(name)
 	if errors.Is(err, ErrNoSuchVersion) && name == derivedID(replica) { // in this store the original may still be the null version
 		if found, err = c.Find(record.VersionName{}); err == nil && !sameNull(found, replica) {
@@ -76,6 +77,7 @@ func (c *Change) insert(head *record.ObjectHead, content []byte) error {
 	if c.s.Identities != nil && c.s.Identities() {
 		head.Arrived = uint64(c.s.Now().UnixMicro())
 	}
+
 	null, nullContent, err := c.takeNull(head.Named)
 	if err != nil {
 		return err
@@ -106,15 +108,18 @@ func (c *Change) takeNull(namedReplica bool) (_ *record.ObjectHead, content []by
 	if namedReplica && c.oldest() > 0 {
 		return nil, nil, nil
 	}
+
 	c.setApart()
 	found, err := c.findAny(record.VersionName{})
 	if err != nil || found == nil {
 		return nil, nil, err
 	}
+
 	null := *found
 	if found == c.Latest() {
 		content = c.object.Content
 	}
+
 	err = c.detach(null.Name())
 	if null.Serial == 0 {
 		null.Serial = max(min(uint64(null.Modified.UnixMicro()), c.oldest()-1), 1)
@@ -161,6 +166,7 @@ func (c *Change) place(h record.ObjectHead, content []byte) error {
 	if at == c.object.Place() {
 		return otherVersion(&h)
 	}
+
 	into := &c.object.Recent
 	for pages := slices.Concat(c.older...); len(pages) > 0 && !reaches(*into, at); {
 		p, err := c.pageFor(pages, at)
@@ -170,6 +176,7 @@ func (c *Change) place(h record.ObjectHead, content []byte) error {
 		c.rewrite(p)
 		into, pages = &p.versions, p.pages
 	}
+
 	i := slices.IndexFunc(*into, func(v record.ObjectHead) bool { return !v.Place().Above(at) })
 	if i < 0 {
 		i = len(*into)
@@ -258,6 +265,7 @@ func merge(a, theirs record.Attributes, w Warrant, now time.Time) record.Attribu
 	if wins(theirs.Changed.Hold, a.Changed.Hold, theirs.Hold != record.Unheld) && (w.Lift || a.Hold != record.Held || theirs.Hold == record.Held) {
 		a.Hold, a.Changed.Hold = theirs.Hold, theirs.Changed.Hold
 	}
+
 	have, want := a.Retention, theirs.Retention
 	ended := have.Mode == record.Unlocked || !now.Before(have.Until)
 	stricter := want.Mode >= have.Mode && !want.Until.Before(have.Until)

@@ -24,7 +24,8 @@ type sent struct {
 // foreign generates a version from another store, with either a UUID or a Hangar id.
 func foreign(r *rand.Rand, serial uint64) sent {
 	head, content := newVersion(true, fmt.Sprint("foreign ", r.Uint64()))
-	if head.Serial = serial; r.IntN(2) == 0 {
+	head.Serial = serial
+	if r.IntN(2) == 0 {
 		head.Given.UUID = object.NewVersionID()
 	} else {
 		head.Given.Serial = serial
@@ -40,10 +41,14 @@ func foreign(r *rand.Rand, serial uint64) sent {
 func (w *world) receive(s sent) {
 	w.t.Helper()
 	head := s.head
-	head.Given, head.Version, head.Replica, head.Apart = s.head.Name(), object.NewVersionID(), true, !head.Marker
+	head.Given = s.head.Name()
+	head.Version = object.NewVersionID()
+	head.Replica = true
+	head.Apart = !head.Marker
 	if head.Serial == 0 {
 		head.Serial = uint64(head.Modified.UnixMicro())
 	}
+
 	w.update(func(c *versions.Change) error {
 		if found, err := c.Original(&head); err != nil || found != nil {
 			return err
@@ -67,12 +72,14 @@ func (w *world) all() (all []sent) {
 		if err != nil {
 			w.t.Fatal(err)
 		}
+
 		for _, h := range page {
 			f, err := w.s.Version(w.t.Context(), w.at, h.Name())
 			if err != nil {
 				w.t.Fatal(err)
 			}
-			if all, after = append(all, sent{h, f.Content}), new(h.Place()); h.Serial == 0 {
+			all, after = append(all, sent{h, f.Content}), new(h.Place())
+			if h.Serial == 0 {
 				after = new(h.Name())
 			}
 		}
@@ -129,6 +136,7 @@ func TestReplicasInAnyOrder(t *testing.T) {
 				w.check(r)
 			}
 		}
+
 		w.put(true, false) // a local write becomes the latest version
 		w.check(r)
 		w.checkRows()
@@ -151,6 +159,7 @@ func TestManyReplicas(t *testing.T) {
 		have = append(have, s)
 		w.receive(s)
 	}
+
 	w.want = inOrder(have)
 	w.check(r)
 	w.checkRows()
@@ -173,20 +182,24 @@ func TestTwoStoresAgree(t *testing.T) {
 				written++
 			}
 		}
+
 		send := func(from, most int) {
 			all := stores[from].all()
 			for _, i := range r.Perm(len(all))[:min(most, len(all))] {
 				stores[1-from].receive(all[i])
 			}
 		}
+
 		for range r.IntN(5) * r.IntN(40) {
 			i := r.IntN(2)
 			stores[i].now = stores[i].now.Add(time.Duration(r.IntN(3)-1) * time.Microsecond)
 			stores[i].put(true, r.IntN(5) == 0)
-			if written++; r.IntN(8) == 0 {
+			written++
+			if r.IntN(8) == 0 {
 				send(i, 5)
 			}
 		}
+
 		send(0, written)
 		send(1, written)
 		a, b := describe(stores[0].all()), describe(stores[1].all())
@@ -223,6 +236,7 @@ func TestMerge(t *testing.T) {
 		}
 		return a
 	}
+
 	tagged := func(value string, stamp uint64) attributes {
 		a := attributes{Changed: record.Stamps{Tags: stamp}}
 		if value != "" {
@@ -230,6 +244,7 @@ func TestMerge(t *testing.T) {
 		}
 		return a
 	}
+
 	held := func(h record.Hold, stamp uint64) attributes {
 		return attributes{Hold: h, Changed: record.Stamps{Hold: stamp}}
 	}
@@ -271,6 +286,7 @@ func TestMerge(t *testing.T) {
 		if c.taken {
 			want = c.theirs
 		}
+
 		if got.Own() != want.Own() || got.Changed != want.Changed {
 			t.Errorf("%s: %+v, want %+v", name, got.Attributes, want)
 		}
@@ -282,7 +298,8 @@ func TestMerge(t *testing.T) {
 func (w *world) checkRowSizes(most int) {
 	w.t.Helper()
 	keys := []metaapi.RowKey{record.ObjectKey(w.at.Bucket, w.at.Key)}
-	for r := (metaapi.Range{Table: metaapi.Versions, Bucket: w.at.Bucket, Limit: metaapi.MaxScanLimit}); ; {
+	r := (metaapi.Range{Table: metaapi.Versions, Bucket: w.at.Bucket, Limit: metaapi.MaxScanLimit})
+	for {
 		page, err := w.rows.Scan(w.t.Context(), r)
 		if err != nil {
 			w.t.Fatal(err)
@@ -295,6 +312,7 @@ func (w *world) checkRowSizes(most int) {
 			break
 		}
 	}
+
 	for _, got := range w.rows.GetMany(w.t.Context(), keys) {
 		if got.Err != nil || len(got.Value.Body) > most {
 			w.t.Fatalf("a row of %d bytes: %v", len(got.Value.Body), got.Err)

@@ -95,7 +95,9 @@ func (s Store) match(ctx context.Context, at Location, versioned bool, find func
 		m.Found.Content, err = c.contentOf(head)
 		return m, err
 	})
-	if m.Lost = m.Found != nil && errors.Is(err, errRowMissing); m.Lost {
+
+	m.Lost = m.Found != nil && errors.Is(err, errRowMissing)
+	if m.Lost {
 		err = nil
 	}
 	return m, err
@@ -133,6 +135,7 @@ func (c *Change) Restore(all []Saved, rules RestoreRules) (results []Restored, c
 	if h := c.Latest(); h != nil && (h.Named || len(c.object.Recent)+len(c.older) > 0) {
 		rules.Versioned = true // the caller's copy of the bucket's settings is out of date
 	}
+
 	r := restorer{Change: c, RestoreRules: rules}
 	results = make([]Restored, len(all))
 	for i := range all {
@@ -162,10 +165,12 @@ func (r *restorer) restore(saved *Saved) (Restored, error) {
 	if !r.Versioned && !saved.Current {
 		return Unversioned, nil
 	}
+
 	found, err := r.counterpart(saved, r.Versioned)
 	if err != nil {
 		return 0, err
 	}
+
 	var have record.ObjectHead
 	same := true
 	switch {
@@ -179,6 +184,7 @@ func (r *restorer) restore(saved *Saved) (Restored, error) {
 	default:
 		have, err = r.add(saved)
 	}
+
 	if err != nil || !saved.Current {
 		return Present, err
 	}
@@ -220,6 +226,7 @@ func (r *restorer) add(saved *Saved) (head record.ObjectHead, err error) {
 			return head, err
 		}
 	}
+
 	r.steps++
 	err = r.insert(&head, saved.Content)
 	return head, err
@@ -233,10 +240,12 @@ func (r *restorer) addContent(saved *Saved) error {
 			return err
 		}
 	}
+
 	shared := r.contents[saved.Version]
 	if shared && saved.Undecryptable {
 		return nil
 	}
+
 	r.contents[saved.Version] = true
 	r.writeContent(&saved.ObjectHead, saved.Content)
 	if !shared {
@@ -252,10 +261,12 @@ func (r *restorer) replaceContent(id object.VersionID, saved *Saved) error {
 	apart := false
 	err := r.eachVersion(func(h *record.ObjectHead) bool {
 		if h.Version == id && !h.Marker {
-			users, apart = append(users, h.Name()), apart || h.Apart
+			users = append(users, h.Name())
+			apart = apart || h.Apart
 		}
 		return true
 	})
+
 	for _, name := range users {
 		err = errors.Join(err, r.Recast(name, saved.ObjectHead, saved.Content))
 	}
@@ -281,10 +292,12 @@ func (r *restorer) update(have record.ObjectHead, saved *Saved) (same bool, err 
 			return false, err
 		}
 	}
+
 	want := saved.Attributes
 	if r.SameTags(have.Tags, want.Tags) {
 		want.Tags = have.Tags
 	}
+
 	next := r.merged(have.Attributes, want)
 	if next != have.Attributes {
 		r.steps++
@@ -296,13 +309,15 @@ func (r *restorer) update(have record.ObjectHead, saved *Saved) (same bool, err 
 // merged returns the attributes that a version has after the restore. A restore never weakens a
 // lock.
 func (r *restorer) merged(have, saved record.Attributes) record.Attributes {
-	now, next := r.s.Now(), have
+	now := r.s.Now()
+	next := have
 	next.Replica = false // so that the backup wins only with a later timestamp
 	next = merge(next, saved, Warrant{}, r.RetentionTime(have.Retention))
 	next.Replica = have.Replica
 	if !r.Overwrite {
 		return next
 	}
+
 	// An overwrite is a new change by the operator. The change gets a new timestamp, so that other
 	// stores accept it through replication.
 	stamp := func(s *uint64) {
@@ -310,6 +325,7 @@ func (r *restorer) merged(have, saved record.Attributes) record.Attributes {
 			*s = max(uint64(now.UnixMicro()), *s+1)
 		}
 	}
+
 	next.Readers = saved.Readers
 	if next.Tags != saved.Tags {
 		next.Tags = saved.Tags
@@ -355,6 +371,7 @@ func (r *restorer) makeCurrent(name record.VersionName, saved *Saved) (bool, err
 	if err != nil {
 		return false, err
 	}
+
 	head := *found
 	if err := r.undelete(head.Place()); err != nil {
 		return false, err
@@ -365,6 +382,7 @@ func (r *restorer) makeCurrent(name record.VersionName, saved *Saved) (bool, err
 	if !r.Overwrite || saved.Undecryptable {
 		return false, nil
 	}
+
 	if err := r.MayShare(); err != nil {
 		return false, err
 	}
@@ -372,6 +390,7 @@ func (r *restorer) makeCurrent(name record.VersionName, saved *Saved) (bool, err
 	if err != nil {
 		return false, err
 	}
+
 	head.Attributes = saved.Own()
 	head.Named, head.Apart = true, true
 	r.steps++

@@ -67,14 +67,17 @@ func TestRestoreKeepsIDsAndOrder(t *testing.T) {
 				w.tag(i)
 			}
 		}
+
 		saved, want := w.backup(), slices.Clone(w.want)
 		for range r.IntN(len(want) + 1) {
 			w.remove(r.IntN(len(w.want)))
 		}
+
 		r.Shuffle(len(saved), func(i, j int) { saved[i], saved[j] = saved[j], saved[i] })
 		for some := range slices.Chunk(saved, 1+r.IntN(50)) {
 			w.restore(restoreRules(true, seed%2 == 0), some...)
 		}
+
 		w.want = want
 		w.check(r)
 		w.readAll()
@@ -160,6 +163,7 @@ func TestRestoreRepairsALostVersion(t *testing.T) {
 	if m, err := w.s.Match(t.Context(), w.at, &saved, true); err != nil || !m.Lost {
 		t.Fatalf("got %+v, %v; want a lost version", m, err)
 	}
+
 	// The backup has the version under another content id, as a backup of a replication target does.
 	saved.Given, saved.Version, saved.Repair = saved.Name(), record.NextContentID(saved.Version), true
 	w.wantResults(w.restore(restoreRules(true, false), saved), versions.Written)

@@ -71,10 +71,12 @@ func (s Store) Update(ctx context.Context, at Location, decide func(*Change) err
 		}
 		return last.finish()
 	}
+
 	written, err := retryIfMissing(func() (metaapi.Written, error) { return s.Rows.Update(ctx, at.row(), attempt) })
 	if err != nil {
 		return Outcome{}, err
 	}
+
 	out := Outcome{Written: written, Removed: last.removed, obsolete: append(spare, last.obsolete...)}
 	if last.exists {
 		out.Latest = new(last.object.ObjectHead)
@@ -111,6 +113,7 @@ func each[T any](all []T, f func(*T) error) error {
 	if len(all) == 1 {
 		return f(&all[0])
 	}
+
 	errs := make([]error, len(all))
 	var running sync.WaitGroup
 	room := make(chan struct{}, maxParallel)
@@ -166,15 +169,18 @@ func (s Store) version(ctx context.Context, at Location, name record.VersionName
 	if name.Serial != 0 {
 		reading.Go(func() { content, contentErr = s.Rows.Get(ctx, record.ContentKey(at.Bucket, at.Key, name)) })
 	}
+
 	c, err := s.read(ctx, at)
 	reading.Wait()
 	if err != nil {
 		return nil, err
 	}
+
 	head, err := c.Find(name)
 	if err != nil {
 		return nil, err
 	}
+
 	f := &Found{Row: c.Row, ObjectHead: *head, Latest: head == c.Latest()}
 	switch {
 	case f.Latest:
@@ -183,6 +189,7 @@ func (s Store) version(ctx context.Context, at Location, name record.VersionName
 	case f.Marker:
 		return f, nil
 	}
+
 	// Read the content row again if it may have been written after the first read, or if the version
 	// id came from another store and so does not determine the row's key.
 	if contentErr == nil && content.Value == nil || !head.Given.IsNull() {
@@ -216,6 +223,7 @@ func (s Store) ByID(ctx context.Context, at Location, id object.VersionID) (*Fou
 	if !metaapi.HasPast(latest.Row.Value.Head) {
 		return nil, nil
 	}
+
 	if content, err := s.Rows.Get(ctx, record.ContentOf(at.Bucket, at.Key, id)); err != nil || content.Value == nil {
 		return nil, err
 	}

@@ -55,6 +55,7 @@ func (v *Verifier) VerifyMany(ctx context.Context, owners []blockapi.Owner) []bl
 		c.parts(read, v.rows.GetMany)
 		c.objects(read)
 	}
+
 	for i := range c.judged {
 		if c.undecided(i) {
 			c.judged[i].Verdict = blockapi.Dead
@@ -112,12 +113,14 @@ func (c *verification) each(read readRows, key func(i int, o *blockapi.Owner) (m
 		}
 		of[k] = append(of[k], i)
 	}
+
 	if len(keys) == 0 {
 		return
 	}
 	for n, got := range read(c.ctx, keys) {
 		sharing := of[keys[n]]
-		alive, err := []int(nil), got.Err
+		alive := []int(nil)
+		err := got.Err
 		if err == nil {
 			alive, err = judge(got.Row, sharing)
 		}
@@ -127,6 +130,7 @@ func (c *verification) each(read readRows, key func(i int, o *blockapi.Owner) (m
 			}
 			continue
 		}
+
 		for _, i := range alive {
 			c.judged[i].Verdict = blockapi.Alive
 		}
@@ -167,16 +171,19 @@ func (c *verification) parts(read, get readRows) {
 		}
 		return nil, nil
 	})
+
 	c.each(get, func(i int, o *blockapi.Owner) (metaapi.RowKey, bool) {
 		return record.UploadKey(o.Bucket, o.Key, o.Version), o.Part != 0
 	}, func(row metaapi.Row, of []int) (alive []int, err error) {
 		if row.Value == nil {
 			return nil, nil
 		}
+
 		upload, err := record.DecodeUploadHead(row.Value.Head)
 		if err != nil || upload.Completing() {
 			return of, err
 		}
+
 		for _, i := range of {
 			if part[i].Value == nil {
 				continue
@@ -205,10 +212,12 @@ func (c *verification) objects(read readRows) {
 		if row.Value == nil {
 			return nil, nil
 		}
+
 		latest, err := record.DecodeLatest(row.Value)
 		if err != nil {
 			return nil, err
 		}
+
 		for _, i := range of {
 			past[i] = metaapi.HasPast(row.Value.Head)
 		}
@@ -217,6 +226,7 @@ func (c *verification) objects(read readRows) {
 		}
 		return c.referred(of, latest.Version, latest.Body)
 	})
+
 	c.each(read, func(i int, o *blockapi.Owner) (metaapi.RowKey, bool) {
 		return record.ContentOf(o.Bucket, o.Key, o.Version), past[i]
 	}, func(row metaapi.Row, of []int) (alive []int, err error) {

@@ -54,6 +54,7 @@ func inParts(t testing.TB, rows metaapi.Rows, parts int) (*metaapi.Value, []bloc
 		body.Parts = append(body.Parts, record.PartRef{Number: n, Manifest: m})
 		owners = append(owners, blockapi.Owner{Bucket: bucket, Key: "k", Version: version, Manifest: m.ID, Part: int32(n)})
 	}
+
 	value := &metaapi.Value{Head: head.Append(nil), Body: body.Append(nil, head.Checksum)}
 	if _, err := rows.Put(t.Context(), record.ObjectKey(bucket, "k"), value); err != nil {
 		t.Fatal(err)
@@ -125,6 +126,7 @@ func BenchmarkParts(b *testing.B) {
 				}
 			}
 		})
+
 		b.Run(fmt.Sprint("owners/", parts), func(b *testing.B) {
 			v := versions.NewVerifier(rows, time.Now)
 			for b.Loop() {

@@ -73,13 +73,15 @@ func (w *world) put(named, marker bool) {
 		}
 		var head record.ObjectHead
 		head, content = newVersion(named, fmt.Sprint("content ", len(w.want)))
-		if head.Apart = named; named {
+		head.Apart = named
+		if named {
 			if err := w.s.ContentRow(w.t.Context(), w.at, &head, content); err != nil {
 				return err
 			}
 		}
 		return c.Put(head, content)
 	})
+
 	if !named {
 		w.want = slices.DeleteFunc(w.want, func(k known) bool { return k.name.IsNull() })
 	}
@@ -121,11 +123,13 @@ func (w *world) check(r *rand.Rand) {
 		if err != nil || len(page) > limit || rest && len(page) < limit {
 			w.t.Fatalf("a page of %d of at most %d, more %v: %v", len(page), limit, rest, err)
 		}
-		if got, more = append(got, page...), rest; more {
+		got, more = append(got, page...), rest
+		if more {
 			last := page[len(page)-1].Name()
 			after = &last
 		}
 	}
+
 	if len(got) != len(w.want) {
 		w.t.Fatalf("%d versions, not %d", len(got), len(w.want))
 	}
@@ -139,12 +143,14 @@ func (w *world) check(r *rand.Rand) {
 			past.Count, past.Bytes = past.Count+1, past.Bytes+h.Size
 		}
 	}
+
 	if have, err := w.rows.Counters(w.t.Context(), metaapi.Versions, w.at.Bucket); err != nil || have != past {
 		w.t.Fatalf("counted %+v, not %+v: %v", have, past, err)
 	}
 	if len(w.want) == 0 {
 		return
 	}
+
 	for _, i := range []int{0, r.IntN(len(w.want)), len(w.want) - 1} {
 		f, err := w.s.Version(w.t.Context(), w.at, w.want[i].name)
 		if err != nil || f.Latest != (i == 0) || !bytes.Equal(f.Content, w.want[i].content) {
@@ -164,6 +170,7 @@ func (w *world) checkRows() {
 		if err != nil {
 			w.t.Fatal(err)
 		}
+
 		for _, e := range page.Entries {
 			left, err := l.Clear(w.t.Context(), metaapi.RowKey{Table: metaapi.Versions, Bucket: w.at.Bucket, Key: e.Key, Sub: e.Sub}, e.Head)
 			if err != nil || left {
@@ -171,6 +178,7 @@ func (w *world) checkRows() {
 			}
 			r.FromKey, r.FromSub, r.FromExcluded = e.Key, e.Sub, true
 		}
+
 		if !page.More {
 			return
 		}
@@ -197,6 +205,7 @@ func TestRandomChangesMatchTheModel(t *testing.T) {
 				w.check(r)
 			}
 		}
+
 		w.check(r)
 		w.checkRows()
 		for len(w.want) > 0 {
@@ -220,11 +229,13 @@ func TestManyVersions(t *testing.T) {
 			}
 		}
 	}
+
 	w.check(r)
 	for range 100 {
 		w.remove(r.IntN(len(w.want)))
 		w.tag(r.IntN(len(w.want)))
 	}
+
 	w.check(r)
 	w.update(func(c *versions.Change) error { // remove the newest 2000 versions in one change
 		for _, k := range w.want[:2000] {
@@ -234,6 +245,7 @@ func TestManyVersions(t *testing.T) {
 		}
 		return nil
 	})
+
 	w.want = w.want[2000:]
 	w.check(r)
 	w.checkRows()
@@ -249,6 +261,7 @@ func TestLockedVersionsAreNeverDeleted(t *testing.T) {
 			return c.Alter(w.want[i].name, func(a *record.Attributes) error { f(a); return nil })
 		})
 	}
+
 	refused := func(what string, i int, bypass bool) {
 		t.Helper()
 		_, err := w.s.Update(t.Context(), w.at, func(c *versions.Change) error {
@@ -259,6 +272,7 @@ func TestLockedVersionsAreNeverDeleted(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
+
 	until := w.now.Add(time.Hour)
 	lock(0, func(a *record.Attributes) { a.Retention = record.Retention{Mode: record.Compliance, Until: until} })
 	refused("compliance", 0, true)
@@ -269,6 +283,7 @@ func TestLockedVersionsAreNeverDeleted(t *testing.T) {
 	if _, err := w.s.Update(t.Context(), w.at, func(c *versions.Change) error { return c.Mark(false) }); !errors.Is(err, versions.ErrLocked) {
 		t.Errorf("a null version with a legal hold was replaced: %v", err)
 	}
+
 	w.now = until
 	w.remove(0)
 	w.check(rand.New(rand.NewPCG(1, 1)))
@@ -282,6 +297,7 @@ func TestAloneKeepsTagsLocksAndACL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	values := map[string]any{
 		"Hold": record.Held, "Retention": record.Retention{Mode: record.Compliance, Until: time.UnixMilli(9).UTC()},
 		"Tags": tags, "Readers": record.Everybody,
@@ -289,6 +305,7 @@ func TestAloneKeepsTagsLocksAndACL(t *testing.T) {
 	head, content := newVersion(true, "x")
 	head.Serial, head.Apart = 7, true
 	attributes := reflect.ValueOf(&head.Attributes).Elem()
+
 	for i := range attributes.NumField() {
 		name := attributes.Type().Field(i).Name
 		if v, ok := values[name]; ok {
@@ -297,16 +314,19 @@ func TestAloneKeepsTagsLocksAndACL(t *testing.T) {
 			t.Errorf("give the attribute %s a value above: a backup has to hold it", name)
 		}
 	}
+
 	o := record.Object{ObjectHead: head, Content: content}
 	o.Recent = []record.ObjectHead{{Version: object.NewVersionID(), Modified: head.Modified, Attributes: record.Attributes{Serial: 3, Apart: true}}}
 	v, err := versions.Alone(o.Value())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got, err := record.DecodeObject(v)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := head
 	want.Serial, want.Named, want.Apart = 0, false, false
 	if got.ObjectHead != want || len(got.Recent) > 0 {

@@ -269,12 +269,17 @@ func (g *Guard) Accept(date string) error {
 	if err != nil {
 		return fault.New(fault.Invalid, "%q is not a date: give today's date as YYYY-MM-DD", date)
 	}
+
 	wall := g.opts.Wall()
 	if wall.Before(stated.Add(-14*time.Hour)) || wall.After(stated.Add(day+12*time.Hour)) {
 		return fault.New(fault.Invalid, "this machine's clock does not show %s: if that is today's date, set the clock", date)
 	}
+
 	g.mu.Lock()
-	g.trusted, g.jump, g.downtime, g.majority = anchorAt(wall), 0, 0, anchor{}
+	g.trusted = anchorAt(wall)
+	g.jump = 0
+	g.downtime = 0
+	g.majority = anchor{}
 	g.advances = nil
 	g.settled = time.Time{}
 	g.mu.Unlock()
@@ -293,6 +298,7 @@ func (g *Guard) Warnings() []string {
 	if o.jump == 0 {
 		return nil
 	}
+
 	direction, effect := "forwards", "lifecycle expiry and the end of retention are paused"
 	if o.jump < 0 {
 		direction = "backwards"
@@ -305,6 +311,7 @@ func (g *Guard) Warnings() []string {
 	} else if o.inDoubt() {
 		effect += ", and " + locksRefused
 	}
+
 	resume := "confirm today's date: hangar worker set confirm-date YYYY-MM-DD"
 	if g.stateFile() == "" {
 		resume = "restart this process"

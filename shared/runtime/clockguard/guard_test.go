@@ -50,6 +50,7 @@ func withMachines(t *testing.T, n int, test func(*testing.T, []*machine)) {
 					return nil
 				},
 			}
+
 			all[i], ring.Nodes = m, append(ring.Nodes, m.opts.Self)
 			if err := os.WriteFile(filepath.Join(m.dir, "node-id"), nil, 0o600); err != nil {
 				t.Fatal(err)
@@ -140,11 +141,13 @@ func TestResumingNeedsTheDateThatTheClockShows(t *testing.T) {
 				t.Errorf("Accept(%q) with a wrong clock: %v", date, err)
 			}
 		}
+
 		m.offset = 0
 		m.wantPaused()
 		if err := m.Accept(today); err != nil {
 			t.Fatal(err)
 		}
+
 		m.Guard = nil // a crash
 		m.restart(0, 0)
 		m.wantTrueTime()

@@ -45,6 +45,7 @@ func tally(votes map[object.NodeID]vote, voters int) (reached time.Time, spread 
 			}
 		}
 	}
+
 	quorum := voters/2 + 1
 	switch {
 	case len(votes) < quorum:
@@ -52,6 +53,7 @@ func tally(votes map[object.NodeID]vote, voters int) (reached time.Time, spread 
 	case len(times) < quorum:
 		return time.Time{}, 0, ErrPaused
 	}
+
 	slices.SortFunc(times, time.Time.Compare)
 	reached = times[len(times)-quorum]
 	return reached, times[quorum-1].Sub(reached), nil
@@ -63,8 +65,10 @@ func (g *Guard) poll(ctx context.Context) error {
 	if ring == nil {
 		return fault.New(fault.Unavailable, "cannot confirm the time: there is no layout yet")
 	}
+
 	before := g.observe()
-	own, votes := anchorAt(before.wall), map[object.NodeID]vote{}
+	own := anchorAt(before.wall)
+	votes := map[object.NodeID]vote{}
 	receive := func(node object.NodeID, clock time.Time, jumped bool) bool {
 		if slices.Contains(ring.Nodes, node) && !clock.IsZero() {
 			votes[node] = vote{anchorAt(clock), jumped}
@@ -82,9 +86,11 @@ func (g *Guard) poll(ctx context.Context) error {
 			return err
 		}
 	}
+
 	t, spread, err := tally(votes, len(ring.Nodes))
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	if (g.jump-before.jump).Abs() > precision || g.opts.Wall().Sub(own.now()).Abs() > precision {
 		return errChanged // this node's own vote is outdated
 	}
@@ -94,7 +100,9 @@ func (g *Guard) poll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	g.majority, g.epoch = anchorAt(t), ring.Epoch
+
+	g.majority = anchorAt(t)
+	g.epoch = ring.Epoch
 	g.spread = spread
 	if g.jump != 0 && t.Sub(own.now()).Abs() <= maxSkew {
 		g.trusted, g.jump = own, 0 // the jump has corrected the clock

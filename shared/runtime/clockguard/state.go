@@ -39,17 +39,24 @@ func (g *Guard) Restore(dir string) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		g.opts.Log.Warn("cannot read the last known time; using the dates of files instead", "file", file, "error", err)
 	}
+
 	restarted := time.Now()
 	if err != nil || s.Format != stateFormat {
-		s, restarted = state{Trusted: later(NewestFile(dir), earliest)}, time.Time{}
+		s = state{Trusted: later(NewestFile(dir), earliest)}
+		restarted = time.Time{}
 	}
+
 	g.mu.Lock()
-	g.file, g.trusted, g.majority, g.steadySince = file, anchorAt(s.Trusted), anchor{}, time.Now()
+	g.file = file
+	g.trusted = anchorAt(s.Trusted)
+	g.majority = anchor{}
+	g.steadySince = time.Now()
 	g.advances = s.Advances
 	if !s.Ahead {
 		g.downtime = maxDowntime
 	}
 	g.mu.Unlock()
+
 	g.observe()
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -68,7 +68,8 @@ func (n *Networks) UnmarshalText(text []byte) error {
 		}
 		network, err := netip.ParsePrefix(item)
 		if a, single := netip.ParseAddr(item); single == nil {
-			network, err = netip.PrefixFrom(a.WithZone(""), a.BitLen()), nil
+			network = netip.PrefixFrom(a.WithZone(""), a.BitLen())
+			err = nil
 		}
 		if err != nil {
 			return fmt.Errorf("%q is neither an address nor a range, such as 10.0.0.5 or 10.1.0.0/16", item)

@@ -58,6 +58,7 @@ func (o Options) cluster(opts *server.Options) (err error) {
 	if o.Listen == "" {
 		return errors.New("nats: a server of a cluster needs an address for clients")
 	}
+
 	c := o.Cluster
 	natsinternal.TuneTimers()
 	opts.Cluster.PingInterval, opts.Cluster.MaxPingsOut, opts.Cluster.PoolSize = routePingInterval, routeMaxPings, routePoolSize
@@ -68,6 +69,7 @@ func (o Options) cluster(opts *server.Options) (err error) {
 	if c.Secret != "" {
 		opts.Cluster.Username, opts.Cluster.Password = ClusterUser, c.Secret
 	}
+
 	if c.Uncompressed {
 		opts.Cluster.Compression.Mode = server.CompressionOff
 	}
@@ -131,7 +133,9 @@ const rejoinPoll = time.Second
 func (s *Server) Rejoin(ctx context.Context, found func()) error {
 	poll := time.NewTicker(rejoinPoll)
 	defer poll.Stop()
-	for newest := uint64(0); ; {
+
+	newest := uint64(0)
+	for {
 		if routes, err := s.nats.Routez(&server.RoutezOptions{}); err == nil {
 			last := newest
 			for _, r := range routes.Routes {

@@ -35,6 +35,7 @@ func TestSlowConsumersAreLogged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	opts.MaxPayload, opts.MaxPending = 1<<20, 1<<20 // fills up quickly
 	log := heard{make(chan string, 16)}
 	s, err := start(opts, slog.New(log))
@@ -43,11 +44,13 @@ func TestSlowConsumersAreLogged(t *testing.T) {
 	}
 	defer s.WaitForShutdown()
 	defer s.Shutdown()
+
 	slow, err := net.Dial("tcp", s.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer slow.Close()
+
 	fmt.Fprint(slow, "CONNECT {\"verbose\":false}\r\nSUB all 1\r\nPING\r\n")
 	for r := bufio.NewScanner(slow); r.Scan() && r.Text() != "PONG"; { // the client reads nothing after this
 	}
@@ -56,6 +59,7 @@ func TestSlowConsumersAreLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer nc.Close()
+
 	payload := make([]byte, 512<<10)
 	for range 500 { // the kernel buffers some messages before the server has to queue any
 		if err := errors.Join(nc.Publish("all", payload), nc.Flush()); err != nil {

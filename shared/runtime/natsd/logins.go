@@ -81,6 +81,7 @@ func (l *logins) Check(c server.ClientAuthentication) bool {
 	if !known || nats == nil {
 		return false
 	}
+
 	if !l.isProxied(c) && !passwordMatches(user.Password, given.Password) {
 		until := l.earlierExpiry(earlier, given.Password)
 		if until.IsZero() {
@@ -88,6 +89,7 @@ func (l *logins) Check(c server.ClientAuthentication) bool {
 		}
 		user.ConnectionDeadline = until // the client then reconnects with the new password
 	}
+
 	if user.Account != nil {
 		a, err := nats.LookupAccount(user.Account.Name)
 		if err != nil {
@@ -101,7 +103,8 @@ func (l *logins) Check(c server.ClientAuthentication) bool {
 
 // isProxied reports whether Server.Proxy has logged a client in.
 func (l *logins) isProxied(c server.ClientAuthentication) bool {
-	from, given := c.RemoteAddress(), c.GetOpts()
+	from := c.RemoteAddress()
+	given := c.GetOpts()
 	return l.self.password != "" && from != nil && from.Network() == inProcess && passwordMatches(l.self.proxyPassword(given.Username), given.Password)
 }
 
@@ -133,6 +136,7 @@ func (l *logins) refresh() {
 			l.log.Warn("cannot load the changed users file", "file", l.path, "err", err)
 			return
 		}
+
 		l.usersModTime = at
 		for _, u := range file.Users {
 			if known, ok := l.users[u.Username]; ok {
@@ -142,11 +146,13 @@ func (l *logins) refresh() {
 		}
 		l.log.Info("the passwords of users were read again", "file", l.path)
 	}
+
 	path := filepath.Join(filepath.Dir(l.path), EarlierFile)
 	at := modTime(path)
 	if at.Equal(l.earlierModTime) {
 		return
 	}
+
 	earlier, err := ReadEarlier(path)
 	if err != nil {
 		l.log.Warn("earlier passwords are not accepted", "file", path, "err", err)

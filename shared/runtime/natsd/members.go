@@ -42,14 +42,17 @@ func (s *Server) Expel(ctx context.Context, name string) error {
 		return fmt.Errorf("nats: connect to itself: %w", err)
 	}
 	defer nc.Close()
+
 	request, err := json.Marshal(server.JSApiMetaServerRemoveRequest{Server: name, Peer: natsinternal.PeerID(name)})
 	if err != nil {
 		return err
 	}
+
 	m, err := nc.RequestWithContext(ctx, server.JSApiRemoveServer, request)
 	if err != nil {
 		return fmt.Errorf("nats: expel server %s: %w", name, err)
 	}
+
 	var done server.JSApiMetaServerRemoveResponse
 	if err := json.Unmarshal(m.Data, &done); err != nil {
 		return err

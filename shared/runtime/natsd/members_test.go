@@ -41,6 +41,7 @@ func (x *team) start(name string, with ...string) {
 		}
 		routes = append(routes, x.addrs[n])
 	}
+
 	x.running[name] = start(x.t, natsd.Options{
 		Dir: x.dirs[name], Name: name, Listen: "127.0.0.1:0", Private: true, Cluster: &natsd.Cluster{Name: "test", Listen: x.addrs[name], Routes: routes, Alone: len(with) == 0},
 	})
@@ -79,10 +80,12 @@ func (x *team) holds(at string, copies int) {
 	x.t.Helper()
 	nc := connect(x.t, x.running[at])
 	defer nc.Close()
+
 	js, err := jetstream.New(nc)
 	if err != nil {
 		x.t.Fatal(err)
 	}
+
 	x.await(fmt.Sprintf("%d copies, one of them at %s", copies, at), func(ctx context.Context) bool {
 		kv, err := js.KeyValue(ctx, "test")
 		if err != nil {
@@ -91,10 +94,12 @@ func (x *team) holds(at string, copies int) {
 		if first, err := kv.Get(ctx, "first"); err != nil || string(first.Value()) != "kept" {
 			return errors.Is(err, jetstream.ErrKeyNotFound) && x.lost(err)
 		}
+
 		s, err := js.Stream(ctx, "KV_test")
 		if err != nil || s.CachedInfo().Cluster == nil {
 			return false
 		}
+
 		current := 1
 		for _, r := range s.CachedInfo().Cluster.Replicas {
 			if r.Current {

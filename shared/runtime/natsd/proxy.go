@@ -74,10 +74,12 @@ func (s *Server) logIn(line []byte, user string) ([]byte, error) {
 	if !ok {
 		return nil, errors.New("the first line is not a CONNECT")
 	}
+
 	var asked server.ClientOpts
 	if err := json.Unmarshal(arg, &asked); err != nil {
 		return nil, err
 	}
+
 	opts := server.ClientOpts{
 		Echo: asked.Echo, Verbose: asked.Verbose, Name: asked.Name, Lang: asked.Lang, Version: asked.Version,
 		Protocol: asked.Protocol, Headers: asked.Headers, NoResponders: asked.NoResponders, Token: s.token,

@@ -21,6 +21,7 @@ func TestProxyGivesTheRightsOfOneUser(t *testing.T) {
 	if err := os.WriteFile(users, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	s := start(t, natsd.Options{Dir: t.TempDir(), UsersFile: users, Account: "A"})
 	const connect, mine, other = "CONNECT {\"verbose\":false}\r\n", "PUB mine 0\r\n\r\nPING\r\n", "PUB other 0\r\n\r\nPING\r\n"
 	for name, c := range map[string]struct{ says, want string }{
@@ -34,12 +35,14 @@ func TestProxyGivesTheRightsOfOneUser(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			near, far := net.Pipe()
 			defer near.Close()
+
 			_ = near.SetDeadline(time.Now().Add(time.Minute))
 			go func() { _ = s.Proxy(far, "low") }()
 			answers := bufio.NewReader(near)
 			if info, err := answers.ReadString('\n'); err != nil || !strings.HasPrefix(info, "INFO") {
 				t.Fatalf("got %q, %v; want an INFO line", info, err)
 			}
+
 			go fmt.Fprint(near, c.says)
 			got, err := answers.ReadString('\n')
 			if got = fmt.Sprint(got, err); !strings.Contains(got, c.want) {

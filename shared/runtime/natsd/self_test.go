@@ -17,6 +17,7 @@ func TestServerReportsItsStatus(t *testing.T) {
 	if err := os.WriteFile(users, []byte(`accounts { A { users: [{user: a, password: b}] }, B { jetstream: enabled, users: [{user: c, password: d}] } }`), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, o := range map[string]natsd.Options{
 		"for everybody": {},
 		"with a token":  {Token: "secret"},
@@ -30,21 +31,25 @@ func TestServerReportsItsStatus(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer nc.Close()
+
 			if trouble := s.Trouble(); trouble != "" {
 				t.Errorf("a sound server says: %s", trouble)
 			}
 			if _, err := nodeapi.RegisterNATS(nc, nodeapi.Node{Hostname: "box"}, func() nodeapi.Status { return nodeapi.Status{Failing: "full"} }); err != nil {
 				t.Fatal(err)
 			}
+
 			ask, err := s.Connect()
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer ask.Close()
+
 			var all []nodeapi.Node
 			for deadline := time.Now().Add(20 * time.Second); err == nil && len(all) == 0 && time.Now().Before(deadline); {
 				all, _, err = nodeapi.List(t.Context(), ask, nodeapi.Window) // a busy machine answers late
 			}
+
 			if err != nil || len(all) != 1 || all[0].Service != nodeapi.ServiceNATS || all[0].Failing != "full" {
 				t.Errorf("it is seen as %+v, %v", all, err)
 			}

@@ -35,12 +35,15 @@ func ComposeHost(ctx context.Context, r Resolver, service, hostname string) (Hos
 	if service == "" {
 		return fallback, nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
+
 	addrs, err := r.LookupHost(ctx, hostname)
 	if err != nil {
 		return fallback, err
 	}
+
 	replica := regexp.MustCompile(`[-_]` + regexp.QuoteMeta(service) + `[-_](\d+)$`)
 	failure := fmt.Errorf("DNS does not name %v as a container of the service %s", addrs, service)
 	for _, addr := range addrs {

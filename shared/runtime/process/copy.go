@@ -17,6 +17,7 @@ func borrowCopy(ctx context.Context, conn *rpc.Conn) (*control.Copy, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var from nodeapi.Starting
 	for _, n := range nodes {
 		switch {
@@ -27,6 +28,7 @@ func borrowCopy(ctx context.Context, conn *rpc.Conn) (*control.Copy, error) {
 			from = n
 		}
 	}
+
 	if from.ID.IsZero() {
 		return nil, fault.New(fault.NotFound, "no metadata node with a copy answers")
 	}

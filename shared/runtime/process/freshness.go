@@ -59,16 +59,19 @@ func maxQueryDelay(nodes int) time.Duration {
 // vote. If ctx ends first, the error describes the problem.
 func (p *Process) awaitKnown(ctx context.Context) error {
 	longest := maxQueryDelay(len(p.members()))
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		if longest > 0 {
 			if err := patience.Sleep(ctx, rand.N(longest)); err != nil {
 				return err
 			}
 		}
+
 		others, err := nodeapi.WhoKnows(ctx, p.Conn.NATS(), p.id.Node.Service, knownSilence)
 		if err != nil {
 			return err
 		}
+
 		others = slices.DeleteFunc(others, func(o nodeapi.Starting) bool { return o.ID == p.id.Node.ID })
 		cluster, revision := p.Mirror.Known()
 		newest := revision
@@ -83,6 +86,7 @@ func (p *Process) awaitKnown(ctx context.Context) error {
 			}
 			continue
 		}
+
 		// Peers may still be reconnecting, if NATS has restarted too.
 		if len(others) > 0 || p.onlyMember() || time.Since(began) > peersWait+longest {
 			return nil
@@ -118,22 +122,27 @@ func staleStateError(revision, known catalog.Revision) error {
 // otherwise detect that NATS holds a stale state, in which deleted access keys are still valid. If
 // ctx ends first, the error describes the problem.
 func (p *Process) awaitLatest(ctx context.Context) error {
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		v := p.Mirror.View()
 		if v.Layout == nil || len(v.Layout.Meta.Nodes) == 0 {
 			return nil
 		}
+
 		newest, agreed := uint64(0), 0
 		for _, behind := range askAccess(ctx, p.Conn, &v.Layout.Meta, v.Revision) {
-			if newest = max(newest, behind); behind == 0 {
+			newest = max(newest, behind)
+			if behind == 0 {
 				agreed++
 			}
 		}
+
 		switch {
 		case newest > 0: // keep waiting: a recent change arrives soon, but a change that NATS has lost never arrives
 		case agreed > len(v.Layout.Meta.Nodes)/2, time.Since(began) > metaNodesWait:
 			return nil
 		}
+
 		var wrong error
 		if newest > 0 {
 			wrong = staleStateError(v.Revision, newest)
@@ -157,6 +166,7 @@ func askAccess(ctx context.Context, c rpc.Caller, ring *layout.Ring, admitted ui
 	var mu sync.Mutex // guards answers
 	var wg sync.WaitGroup
 	answers := map[object.NodeID]uint64{}
+
 	for _, id := range ring.Nodes {
 		wg.Go(func() {
 			r, err := metarpc.At(c, id).Scan(ctx, &q)

@@ -11,12 +11,14 @@ func TestPeerQueriesHaveJitter(t *testing.T) {
 			t.Errorf("%d nodes wait up to %v", nodes, d)
 		}
 	}
+
 	for _, nodes := range []int{100, 500, 1000} {
 		answers := float64(nodes) * float64(nodes) / maxQueryDelay(nodes).Seconds()
 		if answers > 150*float64(nodes) {
 			t.Errorf("%d nodes cause %.0f answers a second", nodes, answers)
 		}
 	}
+
 	if d := maxQueryDelay(1 << 20); d+peersWait > connectTimeout/2 {
 		t.Errorf("a start may wait for %v", d)
 	}

@@ -44,19 +44,24 @@ func (p *gcTuner) tuneAfterEachGC(ctx context.Context) {
 func (p *gcTuner) tune(ctx context.Context) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if ctx.Err() != nil {
 		return
 	}
 	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(heap)
-	live, scanned, allocated := heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64()
+	live := heap[0].Value.Uint64()
+	scanned := heap[1].Value.Uint64()
+	allocated := heap[2].Value.Uint64()
 	perSecond := float64(allocated-p.allocated) / max(time.Since(p.at), time.Millisecond).Seconds()
-	p.at, p.allocated = time.Now(), allocated
+	p.at = time.Now()
+	p.allocated = allocated
 	percent := garbagePercent(live, scanned, perSecond)
 	debug.SetGCPercent(percent)
 	if p.retune != nil {
 		p.retune.Stop()
 	}
+
 	if percent > garbagePercent(live, scanned, 0) {
 		p.retune = time.AfterFunc(2*minGCInterval, func() { p.tune(ctx) })
 	}

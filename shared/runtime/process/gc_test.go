@@ -39,16 +39,20 @@ func TestABurstOfAllocationsIsForgotten(t *testing.T) {
 		metrics.Read(s)
 		return s[0].Value.Uint64()
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		p := new(gcTuner)
 		p.tune(t.Context())
 		table := make([]byte, 256<<20)
 		runtime.GC()
-		if p.tune(t.Context()); percent() != 100 {
+		p.tune(t.Context())
+		if percent() != 100 {
 			t.Errorf("after a burst: %d %%", percent())
 		}
+
 		time.Sleep(2 * minGCInterval)
-		if synctest.Wait(); percent() > 25 {
+		synctest.Wait()
+		if percent() > 25 {
 			t.Errorf("a second later: %d %%", percent())
 		}
 		runtime.KeepAlive(table)

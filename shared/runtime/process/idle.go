@@ -31,7 +31,8 @@ func SaveMemory(ctx context.Context) {
 		defer time.AfterFunc(startupTime, releaseBinaryPages).Stop() // even if the process never becomes idle
 		allocated := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 		for r := (idleDetector{worked: true}); patience.Sleep(ctx, idleCheckInterval) == nil; {
-			if metrics.Read(allocated); r.becameIdle(allocated[0].Value.Uint64()) {
+			metrics.Read(allocated)
+			if r.becameIdle(allocated[0].Value.Uint64()) {
 				runtime.GC() // pools keep their buffers through one collection
 				debug.FreeOSMemory()
 				releaseBinaryPages()
@@ -82,6 +83,7 @@ func cleanMappings(smaps, file string) (found []mapping) {
 		if len(fields) < 2 {
 			continue
 		}
+
 		if from, to, isRange := strings.Cut(fields[0], "-"); isRange {
 			start, err1 := strconv.ParseUint(from, 16, strconv.IntSize)
 			end, err2 := strconv.ParseUint(to, 16, strconv.IntSize)
@@ -90,6 +92,7 @@ func cleanMappings(smaps, file string) (found []mapping) {
 				m = mapping{uintptr(start), uintptr(end)}
 			}
 		}
+
 		if fields[0] == "Anonymous:" && fields[1] == "0" && m != (mapping{}) {
 			found = append(found, m)
 		}

@@ -34,6 +34,7 @@ Anonymous:             0 kB
 00700000-00800000 r--s 00000000 fe:00 18     /data/opt/my store/hangar
 Anonymous:             0 kB
 `
+
 	want := []mapping{{0x400000, 0x500000}, {0x500000, 0x600000}}
 	if got := cleanMappings(smaps, "/opt/my store/hangar"); !slices.Equal(got, want) {
 		t.Errorf("%x, want %x", got, want)

@@ -65,6 +65,7 @@ func availableMemory(root fs.FS) int64 {
 		}
 		return string(b)
 	}
+
 	atMost := func(number string, unit int64) {
 		// "max" means no limit. A limit of 0 is ignored too, because no process could run in such a
 		// cgroup.
@@ -72,16 +73,19 @@ func availableMemory(root fs.FS) int64 {
 			limit = min(limit, n*unit)
 		}
 	}
+
 	if _, total, found := strings.Cut(read("/proc/meminfo"), "MemTotal:"); found {
 		kilobytes, _, _ := strings.Cut(total, "kB")
 		atMost(kilobytes, 1<<10)
 	}
+
 	for line := range strings.Lines(read("/proc/self/cgroup")) {
 		// Each line is number:controllers:path. In cgroup v2, the controllers field is empty.
 		of := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(of) < 3 {
 			continue
 		}
+
 		mount, file := "/sys/fs/cgroup", "memory.max"
 		if of[1] != "" {
 			if !strings.Contains(","+of[1]+",", ",memory,") {
@@ -89,6 +93,7 @@ func availableMemory(root fs.FS) int64 {
 			}
 			mount, file = "/sys/fs/cgroup/memory", "memory.limit_in_bytes"
 		}
+
 		for group := path.Join("/", of[2]); ; group = path.Dir(group) {
 			atMost(read(path.Join(mount, group, file)), 1)
 			if group == "/" {

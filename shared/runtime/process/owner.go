@@ -100,6 +100,7 @@ func (p *Process) Refuse(ctx context.Context, why error) error {
 	if fault.Is(p.Mirror.Doubt(), fault.Invalid) { // from the cluster's view, the directory is wrong and NATS is right
 		reason = fmt.Sprintf("%s holds the data of another cluster. %s", p.id.DataDir, adoptAdvice)
 	}
+
 	self := nodeapi.Starting{
 		ID: p.id.Node.ID, Service: p.id.Node.Service, Known: *known(p.Mirror),
 		Hostname: p.id.Node.Hostname, Dir: p.id.DataDir, Refuses: reason,
@@ -108,6 +109,7 @@ func (p *Process) Refuse(ctx context.Context, why error) error {
 	if err != nil {
 		return why // the reason is in the log
 	}
+
 	_ = patience.Sleep(ctx, refusalLinger) // ctx ends it early
 	_ = stop()                             // the connection closes anyway
 	return why

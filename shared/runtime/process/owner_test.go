@@ -40,6 +40,7 @@ func TestDataOfAnotherOwnerIsRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if c.holds != "" {
 			file := filepath.Join(d.Dir, c.holds)
 			if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
@@ -49,10 +50,12 @@ func TestDataOfAnotherOwnerIsRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		v := &control.View{Cluster: catalog.Cluster{ID: "ours"}, Layout: &catalog.Layout{Meta: layout.Ring{Nodes: []object.NodeID{other}}}}
 		if c.member {
 			v.Layout.Meta.Nodes = append(v.Layout.Meta.Nodes, node)
 		}
+
 		err := d.Check(v)
 		if fault.Is(err, fault.Invalid) != c.refused || !c.refused && err != nil {
 			t.Errorf("%s: %v", c.what, err)
@@ -63,6 +66,7 @@ func TestDataOfAnotherOwnerIsRefused(t *testing.T) {
 		if err := d.Mark(v); err != nil {
 			t.Fatal(err)
 		}
+
 		v.Layout = nil
 		if err := d.Check(v); err != nil {
 			t.Errorf("%s, once it is marked: %v", c.what, err)

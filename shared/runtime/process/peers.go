@@ -72,7 +72,8 @@ func formMajority(ring *layout.Ring, node object.NodeID, some []object.NodeID) b
 // of n.
 func Alone(ctx context.Context, conn *rpc.Conn, n nodeapi.Node, dir string) error {
 	target := rpc.Target{Subject: rpc.NodeSubject(n.Service, "digests", n.ID), Nodes: []object.NodeID{n.ID}}
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		answered := false
 		ask, cancel := context.WithTimeout(ctx, duplicateTimeout)
 		// Any reply proves that the duplicate process exists, except errors for a lost connection or no
@@ -82,6 +83,7 @@ func Alone(ctx context.Context, conn *rpc.Conn, n nodeapi.Node, dir string) erro
 			return true
 		})
 		cancel()
+
 		// A timeout means that there is a subscriber: a busy duplicate, or a stale connection after a
 		// power loss.
 		late := time.Since(began) > duplicateWait

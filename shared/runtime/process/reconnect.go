@@ -11,12 +11,14 @@ import (
 // meanwhile, it waits for NATS and repeats the step. Even a success is repeated, because a step may
 // conclude from silence that no other process objects.
 func (p *Process) WhileConnected(ctx context.Context, timeout time.Duration, step func(context.Context) error) error {
-	for nc := p.Conn.NATS(); ; {
+	nc := p.Conn.NATS()
+	for {
 		for nc.IsReconnecting() {
 			if err := patience.Sleep(ctx, pollInterval); err != nil {
 				return err
 			}
 		}
+
 		reconnects := nc.Stats().Reconnects
 		attempt, cancel := context.WithTimeout(ctx, timeout)
 		err := step(attempt)

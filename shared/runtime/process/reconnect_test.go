@@ -49,13 +49,15 @@ func (l *unreliableLink) cut(outage time.Duration) {
 func TestStartupSurvivesLossOfNATS(t *testing.T) {
 	rpctest.OnFakeClock(t, func(t *testing.T) {
 		ctx, server, log := t.Context(), rpctest.NATS(t), slog.New(slog.DiscardHandler)
-		link, self := &unreliableLink{server: server.InProcess()}, Describe("meta", "test", "", object.NewNodeID())
+		link := &unreliableLink{server: server.InProcess()}
+		self := Describe("meta", "test", "", object.NewNodeID())
 		conn, err := rpc.Connect(ctx, rpc.Options{InProcess: link, Node: self.ID, Logger: log})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		p, other := &Process{Conn: conn, Telemetry: &telemetry.Instance{Logger: log}}, rpctest.Connect(t, server, rpc.Options{Node: self.ID})
+		p := &Process{Conn: conn, Telemetry: &telemetry.Instance{Logger: log}}
+		other := rpctest.Connect(t, server, rpc.Options{Node: self.ID})
 		echo := func(_ context.Context, m rpc.Message) (rpc.Message, error) { return m, nil }
 		if _, err := other.Handle(rpc.NodeSubject("meta", "digests", self.ID), echo); err != nil {
 			t.Fatal(err)

@@ -28,11 +28,13 @@ func (p *Process) replicaCheck(current func() *layout.Ring) telemetry.Check {
 		if ring == nil || additional.Load() {
 			return nil
 		}
+
 		for partition := range ring.Assign {
 			if ring.Holds(layout.Partition(partition), self.ID) {
 				return nil
 			}
 		}
+
 		offline := slices.Clone(ring.Nodes)
 		err := nodeapi.Poll(ctx, p.Conn.NATS(), self.Service, func(n nodeapi.Node) bool {
 			offline = slices.DeleteFunc(offline, func(id object.NodeID) bool { return id == n.ID })

@@ -31,6 +31,7 @@ func Unlock(ctx context.Context, g *lifecycle.Group, m *control.Mirror, c keyser
 	if file := os.Getenv("HANGAR_SEAL_KEY_FILE"); file != "" && len(lines) == 0 {
 		return nil, fmt.Errorf("HANGAR_SEAL_KEY_FILE: %s contains no key: put the root key back (a new store gets one from hangar seal key new), or unset the variable to run without a key", file)
 	}
+
 	for _, l := range lines {
 		ids = append(ids, l.ID.String())
 	}
@@ -50,6 +51,7 @@ func Unlock(ctx context.Context, g *lifecycle.Group, m *control.Mirror, c keyser
 	if unwrap(ctx) {
 		return ids, nil
 	}
+
 	g.Go("key service", func(ctx context.Context) error {
 		patience.Doze(ctx, firstUnlockWait, nil)
 		err := patience.Retry{Delay: 2 * firstUnlockWait, MaxDelay: longestUnlockWait}.Do(ctx, func() error {

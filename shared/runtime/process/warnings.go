@@ -35,6 +35,7 @@ func warningLogger(t *telemetry.Instance) func(ctx context.Context) error {
 		warnings.Store(new([]string))
 		t.Health.Warn(name, func() []string { return *warnings.Load() })
 	}
+
 	return func(ctx context.Context) error {
 		logged := loggedWarnings{}
 		wait := firstWarningCheck
@@ -70,6 +71,7 @@ func certificates(from prometheus.Gatherer, now time.Time) (expiring, expired []
 		}
 		return byLabel
 	}
+
 	date := func(unix int64) string { return time.Unix(unix, 0).UTC().Format(time.DateOnly) }
 	const message = "the certificate of %s %s on %s: replace its files, or run hangar init secrets again if that made them"
 	lifetimes := values(certificate.LifetimeMetric)
@@ -80,11 +82,13 @@ func certificates(from prometheus.Gatherer, now time.Time) (expiring, expired []
 			expiring = append(expiring, fmt.Sprintf(message, setting, "expires", date(end)))
 		}
 	}
+
 	for domain, end := range values("hangar_acme_certificate_expiry_timestamp_seconds") {
 		if end != 0 && end <= now.Unix() { // package acmecert reports missing certificates and late renewals
 			expired = append(expired, fmt.Sprintf("the certificate for %s expired on %s", domain, date(end)))
 		}
 	}
+
 	slices.Sort(expiring)
 	slices.Sort(expired)
 	return expiring, expired

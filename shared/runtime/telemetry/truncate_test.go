@@ -16,6 +16,7 @@ func TestLongValuesAreTruncated(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for name, write := range map[string]func(){
 			"message": func() { log.Warn(long) },
 			"string":  func() { log.Warn("m", "key", long) },
@@ -31,6 +32,7 @@ func TestLongValuesAreTruncated(t *testing.T) {
 				t.Errorf("%s, %s: %d bytes: %.200s", format, name, len(line), line)
 			}
 		}
+
 		out.Reset()
 		key, stack := strings.Repeat("k", 1024), strings.Repeat("s", 10_000)
 		log.Warn("m", "key", key, "stack", stack)

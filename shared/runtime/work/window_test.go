@@ -49,18 +49,21 @@ func TestRunsBeginInTheWindow(t *testing.T) {
 				set := open(t, options)
 				c := newCountingIn(t, set, 1, o)
 				stop := c.run(t)
-				if synctest.Wait(); o.Prompt && runs == 0 {
+				synctest.Wait()
+				if o.Prompt && runs == 0 {
 					time.Sleep(time.Minute)
 					if c.steps.Load() != 1 {
 						t.Errorf("%d steps in the first minute", c.steps.Load())
 					}
 				}
+
 				if moved != "" {
 					if err := set.SetVariable(t.Context(), "maintenance-window", moved); err != nil {
 						t.Fatal(err)
 					}
 					hour = 21
 				}
+
 				for range 10 {
 					synctest.Wait()
 					next, before, last := c.Status().NextRun, c.steps.Load(), time.Now()
@@ -75,14 +78,17 @@ func TestRunsBeginInTheWindow(t *testing.T) {
 				}
 				stop()
 			}
+
 			set := open(t, options)
 			c := newCountingIn(t, set, 1, o)
 			if err := set.SetVariable(t.Context(), "count-interval", "6h"); err != nil {
 				t.Fatal(err)
 			}
+
 			stop := c.run(t)
 			time.Sleep(7 * 24 * time.Hour)
-			if stop(); c.steps.Load() < 24 {
+			stop()
+			if c.steps.Load() < 24 {
 				t.Errorf("%d runs in a week with an interval of 6 h", c.steps.Load())
 			}
 		})
@@ -92,7 +98,8 @@ func TestRunsBeginInTheWindow(t *testing.T) {
 // TestJobRunsAfterAMissedWindow: a machine that is off during the maintenance window still runs the
 // job.
 func TestJobRunsAfterAMissedWindow(t *testing.T) {
-	night, noon := time.Date(2026, 1, 2, 3, 10, 0, 0, time.Local), time.Date(2026, 1, 2, 12, 0, 0, 0, time.Local)
+	night := time.Date(2026, 1, 2, 3, 10, 0, 0, time.Local)
+	noon := time.Date(2026, 1, 2, 12, 0, 0, 0, time.Local)
 	for _, c := range []struct {
 		window     string
 		now        time.Time

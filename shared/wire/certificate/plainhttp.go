@@ -71,21 +71,26 @@ func refusePlainHTTP(c net.Conn, start []byte) error {
 	if err := c.SetDeadline(time.Now().Add(plainTimeout)); err != nil {
 		return err
 	}
+
 	rest := &io.LimitedReader{R: c, N: plainHeaderBytes}
 	req, err := http.ReadRequest(bufio.NewReader(io.MultiReader(bytes.NewReader(start), rest)))
 	if err != nil {
 		return err
 	}
+
 	message := PlainHTTPMessage + " Use https://" + req.Host
 	body, contentType := message+"\n", "text/plain; charset=utf-8"
 	if strings.HasPrefix(req.Header.Get("Authorization"), "AWS") { // S3 clients show only the message of an XML error
-		body, contentType = "<Error><Code>InvalidRequest</Code><Message>"+html.EscapeString(message)+"</Message></Error>\n", "application/xml"
+		body = "<Error><Code>InvalidRequest</Code><Message>" + html.EscapeString(message) + "</Message></Error>\n"
+		contentType = "application/xml"
 	}
+
 	resp := http.Response{
 		Request: req, StatusCode: http.StatusBadRequest, ProtoMajor: 1, ProtoMinor: 1, Close: true,
 		Header:        http.Header{"Content-Type": {contentType}, "X-Content-Type-Options": {"nosniff"}},
 		ContentLength: int64(len(body)), Body: io.NopCloser(strings.NewReader(body)),
 	}
+
 	w := bufio.NewWriter(c)
 	if err := resp.Write(w); err != nil {
 		return err
@@ -93,6 +98,7 @@ func refusePlainHTTP(c net.Conn, start []byte) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
+
 	// Closing a connection with unread data resets it, and the client may lose the response.
 	rest.N = plainBodyBytes
 	_, err = io.Copy(io.Discard, req.Body)

@@ -50,6 +50,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	if oldest := l.evictionCandidate(); oldest != nil {
 		_ = oldest.Close() // the connection's goroutine gets an error from its next read
 	}
+
 	c := &conn{Conn: raw, l: l, accepted: time.Now()}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -27,6 +27,7 @@ func TestEvictsLeastRecentlyUsed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			conns = append(conns, c)
 			open := ""
 			for i, c := range conns {
@@ -38,6 +39,7 @@ func TestEvictsLeastRecentlyUsed(t *testing.T) {
 				t.Fatalf("open connections: %s, want %s", open, wantOpen)
 			}
 		}
+
 		start := time.Now()
 		accept("a")
 		release := Protect(tls.Server(conns[0], nil))
@@ -47,6 +49,7 @@ func TestEvictsLeastRecentlyUsed(t *testing.T) {
 		if waited := time.Since(start); waited != grace {
 			t.Errorf("a new connection was evicted after %v", waited)
 		}
+
 		release()
 		accept("ade")
 		accept("aef")

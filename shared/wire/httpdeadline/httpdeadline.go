@@ -27,6 +27,7 @@ func Renew(srv *fasthttp.Server, stall time.Duration) {
 		}
 		return c
 	}
+
 	expect := srv.ExpectHandler
 	srv.ExpectHandler = func(c *fasthttp.RequestCtx) int {
 		status := fasthttp.StatusContinue
@@ -37,6 +38,7 @@ func Renew(srv *fasthttp.Server, stall time.Duration) {
 		_ = c.Conn().SetDeadline(time.Now().Add(stall))
 		return status
 	}
+
 	refuse := srv.ErrorHandler
 	srv.ErrorHandler = func(c *fasthttp.RequestCtx, err error) {
 		//nolint:errorlint // fasthttp wraps the error once a request has begun
@@ -47,6 +49,7 @@ func Renew(srv *fasthttp.Server, stall time.Duration) {
 		refuse(c, err)
 		_ = c.Conn().SetWriteDeadline(time.Now().Add(stall))
 	}
+
 	serve := srv.Handler
 	srv.Handler = func(c *fasthttp.RequestCtx) {
 		serve(c)

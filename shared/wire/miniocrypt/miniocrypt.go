@@ -65,6 +65,7 @@ func newStream(c Cipher, key, nonce []byte) (s stream, err error) {
 	default:
 		err = ErrNotAuthentic
 	}
+
 	if err != nil {
 		return s, err
 	}
@@ -88,12 +89,14 @@ func Seal(password string, plain []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for n := uint32(1); ; n++ {
 		chunk := plain[:min(len(plain), chunkBytes)]
 		if plain = plain[len(chunk):]; len(plain) == 0 {
 			s.associated[0] = lastChunk
 		}
-		if out = s.Seal(out, s.nonceOf(n), chunk, s.associated); len(plain) == 0 {
+		out = s.Seal(out, s.nonceOf(n), chunk, s.associated)
+		if len(plain) == 0 {
 			return out, nil
 		}
 	}
@@ -113,6 +116,7 @@ func OpenStream(c Cipher, key, nonce, chunks []byte) (plain []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for n := uint32(1); ; n++ {
 		chunk := chunks[:min(len(chunks), chunkBytes+s.Overhead())]
 		if chunks = chunks[len(chunk):]; len(chunks) == 0 {

@@ -34,12 +34,14 @@ func TestEncryptedBodies(t *testing.T) {
 		if again, err := Open("secret", sealed); err != nil || !bytes.Equal(again, plain) {
 			t.Errorf("%d bytes: %d are back, %v", size, len(again), err)
 		}
+
 		for _, cut := range []int{0, headBytes - 1, headBytes, len(sealed) - 1} {
 			if _, err := Open("secret", sealed[:cut]); !errors.Is(err, ErrNotAuthentic) {
 				t.Errorf("%d bytes cut at %d: %v", size, cut, err)
 			}
 		}
 	}
+
 	whole, err := Seal("secret", make([]byte, 2*chunkBytes))
 	if err != nil {
 		t.Fatal(err)

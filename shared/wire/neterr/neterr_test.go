@@ -14,6 +14,7 @@ func TestErrorsOfRealSockets(t *testing.T) {
 	if _, err := new(net.ListenConfig).Listen(t.Context(), "tcp", ln.Addr().String()); !IsAddrInUse(err) || IsConnRefused(err) {
 		t.Errorf("listening on a taken port: %v", err)
 	}
+
 	// Nothing listens on the local port of a client connection, and no other test can bind that port
 	// while the connection is open.
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}

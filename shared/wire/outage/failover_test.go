@@ -60,6 +60,7 @@ func TestStatusDuringFailover(t *testing.T) {
 		if err := w.Check(majority); err != nil {
 			t.Errorf("a request is refused: %v", err)
 		}
+
 		if err := w.Explain(t.Context(), func(context.Context) error { return nil }); err != nil {
 			t.Errorf("a read of the control state is refused: %v", err)
 		}
@@ -77,13 +78,16 @@ func TestProbesAreRare(t *testing.T) {
 		var probes atomic.Int64
 		w.o.ProbeUplink = func(context.Context) bool { return probes.Add(1) == 1 }
 		h.set(func() { h.cut["attic"] = true })
-		if wait(t, w, time.Minute); probes.Load() != 0 {
+		wait(t, w, time.Minute)
+		if probes.Load() != 0 {
 			t.Errorf("%d probes while a zone answers", probes.Load())
 		}
+
 		h.set(func() { h.cut["beach"] = true })
 		if took := wait(t, w, 3*time.Second); took != 0 || probes.Load() != 1 {
 			t.Errorf("refused after %v, with %d probes", took, probes.Load())
 		}
+
 		h.set(func() { clear(h.cut) })
 		time.Sleep(pingTimeout)
 		h.set(func() { h.cut["attic"], h.cut["beach"] = true, true })

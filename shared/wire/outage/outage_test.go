@@ -58,6 +58,7 @@ func (h *fakeZones) watch() *Watch {
 			if cut {
 				slow = time.Hour
 			}
+
 			select {
 			case <-time.After(slow):
 				return nil
@@ -103,24 +104,29 @@ func TestWatch(t *testing.T) {
 		if w.Check(majority) != nil || wait(t, w, 10*time.Second) != 0 {
 			t.Fatal("an outage without a reason")
 		}
+
 		h.set(func() { h.cut["attic"] = true })
 		if wait(t, w, 10*time.Second) != 0 {
 			t.Error("one home away is taken for two")
 		}
+
 		h.set(func() { h.cut["beach"] = true })
 		if took := wait(t, w, 10*time.Second); took == 0 || took > 2*time.Second {
 			t.Errorf("told after %v", took)
 		}
+
 		err := w.Check(majority)
 		if err == nil || !strings.Contains(err.Error(), "cabin is cut off: no answer from attic (since ") {
 			t.Errorf("the next one hears %v", err)
 		}
+
 		h.set(func() { clear(h.cut) })
 		time.Sleep(2 * Every)
 		synctest.Wait() // let the step that is due at this instant finish
 		if err := w.Check(majority); err != nil {
 			t.Errorf("once the line is back: %v", err)
 		}
+
 		time.Sleep(pingTimeout)
 		h.set(func() { h.asked = 0 })
 		time.Sleep(time.Hour)
@@ -162,6 +168,7 @@ func TestLongOutage(t *testing.T) {
 		if w.Check(majority) != nil {
 			t.Error("an outage is believed that nobody has looked at for long")
 		}
+
 		h.set(func() { h.asked = 0 })
 		time.Sleep(time.Hour)
 		if h.asked > 0 {

@@ -78,6 +78,7 @@ func (s *silences) step(now time.Time, all []string) (ask []string, out *Outage)
 	if s.unsettled {
 		allowed = unsettledLimit
 	}
+
 	for _, name := range all {
 		z := s.zone(name)
 		if now.Sub(z.heard) >= Every {
@@ -86,10 +87,12 @@ func (s *silences) step(now time.Time, all []string) (ask []string, out *Outage)
 				z.asked = now
 			}
 		}
+
 		silent := time.Duration(0)
 		if !z.asked.IsZero() {
 			silent = now.Sub(z.asked)
 		}
+
 		switch {
 		case name == s.home:
 			own = silent < silenceLimit/2
@@ -100,6 +103,7 @@ func (s *silences) step(now time.Time, all []string) (ask []string, out *Outage)
 			found.Zones = append(found.Zones, Zone{name, z.from})
 		}
 	}
+
 	if !own || len(found.Zones) == 0 {
 		return ask, nil
 	}

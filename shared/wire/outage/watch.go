@@ -134,14 +134,18 @@ func (w *Watch) Look(ctx context.Context) *Outage {
 	if w == nil {
 		return nil
 	}
+
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
+
 	entry := &waiter{lacks: func(*Outage) bool { return true }, end: end, observer: true}
 	began := time.Now()
 	w.enter(entry)
 	defer w.leave(entry)
+
 	tick := time.NewTicker(Every / 10)
 	defer tick.Stop()
+
 	for time.Since(began) < 2*silenceLimit {
 		select {
 		case <-tick.C:
@@ -207,19 +211,25 @@ func (w *Watch) leave(entry *waiter) {
 // answered. step reschedules itself while requests are waiting. During an outage, step continues
 // for keepPingingFor after the last request has stopped waiting.
 func (w *Watch) step() {
-	zones, heard, unsettled := w.zones(), w.heard(), w.o.Unsettled != nil && w.o.Unsettled()
+	zones := w.zones()
+	heard := w.heard()
+	unsettled := w.o.Unsettled != nil && w.o.Unsettled()
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	now := time.Now()
 	w.known.unsettled = unsettled
 	for zone, at := range heard {
 		w.known.recordSeen(zone, at)
 	}
+
 	names := slices.Collect(maps.Keys(zones))
 	ask, out := w.known.step(now, names)
 	if out != nil {
 		out.nodes = zones
 	}
+
 	w.now.Store(out)
 	if len(w.waiting) == 0 && (out == nil || now.Sub(w.lastWaiter) > keepPingingFor) {
 		w.asking = false
@@ -227,10 +237,12 @@ func (w *Watch) step() {
 		w.known.stopPinging()
 		return
 	}
+
 	w.notify(out)
 	if w.o.ProbeUplink != nil && w.known.needsProbe(now, names) {
 		go w.probe(now)
 	}
+
 	for _, zone := range ask {
 		for _, i := range rand.Perm(len(zones[zone]))[:min(pingsPerZone, len(zones[zone]))] {
 			go w.ask(zone, zones[zone][i])
@@ -281,7 +293,8 @@ func (w *Watch) zones() map[string][]object.NodeID {
 
 // heard returns the time of the last traffic from each zone, according to Options.Heard.
 func (w *Watch) heard() map[string]time.Time {
-	heard, now := map[string]time.Time{}, time.Now()
+	heard := map[string]time.Time{}
+	now := time.Now()
 	if w.o.Heard == nil {
 		return heard
 	}

@@ -24,12 +24,14 @@ func TestBackoffDoublesUpToItsMaximum(t *testing.T) {
 			}
 			b.Reset()
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := b.Sleep(ctx); !errors.Is(err, context.Canceled) {
 			t.Errorf("Sleep after cancel: %v", err)
 		}
 	})
+
 	if got := BackoffDelay(time.Nanosecond, time.Hour, math.MaxInt); got != time.Hour {
 		t.Errorf("after very many failures: %s, want the maximum", got)
 	}

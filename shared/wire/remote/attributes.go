@@ -64,20 +64,24 @@ func (b *Bucket) SetTags(ctx context.Context, key, versionID string, tags map[st
 	if b.Lacks(Tags) {
 		return nil
 	}
+
 	r := &request{method: http.MethodPut, key: key, versionID: versionID, query: subresource("tagging")}
 	if len(tags) == 0 {
 		r.method = http.MethodDelete
 		_, err = b.call(ctx, r)
 		return err
 	}
+
 	var set tagging
 	for _, name := range slices.Sorted(maps.Keys(tags)) {
 		set.Tags = append(set.Tags, tag{name, tags[name]})
 	}
+
 	var have map[string]string
 	if _, err = b.write(ctx, r, "Tagging", set, nil); err == nil {
 		have, err = b.Tags(ctx, key, versionID)
 	}
+
 	switch {
 	case Unsupported(err), err == nil && len(have) == 0:
 		b.learn(Tags, false)
@@ -141,6 +145,7 @@ func (b *Bucket) SetLock(ctx context.Context, key, versionID string, l Lock) err
 		b.learn(Locks, false)
 		return &IncompleteError{Lock: true, Reason: "the target bucket has no Object Lock"}
 	}
+
 	var err error
 	if l.Mode != "" {
 		r := &request{method: http.MethodPut, key: key, versionID: versionID, query: subresource("retention")}

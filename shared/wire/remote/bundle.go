@@ -17,10 +17,12 @@ func BundleTransport(env func(string) string) (*http.Transport, error) {
 	if file == "" {
 		return nil, nil
 	}
+
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
 	}
+
 	trusted, err := x509.SystemCertPool()
 	if err != nil { // a system without CAs can still use the bundle
 		trusted = x509.NewCertPool()
@@ -28,6 +30,7 @@ func BundleTransport(env func(string) string) (*http.Transport, error) {
 	if !trusted.AppendCertsFromPEM(text) {
 		return nil, fmt.Errorf("AWS_CA_BUNDLE: %s holds no certificate in PEM format", file)
 	}
+
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.TLSClientConfig = &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS12}
 	return t, nil

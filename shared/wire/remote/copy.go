@@ -84,6 +84,7 @@ func (b *Bucket) Copy(ctx context.Context, o *Object, src *Source) (Copied, erro
 	if err != nil {
 		return Copied{}, err
 	}
+
 	for _, id := range buried {
 		if id != "" && id != c.stored.Header.Get(headerVersionID) {
 			b.removeDuplicate(ctx, o.Key, id)
@@ -129,11 +130,13 @@ func (b *Bucket) writeOnTop(ctx context.Context, key string, write func() (onTop
 		b.mu.Lock()
 		last := b.written[key]
 		b.mu.Unlock()
+
 		if wait := writeInterval - time.Since(last); wait > 0 {
 			if err := patience.Sleep(ctx, wait); err != nil {
 				return err
 			}
 		}
+
 		onTop, err := write()
 		tooSoon := err == nil && !onTop || Status(err) == http.StatusTooManyRequests && asError(err).retryAfter <= writeInterval
 		if tooSoon {
@@ -148,6 +151,7 @@ func (b *Bucket) writeOnTop(ctx context.Context, key string, write func() (onTop
 		if !tooSoon {
 			return err
 		}
+
 		if n == attempts {
 			return cmp.Or(err, errBuried)
 		}
@@ -205,7 +209,9 @@ func (c *copying) upload(ctx context.Context) (err error) {
 			opt.remove(&c.sent)
 		}
 	}
-	for culprit := ""; ; {
+
+	culprit := ""
+	for {
 		if err := c.checkCondition(ctx); err != nil {
 			return err
 		}
@@ -217,6 +223,7 @@ func (c *copying) upload(ctx context.Context) (err error) {
 		if err == nil && culprit != "" {
 			c.b.learn(c.trait(culprit), false)
 		}
+
 		if culprit = c.removeOption(err); culprit == "" {
 			return err
 		}
@@ -312,6 +319,7 @@ func (c *copying) ensureAttributes(ctx context.Context, there *Head) (err error)
 			return incomplete(cmp.Or(err, errBuried), locked)
 		}
 	}
+
 	if !there.Lock.covers(o.Lock) {
 		err = c.b.SetLock(ctx, o.Key, there.ID, o.Lock)
 	}

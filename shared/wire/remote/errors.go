@@ -85,8 +85,10 @@ var (
 func parseError(status int, h http.Header, body []byte) *Error {
 	var said struct{ Code, Message, Region string }
 	if xml.Unmarshal(body, &said) != nil || said.Code == "" { // the response to a HEAD, or a proxy's page
-		said.Code, said.Message = strings.ReplaceAll(http.StatusText(status), " ", ""), ""
+		said.Code = strings.ReplaceAll(http.StatusText(status), " ", "")
+		said.Message = ""
 	}
+
 	e := &Error{Status: status, Code: printable(said.Code), Message: printable(said.Message), hangar: fromHangar(h), retryAfter: parseRetryAfter(h)}
 	if !slices.Contains(regionCodes, e.Code) && status != http.StatusMovedPermanently && (status != http.StatusBadRequest || len(body) > 0) {
 		return e
@@ -94,6 +96,7 @@ func parseError(status int, h http.Header, body []byte) *Error {
 	if m := expectedRegion.FindStringSubmatch(said.Message); m != nil {
 		said.Region = m[1]
 	}
+
 	// Garage 2.2 names its region only in the element Region.
 	if region := cmp.Or(h.Get("X-Amz-Bucket-Region"), said.Region); validRegion.MatchString(region) {
 		e.region = region

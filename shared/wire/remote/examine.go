@@ -82,22 +82,29 @@ const GreetTimeout = 20 * time.Second
 func (b *Bucket) Examine(ctx context.Context, prefix string, hadVersions bool) (can Abilities, err error) {
 	ctx, cancel := context.WithTimeout(ctx, GreetTimeout)
 	defer cancel()
+
 	b.mu.Lock()
 	b.prefix = prefix
 	b.mu.Unlock()
+
 	enabled, h, err := b.versioning(ctx)
 	hidden := denied(err) && !asError(err).hangar // a Hangar server must reveal the bucket's identity, since the target could be the source bucket itself
 	if err != nil && !hidden && !Unsupported(err) {
 		return can, err
 	}
+
 	can.Versions = enabled || hidden && hadVersions
-	can.Identity, can.Onward = h.Get(HeaderIdentity), strings.FieldsFunc(h.Get(HeaderTargets), func(r rune) bool { return r == ',' })
+	can.Identity = h.Get(HeaderIdentity)
+	can.Onward = strings.FieldsFunc(h.Get(HeaderTargets), func(r rune) bool { return r == ',' })
 	if can.Replicas, err = b.probeWrite(ctx, can.Versions); err != nil {
 		return can, err
 	}
-	if b.replicas.Store(can.Replicas); fromHangar(h) && can.Versions && !can.Replicas {
+
+	b.replicas.Store(can.Replicas)
+	if fromHangar(h) && can.Versions && !can.Replicas {
 		return can, &Error{Message: "the target is a Hangar that does not accept replicas yet: upgrade all of its processes"}
 	}
+
 	if can.Versions && !can.Replicas { // copies are then found by listing versions
 		_, err := b.Pages(Query{Prefix: prefix, Versions: true, FirstPage: 1}).Next(ctx)
 		if denied(err) || Unsupported(err) {
@@ -106,7 +113,9 @@ func (b *Bucket) Examine(ctx context.Context, prefix string, hadVersions bool) (
 			return can, err
 		}
 	}
-	if b.learn(Versioning, can.Versions || !hidden); can.Identity == "" {
+
+	b.learn(Versioning, can.Versions || !hidden)
+	if can.Identity == "" {
 		can.Onward, err = b.destinations(ctx)
 	}
 	return can, err
@@ -121,6 +130,7 @@ func (b *Bucket) destinations(ctx context.Context) (names []string, err error) {
 			ARN    string `xml:"Destination>Bucket"`
 		} `xml:"Rule"`
 	}
+
 	if _, err := b.read(ctx, &request{method: http.MethodGet, query: subresource("replication")}, "ReplicationConfiguration", &got); General(err) {
 		return nil, err
 	}

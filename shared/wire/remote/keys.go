@@ -45,6 +45,7 @@ func (b *Bucket) Reserve(ctx context.Context, key string) (release func(), err e
 	if b.IsHangar() {
 		return release, nil
 	}
+
 	for _, f := range foldings {
 		if !f.affects(key) {
 			continue
@@ -92,17 +93,20 @@ type KeyLocks struct {
 func (l *KeyLocks) Lock(key string) (unlock func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	for l.held[key] != nil {
 		free := l.held[key]
 		l.mu.Unlock()
 		<-free
 		l.mu.Lock()
 	}
+
 	if l.held == nil {
 		l.held = map[string]chan struct{}{}
 	}
 	free := make(chan struct{})
 	l.held[key] = free
+
 	return func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()

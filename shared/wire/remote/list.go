@@ -47,21 +47,28 @@ func (p *Pages) Next(ctx context.Context) ([]Version, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	got, err := parsePage(out.body)
 	if err != nil {
 		return nil, &Error{Message: err.Error()}
 	}
+
 	after, position := p.q.After, got.token
 	if p.q.Versions {
 		after, position = got.nextKey, got.nextVersion
 	}
+
 	switch {
 	case p.q.Versions && (got.root == "ListBucketResult" && len(got.versions) == 0 || slices.ContainsFunc(got.versions, func(v Version) bool { return v.ID == "" })):
 		return nil, &Error{Status: http.StatusNotImplemented, Code: "NotImplemented", Message: "versions are not listed in the format of S3"}
 	case got.more && (after == p.q.After && position == p.position || got.token == "" && got.nextKey == ""):
 		return nil, &Error{Message: "the listing does not advance"}
 	}
-	p.q.After, p.position, p.q.FirstPage, p.ended = after, position, 0, !got.more
+
+	p.q.After = after
+	p.position = position
+	p.q.FirstPage = 0
+	p.ended = !got.more
 	if p.q.Versions && !fromHangar(out.header) {
 		orderVersions(got.versions, got.nextKey)
 	}
@@ -82,6 +89,7 @@ func orderVersions(page []Version, continued string) {
 	if runs != 2 && !misplaced {
 		return
 	}
+
 	one := map[bool]int{true: 1}
 	slices.SortStableFunc(page, func(a, b Version) int {
 		return cmp.Or(one[a.Key == continued]-one[b.Key == continued], strings.Compare(a.Key, b.Key), one[b.Latest]-one[a.Latest], b.Modified.Compare(a.Modified))
@@ -91,13 +99,17 @@ func orderVersions(page []Version, continued string) {
 func (p *Pages) query() url.Values {
 	query, after, position := url.Values{"list-type": {"2"}}, "start-after", "continuation-token"
 	if p.q.Versions {
-		query, after, position = subresource("versions"), "key-marker", "version-id-marker"
+		query = subresource("versions")
+		after = "key-marker"
+		position = "version-id-marker"
 	}
+
 	for name, value := range map[string]string{"encoding-type": "url", "prefix": p.q.Prefix, "delimiter": p.q.Delimiter, after: p.q.After, position: p.position} {
 		if value != "" {
 			query.Set(name, value)
 		}
 	}
+
 	if p.q.FirstPage > 0 {
 		query.Set("max-keys", strconv.Itoa(p.q.FirstPage))
 	}
@@ -154,6 +166,7 @@ func (l *Listing) Seek(ctx context.Context, key string) ([]Version, error) {
 	if key == l.last {
 		return l.found, nil
 	}
+
 	var found []Version
 	for len(found) < maxVersionsPerKey && (len(l.page) > 0 || l.pages.More()) {
 		if len(l.page) == 0 {
@@ -162,11 +175,14 @@ func (l *Listing) Seek(ctx context.Context, key string) ([]Version, error) {
 			}
 			continue
 		}
+
 		v := l.page[0]
 		if v.Key > key {
 			break
 		}
-		if l.page = l.page[1:]; v.Key == key {
+
+		l.page = l.page[1:]
+		if v.Key == key {
 			found = append(found, v)
 		} else if l.Passed != nil && v.Key != l.lastPassed && v.Key != l.last {
 			l.lastPassed = v.Key
@@ -202,21 +218,25 @@ type BucketList struct {
 // DescribeBuckets is like ListBuckets, with more detail.
 func (b *Bucket) DescribeBuckets(ctx context.Context) (BucketList, error) {
 	list := BucketList{Created: map[string]time.Time{}}
-	for query := (url.Values{}); ; {
+	query := (url.Values{})
+	for {
 		var got struct {
 			Buckets []struct{ Name, CreationDate string } `xml:"Buckets>Bucket"`
 			Owner   string                                `xml:"Owner>ID"`
 			Token   string                                `xml:"ContinuationToken"`
 		}
+
 		h, err := b.read(ctx, &request{method: http.MethodGet, query: query}, "ListAllMyBucketsResult", &got)
 		if err != nil {
 			return BucketList{}, err
 		}
+
 		list.Garage = got.Owner == b.at.KeyID && h.Get(headerRequestID) == "" && strings.HasPrefix(got.Owner, "GK")
 		for _, one := range got.Buckets {
 			list.Names = append(list.Names, one.Name)
 			list.Created[one.Name], _ = time.Parse(time.RFC3339, one.CreationDate) // zero if the store does not say
 		}
+
 		if got.Token == "" || got.Token == query.Get("continuation-token") {
 			return list, nil
 		}

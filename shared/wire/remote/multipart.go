@@ -69,6 +69,7 @@ func (c *copying) uploadParts(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if c.src.Size <= equalPartBytes {
 		return c.uploadWhole(ctx)
 	}
@@ -128,6 +129,7 @@ func (m *multipart) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	var work errgroup.Group
 	work.SetLimit(max(1, m.src.Parallel))
 	var failed atomic.Int64 // the number of a part that has failed
@@ -143,12 +145,14 @@ func (m *multipart) run(ctx context.Context) error {
 			return err
 		})
 	}
+
 	if err := work.Wait(); err != nil {
 		return err
 	}
 	if err = m.check(); err == nil {
 		err = m.complete(ctx)
 	}
+
 	switch code := Code(err); {
 	case err == nil:
 		m.src.Uploads.Ended(m.id)
@@ -173,6 +177,7 @@ func (m *multipart) resume(ctx context.Context) (have map[int]listedPart, err er
 	if m.id, err = m.src.Uploads.Find(ctx, m.plan()); err != nil {
 		return nil, err
 	}
+
 	if m.id != "" {
 		if have, err = m.b.parts(ctx, m.sent.Key, m.id); err == nil || General(err) {
 			return have, err
@@ -181,6 +186,7 @@ func (m *multipart) resume(ctx context.Context) (have map[int]listedPart, err er
 			return nil, err
 		}
 	}
+
 	if err := m.begin(ctx); err != nil {
 		return nil, err
 	}
@@ -197,13 +203,16 @@ func (m *multipart) begin(ctx context.Context) error {
 			r.header.Set(checksumPrefix+"Type", "FULL_OBJECT")
 		}
 	}
+
 	var begun struct {
 		ID string `xml:"UploadId"`
 	}
 	if _, err := m.b.read(ctx, r, "InitiateMultipartUploadResult", &begun); err != nil {
 		return err
 	}
-	if m.id = begun.ID; m.id == "" {
+
+	m.id = begun.ID
+	if m.id == "" {
 		return &Error{Message: "the target has begun a multipart upload without an id"}
 	}
 	return nil
@@ -218,10 +227,12 @@ func (m *multipart) sendPart(ctx context.Context, i int, have listedPart) error 
 			return err
 		}
 	}
+
 	doubtful := m.b.Lacks(Digests) && (p.MD5 == nil || !bytes.Equal(p.MD5, MD5Of(bare(have.ETag))))
 	if have.ETag != "" && have.Size == p.Size && !doubtful {
 		p.summed = slices.ContainsFunc(have.Other, func(e element) bool { return e.XMLName.Local == "Checksum"+m.algorithm })
-		if p.etag = bare(have.ETag); p.MD5 == nil {
+		p.etag = bare(have.ETag)
+		if p.MD5 == nil {
 			p.MD5 = MD5Of(p.etag)
 		}
 		if m.algorithm != "" && p.Checksum == nil {
@@ -229,11 +240,13 @@ func (m *multipart) sendPart(ctx context.Context, i int, have listedPart) error 
 		}
 		return nil
 	}
+
 	attempt := *p // a failed attempt must not leave the MD5 of corrupt content
 	r := &request{method: http.MethodPut, key: m.sent.Key, header: http.Header{}, query: url.Values{"uploadId": {m.id}, "partNumber": {strconv.Itoa(i + 1)}}}
 	if m.algorithm == "" {
 		attempt.Checksum = nil
 	}
+
 	out, err := m.put(ctx, r, &attempt, m.algorithm)
 	if err == nil {
 		*p = attempt
@@ -267,6 +280,7 @@ func (m *multipart) complete(ctx context.Context) error {
 		ETag       string
 		Checksum   *element
 	}
+
 	var all struct{ Part []part }
 	// A store that ignored the part checksums during the upload may refuse them in
 	// CompleteMultipartUpload.
@@ -277,12 +291,14 @@ func (m *multipart) complete(ctx context.Context) error {
 			all.Part[i].Checksum = &element{xml.Name{Local: "Checksum" + m.algorithm}, base64.StdEncoding.EncodeToString(p.Checksum)}
 		}
 	}
+
 	o := &m.sent
 	r := &request{method: http.MethodPost, key: o.Key, query: url.Values{"uploadId": {m.id}}, header: o.commitHeader(), timeout: completeTimeout}
 	if summed && !o.Sum.Composite {
 		o.Sum.set(r.header)
 		r.header.Set(checksumPrefix+"Type", "FULL_OBJECT")
 	}
+
 	var done struct{ ETag string }
 	h, err := m.b.write(ctx, r, "CompleteMultipartUpload", all, &done)
 	if err == nil {
@@ -309,13 +325,16 @@ func (b *Bucket) parts(ctx context.Context, key, upload string) (map[int]listedP
 			IsTruncated          bool
 			NextPartNumberMarker string
 		}
+
 		if _, err := b.read(ctx, &request{method: http.MethodGet, key: key, query: query}, "ListPartsResult", &got); err != nil {
 			return nil, err
 		}
 		for _, p := range got.Part {
 			have[p.PartNumber] = p
 		}
-		if query.Set("part-number-marker", got.NextPartNumberMarker); !got.IsTruncated {
+
+		query.Set("part-number-marker", got.NextPartNumberMarker)
+		if !got.IsTruncated {
 			break
 		}
 	}

@@ -128,6 +128,7 @@ func (r *Replica) header() http.Header {
 	if r == nil {
 		return h
 	}
+
 	h.Set(headerReplicates, "true")
 	h.Set("X-Amz-Replication-Status", "REPLICA")
 	if r.ETag != "" {
@@ -139,6 +140,7 @@ func (r *Replica) header() http.Header {
 	if r.Order != 0 {
 		h.Set("X-Hangar-Source-Order", strconv.FormatUint(r.Order, 10))
 	}
+
 	for name, t := range map[string]time.Time{
 		"Mtime": r.Modified, "Replication-Tagging-Timestamp": r.Tagged, "Replication-Retention-Timestamp": r.Retained, "Replication-Legalhold-Timestamp": r.Held,
 	} {
@@ -179,6 +181,7 @@ func (o *Object) header() http.Header {
 		}
 		h.Set("X-Amz-Tagging", strings.ReplaceAll(tags.Encode(), "+", "%20"))
 	}
+
 	if o.Lock.Mode != "" {
 		h.Set(headerLockMode, o.Lock.Mode)
 		h.Set(headerLockUntil, o.Lock.Until.UTC().Format(lockTimeFormat))

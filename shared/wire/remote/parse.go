@@ -38,7 +38,8 @@ func parsePage(text []byte) (p page, err error) {
 			return p.decode()
 		case depth == entry && (name == "Contents" || name == "Version" || name == "DeleteMarker"):
 			one.Marker, one.Latest = name == "DeleteMarker", one.Latest || name == "Contents"
-			p.versions, one = append(p.versions, one), Version{}
+			p.versions = append(p.versions, one)
+			one = Version{}
 		case depth == entry:
 			err = p.set(name, content)
 		case depth == property:
@@ -113,6 +114,7 @@ func elements(text []byte, ended func(depth int, name, content string) error) er
 		if depth > 0 && len(before) > 0 {
 			content += html.UnescapeString(string(before))
 		}
+
 		if data, ok := bytes.CutPrefix(rest, []byte("![CDATA[")); ok {
 			var as []byte
 			if as, text, ok = bytes.Cut(data, []byte("]]>")); !ok {
@@ -121,17 +123,21 @@ func elements(text []byte, ended func(depth int, name, content string) error) er
 			content += string(as)
 			continue
 		}
+
 		end := ">"
 		if bytes.HasPrefix(rest, []byte("!--")) {
 			end = "-->"
 		}
+
 		tag, after, ok := bytes.Cut(rest, []byte(end))
-		if text = after; !ok || len(tag) == 0 {
+		text = after
+		if !ok || len(tag) == 0 {
 			return errListing
 		}
 		if tag[0] == '?' || tag[0] == '!' {
 			continue
 		}
+
 		opens, closes := tag[0] != '/', tag[0] == '/' || tag[len(tag)-1] == '/'
 		if opens {
 			depth, content = depth+1, ""
@@ -143,6 +149,7 @@ func elements(text []byte, ended func(depth int, name, content string) error) er
 			depth, content = depth-1, ""
 		}
 	}
+
 	if depth != 0 {
 		return errListing
 	}

@@ -38,6 +38,7 @@ func TestParsePage(t *testing.T) {
 		if l.more {
 			got.WriteString("more ")
 		}
+
 		fmt.Fprintf(&got, "%q %q %q", l.token, l.nextKey, l.nextVersion)
 		if err != nil {
 			got.Reset()

@@ -46,12 +46,15 @@ func (b *Bucket) probeWrite(ctx context.Context, asReplica bool) (replicas bool,
 	r := &request{method: http.MethodPut, key: b.probeKey(), header: http.Header{}, content: strings.NewReader(probeContent), size: int64(len(probeContent))}
 	if asReplica {
 		replica := newProbeReplica()
-		r.header, r.versionID = replica.header(), replica.ID
+		r.header = replica.header()
+		r.versionID = replica.ID
 		r.header.Set("X-Minio-Source-Replication-Check", "true")
 	}
+
 	r.header.Set("Content-Md5", "AAAAAAAAAAAAAAAAAAAAAA==")
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
+
 	out, err := b.call(ctx, r)
 	switch e := asError(err); {
 	case err == nil:
@@ -77,12 +80,15 @@ func (b *Bucket) has(feature string, probe func() error) (bool, error) {
 	if has, known := b.Traits()[feature]; known {
 		return has, nil
 	}
+
 	b.probing.Lock()
 	defer b.probing.Unlock()
+
 	var err error
 	if _, known := b.Traits()[feature]; !known {
 		err = probe()
 	}
+
 	has, known := b.Traits()[feature]
 	if known { // even if the probe object could not be removed
 		return has, nil
@@ -112,6 +118,7 @@ func (b *Bucket) Probe(ctx context.Context) error {
 	if b.IsHangar() { // Hangar returns an error instead of silently dropping a feature
 		return nil
 	}
+
 	if err := b.probeAttributes(ctx, !b.Lacks(Locks)); err != nil || config.Default { // a default retention would lock further probe objects
 		return err
 	}
@@ -143,6 +150,7 @@ func (b *Bucket) removeProbe(ctx context.Context, o *Object, versionID string, m
 	if o.Replica != nil {
 		h = (&Replica{}).header()
 	}
+
 	maps.Copy(h, more)
 	err := b.delete(ctx, o.Key, versionID, h)
 	if versionID != "" && o.Replica == nil && (err == nil || Unsupported(err) || Code(err) == "InvalidArgument") {
@@ -167,6 +175,7 @@ func (b *Bucket) probeFolding(ctx context.Context, f folding) error {
 	if err != nil {
 		return err
 	}
+
 	var own, other *Head
 	if own, err = b.Head(ctx, odd, ""); err == nil {
 		other, err = b.Head(ctx, folded, "")
@@ -188,10 +197,12 @@ func (b *Bucket) probeAttributes(ctx context.Context, locked bool) error {
 		expiry = time.Now().Add(probeRetention + time.Second)
 		o.Lock = Lock{Mode: Governance, Until: time.Now().Add(ahead + probeRetention).Truncate(time.Second)}
 	}
+
 	id, err := b.writeProbe(ctx, o)
 	if err != nil {
 		return err
 	}
+
 	failed := b.readProbe(ctx, o)
 	err = b.removeProbe(ctx, o, id, nil)
 	if !locked || General(err) {
@@ -206,6 +217,7 @@ func (b *Bucket) probeAttributes(ctx context.Context, locked bool) error {
 		}
 		return failed
 	}
+
 	err = b.removeProbe(ctx, o, id, http.Header{"X-Amz-Bypass-Governance-Retention": {"true"}})
 	if err != nil && patience.Sleep(ctx, time.Until(expiry)) == nil {
 		err = b.removeProbe(ctx, o, id, nil)
@@ -225,10 +237,12 @@ func (b *Bucket) readProbe(ctx context.Context, o *Object) error {
 	if there == nil {
 		return errors.New("the target does not find an object that it has just accepted")
 	}
+
 	b.learn(Checksums, there.Checksum().Algorithm != "")
 	if o.Lock.Mode != "" {
 		b.learn(Locks, there.Lock.covers(o.Lock))
 	}
+
 	err = b.ensureTags(ctx, o, there)
 	if err == nil && !b.Lacks(Tags) {
 		b.learn(Tags, true)

@@ -187,6 +187,7 @@ func (b *Bucket) ReadFile(ctx context.Context, key string) (data []byte, err err
 		}
 		return nil
 	})
+
 	if failed != nil {
 		return nil, failed
 	}

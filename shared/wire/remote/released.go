@@ -22,10 +22,13 @@ func Locate(ctx context.Context, a Address) (string, error) {
 		return "", err
 	}
 	defer b.Close()
+
 	ctx, cancel := context.WithTimeout(ctx, GreetTimeout)
 	defer cancel()
+
 	before := b.Region()
-	if _, _, err = b.versioning(ctx); b.Region() != before {
+	_, _, err = b.versioning(ctx)
+	if b.Region() != before {
 		return b.Region(), nil
 	}
 	if General(err) {

@@ -111,10 +111,12 @@ func (b *Bucket) setRegion(region string) error {
 	if b.at.Endpoint != "" {
 		params.Endpoint, params.ForcePathStyle = &b.at.Endpoint, new(true)
 	}
+
 	found, err := s3.NewDefaultEndpointResolverV2().ResolveEndpoint(context.Background(), params)
 	if err != nil {
 		return fault.Wrap(fault.Invalid, err, "the address of the store")
 	}
+
 	s := &site{url: strings.TrimSuffix(found.URI.String(), "/"), region: region, service: "s3"}
 	if options, _ := auth.GetAuthOptions(&found.Properties); len(options) > 0 {
 		service, _ := smithyhttp.GetSigV4SigningName(&options[0].SignerProperties)

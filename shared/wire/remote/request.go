@@ -65,32 +65,42 @@ func (b *Bucket) build(ctx context.Context, at *site, r *request) (*http.Request
 	if r.key != "" {
 		target += "/" + httpbinding.EscapePath(r.key, false)
 	}
+
 	out, err := http.NewRequestWithContext(ctx, r.method, target, bytes.NewReader(r.document))
 	if err != nil {
 		return nil, err
 	}
-	if out.URL.RawQuery = r.query.Encode(); r.versionID != "" {
+
+	out.URL.RawQuery = r.query.Encode()
+	if r.versionID != "" {
 		out.URL.RawQuery = strings.TrimPrefix(out.URL.RawQuery+"&versionId="+url.QueryEscape(b.formatVersionID(r.versionID)), "&")
 	}
+
 	h := out.Header
 	for name, values := range r.header {
 		h[name] = append([]string(nil), values...)
 	}
+
 	payload := cmp.Or(h.Get(headerPayload), "UNSIGNED-PAYLOAD") // the signature covers the checksum header instead
 	if r.content == nil {
 		payload = fmt.Sprintf("%x", sha256.Sum256(r.document))
 	} else if r.size > 0 {
-		out.Body, out.GetBody, out.ContentLength = io.NopCloser(r.content), nil, r.size
+		out.Body = io.NopCloser(r.content)
+		out.GetBody = nil
+		out.ContentLength = r.size
 	}
+
 	if len(r.document) > 0 {
 		sum := md5.Sum(r.document)
 		h.Set("Content-Md5", base64.StdEncoding.EncodeToString(sum[:]))
 	}
+
 	h.Set(headerPayload, payload)
 	key := aws.Credentials{AccessKeyID: b.at.KeyID, SecretAccessKey: b.at.Secret, SessionToken: b.at.Token}
 	if err := b.signer.SignHTTP(ctx, key, out, payload, at.service, at.region, time.Now()); err != nil {
 		return nil, err
 	}
+
 	// The remaining headers are not signed, because Google's front end and Cloudflare's proxy rewrite
 	// Accept-Encoding.
 	h.Set("Accept-Encoding", cmp.Or(r.acceptEncoding, "identity"))
@@ -120,6 +130,7 @@ func (b *Bucket) sendTo(ctx context.Context, at *site, r *request) (*http.Respon
 	if err != nil {
 		return nil, transportError(err)
 	}
+
 	resp, err := b.transport.RoundTrip(out)
 	if err != nil {
 		return nil, transportError(err)
@@ -132,6 +143,7 @@ func (b *Bucket) sendTo(ctx context.Context, at *site, r *request) (*http.Respon
 	if resp.StatusCode/100 == 2 && r.asStored && mayBeTranscoded(resp) {
 		return b.undoTranscoding(ctx, at, *r, resp)
 	}
+
 	if resp.StatusCode/100 == 2 {
 		return resp, nil
 	}
@@ -170,11 +182,13 @@ func (b *Bucket) call(ctx context.Context, r *request) (out response, err error)
 			ctx, cancel = context.WithTimeout(ctx, cmp.Or(r.timeout, answerTimeout))
 			defer cancel()
 		}
+
 		resp, err := b.send(ctx, r)
 		if err != nil {
 			return err
 		}
 		defer resp.Body.Close()
+
 		out = response{status: resp.StatusCode, header: resp.Header}
 		if out.body, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes)); err != nil {
 			return transportError(err)
@@ -184,6 +198,7 @@ func (b *Bucket) call(ctx context.Context, r *request) (out response, err error)
 		}
 		return nil
 	}
+
 	if r.content != nil {
 		err = once()
 	} else {
@@ -217,7 +232,8 @@ func rootOf(document []byte) string {
 	if len(document) == 0 {
 		return ""
 	}
-	for d := xml.NewDecoder(bytes.NewReader(document)); ; {
+	d := xml.NewDecoder(bytes.NewReader(document))
+	for {
 		token, err := d.RawToken()
 		if start, ok := token.(xml.StartElement); ok || err != nil {
 			return start.Name.Local
@@ -232,7 +248,8 @@ func (b *Bucket) write(ctx context.Context, r *request, root string, value any, 
 	if err := xml.NewEncoder(&document).EncodeElement(value, xml.StartElement{Name: name}); err != nil {
 		return nil, err
 	}
-	if r.document = document.Bytes(); into != nil {
+	r.document = document.Bytes()
+	if into != nil {
 		return b.read(ctx, r, "result", into)
 	}
 	out, err := b.call(ctx, r)
@@ -293,6 +310,7 @@ func (t settingsTransport) Do(in *http.Request) (_ *http.Response, err error) {
 			return nil, err
 		}
 	}
+
 	out, err := t.b.call(in.Context(), r)
 	if err != nil {
 		return nil, err

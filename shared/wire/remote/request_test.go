@@ -43,7 +43,8 @@ func TestAmazonIsAddressedByRegion(t *testing.T) {
 
 func TestEqualPartsCoverTheContent(t *testing.T) {
 	for _, size := range []int64{equalPartBytes + 1, 2 * equalPartBytes, 5 << 40} {
-		pieces, next := (&copying{src: &Source{Size: size}}).equalParts().pieces, int64(0)
+		pieces := (&copying{src: &Source{Size: size}}).equalParts().pieces
+		next := int64(0)
 		var parts []Part
 		for _, p := range pieces {
 			if p.Offset != next || p.Length != p.Size || p.Size <= 0 || p.Size > maxPutBytes {
@@ -78,7 +79,8 @@ func TestMisleadingSuccesses(t *testing.T) {
 		if err == nil {
 			err = c.ask(b)
 		}
-		if server.Close(); err == nil || !strings.Contains(err.Error(), c.want) {
+		server.Close()
+		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", c.body, err, c.want)
 		}
 	}

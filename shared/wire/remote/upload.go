@@ -41,6 +41,7 @@ func (c *copying) uploadWhole(ctx context.Context) error {
 	if !o.Sum.Composite {
 		algorithm, p.Checksum = o.Sum.Algorithm, o.Sum.Value
 	}
+
 	c.verified = p.MD5 != nil
 	r := &request{method: http.MethodPut, key: o.Key, versionID: o.Replica.id(), header: o.header()}
 	maps.Copy(r.header, o.commitHeader())
@@ -52,6 +53,7 @@ func (c *copying) uploadWhole(ctx context.Context) error {
 	if !errors.Is(err, ErrCorrupted) || out == nil {
 		return err
 	}
+
 	if id := out.Header.Get(headerVersionID); id != "" && id != "null" {
 		return errors.Join(err, c.b.Delete(ctx, o.Key, id))
 	}
@@ -71,6 +73,7 @@ func (c *copying) put(ctx context.Context, r *request, p *piece, algorithm strin
 			return nil, err
 		}
 	}
+
 	Checksum{Algorithm: algorithm, Value: p.Checksum}.set(r.header)
 	err = c.src.Read(ctx, p.Span, func(content io.Reader, size int64) error {
 		if size < 0 || p.Size > 0 && size != p.Size {
@@ -79,24 +82,30 @@ func (c *copying) put(ctx context.Context, r *request, p *piece, algorithm strin
 		if c.src.Meter != nil {
 			content = c.src.Meter(content)
 		}
+
 		var computed *lockedHash
 		r.size, p.Size = size, size
 		if p.MD5 != nil {
 			r.header.Set("Content-Md5", base64.StdEncoding.EncodeToString(p.MD5))
 		} else {
 			computed = &lockedHash{hash: md5.New()}
-			if content = io.TeeReader(content, computed); algorithm == "" {
+			content = io.TeeReader(content, computed)
+			if algorithm == "" {
 				content = r.withTrailer(content)
 			}
 		}
+
 		body, ctx, stop := watch(ctx, content)
 		defer stop()
+
 		r.content = body
 		resp, err := c.b.call(ctx, r)
 		if err != nil {
 			return err
 		}
-		if out = headOf(r.key, "", resp.header); computed != nil {
+
+		out = headOf(r.key, "", resp.header)
+		if computed != nil {
 			p.MD5 = computed.sum()
 		}
 		return nil
@@ -112,7 +121,8 @@ func (c *copying) put(ctx context.Context, r *request, p *piece, algorithm strin
 // it is unknown.
 func (c *copying) digest(ctx context.Context, p *piece, algorithm string) error {
 	return c.src.Read(ctx, p.Span, func(content io.Reader, _ int64) error {
-		sum, additional := md5.New(), hash.Hash(nil)
+		sum := md5.New()
+		additional := hash.Hash(nil)
 		to := io.Writer(sum)
 		if algorithm != "" && p.Checksum == nil {
 			additional = hashes[algorithm]()
@@ -121,6 +131,7 @@ func (c *copying) digest(ctx context.Context, p *piece, algorithm string) error 
 		if _, err := io.Copy(to, content); err != nil {
 			return transportError(err)
 		}
+
 		if p.MD5 == nil { // else the store checks the content against the original's MD5
 			p.MD5 = sum.Sum(nil)
 		}
@@ -153,7 +164,8 @@ func (c *copying) checkETag(ctx context.Context, out *Head, sum []byte) error {
 // adjusts the request to that encoding.
 func (r *request) withTrailer(content io.Reader) io.Reader {
 	const name, end = "x-amz-checksum-crc64nvme", "\r\n\r\n"
-	before, after := fmt.Sprintf("%x\r\n", r.size), "\r\n0\r\n"+name+":"
+	before := fmt.Sprintf("%x\r\n", r.size)
+	after := "\r\n0\r\n" + name + ":"
 	if r.size == 0 {
 		before, after = "", after[len("\r\n"):]
 	}

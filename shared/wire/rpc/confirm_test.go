@@ -36,6 +36,7 @@ func TestServingOutlivesAConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(server.Shutdown)
+
 	connect := func(o rpc.Options) *rpc.Conn {
 		o.URL, o.Node = server.ClientURL(), object.NewNodeID()
 		c, err := rpc.Connect(t.Context(), o)
@@ -45,6 +46,7 @@ func TestServingOutlivesAConnection(t *testing.T) {
 		t.Cleanup(c.Close)
 		return c
 	}
+
 	var cut atomic.Bool
 	serving := connect(rpc.Options{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 		c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)

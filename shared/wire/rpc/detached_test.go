@@ -27,15 +27,18 @@ func TestAQuorumDoesNotWaitForAHungDetachedHandler(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	m, answers := rpc.Message{Payload: []byte("first")}, 0
 	err := p.Client.Gather(t.Context(), rpc.Target{Subject: "write", Nodes: p.Nodes}, m, func(rpc.Answer) bool { answers++; return answers == 2 })
 	if err != nil {
 		t.Error(err)
 	}
+
 	copy(m.Payload, "reuse")
 	if _, err := p.Client.Call(t.Context(), rpc.Target{Subject: "write", Nodes: p.Nodes[:1]}, m); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("a request beyond the hung node's memory limit: %v", err)
 	}
+
 	close(resume)
 	if got := <-late; got != "first" {
 		t.Errorf("the resumed handler reads %q", got)

@@ -16,6 +16,7 @@ func TestWriteEndsOnlyWhenStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ours, theirs := net.Pipe()
 		defer ours.Close()
+
 		message := make([]byte, 10*writeChunkBytes)
 		go func() {
 			for range 10 {
@@ -23,6 +24,7 @@ func TestWriteEndsOnlyWhenStuck(t *testing.T) {
 				_, _ = io.CopyN(io.Discard, theirs, writeChunkBytes) // the writer reports any error
 			}
 		}()
+
 		if n, err := (chunkedConn{ours}).Write(message); n != len(message) || err != nil {
 			t.Errorf("over a slow way %d bytes went, %v", n, err)
 		}

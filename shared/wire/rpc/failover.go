@@ -25,12 +25,14 @@ const (
 func (c *Conn) monitorServer(ctx context.Context) {
 	tick := time.NewTicker(pingInterval)
 	defer tick.Stop()
+
 	for {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return
 		}
+
 		if !c.nc.IsConnected() || len(c.nc.Servers()) < 2 {
 			continue
 		}

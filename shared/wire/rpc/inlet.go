@@ -89,6 +89,7 @@ func (c *Conn) Open(ctx context.Context, i Inlet) error {
 	if i.On != nil {
 		return c.open(ctx, stream.ListenOn(ctx, i.On, splitAddrs(i.Announce), !i.Afar))
 	}
+
 	_, err := c.nc.TLSConnectionState()
 	encrypt := err == nil
 	if i.Listen == "" {
@@ -101,6 +102,7 @@ func (c *Conn) Open(ctx context.Context, i Inlet) error {
 		}
 		i.Listen = net.JoinHostPort(host, "0")
 	}
+
 	l, err := stream.Listen(ctx, i.Listen, splitAddrs(i.Announce), encrypt, !i.Afar)
 	if err != nil {
 		return err
@@ -129,13 +131,16 @@ func (c *Conn) invite(msg *nats.Msg, e *endpoint) {
 		c.reply(msg.Reply, Answer{Err: fault.New(fault.NotImplemented, "the node accepts no direct connections")})
 		return
 	}
-	serve, purpose := in.serveBulk, header(msg.Header).Get(inviteHeader)
+
+	serve := in.serveBulk
+	purpose := header(msg.Header).Get(inviteHeader)
 	switch purpose {
 	case forSmall:
 		serve = in.serveSmall
 	case forPipeline:
 		serve = in.servePipeline
 	}
+
 	v, err := in.Invite(func(s *stream.Conn) {
 		for serve(e, s) == nil {
 		}
@@ -157,10 +162,12 @@ func (in *inlet) serveBulk(e *endpoint, s *stream.Conn) error {
 	if err := s.SetDeadline(s.Until); err != nil {
 		return err
 	}
+
 	f, n, err := s.Receive()
 	if err != nil {
 		return err
 	}
+
 	received := time.Now()
 	if !c.serves(e) {
 		return errNobody
@@ -168,30 +175,38 @@ func (in *inlet) serveBulk(e *endpoint, s *stream.Conn) error {
 	if err := s.SetDeadline(received.Add(f.Budget + answerGrace)); err != nil {
 		return err
 	}
+
 	ctx := newRequestContext(c.ctx, received, f.Budget)
 	defer ctx.end()
+
 	reserved := int64(max(n, minReservedBytes))
 	if err := in.memory.Acquire(ctx, reserved); err != nil { // the payload waits in the socket meanwhile
 		return err
 	}
 	defer in.memory.Release(reserved)
+
 	payload := c.buffers.Get(n)
 	defer func() { c.buffers.Put(payload) }()
+
 	if err := s.ReceiveSlowly(payload, f.Budget+answerGrace); err != nil {
 		return err
 	}
+
 	// The transfer time does not count against the request's time budget, because the caller's
 	// timeout starts with the last byte.
 	arrived := time.Now()
 	if err := s.SetDeadline(arrived.Add(f.Budget + answerGrace)); err != nil {
 		return err
 	}
+
 	work := newRequestContext(c.ctx, arrived, f.Budget)
 	defer work.end()
+
 	if err := c.work.admit(0); err != nil {
 		return sendAnswer(s, Answer{Err: err})
 	}
 	defer c.work.done(0)
+
 	a, began := e.serve(extract(work, f.Trace), Message{Head: f.Head, Payload: payload, TakesFiles: s.PassesFiles()})
 	if !began {
 		return errNobody // the caller has timed out
@@ -202,6 +217,7 @@ func (in *inlet) serveBulk(e *endpoint, s *stream.Conn) error {
 		}
 		defer newWatchdog(s, Target{Silence: f.Budget + answerGrace}).stop()
 	}
+
 	err = sendAnswer(s, a)
 	c.buffers.Put(a.Payload)
 	return err

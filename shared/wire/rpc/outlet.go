@@ -119,6 +119,7 @@ func (c *Conn) outletFor(n object.NodeID, subject, purpose string) *outlet {
 func (c *Conn) Ways() (ways []Way) {
 	c.outlets.mu.Lock()
 	defer c.outlets.mu.Unlock()
+
 	for _, o := range c.outlets.to {
 		o.mu.Lock()
 		direct, why := o.invitation != nil, o.fallbackErr
@@ -130,6 +131,7 @@ func (c *Conn) Ways() (ways []Way) {
 			ways = append(ways, Way{To: o.node, Why: why.Error()})
 		}
 	}
+
 	// Keep one entry per node, and prefer an entry that gives the reason for a fallback to NATS.
 	slices.SortFunc(ways, func(a, b Way) int {
 		return cmp.Or(slices.Compare(a.To[:], b.To[:]), cmp.Compare(len(b.Why), len(a.Why)))
@@ -144,7 +146,8 @@ func (o *outlet) awaitDirect(ctx context.Context, limit time.Duration) bool {
 		return true
 	}
 	o.mu.Lock()
-	tried, wait := o.tried, cmp.Or(limit, o.wait)
+	tried := o.tried
+	wait := cmp.Or(limit, o.wait)
 	o.mu.Unlock()
 	patience.Doze(ctx, wait, tried)
 	return o.usable()
@@ -173,12 +176,17 @@ func (o *outlet) awaitInvitation(ctx context.Context) bool {
 func (o *outlet) usable() bool {
 	o.mu.Lock()
 	if o.invitation != nil && time.Since(o.invitedAt) > o.invitation.Lasts-min(inviteTimeout, o.invitation.Lasts/10) { // about to expire after minutes without a request
-		o.invitation, o.tried, o.wait, o.nextRefresh = nil, make(chan struct{}), renewalWait, time.Time{}
+		o.invitation = nil
+		o.tried = make(chan struct{})
+		o.wait = renewalWait
+		o.nextRefresh = time.Time{}
 	}
+
 	due := !o.refreshing && time.Now().After(o.nextRefresh)
 	o.refreshing = o.refreshing || due
 	direct := o.invitation != nil
 	o.mu.Unlock()
+
 	if due {
 		o.conn.background(o.refresh)
 	}
@@ -201,6 +209,7 @@ func (c *Conn) background(f func()) bool {
 func (o *outlet) refresh() {
 	ctx, cancel := context.WithTimeout(o.conn.ctx, inviteTimeout)
 	defer cancel()
+
 	began := time.Now()
 	o.setInviting(true)
 	v, err := o.requestInvitation(ctx)
@@ -209,14 +218,17 @@ func (o *outlet) refresh() {
 	if err == nil {
 		s, err = o.dial(ctx, v, began)
 	}
+
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	o.refreshing = false
 	select {
 	case <-o.tried:
 	default:
 		close(o.tried)
 	}
+
 	if err != nil {
 		if o.invitation != nil && time.Since(o.invitedAt) < o.invitation.Lasts-2*inviteTimeout {
 			o.nextRefresh = time.Now().Add(inviteTimeout) // the link may be congested; the old invitation is still valid
@@ -225,6 +237,7 @@ func (o *outlet) refresh() {
 		o.fallBack(err)
 		return
 	}
+
 	o.invitation, o.invitedAt, o.nextRefresh, o.fallbackErr = &v, began, began.Add(v.Lasts/2), nil
 	switch {
 	case o.closed:
@@ -262,12 +275,14 @@ func (o *outlet) requestInvitation(ctx context.Context) (v stream.Invitation, er
 		return v, err
 	}
 	defer c.mux.close(p)
+
 	err = c.nc.PublishMsg(&nats.Msg{
 		Subject: o.subject, Reply: reply, Header: nats.Header{inviteHeader: {o.purpose}}, Data: appendRequest(nil, inviteTimeout, Message{}),
 	})
 	if err != nil {
 		return v, err
 	}
+
 	select {
 	case a := <-p.answers:
 		if fault.Is(a.Err, fault.Invalid) {
@@ -298,7 +313,9 @@ func (o *outlet) call(ctx context.Context, t Target, m Message) (a Answer, carri
 		return Answer{From: o.node, Err: ctx.Err()}, true
 	}
 	defer func() { <-o.slots }()
-	for again := false; ; {
+
+	again := false
+	for {
 		s, fresh, err := o.acquire(ctx, t)
 		if s == nil && err == nil {
 			return Answer{Again: again}, false
@@ -311,6 +328,7 @@ func (o *outlet) call(ctx context.Context, t Target, m Message) (a Answer, carri
 			a.Again = again
 			return a, true
 		}
+
 		if s != nil {
 			again = true
 			s.End()
@@ -321,6 +339,7 @@ func (o *outlet) call(ctx context.Context, t Target, m Message) (a Answer, carri
 		if errors.Is(err, errStalled) {
 			return Answer{From: o.node, Err: errStalled}, true
 		}
+
 		o.closeIdle()
 		if fresh {
 			o.mu.Lock()
@@ -350,12 +369,15 @@ func (o *outlet) acquire(ctx context.Context, t Target) (s *stream.Conn, fresh b
 	if v == nil {
 		return nil, false, nil
 	}
+
 	timeout := dialTimeout
 	if t.Silence > 0 {
 		timeout = min(t.Silence, inviteTimeout) // the handshake queues behind other traffic on the link
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	if s, err = o.dial(ctx, *v, invitedAt); err == nil {
 		t.moved()
 	}
@@ -410,21 +432,27 @@ func (o *outlet) exchange(ctx context.Context, s *stream.Conn, t Target, m Messa
 			}
 		}()
 	}
+
 	interrupted := context.AfterFunc(ctx, s.Abort)
 	defer func() {
 		if !interrupted() && err == nil {
 			err = ctx.Err() // s.Abort has closed the connection
 		}
 	}()
+
 	err = s.Send(stream.Frame{Trace: trail(ctx), Budget: budget(ctx, s, t), Head: m.Head, Payload: m.Payload})
 	if err != nil {
 		return a, err
 	}
+
 	f, n, err := s.Receive()
 	if err != nil {
 		return a, err
 	}
-	a.From, a.Head, a.FromFile = o.node, f.Head, s.FromFile()
+
+	a.From = o.node
+	a.Head = f.Head
+	a.FromFile = s.FromFile()
 	if n > 0 {
 		a.Payload = o.conn.buffers.Get(n)
 		if err := s.ReceivePayload(a.Payload); err != nil {
@@ -432,6 +460,7 @@ func (o *outlet) exchange(ctx context.Context, s *stream.Conn, t Target, m Messa
 			return Answer{}, err
 		}
 	}
+
 	if f.Status != 0 {
 		a.Message, a.Err = Message{}, told(f.Status, a.Message)
 	}

@@ -28,6 +28,7 @@ func NewPartitions(srv Server, service string, handlers map[string]Handler) *Par
 func (p *Partitions) Follow(names map[layout.Partition]bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	handlers := map[string]Handler{}
 	for name := range names {
 		if p.stops[name] != nil {
@@ -51,6 +52,7 @@ func (p *Partitions) Follow(names map[layout.Partition]bool) error {
 			}
 		}
 	}
+
 	for name, stops := range p.stops {
 		if !names[name] {
 			stopAll(stops)

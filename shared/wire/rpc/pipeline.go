@@ -42,6 +42,7 @@ type frameWriter struct {
 func (w *frameWriter) send(f stream.Frame) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if w.err == nil && len(w.queued) > maxQueuedBytes {
 		w.err = errFull
 		w.to.Abort()
@@ -49,6 +50,7 @@ func (w *frameWriter) send(f stream.Frame) error {
 	if w.err != nil {
 		return w.err
 	}
+
 	var err error
 	if w.queued, err = stream.Append(w.queued, f); err != nil {
 		return err
@@ -65,6 +67,7 @@ func (w *frameWriter) write() {
 	runtime.Gosched() // let other senders add their frames to this batch
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	for len(w.queued) > 0 && w.err == nil {
 		batch := w.queued
 		w.queued = w.spare[:0]
@@ -124,10 +127,12 @@ func (p *pipeline) send(f stream.Frame, done func(Answer, error)) {
 	if len(p.waiting) == 0 {
 		p.silentSince = time.Now()
 	}
+
 	p.last++
 	id := p.last
 	p.waiting[id] = done
 	p.mu.Unlock()
+
 	binary.BigEndian.PutUint32(f.Head, id)
 	if err := p.out.send(f); err != nil {
 		p.abort(err)
@@ -141,7 +146,8 @@ func (p *pipeline) takeCallback(id uint32) func(Answer, error) {
 	defer p.mu.Unlock()
 	done := p.waiting[id]
 	delete(p.waiting, id)
-	p.silentSince, p.answered = time.Now(), true
+	p.silentSince = time.Now()
+	p.answered = true
 	return done
 }
 
@@ -188,18 +194,22 @@ func (in *inlet) servePipeline(e *endpoint, s *stream.Conn) error {
 	if err := s.SetDeadline(s.Until); err != nil {
 		return err
 	}
+
 	w := &frameWriter{to: s}
 	workers := make(workerPool)
 	defer close(workers)
+
 	for {
 		f, _, err := s.Receive()
 		if err != nil {
 			return err
 		}
+
 		received := time.Now()
 		if len(f.Head) < idBytes {
 			return stream.ErrDamaged
 		}
+
 		m, err := unpack(f.Head[idBytes:])
 		if err != nil {
 			return err
@@ -207,6 +217,7 @@ func (in *inlet) servePipeline(e *endpoint, s *stream.Conn) error {
 		if !c.serves(e) {
 			return errNobody
 		}
+
 		id, size := f.Head[:idBytes:idBytes], int64(len(f.Head))
 		if err := c.work.admit(size); err != nil {
 			if err := w.answer(id, Answer{Err: err}); err != nil {
@@ -214,6 +225,7 @@ func (in *inlet) servePipeline(e *endpoint, s *stream.Conn) error {
 			}
 			continue
 		}
+
 		workers.run(func() {
 			defer c.work.done(size)
 			ctx := newRequestContext(c.ctx, received, f.Budget)

@@ -21,12 +21,15 @@ func (c *Conn) ProbeUplink(ctx context.Context) bool {
 	if len(c.home.order) == 0 {
 		return false // the server is in this process
 	}
+
 	var localID string // the cluster may announce the first server under a second address
 	if !c.home.away(c.nc) {
 		localID = c.nc.ConnectedServerId()
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	servers := c.nc.Servers()
 	ids, probes := make(chan string, len(servers)), 0
 	for _, server := range servers {
@@ -35,6 +38,7 @@ func (c *Conn) ProbeUplink(ctx context.Context) bool {
 			go func() { ids <- serverID(ctx, c.dial, hostPort(u)) }()
 		}
 	}
+
 	for range probes {
 		if id := <-ids; id != "" && id != localID {
 			return true
@@ -48,17 +52,20 @@ func (c *Conn) ProbeUplink(ctx context.Context) bool {
 func serverID(ctx context.Context, dial func(context.Context, string) (net.Conn, error), addr string) string {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
+
 	if dial == nil {
 		dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}
 	}
+
 	conn, err := dial(ctx, addr)
 	if err != nil {
 		return ""
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
+
 	line, err := bufio.NewReader(io.LimitReader(conn, maxGreetingBytes)).ReadString('\n')
 	body, isInfo := strings.CutPrefix(line, "INFO ")
 	var info struct {

@@ -21,6 +21,7 @@ func TestProbeUplink(t *testing.T) {
 		t.Cleanup(s.Shutdown)
 		return strings.TrimPrefix(s.ClientURL(), "nats://")
 	}
+
 	local, remote := start(), start()
 	alias, hung := rpctest.NewLine(t, local), rpctest.NewLine(t, remote)
 	hung.Rate.Store(1)
@@ -37,6 +38,7 @@ func TestProbeUplink(t *testing.T) {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
+
 	if rpctest.Connect(t, rpctest.NATS(t), rpc.Options{}).ProbeUplink(t.Context()) {
 		t.Error("a server in this process counts as another one")
 	}

@@ -17,15 +17,18 @@ import (
 func TestANewConnectionIsProgress(t *testing.T) {
 	t.Parallel()
 	s := rpctest.NATS(t)
-	client, server := rpctest.Connect(t, s, rpc.Options{}), rpctest.Connect(t, s, rpc.Options{})
+	client := rpctest.Connect(t, s, rpc.Options{})
+	server := rpctest.Connect(t, s, rpc.Options{})
 	if err := server.Open(t.Context(), rpc.Inlet{Listen: "127.0.0.1:0", Afar: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	var moves atomic.Int64
 	to := rpc.Target{
 		Subject: "hangar.test.n.op", Nodes: []object.NodeID{server.Node()},
 		Bulk: time.Minute, Silence: time.Minute, Direct: time.Minute, Moves: func() { moves.Add(1) },
 	}
+
 	handle := func(_ context.Context, m rpc.Message) (rpc.Message, error) {
 		if moves.Swap(0) == 0 {
 			t.Errorf("no progress was reported before the %s request arrived", m.Head)
@@ -35,6 +38,7 @@ func TestANewConnectionIsProgress(t *testing.T) {
 		}
 		return rpc.Message{}, nil
 	}
+
 	if _, err := server.Handle(to.Subject, handle); err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ func TestRouteIsRenewedBeforeUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(broker.Shutdown)
+
 	var conns [2]*Conn
 	for i := range conns {
 		if conns[i], err = Connect(t.Context(), Options{InProcess: broker.InProcess(), Node: object.NewNodeID()}); err != nil {
@@ -24,14 +25,17 @@ func TestRouteIsRenewedBeforeUse(t *testing.T) {
 		}
 		t.Cleanup(conns[i].Close)
 	}
+
 	caller, node := conns[0], conns[1]
 	if err := node.Open(t.Context(), Inlet{Listen: "127.0.0.1:0"}); err != nil {
 		t.Fatal(err)
 	}
+
 	to := Target{Subject: NodeSubject("test", "op", node.Node()), Nodes: []object.NodeID{node.Node()}, Bulk: time.Minute, Direct: time.Minute}
 	if _, err := node.Handle(to.Subject, func(context.Context, Message) (Message, error) { return Message{}, nil }); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, when := range []string{"at first", "after a rest"} {
 		if _, err := caller.Call(t.Context(), to, Message{Head: []byte("x")}); err != nil {
 			t.Fatalf("%s: %v", when, err)

@@ -20,13 +20,16 @@ func TestRequestContextMatchesTheStandardLibrary(t *testing.T) {
 		"the request is done":  {func(_ context.CancelFunc, t *requestContext) { t.end() }, context.Canceled},
 		"the process is ended": {func(cancel context.CancelFunc, _ *requestContext) { cancel() }, context.Canceled},
 	}
+
 	for name, end := range ends {
 		for _, waited := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
 				parent, cancel := context.WithCancel(context.WithValue(t.Context(), key{}, "value"))
 				defer cancel()
+
 				ctx := newRequestContext(parent, time.Now(), time.Minute)
 				defer ctx.end()
+
 				if d, ok := ctx.Deadline(); !ok || time.Until(d) != time.Minute-margin(time.Minute) {
 					t.Errorf("%s: the deadline is in %s", name, time.Until(d))
 				}
@@ -39,14 +42,17 @@ func TestRequestContextMatchesTheStandardLibrary(t *testing.T) {
 				if ctx.Err() != nil || ctx.Value(key{}) != "value" {
 					t.Errorf("%s: at the start %v, %v", name, ctx.Err(), ctx.Value(key{}))
 				}
+
 				end.end(cancel, ctx)
 				if err := ctx.Err(); !errors.Is(err, end.want) {
 					t.Errorf("%s, waited for %t: %v, want %v", name, waited, err, end.want)
 				}
+
 				<-ctx.Done()
 				if waited {
 					<-child.Done()
 				}
+
 				ctx.end()
 				time.Sleep(time.Hour)
 				if err := ctx.Err(); !errors.Is(err, end.want) {

@@ -33,6 +33,7 @@ func (c *Conn) askSmall(ctx context.Context, t Target, m Message, each func(Answ
 	if len(t.Doors) != len(t.Nodes) || idBytes+packedBytes(m) > maxSmallBytes {
 		return false, nil
 	}
+
 	var room [4]*pipeline
 	all := room[:0]
 	for i, n := range t.Nodes {
@@ -42,6 +43,7 @@ func (c *Conn) askSmall(ctx context.Context, t Target, m Message, each func(Answ
 		}
 		all = append(all, p)
 	}
+
 	f := stream.Frame{Trace: trail(ctx), Budget: allowed(ctx, t)}
 	f.Head = appendPacked(make([]byte, idBytes, idBytes+packedBytes(m)), m)
 	return true, c.fanOut(ctx, t, all, f, each)
@@ -76,6 +78,7 @@ func (c *Conn) retryOverNATS(ctx context.Context, t Target, node object.NodeID, 
 	if err != nil || ctx.Err() != nil {
 		return a
 	}
+
 	err = c.overNATS(ctx, Target{Subject: t.Subject, Nodes: []object.NodeID{node}, Silence: t.Silence}, m, func(got Answer) bool {
 		a = got
 		return true
@@ -134,10 +137,12 @@ func (in *inlet) serveSmall(e *endpoint, s *stream.Conn) error {
 	if err := s.SetDeadline(s.Until); err != nil {
 		return err
 	}
+
 	f, _, err := s.Receive()
 	if err != nil {
 		return err
 	}
+
 	received := time.Now()
 	m, err := unpack(f.Head)
 	if err != nil {
@@ -149,13 +154,16 @@ func (in *inlet) serveSmall(e *endpoint, s *stream.Conn) error {
 	if err := s.SetDeadline(received.Add(f.Budget + answerGrace)); err != nil {
 		return err
 	}
+
 	size := int64(len(f.Head))
 	if err := c.work.admit(size); err != nil {
 		return sendSmall(s, Answer{Err: err})
 	}
 	defer c.work.done(size)
+
 	ctx := newRequestContext(c.ctx, received, f.Budget)
 	defer ctx.end()
+
 	a, began := e.serve(extract(ctx, f.Trace), m)
 	if !began {
 		return errNobody // the caller has timed out

@@ -75,14 +75,17 @@ func behindLine(t *testing.T) (client *rpc.Conn, to rpc.Target, line *rpctest.Li
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	line = rpctest.NewLine(t, at)
 	if err := srv.Open(t.Context(), rpc.Inlet{Listen: at, Announce: line.Addr(), Afar: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	const subject = "hangar.test.p.op.7"
 	if _, err := srv.Handle(subject, func(_ context.Context, m rpc.Message) (rpc.Message, error) { return m, nil }); err != nil {
 		t.Fatal(err)
 	}
+
 	to = rpc.Target{Subject: subject, Nodes: []object.NodeID{srv.Node()}, Doors: []string{subject}}
 	client.Widen(within(t, 10*time.Second), to)
 	return client, to, line

@@ -38,13 +38,16 @@ func newWatchdog(s *stream.Conn, to Target) *watchdog {
 func (w *watchdog) check() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if w.stopped {
 		return
 	}
 	if n := w.conn.Taken(); n > w.transferred {
-		w.transferred, w.progressAt = n, time.Now()
+		w.transferred = n
+		w.progressAt = time.Now()
 		w.to.moved()
 	}
+
 	left := w.to.Silence - time.Since(w.progressAt)
 	if left <= 0 {
 		w.stopped, w.stalled = true, true

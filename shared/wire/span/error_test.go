@@ -27,12 +27,14 @@ func TestOnlyFailuresSetTheStatus(t *testing.T) {
 			return ctx
 		}
 	}
+
 	stalled := func(ctx context.Context) context.Context {
 		ctx, stop := patience.While(ctx, time.Nanosecond, func() bool { return false })
 		defer stop()
 		<-ctx.Done()
 		return ctx
 	}
+
 	for name, c := range map[string]struct {
 		ctx    derive
 		err    error

@@ -28,6 +28,7 @@ func Events(ops []Op, heard map[string][]Event, content func(Op) string, deletes
 		place int
 	}
 	acknowledged := map[string][]told{}
+
 	for _, o := range ops {
 		var e Event
 		switch {
@@ -36,14 +37,17 @@ func Events(ops []Op, heard map[string][]Event, content func(Op) string, deletes
 		case o.Verb != Delete || !deletes:
 			continue
 		}
+
 		r.Checked++
 		switch place := slices.Index(heard[o.Key], e); {
 		case place < 0 && o.Verdict == Done:
-			r.Violations, missing = append(r.Violations, fmt.Sprintf("no target heard of %s", o)), missing+1
+			r.Violations = append(r.Violations, fmt.Sprintf("no target heard of %s", o))
+			missing = missing + 1
 		case place >= 0 && o.Verdict == Done:
 			acknowledged[o.Key] = append(acknowledged[o.Key], told{o, place})
 		}
 	}
+
 	for _, all := range acknowledged {
 		for _, a := range all {
 			for _, b := range all {

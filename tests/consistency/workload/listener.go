@@ -30,17 +30,21 @@ func (l *Listener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/"+BystanderName {
 		return
 	}
+
 	var message struct {
 		Records []struct {
 			S3 struct{ Object struct{ Key, ETag string } }
 		}
 	}
+
 	if json.NewDecoder(r.Body).Decode(&message) != nil { // the sender was killed
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if l.heard == nil {
 		l.heard = map[string][]check.Event{}
 	}

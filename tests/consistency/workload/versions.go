@@ -89,6 +89,7 @@ func (l *Load) ofVersion(ctx context.Context, rng *rand.Rand, v *version, r requ
 	if err != nil {
 		l.History.Violation("the test is wrong: %v", err)
 	}
+
 	switch {
 	case a.unsent:
 		return check.Refused, a

@@ -65,12 +65,14 @@ func (d drill) run(in *inbox, admin string) {
 		}
 		t.Log(health)
 	}
+
 	in.awaitOnce(began)
 	checkViews(true, d.exit)
 	hangar(t, admin, 1, "health", "--strict", "--json")
 	if status, body := get(t, admin+"/health"); status != d.status || d.exit != 0 && strings.Contains(body, "fully operational") {
 		t.Errorf("/health: %d %s", status, body)
 	}
+
 	d.repair()
 	in.awaitOnce("Resolved: .*" + d.problem)
 	require.Eventually(t, "a healthy cluster", func() error {
@@ -191,6 +193,7 @@ func TestCommandsWorkOnceS3Answers(t *testing.T) {
 		addrs[api] = harness.FreeAddr(t)
 		env = append(env, "HANGAR_"+api+"_ADDR="+addrs[api])
 	}
+
 	harness.Run(t, env, harness.Bin(t, "hangar"), "server", "--data", dir)
 	require.Eventually(t, "S3 answers", func() error {
 		resp, err := http.Get("http://" + addrs["S3"])
@@ -199,6 +202,7 @@ func TestCommandsWorkOnceS3Answers(t *testing.T) {
 		}
 		return err
 	}, require.During(harness.Context(t)), require.Every(time.Millisecond))
+
 	text, err := os.ReadFile(filepath.Join(dir, "credentials.json"))
 	if err != nil || !strings.Contains(string(text), addrs["ADMIN"]) {
 		t.Fatalf("credentials.json does not name the Admin API: %v", err)

@@ -57,8 +57,10 @@ func newInbox(t *testing.T) *inbox {
 			in.add("webhook", body.Title)
 		}
 	})
+
 	web := httptest.NewServer(mux)
 	t.Cleanup(web.Close)
+
 	urls := []string{in.serveMail("smtp"), in.serveMail("smtps"), "ntfy+" + web.URL + "/topic", web.URL + "/hook"}
 	in.env = []string{"HANGAR_ALERT_URL=" + strings.Join(urls, ";"), "HANGAR_ALERT_DELAY=2s", "HANGAR_HEARTBEAT_URL=" + web.URL + "/ping"}
 	return in
@@ -77,6 +79,7 @@ func (in *inbox) serveMail(scheme string) string {
 	if scheme == "smtps" {
 		l = tls.NewListener(l, server.TLSConfig)
 	}
+
 	go server.Serve(l)
 	in.t.Cleanup(func() { server.Close() })
 	return fmt.Sprintf("%s://hangar@%s?to=owner@home.test&ca=%s %s", scheme, l.Addr(), url.PathEscape(file), password)
@@ -95,7 +98,8 @@ func (*mailSession) Logout() error                        { return nil }
 
 func (s *mailSession) Auth(string) (sasl.Server, error) {
 	return sasl.NewPlainServer(func(_, user, given string) error {
-		if s.loggedIn = user == "hangar" && given == password; !s.loggedIn {
+		s.loggedIn = user == "hangar" && given == password
+		if !s.loggedIn {
 			return smtp.ErrAuthFailed
 		}
 		return nil

@@ -51,6 +51,7 @@ func scrapeConfig(t *testing.T, addrs map[string][]string) []byte {
 			Rest   map[string]any             `yaml:",inline"`
 		} `yaml:"scrape_configs"`
 	}
+
 	require.NoError(t, yaml.Unmarshal(shipped(t, "prometheus.yml"), &config))
 	config.Global["scrape_interval"], config.Global["evaluation_interval"] = "2s", "1s"
 	services := regexp.MustCompile("gateway|admin|meta|blocks|nats")
@@ -68,6 +69,7 @@ func scrapeConfig(t *testing.T, addrs map[string][]string) []byte {
 			delete(addrs, service)
 		}
 	}
+
 	if len(addrs) > 0 {
 		t.Fatalf("prometheus.yml has no job for %v", addrs)
 	}
@@ -103,7 +105,8 @@ func (p *prometheus) server(env ...string) *harness.Server {
 
 // cluster starts a cluster of separate processes that Prometheus scrapes.
 func (p *prometheus) cluster(args ...string) *harness.Cluster {
-	c, addrs := harness.StartCluster(p.t, append(args, "--gateways", "1")...), map[string][]string{}
+	c := harness.StartCluster(p.t, append(args, "--gateways", "1")...)
+	addrs := map[string][]string{}
 	for _, process := range c.Processes {
 		addrs[process.Service] = append(addrs[process.Service], strings.TrimPrefix(process.Ops, "http://"))
 	}

@@ -59,7 +59,8 @@ func TestEveryAlertRuleHasADrill(t *testing.T) {
 		rules = append(rules, string(match[1]))
 	}
 	slices.Sort(drilled)
-	if slices.Sort(rules); !slices.Equal(rules, drilled) {
+	slices.Sort(rules)
+	if !slices.Equal(rules, drilled) {
 		t.Errorf("rules:  %v\ndrills: %v", rules, drilled)
 	}
 }
@@ -90,11 +91,13 @@ func hangMetadataNodes(t *testing.T, p *prometheus) {
 	c.Signal("meta-3", syscall.SIGSTOP)
 	var reading sync.WaitGroup
 	t.Cleanup(reading.Wait)
+
 	reading.Go(func() {
 		for ctx := t.Context(); ctx.Err() == nil; time.Sleep(time.Second) {
 			client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: new(harness.Bucket), Key: new("photo")})
 		}
 	})
+
 	p.fires()
 	c.Signal("meta-2", syscall.SIGCONT)
 	c.Signal("meta-3", syscall.SIGCONT)
@@ -129,6 +132,7 @@ func restartNATS(t *testing.T, p *prometheus) {
 		restartWith(s)
 		p.await("hangar_nats_reconnects_total > %d", i)
 	}
+
 	s.Stop()
 	p.fires()
 	s.Restart()
@@ -215,6 +219,7 @@ func notifyingServer(t *testing.T, p *prometheus, refusing *atomic.Bool) (s *har
 		}
 	}))
 	t.Cleanup(hook.Close)
+
 	setting = "HANGAR_EVENT_TARGETS=orders=" + hook.URL
 	s = p.server(setting)
 	_, err := harness.SDK(s.S3).PutBucketNotificationConfiguration(t.Context(), &s3.PutBucketNotificationConfigurationInput{

@@ -61,7 +61,8 @@ func TestDiskFaults(t *testing.T) {
 					for _, d := range harness.Size(disks[f%n:f%n+1], disks) {
 						m.underLoad(n == 2, func() {
 							fault.run(m, d, func() {
-								if m.awaitStatus(map[bool]string{true: "hangar disk remove", false: "hangar disk replace"}[n == 2]); n > 2 {
+								m.awaitStatus(map[bool]string{true: "hangar disk remove", false: "hangar disk replace"}[n == 2])
+								if n > 2 {
 									m.awaitRounds()
 								}
 							})

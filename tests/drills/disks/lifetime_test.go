@@ -98,6 +98,7 @@ func TestSingleServerBecomesRedundant(t *testing.T) {
 			if stays {
 				paths[1] = m.Dir
 			}
+
 			m.Env = append(m.Env, setting(paths))
 			m.Restart()
 			m.underLoad(false, func() { m.hangar("disk", "copies", "2") })
@@ -178,6 +179,7 @@ func TestCorruptionIsRepaired(t *testing.T) {
 			if name != "blocks" && name != "rows" {
 				harness.Long(t)
 			}
+
 			paths := directories(t, 3)
 			m := start(t, setting(paths))
 			m.write()

@@ -73,6 +73,7 @@ func (m *machine) round() error {
 			}
 		}
 	}
+
 	if n%16 == 0 {
 		if err := m.facts.CreateBucket(ctx, c, fmt.Sprint("bucket-", n)); err != nil {
 			return err
@@ -95,7 +96,8 @@ func (m *machine) underLoad(mayFail bool, drill func()) {
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
-		for pace := time.Tick(100 * time.Millisecond); ; {
+		pace := time.Tick(100 * time.Millisecond)
+		for {
 			if err := m.round(); err != nil && (!mayFail || errors.Is(err, drills.ErrWrong)) {
 				m.t.Errorf("under load: %v", err)
 			}

@@ -62,11 +62,13 @@ func TestAnyMachineMayFailAfterApply(t *testing.T) {
 	if said := s.setCopies(3); !strings.Contains(said, "Any one machine may fail") {
 		t.Fatalf("hangar layout apply --wait:\n%s", said)
 	}
+
 	attic.powerOff()
 	require.NoError(t, os.RemoveAll(attic.Dir))
 	s.write(parents)
 	s.verify("the first machine is destroyed", office)
 	s.replace(attic, "cellar")
+
 	for i, off := range s.machines {
 		other := s.machines[(i+1)%len(s.machines)]
 		off.powerOff()
@@ -92,6 +94,7 @@ func TestOnlyRelayCannotBeRemoved(t *testing.T) {
 	if list := parents.Hangar("machine", "list"); strings.Contains(list, "offline") {
 		t.Errorf("a relayed machine is not up:\n%s", list)
 	}
+
 	parents.Hangar("layout", "config", "--copies", "2")
 	parents.refuses(warning, "machine", "remove", "attic", "--yes")
 	parents.refuses(warning, "machine", "remove", "attic", "--lost", "--yes")

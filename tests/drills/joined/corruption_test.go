@@ -46,21 +46,25 @@ func TestCorruptControlState(t *testing.T) {
 				} else {
 					victim.powerOff()
 				}
+
 				for _, path := range drills.Glob(t, victim.Dir, files.pattern) {
 					drills.Rewrite(t, path, corrupt)
 				}
 				victim.launch("server")
 				behind.launch("server")
+
 				require.Eventually(t, "the two servers have elected a leader, or the corrupt one has noticed", func() error {
 					if out := victim.Output(); !decided.MatchString(out) {
 						return errors.New(out)
 					}
 					return nil
 				}, require.Within(timeout))
+
 				intact.launch("server")
 				for _, m := range s.machines {
 					m.awaitReady()
 				}
+
 				s.write(intact)
 				s.verify("all machines run")
 				s.verify("a new machine has read the control state from NATS", s.join("cellar"))

@@ -118,10 +118,12 @@ func servicesUp(m *machine, want int) error {
 	if err != nil {
 		return err
 	}
+
 	up, online := 0, map[string]bool{}
 	for _, x := range status.Overview.Machines {
 		online[x.Name] = x.Up
 	}
+
 	for _, n := range status.Nodes {
 		if n.IsUp {
 			up++
@@ -129,6 +131,7 @@ func servicesUp(m *machine, want int) error {
 			return fmt.Errorf("%s node %s on %s is down", n.Service, n.ID, *n.Hostname)
 		}
 	}
+
 	if up != want {
 		return fmt.Errorf("%d nodes are up, want %d", up, want)
 	}
@@ -146,6 +149,7 @@ func (s *store) outdatedSnapshot(m *machine) string {
 	s.awaitHealthy()
 	before := s.droppedTombstones()
 	s.write(m)
+
 	require.Eventually(s.t, "the tombstones are dropped", func() error {
 		if s.droppedTombstones() == before {
 			return errors.New("none yet")
@@ -197,6 +201,7 @@ func (s *store) clone(m *machine) {
 		}
 		return err
 	}, require.Within(timeout))
+
 	drills.CopyFolder(s.t, m.Dir, twin.Dir)
 	m.Process.Signal(child.Resume)
 	s.put(m, "since the clone", "x")
@@ -213,10 +218,12 @@ func (s *store) restartAll(first *machine, meanwhile func(*machine)) {
 	for _, m := range s.machines {
 		s.awaitExport(m)
 	}
+
 	for _, m := range s.machines {
 		m.powerOff()
 		meanwhile(m)
 	}
+
 	first.launch("server")
 	first.says("The cluster is unavailable: it is waiting for")
 	for _, m := range s.machines {
@@ -224,6 +231,7 @@ func (s *store) restartAll(first *machine, meanwhile func(*machine)) {
 			m.launch("server")
 		}
 	}
+
 	for _, m := range s.machines {
 		m.awaitReady()
 	}

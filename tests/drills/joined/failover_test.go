@@ -29,6 +29,7 @@ func BenchmarkFailover(b *testing.B) {
 			if history == "replaced" {
 				s.replace(s.machines[2], "cellar")
 			}
+
 			var object, bucket time.Duration
 			for i := 0; b.Loop(); i++ {
 				off, others := s.machines[i%3], []*machine{s.machines[(i+1)%3], s.machines[(i+2)%3]}
@@ -41,6 +42,7 @@ func BenchmarkFailover(b *testing.B) {
 				s.awaitHealthy()
 				off.says("Any one machine may fail")
 			}
+
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(object.Seconds(), "s/PutObject")
 			b.ReportMetric(bucket.Seconds(), "s/CreateBucket")
@@ -71,6 +73,7 @@ func (s *store) firstWrites(on []*machine) (object, bucket time.Duration) {
 	var failed error
 	var writing sync.WaitGroup
 	began := time.Now()
+
 	measure := func(m *machine, longest *time.Duration, write func(context.Context, *s3.Client, string) error) {
 		name := strings.ToLower(rand.Text())
 		err := require.Poll(s.t.Context(), func() error {
@@ -80,10 +83,12 @@ func (s *store) firstWrites(on []*machine) (object, bucket time.Duration) {
 		}, require.Within(timeout))
 		mu.Lock()
 		defer mu.Unlock()
-		if *longest = max(*longest, time.Since(began)); err != nil {
+		*longest = max(*longest, time.Since(began))
+		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", m.name, err))
 		}
 	}
+
 	for _, m := range on {
 		writing.Go(func() {
 			measure(m, &object, func(ctx context.Context, c *s3.Client, name string) error {

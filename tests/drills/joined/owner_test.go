@@ -38,6 +38,7 @@ func TestOwnerFollowsAdvice(t *testing.T) {
 		seed, err = strconv.ParseUint(text, 10, 64)
 		require.NoError(t, err)
 	}
+
 	t.Logf("HANGAR_SEED=%d", seed)
 	o := &owner{store: newStore(t, "attic", "parents"), rng: rand.New(rand.NewPCG(seed, 0)), snapshots: map[*machine]string{}}
 	actions := []struct {
@@ -48,6 +49,7 @@ func TestOwnerFollowsAdvice(t *testing.T) {
 		{"wipe", o.wipe}, {"power cut", o.powerCut}, {"close the port", o.closePort}, {"old snapshot", o.restoreSnapshot},
 		{"clone", func(m *machine) bool { o.clone(m); return true }},
 	}
+
 	for step := 1; step <= steps; {
 		action, m := actions[o.rng.IntN(len(actions))], o.any()
 		if len(o.machines) == 1 { // a single machine allows few other actions
@@ -106,6 +108,7 @@ func (o *owner) remove(m *machine) bool {
 	if !o.othersOpen(m) {
 		return false
 	}
+
 	at := o.other(m)
 	out, err := at.TryHangar("machine", "remove", m.name, "--yes")
 	if err != nil && strings.Contains(out, "hangar layout config --copies") {
@@ -115,6 +118,7 @@ func (o *owner) remove(m *machine) bool {
 	if err != nil || !strings.Contains(out, "may be switched off and erased") {
 		o.t.Fatalf("hangar machine remove %s: %v\n%s", m.name, err, out)
 	}
+
 	m.powerOff()
 	o.forget(m)
 	return true
@@ -171,12 +175,14 @@ func (o *owner) restoreSnapshot(m *machine) bool {
 		o.write(m)
 		o.awaitHealthy()
 	}
+
 	m.powerOff()
 	m.restore(o.snapshots[m], ".")
 	m.launch("server")
 	if m.outcome() {
 		return true
 	}
+
 	o.forget(m)
 	if !o.typeAdvice(m.Output()) {
 		o.t.Fatalf("%s has ended without advice:\n%s", m.name, m.Output())
@@ -197,6 +203,7 @@ func (o *owner) followAdvice() {
 		if err != nil || status.Overview == nil {
 			return err
 		}
+
 		v := status.Overview
 		offline := slices.DeleteFunc(slices.Clone(v.Machines), func(m adminv2.Machine) bool { return m.Up })
 		lost := len(v.Machines) - len(o.machines) // the operator knows which machines are gone permanently
@@ -225,10 +232,12 @@ func (o *owner) typeAdvice(text string) bool {
 		}
 		return true
 	}
+
 	found := command.FindStringSubmatch(text)
 	if found == nil {
 		return false
 	}
+
 	o.t.Logf("  hangar %s", found[1])
 	if found[1] == "invite" {
 		return o.addMachine(nil)

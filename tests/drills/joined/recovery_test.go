@@ -34,6 +34,7 @@ func TestDiskIsReplaced(t *testing.T) {
 			if strings.Contains(status, "Any one machine may fail") {
 				t.Errorf("hangar status:\n%s", status)
 			}
+
 			for command := range strings.SplitSeq(replaceNode.FindStringSubmatch(status)[1], "&&") {
 				args := strings.Fields(command)[1:]
 				if args[1] == "apply" {
@@ -41,6 +42,7 @@ func TestDiskIsReplaced(t *testing.T) {
 				}
 				attic.Hangar(args...)
 			}
+
 			s.awaitHealthy()
 			attic.says("Any one machine may fail")
 			attic.powerOff()
@@ -58,16 +60,21 @@ func TestFolderOfAnotherStore(t *testing.T) {
 	m, stranger := s.machines[1], other.machines[0]
 	m.Stop()
 	stranger.Stop()
+
 	swap := func(folder string) {
-		a, b, aside := filepath.Join(m.Dir, folder), filepath.Join(stranger.Dir, folder), filepath.Join(t.TempDir(), folder)
+		a := filepath.Join(m.Dir, folder)
+		b := filepath.Join(stranger.Dir, folder)
+		aside := filepath.Join(t.TempDir(), folder)
 		require.NoError(t, errors.Join(os.Rename(a, aside), os.Rename(b, a), os.Rename(aside, b)))
 	}
+
 	for _, folder := range []string{"meta", "blocks"} {
 		swap(folder)
 		m.launch("server")
 		m.awaitRefusal("holds the data of another store")
 		swap(folder)
 	}
+
 	m.start()
 	s.verify("the right disk is back")
 	m.says("Any one machine may fail")

@@ -143,6 +143,7 @@ func (s *store) write(at *machine) {
 	for _, size := range []int{10, 1000, 40_000} {
 		s.put(at, fmt.Sprintf("%d/%d", s.rounds, size), strings.Repeat(fmt.Sprintf("%04d ", s.rounds), size))
 	}
+
 	if old := fmt.Sprintf("%d/10", s.rounds-1); s.rounds > 1 {
 		at.s3("DELETE "+old, func(ctx context.Context, c *s3.Client) error { return s.Delete(ctx, c, old) })
 	}
@@ -151,6 +152,7 @@ func (s *store) write(at *machine) {
 	if len(s.keys) > 0 {
 		at.Hangar("key", "delete", s.keys[len(s.keys)-1].AccessKeyID, "--yes")
 	}
+
 	var k key
 	require.NoError(s.t, at.decode(&k, "key", "create", bucket))
 	at.Hangar("bucket", "allow", harness.Bucket, k.AccessKeyID, "--read")

@@ -135,11 +135,13 @@ func TestManual(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	before, rest, _ := strings.Cut(string(page), begin)
 	listed, after, found := strings.Cut(rest, end)
 	if !found {
 		t.Fatalf("%s lacks the lines %q and %q", manualPage, begin, end)
 	}
+
 	var want strings.Builder
 	for i, d := range differences {
 		if i == 0 || d.topic != differences[i-1].topic {
@@ -147,6 +149,7 @@ func TestManual(t *testing.T) {
 		}
 		fmt.Fprintf(&want, "- %s\n", d.text)
 	}
+
 	want.WriteString("\n")
 	if *update {
 		if err := os.WriteFile(path, []byte(before+begin+want.String()+end+after), 0o644); err != nil {

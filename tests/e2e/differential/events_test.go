@@ -35,7 +35,8 @@ type eventLog struct {
 // read collects event messages until r ends. If the flag `envelope` is set, each event record also
 // gets the message's EventName and Key.
 func (l *eventLog) read(r io.Reader, envelope bool) {
-	for messages := json.NewDecoder(r); ; {
+	messages := json.NewDecoder(r)
+	for {
 		var m struct {
 			EventName, Key string
 			Records        []map[string]any
@@ -43,6 +44,7 @@ func (l *eventLog) read(r io.Reader, envelope bool) {
 		if messages.Decode(&m) != nil {
 			return
 		}
+
 		l.mu.Lock()
 		for _, record := range m.Records {
 			if envelope {
@@ -146,6 +148,7 @@ func (p pair) testExpiration(t *testing.T) {
 	p.prepare(t, call("PUT", bucket, "lifecycle=", `<LifecycleConfiguration><Rule><ID>r</ID><Filter><Prefix></Prefix></Filter><Status>Enabled</Status>`+
 		`<Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>`))
 	harness.Command(t, nil, harness.Bin(t, "hangar"), "--data", filepath.Join(p[1].dataDir, ".hangar"), "repair", "lifecycle")
+
 	p.same(t, "the event of an expiration", func(s *store) string {
 		var lines []string
 		if !await(func() bool {
@@ -157,6 +160,7 @@ func (p pair) testExpiration(t *testing.T) {
 		}) {
 			return noAnswer + "no event"
 		}
+
 		// The remaining fields describe the client request, and an expiration has no such request.
 		return strings.Join(slices.DeleteFunc(strings.Split(lines[0], " "), func(field string) bool {
 			return !strings.HasPrefix(field, "event") && !strings.HasPrefix(field, "s3.object.key") && !strings.HasPrefix(field, "source.userAgent")
@@ -191,11 +195,15 @@ func (s *store) testWatchers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if resp.Body.Close(); resp.StatusCode != http.StatusForbidden {
+
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusForbidden {
 		t.Errorf("watching with only s3:ListBucket in a MinIO policy: %s", resp.Status)
 	}
+
 	s.send(root, call("PUT", probeBucket, "policy=", `{"Statement":{"Effect":"Allow","Principal":{"AWS":"anna"},"Action":"s3:ListBucket","Resource":"arn:aws:s3:::probe"}}`))
 	defer s.send(root, call("DELETE", probeBucket, "policy=", ""))
+
 	for action, entitled := range map[string]bool{"ListBucket": false, "ListenBucketNotification": true} {
 		s.send(root, call("PUT", adminAPI+"add-canned-policy", "name=tried", policy(rule("Allow", "s3:"+action, "probe"))))
 		log := s.watch(t, anna, probeBucket)

@@ -19,6 +19,7 @@ func (p pair) testLeniency(t *testing.T) {
 		expire         = `<Status>Enabled</Status><Expiration><Days>9</Days></Expiration></Rule>`
 		lowerCase      = `{"version":"2012-10-17","ID":"x","statement":[{"sid":null,"effect":"Allow",%s"action":"s3:GetObject","resource":"arn:aws:s3:::lenient/*"}]}`
 	)
+
 	p.prepare(t, call("PUT", bucket, "", ""), call("PUT", object, "", "content"))
 	read := call("GET", object, "", "", "Connection", "close") // MinIO drops the connection after it refuses this request
 	for _, r := range []request{
@@ -46,6 +47,7 @@ func (p pair) testLeniency(t *testing.T) {
 			return fmt.Sprint(a.code, a.header["Content-Disposition"], ", anonymous read: ", s.send(user{}, read).code)
 		})
 	}
+
 	p.same(t, "a wrong checksum", func(s *store) string {
 		return fmt.Sprint(s.send(root, call("PUT", object, "", "x", "X-Amz-Sdk-Checksum-Algorithm", "CRC32", "X-Amz-Checksum-Crc32", "AAAAAA==")).code)
 	})

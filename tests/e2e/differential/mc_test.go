@@ -170,6 +170,7 @@ func (p pair) sameMC(t *testing.T, commands ...string) {
 			if cmd.ProcessState == nil {
 				return noAnswer + err.Error()
 			}
+
 			text := fmt.Sprint("exit code ", cmd.ProcessState.ExitCode())
 			var lines []string
 			for values := json.NewDecoder(strings.NewReader(string(out))); values.More(); {
@@ -199,7 +200,8 @@ func normalize(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
 		for name, inner := range v {
-			if v[name] = normalize(inner); v["Code"] != nil && slices.Contains(ofRequest, name) || slices.Contains(incidental, name) {
+			v[name] = normalize(inner)
+			if v["Code"] != nil && slices.Contains(ofRequest, name) || slices.Contains(incidental, name) {
 				delete(v, name)
 			}
 		}
@@ -222,6 +224,7 @@ func (p pair) testMirror(t *testing.T) {
 		}
 		harness.RunWith(t, "mc mirror", s.mc(t, "mirror", "--watch", "--remove", "root"+bucket, "mirror"), (*exec.Cmd).Start)
 	}
+
 	p.same(t, "the mirror", func(s *store) string {
 		has := func(name string) bool {
 			_, err := os.Stat(filepath.Join(s.home, "mirror", name))
@@ -235,6 +238,7 @@ func (p pair) testMirror(t *testing.T) {
 		}) {
 			return noAnswer + "mc does not watch"
 		}
+
 		for _, key := range keys {
 			s.send(root, call("PUT", bucket+"/"+key, "", "x"))
 		}

@@ -35,12 +35,14 @@ func (p pair) testObjects(t *testing.T, seed uint64) {
 	for i, s := range p {
 		s.versions, watchers[i] = nil, s.watch(t, root, w.bucket)
 	}
+
 	for range 80 {
 		name, step := w.draw()
 		if !p.same(t, name, step) {
 			return // the two buckets differ from here on
 		}
 	}
+
 	const last = "in/last/last.jpg"
 	p.same(t, "the last upload", func(s *store) string {
 		return s.describe(s.send(root, call("PUT", w.bucket+"/"+last, "", "x", "Content-Type", "a/b")))
@@ -90,7 +92,8 @@ func (w *walk) draw() (name string, step func(*store) string) {
 			return r.String(), func(s *store) string { return s.describe(s.uploadInParts(r)) }
 		}
 	case n < 7:
-		r, w.present = call("DELETE", path, "", ""), slices.DeleteFunc(w.present, func(k string) bool { return k == key })
+		r = call("DELETE", path, "", "")
+		w.present = slices.DeleteFunc(w.present, func(k string) bool { return k == key })
 	case n < 8 && w.versioned:
 		r = pick(w.random, call("PUT", path, "retention=", retention), call("PUT", path, "legal-hold=", legalHold))
 	default:
@@ -135,10 +138,12 @@ func (s *store) describe(a answer) string {
 	if id := a.header.Get("X-Amz-Version-Id"); id != "" && !slices.Contains(s.versions, id) {
 		s.versions = append(s.versions, id)
 	}
+
 	text := a.status()
 	if a.header.Get("Last-Modified") == "" || strings.HasPrefix(a.body, "<") || a.header.Get("Content-Length") == "0" {
 		return text // the answer to a write
 	}
+
 	for _, name := range []string{"Content-Type", "Content-Length", "Content-Range", "Cache-Control", "Etag", "X-Amz-Meta-Owner-Name", "X-Amz-Version-Id", "X-Amz-Tagging-Count"} {
 		text += fmt.Sprintf(" %s=%q", name, a.header.Get(name))
 	}
@@ -156,6 +161,7 @@ func (s *store) describeListing(a answer) string {
 			} `xml:",any"`
 		}
 	}
+
 	var page struct {
 		Contents, Version, DeleteMarker []entry
 		Prefixes                        []string `xml:"CommonPrefixes>Prefix"`
@@ -163,6 +169,7 @@ func (s *store) describeListing(a answer) string {
 	if err := xml.Unmarshal([]byte(a.body), &page); err != nil {
 		return noAnswer + err.Error()
 	}
+
 	lines := []string{a.status(), strings.Join(page.Prefixes, " ")}
 	for _, e := range slices.Concat(page.Contents, page.Version) {
 		var metadata []string
@@ -174,6 +181,7 @@ func (s *store) describeListing(a answer) string {
 		slices.Sort(metadata)
 		lines = append(lines, fmt.Sprintln(e.Key, e.ETag, e.Size, e.IsLatest, cmp.Or(e.Version, "null"), e.UserTags, metadata))
 	}
+
 	for _, e := range page.DeleteMarker {
 		lines = append(lines, fmt.Sprintln("marker", e.Key, e.IsLatest, e.Version))
 	}

@@ -84,10 +84,12 @@ func drawPolicy(random *rand.Rand) string {
 		}
 		return strings.Join(slices.Sorted(maps.Keys(drawn)), " ")
 	}
+
 	var statements []statement
 	for range 1 + random.IntN(3) {
 		statements = append(statements, rule("Allow", some(drawnActions, 4), some(drawnResources, 2)))
 	}
+
 	// Hangar also enforces a Deny of actions that MinIO does not check: see differences_test.go.
 	ignorable := []string{"s3:Put*", "s3:List*", "s3:ListBucket", "s3:Get*", "s3:GetObjectTagging"}
 	if denied := pick(random, drawnActions...); random.IntN(2) == 0 && !slices.Contains(ignorable, denied) {
@@ -142,6 +144,7 @@ func (p pair) testPolicies(t *testing.T) {
 			s.versions = append(s.versions, cmp.Or(id, "null"))
 		}
 	}
+
 	for _, r := range []request{call("GET", "/", "", ""), call("PUT", "/anna-new", "", ""), call("GET", "/shared/anna/file", "", ""), adminProbes[3]} {
 		p.same(t, "without a policy: "+r.String(), statusOf(anna, r))
 	}
@@ -149,6 +152,7 @@ func (p pair) testPolicies(t *testing.T) {
 		p.prepare(t, attach(name))
 		p.sameDecisions(t, name, func(*store) user { return anna })
 	}
+
 	p.prepare(t, attach("readwrite"))
 	p.sameDecisions(t, "a service account with "+ownFolder, func(*store) user { return limited })
 	p.sameDecisions(t, "temporary credentials with "+ownFolder, func(s *store) user { return s.assumeRole(t, anna, ownFolder) })
@@ -159,6 +163,7 @@ func (p pair) testPolicies(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		policies = append(policies, drawPolicy(random), drawPolicy(random))
 	}
+
 	for i, text := range policies {
 		p.prepare(t, call("PUT", adminAPI+"add-canned-policy", "name=tried", text), attach("tried"))
 		p.sameDecisions(t, text, func(*store) user { return anna })
@@ -211,6 +216,7 @@ func (p pair) sameDecisions(t *testing.T, policy string, who func(*store) user) 
 	for i, text := range p.each(func(s *store) string { return s.decisions(who(s)) }) {
 		lines[i] = strings.Split(text, "\n")
 	}
+
 	report := ""
 	for i, line := range lines[0] {
 		if line != lines[1][i] || strings.Contains(line, noAnswer) {
@@ -236,6 +242,7 @@ func (s *store) decisions(u user) string {
 			lines = append(lines, fmt.Sprint(named[n], ": ", a.status(), a.elements("Code")))
 		}
 	}
+
 	for _, r := range adminProbes {
 		if u == anna { // other credentials differ deliberately: see differences_test.go
 			lines = append(lines, fmt.Sprint(r, ": ", s.send(u, r).status()))

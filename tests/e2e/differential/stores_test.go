@@ -61,12 +61,14 @@ func TestSameAnswersAsMinIO(t *testing.T) {
 			t.Skip("MinIO's server is not installed: run `make clients`")
 		}
 	}
+
 	p := pair{start(t, true), start(t, false)}
 	for _, s := range p {
 		if !s.awaitWebhook() {
 			t.Fatalf("%s sends no events", s.url)
 		}
 	}
+
 	for seed := range seeds(t) {
 		t.Run(fmt.Sprint("objects/seed", seed), func(t *testing.T) { p.testObjects(t, seed) })
 	}
@@ -203,10 +205,12 @@ func (s *store) open(u user, r request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	req, err := http.NewRequestWithContext(s.ctx, r.method, s.url+s3utils.EncodePath(r.path)+"?"+s3utils.QueryEncode(query), strings.NewReader(r.body))
 	if err != nil {
 		return nil, err
 	}
+
 	for i := 0; i < len(r.headers); i += 2 {
 		req.Header.Set(r.headers[i], r.headers[i+1])
 	}

@@ -33,6 +33,7 @@ var drawnConditions = func() (all []string) {
 			}
 		}
 	}
+
 	slices.Sort(all)
 	return append(all, slices.Repeat([]string{
 		"NumericNotEquals s3:max-keys 5", "NumericLessThan s3:max-keys 9", "NumericNotEquals s3:signatureAge 1", "Bool aws:SecureTransport false",
@@ -52,6 +53,7 @@ func drawAwkward(random *rand.Rand, bucket string, principals ...string) string 
 		if i == 0 {
 			s["Effect"], actions[0] = "Allow", pick(random, "s3:*", actions[0])
 		}
+
 		s[pick(random, "Action", "Action", "Action", "NotAction")] = actions
 		if words := strings.Fields(pick(random, drawnConditions...)); random.IntN(3) > 0 {
 			s["Condition"] = map[string]any{words[0]: map[string]any{words[1]: []string{strings.TrimPrefix(words[2], "-")}}}
@@ -96,6 +98,7 @@ func (s *store) addTenant(t *testing.T, n uint64) tenant {
 		}
 		out.description += fmt.Sprintln(r.path, r.query)
 	}
+
 	accepted := func(path, query string, principals ...string) string {
 		for range 1000 {
 			if text := drawAwkward(random, out.bucket, principals...); s.send(root, call("PUT", path, query, text)).code/100 == 2 {
@@ -106,6 +109,7 @@ func (s *store) addTenant(t *testing.T, n uint64) tenant {
 		t.Fatalf("MinIO accepts no policy at %s", path)
 		return ""
 	}
+
 	for _, path := range []string{"", "/in/file", "/in/other", "/in/"} {
 		must(call("PUT", "/"+out.bucket+path, "", "", "X-Amz-Tagging", "a=b"))
 	}
@@ -120,8 +124,10 @@ func (s *store) addTenant(t *testing.T, n uint64) tenant {
 			limit = accepted(adminAPI+"add-canned-policy", "name=limit")
 		}
 		must(importIAM(t, "svcaccts.json", `{%q:{"accessKey":%[1]q,"secretKey":%q,"parent":%q,"status":"on","claims":{},"sessionPolicy":%s}}`, account.name, account.secret, parent, limit))
-		out.users, out.description = append(out.users, account), out.description+"service account of "+parent+"\n"
+		out.users = append(out.users, account)
+		out.description = out.description + "service account of " + parent + "\n"
 	}
+
 	if group := name + "-group"; n%3 == 0 {
 		must(call("PUT", adminAPI+"update-group-members", "", fmt.Sprintf(`{"group":%q,"members":[%q]}`, group, name)))
 		accepted(adminAPI+"add-canned-policy", "name="+group)
@@ -143,6 +149,7 @@ func (s *store) allowed(t *testing.T, of tenant) map[string]bool {
 		call("GET", file, "attributes=", "", "X-Amz-Object-Attributes", "ETag"), call("GET", file, "acl=", ""), call("POST", bucket+"/in/new", "uploads=", ""),
 		call("PUT", file, "tagging=", "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"),
 		call("PUT", bucket+"/in/new", "", "", "X-Amz-Copy-Source", file+"?versionId=null"), call("GET", adminAPI+"groups", "", ""))
+
 	for _, u := range of.users {
 		s.send(root, call("PUT", bucket+"/in/other", "", "", "X-Amz-Tagging", "a=b"))
 		for _, r := range requests {
@@ -163,6 +170,7 @@ func TestTakeoverWidensNoDecision(t *testing.T) {
 	if _, err := exec.LookPath("minio"); err != nil {
 		t.Skip("MinIO's server is not installed: run `make clients`")
 	}
+
 	addr := harness.FreeAddr(t)
 	s := &store{ctx: t.Context(), url: "http://" + addr, dataDir: t.TempDir(), home: t.TempDir()}
 	serve := func(command ...string) *harness.Process {
@@ -173,6 +181,7 @@ func TestTakeoverWidensNoDecision(t *testing.T) {
 		}
 		return p
 	}
+
 	p := serve("minio")
 	var tenants []tenant
 	var before []map[string]bool
@@ -182,25 +191,32 @@ func TestTakeoverWidensNoDecision(t *testing.T) {
 			before = append(before, s.allowed(t, tenants[len(tenants)-1]))
 		}
 	}
+
 	p.Stop()
 	p = serve(harness.Bin(t, "hangar"), "minio")
 	counts := map[[2]bool]int{}
 	for i, one := range tenants {
 		var wider, narrower []string
 		for name, allowed := range s.allowed(t, one) {
-			if counts[[2]bool{before[i][name], allowed}]++; allowed && !before[i][name] {
+			counts[[2]bool{before[i][name], allowed}]++
+			if allowed && !before[i][name] {
 				wider = append(wider, name)
 			} else if !allowed && before[i][name] {
 				narrower = append(narrower, name)
 			}
 		}
-		if slices.Sort(narrower); len(narrower) > 0 && !regexp.MustCompile(`(warning|note): .*`+one.users[1].name).MatchString(p.Output()) {
+
+		slices.Sort(narrower)
+		if len(narrower) > 0 && !regexp.MustCompile(`(warning|note): .*`+one.users[1].name).MatchString(p.Output()) {
 			t.Logf("only MinIO allows, and the log does not say so:\n%s\n%s", strings.Join(narrower, "\n"), one.description)
 		}
-		if slices.Sort(wider); len(wider) > 0 {
+
+		slices.Sort(wider)
+		if len(wider) > 0 {
 			t.Errorf("only Hangar allows:\n%s\n%s", strings.Join(wider, "\n"), one.description)
 		}
 	}
+
 	kept, narrower := counts[[2]bool{true, true}], counts[[2]bool{true, false}]
 	t.Logf("both allow %d, both deny %d, narrower %d, wider %d", kept, counts[[2]bool{}], narrower, counts[[2]bool{false, true}])
 	if kept <= 3*narrower {

@@ -37,6 +37,7 @@ func commands(page string) []string {
 		if !transcript && language != "sh" && language != "bash" && (language != "" || !looksTyped.MatchString(text)) {
 			continue
 		}
+
 		command := ""
 		for line := range strings.Lines(text) {
 			line = strings.TrimPrefix(line, indent)
@@ -47,10 +48,12 @@ func commands(page string) []string {
 				}
 				line = typed
 			}
-			if command += line; complete(command) {
+			command += line
+			if complete(command) {
 				all, command = append(all, strings.TrimSuffix(command, "\n")), ""
 			}
 		}
+
 		if command != "" { // an incomplete command: the shell will report it
 			all = append(all, command)
 		}
@@ -83,6 +86,7 @@ func pages(t *testing.T) map[string][]string {
 		}
 		return err
 	}
+
 	for _, top := range []string{"README.md", "docs"} {
 		if err := fs.WalkDir(root, top, read); err != nil {
 			t.Fatal(err)
@@ -99,17 +103,21 @@ func TestManual(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	all, listed := pages(t), map[string]bool{}
 	for _, recipe := range pageRecipe.FindAllStringSubmatch(string(recipes), -1) {
-		if listed[recipe[1]] = true; all[recipe[1]] == nil {
+		listed[recipe[1]] = true
+		if all[recipe[1]] == nil {
 			t.Errorf("testdata/pages.sh lists %s, which has no commands", recipe[1])
 		}
 	}
+
 	for page, typed := range all {
 		t.Run(page, func(t *testing.T) {
 			if !listed[page] {
 				t.Fatalf("the page has commands: add page:%s() to testdata/pages.sh", page)
 			}
+
 			t.Parallel()
 			words := strings.Fields(strings.Join(typed, " "))
 			for _, name := range programs {
@@ -117,6 +125,7 @@ func TestManual(t *testing.T) {
 					harness.Program(t, name)
 				}
 			}
+
 			if out, ok := read(t, "page:"+page, typed); !ok {
 				t.Errorf("a command failed:\n%s", out[max(0, len(out)-6000):])
 			}
@@ -142,6 +151,7 @@ func TestManualTestDetectsErrors(t *testing.T) {
 			t.Errorf("%s: passes: %t\n%s", name, ok, out)
 		}
 	}
+
 	got := commands("```sh\n# no command\na \\\n  b\ncat <<E\nx\nE\n```\n```console\n$ c '\n'\noutput\n```\n```\nA=b hangar server\n```\n```\noutput\n```\n")
 	if want := []string{"a \\\n  b", "cat <<E\nx\nE", "c '\n'", "A=b hangar server"}; !slices.Equal(got, want) {
 		t.Errorf("commands are %q, want %q", got, want)
@@ -157,12 +167,15 @@ func read(t *testing.T, recipe string, typed []string) (out string, ok bool) {
 		w.WriteHeader(http.StatusForbidden)
 	}))
 	defer elsewhere.Close()
+
 	webhook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer webhook.Close()
+
 	addresses := make([]string, 150)
 	for i := range addresses {
 		addresses[i] = harness.FreeAddr(t)
 	}
+
 	home := t.TempDir()
 	cmd := exec.Command("bash", append([]string{"testdata/reader.sh", recipe}, typed...)...)
 	cmd.Env = append(harness.ClientEnv(home, elsewhere.URL), "PATH="+path(t), "LANG=C.UTF-8", "TMPDIR="+t.TempDir(),
@@ -173,11 +186,13 @@ func read(t *testing.T, recipe string, typed []string) (out string, ok bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	status, err := p.Wait(10 * time.Minute)
 	if err != nil {
 		_ = cmd.Process.Kill() // the servers end with their shell
 		return fmt.Sprintln(p.Output(), err), false
 	}
+
 	for line := range strings.Lines(p.Output()) {
 		if note, found := strings.CutPrefix(line, "reader: "); found {
 			t.Log(strings.TrimSpace(note))
@@ -196,6 +211,7 @@ func path(t *testing.T) string {
 			found = append(found, program)
 		}
 	}
+
 	for _, program := range found {
 		if err := os.Symlink(program, filepath.Join(dir, filepath.Base(program))); err != nil {
 			t.Fatal(err)

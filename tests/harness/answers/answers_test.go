@@ -26,6 +26,7 @@ func TestReplayDetectsDifferences(t *testing.T) {
 			`<Thing><Name>a</Name><Size>1</Size></Thing><Thing><Name>b</Name><Size>2</Size></Thing><Twin>b</Twin></Box>`)
 	}))
 	defer server.Close()
+
 	service := &Service{Endpoint: server.URL, Region: "here", Client: server.Client(), Keys: map[string]aws.Credentials{"": {AccessKeyID: "k", SecretAccessKey: "s"}}}
 	for name, c := range map[string]struct {
 		answer string
@@ -49,10 +50,12 @@ func TestReplayDetectsDifferences(t *testing.T) {
 			if err := os.WriteFile(file, []byte("== One\nGET thing\n200\n"+c.answer+"\n"), 0o600); err != nil {
 				t.Fatal(err)
 			}
+
 			cases, err := ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			err = service.Replay(t.Context(), &cases[0], map[string]string{"bucket": "b"})
 			if (err == nil) != (c.wrong == nil) {
 				t.Fatalf("found %v, want %q", err, c.wrong)
@@ -60,11 +63,13 @@ func TestReplayDetectsDifferences(t *testing.T) {
 			if err == nil {
 				return
 			}
+
 			found, _, _ := strings.Cut(err.Error(), "\n  the answer was")
 			lines := strings.Split(found, "\n")[1:]
 			if len(lines) != len(c.wrong) {
 				t.Fatalf("found %q, want %q", lines, c.wrong)
 			}
+
 			for i, want := range c.wrong {
 				if !strings.Contains(lines[i], want) {
 					t.Errorf("found %q, want %q", lines[i], want)

@@ -43,7 +43,8 @@ type way struct {
 }
 
 func (s *Service) way(words []string) (w way, err error) {
-	w.at, w.region = time.Now(), s.Region
+	w.at = time.Now()
+	w.region = s.Region
 	for _, word := range words {
 		name, value, _ := strings.Cut(word, " ")
 		switch name {
@@ -69,6 +70,7 @@ func (s *Service) way(words []string) (w way, err error) {
 			return w, fmt.Errorf("no request is made %q", word)
 		}
 	}
+
 	if _, ok := s.Keys[w.as]; !ok {
 		return w, fmt.Errorf("there is no key %q", w.as)
 	}
@@ -87,24 +89,29 @@ func (s *Service) ask(ctx context.Context, st *Step, v *Values) (*Response, erro
 	if err != nil {
 		return nil, err
 	}
+
 	body, err := st.Request.body(v)
 	if err != nil {
 		return nil, err
 	}
+
 	target, err := v.target(st.Target)
 	if err != nil {
 		return nil, err
 	}
+
 	req, err := http.NewRequestWithContext(ctx, st.Method, s.Endpoint+target, http.NoBody)
 	if err != nil {
 		return nil, err
 	}
+
 	var added []Field
 	for _, h := range st.Request.Headers {
 		value, err := v.Fill(h.Value)
 		if err != nil {
 			return nil, err
 		}
+
 		switch name := strings.TrimLeft(h.Name, "+-"); {
 		case name != h.Name:
 			added = append(added, Field{h.Name, value})
@@ -117,6 +124,7 @@ func (s *Service) ask(ctx context.Context, st *Step, v *Values) (*Response, erro
 			req.Header.Add(name, value)
 		}
 	}
+
 	if st.Request.Doc != nil { // as SDKs do
 		req.Header.Set("Content-MD5", sum("md5-64", body))
 	}
@@ -128,10 +136,12 @@ func (s *Service) ask(ctx context.Context, st *Step, v *Values) (*Response, erro
 	if err != nil {
 		return nil, err
 	}
+
 	if q := req.URL.Query(); w.without != "" {
 		q.Del(w.without)
 		req.URL.RawQuery = q.Encode()
 	}
+
 	for _, h := range added {
 		if name, ok := strings.CutPrefix(h.Name, "+"); ok {
 			req.Header.Add(name, h.Value)
@@ -170,7 +180,8 @@ func (m *Message) body(v *Values) ([]byte, error) {
 
 func (s *Service) send(req *http.Request, body []byte) (*Response, error) {
 	if body != nil {
-		req.Body, req.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+		req.Body = io.NopCloser(bytes.NewReader(body))
+		req.ContentLength = int64(len(body))
 	}
 	// Use the transport directly, because a client would follow redirects.
 	resp, err := s.Client.Transport.RoundTrip(req)
@@ -192,6 +203,7 @@ func (s *Service) sign(req *http.Request, body []byte, w way) error {
 		signV2(req, key, w)
 		return nil
 	}
+
 	req.ContentLength = int64(len(body)) // Content-Length is signed if there is a body
 	signer := v4.NewSigner(func(o *v4.SignerOptions) {
 		o.DisableURIPathEscaping, o.DisableHeaderHoisting = true, true
@@ -208,6 +220,7 @@ func (s *Service) sign(req *http.Request, body []byte, w way) error {
 		if !q.Has("X-Amz-Expires") {
 			q.Set("X-Amz-Expires", "60")
 		}
+
 		req.URL.RawQuery = q.Encode()
 		link, _, err := signer.PresignHTTP(req.Context(), key, req, "UNSIGNED-PAYLOAD", "s3", w.region, w.at)
 		if err != nil {
@@ -219,6 +232,7 @@ func (s *Service) sign(req *http.Request, body []byte, w way) error {
 		req.URL, err = url.Parse(link)
 		return err
 	}
+
 	hash := req.Header.Get("X-Amz-Content-Sha256")
 	if hash == "" {
 		hash = fmt.Sprintf("%x", sums["sha256"]().Sum(nil))
@@ -248,6 +262,7 @@ func (r *Response) headers(want *Message, v *Values) (all []string) {
 			all = append(all, fmt.Sprintf("%s: %v", h.Name, err))
 		}
 	}
+
 	for name, values := range r.Header {
 		if !want.More && !slices.Contains(listed, name) {
 			all = append(all, fmt.Sprintf("%s: one too many, %q", name, values))

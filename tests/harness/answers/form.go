@@ -29,6 +29,7 @@ func (s *Service) form(req *http.Request, lines []byte, w way, v *Values) ([]byt
 	if err != nil {
 		return nil, err
 	}
+
 	f.fields = append(f.fields, s.signatureFields(w)...)
 	f.conditions = append(f.conditions, map[string]string{"bucket": v.names["bucket"]})
 	for i, field := range f.fields {
@@ -38,6 +39,7 @@ func (s *Service) form(req *http.Request, lines []byte, w way, v *Values) ([]byt
 			f.conditions = append(f.conditions, condition(field))
 		}
 	}
+
 	if !w.unsigned {
 		signed, err := s.policy(f.conditions, w)
 		if err != nil {
@@ -45,10 +47,12 @@ func (s *Service) form(req *http.Request, lines []byte, w way, v *Values) ([]byt
 		}
 		f.fields = append(f.fields, signed...)
 	}
+
 	f.fields = slices.DeleteFunc(f.fields, func(field Field) bool { return slices.Contains(f.gone, field.Name) })
 	for _, file := range f.files {
 		v.content = []byte(file.Value)
 	}
+
 	body, kind, err := f.encode()
 	req.Header.Set("Content-Type", kind)
 	return body, err
@@ -101,6 +105,7 @@ func (f *filled) encode() (body []byte, kind string, err error) {
 			return nil, "", err
 		}
 	}
+
 	for _, file := range f.files {
 		about := `form-data; name="file"`
 		if file.Name != "" {
@@ -143,10 +148,13 @@ func (s *Service) policy(conditions []any, w way) ([]Field, error) {
 	if err != nil {
 		return nil, err
 	}
-	document, secret := base64.StdEncoding.EncodeToString(raw), s.Keys[w.as].SecretAccessKey
+
+	document := base64.StdEncoding.EncodeToString(raw)
+	secret := s.Keys[w.as].SecretAccessKey
 	if w.v2 {
 		return []Field{{"policy", document}, {"signature", hmacSHA1(secret, document)}}, nil
 	}
+
 	sum := []byte("AWS4" + secret)
 	for _, text := range []string{w.at.UTC().Format("20060102"), w.region, "s3", "aws4_request", document} {
 		h := hmac.New(sha256.New, sum)

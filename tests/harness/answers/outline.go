@@ -59,6 +59,7 @@ func parseXML(raw []byte) (root *Element, space string, err error) {
 		if err != nil {
 			return nil, "", err
 		}
+
 		in := around[len(around)-1]
 		switch tok := tok.(type) {
 		case xml.StartElement:
@@ -79,6 +80,7 @@ func parseXML(raw []byte) (root *Element, space string, err error) {
 			in.Text += string(tok)
 		}
 	}
+
 	if len(around[0].Children) != 1 {
 		return nil, "", errors.New("no root element")
 	}
@@ -101,14 +103,17 @@ func (e *Element) encode(b *bytes.Buffer, v *Values, attributes string) error {
 			attributes += fmt.Sprintf(" xsi:%s=%q", name, c.Text)
 		}
 	}
+
 	text, err := v.Fill(e.Text)
 	if err != nil {
 		return err
 	}
+
 	fmt.Fprintf(b, "<%s%s>", e.Name, attributes)
 	if err := xml.EscapeText(b, []byte(text)); err != nil {
 		return err
 	}
+
 	for _, c := range e.Children {
 		if strings.HasPrefix(c.Name, "@") {
 			continue
@@ -133,10 +138,12 @@ func (e *Element) differences(got *Element, v *Values, path string) (all []strin
 			all = append(all, fmt.Sprintf("%s: %v", path, err))
 		}
 	}
+
 	theirs := map[string][]*Element{}
 	for _, c := range got.Children {
 		theirs[c.Name] = append(theirs[c.Name], c)
 	}
+
 	expected := map[string]int{}
 	for _, c := range e.Children {
 		n := expected[c.Name]
@@ -147,6 +154,7 @@ func (e *Element) differences(got *Element, v *Values, path string) (all []strin
 		}
 		all = append(all, c.differences(theirs[c.Name][n], v, path+"/")...)
 	}
+
 	for _, c := range got.Children {
 		switch n := expected[c.Name]; {
 		case n > 0:

@@ -51,6 +51,7 @@ func (r *Response) compare(st *Step, v *Values) []string {
 		}
 		return wrong
 	}
+
 	got, space, err := parseXML(r.body)
 	if err != nil {
 		return append(wrong, fmt.Sprintf("the body is no document: %v", err))
@@ -58,6 +59,7 @@ func (r *Response) compare(st *Step, v *Values) []string {
 	if namespace := want.Doc.namespace(); space != namespace {
 		wrong = append(wrong, fmt.Sprintf("the namespace of the document is %q, want %q", space, namespace))
 	}
+
 	doc := *want.Doc
 	if doc.Name == "Error" {
 		doc.Children = append(doc.Children[:len(doc.Children):len(doc.Children)],
@@ -80,17 +82,20 @@ func (r *Response) always(st *Step) (wrong []string) {
 	if r.StatusCode/100 == 2 && r.Header.Get("ETag") != "" && (st.Method == http.MethodGet || st.Method == http.MethodHead) {
 		want = append(want, "Accept-Ranges", "Content-Length", "Content-Type", "Last-Modified")
 	}
+
 	for _, name := range want {
 		if r.Header.Get(name) == "" {
 			wrong = append(wrong, name+": missing")
 		}
 	}
+
 	if kind := r.Header.Get("Content-Type"); strings.HasPrefix(string(r.body), "<?xml") && r.Header.Get("ETag") == "" && kind != "application/xml" {
 		wrong = append(wrong, fmt.Sprintf("Content-Type: %q, want application/xml", kind))
 	}
 	if of := "X-Amz-Server-Side-Encryption"; r.StatusCode/100 == 2 && r.Header.Get("ETag") != "" && r.Header.Get(of) != "AES256" {
 		wrong = append(wrong, fmt.Sprintf("%s: %q, want AES256", of, r.Header.Get(of)))
 	}
+
 	// The old AWS SDK for Java shows only the text after the last &quot; in an error.
 	if strings.Contains(string(r.body), "<Error>") && strings.Contains(string(r.body), "&quot;") {
 		wrong = append(wrong, "the error is written with &quot;, want plain quotes")

@@ -29,12 +29,14 @@ func signV2(req *http.Request, key aws.Credentials, w way) {
 	} else {
 		req.Header.Set("Date", stamp)
 	}
+
 	var amz []string
 	for name, values := range req.Header {
 		if name = strings.ToLower(name); strings.HasPrefix(name, "x-amz-") {
 			amz = append(amz, name+":"+strings.Join(values, ",")+"\n")
 		}
 	}
+
 	slices.Sort(amz)
 	var named []string
 	for name, values := range req.URL.Query() {
@@ -42,11 +44,13 @@ func signV2(req *http.Request, key aws.Credentials, w way) {
 			named = append(named, strings.TrimSuffix(name+"="+values[0], "="))
 		}
 	}
+
 	slices.Sort(named)
 	resource := req.URL.EscapedPath()
 	if len(named) > 0 {
 		resource += "?" + strings.Join(named, "&")
 	}
+
 	signature := hmacSHA1(key.SecretAccessKey, strings.Join([]string{
 		req.Method, req.Header.Get("Content-MD5"), req.Header.Get("Content-Type"), stamp, strings.Join(amz, "") + resource,
 	}, "\n"))

@@ -104,7 +104,8 @@ type reader struct {
 // take parses one line.
 func (r *reader) take(line string) error {
 	if title, ok := strings.CutPrefix(line, "== "); ok {
-		r.cases, r.at = append(r.cases, Case{Title: title}), nil
+		r.cases = append(r.cases, Case{Title: title})
+		r.at = nil
 		return nil
 	}
 	if line == "" || strings.HasPrefix(line, "#") {
@@ -113,6 +114,7 @@ func (r *reader) take(line string) error {
 	if len(r.cases) == 0 {
 		return errors.New("a case begins with == and its title")
 	}
+
 	c := &r.cases[len(r.cases)-1]
 	if m := requestLine.FindStringSubmatch(line); m != nil {
 		c.Steps = append(c.Steps, Step{Line: r.line, Method: m[1], Target: m[2]})
@@ -123,6 +125,7 @@ func (r *reader) take(line string) error {
 		r.at = &s.Request
 		return nil
 	}
+
 	if r.at == nil {
 		return errors.New("a case goes on with a request, such as GET key")
 	}
@@ -146,6 +149,7 @@ func (r *reader) content(line string) error {
 		m.Text = &text
 		return nil
 	}
+
 	if h := headerLine.FindStringSubmatch(line); h != nil {
 		m.Headers = append(m.Headers, Field{h[1], h[2]})
 		return nil
@@ -154,6 +158,7 @@ func (r *reader) content(line string) error {
 		m.More = true
 		return nil
 	}
+
 	words := strings.TrimLeft(line, " ")
 	depth := (len(line) - len(words)) / 2
 	if depth == 0 {
@@ -167,12 +172,14 @@ func (r *reader) content(line string) error {
 	if m.Doc == nil || depth > len(r.open) {
 		return errors.New("indented deeper than there are elements around")
 	}
+
 	r.open = r.open[:depth]
 	into := r.open[depth-1]
 	if words == "..." {
 		into.More = true
 		return nil
 	}
+
 	e := newElement(words)
 	into.Children = append(into.Children, e)
 	r.open = append(r.open, e)

@@ -79,17 +79,20 @@ func (v *Values) lookup(name string) (string, bool) {
 			return strings.Repeat(letter, n), true
 		}
 	}
+
 	of := v.content
 	name, text, literal := strings.Cut(name, ":")
 	if literal {
 		of = []byte(text)
 	}
+
 	switch name {
 	case "content":
 		return string(of), true
 	case "size":
 		return strconv.Itoa(len(of)), true
 	}
+
 	if sums[name] == nil {
 		return "", false
 	}
@@ -163,10 +166,12 @@ func (v *Values) Match(want, got string) error {
 		}
 		return fmt.Errorf("%s, want %s", short(got), v.show(want))
 	}
+
 	m := regexp.MustCompile(`^(?s:` + pattern.String() + `)$`).FindStringSubmatch(got)
 	if m == nil {
 		return fmt.Errorf("%s, want %s", short(got), v.show(want))
 	}
+
 	for i, name := range learn {
 		v.names[name] = m[i+1]
 	}

@@ -16,11 +16,13 @@ func (f *Fleet) Leader(ctx context.Context) (name string, err error) {
 	if f.o.Net != nil {
 		return "", errors.New("the leader is found on the loopback interface only")
 	}
+
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", f.brokers[0].client)
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
+
 	if deadline, ok := ctx.Deadline(); ok {
 		if err := conn.SetDeadline(deadline); err != nil {
 			return "", err
@@ -29,7 +31,9 @@ func (f *Fleet) Leader(ctx context.Context) (name string, err error) {
 	if _, err := io.WriteString(conn, "CONNECT {\"verbose\":false}\r\nSUB info 1\r\nPUB $JS.API.STREAM.INFO.KV_hangar_control info 0\r\n\r\n"); err != nil {
 		return "", err
 	}
-	for r := bufio.NewReader(conn); ; {
+
+	r := bufio.NewReader(conn)
+	for {
 		line, err := r.ReadString('\n')
 		if err != nil {
 			return "", fmt.Errorf("who leads: %w", err)

@@ -35,15 +35,18 @@ func configure(tun int, addr netip.Addr) error {
 	if err != nil {
 		return err
 	}
+
 	eth.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
 	if err := unix.IoctlIfreq(tun, unix.TUNSETIFF, eth); err != nil {
 		return fmt.Errorf("making eth0: %w", err)
 	}
+
 	s, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = unix.Close(s) }() // nothing was written to the socket
+
 	ip := addr.As4()
 	for _, set := range []struct {
 		name string

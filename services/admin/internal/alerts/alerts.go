@@ -101,6 +101,7 @@ func New(c Config) (_ *Sender, err error) {
 	if len(s.destinations) > 0 && (c.Delay < time.Second || c.Delay > time.Hour) {
 		return nil, errors.New("HANGAR_ALERT_DELAY must be between 1s and 1h")
 	}
+
 	if c.Heartbeat != "" {
 		if s.heartbeat, err = newDestination(c.Heartbeat, target.ParseHeartbeat); err != nil {
 			return nil, fmt.Errorf("HANGAR_HEARTBEAT_URL: %w", err)
@@ -141,6 +142,7 @@ func (s *Sender) Test(ctx context.Context) ([]adminv2.AlertDelivery, error) {
 	if len(results) == 0 {
 		return nil, fault.New(fault.NotFound, "no alert destination is configured: set HANGAR_ALERT_URL for the server, and restart it")
 	}
+
 	var wg sync.WaitGroup
 	for i, d := range s.all() {
 		wg.Go(func() {
@@ -199,14 +201,17 @@ func (s *Sender) Run(ctx context.Context, from Source) error {
 // the same changes silently, so that they can take over without repeating messages.
 func (s *Sender) report(ctx context.Context, d *destination, from Source, state *stateFile) error {
 	defer close(state.updates)
-	t, interval := newTracker(s.delay, state.load(), time.Now()), min(s.delay/4, maxCheckInterval)
+	t := newTracker(s.delay, state.load(), time.Now())
+	interval := min(s.delay/4, maxCheckInterval)
 	due := func() (changes, bool) {
 		t.observe(slices.DeleteFunc(from.Problems(), func(p adminv2.Problem) bool {
 			return p.Name == "alert-delivery" && d.lastError() != nil // it would be outdated on arrival
 		}), time.Now())
 		return t.due(time.Now())
 	}
-	backoff, retryAt := patience.NewBackoff(interval, 2*s.delay), time.Time{}
+
+	backoff := patience.NewBackoff(interval, 2*s.delay)
+	retryAt := time.Time{}
 	return from.Jobs.Repeat(ctx, "alerts", work.Schedule{Period: interval}, func(ctx context.Context) error {
 		if _, ok := due(); !ok {
 			return nil
@@ -214,19 +219,24 @@ func (s *Sender) report(ctx context.Context, d *destination, from Source, state 
 		if time.Now().Before(retryAt) {
 			return work.ErrNotDue
 		}
+
 		sends := from.Sends(ctx, d.id)
 		c, ok := due() // again, with the refreshed list of processes
 		if !ok {
 			return nil
 		}
+
 		var err error
 		if sends = sends || slices.ContainsFunc(c.ended, func(i *incident) bool { return i.sentHere }); sends {
 			err = d.send(ctx, describe(c))
 		}
-		if d.recordResult(err); err != nil {
+
+		d.recordResult(err)
+		if err != nil {
 			retryAt = time.Now().Add(backoff.Next())
 			return err
 		}
+
 		backoff.Reset()
 		state.save(t.commit(c, sends, time.Now()))
 		return nil

@@ -46,12 +46,14 @@ func start(t *testing.T, dir string) *process {
 	p.sender = &Sender{delay: time.Minute, destinations: []*destination{{target: p, id: "a"}}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
+
 	wg.Go(func() {
 		p.sender.Run(ctx, Source{
 			Problems: func() []adminv2.Problem { return slices.Clone(p.problems.Load().([]adminv2.Problem)) },
 			Sends:    func(context.Context, string) bool { return !p.standby.Load() }, Dir: dir, Log: slog.New(slog.DiscardHandler),
 		})
 	})
+
 	p.stop = func() { cancel(); wg.Wait() }
 	t.Cleanup(p.stop)
 	return p
@@ -123,7 +125,8 @@ func TestMessages(t *testing.T) {
 				p.during(2*time.Minute, down(node))
 			}
 			sent := len(p.titles)
-			if p.during(70*time.Second, noQuorum); sent > 14 || len(p.titles) != sent+1 {
+			p.during(70*time.Second, noQuorum)
+			if sent > 14 || len(p.titles) != sent+1 {
 				t.Errorf("%d messages in an hour, and %d after a critical problem", sent, len(p.titles))
 			}
 		},
@@ -199,18 +202,22 @@ func TestHangingMailServerEndsWithContext(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	s, err := New(Config{URL: "smtp://" + l.Addr().String() + "?to=a@b.test", Delay: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		conn, err := l.Accept()
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			io.Copy(io.Discard, conn)
 			conn.Close()
 		}
 	}()
+
 	if results, err := s.Test(ctx); err != nil || !strings.Contains(results[0].Error, "canceled") {
 		t.Errorf("got %+v, %v", results, err)
 	}

@@ -32,7 +32,8 @@ func describe(c changes) payload {
 	section := func(label string, incidents []*incident, inTitle, nextStep bool) (all []adminv2.Problem) {
 		var names []string
 		for _, i := range incidents {
-			if all = append(all, i.Problem); !slices.Contains(names, i.Name) {
+			all = append(all, i.Problem)
+			if !slices.Contains(names, i.Name) {
 				names = append(names, i.Name)
 			}
 			fmt.Fprintf(&text, "%s: %s (%s, began %s)\n%s\n", label, i.Name, i.Severity, i.Since.Local().Format("2006-01-02 15:04 MST"), i.Message)
@@ -41,23 +42,28 @@ func describe(c changes) payload {
 			}
 			text.WriteString("\n")
 		}
+
 		if inTitle && len(names) > 0 {
 			titles = append(titles, label+": "+strings.Join(names, ", "))
 		}
 		return all
 	}
+
 	p := payload{Began: section("Problem", c.began, true, true), Ended: section("Resolved", c.ended, true, false), Open: section("Still open", c.open, false, true)}
 	if len(p.Ended) > 0 && slices.ContainsFunc(slices.Concat(p.Began, p.Open), func(p adminv2.Problem) bool { return p.Name == nodeDown }) {
 		text.WriteString("Machines that are down cannot be checked, so a resolved problem may return with them.\n\n")
 	}
-	p.Title, p.Text = strings.Join(titles, "; "), text.String()
+
+	p.Title = strings.Join(titles, "; ")
+	p.Text = text.String()
 	return p
 }
 
 // send names the sender in a message, and delivers it.
 func (d *destination) send(ctx context.Context, p payload) error {
 	p.Host, _ = os.Hostname() // an alert without the host name is still useful
-	p.Title, p.Time = "[Hangar on "+p.Host+"] "+p.Title, time.Now().UTC()
+	p.Title = "[Hangar on " + p.Host + "] " + p.Title
+	p.Time = time.Now().UTC()
 	p.Text += "Sent by Hangar on " + p.Host + ". For the current state, run: hangar health\n"
 	body, err := json.Marshal(p)
 	if err != nil {

@@ -64,8 +64,10 @@ func (t *tracker) observe(current []adminv2.Problem, now time.Time) {
 	for _, p := range current {
 		n := slices.IndexFunc(t.incidents, func(i *incident) bool { return i.Name == p.Name && i.Subject == p.Subject })
 		if n < 0 {
-			n, t.incidents = len(t.incidents), append(t.incidents, &incident{})
+			n = len(t.incidents)
+			t.incidents = append(t.incidents, &incident{})
 		}
+
 		i := t.incidents[n]
 		if i.present {
 			i.lasted += now.Sub(i.lastSeen)
@@ -75,11 +77,13 @@ func (t *tracker) observe(current []adminv2.Problem, now time.Time) {
 		}
 		i.Problem, i.lastSeen, present[i] = p, now, true
 	}
+
 	for _, i := range t.incidents {
 		if i.reported > 0 && slices.ContainsFunc(current, func(p adminv2.Problem) bool { return p.Name == nodeDown && p.Subject == i.Subject }) {
 			i.lastSeen = now // a node that is down reports no problems, but still has them
 		}
-		if i.present = present[i]; i.reported == 0 && i.lasted < t.delay && t.ended(i, now) {
+		i.present = present[i]
+		if i.reported == 0 && i.lasted < t.delay && t.ended(i, now) {
 			i.lasted = 0 // too brief to report
 		}
 	}
@@ -101,7 +105,8 @@ func (t *tracker) due(now time.Time) (c changes, ok bool) {
 	for _, i := range t.incidents {
 		switch {
 		case t.ended(i, now) && (i.reported > 0 || i.lasted >= t.delay):
-			c.ended, ok = append(c.ended, i), true
+			c.ended = append(c.ended, i)
+			ok = true
 		case i.present && i.findings() > i.reported && i.lasted >= t.delay/2: // related problems share a message
 			c.began = append(c.began, i)
 			if i.lasted >= t.delay {
@@ -118,11 +123,17 @@ func (t *tracker) due(now time.Time) (c changes, ok bool) {
 func (t *tracker) commit(c changes, sentHere bool, now time.Time) (reported []adminv2.Problem) {
 	t.limiter.AllowN(now, 1)
 	for _, i := range c.began {
-		i.reported, i.sentHere = i.findings(), sentHere
+		i.reported = i.findings()
+		i.sentHere = sentHere
 	}
+
 	for _, i := range c.ended {
-		i.reported, i.lasted, i.sentHere, i.ends = 0, 0, false, i.ends+1
+		i.reported = 0
+		i.lasted = 0
+		i.sentHere = false
+		i.ends = i.ends + 1
 	}
+
 	for _, i := range t.incidents {
 		if i.reported > 0 {
 			reported = append(reported, i.Problem)

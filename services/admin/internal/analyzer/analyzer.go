@@ -88,11 +88,13 @@ func (a *Analyzer) Bucket(ctx context.Context, b *catalog.Bucket, callers ...Cal
 		// No policy can name this id as a principal, and it reads well inside a prefix.
 		{adminv2.PrincipalAccess{Kind: adminv2.PrincipalAnyKey, Name: "any key"}, access.Simulation{View: a.view, Key: &catalog.Key{ID: "${aws:username}"}}},
 	}
+
 	var common []adminv2.AccessGrant
 	for i, c := range slices.Concat(groups, callers) {
 		if err := ctx.Err(); err != nil {
 			return out, err
 		}
+
 		p := c.principal
 		if p.Inactive == "" {
 			p.Grants = slices.DeleteFunc(a.grants(c.requests, b), func(g adminv2.AccessGrant) bool {
@@ -108,6 +110,7 @@ func (a *Analyzer) Bucket(ctx context.Context, b *catalog.Bucket, callers ...Cal
 			}
 			p.Inactive = cmp.Or(p.Inactive, "policies override its bucket permission")
 		}
+
 		for j := 0; a.Brief && j < len(p.Grants); j++ {
 			p.Grants[j].Actions = nil
 		}
@@ -118,13 +121,15 @@ func (a *Analyzer) Bucket(ctx context.Context, b *catalog.Bucket, callers ...Cal
 
 // BucketsOf lists the buckets to which a key has more access than every other key.
 func (a *Analyzer) BucketsOf(ctx context.Context, k *catalog.Key, buckets []*catalog.Bucket) ([]adminv2.BucketAccess, error) {
-	all, c := []adminv2.BucketAccess{}, a.Key(k)
+	all := []adminv2.BucketAccess{}
+	c := a.Key(k)
 	for _, b := range buckets {
 		found, err := a.Bucket(ctx, b, c)
 		if err != nil {
 			return nil, err
 		}
-		if found.Principals = slices.DeleteFunc(found.Principals, func(p adminv2.PrincipalAccess) bool { return p.ID == "" }); len(found.Principals) > 0 {
+		found.Principals = slices.DeleteFunc(found.Principals, func(p adminv2.PrincipalAccess) bool { return p.ID == "" })
+		if len(found.Principals) > 0 {
 			all = append(all, found)
 		}
 	}
@@ -154,10 +159,13 @@ func Public(v *control.View, b *catalog.Bucket) *adminv2.PublicAccess {
 	if len(grants) == 0 {
 		return nil
 	}
+
 	p := &adminv2.PublicAccess{Conditional: true}
 	for _, g := range grants {
-		p.Permissions, p.Conditional = appendNew(p.Permissions, g.Permissions...), p.Conditional && g.Conditional
+		p.Permissions = appendNew(p.Permissions, g.Permissions...)
+		p.Conditional = p.Conditional && g.Conditional
 	}
+
 	switch classes := strings.Join(p.Permissions, ", "); {
 	case !slices.ContainsFunc(grants, func(g adminv2.AccessGrant) bool { return g.Rule.Mechanism != string(access.ObjectACL) }):
 		p.Label = "objects can be public"
@@ -194,6 +202,7 @@ func (a *Analyzer) originsOf(r access.Rule, k *catalog.Key) string {
 			if p == nil {
 				continue
 			}
+
 			text, err := p.TextFor(k)
 			if err != nil {
 				continue
@@ -205,6 +214,7 @@ func (a *Analyzer) originsOf(r access.Rule, k *catalog.Key) string {
 			}
 		}
 	}
+
 	search(k.Account.Policies, "")
 	for _, name := range k.Account.Groups {
 		if g := a.view.Group(name); g != nil {

@@ -52,6 +52,7 @@ func (r *simulatedRequest) fact(key string) []string {
 	if values, known := r.caller.PrincipalFact(key); known {
 		return values
 	}
+
 	values, given := r.values[key]
 	if name, ok := strings.CutPrefix(key, "s3:existingobjecttag/"); ok && !given {
 		for _, tag := range r.object().Tags.List() {
@@ -60,6 +61,7 @@ func (r *simulatedRequest) fact(key string) []string {
 			}
 		}
 	}
+
 	if _, settable := policy.ConditionKey(key); settable {
 		r.evaluated[key] = append([]string{}, values...)
 	}
@@ -79,6 +81,7 @@ func (a *Analyzer) conditionValues(in adminv2.AccessCheck, action access.Action)
 	if action.Name == "s3:PutObject" {
 		values["s3:objectcreationoperation"] = []string{"true"}
 	}
+
 	if strings.HasPrefix(action.Name, "s3:ListBucket") && in.Object != "" {
 		values["s3:prefix"] = []string{in.Object}
 	}
@@ -86,6 +89,7 @@ func (a *Analyzer) conditionValues(in adminv2.AccessCheck, action access.Action)
 	if len(in.Object) > maxBytes {
 		return nil, fault.New(fault.Invalid, "an object key has at most %d bytes", maxBytes)
 	}
+
 	for name, given := range in.Conditions {
 		key, known := policy.ConditionKey(name)
 		switch _, ofCaller := access.PrincipalFact("", false, key); {
@@ -98,6 +102,7 @@ func (a *Analyzer) conditionValues(in adminv2.AccessCheck, action access.Action)
 		}
 		values[key] = given
 	}
+
 	for _, text := range values["aws:sourceip"] {
 		if _, err := netip.ParseAddr(text); err != nil {
 			return nil, fault.New(fault.Invalid, "aws:SourceIp must be an IP address, not %q", text)
@@ -113,10 +118,12 @@ func (a *Analyzer) Check(ctx context.Context, rows metaapi.Rows, in adminv2.Acce
 	if err != nil {
 		return out, err
 	}
+
 	r := &simulatedRequest{evaluated: map[string][]string{}}
 	if r.values, err = a.conditionValues(in, action); err != nil {
 		return out, err
 	}
+
 	s, unusable := access.Simulate(a.view, in.AccessKeyID, a.now)
 	b := a.view.Resolve(s.Key, in.Bucket)
 	switch {
@@ -129,6 +136,7 @@ func (a *Analyzer) Check(ctx context.Context, rows metaapi.Rows, in adminv2.Acce
 	case s.Key == nil && action.Signed():
 		return adminv2.AccessDecision{Reason: action.Name + " needs an access key"}, nil
 	}
+
 	ask := access.Ask{Bucket: in.Bucket, Need: action.Need, Action: action.Name, Facts: r.fact}
 	if action.OnObject {
 		ask.Key = cmp.Or(in.Object, "*")
@@ -136,12 +144,14 @@ func (a *Analyzer) Check(ctx context.Context, rows metaapi.Rows, in adminv2.Acce
 	if read, ok := strings.CutSuffix(action.Name, "Attributes"); ok {
 		ask.Also = []access.Act{{Need: ask.Need, Action: read, Key: ask.Key, Facts: r.fact}}
 	}
+
 	r.caller, r.object = s, sync.OnceValue(func() (attributes record.Attributes) {
 		if ask.Key != "" && strings.HasPrefix(action.Name, "s3:") {
 			attributes, r.readErr = readAttributes(ctx, rows, versions.Location{Bucket: b.ID, Key: ask.Key}, r.values["s3:versionid"])
 		}
 		return attributes
 	})
+
 	rules, err := s.Check(ask)
 	if byACL := ask; err != nil && action.ByObjectACL() {
 		byACL.Listed = true
@@ -149,6 +159,7 @@ func (a *Analyzer) Check(ctx context.Context, rows metaapi.Rows, in adminv2.Acce
 			rules, err = more, nil
 		}
 	}
+
 	out = a.decision(s, action, rules, err)
 	out.Conditions, out.Notes = r.evaluated, notes(s, b, ask, out.Allowed)
 	return out, r.readErr
@@ -162,7 +173,8 @@ func notes(s access.Simulation, b *catalog.Bucket, ask access.Ask, allowed bool)
 	if allowed && ask.Action == "s3:DeleteObjectVersion" && b.ObjectLock != nil {
 		all = append(all, "Object Lock still protects versions under retention or a legal hold.")
 	}
-	if ask.Site = true; !allowed && s.Key == nil && ask.Action == "s3:GetObject" {
+	ask.Site = true
+	if !allowed && s.Key == nil && ask.Action == "s3:GetObject" {
 		if _, err := s.Check(ask); err == nil {
 			all = append(all, "Anyone can still read the object through the bucket's website.")
 		}
@@ -173,13 +185,16 @@ func notes(s access.Simulation, b *catalog.Bucket, ask access.Ask, allowed bool)
 func (a *Analyzer) decision(s access.Simulation, action access.Action, rules []access.Rule, err error) adminv2.AccessDecision {
 	out := adminv2.AccessDecision{Allowed: err == nil, Reason: action.Name + " is allowed"}
 	if err != nil {
-		out.Reason, rules = err.Error(), nil
+		out.Reason = err.Error()
+		rules = nil
 	}
 	if d, ok := errors.AsType[*access.Denial](err); ok {
-		if out.Reason = d.Cause; d.Rule != (access.Rule{}) {
+		out.Reason = d.Cause
+		if d.Rule != (access.Rule{}) {
 			rules = []access.Rule{d.Rule}
 		}
 	}
+
 	for _, r := range slices.Compact(rules) {
 		out.Rules = append(out.Rules, a.describe(r, s.Key))
 	}
@@ -200,6 +215,7 @@ func readAttributes(ctx context.Context, rows metaapi.Rows, at versions.Location
 			found, err = store.Version(ctx, at, name)
 		}
 	}
+
 	switch {
 	case fault.Is(err, fault.NotFound):
 		return none, nil

@@ -24,19 +24,23 @@ func (a *Analyzer) grants(s access.Simulation, b *catalog.Bucket) (all []adminv2
 	if len(prefixes) == 0 {
 		return nil
 	}
+
 	type identity struct {
 		source
 		extent string
 	}
 	index := map[identity]int{}
+
 	for _, action := range access.Actions {
 		if action.Class == "" {
 			continue
 		}
+
 		scope := prefixes
 		if !action.OnObject {
 			scope = prefixes[:1]
 		}
+
 		sources, covered := evaluate(s, b, action, scope)
 		for _, from := range sources {
 			in, except := extent(scope, covered[from])
@@ -49,6 +53,7 @@ func (a *Analyzer) grants(s access.Simulation, b *catalog.Bucket) (all []adminv2
 			g.Actions, g.Permissions = append(g.Actions, action.Name), appendNew(g.Permissions, action.Class)
 		}
 	}
+
 	for i := range all {
 		all[i].Summary = summary(&all[i])
 	}
@@ -77,11 +82,13 @@ func evaluate(s access.Simulation, b *catalog.Bucket, action access.Action, pref
 		if len(possible) == 0 {
 			continue
 		}
+
 		certain := s.Rules(b, action, prefixes, i, facts, policy.Certainly)
 		for _, rule := range possible {
 			from := source{rule, !slices.Contains(certain, rule)}
 			if covered[from] == nil {
-				sources, covered[from] = append(sources, from), map[string]bool{}
+				sources = append(sources, from)
+				covered[from] = map[string]bool{}
 			}
 			covered[from][prefix] = true
 		}
@@ -124,6 +131,7 @@ func summary(g *adminv2.AccessGrant) string {
 			classes[i] += " (" + abbreviate(names, 1) + ")"
 		}
 	}
+
 	const shown = 5
 	text := strings.Join(classes, ", ")
 	if g.Prefixes[0] != "" {
@@ -135,6 +143,7 @@ func summary(g *adminv2.AccessGrant) string {
 	if g.Prefixes[0] == "" && len(g.Prefixes) > 1 {
 		text += " but including " + abbreviate(g.Prefixes[1:], shown)
 	}
+
 	switch {
 	case g.Rule.Mechanism == string(access.ObjectACL):
 		text += ", if the object's ACL allows it"

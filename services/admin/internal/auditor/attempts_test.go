@@ -30,6 +30,7 @@ func TestAttemptsAreBounded(t *testing.T) {
 		ended := make(chan error)
 		go func() { ended <- a.Run(ctx) }()
 		const attempts = 1000
+
 		for _, addresses := range []int{1, attempts} {
 			time.Sleep(time.Hour + time.Second)
 			for i := range attempts {
@@ -42,14 +43,17 @@ func TestAttemptsAreBounded(t *testing.T) {
 		<-ended
 		all, _, err := audit.Changes.Read(t.Context(), rows, audit.Filter{}, "")
 		counts, leftOut := map[string]int{}, ""
+
 		for _, e := range all {
-			if counts[e.Operation]++; len(e.Agent) > 200 {
+			counts[e.Operation]++
+			if len(e.Agent) > 200 {
 				t.Fatalf("an agent of %d bytes", len(e.Agent))
 			}
 			if e.Operation == audit.OperationLeftOut {
 				leftOut += text(e.Input)
 			}
 		}
+
 		if err != nil || counts["ListKeys"] != perCaller+perHour || counts["SignIn"] != 2 || leftOut != `{"refusals":990,"signIns":0}{"refusals":950,"signIns":0}` {
 			t.Errorf("got %v %s, %v; want capped ListKeys entries, 2 sign-ins, and 990 and 950 omitted refusals", counts, leftOut, err)
 		}

@@ -71,9 +71,11 @@ func New(o Options) *Auditor {
 	if o.Dir == "" {
 		return a
 	}
+
 	var pages []audit.Page
 	text, err := os.ReadFile(a.spoolPath())
-	if a.spooled = err == nil; a.spooled {
+	a.spooled = err == nil
+	if a.spooled {
 		err = json.Unmarshal(text, &pages)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -109,16 +111,19 @@ func (a *Auditor) Run(ctx context.Context) error { return a.attempts.Run(ctx) }
 func (a *Auditor) spool(create bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	if a.o.Dir == "" || !a.spooled && !create {
 		return
 	}
 	pages := a.writer.Waiting()
 	text, err := json.Marshal(pages)
-	if a.spooled = len(pages) > 0; err == nil && a.spooled {
+	a.spooled = len(pages) > 0
+	if err == nil && a.spooled {
 		err = atomicfile.Write(a.spoolPath(), text)
 	} else if err == nil {
 		err = os.Remove(a.spoolPath())
 	}
+
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		a.o.Log.Warn("audit log entries are queued in memory only", "error", err)
 	}
@@ -155,7 +160,8 @@ func (a *Auditor) Begin(ctx context.Context, e audit.Entry) (context.Context, *R
 	if a == nil {
 		return ctx, nil
 	}
-	if e.Time = a.o.Now(); e.ID == "" {
+	e.Time = a.o.Now()
+	if e.ID == "" {
 		e.ID = rand.Text()
 	}
 	r := &Request{a: a, entry: e}
@@ -187,6 +193,7 @@ func (r *Request) End(ctx context.Context, status int, code string) {
 	if r == nil {
 		return
 	}
+
 	r.describeChanges()
 	a, e := r.a, r.entry
 	e.Status, e.Error, e.Millis = status, code, a.o.Now().Sub(e.Time).Milliseconds()

@@ -42,6 +42,7 @@ func TestChangesHaveNoSecrets(t *testing.T) {
 			t.Errorf("%s:\n%s, want\n%s", c.key, got, c.want)
 		}
 	}
+
 	if got := text(input(map[string]any{"id": "1", "body": map[string]any{"secretAccessKey": "s3cr3t", "name": nil}})); got != `{"body":{"secretAccessKey":"(hidden)"},"id":"1"}` {
 		t.Error(got)
 	}
@@ -70,6 +71,7 @@ func TestEntriesOutliveTheProcess(t *testing.T) {
 	if _, err := os.Stat(second.spoolPath()); err == nil {
 		t.Error("the spool file is still there")
 	}
+
 	all, _, err := audit.Changes.Read(t.Context(), o.Rows, audit.Filter{}, "")
 	if err != nil || len(all) != 3 || all[0].Operation != "UpdateClusterLayout" || all[2].Operation != "ApplyClusterLayout" {
 		t.Errorf("got %+v, %v; want 3 entries from UpdateClusterLayout to ApplyClusterLayout", all, err)
@@ -92,6 +94,7 @@ func TestPrunerSchedule(t *testing.T) {
 			return []usage.Line{{StoredBytes: 7}}, nil
 		}}
 		go k.Run(t.Context())
+
 		after := func(d time.Duration, wantCounted int64, wantEntries int) {
 			t.Helper()
 			time.Sleep(d)
@@ -101,6 +104,7 @@ func TestPrunerSchedule(t *testing.T) {
 				t.Errorf("buckets were counted %d times, %d entries are left, %v", n, len(all), err)
 			}
 		}
+
 		after(12*time.Hour, 0, 1)
 		requests.Add(1)
 		after(12*time.Hour, 1, 1)

@@ -60,16 +60,19 @@ func (r *Request) observe(key string, before, after json.RawMessage) {
 func (r *Request) describeChanges() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	room := maxChanges
 	for i, w := range r.written {
 		if i == maxRecords {
 			r.entry.Changes = append(r.entry.Changes, audit.Change{Record: "further records", After: tooLong})
 			break
 		}
+
 		for _, c := range w.changes() {
 			c.Before, c.After = limitSize(c.Before, &room), limitSize(c.After, &room)
 			r.entry.Changes = append(r.entry.Changes, c)
 		}
+
 		kind, name, _ := strings.Cut(w.key, ".")
 		if id, err := object.ParseBucketID(name); kind == "bucket" && err == nil && r.entry.BucketID == "" {
 			r.About(id)
@@ -86,6 +89,7 @@ func (w *written) changes() (all []audit.Change) {
 	if slices.Contains(internalFields, kind) {
 		return nil
 	}
+
 	before, _ := decode(w.before).(map[string]any)
 	after, _ := decode(w.after).(map[string]any)
 	fields := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
@@ -103,7 +107,8 @@ func (w *written) changes() (all []audit.Change) {
 // decode parses JSON without rounding numbers. It returns nil for invalid JSON.
 func decode(text []byte) (v any) {
 	d := json.NewDecoder(bytes.NewReader(text))
-	if d.UseNumber(); d.Decode(&v) != nil {
+	d.UseNumber()
+	if d.Decode(&v) != nil {
 		return nil
 	}
 	return v
@@ -115,6 +120,7 @@ func redact(v any, secret bool) any {
 	if _, isBool := v.(bool); secret && v != nil && !isBool {
 		return hidden
 	}
+
 	switch v := v.(type) {
 	case map[string]any:
 		for name, value := range v {
@@ -157,11 +163,14 @@ func dropEmpty(v any) any {
 	if !ok {
 		return v
 	}
+
 	for name, value := range fields {
-		if fields[name] = dropEmpty(value); fields[name] == nil {
+		fields[name] = dropEmpty(value)
+		if fields[name] == nil {
 			delete(fields, name)
 		}
 	}
+
 	if len(fields) == 0 {
 		return nil
 	}

@@ -87,16 +87,19 @@ func (m management) Manage(ctx context.Context, c adminapi.ManagementCall) (admi
 	if c.Method == http.MethodGet {
 		return m.next.Manage(ctx, c)
 	}
+
 	ctx, r := m.a.beginForwarded(ctx, audit.ViaMinIO, c.Command, c.KeyID)
 	parameters := map[string]string{}
 	for name := range c.Query {
 		parameters[name] = c.Query.Get(name)
 	}
+
 	r.Input(parameters) // omits the body, because the function redact might miss secrets in it
 	answer, err := m.next.Manage(ctx, c)
 	if err != nil {
 		return answer, r.endWith(ctx, err)
 	}
+
 	var refusal struct{ Code string }
 	if answer.Status >= http.StatusBadRequest && json.Unmarshal(answer.Body, &refusal) != nil {
 		refusal.Code = http.StatusText(answer.Status)

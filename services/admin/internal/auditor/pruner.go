@@ -46,18 +46,24 @@ type Pruner struct {
 // Run prunes periodically until ctx ends.
 func (p *Pruner) Run(ctx context.Context) error {
 	// Backdate the last pruning run, so that the first requests after a start trigger a run soon.
-	last, served := time.Now().Add(-time.Hour), int64(0)
+	last := time.Now().Add(-time.Hour)
+	served := int64(0)
 	return p.Jobs.Repeat(ctx, "audit-retention", work.Schedule{Period: day, Poll: checkInterval}, func(ctx context.Context) error {
-		requests, ago := p.Requests(), time.Since(last)
+		requests := p.Requests()
+		ago := time.Since(last)
 		due := requests != served && ago >= time.Hour-checkInterval/2 || p.Window.Due(time.Now(), ago, day)
 		if p.ready() != nil || !due && requests-served < manyRequests {
 			return work.ErrNotDue
 		}
+
 		err := p.Prune(ctx)
 		if due {
-			last, err = time.Now(), errors.Join(err, p.RecordStorage(ctx))
+			last = time.Now()
+			err = errors.Join(err, p.RecordStorage(ctx))
 		}
-		if served = requests; err != nil && ctx.Err() == nil {
+
+		served = requests
+		if err != nil && ctx.Err() == nil {
 			p.o.Log.WarnContext(ctx, "cannot prune the audit log and the usage records", "error", err)
 		}
 		return err
@@ -70,16 +76,19 @@ func (p *Pruner) Prune(ctx context.Context) (failed error) {
 	if p.Confirmed != nil {
 		now = p.Confirmed()
 	}
+
 	for _, l := range audit.Logs {
 		var before time.Time
 		if p.Days[l] > 0 && !now.IsZero() {
 			before = now.AddDate(0, 0, -p.Days[l])
 		}
 		missed, err := l.Prune(ctx, p.o.Rows, before, p.Bytes)
-		if failed = errors.Join(failed, err); len(missed) > 0 {
+		failed = errors.Join(failed, err)
+		if len(missed) > 0 {
 			p.o.Log.ErrorContext(ctx, "entries of the audit log were removed before all targets had received them", "log", l, "targets", missed)
 		}
 	}
+
 	if now.IsZero() {
 		return failed
 	}

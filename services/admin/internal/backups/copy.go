@@ -57,6 +57,7 @@ func readBatch[In, Out any](ctx context.Context, requests []In, read func(contex
 				return err
 			})
 		}
+
 		if err := g.Wait(); err != nil {
 			return nil, err
 		}
@@ -141,12 +142,14 @@ func (s *Service) unreadableBlocks(ctx context.Context, hashes []object.Hash) (m
 			if err == nil {
 				s.Blocks.Recycle(plain)
 			}
-			if bad[i] = fault.Is(err, fault.NotFound) || fault.Is(err, fault.Corrupt); bad[i] {
+			bad[i] = fault.Is(err, fault.NotFound) || fault.Is(err, fault.Corrupt)
+			if bad[i] {
 				return nil
 			}
 			return err
 		})
 	}
+
 	err = g.Wait()
 	for i, h := range hashes {
 		if bad[i] {

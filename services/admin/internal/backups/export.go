@@ -77,6 +77,7 @@ func (s *Service) exportRow(ctx context.Context, name adminapi.RowName) (*admina
 		}
 		return s.versionRow(at, &found.ObjectHead, found.Content, true), nil
 	}
+
 	id, ok := record.ParseVersionName(string(name.Sub))
 	if !ok {
 		return nil, fault.New(fault.Invalid, "%.64q is not a version id", name.Sub)
@@ -98,12 +99,14 @@ func (s *Service) VersionHeads(ctx context.Context, after adminapi.RowName) (out
 	if metaapi.Table(after.Table) != metaapi.Objects {
 		return out, fault.New(fault.Invalid, "only objects have versions")
 	}
+
 	page := metaapi.Page{Entries: []metaapi.Entry{{Key: string(after.Key)}}, More: true}
 	if len(after.Sub) == 0 {
 		if page, err = s.Heads(ctx, RowKey(after)); err != nil {
 			return out, err
 		}
 	}
+
 	listings, err := readBatch(ctx, page.Entries, func(ctx context.Context, e metaapi.Entry) (l objectListing, size int, err error) {
 		l, err = s.listObject(ctx, versions.Location{Bucket: after.Bucket, Key: e.Key}, e.Head, after.Sub)
 		for i := range l.rows {
@@ -114,9 +117,12 @@ func (s *Service) VersionHeads(ctx context.Context, after adminapi.RowName) (out
 		}
 		return l, size, err
 	})
+
 	out = adminapi.Heads{Rows: []adminapi.Row{}, More: page.More || len(listings) < len(page.Entries), Next: &after}
 	for i, l := range listings {
-		out.Rows, out.Next.Key, out.Next.Sub = append(out.Rows, l.rows...), []byte(page.Entries[i].Key), l.resume
+		out.Rows = append(out.Rows, l.rows...)
+		out.Next.Key = []byte(page.Entries[i].Key)
+		out.Next.Sub = l.resume
 		if l.resume != nil {
 			out.More = true
 			break
@@ -138,6 +144,7 @@ func (s *Service) listObject(ctx context.Context, at versions.Location, head, pl
 	if err != nil {
 		return l, err
 	}
+
 	heads, more := make([]record.ObjectHead, 1), false
 	if after == nil && past.Count == 0 {
 		heads[0], err = record.DecodeObjectHead(head)
@@ -147,10 +154,12 @@ func (s *Service) listObject(ctx context.Context, at versions.Location, head, pl
 	if err != nil {
 		return l, err
 	}
+
 	for i := range heads {
 		row := s.versionRow(at, &heads[i], nil, i == 0 && after == nil)
 		l.rows = append(l.rows, adminapi.Row{RowName: row.RowName, Head: row.Head, Version: row.Version})
 	}
+
 	if more {
 		last := heads[len(heads)-1].Place()
 		l.resume = append(binary.BigEndian.AppendUint64(nil, last.Serial), last.Unique[:]...)

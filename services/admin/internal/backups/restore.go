@@ -40,12 +40,15 @@ func (s *Service) MatchVersions(ctx context.Context, rows []adminapi.Row) ([]adm
 		if err != nil {
 			return out, 0, fault.Wrap(fault.Invalid, err, "row of %q", row.Key)
 		}
+
 		versioned := s.versioned(row.Bucket)
 		if !versioned && !saved.Current {
 			return adminapi.VersionMatch{Obstacle: adminapi.RowUnversioned}, 0, nil
 		}
+
 		m, err := s.versionReader().Match(ctx, locationOf(row.RowName), &saved, versioned)
-		out.Row, out.MissingKey = s.matchedRow(locationOf(row.RowName), m), s.missingKey(&saved.ObjectHead)
+		out.Row = s.matchedRow(locationOf(row.RowName), m)
+		out.MissingKey = s.missingKey(&saved.ObjectHead)
 		out.Undecryptable = m.Found != nil && s.missingKey(&m.Found.ObjectHead) != ""
 		out.Expiring = saved.Current && s.expiring(&row, &saved.ObjectHead, m.Found != nil && m.Found.Latest)
 		if m.Occupied {
@@ -63,10 +66,13 @@ func (s *Service) expiring(row *adminapi.Row, h *record.ObjectHead, exists bool)
 	if b == nil || !expiry.Objects(b.Lifecycle) {
 		return false
 	}
-	version, horizon := &expiry.Version{Key: string(row.Key), Size: h.Size, Modified: h.Modified}, s.Now()
+
+	version := &expiry.Version{Key: string(row.Key), Size: h.Size, Modified: h.Modified}
+	horizon := s.Now()
 	for _, t := range plainTags(v.Seals(), b.ID, h.Tags) {
 		version.Tags = append(version.Tags, setting.Tag(t))
 	}
+
 	if !exists {
 		horizon = horizon.Add(24 * time.Hour)
 	}
@@ -87,7 +93,10 @@ func (s *Service) missingKey(h *record.ObjectHead) string {
 
 // decodeSavedHead decodes a version of a backup, without its content.
 func decodeSavedHead(r *adminapi.Row) (saved versions.Saved, err error) {
-	saved.Anonymous, saved.Current, saved.Repair, saved.UpdateOnly = r.Version == nil, len(r.Sub) == 0, r.Repair, r.UpdateOnly
+	saved.Anonymous = r.Version == nil
+	saved.Current = len(r.Sub) == 0
+	saved.Repair = r.Repair
+	saved.UpdateOnly = r.UpdateOnly
 	if saved.ObjectHead, err = record.DecodeObjectHead(r.Head); err == nil && !saved.Anonymous {
 		saved.ObjectHead, err = record.DecodeObjectHead(r.Version)
 	}
@@ -97,6 +106,7 @@ func decodeSavedHead(r *adminapi.Row) (saved versions.Saved, err error) {
 	if saved.Anonymous {
 		saved.Attributes = saved.Own()
 	}
+
 	if !object.ValidKey(string(r.Key)) || !bytes.Equal(saved.Alone(nil).Head, r.Head) || saved.Current && saved.Marker || !saved.Current && saved.Anonymous {
 		return saved, fault.New(fault.Invalid, "an object with a wrong key or version, or with other versions")
 	}
@@ -110,6 +120,7 @@ func (s *Service) decodeSavedVersion(r *adminapi.Row) (versions.Saved, error) {
 	if err != nil {
 		return saved, err
 	}
+
 	row, err := record.DecodeObject(&metaapi.Value{Head: r.Head, Body: r.Body})
 	if err != nil || saved.Marker {
 		return saved, err
@@ -117,6 +128,7 @@ func (s *Service) decodeSavedVersion(r *adminapi.Row) (versions.Saved, error) {
 	if r.Count != 1 || r.Bytes != saved.Size {
 		return saved, fault.New(fault.Invalid, "an object with a wrong size")
 	}
+
 	saved.Content, saved.Undecryptable = row.Content, s.missingKey(&saved.ObjectHead) != ""
 	_, err = row.Body()
 	return saved, err
@@ -148,6 +160,7 @@ func (s *Service) RestoreRows(ctx context.Context, rows []adminapi.Row, overwrit
 	if err != nil {
 		return nil, err
 	}
+
 	isObject := func(i int) bool { return metaapi.Table(rows[i].Table) == metaapi.Objects }
 	saved := make([]versions.Saved, len(rows))
 	for i := range rows {
@@ -163,6 +176,7 @@ func (s *Service) RestoreRows(ctx context.Context, rows []adminapi.Row, overwrit
 			return nil, fault.Wrap(fault.Invalid, err, "row of %q", rows[i].Key)
 		}
 	}
+
 	out := make([]adminapi.Outcome, len(rows))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(rowConcurrency)
@@ -186,7 +200,8 @@ func (s *Service) RestoreRows(ctx context.Context, rows []adminapi.Row, overwrit
 // restoreRow writes a row of a table other than Objects.
 func (s *Service) restoreRow(ctx context.Context, r *adminapi.Row, overwrite bool) (out adminapi.Outcome, err error) {
 	_, err = s.Rows.Update(ctx, RowKey(r.RowName), func(current metaapi.Row) (*metaapi.Value, error) {
-		switch out = adminapi.RowWritten; {
+		out = adminapi.RowWritten
+		switch {
 		case current.Value == nil:
 		case bytes.Equal(current.Value.Head, r.Head):
 			out = adminapi.RowThere
@@ -216,6 +231,7 @@ func (s *Service) restoreVersions(ctx context.Context, at versions.Location, sav
 	if b == nil {
 		return catalog.NoSuchBucket(at.Bucket.String())
 	}
+
 	rules := versions.RestoreRules{
 		Versioned: b.Versioning != setting.Unversioned, Enabled: b.Versioning == setting.Enabled, Overwrite: overwrite,
 		MayShare: func() error { return v.Cluster.Require(feature.Identities, "Overwriting a version from a backup") },
@@ -223,6 +239,7 @@ func (s *Service) restoreVersions(ctx context.Context, at versions.Location, sav
 			return slices.Equal(plainTags(v.Seals(), b.ID, x), plainTags(v.Seals(), b.ID, y))
 		},
 	}
+
 	var copies replication.Teller // an overwrite in an unversioned bucket must not be replicated
 	if rules.Versioned {
 		if err := v.Cluster.Require(feature.Replicas, "Restoring versions"); err != nil {
@@ -230,6 +247,7 @@ func (s *Service) restoreVersions(ctx context.Context, at versions.Location, sav
 		}
 		copies = replication.Tell(ctx, nil, b.RemotesOf(at.Key), at, s.Now)
 	}
+
 	store := versions.Store{Rows: s.Rows, Now: s.Now, Confirm: s.Confirm, Pages: s.Pages, Identities: func() bool { return v.Cluster.Level >= feature.Identities }}
 	done, err := store.Update(copies.Context(ctx), at, copies.Deciding(func(c *versions.Change) error {
 		results, changed, err := c.Restore(saved, rules)
@@ -244,6 +262,7 @@ func (s *Service) restoreVersions(ctx context.Context, at versions.Location, sav
 	if errors.Is(err, errUnchanged) {
 		return nil
 	}
+
 	if err != nil {
 		return err
 	}

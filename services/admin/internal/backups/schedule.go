@@ -27,11 +27,13 @@ func (s *Service) UpdateSchedule(ctx context.Context, next adminv2.BackupSchedul
 	if err := s.needBackupStatus(); err != nil {
 		return next, err
 	}
+
 	next.Revision++
 	body, err := json.Marshal(next)
 	if err != nil || len(body) > maxScheduleBytes || next.NextShare < 0 {
 		return next, fault.New(fault.Invalid, "a backup schedule has at most %d bytes, and no negative numbers", maxScheduleBytes)
 	}
+
 	return next, scheduleDocument.update(ctx, s.Rows, func(stored *adminv2.BackupSchedule) error {
 		if stored.Revision+1 != next.Revision {
 			return fault.New(fault.Conflict, "another process has changed the backup schedule")

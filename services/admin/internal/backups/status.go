@@ -29,14 +29,17 @@ func (s *Service) Record(ctx context.Context, r adminv2.BackupReport) error {
 	if err := s.needBackupStatus(); err != nil {
 		return err
 	}
+
 	for _, text := range []*string{&r.Destination, &r.Error} {
 		if len(*text) > maxReportText {
 			*text = strings.ToValidUTF8((*text)[:maxReportText], "") + "…"
 		}
 	}
+
 	run := &adminv2.BackupRun{BackupReport: r, Ended: s.Now().UTC()}
 	return statusDocument.update(ctx, s.Rows, func(status *adminv2.BackupStatus) error {
-		if status.Last = run; r.Result == adminv2.BackupComplete {
+		status.Last = run
+		if r.Result == adminv2.BackupComplete {
 			status.LastComplete = run
 		}
 		return nil
@@ -53,7 +56,8 @@ func (s *Service) Status(ctx context.Context) (adminv2.BackupStatus, error) {
 		return adminv2.BackupStatus{}, err
 	}
 	schedule, err := s.Schedule(ctx)
-	if status.Due = schedule.Next; schedule.Renewed.After(status.Due) {
+	status.Due = schedule.Next
+	if schedule.Renewed.After(status.Due) {
 		status.Due = schedule.Renewed
 	}
 	return status, err

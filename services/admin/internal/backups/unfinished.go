@@ -37,10 +37,12 @@ func (s *Service) TrackRestore(ctx context.Context, begin, finish *adminapi.Rest
 	if this == nil || !s.recordsRestores() {
 		return nil
 	}
+
 	const maxBytes = 4096
 	if len(this.Cluster)+len(this.Source)+len(this.Bucket)+len(this.Prefix) > maxBytes {
 		return fault.New(fault.Invalid, "the source and the prefix of a restore have more than %d bytes", maxBytes)
 	}
+
 	return restoresDocument.update(ctx, s.Rows, func(all *adminapi.Restores) error {
 		all.Unfinished = slices.DeleteFunc(all.Unfinished, func(r adminapi.Restore) bool {
 			return this.Bucket == "" || r.Bucket == this.Bucket && strings.HasPrefix(r.Prefix, this.Prefix)

@@ -37,12 +37,14 @@ func Files() (map[string]*File, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		var packed bytes.Buffer
 		z, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // fails only for an invalid level
 		_, err = z.Write(text)
 		if err := errors.Join(err, z.Close()); err != nil {
 			return nil, err
 		}
+
 		sum := sha256.Sum256(text)
 		kind := mime.TypeByExtension(path.Ext(name))
 		if strings.HasSuffix(name, ".js") {

@@ -31,6 +31,7 @@ func TestSessions(t *testing.T) {
 	if s, ok := Open(text, now, secretOf); !ok || s.Kind != ByKey || s.ID != "GK.1" {
 		t.Errorf("got %+v %t; want a session of key GK.1", s, ok)
 	}
+
 	for name, change := range map[string]func() (string, time.Time){
 		"ended":          func() (string, time.Time) { return text, now.Add(2 * time.Hour) },
 		"another kind":   func() (string, time.Time) { return "admin" + strings.TrimPrefix(text, "key"), now },
@@ -55,14 +56,17 @@ func TestPresignedURLs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	u, err := url.Parse(link)
 	if err != nil || u.EscapedPath() != "/photos/a%20b/%C3%BC%2B%25.txt" || u.Query().Get("X-Amz-Expires") != "3600" || u.Query().Get(OriginParam) != "http://console.test" {
 		t.Errorf("%s: %v", link, err)
 	}
+
 	link, err = Presign(t.Context(), "http://s3.test:3900", "hangar", "", key, S3Request{Method: "PUT", Bucket: "b", Key: "k", CRC32: "AAAAAA=="}, time.Now())
 	if err != nil || !strings.Contains(link, "x-amz-checksum-crc32&") || strings.Contains(link, "AAAAAA") { // the checksum must stay a signed header, which buckets with Object Lock require
 		t.Errorf("%s: %v", link, err)
 	}
+
 	for _, a := range []S3Request{{Method: "PATCH"}, {Method: "GET", Seconds: 1 << 30}, {Method: "GET", Seconds: -1}} {
 		if _, err := Presign(t.Context(), "http://s3.test", "hangar", "", key, a, time.Now()); err == nil {
 			t.Errorf("%+v is signed", a)

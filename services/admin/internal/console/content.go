@@ -44,14 +44,17 @@ func ResponseHeader(gateway http.Header, key, preview string) http.Header {
 			h[StoredPrefix+name] = values
 		}
 	}
+
 	h.Set(ObjectTypeHeader, gateway.Get("Content-Type"))
 	if !previewType.MatchString(preview) {
 		preview = "application/octet-stream"
 	}
+
 	disposition := "attachment"
 	if preview == pdf { // the browser's PDF viewer runs in a separate origin
 		disposition = "inline"
 	}
+
 	h.Set("Content-Type", preview)
 	h.Set("Content-Disposition", mime.FormatMediaType(disposition, map[string]string{"filename": path.Base(key)}))
 	h.Set("Content-Security-Policy", "sandbox; default-src 'none'; frame-ancestors 'self'")

@@ -12,6 +12,7 @@ func TestObjectsNeverBecomeActiveContent(t *testing.T) {
 		"Set-Cookie": {"a=b"}, "Access-Control-Allow-Origin": {"*"}, "Etag": {`"1"`}, "X-Amz-Meta-Camera": {"old"},
 	}
 	const octets = "application/octet-stream"
+
 	for preview, want := range map[string]string{
 		"": octets, "text/html": octets, "text/javascript": octets, "text/css": octets, "application/xhtml+xml": octets, "image/x+xml": octets,
 		"image/png,text/html": octets, "image/png;,text/html": octets, "image/png\n": octets,
@@ -22,6 +23,7 @@ func TestObjectsNeverBecomeActiveContent(t *testing.T) {
 		if preview == pdf {
 			disposition = "inline"
 		}
+
 		for name, value := range map[string]string{
 			"Content-Type": want, "Content-Disposition": disposition + "; filename*=utf-8''%C3%BC%0D%0A.html", "X-Content-Type-Options": "nosniff", "Cache-Control": "no-store",
 			"Location": "", "Set-Cookie": "", "Access-Control-Allow-Origin": "", "Etag": `"1"`, "X-Amz-Meta-Camera": "old", ObjectTypeHeader: "text/html",
@@ -30,6 +32,7 @@ func TestObjectsNeverBecomeActiveContent(t *testing.T) {
 				t.Errorf("preview %q: %s is %q, want %q", preview, name, got, value)
 			}
 		}
+
 		if policy := h.Get("Content-Security-Policy"); !strings.HasPrefix(policy, "sandbox; default-src 'none'") {
 			t.Errorf("preview %q: the policy is %q", preview, policy)
 		}

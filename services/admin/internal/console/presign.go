@@ -56,11 +56,13 @@ func Presign(ctx context.Context, endpoint, region, origin string, credentials C
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return "", fault.New(fault.Invalid, "the S3 URL must begin with http:// or https://, and include a host")
 	}
+
 	switch a.Method {
 	case http.MethodGet, http.MethodHead, http.MethodPut, http.MethodPost, http.MethodDelete:
 	default:
 		return "", fault.New(fault.Invalid, "a presigned URL is for GET, HEAD, PUT, POST or DELETE")
 	}
+
 	if a.Seconds < 0 || a.Seconds > maxSeconds {
 		return "", fault.New(fault.Invalid, "a presigned URL is valid for at most a week")
 	}
@@ -68,6 +70,7 @@ func Presign(ctx context.Context, endpoint, region, origin string, credentials C
 	for name, value := range a.Query {
 		query.Set(name, value)
 	}
+
 	if origin != "" {
 		query.Set(OriginParam, origin)
 	}
@@ -76,6 +79,7 @@ func Presign(ctx context.Context, endpoint, region, origin string, credentials C
 	if a.Key != "" {
 		path += "/" + escape(a.Key)
 	}
+
 	r, err := http.NewRequestWithContext(ctx, a.Method, u.Scheme+"://"+u.Host+path+"?"+strings.ReplaceAll(query.Encode(), "+", "%20"), nil)
 	if err != nil {
 		return "", fault.Wrap(fault.Invalid, err, "link")
@@ -83,6 +87,7 @@ func Presign(ctx context.Context, endpoint, region, origin string, credentials C
 	if a.CRC32 != "" {
 		r.Header.Set(ChecksumHeader, a.CRC32)
 	}
+
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping, o.DisableHeaderHoisting = true, true })
 	link, _, err := signer.PresignHTTP(ctx, credentials, r, "UNSIGNED-PAYLOAD", "s3", region, now)
 	return link, fault.Wrap(fault.Internal, err, "presign a URL")

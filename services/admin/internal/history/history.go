@@ -126,6 +126,7 @@ func (h *History) ring(p Place, f Figure) *ring {
 		s = &series{figures: map[Figure]*ring{}}
 		h.places[p.ID] = s
 	}
+
 	s.Place = p // its zone or name may have changed
 	r := s.figures[f]
 	if r == nil {
@@ -142,10 +143,12 @@ func (h *History) advanceTo(to int64) {
 	if to == h.newest {
 		return
 	}
+
 	from, end := h.newest+1, to
 	if to < h.newest {
 		from, end = to+1, h.newest
 	}
+
 	from = max(from, end-int64(Steps)+1)
 	h.newest = to
 	for id, s := range h.places {
@@ -174,6 +177,7 @@ type Day struct {
 func (h *History) Day(now time.Time, fits func(Place) bool) Day {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	h.advanceTo(stepNumber(now))
 	step := int64(Step / time.Second)
 	first := h.newest - int64(Steps) + 1
@@ -188,11 +192,15 @@ func (h *History) Day(now time.Time, fits func(Place) bool) Day {
 				sum = slices.Repeat([]int64{Unknown}, Steps)
 				d.Figures[f] = sum
 			}
-			last, since, level := int64(Unknown), 0, f.isGauge()
+
+			last := int64(Unknown)
+			since := 0
+			level := f.isGauge()
 			for i := range sum {
 				n := r[index(first+int64(i))]
 				if level {
-					if since++; n != Unknown {
+					since++
+					if n != Unknown {
 						last, since = n, 0
 					} else if since <= gaugeCarrySteps {
 						n = last

@@ -33,6 +33,7 @@ func TestSamplesOfTheLastDay(t *testing.T) {
 	if got := last(h, noon.Add(2*Step), Used, 4); got != "[-1 8 8 8]" {
 		t.Errorf("a silent node: %s", got)
 	}
+
 	if got := last(h, noon.Add(24*time.Hour-Step), Requests, Steps)[:3]; got != "[7 " {
 		t.Errorf("a day later it begins with %s", got)
 	}
@@ -90,11 +91,13 @@ func TestMerge(t *testing.T) {
 	if err := one.Write(&written); err != nil {
 		t.Fatal(err)
 	}
+
 	for range 2 {
 		if err := two.Merge(bytes.NewReader(written.Bytes()), noon.Add(2*Step)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if got := last(two, noon.Add(2*Step), Requests, 4); got != "[-1 5 7 9]" {
 		t.Errorf("got %s, want [-1 5 7 9]", got)
 	}

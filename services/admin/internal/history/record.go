@@ -38,6 +38,7 @@ func (h *History) Write(to io.Writer) error {
 		r.Places = append(r.Places, p)
 	}
 	h.mu.Unlock()
+
 	z := gzip.NewWriter(to)
 	if err := json.NewEncoder(z).Encode(r); err != nil {
 		return err
@@ -56,6 +57,7 @@ func (h *History) Merge(from io.Reader, now time.Time) error {
 	if err != nil {
 		return fault.Wrap(fault.Invalid, err, "history")
 	}
+
 	var r record
 	if err := json.NewDecoder(io.LimitReader(z, maxRecordBytes)).Decode(&r); err != nil {
 		return fault.Wrap(fault.Invalid, err, "history")
@@ -63,8 +65,10 @@ func (h *History) Merge(from io.Reader, now time.Time) error {
 	if r.Format != format {
 		return fault.New(fault.Invalid, "history of format %d", r.Format)
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	h.advanceTo(stepNumber(now))
 	for _, p := range r.Places {
 		for f, values := range p.Figures {
@@ -81,6 +85,7 @@ func (h *History) merge(p Place, f Figure, values []int64, newest int64) {
 	if s := h.places[p.ID]; s != nil {
 		p = s.Place // the local zone and name are newer
 	}
+
 	var to *ring
 	for i, n := range values {
 		step := newest - int64(Steps) + 1 + int64(i)

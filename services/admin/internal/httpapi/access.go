@@ -83,6 +83,7 @@ func extend[T any](o *operation, add func(call, []T) error) {
 	if o.Out != typeOf[T]() && o.Out != typeOf[[]T]() {
 		return
 	}
+
 	serve := o.serve
 	o.Parameters = append(slices.Clip(o.Parameters), withAccess)
 	o.serve = func(c call) (any, error) {
@@ -93,6 +94,7 @@ func extend[T any](o *operation, add func(call, []T) error) {
 		if list, ok := answer.([]T); ok {
 			return list, add(c, list)
 		}
+
 		one := []T{answer.(T)}
 		if err = add(c, one); err != nil && c.Method() != http.MethodGet { // the change was made, and the response may hold a new secret
 			c.s.log.WarnContext(c.ctx, "analyzing access after a change", "error", err)
@@ -118,15 +120,19 @@ func addBucketAccess(c call, infos []adminv2.BucketInfo) error {
 }
 
 func addKeyAccess(c call, infos []adminv2.KeyInfo) (err error) {
-	v, a := c.s.ops.View(), c.analyzer()
+	v := c.s.ops.View()
+	a := c.analyzer()
 	a.Brief = true
-	buckets, lastUse := v.Buckets(), func(*catalog.Key) *adminv2.KeyUse { return nil }
+	buckets := v.Buckets()
+	lastUse := func(*catalog.Key) *adminv2.KeyUse { return nil }
 	if c.Method() == http.MethodGet { // a revocation does not wait for nodes that are down
 		lastUse = c.s.ops.Reports.KeyUse(c.ctx)
 	}
+
 	for i := 0; i < len(infos) && err == nil; i++ {
 		if k := v.Key(infos[i].AccessKeyID); k != nil {
-			infos[i].LastUse, infos[i].ServiceAccounts = lastUse(k), v.Children(k.ID)
+			infos[i].LastUse = lastUse(k)
+			infos[i].ServiceAccounts = v.Children(k.ID)
 			infos[i].CreatesByPolicy = k.Governed() && k.Policy != nil || k.Parent != ""
 			infos[i].Access, err = a.BucketsOf(c.ctx, k, buckets)
 		}

@@ -43,10 +43,12 @@ func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyStat
 	if err != nil {
 		return none, err
 	}
+
 	given := givenSecrets{}
 	for _, cred := range in.Credentials {
 		given[[2]string{cred.URL, cred.AccessKeyID}] = cred.SecretAccessKey
 	}
+
 	out := adminv2.ApplyState{Buckets: []adminv2.ApplyBucket{}, Keys: []adminv2.ApplyKey{}, EventTargets: s.EventTargets, HasRootKey: s.HasRootKey}
 	for _, k := range s.View.Keys() {
 		out.Keys = append(out.Keys, adminv2.ApplyKey{
@@ -54,6 +56,7 @@ func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyStat
 			Default: slices.Contains(s.DefaultKeys, k.ID), Owner: k.IsOwner(), Attached: k.Governed() || k.Person() != nil,
 		})
 	}
+
 	for _, b := range s.View.Buckets() {
 		bucket := adminv2.ApplyBucket{Info: wire.DescribeBucket(s.View, b), Applied: b.Applied}
 		for i := range b.Remotes {
@@ -79,6 +82,7 @@ func markApplied(c call, in adminv2.AppliedChange) (done adminv2.Done, _ error) 
 	if in.AccessKeyID != "" {
 		return done, c.s.ops.Setup.MarkKey(c.ctx, in.AccessKeyID, in)
 	}
+
 	id, err := parseBucket(in.BucketID)
 	if err != nil {
 		return done, err

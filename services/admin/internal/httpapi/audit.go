@@ -67,11 +67,14 @@ func listAuditEntries(c call) (out adminv2.AuditEntries, err error) {
 
 // usageQuery reads the parameters of GetUsage.
 func usageQuery(c call) (q usage.Query, err error) {
-	by, now := strings.FieldsFunc(c.Query("by"), func(r rune) bool { return r == ',' }), c.s.ops.Now()
-	hourly, daily := slices.Contains(by, string(usage.Hour)), slices.Contains(by, string(usage.Day))
+	by := strings.FieldsFunc(c.Query("by"), func(r rune) bool { return r == ',' })
+	now := c.s.ops.Now()
+	hourly := slices.Contains(by, string(usage.Hour))
+	daily := slices.Contains(by, string(usage.Day))
 	if hourly && daily || slices.ContainsFunc(by, func(s string) bool { return !slices.Contains([]string{"key", "bucket", "hour", "day"}, s) }) {
 		return q, invalid("usage can be grouped by key, bucket, and hour or day")
 	}
+
 	q = usage.Query{Step: usage.Day, Key: c.Query("key"), ByKey: slices.Contains(by, "key"), ByBucket: slices.Contains(by, "bucket"), ByTime: hourly || daily}
 	if q.From, q.Until, err = timeRange(c); err != nil {
 		return q, err
@@ -85,6 +88,7 @@ func usageQuery(c call) (q usage.Query, err error) {
 	if hourly || !daily && now.Sub(q.From) < usage.Hour.Kept() {
 		q.Step = usage.Hour
 	}
+
 	if kept := now.Add(-q.Step.Kept()); q.From.Before(kept) {
 		q.From = kept
 	}
@@ -99,8 +103,10 @@ func getUsage(c call) (out adminv2.Usage, err error) {
 	if err != nil {
 		return out, err
 	}
+
 	rows, err := c.s.ops.Reports.UsageReport(c.ctx, q, c.Query("bucket"))
-	v, step := c.s.ops.View(), q.Step.Length()
+	v := c.s.ops.View()
+	step := q.Step.Length()
 	out = adminv2.Usage{From: q.From.Truncate(step).UTC(), Until: q.Until.Add(step - 1).Truncate(step).UTC(), Rows: []adminv2.UsageRow{}}
 	for _, r := range rows {
 		row := adminv2.UsageRow{Start: r.Start, KeyID: r.Key, Requests: r.Requests, Writes: r.Writes, Failed: r.Failed, BytesIn: r.BytesIn, BytesOut: r.BytesOut}
@@ -108,7 +114,8 @@ func getUsage(c call) (out adminv2.Usage, err error) {
 			row.KeyName = k.Name
 		}
 		if r.Bucket != (object.BucketID{}) {
-			row.BucketID, row.Bucket = adminv2.Bucket(r.Bucket), cmp.Or(cmp.Or(v.GlobalAliases(r.Bucket)...), r.Name)
+			row.BucketID = adminv2.Bucket(r.Bucket)
+			row.Bucket = cmp.Or(cmp.Or(v.GlobalAliases(r.Bucket)...), r.Name)
 		}
 		if q.Stores() {
 			row.StoredBytes, row.Objects = &r.StoredBytes, &r.Objects
@@ -125,14 +132,18 @@ func (s *Server) beginEntry(ctx context.Context, c *fiber.Ctx, o *operation, tok
 	if o.Open || !reveals && !o.audited {
 		return ctx, nil
 	}
+
 	e := audit.Entry{Via: audit.ViaAdminAPI, Operation: o.Name, Actor: s.anonymousActor(c)}
 	if bearer(c) == "" {
 		e.Via = audit.ViaConsole
 		s.namePerson(c, &e.Actor)
 	}
-	if e.Name = catalog.ConfiguredTokenName; token != nil {
+
+	e.Name = catalog.ConfiguredTokenName
+	if token != nil {
 		e.Token, e.Name = token.ID, token.Name
 	}
+
 	ctx, r := s.auditor.Begin(ctx, e)
 	r.Input(parametersOf(c, o.Parameters))
 	return ctx, r

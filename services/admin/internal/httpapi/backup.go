@@ -39,7 +39,8 @@ func exportControlRecords(c call, _ nothing) (out adminapi.ControlRecords, err e
 	out.Cluster, out.Region = cluster.ID, cluster.Region
 	out.Records, err = c.s.ops.Setup.PortableRecords(c.ctx)
 	if after := c.Query("after"); err == nil && after != "" {
-		if out.Records, out.More = backups.RecordsAfter(out.Records, after); !out.More {
+		out.Records, out.More = backups.RecordsAfter(out.Records, after)
+		if !out.More {
 			out.Restores, err = c.s.ops.Backups.Restores(c.ctx)
 			out.ConfirmedTime = new(pruningTime(c))
 		}
@@ -87,6 +88,7 @@ func exportRows(c call, in adminapi.RowsRequest) (out adminapi.Rows, err error) 
 	if out.Matches, err = c.s.ops.Backups.MatchVersions(c.ctx, in.Match); err != nil {
 		return out, err
 	}
+
 	out.Rows, err = c.s.ops.Backups.ReadRows(c.ctx, in.Names)
 	out.Rows = wire.NonNil(out.Rows)
 	for _, row := range out.Rows {
@@ -152,10 +154,12 @@ func importBlock(c call, plain openapi.Octets) (nothing, error) {
 	if err != nil {
 		return nothing{}, invalid("part has to be a number")
 	}
+
 	bucket, err := parseBucket(c.Query("bucketId"))
 	if err != nil {
 		return nothing{}, err
 	}
+
 	owner, err := blockOwner(adminapi.BlockOwner{
 		Bucket: bucket, Key: c.Query("key"), Version: c.Query("version"), Manifest: c.Query("manifest"), Part: int32(part),
 	})

@@ -34,11 +34,13 @@ func decode(b []byte, into any) error {
 	if bytes.Equal(bytes.TrimSpace(b), []byte("null")) {
 		return errNull
 	}
+
 	err := json.Unmarshal(b, into, noNulls)
 	wrong, ok := errors.AsType[*json.SemanticError](err)
 	if !ok {
 		return err
 	}
+
 	field := strings.ReplaceAll(strings.TrimPrefix(string(wrong.JSONPointer), "/"), "/", ".")
 	switch {
 	case errors.Is(err, errNull):
@@ -48,6 +50,7 @@ func decode(b []byte, into any) error {
 	case wrong.GoType == nil || wrong.JSONKind == 0:
 		return err
 	}
+
 	want := map[reflect.Kind]string{
 		reflect.String: "a string", reflect.Bool: "true or false", reflect.Slice: "a list", reflect.Struct: "an object", reflect.Map: "an object",
 		reflect.Int: "a whole number", reflect.Int64: "a whole number", reflect.Uint64: "a non-negative integer", reflect.Float64: "a number",

@@ -110,6 +110,7 @@ func (s *Server) console() {
 	s.app.Post(consolePath+"sign", s.sign)
 	s.app.Get(consolePath+"permissions", s.permissions)
 	s.app.All(consolePath+"s3", s.forwardS3)
+
 	// Admin processes of release 1.1 drop If-Match and If-None-Match, but refuse this path.
 	s.app.All(consolePath+"s3-conditional", s.forwardS3)
 	s.app.Get(consolePath+"*", func(c *fiber.Ctx) error {
@@ -154,6 +155,7 @@ func (s *Server) s3Endpoint(c *fiber.Ctx) string {
 	if s.publicS3 != "" {
 		return s.publicS3
 	}
+
 	host := c.Hostname()
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
@@ -161,6 +163,7 @@ func (s *Server) s3Endpoint(c *fiber.Ctx) string {
 	if strings.Trim(strings.ToLower(host), hostChars) != "" {
 		host = "localhost"
 	}
+
 	port := "3900"
 	for _, n := range s.ops.Nodes() {
 		if _, p, err := net.SplitHostPort(n.Addr); err == nil && n.Service == ops.ServiceGateway {
@@ -182,6 +185,7 @@ func (s *Server) sharedS3(c *fiber.Ctx) string {
 	if s.publicS3 != "" { // the gateways' own addresses may be internal, as in containers
 		return ""
 	}
+
 	for _, n := range s.ops.Nodes() {
 		if host, port, err := net.SplitHostPort(n.Addr); err == nil && n.Service == ops.ServiceGateway && !loopback(host) {
 			if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
@@ -226,7 +230,8 @@ func (s *Server) secretOf(session console.Session) string {
 		return s.personSecret(session)
 	}
 
-	v, now := s.ops.View(), s.ops.Now()
+	v := s.ops.View()
+	now := s.ops.Now()
 	switch session.Kind {
 	case console.ByTicket:
 		return s.secretOf(issuerOf(session))
@@ -283,9 +288,12 @@ func (s *Server) redeemTicket(c *fiber.Ctx) error {
 	if ok {
 		issuer = issuerOf(ticket)
 	}
-	if s.auditSignIn(c, console.ByTicket, issuer.ID, ok); ok {
+
+	s.auditSignIn(c, console.ByTicket, issuer.ID, ok)
+	if ok {
 		s.startSession(c, issuer.Kind, issuer.ID)
 	}
+
 	c.Set(fiber.HeaderCacheControl, "no-store")
 	c.Set("Referrer-Policy", "no-referrer")
 	c.Set(fiber.HeaderContentType, fiber.MIMETextHTMLCharsetUTF8)
@@ -306,8 +314,10 @@ func (s *Server) login(c *fiber.Ctx) error {
 	if err := readJSON(c, &in); err != nil {
 		return err
 	}
+
 	kind, id, err := s.checkCredentials(&in)
-	if s.auditSignIn(c, kind, id, err == nil); err != nil {
+	s.auditSignIn(c, kind, id, err == nil)
+	if err != nil {
 		return err
 	}
 	s.startSession(c, kind, id)
@@ -316,7 +326,8 @@ func (s *Server) login(c *fiber.Ctx) error {
 
 // checkCredentials verifies a sign-in, and returns the kind of credential and its id.
 func (s *Server) checkCredentials(in *signIn) (kind console.Kind, id string, err error) {
-	v, now := s.ops.View(), s.ops.Now()
+	v := s.ops.View()
+	now := s.ops.Now()
 	switch {
 	case in.Token != "" && equalToken(in.Token, s.adminToken):
 		return console.ByConfigured, "", nil
@@ -327,6 +338,7 @@ func (s *Server) checkCredentials(in *signIn) (kind console.Kind, id string, err
 		}
 		return console.ByToken, t.ID, nil
 	}
+
 	k, _ := v.UsableKey(in.AccessKeyID, now)
 	same := k != nil && subtle.ConstantTimeCompare([]byte(k.Secret), []byte(in.SecretAccessKey)) == 1
 	if !same {
@@ -378,10 +390,12 @@ type identity struct {
 // foldersOf returns the prefixes that an access key may use in the buckets that it cannot read in
 // full.
 func foldersOf(v *control.View, k *catalog.Key) map[string][]string {
-	parts, folders := v.Parts(k), map[string][]string{}
+	parts := v.Parts(k)
+	folders := map[string][]string{}
 	if len(parts) == 0 {
 		return nil
 	}
+
 	for b := range candidateBuckets(v, k) {
 		if v.Gives(k, b.Bucket.ID, "s3:ListBucket") && v.Gives(k, b.Bucket.ID, "s3:GetObject") {
 			continue
@@ -398,20 +412,27 @@ func (s *Server) me(c *fiber.Ctx) error {
 	if !ok {
 		return accessDenied
 	}
+
 	v := s.ops.View()
 	me := identity{Kind: session.Kind, Name: "administrator", Scope: []string{"*"}, S3: s.s3Endpoint(c), SharedS3: s.sharedS3(c), Region: v.Cluster.Region}
 	me.URLToken = session.URLToken(s.secretOf(session))
 	switch session.Kind {
 	case console.ByToken:
 		if t := v.Token(session.ID); t != nil {
-			me.Name, me.Scope, me.Expiration = cmp.Or(t.Name, t.ID), t.Scope, t.Expiration
+			me.Name = cmp.Or(t.Name, t.ID)
+			me.Scope = t.Scope
+			me.Expiration = t.Expiration
 		}
 	case console.ByKey:
 		me.Scope = nil
 		if k := v.Key(session.ID); k != nil {
-			me.Name, me.CreateBucket, me.Folders, me.Expiration = cmp.Or(k.Name, k.ID), access.MayCreateBucket(k, "*"), foldersOf(v, k), k.Expiration
+			me.Name = cmp.Or(k.Name, k.ID)
+			me.CreateBucket = access.MayCreateBucket(k, "*")
+			me.Folders = foldersOf(v, k)
+			me.Expiration = k.Expiration
 		}
 	}
+
 	if p := v.Key(session.Person).Person(); p != nil {
 		me.Person = p.Name
 		me.Role = session.ID

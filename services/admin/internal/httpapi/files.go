@@ -38,26 +38,33 @@ func (s *Server) forwardS3(c *fiber.Ctx) error {
 	if !ok {
 		return sessionEnded
 	}
+
 	body := newRequestBody(c)
 	defer body.finish()
+
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
+
 	k, err := s.signingKey(ctx, c, session)
 	if err != nil {
 		return err
 	}
+
 	credentials, err := s.credentialsOf(session, k)
 	if err != nil {
 		return err
 	}
+
 	r, err := s.s3Request(c, credentials, body)
 	if err != nil {
 		return err
 	}
+
 	release, err := s.transfers.acquire(cmp.Or(session.Person, k.Parent, k.ID))
 	if err != nil {
 		return err
 	}
+
 	unprotect := connlimit.Protect(c.Context().Conn())
 	done := func() { unprotect(); release() }
 	resp, err := s.sendToGateway(ctx, r, s.browser(c)) //nolint:bodyclose // fasthttp closes the responseBody
@@ -65,6 +72,7 @@ func (s *Server) forwardS3(c *fiber.Ctx) error {
 		done()
 		return err
 	}
+
 	for name, values := range console.ResponseHeader(resp.Header, c.Query("key"), c.Query("preview")) {
 		c.Set(name, strings.Join(values, ","))
 	}
@@ -72,6 +80,7 @@ func (s *Server) forwardS3(c *fiber.Ctx) error {
 	if int64(length) != resp.ContentLength { // 2 GiB or more on a 32-bit machine
 		length = -1
 	}
+
 	c.Status(resp.StatusCode)
 	c.Context().SetBodyStream(&responseBody{resp.Body, c.Context().Conn(), s.stillValid(session, k), done}, length)
 	return nil
@@ -95,10 +104,12 @@ func (s *Server) s3Request(c *fiber.Ctx, credentials console.Credentials, body *
 	if err != nil {
 		return nil, invalid("the parameter query is not a query string")
 	}
+
 	a := console.S3Request{Method: c.Method(), Bucket: c.Query("bucket"), Key: c.Query("key"), Query: map[string]string{}, CRC32: c.Get(console.ChecksumHeader)}
 	if strings.Contains(a.Bucket, "/") || a.Bucket == "" && (a.Key != "" || a.Method != http.MethodGet) {
 		return nil, invalid("the parameter bucket is not a bucket name")
 	}
+
 	for name := range query {
 		a.Query[name] = query.Get(name)
 	}
@@ -107,22 +118,27 @@ func (s *Server) s3Request(c *fiber.Ctx, credentials console.Credentials, body *
 	if err != nil {
 		return nil, err
 	}
+
 	r, err := http.NewRequestWithContext(ctx, a.Method, link, nil)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, name := range forwardedHeaders {
 		if value := c.Get(name); value != "" {
 			r.Header.Set(name, value)
 		}
 	}
+
 	for _, name := range console.StoredHeaders {
 		if value := c.Get(console.StoredPrefix + name); value != "" {
 			r.Header.Set(name, value)
 		}
 	}
+
 	if n := c.Request().Header.ContentLength(); n > 0 || n == -1 {
-		if r.Body, r.ContentLength = body, int64(n); n == -1 || n > expectAbove {
+		r.Body, r.ContentLength = body, int64(n)
+		if n == -1 || n > expectAbove {
 			r.Header.Set(fiber.HeaderExpect, "100-continue")
 		}
 	}
@@ -151,7 +167,8 @@ func (s *Server) browser(c *fiber.Ctx) forward.Client {
 	if proto := c.Get(fiber.HeaderXForwardedProto); proto != "" && s.proxies.Contains(peer.Unmap()) {
 		client.Secure = strings.EqualFold(proto, "https")
 	} else if state := c.Context().TLSConnectionState(); state != nil {
-		client.Secure, client.TLSVersion = true, strings.TrimPrefix(tls.VersionName(state.Version), "TLS ")
+		client.Secure = true
+		client.TLSVersion = strings.TrimPrefix(tls.VersionName(state.Version), "TLS ")
 	}
 	return client
 }

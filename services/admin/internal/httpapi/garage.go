@@ -60,6 +60,7 @@ func (f fields) filter(v any) any {
 	if len(f) == 0 {
 		return v
 	}
+
 	switch v := v.(type) {
 	case []any:
 		for i := range v {
@@ -93,10 +94,12 @@ func asGarage(path string, answer any) (any, error) {
 	if known == nil {
 		return answer, nil
 	}
+
 	b, err := json.Marshal(answer)
 	if err != nil {
 		return nil, err
 	}
+
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.UseNumber()
 	var plain any

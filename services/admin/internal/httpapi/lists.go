@@ -31,6 +31,7 @@ func page[T any](c call, all []T, id func(T) string) ([]T, error) {
 	if !counts {
 		i = sort.Search(len(all), func(i int) bool { return id(all[i]) >= from })
 	}
+
 	all = all[min(i, len(all)):]
 	limit := uint64(len(all))
 	if text := c.Query("limit"); text != "" {
@@ -79,7 +80,9 @@ func pageOfBuckets(c call, all []*catalog.Bucket) ([]*catalog.Bucket, error) {
 }
 
 func listKeysInfo(c call) ([]adminv2.KeyInfo, error) {
-	v, now, out := c.s.ops.View(), c.s.ops.Now(), []adminv2.KeyInfo{}
+	v := c.s.ops.View()
+	now := c.s.ops.Now()
+	out := []adminv2.KeyInfo{}
 	keys, some, err := findByIDs(c, v.Key)
 	if !some {
 		keys, err = page(c, v.Keys(), keyID)
@@ -104,6 +107,7 @@ func listBucketsInfo(c call) ([]adminv2.BucketInfo, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	out := make([]adminv2.BucketInfo, len(buckets))
 	const concurrency = 16
 	counting, ctx := errgroup.WithContext(c.ctx)

@@ -36,6 +36,7 @@ func eachRemote(c call, visit func(*control.View, *catalog.Bucket, *catalog.Remo
 	} else if buckets = []*catalog.Bucket{v.Bucket(id)}; buckets[0] == nil {
 		return catalog.NoSuchBucket(text)
 	}
+
 	for _, b := range buckets {
 		for i := range b.Remotes {
 			if err := visit(v, b, &b.Remotes[i]); err != nil {

@@ -33,6 +33,7 @@ func lifecycleFrom(sent []any, there setting.Lifecycle) (c setting.Change, err e
 			completeRule(rule)
 		}
 	}
+
 	if c, err = fromS3("lifecycle", map[string]any{"Rule": sent}); err != nil {
 		return c, err
 	}
@@ -40,6 +41,7 @@ func lifecycleFrom(sent []any, there setting.Lifecycle) (c setting.Change, err e
 	if err := json.Unmarshal(c.Value, &rules); err != nil {
 		return c, err
 	}
+
 	for i := range rules {
 		if name := contradiction(copies[i], append(slices.Clone(there), rules[i])); name != "" {
 			return c, invalid("rule " + rules[i].ID + " has " + name + " twice with different values: remove the one that begins with a lower-case letter")

@@ -26,6 +26,7 @@ func (s *Server) sign(c *fiber.Ctx) error {
 	if !ok {
 		return accessDenied
 	}
+
 	var requests []console.S3Request
 	if err := readJSON(c, &requests); err != nil {
 		return err
@@ -33,21 +34,26 @@ func (s *Server) sign(c *fiber.Ctx) error {
 	if len(requests) > maxLinks {
 		return invalid("too many presigned URLs in one request")
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
+
 	k, err := s.signingKey(ctx, c, session)
 	if err != nil {
 		return err
 	}
+
 	credentials, err := s.credentialsOf(session, k)
 	if err != nil {
 		return err
 	}
+
 	links := make([]string, len(requests))
 	for i, a := range requests {
 		origin, endpoint := c.Protocol()+"://"+c.Hostname(), s.s3Endpoint(c)
 		if a.Seconds != 0 { // a URL for sharing is not bound to the console's origin
-			origin, endpoint = "", cmp.Or(a.Endpoint, endpoint)
+			origin = ""
+			endpoint = cmp.Or(a.Endpoint, endpoint)
 		}
 		if k.Token != nil && k.Expiration != nil {
 			a.Seconds = min(cmp.Or(a.Seconds, console.DefaultSeconds), max(1, int(k.Expiration.Sub(s.ops.Now())/time.Second)))
@@ -56,6 +62,7 @@ func (s *Server) sign(c *fiber.Ctx) error {
 			return err
 		}
 	}
+
 	if k.Token != nil {
 		s.auditLinks(ctx, c, k, requests)
 	}
@@ -96,10 +103,12 @@ func (s *Server) signingKey(ctx context.Context, c *fiber.Ctx, session console.S
 	case session.Kind == console.ByConfigured && s.ops.View().Token(catalog.FileTokenID) == nil:
 		ctx, entry := s.beginConsoleEntry(ctx, c, audit.Entry{Operation: "CreateAdminToken", Actor: audit.Actor{Name: catalog.ConfiguredTokenName}})
 		err := s.ops.EnsureFileToken(ctx)
-		if endEntry(ctx, entry, err); err != nil {
+		endEntry(ctx, entry, err)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	k := keyOfSession(s.ops.View(), session)
 	if k == nil {
 		return nil, noFileScope

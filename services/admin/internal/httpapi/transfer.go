@@ -35,19 +35,22 @@ type transfers struct {
 func (t *transfers) acquire(keyID string) (release func(), err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	if t.total >= maxTransfers || t.byKey[keyID] >= maxTransfersPerKey {
 		return nil, &apiError{http.StatusServiceUnavailable, "SlowDown", "too many uploads and downloads are running in the console: try again later"}
 	}
 	if t.byKey == nil {
 		t.byKey = map[string]int{}
 	}
+
 	t.byKey[keyID]++
 	t.total++
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.total--
-		if t.byKey[keyID]--; t.byKey[keyID] == 0 {
+		t.byKey[keyID]--
+		if t.byKey[keyID] == 0 {
 			delete(t.byKey, keyID)
 		}
 	}, nil

@@ -21,12 +21,14 @@ func TestTransfersAreBounded(t *testing.T) {
 			}
 		}
 	}
+
 	if _, err := all.acquire("another"); err == nil {
 		t.Error("the total is exceeded")
 	}
 	for _, release := range releases {
 		release()
 	}
+
 	if all.total != 0 || len(all.byKey) != 0 {
 		t.Errorf("%d transfers of %v remain", all.total, all.byKey)
 	}

@@ -49,10 +49,12 @@ func (s shape) checkFields(b []byte) error {
 	if json.Unmarshal(b, &sent) != nil {
 		return nil //nolint:nilerr // the code that decodes the body reports the error
 	}
+
 	top, ok := sent.(map[string]any)
 	if !ok || s.in.Kind() != reflect.Struct {
 		return checkNestedFields(sent, s.in, "the body")
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(top)) {
 		fields := fieldsOf(s.in)
 		if t, ok := fields[name]; ok {
@@ -91,10 +93,12 @@ func checkNestedFields(v any, t reflect.Type, where string) error {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
+
 	own := reflect.PointerTo(t)
 	if own.Implements(reflect.TypeFor[jsonv1.Unmarshaler]()) || own.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
 		return nil
 	}
+
 	switch v := v.(type) {
 	case []any:
 		for _, member := range v {
@@ -110,6 +114,7 @@ func checkNestedFields(v any, t reflect.Type, where string) error {
 		if fields == nil {
 			return nil
 		}
+
 		for _, name := range slices.Sorted(maps.Keys(v)) {
 			if inner, ok := fields[name]; ok {
 				if err := checkNestedFields(v[name], inner, name); err != nil {

@@ -59,12 +59,14 @@ func (s *Server) routesOfVersion1(all []operation) {
 	for _, o := range all {
 		byName[o.Name] = o
 	}
+
 	for name, do := range map[string]func(call, adminv2.AliasChange) (adminv2.BucketInfo, error){"AddBucketAlias": addBucketAlias, "RemoveBucketAlias": removeBucketAlias} {
 		o := byName[name]
 		o.Parameters = []openapi.Parameter{{Name: "id", Required: true}, {Name: "alias", Required: true}, {Name: "accessKeyId"}}
 		o.serve = func(c call) (any, error) { return do(c, aliasOf(c)) }
 		byName[name] = o
 	}
+
 	gone := s.handler(without("other", invalid("version 1 of the Admin API has no such operation any more: use /v2/, see /v2/openapi.json")))
 	s.app.All("/v1/*", func(c *fiber.Ctx) error {
 		for _, o := range version1 {

@@ -19,18 +19,22 @@ func (m *Manager) UpdateGroup(ctx context.Context, name string, create bool, cha
 	if err := m.RequireName(ctx, name); err != nil {
 		return err
 	}
+
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err != nil {
 		return err
 	}
+
 	var affected []string
 	rev, err := m.Store.UpdateGroup(ctx, name, create, func(g *catalog.Group) error {
 		before := slices.Clone(g.Members)
 		if err := change(g); err != nil {
 			return err
 		}
+
 		slices.Sort(g.Members)
-		g.Members, g.Updated = slices.Compact(g.Members), m.Now().UTC()
+		g.Members = slices.Compact(g.Members)
+		g.Updated = m.Now().UTC()
 		for _, id := range g.Members {
 			if slices.Contains(before, id) {
 				continue
@@ -43,8 +47,10 @@ func (m *Manager) UpdateGroup(ctx context.Context, name string, create bool, cha
 				return err
 			}
 		}
+
 		r := newResolver(v)
-		r.groups[name], affected = g, append(before, g.Members...)
+		r.groups[name] = g
+		affected = append(before, g.Members...)
 		return r.check(v, affected)
 	})
 	if err != nil {
@@ -62,12 +68,14 @@ func (m *Manager) DeleteGroup(ctx context.Context, name string) error {
 	if g := v.Group(name); g != nil && len(g.Members) > 0 {
 		return fault.Wrap(fault.NotEmpty, ErrGroupNotEmpty, "remove the members of %s first", name)
 	}
+
 	var former []string // former members whose policies a crashed admin process did not recompute
 	for _, k := range v.Keys() {
 		if k.Account != nil && slices.Contains(k.Account.Groups, name) {
 			former = append(former, k.ID)
 		}
 	}
+
 	if err := m.recompute(ctx, former, 0); err != nil {
 		return err
 	}

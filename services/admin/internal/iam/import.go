@@ -48,18 +48,21 @@ func (m *Manager) ImportUsers(ctx context.Context, in adminv2.UserImport) (admin
 	if err := m.Require(ctx, feature.Accounts, "An import of users"); err != nil {
 		return adminv2.UsersImported{}, err
 	}
+
 	run := &userImport{Manager: m, root: in.RootUser, present: map[importItem]bool{}}
 	for name := range builtin {
 		if _, redefined := in.Policies[name]; !redefined {
 			run.present[importItem{itemPolicy, name}] = m.Mirror.View().Policy(name) == nil
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(in.Policies)) {
 		run.add(ctx, itemPolicy, name, func(v *control.View) (bool, error) { return run.importPolicy(ctx, v, name, in.Policies[name]) })
 	}
 	for _, g := range in.Groups {
 		run.add(ctx, itemGroup, g.Name, func(v *control.View) (bool, error) { return run.importGroup(ctx, v, g) })
 	}
+
 	for _, u := range in.Users {
 		run.add(ctx, itemUser, u.AccessKeyID, func(v *control.View) (bool, error) { return run.importUser(ctx, v, u) })
 	}
@@ -74,11 +77,13 @@ func (m *userImport) add(ctx context.Context, kind, name string, create func(*co
 	if m.abort != nil {
 		return
 	}
+
 	created := false
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err == nil {
 		created, err = create(v)
 	}
+
 	m.present[importItem{kind, name}] = err == nil
 	switch {
 	case created && err == nil:
@@ -142,8 +147,10 @@ func (m *userImport) importGroup(ctx context.Context, v *control.View, in adminv
 		}
 		return false, nil
 	}
+
 	err := m.UpdateGroup(ctx, in.Name, true, func(g *catalog.Group) error {
-		g.Policies, g.Disabled = sortedSet(in.Policies), in.Disabled
+		g.Policies = sortedSet(in.Policies)
+		g.Disabled = in.Disabled
 		return nil
 	})
 	return true, err
@@ -168,9 +175,11 @@ func (m *userImport) importUser(ctx context.Context, v *control.View, in adminv2
 		}
 		return false, nil
 	}
+
 	if err := cmp.Or(m.needs(itemPolicy, in.Policies...), m.needs(itemGroup, in.Groups...)); err != nil {
 		return false, err
 	}
+
 	if have == nil {
 		k := catalog.Key{ID: in.AccessKeyID, Secret: in.SecretAccessKey, Name: unfinishedUser, Created: m.Now().UTC()}
 		k.Disable(true, m.Now())
@@ -191,10 +200,12 @@ func (m *userImport) finishUser(ctx context.Context, in adminv2.ImportedUser) er
 			return err
 		}
 	}
+
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err != nil {
 		return err
 	}
+
 	r := newResolver(v)
 	_, rev, err := m.Store.UpdateKey(ctx, in.AccessKeyID, func(k *catalog.Key) error {
 		k.Name = ""
@@ -218,6 +229,7 @@ func (m *userImport) importAccount(ctx context.Context, v *control.View, in admi
 		}
 		return false, nil
 	}
+
 	var limit *policy.Document
 	var err error
 	if in.Policy != nil {
@@ -225,6 +237,7 @@ func (m *userImport) importAccount(ctx context.Context, v *control.View, in admi
 			return false, err
 		}
 	}
+
 	if in.Parent == m.root {
 		keys := v.Keys()
 		at := slices.IndexFunc(keys, func(k *catalog.Key) bool { return k.Account != nil && k.Account.Owner })
@@ -237,6 +250,7 @@ func (m *userImport) importAccount(ctx context.Context, v *control.View, in admi
 	} else if !m.present[importItem{itemUser, in.Parent}] {
 		return false, fault.New(fault.NotFound, "its user %s was not imported. If that is MinIO's root user, set MINIO_ROOT_USER", in.Parent)
 	}
+
 	if v.NewKeyName(in.AccessKeyID, in.Name) != nil { // MinIO allows the id of another key as a name
 		in.Name = ""
 	}
@@ -257,6 +271,7 @@ func (m *userImport) accountAsUser(ctx context.Context, in adminv2.ImportedServi
 	if _, err := m.importPolicy(ctx, m.Mirror.View(), name, text); err != nil {
 		return err
 	}
+
 	k := catalog.Key{ID: in.AccessKeyID, Secret: in.SecretAccessKey, Created: m.Now().UTC(), Account: &catalog.Account{Policies: []string{name}}}
 	k.SetExpiration(in.Expiration, m.Now())
 	k.Disable(in.Disabled, m.Now())
@@ -264,10 +279,12 @@ func (m *userImport) accountAsUser(ctx context.Context, in adminv2.ImportedServi
 	if err != nil {
 		return err
 	}
+
 	r := newResolver(v)
 	if err := r.applyTo(&k); err != nil {
 		return err
 	}
+
 	_, rev, err := m.CreateKey(ctx, v, k)
 	if err = m.done(ctx, rev, err); err != nil {
 		return err

@@ -105,6 +105,7 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 	if err := r.checkGroups(k); err != nil {
 		return err
 	}
+
 	names := r.policyNames(k)
 	joined := k.Account != nil && k.Account.Joined
 	switch {
@@ -113,6 +114,7 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 	case k.Policy != nil && !joined:
 		return fault.New(fault.Conflict, "the access key %s has a policy that was set with hangar key policy: remove that policy first (hangar key policy %s --remove)", k.ID, shell.Quote(k.ID))
 	}
+
 	var all [][]byte
 	for _, name := range names {
 		p := r.policies[name]
@@ -125,6 +127,7 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 		}
 		all = append(all, text)
 	}
+
 	k.Policy = nil
 	if len(all) > 0 {
 		d, err := joinPolicies(r.level, all...)
@@ -133,6 +136,7 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 		}
 		k.Policy = d
 	}
+
 	k.ChangeAccount(func(a *catalog.Account) {
 		a.Joined, a.Administrator = len(names) > 0, slices.Contains(names, ConsoleAdmin)
 		if r.level >= feature.MinIO { // older processes would not update the list
@@ -214,7 +218,9 @@ func (m *Manager) recompute(ctx context.Context, ids []string, rev catalog.Revis
 		if err != nil {
 			return fault.Wrap(fault.Indeterminate, err, partlyApplied)
 		}
-		r, changed := newResolver(v), false
+
+		r := newResolver(v)
+		changed := false
 		for _, id := range ids {
 			k := v.Key(id)
 			if k == nil {
@@ -229,6 +235,7 @@ func (m *Manager) recompute(ctx context.Context, ids []string, rev catalog.Revis
 				return fault.Wrap(fault.Indeterminate, err, partlyApplied)
 			}
 		}
+
 		switch {
 		case changed:
 		case rev == 0:
@@ -271,16 +278,19 @@ func (m *Manager) SetPolicy(ctx context.Context, name string, text json.RawMessa
 	if err := m.RequireName(ctx, name); err != nil {
 		return err
 	}
+
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err != nil {
 		return err
 	}
+
 	r := newResolver(v)
 	r.policies[name] = &catalog.NamedPolicy{Text: text}
 	ids := r.usersOf(v, name)
 	if err := r.check(v, ids); err != nil {
 		return err
 	}
+
 	rev, err := m.Store.SetPolicy(ctx, name, text, m.Now())
 	if err != nil {
 		return err
@@ -295,6 +305,7 @@ func (m *Manager) DeletePolicy(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+
 	if builtin[name] == nil {
 		keys, groups := Entities(v, name)
 		if len(keys)+len(groups) > 0 {
@@ -303,6 +314,7 @@ func (m *Manager) DeletePolicy(ctx context.Context, name string) error {
 	} else if v.Policy(name) == nil {
 		return fault.New(fault.Conflict, "the policy %s is built in", name)
 	}
+
 	ids := (&resolver{policies: builtin, groups: v.Groups()}).usersOf(v, name) // these users fall back to the built-in policy of the same name
 	rev, err := m.Store.DeletePolicy(ctx, name)
 	if err != nil {
@@ -332,10 +344,12 @@ func (m *Manager) AttachTo(ctx context.Context, keyID string, change func(names 
 	if err := m.Require(ctx, feature.Policies, "The policy of a key"); err != nil {
 		return err
 	}
+
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err != nil {
 		return err
 	}
+
 	r := newResolver(v)
 	_, rev, err := m.Store.UpdateKey(ctx, keyID, func(k *catalog.Key) error {
 		if err := CheckUser(k); err != nil {

@@ -70,7 +70,9 @@ func (m *Manager) UpdateUser(ctx context.Context, id, secret string, disabled bo
 			return err
 		}
 		if secret != "" && secret != k.Secret {
-			k.Secret, k.Former, k.Renewed = secret, nil, m.Now().UTC()
+			k.Secret = secret
+			k.Former = nil
+			k.Renewed = m.Now().UTC()
 		}
 		k.Disable(disabled, m.Now())
 		return nil
@@ -104,7 +106,9 @@ type ServiceAccount struct {
 
 func (c ServiceAccount) apply(k *catalog.Key, now time.Time) {
 	if c.Secret != nil && *c.Secret != k.Secret {
-		k.Secret, k.Former, k.Renewed = *c.Secret, nil, now.UTC()
+		k.Secret = *c.Secret
+		k.Former = nil
+		k.Renewed = now.UTC()
 	}
 	if c.Name != nil {
 		k.Name = *c.Name
@@ -112,6 +116,7 @@ func (c ServiceAccount) apply(k *catalog.Key, now time.Time) {
 	if c.Description != nil {
 		k.ChangeAccount(func(a *catalog.Account) { a.Description = *c.Description })
 	}
+
 	if c.Limit != nil {
 		k.Policy = *c.Limit
 	}
@@ -131,21 +136,25 @@ func (m *Manager) CreateServiceAccount(ctx context.Context, parent, id string, c
 	if err := m.Require(ctx, feature.Accounts, "An access key that acts as another one"); err != nil {
 		return nil, err
 	}
+
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err != nil {
 		return nil, err
 	}
+
 	switch p := v.Key(parent); {
 	case p == nil:
 		return nil, catalog.NoSuchKey(parent)
 	case p.Parent != "":
 		return nil, fault.New(fault.Invalid, "%s acts as %s: create the access key for %s", parent, p.Parent, p.Parent)
 	}
+
 	k := catalog.Key{ID: cmp.Or(id, catalog.NewKeyID()), Secret: catalog.NewSecret(), Parent: parent, Created: m.Now().UTC()}
 	c.apply(&k, m.Now())
 	if err := v.NewKeyName(k.ID, k.Name); err != nil {
 		return nil, err
 	}
+
 	k.Renewed = time.Time{}
 	made, rev, err := m.CreateKey(ctx, v, k)
 	if err == nil {

@@ -28,6 +28,7 @@ func (o *Objects) ListLost(ctx context.Context, after string) (out adminv2.LostO
 	if l == nil || len(l.Blocks.Nodes) == 0 {
 		return out, nil
 	}
+
 	nodes := l.Blocks.Nodes
 	id, position, _ := strings.Cut(after, "-")
 	i := slices.IndexFunc(nodes, func(n object.NodeID) bool { return after == "" || n.String() == id })
@@ -35,8 +36,10 @@ func (o *Objects) ListLost(ctx context.Context, after string) (out adminv2.LostO
 	if err != nil || i < 0 {
 		return out, fault.New(fault.Invalid, "the cursor is malformed, or the layout has changed: list from the beginning")
 	}
+
 	ask, cancel := context.WithTimeout(ctx, lostPageTimeout)
 	defer cancel()
+
 	page, err := nodeapi.Remote{Caller: o.Caller, Service: "blocks", Node: nodes[i]}.LostBlocks(ask, cursor)
 	if err != nil {
 		out.Errors = []string{fmt.Sprintf("node %s: %s", nodes[i], err)}
@@ -46,6 +49,7 @@ func (o *Objects) ListLost(ctx context.Context, after string) (out adminv2.LostO
 	} else if i+1 < len(nodes) {
 		out.Next = nodes[i+1].String()
 	}
+
 	out.Objects = make([]adminv2.LostObject, len(page.References))
 	var g errgroup.Group
 	g.SetLimit(restoreConcurrency)
@@ -64,7 +68,9 @@ func (o *Objects) describeLost(ctx context.Context, node object.NodeID, r nodeap
 	lost.Bucket = o.View().BucketLabel(r.Bucket)
 	v, err := o.versions().ByID(ctx, versions.Location{Bucket: r.Bucket, Key: r.Key}, r.Content)
 	if v != nil {
-		lost.VersionID, lost.IsLatest, lost.Size = v.Name().String(), v.Latest, v.Size
+		lost.VersionID = v.Name().String()
+		lost.IsLatest = v.Latest
+		lost.Size = v.Size
 	} else {
 		lost.UploadID = r.Content.String()
 	}

@@ -28,25 +28,30 @@ func (o *Objects) ListDeleted(ctx context.Context, bucket object.BucketID, prefi
 	if err := o.checkBucket(ctx, bucket); err != nil {
 		return nil, "", err
 	}
+
 	r := metaapi.Range{Table: metaapi.Objects, Bucket: bucket, Prefix: prefix, FromKey: after, FromExcluded: after != "", Limit: pageSize}
 	for range maxScansPerPage {
 		page, err := o.Rows.Scan(ctx, r)
 		if err != nil {
 			return nil, "", err
 		}
+
 		for _, e := range page.Entries {
 			r.FromKey, r.FromExcluded = e.Key, true
 			if !metaapi.Hides(metaapi.Objects, e.Head) {
 				continue
 			}
+
 			past, _, err := metaapi.ParsePast(e.Head)
 			if err != nil {
 				return nil, "", err
 			}
+
 			marker, err := record.DecodeObjectHead(e.Head)
 			if err != nil {
 				return nil, "", err
 			}
+
 			some := past.Bytes > 0
 			if past.Count > 1 && !some { // the older versions are empty objects or delete markers
 				if some, err = o.hasContent(ctx, versions.Location{Bucket: bucket, Key: e.Key}); err != nil {
@@ -57,6 +62,7 @@ func (o *Objects) ListDeleted(ctx context.Context, bucket object.BucketID, prefi
 				found = append(found, adminv2.DeletedObject{Key: e.Key, Deleted: marker.Modified, Versions: past.Count - 1, Bytes: past.Bytes})
 			}
 		}
+
 		if !page.More {
 			return found, "", nil
 		}
@@ -80,6 +86,7 @@ func (o *Objects) ListVersions(ctx context.Context, bucket object.BucketID, key,
 	if err := o.checkBucket(ctx, bucket); err != nil {
 		return nil, false, err
 	}
+
 	var behind *record.VersionName
 	if after != "" {
 		name, ok := record.ParseVersionName(after)
@@ -88,6 +95,7 @@ func (o *Objects) ListVersions(ctx context.Context, bucket object.BucketID, key,
 		}
 		behind = &name
 	}
+
 	all, more, err := o.versions().List(ctx, versions.Location{Bucket: bucket, Key: key}, behind, pageSize)
 	if err == nil && len(all) == 0 && behind == nil {
 		err = fault.Wrap(fault.NotFound, ErrNoSuchObject, "%q", key)
@@ -106,6 +114,7 @@ func (o *Objects) Undelete(ctx context.Context, bucket object.BucketID, keys []s
 	if err := o.checkBucket(ctx, bucket); err != nil {
 		return nil, err
 	}
+
 	done := make([]bool, len(keys))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(restoreConcurrency)
@@ -115,6 +124,7 @@ func (o *Objects) Undelete(ctx context.Context, bucket object.BucketID, keys []s
 			return err
 		})
 	}
+
 	err = g.Wait()
 	for i, key := range keys {
 		if done[i] {

@@ -38,6 +38,7 @@ func (m *Manager) ChangeKey(ctx context.Context, in adminv2.SealKeyChange) (cata
 	default:
 		return 0, fault.New(fault.Invalid, "the action must be create, rotate, retire, reset, accept or reject")
 	}
+
 	if err := m.Mirror.View().CheckSigning(); err != nil {
 		return 0, err
 	}
@@ -67,6 +68,7 @@ func (m *Manager) Steer(ctx context.Context, in adminv2.SealingChange) (catalog.
 	if t := in.Tranquility; t != nil && (*t < 0 || *t > 99) {
 		return 0, fault.New(fault.Invalid, "the tranquility must be a number from 0 to 99")
 	}
+
 	if v := m.Mirror.View(); !v.Seals().Begun() {
 		if in.Paused || len(v.Seals().Given()) == 0 {
 			return 0, fault.New(fault.Invalid, "the cluster has no keyring yet: %s", m.blockedBy(v))
@@ -75,14 +77,17 @@ func (m *Manager) Steer(ctx context.Context, in adminv2.SealingChange) (catalog.
 			return 0, err
 		}
 	}
+
 	if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
 		return 0, err
 	}
 	return m.Store.ChangeBacklog(ctx, func(b *catalog.Backlog) bool {
-		if b.Progress = m.progress(b); b.Progress.Round == 0 || b.Progress.Done && !in.Paused {
+		b.Progress = m.progress(b)
+		if b.Progress.Round == 0 || b.Progress.Done && !in.Paused {
 			m.nextRound(b)
 		}
-		if b.Paused = in.Paused; in.Tranquility != nil {
+		b.Paused = in.Paused
+		if in.Tranquility != nil {
 			b.Tranquility = *in.Tranquility
 		}
 		return true
@@ -95,25 +100,32 @@ func (m *Manager) Status(ctx context.Context) (out adminv2.SealStatus, err error
 	if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
 		return out, err
 	}
+
 	v := m.Mirror.View()
 	ring := v.Seals()
-	out.Keys, out.Lacking = listKeys(ring), []string{}
-	if out.Keyring = ring.Begun(); !out.Keyring {
+	out.Keys = listKeys(ring)
+	out.Lacking = []string{}
+	out.Keyring = ring.Begun()
+	if !out.Keyring {
 		out.Obstacle = m.blockedBy(v)
 		return out, nil
 	}
+
 	out.Lacking = append(out.Lacking, m.processesWithout(ring.Roots())...)
 	if !ring.Has(ring.Stored().Secrets) {
 		out.Obstacle = ring.Missing(ring.Stored().Secrets)
 	}
+
 	out.Authenticated = ring.Stored().Authenticated
 	for _, r := range v.Refused() {
 		out.Refused = append(out.Refused, adminv2.RefusedRecord{Record: r.Key, Outdated: r.Outdated})
 	}
+
 	exposed, _ := v.Unsealed()
 	out.SecretsSealed = len(exposed) == 0 && !ring.Stored().Stained
 	if b := v.Backlog; b != nil {
-		p, ids := m.progress(b), v.BucketIDs()
+		p := m.progress(b)
+		ids := v.BucketIDs()
 		out.OldData = adminv2.OldData{
 			Finished: b.Finished(), Paused: b.Paused, Waiting: b.Progress.Done && !b.Finished(), Tranquility: b.Tranquility, Round: p.Round,
 			Buckets: len(ids), BucketsDone: len(ids), Seen: p.Seen, Sealed: p.Sealed, Bytes: p.Bytes, Left: p.Left, Problem: p.Problem,
@@ -132,6 +144,7 @@ func listKeys(ring *sealkey.Ring) []adminv2.SealKey {
 		if e.Use != sealkey.Root && e.Use != sealkey.Named {
 			continue
 		}
+
 		key := adminv2.SealKey{ID: e.ID.String(), Name: e.Name, Versions: 1, Created: e.Created, Retired: e.Retired, Missing: !ring.Has(e.ID)}
 		if e.Use == sealkey.Root {
 			key.Retired = !slices.Contains(ring.Roots(), e.ID)
@@ -140,7 +153,8 @@ func listKeys(ring *sealkey.Ring) []adminv2.SealKey {
 			keys[i] = key
 			continue
 		}
-		at[e.Name], keys = len(keys), append(keys, key)
+		at[e.Name] = len(keys)
+		keys = append(keys, key)
 	}
 	return keys
 }

@@ -82,6 +82,7 @@ func (m *Manager) reconcile(ctx context.Context) error {
 		}
 		v = m.Mirror.View()
 	}
+
 	if err := m.encryptAfterRestore(ctx); err != nil {
 		return err
 	}
@@ -91,6 +92,7 @@ func (m *Manager) reconcile(ctx context.Context) error {
 	if err := m.sealRecords(ctx, v); err != nil {
 		return err
 	}
+
 	unsigned := m.authenticate(ctx, v) // a failure does not block the remaining steps
 	if lease.Keyring(keyIDs(v.Seals().Roots())).Holder(m.Self, ops.Live(m.Fleet)) != m.Self {
 		return unsigned
@@ -109,6 +111,7 @@ func (m *Manager) blockedBy(v *control.View) string {
 	if len(ring.Given()) == 0 {
 		return "this admin process has no key: set HANGAR_SEAL_KEY_FILE for admin processes and gateways"
 	}
+
 	root, err := ring.Root()
 	if err != nil {
 		return ring.Missing(root)
@@ -116,6 +119,7 @@ func (m *Manager) blockedBy(v *control.View) string {
 	if v.Cluster.Level < feature.Replicas {
 		return fmt.Sprintf("the cluster is at feature level %d and needs %d: upgrade all of its processes", v.Cluster.Level, feature.Replicas)
 	}
+
 	all := ops.Live(m.Fleet)
 	if !slices.ContainsFunc(all, func(p nodeapi.Node) bool { return p.Service == ops.ServiceGateway }) {
 		return "no gateway is up"

@@ -45,6 +45,7 @@ func (m *Manager) resolveRefused(ctx context.Context, accept bool, name string) 
 	if err != nil {
 		return 0, err
 	}
+
 	chosen := slices.DeleteFunc(v.Refused(), func(r control.Refusal) bool {
 		return name != anyRecord && name != r.Key && (name != "" || accept && !r.Outdated)
 	})
@@ -63,16 +64,19 @@ func (m *Manager) reset(ctx context.Context) (catalog.Revision, error) {
 	if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
 		return 0, err
 	}
+
 	ring := m.Mirror.View().Seals()
 	for _, p := range ops.Live(m.Fleet) {
 		if hasAnyKey(p, ring.Roots()...) && !ring.Has(ring.Stored().Secrets) {
 			return 0, fault.New(fault.Conflict, "the root key is not lost: %s has it. Copy the key from there", describe(p))
 		}
 	}
+
 	rev, err := m.Store.ChangeKeyring(ctx, (*sealkey.Draft).Reset)
 	if err != nil {
 		return 0, err
 	}
+
 	v := m.Mirror.View()
 	signed, err := m.Store.Accept(ctx, v, v.Refused())
 	return max(rev, signed), fault.Wrap(fault.Indeterminate, err, "the keyring was reset, but not all records are signed yet: run hangar seal accept --all")

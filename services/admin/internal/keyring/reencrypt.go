@@ -45,7 +45,9 @@ func (m *Manager) nextRound(b *catalog.Backlog) {
 	if b.Saved.IsZero() {
 		b.Tranquility = defaultTranquility
 	}
-	b.Gateway, b.Progress, b.Saved = object.NodeID{}, nodeapi.Sealing{Round: b.Progress.Round + 1}, m.Now().UTC()
+	b.Gateway = object.NodeID{}
+	b.Progress = nodeapi.Sealing{Round: b.Progress.Round + 1}
+	b.Saved = m.Now().UTC()
 }
 
 // driveReencryption starts re-encryption passes, assigns them to a gateway, and saves their
@@ -65,6 +67,7 @@ func (m *Manager) driveReencryption(ctx context.Context, v *control.View) error 
 	case now.Progress.Done || now.Paused:
 		return nil
 	}
+
 	if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
 		return err
 	}
@@ -72,17 +75,21 @@ func (m *Manager) driveReencryption(ctx context.Context, v *control.View) error 
 	if err != nil {
 		return err
 	}
+
 	live := m.progress(now)
 	save := live.After(&now.Progress) && (live.Done || m.Now().Sub(now.Saved).Abs() > saveEvery)
 	if !save && assignee == now.Gateway {
 		return nil
 	}
+
 	_, err = m.Store.ChangeBacklog(ctx, func(b *catalog.Backlog) bool {
 		if b.Progress.Round != live.Round {
 			return false
 		}
-		if b.Gateway = assignee; live.After(&b.Progress) {
-			b.Progress, b.Saved = live, m.Now().UTC()
+		b.Gateway = assignee
+		if live.After(&b.Progress) {
+			b.Progress = live
+			b.Saved = m.Now().UTC()
 		}
 		return true
 	})

@@ -97,10 +97,12 @@ func addAccount(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	limit, err := c.parseLimit(in.Policy)
 	if err != nil {
 		return nil, err
 	}
+
 	in.TargetUser = cmp.Or(in.TargetUser, c.caller.ID)
 	if err := c.mayManage(in.TargetUser); err != nil {
 		return nil, err
@@ -111,15 +113,19 @@ func addAccount(c *call) (any, error) {
 	if c.ownOnly && len(c.view.Children(c.caller.ID)) >= maxOwnAccounts {
 		return nil, fault.New(fault.Invalid, "a user can create at most %d service accounts: remove some first", maxOwnAccounts)
 	}
+
 	set := iam.ServiceAccount{Name: &in.Name, Expiration: normalizeExpiry(in.Expiration), Limit: &limit}
-	set.Secret, set.Description = wire.NilIfZero(in.SecretKey), wire.NilIfZero(cmp.Or(in.Description, in.Comment))
+	set.Secret = wire.NilIfZero(in.SecretKey)
+	set.Description = wire.NilIfZero(cmp.Or(in.Description, in.Comment))
 	if err := c.checkAccountSize(set); err != nil {
 		return nil, err
 	}
+
 	k, err := c.Ops.IAM.CreateServiceAccount(c.ctx, in.TargetUser, in.AccessKey, set)
 	if err != nil {
 		return nil, err
 	}
+
 	type credentials struct {
 		AccessKey  string     `json:"accessKey"`
 		SecretKey  string     `json:"secretKey"`
@@ -140,8 +146,11 @@ func updateAccount(c *call) (any, error) {
 	if _, err := c.accountOf(c.arg("accessKey")); err != nil {
 		return nil, err
 	}
+
 	set := iam.ServiceAccount{Expiration: normalizeExpiry(in.NewExpiration)}
-	set.Secret, set.Name, set.Description = wire.NilIfZero(in.NewSecretKey), wire.NilIfZero(in.NewName), wire.NilIfZero(in.NewDescription)
+	set.Secret = wire.NilIfZero(in.NewSecretKey)
+	set.Name = wire.NilIfZero(in.NewName)
+	set.Description = wire.NilIfZero(in.NewDescription)
 	if in.NewStatus != "" {
 		use, err := parseStatus(in.NewStatus)
 		if err != nil {
@@ -149,6 +158,7 @@ func updateAccount(c *call) (any, error) {
 		}
 		set.Disabled = new(!use)
 	}
+
 	if len(in.NewPolicy) > 0 && string(in.NewPolicy) != "null" {
 		limit, err := c.parseLimit(in.NewPolicy)
 		if err != nil {
@@ -156,6 +166,7 @@ func updateAccount(c *call) (any, error) {
 		}
 		set.Limit = &limit
 	}
+
 	if err := c.checkAccountSize(set); err != nil {
 		return nil, err
 	}
@@ -194,6 +205,7 @@ func (c *call) accountsOf(user string) ([]account, error) {
 	if c.view.Key(user) == nil {
 		return nil, catalog.NoSuchKey(user)
 	}
+
 	all := []account{}
 	for _, id := range c.view.Children(user) {
 		if k := c.view.Key(id); k != nil {
@@ -222,11 +234,13 @@ func listAccountsOfAll(c *call) (any, error) {
 	} else if len(users) == 0 {
 		users = []string{c.caller.ID}
 	}
+
 	type keys struct {
 		ServiceAccounts []account `json:"serviceAccounts"`
 		STSKeys         []account `json:"stsKeys"`
 	}
 	all := map[string]keys{}
+
 	for _, user := range users {
 		accounts, err := c.accountsOf(user)
 		if err != nil {

@@ -19,6 +19,7 @@ func TestServiceAccountFieldsAreBounded(t *testing.T) {
 		}
 		return &d
 	}
+
 	for excess := range 2 {
 		for name, set := range map[string]iam.ServiceAccount{
 			"name": {Name: text(128 + excess)}, "description": {Description: text(1024 + excess)}, "policy": {Limit: limit(4096 + excess)},

@@ -42,6 +42,7 @@ func updateGroup(c *call) (any, error) {
 	if in.IsRemove && len(in.Members) == 0 {
 		return nil, c.Ops.IAM.DeleteGroup(c.ctx, in.Group)
 	}
+
 	return nil, c.Ops.IAM.UpdateGroup(c.ctx, in.Group, !in.IsRemove, func(g *catalog.Group) error {
 		if in.IsRemove {
 			g.Members = slices.DeleteFunc(g.Members, func(m string) bool { return slices.Contains(in.Members, m) })

@@ -59,6 +59,7 @@ func info(c *call) (any, error) {
 	c.Ops.Look(c.ctx)
 	ctx, cancel := context.WithTimeout(c.ctx, countTimeout)
 	defer cancel()
+
 	counted := c.Ops.Reports.Statistics(ctx)
 	out := struct {
 		Mode         string   `json:"mode"`
@@ -71,13 +72,16 @@ func info(c *call) (any, error) {
 		Backend      backend  `json:"backend"`
 		Servers      []server `json:"servers"`
 	}{Mode: online, Region: c.view.Cluster.Region, DeploymentID: c.view.Cluster.ID, Buckets: count{Count: int64(counted.Buckets)}, Servers: c.servers()}
+
 	if counted.Objects == nil {
 		const late = "the objects could not be counted in time"
 		out.Objects.Error, out.Usage.Error = late, late
 	} else {
 		out.Objects.Count, out.Usage.Size = counted.Objects.Count, counted.Objects.Bytes
 	}
-	out.Backend, out.SQSARN = backendOf(out.Servers), c.targetARNs()
+
+	out.Backend = backendOf(out.Servers)
+	out.SQSARN = c.targetARNs()
 	return out, nil
 }
 
@@ -122,11 +126,13 @@ func (c *call) servers() []server {
 			s.Endpoint = n.Addr
 		}
 		if n.Up {
-			s.State, s.Version = online, cmp.Or(s.Version, n.Version)
+			s.State = online
+			s.Version = cmp.Or(s.Version, n.Version)
 			s.Uptime = max(s.Uptime, int64(c.Ops.Now().Sub(n.Started)/time.Second))
 		}
 		s.Drives = append(s.Drives, drives(n)...)
 	}
+
 	all := make([]server, 0, len(on))
 	for _, name := range slices.Sorted(maps.Keys(on)) {
 		s := on[name]
@@ -178,6 +184,7 @@ func usage(c *call) (any, error) {
 		BucketsCount int             `json:"bucketsCount"`
 		Buckets      map[string]used `json:"bucketsUsageInfo"`
 	}{LastUpdate: c.Ops.Now().UTC(), Buckets: map[string]used{}}
+
 	for _, id := range c.view.BucketIDs() {
 		u, err := c.Ops.Reports.Usage(c.ctx, id)
 		if err != nil {

@@ -86,19 +86,25 @@ func (a API) Manage(ctx context.Context, in adminapi.ManagementCall) (adminapi.M
 	if err := a.Ops.Fresh(ctx); err != nil {
 		return adminapi.ManagementAnswer{}, err
 	}
+
 	c := &call{API: a, ctx: ctx, in: in, view: a.Ops.View()}
-	if c.caller = c.view.Key(in.KeyID); c.caller == nil || c.caller.Expired(a.Ops.Now()) {
+	c.caller = c.view.Key(in.KeyID)
+	if c.caller == nil || c.caller.Expired(a.Ops.Now()) {
 		return adminapi.ManagementAnswer{}, errDenied
 	}
+
 	scope := adminapi.ScopeOf(c.caller, in.Command, policy.AllJudged(c.caller.ID))
 	if scope == adminapi.NoScope {
 		return adminapi.ManagementAnswer{}, errDenied
 	}
+
 	c.ownOnly = in.OwnOnly || scope == adminapi.OwnScope
-	out, err := any(nil), unsupportedCommand(in.Method, in.Command)
+	out := any(nil)
+	err := unsupportedCommand(in.Method, in.Command)
 	if do := operations[in.Method+" "+in.Command]; do != nil {
 		out, err = do(c)
 	}
+
 	status := http.StatusOK
 	if err != nil {
 		status, out = describe(err)

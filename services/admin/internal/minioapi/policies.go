@@ -38,6 +38,7 @@ func policyInfo(c *call) (any, error) {
 	if c.arg("v") != "2" {
 		return p.Text, nil
 	}
+
 	return struct {
 		PolicyName string
 		Policy     json.RawMessage
@@ -140,10 +141,12 @@ func policyEntities(c *call) (any, error) {
 		GroupMappings  []ofGroup  `json:"groupMappings,omitempty"`
 		PolicyMappings []ofPolicy `json:"policyMappings,omitempty"`
 	}{Timestamp: c.Ops.Now().UTC()}
+
 	users, groups, policies := c.in.Query["user"], c.in.Query["group"], c.in.Query["policy"]
 	if len(users)+len(groups)+len(policies) == 0 {
 		policies = slices.Sorted(maps.Keys(c.Ops.IAM.NamedPolicies()))
 	}
+
 	all := c.view.Groups()
 	for _, name := range users {
 		k := c.view.Key(name)
@@ -159,11 +162,13 @@ func policyEntities(c *call) (any, error) {
 		}
 		out.UserMappings = append(out.UserMappings, u)
 	}
+
 	for _, name := range groups {
 		if g := all[name]; g != nil {
 			out.GroupMappings = append(out.GroupMappings, ofGroup{name, g.Policies})
 		}
 	}
+
 	for _, name := range policies {
 		if users, groups := iam.Entities(c.view, name); len(users)+len(groups) > 0 {
 			out.PolicyMappings = append(out.PolicyMappings, ofPolicy{name, users, groups})

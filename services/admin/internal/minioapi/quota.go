@@ -26,6 +26,7 @@ func setQuota(c *call, b *catalog.Bucket) (any, error) {
 	if in.Rate > 0 || in.Requests > 0 {
 		return nil, fault.New(fault.NotImplemented, "Hangar's bucket quotas limit the size, not the number or rate of requests")
 	}
+
 	change := setting.Change{Name: "maxBytes"}
 	if most := cmp.Or(in.Size, in.Quota); most > 0 {
 		if change, err = setting.Of(change.Name, most); err != nil {

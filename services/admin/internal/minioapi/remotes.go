@@ -43,10 +43,12 @@ func setRemoteTarget(c *call, b *catalog.Bucket) (any, error) {
 	case in.Type != forReplication || in.Sync || in.Path == "off":
 		return nil, fault.New(fault.NotImplemented, "Hangar replicates asynchronously, with path-style requests: omit --sync and --path")
 	}
+
 	at := url.URL{Scheme: "http", Host: in.Endpoint, Path: in.TargetBucket}
 	if in.Secure {
 		at.Scheme = "https"
 	}
+
 	change := adminv2.ReplicationTargetChange{URL: at.String(), Region: in.Region}
 	if in.Credentials.SecretKey != "" { // an update sends the target back as it was listed, without its secret
 		change.AccessKeyID, change.SecretAccessKey = in.Credentials.AccessKey, in.Credentials.SecretKey
@@ -56,6 +58,7 @@ func setRemoteTarget(c *call, b *catalog.Bucket) (any, error) {
 	} else if c.in.Query.Has("bandwidth") {
 		change.Limit = &allowance.Line{}
 	}
+
 	set, err := c.Ops.Remotes.SetRemote(c.ctx, b.ID, change)
 	if err != nil {
 		return nil, err
@@ -71,16 +74,19 @@ func listRemoteTargets(c *call, b *catalog.Bucket) (any, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		state, err := route.State(c.ctx)
 		if err != nil {
 			return nil, err
 		}
+
 		scheme, host, _ := strings.Cut(r.Endpoint, "://")
 		t := remoteTarget{
 			SourceBucket: c.arg("bucket"), Endpoint: host, TargetBucket: r.Bucket, Secure: scheme == "https", Path: "on", API: "s3v4",
 			ARN: r.ARN(), Type: forReplication, Region: r.Region, Online: state.Problem == "", LastOnline: state.Since,
 		}
-		if t.Credentials.AccessKey = r.KeyID; r.Limit.Send.BitsPerSecond != nil {
+		t.Credentials.AccessKey = r.KeyID
+		if r.Limit.Send.BitsPerSecond != nil {
 			t.Bandwidth = *r.Limit.Send.BitsPerSecond / 8
 		}
 		all = append(all, t)

@@ -43,6 +43,7 @@ func listUsers(c *call) (any, error) {
 			in[id] = append(in[id], name)
 		}
 	}
+
 	all := map[string]user{}
 	for _, k := range c.view.Keys() {
 		if isUser(k) {
@@ -76,6 +77,7 @@ func addUser(c *call) (any, error) {
 	if in.Policy != "" && (!c.caller.Administrates() || adminapi.ScopeOf(c.caller, "set-user-or-group-policy", nil) != adminapi.FullScope) {
 		return nil, errDenied
 	}
+
 	use, err := parseStatus(cmp.Or(in.Status, "enabled"))
 	if err != nil {
 		return nil, err

@@ -51,14 +51,17 @@ func (d *delivery) send(ctx context.Context, all []outbox.Entry) {
 	d.mu.Lock()
 	d.done = make([]outbox.Entry, 0, len(all))
 	d.mu.Unlock()
+
 	batch := target.Batch(d.to)
 	if _, ok := audit.LogAt(d.Bucket); ok {
 		batch = 1 // an outbox entry of the audit log refers to a page of audit entries, which is already a batch
 	}
+
 	var sending sync.WaitGroup
 	slots := make(chan struct{}, maxInFlight)
 	for len(all) > 0 && ctx.Err() == nil {
-		if slots <- struct{}{}; d.shouldStop() {
+		slots <- struct{}{}
+		if d.shouldStop() {
 			d.giveUpAt(all[0].Key)
 			break
 		}
@@ -134,7 +137,8 @@ func (d *delivery) attempt(ctx context.Context, entries []outbox.Entry) bool {
 		d.failures, d.failed = d.failures+1, err
 		return false
 	}
-	d.done, d.sent = append(d.done, entries...), d.sent+n
+	d.done = append(d.done, entries...)
+	d.sent = d.sent + n
 	return true
 }
 
@@ -157,12 +161,14 @@ func (d *delivery) page(ctx context.Context, l audit.Log, key string) (all []tar
 	if err != nil {
 		return nil, 0, err
 	}
+
 	lines := make([][]byte, len(entries))
 	for i := range entries {
 		if lines[i], err = l.Message(&entries[i], d.place.Owner); err != nil {
 			return nil, 0, err
 		}
 	}
+
 	batch := target.Batch(d.to)
 	for some := range slices.Chunk(lines, batch) {
 		all = append(all, target.Message{Body: bytes.Join(some, []byte("\n")), Lines: batch > 1})

@@ -81,12 +81,15 @@ func New(o Options) *Sender {
 func (s *Sender) Run(ctx context.Context) error {
 	var working sync.WaitGroup
 	defer working.Wait()
+
 	working.Go(func() { s.resume(ctx, &working) })
 	for ctx.Err() == nil {
-		updated, began := s.o.Updated(), time.Now()
+		updated := s.o.Updated()
+		began := time.Now()
 		for _, r := range s.wanted() {
 			s.start(ctx, &working, r)
 		}
+
 		// Scanning many buckets is slow, so limit the scans to about 1/50 of the time instead of
 		// repeating them after every change.
 		const share = 50
@@ -105,11 +108,13 @@ func (s *Sender) wanted() (all []Route) {
 	if len(s.o.Targets) == 0 {
 		return nil
 	}
+
 	for _, t := range s.o.Audit {
 		for _, l := range audit.Logs {
 			all = append(all, Route{l.Bucket(), t})
 		}
 	}
+
 	for _, b := range s.o.View().Buckets() {
 		for _, t := range Targets(b) {
 			if s.o.Targets[t] != nil {
@@ -157,6 +162,7 @@ func (s *Sender) Test(ctx context.Context, name string, now time.Time) error {
 			found = append(found, to)
 		}
 	}
+
 	if len(found) != 1 {
 		return fault.New(fault.NotFound, "%q is not a target of this process; its targets are: %s", name, strings.Join(s.Known(), ", "))
 	}
@@ -175,13 +181,15 @@ func (s *Sender) Test(ctx context.Context, name string, now time.Time) error {
 func (s *Sender) start(ctx context.Context, working *sync.WaitGroup, r Route) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.routes[r] != nil {
 		return
 	}
 	c := s.newRouteWorker(r)
 	s.routes[r] = c
 	if c.consumer.Queue.Common {
-		if c.sorter = s.sorters[r.Bucket]; c.sorter == nil {
+		c.sorter = s.sorters[r.Bucket]
+		if c.sorter == nil {
 			c.sorter = s.newSorter(r.Bucket)
 			s.sorters[r.Bucket] = c.sorter
 			working.Go(func() { c.sorter.run(ctx) })

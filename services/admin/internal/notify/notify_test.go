@@ -39,7 +39,8 @@ func (p *rejectingTarget) Send(_ context.Context, message target.Message) error 
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.calls++; p.refuse(m.Key) {
+	p.calls++
+	if p.refuse(m.Key) {
 		return errors.New("refused")
 	}
 	p.taken[m.Key] = append(p.taken[m.Key], m.EventName)
@@ -60,6 +61,7 @@ func newBackloggedWorker(t *testing.T, taker target.Target) (*Sender, *routeWork
 	c := s.newRouteWorker(r)
 	c.place.Bucket = "photos"
 	s.routes[r] = c
+
 	for _, event := range []string{events.Put, events.Copy} {
 		ctx := metaapi.WithNotes(t.Context(), func(*metaapi.Value) []register.Note {
 			n, err := outbox.Leave(to.String(), 0, &events.Change{Event: event})
@@ -85,19 +87,23 @@ func TestDeliveryPasses(t *testing.T) {
 	if sent, err := c.pass(t.Context()); sent != 0 || err == nil || p.calls > maxFailures+maxInFlight || len(s.Warnings()) != 1 || s.Counts()[to].Waiting != 2*objects {
 		t.Errorf("a target that is down: %d sent in %d calls, %v; %v %v", sent, p.calls, err, s.Warnings(), s.Counts())
 	}
+
 	p.refuse = func(key string) bool { return key == "photos/7" }
 	if sent, err := c.pass(t.Context()); sent != 2*(objects-1) || err == nil {
 		t.Errorf("%d sent, %v", sent, err)
 	}
+
 	p.refuse = func(string) bool { return false }
 	if sent, err := c.pass(t.Context()); sent != 2 || err != nil || len(s.Warnings()) != 0 || s.Counts()[to].Waiting != 0 {
 		t.Errorf("%d sent, %v; %v", sent, err, s.Warnings())
 	}
+
 	for key, taken := range p.taken {
 		if !slices.Equal(taken, []string{events.Put, events.Copy}) {
 			t.Errorf("of %s it has taken %v", key, taken)
 		}
 	}
+
 	if len(p.taken) != objects {
 		t.Errorf("it heard of %d objects", len(p.taken))
 	}
@@ -113,6 +119,7 @@ func TestRejectedEventsDoNotBlockOthers(t *testing.T) {
 			t.Fatalf("pass %d: %v", passes, err)
 		}
 	}
+
 	for _, step := range []struct {
 		key  string
 		want int
@@ -121,6 +128,7 @@ func TestRejectedEventsDoNotBlockOthers(t *testing.T) {
 			t.Errorf("drop %q: %d, %v, %v; want %d", step.key, n, more, err, step.want)
 		}
 	}
+
 	if _, err := c.pass(t.Context()); err != nil || len(s.Warnings()) > 0 {
 		t.Errorf("got %v, %v; want no error and no warnings", err, s.Warnings())
 	}
@@ -146,12 +154,15 @@ func TestBatches(t *testing.T) {
 		}
 	}))
 	defer hook.Close()
+
 	all, err := target.Parse("orders=" + hook.URL + "#batch=10")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s, c := newBackloggedWorker(t, all[to])
 	defer s.Close()
+
 	if sent, err := c.pass(t.Context()); sent != 2*(objects-1) || err == nil || requests != 9+8 || largest != 10 {
 		t.Errorf("%d events in %d requests of up to %d, %v", sent, requests, largest, err)
 	}

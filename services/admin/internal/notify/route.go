@@ -89,14 +89,17 @@ func (c *routeWorker) storeRoute(ctx context.Context) {
 	if c.storedName != "" && c.storedName == c.place.Bucket {
 		return
 	}
+
 	row, err := c.s.o.Rows.Get(ctx, c.row())
 	if err != nil {
 		return
 	}
+
 	n := storedRoute{Bucket: c.Bucket, Kind: c.Target.Kind, Target: c.Target.Name}
 	if row.Value != nil {
 		_ = json.Unmarshal(row.Value.Head, &n) // a corrupt row is overwritten
 	}
+
 	c.place.Bucket = cmp.Or(c.place.Bucket, n.Name, c.Bucket.String())
 	if n.Name != c.place.Bucket {
 		n.Name = c.place.Bucket
@@ -167,11 +170,14 @@ func drop(ctx context.Context, key string, list func(context.Context, string) (o
 		if err != nil {
 			return dropped, false, err
 		}
+
 		waiting := slices.DeleteFunc(batch.Entries, func(e outbox.Entry) bool { return key != "" && e.Key != key })
 		if err := remove(ctx, waiting); err != nil {
 			return dropped, false, err
 		}
-		if dropped += len(waiting); len(waiting) > 0 && batch.Next != "" {
+
+		dropped += len(waiting)
+		if len(waiting) > 0 && batch.Next != "" {
 			continue
 		}
 		if from = batch.Next; from == "" || key != "" {

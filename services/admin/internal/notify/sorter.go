@@ -43,12 +43,14 @@ func (r *sorter) run(ctx context.Context) {
 	var asked time.Time                                                      // when o.Mine was last called
 	for mine := false; ctx.Err() == nil && !r.stopIfUnused(); {
 		if time.Since(asked) >= ownerCheckInterval {
-			mine, asked = r.s.o.Mine(ctx, r.targets()...), time.Now()
+			mine = r.s.o.Mine(ctx, r.targets()...)
+			asked = time.Now()
 		}
 		if !mine {
 			patience.Doze(ctx, ownerCheckInterval, nil)
 			continue
 		}
+
 		switch sorted, err := r.pass(ctx); {
 		case ctx.Err() != nil:
 		case err != nil:
@@ -91,10 +93,12 @@ func (r *sorter) targets() (all []setting.Target) {
 // pass distributes all entries of the bucket's shared outbox once, and returns the number of
 // entries.
 func (r *sorter) pass(ctx context.Context) (sorted int, err error) {
-	for from := ""; ; {
+	from := ""
+	for {
 		r.s.mu.Lock()
 		p := &page{workers: maps.Clone(r.workers), overdue: make(chan struct{}), sorted: make(chan struct{})}
 		r.s.mu.Unlock()
+
 		n, next, err := r.common.Sort(ctx, from, p.offer)
 		close(p.sorted)
 		for _, c := range p.workers {
@@ -102,7 +106,9 @@ func (r *sorter) pass(ctx context.Context) (sorted int, err error) {
 				patience.Wake(c.woken)
 			}
 		}
-		if sorted, from = sorted+n, next; err != nil || from == "" {
+
+		sorted, from = sorted+n, next
+		if err != nil || from == "" {
 			return sorted, err
 		}
 	}
@@ -127,8 +133,10 @@ func (p *page) offer(ctx context.Context, reader string, entries []outbox.Entry)
 	if c == nil {
 		return entries
 	}
+
 	began := time.Now()
-	if left = entries; !c.unavailable.Load() {
+	left = entries
+	if !c.unavailable.Load() {
 		left = c.offer(ctx, p, entries)
 	}
 	if len(left) > 0 {
@@ -154,6 +162,7 @@ func (c *routeWorker) offer(ctx context.Context, p *page, entries []outbox.Entry
 	o := &offer{delivery: c.delivery(&p.drafts), entries: entries, sorted: p.sorted, ended: make(chan struct{})}
 	ctx, cancel := context.WithTimeout(ctx, offerTimeout)
 	defer cancel()
+
 	select {
 	case c.offers <- o:
 	case <-p.overdue:
@@ -161,6 +170,7 @@ func (c *routeWorker) offer(ctx context.Context, p *page, entries []outbox.Entry
 	case <-ctx.Done():
 		return entries
 	}
+
 	select {
 	case <-o.ended:
 		return o.withdraw()
@@ -176,7 +186,8 @@ func (c *routeWorker) offer(ctx context.Context, p *page, entries []outbox.Entry
 func (o *offer) withdraw() (left []outbox.Entry) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.withdrawn = true; len(o.done) == len(o.entries) {
+	o.withdrawn = true
+	if len(o.done) == len(o.entries) {
 		return nil
 	}
 	taken := make(map[[2]string]bool, len(o.done))

@@ -87,6 +87,7 @@ func newFixture() *fixture {
 			setting.Notification{ID: `"` + name, ARN: "arn:" + form + ":sqs::" + name + ":webhook", Events: []string{"s3:ObjectRemoved:*"}})
 		return l
 	}
+
 	a.quick, a.slow, a.dead = add("quick", "hangar", 0), add("slow", "minio", 150*time.Millisecond), add("dead", "hangar", 1000*time.Hour)
 	view := new(control.View)
 	view.Cluster.Level = feature.Replicas
@@ -134,14 +135,17 @@ func TestTargetsAreIndependent(t *testing.T) {
 		var running sync.WaitGroup
 		defer running.Wait()
 		defer stop()
+
 		for to := range a.o.Targets {
 			a.start(ctx, &running, Route{a.bucket.ID, to})
 		}
 		synctest.Wait()
 		const rounds = 6
+
 		for round := 1; round <= rounds; round++ {
 			a.delete(t, round != 3)
-			if synctest.Wait(); round == 3 { // gateways at feature level 12 do not wake the dispatcher (sorter)
+			synctest.Wait()
+			if round == 3 { // gateways at feature level 12 do not wake the dispatcher (sorter)
 				a.delete(t, true)
 				round++
 				time.Sleep(maxPoll)
@@ -152,10 +156,12 @@ func TestTargetsAreIndependent(t *testing.T) {
 			}
 			time.Sleep(500 * time.Millisecond) // the slow target needs a second for a round
 		}
+
 		time.Sleep(time.Hour)
 		if n := a.slow.count(t); n != rounds*objects || a.backlog(t, "slow")+a.backlog(t, "quick") != 0 || a.backlog(t, "dead") != rounds*objects {
 			t.Errorf("the slow target has heard %d events; %d wait for the dead one", n, a.backlog(t, "dead"))
 		}
+
 		for l, want := range map[*listener]string{a.quick: `"quick ObjectRemoved:Delete`, a.slow: `"slow s3:ObjectRemoved:Delete`} {
 			for _, r := range slices.Concat(slices.Collect(maps.Values(l.heard))...) {
 				if got := r.S3.Configuration + " " + r.Name; got != want {
@@ -181,6 +187,7 @@ func TestDropLeavesTheEventsOfOthers(t *testing.T) {
 			t.Errorf("drop %q: %d, %v, %v; want %d", step.key, n, more, err, step.want)
 		}
 	}
+
 	if a.backlog(t, "dead") != 0 || a.backlog(t, "quick") != 2*objects {
 		t.Errorf("%d and %d wait", a.backlog(t, "dead"), a.backlog(t, "quick"))
 	}
@@ -197,7 +204,8 @@ func TestCommonEventsOutliveTheirBucket(t *testing.T) {
 		o.Rows = unsortable{a.rows, time.Now().Add(time.Minute)}
 		var working sync.WaitGroup
 		New(o).resume(t.Context(), &working)
-		if working.Wait(); len(a.quick.heard) != objects || a.backlog(t, "slow") != objects {
+		working.Wait()
+		if len(a.quick.heard) != objects || a.backlog(t, "slow") != objects {
 			t.Errorf("%d objects were heard of, %d events wait for a target without a courier", len(a.quick.heard), a.backlog(t, "slow"))
 		}
 	})

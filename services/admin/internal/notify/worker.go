@@ -105,8 +105,10 @@ func (c *routeWorker) run(ctx context.Context) {
 	var asked time.Time                                                      // when o.Mine was last called
 	for mine := false; ctx.Err() == nil; {
 		if time.Since(asked) >= ownerCheckInterval {
-			mine, asked = c.s.o.Mine(ctx, c.Target), time.Now()
+			mine = c.s.o.Mine(ctx, c.Target)
+			asked = time.Now()
 		}
+
 		if !mine {
 			c.unavailable.Store(true)
 			c.setStatus(0, nil)
@@ -116,6 +118,7 @@ func (c *routeWorker) run(ctx context.Context) {
 			patience.Doze(ctx, ownerCheckInterval, nil)
 			continue
 		}
+
 		c.refreshPlace()
 		c.storeRoute(ctx)
 		wanted := c.wanted()
@@ -124,6 +127,7 @@ func (c *routeWorker) run(ctx context.Context) {
 			patience.Doze(ctx, drainDelay, nil)
 			wanted = c.hasCommonEvents(ctx)
 		}
+
 		sent, err := c.pass(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -153,6 +157,7 @@ func (c *routeWorker) await(ctx context.Context, d time.Duration, woken <-chan s
 	c.unavailable.Store(time.Now().Before(c.slowUntil))
 	over := time.NewTimer(d)
 	defer over.Stop()
+
 	for {
 		select {
 		case o := <-c.offers:
@@ -168,7 +173,8 @@ func (c *routeWorker) await(ctx context.Context, d time.Duration, woken <-chan s
 
 // hasCommonEvents reports whether the bucket's shared outbox may have events for the target.
 func (c *routeWorker) hasCommonEvents(ctx context.Context) bool {
-	for from := ""; ; {
+	from := ""
+	for {
 		batch, err := c.consumer.Queue.Unsorted(ctx, from)
 		if err != nil || len(batch.Entries) > 0 {
 			return true
@@ -211,7 +217,8 @@ func (c *routeWorker) pass(ctx context.Context) (sent int, err error) {
 func (c *routeWorker) Deliver(ctx context.Context, entries []outbox.Entry) outbox.Outcome {
 	c.unavailable.Store(true)
 	d := c.delivery(new(events.Drafts))
-	if d.send(ctx, entries); len(d.done) == 0 {
+	d.send(ctx, entries)
+	if len(d.done) == 0 {
 		return outbox.Outcome{Err: d.failed, Stop: d.resumeKey != "", Resume: d.resumeKey}
 	}
 	if err := c.remove(ctx, d.done); err != nil {

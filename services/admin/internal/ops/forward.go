@@ -45,16 +45,20 @@ func (o *Cluster) gatewayEndpoints() (all []forward.Endpoint) {
 	if own := o.ownGateway.Load(); own != nil {
 		return []forward.Endpoint{*own}
 	}
-	nodes, zone := o.Nodes(), ""
+
+	nodes := o.Nodes()
+	zone := ""
 	if i := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == o.Self }); i >= 0 {
 		zone = nodes[i].Zone
 	}
+
 	distance := func(n Node) int {
 		if n.Zone == zone {
 			return 0
 		}
 		return 1
 	}
+
 	nodes = slices.DeleteFunc(nodes, func(n Node) bool { return n.Service != ServiceGateway || !n.Up })
 	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Or(distance(a)-distance(b), b.Started.Compare(a.Started)) })
 	for _, n := range nodes {

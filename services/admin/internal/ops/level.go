@@ -23,12 +23,14 @@ func (o *Cluster) Laggards(l feature.Level) (names []string) {
 	for _, r := range o.Roles() {
 		roles[r.Node] = r.Service
 	}
+
 	for _, n := range o.Fleet.Nodes() {
 		heard[n.ID] = true
 		if n.Level < l && (n.Up || roles[n.ID] != "") {
 			names = append(names, fmt.Sprintf("%s node %s on %s (%s)", n.Service, n.ID, n.Hostname, n.Version))
 		}
 	}
+
 	for id, service := range roles {
 		if !heard[id] {
 			names = append(names, fmt.Sprintf("%s node %s, which is down: start it, or remove it from the layout", service, id))
@@ -59,6 +61,7 @@ func (o *Cluster) RaiseLevel(ctx context.Context) error {
 	if err := o.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
 		return err
 	}
+
 	l := o.LevelLimit()
 	for l > o.View().Cluster.Level && len(o.Laggards(l)) > 0 {
 		l--
@@ -66,10 +69,12 @@ func (o *Cluster) RaiseLevel(ctx context.Context) error {
 	if l <= o.View().Cluster.Level {
 		return nil
 	}
+
 	rev, err := o.Store.RaiseLevel(ctx, l)
 	if err != nil {
 		return err
 	}
+
 	o.Log.InfoContext(ctx, "raised the feature level of the cluster", "level", int(l))
 	if _, err = o.Settle(ctx, rev); err != nil || l < feature.MinIO {
 		return err
@@ -92,6 +97,7 @@ func (o *Cluster) KeepSeals(ctx context.Context) error {
 			ids = append(ids, n.Seals[0])
 		}
 	}
+
 	if len(ids) == 0 || known.Level < feature.Seals {
 		return nil
 	}
@@ -111,10 +117,12 @@ func (o *Cluster) Require(ctx context.Context, l feature.Level, what string) err
 	if level := o.View().Cluster.Level; max(level, o.LevelLimit()) < l {
 		return fault.New(fault.NotImplemented, "%s needs feature level %d, and HANGAR_MAX_FEATURE_LEVEL holds the cluster at %d. Unset it once you no longer need to roll back.", what, l, level)
 	}
+
 	old := o.Laggards(l)
 	if o.View().Cluster.Level >= l || len(old) == 0 {
 		return o.View().Cluster.Require(l, what)
 	}
+
 	const most = 5
 	if more := len(old) - most; more > 0 {
 		old = append(old[:most], fmt.Sprintf("%d more", more))

@@ -24,6 +24,7 @@ func DescribeComputation(p *layouts.LayoutPlan) *adminv2.LayoutStatistics {
 	if i < 0 {
 		return nil
 	}
+
 	space := p.Space[i]
 	ring := &p.Layout.Blocks
 	copies := ring.Copies()
@@ -35,10 +36,12 @@ func DescribeComputation(p *layouts.LayoutPlan) *adminv2.LayoutStatistics {
 	if space.UsableBefore > 0 {
 		out.PreviousPartitionSize = new(space.UsableBefore * int64(space.Parts) / int64(space.Partitions))
 	}
+
 	tags := map[adminv2.NodeID][]string{}
 	for _, r := range p.Layout.Roles {
 		tags[adminv2.Node(r.Node)] = r.Tags
 	}
+
 	for _, n := range space.Nodes { // sorted by zone
 		if _, stays := tags[n.ID]; !stays {
 			continue
@@ -46,6 +49,7 @@ func DescribeComputation(p *layouts.LayoutPlan) *adminv2.LayoutStatistics {
 		if last := len(out.Zones) - 1; last < 0 || out.Zones[last].Name != n.Zone {
 			out.Zones = append(out.Zones, adminv2.ZoneStatistic{Name: n.Zone, Nodes: []adminv2.NodeComputedShare{}})
 		}
+
 		z := &out.Zones[len(out.Zones)-1]
 		share := adminv2.NodeComputedShare{ID: n.ID, Tags: NonNil(tags[n.ID]), StoredPartitions: n.After, NewPartitions: max(0, n.After-n.Before), TotalCapacity: n.Capacity, UsableCapacity: n.UsableAfter}
 		z.Nodes = append(z.Nodes, share)
@@ -56,6 +60,7 @@ func DescribeComputation(p *layouts.LayoutPlan) *adminv2.LayoutStatistics {
 		out.TotalCapacity += share.TotalCapacity
 		out.UsableCapacity += share.UsableCapacity
 	}
+
 	countUnique(out.Zones, ring, p.Layout.Roles)
 	out.EffectiveCapacity = out.UsableCapacity / int64(max(copies, 1))
 	out.LowUsableCapacity = out.UsableCapacity < out.TotalCapacity/100*goodUse
@@ -67,7 +72,8 @@ func countUnique(zones []adminv2.ZoneStatistic, ring *layout.Ring, roles []catal
 	zoneOf := ops.Zones(roles)
 	unique := map[string]int{}
 	for p := range ring.Assign {
-		sets, here := ring.Sets(layout.Partition(p)), map[string]bool{}
+		sets := ring.Sets(layout.Partition(p))
+		here := map[string]bool{}
 		for _, n := range sets[len(sets)-1] {
 			here[zoneOf[n]] = true
 		}
@@ -75,6 +81,7 @@ func countUnique(zones []adminv2.ZoneStatistic, ring *layout.Ring, roles []catal
 			unique[zone]++
 		}
 	}
+
 	for i := range zones {
 		zones[i].UniquePartitions = unique[zones[i].Name]
 	}

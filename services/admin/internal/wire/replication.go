@@ -33,17 +33,20 @@ func DescribeReplication(v *control.View, b *catalog.Bucket, r *catalog.Remote, 
 		Refused: s.Refused.Changes, RefusedBytes: s.Refused.Bytes, Ahead: s.Refused.Ahead, Refusals: []adminv2.ReplicationRefusal{},
 		UncomparedBytes: s.Uncompared, Compared: describeComparison(s.Compared),
 	}
+
 	if s.Round == r.Round && s.Problem != "" { // a problem from an earlier comparison is outdated once a new comparison was requested
 		out.Problem, out.ProblemSince = s.Problem, s.Since
 	}
 	for _, c := range s.Refused.First {
 		out.Refusals = append(out.Refusals, adminv2.ReplicationRefusal{Key: c.Key, Version: c.Version, Change: string(c.Kind), Reason: c.Reason})
 	}
+
 	if c := s.Comparing; c != nil && c.Round == r.Round {
 		out.Comparing = describeComparison(c)
 	} else if s.Pending {
 		out.Comparing = &adminv2.ReplicationComparison{}
 	}
+
 	rate := r.Limit.Sends(now)
 	switch busy := s.Pending || out.Waiting > 0 || out.Overflowed; {
 	case len(out.Target.Rules) == 0:

@@ -20,14 +20,18 @@ func describeLifecycle(r *setting.LifecycleRule) adminv2.LifecycleRule {
 	for _, t := range r.Tags {
 		f.Tags = append(f.Tags, adminv2.LifecycleTag(t))
 	}
+
 	for _, there := range [...]bool{f.Prefix != nil, f.LargerThan != nil, f.SmallerThan != nil} {
 		if there {
 			conditions++
 		}
 	}
-	if out.Filter = (&adminv2.LifecycleFilter{Prefix: f.Prefix, LifecycleConditions: f}); conditions > 1 {
+
+	out.Filter = (&adminv2.LifecycleFilter{Prefix: f.Prefix, LifecycleConditions: f})
+	if conditions > 1 {
 		out.Filter = &adminv2.LifecycleFilter{And: &f}
 	}
+
 	out.Expiration = NilIfZero(adminv2.LifecycleExpiration{Days: NilIfZero(r.ExpireAfterDays), Date: NilIfZero(r.ExpireAt), Markers: r.ExpireMarkers})
 	out.Noncurrent = NilIfZero(adminv2.NoncurrentLifecycle{Days: NilIfZero(r.NoncurrentDays), Keep: NilIfZero(r.KeepNoncurrent)})
 	if r.AbortUploadsAfterDays > 0 {

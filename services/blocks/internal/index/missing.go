@@ -49,7 +49,8 @@ func SetDefect(tx *kv.Tx, h object.Hash, at segment.Location, d Defect, present 
 		return err
 	}
 	b := was
-	if b.Defects &^= d; present {
+	b.Defects &^= d
+	if present {
 		b.Defects |= d
 	}
 	if b != was {
@@ -79,6 +80,7 @@ func ReferMissing(tx *kv.Tx, t Touch, h object.Hash) error {
 func MissingAfter(r kv.Reader, after object.Hash, limit int) (hashes []object.Hash, err error) {
 	it := r.Iterate([]byte{keyMissing})
 	defer it.Close()
+
 	for ok := it.Seek(missingKey(after)); ok && len(hashes) < limit; ok = it.Next() {
 		if len(it.Key()) != 1+hashBytes {
 			return nil, fault.New(fault.Corrupt, "index: key of a missing block of %d bytes", len(it.Key()))
@@ -131,6 +133,7 @@ const selectBatch = MaxChange / 2
 func selectAfter(r kv.Reader, after object.Hash, match func(Block) bool) (batch []Located, err error) {
 	it := r.Iterate([]byte{keyBlock})
 	defer it.Close()
+
 	for ok := it.Seek(blockKey(after)); ok && len(batch) < selectBatch; ok = it.Next() {
 		if len(it.Key()) != 1+hashBytes {
 			return nil, fault.New(fault.Corrupt, "index: block key of %d bytes", len(it.Key()))

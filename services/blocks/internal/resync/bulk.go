@@ -30,12 +30,14 @@ func (m *Mover) bulkCopy(ctx context.Context, ring *layout.Ring, partitions []la
 		tried := m.copied[p]
 		m.copied[p] = true
 		m.mu.Unlock()
+
 		if tried || len(nodes) == 0 || ring.Bits < blockapi.LeastSetBits {
 			continue
 		}
 		if final := ring.Sets(p)[len(ring.Sets(p))-1]; slices.ContainsFunc(nodes, final.Has) { // a leaving node may be dead
 			nodes = slices.DeleteFunc(nodes, func(n object.NodeID) bool { return !final.Has(n) })
 		}
+
 		// Always the same choice, so that few disks are scanned.
 		n := slices.MinFunc(nodes, func(a, b object.NodeID) int { return slices.Compare(a[:], b[:]) })
 		if bySource[n] == nil {
@@ -43,11 +45,13 @@ func (m *Mover) bulkCopy(ctx context.Context, ring *layout.Ring, partitions []la
 		}
 		bySource[n].Add(p)
 	}
+
 	var g errgroup.Group
 	g.SetLimit(bulkSources)
 	for n, wanted := range bySource {
 		g.Go(func() error { return m.bulkCopyFrom(ctx, ring, n, wanted) })
 	}
+
 	if err := g.Wait(); err != nil && ctx.Err() == nil {
 		m.Log.InfoContext(ctx, "cannot copy blocks in disk order: continuing by partition", "error", err)
 	}
@@ -60,7 +64,8 @@ func (m *Mover) keepers(ring *layout.Ring, p layout.Partition) []object.NodeID {
 }
 
 func (m *Mover) bulkCopyFrom(ctx context.Context, ring *layout.Ring, n object.NodeID, wanted blockapi.Partitions) error {
-	peer, everything := m.Network.At(n), slices.Repeat([]byte{0xff}, len(wanted))
+	peer := m.Network.At(n)
+	everything := slices.Repeat([]byte{0xff}, len(wanted))
 	var mine, allMine, theirs, allTheirs blockapi.Digest
 	var g errgroup.Group
 	g.Go(func() (err error) { mine, err = m.Store.Peer.Sum(ctx, wanted); return err })
@@ -73,15 +78,19 @@ func (m *Mover) bulkCopyFrom(ctx context.Context, ring *layout.Ring, n object.No
 	if err != nil || seekCost(theirs)-present*seekCost(mine) <= float64(allTheirs.Bytes) {
 		return err // seeking to the missing blocks is faster than reading the whole disk
 	}
+
 	m.mu.Lock()
 	m.expected.Add(theirs)
 	m.mu.Unlock()
+
 	seen := make([]fill, ring.Partitions())
 	locate := func(h object.Hash) (origin, layout.Partition, *fill) {
 		p := layout.OfHash(h, ring.Bits)
 		return origin{ring.Epoch, m.keepers(ring, p)}, p, &seen[p]
 	}
-	for l := (blockapi.Listing{Epoch: ring.Epoch, Bytes: fillBytes, DiskOrder: wanted}); ; {
+
+	l := blockapi.Listing{Epoch: ring.Epoch, Bytes: fillBytes, DiskOrder: wanted}
+	for {
 		page, err := peer.List(ctx, l) // the source reads while the previous page is written
 		if err = errors.Join(err, g.Wait()); err != nil {
 			return err

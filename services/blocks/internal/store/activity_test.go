@@ -21,12 +21,14 @@ func TestCollectionWaitsForBlocksInUse(t *testing.T) {
 		owners[name], hashes[name] = o, w.put(t, o, blocktest.Random(1000))
 		w.kill(o)
 	}
+
 	for name, o := range owners {
 		r := blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Settled: name[0] == 's'}
 		if err := w.Collector.suspectReleased(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	gone := map[string]time.Duration{}
 	for passed := time.Duration(0); passed < 2*grace; passed += blockapi.ReadingEvery {
 		if passed < grace+grace/2 {
@@ -40,6 +42,7 @@ func TestCollectionWaitsForBlocksInUse(t *testing.T) {
 		}
 		w.pass(blockapi.ReadingEvery)
 	}
+
 	read := grace + grace/2 + blockapi.ReadingTime - blockapi.ReadingEvery
 	for name, want := range map[string]time.Duration{
 		"settled": blockapi.ReadingTime, "replaced": grace, "settled and read": read, "replaced and read": read,
@@ -61,13 +64,17 @@ func TestCollectionWaitsForReadAnnouncementsAfterStart(t *testing.T) {
 	if err := w.Collector.suspectReleased(t.Context(), blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Settled: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	w.pass(grace)
 	w.restart(t)
-	if w.collect(t); !w.has(t, h) {
+	w.collect(t)
+	if !w.has(t, h) {
 		t.Error("a block went that somebody may read")
 	}
+
 	w.pass(blockapi.ReadingTime)
-	if w.collect(t); w.has(t, h) {
+	w.collect(t)
+	if w.has(t, h) {
 		t.Error("a dead block stays")
 	}
 }

@@ -49,7 +49,8 @@ func (b *batch) add(ctx context.Context, owner blockapi.Owner, block blockapi.Bl
 		return err
 	}
 	b.records = append(b.records, newPending(owner, block, at))
-	if b.bytes += at.StoredBytes; b.bytes < batchBytes && len(b.records) < batchRecords {
+	b.bytes += at.StoredBytes
+	if b.bytes < batchBytes && len(b.records) < batchRecords {
 		return nil
 	}
 	return b.flush(ctx)
@@ -62,15 +63,18 @@ func (b *batch) flush(ctx context.Context) (err error) {
 	if len(records) == 0 {
 		return nil
 	}
+
 	b.records, b.bytes = nil, 0
 	_, syncing := span.Start(ctx, "segment.sync")
 	for i := 0; i < len(records) && err == nil; i++ {
 		err = w.log.Sync(records[i].Location)
 	}
+
 	syncing.End(err)
 	if err == nil { // one request's timeout must not discard the blocks of earlier requests
 		err = w.indexRecords(context.WithoutCancel(ctx), w.committer.Update, records...)
 	}
+
 	for _, p := range records {
 		w.log.Settle(p.Location)
 	}
@@ -85,7 +89,8 @@ func (w *Writer) indexRecords(ctx context.Context, commit commit, records ...pen
 		for _, p := range records {
 			old, err := index.PutBlock(tx, w.touch(p.owner), p.Hash, index.Block{Location: p.Location, Encoding: p.Encoding, PlainBytes: p.PlainBytes})
 			if err == nil && old.Missing() {
-				repaired, err = true, index.Expedite(tx, p.Hash, w.now())
+				repaired = true
+				err = index.Expedite(tx, p.Hash, w.now())
 			}
 			if err != nil {
 				return err
@@ -93,6 +98,7 @@ func (w *Writer) indexRecords(ctx context.Context, commit commit, records ...pen
 		}
 		return nil
 	})
+
 	if repaired {
 		w.resync.wakeUp()
 	}

@@ -51,11 +51,15 @@ func (inv *Inventory) Describe(h object.Hash, owners int) (f Found, err error) {
 		if err != nil || !found {
 			return err
 		}
-		f.Present, f.StoredBytes, f.References = !b.Missing(), b.StoredBytes, int64(b.Refs)
+
+		f.Present = !b.Missing()
+		f.StoredBytes = b.StoredBytes
+		f.References = int64(b.Refs)
 		ids, err := index.OwnersOf(r, h, owners)
 		if err != nil {
 			return err
 		}
+
 		for _, id := range ids {
 			o, known, err := index.FindOwner(r, id)
 			if err != nil {
@@ -78,6 +82,7 @@ func (inv *Inventory) Lacking(h object.Hash, owners []blockapi.Owner) (lacking [
 		if err != nil {
 			return err
 		}
+
 		held = found && !b.Missing()
 		for _, o := range owners {
 			is, err := index.Refers(r, h, index.IDOf(o))

@@ -24,16 +24,19 @@ func detach(idx kv.Store, c *kv.Committer, plan volume.Plan, log *slog.Logger) e
 			return err
 		}
 	}
+
 	for _, k := range plan.Lose {
 		log.Warn("a data directory is declared lost: its blocks are fetched again only if another replica has them. "+
 			"Keep the disk until hangar health reports no lost data", slog.String("path", k.Path), slog.Int64("blocks", k.LiveBlocks))
 	}
+
 	for _, k := range plan.Forget {
 		log.Info("removed an empty data directory that is no longer listed", slog.String("path", k.Path))
 	}
 	if err := markAbsent(idx, c, plan, log); err != nil {
 		return fmt.Errorf("marking the blocks of lost data directories: %w", err)
 	}
+
 	for _, k := range slices.Concat(plan.Lose, plan.Forget) {
 		if err := c.Update(context.Background(), func(tx *kv.Tx) error { return index.DetachDirectory(tx, k.Slot) }); err != nil {
 			return err
@@ -57,12 +60,14 @@ func markAbsent(idx kv.Store, c *kv.Committer, plan volume.Plan, log *slog.Logge
 	if err != nil || !needed {
 		return err
 	}
+
 	const logEvery = 100_000
 	done := 0
 	for batch, err := range index.Select(idx, func(b index.Block) bool { return absent(b.Segment) != (b.Defects&index.Absent != 0) }) {
 		if err != nil {
 			return err
 		}
+
 		err = c.Update(context.Background(), func(tx *kv.Tx) (err error) {
 			for _, b := range batch {
 				// Time 1 is in the past: failed repairs of a returned block are settled at once.
@@ -73,7 +78,9 @@ func markAbsent(idx kv.Store, c *kv.Committer, plan volume.Plan, log *slog.Logge
 		if err != nil {
 			return err
 		}
-		if done += len(batch); done%logEvery == 0 {
+
+		done += len(batch)
+		if done%logEvery == 0 {
 			log.Info("updating the blocks of a lost or returned data directory", slog.Int("blocks", done))
 		}
 	}
@@ -89,6 +96,7 @@ func reattach(idx Index, plan volume.Plan, assigned volume.Slot, log *slog.Logge
 	if err != nil {
 		return err
 	}
+
 	for _, o := range plan.Returned {
 		if o.Slot > assigned {
 			continue

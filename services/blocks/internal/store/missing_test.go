@@ -84,14 +84,17 @@ func TestPutDoesNotRelyOnAVanishedDirectory(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("needs Unix: it removes a directory with open files")
 	}
+
 	s := newSimulation(t, 0)
 	for range 9 {
 		require.NoError(s.t, s.upload(s.newBlocks(1, 1000)))
 	}
+
 	require.NoError(s.t, os.RemoveAll(s.path(1)))
 	if s.log.Rescue() == nil {
 		t.Fatal("the loss of the directory was not noticed")
 	}
+
 	for _, o := range s.objects {
 		require.NoError(s.t, s.upload(o.blocks))
 	}
@@ -107,6 +110,7 @@ func TestLostDiskReturnsAfterAnIndexRebuild(t *testing.T) {
 	for range 12 {
 		require.NoError(s.t, s.uploadNew())
 	}
+
 	s.takeAway(s.path(1))
 	s.use[1] = "=lost"
 	s.idx = &simIndex{disk: s.disk, distrusted: true}
@@ -114,6 +118,7 @@ func TestLostDiskReturnsAfterAnIndexRebuild(t *testing.T) {
 	if n := len(s.missing(t)); n == 0 || n != len(s.absent) {
 		t.Fatalf("the rebuild lists %d of %d blocks as missing", n, len(s.absent))
 	}
+
 	s.check()
 	s.returnDisk()
 	s.check()
@@ -126,10 +131,12 @@ func TestCorruptRecordHeaderLosesNoBlock(t *testing.T) {
 	for range 12 {
 		require.NoError(s.t, s.upload(s.newBlocks(1, 1000)))
 	}
+
 	for _, o := range s.objects[:3] { // the first record of each directory
 		path, at := s.locate(o.blocks[0].Hash)
 		s.disk.flipBit(path, at.Offset-20)
 	}
+
 	o := s.objects[0]
 	if good, err := s.Reader.Check(t.Context(), o.blocks[0].Hash); good || err != nil {
 		t.Fatalf("the corrupt header passes verification: %v", err)
@@ -137,6 +144,7 @@ func TestCorruptRecordHeaderLosesNoBlock(t *testing.T) {
 	if repaired, err := s.Writer.RepairHeader(t.Context(), o.owner, o.blocks[0].Hash); !repaired || err != nil || len(s.missing(t)) > 0 {
 		t.Errorf("the header is not repaired: %v", err)
 	}
+
 	s.use[1] = "=ro"
 	s.reboot(true)
 	require.NoError(s.t, s.Balancer.Drain(t.Context()))

@@ -57,6 +57,7 @@ func (m *mover) visit(e segment.Entry) (err error) {
 	if m.job.budget > 0 && m.moved+m.bytes >= m.job.budget {
 		return errEnough
 	}
+
 	m.at = e.End()
 	c := m.compactor
 	known, found, err := c.find(e.Hash)
@@ -66,19 +67,23 @@ func (m *mover) visit(e segment.Entry) (err error) {
 	if len(m.moves) == 0 {
 		m.began = time.Now()
 	}
+
 	buf := c.opts.Buffers.Get(int(e.StoredBytes))
 	defer c.opts.Buffers.Put(buf)
+
 	b := blockapi.Block{Hash: e.Hash, PlainBytes: e.PlainBytes, Encoding: e.Encoding, Data: buf}
 	if err = c.log.Read(e.Location, buf); errors.Is(err, segment.ErrGone) {
 		return err
 	}
 	if err != nil || known.Missing() && c.codec.Verify(b) != nil {
-		if m.skipped = true; c.liesAt(e.Hash, e.Location) {
+		m.skipped = true
+		if c.liesAt(e.Hash, e.Location) {
 			c.counters.CorruptReads.Add(1)
 			c.reader.recordUnreadable(m.ctx, e.Hash, e.Location)
 		}
 		return nil // a live record stays, and so does the segment
 	}
+
 	var p volume.Placement
 	err = c.index.View(func(r kv.Reader) error {
 		owners, err := index.OwnersOf(r, e.Hash, 1)
@@ -90,10 +95,12 @@ func (m *mover) visit(e segment.Entry) (err error) {
 	if err != nil {
 		return err
 	}
+
 	to := e
 	if to.Location, err = m.job.place(b, e.Segment, p); err != nil {
 		return err
 	}
+
 	m.moves = append(m.moves, move{known.Location, e.Location, to})
 	m.bytes += e.RecordBytes()
 	if len(m.moves) >= moveRecords || m.bytes >= moveBytes {
@@ -108,6 +115,7 @@ func (m *mover) flush() error {
 	if len(m.moves) == 0 {
 		return nil
 	}
+
 	c := m.compactor
 	moves := m.moves
 	defer func() {
@@ -116,11 +124,13 @@ func (m *mover) flush() error {
 		}
 		m.moves, m.bytes = nil, 0
 	}()
+
 	for _, mv := range moves {
 		if err := c.log.Sync(mv.to.Location); err != nil {
 			return err
 		}
 	}
+
 	var left []segment.Location
 	err := c.committer.Update(m.ctx, func(tx *kv.Tx) error {
 		for _, mv := range moves {
@@ -137,11 +147,13 @@ func (m *mover) flush() error {
 	if err != nil {
 		return err
 	}
+
 	for _, at := range left { // only now that the new places are durable
 		if err := c.giveBack(at); err != nil {
 			return err
 		}
 	}
+
 	c.counters.BytesMoved.Add(m.bytes)
 	m.moved += m.bytes
 	if m.job.worker == nil {

@@ -33,6 +33,7 @@ func (ps *Partitions) load(r kv.Reader) (err error) {
 func (ps *Partitions) Follow(ctx context.Context, ring *layout.Ring, self object.NodeID) error {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+
 	changed := make(map[layout.Partition]index.Membership)
 	for i := range len(ring.Assign) {
 		p := layout.Partition(i)
@@ -50,6 +51,7 @@ func (ps *Partitions) Follow(ctx context.Context, ring *layout.Ring, self object
 		}
 		changed[ring.Name(p)] = was
 	}
+
 	if len(changed) > 0 {
 		err := ps.committer.Update(ctx, func(tx *kv.Tx) error {
 			for p, m := range changed {
@@ -61,6 +63,7 @@ func (ps *Partitions) Follow(ctx context.Context, ring *layout.Ring, self object
 			return err
 		}
 	}
+
 	maps.Copy(ps.held, changed)
 	ps.ring, ps.self = ring, self
 	return nil
@@ -71,11 +74,13 @@ func (ps *Partitions) Follow(ctx context.Context, ring *layout.Ring, self object
 func (ps *Partitions) SetComplete(ctx context.Context, p layout.Partition, since uint64) (bool, error) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+
 	name := ps.ring.Name(p)
 	m := ps.held[name]
 	if m.Since != since {
 		return false, nil
 	}
+
 	m.Complete = true
 	err := ps.committer.Update(ctx, func(tx *kv.Tx) error {
 		index.SetMembership(tx, name, m)

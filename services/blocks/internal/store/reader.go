@@ -30,6 +30,7 @@ func (rd *Reader) Get(ctx context.Context, h object.Hash) (blockapi.Block, error
 func (rd *Reader) Open(ctx context.Context, h object.Hash) (_ blockapi.Stored, err error) {
 	_, opening := span.Start(ctx, "segment.open")
 	defer func() { opening.End(err) }()
+
 	known, found, err := rd.find(h)
 	if err == nil && !found {
 		err = rd.unknown(h)
@@ -37,10 +38,12 @@ func (rd *Reader) Open(ctx context.Context, h object.Hash) (_ blockapi.Stored, e
 	if err != nil {
 		return blockapi.Stored{}, err
 	}
+
 	f, err := rd.log.Open(known.Location)
 	if err != nil {
 		return blockapi.Stored{}, err
 	}
+
 	rd.counters.Gets.Add(1)
 	return blockapi.Stored{
 		Block: blockapi.Block{Hash: h, PlainBytes: known.PlainBytes, Encoding: known.Encoding},
@@ -67,6 +70,7 @@ func (rd *Reader) Verify(ctx context.Context, h object.Hash) (storedBytes int64,
 	if err != nil {
 		return 0, err
 	}
+
 	storedBytes = int64(len(b.Data))
 	rd.opts.Buffers.Put(b.Data)
 	return storedBytes, rd.recordVerified(ctx, h, verified)
@@ -92,6 +96,7 @@ func (rd *Reader) reading(ctx context.Context, h object.Hash, check func(blockap
 		if err := ctx.Err(); err != nil {
 			return blockapi.Block{}, err
 		}
+
 		var b blockapi.Block
 		var err error
 		b, at, err = rd.read(ctx, h)
@@ -133,6 +138,7 @@ func (rd *Reader) read(ctx context.Context, h object.Hash) (blockapi.Block, segm
 	if !found {
 		return blockapi.Block{}, segment.Location{}, rd.unknown(h)
 	}
+
 	buf := rd.opts.Buffers.Get(int(known.StoredBytes))
 	_, reading := span.Start(ctx, "segment.read")
 	reading.Int("hangar.bytes", known.StoredBytes)

@@ -30,6 +30,7 @@ func PrepareDamagedIndex(idx kv.Store) error {
 		if _, found, err := index.Mark(r, markClaimed); err != nil || !found {
 			index.SetMark(&b, markClaimed, nil)
 		}
+
 		held, err := index.Memberships(r)
 		for p, m := range held {
 			if m.Complete {
@@ -37,6 +38,7 @@ func PrepareDamagedIndex(idx kv.Store) error {
 				index.SetMembership(&b, p, m)
 			}
 		}
+
 		if _, found, missing := index.Mark(r, markClock); err != nil || missing == nil && found {
 			return err
 		}
@@ -80,6 +82,7 @@ func (rb *Rebuilder) Reindex(ctx context.Context, lost Lost, rest Rest) error {
 			return fault.Wrap(fault.KindOf(err), err, "cannot list the owners of blocks from the metadata")
 		}
 	}
+
 	// Search could not scan the detached directories, so each needs a rebuild when it returns.
 	if err := rb.committer.Update(ctx, func(tx *kv.Tx) error { index.SetDetached(tx, nil); return nil }); err != nil {
 		return err
@@ -87,6 +90,7 @@ func (rb *Rebuilder) Reindex(ctx context.Context, lost Lost, rest Rest) error {
 	if err := rb.handleMissingFiles(ctx, rest); err != nil {
 		return err
 	}
+
 	for leaf := blockapi.Leaf(0); ; leaf++ {
 		next, found, err := rb.auditor.NextLeaf(leaf)
 		if err != nil {
@@ -98,6 +102,7 @@ func (rb *Rebuilder) Reindex(ctx context.Context, lost Lost, rest Rest) error {
 		if _, err := rb.auditor.Recount(ctx, next, lost.Replicated(next)); err != nil {
 			return err
 		}
+
 		if leaf = next; leaf == math.MaxUint16 {
 			break
 		}

@@ -32,11 +32,13 @@ func TestReindexFindsTheWholeCopy(t *testing.T) {
 			w.hint(t, o)
 		}
 	}
+
 	w.pass(2 * grace)
 	w.collect(t)
 	if err := w.Compactor.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, plain := range contents {
 		w.put(t, blocktest.Owner(), plain)
 	}
@@ -49,6 +51,7 @@ func TestReindexFindsTheWholeCopy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	lost := Lost{Key: func([]byte) bool { return true }, Replicated: func(blockapi.Leaf) bool { return false }}
 	w.reindex(t, lost)
 	for h := range contents {
@@ -74,10 +77,12 @@ func (w *world) corruptAndForget(t *testing.T, h object.Hash) {
 	if err != nil || !found {
 		t.Fatal(found, err)
 	}
+
 	f, err := os.OpenFile(filepath.Join(volume.SegmentsOf(w.dir), fmt.Sprintf("%016x.seg", known.Segment)), os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, err = f.WriteAt([]byte("harmed"), known.Offset)
 	if err := errors.Join(err, f.Close()); err != nil {
 		t.Fatal(err)
@@ -123,6 +128,7 @@ func TestIndexWithoutDigestsOpens(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for leaf := range 40_000 { // stale digests of hash ranges without blocks
 		if leaf%1000 == 0 {
 			err = w.committer.Update(t.Context(), func(tx *kv.Tx) error {
@@ -136,6 +142,7 @@ func TestIndexWithoutDigestsOpens(t *testing.T) {
 			}
 		}
 	}
+
 	w.forget(t, []byte("mdigests"))
 	w.restart(t)
 	after, err := w.Peer.Digests(t.Context(), 0, blockapi.PartitionSpan(0, 0), blockapi.Digest{})

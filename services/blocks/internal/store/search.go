@@ -29,6 +29,7 @@ func (rb *Rebuilder) indexedEnds(idx Index, dirs []volume.Dir) (map[segment.ID]i
 	if err != nil {
 		return nil, err
 	}
+
 	rb.inventory.gaps.Store(usage[index.Nowhere].LiveBlocks > 0)
 	durable := make(map[segment.ID]int64, len(usage))
 	var gone []string
@@ -45,6 +46,7 @@ func (rb *Rebuilder) indexedEnds(idx Index, dirs []volume.Dir) (map[segment.ID]i
 			gone = append(gone, fmt.Sprintf("%s with %d blocks is gone", segment.Path(volume.SegmentsOf(dirs[at].Path), id), u.LiveBlocks))
 		}
 	}
+
 	if len(gone) == 0 {
 		return durable, nil
 	}
@@ -104,6 +106,7 @@ func (f *segmentScanner) visit(e segment.Entry) error {
 	if err != nil {
 		return err
 	}
+
 	switch {
 	case found && known.Location == e.Location:
 		if f.lost.RolledBack && !rb.log.Whole(e.Location) {
@@ -132,6 +135,7 @@ func (f *segmentScanner) visit(e segment.Entry) error {
 			f.found = append(f.found, relocation{Entry: e})
 		}
 	}
+
 	if len(f.found) >= index.MaxChange/2 || time.Since(f.began) > searchSlice {
 		return f.flush()
 	}
@@ -191,11 +195,13 @@ func (rb *Rebuilder) handleMissingFiles(ctx context.Context, rest Rest) error {
 		if err != nil {
 			return err
 		}
+
 		moves := make([]relocation, len(batch))
 		for i, b := range batch {
 			moves[i] = relocation{b.Record(), b.Location}
 			moves[i].Segment = index.Nowhere
 		}
+
 		if err := rb.applyRelocations(ctx, moves); err != nil {
 			return err
 		}

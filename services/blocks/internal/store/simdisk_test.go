@@ -101,7 +101,8 @@ func (d *simDisk) step() (err error) {
 	if d.halted {
 		return errHalted
 	}
-	if d.countdown--; d.countdown < 0 {
+	d.countdown--
+	if d.countdown < 0 {
 		err, d.fault = d.fault, nil
 		d.halted = errors.Is(err, errHalted)
 	}
@@ -117,6 +118,7 @@ func (d *simDisk) inode(path string) *simInode {
 			return n
 		}
 	}
+
 	n := &simInode{}
 	n.pin, err = osfile.Open(path, os.O_RDWR)
 	d.report(err)
@@ -171,6 +173,7 @@ func (d *simDisk) powerCycle() {
 			remove = append(remove, dir)
 			continue
 		}
+
 		either := maps.Clone(now)
 		maps.Copy(either, state.entries)
 		for _, name := range slices.Sorted(maps.Keys(either)) {
@@ -180,11 +183,13 @@ func (d *simDisk) powerCycle() {
 			}
 		}
 	}
+
 	d.unpin()
 	clear(d.dirs)
 	for _, path := range remove {
 		d.report(os.RemoveAll(path))
 	}
+
 	for path, content := range survivors {
 		d.report(os.WriteFile(path, content, 0o600))
 	}
@@ -215,6 +220,7 @@ func (d *simDisk) flipBit(path string, offset int64) {
 func (d *simDisk) openFile(path string, create bool) (segment.File, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	flags := os.O_RDWR
 	if create {
 		if err := d.step(); err != nil {
@@ -222,6 +228,7 @@ func (d *simDisk) openFile(path string, create bool) (segment.File, error) {
 		}
 		flags |= os.O_CREATE | os.O_EXCL
 	}
+
 	f, err := osfile.Open(path, flags)
 	if err != nil {
 		return nil, err
@@ -285,10 +292,12 @@ func (f *simFile) Give(from, to int64) (held int64, err error) {
 func (f *simFile) Sync() error {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
+
 	err := f.disk.step()
 	if f.disk.halted {
 		return err
 	}
+
 	f.disk.syncs++
 	for _, w := range f.inode.dirty {
 		if err == nil {
@@ -311,6 +320,7 @@ func (x *simIndex) Commit(b *kv.Batch) error {
 	d := x.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	running := !d.halted
 	err := d.step()
 	switch {

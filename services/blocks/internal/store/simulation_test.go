@@ -87,6 +87,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 		t:     t, rnd: rand.New(rand.NewPCG(seed, 2)), disks: t.TempDir(), disk: newSimDisk(t, seed), freeBytes: 1 << 40,
 		corrupted: make(map[object.Hash]bool), absent: make(map[object.Hash]bool),
 	}
+
 	s.idx = &simIndex{disk: s.disk}
 	s.opts = Options{
 		Node: testNode, Buffers: &blockcodec.Buffers{}, Grace: grace, Verifier: s.world, DeadShare: 0.2,
@@ -98,6 +99,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 			Log:       slog.New(slog.NewTextHandler(&s.logs, nil)),
 		},
 	}
+
 	for i := range s.use {
 		require.NoError(s.t, os.Mkdir(s.path(i), 0o700))
 	}
@@ -119,6 +121,7 @@ func (s *simulation) open() error {
 		config = append(config, s.path(i)+use)
 		s.disk.mount(volume.SegmentsOf(s.path(i)))
 	}
+
 	var err error
 	s.opts.Directories, err = volume.Parse(strings.Join(config, ","))
 	require.NoError(s.t, err)
@@ -126,6 +129,7 @@ func (s *simulation) open() error {
 	if err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- st.committer.Run(ctx) }()
@@ -136,6 +140,7 @@ func (s *simulation) open() error {
 	if !s.idx.distrusted {
 		return nil
 	}
+
 	rest := func(context.Context, time.Duration) error { return nil }
 	lost := Lost{
 		Key: func([]byte) bool { return true }, RolledBack: true, Census: s,
@@ -193,16 +198,19 @@ func (s *simulation) step() {
 		accidents[i]()
 		return
 	}
+
 	operations := []func() error{
 		s.uploadNew, s.uploadNew, s.uploadAgain, s.stage, s.stage, s.commit, s.refill, s.copy, s.delete, s.delete, s.compact, s.compact,
 	}
-	i, failure := s.rnd.IntN(len(operations)), []error{nil, nil, nil, errHalted, errHalted, syscall.EIO, syscall.ENOSPC}[s.rnd.IntN(7)]
+	i := s.rnd.IntN(len(operations))
+	failure := []error{nil, nil, nil, errHalted, errHalted, syscall.EIO, syscall.ENOSPC}[s.rnd.IntN(7)]
 	s.disk.failAfter(s.rnd.IntN(1<<s.rnd.IntN(6)), failure)
 	err := operations[i]()
 	s.t.Logf("operation %d with fault %v: %v", i, failure, err)
 	if failure == nil {
 		require.NoError(s.t, err)
 	}
+
 	if s.disk.halted || errors.Is(failure, errHalted) {
 		s.reboot(s.rnd.IntN(4) > 0)
 		if s.rnd.IntN(2) == 0 { // not always, because reads reveal corruption to the store
@@ -228,6 +236,7 @@ func (s *simulation) check() {
 			}
 		}
 	}
+
 	if strings.Contains(s.logs.String(), "segment file is damaged") {
 		s.t.Fatalf("a file header or an indexed record was not durable: %s", &s.logs)
 	}
@@ -338,6 +347,7 @@ func (s *simulation) copy() error {
 	if len(s.objects) == 0 {
 		return nil
 	}
+
 	o := simObject{blocktest.Owner(), s.objects[s.rnd.IntN(len(s.objects))].blocks}
 	missing := s.missing(s.t)
 	refused, err := s.Reference(s.t.Context(), epoch, o.owner, o.hashes())
@@ -489,6 +499,7 @@ func TestRecordsFoundAfterACrashAreDurable(t *testing.T) {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 		}
+
 		var at segment.Location
 		read := func(l *segment.Log) error { return l.Read(at, make([]byte, at.StoredBytes)) }
 		run(func(l *segment.Log) (err error) {

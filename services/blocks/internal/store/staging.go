@@ -123,6 +123,7 @@ func (s *Stager) Commit(ctx context.Context, epoch uint64, owner blockapi.Owner,
 	if err := s.fence.fenced(epoch)(ctx, func(*kv.Tx) error { return nil }); err != nil {
 		return nil, err
 	}
+
 	for _, h := range hashes {
 		unreferenced, held, err := s.inventory.Lacking(h, []blockapi.Owner{owner})
 		if err != nil {

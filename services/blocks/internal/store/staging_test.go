@@ -30,11 +30,13 @@ func (s *simulation) uploadInterleaved(objects, blocks int) {
 	for range objects {
 		all = append(all, simObject{blocktest.Owner(), s.newBlocks(blocks, 1000)})
 	}
+
 	for i := range blocks {
 		for _, o := range all {
 			require.NoError(s.t, s.Stager.Stage(s.t.Context(), epoch, o.owner, o.blocks[i]))
 		}
 	}
+
 	for _, o := range all {
 		if missing, err := s.Stager.Commit(s.t.Context(), epoch, o.owner, o.hashes()); err != nil || len(missing) > 0 {
 			s.t.Fatalf("%d blocks are missing: %v", len(missing), err)
@@ -84,6 +86,7 @@ func TestConcurrentUploadsStayContiguous(t *testing.T) {
 			}
 		}
 	}
+
 	for range 4 {
 		s.uploadInterleaved(8, 10)
 	}
@@ -91,10 +94,12 @@ func TestConcurrentUploadsStayContiguous(t *testing.T) {
 	for range 12 {
 		require.NoError(s.t, s.delete())
 	}
+
 	require.NoError(s.t, s.Compactor.Compact(t.Context()))
 	if s.counters.BytesMoved.Load() == 0 {
 		t.Fatal("nothing was compacted")
 	}
+
 	check("after compaction")
 	s.use[1] = "=ro"
 	s.reboot(true)
@@ -114,6 +119,7 @@ func TestPartsShareADiskUntilItIsFull(t *testing.T) {
 		}
 		disks = append(disks, volume.SlotOf(b.Segment))
 	}
+
 	if runs := slices.Compact(slices.Clone(disks)); len(runs) != 2 || disks[14] != disks[0] {
 		t.Errorf("the parts are on the disks %v", disks)
 	}

@@ -36,10 +36,12 @@ func (s *Sweeper) Sweep(ctx context.Context) error {
 	if after == (index.OwnerID{}) {
 		begun = s.now()
 	}
+
 	for {
 		if err := s.awaitRoom(ctx); err != nil {
 			return err
 		}
+
 		began := time.Now()
 		next, n, err := s.SweepAfter(ctx, after)
 		if err != nil {
@@ -52,6 +54,7 @@ func (s *Sweeper) Sweep(ctx context.Context) error {
 			s.worker.Progress("100 %%")
 			return nil
 		}
+
 		s.worker.Progress("%s", Share(after[:]))
 		if n > 0 {
 			if err := s.worker.Rest(ctx, time.Since(began)); err != nil {
@@ -69,16 +72,20 @@ func (s *Sweeper) SweepAfter(ctx context.Context, after index.OwnerID) (last ind
 	if err != nil || len(owners.seen) == 0 {
 		return index.OwnerID{}, 0, err
 	}
+
 	asked = len(owners.old)
-	ask, dead := make([]blockapi.Owner, asked), []index.OwnerID(nil)
+	ask := make([]blockapi.Owner, asked)
+	dead := []index.OwnerID(nil)
 	for i, o := range owners.old {
 		ask[i] = o.Owner
 	}
+
 	for i, verdict := range s.gc.verify(ctx, ask) {
 		if verdict == blockapi.Dead {
 			dead = append(dead, index.IDOf(ask[i]))
 		}
 	}
+
 	if ctx.Err() != nil {
 		return after, 0, ctx.Err()
 	}

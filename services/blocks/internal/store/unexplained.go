@@ -49,8 +49,10 @@ func (g *DeletionGuard) withheld() (bool, error) {
 	if n <= plausibleOwners || time.Now().Unix() < g.overrideUntil.Load() {
 		return false, nil
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	if time.Since(g.counted) > countOwnersEvery {
 		err := g.index.View(func(r kv.Reader) (err error) {
 			g.owners, err = index.CountOwners(r)

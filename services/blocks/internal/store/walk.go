@@ -61,7 +61,8 @@ func (s *Scanner) scanLive(c *Cursor, enough func() bool, visit func(segment.Ent
 		if known, _, err = s.find(e.Hash); err == nil && known.Segment == e.Segment && known.Offset == e.Offset {
 			err = visit(e)
 		}
-		if c.Offset = e.End(); err == nil && enough() {
+		c.Offset = e.End()
+		if err == nil && enough() {
 			err = errEnough
 		}
 		return err
@@ -98,8 +99,13 @@ func (s *Scanner) listInDiskOrder(l blockapi.Listing) (p blockapi.Page, err erro
 	if !ok {
 		return p, fault.New(fault.Invalid, "no ring has %d partitions", 8*len(l.DiskOrder))
 	}
-	c, began, room, content := DecodeCursor(l.After), time.Now(), min(l.Bytes, maxPageBytes), int64(0)
+
+	c := DecodeCursor(l.After)
+	began := time.Now()
+	room := min(l.Bytes, maxPageBytes)
+	content := int64(0)
 	enough := func() bool { return room <= 0 || content >= diskPageBytes || time.Since(began) >= diskPageTime }
+
 	err = s.scanLive(&c, enough, func(e segment.Entry) error {
 		if !l.DiskOrder.Has(layout.OfHash(e.Hash, bits)) || !s.readable(e.Location) {
 			return nil
@@ -114,7 +120,8 @@ func (s *Scanner) listInDiskOrder(l blockapi.Listing) (p blockapi.Page, err erro
 		})
 	})
 	if errors.Is(err, errEnough) || err == nil && s.nextSegment(&c) {
-		p.Next, err = c.Encode(nil), nil
+		p.Next = c.Encode(nil)
+		err = nil
 	}
 	return p, err
 }

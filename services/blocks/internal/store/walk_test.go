@@ -28,6 +28,7 @@ func TestWalkVisitsEachBlockOnce(t *testing.T) {
 				path, at := s.locate(s.objects[0].blocks[5].Hash)
 				spoil(s, path, at)
 			}
+
 			var order []segment.Location
 			visited := make(map[object.Hash]bool)
 			for c, more := (Cursor{}), true; more; c = DecodeCursor(c.Encode(nil)) {
@@ -38,6 +39,7 @@ func TestWalkVisitsEachBlockOnce(t *testing.T) {
 				})
 				require.NoError(s.t, err)
 			}
+
 			all, err := s.Inventory.Blocks(object.Hash{}, 1000)
 			if err != nil || len(all) < 250 || len(order) != len(all) || len(visited) != len(all) {
 				t.Errorf("%d visits to %d of %d blocks: %v", len(order), len(visited), len(all), err)

@@ -44,6 +44,7 @@ func (w *Writer) deduplicate(ctx context.Context, epoch uint64, owner blockapi.O
 	if err := w.writable(); err != nil {
 		return false, err
 	}
+
 	w.counters.Puts.Add(1)
 	if intact, err := w.reader.Intact(ctx, b.Hash); err != nil || !intact {
 		return false, err
@@ -78,6 +79,7 @@ func (w *Writer) durably(ctx context.Context, b blockapi.Block, p volume.Placeme
 		if err != nil {
 			return segment.Location{}, err
 		}
+
 		_, syncing := span.Start(ctx, "segment.sync")
 		err = w.log.Sync(at)
 		syncing.End(err)
@@ -117,6 +119,7 @@ func (w *Writer) reference(ctx context.Context, epoch uint64, owner blockapi.Own
 			return nil, err
 		}
 	}
+
 	for some := range slices.Chunk(hashes, index.MaxChange) {
 		part, err := w.refer(ctx, w.fence.fenced(epoch), owner, some)
 		if err != nil {

@@ -18,11 +18,13 @@ func TestDirectoriesAreOpenedAtOnce(t *testing.T) {
 	for i := range dirs {
 		dirs[i] = Dir{Slot: Slot(i), Path: t.TempDir(), Use: Write}
 	}
+
 	o := segment.Options{ReserveBytes: 1}
 	s, err := Open(dirs, o, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, v := range s.volumes {
 		at, err := v.log.Append(blocktest.BlockOf([]byte(v.Path)))
 		if err != nil {
@@ -30,6 +32,7 @@ func TestDirectoriesAreOpenedAtOnce(t *testing.T) {
 		}
 		v.log.Settle(at)
 	}
+
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -42,11 +45,13 @@ func TestDirectoriesAreOpenedAtOnce(t *testing.T) {
 			}
 			close(all)
 		}()
+
 		o.OpenFile = func(path string, _ bool) (segment.File, error) {
 			arrived <- path
 			<-all
 			return os.OpenFile(path, os.O_RDWR, 0)
 		}
+
 		s, err := Open(dirs, o, nil)
 		if err != nil {
 			t.Fatal(err)

@@ -142,6 +142,7 @@ func Open(ctx context.Context, from io.Reader) (*Reader, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
+
 	r := &Reader{from: src, close: func() {}}
 	is := func(magic string) bool { return bytes.HasPrefix(begins, []byte(magic)) }
 	var plain io.Reader = in
@@ -163,6 +164,7 @@ func Open(ctx context.Context, from io.Reader) (*Reader, error) {
 	default:
 		err = nil
 	}
+
 	if err != nil {
 		return nil, src.malformed(err)
 	}
@@ -207,9 +209,12 @@ func (r *Reader) Next() (*File, error) {
 		if err != nil {
 			return nil, r.from.malformed(err)
 		}
-		if r.files, r.bytes = r.files+1, r.bytes+min(max(h.Size, 0), MaxBytes+1); r.files > MaxFiles || r.bytes > MaxBytes {
+
+		r.files, r.bytes = r.files+1, r.bytes+min(max(h.Size, 0), MaxBytes+1)
+		if r.files > MaxFiles || r.bytes > MaxBytes {
 			return nil, fault.New(fault.Invalid, "An archive may hold %d files and %d GiB: send several.", MaxFiles, MaxBytes>>30)
 		}
+
 		name := strings.TrimLeft(strings.TrimPrefix(h.Name, "./"), "/")
 		switch h.Typeflag {
 		case tar.TypeReg, tar.TypeGNUSparse:
@@ -224,6 +229,7 @@ func (r *Reader) Next() (*File, error) {
 		if name == "" || strings.Contains("/"+name+"/", "/../") {
 			return nil, fault.New(fault.Invalid, "%.200q in the archive is not a valid object key.", h.Name)
 		}
+
 		f := &File{Reader: content{r}, Name: strings.Clone(name), Size: h.Size} // without a copy, the name would keep all PAX records in memory
 		for key, value := range h.PAXRecords {
 			if header, ok := strings.CutPrefix(key, "minio.metadata."); ok {

@@ -35,6 +35,7 @@ func archived(t testing.TB, headers ...tar.Header) []byte {
 			t.Fatal(err)
 		}
 	}
+
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -48,6 +49,7 @@ func names(packed io.Reader) (string, error) {
 		return "", err
 	}
 	defer r.Close()
+
 	var all strings.Builder
 	for {
 		f, err := r.Next()
@@ -110,6 +112,7 @@ func TestInvalidArchivesAreRefused(t *testing.T) {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}
+
 	lost := fault.New(fault.Unavailable, "the connection is gone")
 	if _, err := names(io.MultiReader(bytes.NewReader(whole[:512]), failing{lost})); !errors.Is(err, lost) {
 		t.Errorf("a body that breaks off: %v", err)

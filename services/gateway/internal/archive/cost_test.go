@@ -24,6 +24,7 @@ func drain(ctx context.Context, packed []byte) (size int64, err error) {
 		return 0, err
 	}
 	defer r.Close()
+
 	for {
 		f, err := r.Next()
 		if errors.Is(err, io.EOF) {
@@ -33,7 +34,8 @@ func drain(ctx context.Context, packed []byte) (size int64, err error) {
 			return size, err
 		}
 		n, err := io.Copy(io.Discard, f)
-		if size += n; err != nil {
+		size += n
+		if err != nil {
 			return size, err
 		}
 	}
@@ -80,6 +82,7 @@ func TestWorkIsBoundedByBytesReceived(t *testing.T) {
 	for i := range maxFileHeaders + 1 {
 		many[fmt.Sprint("minio.metadata.", i)] = "v"
 	}
+
 	for name, c := range map[string]struct {
 		packed []byte
 		want   string
@@ -96,12 +99,14 @@ func TestWorkIsBoundedByBytesReceived(t *testing.T) {
 			t.Errorf("%s: %d bytes, %.200v", name, size, err)
 		}
 	}
+
 	// A large file does not count against the header limit, even if the caller skips its content.
 	r, err := Open(t.Context(), bytes.NewReader(append(headers(t, tar.Header{Name: "a", Size: 1 << 20}), make([]byte, 1<<20+1024)...)))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Close()
+
 	_, first := r.Next()
 	if _, second := r.Next(); first != nil || !errors.Is(second, io.EOF) {
 		t.Errorf("a skipped file: %v, then %v", first, second)

@@ -24,7 +24,8 @@ type activeRead struct {
 // BeginRead for every reader that it creates. The returned function ends the read, and may be
 // called more than once.
 func (p *Pipeline) BeginRead(v object.VersionID) (end func()) {
-	a, read := p.active, &activeRead{v, time.Now()}
+	a := p.active
+	read := &activeRead{v, time.Now()}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.reads[read] = true

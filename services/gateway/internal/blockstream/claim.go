@@ -42,6 +42,7 @@ func (p *Pipeline) Unclaim(ctx context.Context, o blockapi.Owner) error {
 func (w *Writer) RenewClaim() error {
 	w.claimMu.Lock()
 	defer w.claimMu.Unlock()
+
 	now := w.p.cfg.Now()
 	switch idle := now.Sub(w.renewed); {
 	case idle < w.p.cfg.ClaimAfter:
@@ -49,6 +50,7 @@ func (w *Writer) RenewClaim() error {
 	case idle > StallLimit*w.p.cfg.ClaimAfter:
 		return fault.New(fault.Unavailable, "the upload stalled: no block was completed in %s", idle)
 	}
+
 	w.claimed = true // a write that fails may still take effect
 	if err := w.p.Claim(w.ctx, w.owner); err != nil {
 		return w.failure(err)

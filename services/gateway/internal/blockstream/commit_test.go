@@ -40,6 +40,7 @@ func TestFinishFailsUnlessAllBlocksAreCommitted(t *testing.T) {
 	p.blocks = store
 	w := p.NewWriter(t.Context(), blockapi.Owner{Bucket: object.NewBucketID(), Key: "k", Version: object.NewVersionID()}, Cipher{})
 	defer w.Stop()
+
 	in, err := p.ReadFirst(t.Context(), bytes.NewReader(make([]byte, 10*testBlock)), Cipher{})
 	if err == nil {
 		err = w.WriteAll(in, 1<<30)

@@ -48,7 +48,8 @@ func Fill(r io.Reader, p []byte) (n int, ended bool, err error) {
 		case m > 0:
 			idle = 0
 		default:
-			if idle++; idle == 100 {
+			idle++
+			if idle == 100 {
 				return n, false, io.ErrNoProgress
 			}
 		}

@@ -38,11 +38,14 @@ func (p *Pipeline) receive(ctx context.Context, r io.Reader, size int) (buf []by
 	if err := b.load(); err != nil {
 		return nil, 0, false, err
 	}
+
 	piece := pieces.Get().(*[pieceBytes]byte)
 	defer pieces.Put(piece)
+
 	b.mu.Lock()
 	b.timer = time.AfterFunc(receivePoll, b.evict)
 	b.mu.Unlock()
+
 	for n < size && !ended && err == nil {
 		var m int
 		if m, ended, err = Fill(r, piece[:min(pieceBytes, size-n)]); err == nil {
@@ -71,6 +74,7 @@ func (b *partialBlock) append(data []byte) error {
 func (b *partialBlock) evict() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.timer == nil {
 		return
 	}
@@ -103,11 +107,13 @@ func (b *partialBlock) load() (err error) {
 func (b *partialBlock) finish(err error) ([]byte, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	b.timer.Stop()
 	b.timer = nil
 	if err == nil {
 		err = b.load()
 	}
+
 	switch {
 	case err == nil:
 		return b.buf, nil

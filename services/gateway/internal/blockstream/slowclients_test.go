@@ -99,7 +99,8 @@ func TestPausedUploadsReleaseMemory(t *testing.T) {
 		var uploads sync.WaitGroup
 		for i := range 20 {
 			uploads.Go(func() {
-				data, then := randomBytes(2*mediaBlock+i), []error{io.EOF, io.EOF, io.ErrUnexpectedEOF}[i%3]
+				data := randomBytes(2*mediaBlock + i)
+				then := []error{io.EOF, io.EOF, io.ErrUnexpectedEOF}[i%3]
 				src, err := p.upload(t.Context(), io.MultiReader(bytes.NewReader(data[:i*25_000]), pause{then}, bytes.NewReader(data[i*25_000:])))
 				if errors.Is(then, io.ErrUnexpectedEOF) {
 					if !errors.Is(err, then) {
@@ -107,6 +108,7 @@ func TestPausedUploadsReleaseMemory(t *testing.T) {
 					}
 					return
 				}
+
 				var r io.Reader
 				if err == nil {
 					r, err = p.Open(t.Context(), src, 0, int64(len(data)))
@@ -118,7 +120,9 @@ func TestPausedUploadsReleaseMemory(t *testing.T) {
 				wantContent(t, r, data)
 			})
 		}
-		if time.Sleep(10 * time.Second); p.InUse() > 2 {
+
+		time.Sleep(10 * time.Second)
+		if p.InUse() > 2 {
 			t.Errorf("paused uploads hold %d of 4 blocks", p.InUse())
 		}
 		uploads.Wait()
@@ -140,7 +144,8 @@ func (c *slowClient) wait() {
 }
 
 func (c *slowClient) WriteOrSpool(p []byte, overflow func() *spool.File) (int, bool, error) {
-	if c.file = overflow(); c.file != nil {
+	c.file = overflow()
+	if c.file != nil {
 		return len(p), c.file.Append(p), nil
 	}
 	c.wait()
@@ -167,16 +172,19 @@ func TestSlowDownloadHasNoReadAhead(t *testing.T) {
 		{"unusable spool", "missing", 1, 5, "[1 1 1 1 1]"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p, data := spoolingPipeline(filepath.Join(t.TempDir(), c.dir), c.memory), randomBytes(6*mediaBlock)
+			p := spoolingPipeline(filepath.Join(t.TempDir(), c.dir), c.memory)
+			data := randomBytes(6 * mediaBlock)
 			src, err := p.upload(t.Context(), bytes.NewReader(data))
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			want := data[mediaBlock+5 : len(data)-9] // the first read-ahead is on the next manifest page
 			r, err := p.Open(t.Context(), src, mediaBlock+5, int64(len(want)))
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			client := &slowClient{p: p}
 			_, err = io.Copy(client, r)
 			if reads := p.blocks.(*countedBlocks).reads.Load(); err != nil || reads != c.reads || fmt.Sprint(client.held) != c.held {
@@ -220,11 +228,13 @@ func TestPausedDownloadsOverHTTP(t *testing.T) {
 		if err := errors.Join(err, listenErr); err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, stop := context.WithCancel(t.Context())
 		served := make(chan error, 1)
 		go func() {
 			served <- httpd.New(httpd.Config{MaxRequests: 1, TLS: conf}, mediaServer{p: p, src: src}, p.log).Serve(ctx, ln)
 		}()
+
 		get := func(c net.Conn) io.Reader {
 			io.WriteString(c, "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 			resp, err := http.ReadResponse(bufio.NewReader(c), nil)
@@ -233,6 +243,7 @@ func TestPausedDownloadsOverHTTP(t *testing.T) {
 			}
 			return resp.Body
 		}
+
 		conns, bodies := make([]net.Conn, 6), make([]io.Reader, 6)
 		for i := range conns {
 			if conns[i], err = net.Dial("tcp", ln.Addr().String()); err != nil {
@@ -243,6 +254,7 @@ func TestPausedDownloadsOverHTTP(t *testing.T) {
 			}
 			bodies[i] = get(conns[i])
 		}
+
 		for i, c := range conns {
 			if i%3 != 0 {
 				wantContent(t, bodies[i], data)
@@ -250,7 +262,9 @@ func TestPausedDownloadsOverHTTP(t *testing.T) {
 			}
 			c.Close()
 		}
-		if stop(); <-served != nil {
+
+		stop()
+		if <-served != nil {
 			t.Error("the server did not stop cleanly")
 		}
 		p.wantReleased(t)

@@ -32,6 +32,7 @@ func (p *Pipeline) put(t *testing.T, blocks int) Source {
 	src := Source{Bucket: object.NewBucketID(), Version: object.NewVersionID(), Body: record.ObjectBody{Kind: record.Paged}}
 	w := p.NewWriter(t.Context(), blockapi.Owner{Bucket: src.Bucket, Key: "k", Version: src.Version}, Cipher{})
 	defer w.Stop()
+
 	in, err := p.ReadFirst(t.Context(), bytes.NewReader(make([]byte, blocks*testBlock)), Cipher{})
 	if err == nil {
 		err = w.WriteAll(in, 1<<30)
@@ -83,16 +84,20 @@ func TestUploadsShareTheirWindows(t *testing.T) {
 				uploads = cap(p.buffers.extra)
 				want = uploads + cap(p.buffers.extra)
 			}
+
 			inFlight, open := p.holdBlocks()
 			var all sync.WaitGroup
 			for range uploads {
 				all.Go(func() { p.put(t, 20) })
 			}
-			if synctest.Wait(); inFlight.Load() != int64(want) {
+			synctest.Wait()
+			if inFlight.Load() != int64(want) {
 				t.Errorf("%d uploads have %d blocks on their way, want %d", uploads, inFlight.Load(), want)
 			}
+
 			close(open)
-			if all.Wait(); len(p.buffers.extra) != 0 {
+			all.Wait()
+			if len(p.buffers.extra) != 0 {
 				t.Errorf("%d places were not given back", len(p.buffers.extra))
 			}
 		})
@@ -109,6 +114,7 @@ func TestReadAheadFollowsTheSlowerSide(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer r.Close()
+
 		read := func(blocks int) {
 			for range blocks {
 				if _, err := io.CopyN(io.Discard, r, testBlock); err != nil {
@@ -119,14 +125,17 @@ func TestReadAheadFollowsTheSlowerSide(t *testing.T) {
 		synctest.Wait()
 		_, open := p.holdBlocks()
 		go read(3)
-		if synctest.Wait(); p.reads.pool.Used() != int64(p.cfg.ReadWindow) {
+		synctest.Wait()
+		if p.reads.pool.Used() != int64(p.cfg.ReadWindow) {
 			t.Errorf("slow nodes: %d blocks, want %d", p.reads.pool.Used(), p.cfg.ReadWindow)
 		}
+
 		close(open)
 		for range 2 * p.cfg.ReadWindow {
 			synctest.Wait()
 			read(1)
 		}
+
 		if p.reads.pool.Used() != minWidth {
 			t.Errorf("a slow client: %d blocks, want %d", p.reads.pool.Used(), minWidth)
 		}

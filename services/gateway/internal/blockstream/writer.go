@@ -53,6 +53,7 @@ func (p *Pipeline) NewWriter(ctx context.Context, owner blockapi.Owner, c Cipher
 	if p.cfg.While != nil {
 		while, done = p.cfg.While(ctx, record.ObjectKey(owner.Bucket, owner.Key))
 	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	now := p.cfg.Now()
 	w := &Writer{
@@ -62,11 +63,13 @@ func (p *Pipeline) NewWriter(ctx context.Context, owner blockapi.Owner, c Cipher
 		first:   make(chan struct{}, 1),
 		renewed: now,
 	}
+
 	forget := context.AfterFunc(while, func() {
 		if !w.begun.Load() {
 			cancel(context.Cause(while))
 		}
 	})
+
 	w.stopWatch = func() { forget(); done() }
 	w.claimMu.Lock()
 	defer w.claimMu.Unlock()
@@ -98,10 +101,14 @@ func (w *Writer) WriteInline(ctx context.Context, in Input) (record.Manifest, er
 // WriteAll reads the input to its end and starts writing its blocks. Errors: ErrTooLarge, or the
 // unchanged read error of the input.
 func (w *Writer) WriteAll(in Input, limit int64) error {
-	r, buf, n, ended := in.rest, in.buf, in.n, in.ended
+	r := in.rest
+	buf := in.buf
+	n := in.n
+	ended := in.ended
 	if uploader, ok := w.p.blocks.(blockapi.Uploader); ok && !ended {
 		w.upload = uploader.NewUpload(w.owner)
 	}
+
 	for {
 		w.size += int64(n)
 		if w.size > limit {
@@ -113,6 +120,7 @@ func (w *Writer) WriteAll(in Input, limit int64) error {
 		} else if err := w.add(buf, n, ended); err != nil {
 			return err
 		}
+
 		if ended {
 			return nil
 		}
@@ -132,6 +140,7 @@ func (w *Writer) add(buf []byte, n int, last bool) error {
 	if err == nil && w.page.Len() == w.p.cfg.PageBlocks {
 		err = w.flush()
 	}
+
 	var taken chan struct{}
 	if err == nil {
 		taken, err = w.acquireSlot()
@@ -140,28 +149,33 @@ func (w *Writer) add(buf []byte, n int, last bool) error {
 		w.p.buffers.recycle(w.ctx, buf)
 		return err
 	}
+
 	w.mu.Lock()
 	at := len(w.page)
 	w.page = append(w.page, make([]byte, len(object.Hash{}))...)
 	w.mu.Unlock()
+
 	place := w.cipher.place(w.owner.Manifest, int64(w.pages*w.p.cfg.PageBlocks+at/len(object.Hash{})), last)
 	w.hashing.Add(1)
 	w.inFlight.Go(func() {
 		hashed := sync.OnceFunc(w.hashing.Done)
 		defer hashed() // also if the write fails before hashing
 		defer func() { <-taken; <-w.slots }()
+
 		data, err := w.cipher.Seal(buf, n, place)
 		if err != nil {
 			w.p.buffers.recycle(w.ctx, buf)
 			w.cancel(err)
 			return
 		}
+
 		err = w.writeBlock(data, func(hash object.Hash) {
 			w.mu.Lock()
 			copy(w.page[at:], hash[:])
 			w.mu.Unlock()
 			hashed()
 		})
+
 		w.p.buffers.release(w.ctx)
 		if err != nil {
 			w.cancel(err)
@@ -187,11 +201,13 @@ func (w *Writer) acquireSlot() (chan struct{}, error) {
 	case <-w.ctx.Done():
 		return nil, w.failure(w.ctx.Err())
 	}
+
 	select {
 	case w.first <- struct{}{}:
 		return w.first, nil
 	default:
 	}
+
 	select { // cancellation ends the write that occupies w.first, so this select cannot hang
 	case w.first <- struct{}{}:
 		return w.first, nil

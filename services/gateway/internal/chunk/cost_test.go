@@ -17,6 +17,7 @@ func FuzzChunkCost(f *testing.F) {
 		{Head: "0\r\n", Unit: "\r\n"},
 		{Head: "fffffff\r\n", Unit: "a"},
 	}
+
 	for _, form := range forms {
 		seeds = append(seeds, fuzztest.Seed{Head: string(form.encode(pattern(300), 1))})
 	}

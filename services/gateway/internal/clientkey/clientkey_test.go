@@ -50,6 +50,7 @@ func TestSealAndOpen(t *testing.T) {
 			}
 		}
 	}
+
 	for _, size := range []int{64 << 10, 64<<10 + 5, 1 << 20, 8 << 20} {
 		if n := k.PlaintextCapacity(size); k.CiphertextSize(n) > size || k.CiphertextSize(n) < size-16 {
 			t.Errorf("%d bytes have room for %d, which take %d", size, n, k.CiphertextSize(n))
@@ -135,10 +136,12 @@ func BenchmarkBlock(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	gcm, err := cipher.NewGCMWithRandomNonce(alone)
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	bare := gcm.Seal(nil, nil, block[:n], nil)
 	for name, do := range map[string]func() ([]byte, error){
 		"AES-GCM alone": func() ([]byte, error) { return gcm.Open(block[:0], nil, bare, nil) },

@@ -44,12 +44,14 @@ func (k *Key) Seal(b []byte, n int, at Place) ([]byte, error) {
 	if k == nil {
 		return b[:n], nil
 	}
+
 	header := [headerBytes]byte{headerBytes}
 	rand.Read(header[1:]) // never fails
 	s, err := k.newStream(header, b[:k.CiphertextSize(n)], at)
 	if err != nil {
 		return nil, err
 	}
+
 	// Each segment's plaintext moves up to make room for the header and the earlier tags. Starting
 	// with the last segment ensures that no plaintext is overwritten before it has moved.
 	for i := s.segments() - 1; i >= 0; i-- {
@@ -73,10 +75,12 @@ func (k *Key) Open(sealed []byte, at Place) ([]byte, error) {
 	if len(sealed) < headerBytes+tagBytes || sealed[0] != headerBytes {
 		return nil, errors.New("ciphertext has no valid header")
 	}
+
 	s, err := k.newStream([headerBytes]byte(sealed), sealed, at)
 	if err != nil {
 		return nil, err
 	}
+
 	n := 0
 	for i := range s.segments() {
 		segment, nonce := s.segment(i)

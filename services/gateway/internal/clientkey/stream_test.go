@@ -72,16 +72,19 @@ func TestTinkReadsAndWritesTheSame(t *testing.T) {
 		full := segments*(segmentBytes-tagBytes) - headerBytes
 		sizes = append(sizes, full-tagBytes, full-1, full, full+1, full+tagBytes, full+headerBytes)
 	}
+
 	for _, n := range sizes {
 		plain := content[:n]
 		ours, theirs := seal(t, r.key, plain, r.at), r.encrypt(t, plain)
 		if got, err := r.decrypt(ours); err != nil || !bytes.Equal(got, plain) || len(ours) != len(theirs) {
 			t.Errorf("%d bytes: Tink decrypts %d from %d bytes of ciphertext, and writes %d itself: %v", n, len(got), len(ours), len(theirs), err)
 		}
+
 		shared := bytes.Clone(theirs)
 		if got, err := r.key.OpenCopy(shared, r.at); err != nil || !bytes.Equal(got, plain) || !bytes.Equal(shared, theirs) {
 			t.Errorf("%d bytes: OpenCopy returns %d, or changes its input: %v", n, len(got), err)
 		}
+
 		// The block store recycles the result, so it must be the start of the same buffer.
 		if got, err := r.key.Open(theirs, r.at); err != nil || !bytes.Equal(got, plain) || &got[:1][0] != &theirs[0] {
 			t.Errorf("%d bytes: Open returns %d, or another buffer: %v", n, len(got), err)
@@ -102,6 +105,7 @@ func TestTinkRejectsTheSame(t *testing.T) {
 			t.Errorf("%s: Open returns %d bytes and the error %v", name, len(got), err)
 		}
 	}
+
 	for _, size := range []int{headerBytes + tagBytes, 100, segmentBytes, 3 * segmentBytes, 3*segmentBytes + 100} {
 		sealed := r.encrypt(t, randomBytes(r.key.PlaintextCapacity(size)))
 		for i := range sealed {
@@ -114,10 +118,12 @@ func TestTinkRejectsTheSame(t *testing.T) {
 			reject(fmt.Sprintf("bit flipped in byte %d of %d", i, size), flipped)
 			reject(fmt.Sprintf("truncated to %d of %d bytes", i, size), bytes.Clone(sealed[:i]))
 		}
+
 		for _, extra := range []int{1, tagBytes, segmentBytes} {
 			reject(fmt.Sprintf("%d bytes appended to %d", extra, size), slices.Concat(sealed, make([]byte, extra)))
 		}
 	}
+
 	s := slices.Collect(slices.Chunk(r.encrypt(t, randomBytes(r.key.PlaintextCapacity(4*segmentBytes))), segmentBytes))
 	reject("segments swapped", slices.Concat(s[0], s[2], s[1], s[3]))
 	reject("segment removed", slices.Concat(s[0], s[1], s[3]))

@@ -106,30 +106,37 @@ func (p *Pool) AcquireOne(ctx context.Context, t Tenant) error { return p.acquir
 func (p *Pool) acquire(ctx context.Context, t Tenant, units int64, withinShare bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	a := p.account(t)
 	if p.take(a, units) {
 		return nil
 	}
+
 	share := max(1, p.capacity*ratio/(1+ratio*int64(len(p.accounts))))
 	if withinShare && a.held+int64(len(a.waiters)) >= share {
 		return ErrOverShare
 	}
+
 	p.arrivals++
 	w := &waiter{units: units, arrival: p.arrivals, granted: make(chan struct{})}
-	if a.waiters = append(a.waiters, w); len(a.waiters) == 1 {
+	a.waiters = append(a.waiters, w)
+	if len(a.waiters) == 1 {
 		p.queued = append(p.queued, a)
 	}
 	p.mu.Unlock()
+
 	select {
 	case <-w.granted:
 	case <-ctx.Done():
 	}
+
 	p.mu.Lock()
 	select {
 	case <-w.granted: // possibly just as ctx ended
 		return nil
 	default:
 	}
+
 	p.dequeue(a, slices.Index(a.waiters, w))
 	p.dispatch() // a waiter for fewer units may have been queued behind w
 	p.prune(t, a)
@@ -203,6 +210,7 @@ func (p *Pool) dispatch() {
 				next = a
 			}
 		}
+
 		if next == nil {
 			return
 		}
@@ -219,7 +227,8 @@ func (a *account) precedes(b *account) bool {
 }
 
 func (p *Pool) dequeue(a *account, i int) {
-	if a.waiters = slices.Delete(a.waiters, i, i+1); len(a.waiters) == 0 {
+	a.waiters = slices.Delete(a.waiters, i, i+1)
+	if len(a.waiters) == 0 {
 		p.queued = slices.DeleteFunc(p.queued, func(b *account) bool { return b == a })
 	}
 }

@@ -51,6 +51,7 @@ func TestBusyTenantsConverge(t *testing.T) {
 			}
 			synctest.Wait()
 		}
+
 		time.Sleep(10 * time.Second)
 		p.mu.Lock()
 		for tenant, a := range p.accounts {
@@ -59,8 +60,10 @@ func TestBusyTenantsConverge(t *testing.T) {
 			}
 		}
 		p.mu.Unlock()
+
 		cancel()
-		if workers.Wait(); p.Used() != 0 || len(p.accounts) != 0 || len(p.queued) != 0 {
+		workers.Wait()
+		if p.Used() != 0 || len(p.accounts) != 0 || len(p.queued) != 0 {
 			t.Errorf("left over: %d units, %d accounts, %d queued", p.Used(), len(p.accounts), len(p.queued))
 		}
 	})
@@ -74,6 +77,7 @@ func TestOnlyTenantsBelowTheirShareWait(t *testing.T) {
 		if err := p.AcquireOne(t.Context(), "slow"); !errors.Is(err, ErrOverShare) {
 			t.Errorf("the tenant that holds most: %v", err)
 		}
+
 		got := make(chan error)
 		go func() { got <- p.AcquireOne(t.Context(), "other") }()
 		synctest.Wait()
@@ -96,9 +100,11 @@ func TestCancelledWaiterUnblocksTheQueue(t *testing.T) {
 		go func() { large <- p.Acquire(ctx, "a", 40) }()
 		synctest.Wait()
 		go func() { small <- p.Acquire(t.Context(), "a", 10) }()
-		if synctest.Wait(); p.Used() != 50 {
+		synctest.Wait()
+		if p.Used() != 50 {
 			t.Errorf("%d units are held while both wait", p.Used())
 		}
+
 		cancel()
 		if err := errors.Join(<-large, <-small); !errors.Is(err, context.Canceled) || p.Used() != 60 {
 			t.Errorf("%d units are held, %v", p.Used(), err)

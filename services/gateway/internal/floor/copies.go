@@ -56,6 +56,7 @@ func (c *copier) copy(to io.Writer, body io.Reader) (n int64, err error) {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, c.releasePiece(piece)) }()
+
 	for ended := false; !ended; {
 		var filled int
 		if filled, ended, err = blockstream.Fill(body, piece); err != nil {

@@ -26,10 +26,12 @@ func TestCopiesReachTheDisk(t *testing.T) {
 		if err != nil || n != int64(size) {
 			t.Fatalf("%d bytes: took %d, %v", size, n, err)
 		}
+
 		files, err := glob.In(dir, "*")
 		if err != nil || len(files) != 3 {
 			t.Fatalf("%d bytes: files %v, %v", size, files, err)
 		}
+
 		for _, path := range files {
 			if got, err := os.ReadFile(path); err != nil || !bytes.HasPrefix(got, content) || len(got) >= size+pageBytes {
 				t.Errorf("%d bytes: a copy has %d, %v", size, len(got), err)

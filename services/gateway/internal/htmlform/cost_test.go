@@ -24,6 +24,7 @@ func FuzzFormCost(f *testing.F) {
 		{Unit: "\r\n"},
 		{Head: part + "key\r\n\r\n" + strings.Repeat("${filename}", 900) + "\r\n" + file + strings.Repeat("f", 9000) + "\r\n\r\nv\r\n--x--"},
 	}
+
 	fuzztest.Run(f, fuzztest.Budget{}, seeds, func(_ *testing.T, body []byte) {
 		if form, err := htmlform.Read(kind, bytes.NewReader(body)); err == nil {
 			_, _ = io.Copy(io.Discard, form.File) // only CPU time and memory are checked

@@ -47,6 +47,7 @@ func Read(contentType string, body io.Reader) (*Form, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	head := &fieldReader{src: body, left: MaxFieldBytes + readAhead}
 	parts := multipart.NewReader(head, boundary)
 	form := &Form{Fields: map[string]string{}}
@@ -58,10 +59,12 @@ func Read(contentType string, body io.Reader) (*Form, error) {
 		if err != nil {
 			return nil, cmp.Or(head.err, ErrMalformed)
 		}
+
 		kind, about, err := mime.ParseMediaType(part.Header.Get("Content-Disposition"))
 		if err != nil || kind != "form-data" {
 			return nil, ErrMalformed
 		}
+
 		name := strings.ToLower(about["name"])
 		if name == "file" {
 			head.inFile = true
@@ -72,6 +75,7 @@ func Read(contentType string, body io.Reader) (*Form, error) {
 			}
 			return form, err
 		}
+
 		value, err := io.ReadAll(part)
 		if err != nil {
 			return nil, cmp.Or(head.err, ErrMalformed)
@@ -108,7 +112,8 @@ func (f *Form) expandFilename(filename string) error {
 	room := MaxFieldBytes
 	for name, value := range f.Fields {
 		if n := strings.Count(value, variable); n > 0 {
-			if room -= n * len(filename); room < 0 {
+			room -= n * len(filename)
+			if room < 0 {
 				return ErrFieldsTooLarge
 			}
 			f.Fields[name] = strings.ReplaceAll(value, variable, filename)

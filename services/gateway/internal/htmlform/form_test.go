@@ -151,12 +151,15 @@ func FuzzForm(f *testing.F) {
 		if err != nil {
 			return
 		}
+
 		total := 0
 		for name, value := range form.Fields {
-			if total += len(value); name == "" || name == "file" || name != strings.ToLower(name) {
+			total += len(value)
+			if name == "" || name == "file" || name != strings.ToLower(name) {
 				t.Errorf("a field called %q", name)
 			}
 		}
+
 		if file, err := io.ReadAll(form.File); err == nil && !bytes.Contains(body, file) || total > 2*htmlform.MaxFieldBytes+4096 {
 			t.Errorf("%d bytes of fields, a file of %d", total, len(file))
 		}
@@ -170,6 +173,7 @@ func BenchmarkFile(b *testing.B) {
 	rand.NewChaCha8([32]byte{}).Read(content)
 	b.SetBytes(size)
 	buf := make([]byte, 1<<20)
+
 	for b.Loop() {
 		f, err := htmlform.Read(kind, io.MultiReader(strings.NewReader(head), bytes.NewReader(content), strings.NewReader("\r\n--x--")))
 		if err != nil {

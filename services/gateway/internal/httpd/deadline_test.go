@@ -27,6 +27,7 @@ func (busy) Serve(_ context.Context, r *Request) *Response {
 	case "/wait":
 		return &Response{Park: &waitsMinutes{until: time.Now().Add(5 * time.Minute)}}
 	}
+
 	if r.Body != nil {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
 			return &Response{Status: http.StatusRequestTimeout}
@@ -66,6 +67,7 @@ func TestDeadlinesBelongToOneRequest(t *testing.T) {
 		put  = "PUT /a HTTP/1.1\r\nHost: h\r\nContent-Length: 6\r\n"
 		ask  = "Expect: 100-continue\r\n\r\n"
 	)
+
 	one := func(name, send string, want int) lifecycletest.Exchange {
 		return lifecycletest.Exchange{Name: name, Steps: []lifecycletest.Step{{Send: send, Want: want}}}
 	}
@@ -73,6 +75,7 @@ func TestDeadlinesBelongToOneRequest(t *testing.T) {
 	steps := func(name string, s ...lifecycletest.Step) lifecycletest.Exchange {
 		return lifecycletest.Exchange{Name: name, Steps: s}
 	}
+
 	all := []lifecycletest.Exchange{
 		one("GET", "GET /a HTTP/1.1\r\nHost: h\r\n\r\n", 200),
 		one("HEAD", "HEAD /a HTTP/1.1\r\nHost: h\r\n\r\n", 200),
@@ -94,6 +97,7 @@ func TestDeadlinesBelongToOneRequest(t *testing.T) {
 		last(one("an unknown method", "BREW /a HTTP/1.1\r\nHost: h\r\n\r\n", 418)),
 		last(one("long headers", "GET /a HTTP/1.1\r\nHost: h\r\nx: "+strings.Repeat("x", 20<<10)+"\r\n\r\n", 418)),
 	}
+
 	pauses := []time.Duration{0, 5 * time.Second, 31 * time.Second, 59 * time.Second, 61 * time.Second, 2 * time.Minute, 179 * time.Second}
 	lifecycletest.AnswersAfterPauses(t, func() func(context.Context, net.Listener) error {
 		return New(Config{Grace: time.Minute}, busy{}, slog.New(slog.DiscardHandler)).Serve

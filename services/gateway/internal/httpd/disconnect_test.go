@@ -27,10 +27,12 @@ func TestClientDisconnectCancelsTheRequest(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells that a client has gone")
 	}
+
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	served := make(chan error, 1)
 	w := working{make(chan struct{}), make(chan struct{})}
@@ -42,6 +44,7 @@ func TestClientDisconnectCancelsTheRequest(t *testing.T) {
 	if _, err := io.WriteString(c, "GET / HTTP/1.1\r\nHost: h\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
+
 	<-w.began
 	c.Close()
 	select {
@@ -49,6 +52,7 @@ func TestClientDisconnectCancelsTheRequest(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Error("the work goes on without its client")
 	}
+
 	cancel()
 	if err := <-served; err != nil {
 		t.Error(err)

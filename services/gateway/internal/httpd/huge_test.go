@@ -32,21 +32,25 @@ func TestLongResponses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	h := streams{body: strings.Repeat("0123456789", 30_000), done: make(chan error, 1)}
 	s := New(Config{Grace: time.Minute}, h, slog.New(slog.DiscardHandler))
 	s.longest = 100
 	ctx, cancel := context.WithCancel(t.Context())
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(ctx, ln) }()
+
 	for _, method := range []string{http.MethodHead, http.MethodGet, http.MethodGet} {
 		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+ln.Addr().String(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		body, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		want := h.body
@@ -60,6 +64,7 @@ func TestLongResponses(t *testing.T) {
 			t.Errorf("%s ended with %v", method, err)
 		}
 	}
+
 	cancel()
 	if err := <-served; err != nil {
 		t.Error(err)

@@ -50,7 +50,9 @@ type sender struct {
 
 // begin prepares for a write, which TLS may split into several calls of Write.
 func (s *sender) begin(overflow func() *spool.File) {
-	s.overflow, s.wakeAt, s.began = overflow, time.Time{}, time.Now()
+	s.overflow = overflow
+	s.wakeAt = time.Time{}
+	s.began = time.Now()
 	// Linux would otherwise queue up to 4 MiB for each paused client.
 	if limit := max(minUnsent, s.credit/creditPerUnsent); limit != s.unsentLimit {
 		s.unsentLimit = limit
@@ -70,7 +72,8 @@ func (s *sender) end(n int) {
 
 // Write implements io.Writer. It fails if the client accepts nothing for the stall timeout.
 func (s *sender) Write(p []byte) (sent int, err error) {
-	progress, queued := time.Now(), 0
+	progress := time.Now()
+	queued := 0
 	for {
 		if s.backlog != nil {
 			if s.backlog.Append(p[sent:]) {
@@ -81,16 +84,21 @@ func (s *sender) Write(p []byte) (sent int, err error) {
 			}
 			progress = time.Now()
 		}
+
 		n, err := s.writeSome(p[sent:])
-		if sent += n; err != nil || sent == len(p) {
+		sent += n
+		if err != nil || sent == len(p) {
 			return sent, err
 		}
+
 		// A client may read from the kernel's queue for minutes before there is room for more.
 		if now := queuedBytes(s.socket); n > 0 || now != queued {
-			progress, queued = time.Now(), now
+			progress = time.Now()
+			queued = now
 		} else if time.Since(progress) >= s.stall {
 			return sent, os.ErrDeadlineExceeded
 		}
+
 		if s.overflow != nil {
 			s.backlog = s.overflow()
 		}
@@ -105,6 +113,7 @@ func (s *sender) writeSome(p []byte) (int, error) {
 		}
 		return s.socket.Write(p[:min(len(p), drainBytes)])
 	}
+
 	if s.wakeAt.IsZero() {
 		interval := s.stall / stallPolls
 		if s.overflow != nil {
@@ -118,6 +127,7 @@ func (s *sender) writeSome(p []byte) (int, error) {
 			return 0, err
 		}
 	}
+
 	n, err := s.socket.Write(p)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		s.wakeAt, err = time.Time{}, nil
@@ -180,9 +190,11 @@ func (s *Server) sendHuge(c *fasthttp.RequestCtx, length int64, body *stream) {
 	head := bytes.Replace(h.Header(), []byte("\r\nContent-Length: 0\r\n"), fmt.Appendf(nil, "\r\nContent-Length: %d\r\n", length), 1)
 	s.parked.running.Add(1) // makes shutdown wait for the hijacked connection
 	c.HijackSetNoResponse(true)
+
 	c.Hijack(func(conn net.Conn) {
 		defer s.parked.running.Done()
 		defer conn.Close()
+
 		err := conn.SetWriteDeadline(time.Now().Add(s.cfg.StallTimeout))
 		if err == nil {
 			_, err = conn.Write(head)

@@ -21,6 +21,7 @@ func TestStallTimeoutCountsFromTheLastByte(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		piece = drainBytes
 	}
+
 	proxy := []Field{{"X-Forwarded-For", "192.0.2.1"}}
 	for _, c := range []struct {
 		pause    time.Duration
@@ -39,6 +40,7 @@ func TestStallTimeoutCountsFromTheLastByte(t *testing.T) {
 					t.Errorf("%+v: got error %v, want complete = %t", c, err, c.complete)
 				}
 			}()
+
 			for err := error(nil); err == nil; time.Sleep(c.pause) {
 				_, err = io.CopyN(io.Discard, client, piece)
 			}

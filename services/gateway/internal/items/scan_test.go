@@ -26,7 +26,8 @@ func (c *countedScans) ScanKey(ctx context.Context, r metaapi.KeyRange) (metaapi
 
 func TestBatchesDoNotMultiplyScans(t *testing.T) {
 	const items, searches = 2000, 70
-	scans, bucket := &countedScans{ItemRows: metatest.NewItems()}, object.NewBucketID()
+	scans := &countedScans{ItemRows: metatest.NewItems()}
+	bucket := object.NewBucketID()
 	s := newSession(scans, changes.NewHub(nil), Config{})
 	writes := make([]Write, items)
 	for i := range writes {

@@ -60,11 +60,13 @@ func (s *Session) SealOld(ctx context.Context, n Name, head []byte) (bytes int64
 	if h, err := record.DecodeItemHead(head); err != nil || !h.Exposed() {
 		return 0, err
 	}
+
 	leave, err := s.admit(n.Bucket)
 	if err != nil {
 		return 0, err
 	}
 	defer leave()
+
 	_, err = s.rows.Update(ctx, n.row(), func(row metaapi.Row) (*metaapi.Value, error) {
 		set, err := s.decode(n.row(), row.Value)
 		if bytes = int64(size(set)); err == nil && bytes == 0 {

@@ -27,6 +27,7 @@ func TestAuthorizationMatrix(t *testing.T) {
 		{"POST /my_bucket", `[{"pk":"p","sk":"s","ct":null,"v":"dg=="}]`, true},
 		{"POST /my_bucket?delete", `[{"partitionKey":"p","prefix":"none"}]`, true},
 	}
+
 	const all = `"Principal":"*","Action":"k2v:*","Resource":["arn:aws:s3:::my_bucket","arn:aws:s3:::my_bucket/*"]`
 	for state, effect := range map[string]string{"none": "", "allow": "Allow", "deny": "Deny"} {
 		e := start(t, httpd.Config{})
@@ -38,6 +39,7 @@ func TestAuthorizationMatrix(t *testing.T) {
 			}
 			e.dir.bucket.Policy = doc
 		}
+
 		for _, o := range operations {
 			for name, k := range map[string]catalog.Key{"owner": owner, "reader": reader, "writer": writer, "another key": nobody, "an unknown key": {ID: "GKUNKNOWN001", Secret: "x"}} {
 				p := e.dir.bucket.Keys[k.ID]
@@ -72,6 +74,7 @@ func TestDenyCoversEquivalentOperations(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		e.dir.bucket.Policy = doc
 		for request, want := range heads {
 			got, err := e.send(e.request(owner, "k2v", request[0], request[1]))

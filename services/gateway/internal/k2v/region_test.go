@@ -28,6 +28,7 @@ func TestRequestSigning(t *testing.T) {
 			t.Errorf("%s: %d %s, %v", told, got.status, got.body, err)
 		}
 	}
+
 	r := e.request(owner, "k2v", "GET /my_bucket/root?sort_key=a", "")
 	r.Header.Set("Authorization", "AWS "+owner.ID+":c2lnbmF0dXJl")
 	if got, err := e.send(r); err != nil || got.status != http.StatusBadRequest || got.code(t) != "InvalidRequest" {

@@ -114,7 +114,8 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	resp, err := a.serve(ctx, r)
 	if err != nil {
 		e := table.Describe(err)
-		if a.LogFailure(ctx, r, e, err); a.Denied != nil {
+		a.LogFailure(ctx, r, e, err)
+		if a.Denied != nil {
 			about := a.About(audit.ViaMinIO, r)
 			about.Error = e.Name
 			a.Denied(&webapi.Outcome{Op: strings.TrimPrefix(r.RawPath, prefix+version), Status: e.Status, About: about})
@@ -123,6 +124,7 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 		resp = &httpd.Response{Status: e.Status, Body: body}
 		resp.Set("Content-Type", "application/json")
 	}
+
 	resp.Set("x-amz-request-id", r.ID)
 	resp.Set("Cache-Control", "no-store")
 	return resp
@@ -132,19 +134,23 @@ func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, err
 	if strings.HasPrefix(r.RawPath, kmsPrefix) {
 		return nil, fault.New(fault.NotImplemented, "Hangar does not support this MinIO command. Instead: hangar seal --help")
 	}
+
 	command, ok := strings.CutPrefix(strings.TrimPrefix(r.RawPath, prefix), version)
 	if !ok {
 		return nil, fault.New(fault.NotImplemented, "only version 3 of MinIO's admin API is supported: use a newer client")
 	}
+
 	headers := make(sigv4.Headers, len(r.Headers))
 	for i, f := range r.Headers {
 		headers[i] = sigv4.Header(f)
 	}
+
 	signed := sigv4.Request{Method: r.Method, RawPath: r.RawPath, RawQuery: r.RawQuery, Host: r.Host, HTTP10: !r.Chunks, Headers: headers}
 	id, err := a.Identify(ctx, a.View(), func() (*sigv4.Identity, error) { return a.verifier.Verify(&signed) })
 	if err != nil {
 		return nil, err
 	}
+
 	ask := commandRequest{id: id, command: command, facts: func(keyID string) *webapi.Facts { return a.Facts(r, headers, id, keyID) }}
 	who, admission, scope, err := a.authorize(ctx, ask)
 	if err != nil {
@@ -154,6 +160,7 @@ func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, err
 	if ctx, err = r.Admit(ctx, who.ID); err != nil {
 		return nil, err
 	}
+
 	query, err := url.ParseQuery(r.RawQuery)
 	if err != nil {
 		return nil, fault.Wrap(fault.Invalid, err, "the query string is not valid")
@@ -161,6 +168,7 @@ func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, err
 	if r.Method == http.MethodGet && command == "trace" {
 		return a.Trace.follow(ctx, r, query, func() bool { return a.stillAuthorized(ctx, admission, ask) })
 	}
+
 	call := adminapi.ManagementCall{KeyID: who.ID, OwnOnly: scope == adminapi.OwnScope, Method: r.Method, Command: command, Query: query}
 	if call.Body, err = a.body(r, headers, id); err != nil {
 		return nil, err
@@ -188,11 +196,13 @@ func (a *API) authorize(ctx context.Context, ask commandRequest) (*catalog.Key, 
 	if err != nil {
 		return nil, nil, adminapi.NoScope, err
 	}
+
 	admission := new(access.Admission)
 	k, err := admission.Admit(ctx, a.Source(), a.Now, a.View(), who)
 	if err != nil {
 		return nil, nil, adminapi.NoScope, err
 	}
+
 	scope := adminapi.ScopeOf(k, ask.command, ask.facts(k.ID).Of)
 	// A service account must not change its user's password, or create another service account, which
 	// could outlive the first.
@@ -256,6 +266,7 @@ func (a *API) forward(ctx context.Context, call adminapi.ManagementCall, secret 
 	if err != nil {
 		return nil, err
 	}
+
 	resp := &httpd.Response{Status: answer.Status, Body: answer.Body}
 	kind := "application/json"
 	if answer.Status == http.StatusOK && encryptedCommands[call.Command].answer {
@@ -264,6 +275,7 @@ func (a *API) forward(ctx context.Context, call adminapi.ManagementCall, secret 
 		}
 		kind = "application/octet-stream"
 	}
+
 	if answer.Status == http.StatusOK && call.Command == "set-config-kv" {
 		resp.Set("X-Minio-Config-Applied", "true") // otherwise mc asks for a restart
 	}

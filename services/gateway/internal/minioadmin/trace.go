@@ -78,12 +78,15 @@ func (t *Trace) Observe(o webapi.Outcome) {
 	if t.count.Load() == 0 || o.Request == nil {
 		return
 	}
+
 	line, err := json.Marshal(t.describe(&o))
 	if err != nil {
 		return // only for a time that JSON cannot represent
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	for f := range t.followers {
 		if f.errors && o.Status < http.StatusBadRequest || o.Took < f.threshold {
 			continue
@@ -96,12 +99,15 @@ func (t *Trace) Observe(o webapi.Outcome) {
 }
 
 func (t *Trace) describe(o *webapi.Outcome) traceEntry {
-	r, end := o.Request, time.Now()
+	r := o.Request
+	end := time.Now()
 	begin := end.Add(-o.Took)
 	out := traceEntry{Type: traceTypeS3, Node: t.Node, Function: "s3." + o.Op, Time: begin, Path: r.RawPath, Took: o.Took}
 	in := &out.HTTP.Request
 	in.Time, in.Proto, in.Method, in.Path, in.Client = begin, "HTTP/1.1", r.Method, r.RawPath, r.Remote.Addr().String()
-	in.RawQuery, in.Headers = redactQuery(r.RawQuery), http.Header{"Host": {r.Host}}
+	in.RawQuery = redactQuery(r.RawQuery)
+	in.Headers = http.Header{"Host": {r.Host}}
+
 	for _, f := range r.Headers {
 		value := f.Value
 		if !isSafe(f.Name) {
@@ -109,6 +115,7 @@ func (t *Trace) describe(o *webapi.Outcome) traceEntry {
 		}
 		in.Headers.Add(f.Name, value)
 	}
+
 	out.HTTP.Response.Time, out.HTTP.Response.Status = end, o.Status
 	out.HTTP.Stats.In, out.HTTP.Stats.Out, out.HTTP.Stats.Latency = o.In, o.Out, o.Took
 	return out
@@ -159,6 +166,7 @@ func (t *Trace) follow(ctx context.Context, r *httpd.Request, query url.Values, 
 	if query.Get("s3") != "true" {
 		return nil, fault.New(fault.NotImplemented, "Hangar traces calls of S3 only: mc admin trace --call s3. To trace a request through all processes, see docs/operations/observe.md.")
 	}
+
 	f := &follower{trace: t, ctx: ctx, allowed: allowed, lines: make(chan []byte, backlog), errors: query.Get("err") == "true"}
 	if text := query.Get("threshold"); text != "" {
 		var err error
@@ -166,14 +174,17 @@ func (t *Trace) follow(ctx context.Context, r *httpd.Request, query url.Values, 
 			return nil, fault.New(fault.Invalid, "%q is not a duration", text)
 		}
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	if t.ended || len(t.followers) == maxFollowers {
 		return nil, fault.New(fault.Unavailable, "the trace already has %d clients, or the gateway is stopping", len(t.followers))
 	}
 	if t.followers == nil {
 		t.followers = map[*follower]struct{}{}
 	}
+
 	t.followers[f] = struct{}{}
 	t.count.Add(1)
 	return &httpd.Response{Status: http.StatusOK, Stream: f, Length: -1, Header: []httpd.Field{{Name: "Content-Type", Value: "application/json"}}}, nil
@@ -216,6 +227,7 @@ func (f *follower) Read(p []byte) (int, error) {
 			return 0, io.EOF
 		}
 	}
+
 	n := copy(p, f.rest)
 	f.rest = f.rest[n:]
 	return n, nil

@@ -64,6 +64,7 @@ func Cluster(gathered []*dto.MetricFamily, buckets []Bucket) []*dto.MetricFamily
 	for _, f := range gathered {
 		known[f.GetName()] = f
 	}
+
 	copies := max(1, sum(known["hangar_cluster_replication_factor"], metric{})[""])
 	var all []*dto.MetricFamily
 	for _, m := range metrics {
@@ -79,6 +80,7 @@ func Cluster(gathered []*dto.MetricFamily, buckets []Bucket) []*dto.MetricFamily
 		}
 		all = append(all, f)
 	}
+
 	total := func(name, help string, value int64) *dto.MetricFamily {
 		return family(name, help, gauge, newMetric(gauge, float64(value), "", ""))
 	}
@@ -86,6 +88,7 @@ func Cluster(gathered []*dto.MetricFamily, buckets []Bucket) []*dto.MetricFamily
 	for _, b := range buckets {
 		objects, held = objects+b.Objects, held+b.Bytes
 	}
+
 	return sorted(append(all,
 		total("minio_cluster_bucket_total", "Buckets.", int64(len(buckets))),
 		total("minio_cluster_usage_object_total", "Objects in all buckets.", objects),

@@ -31,6 +31,7 @@ func (s *alterer) Alter(ctx context.Context, at Location, to Alteration) (Info, 
 	if to.Hold != nil {
 		to.Hold = new(s.legalHold(*to.Hold))
 	}
+
 	var tags record.Tags
 	if to.Tags != nil {
 		var err error
@@ -38,11 +39,13 @@ func (s *alterer) Alter(ctx context.Context, at Location, to Alteration) (Info, 
 			return Info{}, err
 		}
 	}
+
 	leave, err := s.fence.admit(at.Bucket)
 	if err != nil {
 		return Info{}, err
 	}
 	defer leave()
+
 	var head record.ObjectHead
 	_, err = s.committer.change(ctx, at, func(c *versions.Change) error {
 		found, err := findAlterable(c, at)
@@ -74,6 +77,7 @@ func findAlterable(c *versions.Change, at Location) (*record.ObjectHead, error) 
 		}
 		head = found
 	}
+
 	switch {
 	case head == nil:
 		return nil, noSuchKey(at.Key)
@@ -98,6 +102,7 @@ func (to Alteration) apply(a *record.Attributes, tags record.Tags, now time.Time
 	if to.Retention == nil {
 		return nil
 	}
+
 	if !mayRetain(a.Retention, *to.Retention, now, to.Bypass) {
 		return fault.Wrap(fault.Denied, ErrLocked, "it is retained until %s", a.Retention.Until.Format(time.RFC3339))
 	}

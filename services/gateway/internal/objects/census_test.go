@@ -18,7 +18,8 @@ func TestMetadataScanFindsBlockOwners(t *testing.T) {
 	w.put(t, "same content", content0(3*testBlock))
 	w.put(t, "long", content0(11*testBlock+1))
 	id := w.create(t, "complete")
-	first, last := w.part(t, "complete", id, 1, content0(50), ""), w.part(t, "complete", id, 2, content0(60), "")
+	first := w.part(t, "complete", id, 1, content0(50), "")
+	last := w.part(t, "complete", id, 2, content0(60), "")
 	if _, err := w.finishUpload("complete", id, first, last); err != nil {
 		t.Fatal(err)
 	}

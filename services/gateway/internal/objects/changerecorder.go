@@ -71,16 +71,19 @@ func (t *changeRecorder) committed(ctx context.Context, tag register.Tag, again 
 		}
 		t.s.cfg.Remotes.Wake(t.at.Bucket)
 	}
+
 	if t.s.cfg.Notifications == nil {
 		return nil
 	}
 	if t.Teller != nil && t.s.cfg.Told != nil {
 		t.s.cfg.Told(t.at.Bucket)
 	}
+
 	now := t.s.cfg.Notifications(t.at.Bucket)
 	if len(now) == 0 || now.Equal(t.rules) {
 		return nil
 	}
+
 	late := events.TellOn(ctx, t.occasion, t.meter, now, t.at.object(), t.s.cfg.Now)
 	if late == nil {
 		return nil
@@ -97,6 +100,7 @@ func (t *changeRecorder) notifyWatchers(ctx context.Context, tag register.Tag, a
 	if w == nil || !w.Watched(t.at.Bucket) {
 		return
 	}
+
 	seen := events.WatchOn(t.occasion, t.at.object(), t.s.cfg.Now)
 	err := again(seen)
 	var changes []outbox.Entry

@@ -29,12 +29,14 @@ func (w *world) pendingEvents(t *testing.T) (names []string, versions []string) 
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, e := range b.Entries {
 		var c events.Change
 		if err := json.Unmarshal(e.Change, &c); err != nil {
 			t.Fatal(err)
 		}
-		names, versions = append(names, strings.TrimPrefix(c.Event, "s3:")), append(versions, c.VersionID)
+		names = append(names, strings.TrimPrefix(c.Event, "s3:"))
+		versions = append(versions, c.VersionID)
 	}
 	return names, versions
 }
@@ -55,6 +57,7 @@ func TestOneEventPerChangeAndTarget(t *testing.T) {
 	if _, err := w.causing(events.TaggingPut).Alter(ctx, w.at("in/a"), Alteration{Tags: &[]Tag{{Key: "k", Value: "v"}}}); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := w.Alter(ctx, w.at("in/a"), Alteration{Hold: new(Unheld)}); err != nil { // legal holds yield no event
 		t.Fatal(err)
 	}
@@ -66,6 +69,7 @@ func TestOneEventPerChangeAndTarget(t *testing.T) {
 	if versions[0] != "" || versions[2] == "" || versions[2] != versions[3] || versions[4] == "" || versions[4] == versions[2] {
 		t.Errorf("of versions %q", versions)
 	}
+
 	if _, err := w.Delete(ctx, Location{Bucket: w.bucket, Key: "in/a", VersionID: versions[2]}, WriteConditions{}); err != nil {
 		t.Fatal(err)
 	}
@@ -82,12 +86,14 @@ func TestNotificationAddedDuringAWrite(t *testing.T) {
 		w := newWorld(t, func(c *Config) {
 			c.Versioning = func(object.BucketID) Versioning { return mode }
 			c.Notifications = func(object.BucketID) setting.Notifications {
-				if asked++; asked == 1 {
+				asked++
+				if asked == 1 {
 					return nil
 				}
 				return everything()
 			}
 		})
+
 		w.put(t, "in/a", []byte("one"))
 		w.put(t, "in/a", []byte("two"))
 		if names, _ := w.pendingEvents(t); len(names) != 2 {
@@ -111,6 +117,7 @@ func TestEventsOfEncryptedObjects(t *testing.T) {
 					c.Seals = ring(t, sealkey.New())
 				}
 			})
+
 			for key, data := range map[string][]byte{"in/small": small, "in/large": large} {
 				if _, err := w.Put(t.Context(), PutInput{Location: w.at(key), Body: bodyOf(data), Metadata: m}); err != nil {
 					t.Fatal(err)
@@ -122,14 +129,17 @@ func TestEventsOfEncryptedObjects(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			id := w.create(t, "in/parts", func(in *CreateUploadInput) { in.Metadata = m })
 			if _, err := w.finishUpload("in/parts", id, w.part(t, "in/parts", id, 1, large, "")); err != nil {
 				t.Fatal(err)
 			}
+
 			waiting, err := events.Queue(w.rows, w.bucket, ordersTarget).Next(t.Context(), "")
 			if err != nil || len(waiting.Entries) != 7 {
 				t.Fatalf("%d events wait, %v", len(waiting.Entries), err)
 			}
+
 			for _, e := range waiting.Entries {
 				var c events.Change
 				if err := json.Unmarshal(e.Change, &c); err != nil {

@@ -46,11 +46,13 @@ func (s *committer) writeObject(ctx context.Context, at Location, head *record.O
 		return err
 	}
 	defer done()
+
 	leave, err := s.fence.admit(at.Bucket)
 	if err != nil {
 		return err
 	}
 	defer leave()
+
 	if cond.replica != nil {
 		return s.insert(ctx, at, head, body, cond)
 	}
@@ -92,6 +94,7 @@ func (s *committer) replace(ctx context.Context, at Location, value *metaapi.Val
 			return value, s.checker.check(cond, at.Key, current)
 		})
 	}
+
 	if err != nil {
 		return err
 	}
@@ -106,6 +109,7 @@ func (s *committer) insert(ctx context.Context, at Location, head *record.Object
 	if err := s.applyDefaultRetention(at, head); err != nil {
 		return err
 	}
+
 	var arrived record.ObjectHead
 	err := s.addVersion(ctx, at, head, body, cond, func(c *versions.Change) error {
 		found, err := c.Original(head)
@@ -211,7 +215,8 @@ func (s *committer) change(ctx context.Context, at Location, decide func(*versio
 // the version is replaced.
 func (s *committer) putVersion(ctx context.Context, at Location, head *record.ObjectHead, body []byte, cond WriteConditions, mode Versioning) error {
 	head.Named = mode == Enabled
-	if head.Apart = head.Named; head.Named {
+	head.Apart = head.Named
+	if head.Named {
 		if err := s.applyDefaultRetention(at, head); err != nil {
 			return err
 		}
@@ -228,11 +233,13 @@ func (s *committer) addVersion(ctx context.Context, at Location, head *record.Ob
 	if head.Apart {
 		writing.Go(func() { failed = s.versions.ContentRow(ctx, at.object(), head, body) })
 	}
+
 	_, err := s.change(ctx, at, func(c *versions.Change) error {
 		if err := s.checker.check(cond, at.Key, c.Row); err != nil {
 			return err
 		}
-		if writing.Wait(); failed != nil {
+		writing.Wait()
+		if failed != nil {
 			return failed
 		}
 		err := add(c)
@@ -244,6 +251,7 @@ func (s *committer) addVersion(ctx context.Context, at Location, head *record.Ob
 		*head = *made
 		return nil
 	}
+
 	if head.Apart && !errors.Is(err, errAlreadyCommitted) && !fault.Is(err, fault.Indeterminate) {
 		clean, done := cleanupContext(ctx)
 		defer done()

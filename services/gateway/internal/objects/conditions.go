@@ -72,6 +72,7 @@ func (s *checker) check(c WriteConditions, key string, current metaapi.Row) erro
 	if c.IsZero() {
 		return nil
 	}
+
 	deleted := time.Time{}
 	var head *record.ObjectHead
 	if current.Value != nil {
@@ -79,7 +80,8 @@ func (s *checker) check(c WriteConditions, key string, current metaapi.Row) erro
 		if err != nil {
 			return err
 		}
-		if head = &h; h.Marker {
+		head = &h
+		if h.Marker {
 			head, deleted = nil, h.Modified
 		}
 	} else if current.Blind {
@@ -112,6 +114,7 @@ func (s *checker) checkHead(c WriteConditions, key string, head *record.ObjectHe
 	case c.IfMatch == "":
 		return nil
 	}
+
 	if want := bareETag(c.IfMatch); want != "*" {
 		if have, err := s.sealer.etag(head); err != nil {
 			return err
@@ -119,6 +122,7 @@ func (s *checker) checkHead(c WriteConditions, key string, head *record.ObjectHe
 			return unfulfilled(IfMatch)
 		}
 	}
+
 	if !c.Since.IsZero() && head.Modified.After(c.Since) {
 		return conflict(key, IfMatch)
 	}

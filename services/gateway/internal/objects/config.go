@@ -133,6 +133,7 @@ func (c Config) withDefaults() Config {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
+
 	if c.Confirmed == nil {
 		c.Confirmed = c.Now
 	}

@@ -28,15 +28,19 @@ func TestUploadDuringNetworkPartition(t *testing.T) {
 		c.While = func(context.Context, metaapi.RowKey) (context.Context, func()) { return line, func() {} }
 	})
 	blocks := 0
+
 	w.viaBlocks.Store = slowBlocks{w.blocks, func() {
-		if blocks++; blocks == 2 {
+		blocks++
+		if blocks == 2 {
 			end(cut)
 		}
 	}}
+
 	data := content0(5 * testBlock)
 	if _, err := w.Put(t.Context(), PutInput{Location: w.at("begun"), Body: bodyOf(data)}); err != nil || line.Err() == nil {
 		t.Fatalf("an upload that had begun: %v", err)
 	}
+
 	w.wants(t, "begun", data)
 	w.viaBlocks.Store = hungBlocks{w.blocks}
 	if _, err := w.Put(t.Context(), PutInput{Location: w.at("new"), Body: bodyOf(data)}); !errors.Is(err, cut) {

@@ -24,6 +24,7 @@ func (s *deleter) Delete(ctx context.Context, at Location, cond WriteConditions)
 		return Deleted{}, err
 	}
 	defer s.fence.writes.Enter().Leave() // before the look at the bucket
+
 	mode := s.versioning(at.Bucket)
 	if at.VersionID != "" && (mode != Unversioned || at.VersionID != record.NullVersion) {
 		return s.deleteVersion(ctx, at, cond)
@@ -56,6 +57,7 @@ func (s *deleter) deleteLatest(ctx context.Context, at Location, cond WriteCondi
 	if errors.Is(err, errNoChange) {
 		return Deleted{}, nil
 	}
+
 	if err != nil || !mode.Visible() {
 		return Deleted{}, err
 	}
@@ -75,6 +77,7 @@ func (s *deleter) deleteVersion(ctx context.Context, at Location, cond WriteCond
 				return err
 			}
 		}
+
 		if d = removeVersion(c, at.VersionID, cond.Bypass); d.Err == nil && d.VersionID == "" {
 			return errNoChange
 		}

@@ -57,10 +57,12 @@ func TestEncryptedObjects(t *testing.T) {
 			if !sized {
 				body = unsizedBody(data)
 			}
+
 			put, err := w.Put(t.Context(), PutInput{Location: w.at("k"), Body: body, Secret: k})
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			info := w.reveals(t, "k", k, data)
 			if info.ETag != put.ETag || info.ETag == etag(bodyMD5(data), 0) || !bytes.Equal(info.Checksum.Value, put.Checksum.Value) || len(put.Checksum.Value) == 0 {
 				t.Errorf("%d bytes: %+v, put said %+v", n, info, put)
@@ -68,6 +70,7 @@ func TestEncryptedObjects(t *testing.T) {
 			if n == 0 {
 				continue
 			}
+
 			for _, r := range [][2]int{{0, 0}, {n - 1, n - 1}, {n / 2, n - 1}, {max(0, n-room-1), n - 1}} {
 				got, _ := w.read(t, GetInput{Location: w.at("k"), Secret: k, Range: &Range{int64(r[0]), int64(r[1])}})
 				if !bytes.Equal(got, data[r[0]:r[1]+1]) {
@@ -76,6 +79,7 @@ func TestEncryptedObjects(t *testing.T) {
 			}
 		}
 	}
+
 	if info, err := w.Head(t.Context(), w.at("k")); err != nil || info.Checksum.Value != nil || info.Size == 0 {
 		t.Errorf("without the key: %+v, %v", info, err)
 	}
@@ -113,6 +117,7 @@ func TestWrongEncryptionKeys(t *testing.T) {
 			t.Errorf("copy of %s: %v", c.key, err)
 		}
 	}
+
 	early := fault.New(fault.NotImplemented, "not all know it")
 	w = newEncryptedWorld(t, func(c *Config) { c.Encryption = func() error { return early } })
 	if _, err := w.Put(t.Context(), PutInput{Location: w.at("k"), Body: bodyOf(nil), Secret: k}); !errors.Is(err, early) {
@@ -130,10 +135,12 @@ func TestMovedBlocksAreNoticed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		o, err := record.DecodeObject(row.Value)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		b, err := o.Body()
 		if err != nil {
 			t.Fatal(err)
@@ -141,12 +148,14 @@ func TestMovedBlocksAreNoticed(t *testing.T) {
 		b.Hashes = slices.Clone(b.Hashes)
 		return o.ObjectHead, b
 	}
+
 	w.hide(t, "a", content0(3*room), k)
 	w.hide(t, "b", content0(3*room), k)
 	w.hide(t, "small", content0(9), k)
 	w.hide(t, "other", content0(9), k)
 	_, other := row("b")
 	_, small := row("other")
+
 	for name, damage := range map[string]func(*record.ObjectHead, *record.ObjectBody){
 		"two blocks in the other order": func(_ *record.ObjectHead, b *record.ObjectBody) {
 			first := b.Hashes.At(0)
@@ -159,7 +168,8 @@ func TestMovedBlocksAreNoticed(t *testing.T) {
 		},
 		"the content of another row": func(h *record.ObjectHead, b *record.ObjectBody) {
 			lock := b.Metadata.Lock
-			if *b = small; h.Size != 9 {
+			*b = small
+			if h.Size != 9 {
 				h.Size, h.Blocks = 9, false
 			}
 			b.Metadata.Lock = lock
@@ -171,6 +181,7 @@ func TestMovedBlocksAreNoticed(t *testing.T) {
 		if _, err := w.rows.Put(t.Context(), record.ObjectKey(w.bucket, "damaged"), value); err != nil {
 			t.Fatal(err)
 		}
+
 		_, r, err := w.Get(t.Context(), GetInput{Location: w.at("damaged"), Secret: k})
 		if err == nil {
 			_, err = bytes.NewBuffer(nil).ReadFrom(r)
@@ -195,10 +206,12 @@ func TestCopiesBetweenKeys(t *testing.T) {
 					if onto == "to" {
 						in.Metadata, in.ReplaceMetadata = Metadata{ContentType: "x", Lock: "no use"}, true
 					}
+
 					info, err := w.Copy(t.Context(), in)
 					if err != nil {
 						t.Fatalf("%d bytes from key %d to %d: %v", n, from, to, err)
 					}
+
 					got := w.reveals(t, onto, target, data)
 					if got.ETag != info.ETag || !bytes.Equal(got.Checksum.Value, before.Checksum.Value) || got.Checksum.Algorithm != SHA256 ||
 						got.Metadata.Encrypted() != (target != nil) || (got.Metadata.ContentType == "x") != (onto == "to") {
@@ -255,12 +268,14 @@ func TestEncryptedUploads(t *testing.T) {
 			parts = append(parts, CompletePart{Number: n + 1, ETag: info.ETag, Checksum: info.Checksum})
 			whole = append(whole, content0(size)...)
 		}
+
 		w.hide(t, "source", whole, secret(t, 2))
 		info, err := w.UploadPartCopy(t.Context(), PartCopyInput{
 			Location: w.at("k"), Upload: id, Number: 5, Source: w.at("source"), SourceSecret: secret(t, 2), Secret: k, Range: &Range{5, 99_999}})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		parts = append(parts, CompletePart{Number: 5, ETag: info.ETag, Checksum: info.Checksum})
 		whole = append(whole, whole[5:100_000]...)
 		w.wrongPartKeys(t, "k", id, k)
@@ -271,19 +286,23 @@ func TestEncryptedUploads(t *testing.T) {
 				t.Errorf("%q listed with key %v: %+v, %v", a, with, page, err)
 			}
 		}
+
 		in := CompleteInput{Location: w.at("k"), Upload: id, Parts: parts, Size: int64(len(whole))}
 		if _, err = w.CompleteUpload(t.Context(), in); (err == nil) != (a == "") {
 			t.Errorf("%q completed without the key: %v", a, err)
 		}
+
 		in.Secret = k
 		done, err := w.CompleteUpload(t.Context(), in) // a repeated completion, if the upload has no checksums
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got := w.reveals(t, "k", k, whole)
 		if got.ETag != done.ETag || !bytes.Equal(got.Checksum.Value, done.Checksum.Value) || (got.Checksum.Value == nil) != (a == "") {
 			t.Errorf("%q: %+v, completion said %+v", a, got, done)
 		}
+
 		if a == CRC32 {
 			if plain := w.hide(t, "plain", nil, nil); plain.Checksum.Value == nil {
 				t.Error("no checksum of plain content")
@@ -294,6 +313,7 @@ func TestEncryptedUploads(t *testing.T) {
 				t.Errorf("the checksum of the whole is %x", got.Checksum.Value)
 			}
 		}
+
 		data, info2 := w.read(t, GetInput{Location: w.at("k"), PartNumber: 4, Secret: k})
 		if !bytes.Equal(data, content0(70_000)) || a == SHA256 && !bytes.Equal(info2.Part.Checksum.Value, parts[3].Checksum.Value) {
 			t.Errorf("%q: part 4 is of %d bytes: %+v", a, len(data), info2.Part)

@@ -33,6 +33,7 @@ func TestAbortOfFinishedUpload(t *testing.T) {
 	if _, err := w.finishUpload("k", completed, part); err != nil {
 		t.Fatal(err)
 	}
+
 	for range 2 {
 		if err := w.AbortUpload(t.Context(), w.at("k"), aborted); err != nil {
 			t.Errorf("abort: %v", err)
@@ -41,6 +42,7 @@ func TestAbortOfFinishedUpload(t *testing.T) {
 			t.Errorf("abort of a completed upload: %v", err)
 		}
 	}
+
 	w.wants(t, "k", content0(30))
 	clear(w.rows.gone) // tombstones are collected eventually
 	if err := w.AbortUpload(t.Context(), w.at("k"), completed); err != nil {
@@ -56,6 +58,7 @@ func TestConcurrentCompletions(t *testing.T) {
 	const many = 5
 	var infos [many]Info
 	var wg sync.WaitGroup
+
 	for i := range many {
 		wg.Go(func() {
 			var err error
@@ -85,20 +88,24 @@ func TestUploadWithoutAnAlgorithm(t *testing.T) {
 	if parts[0].Checksum.Algorithm != "" || !sameSum(parts[1].Checksum, sumOf(SHA1, content0(20))) {
 		t.Errorf("parts answered %+v", parts)
 	}
+
 	list, err := w.ListParts(t.Context(), ListPartsInput{Location: w.at("k"), Upload: id, Limit: 10})
 	if err != nil || len(list.Parts) != 3 || list.Parts[1].Checksum.Algorithm != "" {
 		t.Errorf("got %+v, %v; want 3 parts, the second without a checksum", list, err)
 	}
+
 	parts = append(parts, CompletePart{Number: 3, ETag: copied.ETag})
 	if _, err := w.finishUpload("k", id, parts...); !errors.Is(err, ErrInvalidPart) {
 		t.Errorf("with a checksum of a part: %v", err)
 	}
+
 	parts[1].Checksum = Checksum{}
 	whole := slices.Concat(content0(30), content0(20), content0(70))
 	in := CompleteInput{Location: w.at("k"), Upload: id, Parts: parts, Size: -1, FullObject: new(bool)}
 	if _, err := w.CompleteUpload(t.Context(), in); !fault.Is(err, fault.Invalid) {
 		t.Errorf("with a type of checksum: %v", err)
 	}
+
 	info, err := w.finishUpload("k", id, parts...)
 	if err != nil || !sameSum(info.Checksum, sumOf(CRC64NVME, whole)) {
 		t.Errorf("got %+v, %v; want the CRC64NVME of the whole content", info.Checksum, err)
@@ -116,15 +123,18 @@ func TestPartsOfAnOlderGateway(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	head, err := record.DecodePartHead(row.Value.Head)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	head.Checksum, head.Digest = record.NoChecksum, nil
 	row.Value.Head = head.Append(nil)
 	if _, err := w.rows.Put(t.Context(), key, row.Value); err != nil {
 		t.Fatal(err)
 	}
+
 	info, err := w.finishUpload("k", id, part)
 	if err != nil || info.Checksum.Algorithm != "" {
 		t.Errorf("got %+v, %v; want no checksum", info.Checksum, err)
@@ -140,7 +150,9 @@ func TestConflictsOfConditionalUploads(t *testing.T) {
 	remove := func(t *testing.T, w *world) { w.remove(t, "k", WriteConditions{}) }
 	removeIf := func(t *testing.T, w *world) { w.remove(t, "k", WriteConditions{IfMatch: "*"}) }
 	nothing := func(*testing.T, *world) {}
-	match, none := WriteConditions{IfMatch: etagOf(content0(5))}, WriteConditions{IfNoneMatchAny: true}
+	match := WriteConditions{IfMatch: etagOf(content0(5))}
+	none := WriteConditions{IfNoneMatchAny: true}
+
 	for name, c := range map[string]struct {
 		before, during step
 		cond           WriteConditions
@@ -167,6 +179,7 @@ func TestConflictsOfConditionalUploads(t *testing.T) {
 		w.pass(time.Millisecond)
 		c.during(t, w)
 		part := w.part(t, "k", id, 1, content0(30), "")
+
 		for range 2 { // a repeated completion fails in the same way
 			in := CompleteInput{Location: w.at("k"), Upload: id, Parts: []CompletePart{part}, Size: -1, If: c.cond}
 			if _, err := w.CompleteUpload(t.Context(), in); !errors.Is(err, c.want) {
@@ -198,12 +211,14 @@ func TestTheLargestObject(t *testing.T) {
 		}
 		parts[n-1] = CompletePart{Number: n, ETag: etag(head.MD5, 0)}
 	}
+
 	last := content0(50)
 	parts[MaxParts-1] = w.part(t, "k", id, MaxParts, last, "")
 	info, err := w.finishUpload("k", id, parts...)
 	if want := int64(MaxParts-1)*MaxPartBytes + 50; err != nil || info.Size != want || info.PartCount != MaxParts {
 		t.Fatalf("%d bytes, want %d, %v", info.Size, want, err)
 	}
+
 	for name, in := range map[string]GetInput{
 		"last bytes": {Range: &Range{-1, 50}}, "last part": {PartNumber: MaxParts}, "to the end": {Range: &Range{info.Size - 50, -1}},
 	} {
@@ -212,6 +227,7 @@ func TestTheLargestObject(t *testing.T) {
 			t.Errorf("%s: %d bytes differ", name, len(got))
 		}
 	}
+
 	list, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 1})
 	if err != nil || list.Objects[0].Size != info.Size {
 		t.Errorf("got %+v, %v; want the object's size in the listing", list, err)

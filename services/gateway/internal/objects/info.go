@@ -25,6 +25,7 @@ func (s *describer) headInfo(at Location, h record.ObjectHead) Info {
 		PartCount: h.Parts,
 		Length:    h.Size,
 	}
+
 	if h.Composite {
 		info.Checksum.Parts = h.Parts
 	}
@@ -49,9 +50,12 @@ func (s *describer) info(at Location, f found) Info {
 	if f.head.Version.IsZero() {
 		return Info{}
 	}
-	if at.VersionID = ""; s.versioning(at.Bucket).Visible() {
+
+	at.VersionID = ""
+	if s.versioning(at.Bucket).Visible() {
 		at.VersionID = f.head.Name().String()
 	}
+
 	info := s.fullInfo(at, f.head, f.body)
 	info.Sealed = info.Sealed || f.managed
 	if f.Key == nil && (info.Metadata.Encrypted() || info.Sealed) {
@@ -64,7 +68,8 @@ func (s *describer) info(at Location, f found) Info {
 // made is where a version is that was just made. Clients are told of its id, unless it is
 // the null version.
 func (s *describer) made(at Location, h *record.ObjectHead) Location {
-	if at.VersionID = ""; h.Named {
+	at.VersionID = ""
+	if h.Named {
 		at.VersionID = h.Name().String()
 	}
 	return at

@@ -18,6 +18,7 @@ func TestAMarkerWithinACommonPrefixSkipsIt(t *testing.T) {
 		w.put(t, key, nil)
 		w.create(t, key)
 	}
+
 	for _, c := range []struct{ prefix, delimiter, after, want string }{
 		{"", "/", "b/1", "[d]"},
 		{"", "/", "b/", "[d]"},
@@ -34,6 +35,7 @@ func TestAMarkerWithinACommonPrefixSkipsIt(t *testing.T) {
 		for _, o := range l.Objects {
 			got = append(got, o.Key)
 		}
+
 		if got = append(got, l.Prefixes...); err != nil || fmt.Sprint(got) != c.want {
 			t.Errorf("objects, %+v: %s, %v", c, got, err)
 		}
@@ -42,6 +44,7 @@ func TestAMarkerWithinACommonPrefixSkipsIt(t *testing.T) {
 		for _, o := range u.Uploads {
 			got = append(got, o.Key)
 		}
+
 		if got = append(got, u.Prefixes...); err != nil || fmt.Sprint(got) != c.want {
 			t.Errorf("uploads, %+v: %s, %v", c, got, err)
 		}
@@ -65,6 +68,7 @@ func TestUploadsOfAKeyAreListedByStartTime(t *testing.T) {
 					want = append(want, id)
 				}
 			}
+
 			var got []object.VersionID
 			in := ListUploadsInput{Bucket: w.bucket, Limit: limit}
 			for more := true; more; {
@@ -72,6 +76,7 @@ func TestUploadsOfAKeyAreListedByStartTime(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				for _, u := range l.Uploads {
 					got = append(got, u.ID)
 					if !abort {
@@ -83,6 +88,7 @@ func TestUploadsOfAKeyAreListedByStartTime(t *testing.T) {
 				}
 				in.AfterKey, in.AfterUpload, more = l.NextKey, l.NextUpload, l.More
 			}
+
 			if !slices.Equal(got, want) {
 				t.Errorf("%d at once: %s, want %s", limit, got, want)
 			}

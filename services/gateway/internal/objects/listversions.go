@@ -18,16 +18,19 @@ func (s *lister) ListVersions(ctx context.Context, in ListVersionsInput) (Versio
 	if in.Limit <= 0 {
 		return VersionListing{}, nil
 	}
+
 	in.Limit = min(in.Limit, MaxListed)
 	out, err := s.restOfVersions(ctx, in)
 	if err != nil || out.More {
 		return out, err
 	}
+
 	r := metaapi.Range{
 		Table: metaapi.Objects, Bucket: in.Bucket, Prefix: in.Prefix, Delimiter: in.Delimiter,
 		FromKey: beyond(in.AfterKey, in.Prefix, in.Delimiter), FromExcluded: in.AfterKey != "",
 		Limit: max(1, in.Limit-len(out.Versions)),
 	}
+
 	page, err := s.rows.Scan(ctx, r)
 	if err != nil {
 		return out, err
@@ -46,6 +49,7 @@ func (s *lister) restOfVersions(ctx context.Context, in ListVersionsInput) (out 
 	if in.AfterKey == "" || in.AfterVersion == "" {
 		return out, nil
 	}
+
 	after, ok := record.ParseVersionName(in.AfterVersion)
 	if !ok {
 		return out, invalidVersion(in.AfterVersion)
@@ -53,6 +57,7 @@ func (s *lister) restOfVersions(ctx context.Context, in ListVersionsInput) (out 
 	if !strings.HasPrefix(in.AfterKey, in.Prefix) || beyond(in.AfterKey, in.Prefix, in.Delimiter) != in.AfterKey {
 		return out, nil
 	}
+
 	at := Location{Bucket: in.Bucket, Key: in.AfterKey}
 	heads, more, err := s.versions.List(ctx, at.object(), &after, in.Limit)
 	first := false
@@ -61,6 +66,7 @@ func (s *lister) restOfVersions(ctx context.Context, in ListVersionsInput) (out 
 		latest, err = s.versions.Latest(ctx, at.object())
 		first = latest != nil && latest.Version == heads[0].Version
 	}
+
 	s.appendVersions(&out, at, heads, first)
 	out.More = more
 	return out, err
@@ -88,20 +94,25 @@ func (s *lister) addVersions(ctx context.Context, in ListVersionsInput, out *Ver
 	more := make([]bool, len(page.Entries))
 	var ask []int
 	known := 0 // number of entries decoded so far
+
 	for i, sum := 0, 0; i < len(heads) && sum < room; i++ {
 		e := &page.Entries[i]
 		known = i + 1
-		if sum++; e.Prefix {
+		sum++
+		if e.Prefix {
 			continue
 		}
+
 		past, _, err := metaapi.ParsePast(e.Head)
 		if err != nil {
 			return err
 		}
+
 		head, err := record.DecodeObjectHead(e.Head)
 		if err != nil {
 			return err
 		}
+
 		heads[i] = []record.ObjectHead{head}
 		if past.Hidden {
 			past.Count-- // the count includes the latest version
@@ -111,6 +122,7 @@ func (s *lister) addVersions(ctx context.Context, in ListVersionsInput, out *Ver
 			ask = append(ask, i)
 		}
 	}
+
 	err := eachOf(ctx, listedAtOnce, len(ask), func(ctx context.Context, n int) (err error) {
 		i := ask[n]
 		at := Location{Bucket: in.Bucket, Key: page.Entries[i].Key}
@@ -120,6 +132,7 @@ func (s *lister) addVersions(ctx context.Context, in ListVersionsInput, out *Ver
 	if err != nil {
 		return err
 	}
+
 	for i, e := range page.Entries {
 		if room == 0 || i == known {
 			out.More = true
@@ -131,11 +144,15 @@ func (s *lister) addVersions(ctx context.Context, in ListVersionsInput, out *Ver
 			room--
 			continue
 		}
+
 		fit := heads[i][:min(room, len(heads[i]))]
-		if s.appendVersions(out, Location{Bucket: in.Bucket, Key: e.Key}, fit, true); len(fit) == 0 {
+		s.appendVersions(out, Location{Bucket: in.Bucket, Key: e.Key}, fit, true)
+		if len(fit) == 0 {
 			out.NextKey, out.NextVersion = e.Key, "" // deleted since the scan
 		}
-		if room -= len(fit); len(fit) < len(heads[i]) || more[i] {
+
+		room -= len(fit)
+		if len(fit) < len(heads[i]) || more[i] {
 			out.More = true
 			return nil
 		}

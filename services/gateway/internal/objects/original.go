@@ -31,6 +31,7 @@ func (s *reader) Original(ctx context.Context, at Location) (*Original, error) {
 			return nil, err
 		}
 	}
+
 	o := &Original{Info: s.describer.info(at, f), Serial: f.head.Serial, Changed: f.head.Changed}
 	o.VersionID = f.head.Name().String()
 	if o.PartCount > 0 {

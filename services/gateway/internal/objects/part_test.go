@@ -26,6 +26,7 @@ func TestAPartIsWrittenInTwoSteps(t *testing.T) {
 	tellListed := sync.OnceFunc(func() { close(listed) })
 	var mu sync.Mutex
 	stored := 0
+
 	w.rows.spoil(func(op string, key metaapi.RowKey) error {
 		mu.Lock()
 		defer mu.Unlock()
@@ -40,6 +41,7 @@ func TestAPartIsWrittenInTwoSteps(t *testing.T) {
 		}
 		return nil
 	})
+
 	w.blocks.FailWith(func(string) error {
 		select {
 		case <-listed:
@@ -51,6 +53,7 @@ func TestAPartIsWrittenInTwoSteps(t *testing.T) {
 		stored++
 		return nil
 	})
+
 	w.part(t, "k", id, 1, content0(3*testBlock), "")
 	want := []step{{"put", metaapi.Manifests}, {"put", metaapi.Parts}, {"get", metaapi.Uploads}}
 	if !slices.Equal(steps, want) {

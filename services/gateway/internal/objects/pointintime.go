@@ -45,17 +45,20 @@ type pointInTime struct {
 func (s *rewinder) PointInTime(ctx context.Context, r pointintime.Request, historyStart func(key string, now time.Time) time.Time) (out pointintime.Page, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pointintime.Timeout)
 	defer cancel()
+
 	page, err := s.rows.Scan(ctx, metaapi.Range{
 		Table: metaapi.Objects, Bucket: r.Bucket, Prefix: r.Prefix, FromKey: r.After, FromExcluded: r.After != "", Limit: MaxListed,
 	})
 	if err != nil {
 		return out, err
 	}
+
 	p := pointInTime{s, r, historyStart}
 	step := p.clone
 	if r.Clone.IsZero() {
 		step = p.rewind
 	}
+
 	var outcomes ledger.Ledger
 	var workers errgroup.Group
 	workers.SetLimit(pointInTimeWorkers)
@@ -65,6 +68,7 @@ func (s *rewinder) PointInTime(ctx context.Context, r pointintime.Request, histo
 			page.More = true
 			break
 		}
+
 		out.Next = e.Key
 		workers.Go(func() error {
 			switch outcome, err := step(ctx, Location{Bucket: r.Bucket, Key: e.Key}); {
@@ -76,6 +80,7 @@ func (s *rewinder) PointInTime(ctx context.Context, r pointintime.Request, histo
 			return nil
 		})
 	}
+
 	if !page.More {
 		out.Next = ""
 	}
@@ -129,15 +134,18 @@ func (p pointInTime) rewind(ctx context.Context, at Location) (ledger.Outcome, e
 	if err != nil || p.DryRun || outcome.Status != ledger.Done || outcome == pointintime.Unchanged {
 		return outcome, err
 	}
+
 	leave, err := p.fence.admit(at.Bucket)
 	if err != nil {
 		return outcome, err
 	}
 	defer leave()
+
 	var defaults record.ObjectHead
 	if err := p.applyDefaultRetention(at, &defaults); err != nil {
 		return outcome, err
 	}
+
 	_, err = p.committer.change(ctx, at, func(c *versions.Change) error {
 		switch now := c.Latest(); {
 		case now == nil || now.Place() != state.Latest.Place():
@@ -161,6 +169,7 @@ func (p pointInTime) clone(ctx context.Context, at Location) (none ledger.Outcom
 	if current {
 		t = p.Started
 	}
+
 	if p.versioning(at.Bucket).Visible() {
 		switch state, err := p.asOf(ctx, at, t); {
 		case err != nil || state.Latest == nil:
@@ -175,6 +184,7 @@ func (p pointInTime) clone(ctx context.Context, at Location) (none ledger.Outcom
 			at.VersionID = state.Then.Name().String()
 		}
 	}
+
 	f, err := p.reader.find(ctx, at)
 	switch {
 	case errors.Is(err, ErrNoSuchKey):
@@ -184,6 +194,7 @@ func (p pointInTime) clone(ctx context.Context, at Location) (none ledger.Outcom
 	case f.body.Metadata.Lock != "":
 		return pointintime.ClientKey, nil
 	}
+
 	err = p.cloneVersion(ctx, at, f)
 	if errors.Is(err, ErrCondition) {
 		return pointintime.Present, nil
@@ -206,6 +217,7 @@ func (p pointInTime) cloneVersion(ctx context.Context, at Location, f found) (er
 	if in.Tags, err = p.sealer.openTags(at.Bucket, f.head.Tags); err != nil {
 		return err
 	}
+
 	if f.head.Attributes, err = p.sealer.encodeAttributes(p.Clone, in.Attributes); err != nil {
 		return err
 	}

@@ -38,9 +38,11 @@ func (w *timeline) moment() time.Time {
 
 func (w *timeline) run(r pointintime.Request, want outcomeCounts) {
 	w.t.Helper()
-	if r.Bucket = w.bucket; r.Started.IsZero() {
+	r.Bucket = w.bucket
+	if r.Started.IsZero() {
 		r.Started = w.moment()
 	}
+
 	var total ledger.Ledger
 	for more := true; more; more = r.After != "" {
 		page, err := w.PointInTime(w.t.Context(), r, func(string, time.Time) time.Time { return w.start })
@@ -50,6 +52,7 @@ func (w *timeline) run(r pointintime.Request, want outcomeCounts) {
 		total.Add(page.Outcomes...)
 		r.After = page.Next
 	}
+
 	got := outcomeCounts{}
 	for _, g := range total.Report() {
 		got[g.Outcome] = g.Count
@@ -104,10 +107,12 @@ func TestRewindIsExactRepeatableAndReversible(t *testing.T) {
 		if encryptFirst {
 			w.allSealed(t, w.clientView(t))
 		}
+
 		before, good := w.objects(w.bucket), w.moment()
 		for _, key := range []string{"inline", "parts", "listed, then paged", "note"} {
 			w.store(t, key, "ransom")
 		}
+
 		for range 150 { // moves the wanted version into a history page
 			w.store(t, "history", "ransom")
 		}
@@ -124,6 +129,7 @@ func TestRewindIsExactRepeatableAndReversible(t *testing.T) {
 		if _, err := w.sealAll(t); err != nil {
 			t.Fatal(err)
 		}
+
 		w.run(pointintime.Request{At: good}, outcomeCounts{pointintime.Unchanged: 6})
 		w.purge(false)
 		w.wantObjects(w.bucket, before)
@@ -170,6 +176,7 @@ func TestRewindKeepsConcurrentWritesAndResumes(t *testing.T) {
 	for i := range MaxListed + 3 {
 		w.store(t, strconv.Itoa(i), "ransom")
 	}
+
 	r.Started = w.moment()
 	w.store(t, "0", "before the read")
 	var raced atomic.Bool
@@ -184,6 +191,7 @@ func TestRewindKeepsConcurrentWritesAndResumes(t *testing.T) {
 		}
 		return nil
 	})
+
 	w.run(r, outcomeCounts{pointintime.Newer: 2, pointintime.Failed: 1, pointintime.Deleted: MaxListed})
 	w.rows.spoil(nil)
 	w.run(r, outcomeCounts{pointintime.Newer: 2, pointintime.Deleted: 1})
@@ -210,7 +218,9 @@ func TestCloneSharesBlocksAndOutlivesItsSource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, r := w.objects(w.bucket), pointintime.Request{At: w.moment(), Clone: object.NewBucketID()}
+
+	before := w.objects(w.bucket)
+	r := pointintime.Request{At: w.moment(), Clone: object.NewBucketID()}
 	w.store(t, "parts", "later")
 	w.store(t, "new", "later")
 	blocks := len(w.blocks.Contents())
@@ -219,6 +229,7 @@ func TestCloneSharesBlocksAndOutlivesItsSource(t *testing.T) {
 	if added := len(w.blocks.Contents()) - blocks; added != 0 {
 		t.Errorf("the clone has added %d blocks", added)
 	}
+
 	w.purge(true)
 	w.wantObjects(r.Clone, before)
 	_, got := w.read(t, GetInput{Location: Location{Bucket: r.Clone, Key: "parts"}})

@@ -62,13 +62,16 @@ func ownersOf(at Location, v object.VersionID, body record.ObjectBody) (all []bl
 // rewrite writes an encrypted copy of the content under the given content id, verifies the copy,
 // and sets j.head and j.row.
 func (j *reencryption) rewrite(ctx context.Context, plain record.ObjectBody, version object.VersionID) error {
-	as, head, body := cipher{Key: clientkey.Generate(), managed: true}, j.old, plain
+	as := cipher{Key: clientkey.Generate(), managed: true}
+	head := j.old
+	body := plain
 	head.Version = version
 	r, err := j.read(ctx, found{head: j.old, body: plain})
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+
 	switch body.Kind {
 	case record.Inline:
 		body.Data = make([]byte, as.CiphertextSize(int(head.Size)))
@@ -80,6 +83,7 @@ func (j *reencryption) rewrite(ctx context.Context, plain record.ObjectBody, ver
 	default:
 		err = j.writeWhole(ctx, as, &head, &body, r)
 	}
+
 	if err != nil {
 		return err
 	}
@@ -102,8 +106,10 @@ func (j *reencryption) writeWhole(ctx context.Context, as cipher, head *record.O
 		if err := writeAll(w, first, MaxObjectBytes); err != nil {
 			return err
 		}
+
 		body.Manifest, body.Hashes, err = w.Finish(false)
-		if body.Kind, head.Manifests = record.Listed, body.Hashes == nil; head.Manifests {
+		body.Kind, head.Manifests = record.Listed, body.Hashes == nil
+		if head.Manifests {
 			body.Kind = record.Paged
 		}
 		return err
@@ -111,7 +117,8 @@ func (j *reencryption) writeWhole(ctx context.Context, as cipher, head *record.O
 }
 
 func (j *reencryption) writeParts(ctx context.Context, as cipher, head *record.ObjectHead, body *record.ObjectBody, r io.Reader) error {
-	body.Parts, head.Blocks = slices.Clone(body.Parts), false
+	body.Parts = slices.Clone(body.Parts)
+	head.Blocks = false
 	for i := range body.Parts {
 		p := &body.Parts[i]
 		err := j.withWriter(ctx, head.Version, p.Number, as, func(w *blockstream.Writer) error {
@@ -130,7 +137,8 @@ func (j *reencryption) writeParts(ctx context.Context, as cipher, head *record.O
 // protects the new blocks from garbage collection until the commit.
 func (j *reencryption) withWriter(ctx context.Context, version object.VersionID, part int, as cipher, write func(*blockstream.Writer) error) error {
 	w := j.s.streamer.newWriter(ctx, j.at, version, part, as)
-	if j.owners = append(j.owners, w.Owner()); len(j.owners) == 1 {
+	j.owners = append(j.owners, w.Owner())
+	if len(j.owners) == 1 {
 		j.claimed = j.s.cfg.Now()
 	}
 	defer w.Stop()
@@ -153,6 +161,7 @@ func (j *reencryption) renewClaims(ctx context.Context) error {
 	case age > blockstream.ClaimLife/2:
 		return fault.New(fault.Unavailable, "the encryption of %q stalled for %s", j.at.Key, age)
 	}
+
 	for _, o := range j.owners {
 		if err := j.s.streams.Claim(ctx, o); err != nil {
 			return err
@@ -172,11 +181,13 @@ func (j *reencryption) verify(ctx context.Context, head record.ObjectHead, row [
 	if err := j.s.sealer.unseal(j.at, &f); err != nil {
 		return err
 	}
+
 	r, err := j.read(ctx, f)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+
 	if _, err := io.Copy(io.Discard, r); err != nil {
 		return err
 	}
@@ -198,15 +209,18 @@ func (j *reencryption) cleanUp(ctx context.Context) {
 	for _, o := range j.owners {
 		clean, done := cleanupContext(ctx)
 		err := j.s.internal.streams.Unclaim(clean, o)
-		if done(); err != nil {
+		done()
+		if err != nil {
 			j.s.logCleanup(ctx, "cannot remove the claims of an encrypted version; they will expire", err)
 			break
 		}
 	}
+
 	lost := j.owners
 	if j.done {
 		lost = j.replaced
 	}
+
 	for _, o := range lost {
 		j.s.collector.hint(hint{Released: blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Manifest: o.Manifest}, manifests: true})
 	}

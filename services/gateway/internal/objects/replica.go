@@ -30,7 +30,11 @@ var ErrOtherVersion = versions.ErrOtherVersion
 // withIdentity returns the given attributes with the replica's version id, its order among the
 // versions, and the timestamps of its attribute changes.
 func (r *Replica) withIdentity(a record.Attributes) record.Attributes {
-	a.Replica, a.Named, a.Given, a.Serial, a.Changed = true, !r.ID.IsNull(), r.ID, r.ID.Serial, r.Changed
+	a.Replica = true
+	a.Named = !r.ID.IsNull()
+	a.Given = r.ID
+	a.Serial = r.ID.Serial
+	a.Changed = r.Changed
 	return a
 }
 
@@ -39,7 +43,8 @@ func (r *Replica) withIdentity(a record.Attributes) record.Attributes {
 // MD5 of the content. The source's ETag cannot be kept if its part count differs from the
 // replica's.
 func (r *Replica) setOrigin(h *record.ObjectHead) {
-	h.Modified, h.Replica = r.Modified.Truncate(time.Millisecond).UTC(), !r.Imported
+	h.Modified = r.Modified.Truncate(time.Millisecond).UTC()
+	h.Replica = !r.Imported
 	h.Serial = cmp.Or(h.Serial, r.Order, uint64(max(r.Modified.UnixMicro(), 1)))
 	if md5, parts, ok := parseETag(r.ETag); ok && parts == h.Parts {
 		h.MD5 = md5
@@ -126,19 +131,23 @@ func (s *replicaReceiver) AlterReplica(ctx context.Context, at Location, r Repli
 	if err := s.checkReplicasAllowed(at); err != nil {
 		return Info{}, err
 	}
+
 	theirs, err := s.sealer.encodeAttributes(at.Bucket, with)
 	if err != nil {
 		return Info{}, err
 	}
+
 	leave, err := s.fence.admit(at.Bucket)
 	if err != nil {
 		return Info{}, err
 	}
 	defer leave()
+
 	at.VersionID = r.ID.String()
 	if r.Changed.Tags == 0 && !r.Modified.IsZero() { // MinIO sends no timestamp when a version's initial tags are removed
 		r.Changed.Tags = uint64(r.Modified.UnixMicro())
 	}
+
 	return s.merge(ctx, at, r.withIdentity(theirs), r.Warrant, func(c *versions.Change) (*record.ObjectHead, error) {
 		found, err := findAlterable(c, at)
 		if err == nil && r.ID.IsNull() && !r.sameTime(found) {
@@ -157,17 +166,20 @@ func (s *replicaReceiver) DeleteReplica(ctx context.Context, at Location, r Repl
 	if err := s.checkReplicasAllowed(at); err != nil {
 		return Deleted{}, err
 	}
+
 	leave, err := s.fence.admit(at.Bucket)
 	if err != nil {
 		return Deleted{}, err
 	}
 	defer leave()
+
 	done := Deleted{VersionID: r.ID.String()}
 	_, err = s.committer.change(ctx, at, func(c *versions.Change) error {
 		found, err := c.Find(r.ID)
 		if err != nil && !errors.Is(err, versions.ErrNoSuchVersion) {
 			return err
 		}
+
 		done.Marker = marker || found != nil && found.Marker
 		switch {
 		case marker && !r.purges(found):

@@ -29,7 +29,8 @@ func objectRef(at Location, v object.VersionID) seal.ObjectRef {
 // new data key if encryption at rest applies. It returns the errors of Config.Encryption and
 // seal.Ring.Wrap.
 func (s *sealer) planEncryption(at Location, v object.VersionID, m Metadata, client *clientkey.Key) (c encryptionPlan, err error) {
-	m.Lock, m.Seal = client.Lock(), ""
+	m.Lock = client.Lock()
+	m.Seal = ""
 	c = encryptionPlan{cipher{Key: client}, record.Metadata(m)}
 	if client != nil && s.cfg.Encryption != nil {
 		return c, s.cfg.Encryption()
@@ -73,10 +74,12 @@ func (s *sealer) encodeRow(at Location, c cipher, head record.ObjectHead, body r
 	if err := s.maskHead(&head, &body.Metadata); err != nil {
 		return head, nil, err
 	}
+
 	body.Checksum = c.Mask(body.Checksum, head.MD5)
 	if c.Key != nil {
 		body.Parts = slices.Clone(body.Parts)
 	}
+
 	for i := range body.Parts {
 		p := &body.Parts[i]
 		p.Checksum = c.maskPart(&p.MD5, p.Manifest.ID, p.Checksum)
@@ -95,14 +98,17 @@ func (s *sealer) unseal(at Location, f *found) error {
 	if f.body.Metadata.Seal == "" {
 		return nil
 	}
+
 	k, words, err := s.cfg.Seals.Unwrap(objectRef(at, f.head.Version), f.body.Metadata.Seal)
 	if err != nil {
 		return err
 	}
+
 	m, err := record.DecodeMetadata(words)
 	if err != nil {
 		return err
 	}
+
 	m.StorageClass, m.KeyName = f.head.StorageClass, cmp.Or(m.KeyName, s.cfg.Seals.NameOf(f.body.Metadata.Seal))
 	f.cipher, f.body.Metadata = cipher{k, true, m.KeyName}, m
 	f.body.Checksum = f.Mask(f.body.Checksum, f.head.MD5)
@@ -110,6 +116,7 @@ func (s *sealer) unseal(at Location, f *found) error {
 		p := &f.body.Parts[i]
 		p.Checksum = f.unmaskPart(&p.MD5, p.Manifest.ID, p.Checksum)
 	}
+
 	f.head.MD5, err = s.cfg.Seals.Mask(f.head.Seal, f.head.MD5, f.head.Version)
 	f.head.Seal = record.SealID{}
 	return err
@@ -195,6 +202,7 @@ func (s *sealer) unlock(at Location, f *found, secret *clientkey.Key) error {
 	default:
 		return fault.New(fault.Denied, "Requests specifying Server Side Encryption with Customer provided keys must provide the correct secret key.")
 	}
+
 	f.cipher = cipher{Key: secret}
 	f.body.Checksum = secret.Mask(f.body.Checksum, f.head.MD5)
 	for i := range f.body.Parts {

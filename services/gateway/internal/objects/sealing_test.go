@@ -74,6 +74,7 @@ func (w *world) stored(t *testing.T) []byte {
 			all.Write(row.Value.Body)
 		}
 	}
+
 	for _, b := range w.blocks.Contents() {
 		all.Write(b)
 	}
@@ -86,6 +87,7 @@ func TestEncryptedObjectsLeakNoPlaintext(t *testing.T) {
 	small, large := []byte(mark), []byte(strings.Repeat(mark, 10_000))
 	m := Metadata{ContentType: mark, User: map[string]string{"a": mark}}
 	hidden := [][]byte{small}
+
 	for key, data := range map[string][]byte{"small": small, "again": small, "large": large} {
 		info, err := w.Put(t.Context(), PutInput{Location: w.at(key), Body: summedBody(data, SHA256), Metadata: m})
 		if err != nil || !info.Sealed {
@@ -98,6 +100,7 @@ func TestEncryptedObjectsLeakNoPlaintext(t *testing.T) {
 		sum := md5.Sum(data)
 		hidden = append(hidden, sum[:], got.Checksum.Value)
 	}
+
 	id := w.create(t, "parts", func(in *CreateUploadInput) { in.Metadata = m })
 	parts := []CompletePart{w.part(t, "parts", id, 1, large, ""), w.part(t, "parts", id, 2, small, "")}
 	look := func(when string) {
@@ -109,11 +112,13 @@ func TestEncryptedObjectsLeakNoPlaintext(t *testing.T) {
 			}
 		}
 	}
+
 	look("before the completion")
 	done, err := w.finishUpload("parts", id, parts...)
 	if err != nil || !done.Sealed || done.ETag != multipartETag(large, small) {
 		t.Fatal(done, err)
 	}
+
 	look("after it")
 	if got := w.wants(t, "parts", slices.Concat(large, small)); got.Metadata.User["a"] != mark {
 		t.Errorf("got %+v, want the upload's user metadata", got)
@@ -148,16 +153,19 @@ func TestMissingKey(t *testing.T) {
 				t.Errorf("%s: %v", what, err)
 			}
 		}
+
 		page, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 9})
 		if err != nil || page.Objects[0].ETag != "" || page.Objects[0].Size != 100_000 {
 			t.Errorf("got %+v, %v; want 100000 bytes and no ETag", page, err)
 		}
+
 		w.put(t, "other", content0(10))
 		w.wants(t, "other", content0(10))
 		if _, err := w.Delete(t.Context(), w.at("other"), WriteConditions{}); err != nil {
 			t.Error(err)
 		}
 	}
+
 	w.cfg.Seals = ring(t, next, old)
 	w.wants(t, "k", content0(100_000))
 	if _, err := w.Copy(t.Context(), CopyInput{Source: w.at("k"), Target: w.at("k"), ReplaceMetadata: true}); err != nil {
@@ -175,6 +183,7 @@ func TestMovedCiphertextIsDetected(t *testing.T) {
 		w.put(t, key, content0(10))
 		w.put(t, key+"-large", content0(200_000))
 	}
+
 	value := func(key string) *metaapi.Value {
 		row, err := w.rows.Get(t.Context(), record.ObjectKey(w.bucket, key))
 		if err != nil {
@@ -182,6 +191,7 @@ func TestMovedCiphertextIsDetected(t *testing.T) {
 		}
 		return row.Value
 	}
+
 	_, other := decoded(t, value("b-large"))
 	for name, v := range map[string]*metaapi.Value{
 		"the row of another object": value("b"),

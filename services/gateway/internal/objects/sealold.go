@@ -69,18 +69,21 @@ func (s *reencrypter) SealOld(ctx context.Context, at Location, head []byte, p P
 		}
 		return s.sealVersion(ctx, at, h, p)
 	}
+
 	var after *record.VersionName
 	for {
 		heads, more, err := s.versions.List(ctx, at.object(), after, versionsAtOnce)
 		if err != nil {
 			return err
 		}
+
 		for _, h := range heads {
 			failed = cmp.Or(s.sealVersion(ctx, at, h, p), failed)
 			if err := p.Rest(ctx); err != nil {
 				return err
 			}
 		}
+
 		if !more {
 			return failed
 		}
@@ -93,8 +96,10 @@ func (s *reencrypter) sealVersion(ctx context.Context, at Location, h record.Obj
 	if h.Marker || !plain && !hasPlainTags(&h.Attributes) {
 		return nil
 	}
+
 	job := &reencryption{s: s, at: at, throttle: p.Rest}
 	defer job.cleanUp(ctx)
+
 	if plain {
 		err = job.prepare(ctx, h.Name())
 	}
@@ -107,6 +112,7 @@ func (s *reencrypter) sealVersion(ctx context.Context, at Location, h record.Obj
 	if errors.Is(err, errVersionChanged) || errors.Is(err, errContentGone) || errors.Is(err, versions.ErrNoSuchVersion) {
 		return s.unlessSealed(ctx, at, h.Name(), err)
 	}
+
 	if err == nil {
 		p.Sealed(job.written)
 	}
@@ -136,6 +142,7 @@ func (j *reencryption) prepare(ctx context.Context, name record.VersionName) err
 	if v.Marker || v.Seal != (record.SealID{}) {
 		return errVersionChanged
 	}
+
 	j.old, j.oldRow = v.ObjectHead, v.Content
 	body, err := v.Body()
 	if err != nil || body.Metadata.Lock != "" {
@@ -147,6 +154,7 @@ func (j *reencryption) prepare(ctx context.Context, name record.VersionName) err
 			return j.rewrite(ctx, body, record.NextContentID(v.Version))
 		}
 	}
+
 	key := record.ContentOf(j.at.Bucket, j.at.Key, v.Version)
 	before, err := j.s.rows.Get(ctx, key)
 	if err != nil {
@@ -155,6 +163,7 @@ func (j *reencryption) prepare(ctx context.Context, name record.VersionName) err
 	if before.Value == nil {
 		return errVersionChanged
 	}
+
 	head, body, err := record.DecodeContent(before.Value)
 	if err != nil {
 		return err
@@ -166,11 +175,13 @@ func (j *reencryption) prepare(ctx context.Context, name record.VersionName) err
 	if err := j.rewrite(ctx, body, v.Version); err != nil {
 		return err
 	}
+
 	leave, err := j.s.fence.admit(j.at.Bucket)
 	if err != nil {
 		return err
 	}
 	defer leave()
+
 	_, err = j.s.rows.Update(ctx, key, func(now metaapi.Row) (*metaapi.Value, error) {
 		if now.Value == nil || !bytes.Equal(now.Value.Body, before.Value.Body) {
 			return nil, errVersionChanged
@@ -188,6 +199,7 @@ func (j *reencryption) commit(ctx context.Context, name record.VersionName) erro
 		return err
 	}
 	defer leave()
+
 	out, err := j.s.versions.Update(ctx, j.at.object(), func(c *versions.Change) error {
 		if j.row != nil {
 			if err := j.swap(c, name); err != nil {
@@ -197,6 +209,7 @@ func (j *reencryption) commit(ctx context.Context, name record.VersionName) erro
 		if err := j.renewClaims(ctx); err != nil {
 			return err
 		}
+
 		return c.Alter(name, func(a *record.Attributes) error {
 			tags, err := j.s.sealer.openTags(j.at.Bucket, a.Tags)
 			if err == nil {
@@ -208,6 +221,7 @@ func (j *reencryption) commit(ctx context.Context, name record.VersionName) erro
 	if err != nil {
 		return err
 	}
+
 	j.done = true
 	clean, done := cleanupContext(ctx)
 	defer done()

@@ -49,6 +49,7 @@ func oldWorld(t *testing.T, mode *Versioning, versions int) *world {
 		c.Versioning = func(object.BucketID) Versioning { return *mode }
 	})
 	marks := func(n int) []byte { return []byte(strings.Repeat(oldMark, n)) }
+
 	put := func(key string, n int, a Attributes) {
 		in := PutInput{Location: w.at(key), Body: summedBody(marks(n), SHA256), Metadata: Metadata{User: map[string]string{"a": oldMark}}, Attributes: a}
 		if _, err := w.Put(t.Context(), in); err != nil {
@@ -56,6 +57,7 @@ func oldWorld(t *testing.T, mode *Versioning, versions int) *world {
 		}
 		w.pass(time.Second)
 	}
+
 	tagged := Attributes{Tags: []Tag{{Key: oldMark, Value: "1"}, {Key: "b", Value: oldMark}}}
 	want := *mode
 	*mode = Unversioned
@@ -68,12 +70,14 @@ func oldWorld(t *testing.T, mode *Versioning, versions int) *world {
 	if _, err := w.finishUpload("parts", id, w.part(t, "parts", id, 1, marks(15), SHA256), w.part(t, "parts", id, 3, marks(1), SHA256)); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := w.Copy(t.Context(), CopyInput{Source: w.at("parts"), Target: w.at("copy")}); err != nil {
 		t.Fatal(err)
 	}
 	for n := range versions {
 		put("history", 1+n%2*4, Attributes{Tags: tagged.Tags, Hold: Held, Retention: Retention{Mode: Compliance, Until: w.clock().Add(time.Hour)}})
 	}
+
 	w.cfg.Seals = keyring(t)
 	w.use(New(w.rows, w.blocks, slog.New(slog.DiscardHandler), w.cfg))
 	return w
@@ -86,6 +90,7 @@ func (w *world) clientView(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	all := map[string]string{}
 	for _, v := range l.Versions {
 		info, r, err := w.Get(t.Context(), GetInput{Location: v.Location, AllParts: true})
@@ -166,6 +171,7 @@ func TestInterruptedReencryption(t *testing.T) {
 		for range n {
 			left <- struct{}{}
 		}
+
 		w.rows.spoil(func(op string, _ metaapi.RowKey) error {
 			if op == "get" {
 				return nil
@@ -177,6 +183,7 @@ func TestInterruptedReencryption(t *testing.T) {
 				return errBroken
 			}
 		})
+
 		_, err := w.sealAll(t)
 		w.rows.spoil(nil)
 		died = err != nil
@@ -212,6 +219,7 @@ func TestReencryptionLosesNoWrite(t *testing.T) {
 		},
 		"another sealing": func(w *world) error { _, err := w.sealAll(t); return err },
 	}
+
 	for name, change := range changes {
 		for _, modes := range [][2]Versioning{{Unversioned, Unversioned}, {Unversioned, Enabled}, {Enabled, Enabled}} {
 			for n := 0; ; n++ {
@@ -242,10 +250,12 @@ func (w *world) changeDuringSealing(t *testing.T, n int, change func()) (after m
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	steps := make(chan bool, n+1)
 	for i := range n + 1 {
 		steps <- i == n
 	}
+
 	close(steps)
 	w.rows.spoil(func(op string, key metaapi.RowKey) error {
 		if (key.Table == metaapi.Objects || key.Table == metaapi.Parts || op == "update") && <-steps {
@@ -267,6 +277,7 @@ func TestFailedVerificationKeepsPlaintext(t *testing.T) {
 	for _, b := range w.blocks.Contents() {
 		old[blockcodec.Hash(b)] = true
 	}
+
 	w.rows.spoil(func(op string, key metaapi.RowKey) error {
 		if op == "put" && key.Table == metaapi.Parts { // this row protects the new blocks, so they have been written
 			for _, b := range w.blocks.Contents() {
@@ -277,6 +288,7 @@ func TestFailedVerificationKeepsPlaintext(t *testing.T) {
 		}
 		return nil
 	})
+
 	if _, err := w.sealAll(t); err == nil {
 		t.Error("lost blocks were not noticed")
 	}
@@ -302,12 +314,14 @@ func TestNamedKeysAndEncryptedTags(t *testing.T) {
 			t.Errorf("got %+v\n%+v; want the key name payroll, and a copy with tags but no key name", named, copied)
 		}
 	}
+
 	if _, err := w.Put(t.Context(), PutInput{Location: w.at("k"), Body: bodyOf(nil), Metadata: Metadata{KeyName: "other"}}); !errors.Is(err, sealkey.ErrUnknown) {
 		t.Error(err)
 	}
 	if _, err := w.Alter(t.Context(), w.at("empty"), Alteration{Tags: &[]Tag{{Key: "private"}}}); err != nil {
 		t.Fatal(err)
 	}
+
 	keyless := sealkey.Open(nil, w.cfg.Seals.Keys().Stored())
 	w.cfg.Seals = seal.Follow(func() *sealkey.Ring { return keyless })
 	if _, err := w.Head(t.Context(), w.at("empty")); !errors.Is(err, seal.ErrNoKey) {

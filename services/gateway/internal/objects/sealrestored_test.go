@@ -22,10 +22,12 @@ func TestVersionsRestoredByEarlierReleasesAreEncrypted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			originals[key] = f.Name().String()
 			if key == "copy" { // the original of this version is gone
 				w.deleteByID(t, key, originals[key])
 			}
+
 			w.pass(time.Hour)
 			f.Attributes = record.Attributes{Named: named}
 			_, err = w.storage.versions.Update(t.Context(), w.at(key).object(), func(c *versions.Change) error { return c.Put(f.ObjectHead, f.Content) })

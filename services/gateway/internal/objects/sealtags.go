@@ -21,10 +21,12 @@ func (s *sealer) packTags(b object.BucketID, tags []Tag) (record.Tags, error) {
 	if slices.ContainsFunc(tags, func(t Tag) bool { return !isPlain(t) }) {
 		return "", invalid("a tag needs a key")
 	}
+
 	ring := s.cfg.Seals.Keys()
 	if !ring.Begun() {
 		return record.PackTags(tags)
 	}
+
 	sealed := make([]Tag, len(tags))
 	for i, t := range tags {
 		text, err := ring.SealTag(ring.Stored().Tags, b, t.Key, t.Value)

@@ -64,6 +64,7 @@ func (s *streamer) writePart(ctx context.Context, w *blockstream.Writer, as ciph
 	if err != nil {
 		return record.PartHead{}, err
 	}
+
 	var part record.PartHead
 	if _, small := first.Whole(s.inlineBytes()); small {
 		part.Manifest, err = w.WriteInline(ctx, first)
@@ -73,15 +74,18 @@ func (s *streamer) writePart(ctx context.Context, w *blockstream.Writer, as ciph
 			part.Manifest, _, err = w.Finish(true)
 		}
 	}
+
 	if err != nil {
 		return record.PartHead{}, err
 	}
 	if err := checkSize(body, part.Manifest.Size); err != nil {
 		return record.PartHead{}, err
 	}
+
 	sum := body.Checksum()
 	part.Checksum, err = storedChecksum(sum)
-	part.MD5, part.Modified = newETag(body, as), s.now()
+	part.MD5 = newETag(body, as)
+	part.Modified = s.now()
 	part.Digest = as.maskPart(&part.MD5, part.Manifest.ID, sum.Value)
 	return part, err
 }

@@ -17,10 +17,12 @@ func TestAnUploadWithoutItsKeyTakesNoParts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	stripped := &metaapi.Value{Head: row.Value.Head, Body: record.AppendUploadBody(nil, record.Metadata{}, record.Attributes{}), Count: 1}
 	if _, err := w.rows.Put(t.Context(), key, stripped); err != nil {
 		t.Fatal(err)
 	}
+
 	w.uploadCache.begun.Remove(key) // as on another gateway
 	if _, err := w.UploadPart(t.Context(), PartInput{Location: w.at("parts"), Upload: id, Number: 1, Body: bodyOf(nil)}); !fault.Is(err, fault.Corrupt) {
 		t.Errorf("a part would be stored in plaintext: %v", err)

@@ -34,6 +34,7 @@ func (w *world) contentOf(t *testing.T, at Location) string {
 		t.Fatal(err)
 	}
 	defer r.Close()
+
 	b, err := io.ReadAll(r)
 	if err != nil || int64(len(b)) != info.Size {
 		t.Fatalf("%d of %d bytes, %v", len(b), info.Size, err)
@@ -53,11 +54,13 @@ func (w *world) store(t *testing.T, key, content string) string {
 // listing returns all versions in the bucket, read page by page.
 func (w *world) listing(t *testing.T, in ListVersionsInput) (all []string) {
 	t.Helper()
-	for in.Bucket = w.bucket; ; {
+	in.Bucket = w.bucket
+	for {
 		page, err := w.ListVersions(t.Context(), in)
 		if err != nil || len(page.Versions)+len(page.Prefixes) > in.Limit {
 			t.Fatalf("got %+v: %v; want a page within the limit", page, err)
 		}
+
 		for _, v := range page.Versions {
 			name := v.Key + " " + v.VersionID
 			if v.Latest {
@@ -68,6 +71,7 @@ func (w *world) listing(t *testing.T, in ListVersionsInput) (all []string) {
 			}
 			all = append(all, name)
 		}
+
 		all = append(all, page.Prefixes...)
 		if !page.More {
 			return all
@@ -90,6 +94,7 @@ func TestVersions(t *testing.T) {
 			t.Fatalf("version %q is %q, not %q", id, got, content)
 		}
 	}
+
 	if id := w.store(t, "k", "before"); id != "" {
 		t.Errorf("a bucket without versions tells of %q", id)
 	}
@@ -107,38 +112,45 @@ func TestVersions(t *testing.T) {
 	if err != nil || !d.Marker || d.VersionID == "" {
 		t.Fatalf("got %+v, %v; want a delete marker with a version id", d, err)
 	}
+
 	want("no such key", "")
 	want("a delete marker", d.VersionID)
 	want(large+"2", second)
 	if l, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 10}); err != nil || len(l.Objects) > 0 {
 		t.Errorf("a deleted object is listed: %+v, %v", l, err)
 	}
+
 	mode = Suspended
 	if id := w.store(t, "k", "null"); id != "" {
 		t.Errorf("a null version is told as %q", id)
 	}
+
 	want("null", "null")
 	want("null", "")
 	if d, err := w.Delete(t.Context(), at(""), WriteConditions{}); err != nil || d != (Deleted{VersionID: "null", Marker: true}) {
 		t.Errorf("got %+v, %v; want a null delete marker", d, err)
 	}
+
 	want("a delete marker", "null")
 	got := w.listing(t, ListVersionsInput{Limit: 1})
 	if list := []string{"k null latest deleted", "k " + d.VersionID + " deleted", "k " + second, "k " + first}; !slices.Equal(got, list) {
 		t.Errorf("%q, not %q", got, list)
 	}
+
 	mode = Enabled
 	for _, id := range []string{"null", d.VersionID, "null"} { // the null version is already gone at the second delete
 		if _, err := w.Delete(t.Context(), at(id), WriteConditions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	want(large+"2", "")
 	for _, done := range w.DeleteVersions(t.Context(), []Location{at(second), at(first), at("x")}, false) {
 		if bad := done.VersionID == "x"; (done.Err != nil) != bad {
 			t.Errorf("got %+v, want an error only for version x", done)
 		}
 	}
+
 	want("no such key", "")
 	want("no such version", first)
 	if got := w.listing(t, ListVersionsInput{Limit: 10}); len(got) > 0 {
@@ -162,6 +174,7 @@ func TestConditionsOnVersions(t *testing.T) {
 	if err := put(WriteConditions{IfNoneMatchAny: true}); !fault.Is(err, fault.Precondition) {
 		t.Errorf("over an object: %v", err)
 	}
+
 	if _, err := w.Delete(t.Context(), w.at("k"), WriteConditions{IfMatch: "x"}); !fault.Is(err, fault.Precondition) {
 		t.Errorf("a deletion of another state: %v", err)
 	}
@@ -174,6 +187,7 @@ func TestConditionsOnVersions(t *testing.T) {
 	if err := put(WriteConditions{IfNoneMatchAny: true}); err != nil {
 		t.Error(err)
 	}
+
 	if rest, err := w.rows.Scan(t.Context(), metaapi.Range{Table: metaapi.Versions, Bucket: w.bucket, Limit: 10}); err != nil || len(rest.Entries) != 2 {
 		t.Errorf("two versions have %d rows for their content, %v", len(rest.Entries), err)
 	}
@@ -186,6 +200,7 @@ func TestVersionsAreListed(t *testing.T) {
 	w.store(t, "a/old", "")
 	mode = Enabled
 	var want []string
+
 	for _, key := range []string{"a/new", "b", "c/1", "c/2", "d"} {
 		var ids []string
 		for range 3 {
@@ -194,6 +209,7 @@ func TestVersionsAreListed(t *testing.T) {
 		ids[0] += " latest"
 		want = append(want, ids...)
 	}
+
 	want = slices.Insert(want, 3, "a/old null latest")
 	for limit := 1; limit < 20; limit++ {
 		if got := w.listing(t, ListVersionsInput{Limit: limit}); !slices.Equal(got, want) {
@@ -201,10 +217,12 @@ func TestVersionsAreListed(t *testing.T) {
 		}
 		folded := append(append(slices.Clone(want[4:7]), want[13:]...), "a/", "c/")
 		got := w.listing(t, ListVersionsInput{Limit: limit, Delimiter: "/"})
-		if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(folded))) {
+		slices.Sort(got)
+		if !slices.Equal(got, slices.Sorted(slices.Values(folded))) {
 			t.Fatalf("by %d: %q, not %q", limit, got, folded)
 		}
 	}
+
 	_, after, _ := strings.Cut(want[1], " ")
 	got := w.listing(t, ListVersionsInput{Limit: 10, Prefix: "a/n", AfterKey: "a/new", AfterVersion: after})
 	if !slices.Equal(got, want[2:3]) {
@@ -233,11 +251,13 @@ func TestDefaultRetention(t *testing.T) {
 			return record.Retention{Mode: record.Compliance, Until: made.Add(time.Hour)}, nil
 		}
 	})
+
 	at := w.at("k")
 	at.VersionID = w.store(t, "k", large)
 	if _, err := w.Delete(t.Context(), at, WriteConditions{}); !fault.Is(err, fault.Denied) {
 		t.Errorf("a retained version was deleted: %v", err)
 	}
+
 	w.pass(time.Hour)
 	if _, err := w.Delete(t.Context(), at, WriteConditions{}); err != nil {
 		t.Error(err)
@@ -278,6 +298,7 @@ func TestVersioningEnabledDuringAWrite(t *testing.T) {
 				w.store(t, "k", "kept")
 			}
 		}}}})
+
 		var err error
 		if deletes {
 			_, err = store.Delete(t.Context(), w.at("k"), WriteConditions{})

@@ -24,15 +24,18 @@ func Parse(encoded string) (*Policy, error) {
 	if err != nil {
 		return nil, malformed("invalid Base64 encoding.")
 	}
+
 	var doc map[string]json.RawMessage // a struct would match names case-insensitively
 	if err := json.Unmarshal(toStandardJSON(text), &doc); err != nil {
 		return nil, badJSON
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(doc)) {
 		if name != "expiration" && name != "conditions" {
 			return nil, malformed("Unexpected: '%s'", strings.ToLower(name))
 		}
 	}
+
 	p := new(Policy)
 	if p.expires, err = parseExpiration(doc["expiration"]); err != nil {
 		return nil, err
@@ -40,10 +43,12 @@ func Parse(encoded string) (*Policy, error) {
 	if doc["conditions"] == nil {
 		return nil, malformed("Policy missing conditions.")
 	}
+
 	var conditions []json.RawMessage
 	if err := json.Unmarshal(doc["conditions"], &conditions); err != nil || conditions == nil {
 		return nil, malformed("Invalid 'conditions' value: must be a List.")
 	}
+
 	p.conditions = make([]condition, len(conditions))
 	for i, raw := range conditions {
 		if p.conditions[i], err = parseCondition(raw); err != nil {
@@ -131,6 +136,7 @@ func parseSimple(raw json.RawMessage) (condition, error) {
 	if len(properties) != 1 {
 		return condition{}, malformed("Invalid Simple-Condition: Simple-Conditions must have exactly one property specified.")
 	}
+
 	for name, value := range properties {
 		if value[0] != '"' {
 			return condition{}, malformed("Invalid Simple-Condition: value must be a string.")
@@ -152,12 +158,14 @@ func parseList(raw json.RawMessage) (c condition, err error) {
 	if len(items) == 0 {
 		return c, malformed("Invalid Condition: missing operation identifier.")
 	}
+
 	c.op = strings.ToLower(text(items[0]))
 	switch c.op {
 	case equal, startsWith, sizeRange:
 	default:
 		return c, malformed("Invalid Condition: unknown operation '%s'.", c.op)
 	}
+
 	if len(items) != 3 {
 		return c, malformed("Invalid %s: wrong number of arguments.", c.op)
 	}
@@ -169,6 +177,7 @@ func parseList(raw json.RawMessage) (c condition, err error) {
 	if items[1][0] != '"' || items[2][0] != '"' {
 		return c, badJSON
 	}
+
 	c.value = text(items[2])
 	if field, ok := strings.CutPrefix(text(items[1]), "$"); ok {
 		c.field = strings.ToLower(field)

@@ -51,6 +51,7 @@ func (p *Policy) Check(fields map[string]string, now time.Time) (Size, error) {
 	if !now.Before(p.expires) {
 		return size, refused("Policy expired.")
 	}
+
 	judged := make(map[string]bool, len(p.conditions))
 	for i := range p.conditions {
 		c := &p.conditions[i]
@@ -62,6 +63,7 @@ func (p *Policy) Check(fields map[string]string, now time.Time) (Size, error) {
 			size.Least, size.Most = max(size.Least, c.size.Least), min(size.Most, c.size.Most)
 		}
 	}
+
 	extra := ""
 	for name := range fields {
 		if !judged[name] && !exempt(name) && (extra == "" || name < extra) {
@@ -86,6 +88,7 @@ func (c *condition) holds(fields map[string]string) bool {
 	case c.field != "content-type":
 		return strings.HasPrefix(value, c.value)
 	}
+
 	for one := range strings.SplitSeq(value, ",") { // every type in the list must match
 		if !strings.HasPrefix(strings.TrimSpace(one), c.value) {
 			return false

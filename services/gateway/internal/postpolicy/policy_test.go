@@ -42,6 +42,7 @@ func TestExampleOfAWS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	size, err := p.Check(map[string]string{
 		"bucket": "sigv4examplebucket", "key": "user/user1/a.jpg", "acl": "public-read",
 		"success_action_redirect": "http://sigv4examplebucket.s3.amazonaws.com/successful_upload.html",
@@ -81,10 +82,12 @@ func TestConditions(t *testing.T) {
 			t.Errorf("%s: %v", c.condition, err)
 			continue
 		}
+
 		fields := map[string]string{"bucket": "b"}
 		if c.field != "" {
 			fields[c.field] = c.value
 		}
+
 		got := ""
 		if _, err := p.Check(fields, now); err != nil {
 			got = strings.TrimPrefix(err.Error(), "Invalid according to Policy: ")
@@ -115,6 +118,7 @@ func TestSizeRangeAndExpiration(t *testing.T) {
 	if size, err := p.Check(nil, now); err != nil || size != (postpolicy.Size{Least: 5, Most: 8}) {
 		t.Errorf("got %+v, %v; want 5 to 8 bytes", size, err)
 	}
+
 	for _, at := range []string{"2026-03-04T05:06:07Z", "2026-03-04T07:06:07.000+02:00", "2007-12-01T12:00:00.000Z"} {
 		p, err := parse(t, `{"expiration": "`+at+`", "conditions": []}`)
 		if err != nil {
@@ -176,6 +180,7 @@ func FuzzPolicy(f *testing.F) {
 		if err != nil {
 			return
 		}
+
 		fields := map[string]string{strings.ToLower(name): value}
 		size, err := p.Check(fields, now)
 		if err != nil {
@@ -187,6 +192,7 @@ func FuzzPolicy(f *testing.F) {
 		if _, err := p.Check(fields, time.Date(9999, 12, 31, 23, 59, 59, 999999999, time.UTC).AddDate(0, 0, 2)); err == nil {
 			t.Errorf("%q never ends", doc)
 		}
+
 		fields["\x00"+doc] = ""
 		if _, err := p.Check(fields, now); err == nil {
 			t.Errorf("%q allows any field", doc)

@@ -84,6 +84,7 @@ func (w *Worker) Run(ctx context.Context) error {
 			w.Status.Idle()
 			return nil
 		}
+
 		w.Status.Busy()
 		w.lastPause = time.Now()
 		err := w.step(ctx)
@@ -93,8 +94,10 @@ func (w *Worker) Run(ctx context.Context) error {
 			wait = 0
 		case !errors.Is(err, errStopped) && ctx.Err() == nil:
 			w.Status.Result(err)
-			w.state.Problem, wait = err.Error(), retryAfter
+			w.state.Problem = err.Error()
+			wait = retryAfter
 		}
+
 		w.publish()
 		w.Status.Progress("%d encrypted, %d skipped", w.state.Sealed, w.state.Left)
 		return err
@@ -120,7 +123,8 @@ func (w *Worker) publish() {
 // throttle pauses for the time worked since the last pause, multiplied by the worker's throttling
 // factor (its tranquility). Errors: errStopped, or the error of ctx.
 func (w *Worker) throttle(ctx context.Context) error {
-	worked, began := time.Since(w.lastPause), time.Now()
+	worked := time.Since(w.lastPause)
+	began := time.Now()
 	for {
 		assigned := w.assignment()
 		if assigned == nil {
@@ -129,6 +133,7 @@ func (w *Worker) throttle(ctx context.Context) error {
 		if worked < minWorkTime {
 			return ctx.Err()
 		}
+
 		left := time.Duration(assigned.Tranquility)*worked - time.Since(began)
 		if left <= 0 {
 			w.lastPause = time.Now()
@@ -147,6 +152,7 @@ func (w *Worker) step(ctx context.Context) error {
 		w.Log.InfoContext(ctx, "a round of re-encryption has ended", "sealed", w.state.Sealed, "bytes", w.state.Bytes, "left", w.state.Left)
 		return nil
 	}
+
 	table := tables[w.state.Table]
 	page, err := w.Rows.Scan(ctx, metaapi.Range{
 		Table: table, Bucket: w.state.Bucket, FromKey: string(w.state.Key), FromSub: string(w.state.Sub), FromExcluded: len(w.state.Key) > 0, Limit: pageRows,
@@ -154,6 +160,7 @@ func (w *Worker) step(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	for _, e := range page.Entries {
 		err := w.encryptRow(ctx, table, e)
 		if errors.Is(err, errStopped) || ctx.Err() != nil {
@@ -163,12 +170,14 @@ func (w *Worker) step(ctx context.Context) error {
 			w.state.Left++
 			w.state.Problem = fmt.Sprintf("%q in bucket %s: %v", e.Key, w.state.Bucket, err)
 		}
+
 		w.state.Key, w.state.Sub = []byte(e.Key), []byte(e.Sub)
 		w.publish()
 		if err := w.throttle(ctx); err != nil {
 			return err
 		}
 	}
+
 	if !page.More {
 		w.state.Table, w.state.Key, w.state.Sub = w.state.Table+1, nil, nil
 	}
@@ -182,9 +191,13 @@ func (w *Worker) findBucket() bool {
 	if w.state.Table < len(tables) && v.Bucket(w.state.Bucket) != nil {
 		return true
 	}
+
 	for _, id := range v.BucketIDs() {
 		if bytes.Compare(id[:], w.state.Bucket[:]) > 0 {
-			w.state.Bucket, w.state.Table, w.state.Key, w.state.Sub = id, 0, nil, nil
+			w.state.Bucket = id
+			w.state.Table = 0
+			w.state.Key = nil
+			w.state.Sub = nil
 			return true
 		}
 	}
@@ -199,6 +212,7 @@ func (w *Worker) encryptRow(ctx context.Context, table metaapi.Table, e metaapi.
 		w.state.Sealed, w.state.Bytes = w.state.Sealed+1, w.state.Bytes+size
 		w.publish()
 	}
+
 	switch table {
 	case metaapi.Uploads:
 		return w.Objects.CheckSealed(ctx, at, e.Sub)
@@ -206,6 +220,7 @@ func (w *Worker) encryptRow(ctx context.Context, table metaapi.Table, e metaapi.
 		w.state.Seen++
 		return w.Objects.SealOld(ctx, at, e.Head, objects.Pace{Rest: w.throttle, Sealed: count})
 	}
+
 	w.state.Seen++
 	size, err := w.Items.SealOld(ctx, items.Name{Bucket: at.Bucket, Partition: e.Key, Sort: e.Sub}, e.Head)
 	if err == nil && size > 0 {

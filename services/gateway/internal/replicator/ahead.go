@@ -80,10 +80,12 @@ func (s *session) newerCandidates(theirs []remote.Version) (changes []replicatio
 	if len(theirs) == 0 || !s.seeksNewer() || s.rules.ForKey(theirs[0].Key) == nil {
 		return nil
 	}
+
 	eachVersion := s.mode == replication.Replicas || s.mode == replication.History && s.versions
 	if !eachVersion {
 		theirs = theirs[:1]
 	}
+
 	for _, v := range slices.Backward(theirs) {
 		c := replication.Change{Kind: replication.Made, Ahead: true, Time: v.Modified}
 		if eachVersion {
@@ -109,7 +111,8 @@ func (j *job) reconcile(ctx context.Context) error {
 			}
 		}
 	}
-	if j.changes = slices.DeleteFunc(j.changes, ofTarget); j.ahead > 0 && j.mode != replication.Replicas {
+	j.changes = slices.DeleteFunc(j.changes, ofTarget)
+	if j.ahead > 0 && j.mode != replication.Replicas {
 		j.keepRefusals()
 	}
 	return nil
@@ -134,10 +137,12 @@ func (j *job) reconcileVersion(ctx context.Context, c replication.Change) error 
 			return err
 		}
 	}
+
 	atTarget, err := j.target.Head(ctx, j.key, c.Version)
 	if err != nil || atTarget == nil {
 		return err
 	}
+
 	atTarget.Modified = c.Time // the time from the listing is more precise
 	from := j.originalOf(atTarget)
 	late, known := j.arrivedSinceBackup(atTarget)
@@ -186,6 +191,7 @@ func (j *job) originalOf(atTarget *remote.Head) provenance {
 		}
 		return provenance{m.id(), atTarget.Modified}
 	}
+
 	// MinIO returns Hangar's version ids with hyphens added. Hangar's ids are recognizable because
 	// they contain the version's time.
 	name, _ := record.ParseVersionName(atTarget.ID)
@@ -204,6 +210,7 @@ func (j *job) hasOriginal(ctx context.Context, atTarget *remote.Head, from prove
 			return o != nil, err
 		}
 	}
+
 	copied := atTarget.Version
 	copied.Modified = from.modified
 	same := func(o objects.Info) bool {
@@ -255,6 +262,7 @@ func (j *plainJob) checkOverwrite(ctx context.Context, latest *objects.Original)
 	if j.resolution() == catalog.Force || j.mode == replication.History && (written || !j.restored()) {
 		return nil
 	}
+
 	atTarget, err := j.currentAtTarget(ctx)
 	switch {
 	case err != nil || atTarget == nil:
@@ -265,6 +273,7 @@ func (j *plainJob) checkOverwrite(ctx context.Context, latest *objects.Original)
 		}
 		return nil
 	}
+
 	from := j.originalOf(atTarget)
 	newer := j.isNewer(atTarget, from, latest)
 	// An older object that arrived late has either replaced the local one, or was delayed on its way.

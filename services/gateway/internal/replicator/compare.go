@@ -39,11 +39,13 @@ func (s *session) compare(ctx context.Context) error {
 	s.withState(func(*replication.State) { done = *c })
 	in := objects.ListVersionsInput{Bucket: s.route.Bucket, Prefix: s.rules.Prefix(), AfterKey: done.After, Limit: objects.MaxListed}
 	theirs := s.target.Objects(remote.Query{Prefix: in.Prefix, After: done.After, Versions: s.mode != replication.Latest})
+
 	for more := true; more; {
 		page, err := s.comparePage(ctx, c, in, theirs)
 		superseded := false
 		s.withState(func(state *replication.State) {
-			if superseded = state.Comparing != c; err != nil {
+			superseded = state.Comparing != c
+			if err != nil {
 				*c = done
 			}
 			done = *c
@@ -53,17 +55,21 @@ func (s *session) compare(ctx context.Context) error {
 		}
 		in.AfterKey, in.AfterVersion, more = page.NextKey, page.NextVersion, page.More
 	}
+
 	s.withState(func(state *replication.State) {
-		if state.RetryFrom = ""; c.Ahead == 0 && c.Thorough {
+		state.RetryFrom = ""
+		if c.Ahead == 0 && c.Thorough {
 			state.Reconciled = s.remote.RestoredRound
 		}
 	})
+
 	if err := s.retry(ctx); err != nil { // clears the recorded failures that the comparison has resolved
 		return err
 	}
 	s.withState(func(state *replication.State) {
 		if state.Comparing == c {
-			c.After, c.Ended = "", time.Now().UTC()
+			c.After = ""
+			c.Ended = time.Now().UTC()
 			state.Comparing, state.Compared = nil, c
 		}
 	})
@@ -78,12 +84,14 @@ func (s *session) comparePage(ctx context.Context, c *replication.Comparison, in
 	if page, err = s.source.ListVersions(ctx, in); err != nil {
 		return page, err
 	}
+
 	var jobs []*job
 	for rest := page.Versions; len(rest) > 0; {
 		n := 1
 		for n < len(rest) && rest[n].Key == rest[0].Key {
 			n++
 		}
+
 		if err := s.compareExtra(ctx, c, theirs, rest[0].Key); err != nil {
 			return page, err
 		}
@@ -91,13 +99,16 @@ func (s *session) comparePage(ctx context.Context, c *replication.Comparison, in
 		if err != nil {
 			return page, err
 		}
-		jobs, rest = append(jobs, s.jobFor(rest[:n], atTarget, c.Thorough)), rest[n:]
+		jobs = append(jobs, s.jobFor(rest[:n], atTarget, c.Thorough))
+		rest = rest[n:]
 	}
+
 	if err = s.runCompared(ctx, c, jobs); err == nil && !page.More {
 		err = s.compareExtra(ctx, c, theirs, "")
 	}
 	s.withState(func(*replication.State) {
-		if c.Versions += int64(len(page.Versions)); len(jobs) > 1 { // the last object may have more versions on the next page
+		c.Versions += int64(len(page.Versions))
+		if len(jobs) > 1 { // the last object may have more versions on the next page
 			c.After = jobs[len(jobs)-2].key
 		}
 	})
@@ -116,10 +127,12 @@ func (s *session) compareExtra(ctx context.Context, c *replication.Comparison, t
 		if key == "" || until != "" && key >= until {
 			return s.runCompared(ctx, c, jobs)
 		}
+
 		atTarget, err := theirs.Seek(ctx, key)
 		if err != nil {
 			return err
 		}
+
 		s.withState(func(*replication.State) { c.Extra++ })
 		if changes := s.newerCandidates(atTarget); len(changes) > 0 {
 			jobs = append(jobs, &job{session: s, key: key, compared: true, extra: true, changes: changes})
@@ -182,6 +195,7 @@ func (s *session) index(theirs []remote.Version) (shown func(*objects.Info) bool
 			return atTarget != nil && isReplicaOf(atTarget, v)
 		}
 	}
+
 	type content struct {
 		size int64
 		etag string
@@ -190,6 +204,7 @@ func (s *session) index(theirs []remote.Version) (shown func(*objects.Info) bool
 	for _, v := range theirs {
 		copies[content{v.Size, v.ETag}]++
 	}
+
 	deleted, missed := len(theirs) == 0 || theirs[0].Marker, false
 	return func(v *objects.Info) bool {
 		if v.DeleteMarker { // a delete marker is resent if an earlier version is missing

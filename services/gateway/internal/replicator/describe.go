@@ -28,16 +28,19 @@ func (s *session) toRemoteObject(o *objects.Original, class string) *remote.Obje
 			h.Set(name, value)
 		}
 	}
+
 	for name, value := range m.User {
 		if encoded := mime.BEncoding.Encode("UTF-8", value); encoded != value {
 			value = strings.ReplaceAll(encoded, "?b?", "?B?") // as S3 writes it
 		}
 		h.Set("X-Amz-Meta-"+name, value)
 	}
+
 	if m.ContentType == "" && !s.target.IsHangar() {
 		h.Set("Content-Type", defaultType)
 	}
 	d := &remote.Object{Key: o.Key, Header: h, Tags: tagsOf(o), Lock: missingLock(o, remote.Lock{})}
+
 	// A Hangar target computes the CRC64NVME of every object anyway.
 	if sum := o.Checksum; len(sum.Value) > 0 && (sum.Algorithm != objects.CRC64NVME || !s.target.IsHangar()) {
 		d.Sum = remote.Checksum{Algorithm: string(sum.Algorithm), Value: sum.Value, Composite: sum.Composite}
@@ -81,6 +84,7 @@ func missingLock(o *objects.Original, have remote.Lock) (missing remote.Lock) {
 			missing.Mode, missing.Until = mode, have.Until
 		}
 	}
+
 	switch {
 	case o.Hold == objects.Held && have.Hold != remote.HoldOn:
 		missing.Hold = remote.HoldOn

@@ -14,12 +14,14 @@ import (
 // drainOutbox replicates pending changes. drainOutbox returns errIdle once there has been no work
 // for the duration timing.linger.
 func (s *session) drainOutbox(ctx context.Context) error {
-	for worked := time.Now(); ; {
+	worked := time.Now()
+	for {
 		began := time.Now().UTC()
 		copied, hadGap, err := s.consumer.Pass(ctx, s)
 		if err != nil {
 			return err
 		}
+
 		s.withState(func(state *replication.State) { state.CaughtUp = began })
 		comparison, retry := s.due()
 		switch {
@@ -28,7 +30,9 @@ func (s *session) drainOutbox(ctx context.Context) error {
 		case !comparison && !retry && time.Since(worked) >= s.timing.linger:
 			return cmp.Or(s.abortUnusedUploads(ctx), errIdle)
 		}
-		if patience.Doze(ctx, s.timing.busy, nil); ctx.Err() != nil {
+
+		patience.Doze(ctx, s.timing.busy, nil)
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
@@ -45,6 +49,7 @@ func (s *session) Deliver(ctx context.Context, entries []outbox.Entry) outbox.Ou
 	if err == nil {
 		failed, err = s.runJobs(ctx, jobs, func(ctx context.Context, j *job) error { return s.consumer.Queue.Take(ctx, j.entries) })
 	}
+
 	switch {
 	case failed != nil:
 		return outbox.Outcome{Err: err, Stop: true, Resume: failed.key + "\x00"}
@@ -77,7 +82,8 @@ func (s *session) jobsOf(entries []outbox.Entry, fromOutbox bool) (jobs []*job, 
 			return nil, err
 		}
 		j := jobs[len(jobs)-1]
-		j.entries, j.changes = append(j.entries, *e), append(j.changes, c)
+		j.entries = append(j.entries, *e)
+		j.changes = append(j.changes, c)
 	}
 	return jobs, nil
 }
@@ -101,16 +107,21 @@ func (s *session) retry(ctx context.Context) error {
 	var from string
 	var before int64
 	s.withState(func(state *replication.State) { from, before = state.RetryFrom, s.refusals })
-	queue, whole, failures := s.route.Refused(), from == "", 0
+	queue := s.route.Refused()
+	whole := from == ""
+	failures := 0
+
 	for more := true; more; more = from != "" && failures < maxFailures {
 		batch, err := queue.Next(ctx, from)
 		if err != nil {
 			return err
 		}
+
 		jobs, err := s.jobsOf(batch.Entries, false)
 		if err != nil {
 			return err
 		}
+
 		for from = batch.Next; len(jobs) > 0 && failures < maxFailures; {
 			some := jobs[:min(len(jobs), maxJobs)]
 			if _, err := s.runJobs(ctx, some, func(ctx context.Context, j *job) error { return queue.Take(ctx, j.resolvedEntries()) }); err != nil {
@@ -118,12 +129,15 @@ func (s *session) retry(ctx context.Context) error {
 			}
 			jobs, failures = jobs[len(some):], failuresAfter(some, failures)
 		}
+
 		if len(jobs) > 0 {
 			from = jobs[0].key
 		}
 	}
+
 	s.withState(func(state *replication.State) {
-		if state.RetryFrom = from; whole && from == "" && s.refusals == before {
+		state.RetryFrom = from
+		if whole && from == "" && s.refusals == before {
 			state.Retry, state.Backoff = time.Time{}, 0
 			return
 		}

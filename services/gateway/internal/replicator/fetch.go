@@ -47,6 +47,7 @@ func (j *job) fetch(ctx context.Context, atTarget *remote.Head, from provenance,
 	default:
 		in.If = objects.WriteConditions{IfMatch: replaces.ETag, Modified: replaces.Modified}
 	}
+
 	if atTarget.Marker {
 		if in.Replica == nil {
 			return fmt.Errorf("%.64q is not a version id that Hangar can store", from.id)
@@ -54,11 +55,14 @@ func (j *job) fetch(ctx context.Context, atTarget *remote.Head, from provenance,
 		_, err := local.DeleteReplica(ctx, in.Location, *in.Replica, true)
 		return err
 	}
+
 	tags, err := j.target.Tags(ctx, j.key, atTarget.ID)
 	if err != nil {
 		return err
 	}
-	in.Metadata, in.Tags = j.metadataOf(atTarget, from), tagList(tags)
+
+	in.Metadata = j.metadataOf(atTarget, from)
+	in.Tags = tagList(tags)
 	if r := stricter(atTarget.Lock, objects.Retention{}); r != nil {
 		in.Retention = *r
 	}
@@ -68,11 +72,13 @@ func (j *job) fetch(ctx context.Context, atTarget *remote.Head, from provenance,
 	if _, count, multipart := strings.Cut(atTarget.ETag, "-"); multipart {
 		return j.fetchParts(ctx, local, atTarget, count, &in)
 	}
+
 	content, err := j.download(ctx, atTarget, 0)
 	if err != nil {
 		return err
 	}
 	defer content.Close()
+
 	in.Body = verifiedBody{objects.NewBody(content, atTarget.Size), md5Of(atTarget)}
 	_, err = local.Put(ctx, in)
 	return err
@@ -91,6 +97,7 @@ func (j *job) fetchParts(ctx context.Context, local objects.Store, atTarget *rem
 	if err != nil || parts < 1 || parts > remote.MaxParts {
 		return fmt.Errorf("the ETag %.64q has no number of parts", atTarget.ETag)
 	}
+
 	upload, err := local.CreateUpload(ctx, objects.CreateUploadInput{Location: in.Location, Metadata: in.Metadata, Attributes: in.Attributes, Replica: in.Replica})
 	if err != nil {
 		return err
@@ -102,6 +109,7 @@ func (j *job) fetchParts(ctx context.Context, local objects.Store, atTarget *rem
 			err = errors.Join(err, local.AbortUpload(clean, in.Location, upload))
 		}
 	}()
+
 	complete := objects.CompleteInput{Location: in.Location, Upload: upload, If: in.If, Size: atTarget.Size, Modified: in.Modified, Replica: in.Replica}
 	var sums [][]byte
 	for n := 1; n <= parts; n++ {
@@ -110,11 +118,13 @@ func (j *job) fetchParts(ctx context.Context, local objects.Store, atTarget *rem
 			return err
 		}
 		part, err := local.UploadPart(ctx, objects.PartInput{Location: in.Location, Upload: upload, Number: n, Body: objects.NewBody(content, content.Size)})
-		if content.Close(); err != nil {
+		content.Close()
+		if err != nil {
 			return err
 		}
 		complete.Parts, sums = append(complete.Parts, objects.CompletePart{Number: n, ETag: part.ETag}), append(sums, remote.MD5Of(part.ETag))
 	}
+
 	if want := md5Of(atTarget); want != "" && remote.MultipartETag(sums) != want {
 		return errDamaged
 	}
@@ -157,6 +167,7 @@ func (j *job) metadataOf(atTarget *remote.Head, from provenance) objects.Metadat
 		ContentEncoding: h.Get("Content-Encoding"), ContentLanguage: h.Get("Content-Language"), Expires: h.Get("Expires"),
 		WebsiteRedirect: h.Get("X-Amz-Website-Redirect-Location"), User: map[string]string{},
 	}
+
 	for name, value := range atTarget.Metadata {
 		if decoded, err := new(mime.WordDecoder).DecodeHeader(value); err == nil {
 			value = decoded
@@ -165,10 +176,12 @@ func (j *job) metadataOf(atTarget *remote.Head, from provenance) objects.Metadat
 			m.User[name] = value
 		}
 	}
+
 	// Stores report a default Content-Type for an object without one. The digest in the copy's
 	// hangar-version metadata reveals whether the original had no Content-Type.
 	untyped := objects.Info{Location: objects.Location{VersionID: record.NullVersion}, Modified: from.modified, ETag: atTarget.ETag, Metadata: m}
-	if untyped.Metadata.ContentType = ""; markOf(&untyped) == markIn(atTarget).version {
+	untyped.Metadata.ContentType = ""
+	if markOf(&untyped) == markIn(atTarget).version {
 		return untyped.Metadata
 	}
 	return m

@@ -53,13 +53,16 @@ type job struct {
 func (s *session) runJobs(ctx context.Context, jobs []*job, done func(context.Context, *job) error) (failed *job, err error) {
 	working, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+
 	var first sync.Once
 	var running sync.WaitGroup
 	slots := make(chan struct{}, maxJobs)
 	for _, j := range jobs {
-		if slots <- struct{}{}; working.Err() != nil {
+		slots <- struct{}{}
+		if working.Err() != nil {
 			break
 		}
+
 		running.Go(func() {
 			defer func() { <-slots }()
 			defer s.keys.Lock(j.key)()
@@ -90,19 +93,23 @@ func (j *job) run(ctx context.Context) error {
 			return err
 		}
 	}
+
 	release, err := j.target.Reserve(ctx, j.key)
 	if err != nil {
 		return j.refuseKey(ctx, err)
 	}
 	defer release()
+
 	if err := j.reconcile(ctx); err != nil || len(j.changes) == 0 {
 		return err
 	}
 	if err := j.apply(ctx); err != nil {
 		return err
 	}
+
 	renamed, err := j.renamed(ctx)
-	if j.changes = renamed; err != nil || len(renamed) == 0 {
+	j.changes = renamed
+	if err != nil || len(renamed) == 0 {
 		return err
 	}
 	return j.apply(ctx)
@@ -115,6 +122,7 @@ func (j *job) refuseKey(ctx context.Context, why error) error {
 	if remote.General(why) {
 		return why
 	}
+
 	for _, c := range j.changes {
 		o, err := j.original(ctx, c.Version)
 		if err != nil {
@@ -140,6 +148,7 @@ func (j *job) renamed(ctx context.Context) (changes []replication.Change, err er
 		if !j.versions || j.mode == replication.Latest || c.Modified.IsZero() || slices.ContainsFunc(j.changes, overwritten) {
 			continue
 		}
+
 		v, err := j.findVersion(ctx, func(v objects.Info) bool {
 			return v.Modified.Equal(c.Modified) && v.Size == c.Size && v.DeleteMarker == c.Marker
 		})
@@ -232,13 +241,16 @@ func (j *job) handleResult(ctx context.Context, c replication.Change, err error)
 	case errors.Is(err, errZeroLimit):
 		return err
 	}
-	if _, c.Ahead = errors.AsType[aheadError](err); c.Ahead {
+
+	_, c.Ahead = errors.AsType[aheadError](err)
+	if c.Ahead {
 		j.ahead++
 		j.rejected = true
 	}
 	if incomplete(err) { // the content has arrived, so the retry must set the tags and the lock
 		c.Kind, j.rejected = replication.Altered, true
 	}
+
 	if e, ok := errors.AsType[*remote.Error](err); ok {
 		// A proxy may drop the connection for one oversized object while it serves all others.
 		cutOff := e.Status == 0 || e.Status == http.StatusBadGateway || e.Status == http.StatusGatewayTimeout
@@ -265,10 +277,13 @@ func (j *job) refuse(ctx context.Context, c replication.Change, why error) error
 	var count, refusalsFull bool
 	j.withState(func(state *replication.State) {
 		count, refusalsFull = j.refusals%countEvery == 0, j.refusalsFull
-		if j.refusals++; state.Retry.IsZero() || state.Backoff > j.timing.firstRetry && c.Reason == "" && j.rejected {
-			state.Retry, state.Backoff = time.Now().Add(j.timing.firstRetry).UTC(), j.timing.firstRetry
+		j.refusals++
+		if state.Retry.IsZero() || state.Backoff > j.timing.firstRetry && c.Reason == "" && j.rejected {
+			state.Retry = time.Now().Add(j.timing.firstRetry).UTC()
+			state.Backoff = j.timing.firstRetry
 		}
 	})
+
 	j.refused = append(j.refused, j.route.RefusalSub(&c))
 	j.r.count(j.remote.Name, Count{Failures: 1})
 	if count {
@@ -279,6 +294,7 @@ func (j *job) refuse(ctx context.Context, c replication.Change, why error) error
 		refusalsFull = listed.Count >= outbox.Most
 		j.withState(func(*replication.State) { j.refusalsFull = refusalsFull })
 	}
+
 	if refusalsFull || c.Reason == why.Error() {
 		return nil
 	}

@@ -51,6 +51,7 @@ func (j *plainJob) run(ctx context.Context) error {
 		}
 		latest, err = j.original(ctx, "")
 	}
+
 	switch {
 	case err != nil:
 	case latest == nil || latest.DeleteMarker:
@@ -112,6 +113,7 @@ func (j *plainJob) version(ctx context.Context, c replication.Change) error {
 	if o == nil {
 		return j.remove(ctx, c)
 	}
+
 	rule := j.ruleFor(&o.Info, j.isNew(c.Version))
 	switch {
 	case rule == nil || o.DeleteMarker && j.sent == "":
@@ -124,6 +126,7 @@ func (j *plainJob) version(ctx context.Context, c replication.Change) error {
 	case j.sent == markOf(&o.Info):
 		return nil
 	}
+
 	id, err := j.find(ctx, &o.Info)
 	switch {
 	case err != nil:
@@ -133,6 +136,7 @@ func (j *plainJob) version(ctx context.Context, c replication.Change) error {
 	case c.Kind != replication.Altered && !hasAttributes(o), rule.SkipReplicaChanges && o.Replica:
 		return nil
 	}
+
 	atTarget, err := j.target.Head(ctx, j.key, id)
 	if err != nil || atTarget == nil {
 		return err
@@ -148,7 +152,8 @@ func hasAttributes(o *objects.Original) bool { return len(o.Tags) > 0 || locked(
 func (j *plainJob) put(ctx context.Context, o *objects.Original, upload *remote.Object) error {
 	err := j.send(ctx, o, upload)
 	if err == nil || incomplete(err) {
-		j.sent, j.theirs = markOf(&o.Info), nil
+		j.sent = markOf(&o.Info)
+		j.theirs = nil
 	}
 	return err
 }
@@ -186,6 +191,7 @@ func (j *plainJob) find(ctx context.Context, o *objects.Info) (id string, err er
 			return "", err
 		}
 	}
+
 	for _, v := range j.theirs {
 		if v.Marker || v.Size != o.Size || v.Modified.Before(o.Modified.Add(-skew)) {
 			continue
@@ -201,13 +207,16 @@ func (j *plainJob) find(ctx context.Context, o *objects.Info) (id string, err er
 // markAt reads the metadata by which a version at the target identifies its original.
 func (j *plainJob) markAt(ctx context.Context, id string) (m mark, err error) {
 	at, known := [2]string{j.key, id}, false
-	if j.withState(func(*replication.State) { m, known = j.marks[at] }); known {
+	j.withState(func(*replication.State) { m, known = j.marks[at] })
+	if known {
 		return m, nil
 	}
+
 	atTarget, err := j.target.Head(ctx, j.key, id)
 	if err != nil || atTarget == nil {
 		return m, err
 	}
+
 	j.withState(func(*replication.State) {
 		if len(j.marks) >= maxMarks {
 			clear(j.marks)
@@ -226,14 +235,17 @@ func (j *plainJob) current(ctx context.Context, o *objects.Original) error {
 	if o.Metadata.Encrypted() {
 		return errClientKey
 	}
+
 	atTarget, err := j.currentAtTarget(ctx)
 	if err != nil {
 		return err
 	}
+
 	upload := j.toRemoteObject(o, rule.StorageClass)
 	if atTarget == nil || j.foreign(atTarget) {
 		return j.put(ctx, o, upload)
 	}
+
 	m := markIn(atTarget)
 	if atTarget.Size != o.Size || !m.matches(&o.Info, atTarget.ETag) && (m != mark{} || atTarget.ETag != o.ETag || j.isNew(o.VersionID)) {
 		if upload.Duplicate, err = j.misordered(ctx, &o.Info, m); err != nil {
@@ -241,6 +253,7 @@ func (j *plainJob) current(ctx context.Context, o *objects.Original) error {
 		}
 		return j.put(ctx, o, upload)
 	}
+
 	// A null version may have been written again with the same time and content, but other tags.
 	concerned := func(c replication.Change) bool {
 		return c.Kind == replication.Altered || c.Version == o.VersionID && hasAttributes(o)
@@ -284,6 +297,7 @@ func (j *plainJob) deleted(ctx context.Context, marker *objects.Original) error 
 	case !rule.Markers && !rule.Deletes, !slices.ContainsFunc(j.changes, func(c replication.Change) bool { return c.Kind == replication.Removed }):
 		return nil
 	}
+
 	if atTarget, err := j.currentAtTarget(ctx); err != nil || atTarget == nil || j.foreign(atTarget) {
 		return err
 	}

@@ -25,6 +25,7 @@ func (j *job) replica(ctx context.Context, c replication.Change) error {
 	case o == nil:
 		return nil
 	}
+
 	rule := j.ruleFor(&o.Info, j.isNew(c.Version))
 	if rule == nil {
 		return nil
@@ -32,6 +33,7 @@ func (j *job) replica(ctx context.Context, c replication.Change) error {
 	if o.Metadata.Encrypted() {
 		return errClientKey
 	}
+
 	atTarget, err := j.target.Head(ctx, j.key, o.VersionID)
 	switch {
 	case err != nil:
@@ -92,11 +94,14 @@ func (j *job) alterReplica(ctx context.Context, o *objects.Original, class strin
 	if err != nil {
 		return err
 	}
-	d, missing := j.toRemoteObject(o, class), missingLock(o, atTarget.Lock)
+
+	d := j.toRemoteObject(o, class)
+	missing := missingLock(o, atTarget.Lock)
 	stale := j.mayBeStale()
 	if maps.Equal(tags, d.Tags) && missing == (remote.Lock{}) && (!stale || !attributesDiffer(o, tags, atTarget.Lock)) {
 		return nil
 	}
+
 	if missing != (remote.Lock{}) && atTarget.Lock == (remote.Lock{}) && !j.target.IsHangar() {
 		// Set the lock separately: a target without Object Lock would reject the whole change.
 		err := j.countWrite(j.target.SetLock(ctx, j.key, o.VersionID, missing))
@@ -107,21 +112,26 @@ func (j *job) alterReplica(ctx context.Context, o *objects.Original, class strin
 			return err
 		}
 	}
+
 	d.Lock = remote.Lock{
 		Mode: cmp.Or(missing.Mode, atTarget.Lock.Mode), Until: cmp.Or(missing.Until, atTarget.Lock.Until), Hold: cmp.Or(missing.Hold, atTarget.Lock.Hold),
 	}
 	if d.Lock.Until.Before(read) {
 		d.Lock.Mode = ""
 	}
+
 	r := d.Replica
 	for _, stamp := range []*time.Time{&r.Tagged, &r.Retained, &r.Held} {
-		if *stamp = cmp.Or(*stamp, o.Modified); j.compared && !j.mutual() && !stale {
+		*stamp = cmp.Or(*stamp, o.Modified)
+		if j.compared && !j.mutual() && !stale {
 			*stamp = read
 		}
 	}
+
 	if err := j.countWrite(j.target.AlterReplica(ctx, d)); err != nil || !stale {
 		return err
 	}
+
 	// The target has kept any attributes with later timestamps, so check for remaining differences.
 	if atTarget, err = j.target.Head(ctx, j.key, o.VersionID); err != nil || atTarget == nil {
 		return err
@@ -139,6 +149,7 @@ func replicaOf(o *objects.Original) *remote.Replica {
 		}
 		return time.UnixMicro(int64(micros))
 	}
+
 	r := &remote.Replica{
 		ID: o.VersionID, Modified: o.Modified, Order: o.Serial,
 		Tagged: stamp(o.Changed.Tags), Retained: stamp(o.Changed.Retention), Held: stamp(o.Changed.Hold),
@@ -146,6 +157,7 @@ func replicaOf(o *objects.Original) *remote.Replica {
 	if !o.DeleteMarker {
 		r.ETag = o.ETag
 	}
+
 	// MinIO orders versions by modification time alone, and several versions may share a millisecond.
 	if exact := stamp(o.Serial); exact.Truncate(time.Millisecond).Equal(o.Modified) {
 		r.Modified = exact

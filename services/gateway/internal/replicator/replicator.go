@@ -117,11 +117,13 @@ func New(o Options) *Replicator {
 func (r *Replicator) Run(ctx context.Context, store *objects.Service) error {
 	var working sync.WaitGroup
 	defer working.Wait()
+
 	var seen Directory
 	when := work.Schedule{Period: r.timing.view, Prompt: true, Pause: func(took time.Duration) time.Duration {
 		const share = 50 // scanning many buckets is slow, so limit it to about 1/50 of the time
 		return max(r.timing.view, share*took)
 	}}
+
 	return r.o.Jobs.Repeat(ctx, "replication-targets", when, func(ctx context.Context) error {
 		if v := r.o.View(); v != seen {
 			seen = v
@@ -137,6 +139,7 @@ func (r *Replicator) start(ctx context.Context, working *sync.WaitGroup, v Direc
 	buckets := v.Replicated()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	for _, b := range buckets {
 		for _, remote := range b.Remotes {
 			if r.supervisors[b.ID][remote.ID] != nil {
@@ -145,16 +148,19 @@ func (r *Replicator) start(ctx context.Context, working *sync.WaitGroup, v Direc
 			if r.supervisors[b.ID] == nil {
 				r.supervisors[b.ID] = map[string]*supervisor{}
 			}
+
 			c := &supervisor{
 				r: r, store: store, source: store.Session(objects.Caller{Scope: quorumScope}), woken: make(chan struct{}, 1),
 				route: replication.Route{Rows: quorumScope.Bind(r.o.Rows), Bucket: b.ID, Target: remote.ID},
 				log:   r.o.Log.With("bucket", b.ID, "target", remote.Name),
 			}
+
 			c.consumer = outbox.Consumer{Queue: c.route.Waiting(), GapAfter: r.timing.gap}
 			r.supervisors[b.ID][remote.ID] = c
 			working.Go(func() { c.run(ctx) })
 		}
 	}
+
 	for _, ofBucket := range r.supervisors {
 		for _, c := range ofBucket {
 			patience.Wake(c.woken)
@@ -170,7 +176,8 @@ func (r *Replicator) removeSupervisor(c *supervisor) bool {
 	if c.currentConfig() != nil {
 		return false
 	}
-	if delete(r.supervisors[c.route.Bucket], c.route.Target); len(r.supervisors[c.route.Bucket]) == 0 {
+	delete(r.supervisors[c.route.Bucket], c.route.Target)
+	if len(r.supervisors[c.route.Bucket]) == 0 {
 		delete(r.supervisors, c.route.Bucket)
 	}
 	return true
@@ -195,7 +202,8 @@ func (r *Replicator) Wake(b object.BucketID) {
 func (r *Replicator) addActive(n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch r.active += n; {
+	r.active += n
+	switch {
 	case r.o.Worker == nil:
 	case r.active > 0:
 		r.o.Worker.Busy()
@@ -234,13 +242,16 @@ func (r *Replicator) Progress(ctx context.Context, scope metaapi.Scope, b *catal
 	if len(b.Remotes) == 0 {
 		return replication.NotCopied
 	}
+
 	scope.Quorum = true
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
+
 	original := &replication.Original{Key: v.Key, Version: cmp.Or(v.VersionID, record.NullVersion), Modified: v.Modified, Latest: v.Latest}
 	if len(v.Tags) > 0 {
 		original.Needs = remote.Tags
 	}
+
 	for _, remote := range b.Remotes {
 		if o := (targetConfig{remote: remote, rules: b.RulesFor(remote.ID)}); o.ruleFor(v, false) == nil {
 			continue

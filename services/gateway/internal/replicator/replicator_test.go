@@ -55,6 +55,7 @@ func (s *fakeStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	key := strings.TrimPrefix(r.URL.Path, "/copy/")
 	switch o, there := s.objects[key]; {
 	case s.missing.Load():
@@ -255,7 +256,8 @@ func TestOneGatewayCopiesAtATime(t *testing.T) {
 	var keys []string
 	for i := range 60 {
 		keys = append(keys, fmt.Sprintf("%02d", i))
-		if g.put(stores[i%3], keys[i]); i%10 == 0 {
+		g.put(stores[i%3], keys[i])
+		if i%10 == 0 {
 			g.awaitIdle()
 		}
 	}
@@ -339,6 +341,7 @@ func TestARemovedTargetLeavesNoRows(t *testing.T) {
 	if err := g.route.Refuse(t.Context(), "c", replication.Change{Kind: replication.Made}, "why"); err != nil {
 		t.Fatal(err)
 	}
+
 	supervisors := func() int { r.mu.Lock(); defer r.mu.Unlock(); return len(r.supervisors) }
 	g.await("a courier", func() bool { return supervisors() == 1 })
 	g.bucket.Store(&catalog.Bucket{ID: g.route.Bucket})
@@ -357,6 +360,7 @@ func TestTransfersShareTheScheduledRate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		s := newSession(&supervisor{r: New(Options{})}, &targetConfig{remote: catalog.Remote{Limit: allowance.Line{Send: rate}}}, replication.State{})
 		for _, want := range []time.Duration{4 * time.Second, 400 * time.Millisecond, 0} {
 			began := time.Now()
@@ -368,7 +372,8 @@ func TestTransfersShareTheScheduledRate(t *testing.T) {
 					}
 				})
 			}
-			if sending.Wait(); time.Since(began) > want || time.Since(began) < want-burstTime-time.Millisecond {
+			sending.Wait()
+			if time.Since(began) > want || time.Since(began) < want-burstTime-time.Millisecond {
 				t.Errorf("at %v 4 MB took %v, want %v", began, time.Since(began), want)
 			}
 			time.Sleep(time.Hour)
@@ -412,9 +417,11 @@ func TestATargetWhoseBucketWasMissingIsCompared(t *testing.T) {
 	g.fakeStore.missing.Store(true)
 	g.put(store, "new")
 	g.await("a problem", func() bool { return strings.Contains(g.status().Problem, "NoSuchBucket") })
+
 	g.fakeStore.mu.Lock()
 	g.fakeStore.objects, g.fakeStore.puts = map[string]storedObject{}, 0
 	g.fakeStore.mu.Unlock()
+
 	g.fakeStore.missing.Store(false)
 	g.awaitIdle()
 	g.wantStored("new old", 2)
@@ -434,7 +441,8 @@ func TestLocksAreNeverWeakened(t *testing.T) {
 		{objects.Retention{}, remote.Lock{Mode: remote.Governance, Until: late, Hold: remote.HoldOn}, remote.Lock{}},
 	} {
 		o := &objects.Original{}
-		if o.Retention = c.ours; missingLock(o, c.have) != c.want {
+		o.Retention = c.ours
+		if missingLock(o, c.have) != c.want {
 			t.Errorf("%v over %v: %v, want %v", c.ours, c.have, missingLock(o, c.have), c.want)
 		}
 	}

@@ -104,13 +104,16 @@ func (s *session) run(ctx context.Context) error {
 	if s.state.Holder != "" && s.state.Retry.IsZero() { // the previous lease holder may have crashed before scheduling a retry of its failed changes
 		s.state.Retry = time.Now()
 	}
+
 	pause := s.state.Rest
 	s.state.Holder, s.state.Rest = s.r.holder, s.timing.lease
 	if err := s.save(ctx); err != nil {
 		return err
 	}
+
 	s.r.addActive(1)
 	defer s.r.addActive(-1)
+
 	working, stop := context.WithCancelCause(ctx)
 	var renewing sync.WaitGroup
 	renewing.Go(func() { stop(s.renew(working)) })
@@ -124,13 +127,15 @@ func (s *session) run(ctx context.Context) error {
 // times out before another gateway may take the lease, so two gateways do not replicate at the same
 // time.
 func (s *session) renew(ctx context.Context) error {
-	for renewed := time.Now(); ; {
+	renewed := time.Now()
+	for {
 		if patience.Sleep(ctx, s.timing.busy) != nil {
 			return nil //nolint:nilerr // cancellation is the normal end of a session
 		}
 		if !reflect.DeepEqual(s.currentConfig(), s.targetConfig) {
 			return errChanged
 		}
+
 		if time.Since(renewed) >= s.timing.renewal {
 			renewed = time.Now()
 			if err := s.save(context.WithoutCancel(ctx)); err != nil {
@@ -155,11 +160,13 @@ func (s *session) recordOutcome(ctx context.Context, why error, pause time.Durat
 			s.state.Comparing = s.newComparison(true)
 		}
 		if s.state.Problem == "" {
-			s.state.Since, pause = time.Now().UTC(), 0
+			s.state.Since = time.Now().UTC()
+			pause = 0
 			s.log.WarnContext(ctx, "replication to a target is failing", "error", why)
 			s.r.reportResult(why) // only once for each outage, because the worker status also logs the error
 		}
-		s.state.Problem, s.state.Rest = why.Error(), min(max(2*pause, s.timing.firstPause), s.timing.longestPause)
+		s.state.Problem = why.Error()
+		s.state.Rest = min(max(2*pause, s.timing.firstPause), s.timing.longestPause)
 		s.r.count(s.remote.Name, Count{Failures: 1})
 	}
 }
@@ -169,7 +176,8 @@ func (s *session) recovered() {
 	s.withState(func(state *replication.State) {
 		if state.Problem != "" {
 			s.log.Info("replication to a target has resumed", "after", time.Since(state.Since).Round(time.Second))
-			state.Problem, state.Since = "", time.Now().UTC()
+			state.Problem = ""
+			state.Since = time.Now().UTC()
 		}
 	})
 }
@@ -181,16 +189,19 @@ func (s *session) work(ctx context.Context) (err error) {
 	if err := s.r.o.View().CheckSecret(r.Secret); err != nil {
 		return err
 	}
+
 	at := remote.Address{Endpoint: r.Endpoint, Name: r.Bucket, Region: r.Region, KeyID: r.KeyID, Secret: r.Secret, Authority: r.Authority}
 	at.Origin = string(s.identity())
 	if s.target, err = remote.Open(at); err != nil {
 		return err
 	}
 	defer s.target.Close()
+
 	s.loadTraits()
 	if err := s.probeTarget(ctx, 0); err != nil {
 		return err
 	}
+
 	ctx, stop := context.WithCancelCause(ctx)
 	var background sync.WaitGroup
 	background.Go(func() { stop(s.compareAndRetry(ctx)) })
@@ -206,20 +217,26 @@ func (s *session) probeTarget(ctx context.Context, age time.Duration) error {
 	oldest := time.Now().Add(-age)
 	s.probing.Lock()
 	defer s.probing.Unlock()
-	first, asked := s.probedAt.IsZero(), time.Now()
+
+	first := s.probedAt.IsZero()
+	asked := time.Now()
 	if s.probedAt.After(oldest) {
 		return nil
 	}
+
 	last := s.snapshot().Mode
 	can, err := s.target.Examine(ctx, s.rules[0].Prefix, last == replication.Replicas || last == replication.History)
 	if err != nil {
 		return err
 	}
+
 	mode := replication.ModeOf(s.versions, can.Versions, can.Replicas)
-	mutual, target := s.replicatesBack(&can), replication.ParseIdentity(can.Identity)
+	mutual := s.replicatesBack(&can)
+	target := replication.ParseIdentity(can.Identity)
 	if first {
 		s.mode = mode
 	}
+
 	replaced := false
 	s.withState(func(state *replication.State) {
 		if replaced = target.Replaces(state.Target); replaced {
@@ -233,6 +250,7 @@ func (s *session) probeTarget(ctx context.Context, age time.Duration) error {
 			return err
 		}
 	}
+
 	switch {
 	case mutual && mode != replication.Replicas:
 		return replication.ErrUnsafe
@@ -311,7 +329,8 @@ func (s *session) mutual() bool { return s.snapshot().Mutual }
 // due reports whether a full comparison is due, and whether a retry of failed changes is due.
 func (s *session) due() (comparison, retry bool) {
 	s.withState(func(state *replication.State) {
-		comparison, retry = s.timing.comparisonDue(state, s.targetConfig), retryDue(state)
+		comparison = s.timing.comparisonDue(state, s.targetConfig)
+		retry = retryDue(state)
 	})
 	return comparison, retry
 }

@@ -77,6 +77,7 @@ func (c *supervisor) run(ctx context.Context) {
 			c.log.DebugContext(ctx, "cannot access the replication state", "error", err)
 			delay = c.r.timing.renewal
 		}
+
 		// Always sleep a minimum time, so that frequent wake-ups by writes cause only a few row reads
 		// per second.
 		least := min(delay, c.r.timing.busy)
@@ -91,13 +92,16 @@ func (c *supervisor) poll(ctx context.Context, o *targetConfig) (time.Duration, 
 	if len(o.rules) == 0 || isZeroLimit(o.remote.Limit.Sends(time.Now())) {
 		return t.idle, nil
 	}
+
 	state, err := c.route.State(ctx)
 	if err != nil {
 		return 0, err
 	}
 	if state.Beat != c.beat || c.seen.IsZero() {
-		c.beat, c.seen = state.Beat, time.Now()
+		c.beat = state.Beat
+		c.seen = time.Now()
 	}
+
 	// Skip the backoff if the operator has requested a comparison or changed the configuration, for
 	// example to correct the access key.
 	asked := state.Holder == "" && (state.Round != o.remote.Round || c.lastConfig != nil && !reflect.DeepEqual(c.lastConfig, o))
@@ -107,12 +111,14 @@ func (c *supervisor) poll(ctx context.Context, o *targetConfig) (time.Duration, 
 		}
 		return left, nil
 	}
+
 	if state.Holder == "" && state.Problem == "" && !t.comparisonDue(&state, o) && !retryDue(&state) {
 		waiting, err := c.route.Waiting().Next(ctx, "")
 		if err != nil || len(waiting.Entries) == 0 && !waiting.Gap && waiting.Next == "" {
 			return t.idleDelay(state.Retry), err
 		}
 	}
+
 	c.lastConfig = o
 	if err := newSession(c, o, state).run(ctx); !errors.Is(err, replication.ErrTaken) {
 		return 0, err

@@ -32,6 +32,7 @@ func (j *job) send(ctx context.Context, o *objects.Original, d *remote.Object) e
 			return ctx.Err()
 		}
 	}
+
 	src := j.contentOf(ctx, o)
 	_, err := j.target.Copy(ctx, d, src)
 	if remote.WrongDigest(err) && src.ETag != "" { // a replica keeps the ETag of its original, which need not be an MD5
@@ -41,6 +42,7 @@ func (j *job) send(ctx context.Context, o *objects.Original, d *remote.Object) e
 	if err != nil && !incomplete(err) {
 		return err
 	}
+
 	j.withState(func(state *replication.State) { state.Versions, state.Bytes = state.Versions+1, state.Bytes+o.Size })
 	j.r.count(j.remote.Name, Count{Versions: 1})
 	j.writes++
@@ -68,6 +70,7 @@ func (j *job) contentOf(ctx context.Context, o *objects.Original) *remote.Source
 		// resumed only for the same tags and locks.
 		Uploads: uploads{j, fmt.Sprint(markOf(&o.Info), o.Modified.UnixMilli(), o.Changed, o.Tags)},
 	}
+
 	if o.PartCount == 0 {
 		src.ETag = o.ETag
 	}
@@ -155,15 +158,18 @@ func (j *job) read(ctx context.Context, o *objects.Original, s remote.Span, use 
 	if s.Length == 0 {
 		return use(strings.NewReader(""))
 	}
+
 	info, body, err := j.source.Get(ctx, objects.GetInput{Location: o.Location, OwnMemory: true, Range: &objects.Range{First: s.Offset, Last: s.Offset + s.Length - 1}})
 	// Background encryption changes the content id of a null version, so the results of markOf are
 	// compared instead of content ids.
-	if info.VersionID = o.VersionID; errors.Is(err, objects.ErrNoSuchKey) || errors.Is(err, objects.ErrNoSuchVersion) || info.ETag != "" && markOf(&info) != markOf(&o.Info) {
+	info.VersionID = o.VersionID
+	if errors.Is(err, objects.ErrNoSuchKey) || errors.Is(err, objects.ErrNoSuchVersion) || info.ETag != "" && markOf(&info) != markOf(&o.Info) {
 		err = errReplaced
 	}
 	if body == nil {
 		return err
 	}
+
 	r := &guardedReader{body: body}
 	if err == nil {
 		err = use(r)

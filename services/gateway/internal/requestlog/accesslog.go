@@ -108,12 +108,14 @@ func objectSize(o *webapi.Outcome) int64 {
 	if o.Status >= http.StatusMultipleChoices {
 		return 0
 	}
+
 	for _, f := range o.About.Answer {
 		if _, whole, ok := strings.Cut(f.Value, "/"); ok && strings.EqualFold(f.Name, "Content-Range") {
 			n, _ := strconv.ParseInt(whole, 10, 64)
 			return n
 		}
 	}
+
 	if o.Op == "PutObject" || o.Op == "UploadPart" {
 		n, _ := strconv.ParseInt(o.About.From.Header("X-Amz-Decoded-Content-Length"), 10, 64)
 		return cmp.Or(n, o.In)
@@ -155,6 +157,7 @@ func accessLines(owner string, began time.Time, o *webapi.Outcome) (lines []byte
 	if r.RawQuery != "" {
 		uri = withoutSecrets(uri + "?" + r.RawQuery)
 	}
+
 	begin := strings.Join([]string{owner, word(a.BucketName), began.Format("[02/Jan/2006:15:04:05 -0700]"), address, requester, r.ID}, " ")
 	end := strings.Join([]string{"-", version, "-", place, word(r.Host), tls, "-", "-"}, " ")
 	lines = fmt.Appendf(lines, "%s %s %s %s %d %s %s %s %d - %s %s %s %s\n", begin, operationOf(o), keyField(a.Object.Key), quoted(r.Method+" "+uri+" HTTP/1.1"),
@@ -164,6 +167,7 @@ func accessLines(owner string, began time.Time, o *webapi.Outcome) (lines []byte
 	if o.Op != "DeleteObjects" { // an uploaded archive, with one entry for each file
 		operation, done = "BATCH.PUT.OBJECT", http.StatusOK
 	}
+
 	for _, one := range a.Batch {
 		status := strconv.Itoa(done)
 		if one.Error != "" {

@@ -89,23 +89,29 @@ func newBucketLogs(o Options) *bucketLogs {
 
 func (b *bucketLogs) add(now time.Time, o *webapi.Outcome) {
 	began := now.Add(-o.Took).UTC()
-	lines, to := accessLines(b.o.View().Cluster.ID, began, o), destination{source: o.About.Bucket.ID, Logging: *o.About.Bucket.Logging}
+	lines := accessLines(b.o.View().Cluster.ID, began, o)
+	to := destination{source: o.About.Bucket.ID, Logging: *o.About.Bucket.Logging}
 	if to.Partitioned == setting.EventTime {
 		to.day = began.Truncate(24 * time.Hour)
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.waiting >= maxWaiting {
 		b.lost.Add(int64(bytes.Count(lines, []byte("\n"))))
 		return
 	}
+
 	l := b.open[to]
 	if l == nil {
 		l = &logObject{destination: to, sourceName: o.About.BucketName, opened: time.Now()}
 		b.open[to] = l
 		patience.Wake(b.added)
 	}
-	if l.lines, b.waiting = append(l.lines, lines...), b.waiting+len(lines); len(l.lines) >= objectBytes || b.waiting >= maxWaiting/2 {
+
+	l.lines, b.waiting = append(l.lines, lines...), b.waiting+len(lines)
+	if len(l.lines) >= objectBytes || b.waiting >= maxWaiting/2 {
 		b.closed = append(b.closed, l)
 		delete(b.open, to)
 		patience.Wake(b.filled)
@@ -114,7 +120,8 @@ func (b *bucketLogs) add(now time.Time, o *webapi.Outcome) {
 
 // nameOf returns the key of a log object, in Amazon's format.
 func (b *bucketLogs) nameOf(l *logObject) string {
-	at, name := b.o.Now().UTC(), l.Prefix
+	at := b.o.Now().UTC()
+	name := l.Prefix
 	if l.Partitioned == setting.EventTime {
 		at = l.day
 	}
@@ -139,6 +146,7 @@ func (b *bucketLogs) deliver(ctx context.Context, put Put, until time.Time) (aga
 		}
 	}
 	b.mu.Unlock()
+
 	var putting errgroup.Group
 	putting.SetLimit(maxConcurrentPuts)
 	for _, l := range all {
@@ -155,7 +163,9 @@ func (b *bucketLogs) deliver(ctx context.Context, put Put, until time.Time) (aga
 func (b *bucketLogs) recordResult(ctx context.Context, l *logObject, err error) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if delete(b.problems, l.source); err != nil {
+
+	delete(b.problems, l.source)
+	if err != nil {
 		b.problems[l.source] = problem{time.Now(), fault.KindOf(err)}
 		if ctx.Err() != nil || slices.Contains([]fault.Kind{fault.Unavailable, fault.Indeterminate, fault.Overloaded}, fault.KindOf(err)) {
 			b.closed = append(b.closed, l)
@@ -196,10 +206,12 @@ func (b *bucketLogs) due() <-chan time.Time {
 
 func (b *bucketLogs) run(ctx context.Context, put Put) error {
 	for ctx.Err() == nil {
-		due, added := b.due(), b.added
+		due := b.due()
+		added := b.added
 		if due != nil {
 			added = nil
 		}
+
 		select {
 		case <-added:
 			continue
@@ -208,13 +220,16 @@ func (b *bucketLogs) run(ctx context.Context, put Put) error {
 		case <-ctx.Done():
 			continue
 		}
+
 		attempt, cancel := context.WithTimeout(ctx, putTimeout)
 		again := b.deliver(attempt, put, time.Now().Add(-b.o.DeliverAfter))
-		if cancel(); again { // back off for a full interval
+		cancel()
+		if again { // back off for a full interval
 			patience.Doze(ctx, b.o.DeliverAfter, nil)
 			patience.Wake(b.filled)
 		}
 	}
+
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
 	if b.deliver(last, put, time.Now()) {

@@ -104,12 +104,14 @@ func (r *Recorder) Observe(o *webapi.Outcome) {
 	if o.Op == "AssumeRoleWithWebIdentity" && o.About.User.Subject != "" { // sign-ins are audited even if requests are not
 		r.refusals.Add(o.About.User.Subject, entryOf(r.o.Now(), o))
 	}
+
 	audited := r.o.Audited == trail.All || r.o.Audited == trail.Writes && o.About.Writes || byAdministrator(&o.About)
 	// Anonymous requests without a bucket come from health checks and scanners, and do not count as
 	// usage.
 	if o.About.Key == nil && o.About.Bucket == nil && !audited {
 		return
 	}
+
 	now := r.o.Now()
 	r.count(now, o)
 	if audited {
@@ -121,9 +123,13 @@ func (r *Recorder) Observe(o *webapi.Outcome) {
 	if b := o.About.Bucket; b != nil && b.Logging != nil && o.About.Via != audit.ViaK2V {
 		r.buckets.add(now, o)
 	}
+
 	if from := o.About.CopiedFrom; from != nil && from.Bucket.Logging != nil {
 		read := *o
-		read.About.Bucket, read.About.BucketName, read.About.Object, read.Op = from.Bucket, from.BucketName, from.Object, o.Op+sourceSuffix
+		read.About.Bucket = from.Bucket
+		read.About.BucketName = from.BucketName
+		read.About.Object = from.Object
+		read.Op = o.Op + sourceSuffix
 		r.buckets.add(now, &read)
 	}
 }
@@ -143,6 +149,7 @@ func (r *Recorder) count(now time.Time, o *webapi.Outcome) {
 	if a.Key == nil && a.Bucket == nil {
 		return
 	}
+
 	l := usage.Line{Requests: 1, BytesIn: o.In, BytesOut: o.Out}
 	if a.Key != nil {
 		l.Key = a.Key.ID
@@ -150,6 +157,7 @@ func (r *Recorder) count(now time.Time, o *webapi.Outcome) {
 			l.Key = a.Identity.KeyID
 		}
 	}
+
 	if a.Bucket != nil {
 		l.Bucket, l.Name = a.Bucket.ID, a.BucketName
 	}
@@ -167,27 +175,33 @@ func entryOf(began time.Time, o *webapi.Outcome) audit.Entry {
 		Time: began, ID: a.From.ID, Via: a.Via, Operation: o.Op, Bucket: a.BucketName, Objects: a.Batch, Source: a.Source,
 		Status: o.Status, Error: a.Error, BytesIn: o.In, BytesOut: o.Out, Millis: o.Took.Milliseconds(),
 	}
-	if e.Agent = a.From.Header("User-Agent"); a.Address.IsValid() {
+	e.Agent = a.From.Header("User-Agent")
+	if a.Address.IsValid() {
 		e.Address = a.Address.String()
 	}
 	if a.From.Denial != nil {
 		e.Reason = a.From.Denial.Reason
 	}
+
 	user := a.User
 	if user.Subject == "" && a.Identity != nil {
 		user = session.UserOf(a.Identity.Token)
 	}
+
 	e.Subject, e.Person = user.Subject, user.Person
 	if byAdministrator(a) {
 		e.Via = audit.ViaConsole
 	}
+
 	if a.Key != nil && a.Key.Token != nil {
 		e.Token, e.Name = a.Key.Token.ID, a.Key.Name
 	} else if a.Key != nil {
-		if e.Key, e.Name = a.Identity.KeyID, a.Key.Name; e.Key != a.Key.ID {
+		e.Key, e.Name = a.Identity.KeyID, a.Key.Name
+		if e.Key != a.Key.ID {
 			e.Parent = a.Key.ID
 		}
 	}
+
 	if a.Bucket != nil {
 		e.BucketID = a.Bucket.ID.String()
 	}

@@ -45,6 +45,7 @@ func TestAccessLines(t *testing.T) {
 	if got := string(accessLines("OWNER", noon, o)); got != want {
 		t.Errorf("\n%swant\n%s", got, want)
 	}
+
 	o.Op, o.About.Batch = "DeleteObjects", []audit.Object{{Key: "a"}, {Key: "b", Error: "AccessDenied"}}
 	field := regexp.MustCompile(`\[[^]]*]|"[^"]*"|\S+`)
 	for line := range strings.Lines(string(accessLines("OWNER", noon, o))) {
@@ -52,12 +53,14 @@ func TestAccessLines(t *testing.T) {
 			t.Errorf("%d fields in %s", n, line)
 		}
 	}
+
 	for op, want := range map[string]string{
 		"PutObject": "PUT.OBJECT", "HeadBucket": "HEAD.BUCKET", "ListObjectsV2": "GET.BUCKET", "DeleteObjects": "POST.MULTI_OBJECT_DELETE", "UploadPart": "PUT.PART",
 		"GetBucketVersioning": "GET.VERSIONING", "GetBucketLogging": "GET.LOGGING_STATUS", "GetBucketPolicy": "GET.BUCKETPOLICY", "PutObjectTagging": "PUT.OBJECT_TAGGING",
 	} {
 		o.Op = op
-		if o.About.From.Method, _, _ = strings.Cut(want, "."); operationOf(o) != "REST."+want {
+		o.About.From.Method, _, _ = strings.Cut(want, ".")
+		if operationOf(o) != "REST."+want {
 			t.Errorf("%s is %s", op, operationOf(o))
 		}
 	}
@@ -72,17 +75,20 @@ func TestFailedLogWritesAreRetriedOrCountedAsLost(t *testing.T) {
 	o := download()
 	o.About.Bucket.Logging = &setting.Logging{Bucket: "logs", Key: "GK1", Prefix: "p/", Partitioned: setting.EventTime}
 	var names []string
+
 	deliver := func(err error) bool {
 		return trail.buckets.deliver(t.Context(), func(_ context.Context, _ *setting.Logging, name string, _ []byte) error {
 			names = append(names, name)
 			return err
 		}, time.Now())
 	}
+
 	trail.Observe(o)
 	if !deliver(fault.New(fault.Indeterminate, "")) || deliver(nil) || deliver(nil) || len(names) != 2 || names[0] != names[1] || len(trail.Warnings()) != 0 ||
 		!regexp.MustCompile(`^p/000000000000/home/photos/2026/02/06/2026-02-06-00-00-00-[0-9A-F]{16}$`).MatchString(names[0]) {
 		t.Errorf("got %q, %v; want two deliveries under the same partitioned name, and no warnings", names, trail.Warnings())
 	}
+
 	trail.Observe(o)
 	again := deliver(fault.New(fault.Denied, ""))
 	if _, lost := trail.Lost(); again || lost != 1 || len(trail.Warnings()) != 1 || trail.buckets.waiting != 0 {
@@ -98,18 +104,22 @@ func TestLogObjectsAreBufferedForOneInterval(t *testing.T) {
 		began, attempts := time.Now(), make(chan string, 10)
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
+
 		go trail.buckets.run(ctx, func(_ context.Context, l *setting.Logging, _ string, _ []byte) error {
-			if attempts <- l.Bucket + " " + time.Since(began).String(); time.Since(began) == 80*time.Second {
+			attempts <- l.Bucket + " " + time.Since(began).String()
+			if time.Since(began) == 80*time.Second {
 				return fault.New(fault.Unavailable, "")
 			}
 			return nil
 		})
+
 		for _, bucket := range []string{"first", "second"} {
 			o := download()
 			o.About.Bucket.Logging = &setting.Logging{Bucket: bucket}
 			trail.Observe(o)
 			time.Sleep(20 * time.Second)
 		}
+
 		for _, want := range []string{"first 1m0s", "second 1m20s", "second 2m20s"} {
 			if got := <-attempts; got != want {
 				t.Errorf("%s, want %s", got, want)

@@ -25,10 +25,12 @@ func Parent(ctx context.Context, t trace.Tracer, r *httpd.Request, verify func()
 	if _, off := t.(noop.Tracer); off || r.Header("traceparent") == "" {
 		return ctx, nil
 	}
+
 	headers := propagation.MapCarrier{"traceparent": r.Header("traceparent")}
 	if state := r.Header("tracestate"); len(state) <= maxTraceState {
 		headers["tracestate"] = state
 	}
+
 	continued := propagation.TraceContext{}.Extract(ctx, headers)
 	parent := trace.SpanContextFromContext(continued)
 	switch id, err := verify(); {

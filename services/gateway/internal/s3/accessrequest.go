@@ -85,14 +85,17 @@ func (c *caller) sourceFact() []string {
 	if header == "" {
 		return nil
 	}
+
 	at, version, err := copySource(header)
 	if err != nil {
 		return []string{header} // the operation rejects the request
 	}
+
 	names := []string{at.bucket}
 	if b := c.view.Resolve(c.key, at.bucket); b != nil {
 		names = access.Names(c.view, b, c.key, at.bucket)
 	}
+
 	var all []string
 	for _, name := range names {
 		all = append(all, name+"/"+at.key)

@@ -104,6 +104,7 @@ func (a *API) aclHeaders(headers sigv4.Headers) (list acl, given bool, err error
 		if !h.HasPrefix(grantPrefix) || h.Value == "" {
 			continue
 		}
+
 		granted = true
 		name := strings.ToLower(h.Name)
 		permission := strings.ToUpper(strings.ReplaceAll(name[len(grantPrefix):], "-", "_"))
@@ -120,6 +121,7 @@ func (a *API) aclHeaders(headers sigv4.Headers) (list acl, given bool, err error
 			list.grant(permission, who, isOwner, unknown)
 		}
 	}
+
 	if canned == "" {
 		return list, granted, nil
 	}
@@ -198,6 +200,7 @@ func (a *API) resolveGrantee(who string, group bool, ofID, ofGroup string) (owne
 	case strings.Contains(who, "@"):
 		return false, fail(methodNotAllowed, "Access control lists do not support email addresses as grantees."), nil
 	}
+
 	err = badArgument(ofID, who, "Invalid id")
 	if len(who) == 64 && strings.Trim(who, "0123456789abcdef") == "" {
 		return false, err, nil
@@ -235,13 +238,16 @@ func (a *API) aclBody(c *caller) (list acl, _ error) {
 	if doc.Owner == nil || doc.Owner.ID == "" || doc.List == nil {
 		return list, fail(malformedACL, "")
 	}
+
 	_, list.granteeErr, err = a.resolveGrantee(doc.Owner.ID, false, "CanonicalUser/ID", "")
 	if err != nil {
 		return list, err
 	}
+
 	keeps := false
 	for _, g := range doc.List.Grants {
-		who, group := cmp.Or(g.Grantee.EmailAddress, g.Grantee.ID), g.Grantee.Type == "Group"
+		who := cmp.Or(g.Grantee.EmailAddress, g.Grantee.ID)
+		group := g.Grantee.Type == "Group"
 		switch g.Grantee.Type {
 		case "Group":
 			who = g.Grantee.URI
@@ -251,6 +257,7 @@ func (a *API) aclBody(c *caller) (list acl, _ error) {
 		default:
 			return list, fail(malformedACL, "")
 		}
+
 		if who == "" || !slices.Contains(permissions, g.Permission) {
 			return list, fail(malformedACL, "")
 		}
@@ -305,6 +312,7 @@ func (c *caller) aclFact() []string {
 	if named := c.headerFact(hdrACL); named != nil {
 		return named
 	}
+
 	list, _, err := c.api.aclHeaders(c.headers)
 	if c.route.ownHeaders {
 		list, err = c.api.requestACL(c)
@@ -357,6 +365,7 @@ func (a *API) aclResponse(c *call, grants setting.ACL) *httpd.Response {
 	x.End("Grantee")
 	x.Element("Permission", permissions[0])
 	x.End("Grant")
+
 	for _, g := range grants {
 		x.Start("Grant")
 		x.Raw(`<Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="Group">`)

@@ -30,6 +30,7 @@ func TestACLHeaders(t *testing.T) {
 				h = append(h, sigv4.Header{Name: name, Value: value})
 			}
 		}
+
 		got := "taken"
 		if err := a.checkACLHeaders(nil, h); err != nil {
 			got = describe(err).Name

@@ -129,6 +129,7 @@ func (c *caller) impliedActs() (more []access.Act) {
 	if createsObject(of) {
 		of = putAction
 	}
+
 	for _, a := range impliedActions[of] {
 		need := c.route.need
 		if strings.HasPrefix(a.op, "Replicate") { // write permission alone must not allow forging version history

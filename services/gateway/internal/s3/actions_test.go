@@ -29,6 +29,7 @@ func denied(t *testing.T, e *edge, statement string, do func(t *testing.T, send 
 			return e.request(k, method, target, []byte(body), append(header, more...)...)
 		}
 	}
+
 	t.Run("policy of the key", func(t *testing.T) {
 		doc, err := policy.ForKey([]byte(document(everything, statement)))
 		if err != nil {
@@ -38,11 +39,13 @@ func denied(t *testing.T, e *edge, statement string, do func(t *testing.T, send 
 		e.dir.keys[k.ID] = &k
 		do(t, signed(k))
 	})
+
 	t.Run("policy of the bucket", func(t *testing.T) {
 		e.allow(strings.Replace(statement, "{", `{"Principal":"*",`, 1))
 		defer e.request(owner, http.MethodDelete, "/photos?policy", nil)
 		do(t, signed(owner))
 	})
+
 	t.Run("policy of a session", func(t *testing.T) {
 		c, err := session.Issue(session.Grant{Parent: owner.ID, Expires: time.Now().Add(time.Hour), Policy: document(everything, statement)}, owner.Secret)
 		if err != nil {
@@ -63,6 +66,7 @@ func TestDeleteObjectsAuthorizesEachKey(t *testing.T) {
 		return "<Delete><Object><Key>" + key + "</Key>" + more + "</Object></Delete>"
 	}
 	const version = "<VersionId>null</VersionId>"
+
 	for statement, ways := range map[string]map[string]bool{ // each request, and whether it is denied
 		`{"Effect":"Deny","Action":"s3:DeleteObjectVersion","Resource":"arn:aws:s3:::photos/*"}`: {
 			entry("kept", version): true, entry("other", ""): false,
@@ -103,6 +107,7 @@ func TestPrefixKeysCannotRemoveLegalHolds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	folder := catalog.Key{ID: "GKFOLDER0001", Secret: "f", Policy: doc}
 	e.dir.keys[folder.ID] = &folder
 	e.wants("upload", e.request(folder, http.MethodPut, "/photos/in/a", []byte("v"), "Content-MD5", "njZp0ZtnW9VwWP1GZCBdKg=="), http.StatusOK)
@@ -150,6 +155,7 @@ func TestDenyCoversEquivalentOperations(t *testing.T) {
 	} {
 		e.wants(target, e.request(owner, http.MethodPut, target, []byte(body)), http.StatusOK)
 	}
+
 	e.wants("tags", e.request(owner, http.MethodPut, "/photos/kept?tagging", []byte(`<Tagging><TagSet><Tag><Key>keep</Key><Value>yes</Value></Tag></TagSet></Tagging>`)), http.StatusOK)
 	const (
 		public     = "public-read"
@@ -159,6 +165,7 @@ func TestDenyCoversEquivalentOperations(t *testing.T) {
 		attributes = "X-Amz-Object-Attributes"
 		onTagging  = "X-Amz-Tagging-Directive"
 	)
+
 	for _, c := range []struct {
 		denied       string
 		refused, let []variant
@@ -221,10 +228,12 @@ func TestMultipartUploadsSatisfyPolicyConditions(t *testing.T) {
 			if a := send(http.MethodPut, "/photos/new", "v"); !a.refused() {
 				t.Errorf("%s: an upload without: %s", condition, a.Status)
 			}
+
 			asked := header
 			if header[0] == "If-None-Match" {
 				asked = nil
 			}
+
 			a := send(http.MethodPost, "/photos/new?uploads", "", asked...)
 			_, rest, _ := strings.Cut(a.body, "<UploadId>")
 			id, _, _ := strings.Cut(rest, "<")
@@ -234,12 +243,14 @@ func TestMultipartUploadsSatisfyPolicyConditions(t *testing.T) {
 			if asked == nil {
 				last = header
 			}
+
 			done := send(http.MethodPost, "/photos/new?uploadId="+id, "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>"+part.Header.Get("ETag")+"</ETag></Part></CompleteMultipartUpload>", last...)
 			if a.StatusCode != http.StatusOK || part.StatusCode != http.StatusOK || more.refused() && more.StatusCode != http.StatusNotFound || done.StatusCode != http.StatusOK {
 				t.Errorf("%s:\nbegin %s %s\npart %s %s\ncopied part %s %s\nend %s %s", condition, a.Status, a.body, part.Status, part.body, more.Status, more.body, done.Status, done.body)
 			}
 		})
 	}
+
 	// An access key that must tag its uploads cannot complete an untagged multipart upload that
 	// another key created.
 	a := e.request(owner, http.MethodPost, "/photos/new?uploads", nil)
@@ -268,7 +279,8 @@ func TestPostUploadsAreAuthorizedAsPuts(t *testing.T) {
 		for _, with := range []bool{true, false} {
 			f, conditions := fields{"key", "k"}, []string{`{"bucket":"photos"}`, `["starts-with","$key",""]`}
 			if with {
-				f, conditions = append(f, field...), append(conditions, fmt.Sprintf(`["starts-with","$%s",""]`, field[0]))
+				f = append(f, field...)
+				conditions = append(conditions, fmt.Sprintf(`["starts-with","$%s",""]`, field[0]))
 			}
 			kind, body := write(t, append(f, signPolicy(owner, time.Now().Add(time.Hour), conditions...)...), "f", "v")
 			if a := e.unsigned(http.MethodPost, "/photos", body.String(), "Content-Type", kind); a.refused() != with {
@@ -293,6 +305,7 @@ func TestPoliciesRestrictServiceOperations(t *testing.T) {
 			return e.request(k, method, target, []byte(body), header...)
 		}
 	}
+
 	temporary := func(statement string) sender {
 		c, err := session.Issue(session.Grant{Parent: owner.ID, Expires: time.Now().Add(time.Hour), Policy: `{"Version":"2012-10-17","Statement":[` + statement + `]}`}, owner.Secret)
 		if err != nil {
@@ -302,6 +315,7 @@ func TestPoliciesRestrictServiceOperations(t *testing.T) {
 			return e.request(catalog.Key{ID: c.KeyID, Secret: c.Secret}, method, target, []byte(body), append(header, "X-Amz-Security-Token", c.Token)...)
 		}
 	}
+
 	list, lock := variant{http.MethodGet, "/", "", nil}, []string{"X-Amz-Bucket-Object-Lock-Enabled", "true"}
 	for i, c := range []struct {
 		send sender

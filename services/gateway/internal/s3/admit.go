@@ -25,6 +25,7 @@ func (a *API) admit(x *exchange) error {
 	if x.caller, err = a.newCaller(x.request, identity); err != nil {
 		return err
 	}
+
 	if err := x.caller.hoist(); err != nil {
 		return err
 	}
@@ -39,6 +40,7 @@ func (a *API) admit(x *exchange) error {
 	} else {
 		err = a.admitToBucket(x)
 	}
+
 	if err != nil {
 		return err
 	}
@@ -119,6 +121,7 @@ func (a *API) admitToBucket(x *exchange) (err error) {
 	if x.call, err = x.caller.authorizeBucket(); err != nil {
 		return err
 	}
+
 	c := x.call
 	if err := a.checkOwners(c.request); err != nil {
 		return err
@@ -126,6 +129,7 @@ func (a *API) admitToBucket(x *exchange) (err error) {
 	if c.route.refusal != nil {
 		return c.route.refusal
 	}
+
 	c.allowStaleReads()
 	if c.at.scope() == onObject {
 		if err := c.parseClientKeys(); err != nil {
@@ -151,6 +155,7 @@ func (c *caller) authorizeBucket() (*call, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	admitted := &call{caller: c, bucket: bucket, needsObjectACL: listed}
 	admitted.occasion = admitted.eventOccasion()
 	admitted.origin = admitted.replicationOrigin()

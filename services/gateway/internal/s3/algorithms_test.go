@@ -21,7 +21,8 @@ func TestEveryAlgorithmOnEveryPath(t *testing.T) {
 	e := start(t, setup{})
 	e.request(owner, "PUT", "/photos/source", []byte("hello"))
 	for _, a := range checksum.Algorithms {
-		right, wrong := checksum.Encode(digest(a, "hello")), checksum.Encode(digest(a, "other"))
+		right := checksum.Encode(digest(a, "hello"))
+		wrong := checksum.Encode(digest(a, "other"))
 		for key, write := range map[string]func(sum string) *answer{
 			"header": func(sum string) *answer {
 				return e.request(owner, "PUT", "/photos/header", []byte("hello"), a.Header(), sum, "x-amz-sdk-checksum-algorithm", string(a))
@@ -38,6 +39,7 @@ func TestEveryAlgorithmOnEveryPath(t *testing.T) {
 			write(right)
 			e.wantChecksum(key, a, right)
 		}
+
 		e.request(owner, "PUT", "/photos/copy", nil, "x-amz-copy-source", "/photos/source", "x-amz-checksum-algorithm", string(a))
 		e.wantChecksum("copy", a, right)
 		e.checkMultipart(a)
@@ -62,16 +64,19 @@ func (e *edge) checkMultipart(a checksum.Algorithm) {
 	part := digest(a, "hello")
 	etag := e.request(owner, "PUT", target+"&partNumber=1", []byte("hello"), a.Header(), checksum.Encode(part)).Header.Get("ETag")
 	e.request(owner, "PUT", target+"&partNumber=2", nil, "x-amz-copy-source", "/photos/source")
+
 	complete := func(second []byte, whole string) *answer {
 		entry := func(n int, sum []byte) string {
 			return el("Part", el("PartNumber", n), el("ETag", etag), el("Checksum"+string(a), checksum.Encode(sum)))
 		}
 		return e.request(owner, "POST", target, []byte(el("CompleteMultipartUpload", entry(1, part), entry(2, second))), a.Header(), whole)
 	}
+
 	whole := checksum.Encode(digest(a, string(part)+string(part))) + "-2"
 	if a == checksum.CRC64NVME { // CRC64NVME is never composite
 		whole = checksum.Encode(digest(a, "hellohello"))
 	}
+
 	complete(digest(a, "other"), whole).want(e.t, "a wrong part with "+string(a), http.StatusBadRequest, "InvalidPart")
 	complete(part, checksum.Encode(part)).want(e.t, "a wrong whole with "+string(a), http.StatusBadRequest, "BadDigest")
 	complete(part, whole)

@@ -85,6 +85,7 @@ func TestTagsThatAreRefused(t *testing.T) {
 		eleven[i] = string(rune('a' + i))
 		header.Set(eleven[i], "")
 	}
+
 	for _, c := range []struct {
 		what, code string
 		doc        []byte
@@ -99,11 +100,13 @@ func TestTagsThatAreRefused(t *testing.T) {
 	} {
 		e.request(owner, "PUT", "/photos/k?tagging", c.doc).want(t, c.what, 400, c.code)
 	}
+
 	for text, code := range map[string]string{
 		"a=1&a=2": "InvalidArgument", "a=1,b=2": "InvalidArgument", "a=%zz": "InvalidArgument", header.Encode(): "BadRequest", "a%2Cb=1": "InvalidTag",
 	} {
 		e.request(owner, "PUT", "/photos/k", []byte("w"), "X-Amz-Tagging", text).want(t, text, 400, code)
 	}
+
 	e.request(owner, "PUT", "/photos/none?tagging", tagged("a", "1")).want(t, "no object", 404, "NoSuchKey")
 	e.request(reader, "PUT", "/photos/k?tagging", tagged("a", "2")).want(t, "a reader", 403, "AccessDenied")
 	e.wantTags("what was there", "/photos/k?tagging", "a", "1")
@@ -116,6 +119,7 @@ func TestTagsOfVersions(t *testing.T) {
 	if a := e.request(owner, "PUT", "/photos/k?tagging&versionId="+first, tagged("n", "one")); a.Header.Get("X-Amz-Version-Id") != first {
 		t.Errorf("changed %q, want %q: %s", a.Header, first, a.body)
 	}
+
 	e.wantTags("the old one", "/photos/k?tagging&versionId="+first, "n", "one")
 	e.wantTags("the new one", "/photos/k?tagging", "n", "2")
 	marker := e.request(owner, "DELETE", "/photos/k", nil).Header.Get("X-Amz-Version-Id")
@@ -156,6 +160,7 @@ func TestLocks(t *testing.T) {
 		e.wants("put "+mode, a, 200)
 		return "/locked/" + mode + "?versionId=" + a.Header.Get("X-Amz-Version-Id")
 	}
+
 	governed, kept := put("GOVERNANCE"), put("COMPLIANCE")
 	const bypass = "X-Amz-Bypass-Governance-Retention"
 	for _, target := range []string{governed, kept} {
@@ -166,6 +171,7 @@ func TestLocks(t *testing.T) {
 		writes("PUT", retention, []byte("<Retention/>")).want(t, "lift "+target, 403, "AccessDenied")
 		writes("PUT", retention, retained("GOVERNANCE", soon.Add(-time.Minute))).want(t, "shorten "+target, 403, "AccessDenied")
 	}
+
 	e.request(owner, "DELETE", kept, nil, bypass, "true").want(t, "compliance", 403, "AccessDenied")
 	e.request(owner, "PUT", kept+"&retention", retained("GOVERNANCE", later), bypass, "true").want(t, "weaken", 403, "AccessDenied")
 	e.wants("extend", writes("PUT", kept+"&retention", retained("COMPLIANCE", later)), 200)
@@ -175,6 +181,7 @@ func TestLocks(t *testing.T) {
 	if a := writes("HEAD", kept, nil); a.Header.Get("X-Amz-Object-Lock-Mode") != "COMPLIANCE" || a.Header.Get("X-Amz-Object-Lock-Retain-Until-Date") == "" {
 		t.Errorf("HEAD tells %q", a.Header)
 	}
+
 	// A delete without a version id only hides the object.
 	e.wants("a delete marker", writes("DELETE", "/locked/COMPLIANCE", nil), 204)
 	e.wants("the version behind it", writes("GET", kept, nil), 200)
@@ -197,7 +204,8 @@ func TestLegalHolds(t *testing.T) {
 
 func TestLocksThatAreRefused(t *testing.T) {
 	e, writes := locks(t)
-	past, soon := "2001-01-01T00:00:00Z", time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+	past := "2001-01-01T00:00:00Z"
+	soon := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 	const mode, until = "X-Amz-Object-Lock-Mode", "X-Amz-Object-Lock-Retain-Until-Date"
 	for _, c := range []struct {
 		what, code string
@@ -212,6 +220,7 @@ func TestLocksThatAreRefused(t *testing.T) {
 	} {
 		writes("PUT", "/locked/k", []byte("x"), c.header...).want(t, c.what, 400, c.code)
 	}
+
 	e.request(owner, "PUT", "/photos/k", []byte("x"), sum, anySum, mode, "GOVERNANCE", until, soon).want(t, "a bucket without locks", 400, "InvalidRequest")
 	e.wants("put", writes("PUT", "/locked/k", []byte("x")), 200)
 	writes("GET", "/locked/k?retention", nil).want(t, "none", 404, "NoSuchObjectLockConfiguration")
@@ -232,6 +241,7 @@ func TestPolicyConditionsOnTags(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b := *e.dir.buckets[bucket]
 	b.Policy = doc
 	b.Keys = maps.Clone(b.Keys)

@@ -24,10 +24,12 @@ func TestBlockedEncryptionTypes(t *testing.T) {
 	for pair := range slices.Chunk(key, 2) {
 		conditions = append(conditions, `{"`+pair[0]+`": "`+pair[1]+`"}`)
 	}
+
 	for _, blocked := range []string{"SSE-C", "NONE"} {
 		if a := block(blocked); a.StatusCode != http.StatusOK {
 			t.Fatal(a.body)
 		}
+
 		for name, a := range map[string]*answer{
 			"put":       e.request(owner, "PUT", "/photos/k", []byte("v"), key...),
 			"copy":      e.request(owner, "PUT", "/photos/k", nil, copying...),
@@ -43,6 +45,7 @@ func TestBlockedEncryptionTypes(t *testing.T) {
 				t.Errorf("%s without a block: %s", name, a.body)
 			}
 		}
+
 		e.request(owner, "PUT", "/photos/decrypted", nil, append(clientKey(ofSource, 'k'), "x-amz-copy-source", "/photos/old")...)
 		if old, copied := e.request(owner, "GET", "/photos/old", nil, key...), e.request(owner, "GET", "/photos/decrypted", nil); old.body != "secret" || copied.body != "secret" {
 			t.Errorf("with %s blocked: %s, %s", blocked, old.body, copied.body)
@@ -75,6 +78,7 @@ func TestLogDelivery(t *testing.T) {
 	if got := e.request(owner, "GET", "/logs?acl", nil).body; !strings.Contains(got, groupGrant("s3/LogDelivery", "WRITE")+groupGrant("s3/LogDelivery", "READ_ACP")) {
 		t.Error(got)
 	}
+
 	e.request(nobody, "PUT", "/logs/k", nil).want(t, "a write by another key", http.StatusForbidden, "AccessDenied")
 	e.request(owner, "PUT", "/logs/k", nil, "x-amz-acl", "log-delivery-write").want(t, "on an object", http.StatusNotImplemented, "NotImplemented")
 	logging := func(target, more string) []byte {
@@ -83,6 +87,7 @@ func TestLogDelivery(t *testing.T) {
 	for _, g := range []string{groupGrant("global/AllUsers", "READ"), grant("CanonicalUser", el("ID", "somebody"), "READ")} {
 		e.request(owner, "PUT", "/photos?logging", logging("logs", el("TargetGrants", g))).want(t, g, http.StatusNotImplemented, "NotImplemented")
 	}
+
 	for _, region := range []string{"us-west-2", "eu-west-1"} {
 		e.request(owner, "PUT", "/"+region, []byte(el("CreateBucketConfiguration", el("LocationConstraint", region))))
 	}

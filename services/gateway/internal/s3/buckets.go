@@ -31,6 +31,7 @@ func (a *API) parseListBuckets(r *request) (p listBucketsParams, err error) {
 	for _, name := range r.route.params {
 		p.withRegions = p.withRegions || r.query.has(name)
 	}
+
 	if p.limit, err = r.number("max-buckets", maxBuckets, math.MaxInt32); err != nil {
 		return p, err
 	}
@@ -42,8 +43,10 @@ func (a *API) parseListBuckets(r *request) (p listBucketsParams, err error) {
 			return p, err
 		}
 	}
+
 	region, ok := r.query.lookup("bucket-region")
-	if p.region = region; ok && !a.isRegion(region) {
+	p.region = region
+	if ok && !a.isRegion(region) {
 		return p, failWith(invalidArgument, "Argument value "+region+" is not a valid AWS Region", "ArgumentName", "bucket-region")
 	}
 	return p, nil
@@ -54,10 +57,12 @@ func (a *API) listBuckets(c *caller) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	visible, err := c.visibleBuckets(p.after)
 	if err != nil {
 		return nil, err
 	}
+
 	x := s3xml.NewDocument("ListAllMyBucketsResult")
 	writeUser(x, "Owner", a.Owner)
 	x.Start("Buckets")
@@ -73,6 +78,7 @@ func (a *API) listBuckets(c *caller) (*httpd.Response, error) {
 		a.writeBucketEntry(x, b, p.withRegions)
 		last, n = b.Name, n+1
 	}
+
 	x.End("Buckets")
 	if more {
 		x.Element("ContinuationToken", makeToken(last))
@@ -90,6 +96,7 @@ func (c *caller) visibleBuckets(after string) (iter.Seq[control.Named], error) {
 	if !ok {
 		return c.view.BucketsOf(c.key.ID, after), nil
 	}
+
 	var visible []control.Named
 	switch {
 	case !c.admission.MinIO() && (c.key.AllowCreateBucket || len(v.Owners()) == 0 || c.key.Policy != nil):
@@ -104,6 +111,7 @@ func (c *caller) visibleBuckets(after string) (iter.Seq[control.Named], error) {
 				!c.admission.MayAlone(b.Bucket, access.Ask{Bucket: b.Name, Need: access.Any, Action: "s3:GetBucketLocation", Facts: c.topLevelFact})
 		})
 	}
+
 	if len(visible) == 0 && after == "" {
 		return nil, denied("the key has neither s3:ListAllMyBuckets nor access to any bucket")
 	}

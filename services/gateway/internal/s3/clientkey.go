@@ -46,6 +46,7 @@ func (c *caller) clientKey(prefix string) (*clientkey.Key, error) {
 	if !slices.ContainsFunc(c.headers, func(h sigv4.Header) bool { return h.HasPrefix(prefix) }) {
 		return nil, nil //nolint:nilnil // the nil Key encrypts nothing
 	}
+
 	algorithm, a := c.headers.Get(prefix + "algorithm")
 	encoded, k := c.headers.Get(prefix + "key")
 	sum, s := c.headers.Get(prefix + "key-MD5")
@@ -56,6 +57,7 @@ func (c *caller) clientKey(prefix string) (*clientkey.Key, error) {
 		return nil, fail(invalidRequest, "Requests specifying Server Side Encryption with Customer provided keys must be made over a "+
 			"secure connection. If a proxy terminates TLS, the operator can set HANGAR_BEHIND_TLS=true.")
 	}
+
 	if other := c.header(hdrEncryption); other != "" && prefix == hdrClientKey {
 		return nil, badArgument(hdrEncryption, other, "Server Side Encryption with Customer provided key is incompatible with the encryption method specified")
 	}
@@ -67,10 +69,12 @@ func (c *caller) clientKey(prefix string) (*clientkey.Key, error) {
 	case encoded == "":
 		return nil, badClientKey("Requests specifying Server Side Encryption with Customer provided keys must provide an appropriate secret key.")
 	}
+
 	raw, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil || len(raw) != clientkey.Bytes {
 		return nil, badClientKey("The secret key was invalid for the specified algorithm.")
 	}
+
 	switch sum {
 	case "":
 		return nil, badClientKey("Requests specifying Server Side Encryption with Customer provided keys must provide the client calculated MD5 of the secret key.")

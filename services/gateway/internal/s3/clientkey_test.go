@@ -53,10 +53,12 @@ func with(headers []string, changes ...string) (out []string) {
 // errors.
 func TestErrorsHideClientKeys(t *testing.T) {
 	e := start(t, setup{behindTLS: true})
-	wrong, key := owner, append(clientKey(ofObject, 'k'), clientKey(ofSource, 's')...)
+	wrong := owner
+	key := append(clientKey(ofObject, 'k'), clientKey(ofSource, 's')...)
 	wrong.Secret = "guess"
 	link := sigv4.Request{Method: "GET", RawPath: "/photos/k", RawQuery: url.Values{ofObject + "key": {key[3]}}.Encode(), Host: e.addr}
 	sigv4.Signer{KeyID: wrong.ID, Secret: wrong.Secret, Region: "us-east-1", Service: "s3"}.Presign(&link, time.Minute, time.Now())
+
 	for name, a := range map[string]*answer{
 		"signed": e.request(wrong, "GET", "/photos/k", nil, key...),
 		"a link": e.send(require.Value(http.NewRequest(http.MethodGet, "http://"+e.addr+link.RawPath+"?"+link.RawQuery, nil))(t)),
@@ -108,7 +110,8 @@ func TestClientKeysThatAreWrong(t *testing.T) {
 		{"/photos/plain", "InvalidRequest", "The encryption parameters are not applicable to this object.", 400, key},
 	} {
 		a := e.request(owner, "GET", c.path, nil, c.headers...)
-		if a.want(t, c.path, c.status, c.code); !strings.Contains(a.body, c.says) {
+		a.want(t, c.path, c.status, c.code)
+		if !strings.Contains(a.body, c.says) {
 			t.Errorf("%s: %s", c.path, a.body)
 		}
 		if a := e.request(owner, "HEAD", c.path, nil, c.headers...); a.StatusCode != c.status || a.body != "" {
@@ -148,11 +151,13 @@ func TestObjectsWithClientKeys(t *testing.T) {
 	}
 	told("put", e.request(owner, "PUT", "/photos/k", []byte("0123456789"), key...), true)
 	a := e.request(owner, "GET", "/photos/k", nil, append(key[:6:6], "Range", "bytes=2-4", "x-amz-checksum-mode", "ENABLED")...)
-	if told("get", a, true); a.body != "234" || a.Header.Get("Content-Range") != "bytes 2-4/10" {
+	told("get", a, true)
+	if a.body != "234" || a.Header.Get("Content-Range") != "bytes 2-4/10" {
 		t.Errorf("got %v %s; want bytes 2-4/10", a.Header, a.body)
 	}
 	a = e.request(owner, "HEAD", "/photos/k", nil, append(key[:6:6], "x-amz-checksum-mode", "ENABLED")...)
-	if told("head", a, true); a.Header.Get("x-amz-checksum-crc64nvme") == "" || a.Header.Get("Content-Length") != "10" {
+	told("head", a, true)
+	if a.Header.Get("x-amz-checksum-crc64nvme") == "" || a.Header.Get("Content-Length") != "10" {
 		t.Errorf("got %v, want a CRC64NVME checksum and length 10", a.Header)
 	}
 	from := []string{"x-amz-copy-source", "/photos/k"}
@@ -184,17 +189,20 @@ func TestUploadWithClientKey(t *testing.T) {
 	if err != nil || aws.ToString(up.SSECustomerKeyMD5) != *sum {
 		t.Fatal(up, err)
 	}
+
 	part, err := c.UploadPart(t.Context(), &sdk.UploadPartInput{Bucket: aws.String("photos"), Key: at, UploadId: up.UploadId, PartNumber: aws.Int32(1),
 		Body: strings.NewReader("content"), SSECustomerAlgorithm: algorithm, SSECustomerKey: key, SSECustomerKeyMD5: sum, ChecksumAlgorithm: types.ChecksumAlgorithmSha256})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	parts := &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(1), ETag: part.ETag, ChecksumSHA256: part.ChecksumSHA256}}}
 	done, err := c.CompleteMultipartUpload(t.Context(), &sdk.CompleteMultipartUploadInput{Bucket: aws.String("photos"), Key: at, UploadId: up.UploadId,
 		MultipartUpload: parts, SSECustomerAlgorithm: algorithm, SSECustomerKey: key, SSECustomerKeyMD5: sum})
 	if err != nil || done.ChecksumSHA256 == nil || done.ServerSideEncryption != "" {
 		t.Fatalf("got %+v, %v; want a SHA-256 checksum and no server-side encryption", done, err)
 	}
+
 	got, err := c.GetObject(t.Context(), &sdk.GetObjectInput{Bucket: aws.String("photos"), Key: at, SSECustomerAlgorithm: algorithm, SSECustomerKey: key, SSECustomerKeyMD5: sum})
 	if err != nil {
 		t.Fatal(err)
@@ -202,6 +210,7 @@ func TestUploadWithClientKey(t *testing.T) {
 	if b, err := io.ReadAll(got.Body); string(b) != "content" || err != nil {
 		t.Errorf("got %s, %v; want the uploaded content", b, err)
 	}
+
 	a := e.request(owner, http.MethodGet, "/photos/k?attributes", nil, append(h[:6:6], "x-amz-object-attributes", "ObjectParts,Checksum")...)
 	if !strings.Contains(a.body, *part.ChecksumSHA256) {
 		t.Errorf("attributes: %s", a.body)
@@ -216,10 +225,12 @@ func TestFormWithClientKey(t *testing.T) {
 	for i := 0; i < len(key); i += 2 {
 		conditions = append(conditions, `["starts-with", "$`+key[i]+`", ""]`)
 	}
+
 	form := append(append(fields{"key", "form"}, key...), signPolicy(owner, time.Now().Add(time.Minute), conditions...)...)
 	if a := e.post("photos", form, "f", "content"); a.StatusCode != http.StatusNoContent || a.Header.Get(ofObject+"algorithm") != "AES256" {
 		t.Fatalf("got %d %v %s; want status 204 with AES256", a.StatusCode, a.Header, a.body)
 	}
+
 	e.request(owner, "GET", "/photos/form", nil).want(t, "without the key", 400, "InvalidRequest")
 	if a := e.request(owner, "GET", "/photos/form", nil, key...); a.body != "content" {
 		t.Errorf("got %d %s; want the uploaded content", a.StatusCode, a.body)

@@ -41,6 +41,7 @@ func TestKeysWithoutCreateBucketPermission(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		key        catalog.Key
 		name, code string
@@ -84,6 +85,7 @@ func TestBucketACL(t *testing.T) {
 		}
 		return e.send(r).StatusCode
 	}
+
 	says := func(list, write, remove, public, known int) {
 		t.Helper()
 		for what, got := range map[string][2]int{
@@ -96,12 +98,14 @@ func TestBucketACL(t *testing.T) {
 			}
 		}
 	}
+
 	set := func(header, value string, status int) {
 		t.Helper()
 		if a := e.request(owner, "PUT", "/photos?acl", nil, header, value); a.StatusCode != status {
 			t.Errorf("%s: %d %s", value, a.StatusCode, a.body)
 		}
 	}
+
 	set("x-amz-acl", "public-read", 400)
 	e.request(owner, "DELETE", "/photos?ownershipControls", nil)
 	e.request(owner, "GET", "/photos?ownershipControls", nil).want(t, "removed", 404, "OwnershipControlsNotFoundError")
@@ -117,6 +121,7 @@ func TestBucketACL(t *testing.T) {
 	if a := e.request(owner, "GET", "/photos?acl", nil); strings.Count(a.body, "<Grant>") != 3 || strings.Count(a.body, "global/AllUsers</URI>") != 2 {
 		t.Errorf("the list is %s", a.body)
 	}
+
 	set("x-amz-acl", "aws-exec-read", 501)
 	enforced := []byte("<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule></OwnershipControls>")
 	e.request(owner, "PUT", "/photos?ownershipControls", enforced).want(t, "a bucket with grants", 400, "InvalidBucketAclWithObjectOwnership")
@@ -158,6 +163,7 @@ func TestRestrictedBuckets(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
+
 		r, err := http.NewRequest(http.MethodGet, "http://"+e.addr+"/photos/k", nil)
 		if err != nil {
 			t.Fatal(err)

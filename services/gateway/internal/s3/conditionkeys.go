@@ -115,6 +115,7 @@ func (c *caller) fact(key string) []string {
 	if key == "s3:authtype" && c.route.op == postForm {
 		return []string{"POST"}
 	}
+
 	switch k, known := conditionKeys[key]; {
 	case !known:
 		return c.facts.Of(key)
@@ -223,11 +224,13 @@ func grantKey(permission string) conditionKey {
 		if err != nil || !given {
 			return nil
 		}
+
 		for _, group := range []setting.Group{setting.Everybody, setting.KeyHolders} {
 			if slices.ContainsFunc(list.grants, func(g setting.Grant) bool { return g.Group == group }) {
 				return spellings("uri", group.URI())
 			}
 		}
+
 		if list.isPrivate() {
 			return spellings("id", c.api.Owner)
 		}

@@ -70,11 +70,13 @@ func writeByArchive(e *edge, key string, outside, inside []string) *answer {
 		}
 		h.PAXRecords[name] = pair[1]
 	}
+
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)
 	if err := w.WriteHeader(&h); err != nil {
 		e.t.Fatal(err)
 	}
+
 	require.Value(w.Write([]byte("v")))(e.t)
 	if err := w.Close(); err != nil {
 		e.t.Fatal(err)
@@ -230,10 +232,12 @@ func (c conditionCase) check(t *testing.T, condition string, wantEffect bool) {
 			if a.StatusCode >= http.StatusMultipleChoices {
 				continue
 			}
-			if stored++; c.effect == nil || c.effect(e, key) != wantEffect {
+			stored++
+			if c.effect == nil || c.effect(e, key) != wantEffect {
 				t.Errorf("%s with %q was stored despite Deny %s", way, headers, condition)
 			}
 		}
+
 		// Replication requests cannot use SSE-C, and the SSE-C headers cannot be split between an
 		// archive and a file in it.
 		noSSEC := c.header == ofObject+"algorithm" && (strings.Contains(way, "replica") || way == "archive and file")
@@ -264,9 +268,11 @@ func TestIgnoredValuesSatisfyNoCondition(t *testing.T) {
 	request := func(method, target, body string, headers ...string) func() *answer {
 		return func() *answer { return e.request(owner, method, "/photos"+target, []byte(body), headers...) }
 	}
-	source, hash := []string{"x-amz-copy-source", "photos/source"}, hashed([]byte("other"), nil)
+	source := []string{"x-amz-copy-source", "photos/source"}
+	hash := hashed([]byte("other"), nil)
 	missing := func(key string) string { return `{"Null":{"s3:` + key + `":"true"}}` }
 	const unsignedPayload = `{"StringEquals":{"s3:x-amz-content-sha256":"UNSIGNED-PAYLOAD"}}`
+
 	for _, c := range []struct {
 		action, condition string
 		send              func() *answer

@@ -36,6 +36,7 @@ func TestUnconfiguredBucket(t *testing.T) {
 			t.Errorf("%s: %d %s", sub, a.StatusCode, a.body)
 		}
 	}
+
 	e.request(owner, "GET", "/photos?policyStatus", nil).want(t, "policy status", 404, "NoSuchBucketPolicy")
 	e.request(owner, "GET", "/photos?metadataConfiguration", nil).want(t, "metadata", 404, "MetadataConfigurationNotFound")
 	e.request(owner, "GET", "/photos?metrics&id=x", nil).want(t, "one of several", 404, "NoSuchConfiguration")
@@ -48,6 +49,7 @@ func TestUnconfiguredBucket(t *testing.T) {
 		}
 		e.request(reader, "DELETE", "/photos?"+sub, nil).want(t, sub+", deleted by who does not own the bucket", 403, "AccessDenied")
 	}
+
 	if a := e.request(owner, "DELETE", "/photos/k?tagging", nil); a.StatusCode != http.StatusNoContent {
 		t.Errorf("DELETE tagging of an object: %d %s", a.StatusCode, a.body)
 	}
@@ -55,6 +57,7 @@ func TestUnconfiguredBucket(t *testing.T) {
 	if a := e.request(owner, "GET", "/photos/none?tagging", nil); !strings.Contains(a.body, "<Key>photos/none</Key>") {
 		t.Errorf("tags of no object: %s", a.body)
 	}
+
 	for doc, want := range map[string]string{
 		"<OwnershipControls><Rule><ObjectOwnership>Mine</ObjectOwnership></Rule></OwnershipControls>":                 "400 MalformedXML",
 		"<OwnershipControls></OwnershipControls>":                                                                     "400 MalformedXML",
@@ -151,6 +154,7 @@ func TestHandwrittenDocuments(t *testing.T) {
 			t.Errorf("%s was read as %s", name, a.body)
 		}
 	}
+
 	put(t, e.client(owner), "ä\x01", "v")
 	list := []byte(inUTF16("<Delete><Object><Key>ä&#x1;</Key></Object></Delete>"))
 	if a := e.request(owner, "POST", "/photos?delete", list); a.StatusCode != http.StatusOK || strings.Contains(a.body, "Error") {
@@ -176,6 +180,7 @@ func TestPagesOfUploads(t *testing.T) {
 	for _, key := range []string{"a", "b/1", "c"} {
 		require.Value(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: &key}))(t)
 	}
+
 	in := &sdk.ListMultipartUploadsInput{Bucket: aws.String(bucket)}
 	all := require.Value(c.ListMultipartUploads(ctx, in))(t)
 	if len(all.Uploads) != 3 || *all.NextKeyMarker != "c" || *all.NextUploadIdMarker != *all.Uploads[2].UploadId || *all.IsTruncated || all.Prefix != nil {
@@ -184,11 +189,13 @@ func TestPagesOfUploads(t *testing.T) {
 	if u := all.Uploads[0]; *u.Owner.ID != "cluster" || u.Owner.DisplayName != nil || *u.Initiator.DisplayName != owner.ID {
 		t.Errorf("people: %+v %+v", u.Owner, u.Initiator)
 	}
+
 	in.KeyMarker, in.Delimiter = aws.String("b/1"), aws.String("/")
 	rest := require.Value(c.ListMultipartUploads(ctx, in))(t)
 	if len(rest.Uploads) != 1 || len(rest.CommonPrefixes) != 0 {
 		t.Errorf("after b/1: %+v", rest)
 	}
+
 	in.KeyMarker = aws.String("c")
 	if none := require.Value(c.ListMultipartUploads(ctx, in))(t); len(none.Uploads) != 0 || *none.NextKeyMarker != "" || *none.NextUploadIdMarker != "" {
 		t.Errorf("after the last: %+v", none)

@@ -36,6 +36,7 @@ func (a *API) checkEncryption(h sigv4.Headers) error {
 		return failWith(invalidArgument, "Server Side Encryption with AWS KMS managed key requires HTTP header x-amz-server-side-encryption : aws:kms",
 			"ArgumentName", hdrEncryption)
 	}
+
 	switch asked {
 	case "":
 		return nil
@@ -76,7 +77,8 @@ func (a *API) encryptsAtRest() bool { return a.Unsealed != nil && a.Unsealed() =
 // keyName returns the KMS key for a new object: the key in the request, or else the bucket's
 // default key. The result is empty if neither names a key.
 func (c *call) keyName() string {
-	asked, standard := c.header(hdrEncryption), c.bucket.Encryption
+	asked := c.header(hdrEncryption)
+	standard := c.bucket.Encryption
 	switch {
 	case c.sseKey != nil:
 	case asked == setting.KMS:
@@ -108,7 +110,8 @@ func (c *call) recordEncryption(sealed bool, keyName string) {
 func (c *call) setKMSHeaders(resp *httpd.Response, keyName string) {
 	resp.Set(hdrEncryption, setting.KMS)
 	resp.Set(hdrKMSKey, keyName)
-	asked, standard := c.header(hdrBucketKey), c.bucket.Encryption
+	asked := c.header(hdrBucketKey)
+	standard := c.bucket.Encryption
 	if strings.EqualFold(asked, "true") || asked == "" && standard != nil && standard.BucketKey {
 		resp.Set(hdrBucketKey, "true")
 	}
@@ -136,6 +139,7 @@ func (a *API) getEncryption(c *call) (*httpd.Response, error) {
 	if stored.Algorithm == "" && a.checkSSES3() == nil {
 		stored.Algorithm = aes256
 	}
+
 	rule := encryptionRule{BucketKey: stored.BucketKey}
 	if stored.Algorithm != "" {
 		rule.Default = &stored
@@ -153,18 +157,22 @@ func (d *encryptionDocument) read() (e setting.Encryption, err error) {
 	if len(d.Rules) != 1 {
 		return e, fail(malformedXML, "")
 	}
+
 	rule := d.Rules[0]
 	if rule.Default != nil {
 		if e = *rule.Default; e.Algorithm == "" {
 			return e, fail(malformedXML, "")
 		}
 	}
-	if e.BucketKey = rule.BucketKey; e.Algorithm == "aws:kms:dsse" || e.Algorithm == "aws:fsx" {
+
+	e.BucketKey = rule.BucketKey
+	if e.Algorithm == "aws:kms:dsse" || e.Algorithm == "aws:fsx" {
 		return e, fail(notImplemented, "Encryption by %s is not implemented.", e.Algorithm)
 	}
 	if rule.Blocked == nil {
 		return e, nil
 	}
+
 	for _, t := range rule.Blocked.Types {
 		if e.Blocked != "" && e.Blocked != t {
 			return e, fail(invalidArgument, "BlockedEncryptionTypes is either %s or %s.", setting.BlockNone, setting.BlockSSEC)
@@ -180,6 +188,7 @@ func (a *API) putEncryption(c *call) (*httpd.Response, error) {
 	if err := c.document(s3xml.Strict(encryptionRoot, &doc)); err != nil {
 		return nil, err
 	}
+
 	rule, err := doc.read()
 	if err != nil {
 		return nil, err
@@ -187,10 +196,12 @@ func (a *API) putEncryption(c *call) (*httpd.Response, error) {
 	if rule.Blocked == setting.BlockNone && rule.Algorithm != "" && !a.reached(feature.Checksums) {
 		rule.Blocked = "" // has the same effect, and older processes can store an empty value
 	}
+
 	change, err := setting.Of(encryptionSetting, rule)
 	if err == nil {
 		err = new(setting.Settings).Apply(change)
 	}
+
 	switch {
 	case err != nil:
 	case rule.Algorithm == setting.KMS:
@@ -198,6 +209,7 @@ func (a *API) putEncryption(c *call) (*httpd.Response, error) {
 	case rule.Algorithm == aes256:
 		err = a.checkSSES3()
 	}
+
 	switch {
 	case err != nil:
 		return nil, err

@@ -29,11 +29,13 @@ func TestServerSideEncryption(t *testing.T) {
 	if a := e.request(owner, "PUT", "/photos/early", nil); a.StatusCode != http.StatusOK || a.Header.Get(name) != "" {
 		t.Errorf("stored as it is: %d %v", a.StatusCode, a.Header)
 	}
+
 	if a := e.request(owner, "PUT", "/photos/k", nil, name, "AES256"); a.StatusCode != http.StatusNotImplemented || !strings.Contains(a.body, "too old") {
 		t.Errorf("got %d %s; want status 501 about an old process", a.StatusCode, a.body)
 	}
 	e.request(owner, "GET", "/photos?encryption", nil).want(t, "no default yet", 404, "ServerSideEncryptionConfigurationNotFoundError")
 	late = nil
+
 	for _, c := range []struct{ method, path, source, want string }{
 		{"GET", "/photos/early", "", ""}, {"PUT", "/photos/k", "", "AES256"}, {"HEAD", "/photos/k", "", "AES256"},
 		{"POST", "/photos/k?uploads", "", "AES256"}, {"PUT", "/photos/copy", "/photos/early", "AES256"}, {"GET", "/photos/copy", "", "AES256"},
@@ -46,10 +48,12 @@ func TestServerSideEncryption(t *testing.T) {
 			t.Errorf("%s %s: %d %v %s", c.method, c.path, a.StatusCode, a.Header, a.body)
 		}
 	}
+
 	e.wants("put", e.request(owner, "PUT", "/photos/k", nil, "Content-Type", "image/png", "X-Amz-Meta-By", "me"), http.StatusOK)
 	if a := e.request(owner, "GET", "/photos?list-type=2&metadata=true", nil); !strings.Contains(a.body, "<X-Amz-Meta-By>me<") || !strings.Contains(a.body, "image/png") {
 		t.Errorf("the listing lacks encrypted metadata: %s", a.body)
 	}
+
 	e.request(owner, "GET", "/photos/k", nil, name, "AES256").want(t, "a read that asks for encryption", 400, "InvalidArgument")
 	if a := e.request(owner, "GET", "/photos?encryption", nil); !strings.Contains(a.body, "<SSEAlgorithm>AES256<") {
 		t.Errorf("the default: %s", a.body)

@@ -38,11 +38,14 @@ func errorElements(err error) (facts []httpd.Field) {
 // refusalElements returns the additional XML elements of the error response for r, as alternating
 // names and values.
 func refusalElements(r *objects.Refusal) []string {
-	size, limit, part := strconv.FormatInt(r.Size, 10), strconv.FormatInt(r.Limit, 10), strconv.Itoa(r.Part)
+	size := strconv.FormatInt(r.Size, 10)
+	limit := strconv.FormatInt(r.Limit, 10)
+	part := strconv.Itoa(r.Part)
 	condition := conditionHeaders[r.Condition]
 	if r.OfSource {
 		condition = hdrCopySource + "-" + condition
 	}
+
 	switch {
 	case errors.Is(r, objects.ErrNoSuchKey):
 		return []string{"Key", r.Key}

@@ -27,10 +27,12 @@ func (c *call) eventOccasion() *events.Occasion {
 	if len(c.bucket.Notifications) == 0 && (c.api.Watch == nil || !c.api.Watch.Watched(c.bucket.ID)) {
 		return nil
 	}
+
 	event := eventOf[c.route.op]
 	if c.route.op == "CopyObject" && c.replicates() { // changes attributes and creates no version
 		event = events.TaggingPut
 	}
+
 	on := &events.Occasion{
 		Event: event, Key: c.identity.KeyID, Address: c.facts.Source().String(), Request: c.req.ID,
 		Agent: c.header("User-Agent"), Endpoint: c.endpoint(),

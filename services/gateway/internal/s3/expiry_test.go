@@ -16,6 +16,7 @@ func TestExpirationHeaders(t *testing.T) {
 	if a := e.request(owner, "PUT", "/photos?lifecycle", []byte(rules)); a.StatusCode != http.StatusOK {
 		t.Fatalf("got %d %s; want status 200", a.StatusCode, a.body)
 	}
+
 	midnight := func(days int) string {
 		return time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, days+1).Format(http.TimeFormat)
 	}
@@ -26,6 +27,7 @@ func TestExpirationHeaders(t *testing.T) {
 			t.Errorf("%s: %s", method, got)
 		}
 	}
+
 	if a := e.request(owner, "PUT", "/photos/kept", nil); a.StatusCode != http.StatusOK || a.Header.Get("x-amz-expiration") != "" {
 		t.Errorf("an object that stays: %v", a.Header)
 	}

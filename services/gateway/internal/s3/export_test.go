@@ -34,14 +34,17 @@ func Operations() (all []Operation) {
 		if r.unsigned != nil {
 			continue
 		}
+
 		o := Operation{Op: r.op, Need: r.need, Method: s.method, Copy: s.copy, Each: r.perObject, StaleOK: r.staleOK}
 		o.Action = actionOf(r.op, false)
-		switch o.Target = "/photos"; s.scope {
+		o.Target = "/photos"
+		switch s.scope {
 		case onService:
 			o.Target = "/"
 		case onObject:
 			o.Target += "/in/k"
 		}
+
 		if s.sub != "" {
 			o.Target += "?" + s.sub
 		}

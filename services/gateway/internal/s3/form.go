@@ -37,32 +37,38 @@ func (a *API) postObject(x *exchange) (*httpd.Response, error) {
 	if err := a.admitForm(x, form); err != nil {
 		return nil, err
 	}
+
 	c := x.call
 	size, err := a.checkPostPolicy(c, form.Fields)
 	if err != nil {
 		return nil, err
 	}
+
 	switch {
 	case len(c.at.key) > object.MaxKeyBytes:
 		return nil, longKey(c.at.key)
 	case !utf8.ValidString(c.at.key):
 		return nil, fail(invalidArgument, "The key must be UTF-8.")
 	}
+
 	if err := c.parseClientKeys(); err != nil {
 		return nil, err
 	}
 	if err := a.refuseUnbuilt(c.bucket, c.headers); err != nil {
 		return nil, err
 	}
+
 	in, err := c.putInput()
 	if err != nil {
 		return nil, err
 	}
+
 	body, err := content.New(content.Source{
 		Reader: form.File, Length: -1, Headers: c.headers, Identity: c.identity, Limit: maxPutBytes})
 	if err != nil {
 		return nil, err
 	}
+
 	in.Body = &sizedBody{Body: body, size: size}
 	info, err := c.store().Put(c.ctx, in)
 	if err != nil {
@@ -91,6 +97,7 @@ func (r *request) form() (*htmlform.Form, error) {
 	if r.req.Body != nil {
 		body = r.req.Body
 	}
+
 	form, err := htmlform.Read(r.req.Header("Content-Type"), body)
 	switch {
 	case errors.Is(err, htmlform.ErrNoForm):
@@ -116,6 +123,7 @@ func (a *API) admitForm(x *exchange, form *htmlform.Form) error {
 	if x.caller, err = a.newCaller(x.request, identity); err != nil {
 		return err
 	}
+
 	// From here on, the request is treated as the equivalent PUT.
 	if x.headers, err = x.formHeaders(fields); err != nil {
 		return err
@@ -146,11 +154,13 @@ func (a *API) verifyFormSignature(fields map[string]string) (*sigv4.Identity, er
 	if !has("policy") || !slices.ContainsFunc(names, has) {
 		return nil, denied("anonymous POST uploads are not supported")
 	}
+
 	for _, name := range names {
 		if !has(name) {
 			return nil, missingField(name)
 		}
 	}
+
 	s := sigv4.PolicySignature{
 		Algorithm: fields["x-amz-algorithm"], Credential: fields["x-amz-credential"], Date: fields["x-amz-date"],
 		Token: fields["x-amz-security-token"], Signature: fields["x-amz-signature"],
@@ -217,6 +227,7 @@ func (c *caller) postResponse(fields map[string]string, info *objects.Info) *htt
 		resp.Set(hdrLocation, page)
 		return resp
 	}
+
 	resp.Set(hdrLocation, location)
 	switch fields["success_action_status"] {
 	case "200":

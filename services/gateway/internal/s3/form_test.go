@@ -50,6 +50,7 @@ func signPolicy(k catalog.Key, until time.Time, conditions ...string) fields {
 	for pair := range slices.Chunk(of, 2) {
 		conditions = append(conditions, fmt.Sprintf("{%q: %q}", pair[0], pair[1]))
 	}
+
 	policy := encodePolicy(until, conditions...)
 	key := []byte("AWS4" + k.Secret)
 	for _, s := range append(strings.Split(credential, "/")[1:], policy) {
@@ -83,6 +84,7 @@ func write(t *testing.T, f fields, filename, content string) (kind string, body 
 			t.Fatal(err)
 		}
 	}
+
 	part, err := w.CreateFormFile("file", filename)
 	if err == nil {
 		_, err = io.WriteString(part, content)
@@ -104,6 +106,7 @@ func (e *edge) post(at string, f fields, filename, content string, header ...str
 	if strings.HasSuffix(at, domain) {
 		r.Host, r.URL.Path = at, "/"
 	}
+
 	r.Header.Set("Content-Type", kind)
 	for pair := range slices.Chunk(header, 2) {
 		r.Header.Set(pair[0], pair[1])
@@ -124,10 +127,12 @@ func TestFormOfTheSDK(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var f fields
 	for name, value := range p.Values {
 		f = append(f, name, value)
 	}
+
 	for _, at := range []string{"photos", "photos/", "photos." + domain} {
 		a := e.post(at, f, "a b.txt", at)
 		host := at // the Location uses the root domain instead of an IP address
@@ -151,10 +156,12 @@ func TestFormFieldsActAsPutHeaders(t *testing.T) {
 		"x-amz-meta-Note", "zwei\r\nZeilen", "x-amz-meta-a", "1", "x-amz-meta-a", "2", "Content-MD5", "mgNkuembtIDdJeHwKEyFVQ==", "x-amz-checksum-algorithm", "CRC32", "x-amz-checksum-crc32", "/sUwqQ==",
 		"x-ignore-me", "x",
 	}
+
 	var conditions []string
 	for pair := range slices.Chunk(f.without("x-ignore-me", "x-amz-checksum-crc32"), 2) {
 		conditions = append(conditions, fmt.Sprintf(`["starts-with", "$%s", ""]`, pair[0]))
 	}
+
 	if a := e.post("photos", append(f, signPolicy2(owner, soon, append(conditions, inPhotos)...)...), "png", "content", "x-amz-meta-b", "unsigned"); a.StatusCode != http.StatusNoContent {
 		t.Fatalf("got %d %s; want status 204", a.StatusCode, a.body)
 	}
@@ -205,7 +212,8 @@ func TestFormsThatAreRefused(t *testing.T) {
 	ended := catalog.Key{ID: "GKENDED00001", Secret: "s", Expiration: new(time.Now().Add(-time.Second))}
 	e.dir.keys[ended.ID] = &ended
 	conditions := []string{inPhotos, `{"key": "k"}`}
-	good, good2 := append(fields{"key", "k"}, signPolicy(owner, soon, conditions...)...), append(fields{"key", "k"}, signPolicy2(owner, soon, conditions...)...)
+	good := append(fields{"key", "k"}, signPolicy(owner, soon, conditions...)...)
+	good2 := append(fields{"key", "k"}, signPolicy2(owner, soon, conditions...)...)
 	by := func(k catalog.Key) fields { return append(fields{"key", "k"}, signPolicy(k, soon, conditions...)...) }
 	under := func(f fields, more ...string) fields {
 		return append(append(f, "key", "k"), signPolicy(owner, soon, append(conditions, more...)...)...)
@@ -213,6 +221,7 @@ func TestFormsThatAreRefused(t *testing.T) {
 	missing := func(name string) string {
 		return "Bucket POST must contain a field named '" + name + "'.  If it is specified, please check the order of the fields.</Message><ArgumentName>" + name + "</ArgumentName><ArgumentValue></ArgumentValue>"
 	}
+
 	for name, c := range map[string]struct {
 		f       fields
 		status  int
@@ -258,6 +267,7 @@ func TestFormsThatAreRefused(t *testing.T) {
 		}
 		e.wantAbsent("k")
 	}
+
 	e.post("nowhere", good, "x", "content").want(t, "no bucket", 404, "NoSuchBucket")
 	if a := e.post("photos", good2, "x", "content"); a.StatusCode != http.StatusNoContent {
 		t.Errorf("the good one: %d %s", a.StatusCode, a.body)
@@ -304,12 +314,14 @@ func TestLargeForms(t *testing.T) {
 	if resp, err := http.ReadResponse(answers, nil); err == nil && resp.StatusCode < 400 {
 		t.Errorf("half a form: %d", resp.StatusCode)
 	}
+
 	e.wantAbsent("k")
 	a := e.post("photos", f, "x", large+large)
 	a.want(t, "too large by far", 400, "EntityTooLarge")
 	if strings.Contains(a.body, "ProposedSize") {
 		t.Errorf("a size that was not counted: %s", a.body)
 	}
+
 	e.wantAbsent("k")
 	if a := e.post("photos", f, "x", large); a.StatusCode != http.StatusNoContent {
 		t.Fatalf("got %d %s; want status 204", a.StatusCode, a.body)

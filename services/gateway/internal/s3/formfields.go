@@ -54,6 +54,7 @@ func (r *request) formHeaders(fields map[string]string) (sigv4.Headers, error) {
 		case !strings.HasPrefix(name, amzPrefix) && !slices.Contains(plainHeaders, name):
 			continue
 		}
+
 		// Responses encode control characters in user metadata, but not in other headers.
 		if !strings.HasPrefix(name, metaPrefix) && !noControl(value) {
 			return nil, badArgument(name, "", "The value holds control characters.")

@@ -35,6 +35,7 @@ func (a *API) serveWithKeepAlive(c *call, do slowOperation) (*httpd.Response, er
 	if !c.req.Chunks {
 		return do(c.ctx)
 	}
+
 	ctx, cancel := context.WithCancel(c.ctx)
 	done := make(chan slowResult, 1)
 	go func() { done <- a.runRecovering(ctx, c, do) }()
@@ -44,6 +45,7 @@ func (a *API) serveWithKeepAlive(c *call, do slowOperation) (*httpd.Response, er
 		return out.resp, out.err
 	case <-time.After(earlyResponseAfter):
 	}
+
 	resp := c.respondBody(xmlType, nil)
 	resp.Stream, resp.Length = &keepAliveReader{c: c, cancel: cancel, done: done, rest: []byte(s3xml.Declaration)}, -1
 	return resp, nil
@@ -76,6 +78,7 @@ func (r *keepAliveReader) Read(p []byte) (int, error) {
 	if len(r.rest) == 0 && r.done == nil {
 		return 0, io.EOF
 	}
+
 	if len(r.rest) == 0 {
 		select {
 		case out := <-r.done:
@@ -88,6 +91,7 @@ func (r *keepAliveReader) Read(p []byte) (int, error) {
 			r.rest = []byte{' '}
 		}
 	}
+
 	n := copy(p, r.rest)
 	r.rest = r.rest[n:]
 	return n, nil

@@ -53,6 +53,7 @@ func TestLongCopiesKeepTheConnectionAlive(t *testing.T) {
 		}
 		return body
 	}
+
 	for _, c := range []struct {
 		err  error
 		want string
@@ -67,6 +68,7 @@ func TestLongCopiesKeepTheConnectionAlive(t *testing.T) {
 			t.Errorf("got %q, %v; want %v", rest, err, c.want)
 		}
 	}
+
 	conn, in := e.wire(e.rawHead(e.signed(owner, "PUT", "/photos/to", nil, "x-amz-copy-source", "photos/from")) + "\r\n")
 	if _, err := in.Peek(1); err != nil {
 		t.Fatal(err)

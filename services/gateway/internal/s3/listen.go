@@ -48,21 +48,26 @@ func (a *API) listen(c *call) (*httpd.Response, error) {
 		// Each listener occupies a request slot.
 		return nil, fail(notImplemented, "Watching a bucket needs an access key.")
 	}
+
 	rule := setting.MinIOWatch(strings.Split(c.query.get(eventsParam), ","), c.query.get("prefix"), c.query.get("suffix"))
 	if i := slices.IndexFunc(rule.Events, func(name string) bool { return !strings.HasPrefix(name, "s3:") }); i >= 0 {
 		return nil, badArgument(eventsParam, rule.Events[i], "A specified event is not supported for notifications.")
 	}
+
 	w, err := a.Watch.Watch(c.ctx, c.bucket.ID)
 	if err != nil {
 		return nil, err
 	}
+
 	place := events.Place{Bucket: c.at.bucket, Owner: a.Owner, Region: a.Region, Watched: true}
 	if v, ok := a.View().(*control.View); ok {
 		place.Keys = v.Seals()
 	}
+
 	resp := c.response(http.StatusOK, 1)
 	resp.Set("Content-Type", "text/event-stream")
-	resp.Length, resp.Stream = -1, &listener{
+	resp.Length = -1
+	resp.Stream = &listener{
 		c: c, ctx: c.ctx, watcher: w, rule: rule, place: place,
 		rest: []byte(emptyRecords), checked: time.Now(), privileged: c.maySeeEventDetails(),
 	}
@@ -87,7 +92,8 @@ func (l *listener) Read(p []byte) (int, error) {
 			if l.c.revoked() || !l.c.stillAuthorized(l.privileged) {
 				return 0, io.EOF
 			}
-			l.checked, l.rest = time.Now(), []byte(emptyRecords)
+			l.checked = time.Now()
+			l.rest = []byte(emptyRecords)
 			break
 		}
 		select {
@@ -95,7 +101,8 @@ func (l *listener) Read(p []byte) (int, error) {
 			if !ok {
 				return 0, io.EOF
 			}
-			if l.rest = l.line(&e); l.rest != nil && l.c.revoked() {
+			l.rest = l.line(&e)
+			if l.rest != nil && l.c.revoked() {
 				return 0, io.EOF
 			}
 		case <-time.After(time.Until(l.checked.Add(heartbeat))):
@@ -103,6 +110,7 @@ func (l *listener) Read(p []byte) (int, error) {
 			return 0, io.EOF
 		}
 	}
+
 	n := copy(p, l.rest)
 	l.rest = l.rest[n:]
 	return n, nil
@@ -114,6 +122,7 @@ func (l *listener) line(e *outbox.Entry) []byte {
 	if err != nil || !l.rule.Tells(event, e.Key) {
 		return nil
 	}
+
 	// A policy may have allowed the prefix as literal text, so a wildcard in the prefix must not
 	// match additional keys.
 	if !l.privileged && !strings.HasPrefix(e.Key, l.rule.Prefix) {

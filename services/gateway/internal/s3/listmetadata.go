@@ -36,6 +36,7 @@ func (l *listing) readMetadata(entries []objects.Info) error {
 	if l.c.query.get(metadataParam) != "true" {
 		return nil
 	}
+
 	l.metadata = make([]listedMetadata, len(entries))
 	var g errgroup.Group
 	g.SetLimit(metadataWorkers)
@@ -59,6 +60,7 @@ func (l *listing) metadataOf(entry *objects.Info) (m listedMetadata, err error) 
 	if l.versions {
 		s.version, s.hasVersion = entry.VersionID, true
 	}
+
 	headErr := right.Object(c.ctx, s.act("GetObject", access.Read))
 	tagsErr := right.Object(c.ctx, s.act("GetObjectTagging", access.Read))
 	for _, err := range []error{headErr, tagsErr} {
@@ -69,6 +71,7 @@ func (l *listing) metadataOf(entry *objects.Info) (m listedMetadata, err error) 
 	if fault.Is(headErr, fault.Denied) && fault.Is(tagsErr, fault.Denied) {
 		return m, nil
 	}
+
 	// Unlike Head, Get decrypts metadata that is encrypted at rest.
 	info, _, err := c.storeUnder(right).Get(c.ctx, objects.GetInput{Location: s.location(c.bucket), HeadOnly: true})
 	if fault.Is(err, fault.NotFound) && !errors.Is(err, access.ErrNoSuchBucket) {
@@ -80,9 +83,11 @@ func (l *listing) metadataOf(entry *objects.Info) (m listedMetadata, err error) 
 	if lacksClientKey := fault.Is(err, fault.Invalid) && info.Metadata.Encrypted(); err != nil && !lacksClientKey {
 		return m, err
 	}
+
 	if headErr == nil {
 		m.headers = listedHeaders(&info.Metadata)
 	}
+
 	if tagsErr == nil {
 		tags := url.Values{}
 		for _, t := range info.Tags {
@@ -99,11 +104,13 @@ func listedHeaders(m *objects.Metadata) map[string]string {
 	if m.Encrypted() {
 		return map[string]string{textproto.CanonicalMIMEHeaderKey(hdrClientKey + "algorithm"): aes256}
 	}
+
 	headers := map[string]string{
 		"content-type": cmp.Or(m.ContentType, defaultType), "cache-control": m.CacheControl, "content-disposition": m.ContentDisposition,
 		"content-encoding": m.ContentEncoding, "content-language": m.ContentLanguage, "expires": m.Expires,
 	}
 	maps.DeleteFunc(headers, func(_, value string) bool { return value == "" })
+
 	for name, value := range m.User {
 		// The metadata name becomes an XML element name, and an invalid element name would make the
 		// whole listing unparsable.

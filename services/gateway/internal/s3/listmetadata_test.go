@@ -12,6 +12,7 @@ func TestListedMetadataNeedsTheRightToRead(t *testing.T) {
 		e.wants("put", e.request(owner, http.MethodPut, "/photos/"+name, []byte("x"),
 			"x-amz-meta-by", name+"-author", "x-amz-meta-no$element", "x", "x-amz-tagging", "kind="+name), http.StatusOK)
 	}
+
 	e.allow(`{"Effect":"Allow","Principal":"*","Action":["s3:ListBucket","s3:GetObject"],"Resource":["arn:aws:s3:::photos","arn:aws:s3:::photos/public"]}`)
 	const target = "/photos?list-type=2&metadata=true"
 	mine, theirs := e.request(owner, http.MethodGet, target, nil).body, e.unsigned(http.MethodGet, target, "").body

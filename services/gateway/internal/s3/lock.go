@@ -40,6 +40,7 @@ func (a *API) newObjectAttributes(c *call) (with objects.Attributes, err error) 
 	if with.Tags, err = c.requestedTags(); err != nil {
 		return with, err
 	}
+
 	list, _, err := a.aclHeaders(c.headers)
 	if err == nil {
 		err = list.checkForObject(c.bucket)
@@ -47,14 +48,18 @@ func (a *API) newObjectAttributes(c *call) (with objects.Attributes, err error) 
 	if err != nil {
 		return with, err
 	}
+
 	with.Readers = list.readers()
-	mode, until, hold := c.header(hdrLockMode), c.header(hdrLockUntil), c.header(hdrLegalHold)
+	mode := c.header(hdrLockMode)
+	until := c.header(hdrLockUntil)
+	hold := c.header(hdrLegalHold)
 	if mode == "" && until == "" && (hold == "" || hold == "OFF" && c.bucket.ObjectLock == nil) {
 		return with, nil
 	}
 	if c.bucket.ObjectLock == nil {
 		return with, fail(invalidRequest, noLock)
 	}
+
 	if with.Hold, with.Retention, err = c.lockHeaders(); err != nil || with.Retention.Mode == objects.Unlocked {
 		return with, err
 	}
@@ -66,10 +71,13 @@ func (a *API) newObjectAttributes(c *call) (with objects.Attributes, err error) 
 
 // lockHeaders parses the legal hold and the retention of a new object.
 func (r *request) lockHeaders() (hold objects.Hold, retention objects.Retention, err error) {
-	mode, until, status := r.header(hdrLockMode), r.header(hdrLockUntil), r.header(hdrLegalHold)
+	mode := r.header(hdrLockMode)
+	until := r.header(hdrLockUntil)
+	status := r.header(hdrLegalHold)
 	if hold = holds[status]; status != "" && hold == objects.Unheld {
 		return hold, retention, badArgument(hdrLegalHold, status, "Legal Hold must be either of 'ON' or 'OFF'")
 	}
+
 	const both = "x-amz-object-lock-retain-until-date and x-amz-object-lock-mode must both be supplied"
 	switch {
 	case mode == "" && until == "":
@@ -79,10 +87,12 @@ func (r *request) lockHeaders() (hold objects.Hold, retention objects.Retention,
 	case until == "":
 		return hold, retention, failWith(invalidArgument, both, "ArgumentName", hdrLockUntil)
 	}
+
 	t, err := time.Parse(time.RFC3339Nano, until)
 	if err != nil {
 		return hold, retention, badArgument(hdrLockUntil, until, "The retain until date must be provided in ISO 8601 format")
 	}
+
 	retention, known := retentionOf(mode, t)
 	if !known {
 		return hold, retention, badArgument(hdrLockMode, mode, "Unknown wormMode directive.")
@@ -157,6 +167,7 @@ func (c *call) bypass() (bool, error) {
 	if !strings.EqualFold(value, "true") {
 		return false, nil
 	}
+
 	if c.route.perObject {
 		return true, nil // each object is authorized separately
 	}
@@ -236,6 +247,7 @@ func (a *API) putRetention(c *call) (*httpd.Response, error) {
 	if c.bucket.ObjectLock == nil {
 		return nil, fail(invalidRequest, noLock)
 	}
+
 	r, err := c.retentionBody()
 	if err == nil && r.Mode != objects.Unlocked {
 		err = a.checkFuture(r, "RetainUntilDate", pacificTime(r.Until))
@@ -243,6 +255,7 @@ func (a *API) putRetention(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	to := objects.Alteration{Retention: &r}
 	if to.Bypass, err = c.bypass(); err != nil {
 		return nil, err

@@ -29,6 +29,7 @@ func (c *call) withLogWriter(change setting.Change) (setting.Change, error) {
 	if change.Name != setting.LoggingName || len(change.Value) == 0 {
 		return change, nil
 	}
+
 	var l setting.Logging
 	if err := json.Unmarshal(change.Value, &l); err != nil {
 		return change, err
@@ -39,6 +40,7 @@ func (c *call) withLogWriter(change setting.Change) (setting.Change, error) {
 	if err := l.CheckGrantees(c.api.Owner); err != nil {
 		return change, err
 	}
+
 	l.Key = c.key.ID
 	// The caller may have temporary credentials with fewer permissions than the access key that
 	// writes the logs.
@@ -50,6 +52,7 @@ func (c *call) withLogWriter(change setting.Change) (setting.Change, error) {
 	if err != nil {
 		return change, err
 	}
+
 	// S3 rejects a target bucket in another region. A region that AWS does not have, such as
 	// "hangar", matches every region.
 	if from, to := c.api.regionOf(c.bucket), c.api.regionOf(target); from != to && ofAWS.MatchString(from) && ofAWS.MatchString(to) {

@@ -42,12 +42,14 @@ func TestFailedTagLookupGrantsNothing(t *testing.T) {
 			t.Errorf("got %v, want 503", problem)
 		}
 	})
+
 	t.Run("tags in the headers of a download", func(t *testing.T) {
 		a := denyByUnreadableTag(t, "s3:GetObjectTagging").request(owner, http.MethodGet, "/photos/k", nil)
 		if a.StatusCode != http.StatusOK || a.Header.Get("X-Amz-Tagging-Count") != "" {
 			t.Errorf("got %s %v; want status 200 without a tag count", a.Status, a.Header)
 		}
 	})
+
 	t.Run("governance bypass", func(t *testing.T) {
 		e := denyByUnreadableTag(t, "s3:BypassGovernanceRetention")
 		e.wants("versioning", e.request(owner, http.MethodPut, "/photos?versioning", []byte("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")), http.StatusOK)

@@ -54,11 +54,13 @@ func documented(t *testing.T, tableOf, table string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	before, rest, found := strings.Cut(string(text), tableOf)
 	written, after, ended := strings.Cut(rest, endTable)
 	if !found || !ended {
 		t.Fatalf("%s has no table after %s", securityPage, tableOf)
 	}
+
 	switch {
 	case written == table:
 	case *update:
@@ -87,6 +89,7 @@ func askers(t *testing.T, e *edge) []principal {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	past := time.Now().Add(-time.Minute)
 	writer := catalog.Key{ID: "GKWRITER0001", Secret: "w"}
 	folder := catalog.Key{ID: "GKFOLDER0001", Secret: "f", Policy: doc}
@@ -94,6 +97,7 @@ func askers(t *testing.T, e *edge) []principal {
 	for _, k := range []catalog.Key{writer, folder, old} {
 		e.dir.keys[k.ID] = &k
 	}
+
 	b := e.dir.buckets["photos"]
 	b.Keys[writer.ID], b.Keys[old.ID] = catalog.Permission{Write: true}, catalog.AllPermissions
 	signed := func(k catalog.Key) func(*edge, string, string, []byte, ...string) *answer {
@@ -101,6 +105,7 @@ func askers(t *testing.T, e *edge) []principal {
 			return e.request(k, method, target, body, header...)
 		}
 	}
+
 	temporary := func(end time.Duration) func(*edge, string, string, []byte, ...string) *answer {
 		c, err := session.Issue(session.Grant{Parent: owner.ID, Expires: time.Now().Add(end)}, owner.Secret)
 		if err != nil {
@@ -110,6 +115,7 @@ func askers(t *testing.T, e *edge) []principal {
 			return e.request(catalog.Key{ID: c.KeyID, Secret: c.Secret}, method, target, body, append(header, "X-Amz-Security-Token", c.Token)...)
 		}
 	}
+
 	return []principal{
 		{name: "owner", has: catalog.AllPermissions, sends: signed(owner), known: true},
 		{name: "reader", has: catalog.Permission{Read: true}, sends: signed(reader), known: true},
@@ -167,11 +173,13 @@ func TestAuthorizationMatrix(t *testing.T) {
 					}
 					fresh.Policy = doc
 				}
+
 				if state == "block" {
 					fresh.PublicAccessBlock = &setting.PublicAccessBlock{RestrictPublicBuckets: true}
 				}
 				plain := fresh
 				plain.Settings = setting.Settings{}
+
 				for i := range who {
 					e.dir.put("photos", plain)
 					e.wants("the object again", e.request(owner, http.MethodPut, "/photos/in/k", []byte("v")), http.StatusOK)
@@ -193,6 +201,7 @@ func (a *principal) try(t *testing.T, e *edge, o s3.Operation, state string) {
 	if o.Each {
 		body = []byte("<Delete><Object><Key>in/none</Key></Object></Delete>")
 	}
+
 	got := a.sends(e, o.Method, o.Target, body, header...)
 	denied := got.StatusCode == http.StatusForbidden || strings.Contains(got.body, "<Code>AccessDenied</Code>") ||
 		strings.Contains(got.body, "<Code>ExpiredToken</Code>") || a.ended && got.StatusCode == http.StatusBadRequest && o.Method == http.MethodHead
@@ -218,12 +227,14 @@ func TestImpliedActionsAreAuthorized(t *testing.T) {
 		"s3:PutBucketOwnershipControls": {"X-Amz-Object-Ownership", "ObjectWriter"},
 		"s3:ReplicateObject":            replicaOf(1), "s3:ReplicateTags": replicaOf(1, "X-Amz-Tagging", "a=b"), "s3:ReplicateDelete": replicaOf(1),
 	}
+
 	e := start(t, setup{})
 	for _, a := range s3.Additions() {
 		doc, err := policy.ForKey([]byte(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"},{"Effect":"Deny","Action":"` + a.Action + `","Resource":"*"}]}`))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		k := catalog.Key{ID: "GK" + strings.ToUpper(a.Action[len("s3:"):]), Secret: "k", Policy: doc, AllowCreateBucket: true}
 		e.dir.keys[k.ID] = &k
 		for _, o := range s3.Operations() {
@@ -243,6 +254,7 @@ func TestImpliedActionsAreAuthorized(t *testing.T) {
 				} else if with {
 					header = append(header, ask...)
 				}
+
 				if got := e.request(k, o.Method, o.Target, body, header...); got.refused() != (with || a.With == "always") {
 					t.Errorf("%s, %s denied, asked for it: %t: %s %s", o.Op, a.Action, with, got.Status, got.body)
 				}

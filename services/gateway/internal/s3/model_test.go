@@ -54,12 +54,15 @@ func TestModel(t *testing.T) {
 			}
 		}
 	}
+
 	for _, op := range sdkOperations() {
 		t.Run(op, func(t *testing.T) {
 			e := start(t, setup{disksEncrypted: true})
 			c := e.client(owner, func(o *sdk.Options) {
-				o.HTTPClient, o.DisableS3ExpressSessionAuth = &http.Client{Transport: readOnly{e.dialer()}}, new(true)
+				o.HTTPClient = &http.Client{Transport: readOnly{e.dialer()}}
+				o.DisableS3ExpressSessionAuth = new(true)
 			})
+
 			switch row := classes[op]; {
 			case row == nil:
 				t.Fatal("not classified: add the operation to modeltable_test.go")
@@ -92,18 +95,21 @@ func classify(t *testing.T, op string, members map[string][]string) (refusals []
 				if name != pattern && (row.class != refused || !strings.HasPrefix(name, pattern+"/")) {
 					continue
 				}
-				if matched = true; value == "" {
+				matched = true
+				if value == "" {
 					rows[name]++
 				}
 				if row.class == refused {
 					refusals = append(refusals, refusal{name, value, cmp.Or(row.code, "NotImplemented")})
 				}
 			}
+
 			if !matched && row.ops != "*" {
 				t.Errorf("the table lists %s, which the SDK does not have", member)
 			}
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		if rows[name] != 1 {
 			t.Errorf("%s is in %d rows of modeltable_test.go, want 1", name, rows[name])
@@ -134,11 +140,13 @@ func sendRefused(t *testing.T, e *edge, c *sdk.Client, op string, members map[st
 	if len(refusals) == 0 {
 		return
 	}
+
 	delete(e.dir.buckets, bucket)
 	if op != "CreateBucket" {
 		require.Value(c.CreateBucket(ctx, &sdk.CreateBucketInput{Bucket: new(bucket), ObjectLockEnabledForBucket: new(true), ObjectOwnership: "ObjectWriter"}))(t)
 		put(t, c, "k", "content")
 	}
+
 	valid := func() reflect.Value {
 		in := newInput(op)
 		for _, member := range expand(validRequests[op]) {
@@ -151,15 +159,18 @@ func sendRefused(t *testing.T, e *edge, c *sdk.Client, op string, members map[st
 		}
 		return in
 	}
+
 	for _, r := range refusals {
 		in := valid()
-		if setMember(in, members[r.name], r.value); strings.HasSuffix(r.name, "/EmailAddress") {
+		setMember(in, members[r.name], r.value)
+		if strings.HasSuffix(r.name, "/EmailAddress") {
 			setMember(in, members[r.name], "user@example.org")
 		}
 		if err := invoke(c, in); codeOf(err) != r.code {
 			t.Errorf("%s %s: %v, want %s", r.name, r.value, err, r.code)
 		}
 	}
+
 	if err := invoke(c, valid()); err != nil {
 		t.Errorf("without a refused member: %v", err)
 	}
@@ -182,6 +193,7 @@ func TestCompatibilityPage(t *testing.T) {
 		names := strings.ReplaceAll(strings.Join(expand(row.members), "`, `"), "x-amz-meta-name", "x-amz-meta-*")
 		fmt.Fprintf(&members, "| %s | `%s` | %s | %s |\n", strings.ReplaceAll(ops, "*", "all"), names, status, row.note)
 	}
+
 	tables := "\n## Operations\n\n| operations | status | notes |\n|---|---|---|\n" + operations.String() +
 		"\n## Parameters, headers and XML elements\n\n`?name` is a query parameter, a lower-case name is a header, and `A/B` is an XML path below the root element.\n\n" +
 		"| operations | members | status | notes |\n|---|---|---|---|\n" + members.String()

@@ -40,6 +40,7 @@ func (seen responseMembers) record(name string, v reflect.Value) {
 	if v.IsZero() {
 		return
 	}
+
 	seen[name] = true
 	switch v = reflect.Indirect(v); v.Kind() {
 	case reflect.Slice:
@@ -85,6 +86,7 @@ func perform(t *testing.T, c *sdk.Client, ops string, all ...inputs) (output any
 				}
 			}
 		}
+
 		out := reflect.ValueOf(c).MethodByName(op).Call([]reflect.Value{reflect.ValueOf(ctx), in})
 		if !out[1].IsNil() {
 			t.Fatal(out[1])
@@ -115,7 +117,8 @@ func TestModelResponses(t *testing.T) {
 	exerciseListings(t, c)
 
 	// One function writes the checksums of all algorithms.
-	algorithm, used := regexp.MustCompile(`Checksum(CRC|SHA|MD5|XXH)\w*$`), map[string]bool{}
+	algorithm := regexp.MustCompile(`Checksum(CRC|SHA|MD5|XXH)\w*$`)
+	used := map[string]bool{}
 	for _, row := range model {
 		if row.class != served || row.members != "" {
 			continue
@@ -153,6 +156,7 @@ func exerciseObjects(t *testing.T, c *sdk.Client, encryption inputs) {
 		"ObjectLockMode": "GOVERNANCE", "ObjectLockRetainUntilDate": later, "ObjectLockLegalHoldStatus": "ON",
 		"ChecksumAlgorithm": "CRC32", "ChecksumMode": "ENABLED", "CopySource": bucket + "/dir/source", "ObjectAttributes": types.ObjectAttributes("").Values(),
 	}
+
 	perform(t, c, "PutObject", inputs{"Key": "dir/source"})
 	perform(t, c, "CopyObject PutObject GetObject HeadObject", all, encryption)
 	all["UploadId"] = perform(t, c, "CreateMultipartUpload", all, encryption).(*sdk.CreateMultipartUploadOutput).UploadId
@@ -173,6 +177,7 @@ func exerciseListings(t *testing.T, c *sdk.Client) {
 	for _, key := range []string{"b", "dir/b"} {
 		perform(t, c, "PutObject CreateMultipartUpload", inputs{"Key": key, "ChecksumAlgorithm": "CRC32"})
 	}
+
 	const listings = "ListObjects ListObjectVersions ListMultipartUploads ListObjectsV2"
 	all, one := inputs{"Delimiter": "/", "EncodingType": "url", "FetchOwner": new(true), "StartAfter": "a"}, new(int32(1))
 	perform(t, c, listings, all)

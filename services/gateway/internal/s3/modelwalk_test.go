@@ -108,6 +108,7 @@ func fieldPaths(t reflect.Type, parent []string) (paths [][]string) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()
 	}
+
 	if t.Kind() == reflect.Struct {
 		for f := range t.Fields() {
 			if f.IsExported() {
@@ -115,6 +116,7 @@ func fieldPaths(t reflect.Type, parent []string) (paths [][]string) {
 			}
 		}
 	}
+
 	if paths == nil {
 		return [][]string{parent}
 	}
@@ -129,6 +131,7 @@ func sdkMembers(t *testing.T, c *sdk.Client, op string) map[string][]string {
 		if len(path) == 1 && (path[0] == "Bucket" || path[0] == "Key") {
 			continue
 		}
+
 		in := newInput(op)
 		setMember(in, path, "")
 		added := serialize(t, c, in)
@@ -139,6 +142,7 @@ func sdkMembers(t *testing.T, c *sdk.Client, op string) map[string][]string {
 		if len(added) == 0 {
 			t.Fatalf("%s: %v is not in the request", op, path)
 		}
+
 		name := slices.MaxFunc(slices.Sorted(maps.Keys(added)), func(a, b string) int { return len(a) - len(b) }) // the innermost element
 		if members[name] != nil {
 			t.Fatalf("%s: %v and %v are both %s", op, path, members[name], name)
@@ -159,12 +163,14 @@ func serialize(t *testing.T, c *sdk.Client, in reflect.Value) map[string]string 
 		for name := range r.Header {
 			found[strings.ToLower(name)] = r.Header.Get(name)
 		}
+
 		for name, values := range r.URL.Query() {
 			found["?"+name] = values[0]
 		}
 		if r.ContentLength > 0 && r.GetStream() == nil {
 			found["content-length"] = ""
 		}
+
 		var body []byte
 		if stream := r.GetStream(); stream != nil {
 			body, err = io.ReadAll(stream)
@@ -172,6 +178,7 @@ func serialize(t *testing.T, c *sdk.Client, in reflect.Value) map[string]string 
 		addElements(found, body)
 		return out, m, errors.Join(errSerialized, err)
 	}
+
 	err := invoke(c, in, func(s *middleware.Stack) error {
 		return s.Serialize.Insert(middleware.SerializeMiddlewareFunc("Capture", capture), "OperationSerializer", middleware.After)
 	})
@@ -185,8 +192,10 @@ func addElements(found map[string]string, body []byte) {
 	if len(body) > 0 && body[0] != '<' {
 		found["body"] = ""
 	}
+
 	var path []string
-	for d := xml.NewDecoder(bytes.NewReader(body)); ; {
+	d := xml.NewDecoder(bytes.NewReader(body))
+	for {
 		switch token, _ := d.Token(); token := token.(type) {
 		case nil:
 			return

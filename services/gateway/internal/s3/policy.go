@@ -28,6 +28,7 @@ func (a *API) putPolicy(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	text, err := io.ReadAll(body)
 	if err != nil {
 		return nil, err
@@ -38,6 +39,7 @@ func (a *API) putPolicy(c *call) (*httpd.Response, error) {
 		}
 		text = policy.Respell(text)
 	}
+
 	doc, err := policy.ForBucket(text, c.at.bucket)
 	if err == nil && c.expectsMinIO() {
 		doc, err = doc.AsInMinIO(c.bucket.Policy)
@@ -45,15 +47,18 @@ func (a *API) putPolicy(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, fail(malformedPolicy, "%s", err)
 	}
+
 	for _, id := range doc.Principals() {
 		if c.view.Key(id) == nil {
 			return nil, fail(malformedPolicy, "Invalid principal in policy: there is no access key %q", id)
 		}
 	}
+
 	change, err := setting.Of("policy", doc)
 	if err != nil {
 		return nil, err
 	}
+
 	with := c.bucket.Settings
 	if err := with.Apply(change); err != nil {
 		return nil, err

@@ -44,6 +44,7 @@ func TestPublicReadByPolicy(t *testing.T) {
 	for _, key := range []string{"public/a.jpg", "private/b.jpg"} {
 		e.wants("put", e.request(owner, http.MethodPut, "/photos/"+key, []byte(key)), http.StatusOK)
 	}
+
 	e.wants("a picture before", e.unsigned(http.MethodGet, "/photos/public/a.jpg", ""), http.StatusForbidden)
 	e.wants("no policy", e.request(owner, http.MethodGet, "/photos?policy", nil), http.StatusNotFound)
 	const statement = `{"Sid":"all","Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::photos/public/*"}`
@@ -54,6 +55,7 @@ func TestPublicReadByPolicy(t *testing.T) {
 	if a := e.request(owner, http.MethodGet, "/photos?policyStatus", nil); !strings.Contains(a.body, "<IsPublic>true</IsPublic>") {
 		t.Errorf("status: %s", a.body)
 	}
+
 	if a := e.unsigned(http.MethodGet, "/photos/public/a.jpg", ""); a.StatusCode != http.StatusOK || a.body != "public/a.jpg" {
 		t.Errorf("a picture: %s %s", a.Status, a.body)
 	}
@@ -66,6 +68,7 @@ func TestPublicReadByPolicy(t *testing.T) {
 	} {
 		e.wants(what, a, http.StatusForbidden)
 	}
+
 	e.wants("no bucket", e.unsigned(http.MethodGet, "/none/a", ""), http.StatusNotFound)
 	e.wants("a block", e.request(owner, http.MethodPut, "/photos?publicAccessBlock", []byte(`<PublicAccessBlockConfiguration><RestrictPublicBuckets>true</RestrictPublicBuckets><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>`)), http.StatusOK)
 	e.wants("a picture behind the block", e.unsigned(http.MethodGet, "/photos/public/a.jpg", ""), http.StatusForbidden)
@@ -99,6 +102,7 @@ func TestPolicyRestrictsAKeyToOnePrefix(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	app := catalog.Key{ID: "GKAPP0000001", Secret: "app-secret", Policy: doc}
 	e.dir.keys[app.ID] = &app
 	limited, err := session.Issue(session.Grant{Parent: app.ID, Expires: time.Now().Add(time.Hour),
@@ -106,10 +110,12 @@ func TestPolicyRestrictsAKeyToOnePrefix(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ended, err := session.Issue(session.Grant{Parent: app.ID, Expires: time.Now().Add(-time.Second)}, app.Secret)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	temporary := func(c session.Credentials, method, target string, body []byte) *answer {
 		return e.request(catalog.Key{ID: c.KeyID, Secret: c.Secret}, method, target, body, "X-Amz-Security-Token", c.Token)
 	}
@@ -129,10 +135,12 @@ func TestPolicyRestrictsAKeyToOnePrefix(t *testing.T) {
 	if a := temporary(ended, http.MethodGet, "/photos/in/a", nil); a.StatusCode != http.StatusBadRequest || !strings.Contains(a.body, "ExpiredToken") {
 		t.Errorf("an ended session: %s %s", a.Status, a.body)
 	}
+
 	a := e.request(app, http.MethodPost, "/photos?delete", []byte(both))
 	if !strings.Contains(a.body, "<Deleted><Key>in/a</Key></Deleted>") || !strings.Contains(a.body, "<Error><Key>out/a</Key><Code>AccessDenied</Code>") {
 		t.Errorf("deletion of several: %s %s", a.Status, a.body)
 	}
+
 	e.wants("what was not deleted", e.request(owner, http.MethodGet, "/photos/out/a", nil), http.StatusOK)
 	e.allow(`{"Effect":"Deny","Principal":{"AWS":"` + app.ID + `"},"Action":"s3:PutObject","Resource":"arn:aws:s3:::photos/*"}`)
 	e.wants("a denied upload", e.request(app, http.MethodPut, "/photos/in/a", []byte("a")), http.StatusForbidden)

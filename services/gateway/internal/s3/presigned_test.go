@@ -122,6 +122,7 @@ func TestRegions(t *testing.T) {
 			t.Errorf("%s: told %s", told, at.LocationConstraint)
 		}
 	}
+
 	wrong := owner
 	wrong.Secret = "guess"
 	anonymous := require.Value(http.NewRequest(http.MethodHead, "http://"+e.addr+"/photos", nil))(t)
@@ -149,6 +150,7 @@ func TestCreateBucketIsIdempotentInUSEast1(t *testing.T) {
 		_, err := e.client(owner, func(o *sdk.Options) { o.Region = c.signed }).CreateBucket(ctx, in)
 		wantCode(t, err, c.code)
 	}
+
 	at := require.Value(e.client(owner).GetBucketLocation(ctx, &sdk.GetBucketLocationInput{Bucket: aws.String(bucket)}))(t)
 	if at.LocationConstraint != "" {
 		t.Error(at.LocationConstraint)

@@ -85,6 +85,7 @@ func TestListPermissionRevealsMissingObjects(t *testing.T) {
 		"Resource":"arn:aws:s3:::photos","Condition":{"StringLike":{"s3:prefix":"public/*"}}}]}`), bucket); err != nil {
 		t.Fatal(err)
 	}
+
 	e.dir.put(bucket, b)
 	e.wants("a private object", e.request(owner, "PUT", "/photos/public/hidden", []byte("h")), 200)
 	for _, header := range [][]string{nil, {"Range", "bytes=9-"}, {"Range", "bytes=0-0", "If-Range", `"x"`}, {"If-Match", `"x"`}} {

@@ -74,7 +74,8 @@ func (g *generator) flag(name string) string {
 }
 
 func (g *generator) lifecycleRule() string {
-	larger, smaller := el("ObjectSizeGreaterThan", g.IntN(100)), el("ObjectSizeLessThan", 100+g.IntN(100))
+	larger := el("ObjectSizeGreaterThan", g.IntN(100))
+	smaller := el("ObjectSizeLessThan", 100+g.IntN(100))
 	expiration := el("Expiration", g.oneOf(g.days("Days"), el("Date", "2100-01-01T00:00:00Z")))
 	noncurrent := el("NoncurrentVersionExpiration", g.days("NoncurrentDays"), g.maybe(g.days("NewerNoncurrentVersions")))
 	actions := g.oneOf(expiration, noncurrent, expiration+noncurrent)
@@ -95,7 +96,10 @@ func (g *generator) replication() string {
 			selection = el("Priority", g.IntN(3)) + el("DeleteMarkerReplication", g.status()) +
 				el("Filter", g.oneOf("", g.prefix(), g.tag(), el("And", g.maybe(g.prefix()), g.some(1, 3, g.tag))))
 		}
-		kms, changes, minutes := el("SseKmsEncryptedObjects", g.status()), el("ReplicaModifications", g.status()), el("Minutes", 15)
+
+		kms := el("SseKmsEncryptedObjects", g.status())
+		changes := el("ReplicaModifications", g.status())
+		minutes := el("Minutes", 15)
 		return el("Rule", el("ID", g.unique()), g.status(), selection,
 			g.maybe(el("ExistingObjectReplication", g.status())), g.maybe(el("DeleteReplication", g.status())),
 			g.maybe(el("SourceSelectionCriteria", g.oneOf(kms, changes, kms+changes))),
@@ -136,7 +140,8 @@ func (g *generator) website() string {
 	protocol := func() string { return g.maybe(el("Protocol", g.oneOf("http", "https"))) }
 	host := el("HostName", "example.org")
 	rules := g.some(1, 3, func() string {
-		prefix, code := el("KeyPrefixEquals", g.text()), el("HttpErrorCodeReturnedEquals", 404)
+		prefix := el("KeyPrefixEquals", g.text())
+		code := el("HttpErrorCodeReturnedEquals", 404)
 		key := g.oneOf(el("ReplaceKeyWith", g.text()), el("ReplaceKeyPrefixWith", g.maybe(g.text())))
 		return el("RoutingRule", g.maybe(el("Condition", g.oneOf(prefix, code, prefix+code))),
 			el("Redirect", g.oneOf(host, key, host+key), protocol(), g.maybe(el("HttpRedirectCode", 307))))
@@ -232,15 +237,18 @@ func TestSettingsReadBack(t *testing.T) {
 			t.Errorf("no documents are generated for ?%s", name)
 		}
 	}
+
 	for _, name := range names {
 		if a := e.request(owner, "PUT", "/set-"+strings.ToLower(name), nil, "x-amz-bucket-object-lock-enabled", fmt.Sprint(name == "object-lock")); a.StatusCode != http.StatusOK {
 			t.Fatal(a.body)
 		}
 	}
+
 	g := &generator{Rand: rand.New(rand.NewPCG(*readBackSeed, 0))}
 	for round := 0; round < 100 && !t.Failed(); round++ {
 		for name, document := range g.documents() {
-			target, sent := "/set-"+strings.ToLower(name)+"?"+name, defaults.ReplaceAllString(document, "")
+			target := "/set-" + strings.ToLower(name) + "?" + name
+			sent := defaults.ReplaceAllString(document, "")
 			if a := e.request(owner, "PUT", target, []byte(sent)); a.StatusCode >= http.StatusMultipleChoices {
 				t.Errorf("seed %d: %s\nis refused: %s", *readBackSeed, sent, a.body)
 			} else if got := e.request(owner, "GET", target, nil).body; normalized(t, got) != normalized(t, defaults.ReplaceAllString(document, "$1")) {

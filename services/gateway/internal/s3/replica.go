@@ -87,10 +87,13 @@ func (c *call) replica() (*objects.Replica, error) {
 	case c.header(sourceSealedKey) != "" || c.header(metaPrefix+sourceSealedKey) != "" || c.sseKey != nil:
 		return nil, fail(notImplemented, "Objects that are encrypted with a customer-provided key (SSE-C) cannot be replicated to Hangar.")
 	}
+
 	r := &objects.Replica{ETag: unquote(c.header(hdrSourceETag))}
-	if r.Imported = c.header(hdrImport) != ""; r.Imported && !named {
+	r.Imported = c.header(hdrImport) != ""
+	if r.Imported && !named {
 		id = c.header(hdrImport)
 	}
+
 	var known bool
 	if r.ID, known = record.ParseVersionName(id); !known && id != "" {
 		return nil, objects.CheckVersion(id)
@@ -98,6 +101,7 @@ func (c *call) replica() (*objects.Replica, error) {
 	if err := c.replicaTimes(r); err != nil {
 		return nil, err
 	}
+
 	var err error
 	r.Bypass, err = c.bypass()
 	if err != nil {
@@ -120,6 +124,7 @@ func (c *call) replicaTimes(r *objects.Replica) (err error) {
 			return badArgument(hdrSourceOrder, text, "The order must be a time before 2100, in microseconds since 1970")
 		}
 	}
+
 	if r.ID.Serial >= uint64(replicaTimesEnd.UnixMicro()) {
 		return badArgument("versionId", r.ID.String(), "Invalid version id specified")
 	}
@@ -159,10 +164,12 @@ func (a *API) alterReplica(c *call, r *objects.Replica) (*httpd.Response, error)
 	if from.bucket != c.at.bucket || from.key != c.at.key || version != r.ID.String() || c.takesTags() {
 		return nil, fail(invalidRequest, "Replication copies a version only onto itself, with the tagging directive REPLACE.")
 	}
+
 	with, err := a.newObjectAttributes(c)
 	if err != nil {
 		return nil, err
 	}
+
 	info, err := c.store().AlterReplica(c.ctx, c.location(), *r, with)
 	if err != nil {
 		return nil, ofMarker(err)
@@ -194,6 +201,7 @@ func (c *call) setReplicaHeaders(resp *httpd.Response, info *objects.Info, headO
 	} else if headOnly && c.api.Progress != nil { // costs extra reads, so GET omits it
 		resp.Set(hdrReplicaStatus, c.api.Progress(c.ctx, c.scope(), c.bucket, info).String())
 	}
+
 	if len(info.Tags) > 0 && c.header(hdrTagDirective) == "ACCESS" && c.may("GetObjectTagging") {
 		tags := url.Values{}
 		for _, t := range info.Tags {

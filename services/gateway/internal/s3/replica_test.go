@@ -31,7 +31,8 @@ const (
 
 // replicaTarget returns a test server whose bucket has versioning and Object Lock enabled.
 func replicaTarget(t *testing.T, cfg objects.Config) *edge {
-	if cfg.MinPartBytes = 1; cfg.Versioning == nil {
+	cfg.MinPartBytes = 1
+	if cfg.Versioning == nil {
 		cfg.Versioning = func(object.BucketID) objects.Versioning { return objects.Enabled }
 	}
 	e := start(t, setup{store: objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), cfg)})

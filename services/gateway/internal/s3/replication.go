@@ -61,6 +61,7 @@ func (a *API) getReplicationMetrics(c *call) (*httpd.Response, error) {
 	if len(c.bucket.Replication) == 0 {
 		return nil, fail(configurations["replication"].Code, "")
 	}
+
 	var m replicationMetrics
 	m.Current.Targets = map[string]replicationStats{}
 	for i := range c.bucket.Remotes {
@@ -69,10 +70,12 @@ func (a *API) getReplicationMetrics(c *call) (*httpd.Response, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		var own replicationStats
 		if rate := r.Limit.Sends(a.Now()); rate != nil {
 			own.Limit = *rate / 8
 		}
+
 		own.add(&s)
 		m.Current.add(&s)
 		m.Current.Targets[r.ARN()] = own
@@ -80,6 +83,7 @@ func (a *API) getReplicationMetrics(c *call) (*httpd.Response, error) {
 		m.Current.Queued.Now.Bytes += s.Waiting.Bytes
 		m.Uptime = max(m.Uptime, int64(a.Now().Sub(r.Created).Seconds()))
 	}
+
 	body, err := json.Marshal(&m)
 	if err != nil {
 		return nil, err

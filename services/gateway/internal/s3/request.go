@@ -42,10 +42,12 @@ func (r *request) resolve(rootDomain string) (err error) {
 	if r.query, err = parseQuery(r.req.RawQuery); err != nil {
 		return err
 	}
+
 	if r.lenient {
 		r.query = standardQuery(r.query)
 	}
 	r.headers = headersOf(r.req)
+
 	// An empty header counts too, so that a malformed copy does not create an empty object.
 	_, sources := r.headers.Get(hdrCopySource)
 	copySource := sources > 0 ||

@@ -38,10 +38,16 @@ func (b *auditBatch) add(key, version string, err error) {
 // requestInfo describes a finished request for usage accounting and logs.
 func (a *API) requestInfo(x *exchange, resp *httpd.Response) webapi.About {
 	about := a.About(audit.ViaS3, x.req)
-	about.Bucket, about.BucketName, about.Batch, about.Error, about.Answer = x.named(), x.at.bucket, x.batch.objects, x.refusal, resp.Header
-	if about.Length = resp.Length; x.caller != nil {
+	about.Bucket = x.named()
+	about.BucketName = x.at.bucket
+	about.Batch = x.batch.objects
+	about.Error = x.refusal
+	about.Answer = resp.Header
+	about.Length = resp.Length
+	if x.caller != nil {
 		about.Identity, about.Key = x.caller.identity, x.caller.key
 	}
+
 	about.Object = audit.Object{Key: x.at.key, Version: x.query.get("versionId")}
 	for _, f := range resp.Header {
 		if f.Name == hdrVersion {
@@ -56,6 +62,7 @@ func (a *API) requestInfo(x *exchange, resp *httpd.Response) webapi.About {
 			}
 		}
 	}
+
 	// A POST to a bucket changes objects, not the bucket. The context has an audit.Origin only if the
 	// request was authorized.
 	changesBucket := about.Writes && x.at.scope() == onBucket && x.req.Method != http.MethodPost

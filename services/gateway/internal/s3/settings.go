@@ -59,11 +59,13 @@ func (a *API) putSetting(c *call) (*httpd.Response, error) {
 	if err := c.document(s3xml.Strict(k.About().S3.Root, doc)); err != nil {
 		return nil, err
 	}
+
 	forEachHeaderField(doc, func(name string, v reflect.Value) { v.SetString(c.header(name)) })
 	change, err := k.Read(doc)
 	if err == nil {
 		change, err = c.withLogWriter(change)
 	}
+
 	var accompanying []setting.Change
 	if a.reached(feature.Checksums) {
 		accompanying = setting.Accompanying(doc)
@@ -73,6 +75,7 @@ func (a *API) putSetting(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// Validate here to get S3's own error messages. The admin service makes the final decision.
 	with := c.bucket.Settings
 	if err := with.Apply(change); err != nil {
@@ -81,6 +84,7 @@ func (a *API) putSetting(c *call) (*httpd.Response, error) {
 	if c.bucket.Ownership.HasACLs() && !with.Ownership.HasACLs() && len(with.ACL) > 0 {
 		return nil, fail(aclWithOwnership, "")
 	}
+
 	resp, err := a.applySettings(c, change, c.settingStatus(), accompanying...)
 	if err != nil {
 		return nil, err

@@ -77,16 +77,19 @@ func TestStaleReads(t *testing.T) {
 	if a := e.request(owner, http.MethodPut, object, []byte("meow"), "Cache-Control", "max-age=31536000"); a.StatusCode != http.StatusOK {
 		t.Fatalf("got %+v, want status 200", a)
 	}
+
 	allow := func(on bool) {
 		t.Helper()
 		if err := e.dir.configure(owner.ID, e.dir.buckets[bucket].ID, func(b *catalog.Bucket) { b.StaleReads = setting.StaleReads(on) }); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	allow(true)
 	if a := e.request(reader, http.MethodGet, object, nil); a.Header.Get("X-Hangar-Stale") != "" || a.Header.Get("Cache-Control") != "max-age=31536000" {
 		t.Errorf("with a quorum: %v", a.Header)
 	}
+
 	rows.cut.Store(true)
 	for target, status := range map[string]int{object: 200, "/photos/dog": 404, "/photos?list-type=2": 200, object + "?tagging": 200} {
 		a := e.request(reader, http.MethodGet, target, nil)
@@ -94,6 +97,7 @@ func TestStaleReads(t *testing.T) {
 			t.Errorf("GET %s: %d %v %s", target, a.StatusCode, a.Header, a.body)
 		}
 	}
+
 	for _, r := range []struct {
 		method, target string
 		header         []string
@@ -108,6 +112,7 @@ func TestStaleReads(t *testing.T) {
 			t.Errorf("%s %s %v: %d %s; want status 503", r.method, r.target, r.header, a.StatusCode, a.body)
 		}
 	}
+
 	allow(false)
 	if a := e.request(reader, http.MethodGet, object, nil); a.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("a bucket that is not set so: %d %s", a.StatusCode, a.body)

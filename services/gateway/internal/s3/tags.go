@@ -28,11 +28,13 @@ func (r *request) headerTags() ([]objects.Tag, error) {
 	if text == "" {
 		return nil, nil
 	}
+
 	var tags []setting.Tag
 	for pair := range strings.SplitSeq(text, "&") {
 		if pair == "" {
 			continue // S3 ignores a superfluous '&'
 		}
+
 		name, value, _ := strings.Cut(pair, "=")
 		ambiguous := strings.Contains(value, "=") // a pair with two equal signs
 		key, err := url.QueryUnescape(name)
@@ -79,10 +81,12 @@ func (a *API) getObjectTagging(c *call) (*httpd.Response, error) {
 		}
 		return nil, c.deleteMarkerError(err, &info)
 	}
+
 	text, err := s3xml.Marshal("Tagging", setting.WriteTags(settingTags(info.Tags)))
 	if err != nil {
 		return nil, err
 	}
+
 	resp := c.respondBody(xmlType, text)
 	resp.Set(hdrVersion, info.VersionID)
 	return resp, nil

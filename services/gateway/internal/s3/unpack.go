@@ -74,23 +74,29 @@ func (a *API) unpack(c *call) (*httpd.Response, error) {
 	if cond, err := c.writeConditions(); err != nil || cond != (objects.WriteConditions{}) {
 		return nil, errors.Join(err, fail(notImplemented, "Conditions on an archive that is to be unpacked are not implemented."))
 	}
+
 	leave, ok := archive.Enter(c.ctx)
 	if !ok {
 		return nil, fail(slowDown, "")
 	}
 	defer leave()
+
 	body, err := c.body(maxPutBytes)
 	if err != nil {
 		return nil, err
 	}
+
 	from, err := c.bufferArchive(body)
 	if err != nil {
 		return nil, err
 	}
+
 	u := &extraction{call: c, ignoreErrors: strings.EqualFold(c.header(hdrIgnoreErrors), "true"), writing: map[string]bool{}}
-	if u.prefix = strings.Trim(c.header(hdrUnpackPrefix), "/"); u.prefix != "" {
+	u.prefix = strings.Trim(c.header(hdrUnpackPrefix), "/")
+	if u.prefix != "" {
 		u.prefix += "/"
 	}
+
 	u.headers = slices.DeleteFunc(slices.Clone(c.headers), func(h sigv4.Header) bool { return isArchiveHeader(h.Name) })
 	u.work.SetLimit(smallFileCount)
 	err = u.storeFiles(from)
@@ -104,6 +110,7 @@ func (a *API) unpack(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	resp := c.response(http.StatusOK, 1)
 	sum := body.MD5()
 	resp.Set(hdrETag, quote(hex.EncodeToString(sum[:])))
@@ -126,6 +133,7 @@ func (c *caller) bufferArchive(body *content.Body) (io.Reader, error) {
 			held = append(held, piece)
 		}
 	}
+
 	if c.identity.Payload.Proven() {
 		return nil, failWith(entityTooLarge, "An archive to be unpacked is limited to 32 MiB when its payload is signed, as it is without TLS. Send several smaller archives, or use HTTPS.")
 	}
@@ -145,8 +153,10 @@ func (u *extraction) storeFiles(from io.Reader) error {
 		return err
 	}
 	defer files.Close()
+
 	folders := !strings.EqualFold(u.header(hdrNoFolders), "true")
-	for nameBytes := 0; ; {
+	nameBytes := 0
+	for {
 		f, err := files.Next()
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -154,7 +164,9 @@ func (u *extraction) storeFiles(from io.Reader) error {
 		if err != nil {
 			return err
 		}
-		if nameBytes += min(len(u.prefix)+len(f.Name), object.MaxKeyBytes); nameBytes > maxNameBytes {
+
+		nameBytes += min(len(u.prefix)+len(f.Name), object.MaxKeyBytes)
+		if nameBytes > maxNameBytes {
 			return fail(invalidArgument, "The names in an archive may have %d MiB together: send several.", maxNameBytes>>20)
 		}
 		if strings.HasSuffix(f.Name, "/") && !folders {
@@ -178,10 +190,12 @@ func (u *extraction) storeFile(f *archive.File) error {
 		}
 		clear(u.writing)
 	}
+
 	u.writing[key] = true
 	if f.Size > smallFile {
 		return u.recordResult(key, u.put(key, f, f))
 	}
+
 	data := make([]byte, f.Size)
 	if _, err := io.ReadFull(f, data); err != nil {
 		return err
@@ -210,6 +224,7 @@ func (u *extraction) fileCall(key string, f *archive.File) (*call, error) {
 	if !utf8.ValidString(key) {
 		return nil, fail(invalidArgument, "The key must be UTF-8.")
 	}
+
 	file := &request{ctx: u.ctx, req: u.req, view: u.view, route: u.route, at: target{u.at.bucket, key}, headers: slices.Clone(u.headers)}
 	one := &call{caller: &caller{request: file, api: u.api, identity: u.identity, key: u.key, facts: u.facts}, bucket: u.bucket}
 	for _, name := range slices.Sorted(maps.Keys(f.Headers)) {
@@ -219,12 +234,14 @@ func (u *extraction) fileCall(key string, f *archive.File) (*call, error) {
 		}
 		one.headers = append(one.headers, h)
 	}
+
 	if kind := mime.TypeByExtension(path.Ext(key)); kind != "" && one.header("Content-Type") == "" { // as MinIO does
 		one.headers = append(one.headers, sigv4.Header{Name: "Content-Type", Value: kind})
 	}
 	if one.replicates() {
 		return nil, fail(invalidRequest, "A file of an archive cannot be a replica.")
 	}
+
 	one.resource = one.newResource(u.admission.Part())
 	if err := one.parseClientKeys(); err != nil {
 		return nil, err
@@ -238,11 +255,13 @@ func (u *extraction) put(key string, f *archive.File, from io.Reader) error {
 	if err != nil {
 		return err
 	}
+
 	right := one.resource.admission
 	acts := append([]access.Act{one.resource.act(putAction, access.Write)}, one.impliedActs()...)
 	if err := right.Object(u.ctx, acts...); err != nil {
 		return err
 	}
+
 	in, err := one.putInput()
 	if err != nil {
 		return err
@@ -252,10 +271,12 @@ func (u *extraction) put(key string, f *archive.File, from io.Reader) error {
 			return err
 		}
 	}
+
 	in.Body, err = content.New(content.Source{Reader: from, Length: f.Size, Limit: maxPutBytes})
 	if err != nil {
 		return err
 	}
+
 	info, err := u.storeUnder(right).Put(u.ctx, in)
 	u.recordEncryption(info.Sealed, info.Metadata.KeyName)
 	return err

@@ -27,6 +27,7 @@ func tarred(t *testing.T, files ...string) []byte {
 			t.Fatal(err)
 		}
 	}
+
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -44,12 +45,14 @@ func TestUnpack(t *testing.T) {
 	if a := e.request(owner, "PUT", "/photos/snowball.tar", files, unpack, "true", "X-Amz-Meta-Minio-Snowball-Prefix", "/in/", "X-Amz-Meta-Of", "all"); a.StatusCode != http.StatusOK || a.Header.Get("ETag") == "" {
 		t.Fatalf("%s: %s", a.Status, a.body)
 	}
+
 	for key, want := range map[string]string{"in/a.html": "second", "in/d/": "", "in/d/large": large} {
 		a := e.request(owner, "GET", "/photos/"+key, nil)
 		if a.StatusCode != http.StatusOK || a.body != want || a.Header.Get("X-Amz-Meta-Of") != "all" || a.Header.Get(unpack) != "" {
 			t.Errorf("%s: %s, %d bytes, %v", key, a.Status, len(a.body), a.Header)
 		}
 	}
+
 	if kind := e.request(owner, "HEAD", "/photos/in/a.html", nil).Header.Get("Content-Type"); !strings.HasPrefix(kind, "text/html") {
 		t.Errorf("a page is %q", kind)
 	}
@@ -62,6 +65,7 @@ func TestUnpack(t *testing.T) {
 	if a := e.request(owner, "HEAD", "/photos/e/", nil); a.StatusCode != http.StatusNotFound {
 		t.Errorf("a folder that is to be left out: %s", a.Status)
 	}
+
 	if a := e.request(owner, "POST", "/photos/x.tar?uploads", nil, unpack, "true"); a.StatusCode != http.StatusNotImplemented {
 		t.Errorf("an archive in parts: %s", a.Status)
 	}
@@ -78,6 +82,7 @@ func TestUnpackIsAuthorized(t *testing.T) {
 		{"Effect":"Deny","Principal":"*","Action":"s3:PutObjectTagging","Resource":"arn:aws:s3:::photos/plain/*"}]}`)); a.StatusCode >= http.StatusMultipleChoices {
 		t.Fatalf("%s: %s", a.Status, a.body)
 	}
+
 	files := tarred(t, "closed/a", "x", "open", "x")
 	if a := e.request(owner, "PUT", "/photos/x.tar", files, unpack, "true"); a.StatusCode != http.StatusForbidden {
 		t.Errorf("a file that may not be written: %s", a.Status)
@@ -88,6 +93,7 @@ func TestUnpackIsAuthorized(t *testing.T) {
 	if a := e.request(owner, "PUT", "/photos/x.tar", files, unpack, "true", "X-Amz-Meta-Minio-Snowball-Ignore-Errors", "true"); a.StatusCode != http.StatusOK {
 		t.Errorf("what cannot be stored is to be left out: %s", a.Status)
 	}
+
 	for key, want := range map[string]int{"closed/a": http.StatusNotFound, "plain/a": http.StatusNotFound, "open": http.StatusOK} {
 		if a := e.request(owner, "HEAD", "/photos/"+key, nil); a.StatusCode != want {
 			t.Errorf("%s: %s", key, a.Status)

@@ -45,6 +45,7 @@ func uploadFact(u *objects.Begun, key string) []string {
 	case ofLock:
 		return lockFact(name, u.Hold, u.Retention, u.Started)
 	}
+
 	value := ""
 	switch strings.TrimPrefix(key, "s3:x-amz-") {
 	case "acl":
@@ -59,6 +60,7 @@ func uploadFact(u *objects.Begun, key string) []string {
 		}
 		return nil
 	}
+
 	if value == "" {
 		return policy.Judged
 	}

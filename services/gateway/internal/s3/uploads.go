@@ -16,6 +16,7 @@ func (a *API) listUploads(c *call) (*httpd.Response, error) {
 	if in.AfterKey != "" {
 		in.AfterUpload = c.query.get("upload-id-marker")
 	}
+
 	urlEncode, err := c.urlEncoding()
 	if err != nil {
 		return nil, err
@@ -23,6 +24,7 @@ func (a *API) listUploads(c *call) (*httpd.Response, error) {
 	if in.Limit, err = c.number("max-uploads", maxPage, maxPage); err != nil {
 		return nil, err
 	}
+
 	var page objects.UploadListing
 	if in.Limit > 0 {
 		page, err = c.store().ListUploads(c.ctx, in)
@@ -33,10 +35,12 @@ func (a *API) listUploads(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	x := s3xml.NewPooled("ListMultipartUploadsResult")
 	x.Element("Bucket", c.at.bucket)
 	x.Key("KeyMarker", in.AfterKey, urlEncode)
 	x.Element("UploadIdMarker", in.AfterUpload)
+
 	// S3 sends NextKeyMarker and NextUploadIdMarker even on the last page.
 	x.Key("NextKeyMarker", page.NextKey, urlEncode)
 	x.Element("NextUploadIdMarker", page.NextUpload)
@@ -49,6 +53,7 @@ func (a *API) listUploads(c *call) (*httpd.Response, error) {
 	if urlEncode {
 		x.Element("EncodingType", "url")
 	}
+
 	x.Int("MaxUploads", int64(in.Limit))
 	x.Bool("IsTruncated", page.More)
 	for i := range page.Uploads {

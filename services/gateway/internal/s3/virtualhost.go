@@ -40,11 +40,13 @@ func (a *API) refuseObjectListing(c *caller) error {
 	if err != nil {
 		return err
 	}
+
 	domain, exists := a.missingRootDomain(c.request, c.key)
 	// Cyberduck lists buckets with the parameters of ListObjects.
 	agent := c.header("User-Agent")
 	wantsBuckets := sent.has("max-buckets") || sent.get("x-id") == "ListBuckets" || strings.HasPrefix(agent, "Cyberduck") || strings.HasPrefix(agent, "Mountain Duck")
 	const message = "The request lists objects, but its path names no bucket."
+
 	switch {
 	case sent.has("list-type") && domain == "":
 		return fail(invalidRequest, message+" "+virtualHostHint, "DOMAIN")

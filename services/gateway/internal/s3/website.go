@@ -31,12 +31,14 @@ func (a *API) readWebsiteObject(r *request) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	ask := visitor.accessRequest()
 	ask.Site = true
 	bucket, err := visitor.admission.Bucket(r.ctx, ask)
 	if err != nil {
 		return nil, err
 	}
+
 	c := &call{caller: visitor, bucket: bucket}
 	c.allowStaleReads()
 	resp, err := a.read(c, r.req.Method == http.MethodHead)

@@ -29,6 +29,7 @@ func FuzzXMLCost(f *testing.F) {
 		{Head: "<LifecycleConfiguration>", Unit: "<Rule><Status>Enabled</Status><Filter/><Expiration><Days>1</Days></Expiration></Rule>", Tail: "</LifecycleConfiguration>"},
 		{Head: "<CORSConfiguration><CORSRule><AllowedMethod>GET</AllowedMethod>", Unit: "<AllowedOrigin>*</AllowedOrigin>", Tail: "</CORSRule></CORSConfiguration>"},
 	}
+
 	fuzztest.Run(f, fuzztest.Budget{AllocPerByte: 512}, seeds, func(_ *testing.T, raw []byte) {
 		// The test checks only CPU time and memory, not whether the document is valid.
 		_ = new(deleteDocument).parse(raw)
@@ -60,6 +61,7 @@ func TestXMLLimits(t *testing.T) {
 			t.Errorf("%.60q: %.60v, %v", doc, got.Objects, err)
 		}
 	}
+
 	for name, doc := range map[string]string{
 		"two encodings":          latin1 + latin1 + entry("a"),
 		"attributes of one tag":  "<Delete" + strings.Repeat(` a=""`, s3xml.MaxEqualSigns+1) + "/>",

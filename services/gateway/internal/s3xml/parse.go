@@ -98,6 +98,7 @@ func (t *limitedTokens) Token() (xml.Token, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		switch tok := tok.(type) {
 		case xml.Directive:
 			return nil, errUnsupported

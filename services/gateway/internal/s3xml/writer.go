@@ -49,7 +49,8 @@ func NewDocument(root string) *Writer { return &Writer{appendRoot(make([]byte, 0
 // NewPooled is like NewDocument, for a long document. Send the document with Reader.
 func NewPooled(root string) *Writer {
 	x := pool.Get().(*Writer)
-	x.b, x.root = appendRoot(x.b[:0], root), root
+	x.b = appendRoot(x.b[:0], root)
+	x.root = root
 	return x
 }
 
@@ -167,6 +168,7 @@ func (x *Writer) Text(s string) {
 			i++
 			continue
 		}
+
 		r, size := utf8.DecodeRuneInString(s[i:])
 		if r == 0xFFFE || r == 0xFFFF || r == utf8.RuneError && size == 1 {
 			x.b = append(x.b, s[from:i]...)

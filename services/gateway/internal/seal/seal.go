@@ -107,10 +107,12 @@ func (r *Ring) master(id record.SealID) (*master, error) {
 			return m.(*master), nil
 		}
 	}
+
 	k, err := r.Keys().Key(sealkey.ID(id))
 	if err != nil {
 		return nil, err
 	}
+
 	m, err := newMaster(k.Secret())
 	if err == nil {
 		r.masters.Store(id, m)
@@ -125,18 +127,22 @@ func (r *Ring) seal(keyName string, at clientkey.Place, pieces ...[]byte) ([]byt
 	if err != nil {
 		return nil, err
 	}
+
 	master, err := r.master(record.SealID(id))
 	if err != nil {
 		return nil, err
 	}
+
 	n := 0
 	for _, p := range pieces {
 		n += len(p)
 	}
+
 	b := append(make([]byte, 0, len(id)+master.CiphertextSize(n)), id[:]...)
 	for _, p := range pieces {
 		b = append(b, p...)
 	}
+
 	b = b[:cap(b)]
 	_, err = master.Seal(b[len(id):], n, at)
 	return b, err

@@ -20,6 +20,7 @@ func TestFormerSecrets(t *testing.T) {
 	request := func(r *Request) func(v *Verifier) (*Identity, error) {
 		return func(v *Verifier) (*Identity, error) { return v.Verify(r) }
 	}
+
 	for name, c := range map[string]struct {
 		old    string
 		verify func(v *Verifier) (*Identity, error)
@@ -40,6 +41,7 @@ func TestFormerSecrets(t *testing.T) {
 		if id, err := c.verify(v); err != nil || id.Secret != c.old || asked > 0 {
 			t.Errorf("%s: %v, asked %d times for another secret", name, err, asked)
 		}
+
 		newest, former = "new", c.old
 		id, err := c.verify(v)
 		if err != nil || id.Secret != c.old {
@@ -47,6 +49,7 @@ func TestFormerSecrets(t *testing.T) {
 		} else if id.Chain != nil && id.Chain.key != key {
 			t.Errorf("%s: the chunks are expected to be signed with another secret", name)
 		}
+
 		former = ""
 		if _, err := c.verify(v); !errors.Is(err, ErrSignatureDoesNotMatch) {
 			t.Errorf("%s, after the end of the old secret: %v", name, err)

@@ -26,16 +26,19 @@ func (v *Verifier) VerifyPolicy(policy string, s PolicySignature) (*Identity, er
 	} else if !v.Version2 {
 		return nil, version2Refused()
 	}
+
 	secret, known, err := v.secret(&c)
 	if err != nil {
 		return nil, err
 	}
+
 	// Compute the signature for unknown access keys too, so that timing does not reveal which keys
 	// exist.
 	matches := c.signed(policy, secret)
 	if former := v.former(&c, known && !matches); former != "" && c.signed(policy, former) {
 		secret, matches = former, true
 	}
+
 	switch {
 	case !known:
 		return nil, unknownKey(&c)

@@ -19,6 +19,7 @@ func TestPolicies(t *testing.T) {
 		change(&s)
 		return s
 	}
+
 	for name, c := range map[string]struct {
 		policy string
 		s      PolicySignature

@@ -54,6 +54,7 @@ func (s *scratch) beforeProxy(r *Request) (forms []*Request) {
 		form.Headers = headers
 		forms = append(forms, &form)
 	}
+
 	headers := slices.Clip(r.Headers)
 	for _, h := range droppedHeaders {
 		// A signature for an empty body must not admit a chunked one.
@@ -64,6 +65,7 @@ func (s *scratch) beforeProxy(r *Request) (forms []*Request) {
 	if len(headers) > len(r.Headers) {
 		add(headers)
 	}
+
 	if s.isSigned("accept-encoding") { // CDNs replace it
 		others := slices.DeleteFunc(slices.Clone(headers), func(h Header) bool { return strings.EqualFold(h.Name, "accept-encoding") })
 		for _, value := range [...]string{"identity", "gzip"} {
@@ -84,6 +86,7 @@ func (s *scratch) headerHint(r *Request, c *claim) string {
 			names = append(names, name)
 		}
 	}
+
 	if names == nil || c.presigned && !proxied(r) {
 		return ""
 	}

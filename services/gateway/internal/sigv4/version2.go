@@ -27,16 +27,19 @@ func (s *scratch) readVersion2Headers(r *Request, auth string) (*claim, error) {
 	if at <= 0 || at > maxKeyIDBytes || len(auth) > maxFieldBytes {
 		return nil, invalid(ErrInvalidArgument, "AWS authorization header is invalid. Expected AwsAccessKeyId:signature")
 	}
+
 	c.keyID, c.signature = auth[:at], auth[at+1:]
 	date, n := r.Headers.Get("x-amz-date")
 	if n == 0 {
 		date, _ = r.Headers.Get("date")
 		c.stamp = strings.TrimSpace(date)
 	}
+
 	when, err := time.Parse(stampLayout, basicStamp(date))
 	if err != nil {
 		return nil, denied(ErrAccessDenied, "AWS authentication requires a valid Date or x-amz-date header")
 	}
+
 	c.when = when
 	s.finishVersion2(r, c)
 	return c, nil
@@ -53,12 +56,14 @@ func (s *scratch) readVersion2Params(r *Request) (*claim, error) {
 		}
 		*to = value
 	}
+
 	// If the client did not escape the signature, each '+' was decoded as a space.
 	c.signature = strings.ReplaceAll(c.signature, " ", "+")
 	end, err := strconv.ParseInt(c.stamp, 10, 64)
 	if err != nil || len(c.keyID) > maxKeyIDBytes {
 		return nil, denied(ErrAccessDenied, "Invalid date (should be seconds since epoch): %.32s", c.stamp)
 	}
+
 	c.when = time.Unix(end, 0)
 	s.finishVersion2(r, c)
 	return c, nil
@@ -95,6 +100,7 @@ func (v *Verifier) verifyVersion2(s *scratch, r *Request, c *claim, payload Payl
 	if !v.Version2 || payload.Signed() {
 		return nil, version2Refused()
 	}
+
 	now := v.now()
 	switch {
 	case !c.presigned:
@@ -104,22 +110,26 @@ func (v *Verifier) verifyVersion2(s *scratch, r *Request, c *claim, payload Payl
 	case now.After(c.when):
 		return nil, expired(now, c.when)
 	}
+
 	secret, known, err := v.secret(c)
 	if err != nil {
 		return nil, err
 	}
+
 	toSign, matches := s.version2Matches(r, c, secret)
 	if former := v.former(c, known && !matches); former != "" {
 		if _, matches = s.version2Matches(r, c, former); matches {
 			secret = former
 		}
 	}
+
 	switch {
 	case !known:
 		return nil, unknownKey(c)
 	case !matches:
 		return nil, notMatching(c, toSign, "", "")
 	}
+
 	return &Identity{
 		Token: strings.Clone(c.token), KeyID: strings.Clone(c.keyID), Presigned: c.presigned, QuerySigned: c.presigned,
 		Date: c.when, Payload: payload, PayloadSHA256: sum, Secret: secret,
@@ -155,16 +165,19 @@ func (s *scratch) version2Head(r *Request, c *claim) string {
 			names = append(names, name)
 		}
 	}
+
 	for _, p := range s.params {
 		if name := strings.ToLower(string(s.name(p))); c.presigned && isAmz(name) {
 			names = append(names, name)
 		}
 	}
+
 	slices.Sort(names)
 	var b strings.Builder
 	for _, line := range [...]string{r.Method, s.version2Header(r, c, "content-md5"), s.version2Header(r, c, "content-type"), c.stamp} {
 		b.WriteString(line + "\n")
 	}
+
 	for _, name := range slices.Compact(names) {
 		b.WriteString(name + ":" + s.version2Header(r, c, name) + "\n")
 	}
@@ -178,6 +191,7 @@ func (s *scratch) version2Resources(r *Request, c *claim) (all []string) {
 	if bucket != "" {
 		bucket = "/" + bucket
 	}
+
 	paths := []string{bucket + r.RawPath}
 	if escaped, ok := s.encodePath(r.RawPath); ok && string(escaped) != r.RawPath {
 		paths = append(paths, bucket+string(escaped))
@@ -185,6 +199,7 @@ func (s *scratch) version2Resources(r *Request, c *claim) (all []string) {
 	if bucket == "" && strings.Count(r.RawPath, "/") == 1 && r.RawPath != "/" {
 		paths = append(paths, r.RawPath+"/") // clients that use virtual hosts sign a bucket with a trailing slash
 	}
+
 	query, short := s.subresources(true), s.subresources(false)
 	for _, path := range paths {
 		all = append(all, path+query)

@@ -68,6 +68,7 @@ func version2Link(t *testing.T, method, path string, query url.Values, ends time
 	if !errors.As(err, &refused) {
 		t.Fatalf("an empty signature: %v", err)
 	}
+
 	toSign, _ := refused.Elements.Get("StringToSign")
 	query.Set("Signature", version2Sign(version2Secret, toSign))
 	r.RawQuery = query.Encode()
@@ -81,6 +82,7 @@ func TestVersion2PresignedURLs(t *testing.T) {
 		return version2Link(t, "PUT", "/bucket/a%20b", url.Values{"x-amz-meta-a": {"1"}, "content-type": {"text/x"},
 			"response-content-type": {"a/b c"}, "partNumber": {"3"}}, later)
 	}
+
 	for name, change := range map[string]func(r *Request){
 		"as it is":                 func(*Request) {},
 		"another host":             func(r *Request) { r.Host = "elsewhere" },
@@ -95,6 +97,7 @@ func TestVersion2PresignedURLs(t *testing.T) {
 			t.Errorf("%s: %+v, %v", name, id, err)
 		}
 	}
+
 	for name, change := range map[string]func(r *Request){
 		"method":                 func(r *Request) { r.Method = "GET" },
 		"path":                   func(r *Request) { r.RawPath += "c" },
@@ -116,6 +119,7 @@ func TestVersion2PresignedURLs(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	if _, err := v.Verify(version2Link(t, "GET", "/b/k", url.Values{}, testTime)); err != nil {
 		t.Errorf("in its last second: %v", err)
 	}
@@ -133,6 +137,7 @@ func TestVersion2Refusals(t *testing.T) {
 		return &Request{Method: "GET", RawPath: "/", Host: testHost, Headers: append(more, Header{"Authorization", auth})}
 	}
 	query := func(q string) *Request { return &Request{Method: "GET", RawPath: "/", RawQuery: q, Host: testHost} }
+
 	for name, tc := range map[string]struct {
 		r    *Request
 		want error
@@ -156,7 +161,8 @@ func TestVersion2Refusals(t *testing.T) {
 		if id, err := v.Verify(tc.r); !errors.Is(err, tc.want) || id != nil {
 			t.Errorf("%s: got %v, want %v", name, err, tc.want)
 		}
-		if v.Version2 = false; errors.Is(tc.want, ErrSignatureDoesNotMatch) {
+		v.Version2 = false
+		if errors.Is(tc.want, ErrSignatureDoesNotMatch) {
 			if _, err := v.Verify(tc.r); !errors.Is(err, ErrInvalidRequest) {
 				t.Errorf("%s, switched off: %v", name, err)
 			}

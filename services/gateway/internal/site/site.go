@@ -87,7 +87,10 @@ func (s *Sites) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 // requestInfo describes a finished request for usage accounting and logs.
 func (s *Sites) requestInfo(r *httpd.Request, resp *httpd.Response) webapi.About {
 	about := s.About(audit.ViaWebsite, r)
-	about.BucketName, about.Answer, about.Length, about.Writes = s.bucketOf(r.Host), resp.Header, resp.Length, false
+	about.BucketName = s.bucketOf(r.Host)
+	about.Answer = resp.Header
+	about.Length = resp.Length
+	about.Writes = false
 	about.Bucket = s.View().Resolve(nil, about.BucketName)
 	about.Object.Key, _ = url.PathUnescape(strings.TrimPrefix(r.RawPath, "/")) // a malformed path names no object
 	for _, f := range resp.Header {
@@ -107,6 +110,7 @@ func (s *Sites) serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 		}
 		return nil, webapi.Fail(noSuchBucket, "")
 	})
+
 	switch {
 	case err != nil:
 		s.LogFailure(ctx, r, describe(err), err)
@@ -121,6 +125,7 @@ func (s *Sites) serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		return s.errorPage(r, &webapi.Error{Code: methodNotAllowed, Header: []httpd.Field{{Name: "Allow", Value: "GET, HEAD, OPTIONS"}}})
 	}
+
 	key, err := url.PathUnescape(strings.TrimPrefix(r.RawPath, "/"))
 	if err != nil || !utf8.ValidString(key) || len(key) > object.MaxKeyBytes {
 		return s.errorPage(r, &webapi.Error{Code: badRequest})
@@ -137,10 +142,12 @@ func (s *Sites) serveKey(ctx context.Context, r *httpd.Request, b *catalog.Bucke
 	if to := findRule(w, key, 0); to != nil {
 		return s.redirect(r, to.To, to.KeyPrefix, key)
 	}
+
 	page := key
 	if key == "" || strings.HasSuffix(key, "/") {
 		page += w.IndexDocument
 	}
+
 	resp, problem := s.Objects.ServeWebsiteObject(ctx, r, name, page)
 	if problem == nil {
 		return followObjectRedirect(resp)
@@ -151,6 +158,7 @@ func (s *Sites) serveKey(ctx context.Context, r *httpd.Request, b *catalog.Bucke
 	if problem.Status == http.StatusNotFound && page == key && s.isFolder(ctx, r, w, name, key) {
 		return redirectResponse(http.StatusFound, "/"+escape(key)+"/")
 	}
+
 	if to := findRule(w, key, problem.Status); to != nil {
 		return s.redirect(r, to.To, to.KeyPrefix, key)
 	}
@@ -202,10 +210,12 @@ func (s *Sites) redirect(r *httpd.Request, to setting.Redirect, prefix, key stri
 	case to.KeyPrefix != nil:
 		key = *to.KeyPrefix + strings.TrimPrefix(key, prefix)
 	}
+
 	protocol := "http"
 	if r.TLS || strings.EqualFold(r.Header("X-Forwarded-Proto"), "https") {
 		protocol = "https"
 	}
+
 	at := cmp.Or(to.Protocol, protocol) + "://" + cmp.Or(to.Host, r.Host) + "/" + escape(key)
 	if r.RawQuery != "" && to.Key == nil {
 		at += "?" + r.RawQuery

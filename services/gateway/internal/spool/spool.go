@@ -87,12 +87,14 @@ func (d *Dir) create() (*File, error) {
 			return nil, fmt.Errorf("only %d MiB are free", free>>20)
 		}
 	}
+
 	var key, iv [aes.BlockSize]byte // the IV can be zero, because each file has its own key
 	rand.Read(key[:])               // never fails
 	block, err := aes.NewCipher(key[:])
 	if err != nil {
 		return nil, err
 	}
+
 	name := filepath.Join(d.path, ".hangar-spool-"+rand.Text())
 	file, err := osfile.Open(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
 	if err != nil {
@@ -143,11 +145,13 @@ func (f *File) Read(p []byte) (int, error) {
 	if f.Len() == 0 {
 		return 0, io.EOF
 	}
+
 	p = p[:min(len(p), f.Len())]
 	_, err := f.file.ReadAt(p, int64(f.read))
 	if err != nil && !errors.Is(err, io.EOF) {
 		return 0, err
 	}
+
 	f.decrypt.XORKeyStream(p, p)
 	f.readCRC = crc32.Update(f.readCRC, crc32.IEEETable, p)
 	if err != nil || len(p) == f.Len() && f.readCRC != f.writtenCRC {

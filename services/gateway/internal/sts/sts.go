@@ -102,16 +102,20 @@ var table = webapi.Table{
 
 // Serve answers one request.
 func (s *Service) Serve(ctx context.Context, r *httpd.Request) (resp *httpd.Response) {
-	start, out := s.Now(), webapi.Outcome{Op: "Unknown", About: s.About(audit.ViaSTS, r)}
+	start := s.Now()
+	out := webapi.Outcome{Op: "Unknown", About: s.About(audit.ViaSTS, r)}
 	ctx, root := requesttrace.Begin(ctx, s.Tracer, "sts", "Request")
 	defer func() {
 		if resp != nil { // resp is nil after a panic
-			out.Status, out.Took, out.Span = resp.Status, s.Now().Sub(start), root.Context()
+			out.Status = resp.Status
+			out.Took = s.Now().Sub(start)
+			out.Span = root.Context()
 			root.Set(attribute.String("rpc.method", out.Op))
 			root.End(attribute.String("aws.request_id", r.ID), resp.Status, max(r.ContentLength, 0), int64(len(resp.Body)))
 			s.Observe(out)
 		}
 	}()
+
 	answer, err := s.serve(ctx, r, &out)
 	if err != nil {
 		e := table.Describe(err)
@@ -140,13 +144,17 @@ func (s *Service) serve(ctx context.Context, r *httpd.Request, out *webapi.Outco
 	if form.Get("Action") == "AssumeRoleWithWebIdentity" {
 		return s.assumeWithWebIdentity(ctx, r, form, &out.About)
 	}
+
 	k, held, err := s.caller(ctx, r, body)
 	if err != nil {
 		return nil, err
 	}
-	if s.authenticated(&out.About, k); held != nil {
+
+	s.authenticated(&out.About, k)
+	if held != nil {
 		out.About.User = held.User
 	}
+
 	switch action := form.Get("Action"); action {
 	case "AssumeRole":
 		return s.assumeRole(r, form, k, held)
@@ -161,7 +169,8 @@ func (s *Service) serve(ctx context.Context, r *httpd.Request, out *webapi.Outco
 
 // authenticated records that a request uses the access key k.
 func (s *Service) authenticated(about *webapi.About, k *catalog.Key) {
-	if about.Key, about.Identity = k, (&sigv4.Identity{KeyID: k.ID}); s.Used != nil {
+	about.Key, about.Identity = k, (&sigv4.Identity{KeyID: k.ID})
+	if s.Used != nil {
 		s.Used(k.ID, k.Generation())
 	}
 }
@@ -175,6 +184,7 @@ func readForm(r *httpd.Request) (body []byte, form url.Values, err error) {
 	if len(body) > maxBodyBytes {
 		return nil, nil, webapi.Fail(validation, "The request has more than %d bytes.", maxBodyBytes)
 	}
+
 	text, what := string(body), "body"
 	if text == "" {
 		text, what = r.RawQuery, "query"
@@ -195,12 +205,14 @@ func (s *Service) caller(ctx context.Context, r *httpd.Request, body []byte) (*c
 			signed.Headers = append(signed.Headers, sigv4.Header(f))
 		}
 	}
+
 	sum := sha256.Sum256(body)
 	signed.Headers = append(signed.Headers, sigv4.Header{Name: hashHeader, Value: hex.EncodeToString(sum[:])})
 	id, err := s.Identify(ctx, s.View(), func() (*sigv4.Identity, error) { return s.verifier.Verify(&signed) })
 	if err != nil {
 		return nil, nil, err
 	}
+
 	keyID := id.KeyID
 	var held *session.Token
 	if id.Token != "" {
@@ -209,6 +221,7 @@ func (s *Service) caller(ctx context.Context, r *httpd.Request, body []byte) (*c
 		}
 		keyID = held.Parent
 	}
+
 	k, err := access.Key(s.View(), keyID, s.Now())
 	if err != nil {
 		return nil, nil, err
@@ -216,10 +229,12 @@ func (s *Service) caller(ctx context.Context, r *httpd.Request, body []byte) (*c
 	if k.Parent != "" {
 		return nil, nil, webapi.Fail(accessDenied, "This access key is a service account of %s, and cannot obtain temporary credentials: use the key of %s.", k.Parent, k.Parent)
 	}
+
 	who, err := s.Who(id)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	// The secret may have been rotated since the signature was checked.
 	if k = withSecret(k, who.Secret, s.Now()); k.Secret != who.Secret {
 		return nil, nil, sigv4.ErrSignatureDoesNotMatch
@@ -301,6 +316,7 @@ func (s *Service) issue(form url.Values, k *catalog.Key, held *session.Token, g 
 		}
 		seconds = min(seconds, last.most)
 	}
+
 	g.Parent, g.Generation, g.Expires, g.Policy = k.ID, k.Generation(), s.Now().Add(time.Duration(seconds)*time.Second), form.Get("Policy")
 	if utf8.RuneCountInString(g.Policy) > maxPolicy {
 		return c, webapi.Fail(policyTooBig, "A session's policy has at most %d characters", maxPolicy)
@@ -312,11 +328,13 @@ func (s *Service) issue(form url.Values, k *catalog.Key, held *session.Token, g 
 		}
 		g.Policy = d.String()
 	}
+
 	for parameter := range form {
 		if strings.HasPrefix(parameter, "PolicyArns.") {
 			return c, webapi.Fail(validation, "There are no managed policies: send the Policy itself.")
 		}
 	}
+
 	if held != nil {
 		g.User = held.User
 		g.Record = held.Record
@@ -327,6 +345,7 @@ func (s *Service) issue(form url.Values, k *catalog.Key, held *session.Token, g 
 			g.Expires = held.Expires
 		}
 	}
+
 	if k.Expiration != nil && k.Expiration.Before(g.Expires) {
 		g.Expires = *k.Expiration
 	}

@@ -16,7 +16,8 @@ const (
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (a *Audited) UnmarshalText(text []byte) error {
-	if *a = Audited(text); *a != None && *a != Writes && *a != All {
+	*a = Audited(text)
+	if *a != None && *a != Writes && *a != All {
 		return errors.New("want off, writes or all")
 	}
 	return nil

@@ -199,12 +199,15 @@ func (h *Hub) handleMessage(_ context.Context, in rpc.Message) (rpc.Message, err
 	if m.From == h.self {
 		return rpc.Message{}, nil
 	}
+
 	changes := make([]outbox.Entry, len(m.Changes))
 	for i, c := range m.Changes {
 		changes[i] = outbox.Entry{Key: c.Key, Sub: string(c.Sub), Change: c.Change}
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	for _, b := range m.Buckets {
 		if len(changes) == 0 {
 			h.remoteInterest[b] = time.Now().Add(interestTTL)
@@ -221,6 +224,7 @@ func (h *Hub) handleMessage(_ context.Context, in rpc.Message) (rpc.Message, err
 func (h *Hub) Run(ctx context.Context) error {
 	tick := time.NewTicker(announceInterval)
 	defer tick.Stop()
+
 	for heard := interestTopic; ctx.Err() == nil; {
 		for ; h.bus != nil && heard <= changesTopic; heard++ {
 			stop, err := h.bus.Handle(subject(heard), h.handleMessage)
@@ -229,6 +233,7 @@ func (h *Hub) Run(ctx context.Context) error {
 			}
 			defer stop()
 		}
+
 		h.announce(ctx)
 		select {
 		case <-ctx.Done():

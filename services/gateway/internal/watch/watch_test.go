@@ -20,6 +20,7 @@ func TestWatchersReceiveChangesFromOtherGateways(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer end()
+
 	broker := rpctest.NATS(t)
 	hubs := make([]*Hub, 2)
 	for i := range hubs {
@@ -30,11 +31,13 @@ func TestWatchersReceiveChangesFromOtherGateways(t *testing.T) {
 			}
 		})
 	}
+
 	b, other := object.NewBucketID(), object.NewBucketID()
 	w, err := hubs[0].Watch(ctx, b)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	require.Until(t, "the other gateway knows of the watcher", func() bool {
 		if hubs[1].Watched(b) {
 			return true
@@ -42,10 +45,12 @@ func TestWatchersReceiveChangesFromOtherGateways(t *testing.T) {
 		hubs[0].announce(ctx) // the other hub may have subscribed after the first announcement
 		return false
 	})
+
 	if hubs[1].Watched(other) || !hubs[0].Watched(b) {
 		t.Error("wanted is not what is watched")
 	}
 	want := outbox.Entry{Key: "k", Sub: "\x00\xff", Change: []byte(`{"event":"s3:ObjectCreated:Put"}`)}
+
 	// The first changes may be published before the other gateway has subscribed.
 	for heard := false; !heard; {
 		hubs[1].Publish(ctx, other, []outbox.Entry{{Key: "other"}})
@@ -59,15 +64,18 @@ func TestWatchersReceiveChangesFromOtherGateways(t *testing.T) {
 		case <-time.After(100 * time.Millisecond): // publish again
 		}
 	}
+
 	w.Close()
 	w.Close()
 	if hubs[0].Watched(b) {
 		t.Error("somebody still watches")
 	}
+
 	last, err := hubs[0].Watch(ctx, b)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	hubs[0].End()
 	for range last.Changes { // until the channel is closed
 	}

@@ -46,7 +46,8 @@ func (o *Options) Facts(r *httpd.Request, headers sigv4.Headers, identity *sigv4
 		clusterRegion: o.Region, region: identity.Region, presigned: identity.Presigned, signed: identity.Date,
 		payload: identity.Payload, sha256: identity.PayloadSHA256}
 	f.derived = identity.KeyID != "" && identity.KeyID != keyID
-	if f.proxied = config.Networks(o.TrustedProxies).Contains(f.source); f.proxied {
+	f.proxied = config.Networks(o.TrustedProxies).Contains(f.source)
+	if f.proxied {
 		proto, told := headers.Get("x-forwarded-proto")
 		f.secure = f.secure || strings.EqualFold(proto, "https")
 		if version := o.forwardedTLS(headers); version != "" || told > 0 {
@@ -95,7 +96,8 @@ func (f *Facts) Detach() {
 			kept = append(kept, sigv4.Header{Name: name, Value: strings.Clone(value)})
 		}
 	}
-	f.headers, f.region = kept, strings.Clone(f.region)
+	f.headers = kept
+	f.region = strings.Clone(f.region)
 }
 
 // Of returns the values of a condition key, or nil if the key is absent.

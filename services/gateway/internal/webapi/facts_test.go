@@ -18,6 +18,7 @@ func TestVersionOfTLS(t *testing.T) {
 	const proxy, client = "10.0.0.1:1", "192.0.2.1:1"
 	https := sigv4.Header{Name: "X-Forwarded-Proto", Value: "https"}
 	version := func(v string) sigv4.Header { return sigv4.Header{Name: "X-Forwarded-TLS-Version", Value: v} }
+
 	for _, c := range []struct {
 		from, own string
 		headers   sigv4.Headers

@@ -152,6 +152,7 @@ func Parse(in io.Reader, source string, getenv func(string) string) (*File, erro
 	if err := f.validate(); err != nil {
 		return nil, err
 	}
+
 	if err := f.readSecrets(filepath.Dir(source), getenv); err != nil {
 		return nil, err
 	}

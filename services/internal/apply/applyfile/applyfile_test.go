@@ -72,6 +72,7 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 		}
 		return out
 	}
+
 	tabs := regexp.MustCompile(`(?m)^ +`).ReplaceAllStringFunc(text, func(indent string) string { return strings.Repeat("\t", len(indent)/2) })
 	for name, variant := range map[string]string{
 		"UTF-8 with a BOM":     encoded(unicode.UTF8BOM),
@@ -116,6 +117,7 @@ func TestErrorsNameTheirPosition(t *testing.T) {
 	for i := range 30 {
 		bomb += fmt.Sprintf("x-%d: &a%[1]d [%s]\n", i+1, strings.Repeat(fmt.Sprintf("*a%d, ", i), 9))
 	}
+
 	for _, c := range [][2]string{
 		{bucket + "versionning: Enabled", `f.yaml:3:5: buckets.photos: unknown field "versionning": did you mean versioning?`},
 		{bucket + "versioning: true", "f.yaml:3:17: buckets.photos.versioning: want one of Enabled, Suspended"},
@@ -167,6 +169,7 @@ func TestSecretFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, text := range map[string]string{
 		"app.secret":  windows,
 		"hangar.yaml": "keys: {app: {secret: {file: app.secret}}, other: {secret: {file: missing, optional: true}}}",
@@ -175,6 +178,7 @@ func TestSecretFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	f, err := Load(filepath.Join(dir, "hangar.yaml"))
 	if err != nil {
 		t.Fatal(err)
@@ -195,6 +199,7 @@ func TestSchema(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if have, err := os.ReadFile(published); err != nil || !bytes.Equal(have, text) {
 		t.Errorf("docs/apply.schema.json is outdated (%v): run go test ./services/internal/apply/applyfile -run Schema -update", err)
 	}
@@ -202,10 +207,12 @@ func TestSchema(t *testing.T) {
 	if err := json.Unmarshal(text, &schema); err != nil {
 		t.Fatal(err)
 	}
+
 	resolved, err := schema.Resolve(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for file, valid := range map[string]bool{
 		everything(t):                          true,
 		"x-a: 1\nbuckets:\n  abc:\n":           true,

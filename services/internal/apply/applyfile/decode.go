@@ -28,6 +28,7 @@ func (f *File) decode(n *yaml.Node, v reflect.Value, p Path) error {
 		v.Set(reflect.New(v.Type().Elem()))
 		v = v.Elem()
 	}
+
 	switch t := v.Type(); {
 	case t == policyType:
 		return f.decodePolicy(n, v, p)
@@ -59,6 +60,7 @@ func (f *File) decodeStruct(n *yaml.Node, v reflect.Value, p Path) error {
 			v.FieldByIndex(fd.Index).SetBool(true)
 		}
 	}
+
 	for pair := range slices.Chunk(n.Content, 2) {
 		key, value := pair[0], pair[1]
 		i := slices.IndexFunc(fields, func(fd field) bool { return fd.name == key.Value })
@@ -94,7 +96,8 @@ func (f *File) unknownField(key *yaml.Node, p Path, fields []field) error {
 func (f *File) decodeMap(n *yaml.Node, v reflect.Value, p Path) error {
 	v.Set(reflect.MakeMap(v.Type()))
 	for pair := range slices.Chunk(n.Content, 2) {
-		key, entry := pair[0], reflect.New(v.Type().Elem()).Elem()
+		key := pair[0]
+		entry := reflect.New(v.Type().Elem()).Elem()
 		f.positions[p.With(key.Value).key()] = position{key.Line, key.Column}
 		if err := f.decode(pair[1], entry, p.With(key.Value)); err != nil {
 			return err
@@ -108,6 +111,7 @@ func (f *File) decodeList(n *yaml.Node, v reflect.Value, p Path) error {
 	if n.Kind != yaml.SequenceNode {
 		return f.wrongType(n, p, "a list, written as [a, b] or with a dash before each item")
 	}
+
 	v.Set(reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content)))
 	for i, item := range n.Content {
 		at := p.With(strconv.Itoa(i))
@@ -174,6 +178,7 @@ func (f *File) decodeInt(n *yaml.Node, v reflect.Value, p Path) error {
 			whole = accuracy == big.Exact
 		}
 	}
+
 	switch isSize := slices.Contains(sizeFields, p[len(p)-1]); {
 	case isSize && n.Kind != yaml.ScalarNode:
 		return f.wrongType(n, p, "a size such as 10GiB")
@@ -196,6 +201,7 @@ func (f *File) decodePolicy(n *yaml.Node, v reflect.Value, p Path) error {
 	if p[0] == "buckets" {
 		parse = func(text []byte) (*policy.Document, error) { return policy.ForBucket(text, p[1]) }
 	}
+
 	read := func(value any) (*policy.Document, error) {
 		if text, ok := value.(string); ok {
 			return parse([]byte(text))
@@ -206,11 +212,13 @@ func (f *File) decodePolicy(n *yaml.Node, v reflect.Value, p Path) error {
 		}
 		return parse(text)
 	}
+
 	document, err := read(plainValue(n))
 	if err == nil {
 		v.Set(reflect.ValueOf(*document))
 		return nil
 	}
+
 	for _, statement := range statementsOf(n) { // parse each statement alone, to find the position of the error
 		if _, alone := read(map[string]any{"Version": "2012-10-17", "Statement": plainValue(statement)}); alone != nil && alone.Error() == err.Error() {
 			n = statement

@@ -47,6 +47,7 @@ func encode(v reflect.Value, field string) *yaml.Node {
 	for v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
 		v = v.Elem()
 	}
+
 	if !v.IsValid() {
 		return literal("null")
 	}
@@ -58,6 +59,7 @@ func encode(v reflect.Value, field string) *yaml.Node {
 	case json.Number:
 		return literal(string(value))
 	}
+
 	switch {
 	case isTags(v.Type()):
 		byKey := map[string]string{}
@@ -95,6 +97,7 @@ func encodeStruct(v reflect.Value) *yaml.Node {
 	if v.Type() == secretType {
 		n.Style = yaml.FlowStyle
 	}
+
 	for _, fd := range fieldsOf(v.Type()) {
 		value := v.FieldByIndex(fd.Index)
 		isDefault := value.IsZero() || (value.Kind() == reflect.Slice || value.Kind() == reflect.Map) && value.Len() == 0
@@ -112,7 +115,8 @@ func encodeStruct(v reflect.Value) *yaml.Node {
 }
 
 func encodeMap(v reflect.Value) *yaml.Node {
-	n, keys := &yaml.Node{Kind: yaml.MappingNode}, v.MapKeys()
+	n := &yaml.Node{Kind: yaml.MappingNode}
+	keys := v.MapKeys()
 	slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
 	for _, key := range keys {
 		n.Content = append(n.Content, quoted(key.String()), encode(v.MapIndex(key), ""))

@@ -25,6 +25,7 @@ func schemaOf(t reflect.Type, field string) *jsonschema.Schema {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
+
 	switch {
 	case t == policyType:
 		return &jsonschema.Schema{Types: []string{"object", "string"}}
@@ -35,6 +36,7 @@ func schemaOf(t reflect.Type, field string) *jsonschema.Schema {
 	case slices.Contains(sizeFields, field):
 		return &jsonschema.Schema{Types: []string{"string", "integer"}, Pattern: `^[0-9][0-9.,]* ?[A-Za-z]*$`, Description: "A size such as 500MB or 10GiB"}
 	}
+
 	switch t.Kind() {
 	case reflect.Struct:
 		s := &jsonschema.Schema{Type: "object", Properties: map[string]*jsonschema.Schema{}, AdditionalProperties: &jsonschema.Schema{Not: &jsonschema.Schema{}}}

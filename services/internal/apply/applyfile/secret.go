@@ -68,7 +68,9 @@ func (s *Secret) read(dir string, getenv func(string) string, valid func(string)
 		}
 		return valid(s.value)
 	}
-	switch s.value = strings.TrimRight(getenv(s.Env), "\r\n"); {
+
+	s.value = strings.TrimRight(getenv(s.Env), "\r\n")
+	switch {
 	case s.value != "":
 		return valid(s.value)
 	case s.Optional:

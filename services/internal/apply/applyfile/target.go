@@ -59,6 +59,7 @@ func (f *File) validateTargets(b *Bucket, p Path) error {
 	if len(b.Replication) > catalog.MaxRemotes {
 		return f.Errorf(p, "a bucket has at most %d targets", catalog.MaxRemotes)
 	}
+
 	var rules setting.Replication
 	names := map[string]string{} // by URL
 	for name, t := range Sorted(b.Replication) {
@@ -68,7 +69,8 @@ func (f *File) validateTargets(b *Bucket, p Path) error {
 		if other := names[t.URL]; other != "" {
 			return f.Errorf(p.With(name, "url"), "the target %s has the same URL: give one target several rules", other)
 		}
-		names[t.URL], rules = name, append(rules, t.Rules...)
+		names[t.URL] = name
+		rules = append(rules, t.Rules...)
 	}
 	return f.validateSetting(ReplicationSetting, rules, p)
 }
@@ -77,10 +79,12 @@ func (f *File) validateTarget(name string, t *Target, p Path) error {
 	if !catalog.RemoteName.MatchString(name) {
 		return f.Errorf(p, "the name of a target has up to 100 letters, digits, dots and hyphens")
 	}
+
 	u, err := url.Parse(t.URL)
 	if err != nil || !catalog.ValidRemoteURL(u) {
 		return f.Errorf(p.With("url"), "want a URL such as https://s3.example.org/bucket, without credentials")
 	}
+
 	t.URL = u.Scheme + "://" + strings.ToLower(u.Host) + "/" + strings.Trim(u.Path, "/")
 	switch err := validTargetCredential(t.AccessKeyID); {
 	case err != nil:
@@ -90,15 +94,18 @@ func (f *File) validateTarget(name string, t *Target, p Path) error {
 	case len(t.CA) > catalog.MaxAuthority || t.CA != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(t.CA)):
 		return f.Errorf(p.With("ca"), "want up to %d KiB of certificates in PEM", catalog.MaxAuthority>>10)
 	}
+
 	if err := f.validateLimit(t, p); err != nil {
 		return err
 	}
 	if t.Rules == nil {
 		t.Rules = setting.Replication{{Markers: true}}
 	}
+
 	for i := range t.Rules {
 		rule := &t.Rules[i]
-		if rule.Destination = PendingARN; rule.ID == "" && i == 0 {
+		rule.Destination = PendingARN
+		if rule.ID == "" && i == 0 {
 			rule.ID = name // as hangar replicate add names it
 		}
 		rule.ID = cmp.Or(rule.ID, name+"-"+strconv.Itoa(i+1))
@@ -110,6 +117,7 @@ func (f *File) validateLimit(t *Target, p Path) error {
 	if t.Limit == "" && len(t.Hours) == 0 && t.TimeZone == "" {
 		return nil
 	}
+
 	var line allowance.Line
 	// The fields are added one at a time, so that an error has the position of the invalid field.
 	for _, field := range []string{"limit", "hours", "timeZone"} {
@@ -125,6 +133,7 @@ func (f *File) validateLimit(t *Target, p Path) error {
 		default:
 			line.TimeZone = t.TimeZone
 		}
+
 		if err = cmp.Or(err, line.Validate()); err != nil {
 			return f.Errorf(p.With(field), "%s", control.Reason(err))
 		}

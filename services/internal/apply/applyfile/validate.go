@@ -34,11 +34,13 @@ func (f *File) validate() error {
 	if f.Name != "" && !catalog.PlainName(f.Name) || len(f.Name) > maxFileName {
 		return f.Errorf(Path{"name"}, "want up to %d letters, digits, hyphens and underscores", maxFileName)
 	}
+
 	for id, k := range Sorted(f.Keys) {
 		if err := f.validateKey(id, k); err != nil {
 			return err
 		}
 	}
+
 	owners := map[string]string{}
 	for name, b := range Sorted(f.Buckets) {
 		p := Path{"buckets", name}
@@ -93,10 +95,12 @@ func (f *File) validateNames(name string, b *Bucket, owners map[string]string) e
 		owners[scoped] = name
 		return nil
 	}
+
 	err := check("", name, p)
 	for i, alias := range b.Aliases {
 		err = cmp.Or(err, check("", alias, p.With("aliases", strconv.Itoa(i))))
 	}
+
 	for id, aliases := range Sorted(b.LocalAliases) {
 		for i, alias := range aliases {
 			err = cmp.Or(err, check(id, alias, p.With("localAliases", id, strconv.Itoa(i))))
@@ -117,7 +121,8 @@ func (f *File) validateHistory(b *Bucket, p Path) (err error) {
 	if b.Versioning == setting.Suspended {
 		return f.Errorf(at, "a history needs versioning, which this file suspends")
 	}
-	b.Versioning, f.positions[p.With("versioning").key()] = setting.Enabled, f.positions[at.key()]
+	b.Versioning = setting.Enabled
+	f.positions[p.With("versioning").key()] = f.positions[at.key()]
 	return nil
 }
 
@@ -129,6 +134,7 @@ func (f *File) validateSettings(b *Bucket, p Path) error {
 		b.Versioning = setting.Enabled // Object Lock requires versioning
 		f.positions[p.With("versioning").key()] = f.positions[p.With("objectLock").key()]
 	}
+
 	for i := range b.Notifications {
 		b.Notifications[i].ID = cmp.Or(b.Notifications[i].ID, "notification-"+strconv.Itoa(i+1))
 	}
@@ -137,6 +143,7 @@ func (f *File) validateSettings(b *Bucket, p Path) error {
 			return f.Errorf(p.With("lifecycle", strconv.Itoa(i)), "%v", err)
 		}
 	}
+
 	var together setting.Settings
 	for _, kind := range setting.Kinds() {
 		name, value := kind.About().Name, kind.Value(&b.Settings)
@@ -176,10 +183,12 @@ func (f *File) validateSetting(name string, value any, p Path) error {
 		}
 		return err
 	}
+
 	err := check(value)
 	if err == nil {
 		return nil
 	}
+
 	if list := reflect.ValueOf(value); list.Kind() == reflect.Slice && !isTags(list.Type()) {
 		for i := range list.Len() {
 			if err := check(list.Slice(i, i+1).Interface()); err != nil {

@@ -32,6 +32,7 @@ func (f *File) readYAML(in io.Reader) (*yaml.Node, error) {
 	if len(raw) > maxFileBytes {
 		return nil, fmt.Errorf("%s: the file is larger than %d MiB: split it into files with different name fields", f.source, maxFileBytes>>20)
 	}
+
 	text, err := f.toUTF8(raw)
 	if err != nil {
 		return nil, err
@@ -39,6 +40,7 @@ func (f *File) readYAML(in io.Reader) (*yaml.Node, error) {
 	if estimateValues(text) > maxExpandedBytes/nodeBytes {
 		return nil, fmt.Errorf("%s: the file has too many values: split it into files with different name fields", f.source)
 	}
+
 	root, err := f.parseDocument(text)
 	if err != nil && tabIndent.Match(text) {
 		root, err = f.parseWithTabs(text)
@@ -46,6 +48,7 @@ func (f *File) readYAML(in io.Reader) (*yaml.Node, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	r := resolver{f: f, sizes: map[*yaml.Node]int{}}
 	root, _, err = r.resolve(root)
 	return root, err
@@ -87,7 +90,8 @@ var syntaxError = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 
 // parseDocument parses text that has exactly one non-empty YAML document.
 func (f *File) parseDocument(text []byte) (root *yaml.Node, _ error) {
-	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {
+	d := yaml.NewDecoder(bytes.NewReader(text))
+	for {
 		var document yaml.Node
 		switch err := d.Decode(&document); {
 		case errors.Is(err, io.EOF) && root == nil:
@@ -129,6 +133,7 @@ func (f *File) parseWithTabs(text []byte) (root *yaml.Node, err error) {
 		for i := range expanded {
 			expanded[i] = tabIndent.ReplaceAllStringFunc(expanded[i], func(indent string) string { return expandTabs(indent, width) })
 		}
+
 		var candidate *yaml.Node
 		if candidate, err = f.parseDocument([]byte(strings.Join(expanded, "\n"))); err != nil {
 			continue
@@ -141,6 +146,7 @@ func (f *File) parseWithTabs(text []byte) (root *yaml.Node, err error) {
 		root = candidate
 		restoreColumns(root, lines, expanded)
 	}
+
 	if root == nil {
 		return nil, err
 	}
@@ -193,16 +199,19 @@ func (r resolver) resolve(n *yaml.Node) (_ *yaml.Node, size int, err error) {
 	case n.Style&yaml.TaggedStyle != 0 && n.ShortTag() != "!!str":
 		return nil, 0, r.f.nodeError(n, nil, "YAML tags are not supported: put a value that begins with ! in quotes")
 	}
+
 	size = nodeBytes + len(n.Value)
 	for i, child := range n.Content {
 		var childSize int
 		if n.Content[i], childSize, err = r.resolve(child); err != nil {
 			return nil, 0, err
 		}
-		if size += childSize; size > maxExpandedBytes {
+		size += childSize
+		if size > maxExpandedBytes {
 			return nil, 0, r.f.nodeError(child, nil, "the file has too many values, counting each use of an alias")
 		}
 	}
+
 	if n.Anchor != "" {
 		r.sizes[n] = size
 	}
@@ -227,16 +236,19 @@ func (r resolver) mergeFields(n *yaml.Node) error {
 		case lines[key.Value] > 0:
 			return r.f.nodeError(key, nil, "%.100q is given twice, first on line %d", key.Value, lines[key.Value])
 		default:
-			lines[key.Value], fields = key.Line, append(fields, pair...)
+			lines[key.Value] = key.Line
+			fields = append(fields, pair...)
 		}
 	}
+
 	for _, other := range merged {
 		if other.Kind != yaml.MappingNode {
 			return r.f.nodeError(other, nil, "<< merges mappings only")
 		}
 		for pair := range slices.Chunk(other.Content, 2) {
 			if lines[pair[0].Value] == 0 {
-				lines[pair[0].Value], fields = pair[0].Line, append(fields, pair...)
+				lines[pair[0].Value] = pair[0].Line
+				fields = append(fields, pair...)
 			}
 		}
 	}

@@ -111,12 +111,16 @@ func (r *Runner) step(ctx context.Context) (time.Time, error) {
 	if due := s.dueFor(r.Self, r.To, began); err != nil || due.After(began) {
 		return due, err
 	}
-	s.Holder, s.Renewed, s.Next = r.Self, began, cmp.Or(s.Next, began)
+
+	s.Holder = r.Self
+	s.Renewed = began
+	s.Next = cmp.Or(s.Next, began)
 	if err := s.save(ctx, r.API); adminclient.HasStatus(err, http.StatusConflict) {
 		return began, nil
 	} else if err != nil {
 		return began, err
 	}
+
 	renewing, stop := context.WithCancel(ctx)
 	var renewer sync.WaitGroup
 	renewer.Go(func() {
@@ -126,6 +130,7 @@ func (r *Runner) step(ctx context.Context) (time.Time, error) {
 			}
 		}
 	})
+
 	err = r.backUp(ctx, s, began)
 	stop()
 	renewer.Wait()
@@ -146,10 +151,12 @@ func (r *Runner) backUp(ctx context.Context, s schedule, began time.Time) error 
 		report := adminv2.BackupReport{Result: adminv2.BackupFailed, Destination: r.To, Error: err.Error()}
 		return errors.Join(err, adminclient.RecordBackup(report).Send(ctx, r.API))
 	}
+
 	status, err := adminclient.GetBackupStatus.Fetch(ctx, r.API)
 	if err != nil {
 		return err
 	}
+
 	// A destination that once had a backup, also from the command line, and is empty now is not mounted.
 	used := slices.Contains(s.Destinations, r.To) || status.LastComplete != nil && status.LastComplete.Destination == repository.String()
 	options := backup.Options{Init: !used, Keep: r.Keep, Verify: s.share(began)}

@@ -34,6 +34,7 @@ func TestEveryShareIsVerifiedMonthly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for interval, maxDays := range map[int]int{1: 28, 2: 32, 7: 35} { // the first run after 30 days
 		var s schedule
 		var verified [verifyShares]int
@@ -51,7 +52,9 @@ func TestEveryShareIsVerifiedMonthly(t *testing.T) {
 			if interval == 1 && share.Of != verifyShares {
 				t.Fatalf("day %d verifies everything although no day was missed", day)
 			}
-			if s.written("a", "/usb", now, window.Next(now)); s.Next.YearDay() != now.YearDay()+1 || len(s.Destinations) != 1 {
+
+			s.written("a", "/usb", now, window.Next(now))
+			if s.Next.YearDay() != now.YearDay()+1 || len(s.Destinations) != 1 {
 				t.Fatalf("after a backup at %v: %+v", now, s)
 			}
 		}

@@ -29,6 +29,7 @@ HANGAR_BACKUP_KEEP, HANGAR_BACKUP_KEY_FILE and HANGAR_MAINTENANCE_WINDOW.`,
 				Backup autobackup.Config
 				Window work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00"`
 			}
+
 			// Settings for the services are ignored, but a misspelt backup setting is an error.
 			environ := slices.DeleteFunc(os.Environ(), func(e string) bool {
 				return !strings.HasPrefix(e, "HANGAR_BACKUP_") && !strings.HasPrefix(e, "HANGAR_MAINTENANCE_")
@@ -41,6 +42,7 @@ HANGAR_BACKUP_KEEP, HANGAR_BACKUP_KEY_FILE and HANGAR_MAINTENANCE_WINDOW.`,
 				<-cmd.Context().Done()
 				return nil
 			}
+
 			if settings.Backup.To == "" {
 				return command.UsageError(errors.New("set HANGAR_BACKUP_TO to a directory or to s3://BUCKET/FOLDER"))
 			}
@@ -48,6 +50,7 @@ HANGAR_BACKUP_KEEP, HANGAR_BACKUP_KEY_FILE and HANGAR_MAINTENANCE_WINDOW.`,
 			if err = errors.Join(err, settings.Backup.Validate()); err != nil {
 				return err
 			}
+
 			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
 			r := autobackup.Runner{Config: settings.Backup, Self: "hangar autobackup", API: api, Window: settings.Window, Log: log, Now: time.Now}
 			return r.Run(cmd.Context())

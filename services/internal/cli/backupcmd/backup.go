@@ -58,9 +58,12 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 			if o.Keep, err = terminal.ParseDuration(o.keep); err != nil {
 				return command.UsageError(err)
 			}
-			if o.Level = releaseLevels[o.release]; o.Level == 0 && o.release != "" {
+
+			o.Level = releaseLevels[o.release]
+			if o.Level == 0 && o.release != "" {
 				return command.UsageError(errors.New("--for-release must be 0.3 or 1.0"))
 			}
+
 			maintenance := o.verifyOnly || o.pruneOnly || len(o.forget) > 0
 			j, err := newJob(c, cmd, args[0])
 			if err != nil {
@@ -69,12 +72,14 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 				}
 				return err
 			}
+
 			if maintenance {
 				return j.maintain(o)
 			}
 			return j.backUp(o)
 		},
 	}
+
 	f := cmd.Flags()
 	f.BoolVar(&o.New, "new", false, "initialize a destination that holds no backups of this store yet")
 	f.StringVar(&o.keep, "keep", "1y", "how long backups are kept, such as 30d or 2y")
@@ -102,9 +107,12 @@ func (j *job) backUp(o backupFlags) error {
 	if err != nil {
 		return err
 	}
-	if o.Progress = j.showProgress; o.verify {
+
+	o.Progress = j.showProgress
+	if o.verify {
 		o.Verify = backup.Everything
 	}
+
 	t, err := backup.Take(j.cmd.Context(), store, j.repository, o.Options)
 	return j.finish(t, t.Ledger, err, func(p *terminal.Page) {
 		p.Line("Backup ", t.Backup.Number, " is in ", j.repository.String(), ": ", objectsAndVersions(t.Progress), ", ", terminal.Bytes(t.Backup.Bytes), "; ", terminal.Bytes(t.Copied), " copied")
@@ -131,6 +139,7 @@ func (j *job) maintain(o backupFlags) (err error) {
 	default:
 		result.Ledger, err = backup.Prune(ctx, j.repository, 0, o.forget, j.showProgress)
 	}
+
 	return j.finish(result, result.Ledger, err, func(p *terminal.Page) {
 		if len(result.Ledger) == 0 {
 			p.Line("Nothing to do in ", j.repository.String())

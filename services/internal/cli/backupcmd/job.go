@@ -63,6 +63,7 @@ func (j *job) showWait(message string) {
 func (j *job) showProgress(p backup.Progress) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+
 	var text strings.Builder
 	for _, line := range []struct {
 		count int64

@@ -43,6 +43,7 @@ the selected data is back.`,
 			if o.Bucket == "" && (o.Prefix != "" || o.Overwrite) {
 				return command.UsageError(errors.New("--prefix and --overwrite need --bucket"))
 			}
+
 			var err error
 			if o.AsOf, err = parseAsOf(asOf, time.Now()); err != nil {
 				return command.UsageError(err)
@@ -50,6 +51,7 @@ the selected data is back.`,
 			if abandon {
 				return abandonRestores(c, cmd)
 			}
+
 			j, err := newJob(c, cmd, args[0])
 			if err != nil {
 				return err
@@ -60,6 +62,7 @@ the selected data is back.`,
 			return j.restore(o)
 		},
 	}
+
 	f := cmd.Flags()
 	f.String(backupKeyFlag, "", "decrypt the backups with the key in this file")
 	f.BoolVar(&list, "list", false, "only list the backups")

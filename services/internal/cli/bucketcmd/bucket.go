@@ -24,6 +24,7 @@ func BucketCommand(c *command.CLI) *cobra.Command {
 characters).`,
 		Example: "  hangar bucket create photos\n  hangar bucket allow photos phone --read --write\n  hangar bucket info photos",
 	}
+
 	cmd.AddCommand(
 		bucketCreate(c), bucketList(c), bucketShow(c), bucketDelete(c),
 		bucketPermission(c, "allow", "grant", adminclient.AllowBucketKey, "Grant a key access to a bucket"),
@@ -114,15 +115,18 @@ func printBucket(p *terminal.Page, b adminv2.BucketInfo) {
 	if b.NoncurrentVersions > 0 {
 		t.Row("Old versions", fmt.Sprintf("%s, %s", terminal.Count(b.NoncurrentVersions), terminal.Bytes(b.NoncurrentBytes)))
 	}
+
 	unfinished := terminal.Count(b.UnfinishedUploads)
 	if b.UnfinishedMultipartUploadBytes > 0 {
 		unfinished += ", " + terminal.Bytes(b.UnfinishedMultipartUploadBytes)
 	}
+
 	t.Row("Unfinished uploads", unfinished)
 	items := terminal.Count(b.K2VItems)
 	if b.K2VBytes > 0 {
 		items += ", " + terminal.Bytes(b.K2VBytes)
 	}
+
 	t.Row("K2V items", items)
 	site := "off"
 	if w := b.WebsiteConfig; b.WebsiteAccess && w != nil {
@@ -133,23 +137,27 @@ func printBucket(p *terminal.Page, b adminv2.BucketInfo) {
 	} else if b.WebsiteAccess {
 		site = "on"
 	}
+
 	t.Row("Website", site)
 	if b.Public != nil {
 		t.Row("Anonymous access", command.PublicMark(b.Public))
 	} else if b.Access != nil {
 		t.Row("Anonymous access", "none")
 	}
+
 	for _, k := range b.Keys {
 		for _, alias := range k.BucketLocalAliases {
 			t.Row("Local alias", alias+" (of "+k.AccessKeyID+")")
 		}
 	}
+
 	for _, r := range b.CORSRules {
 		t.Row("CORS", strings.Join(r.AllowedMethod, ", ")+" from "+strings.Join(r.AllowedOrigin, ", "))
 	}
 	if n := len(b.LifecycleRules); n > 0 {
 		t.Row("Lifecycle", terminal.Plural(int64(n), "rule"))
 	}
+
 	printSettings(t, &b.Settings)
 	p.Table(t)
 	p.Line()
@@ -188,6 +196,7 @@ func bucketPermission(c *command.CLI, use, alias string, op func(adminv2.Permiss
 			return changePermission(c, cmd, op(adminclient.Permissions(b.ID, key, p)))
 		}),
 	}
+
 	cmd.Flags().BoolVar(&p.Read, "read", false, "read objects and list them")
 	cmd.Flags().BoolVar(&p.Write, "write", false, "write and delete objects")
 	cmd.Flags().BoolVar(&p.Owner, "owner", false, "delete the bucket, change its settings and bypass governance locks")
@@ -213,6 +222,7 @@ func bucketAlias(c *command.CLI, use string, op func(adminv2.AliasChange) bucket
 			return command.Run(c, cmd, op(in).WithAccess(), printBucket)
 		}),
 	}
+
 	cmd.Flags().StringVar(&local, "local", "", "only for this key (a local alias)")
 	c.CompleteFlag(cmd, "local", command.KeyNames)
 	return cmd

@@ -31,6 +31,7 @@ func bucketWebsite(c *command.CLI) *cobra.Command {
 			return updateBucket(c, cmd, args[0], adminv2.BucketUpdate{WebsiteAccess: &site})
 		},
 	}
+
 	cmd.Flags().BoolVar(&allow, "allow", false, "enable the website")
 	cmd.Flags().BoolVar(&deny, "deny", false, "disable the website")
 	cmd.Flags().StringVar(&index, "index-document", "index.html", "name of the page that is served for a folder")
@@ -81,6 +82,7 @@ stays unchanged.`,
 			return command.Run(c, cmd, adminclient.UpdateBucket(adminv2.BucketUpdate{Quotas: &q}).With("id", string(b.ID)).WithAccess(), printBucket)
 		}),
 	}
+
 	cmd.Flags().StringVar(&size, "max-size", "", "total size of all objects, such as 10GiB, or none")
 	cmd.Flags().StringVar(&objects, "max-objects", "", "number of objects, or none")
 	cmd.MarkFlagsOneRequired("max-size", "max-objects")
@@ -107,6 +109,7 @@ func printVersions(p *terminal.Page, o adminv2.InspectedObject) {
 		t.Row(terminal.Strong("Version"), v.UUID)
 		t.Row("Written", p.Since(v.Timestamp))
 		var state []string
+
 		for _, s := range []struct {
 			on   bool
 			name string
@@ -115,6 +118,7 @@ func printVersions(p *terminal.Page, o adminv2.InspectedObject) {
 				state = append(state, s.name)
 			}
 		}
+
 		t.RowIfSet("State", strings.Join(state, ", "))
 		if v.Size != nil {
 			t.Row("Size", fmt.Sprintf("%s (%s bytes)", terminal.Bytes(*v.Size), terminal.Count(*v.Size)))
@@ -122,6 +126,7 @@ func printVersions(p *terminal.Page, o adminv2.InspectedObject) {
 		if v.ETag != nil {
 			t.Row("ETag", *v.ETag)
 		}
+
 		for _, h := range v.Headers {
 			t.Row("Header", h[0]+": "+h[1])
 		}
@@ -129,11 +134,14 @@ func printVersions(p *terminal.Page, o adminv2.InspectedObject) {
 		if len(v.Blocks) == 0 {
 			continue
 		}
+
 		blocks := terminal.NewTable(">PART", ">OFFSET", ">SIZE", "BLOCK")
 		for _, b := range v.Blocks {
 			blocks.Row(b.PartNumber, terminal.Count(b.Offset), terminal.Bytes(b.Size), b.Hash)
 		}
-		if p.Table(blocks); v.BlocksOmitted > 0 {
+
+		p.Table(blocks)
+		if v.BlocksOmitted > 0 {
 			p.Line("and ", terminal.Plural(v.BlocksOmitted, "more block"))
 		}
 	}

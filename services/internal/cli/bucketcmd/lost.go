@@ -29,6 +29,7 @@ A version leaves the list when it is restored from a backup, uploaded again or d
 			if err == nil {
 				err = c.Print(cmd, all, func(p *terminal.Page) { printLost(p, all, remove) })
 			}
+
 			switch {
 			case err != nil:
 				return err
@@ -48,11 +49,13 @@ A version leaves the list when it is restored from a backup, uploaded again or d
 func fetchLost(c *command.CLI, cmd *cobra.Command) (all adminv2.LostObjects, err error) {
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	defer func() { err = errors.Join(err, progress.Clear()) }()
+
 	identity := func(o adminv2.LostObject) string {
 		return strings.Join([]string{o.Bucket, o.Key, o.VersionID, o.UploadID}, "\x00")
 	}
 	all.Objects = []adminv2.LostObject{}
 	seen := map[string]bool{}
+
 	for more := true; more; more = all.Next != "" {
 		page, err := command.Fetch(c, cmd, adminclient.ListLostObjects.With("after", all.Next))
 		if err == nil && progress.Live() {
@@ -61,12 +64,15 @@ func fetchLost(c *command.CLI, cmd *cobra.Command) (all adminv2.LostObjects, err
 		if err != nil {
 			return all, err
 		}
+
 		for _, o := range page.Objects {
 			if id := identity(o); !seen[id] {
-				all.Objects, seen[id] = append(all.Objects, o), true
+				all.Objects = append(all.Objects, o)
+				seen[id] = true
 			}
 		}
-		all.Errors, all.Next = append(all.Errors, page.Errors...), page.Next
+		all.Errors = append(all.Errors, page.Errors...)
+		all.Next = page.Next
 	}
 	slices.SortFunc(all.Objects, func(a, b adminv2.LostObject) int { return cmp.Compare(identity(a), identity(b)) })
 	return all, nil
@@ -83,6 +89,7 @@ func printLost(p *terminal.Page, all adminv2.LostObjects, deleting bool) {
 		}
 		t.Row(o.Bucket, cmp.Or(o.VersionID, o.UploadID), state, terminal.Bytes(o.Size), o.Key)
 	}
+
 	p.List(t, "No object is known to be lost.")
 	if len(all.Objects) > 0 && !deleting {
 		p.Line()
@@ -97,6 +104,7 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 	if err := c.Confirm(cmd, question); err != nil {
 		return err
 	}
+
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	var refusal string
 	for i, o := range lost {
@@ -111,6 +119,7 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 			refusal = reason
 		}
 	}
+
 	if err := progress.Clear(); err != nil {
 		return err
 	}

@@ -26,7 +26,8 @@ hangar bucket set BUCKET --versioning on`,
 
 // deletedPages runs the callback for each page of deleted objects.
 func deletedPages(c *command.CLI, cmd *cobra.Command, b adminv2.BucketInfo, prefix string, visit func(adminv2.DeletedObjects) error) error {
-	for after := ""; ; {
+	after := ""
+	for {
 		page, err := command.Fetch(c, cmd, adminclient.ListDeletedObjects.With("bucketId", string(b.ID)).With("prefix", prefix).With("after", after))
 		if err != nil {
 			return err
@@ -54,6 +55,7 @@ func objectDeleted(c *command.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			return c.Print(cmd, all, func(p *terminal.Page) {
 				t := terminal.NewTable("DELETED", "SIZE OF ALL VERSIONS", "VERSIONS", "KEY")
 				for _, o := range all.Objects {
@@ -76,7 +78,8 @@ aws s3api copy-object --bucket B --key K --copy-source "B/K?versionId=ID"`,
 			return command.Run(c, cmd, adminclient.ListObjectVersions.With("bucketId", string(b.ID)).With("key", args[1]), func(p *terminal.Page, page adminv2.Versions) {
 				t := terminal.NewTable("MODIFIED", "SIZE", "VERSION", "")
 				for _, v := range page.Versions {
-					size, note := terminal.Bytes(v.Size), ""
+					size := terminal.Bytes(v.Size)
+					note := ""
 					if v.DeleteMarker {
 						size, note = "-", "deleted"
 					}
@@ -87,6 +90,7 @@ aws s3api copy-object --bucket B --key K --copy-source "B/K?versionId=ID"`,
 					}
 					t.Row(v.Modified.Local().Format("2006-01-02T15:04:05.000Z07:00"), size, v.VersionID, note)
 				}
+
 				p.Table(t)
 				if page.More {
 					p.Line("There are more.")

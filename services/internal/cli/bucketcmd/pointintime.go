@@ -52,6 +52,7 @@ meanwhile are kept, and so are objects whose history is incomplete for that time
 			return rewind(c, cmd, b.ID, args[0], in)
 		}),
 	})
+
 	f := cmd.Flags()
 	f.Var(pastTime{&in.To}, "to", "a time (local unless it has a zone), or a duration before now such as 2h")
 	f.StringVar(&in.Prefix, "prefix", "", "only objects whose key begins with this")
@@ -70,34 +71,42 @@ func rewind(c *command.CLI, cmd *cobra.Command, id adminv2.BucketID, bucket stri
 		in.Started = page.Started
 		return page, err
 	}
+
 	preview, err := allPages(cmd, request)
 	if err != nil {
 		return err
 	}
+
 	title := "Preview of rewinding " + bucket + " to " + localTime(in.To) + ":"
 	if r := preview.Outcomes; previewOnly || r.Count(ledger.Done) == r.Of(pointintime.Unchanged).Count {
 		return printResult(c, cmd, title, preview, "Nothing was changed.")
 	}
+
 	p := c.Page(cmd)
 	if c.JSON() {
 		p = command.Warnings(cmd)
 	}
+
 	printOutcomes(p, title, preview)
 	if err := errors.Join(p.Flush(), c.Confirm(cmd, "Rewind "+bucket+"?")); err != nil {
 		return err
 	}
+
 	again := "hangar bucket rewind " + shell.Quote(bucket)
 	if in.Prefix != "" {
 		again += " --prefix " + shell.Quote(in.Prefix)
 	}
+
 	p.Line("If interrupted, resume with: ", again, " --to ", exactTime(in.To), " --keep-after ", exactTime(in.Started))
 	if err := p.Flush(); err != nil {
 		return err
 	}
+
 	undo := in.Started
 	if resumed { // --keep-after can be any time, so undo only this run
 		undo = time.Now()
 	}
+
 	in.DryRun = false
 	result, err := allPages(cmd, request)
 	if err != nil {
@@ -123,10 +132,12 @@ settings only default encryption is. Repeat the command to resume it.`,
 			}
 			result, err := allPages(cmd, request)
 			next := "Repeat the command to retry the failed objects."
-			if in.Finish = err == nil && result.Outcomes.Of(pointintime.Failed).Count == 0; in.Finish {
+			in.Finish = err == nil && result.Outcomes.Of(pointintime.Failed).Count == 0
+			if in.Finish {
 				_, err = request("")
 				next = "Grant access with: hangar bucket allow " + shell.Quote(in.Name) + " KEY --read --write"
 			}
+
 			if err != nil {
 				return err
 			}
@@ -140,11 +151,13 @@ settings only default encryption is. Repeat the command to resume it.`,
 // allPages requests every page of a rewind or a clone, shows progress, and sums up the outcomes.
 func allPages(cmd *cobra.Command, request func(after string) (adminv2.PointInTimePage, error)) (page adminv2.PointInTimePage, err error) {
 	var total ledger.Ledger
-	progress, updates := terminal.NewProgress(cmd.ErrOrStderr()), rate.Sometimes{Interval: 2 * time.Second}
+	progress := terminal.NewProgress(cmd.ErrOrStderr())
+	updates := rate.Sometimes{Interval: 2 * time.Second}
 	for {
 		page, err = request(page.Next)
 		total.Add(page.Outcomes...)
-		if page.Outcomes = total.Report(); err != nil || page.Next == "" {
+		page.Outcomes = total.Report()
+		if err != nil || page.Next == "" {
 			return page, errors.Join(err, progress.Clear())
 		}
 		updates.Do(func() {

@@ -24,6 +24,7 @@ func setPublic(c *command.CLI, cmd *cobra.Command, bucket string, public bool, u
 	if err := updateBucket(c, cmd, string(b.ID), update); err != nil {
 		return err
 	}
+
 	b, err = c.FindBucket(cmd, string(b.ID))
 	if err == nil && public && (b.Public == nil || !slices.Contains(b.Public.Permissions, "read")) {
 		return errors.New("the policy is saved, but anonymous downloads are not allowed: check the public access block and Deny statements")
@@ -39,9 +40,13 @@ func publicPolicy(b adminv2.BucketInfo, public bool) (json.RawMessage, error) {
 	if public && len(b.GlobalAliases) == 0 {
 		return nil, errors.New("anonymous clients need a global alias: add one with hangar bucket alias")
 	}
-	document, name, statements := map[string]any{"Version": "2012-10-17"}, append(b.GlobalAliases, "")[0], []any{}
+
+	document := map[string]any{"Version": "2012-10-17"}
+	name := append(b.GlobalAliases, "")[0]
+	statements := []any{}
 	if p := b.Settings.Policy; p != nil {
-		document, name = nil, p.Bucket()
+		document = nil
+		name = p.Bucket()
 		decoder := json.NewDecoder(strings.NewReader(p.String()))
 		decoder.UseNumber() // keeps the numbers in conditions exact
 		if err := decoder.Decode(&document); err != nil {
@@ -51,6 +56,7 @@ func publicPolicy(b adminv2.BucketInfo, public bool) (json.RawMessage, error) {
 			statements = []any{document["Statement"]}
 		}
 	}
+
 	statements = slices.DeleteFunc(statements, func(statement any) bool {
 		s, _ := statement.(map[string]any)
 		return s["Sid"] == publicSid && s["Effect"] == "Allow" && s["Principal"] == "*" && s["Action"] == "s3:GetObject"

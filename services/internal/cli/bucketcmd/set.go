@@ -61,16 +61,19 @@ func parseLock(typed []string) (any, error) {
 	if text == "on" {
 		return map[string]any{}, nil
 	}
+
 	mode, length, ok := strings.Cut(text, ":")
 	if !ok {
 		mode, length = "governance", text
 	}
+
 	number, unit := length, ""
 	for suffix, name := range map[string]string{"d": "days", "y": "years"} {
 		if n, ok := strings.CutSuffix(length, suffix); ok {
 			number, unit = n, name
 		}
 	}
+
 	n, err := strconv.ParseInt(number, 10, 32)
 	if err != nil || n < 1 || unit == "" || mode != "governance" && mode != "compliance" {
 		return nil, fmt.Errorf("lock %q: want on, 30d, 2y, governance:30d or compliance:2y", typed[len(typed)-1])
@@ -86,6 +89,7 @@ func lockText(raw json.RawMessage) string {
 			Days, Years int64
 		}
 	}
+
 	switch err := json.Unmarshal(raw, &lock); {
 	case err != nil:
 		return string(raw)
@@ -119,17 +123,20 @@ func bucketSet(c *command.CLI) *cobra.Command {
 takes any setting in the format of the Admin API; see hangar bucket info --json.`,
 		Example: "  hangar bucket set photos --history 30d\n  hangar bucket set photos --public\n  hangar bucket set photos --tag team=maps --tag stage=test\n  hangar bucket set backups --lock 30d\n  hangar bucket set photos --setting 'cors=null'",
 	}
+
 	typed, flags := make([][]string, len(settingFlags)), []string{"setting", "history", "public", "private"}
 	for i, f := range settingFlags {
 		cmd.Flags().StringArrayVar(&typed[i], f.flag, nil, f.usage)
 		flags = append(flags, f.flag)
 	}
+
 	history := cmd.Flags().String("history", "", "keep overwritten and deleted objects for this long, such as 30d, or forever; enables versioning")
 	others := cmd.Flags().StringArray("setting", nil, "NAME=JSON; null removes the setting")
 	public := cmd.Flags().Bool("public", false, "let anyone download objects without a key, but not list them; adds a statement to the bucket policy")
 	private := cmd.Flags().Bool("private", false, "undo --public; fails if other rules still allow anonymous access")
 	cmd.MarkFlagsMutuallyExclusive("public", "private", "setting")
 	cmd.MarkFlagsOneRequired(flags...)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		settings := map[string]any{}
 		for i, f := range settingFlags {
@@ -142,6 +149,7 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 			}
 			settings[f.setting] = v
 		}
+
 		if _, versioned := settings["versioning"]; settings["objectLock"] != nil && !versioned {
 			settings["versioning"] = "Enabled" // Object Lock requires versioning
 		}
@@ -152,11 +160,13 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 			}
 			settings[name] = json.RawMessage(value)
 		}
+
 		if cmd.Flags().Changed("history") {
 			if err := addHistory(c, cmd, args[0], *history, settings); err != nil {
 				return err
 			}
 		}
+
 		update, err := adminclient.Settings(settings)
 		if err != nil {
 			return err
@@ -205,6 +215,7 @@ func printSettings(t *terminal.Table, all *setting.Settings) {
 	if all.Versioning == setting.Enabled {
 		t.Row("History", historyText(all.Lifecycle))
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		switch name {
 		case "maxBytes", "maxObjects", "website", "cors", "lifecycle":
@@ -223,6 +234,7 @@ func printSettings(t *terminal.Table, all *setting.Settings) {
 				settings[name] = policy.Document
 			}
 		}
+
 		var value bytes.Buffer
 		if json.Compact(&value, settings[name]) == nil {
 			t.Row(strings.ToUpper(name[:1])+name[1:], strings.Trim(value.String(), `"`))

@@ -38,6 +38,7 @@ not changed.`,
 			return u.run(c, cmd, b)
 		}),
 	}
+
 	cmd.Flags().BoolVar(&u.prefix, "prefix", false, "treat KEY as a prefix even if a deleted object has that key")
 	cmd.Flags().BoolVar(&u.exact, "exact", false, "never treat KEY as a prefix")
 	cmd.Flags().Var(terminal.Span{To: &u.within}, "deleted-within", "only objects that were deleted within this time, such as 2h")

@@ -20,6 +20,7 @@ func alertCommand(c *command.CLI) *cobra.Command {
 hangar health lists the current problems.`,
 		Example: "  hangar alert test",
 	}
+
 	cmd.AddCommand(&cobra.Command{
 		Use: "test", Short: "Make the server send a test message and a heartbeat", Args: cobra.NoArgs,
 		Example: "  hangar alert test",
@@ -28,11 +29,13 @@ hangar health lists the current problems.`,
 			if err != nil {
 				return err
 			}
+
 			err = c.Print(cmd, results, func(p *terminal.Page) {
 				for _, r := range results {
 					p.Line(r.Destination, ": ", cmp.Or(r.Error, "delivered"))
 				}
 			})
+
 			if slices.ContainsFunc(results, func(r adminv2.AlertDelivery) bool { return r.Error != "" }) {
 				return errors.New("the test message did not reach every destination: check the server's HANGAR_ALERT_URL and HANGAR_HEARTBEAT_URL")
 			}

@@ -53,11 +53,14 @@ func printBlock(p *terminal.Page, m adminv2.PerNode[adminv2.BlockInfo]) {
 		}
 		p.Line("Node ", command.ShortID(id), ": ", has)
 	}
+
 	p.Line()
 	t := terminal.NewTable("NODE", "BUCKET", "KEY", "VERSION", "STATE")
 	for _, id := range succeeded(m) {
 		for _, v := range m.Success[id].Versions {
-			bucket, key, state := "", "", terminal.Good("alive")
+			bucket := ""
+			key := ""
+			state := terminal.Good("alive")
 			if v.RefDeleted || v.VersionDeleted {
 				state = terminal.Faint("dead")
 			}

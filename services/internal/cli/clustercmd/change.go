@@ -84,10 +84,12 @@ func watchLayout(c *command.CLI, cmd *cobra.Command, version uint64) error {
 	if err != nil {
 		return err
 	}
+
 	overview, err := awaitControlHosts(c, cmd)
 	if err != nil {
 		return err
 	}
+
 	return command.Show(c, cmd, a, func(p *terminal.Page, l adminv2.ClusterLayout) {
 		p.Line("Layout version ", l.Version, " is ", terminal.Good("in place"))
 		if overview != nil {
@@ -102,11 +104,15 @@ func awaitLayout(c *command.CLI, cmd *cobra.Command, version uint64) (adminclien
 	if err != nil {
 		return a, err
 	}
+
 	version = cmp.Or(version, l.Version)
-	progress, done, moved := terminal.NewProgress(cmd.OutOrStdout()), "", time.Now()
+	progress := terminal.NewProgress(cmd.OutOrStdout())
+	done := ""
+	moved := time.Now()
 	for poll := patience.NewBackoff(100*time.Millisecond, time.Second); l.Change != nil && l.Version == version; {
 		if now := changeText(l.Change, false, false); now != done {
-			done, moved = now, time.Now()
+			done = now
+			moved = time.Now()
 		}
 		if !c.JSON() {
 			if err := progress.Show(changeText(l.Change, progress.Live(), time.Since(moved) > heldAfter)); err != nil {
@@ -116,10 +122,12 @@ func awaitLayout(c *command.CLI, cmd *cobra.Command, version uint64) (adminclien
 		if err := poll.Sleep(cmd.Context()); err != nil {
 			return a, err
 		}
+
 		if a, l, err = command.FetchAnswer(c, cmd, adminclient.GetClusterLayout); err != nil {
 			return a, err
 		}
 	}
+
 	if err := progress.Clear(); err != nil {
 		return a, err
 	}

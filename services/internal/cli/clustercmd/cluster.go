@@ -47,6 +47,7 @@ func freeSpace(n adminv2.NodeStatus, shown map[string]string) terminal.Cell {
 	if n.Dir == "" && !stores(n) {
 		return terminal.Cell{} // it only runs there
 	}
+
 	for _, p := range []*adminv2.FreeSpace{n.DataPartition, n.MetadataPartition} {
 		if p == nil || p.Total <= 0 {
 			continue
@@ -57,6 +58,7 @@ func freeSpace(n adminv2.NodeStatus, shown map[string]string) terminal.Cell {
 		if p.FileSystem != "" {
 			shown[p.FileSystem] = command.ShortID(n.ID)
 		}
+
 		part := float64(p.Available) / float64(p.Total)
 		text := fmt.Sprintf("%s (%.0f %%)", terminal.Bytes(p.Available), 100*part)
 		if part < little {
@@ -107,6 +109,7 @@ func printStatus(p *terminal.Page, s adminv2.ClusterStatus) {
 		}
 		t.Row(command.ShortID(n.ID), n.Service, nodeState(p, n), duty(string(n.Duty)), zone, capacity, freeSpace(n, shown), text(n.Hostname), processOf(n), n.Dir)
 	}
+
 	p.Table(t)
 	p.Line()
 	printFailing(p, s)
@@ -115,6 +118,7 @@ func printStatus(p *terminal.Page, s adminv2.ClusterStatus) {
 	if s.FeatureLevel > 0 { // the Admin API may be of an earlier version
 		p.Line("Feature level ", int(s.FeatureLevel))
 	}
+
 	printNotes(p, s)
 	if s.Overview != nil {
 		printOverview(p, s.Overview)
@@ -149,12 +153,14 @@ func printNotes(p *terminal.Page, s adminv2.ClusterStatus) {
 	} else if limit != 0 {
 		p.Line("HANGAR_MAX_FEATURE_LEVEL holds the feature level at ", int(limit), ": unset it once you no longer need to roll back")
 	}
+
 	for _, n := range s.Outdated {
 		p.Line(terminal.Warn("Upgrade these nodes to raise the feature level: " + n))
 	}
 	for _, l := range s.ZoneLimits {
 		printLimit(p, l)
 	}
+
 	if s.Change != nil {
 		printChange(p, s.Change, time.Since(s.Change.StartedAt) > heldAfter)
 	}
@@ -234,21 +240,25 @@ func printDirectories(p *terminal.Page, n adminv2.NodeStatistics) {
 	if len(n.Directories) == 0 {
 		return
 	}
+
 	t := terminal.NewTable("DIRECTORY", "STATE", ">CAPACITY", ">USED", ">LIVE", ">BLOCKS", ">FREE ON DISK")
 	for _, d := range n.Directories {
 		capacity := "the disk"
 		if d.CapacityBytes > 0 {
 			capacity = terminal.Bytes(d.CapacityBytes)
 		}
+
 		state := terminal.Good(d.State)
 		switch d.State {
 		case "full", "failing":
 			state = terminal.Bad(d.State)
 		case "draining", "empty":
-			state, capacity = terminal.Warn(d.State), ""
+			state = terminal.Warn(d.State)
+			capacity = ""
 		}
 		t.Row(d.Path, state, capacity, terminal.Bytes(d.UsedBytes), terminal.Bytes(d.LiveBytes), terminal.Count(d.LiveBlocks), terminal.Bytes(d.FreeBytes))
 	}
+
 	p.Table(t)
 	for _, d := range n.Directories {
 		if d.Why != "" {

@@ -23,6 +23,7 @@ Each command shows the progress until all data is in place. If you interrupt it,
 the server completes the change on its own.`,
 		Example: "  hangar disk add /mnt/d\n  hangar disk replace /mnt/b",
 	}
+
 	var giveUp bool
 	replace := &cobra.Command{
 		Use: "replace PATH [NEW-PATH]", Short: "Fill a new disk in place of an old one", Args: cobra.RangeArgs(1, 2),
@@ -31,9 +32,15 @@ the server completes the change on its own.`,
 			return updateDisks(c, cmd, adminv2.DiskUpdate{Remove: args[0], Add: args[len(args)-1], GiveUp: giveUp})
 		},
 	}
+
 	replace.Flags().BoolVar(&giveUp, "give-up", false, "replace a lost disk although it had the only copy of some objects")
 	list := statusCommand(c)
-	list.Use, list.GroupID, list.Short, list.Long, list.Example = "list", "", "List the disks, as hangar status does", "", "  hangar disk list"
+	list.Use = "list"
+	list.GroupID = ""
+	list.Short = "List the disks, as hangar status does"
+	list.Long = ""
+	list.Example = "  hangar disk list"
+
 	cmd.AddCommand(list, replace, &cobra.Command{
 		Use: "add PATH", Short: "Add a disk, and move its share of the data to it", Args: cobra.ExactArgs(1), Example: "  hangar disk add /mnt/d",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -72,6 +79,7 @@ func updateDisks(c *command.CLI, cmd *cobra.Command, change adminv2.DiskUpdate) 
 			*path, err = filepath.Abs(*path)
 		}
 	}
+
 	const maxBlocked = 10 * time.Second // a new server first has to raise its feature level
 	for unblocked := time.Now(); err == nil; change = (adminv2.DiskUpdate{}) {
 		var state adminv2.DiskUpdateState
@@ -90,6 +98,7 @@ func updateDisks(c *command.CLI, cmd *cobra.Command, change adminv2.DiskUpdate) 
 		case time.Since(unblocked) > maxBlocked:
 			err = fmt.Errorf("the change is recorded, but cannot proceed: %s", state.Waiting)
 		}
+
 		if err == nil {
 			err = patience.Sleep(cmd.Context(), 200*time.Millisecond)
 		}

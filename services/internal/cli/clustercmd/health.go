@@ -32,10 +32,12 @@ it serves requests, as a container health check needs.`,
 			if len(args) > 0 {
 				return process.AskHealth(cmd.Context(), args[0])
 			}
+
 			a, err := c.Call(cmd, adminclient.GetClusterHealth.Request)
 			if err != nil {
 				return err
 			}
+
 			var h adminv2.ClusterHealth
 			if err := cmp.Or(a.Decode(&h), command.Show(c, cmd, a, printHealth)); err != nil {
 				return err
@@ -66,6 +68,7 @@ func printHealth(p *terminal.Page, h adminv2.ClusterHealth) {
 		}
 		return terminal.Good(text)
 	}
+
 	status := terminal.Bad(h.Status)
 	switch {
 	case h.Status == "healthy":
@@ -75,6 +78,7 @@ func printHealth(p *terminal.Page, h adminv2.ClusterHealth) {
 	case h.Readable:
 		status = terminal.Bad("read-only")
 	}
+
 	t := terminal.NewTable()
 	t.Row("Status", status)
 	t.Row("Storage nodes up", of(h.StorageNodesUp, h.StorageNodes))
@@ -98,18 +102,22 @@ func printProblems(p *terminal.Page, problems []adminv2.Problem, notes []string)
 		case adminv2.SeverityError:
 			label = terminal.Bad("Error")
 		}
+
 		p.Line(label, ": ", problem.Name, ", since ", problem.Since.Local().Format(time.DateTime))
 		for finding := range strings.SplitSeq(problem.Message, "\n") {
 			p.Line("  ", finding)
 		}
+
 		if i+1 == len(problems) || problems[i+1].NextStep != problem.NextStep {
 			p.Line("  Next step: ", problem.NextStep)
 		}
 	}
+
 	label := "Advice: "
 	if problems == nil {
 		label = "Warning: "
 	}
+
 	for _, note := range notes {
 		if !listed(problems, note) {
 			p.Line(terminal.Warn(label + note))

@@ -109,6 +109,7 @@ func layoutAssign(c *command.CLI) *cobra.Command {
 			if err != nil {
 				return command.UsageError(err)
 			}
+
 			id, err := c.FindNode(cmd, args[0])
 			if err == nil {
 				err = confirmCapacity(c, cmd, id, n)
@@ -121,6 +122,7 @@ func layoutAssign(c *command.CLI) *cobra.Command {
 					return err
 				}
 			}
+
 			role := adminv2.RoleChange{ID: id, Zone: &zone, Capacity: &n, Tags: tags}
 			if cmd.Flags().Changed("witness") {
 				role.Witness = &witness
@@ -128,6 +130,7 @@ func layoutAssign(c *command.CLI) *cobra.Command {
 			return stageLayout(c, cmd, adminv2.LayoutUpdate{Roles: []adminv2.RoleChange{role}})
 		},
 	}
+
 	cmd.Flags().StringVar(&zone, "zone", "", "zone of the node; replicas go to different zones (default: its current zone, or its HANGAR_ZONE)")
 	cmd.Flags().StringVar(&capacity, "capacity", "", "storage capacity of the node, such as 500GB or 2TiB")
 	cmd.Flags().BoolVar(&witness, "witness", false, "make the block node a witness, which stores blocks only while another node lacks them")
@@ -142,6 +145,7 @@ func zoneOf(c *command.CLI, cmd *cobra.Command, id string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	for _, n := range s.Nodes {
 		switch {
 		case command.FullID(n.ID) != command.FullID(id):
@@ -169,10 +173,12 @@ func layoutConfig(c *command.CLI) *cobra.Command {
 				}
 				parameters.ZoneRedundancy = new(adminv2.ZoneRedundancy(zones))
 			}
+
 			if cmd.Flags().Changed("copies") && copies < 1 {
 				return command.UsageError(errors.New("--copies must be at least 1"))
 			}
-			if parameters.MetadataCopies = metadataCopies; cmd.Flags().Changed("metadata-copies") && metadataCopies < 1 {
+			parameters.MetadataCopies = metadataCopies
+			if cmd.Flags().Changed("metadata-copies") && metadataCopies < 1 {
 				return command.UsageError(errors.New("--metadata-copies must be at least 1"))
 			}
 			if consistency == "dangerous" {
@@ -183,6 +189,7 @@ func layoutConfig(c *command.CLI) *cobra.Command {
 			return stageLayout(c, cmd, adminv2.LayoutUpdate{Parameters: &parameters})
 		},
 	}
+
 	cmd.Flags().IntVar(&copies, "copies", 0, "replication factor, 1 to 7")
 	cmd.Flags().IntVar(&metadataCopies, "metadata-copies", 0, "replication factor of metadata, if higher (default: --copies, plus one with a witness)")
 	cmd.Flags().StringVar(&redundancy, "redundancy", "", "minimum number of zones that each partition spans: a number, or maximum")
@@ -267,6 +274,7 @@ for confirmation.`,
 			return applyLayout(c, cmd, version, wait)
 		},
 	}
+
 	cmd.Flags().Uint64Var(&version, "version", 0, "the new layout version: one more than the version in hangar layout show")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the progress until all data is in place")
 	return c.Dangerous(cmd)
@@ -307,6 +315,7 @@ func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 		}
 		t.Row(command.FullID(r.ID), r.Service, r.Zone, optional(r.Capacity, terminal.Bytes), terminal.Bytes(r.UsableCapacity), partitions, strings.Join(r.Tags, ","))
 	}
+
 	p.Table(t)
 	p.Line()
 	p.Line("Layout version ", l.Version)
@@ -319,10 +328,12 @@ func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 		}
 		p.Line("Zone redundancy: ", zonesText(s), ". Consistency: ", cmp.Or(string(s.Consistency), "-"))
 	}
+
 	if l.Change != nil {
 		p.Line()
 		printChange(p, l.Change, time.Since(l.Change.StartedAt) > heldAfter)
 	}
+
 	for _, r := range l.StagedRoleChanges {
 		if r.Remove {
 			p.Line(terminal.Warn("Staged: remove " + command.FullID(r.ID)))
@@ -337,6 +348,7 @@ func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 		}
 		p.Line(terminal.Warn("Staged: " + command.FullID(r.ID) + " in zone " + text(r.Zone) + ", " + capacity))
 	}
+
 	if s := l.StagedParameters; s != nil && s.Partitions > 0 {
 		p.Line(terminal.Warn(fmt.Sprintf("Staged: %d partitions", s.Partitions)))
 	}
@@ -349,6 +361,7 @@ func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 	if s := l.StagedParameters; s != nil && (s.Partitions == 0 && s.Copies == 0 && s.MetadataCopies == 0 || l.Parameters == nil || zonesText(s) != zonesText(l.Parameters)) {
 		p.Line(terminal.Warn("Staged: zone redundancy: " + zonesText(s)))
 	}
+
 	if hasStaged(l) {
 		p.Line()
 		p.Line("Apply with: hangar layout apply --version ", l.Version+1)
@@ -367,6 +380,7 @@ func confirmCapacity(c *command.CLI, cmd *cobra.Command, id string, capacity int
 	if err != nil {
 		return err
 	}
+
 	for _, n := range s.Nodes {
 		disk := cmp.Or(n.DataPartition, n.MetadataPartition)
 		if command.FullID(n.ID) != command.FullID(id) || disk == nil || disk.Total <= 0 || capacity/maxCapacityRatio <= disk.Total {

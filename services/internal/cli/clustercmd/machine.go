@@ -69,6 +69,7 @@ func machineDuties(m adminv2.Machine) string {
 	case m.Needed:
 		all = append(all, "data that is being moved")
 	}
+
 	if m.Control {
 		all = append(all, "buckets, keys and layout")
 	}
@@ -95,10 +96,12 @@ Staged layout changes are applied in the same step.`,
 			if giveUp && !lost {
 				return command.UsageError(errors.New("--give-up requires --lost"))
 			}
+
 			l, err := command.Fetch(c, cmd, adminclient.ListMachines.With("machine", args[0]))
 			if err != nil {
 				return err
 			}
+
 			m := l.Machines[0]
 			switch {
 			case m.Here:
@@ -113,6 +116,7 @@ Staged layout changes are applied in the same step.`,
 			return removeMachine(c, cmd, m)
 		},
 	}
+
 	cmd.Flags().BoolVar(&lost, "lost", false, "the machine was stolen or has died: lock it out at once")
 	cmd.Flags().BoolVar(&giveUp, "give-up", false, "with --lost: lock it out even if it has the only replica of some data, or the only reachable port")
 	return c.Dangerous(cmd)
@@ -135,10 +139,12 @@ func removeMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) error 
 	if _, err := awaitLayout(c, cmd, 0); err != nil { // an earlier attempt may still be moving data
 		return err
 	}
+
 	back, err := stageRemoval(c, cmd, m)
 	if err != nil {
 		return err
 	}
+
 	question := fmt.Sprintf("Permanently remove %s from the cluster?", m.Name)
 	if len(back) > 0 {
 		version, err := previewRemoval(c, cmd)
@@ -152,12 +158,14 @@ func removeMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) error 
 		if _, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).Request); err != nil {
 			return err
 		}
+
 		if _, err := awaitLayout(c, cmd, version); err != nil {
 			return err
 		}
 	} else if err := c.Confirm(cmd, question); err != nil {
 		return err
 	}
+
 	for m.Needed = true; m.Needed; { // wait until the cluster no longer needs the machine
 		l, err := command.Fetch(c, cmd, adminclient.ListMachines.With("machine", m.ID))
 		if err != nil {
@@ -169,6 +177,7 @@ func removeMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) error 
 			}
 		}
 	}
+
 	return command.Run(c, cmd, adminclient.RemoveMachine(adminv2.MachineRemoval{Machine: m.ID}), func(p *terminal.Page, r adminv2.RemovedMachine) {
 		p.Line(m.Name, " is no longer needed: ", terminal.Good("it may be switched off and erased"), ".")
 		printUnreached(p, r)
@@ -183,6 +192,7 @@ func stageRemoval(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) (back [
 	if err != nil {
 		return nil, err
 	}
+
 	var out []adminv2.RoleChange
 	for _, id := range m.Nodes {
 		for _, r := range l.Roles {
@@ -192,6 +202,7 @@ func stageRemoval(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) (back [
 		}
 		out = append(out, adminv2.RoleChange{ID: id, Remove: new(true)}) // also drops a role that is only staged
 	}
+
 	if len(out) == 0 {
 		return nil, nil
 	}
@@ -220,6 +231,7 @@ func removeLostMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, gi
 	case m.Partitions > 0:
 		page.Line("All data that ", m.Name, " stores is also on other machines, but is missing one replica until the machine is replaced.")
 	}
+
 	page.Line("Its disk holds the secrets of all access keys. If it was stolen, rotate them: hangar key rotate.")
 	if err := page.Flush(); err != nil {
 		return err
@@ -227,6 +239,7 @@ func removeLostMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, gi
 	if err := c.Confirm(cmd, fmt.Sprintf("Lock %s out permanently?", m.Name)); err != nil {
 		return err
 	}
+
 	order := adminv2.MachineRemoval{Machine: m.ID, Lost: true, GiveUp: giveUp}
 	err := command.Run(c, cmd, adminclient.RemoveMachine(order), func(p *terminal.Page, r adminv2.RemovedMachine) {
 		p.Line(m.Name, " is ", terminal.Good("locked out"), ".")
@@ -243,6 +256,7 @@ func replaceMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, order
 	if back, err := stageRemoval(c, cmd, m); err != nil || len(back) == 0 {
 		return err
 	}
+
 	version, err := previewRemoval(c, cmd)
 	question := "Copy its data to the remaining machines?"
 	if err != nil {
@@ -255,6 +269,7 @@ func replaceMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, order
 			version, err = previewRemoval(c, cmd)
 		}
 	}
+
 	if err != nil { // the command has succeeded anyway: the machine is locked out
 		fmt.Fprintf(cmd.ErrOrStderr(), "The data of %s is missing one replica for now: %v. Then run: hangar layout apply\n", m.Name, err)
 		return nil
@@ -265,6 +280,7 @@ func replaceMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, order
 	if _, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).Request); err != nil {
 		return err
 	}
+
 	// Repeating the removal stops the new layout change from waiting for the machine.
 	if _, err := c.Call(cmd, adminclient.RemoveMachine(order).Request); err != nil {
 		return err
@@ -284,14 +300,17 @@ func stageSingleCopy(c *command.CLI, cmd *cobra.Command) (staged bool, err error
 	if err != nil || s.Overview == nil {
 		return false, err
 	}
+
 	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
 	if err != nil {
 		return false, err
 	}
+
 	holders := slices.DeleteFunc(s.Overview.Machines, func(m adminv2.Machine) bool { return !m.Needed })
 	if len(holders) != 1 || l.Change != nil || l.Parameters == nil || l.Parameters.Copies != 2 || l.Parameters.MetadataCopies > 2 {
 		return false, nil
 	}
+
 	parameters := adminv2.LayoutParameters{Copies: 1, ZoneRedundancy: new(adminv2.ZoneRedundancy(0))}
 	_, err = c.Call(cmd, adminclient.UpdateClusterLayout(adminv2.LayoutUpdate{Parameters: &parameters}).Request)
 	return err == nil, err

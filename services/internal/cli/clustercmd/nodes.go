@@ -24,6 +24,7 @@ func callNodes[T any](c *command.CLI, cmd *cobra.Command, op adminclient.Op[admi
 	if err != nil {
 		return err
 	}
+
 	a, m, err := command.FetchAnswer(c, cmd, op.With("node", node))
 	if err != nil {
 		return err
@@ -41,15 +42,18 @@ func failures[T any](m adminv2.PerNode[T]) error {
 	if len(m.Error) == 0 {
 		return nil
 	}
+
 	// Group the nodes by error message.
 	said := map[string][]string{}
 	for _, n := range slices.Sorted(maps.Keys(m.Error)) {
 		said[m.Error[n]] = append(said[m.Error[n]], command.ShortID(n))
 	}
+
 	var why []string
 	for message, nodes := range said {
 		why = append(why, strings.Join(nodes, ", ")+": "+message)
 	}
+
 	slices.Sort(why)
 	list := strings.Join(why, "; ")
 	switch {

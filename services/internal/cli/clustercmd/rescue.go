@@ -51,6 +51,7 @@ func rescueLayout(c *command.CLI, cmd *cobra.Command) error {
 			return err
 		}
 	}
+
 	in := adminv2.LayoutUpdate{Parameters: &adminv2.LayoutParameters{Consistency: catalog.Degraded}}
 	return command.Run(c, cmd, adminclient.UpdateClusterLayout(in), func(p *terminal.Page, _ adminv2.ClusterLayout) {
 		p.Line("All data with a surviving replica is readable again. Writes remain unavailable.")

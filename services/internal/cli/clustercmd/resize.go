@@ -38,11 +38,15 @@ func (r resize) run(c *command.CLI, cmd *cobra.Command) error {
 	if _, err := awaitLayout(c, cmd, 0); err != nil {
 		return err
 	}
-	for poll, applied := patience.NewBackoff(100*time.Millisecond, time.Second), false; ; {
+
+	poll := patience.NewBackoff(100*time.Millisecond, time.Second)
+	applied := false
+	for {
 		status, err := command.Fetch(c, cmd, adminclient.GetClusterStatus)
 		if err != nil {
 			return err
 		}
+
 		changes, draining, err := r.plan(status.Nodes)
 		switch {
 		case err != nil || len(changes) == 0 && !draining:
@@ -52,8 +56,10 @@ func (r resize) run(c *command.CLI, cmd *cobra.Command) error {
 		case applied:
 			err = errors.New("the nodes or the layout changed meanwhile: check hangar status, and repeat the command")
 		default:
-			applied, err = true, applyRoles(c, cmd, changes)
+			applied = true
+			err = applyRoles(c, cmd, changes)
 		}
+
 		if err != nil {
 			return err
 		}
@@ -67,6 +73,7 @@ func (r resize) plan(nodes []adminv2.NodeStatus) (changes []adminv2.RoleChange, 
 		if !slices.Contains(catalog.StorageServices, n.Service) {
 			continue
 		}
+
 		host := text(n.Hostname)
 		running[host] = running[host] || n.IsUp
 		switch {
@@ -84,6 +91,7 @@ func (r resize) plan(nodes []adminv2.NodeStatus) (changes []adminv2.RoleChange, 
 			changes = append(changes, adminv2.RoleChange{ID: n.ID, Zone: &n.Zone, Capacity: &capacity, Tags: []string{}})
 		}
 	}
+
 	// A misspelt host must not look decommissioned.
 	for _, host := range slices.Concat(r.add, r.remove) {
 		if up, known := running[host]; !known || !up && slices.Contains(r.add, host) {
@@ -110,6 +118,7 @@ func applyRoles(c *command.CLI, cmd *cobra.Command, changes []adminv2.RoleChange
 	if err := c.Confirm(cmd, fmt.Sprintf("Apply %d role changes and rebalance the data?", len(changes))); err != nil {
 		return err
 	}
+
 	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
 	if err != nil {
 		return err

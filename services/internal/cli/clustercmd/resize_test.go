@@ -17,6 +17,7 @@ func TestResizePlan(t *testing.T) {
 		}
 		return n
 	}
+
 	const serving = adminv2.DutyServing
 	nameless := node("meta-4", 5, serving)
 	nameless.IsUp, nameless.Hostname = false, nil
@@ -40,6 +41,7 @@ func TestResizePlan(t *testing.T) {
 			node("blocks-1", 1, serving), node("blocks-4", 0, adminv2.DutyNone), c.fourth,
 		})
 		got := "done"
+
 		switch {
 		case err != nil:
 			got = err.Error()
@@ -52,6 +54,7 @@ func TestResizePlan(t *testing.T) {
 		case draining:
 			got = "wait"
 		}
+
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}

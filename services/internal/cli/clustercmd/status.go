@@ -35,7 +35,8 @@ func zoneLabel(m adminv2.Machine) string {
 func printMachines(p *terminal.Page, s adminv2.ClusterStatus) {
 	t := terminal.NewTable("MACHINE", "ZONE", "STATE", ">FREE", "STORES")
 	for _, m := range s.Overview.Machines {
-		state, free := machineState(m), terminal.Cell{}
+		state := machineState(m)
+		free := terminal.Cell{}
 		for _, n := range s.Nodes {
 			if !m.Up || !n.IsUp || !slices.Contains(m.Nodes, n.ID) {
 				continue
@@ -49,6 +50,7 @@ func printMachines(p *terminal.Page, s adminv2.ClusterStatus) {
 		}
 		t.Row(m.Name, zoneLabel(m), state, free, machineDuties(m))
 	}
+
 	p.Table(t)
 	p.Line()
 	printOverview(p, s.Overview)
@@ -83,6 +85,7 @@ var errControlPending = errors.New("the data is in place, but buckets, keys and 
 func awaitControlHosts(c *command.CLI, cmd *cobra.Command) (*adminv2.Overview, error) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), controlWait)
 	defer cancel()
+
 	for said := false; ; said = true {
 		s, err := command.Fetch(c, cmd, adminclient.GetClusterStatus)
 		if e, ok := errors.AsType[*adminclient.Error](err); ok && e.Refused() {
@@ -94,6 +97,7 @@ func awaitControlHosts(c *command.CLI, cmd *cobra.Command) (*adminv2.Overview, e
 		if !said {
 			fmt.Fprintln(cmd.ErrOrStderr(), s.Overview.Pending)
 		}
+
 		if patience.Sleep(ctx, time.Second/2) != nil {
 			return nil, cmp.Or(cmd.Context().Err(), fmt.Errorf("%w. %s See hangar status", errControlPending, s.Overview.Summary))
 		}
@@ -108,10 +112,12 @@ func printTransports(p *terminal.Page, nodes []adminv2.NodeStatus) {
 	for _, n := range nodes {
 		payloads[adminv2.NodeID(n.ID)] = map[string]string{"meta": "Rows", "blocks": "Blocks"}[n.Service]
 	}
+
 	for _, n := range nodes {
 		if !n.IsUp {
 			continue
 		}
+
 		to, order := map[transport][]string{}, []transport{}
 		for _, w := range n.Ways {
 			t := transport{cmp.Or(payloads[w.To], "Requests"), w.Why}
@@ -120,8 +126,10 @@ func printTransports(p *terminal.Page, nodes []adminv2.NodeStatus) {
 			}
 			to[t] = append(to[t], command.ShortID(w.To))
 		}
+
 		for _, t := range order {
-			from, names := n.Service+" "+command.ShortID(n.ID), strings.Join(to[t], ", ")
+			from := n.Service + " " + command.ShortID(n.ID)
+			names := strings.Join(to[t], ", ")
 			if t.why == "" {
 				p.Line(t.payload, " travel directly from ", from, " to ", names)
 			} else {
@@ -135,15 +143,20 @@ func printTransports(p *terminal.Page, nodes []adminv2.NodeStatus) {
 func printDisks(p *terminal.Page, v *adminv2.DiskOverview) {
 	t := terminal.NewTable("DISK", "ZONE", "STATE", ">USED", ">SIZE", "")
 	for _, d := range v.Disks {
-		state, used, size := terminal.Warn(d.State), terminal.Bytes(d.UsedBytes), terminal.Bytes(d.TotalBytes)
+		state := terminal.Warn(d.State)
+		used := terminal.Bytes(d.UsedBytes)
+		size := terminal.Bytes(d.TotalBytes)
 		switch d.State {
 		case "ok":
 			state = terminal.Good(d.State)
 		case "offline":
-			state, used, size = terminal.Bad(d.State), "", ""
+			state = terminal.Bad(d.State)
+			used = ""
+			size = ""
 		}
 		t.Row(d.Path, d.Zone, state, used, size, terminal.Faint(d.Detail))
 	}
+
 	p.Table(t)
 	p.Line()
 	p.Line("Usable space: ", terminal.Bytes(v.UsableBytes), ", with each object on ", terminal.Plural(int64(v.Copies), "disk"), ".")

@@ -109,6 +109,7 @@ func workerShow(c *command.CLI) *cobra.Command {
 			return callNodes(c, cmd, adminclient.GetWorkerInfo(adminv2.WhichWorker{ID: &number}), printWorker)
 		},
 	}
+
 	cmd.Flags().String("node", "", "the node's id or a prefix of it")
 	_ = cmd.MarkFlagRequired("node") // fails only for a flag that does not exist
 	c.CompleteFlag(cmd, "node", nodeNames)
@@ -130,6 +131,7 @@ func printWorker(p *terminal.Page, m adminv2.PerNode[adminv2.WorkerInfo]) {
 		if w.LastError != nil {
 			t.Row("Last error", terminal.Bad(w.LastError.Message+", "+p.Ago(w.LastError.SecsAgo)))
 		}
+
 		for _, line := range w.Freeform {
 			t.Row("Note", line)
 		}
@@ -146,6 +148,7 @@ func workerGet(c *command.CLI) *cobra.Command {
 			if len(args) > 0 {
 				in.Variable = &args[0]
 			}
+
 			return callNodes(c, cmd, adminclient.GetWorkerVariable(in), func(p *terminal.Page, m adminv2.PerNode[map[string]string]) {
 				t := terminal.NewTable("NODE", "VARIABLE", "VALUE")
 				for _, id := range succeeded(m) {

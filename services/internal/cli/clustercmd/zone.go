@@ -45,14 +45,17 @@ which may be 0 or off.`,
 			if len(args) < 2 {
 				return command.Show(c, cmd, a, func(p *terminal.Page, s adminv2.ClusterStatus) { printLimits(p, s.ZoneLimits, args...) })
 			}
+
 			var s adminv2.ClusterStatus
 			if err := a.Decode(&s); err != nil {
 				return err
 			}
+
 			limit := adminv2.ZoneLimit{Zone: args[0]}
 			if i := slices.IndexFunc(s.ZoneLimits, func(l adminv2.ZoneLimit) bool { return l.Zone == args[0] }); i >= 0 {
 				limit = s.ZoneLimits[i]
 			}
+
 			rate, err := allowance.ParseRate(args[1], hours)
 			if err != nil {
 				return command.UsageError(err)
@@ -63,12 +66,15 @@ which may be 0 or off.`,
 			if !send {
 				limit.Receive = rate
 			}
-			if limit.TimeZone = cmp.Or(timeZone, limit.TimeZone); limit.TimeZone == "" && len(hours) > 0 {
+
+			limit.TimeZone = cmp.Or(timeZone, limit.TimeZone)
+			if limit.TimeZone == "" && len(hours) > 0 {
 				limit.TimeZone = allowance.LocalZone()
 			}
 			return command.Run(c, cmd, adminclient.SetZoneLimit(limit), func(p *terminal.Page, s adminv2.ZoneLimits) { printLimits(p, s.ZoneLimits, args[0]) })
 		},
 	}
+
 	cmd.Flags().StringArrayVar(&hours, "hours", nil, "another rate for some hours of the day, such as 01-06=40Mbit (repeatable)")
 	cmd.Flags().BoolVar(&send, "send", false, "limit only outgoing traffic")
 	cmd.Flags().BoolVar(&receive, "receive", false, "limit only incoming traffic")
@@ -89,11 +95,14 @@ func printLimits(p *terminal.Page, all []adminv2.ZoneLimit, zones ...string) {
 }
 
 func printLimit(p *terminal.Page, l adminv2.ZoneLimit) {
-	send, receive, unlimited := command.RateText(l.Send), command.RateText(l.Receive), command.RateText(allowance.Rate{})
+	send := command.RateText(l.Send)
+	receive := command.RateText(l.Receive)
+	unlimited := command.RateText(allowance.Rate{})
 	where := ""
 	if len(l.Send.Hours)+len(l.Receive.Hours) > 0 {
 		where = " (" + cmp.Or(l.TimeZone, "UTC") + ")"
 	}
+
 	switch {
 	case send == receive:
 		p.Line("Background work sends to and from zone ", l.Zone, " ", send, where)

@@ -44,9 +44,11 @@ func AccessText(p adminv2.BucketPerm, prefixes []string, within *adminv2.BucketP
 	if len(prefixes) == 0 {
 		return rightsText(p)
 	}
+
 	policy, where := "by policy", ": "
 	if within != nil {
-		policy, where = rightsText(*within), " in "
+		policy = rightsText(*within)
+		where = " in "
 	}
 	if !slices.Contains(prefixes, "") {
 		policy += where + strings.Join(prefixes, ", ")

@@ -33,6 +33,7 @@ func (m *importer) findBuckets(ctx context.Context, old *migrate.Store, hangar m
 			return nil, fmt.Errorf("the buckets of the other store cannot be listed: %s", remote.Text(err))
 		}
 	}
+
 	// A token with the scope that release 1.0 needed still works, but the import then saves no notes.
 	m.catalog, err = migrate.ReadCatalog(ctx, m.api)
 	if e, ok := errors.AsType[*adminclient.Error](err); err != nil && (!ok || e.Unreachable() || list.Garage) {
@@ -52,12 +53,14 @@ func (m *importer) findBuckets(ctx context.Context, old *migrate.Store, hangar m
 		*old = m.garage.From
 		return buckets, err
 	}
+
 	if list.Garage && !m.back {
 		m.rest.Record(unseen, ledger.Item{Name: "Garage", Detail: unseenInGarage})
 	}
 	if len(names) == 0 {
 		names = slices.Compact(slices.Sorted(slices.Values(list.Names)))
 	}
+
 	for _, name := range names {
 		buckets = append(buckets, adminv2.BucketInfo{GlobalAliases: []string{name}, Created: list.Created[name]})
 	}
@@ -70,6 +73,7 @@ func garageClient(endpoint string, transport *http.Transport) (*adminclient.Clie
 	if transport != nil {
 		client.HTTP = &http.Client{Transport: transport}
 	}
+
 	if file := os.Getenv("GARAGE_ADMIN_TOKEN_FILE"); file != "" && client.Token == "" {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -77,6 +81,7 @@ func garageClient(endpoint string, transport *http.Transport) (*adminclient.Clie
 		}
 		client.Token = strings.TrimSpace(string(text))
 	}
+
 	if client.Token == "" || !strings.Contains(endpoint, "://") {
 		return nil, errors.New("--garage-admin needs a URL such as http://garage:3903, and Garage's admin token in GARAGE_ADMIN_TOKEN")
 	}

@@ -50,10 +50,12 @@ func (m *importer) finishBucket(c *command.CLI, cmd *cobra.Command, from migrate
 			b.Record(migrate.SettingUnread, path, diskstore.UnknownFile)
 		}
 	}
+
 	size, err := m.readQuota(cmd.Context(), from, b.Bucket)
 	if err == nil && size > 0 {
 		err = m.setQuota(c, cmd, b.Bucket, size)
 	}
+
 	switch {
 	case errors.Is(err, errQuotaHidden):
 		b.Record(migrate.SettingDiffers, "quota", err.Error())
@@ -72,18 +74,22 @@ func (m *importer) readQuota(ctx context.Context, from migrate.Store, bucket str
 		b, err := m.drives.Bucket(bucket)
 		return b.Quota, err
 	}
+
 	store, err := from.Open("")
 	if err != nil {
 		return 0, err
 	}
 	defer store.Close()
+
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+
 	resp, err := store.Raw(ctx, http.MethodGet, "minio/admin/v3/get-bucket-quota", url.Values{"bucket": {bucket}}, nil)
 	if err != nil {
 		return 0, err
 	}
 	defer resp.Body.Close()
+
 	var q struct{ Quota, Size int64 }
 	switch status := resp.StatusCode; {
 	case status == http.StatusOK:

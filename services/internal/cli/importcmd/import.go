@@ -80,6 +80,7 @@ docs/operations/minio-disks.md.`,
 		Example: "  AWS_ACCESS_KEY_ID=minioadmin AWS_SECRET_ACCESS_KEY=… hangar import http://old:9000\n  hangar import http://old:9000 photos music\n  hangar import /srv/minio\n  hangar import /mnt/disk{1...4} photos",
 		RunE:    func(cmd *cobra.Command, args []string) error { return m.run(c, cmd, args) },
 	}
+
 	cmd.Flags().StringVar(&m.s3, "s3", "", "URL of Hangar's S3 endpoint (default from --data, else http://127.0.0.1:3900)")
 	cmd.Flags().BoolVar(&m.back, "back", false, "copy from Hangar to the other store")
 	cmd.Flags().StringVar(&m.report, "report", "", "write the result for each object to this CSV file")
@@ -131,6 +132,7 @@ func (m *importer) source(args []string) (s migrate.Store, at string, buckets []
 	if m.garageAdmin == "" && m.garageK2V != "" || m.garageAdmin != "" && (m.back || m.users) {
 		return s, "", nil, command.UsageError(errors.New("--garage-k2v needs --garage-admin, which excludes --back and --users"))
 	}
+
 	if folders, buckets := diskstore.Folders(args); len(folders) > 0 && m.garageAdmin == "" {
 		s, err = m.openDrives(folders)
 		if err != nil {
@@ -151,15 +153,18 @@ func (m *importer) run(c *command.CLI, cmd *cobra.Command, args []string) (err e
 	if m.drives != nil {
 		defer func() { err = errors.Join(err, m.drives.Close()) }()
 	}
+
 	report, err := newCSVReport(m.report)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, report.close()) }()
+
 	hangar, end, err := m.createTemporaryKey(c, cmd, at, buckets)
 	if err != nil {
 		return err
 	}
+
 	done, err := m.copy(c, cmd, old, hangar, buckets, report)
 	if m.garage != nil {
 		err = errors.Join(err, m.garage.End(cmd.Context()))
@@ -171,6 +176,7 @@ func (m *importer) run(c *command.CLI, cmd *cobra.Command, args []string) (err e
 	if cmd.Context().Err() != nil {
 		return cmp.Or(err, cmd.Context().Err())
 	}
+
 	err = errors.Join(err, m.importRest(c, cmd, old, len(buckets) == 0))
 	var all ledger.Ledger
 	all.Add(m.rest.Report()...)
@@ -205,15 +211,18 @@ func (m *importer) createTemporaryKey(c *command.CLI, cmd *cobra.Command, at str
 	const longest = 30 * 24 * time.Hour // the key expires even if this process is killed
 	sum := sha256.Sum256([]byte(strings.Join(append([]string{at}, buckets...), "\n")))
 	const idBytes = 12
-	id, secret := "GK"+hex.EncodeToString(sum[:idBytes]), rand.Text()+rand.Text()
+	id := "GK" + hex.EncodeToString(sum[:idBytes])
+	secret := rand.Text() + rand.Text()
 	if m.api, err = c.API(); err != nil {
 		return s, nil, err
 	}
+
 	end = func() error {
 		ctx, done := context.WithTimeout(context.WithoutCancel(cmd.Context()), time.Minute)
 		defer done()
 		return adminclient.DeleteKey.With("id", id).Send(ctx, m.api)
 	}
+
 	if err := end(); err != nil && !adminclient.HasStatus(err, http.StatusNotFound) { // delete the key that a killed run has left
 		return s, nil, err
 	}
@@ -225,6 +234,7 @@ func (m *importer) createTemporaryKey(c *command.CLI, cmd *cobra.Command, at str
 	}).With("id", id).Request); err != nil {
 		return s, nil, errors.Join(err, end())
 	}
+
 	kept, _ := datadir.ReadAccess(adminclient.DataDir(c.Dir(), os.Environ())) // absent when run on another machine
 	s = migrate.Store{Endpoint: cmp.Or(m.s3, kept.S3Endpoint, "http://127.0.0.1:3900"), Region: kept.Region, KeyID: id, Secret: secret}
 	m.k2v = cmp.Or(m.k2v, kept.K2VEndpoint)
@@ -237,15 +247,18 @@ func (m *importer) copy(c *command.CLI, cmd *cobra.Command, old, hangar migrate.
 	if len(names) == 0 && m.back {
 		return nil, command.UsageError(errors.New("name the buckets to copy"))
 	}
+
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	buckets, err := m.findBuckets(cmd.Context(), &old, hangar, names, ShowProgress(progress))
 	if err != nil {
 		return nil, errors.Join(err, progress.Clear())
 	}
+
 	o := migrate.Options{Parallel: m.parallel, Overwrite: m.overwrite, Delete: m.remove, Partial: m.partial, OnOutcome: report.add}
 	if !m.back {
 		o.KeyID, o.KeepIDs = hangar.KeyID, true
 	}
+
 	left := func(migrate.Copied) string { return "" }
 	o.Progress = func(b migrate.Copied) {
 		_ = progress.Show(fmt.Sprintf("%s: checked %s, %s; %s copied, %s failed%s\n", b.Bucket, terminal.Plural(b.Objects, "object"), terminal.Bytes(b.Bytes), terminal.Bytes(b.Sent), terminal.Count(b.Failed), left(b)))
@@ -253,16 +266,19 @@ func (m *importer) copy(c *command.CLI, cmd *cobra.Command, old, hangar migrate.
 	if !progress.Live() {
 		o.Progress = throttle(time.Minute, o.Progress)
 	}
+
 	var failed error
 	done := []migrate.Copied{}
 	for _, b := range buckets {
 		if m.drives != nil {
 			left = estimate(m.drives.Used(garage.Name(&b)), time.Now())
 		}
+
 		one, err := m.copyBucket(c, cmd, old, hangar, &b, o)
 		if err != nil && one.Failed == 0 && cmd.Context().Err() == nil { // otherwise the table would show the bucket as complete
 			one.Record(migrate.ResultFailed.Outcome(), "*", err.Error())
 		}
+
 		report.addOthers(one.Bucket, one.Report)
 		done = append(done, one)
 		failed = errors.Join(failed, err)
@@ -274,13 +290,16 @@ func (m *importer) copy(c *command.CLI, cmd *cobra.Command, old, hangar migrate.
 }
 
 func (m *importer) copyBucket(c *command.CLI, cmd *cobra.Command, old, hangar migrate.Store, b *adminv2.BucketInfo, o migrate.Options) (one migrate.Copied, err error) {
-	ctx, name := cmd.Context(), garage.Name(b)
+	ctx := cmd.Context()
+	name := garage.Name(b)
 	var paired *migrate.NotedBucket
 	if m.garage == nil || b.ID == "" && b.Created.IsZero() { // Garage lists every bucket that the key can use
-		o.Notes, err = m.catalog.Notes(name), grantBucket(c, cmd, hangar.KeyID, name, m.back)
+		o.Notes = m.catalog.Notes(name)
+		err = grantBucket(c, cmd, hangar.KeyID, name, m.back)
 	} else if paired, err = m.garage.Pair(ctx, b); err == nil {
 		o.Notes, o.SourceName, o.TargetName = paired.Notes, string(b.ID), string(paired.ID)
 	}
+
 	switch {
 	case err != nil:
 		return migrate.Copied{Bucket: name}, fmt.Errorf("bucket %s: %w", name, err)
@@ -288,6 +307,7 @@ func (m *importer) copyBucket(c *command.CLI, cmd *cobra.Command, old, hangar mi
 		o.Notes, o.SourceName, o.TargetName = nil, o.TargetName, ""
 		return migrate.Bucket(ctx, hangar, old, name, o)
 	}
+
 	switch one, err = migrate.Bucket(ctx, old, hangar, name, o); {
 	case err != nil:
 	case paired != nil:

@@ -82,12 +82,14 @@ func printImported(p *terminal.Page, done []migrate.Copied, m *importer) {
 	for _, b := range done {
 		t.Row(b.Bucket, terminal.Count(b.Objects), terminal.Bytes(b.Bytes), terminal.Count(b.New), terminal.Count(b.Same), terminal.Count(b.Failed))
 	}
+
 	p.List(t, "There is no bucket to copy.")
 	if m.drives != nil {
 		for _, drive := range m.drives.Missing {
 			p.Line(terminal.Warn("Missing"), ": ", drive)
 		}
 	}
+
 	for _, b := range done {
 		printImportedBucket(p, &b)
 	}
@@ -100,18 +102,21 @@ func printImportedBucket(p *terminal.Page, b *migrate.Copied) {
 	for _, f := range b.Failures {
 		p.Line(terminal.Bad("Not copied"), ": ", b.Bucket, "/", f.What, ": ", f.Why)
 	}
+
 	if more := b.Failed - int64(len(b.Failures)); more > 0 {
 		p.Line("and ", terminal.Plural(more, "other object"), " of ", b.Bucket, ": --report FILE lists all")
 	}
 	for _, s := range b.Report.Of(migrate.SettingMissing).Items {
 		p.Line(terminal.Bad("Not taken over"), ": ", s.Name, " of ", b.Bucket, ": ", s.Detail)
 	}
+
 	for _, s := range b.Report.Of(migrate.SettingDiffers).Items {
 		p.Line(terminal.Warn("Differs"), ": ", s.Name, " of ", b.Bucket, ": ", s.Detail)
 	}
 	if g := b.Report.Of(migrate.ResultExpired.Outcome()); g.Count > 0 {
 		p.Line(terminal.Plural(g.Count, "old version"), " of ", b.Bucket, " not copied: ", g.Reason)
 	}
+
 	for _, s := range b.Unread {
 		p.Line(terminal.Bad("Failed"), ": ", s.What, " of ", b.Bucket, ": ", s.Why)
 	}
@@ -124,6 +129,7 @@ func printImportedBucket(p *terminal.Page, b *migrate.Copied) {
 	if b.Deleted > 0 {
 		p.Line(terminal.Plural(b.Deleted, "object"), " of ", b.Bucket, " deleted, since the source does not have it")
 	}
+
 	if b.BySize > 0 {
 		p.Line(terminal.Plural(b.BySize, "object"), " of ", b.Bucket, " could be compared with the original by size only")
 	}

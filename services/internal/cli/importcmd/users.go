@@ -34,6 +34,7 @@ func (m *importer) importRest(c *command.CLI, cmd *cobra.Command, from migrate.S
 		p.Ledger(m.rest.Report())
 		err = errors.Join(err, p.Flush())
 	}()
+
 	if whole && m.drives != nil {
 		files, err := m.drives.Outside()
 		if err != nil {
@@ -43,6 +44,7 @@ func (m *importer) importRest(c *command.CLI, cmd *cobra.Command, from migrate.S
 			m.rest.Record(migrate.SettingUnread, ledger.Item{Name: filepath.Join(f.Drive, f.Path), Detail: diskstore.UnknownFile})
 		}
 	}
+
 	if !m.users && (!whole || m.back || m.garage != nil || cmd.Flags().Changed("users")) {
 		return nil
 	}
@@ -70,11 +72,13 @@ func (m *importer) readUsers(ctx context.Context, from migrate.Store) (_ *miniou
 	if from.Endpoint == "" { // the source is Amazon S3
 		return nil, "", miniousers.ErrNoMinIO
 	}
+
 	store, err := from.Open("")
 	if err != nil {
 		return nil, "", err
 	}
 	defer store.Close()
+
 	ids, err := miniousers.FromServer(ctx, func(ctx context.Context) (*http.Response, error) {
 		return store.Raw(ctx, http.MethodGet, miniousers.ExportPath, nil, nil)
 	})
@@ -93,10 +97,12 @@ func (m *importer) importUsers(c *command.CLI, cmd *cobra.Command, p *terminal.P
 	if err != nil {
 		return fmt.Errorf("users: %w", err)
 	}
+
 	p.Line(miniousers.Summary(done))
 	for _, text := range done.Failures {
 		m.rest.Record(userFailed, ledger.Item{Name: text})
 	}
+
 	for _, text := range done.Warnings { // all of them, which is more than a ledger names
 		p.Line(terminal.Warn("Differs"), ": ", text)
 	}

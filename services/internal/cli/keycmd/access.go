@@ -41,6 +41,7 @@ func warnOfPublicBuckets(c *command.CLI, cmd *cobra.Command) error {
 	if err != nil {
 		p.Line("Could not check for public buckets: ", err.Error())
 	}
+
 	const shown = 10
 	for i, b := range slices.DeleteFunc(buckets, func(b adminv2.BucketItem) bool { return b.Public == nil }) {
 		if i == shown {
@@ -70,13 +71,15 @@ func ofOldSecret(use *adminv2.KeyUse) *time.Time { return use.OldSecret }
 // addUseRows adds the last use of a key, and the other keys and names that depend on it.
 func addUseRows(p *terminal.Page, t *terminal.Table, k adminv2.KeyInfo) {
 	if use := k.LastUse; use != nil {
-		if t.Row("Last used", lastUsed(p, use, ofKey)); k.OldSecretExpiration != nil || use.OldSecret != nil {
+		t.Row("Last used", lastUsed(p, use, ofKey))
+		if k.OldSecretExpiration != nil || use.OldSecret != nil {
 			t.Row("Old secret last used", lastUsed(p, use, ofOldSecret))
 		}
 		for _, warning := range use.Warnings {
 			t.Row("", terminal.Warn(warning))
 		}
 	}
+
 	if len(k.ServiceAccounts) > 0 {
 		t.Row("Service accounts", strings.Join(k.ServiceAccounts, ", ")+" (with their own secrets)")
 	}
@@ -96,10 +99,12 @@ func printBuckets(p *terminal.Page, k adminv2.KeyInfo) {
 			command.AddGrants(t, principal, command.ShortID(b.BucketID), b.Name)
 		}
 	}
+
 	var configured []adminv2.KeyInfoBucket
 	if k.Access == nil {
 		configured = slices.Concat(k.Buckets, k.PolicyBuckets)
 	}
+
 	for _, b := range configured {
 		t.Row(command.ShortID(b.ID), strings.Join(b.GlobalAliases, ", "), command.AccessText(b.Permissions, b.Prefixes, b.Within), "(not analyzed)")
 	}

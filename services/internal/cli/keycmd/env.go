@@ -35,14 +35,17 @@ that aws, restic and the SDKs read: eval "$(hangar key env phone)"`,
 			if k.SecretAccessKey == nil {
 				return errors.New("this admin token may not see secrets")
 			}
+
 			all, err := command.Fetch(c, cmd, adminclient.GetNodeInfo.With("node", "self"))
 			if err != nil {
 				return err
 			}
+
 			var at adminv2.NodeInfo
 			for _, self := range all.Success {
 				at = self
 			}
+
 			dir := adminclient.DataDir(c.Dir(), os.Environ())
 			kept, _ := datadir.ReadAccess(dir) // absent when run on another machine
 			endpoint := cmp.Or(at.ConnectionParameters.S3Endpoint, kept.PublicS3, kept.S3Endpoint)
@@ -57,6 +60,7 @@ that aws, restic and the SDKs read: eval "$(hangar key env phone)"`,
 					return err
 				}
 			}
+
 			return printEnv(cmd.OutOrStdout(), [][2]string{
 				{"AWS_ACCESS_KEY_ID", k.AccessKeyID}, {"AWS_SECRET_ACCESS_KEY", *k.SecretAccessKey}, {"AWS_DEFAULT_REGION", at.ConnectionParameters.Region},
 				{"AWS_ENDPOINT_URL", endpoint}, {"AWS_CA_BUNDLE", ca},

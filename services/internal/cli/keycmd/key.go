@@ -50,6 +50,7 @@ func keyCreate(c *command.CLI) *cobra.Command {
 			return runNamingKey(c, cmd, adminclient.CreateKey(in).WithAccess())
 		},
 	}
+
 	cmd.Flags().BoolVar(&buckets, "create-bucket", false, "let the key create buckets")
 	e.flags(cmd, false)
 	f.flags(c, cmd)
@@ -141,6 +142,7 @@ func keySet(c *command.CLI) *cobra.Command {
 			return updateKey(c, cmd, args[0], in)
 		},
 	}
+
 	cmd.Flags().StringVar(&name, "name", "", "new name")
 	e.flags(cmd, true)
 	cmd.MarkFlagsOneRequired("name", "expires-in", "expires-at", "never-expires")
@@ -161,6 +163,7 @@ func keyPermission(c *command.CLI, use, short string) *cobra.Command {
 			return updateKey(c, cmd, args[0], adminv2.KeyChange{Allow: change})
 		},
 	}
+
 	cmd.Flags().BoolVar(&create, "create-bucket", false, "create buckets")
 	cmd.MarkFlagsOneRequired("create-bucket")
 	return cmd
@@ -192,6 +195,7 @@ func printKey(p *terminal.Page, k adminv2.KeyInfo) {
 	if k.OldSecretExpiration != nil {
 		t.Row("Old secret", expires(p, k.OldSecretExpiration, false))
 	}
+
 	t.Row("Created", p.Since(k.Created))
 	t.Row("State", keyState(p, k.Expiration, k.Expired, k.Disabled))
 	addUseRows(p, t, k)
@@ -202,6 +206,7 @@ func printKey(p *terminal.Page, k adminv2.KeyInfo) {
 	} else if k.CreatesByPolicy {
 		may = "as far as its attached policies or its parent key allow"
 	}
+
 	t.Row("May create buckets", may)
 	if len(k.Policy) > 0 {
 		t.Row("Policy", "hangar key policy "+keyArgument(k))
@@ -234,10 +239,12 @@ once with --keep 0.`,
 			if err != nil {
 				return command.UsageError(err)
 			}
+
 			id, err := c.FindKey(cmd, args[0])
 			if err != nil {
 				return err
 			}
+
 			op := adminclient.RenewKey(adminv2.KeyRenewal{KeepSeconds: new(int64((d + time.Second - 1) / time.Second))})
 			if finish {
 				op = adminclient.EndOldSecret
@@ -245,6 +252,7 @@ once with --keep 0.`,
 			return command.Run(c, cmd, op.With("id", id).WithAccess(), printKey)
 		},
 	}
+
 	cmd.Flags().StringVar(&keep, "keep", "7d", "how long the old secret stays valid, such as 12h or 30d; 0 revokes it at once")
 	cmd.Flags().BoolVar(&finish, "finish", false, "revoke the old secret now, without creating a new one")
 	cmd.MarkFlagsMutuallyExclusive("keep", "finish")

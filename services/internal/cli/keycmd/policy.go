@@ -44,6 +44,7 @@ func (f *prefixGrant) addPolicy(c *command.CLI, cmd *cobra.Command, in *adminv2.
 		}
 		return nil
 	}
+
 	if !f.read && !f.write {
 		return command.UsageError(errors.New("specify the key's access to the bucket: --read, --write or both"))
 	}
@@ -53,6 +54,7 @@ func (f *prefixGrant) addPolicy(c *command.CLI, cmd *cobra.Command, in *adminv2.
 	if err := f.offerSlash(cmd); err != nil {
 		return err
 	}
+
 	// The policy names the bucket by id, because another bucket may get the name later. If the token
 	// may create keys but not read bucket information, the policy uses the name instead.
 	b, err := command.Fetch(c, cmd, adminclient.GetBucketInfo.With("globalAlias", f.bucket))
@@ -73,11 +75,13 @@ func (f *prefixGrant) offerSlash(cmd *cobra.Command) error {
 	if f.prefix == "" || strings.HasSuffix(f.prefix, "/") {
 		return nil
 	}
+
 	others := fmt.Sprintf("The prefix %s also matches keys such as %[1]s-secret/.", f.prefix)
 	if !terminal.Is(cmd.InOrStdin()) {
 		_, err := fmt.Fprintf(cmd.ErrOrStderr(), "%s To match only the folder, pass --prefix %s\n", terminal.Clean(others), terminal.Clean(shell.Quote(f.prefix+"/")))
 		return err
 	}
+
 	err := terminal.Confirm(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), others+" Limit the key to the folder "+f.prefix+"/?")
 	switch {
 	case err == nil:
@@ -157,6 +161,7 @@ func readJSON(cmd *cobra.Command, name string) (json.RawMessage, error) {
 		defer f.Close()
 		in = f
 	}
+
 	text, err := io.ReadAll(io.LimitReader(in, most))
 	if err != nil {
 		return nil, err

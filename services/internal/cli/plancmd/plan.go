@@ -58,10 +58,12 @@ A node is written as its zone (optional) and the sizes of its disks:
 					return err
 				}
 			}
+
 			nodes, err := nodeArguments(slices.Concat(args, f.add))
 			if err != nil {
 				return command.UsageError(err)
 			}
+
 			for _, text := range nodes {
 				n, err := parseNode(text, len(cluster.Nodes)+1)
 				if err != nil {
@@ -69,6 +71,7 @@ A node is written as its zone (optional) and the sizes of its disks:
 				}
 				cluster.Nodes = append(cluster.Nodes, n)
 			}
+
 			if cluster.Disks {
 				splitDisks(&cluster, cmd.Flags().Changed("mbit"))
 			}
@@ -76,6 +79,7 @@ A node is written as its zone (optional) and the sizes of its disks:
 			if err != nil {
 				return command.UsageError(err)
 			}
+
 			if c.JSON() {
 				summary, err := forecast.Summary(cluster)
 				if err != nil {
@@ -83,6 +87,7 @@ A node is written as its zone (optional) and the sizes of its disks:
 				}
 				return terminal.WriteJSON(cmd.OutOrStdout(), summary, "  ")
 			}
+
 			p := c.Page(cmd)
 			if err := printForecast(p, cluster, forecast); err != nil {
 				return err
@@ -90,6 +95,7 @@ A node is written as its zone (optional) and the sizes of its disks:
 			return p.Flush()
 		},
 	}
+
 	u := plan.Usual
 	cmd.Flags().IntVar(&f.copies, "copies", 0, "replication factor (default: 3, or that of the running cluster)")
 	cmd.Flags().IntVar(&f.zones, "redundancy", 0, "minimum number of zones that the replicas span (default: as many as possible)")
@@ -127,7 +133,8 @@ func splitDisks(c *plan.Cluster, hasBandwidth bool) {
 			disks = append(disks, plan.Node{Name: strconv.Itoa(len(disks) + 1), Zone: cmp.Or(n.Zone, c.Nodes[0].Zone), Disks: []int64{size}})
 		}
 	}
-	if c.Nodes = disks; !hasBandwidth {
+	c.Nodes = disks
+	if !hasBandwidth {
 		c.Bandwidth = 100e6
 	}
 }
@@ -164,12 +171,14 @@ func splitList(arg string) ([]string, error) {
 	if !digitComma.MatchString(arg) {
 		return items, nil
 	}
+
 	bare := 0
 	for _, item := range items {
 		if endsInDigit(item) {
 			bare++
 		}
 	}
+
 	switch last := endsInDigit(items[len(items)-1]); {
 	case len(items) == 2 && bare == 1 && !last:
 		return []string{items[0] + "." + items[1]}, nil
@@ -191,6 +200,7 @@ func parseNode(text string, number int) (n plan.Node, err error) {
 	if i := strings.LastIndexByte(text, ':'); i >= 0 {
 		n.Zone, disks = text[:i], text[i+1:]
 	}
+
 	for disk := range strings.SplitSeq(disks, "+") {
 		count := 1
 		if times, size, several := strings.Cut(disk, "x"); several {
@@ -199,6 +209,7 @@ func parseNode(text string, number int) (n plan.Node, err error) {
 			}
 			disk = size
 		}
+
 		if endsInDigit(disk) && len(disk) <= 3 { // a short number without a unit means terabytes
 			disk += "TB"
 		}
@@ -217,10 +228,12 @@ func addCurrentNodes(c *command.CLI, cmd *cobra.Command, to *plan.Cluster) error
 	if err != nil {
 		return fmt.Errorf("%w\n(to plan a cluster that does not exist yet, name its nodes: hangar plan 4TB 4TB 8TB)", err)
 	}
+
 	health, err := command.Fetch(c, cmd, adminclient.GetClusterHealth)
 	if err != nil {
 		return err
 	}
+
 	to.Disks = to.Disks || health.Disks != nil
 	stored := 0
 	for _, r := range l.Roles {
@@ -231,10 +244,12 @@ func addCurrentNodes(c *command.CLI, cmd *cobra.Command, to *plan.Cluster) error
 			stored += r.StoredPartitions
 		}
 	}
+
 	partitions := health.Partitions
 	if l.Parameters != nil { // blocks may have more partitions than metadata
 		partitions = cmp.Or(l.Parameters.Partitions, partitions)
 	}
+
 	to.PartitionBits = uint8(bits.Len(uint(partitions)) - 1)
 	to.Copies = cmp.Or(to.Copies, stored/max(partitions, 1))
 	return nil
@@ -249,21 +264,25 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 	if err != nil {
 		return err
 	}
+
 	var others []string
 	for _, o := range choices {
 		others = append(others, copies(o.Copies)+": "+decimalBytes(o.UsableBytes))
 	}
+
 	if len(others) > 0 {
 		p.Line(terminal.Faint("With " + strings.Join(others, ", with ") + "."))
 	}
 	if c.Objects > f.Objects {
 		p.Line(humanize.Comma(c.Objects), " of ", humanize.IBytes(uint64(c.ObjectBytes)), " do not fit: ", humanize.Comma(f.Objects), " do.")
 	}
+
 	p.Line("")
 	unit, size := "node", "DISKS"
 	if c.Disks {
 		unit, size = "disk", "SIZE"
 	}
+
 	t := terminal.NewTable(strings.ToUpper(unit), "ZONE", size, "USABLE", "")
 	uneven := slices.ContainsFunc(f.Nodes, func(n plan.Share) bool { return !n.Limits })
 	for _, n := range f.Nodes {
@@ -276,6 +295,7 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 		}
 		t.Row(n.Name, cmp.Or(n.Zone, "-"), decimalBytes(n.Bytes()), decimalBytes(n.Used), note)
 	}
+
 	p.Table(t)
 	p.Line("")
 	away, lost := "while any "+unit+" is offline, some objects can be neither read nor written.", "if any "+unit+" is lost permanently, objects are lost."
@@ -288,6 +308,7 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 	if f.Lost.Zones == 0 {
 		lost += " Losing a site can lose data: all replicas may be in one zone."
 	}
+
 	p.Line("Offline: ", away)
 	if w := f.Witness; w != nil {
 		room := " It needs " + decimalBytes(w.Bytes) + " of disk, and room for the writes while a node is offline."
@@ -297,15 +318,18 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 			p.Line("Witness: with a small machine in another zone (hangar join LINE --witness), ", toleranceText(unit, w.Away), " may be offline.", room)
 		}
 	}
+
 	p.Line("Lost:    ", lost)
 	p.Line("Risk:    ", oneIn(f.ObjectLoss), " that a given object is lost within a year, ", oneIn(f.AnyLoss), " that any object is.")
 	if f.Lost.Nodes > 0 { // otherwise there is no replica to repair from
 		p.Line("Repair:  ", durationText(f.Repair), " to rebuild a full disk after its replacement, at ", humanize.Ftoa(float64(c.Bandwidth)*8/1e6), " Mbit/s.")
 	}
+
 	p.Line("Machine: ", decimalBytes(f.Needs.Memory), " of memory and ", cores(f.Needs.Cores), " for ", humanize.Comma(f.Needs.Objects), " objects, and ", decimalBytes(f.Needs.Metadata), " of disk space for metadata, preferably on an SSD.")
 	if err := printGrowth(p, unit, c, f); err != nil {
 		return err
 	}
+
 	p.Line("")
 	p.Line(terminal.Faint(fmt.Sprintf("Assumptions per year: %s of 100 disks fail, and 1 of %.0f sites is lost. A failed disk is replaced after %s.",
 		humanize.Ftoa(c.DiskFailures*100), 1/c.ZoneFailures, durationText(c.Attention))))
@@ -318,11 +342,13 @@ func printGrowth(p *terminal.Page, unit string, c plan.Cluster, f *plan.Forecast
 	if err != nil {
 		return err
 	}
+
 	size := decimalBytes(best.Node.Bytes())
 	if best.Usable == f.Usable {
 		p.Line("Growth:  one more ", unit, " of ", size, " adds no capacity in any zone: enlarge the ", unit, "s that limit the capacity.")
 		return nil
 	}
+
 	where := best.Node.Zone
 	switch {
 	case where == plan.NewPlace:

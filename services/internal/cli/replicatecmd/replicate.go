@@ -96,6 +96,7 @@ docs/replication.md.`,
 			})
 		},
 	}
+
 	f := cmd.Flags()
 	f.StringVar(&n.in.Name, "name", "", "name of the target (default: its host)")
 	f.StringVar(&n.in.Region, "region", "", "region of the other store (default: detected)")
@@ -114,13 +115,15 @@ docs/replication.md.`,
 // complete builds the request body from the flags and the environment.
 func (n *newTarget) complete(address string) (err error) {
 	n.in.URL, n.in.Rule, n.rule.Markers = address, &n.rule, !n.noMarkers
-	n.in.AccessKeyID, n.in.SecretAccessKey = os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY")
+	n.in.AccessKeyID = os.Getenv("AWS_ACCESS_KEY_ID")
+	n.in.SecretAccessKey = os.Getenv("AWS_SECRET_ACCESS_KEY")
 	switch {
 	case n.in.AccessKeyID == "" || n.in.SecretAccessKey == "":
 		return command.UsageError(errors.New("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to a key of the other store"))
 	case os.Getenv("AWS_SESSION_TOKEN") != "":
 		return command.UsageError(errors.New("AWS_SESSION_TOKEN is set: replication needs a key that does not expire"))
 	}
+
 	for _, text := range n.tags {
 		key, value, ok := strings.Cut(text, "=")
 		if !ok {
@@ -139,9 +142,12 @@ func (n *newTarget) set(c *command.CLI, cmd *cobra.Command, bucket string, print
 	if err == nil || n.caFile != "" || !strings.Contains(err.Error(), "x509: ") {
 		return err
 	}
-	if n.caFile = os.Getenv("AWS_CA_BUNDLE"); n.caFile == "" {
+
+	n.caFile = os.Getenv("AWS_CA_BUNDLE")
+	if n.caFile == "" {
 		return err
 	}
+
 	e := n.readAuthority()
 	if e == nil {
 		e = setTarget(c, cmd, bucket, n.in, print)
@@ -192,10 +198,12 @@ func findTarget(c *command.CLI, cmd *cobra.Command, args []string) (t adminv2.Re
 	if of, err = bucketQuery(c, cmd, args); err != nil {
 		return t, nil, err
 	}
+
 	all, err := command.Fetch(c, cmd, adminclient.ListReplicationTargets.WithQuery(of))
 	if err != nil {
 		return t, nil, err
 	}
+
 	var names []string
 	for _, t := range all.Targets {
 		if len(args) == 1 && len(all.Targets) == 1 || len(args) > 1 && (args[1] == t.Name || args[1] == t.URL) {
@@ -203,6 +211,7 @@ func findTarget(c *command.CLI, cmd *cobra.Command, args []string) (t adminv2.Re
 		}
 		names = append(names, t.Name)
 	}
+
 	if len(names) == 0 {
 		return t, nil, fmt.Errorf("the bucket %s is not replicated: see hangar replicate add --help", args[0])
 	}
@@ -236,6 +245,7 @@ func rulesText(rules []setting.ReplicationRule) string {
 		for _, t := range r.Tags {
 			text += " " + t.Key + "=" + t.Value
 		}
+
 		if r.OnlyNew {
 			text += ", only new"
 		}

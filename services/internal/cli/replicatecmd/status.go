@@ -45,6 +45,7 @@ func printReplication(p *terminal.Page, all adminv2.ReplicationStatuses) {
 		}
 		t.Row(sourceOf(&s.Target), s.Target.Name, replicationCell(s.State), behind, waiting, terminal.Count(s.Refused), compared)
 	}
+
 	p.List(t, notReplicated)
 	for _, s := range all.Targets {
 		p.Line()
@@ -78,6 +79,7 @@ func printTargetBehavior(p *terminal.Page, t *adminv2.ReplicationTarget, mode st
 			p.Line("Objects that are deleted here stay there, unless you pass --deletes")
 		}
 	}
+
 	for _, text := range limitations {
 		p.Line(terminal.Warn("Warning"), ": ", text)
 	}
@@ -102,6 +104,7 @@ func printLag(p *terminal.Page, s *adminv2.ReplicationStatus) {
 	if s.Problem != "" {
 		p.Line(terminal.Bad("Replication is failing"), " (first seen ", p.Since(s.ProblemSince), "): ", s.Problem)
 	}
+
 	if s.Overflowed {
 		p.Line(terminal.Warn("The queue of changes has overflowed"), ": both sides are compared when the target has caught up")
 	}
@@ -127,11 +130,13 @@ func printRefusals(p *terminal.Page, s *adminv2.ReplicationStatus) {
 	if len(s.Refusals) == 0 {
 		return
 	}
+
 	shown := s.Refusals[:min(len(s.Refusals), shownRefusals)]
 	t := terminal.NewTable("NOT COPIED", "VERSION", "REASON")
 	for _, r := range shown {
 		t.Row(r.Key, cmp.Or(r.Version, "current"), map[string]string{"altered": "tags or lock: ", "removed": "deletion: "}[r.Change]+r.Reason)
 	}
+
 	p.Table(t)
 	if more := s.Refused - int64(len(shown)); more > 0 {
 		p.Line("and ", terminal.Count(more), " more; --json lists the first hundred")
@@ -159,6 +164,7 @@ newer data than a restored bucket.`,
 			return compareTarget(c, cmd, args, "", background)
 		},
 	}
+
 	cmd.Flags().BoolVar(&background, "no-wait", false, "start the comparison, and do not wait for it")
 	cmd.Flags().BoolVar(&force, "force", false, "overwrite newer copies and copies from other buckets; a target without versioning loses them permanently")
 	return cmd
@@ -188,6 +194,7 @@ func compareTarget(c *command.CLI, cmd *cobra.Command, args []string, resolve ca
 	if err != nil {
 		return err
 	}
+
 	start := adminclient.CompareReplicationTarget(adminv2.ReplicationTargetName{Name: t.Name, Resolve: string(resolve)}).WithQuery(of)
 	if background {
 		return command.Report(c, cmd, start, "The comparison has begun: see hangar replicate status "+args[0])
@@ -195,6 +202,7 @@ func compareTarget(c *command.CLI, cmd *cobra.Command, args []string, resolve ca
 	if _, err := command.Fetch(c, cmd, start); err != nil {
 		return err
 	}
+
 	s, err := awaitComparison(c, cmd, of, t.Name)
 	if err != nil {
 		return err
@@ -208,15 +216,19 @@ func compareTarget(c *command.CLI, cmd *cobra.Command, args []string, resolve ca
 func awaitComparison(c *command.CLI, cmd *cobra.Command, of url.Values, name string) (s adminv2.ReplicationStatus, err error) {
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	defer func() { err = errors.Join(err, progress.Clear()) }()
-	for poll := patience.NewBackoff(100*time.Millisecond, time.Second); ; {
+
+	poll := patience.NewBackoff(100*time.Millisecond, time.Second)
+	for {
 		all, err := command.Fetch(c, cmd, adminclient.GetReplicationStatus.WithQuery(of))
 		if err != nil {
 			return s, err
 		}
+
 		i := slices.IndexFunc(all.Targets, func(s adminv2.ReplicationStatus) bool { return s.Target.Name == name })
 		if i < 0 || all.Targets[i].State == adminv2.ReplicationOff {
 			return s, fmt.Errorf("the bucket is no longer replicated to %s", name)
 		}
+
 		switch s = all.Targets[i]; {
 		case s.Comparing == nil:
 			return s, nil
@@ -225,6 +237,7 @@ func awaitComparison(c *command.CLI, cmd *cobra.Command, of url.Values, name str
 		case s.State == adminv2.ReplicationPaused:
 			return s, errors.New("the bandwidth limit is 0 at this hour. The comparison continues automatically later")
 		}
+
 		if err := progress.Show(comparingText(&s) + "\n"); err != nil {
 			return s, err
 		}

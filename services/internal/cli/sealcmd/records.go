@@ -30,6 +30,7 @@ it may give a machine without the root key access to your data.`,
 			case len(args) > 0:
 				in.Key, question = args[0], "Accept "+terminal.Clean(args[0])+" although anyone may have written it?"
 			}
+
 			if err := c.Confirm(cmd, question); err != nil {
 				return err
 			}
@@ -69,6 +70,7 @@ func printSignatures(p *terminal.Page, s adminv2.SealStatus) {
 		p.Line("Access    ", terminal.Good("signed"))
 		return
 	}
+
 	p.Line("Access    ", terminal.Bad("signed, and these records are refused:"))
 	for _, r := range s.Refused {
 		why := "no valid signature"

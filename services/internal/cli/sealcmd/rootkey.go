@@ -70,6 +70,7 @@ Keep a copy on paper. Without the key, the data that it encrypts is lost.`,
 			if err != nil {
 				return err
 			}
+
 			if len(args) == 0 {
 				_, err := fmt.Fprintln(cmd.OutOrStdout(), line.Text())
 				paper := ""
@@ -78,14 +79,17 @@ Keep a copy on paper. Without the key, the data that it encrypts is lost.`,
 				}
 				return errors.Join(err, printKeyAdvice(cmd.ErrOrStderr(), k, paper))
 			}
+
 			first, err := addSealKey(args[0], line, time.Now())
 			if err != nil {
 				return err
 			}
+
 			path, err := filepath.Abs(args[0])
 			if err != nil {
 				return err
 			}
+
 			what := "Servers encrypt with it once they are started with\n\n  HANGAR_SEAL_KEY_FILE=" + path
 			if !first {
 				what = "It is the last key in " + path + ". Restart all gateways and admin processes with this\nfile. Then retire the old key with hangar seal key retire ID."
@@ -109,14 +113,17 @@ are rewrapped with the newest version of the service's key. FILE is not changed.
 			if err != nil {
 				return err
 			}
+
 			lines, err := sealkey.Parse(string(text))
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
 			}
+
 			service, err := keyService()
 			if err != nil {
 				return err
 			}
+
 			var out strings.Builder
 			for _, l := range lines {
 				k, err := service.Unwrap(cmd.Context(), l)
@@ -132,6 +139,7 @@ are rewrapped with the newest version of the service's key. FILE is not changed.
 			return err
 		},
 	}
+
 	by.flags(cmd)
 	cmd.MarkFlagsOneRequired("vault", "kes")
 	return cmd
@@ -153,14 +161,17 @@ func addSealKey(path string, l sealkey.Line, now time.Time) (first bool, err err
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return false, err
 	}
+
 	keys, err := sealkey.Parse(string(have))
 	if err != nil {
 		return false, fmt.Errorf("%s contains more than keys, and was not changed: %w", path, err)
 	}
+
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, secret)
 	if err != nil {
 		return false, err
 	}
+
 	text := fmt.Sprintf("# key %s, made on %s\n%s\n", l.ID, now.Format(time.DateOnly), l.Text())
 	if n := len(have); n > 0 && have[n-1] != '\n' {
 		text = "\n" + text

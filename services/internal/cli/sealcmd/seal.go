@@ -29,6 +29,7 @@ func Command(c *command.CLI) *cobra.Command {
 		sealKeyAction(c, adminv2.CreateSealKey, "Create a named key, which clients select with SSE-KMS", "Created the key %s"),
 		sealKeyAction(c, adminv2.RotateSealKey, "Rotate a named key; new objects use the new version", "The key %s has a new version"),
 		sealKeyAction(c, adminv2.RetireSealKey, "Stop encrypting new data with a named key, or with a root key given by its id", "The key %s is retired; its objects stay readable"))
+
 	cmd.AddCommand(key, sealStatusView(c, "status", "Show which data is encrypted at rest, and which is not yet", "  hangar seal status", printSealStatus),
 		sealStart(c), sealPause(c), sealReset(c), sealAccept(c), sealReject(c))
 	return cmd
@@ -95,7 +96,8 @@ root key later, add it to the key file, and all data is readable again.`,
 func printSealKeys(p *terminal.Page, s adminv2.SealStatus) {
 	t := terminal.NewTable("ID", "NAME", "VERSIONS", "CREATED", "STATE")
 	for _, k := range s.Keys {
-		name, state := any(k.Name), terminal.Good("in use")
+		name := any(k.Name)
+		state := terminal.Good("in use")
 		if k.Name == "" {
 			name = terminal.Faint("(root key)")
 		}
@@ -114,16 +116,19 @@ func printSealStatus(p *terminal.Page, s adminv2.SealStatus) {
 		p.Line(terminal.Warn("Secrets, tags, K2V values and objects written without a root key are not encrypted"), ": ", cmp.Or(s.Obstacle, "encryption is about to begin"))
 		return
 	}
+
 	secrets := terminal.Good("encrypted")
 	if !s.SecretsSealed {
 		secrets = terminal.Warn("being encrypted")
 	}
+
 	p.Line("New data  ", terminal.Good("encrypted"))
 	p.Line("Secrets   ", secrets)
 	printSignatures(p, s)
 	old := s.OldData
 	done := fmt.Sprintf("%d of %d buckets, %s objects and items checked, %s encrypted (%s)",
 		old.BucketsDone, old.Buckets, terminal.Count(old.Seen), terminal.Count(old.Sealed), terminal.Bytes(old.Bytes))
+
 	switch {
 	case old.Finished:
 		p.Line("Old data  ", terminal.Good("encrypted"))
@@ -134,6 +139,7 @@ func printSealStatus(p *terminal.Page, s adminv2.SealStatus) {
 	default:
 		p.Line("Old data  ", terminal.Warn("being encrypted"), ": ", done)
 	}
+
 	if old.Problem != "" && !old.Finished {
 		p.Line("          ", terminal.Count(old.Left), " left in plaintext. Last problem: ", old.Problem)
 	}

@@ -19,6 +19,7 @@ func WriteJSON(w io.Writer, v any, indent string) error {
 	if err := e.Encode(v); err != nil {
 		return err
 	}
+
 	for _, r := range plain.String() {
 		if r == '\n' || !unsafe(r) { // the encoder has escaped the newlines within strings
 			safe.WriteRune(r)

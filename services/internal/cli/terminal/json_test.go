@@ -12,6 +12,7 @@ func TestWriteJSONEscapesControlCharacters(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, v := range []any{name, json.RawMessage(quoted)} {
 		var out strings.Builder
 		if err := WriteJSON(&out, v, ""); err != nil {

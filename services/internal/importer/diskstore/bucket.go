@@ -32,6 +32,7 @@ func (s *Store) bucket(w http.ResponseWriter, r *http.Request, bucket string) er
 	case q.Has("list-type"), q.Has("versions"):
 		return s.list(w, q, bucket)
 	}
+
 	text, err := s.setting(bucket, q.Has)
 	if err != nil {
 		return err

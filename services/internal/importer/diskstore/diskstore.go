@@ -124,6 +124,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		err = s.object(w, r, bucket, key)
 	}
+
 	if err != nil {
 		writeError(w, err)
 	}
@@ -162,11 +163,13 @@ func (s *Store) Unknown(bucket string) (paths []string) {
 		if f.Known {
 			return nil
 		}
-		if count++; count <= named {
+		count++
+		if count <= named {
 			paths = append(paths, filepath.Join(f.Drive, f.Path))
 		}
 		return nil
 	})
+
 	if count > named {
 		paths = append(paths, fmt.Sprintf("%d more files", count-named))
 	}

@@ -26,6 +26,7 @@ func (s *Store) markOpaqueETag(h http.Header, path string, v *miniodisks.Version
 	if v.OwnETag || v.Lost != nil {
 		return nil //nolint:nilerr // reading the content reports the loss
 	}
+
 	d := new(digest)
 	if v.Size > eagerDigestLimit {
 		known, again := s.digests.LoadOrStore(path+"?"+v.ID, d)
@@ -34,6 +35,7 @@ func (s *Store) markOpaqueETag(h http.Header, path string, v *miniodisks.Version
 		}
 		d = known.(*digest)
 	}
+
 	d.once.Do(func() { d.etag, d.err = s.Digest(v) })
 	if d.err == nil && d.etag != v.ETag {
 		h.Set("X-Amz-Server-Side-Encryption-Customer-Algorithm", "AES256")

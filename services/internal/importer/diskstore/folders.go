@@ -38,12 +38,14 @@ func Expand(arg string) (all []string, err error) {
 	if at == nil {
 		return []string{arg}, nil
 	}
+
 	low, high := arg[at[2]:at[3]], arg[at[4]:at[5]]
 	first, err := strconv.Atoi(low)
 	last, err2 := strconv.Atoi(high)
 	if err != nil || err2 != nil || last < first || last-first >= limit {
 		return nil, fmt.Errorf("%s is not a valid ascending range of at most 4096 numbers", arg[at[0]:at[1]])
 	}
+
 	for n := first; n <= last; n++ {
 		rest, err := Expand(fmt.Sprintf("%s%0*d%s", arg[:at[0]], len(low), n, arg[at[1]:]))
 		if all = append(all, rest...); err != nil || len(all) > limit {
@@ -60,6 +62,7 @@ func Open(folders []string, master string) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var drives []miniodisks.Drive
 	add := func(dir string) { drives = append(drives, miniodisks.Drive{Name: dir, FS: os.DirFS(dir)}) }
 	for _, arg := range folders {
@@ -67,6 +70,7 @@ func Open(folders []string, master string) (*Store, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		for _, dir := range dirs {
 			inside, err := glob.In(dir, "*", ".minio.sys", "format.json")
 			if _, missing := os.Stat(filepath.Join(dir, ".minio.sys")); missing == nil || err != nil || len(inside) == 0 {
@@ -78,6 +82,7 @@ func Open(folders []string, master string) (*Store, error) {
 			}
 		}
 	}
+
 	disks, err := miniodisks.Open(drives, key)
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ func TestFolders(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, c := range []struct{ args, folders string }{
 		{"http://old:9000 photos", ""},
 		{"aws", ""},
@@ -62,16 +63,19 @@ func TestOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if _, err := Open([]string{dir}, ""); err == nil || !strings.Contains(err.Error(), "not a MinIO drive") {
 		t.Errorf("an empty folder: %v", err)
 	}
 	if _, err := Open([]string{dir}, "no key"); err == nil || !strings.Contains(err.Error(), "MINIO_KMS_SECRET_KEY") {
 		t.Errorf("a wrong key: %v", err)
 	}
+
 	write("old", `{"version":"1","format":"future"}`)
 	if _, err := Open([]string{dir}, ""); err == nil || !strings.Contains(err.Error(), "future") {
 		t.Errorf("an unknown format: %v", err)
 	}
+
 	write("disk1", `{"version":"1","format":"xl","id":"x","xl":{"version":"3","this":"a","sets":[["a","b"]]}}`)
 	s, err := Open([]string{dir}, "")
 	if err != nil {

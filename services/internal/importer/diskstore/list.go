@@ -43,7 +43,8 @@ func (s *Store) resume(bucket, prefix, after string) *listing {
 func (s *Store) suspend(l *listing) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.listings = append(s.listings, l); len(s.listings) > maxSuspended {
+	s.listings = append(s.listings, l)
+	if len(s.listings) > maxSuspended {
 		s.listings[0].stop()
 		s.listings = slices.Delete(s.listings, 0, 1)
 	}
@@ -92,6 +93,7 @@ func (s *Store) list(w http.ResponseWriter, q url.Values, bucket string) error {
 	if err != nil || size < 1 || size > limit {
 		size = limit
 	}
+
 	versions := q.Has("versions")
 	after, err := url.QueryUnescape(q.Get("continuation-token"))
 	if err != nil {
@@ -100,6 +102,7 @@ func (s *Store) list(w http.ResponseWriter, q url.Values, bucket string) error {
 	if versions {
 		after = q.Get("key-marker")
 	}
+
 	l := s.resume(bucket, q.Get("prefix"), after)
 	objects, more, err := l.page(size)
 	if !more {
@@ -108,6 +111,7 @@ func (s *Store) list(w http.ResponseWriter, q url.Values, bucket string) error {
 	if err != nil {
 		return err
 	}
+
 	page := result{EncodingType: "url", IsTruncated: more}
 	if more {
 		s.suspend(l)
@@ -117,6 +121,7 @@ func (s *Store) list(w http.ResponseWriter, q url.Values, bucket string) error {
 			page.NextContinuationToken = next
 		}
 	}
+
 	for _, o := range objects {
 		page.add(o, versions)
 	}
@@ -132,7 +137,8 @@ func (p *result) add(o miniodisks.Object, versions bool) {
 	const milliseconds = "2006-01-02T15:04:05.000Z" // MinIO's precision
 	for _, v := range o.Versions {
 		e := entry{Key: url.QueryEscape(o.Key), ETag: quote(&v), Size: v.Size, LastModified: v.Modified.UTC().Format(milliseconds)}
-		switch e.XMLName.Local = "Version"; {
+		e.XMLName.Local = "Version"
+		switch {
 		case !versions && v.Marker:
 			return
 		case !versions:

@@ -30,6 +30,7 @@ func (s *Store) find(w http.ResponseWriter, bucket, key, id string) (*miniodisks
 	if i < 0 || len(all) == 0 {
 		return nil, s.missing(bucket, key, id)
 	}
+
 	v := &all[i]
 	w.Header().Set("X-Amz-Version-Id", v.ID)
 	switch {
@@ -66,12 +67,14 @@ func (s *Store) object(w http.ResponseWriter, r *http.Request, bucket, key strin
 	if err != nil {
 		return err
 	}
+
 	switch {
 	case q.Has("tagging"):
 		return writeTags(w, v.Meta[tagging])
 	case q.Has("retention"), q.Has("legal-hold"):
 		return &s3Error{http.StatusNotFound, "NoSuchObjectLockConfiguration", "the headers say all"}
 	}
+
 	if match := r.Header.Get("If-Match"); match != "" && match != quote(v) {
 		return &s3Error{http.StatusPreconditionFailed, "PreconditionFailed", "it has another ETag"}
 	}
@@ -85,6 +88,7 @@ func (s *Store) object(w http.ResponseWriter, r *http.Request, bucket, key strin
 			return err
 		}
 	}
+
 	status := http.StatusOK
 	if part >= 0 || r.Header.Get("Range") != "" {
 		status = http.StatusPartialContent
@@ -110,6 +114,7 @@ func describe(h http.Header, v *miniodisks.Version) {
 			h.Set(name, value)
 		}
 	}
+
 	if v.OwnETag {
 		h.Set("X-Amz-Server-Side-Encryption", "aws:kms")
 	} else if v.Encrypted {
@@ -122,20 +127,24 @@ func describe(h http.Header, v *miniodisks.Version) {
 func parseRange(h http.Header, r *http.Request, v *miniodisks.Version) (part int, from, size int64, err error) {
 	if number := r.URL.Query().Get("partNumber"); number != "" {
 		part, err = strconv.Atoi(number)
-		if part--; err != nil || part < 0 || part >= len(v.Parts) {
+		part--
+		if err != nil || part < 0 || part >= len(v.Parts) {
 			return 0, 0, 0, &s3Error{http.StatusRequestedRangeNotSatisfiable, "InvalidPartNumber", "it has no such part"}
 		}
 		h.Set("X-Amz-Mp-Parts-Count", strconv.Itoa(len(v.Parts)))
 		return part, 0, v.Parts[part], nil
 	}
+
 	text := r.Header.Get("Range")
 	if text == "" {
 		return -1, 0, v.Size, nil
 	}
+
 	var last int64
 	if _, err := fmt.Sscanf(text, "bytes=%d-%d", &from, &last); err != nil || from < 0 || last < from || from >= v.Size {
 		return 0, 0, 0, &s3Error{http.StatusRequestedRangeNotSatisfiable, "InvalidRange", "it has no such range"}
 	}
+
 	last = min(last, v.Size-1)
 	h.Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", from, last, v.Size))
 	return -1, from, last - from + 1, nil
@@ -148,16 +157,19 @@ func (s *Store) send(w http.ResponseWriter, path string, v *miniodisks.Version, 
 	if why, ok := s.broken.Load(path); ok {
 		return why.(error)
 	}
+
 	body, err := s.Content(v, part, from)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
+
 	const ahead = 64 << 10
 	in := bufio.NewReaderSize(body, int(min(ahead, max(size, 1))))
 	if _, err := in.Peek(1); err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
+
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
 	w.WriteHeader(status)
 	recorder := &errorRecorder{Reader: in}

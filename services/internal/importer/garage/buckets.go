@@ -46,7 +46,8 @@ func Name(b *adminv2.BucketInfo) string {
 // and lets the import's keys use both. Without the admin token, the source has only one alias and
 // its creation time.
 func (g *Import) Pair(ctx context.Context, source *adminv2.BucketInfo) (b *migrate.NotedBucket, err error) {
-	origin, names := source.Created.UTC().Format(time.RFC3339Nano), aliases(source)
+	origin := source.Created.UTC().Format(time.RFC3339Nano)
+	names := aliases(source)
 	b = g.Hangar.Find(func(b *migrate.NotedBucket) bool {
 		if id := b.Notes.Get(idNote); id != "" && source.ID != "" {
 			return id == string(source.ID)
@@ -55,12 +56,14 @@ func (g *Import) Pair(ctx context.Context, source *adminv2.BucketInfo) (b *migra
 			return slices.ContainsFunc(names, func(theirs adminv2.LocalAlias) bool { return theirs.Alias == ours.Alias })
 		})
 	})
+
 	known := b != nil
 	if !known {
 		if b, err = g.findOrCreate(ctx, names); err != nil {
 			return nil, err
 		}
 	}
+
 	err = allow(ctx, g.Hangar.API, b.ID, g.To.KeyID, adminv2.BucketPermChange{Read: true, Write: true, Owner: true})
 	if err == nil && source.ID != "" { // only an owner may read the website and CORS settings
 		err = explain(allow(ctx, g.Garage, source.ID, g.From.KeyID, adminv2.BucketPermChange{Read: true, Owner: true}))
@@ -81,6 +84,7 @@ func (g *Import) findOrCreate(ctx context.Context, names []adminv2.LocalAlias) (
 		return slices.ContainsFunc(aliases(&b.BucketInfo), func(a adminv2.LocalAlias) bool { return slices.Contains(names, a) })
 	})
 	var in adminv2.NewBucket
+
 	switch {
 	case b != nil:
 		return b, nil
@@ -92,6 +96,7 @@ func (g *Import) findOrCreate(ctx context.Context, names []adminv2.LocalAlias) (
 	default:
 		in.LocalAlias = &adminv2.NewBucketAlias{AccessKeyID: names[0].AccessKeyID, Alias: names[0].Alias}
 	}
+
 	made, err := adminclient.CreateBucket(in).Fetch(ctx, g.Hangar.API)
 	if err != nil {
 		return nil, err
@@ -107,7 +112,8 @@ func (g *Import) checkUnused(ctx context.Context, source *adminv2.BucketInfo, b 
 	}
 	store, name := g.To, string(b.ID)
 	if g.Back {
-		store, name = g.From, Name(source)
+		store = g.From
+		name = Name(source)
 	}
 	target, err := store.Open(name)
 	if err != nil {
@@ -177,15 +183,18 @@ func bucketParts(b *adminv2.BucketInfo) parts {
 	if b.Settings.Location != "" {
 		p["setting location"] = strconv.Quote(string(b.Settings.Location))
 	}
+
 	p.flag(ignoredACLs, b.Settings.Ownership.HasACLs())
 	for _, a := range aliases(b) {
 		p.flag(strings.TrimSuffix("alias "+a.Alias+" for "+a.AccessKeyID, " for "), true)
 	}
+
 	for _, k := range b.Keys {
 		p.flag("permission read for "+k.AccessKeyID, k.Permissions.Read)
 		p.flag("permission write for "+k.AccessKeyID, k.Permissions.Write)
 		p.flag("permission owner for "+k.AccessKeyID, k.Permissions.Owner)
 	}
+
 	for name, limit := range map[string]*int64{"maxBytes": b.Quotas.MaxSize, "maxObjects": b.Quotas.MaxObjects} {
 		if limit != nil {
 			p["setting "+name] = strconv.FormatInt(*limit, 10)
@@ -208,6 +217,7 @@ func (g *Import) Finish(ctx context.Context, source *adminv2.BucketInfo, b *migr
 	if source.ID != "" && g.From.Region != g.To.Region {
 		source.Settings.Location = setting.Location(g.From.Region)
 	}
+
 	want := bucketParts(source)
 	want.flag(ignoredACLs, true)
 	g.reconcile(ctx, b.Notes, want, bucketParts(&b.BucketInfo), result.Record, func(part, value string) error { return g.setPart(ctx, b, part, value) })
@@ -221,6 +231,7 @@ func (g *Import) setPart(ctx context.Context, b *migrate.NotedBucket, part, valu
 	if add && key != "" && !g.imported[key] {
 		return conflictError("the key was not imported")
 	}
+
 	switch kind {
 	case "alias":
 		change := adminv2.AliasChange{BucketID: id, GlobalAlias: &name}
@@ -240,6 +251,7 @@ func (g *Import) setPart(ctx context.Context, b *migrate.NotedBucket, part, valu
 	case "setting":
 		return adminclient.UpdateBucket(adminv2.BucketUpdate{Settings: adminv2.SettingsUpdate{name: json.RawMessage(cmp.Or(value, "null"))}}).With("id", id).Send(ctx, g.Hangar.API)
 	}
+
 	if b.Settings.PublicAccessBlock != nil {
 		return conflictError("the bucket has a public access block of its own")
 	}

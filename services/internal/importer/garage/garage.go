@@ -55,6 +55,7 @@ func (g *Import) Begin(ctx context.Context, names []string) ([]adminv2.BucketInf
 	if err != nil {
 		return nil, explain(err)
 	}
+
 	for _, k := range keys {
 		if k.ID == g.To.KeyID {
 			return nil, errors.New("--garage-admin is the Admin API of Hangar itself: give Garage's")
@@ -65,6 +66,7 @@ func (g *Import) Begin(ctx context.Context, names []string) ([]adminv2.BucketInf
 			}
 		}
 	}
+
 	buckets, err := g.readBuckets(ctx, names)
 	if err == nil {
 		err = g.createTemporaryKey(ctx)
@@ -75,12 +77,14 @@ func (g *Import) Begin(ctx context.Context, names []string) ([]adminv2.BucketInf
 	if err != nil {
 		return nil, explain(err)
 	}
+
 	g.importKeys(ctx, keys, buckets, len(names) == 0)
 	for _, b := range g.Hangar.Buckets {
 		if id := b.Notes.Get(idNote); id != "" && len(names) == 0 && !slices.ContainsFunc(buckets, func(s adminv2.BucketInfo) bool { return string(s.ID) == id }) {
 			g.Ledger.Record(migrate.SettingDiffers, ledger.Item{Name: "bucket " + Name(&b.BucketInfo), Detail: "this Garage does not have it any more"})
 		}
 	}
+
 	switch _, v1 := g.Garage.HTTP.Transport.(v1Transport); {
 	case g.FromK2V != "":
 	case v1:
@@ -109,6 +113,7 @@ func (g *Import) readBuckets(ctx context.Context, names []string) (buckets []adm
 	if err != nil {
 		return nil, err
 	}
+
 	unknown := slices.Clone(names)
 	for _, item := range all {
 		matches := func(name string) bool {
@@ -119,19 +124,24 @@ func (g *Import) readBuckets(ctx context.Context, names []string) (buckets []adm
 		if len(names) > 0 && !slices.ContainsFunc(names, matches) {
 			continue
 		}
+
 		type garageBucket struct { // the rules are read through S3, and their JSON varies between releases
 			adminv2.BucketInfo
 			Website   json.RawMessage `json:"websiteConfig"`
 			CORS      json.RawMessage `json:"corsRules"`
 			Lifecycle json.RawMessage `json:"lifecycleRules"`
 		}
+
 		b, err := adminclient.Op[garageBucket](adminclient.GetBucketInfo).With("id", string(item.ID)).Fetch(ctx, g.Garage)
 		if err != nil {
 			return nil, err
 		}
+
 		b.Keys = slices.DeleteFunc(b.Keys, func(k adminv2.BucketInfoKey) bool { return k.Name == temporaryKey })
-		buckets, unknown = append(buckets, b.BucketInfo), slices.DeleteFunc(unknown, matches)
+		buckets = append(buckets, b.BucketInfo)
+		unknown = slices.DeleteFunc(unknown, matches)
 	}
+
 	if len(unknown) > 0 {
 		return nil, fmt.Errorf("the source has no bucket %s", strings.Join(unknown, ", "))
 	}
@@ -147,12 +157,14 @@ func (g *Import) createTemporaryKey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	g.From.KeyID, g.From.Secret, g.From.Token = k.AccessKeyID, k.SecretAccessKey, ""
 	store, err := g.From.Open("")
 	if err != nil {
 		return err
 	}
 	defer store.Close()
+
 	if _, err := store.ListBuckets(ctx); err != nil {
 		return fmt.Errorf("%s is not the S3 API of this Garage: %s", g.From.Endpoint, remote.Text(err))
 	}

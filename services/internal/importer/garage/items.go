@@ -97,10 +97,12 @@ type itemCopy struct {
 }
 
 func (g *Import) copyItems(ctx context.Context, source *adminv2.BucketInfo, b *migrate.NotedBucket) (err error) {
-	c, partitions := &itemCopy{Import: g, name: Name(source)}, map[string]bool{}
+	c := &itemCopy{Import: g, name: Name(source)}
+	partitions := map[string]bool{}
 	if c.from, err = openK2V(g.FromK2V, g.From, source.ID); err == nil {
 		err = addPartitions(ctx, c.from, partitions)
 	}
+
 	last := b.Notes.Get(itemsNote)
 	switch {
 	case err != nil:
@@ -110,6 +112,7 @@ func (g *Import) copyItems(ctx context.Context, source *adminv2.BucketInfo, b *m
 	case g.ToK2V == "":
 		return errors.New("give the URL of Hangar's K2V API with --k2v; the server needs HANGAR_K2V_ADDR")
 	}
+
 	if c.to, err = openK2V(g.ToK2V, g.To, b.ID); err == nil {
 		err = addPartitions(ctx, c.to, partitions)
 	}
@@ -119,6 +122,7 @@ func (g *Import) copyItems(ctx context.Context, source *adminv2.BucketInfo, b *m
 	if err != nil {
 		return err
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(partitions)) {
 		err := c.copyPartition(ctx, key)
 		if rejected(err) { // such as a partition key that is too long for Hangar
@@ -127,6 +131,7 @@ func (g *Import) copyItems(ctx context.Context, source *adminv2.BucketInfo, b *m
 			return err
 		}
 	}
+
 	if err := c.flush(ctx); err != nil {
 		return err
 	}
@@ -164,8 +169,10 @@ func (c *itemCopy) targetMatches(ctx context.Context, partitions map[string]bool
 func (c *itemCopy) copyPartition(ctx context.Context, key string) error {
 	nextWant, stop := iter.Pull2(c.from.Items(ctx, k2v.Query{PartitionKey: key}))
 	defer stop()
+
 	nextHave, stop := iter.Pull2(c.to.Items(ctx, k2v.Query{PartitionKey: key, Tombstones: true}))
 	defer stop()
+
 	want, wantErr, moreWant := nextWant()
 	have, haveErr, moreHave := nextHave()
 	var err error
@@ -190,7 +197,9 @@ func (c *itemCopy) copyItem(ctx context.Context, want, have k2v.Item) error {
 	c.seen++
 	c.Progress(fmt.Sprintf("%s: %d K2V items", c.name, c.seen))
 	c.imported.add(want)
-	values, write := distinct(want.Values), k2v.Insert{PartitionKey: want.PartitionKey, SortKey: want.SortKey, Token: have.Token}
+	values := distinct(want.Values)
+	write := k2v.Insert{PartitionKey: want.PartitionKey, SortKey: want.SortKey, Token: have.Token}
+
 	switch {
 	case len(values)+len(have.Values) == 0:
 		return nil
@@ -215,9 +224,12 @@ func (c *itemCopy) copyItem(ctx context.Context, want, have k2v.Item) error {
 	case want.Conflict():
 		return c.record(itemCopied, write, c.writeConflict(ctx, write, want))
 	}
+
 	const batchItems, batchBytes = 100, 1 << 20
 	write.Value = values[0]
-	if c.pending, c.pendingBytes = append(c.pending, write), c.pendingBytes+len(write.Value); len(c.pending) < batchItems && c.pendingBytes < batchBytes {
+	c.pending = append(c.pending, write)
+	c.pendingBytes = c.pendingBytes + len(write.Value)
+	if len(c.pending) < batchItems && c.pendingBytes < batchBytes {
 		return nil
 	}
 	return c.flush(ctx)
@@ -230,7 +242,8 @@ func (c *itemCopy) writeConflict(ctx context.Context, write k2v.Insert, want k2v
 			return err
 		}
 	}
-	if write.Value, write.Delete = nil, true; want.Deleted {
+	write.Value, write.Delete = nil, true
+	if want.Deleted {
 		return c.to.InsertBatch(ctx, []k2v.Insert{write})
 	}
 	return nil
@@ -239,9 +252,11 @@ func (c *itemCopy) writeConflict(ctx context.Context, write k2v.Insert, want k2v
 // flush writes the pending items. If Hangar rejects the batch, they are written one by one.
 func (c *itemCopy) flush(ctx context.Context) error {
 	batch := c.pending
-	if c.pending, c.pendingBytes = nil, 0; len(batch) == 0 {
+	c.pending, c.pendingBytes = nil, 0
+	if len(batch) == 0 {
 		return nil
 	}
+
 	whole := c.to.InsertBatch(ctx, batch)
 	for i, write := range batch {
 		err := whole
@@ -266,9 +281,11 @@ func rejected(err error) bool {
 func (c *itemCopy) record(o ledger.Outcome, write k2v.Insert, err error) error {
 	item := ledger.Item{Name: fmt.Sprintf("%s %q %q", c.name, write.PartitionKey, write.SortKey)}
 	if err != nil {
-		o, item.Detail = itemFailed, err.Error()
+		o = itemFailed
+		item.Detail = err.Error()
 	}
-	if c.Ledger.Record(o, item); rejected(err) {
+	c.Ledger.Record(o, item)
+	if rejected(err) {
 		return nil
 	}
 	return err

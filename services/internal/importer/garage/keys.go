@@ -23,11 +23,14 @@ func (g *Import) importKeys(ctx context.Context, keys []adminv2.KeyItem, buckets
 			used[k.AccessKeyID] = true
 		}
 	}
+
 	g.imported = map[string]bool{}
 	for i, k := range keys {
-		if exists[k.ID] = true; k.Name == temporaryKey || !all && !used[k.ID] || ctx.Err() != nil {
+		exists[k.ID] = true
+		if k.Name == temporaryKey || !all && !used[k.ID] || ctx.Err() != nil {
 			continue
 		}
+
 		g.Progress(fmt.Sprintf("access key %d of %d", i+1, len(keys)))
 		ok := true
 		record := func(o ledger.Outcome, part, why string) {
@@ -37,10 +40,13 @@ func (g *Import) importKeys(ctx context.Context, keys []adminv2.KeyItem, buckets
 		if err := g.importKey(ctx, k.ID, record); err != nil {
 			record(outcomeOf(err), "secret", err.Error())
 		}
-		if g.imported[k.ID] = ok; ok {
+
+		g.imported[k.ID] = ok
+		if ok {
 			g.Ledger.Record(keyImported, ledger.Item{})
 		}
 	}
+
 	for id, notes := range g.Hangar.Keys {
 		if all && !exists[id] && notes.Get(originNote) != "" {
 			g.Ledger.Record(migrate.SettingDiffers, ledger.Item{Name: "key " + id, Detail: "this Garage does not have it any more. To remove it: hangar key delete " + shell.Quote(id)})
@@ -54,6 +60,7 @@ func (g *Import) importKey(ctx context.Context, id string, record recorder) erro
 	if err != nil || want.SecretAccessKey == nil {
 		return cmp.Or(explain(err), errors.New("the source does not show it"))
 	}
+
 	if g.Hangar.Keys[id] == nil {
 		in := adminv2.KeyImport{AccessKeyID: id, SecretAccessKey: *want.SecretAccessKey, Name: &want.Name, UnlessDeleted: !g.Overwrite}
 		err := adminclient.ImportKey(in).Send(ctx, g.Hangar.API)
@@ -64,6 +71,7 @@ func (g *Import) importKey(ctx context.Context, id string, record recorder) erro
 		}
 		g.Hangar.AddKey(id, nil)
 	}
+
 	have, err := info.Fetch(ctx, g.Hangar.API)
 	if err != nil {
 		return err
@@ -71,6 +79,7 @@ func (g *Import) importKey(ctx context.Context, id string, record recorder) erro
 	if have.SecretAccessKey == nil || *have.SecretAccessKey != *want.SecretAccessKey {
 		return conflictError("Hangar has a key with this id and another secret, which gets no permissions")
 	}
+
 	notes := g.Hangar.Keys[id]
 	g.reconcile(ctx, notes, keyParts(&want), keyParts(&have), record, func(part, value string) error {
 		var change adminv2.KeyChange
@@ -89,7 +98,8 @@ func (g *Import) importKey(ctx context.Context, id string, record recorder) erro
 
 func keyParts(k *adminv2.KeyInfo) parts {
 	p := parts{}
-	if p.flag("bucket creation", k.Permissions.CreateBucket); k.Expiration != nil {
+	p.flag("bucket creation", k.Permissions.CreateBucket)
+	if k.Expiration != nil {
 		p["expiry"] = k.Expiration.UTC().Format(time.RFC3339)
 	}
 	return p

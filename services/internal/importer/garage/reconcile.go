@@ -43,12 +43,14 @@ func outcomeOf(err error) ledger.Outcome {
 // last import, so a permission that was revoked on either side since then ends up revoked.
 func (g *Import) reconcile(ctx context.Context, notes *migrate.Notes, want, have parts, record recorder, set func(part, value string) error) {
 	const prefix = "garage "
-	all, saved := slices.Sorted(maps.Keys(want)), map[string]string{}
+	all := slices.Sorted(maps.Keys(want))
+	saved := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(notes.Values)) { // removals come last, since a bucket must keep a name
 		if part, ok := strings.CutPrefix(name, prefix); ok && want[part] == "" {
 			all = append(all, part)
 		}
 	}
+
 	for _, part := range all {
 		var err error
 		switch last := notes.Get(prefix + part); {
@@ -60,12 +62,14 @@ func (g *Import) reconcile(ctx context.Context, notes *migrate.Notes, want, have
 		default:
 			err = conflictError(migrate.ErrTargetDiffers.Error())
 		}
+
 		if err != nil {
 			record(outcomeOf(err), part, err.Error())
 		} else {
 			saved[prefix+part] = want[part]
 		}
 	}
+
 	if err := notes.SetAll(ctx, saved); err != nil {
 		record(migrate.SettingUnread, "record of the import", err.Error())
 	}

@@ -55,6 +55,7 @@ func (c *versionCopy) copy(ctx context.Context) (bySize bool, err error) {
 			return bySize, err
 		}
 	}
+
 	// MinIO invents ETags with --no-compat, and a replica keeps the ETag of its original. MinIO checks
 	// its own data for bit rot, so the copy is right if a separate download has the same checksum.
 	crc := crc32.NewIEEE()
@@ -65,6 +66,7 @@ func (c *versionCopy) copy(ctx context.Context) (bySize bool, err error) {
 	if err != nil {
 		return false, err
 	}
+
 	c.sum = remote.Checksum{Algorithm: "CRC32", Value: crc.Sum(nil)}
 	if bySize, err = c.transfer(ctx); err == nil && c.inventedETags.Add(1) == 1 {
 		err = c.o.Notes.Set(ctx, inventedNote, "yes") // no other goroutine uses the notes during the copy of objects
@@ -82,6 +84,7 @@ func (c *versionCopy) transfer(ctx context.Context) (bySize bool, err error) {
 	if c.Marker {
 		return false, c.copyMarker(ctx, onTop)
 	}
+
 	src := &remote.Source{Read: c.read, Meter: c.meter, Uploads: c, Parallel: c.o.Parallel}
 	if c.Size > largeBytes || strings.Contains(c.ETag, "-") {
 		err = c.examineParts(ctx, src)
@@ -92,6 +95,7 @@ func (c *versionCopy) transfer(ctx context.Context) (bySize bool, err error) {
 		src.Read, err = c.readOpen, c.openWhole(ctx)
 		defer c.closeOpen()
 	}
+
 	if err != nil {
 		return false, err
 	}
@@ -99,7 +103,9 @@ func (c *versionCopy) transfer(ctx context.Context) (bySize bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if o.OnTop, src.Size = onTop, c.Size; c.sum.Value != nil {
+
+	o.OnTop, src.Size = onTop, c.Size
+	if c.sum.Value != nil {
 		o.Sum = c.sum
 	} else if !c.head.OpaqueETag() {
 		src.ETag = c.ETag
@@ -125,10 +131,12 @@ func (c *versionCopy) describe(ctx context.Context) (o *remote.Object, err error
 		o.Sum = c.head.Checksum()
 	}
 	if !c.versioned { // do not overwrite a concurrent write to the target
-		if o.IfAbsent = c.over == nil; !o.IfAbsent {
+		o.IfAbsent = c.over == nil
+		if !o.IfAbsent {
 			o.IfETag = c.over.ETag
 		}
 	}
+
 	if o.Tags, err = c.tags(ctx); err != nil {
 		return nil, err
 	}
@@ -145,6 +153,7 @@ func (c *versionCopy) conclude(ctx context.Context, o *remote.Object, copied rem
 		c.recordSetting(SettingMissing, map[bool]string{true: hiddenLocks, false: hiddenTags}[missing.Lock], missing.Reason)
 		err = nil
 	}
+
 	status := remote.Status(err)
 	if c.upload != "" && (errors.Is(err, errChanged) || errors.Is(err, errGone) || status == http.StatusPreconditionFailed) {
 		err = errors.Join(err, c.abort(ctx, c.upload))
@@ -155,6 +164,7 @@ func (c *versionCopy) conclude(ctx context.Context, o *remote.Object, copied rem
 	if err != nil {
 		return false, err
 	}
+
 	if len(o.Tags) > 0 && c.to.Lacks(remote.Tags) {
 		c.recordSetting(SettingMissing, hiddenTags, "the target keeps none")
 	}
@@ -197,7 +207,8 @@ func (c *versionCopy) get(ctx context.Context, s remote.Selection) (*remote.Down
 // setHead records the headers of the source version, which may have been overwritten since it was
 // listed.
 func (c *versionCopy) setHead(h *remote.Head) {
-	if c.head = h; h.ETag != c.ETag {
+	c.head = h
+	if h.ETag != c.ETag {
 		c.ETag, c.Modified = h.ETag, h.Modified
 	}
 	if h.Size >= 0 {
@@ -270,9 +281,12 @@ func (c *versionCopy) examineParts(ctx context.Context, src *remote.Source) erro
 	if head == nil || head.Marker {
 		return c.notFoundError(ctx)
 	}
-	if c.setHead(head); !strings.Contains(c.ETag, "-") {
+
+	c.setHead(head)
+	if !strings.Contains(c.ETag, "-") {
 		return nil
 	}
+
 	first, err := c.from.HeadOf(ctx, remote.Selection{Key: c.key, VersionID: c.ID, Span: remote.Span{Part: 1}})
 	if remote.Transient(err) {
 		return err
@@ -303,14 +317,17 @@ func (c *versionCopy) Find(ctx context.Context, plan string) (string, error) {
 	if c.upload != "" || c.o.KeyID == "" {
 		return c.upload, nil
 	}
+
 	uploads, err := c.to.Uploads(ctx, c.key)
 	if err != nil {
 		return "", err
 	}
+
 	for _, u := range uploads {
 		if u.Initiator != c.o.KeyID {
 			continue
 		}
+
 		// S3 servers report times in whole seconds. Whole seconds are precise enough if the ETag check
 		// would detect a part from an older object.
 		checked := !c.head.OpaqueETag() && plan == ""

@@ -53,17 +53,23 @@ func histories(ctx context.Context, pages *remote.Pages, versioned bool) func() 
 		if err != nil {
 			return nil, err
 		}
+
 		flush := func() {
-			if slices.Reverse(open.versions); len(open.versions) > 0 {
-				all, open = append(all, open), history{}
+			slices.Reverse(open.versions)
+			if len(open.versions) > 0 {
+				all = append(all, open)
+				open = history{}
 			}
 		}
+
 		for _, v := range page {
 			if v.Key != open.key {
 				flush()
 			}
-			open.key, open.versions = v.Key, append(open.versions, version{Version: v})
+			open.key = v.Key
+			open.versions = append(open.versions, version{Version: v})
 		}
+
 		if !versioned || !pages.More() {
 			flush()
 		}
@@ -78,13 +84,16 @@ func (c *cursor) next() (h history, ok bool, err error) {
 			return h, false, nil
 		}
 		got := <-c.pending
-		if c.pending = nil; got.err != nil {
+		c.pending = nil
+		if got.err != nil {
 			return h, false, got.err
 		}
-		if c.page = got.page; c.more() {
+		c.page = got.page
+		if c.more() {
 			c.prefetch()
 		}
 	}
+
 	h, c.page = c.page[0], c.page[1:]
 	c.unordered = c.unordered || h.key < c.last
 	c.last = h.key

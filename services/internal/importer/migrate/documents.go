@@ -23,12 +23,14 @@ func (m *migration) checkExclusions(ctx context.Context) error {
 	if !m.from.IsMinIO() || !m.versioned {
 		return nil
 	}
+
 	var doc struct {
 		Prefixes       []string `xml:"ExcludedPrefixes>Prefix"`
 		ExcludeFolders bool
 	}
 	text, err := m.sourceDocument(ctx, "versioning")
-	if err = cmp.Or(err, xml.Unmarshal(text, &doc)); doc.ExcludeFolders {
+	err = cmp.Or(err, xml.Unmarshal(text, &doc))
+	if doc.ExcludeFolders {
 		doc.Prefixes = append(doc.Prefixes, "folders")
 	}
 	if err != nil || len(doc.Prefixes) == 0 {
@@ -82,6 +84,7 @@ func (m *migration) copyPolicy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	return m.applySetting(ctx, name, canonicalPolicy(text), func() (any, error) {
 		have, err := m.to.Document(ctx, http.MethodGet, name, nil)
 		return canonicalPolicy(have), err
@@ -108,6 +111,7 @@ func (m *migration) convertPolicy(text []byte) []byte {
 	if d == nil {
 		return nil
 	}
+
 	if how := d.StricterThanMinIO(); how != "" {
 		m.recordSetting(SettingDiffers, "policy", how)
 	}

@@ -148,6 +148,7 @@ func (c *versionCopy) lock(ctx context.Context) (l remote.Lock, err error) {
 			return l, c.skipDenied(hiddenLocks, "s3:GetObjectLegalHold", err)
 		}
 	}
+
 	if ask {
 		c.visibility.confirm(hiddenLocks, c.key)
 	}

@@ -54,6 +54,7 @@ func (h history) diff(have history, expiresNoncurrent bool, skew time.Duration) 
 			same, ours[i] = same+1, true
 		}
 	}
+
 	if n := h.matchNewest(have); expiresNoncurrent && n > same {
 		same = n
 		for i := len(have.versions) - 1; i >= 0; i-- {
@@ -63,19 +64,24 @@ func (h history) diff(have history, expiresNoncurrent bool, skew time.Duration) 
 			}
 		}
 	}
+
 	for i, w := range have.versions {
 		if !ours[i] {
 			d.extra = append(d.extra, w)
 		}
 	}
+
 	d.missing = h.versions[same:]
 	if len(have.versions) == 0 || ours[len(ours)-1] {
 		return d
 	}
+
 	newest := have.versions[len(have.versions)-1]
-	if d.changed = len(d.missing) == 0; d.changed {
+	d.changed = len(d.missing) == 0
+	if d.changed {
 		return d
 	}
+
 	d.rewrite = slices.ContainsFunc(d.missing, func(v version) bool { return v.copiedAs(newest) })
 	last := d.missing[len(d.missing)-1].Modified
 	if newest.ID != "" { // the target's version survives as a noncurrent version, so the source may win a tie

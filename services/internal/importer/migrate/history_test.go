@@ -94,14 +94,17 @@ func TestHistoriesConverge(t *testing.T) {
 				one := versionsFrom(t, fmt.Sprintf("%c%d", "abc-"[r.IntN(4)], at)).versions
 				source.versions = append(source.versions, one...)
 			}
+
 			if n := len(source.versions); n > 0 && r.IntN(2) == 0 {
 				i := r.IntN(n)
 				source.versions = slices.Delete(slices.Clone(source.versions), i, i+1)
 			}
+
 			target.versions = append(slices.Clone(target.versions), source.diff(target, false, 0).missing...)
 			if r.IntN(3) > 0 {
 				continue
 			}
+
 			for _, v := range source.diff(target, false, 0).extra {
 				target.versions = slices.Delete(target.versions, slices.Index(target.versions, v), slices.Index(target.versions, v)+1)
 			}

@@ -40,11 +40,13 @@ func (m *migration) takesIDs(ctx context.Context) (bool, error) {
 // are too coarse to sort versions. The result is false if the target could not keep the id of some
 // version.
 func (h history) ordered(now time.Time) ([]version, bool) {
-	all, last := slices.Clone(h.versions), uint64(0)
+	all := slices.Clone(h.versions)
+	last := uint64(0)
 	for i := range all {
 		v := &all[i]
 		name, ok := record.ParseVersionName(v.ID)
-		if v.order = name.Serial; v.order == 0 {
+		v.order = name.Serial
+		if v.order == 0 {
 			v.order = max(uint64(max(v.Modified.UnixMicro(), 0)), last+1)
 		}
 		if !ok || v.Modified.IsZero() || v.order < last || v.order > uint64(now.Add(24*time.Hour).UnixMicro()) {
@@ -63,24 +65,29 @@ func (h history) differenceByID(have history, expiresNoncurrent bool, now time.T
 	if !ok {
 		return d, false
 	}
+
 	left := map[string]version{}
 	for _, w := range have.versions {
 		left[w.ID] = w
 	}
+
 	for _, v := range all {
 		w, there := left[v.ID]
 		if there = there && (v.ID != record.NullVersion || v.SameWrite(&w.Version)); !there {
 			d.missing = append(d.missing, v)
 			continue
 		}
-		if delete(left, v.ID); expiresNoncurrent { // the target's lifecycle rules have deleted the older missing versions
+		delete(left, v.ID)
+		if expiresNoncurrent { // the target's lifecycle rules have deleted the older missing versions
 			d.missing = nil
 		}
 	}
+
 	copies := map[int64][]version{} // by the second in which they were written
 	for _, v := range d.missing {
 		copies[v.Modified.Unix()] = append(copies[v.Modified.Unix()], v)
 	}
+
 	for _, w := range have.versions {
 		if _, extra := left[w.ID]; !extra {
 			continue
@@ -90,6 +97,7 @@ func (h history) differenceByID(have history, expiresNoncurrent bool, now time.T
 		}
 		d.extra = append(d.extra, w)
 	}
+
 	if n := len(d.extra); n > 0 && d.extra[n-1] == have.versions[len(have.versions)-1] {
 		top, newest := d.extra[n-1], all[len(all)-1]
 		name, _ := record.ParseVersionName(top.ID)
@@ -102,7 +110,8 @@ func (h history) differenceByID(have history, expiresNoncurrent bool, now time.T
 // target orders versions by time, so a newer write to the target stays current. If the ids cannot
 // be kept, objectByID does nothing and returns false.
 func (m *migration) objectByID(ctx context.Context, old, have history) bool {
-	expired, now := m.expired(old, have), time.Now()
+	expired := m.expired(old, have)
+	now := time.Now()
 	d, ok := old.differenceByID(have, len(expired) > 0, now)
 	if ok && len(d.extra) > 0 { // replication may have copied the extra versions since the source was listed
 		source, target, err := m.rereadHistories(ctx, old.key)
@@ -116,12 +125,14 @@ func (m *migration) objectByID(ctx context.Context, old, have history) bool {
 		old, expired = source, m.expired(source, target)
 		d, ok = old.differenceByID(target, len(expired) > 0, now)
 	}
+
 	if !ok {
 		return false
 	}
 	m.count(old)
 	complete, missing := true, d.missing
 	all, _ := old.ordered(now) // differenceByID has checked that the versions can be ordered
+
 	for _, v := range all {
 		if len(missing) == 0 || missing[0].ID != v.ID {
 			m.reportPresent(ctx, old.key, v, have, cmp.Or(expired[v.ID], ResultSame))
@@ -130,6 +141,7 @@ func (m *migration) objectByID(ctx context.Context, old, have history) bool {
 		done, _ := m.copyVersion(ctx, old.key, missing[0], nil)
 		complete, missing = complete && done, missing[1:]
 	}
+
 	if complete {
 		m.handleExtraVersions(ctx, old, d)
 	}

@@ -21,19 +21,22 @@ func TestDifferenceByID(t *testing.T) {
 			case 'x':
 				v.ID = "3HL4kqtJlcpXroDTDmJ"
 			}
-			if v.Marker = word[1] == '-'; !v.Marker {
+			v.Marker = word[1] == '-'
+			if !v.Marker {
 				v.ETag, v.Size = strings.Repeat(word[1:2], 32), int64(word[1])
 			}
 			h.versions = append(h.versions, v)
 		}
 		return h
 	}
+
 	ids := func(all []version) (text string) {
 		for _, v := range all {
 			text += v.ID[len(v.ID)-1:]
 		}
 		return text
 	}
+
 	for _, c := range []struct {
 		source, target    string
 		expiresNoncurrent bool
@@ -58,6 +61,7 @@ func TestDifferenceByID(t *testing.T) {
 			t.Errorf("%q over %q: %s, want %s", c.source, c.target, got, c.want)
 		}
 	}
+
 	if all, _ := read("2a1 1b1").ordered(start); all[0].order >= all[1].order {
 		t.Errorf("versions of one instant lose their order: %+v", all)
 	}

@@ -65,6 +65,7 @@ func parseLifecycle(text []byte, report func(o ledger.Outcome, name, why string)
 	if err := xml.Unmarshal(text, &doc); err != nil {
 		return nil, &readError{"lifecycle rules", err}
 	}
+
 	ids := map[string]bool{"": true}
 	for i, in := range doc.Rule {
 		name := fmt.Sprintf("lifecycle rule %d (%s)", i+1, cmp.Or(in.ID, "no id"))
@@ -73,15 +74,20 @@ func parseLifecycle(text []byte, report func(o ledger.Outcome, name, why string)
 			for n := i + 1; ids[r.ID]; n++ {
 				r.ID = fmt.Sprintf("%.50s-%d", cmp.Or(in.ID, "rule"), n)
 			}
+
 			change, err := setting.Of("lifecycle", setting.Lifecycle{r})
 			if err = cmp.Or(err, new(setting.Settings).Apply(change)); err != nil {
 				lost = append(lost, control.Reason(err))
 				continue
 			}
-			if rules, ids[r.ID] = append(rules, r), true; r.NoncurrentDays > in.Noncurrent.NoncurrentDays {
+
+			rules = append(rules, r)
+			ids[r.ID] = true
+			if r.NoncurrentDays > in.Noncurrent.NoncurrentDays {
 				report(SettingDiffers, name, "surplus versions expire a day after they became noncurrent, not at once")
 			}
 		}
+
 		if len(lost) > 0 {
 			report(SettingMissing, name, strings.Join(lost, "; "))
 		}
@@ -105,24 +111,31 @@ func (in *lifecycleRule) convert() (rules setting.Lifecycle, lost []string) {
 	if unknown := slices.Concat(in.Filter.Other, in.Filter.And.Other); len(unknown) > 0 { // without it, the rule would delete more
 		return nil, []string{"the filter " + unknown[0].XMLName.Local + " is not supported"}
 	}
+
 	for _, e := range slices.Concat(in.Other, in.Expiration.Other) {
 		if e.Content != "" && e.Content != "false" {
 			lost = append(lost, e.XMLName.Local+" is not supported")
 		}
 	}
+
 	base := setting.LifecycleRule{ID: in.ID, Enabled: in.Status == "Enabled", Filter: in.filter()}
-	main, markers, uploads, e := base, base, base, in.Expiration
+	main := base
+	markers := base
+	uploads := base
+	e := in.Expiration
 	if e.Date != "" {
 		at, err := time.Parse(time.RFC3339, e.Date)
 		if err != nil {
 			at, err = time.Parse(time.DateOnly, e.Date) // as Garage writes it
 		}
-		if main.ExpireAt = at.UTC(); err != nil {
+		main.ExpireAt = at.UTC()
+		if err != nil {
 			lost = append(lost, fmt.Sprintf("%q is not a date", e.Date))
 		}
 	} else {
 		main.ExpireAfterDays = e.Days
 	}
+
 	main.KeepNoncurrent = max(in.Noncurrent.NewerNoncurrentVersions, in.Noncurrent.MaxNoncurrentVersions)
 	main.NoncurrentDays = max(in.Noncurrent.NoncurrentDays, min(main.KeepNoncurrent, 1))
 	byPrefix := len(base.Tags) == 0 && base.LargerThan == nil && base.SmallerThan == nil
@@ -148,10 +161,12 @@ func sdkRule(r setting.LifecycleRule) types.LifecycleRule {
 		out.Filter.Tag = &types.Tag{Key: &t.Key, Value: &t.Value}
 		and.Tags = append(and.Tags, *out.Filter.Tag)
 	}
+
 	one := map[bool]int{true: 1}
 	if len(r.Tags)+one[r.Prefix != ""]+one[r.LargerThan != nil]+one[r.SmallerThan != nil] > 1 {
 		out.Filter = &types.LifecycleRuleFilter{And: and}
 	}
+
 	out.Expiration = unlessZero(types.LifecycleExpiration{Days: unlessZero(r.ExpireAfterDays), Date: unlessZero(r.ExpireAt), ExpiredObjectDeleteMarker: r.ExpireMarkers})
 	out.NoncurrentVersionExpiration = unlessZero(types.NoncurrentVersionExpiration{NoncurrentDays: unlessZero(r.NoncurrentDays), NewerNoncurrentVersions: unlessZero(r.KeepNoncurrent)})
 	out.AbortIncompleteMultipartUpload = unlessZero(types.AbortIncompleteMultipartUpload{DaysAfterInitiation: unlessZero(r.AbortUploadsAfterDays)})
@@ -171,10 +186,12 @@ func (m *migration) copyLifecycle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	rules, err := parseLifecycle(text, m.recordSetting)
 	if err != nil {
 		return err
 	}
+
 	return m.applySetting(ctx, "lifecycle", rules, func() (any, error) { return m.readTargetRules(ctx) }, func() error {
 		var all types.BucketLifecycleConfiguration
 		for _, r := range rules {
@@ -204,10 +221,12 @@ func (m *migration) expired(old, have history) map[string]Result {
 	if m.locked || m.o.Takeover || !expiry.Versions(m.targetRules) {
 		return nil
 	}
+
 	ids := map[string]bool{}
 	for _, w := range have.versions {
 		ids[w.ID] = true
 	}
+
 	byID := slices.ContainsFunc(old.versions, func(v version) bool { return ids[v.ID] && v.ID != "null" })
 	gone, next := map[string]Result{}, len(have.versions)
 	for i, v := range slices.Backward(old.versions) {
@@ -215,6 +234,7 @@ func (m *migration) expired(old, have history) map[string]Result {
 		for !byID && at >= 0 && !v.copiedAs(have.versions[at]) {
 			at--
 		}
+
 		switch {
 		case byID && ids[v.ID], !byID && at >= 0:
 			next = at

@@ -118,6 +118,7 @@ func run(parent context.Context, from, to Store, name string, o Options, step fu
 	o.Parallel = cmp.Or(o.Parallel, defaultParallel)
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
+
 	m := &migration{o: o, slots: make(chan struct{}, o.Parallel), cancel: cancel, done: Copied{Bucket: name}}
 	m.opaqueETag.Store(o.Notes.Get(inventedNote) != "")
 	m.progress.Interval = time.Second / 10
@@ -126,10 +127,12 @@ func run(parent context.Context, from, to Store, name string, o Options, step fu
 		return m.done, err
 	}
 	defer m.from.Close()
+
 	if m.to, err = to.Open(cmp.Or(o.TargetName, name)); err != nil {
 		return m.done, err
 	}
 	defer m.to.Close()
+
 	if err = m.prepare(ctx); err == nil {
 		err = step(ctx, m)
 	}
@@ -137,6 +140,7 @@ func run(parent context.Context, from, to Store, name string, o Options, step fu
 	if err != nil {
 		err = fmt.Errorf("bucket %s: %w", name, cancelCause(ctx, err))
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.result(), err
@@ -182,6 +186,7 @@ func (m *migration) objects(ctx context.Context) error {
 			work.Go(func() error { m.handleExtraObject(ctx, h); return nil })
 		}
 	}
+
 	walk := func() error {
 		for ctx.Err() == nil {
 			old, ok, err := here.next()
@@ -197,6 +202,7 @@ func (m *migration) objects(ctx context.Context) error {
 		}
 		return ctx.Err()
 	}
+
 	err := walk()
 	if err == nil {
 		err = there.rest(passed)
@@ -214,17 +220,20 @@ func (m *migration) object(ctx context.Context, old, have history, unsure bool) 
 		return
 	}
 	defer release()
+
 	if unsure {
 		if have, err = m.readHistory(ctx, m.to, old.key); err != nil {
 			m.fail(old.key, old.versions[0], err)
 			return
 		}
 	}
+
 	if m.keepsIDs && m.objectByID(ctx, old, have) {
 		return
 	}
 	m.count(old)
 	d := m.compare(ctx, old, have)
+
 	for d.rewrite { // newer versions are written again only for an old version that can be read
 		v := d.missing[0]
 		if _, err = m.gone(ctx, old.key, v.ID); v.Marker || !isRefusal(err) {
@@ -237,10 +246,12 @@ func (m *migration) object(ctx context.Context, old, have history, unsure bool) 
 		}
 		d = m.compare(ctx, old, have)
 	}
+
 	expired := m.expired(old, have)
 	for _, v := range old.versions[:len(old.versions)-len(d.missing)] {
 		m.reportPresent(ctx, old.key, v, have, cmp.Or(expired[v.ID], ResultSame))
 	}
+
 	switch prune := m.versioned && m.o.Delete; {
 	case !d.changed || prune:
 	case !m.o.Overwrite:
@@ -249,6 +260,7 @@ func (m *migration) object(ctx context.Context, old, have history, unsure bool) 
 	case len(d.missing) == 0:
 		d.missing = old.versions[len(old.versions)-1:]
 	}
+
 	if !m.write(ctx, old, have, d) || !m.versioned || len(d.extra) == 0 {
 		return
 	}
@@ -256,6 +268,7 @@ func (m *migration) object(ctx context.Context, old, have history, unsure bool) 
 		m.prune(ctx, old.key)
 		return
 	}
+
 	for _, v := range d.extra {
 		m.report(old.key, v, ResultExtra, "")
 	}
@@ -294,11 +307,13 @@ func (m *migration) write(ctx context.Context, old, have history, d difference) 
 	if n := len(have.versions); n > 0 {
 		over = &have.versions[n-1]
 	}
+
 	for i, v := range d.missing {
 		later := over != nil && !v.Modified.After(over.Modified)
 		if m.versioned && later && (i > 0 || !d.rewrite) {
 			v.Modified = over.Modified.Add(time.Millisecond) // some S3 servers order versions by their times
 		}
+
 		done, lost := m.copyVersion(ctx, old.key, v, over)
 		if lost && (i > 0 || !d.rewrite) {
 			continue
@@ -333,10 +348,12 @@ func (m *migration) prune(ctx context.Context, key string) {
 		m.handleExtraObject(ctx, have)
 		return
 	}
+
 	d := m.compare(ctx, old, have)
 	if len(d.missing) > 0 {
 		return // the object is still changing; leave it to the next run
 	}
+
 	for _, v := range d.extra {
 		m.reportDeletion(key, v, m.to.Delete(ctx, key, v.ID))
 	}
@@ -349,10 +366,12 @@ func (m *migration) compare(ctx context.Context, old, have history) difference {
 	for i := range old.versions {
 		old.versions[i].opaqueETag = m.opaqueETag.Load()
 	}
+
 	d := old.diff(have, len(m.expired(old, have)) > 0, m.skew)
 	if !d.changed || m.opaqueETag.Load() {
 		return d
 	}
+
 	v, w := old.versions[len(old.versions)-1], have.versions[len(have.versions)-1]
 	if v.Marker || !v.SameWrite(&w.Version) {
 		return d
@@ -419,6 +438,7 @@ func (m *migration) readHistory(ctx context.Context, in *remote.Bucket, key stri
 		}
 		return history{key, []version{{Version: head.Version}}}, nil
 	}
+
 	pages := in.Pages(remote.Query{Prefix: key, Versions: true})
 	list := histories(ctx, pages, true)
 	for more := true; more; more = pages.More() {

@@ -57,10 +57,12 @@ func storedNotes(applied map[string]string, mark func(context.Context, adminv2.A
 			n.Values[name] = value
 		}
 	}
+
 	n.Save = func(ctx context.Context, changed map[string]string) error {
 		change := adminv2.AppliedChange{File: noteOwner}
 		for name, value := range changed {
-			if change.Remove = append(change.Remove, prefix+name+"="+n.Values[name]); value != "" {
+			change.Remove = append(change.Remove, prefix+name+"="+n.Values[name])
+			if value != "" {
 				change.Add = append(change.Add, prefix+name+"="+value)
 			}
 		}

@@ -46,6 +46,7 @@ func (m *migration) prepare(ctx context.Context) error {
 	if err := m.examineSource(ctx); err != nil {
 		return err
 	}
+
 	there, err := m.to.Clock(ctx)
 	if remote.Status(err) == http.StatusNotFound {
 		if _, err := m.to.Settings().CreateBucket(ctx, &s3.CreateBucketInput{Bucket: anyBucket, ObjectLockEnabledForBucket: &m.locked}); err != nil {
@@ -56,8 +57,10 @@ func (m *migration) prepare(ctx context.Context) error {
 	if err != nil {
 		return errors.New("the target bucket cannot be accessed: " + remote.Text(err))
 	}
+
 	const exact = 5 * time.Second // ignore a skew that clock resolution and latency can explain
-	if m.skew = there - here; m.skew.Abs() < exact {
+	m.skew = there - here
+	if m.skew.Abs() < exact {
 		m.skew = 0
 	}
 	if m.versioned {
@@ -84,8 +87,10 @@ func (m *migration) examineSource(ctx context.Context) (err error) {
 		m.sourceVersioning = ""
 		err = m.handleDenied(hiddenVersions, "s3:GetBucketVersioning and s3:ListBucketVersions", err)
 	}
+
 	config, refused := retry(ctx, func() (remote.ObjectLock, error) { return m.from.ObjectLock(ctx) })
-	if m.locked = config.Enabled; refused != nil {
+	m.locked = config.Enabled
+	if refused != nil {
 		refused = m.handleDenied(hiddenLocks, "s3:GetBucketObjectLockConfiguration", refused)
 	}
 	m.versioned = m.sourceVersioning != ""
@@ -106,12 +111,14 @@ func (m *migration) prepareVersioning(ctx context.Context) (err error) {
 	if err != nil {
 		return errors.New("cannot read the target's versioning state: " + remote.Text(err))
 	}
+
 	if m.targetRules, err = m.readTargetRules(ctx); err != nil && !isRefusal(err) { // without the rules, expired versions are copied again
 		return errors.New("cannot read the target's lifecycle rules: " + remote.Text(err))
 	}
 	if err := m.planVersioning(ctx); err != nil || m.targetVersioning == types.BucketVersioningStatusEnabled {
 		return err
 	}
+
 	err = m.setVersioning(ctx, types.BucketVersioningStatusEnabled)
 	if err != nil && !isRefusal(err) {
 		return errors.New("cannot enable versioning in the target: " + remote.Text(err))

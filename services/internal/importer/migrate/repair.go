@@ -21,6 +21,7 @@ func (m *migration) reportPresent(ctx context.Context, key string, v version, ha
 		m.report(key, v, result, "")
 		return
 	}
+
 	copied := have.versions[at]
 	err := m.readTarget(ctx, key, copied.ID)
 	// In a versioned bucket, a copy under a new id would change the object's history.
@@ -30,8 +31,10 @@ func (m *migration) reportPresent(ctx context.Context, key string, v version, ha
 			m.fail(key, v, err)
 			return
 		}
-		result, err = ResultCopied, m.readTarget(ctx, key, copied.ID)
+		result = ResultCopied
+		err = m.readTarget(ctx, key, copied.ID)
 	}
+
 	switch {
 	case err == nil:
 		m.report(key, v, result, "")
@@ -47,6 +50,7 @@ func (m *migration) readTarget(ctx context.Context, key, id string) error {
 	if !m.versioned {
 		id = ""
 	}
+
 	content, err := m.to.Get(ctx, remote.Selection{Key: key, VersionID: id})
 	if status := remote.Status(err); status >= http.StatusBadRequest && status < http.StatusInternalServerError {
 		return nil

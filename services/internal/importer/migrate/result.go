@@ -128,6 +128,7 @@ func (c *Copied) derive(r ledger.Report) {
 		}
 		return all
 	}
+
 	c.Report, c.BySize, c.Deleted = r, of(ResultBySize).Count, of(ResultDeleted).Count
 	c.New, c.NewBytes = of(ResultCopied).Count+c.BySize, of(ResultCopied).Bytes+of(ResultBySize).Bytes
 	c.Same, c.SameBytes = of(ResultSame).Count, of(ResultSame).Bytes

@@ -61,6 +61,7 @@ func (m *migration) applySetting(ctx context.Context, subresource string, value 
 	if err != nil || want == "" && lastSource == "" {
 		return err
 	}
+
 	have, err := digest(read())
 	switch own := have != lastTarget && !m.o.Overwrite; {
 	case err != nil:
@@ -78,6 +79,7 @@ func (m *migration) applySetting(ctx context.Context, subresource string, value 
 			have, err = digest(read())
 		}
 	}
+
 	if err != nil {
 		return err
 	}

@@ -33,6 +33,7 @@ func (d *Disks) Buckets() (names []string, err error) {
 				unread++
 				continue
 			}
+
 			here, err := drive.names(".")
 			if err != nil || drive.healing {
 				unread++
@@ -40,10 +41,12 @@ func (d *Disks) Buckets() (names []string, err error) {
 			if err != nil {
 				why = errors.Join(why, fmt.Errorf("%s: %w", drive.Name, err))
 			}
+
 			for _, name := range here {
 				count[name]++
 			}
 		}
+
 		if why != nil && unread > len(s.drives)/2 {
 			return nil, why
 		}
@@ -66,11 +69,13 @@ func (d *Disks) Bucket(name string) (b Bucket, err error) {
 	if err != nil {
 		return b, fmt.Errorf("its settings cannot be read: %w", err)
 	}
+
 	const header = "\x01\x00\x01\x00"
 	rest, ok := strings.CutPrefix(string(text), header)
 	if !ok {
 		return b, errors.New("its settings were written by an unsupported MinIO release")
 	}
+
 	locked := false
 	quota := []byte(nil)
 	p := decoder{rest: []byte(rest)}
@@ -91,6 +96,7 @@ func (d *Disks) Bucket(name string) (b Bucket, err error) {
 	if p.err != nil {
 		return b, fmt.Errorf("its settings are corrupt: %w", p.err)
 	}
+
 	if b.Quota, err = readQuota(quota); err != nil {
 		return b, err
 	}

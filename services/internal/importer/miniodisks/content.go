@@ -25,6 +25,7 @@ func (d *Disks) Content(v *Version, part int, from int64) (io.ReadCloser, error)
 	if v.Lost != nil {
 		return nil, v.Lost
 	}
+
 	c := &content{Version: v, part: part, end: part + 1, skip: from}
 	if part < 0 {
 		c.part, c.end = 0, len(v.Parts)
@@ -32,10 +33,12 @@ func (d *Disks) Content(v *Version, part int, from int64) (io.ReadCloser, error)
 	if part >= len(v.Parts) || from < 0 {
 		return nil, errors.New("it has no such part")
 	}
+
 	for c.part < c.end && c.skip >= v.Parts[c.part] {
 		c.skip -= v.Parts[c.part]
 		c.part++
 	}
+
 	if v.encrypted() {
 		var err error
 		if c.key, err = v.open(d.keys); err != nil {
@@ -85,8 +88,10 @@ func (c *content) Read(b []byte) (int, error) {
 			return 0, err
 		}
 	}
+
 	n, err := c.reader.Read(b)
-	if c.left -= int64(n); c.left < 0 {
+	c.left -= int64(n)
+	if c.left < 0 {
 		return 0, errors.New("it is longer than its metadata says")
 	}
 	if !errors.Is(err, io.EOF) {
@@ -95,6 +100,7 @@ func (c *content) Read(b []byte) (int, error) {
 	if c.left > 0 {
 		return n, errors.New("it is shorter than its metadata says")
 	}
+
 	err = c.Close()
 	c.reader, c.file = nil, nil
 	return n, err

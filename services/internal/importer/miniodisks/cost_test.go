@@ -14,6 +14,7 @@ func FuzzMessagePackCost(f *testing.F) {
 	)
 	drives, _ := newDrives(f)
 	put(f, drives, []int{0}, "b/k", written{id: 3, at: 3, marker: true}, written{id: 1, at: 1, content: "small", inline: true})
+
 	seeds := []fuzztest.Seed{
 		{Head: string(drives[0]["b/k/"+metaFile].Data)},
 		{Head: oldFormat + "\xdd" + endless, Unit: "\x80"},
@@ -26,6 +27,7 @@ func FuzzMessagePackCost(f *testing.F) {
 		{Head: "\x82\xa4Type\x03\xa5V1Obj\x81\xa5Parts\xdd" + endless, Unit: "\x80"},
 		{Head: "\x82\xa4Type\x03\xa5V1Obj\x81\xa7Erasure\x81\xa9Checksums\xdd" + endless, Unit: "\x81\xaaPartNumber\x01"},
 	}
+
 	fuzztest.Run(f, fuzztest.Budget{}, seeds, func(_ *testing.T, b []byte) {
 		// Only the cost matters here, not whether the file is valid.
 		_, _ = decode(b)

@@ -72,6 +72,7 @@ func readFormat(on fs.FS) (f format, err error) {
 		return f, err
 	}
 	defer file.Close()
+
 	text, err := readFrom(file, 0, min(size, largest))
 	if err != nil {
 		return f, err
@@ -79,9 +80,12 @@ func readFormat(on fs.FS) (f format, err error) {
 	if err := json.Unmarshal(text, &f); err != nil {
 		return f, fmt.Errorf("its format.json is corrupt: %w", err)
 	}
+
 	switch {
 	case f.Version == "1" && f.Format == plainFormat:
-		f.ID, f.XL.This, f.XL.Sets = cmp.Or(f.ID, plainFormat), plainFormat, [][]string{{plainFormat}}
+		f.ID = cmp.Or(f.ID, plainFormat)
+		f.XL.This = plainFormat
+		f.XL.Sets = [][]string{{plainFormat}}
 	case f.Version != "1" || f.Format != "xl" && f.Format != "xl-single" || f.XL.Version != "3":
 		return f, fmt.Errorf("its format is not supported: %s %s", f.Format, f.XL.Version)
 	}
@@ -103,10 +107,13 @@ func Open(drives []Drive, keys *Keys) (*Disks, error) {
 		if d.ID != "" && f.ID != d.ID {
 			return nil, fmt.Errorf("%s belongs to a different MinIO deployment than %s", given.Name, first)
 		}
-		d.ID, first = f.ID, cmp.Or(first, given.Name)
+
+		d.ID = f.ID
+		first = cmp.Or(first, given.Name)
 		if len(f.XL.Sets) == 0 || len(f.XL.Sets[0]) == 0 {
 			return nil, fmt.Errorf("%s: its format.json names no drives", given.Name)
 		}
+
 		pool, ok := pools[f.XL.Sets[0][0]]
 		if !ok {
 			pool = emptyPool(len(pools)+1, f.XL.Sets)
@@ -117,6 +124,7 @@ func Open(drives []Drive, keys *Keys) (*Disks, error) {
 			return nil, err
 		}
 	}
+
 	if len(d.sets) == 0 {
 		return nil, refused
 	}
@@ -176,11 +184,14 @@ func (d *Disks) countPools(given int) error {
 		d.Lost = append(d.Lost, "the list of pools cannot be read, so that there may be more of them: "+err.Error())
 		return nil //nolint:nilerr // it is told
 	}
+
 	const header = 4
 	if len(text) < header {
 		return errors.New("the list of pools is corrupt")
 	}
-	p, pools := decoder{rest: text[header:]}, []string(nil)
+
+	p := decoder{rest: text[header:]}
+	pools := []string(nil)
 	p.fields(func(name string) {
 		if name == "pls" {
 			p.list(func() {

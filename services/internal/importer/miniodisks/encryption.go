@@ -67,6 +67,7 @@ func (v *Version) open(keys *Keys) ([]byte, error) {
 	if as, ok := v.system[sealKMS]; ok {
 		domain, sealed = "SSE-KMS", as
 	}
+
 	switch name := v.system[sealMaster]; {
 	case v.system[sealClient] != "":
 		return nil, errors.New("it is encrypted with a key that only its client has (SSE-C)")
@@ -77,6 +78,7 @@ func (v *Version) open(keys *Keys) ([]byte, error) {
 	case keys.name != name:
 		return nil, fmt.Errorf("it is encrypted with the key %s, and MINIO_KMS_SECRET_KEY is %s", name, keys.name)
 	}
+
 	where := path.Join(v.in.bucket, v.in.key)
 	context := map[string]string{}
 	if text := v.system[sealContext]; text != "" {
@@ -85,6 +87,7 @@ func (v *Version) open(keys *Keys) ([]byte, error) {
 			return nil, fmt.Errorf("its encryption metadata is corrupt: %w", err)
 		}
 	}
+
 	if _, ok := context[v.in.bucket]; !ok {
 		context[v.in.bucket] = where
 	}
@@ -92,6 +95,7 @@ func (v *Version) open(keys *Keys) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	iv, err := base64.StdEncoding.DecodeString(v.system[sealIV])
 	box, err2 := base64.StdEncoding.DecodeString(sealed)
 	data, err3 := base64.StdEncoding.DecodeString(v.system[sealData])
@@ -101,6 +105,7 @@ func (v *Version) open(keys *Keys) ([]byte, error) {
 	if data, err = keys.open(data, about); err != nil {
 		return nil, err
 	}
+
 	key, err := sio.DecryptBuffer(nil, box, sio.Config{MinVersion: sio.Version20, Key: derive(data, iv, []byte(domain), []byte(dareAlgorithm), []byte(where))})
 	if err != nil || len(key) != sha256.Size {
 		return nil, errWrongKey
@@ -129,10 +134,12 @@ func (k *Keys) open(box, about []byte) ([]byte, error) {
 	if len(box) > 0 && box[0] == '{' && json.Unmarshal(box, &old) == nil {
 		box = append(append(old.Bytes, old.IV...), old.Nonce...)
 	}
+
 	end := len(box) - ivSize - nonceSize
 	if end < 0 {
 		return nil, errWrongKey
 	}
+
 	iv, nonce := box[end:end+ivSize], box[end+ivSize:]
 	var with cipher.AEAD
 	var err error
@@ -147,6 +154,7 @@ func (k *Keys) open(box, about []byte) ([]byte, error) {
 			with, err = cipher.NewGCM(block)
 		}
 	}
+
 	if err != nil {
 		return nil, err
 	}
@@ -172,14 +180,17 @@ func (v *Version) etag(keys *Keys) (string, error) {
 	if !v.encrypted() {
 		return v.ETag, nil
 	}
+
 	key, err := v.open(keys)
 	if err != nil || len(v.ETag) <= hex.EncodedLen(16) || strings.Contains(v.ETag, "-") {
 		return v.ETag, err
 	}
+
 	box, err := hex.DecodeString(v.ETag)
 	if err != nil {
 		return v.ETag, fmt.Errorf("its ETag is corrupt: %w", err)
 	}
+
 	sum, err := sio.DecryptBuffer(nil, box, sio.Config{Key: derive(key, []byte("SSE-etag"))})
 	if err != nil {
 		return v.ETag, fmt.Errorf("its ETag is corrupt: %w", err)

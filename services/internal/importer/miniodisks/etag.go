@@ -28,6 +28,7 @@ func (d *Disks) Digest(v *Version) (string, error) {
 		}
 		sums = sum.Sum(sums)
 	}
+
 	etag := hex.EncodeToString(sums)
 	if len(v.Parts) != 1 || strings.Contains(v.ETag, "-") {
 		etag = fmt.Sprintf("%x", md5.Sum(sums))
@@ -38,6 +39,7 @@ func (d *Disks) Digest(v *Version) (string, error) {
 	if etag == v.ETag {
 		return etag, nil
 	}
+
 	for i := range v.parts {
 		if err := v.checkParity(i); err != nil {
 			return "", err
@@ -53,17 +55,20 @@ func (v *Version) checkParity(part int) (err error) {
 	if v.parity == 0 || v.parts[part].size == 0 {
 		return nil
 	}
+
 	p, err := v.openPart(part)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
+
 	for i, one := range p.all {
 		buf := make([]byte, sumSize+p.shardSize(min(v.block, p.size)))
 		if one != nil && p.read(one, buf) == nil {
 			p.whole[i] = buf[sumSize:]
 		}
 	}
+
 	code, err := reedsolomon.New(v.data, v.parity)
 	if err != nil {
 		return err

@@ -45,6 +45,7 @@ func (d *Disks) files(drive Drive, dir string, inObject bool, visit func(File) e
 	if err != nil {
 		return visit(File{Drive: drive.Name, Path: dir})
 	}
+
 	isObject := strings.Contains(dir, "/") && slices.ContainsFunc(entries, isMetaFile)
 	var metadata []File
 	for _, e := range entries {
@@ -64,10 +65,12 @@ func (d *Disks) files(drive Drive, dir string, inObject bool, visit func(File) e
 			f.Known = written && (isObject || inObject || d.isObject(dir) || d.isObject(path.Dir(dir)))
 			err = visit(f)
 		}
+
 		if err != nil {
 			return err
 		}
 	}
+
 	for _, f := range metadata {
 		if err := visit(f); err != nil {
 			return err

@@ -82,6 +82,7 @@ func (d *Disks) decryptConfig(name string, text []byte, rootCredentials string) 
 		}
 		return plain, nil
 	}
+
 	if d.keys == nil {
 		return nil, fmt.Errorf("it is encrypted: set MINIO_KMS_SECRET_KEY to the key %s, as MinIO had it", header.KeyID)
 	}
@@ -89,6 +90,7 @@ func (d *Disks) decryptConfig(name string, text []byte, rootCredentials string) 
 	if header.Algorithm == "ChaCha20-Poly1305" {
 		cipher = miniocrypt.ChaCha20Poly1305
 	}
+
 	for _, path := range []string{system + "/" + name, name} { // MinIO releases differ in the path that they use as context
 		context, err := json.Marshal(map[string]string{system: path})
 		if err != nil {

@@ -63,6 +63,7 @@ func openFile(on fs.FS, name string) (f wholeFile, size int64, err error) {
 	if err != nil {
 		return nil, 0, err
 	}
+
 	info, err := plain.Stat()
 	f, ok := plain.(wholeFile)
 	if err == nil && (!ok || !info.Mode().IsRegular()) {
@@ -92,6 +93,7 @@ func readJournal(f io.ReaderAt, size int64) (j journal, err error) {
 		largest = 256 << 20 // more than the versions of any object that MinIO allows
 		header  = 8
 	)
+
 	head, err := readFrom(f, 0, min(size, first))
 	if err != nil {
 		return j, err
@@ -102,7 +104,9 @@ func readJournal(f io.ReaderAt, size int64) (j journal, err error) {
 	if len(head) <= header || string(head[:4]) != "XL2 " {
 		return j, errCorrupt
 	}
-	major, minor := binary.LittleEndian.Uint16(head[4:]), binary.LittleEndian.Uint16(head[6:])
+
+	major := binary.LittleEndian.Uint16(head[4:])
+	minor := binary.LittleEndian.Uint16(head[6:])
 	if string(head[4:header]) == "1   " {
 		major, minor = 1, 0
 	}
@@ -121,24 +125,29 @@ func readJournal(f io.ReaderAt, size int64) (j journal, err error) {
 		err = j.readOld(all)
 		return j, err
 	}
+
 	p := decoder{rest: head[header:]}
 	n := readNext(&p, msgp.ReadBytesHeader)
 	start, length := int64(len(head)-len(p.rest)), int64(n)
 	if p.err != nil || start+length > size || length > largest {
 		return j, errCorrupt
 	}
+
 	const sum = 5
 	body, tail := length, int64(0)
 	if minor > 1 {
 		tail = min(sum, size-start-length)
 	}
+
 	meta := head[start:]
 	if int64(len(meta)) < body+tail {
 		if meta, err = readFrom(f, start, body+tail); err != nil {
 			return j, err
 		}
 	}
-	if j.inline = start + length; minor > 1 {
+
+	j.inline = start + length
+	if minor > 1 {
 		p = decoder{rest: meta[body : body+tail]}
 		want := p.int64()
 		if p.err != nil || uint32(want) != uint32(xxhash.Sum64(meta[:body])) {
@@ -146,6 +155,7 @@ func readJournal(f io.ReaderAt, size int64) (j journal, err error) {
 		}
 		j.inline += tail - int64(len(p.rest))
 	}
+
 	if minor < 3 {
 		err = j.readOld(meta[:body])
 		return j, err
@@ -158,10 +168,13 @@ func readJournal(f io.ReaderAt, size int64) (j journal, err error) {
 func (j *journal) read(meta []byte) error {
 	const newestIndex, newestMeta = 3, 3
 	p := decoder{rest: meta}
-	index, form, count := p.int(), p.int(), p.int()
+	index := p.int()
+	form := p.int()
+	count := p.int()
 	if p.err == nil && (index > newestIndex || form > newestMeta) {
 		return errNewer
 	}
+
 	for ; count > 0 && p.err == nil; count-- {
 		head := decoder{rest: p.bytes()}
 		e := entry{raw: p.bytes()}
@@ -169,6 +182,7 @@ func (j *journal) read(meta []byte) error {
 		if readNext(&head, msgp.ReadArrayHeaderBytes) < least {
 			return errCorrupt
 		}
+
 		copy(e.id[:], head.bytes())
 		e.modified = head.int64()
 		copy(e.signature[:], head.bytes())
@@ -178,6 +192,7 @@ func (j *journal) read(meta []byte) error {
 		}
 		j.versions = append(j.versions, e)
 	}
+
 	if p.err != nil || count != 0 {
 		return errCorrupt
 	}
@@ -219,6 +234,7 @@ func (j *journal) content(f io.ReaderAt, end int64, version string) (at, size in
 		if err != nil {
 			return 0, -1, err
 		}
+
 		p := decoder{rest: b}
 		if left < 0 {
 			if len(b) == 0 || b[0] != 1 {
@@ -229,6 +245,7 @@ func (j *journal) content(f io.ReaderAt, end int64, version string) (at, size in
 				break
 			}
 		}
+
 		name := p.string()
 		n := readNext(&p, msgp.ReadBytesHeader)
 		at += int64(len(b) - len(p.rest))

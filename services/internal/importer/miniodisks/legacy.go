@@ -88,11 +88,13 @@ func (o *legacyObject) record() (record, error) {
 	if o.Format != "xl" || o.Version != "1.0.0" && o.Version != "1.0.1" {
 		return record{}, errNewer
 	}
+
 	r := record{
 		versionKey: versionKey{modified: o.Stat.ModTime.UnixNano(), kind: kindLegacy}, size: o.Stat.Size,
 		data: o.Erasure.Data, parity: o.Erasure.Parity, block: o.Erasure.BlockSize, distribution: o.Erasure.Distribution,
 		system: map[string]string{}, user: map[string]string{}, checksums: o.Erasure.Checksum,
 	}
+
 	for name, value := range o.Meta {
 		switch name = strings.ToLower(name); {
 		case strings.HasPrefix(name, "x-minio-internal-"):
@@ -103,12 +105,14 @@ func (o *legacyObject) record() (record, error) {
 			r.user["etag"] = value
 		}
 	}
+
 	for _, p := range o.Parts {
 		if p.ActualSize == 0 && p.Size > 0 { // written before ActualSize existed
 			p.ActualSize = -1
 		}
 		r.parts = append(r.parts, storedPart{number: p.Number, size: p.Size, actual: p.ActualSize})
 	}
+
 	if len(r.parts) > maxParts || !r.valid() {
 		return r, errCorrupt
 	}
@@ -202,6 +206,7 @@ func (h *holder) legacyShard(folder string, r *record, number int) (*shard, erro
 			return nil, err
 		}
 	}
+
 	for _, c := range r.checksums {
 		if c.Name != name || c.Algorithm == perBlock {
 			continue
@@ -227,6 +232,7 @@ func (c legacyChecksum) verify(file io.Reader) (err error) {
 	default:
 		err = fmt.Errorf("its checksum algorithm %q is unknown", c.Algorithm)
 	}
+
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@ func TestWholeFileChecksums(t *testing.T) {
 			"erasure":{"data":2,"parity":2,"blockSize":%d,"distribution":[3,4,1,2],"checksum":[{"name":"part.1","algorithm":"sha256","hash":"%x"}]},
 			"meta":{"md5Sum":"abc"},"parts":[{"number":1,"size":5230}]}`, blockBytes, sha256.Sum256(file))}
 	}
+
 	drives[2]["b/k/part.1"].Data[2000] ^= 1
 	d := open(all4...)
 	v := &d.Object("b", "k")[0]
@@ -60,6 +61,7 @@ func TestShardsWithoutMetadataBelongToTheirObject(t *testing.T) {
 	for _, name := range want {
 		drives[0][name] = &fstest.MapFile{}
 	}
+
 	var unknown []string
 	err := open(all4...).Files("b", func(f File) error {
 		if !f.Known {
@@ -87,10 +89,12 @@ func TestPlainFormat(t *testing.T) {
 		"b/folder":                    {Mode: fs.ModeDir},
 		"no-bucket":                   {},
 	}
+
 	d, err := Open([]Drive{{"one", drive}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	expect(t, d, "a.png dropped\na/parts onetwo!\ncorrupt lost\nempty \nfolder/ \n")
 	if v := d.Object("b", "a/parts")[0]; v.ETag != "abc-2" || v.Meta["x-amz-meta-a"] != "b" || !slices.Equal(v.Parts, []int64{3, 4}) {
 		t.Errorf("got %+v, want ETag abc-2, user metadata, and parts of 3 and 4 bytes", v)

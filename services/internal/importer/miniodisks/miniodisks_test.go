@@ -21,6 +21,7 @@ func show(d *Disks) string {
 		if err != nil {
 			return err.Error()
 		}
+
 		fmt.Fprint(&all, o.Key)
 		for _, v := range d.Object("b", o.Key) {
 			text, err := "", v.Lost
@@ -64,7 +65,9 @@ func TestKeysAreListedInS3Order(t *testing.T) {
 	for _, key := range []string{"b/a", "b/a/b", "b/a.txt", "b/a-/c", "b/a" + dirSuffix, "b/é", "b/a/b/c/d"} {
 		put(t, drives, all4, key, written{at: 1, content: "x"})
 	}
-	d, want := open(0, 1, 2, 3), []string{"a", "a-/c", "a.txt", "a/", "a/b", "a/b/c/d", "é"}
+
+	d := open(0, 1, 2, 3)
+	want := []string{"a", "a-/c", "a.txt", "a/", "a/b", "a/b/c/d", "é"}
 	keys := func(prefix, after string) (all []string) {
 		for o, err := range d.Walk("b", prefix, after) {
 			if err != nil {
@@ -74,6 +77,7 @@ func TestKeysAreListedInS3Order(t *testing.T) {
 		}
 		return all
 	}
+
 	if got := keys("", ""); !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
@@ -82,6 +86,7 @@ func TestKeysAreListedInS3Order(t *testing.T) {
 			t.Errorf("after %q come %q", key, got)
 		}
 	}
+
 	if got := keys("a/b", "a/"); !slices.Equal(got, want[4:6]) {
 		t.Errorf("by prefix: %q", got)
 	}
@@ -104,6 +109,7 @@ func TestMissingDrives(t *testing.T) {
 			t.Errorf("%v: away %q, lost %q", on, d.Missing, d.Lost)
 		}
 	}
+
 	if d := open(2); len(d.Lost) == 0 {
 		t.Error("one drive of four is taken for enough")
 	}
@@ -130,6 +136,7 @@ func TestCorruptShardsAreReconstructed(t *testing.T) {
 	for n, at := range []int{40, 700, 1300} { // each offset is in a different block
 		drives[n][part].Data[at] ^= 1
 	}
+
 	expect(t, open(0, 1, 2, 3), "k 01234567\n")
 	expect(t, open(0, 3), "k lost\n")
 	drives[3][part].Data = drives[3][part].Data[:100]
@@ -137,6 +144,7 @@ func TestCorruptShardsAreReconstructed(t *testing.T) {
 	if _, err := read(d, &d.Object("b", "k")[0]); err == nil || !strings.Contains(err.Error(), "drive 0: "+errBitRot.Error()) || !strings.Contains(err.Error(), "too short") {
 		t.Errorf("it does not say what is damaged: %v", err)
 	}
+
 	meta := drives[1]["b/k/"+metaFile]
 	for at := range meta.Data[:len(meta.Data)-10] {
 		meta.Data[at] ^= 0x40

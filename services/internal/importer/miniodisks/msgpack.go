@@ -86,7 +86,8 @@ func (p *decoder) fields(f func(name string)) {
 	for n := readNext(p, msgp.ReadMapHeaderBytes); n > 0 && p.err == nil; n-- {
 		name := p.string()
 		before := len(p.rest)
-		if f(name); p.err == nil && len(p.rest) == before {
+		f(name)
+		if p.err == nil && len(p.rest) == before {
 			p.skip()
 		}
 	}

@@ -13,6 +13,7 @@ func TestDecoderReadsFields(t *testing.T) {
 		"\xa4size\xd3\x00\x00\x00\x01\x00\x00\x00\x00" +
 		"\xa3nil\xc0" +
 		"\xa5empty\xc4\x00"
+
 	var created time.Time
 	var size int64
 	texts := map[string][]byte{}
@@ -27,9 +28,11 @@ func TestDecoderReadsFields(t *testing.T) {
 			texts[name] = p.bytes()
 		}
 	})
+
 	if want := time.Date(2024, 1, 1, 0, 0, 0, 7, time.UTC); p.err != nil || len(p.rest) > 0 || !created.Equal(want) || size != 1<<32 {
 		t.Errorf("time %v, size %d, %d bytes left, %v", created, size, len(p.rest), p.err)
 	}
+
 	// The stored fingerprint of a MinIO takeover depends on the difference between nil and empty.
 	if texts["nil"] != nil || texts["empty"] == nil {
 		t.Errorf("nil and empty values: %#v", texts)
@@ -45,12 +48,14 @@ func TestDecoderRefusesCorruptInput(t *testing.T) {
 		"list":   func(p *decoder) { p.list(p.skip) },
 		"fields": func(p *decoder) { p.fields(func(string) {}) },
 	}
+
 	for _, input := range []string{
 		"", "\xc1", "\xa5abc", "\xc6" + huge, "\xdb" + huge, "\xc9" + huge + "\x05", "\xdd" + huge, "\xdf" + huge, strings.Repeat("\x91", 200_000),
 	} {
 		for name, read := range readers {
 			p := decoder{rest: []byte(input)}
-			if read(&p); p.err == nil {
+			read(&p)
+			if p.err == nil {
 				t.Errorf("%s accepts %.8q", name, input)
 			}
 		}

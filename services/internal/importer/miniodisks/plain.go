@@ -28,6 +28,7 @@ func (d *drive) plainNames(at string) (all []string, err error) {
 	} else if !info.IsDir() {
 		return []string{hasMetadata}, nil
 	}
+
 	entries, err := fs.ReadDir(d.FS, at)
 	for _, e := range entries {
 		switch name := e.Name(); {
@@ -75,6 +76,7 @@ func (d *drive) plainRecord(at location, info fs.FileInfo) (record, error) {
 	if kind := mime.TypeByExtension(path.Ext(at.key)); kind != "" {
 		o.Meta["content-type"] = kind
 	}
+
 	if info.IsDir() {
 		o.Meta = map[string]string{"etag": "d41d8cd98f00b204e9800998ecf8427e"} // the MD5 of empty input
 	} else {
@@ -87,6 +89,7 @@ func (d *drive) plainRecord(at location, info fs.FileInfo) (record, error) {
 		}
 		o.Stat.Size = info.Size()
 	}
+
 	left := o.Stat.Size
 	for _, part := range o.Parts {
 		left -= part.Size
@@ -94,7 +97,10 @@ func (d *drive) plainRecord(at location, info fs.FileInfo) (record, error) {
 	if left != 0 || len(o.Parts) == 0 { // not a multipart upload, or the file was replaced outside MinIO
 		o.Parts = []legacyPart{{Number: 1, Size: o.Stat.Size}}
 	}
-	o.Version, o.Format, o.Stat.ModTime = "1.0.1", "xl", info.ModTime()
+
+	o.Version = "1.0.1"
+	o.Format = "xl"
+	o.Stat.ModTime = info.ModTime()
 	o.Erasure.Data, o.Erasure.BlockSize, o.Erasure.Distribution = 1, 1<<20, []int{1}
 	return o.record()
 }

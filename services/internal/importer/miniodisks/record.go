@@ -35,6 +35,7 @@ func decode(raw []byte) (r record, err error) {
 	if isJSON(raw) {
 		return decodeLegacyJSON(raw)
 	}
+
 	p := decoder{rest: raw}
 	var legacy legacyObject
 	p.fields(func(name string) {
@@ -52,6 +53,7 @@ func decode(raw []byte) (r record, err error) {
 	if p.err != nil || r.kind == kindObject && !r.valid() {
 		return r, errCorrupt
 	}
+
 	switch r.kind {
 	case kindObject, kindMarker:
 		return r, nil
@@ -116,6 +118,7 @@ func (p *decoder) object(r *record) {
 		p.fail()
 		return
 	}
+
 	for i, n := range numbers {
 		part := storedPart{number: n, size: sizes[i], actual: -1}
 		if len(actual) > 0 {
@@ -137,6 +140,7 @@ func (r *record) valid() bool {
 	for i, n := range slices.Sorted(slices.Values(r.distribution)) {
 		ok = ok && n == i+1
 	}
+
 	left := r.size
 	for _, part := range r.parts {
 		ok = ok && part.size >= 0 && part.size <= left && part.number > 0 && part.number <= math.MaxInt32

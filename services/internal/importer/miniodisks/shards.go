@@ -57,18 +57,22 @@ func (v *Version) openPart(i int) (*partReader, error) {
 			}
 			break
 		}
+
 		r, err := decode(h.raw)
 		if err != nil || !r.same(&v.record) || h.position >= len(r.distribution) {
 			continue
 		}
+
 		one, err := h.shard(v.in.folder, &r, part.number)
 		if err != nil {
 			missing = errors.Join(missing, fmt.Errorf("%s: %w", h.Name, err))
 			continue
 		}
+
 		// Do not use EcIndex: MinIO overwrites that field with wrong values when it replaces metadata.
 		p.all[r.distribution[h.position]-1] = one
 	}
+
 	if there := countPresent(p.all); there < v.data {
 		return nil, errors.Join(tooFewShards(there, v.data, missing), p.Close())
 	}
@@ -97,18 +101,22 @@ func (h *holder) shard(folder string, r *record, number int) (*shard, error) {
 	if r.kind == kindLegacy {
 		return h.legacyShard(folder, r, number)
 	}
+
 	f, size, err := openFile(h.FS, folder+"/"+metaFile)
 	if err != nil {
 		return nil, err
 	}
+
 	at, n, err := h.content(f, size, versionID(r.id))
 	if err == nil && n >= 0 {
 		return &shard{from: h.Name, file: f, at: at}, nil
 	}
+
 	f.Close()
 	if err != nil {
 		return nil, err
 	}
+
 	f, _, err = openFile(h.FS, folder+"/"+uuid(r.folder)+"/"+partFile(number))
 	if err != nil {
 		return nil, err
@@ -133,7 +141,8 @@ func (p *partReader) Read(b []byte) (int, error) {
 
 // skip seeks to an offset in the part.
 func (p *partReader) skip(to int64) error {
-	if p.next = to / p.record.block; to == 0 || to >= p.size {
+	p.next = to / p.record.block
+	if to == 0 || to >= p.size {
 		return nil
 	}
 	err := p.fill()
@@ -155,13 +164,15 @@ func (p *partReader) fill() error {
 			continue
 		}
 		buf := p.buf[int64(have)*(sumSize+each):][:sumSize+each]
-		if one.err = p.read(one, buf); one.err != nil {
+		one.err = p.read(one, buf)
+		if one.err != nil {
 			continue
 		}
 		p.whole[i] = buf[sumSize:]
 		whole = whole && i < p.data
 		have++
 	}
+
 	if have < p.data {
 		var why error
 		for _, one := range p.all {
@@ -171,6 +182,7 @@ func (p *partReader) fill() error {
 		}
 		return tooFewShards(have, p.data, why)
 	}
+
 	if !whole {
 		code, err := reedsolomon.New(p.data, p.parity)
 		if err == nil {
@@ -180,8 +192,10 @@ func (p *partReader) fill() error {
 			return err
 		}
 	}
+
 	p.next++
-	if p.block = p.whole[0]; p.data > 1 {
+	p.block = p.whole[0]
+	if p.data > 1 {
 		p.joined = p.joined[:0]
 		for _, one := range p.whole[:p.data] {
 			p.joined = append(p.joined, one...)
@@ -198,7 +212,8 @@ var errBitRot = errors.New("a block is corrupt")
 func (p *partReader) read(one *shard, buf []byte) error {
 	at := one.at + p.next*(sumSize+p.shardSize(p.record.block))
 	if one.bare {
-		at, buf = one.at+p.next*p.shardSize(p.record.block), buf[sumSize:]
+		at = one.at + p.next*p.shardSize(p.record.block)
+		buf = buf[sumSize:]
 	}
 	if n, err := one.file.ReadAt(buf, at); n < len(buf) {
 		if errors.Is(err, io.EOF) {
@@ -206,6 +221,7 @@ func (p *partReader) read(one *shard, buf []byte) error {
 		}
 		return err
 	}
+
 	if one.bare {
 		return nil
 	}

@@ -17,6 +17,7 @@ func (v *Version) sizes() (all []int64, err error) {
 	if compressed && algorithm != "klauspost/compress/s2" && algorithm != "golang/snappy/LZ77" {
 		return nil, fmt.Errorf("its compression format is not supported: %s", algorithm)
 	}
+
 	for _, part := range v.parts {
 		size := part.size
 		switch {

@@ -75,6 +75,7 @@ func (d *Disks) Object(bucket, key string) (all []Version) {
 	if !fs.ValidPath(at.folder) {
 		return nil
 	}
+
 	for _, s := range d.sets {
 		all = append(all, s.versions(at)...)
 	}
@@ -87,6 +88,7 @@ func (d *Disks) Object(bucket, key string) (all []Version) {
 		seen[v.ID] = true
 		return twice
 	})
+
 	for i := range all {
 		all[i].describe(d.keys)
 	}
@@ -109,6 +111,7 @@ func (s *set) readJournals(at location) (p setView) {
 			p.unknown++
 			continue
 		}
+
 		j, err := d.journal(at.folder)
 		switch {
 		case errors.Is(err, fs.ErrNotExist) && !d.healing:
@@ -118,6 +121,7 @@ func (s *set) readJournals(at location) (p setView) {
 				p.why = fmt.Errorf("%s: %w", d.Name, err)
 			}
 		}
+
 		for _, e := range j.versions {
 			if e.flags&flagFree == 0 {
 				p.holders[e.versionKey] = append(p.holders[e.versionKey], holder{d, j, e})
@@ -148,6 +152,7 @@ func (s *set) versions(at location) (all []Version) {
 	if d := s.drives[0]; d != nil && d.plain {
 		return d.plainVersions(at)
 	}
+
 	p := s.readJournals(at)
 	most := p.drives/2 + 1
 	for what, holders := range p.holders {
@@ -156,9 +161,11 @@ func (s *set) versions(at location) (all []Version) {
 		if lacking >= most || what.kind == kindMarker && (has+p.unknown < most || has < lacking) {
 			continue
 		}
+
 		v := Version{ID: versionID(what.id), Modified: time.Unix(0, what.modified).UTC(), Marker: what.kind == kindMarker, holders: holders, in: at}
 		v.record = record{versionKey: what}
-		if v.Lost = v.choose(); v.system[purged] != "" {
+		v.Lost = v.choose()
+		if v.system[purged] != "" {
 			continue
 		}
 		if v.Lost == nil && has < v.data {
@@ -169,6 +176,7 @@ func (s *set) versions(at location) (all []Version) {
 		}
 		all = append(all, v)
 	}
+
 	if len(all) == 0 && p.why != nil && p.drives-p.unknown < most {
 		all = append(all, Version{ID: nullVersion, Lost: p.why, in: at})
 	}
@@ -201,6 +209,7 @@ func (v *Version) describe(keys *Keys) {
 	if v.Lost != nil && v.user == nil || v.Marker {
 		return
 	}
+
 	v.Meta = map[string]string{}
 	maps.Copy(v.Meta, v.user)
 	delete(v.Meta, "etag")
@@ -212,6 +221,7 @@ func (v *Version) describe(keys *Keys) {
 	if tier := v.system["x-minio-internal-transition-tier"]; tier != "" && v.user["x-amz-restore"] == "" {
 		err = fmt.Errorf("its content was moved to another store, the tier %s", tier)
 	}
+
 	v.Lost = cmp.Or(v.Lost, err)
 	_, v.OwnETag = v.system[sealKMS]
 	v.Encrypted = v.encrypted()

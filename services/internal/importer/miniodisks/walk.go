@@ -43,6 +43,7 @@ func (d *Disks) names(bucket, dir string) (all []string, err error) {
 	if !fs.ValidPath(at) {
 		return nil, nil
 	}
+
 	for _, s := range d.sets {
 		unread := 0
 		var why error
@@ -58,6 +59,7 @@ func (d *Disks) names(bucket, dir string) (all []string, err error) {
 			}
 			all = union(all, names)
 		}
+
 		if why != nil && unread > len(s.drives)/2 {
 			return nil, fmt.Errorf("the directory %s cannot be read: %w", at, why)
 		}
@@ -74,15 +76,18 @@ func (d *drive) names(at string) (all []string, err error) {
 	if d.plain {
 		return d.plainNames(at)
 	}
+
 	f, err := d.FS.Open(at)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
+
 	dir, ok := f.(fs.ReadDirFile)
 	if !ok {
 		return nil, fs.ErrNotExist
 	}
+
 	for {
 		const batch = 1000
 		entries, err := dir.ReadDir(batch)
@@ -98,6 +103,7 @@ func (d *drive) names(at string) (all []string, err error) {
 			}
 			all = append(all, name)
 		}
+
 		if errors.Is(err, io.EOF) || err == nil && len(entries) == 0 {
 			slices.Sort(all)
 			return slices.Compact(all), nil
@@ -148,20 +154,24 @@ func (w *walk) folder(dir string, names []string) bool {
 	enter := func(before string) bool {
 		for n := len(open) - 1; n >= 0 && (before == "" || open[n].Key+"/" < before); n-- {
 			one := open[n]
-			if open = open[:n]; !w.folder(one.Key+"/", one.below) {
+			open = open[:n]
+			if !w.folder(one.Key+"/", one.below) {
 				return false
 			}
 		}
 		return true
 	}
+
 	for i, asked := 0, 0; i < len(names); i++ {
 		for ; asked < len(names) && asked < i+readAhead; asked++ {
 			c, key := make(chan dirEntry, 1), dir+names[asked]
 			go func() { c <- w.readEntry(key) }()
 			pending = append(pending, c)
 		}
+
 		one := <-pending[0]
-		if pending = pending[1:]; !enter(one.Key) {
+		pending = pending[1:]
+		if !enter(one.Key) {
 			return false
 		}
 		if len(one.Versions) > 0 && !w.yield(one.Object, nil) {
@@ -190,6 +200,7 @@ func (w *walk) readEntry(key string) (s dirEntry) {
 		s.Versions = []Version{{ID: nullVersion, Lost: err}}
 		return s
 	}
+
 	is := strings.HasSuffix(key, "/")
 	if i, ok := slices.BinarySearch(s.below, hasMetadata); ok {
 		is = true
@@ -198,6 +209,7 @@ func (w *walk) readEntry(key string) (s dirEntry) {
 	if !is {
 		return s
 	}
+
 	s.Versions = w.Object(w.bucket, key)
 	for i := range s.Versions {
 		v := &s.Versions[i]
@@ -205,6 +217,7 @@ func (w *walk) readEntry(key string) (s dirEntry) {
 		s.below = slices.DeleteFunc(s.below, func(name string) bool { return name == parts })
 		v.holders = nil
 	}
+
 	if key <= w.after || !strings.HasPrefix(key, w.prefix) {
 		s.Versions = nil
 	}

@@ -74,6 +74,7 @@ func shardOf(t testing.TB, content string, index int) (all []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for left := []byte(content); len(left) > 0; {
 		block := left[:min(blockBytes, len(left))]
 		left = left[len(block):]
@@ -117,6 +118,7 @@ func put(t testing.TB, drives []fstest.MapFS, on []int, path string, versions ..
 			head := pack([]any{id, at, []byte("same"), kind, 0, 2, 2})
 			journal = append(append(journal, pack(head)...), pack(raw)...)
 		}
+
 		file := append([]byte("XL2 \x01\x00\x03\x00"), pack(journal)...)
 		file = binary.BigEndian.AppendUint32(append(file, 0xce), uint32(xxhash.Sum64(journal)))
 		drives[n][path+"/"+metaFile] = &fstest.MapFile{Data: append(append(file, 1), pack(inline)...)}
@@ -130,6 +132,7 @@ func newDrives(t testing.TB) (drives []fstest.MapFS, open func(on ...int) *Disks
 		drives = append(drives, fstest.MapFS{system + "/format.json": {
 			Data: fmt.Appendf(nil, `{"version":"1","format":"xl","id":"x","xl":{"version":"3","this":"%c","sets":[%s]}}`, id, ids)}})
 	}
+
 	return drives, func(on ...int) *Disks {
 		var some []Drive
 		for _, n := range on {

@@ -69,6 +69,7 @@ func (ids *Identities) Convert(rootUser string, now time.Time) (c Import) {
 	if allowsEverything(ids.policies[consoleAdmin]) { // the text of consoleAdmin varies between MinIO releases, and Hangar's built-in policy cannot be changed
 		delete(c.Request.Policies, consoleAdmin)
 	}
+
 	groupsOf := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(ids.groups)) {
 		g := ids.groups[name]
@@ -77,15 +78,18 @@ func (ids *Identities) Convert(rootUser string, now time.Time) (c Import) {
 			groupsOf[member] = append(groupsOf[member], name)
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(ids.users)) {
 		u, policies := ids.users[name], ids.attached(ids.userPolicies[name])
 		for _, group := range groupsOf[name] {
 			// In Hangar a disabled group only takes its own policies away.
-			if policies = append(policies, ids.attached(ids.groupPolicies[group])...); disabled(ids.groups[group].Status) && !disabled(u.Status) {
+			policies = append(policies, ids.attached(ids.groupPolicies[group])...)
+			if disabled(ids.groups[group].Status) && !disabled(u.Status) {
 				u.Status = "disabled"
 				c.Warnings = append(c.Warnings, fmt.Sprintf("user %s: disabled, because MinIO locks out the members of the disabled group %s. To undo: mc admin user enable", name, group))
 			}
 		}
+
 		for _, p := range policies {
 			c.warnIfStricter("user "+name+", policy "+p, ids.policies[p])
 		}
@@ -93,6 +97,7 @@ func (ids *Identities) Convert(rootUser string, now time.Time) (c Import) {
 			AccessKeyID: name, SecretAccessKey: u.SecretKey, Policies: ids.attached(ids.userPolicies[name]), Groups: groupsOf[name], Disabled: disabled(u.Status),
 		})
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(ids.accounts)) {
 		if err := c.addAccount(id, ids.accounts[id], now); err != nil {
 			c.Failures = append(c.Failures, fmt.Sprintf("service account %s: %s", id, err))
@@ -122,10 +127,12 @@ func allowsEverything(text json.RawMessage) bool {
 			Condition        map[string]any
 		}
 	}
+
 	var admin, s3 bool
 	if json.Unmarshal(text, &doc) != nil {
 		return false
 	}
+
 	for _, s := range doc.Statement {
 		if s.Effect != "Allow" || len(s.Condition) > 0 {
 			return false
@@ -155,6 +162,7 @@ func (i *Import) addAccount(id string, a credentials, now time.Time) (err error)
 	if id == "site-replicator-0" || out.Expiration != nil && out.Expiration.Before(now) {
 		return nil
 	}
+
 	if out.Policy, err = a.sessionPolicy(); err == nil {
 		i.Request.ServiceAccounts = append(i.Request.ServiceAccounts, out)
 		i.warnIfStricter("service account "+id, out.Policy)
@@ -176,6 +184,7 @@ func (a credentials) sessionPolicy() (json.RawMessage, error) {
 			return nil, fmt.Errorf("its token is corrupt: %w", err)
 		}
 	}
+
 	encoded, _ := claims["sessionPolicy"].(string)
 	switch kind := claims["sa-policy"]; {
 	case claims["ldapUser"] != nil || claims["roleArn"] != nil || claims["iss"] != nil:
@@ -185,6 +194,7 @@ func (a credentials) sessionPolicy() (json.RawMessage, error) {
 	case kind != "embedded-policy":
 		return nil, errors.New("its token does not specify its permissions")
 	}
+
 	var doc struct {
 		Version   string
 		Statement []json.RawMessage

@@ -20,6 +20,7 @@ func TestConvertGivesNoMoreRights(t *testing.T) {
 	embedded := func(policy string) []byte {
 		return account(`{"sa-policy":"embedded-policy","sessionPolicy":"` + base64.StdEncoding.EncodeToString([]byte(policy)) + `"}`)
 	}
+
 	ids, err := FromFiles(map[string][]byte{
 		"policies/consoleAdmin/policy.json":         []byte(statement("Allow", "admin:*")),
 		"users/ann/identity.json":                   []byte(`{"credentials":{"secretKey":"s"}}`),
@@ -33,6 +34,7 @@ func TestConvertGivesNoMoreRights(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got := ids.Convert("root", time.Now())
 	if users := got.Request.Users; len(users) != 1 || !slices.Equal(users[0].Policies, []string{"readonly", "consoleAdmin"}) || got.Request.Policies["consoleAdmin"] == nil {
 		t.Errorf("users: %+v", users)
@@ -40,11 +42,13 @@ func TestConvertGivesNoMoreRights(t *testing.T) {
 	if accounts := got.Request.ServiceAccounts; len(accounts) != 2 || accounts[0].Policy == nil || accounts[1].Policy != nil {
 		t.Errorf("service accounts: %+v", accounts)
 	}
+
 	var failed []string
 	for _, text := range got.Failures {
 		name, _, _ := strings.Cut(text, ":")
 		failed = append(failed, name)
 	}
+
 	if !slices.Equal(failed, []string{"service account ldap", "service account no-claim"}) {
 		t.Errorf("failures: %q", got.Failures)
 	}

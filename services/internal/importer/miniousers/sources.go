@@ -40,11 +40,13 @@ func (ids *Identities) addFile(file string, text []byte) error {
 	case "policies/policy.json":
 		var wrapped struct{ Policy json.RawMessage } // MinIO wraps the document since 2021
 		err := json.Unmarshal(text, &wrapped)
-		if ids.policies[name] = text; wrapped.Policy != nil {
+		ids.policies[name] = text
+		if wrapped.Policy != nil {
 			ids.policies[name] = wrapped.Policy
 		}
 		return err
 	}
+
 	if name, ok := strings.CutPrefix(file, "policydb/users/"); ok {
 		return decodeInto(ids.userPolicies, strings.TrimSuffix(name, ".json"), text)
 	}
@@ -83,11 +85,13 @@ func FromServer(ctx context.Context, get func(context.Context) (*http.Response, 
 	const largest = 256 << 20
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
+
 	resp, err := get(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Body.Close()
+
 	body, err := io.ReadAll(io.LimitReader(resp.Body, largest))
 	if err != nil {
 		return nil, err
@@ -95,6 +99,7 @@ func FromServer(ctx context.Context, get func(context.Context) (*http.Response, 
 	if resp.StatusCode == http.StatusOK && bytes.HasPrefix(body, []byte("PK")) { // a proxy may replace the Server header
 		return fromArchive(body)
 	}
+
 	switch {
 	case !strings.HasPrefix(resp.Header.Get("Server"), "MinIO"):
 		return nil, ErrNoMinIO
@@ -111,6 +116,7 @@ func fromArchive(body []byte) (*Identities, error) {
 	if err != nil {
 		return nil, fmt.Errorf("MinIO's export is corrupt: %w", err)
 	}
+
 	ids := newIdentities()
 	for name, into := range map[string]any{
 		"policies.json": &ids.policies, "users.json": &ids.users, "groups.json": &ids.groups, "svcaccts.json": &ids.accounts,

@@ -16,24 +16,28 @@ const batchItems = 200
 // Submit imports the identities in batches, and sums up the responses. The server accepts an item
 // only together with the items that it refers to, so a batch repeats those.
 func (i Import) Submit(ctx context.Context, send func(context.Context, adminv2.UserImport) (adminv2.UsersImported, error)) (adminv2.UsersImported, error) {
-	sum, all := adminv2.UsersImported{Failures: slices.Clone(i.Failures), Warnings: slices.Clone(i.Warnings)}, i.Request
+	sum := adminv2.UsersImported{Failures: slices.Clone(i.Failures), Warnings: slices.Clone(i.Warnings)}
+	all := i.Request
 	b := &batch{all: all}
 	var steps []func()
 	for name := range all.Policies {
 		steps = append(steps, func() { b.addPolicies(name) })
 	}
+
 	for _, g := range all.Groups {
 		steps = append(steps, func() { b.addGroup(g.Name) })
 	}
 	for _, u := range all.Users {
 		steps = append(steps, func() { b.addUser(u.AccessKeyID) })
 	}
+
 	for _, a := range all.ServiceAccounts {
 		steps = append(steps, func() {
 			b.addUser(a.Parent)
 			b.ServiceAccounts = append(b.ServiceAccounts, a)
 		})
 	}
+
 	for rest := steps; len(rest) > 0; {
 		b.UserImport = adminv2.UserImport{RootUser: all.RootUser, Policies: map[string]json.RawMessage{}}
 		for ; len(rest) > 0 && len(b.Policies)+len(b.Groups)+len(b.Users)+len(b.ServiceAccounts) < batchItems; rest = rest[1:] {
@@ -43,8 +47,11 @@ func (i Import) Submit(ctx context.Context, send func(context.Context, adminv2.U
 		if err != nil {
 			return sum, err
 		}
-		sum.Created, sum.Failures, sum.Warnings = sum.Created+done.Created, append(sum.Failures, done.Failures...), append(sum.Warnings, done.Warnings...)
+		sum.Created = sum.Created + done.Created
+		sum.Failures = append(sum.Failures, done.Failures...)
+		sum.Warnings = append(sum.Warnings, done.Warnings...)
 	}
+
 	slices.Sort(sum.Failures)
 	slices.Sort(sum.Warnings)
 	sum.Failures, sum.Warnings = slices.Compact(sum.Failures), slices.Compact(sum.Warnings)

@@ -17,6 +17,7 @@ func TestBatchesIncludeTheirDependencies(t *testing.T) {
 		in.Users = append(in.Users, adminv2.ImportedUser{AccessKeyID: id, Groups: []string{"g"}})
 		in.ServiceAccounts = append(in.ServiceAccounts, adminv2.ImportedServiceAccount{Parent: id})
 	}
+
 	sum, err := Import{Request: in}.Submit(t.Context(), func(_ context.Context, b adminv2.UserImport) (adminv2.UsersImported, error) {
 		if len(b.Policies) != 1 || len(b.Groups) != 1 || len(b.Users) < len(b.ServiceAccounts) || len(b.Users)+len(b.ServiceAccounts) > batchItems {
 			t.Errorf("a batch has %d policies, %d groups, %d users and %d service accounts", len(b.Policies), len(b.Groups), len(b.Users), len(b.ServiceAccounts))

@@ -71,15 +71,18 @@ func write(store *journal.Store, bucket object.BucketID, objects int) error {
 	if err != nil {
 		return err
 	}
+
 	writer := kv.NewCommitter(store)
 	log, err := bodies.New(store, writer, bodies.Options{DeadShare: 0.5, Log: slog.Default()})
 	if err != nil {
 		return err
 	}
+
 	rows, err := table.Open(store, writer, log, bits, 1)
 	if err != nil {
 		return err
 	}
+
 	writing, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- writer.Run(writing) }()
@@ -95,6 +98,7 @@ func put(ctx context.Context, rows *table.Table, bucket object.BucketID, objects
 	clock := register.NewClock(register.NewNode(), time.Now)
 	writing, running := errgroup.WithContext(ctx)
 	writing.SetLimit(writers)
+
 	for first := 0; first < objects && running.Err() == nil; first += atOnce {
 		writing.Go(func() (err error) {
 			batch := make([]metaapi.RowRequest, min(atOnce, objects-first))
@@ -103,6 +107,7 @@ func put(ctx context.Context, rows *table.Table, bucket object.BucketID, objects
 				tag := clock.Next(register.Tag{})
 				batch[i].Request = register.Request{Kind: register.Apply, Epoch: rows.Epoch(), Row: register.Row{Tag: tag, Op: tag, Value: small(began, (first+i)%100 == 0)}}
 			}
+
 			for _, r := range rows.HandleMany(ctx, batch) {
 				err = errors.Join(err, r.Err)
 			}

@@ -27,6 +27,7 @@ func (w *Worker) Restore(ctx context.Context, from, to []byte) error {
 	if ring == nil || ring.Joint() {
 		return fault.New(fault.Unavailable, "the layout is being changed")
 	}
+
 	heard := make(map[layout.Partition]int)
 	var last error
 	for n, parts := range sharedWith(ring, w.Self) {
@@ -38,6 +39,7 @@ func (w *Worker) Restore(ctx context.Context, from, to []byte) error {
 			heard[p]++
 		}
 	}
+
 	for p := range ring.Assign {
 		set := ring.Sets(layout.Partition(p))[0]
 		if set.Has(w.Self) && heard[layout.Partition(p)] < RestoreQuorum(len(set)) {
@@ -56,6 +58,7 @@ func (w *Worker) restoreFrom(ctx context.Context, ring *layout.Ring, n object.No
 	for _, p := range parts {
 		q.Slices.AddPartition(p, ring.Bits)
 	}
+
 	if bytes.Compare(from, record.RowPrefix()) > 0 {
 		q.After = from[:len(from)-1] // q.After is exclusive, so start just before the lower bound
 	}
@@ -64,18 +67,21 @@ func (w *Worker) restoreFrom(ctx context.Context, ring *layout.Ring, n object.No
 		if err != nil {
 			return err
 		}
+
 		var rows []Row
 		for _, row := range page.Rows {
 			if key := record.RowKey(row.Key); bytes.Compare(key, from) >= 0 && (to == nil || bytes.Compare(key, to) <= 0) {
 				rows = append(rows, Row{Key: row.Key, Lost: true})
 			}
 		}
+
 		switch failed, err := w.mend(ctx, n, rows); {
 		case err != nil:
 			return fault.Wrap(fault.Unavailable, err, "lost rows could not be restored")
 		case failed > 0:
 			return fault.New(fault.Unavailable, "%d lost rows could not be restored", failed)
 		}
+
 		if page.Done || to != nil && bytes.Compare(page.Next, to) > 0 {
 			return nil
 		}

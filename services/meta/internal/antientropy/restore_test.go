@@ -33,6 +33,7 @@ func TestRestoreSucceedsOnlyWithEveryRow(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
+
 			w := Worker{
 				Self:   nodes[0],
 				Ring:   func() *layout.Ring { return &layout.Ring{Epoch: 1, Nodes: nodes, Assign: [][]uint16{{0, 1}}} },
@@ -45,6 +46,7 @@ func TestRestoreSucceedsOnlyWithEveryRow(t *testing.T) {
 					return nil
 				},
 			}
+
 			if c.interrupted {
 				cancel()
 			}

@@ -19,7 +19,8 @@ func (w *Worker) skipInTransit(n object.NodeID, rows []Row) []Row {
 		return rows
 	}
 	return slices.DeleteFunc(rows, func(row Row) bool {
-		transit, age := metafar.TransitTime(row.Size), w.Now().Sub(time.UnixMicro(row.Tag.Time))
+		transit := metafar.TransitTime(row.Size)
+		age := w.Now().Sub(time.UnixMicro(row.Tag.Time))
 		if age.Abs() >= transit {
 			return false
 		}

@@ -64,14 +64,17 @@ func newPair(t *testing.T, size int64, far bool) *pair {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	status, err := set.Worker(work.WorkerOptions{Name: "anti-entropy", Tranquility: "0"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ring := &layout.Ring{Epoch: 1, Bits: bits, Nodes: []object.NodeID{{1}, {2}}}
 	for range 1 << bits {
 		ring.Assign = append(ring.Assign, []uint16{0, 1})
 	}
+
 	p := &pair{local: &sizedNode{size: size, rows: holder{}}, remote: &sizedNode{size: size, rows: holder{}}, repairs: make(chan time.Time, 100)}
 	p.worker = &Worker{
 		Self: ring.Nodes[0], Local: p.local, Remote: func(object.NodeID) Remote { return p.remote },
@@ -123,10 +126,12 @@ func TestRepairWaitsForRowsInTransit(t *testing.T) {
 				if c.inbound {
 					from, to = to, from
 				}
+
 				from.write(key(1), began.Add(-c.age))
 				if c.arrives {
 					time.AfterFunc(5*time.Second, func() { to.write(key(1), began) })
 				}
+
 				p.run(t)
 				switch repairs := len(p.repairs); {
 				case c.arrives && repairs == 0:

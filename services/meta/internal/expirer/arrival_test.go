@@ -25,6 +25,7 @@ func TestNoncurrentDaysCountFromArrival(t *testing.T) {
 			return c.Insert(h, record.ObjectBody{Kind: record.Inline}.Append(nil, record.NoChecksum))
 		})
 	}
+
 	for _, key := range []string{"replaced", "deleted", "late"} {
 		w.put(b, key)
 	}

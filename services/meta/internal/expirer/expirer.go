@@ -93,10 +93,12 @@ func (e *Expirer) Step(ctx context.Context, cursor []byte) (next []byte, end boo
 	if ring == nil {
 		return cursor, false, fault.New(fault.Unavailable, "no layout is known yet")
 	}
+
 	v, err := e.Buckets(ctx)
 	if err != nil {
 		return cursor, false, err
 	}
+
 	id, at, begun := parseCursor(cursor)
 	b := v.Bucket(id)
 	if !begun || b == nil || !hasRules(b) {
@@ -105,6 +107,7 @@ func (e *Expirer) Step(ctx context.Context, cursor []byte) (next []byte, end boo
 		}
 		at = nil
 	}
+
 	at, done, err := e.page(ctx, b, ring, at)
 	if err != nil {
 		return cursor, false, err
@@ -142,15 +145,19 @@ func (e *Expirer) page(ctx context.Context, b *catalog.Bucket, ring *layout.Ring
 	if len(at) == 0 {
 		at = table.KeyCursor(metaapi.Objects, b.ID, "")
 	}
+
 	rows, next, end, err := e.Rows.Live(at, metaapi.Objects, metaapi.Objects, pageRows)
 	if err != nil {
 		return at, false, err
 	}
+
 	now, err := e.Versions.ConfirmedTime(ctx)
 	if err != nil {
 		return at, false, err
 	}
-	began, today := time.Now(), int(now.Unix()/(24*60*60))
+
+	began := time.Now()
+	today := int(now.Unix() / (24 * 60 * 60))
 	due := make([]action, 0, maxParallel)
 	for i := range rows {
 		row := &rows[i]
@@ -160,14 +167,17 @@ func (e *Expirer) page(ctx context.Context, b *catalog.Bucket, ring *layout.Ring
 			break
 		}
 		if from != row.Key.Key {
-			next, end = table.KeyCursor(metaapi.Objects, b.ID, from), false
+			next = table.KeyCursor(metaapi.Objects, b.ID, from)
+			end = false
 			break
 		}
+
 		e.Examined.Add(1)
 		set := ring.Sets(layout.OfRow(row.Key.Bucket, row.Key.Key, ring.Bits))[0]
 		if len(set) == 0 || set[today%len(set)] != e.Self {
 			continue
 		}
+
 		act, err := e.plan(b, row, now)
 		if err != nil {
 			return at, false, err
@@ -178,13 +188,16 @@ func (e *Expirer) page(ctx context.Context, b *catalog.Bucket, ring *layout.Ring
 		if due = append(due, action{row.Key, act}); len(due) < maxParallel {
 			continue
 		}
+
 		if again, err := e.runActions(ctx, due); err != nil || again != nil {
 			return again, false, err
 		}
-		if due = due[:0]; time.Since(began) > maxStepTime {
+		due = due[:0]
+		if time.Since(began) > maxStepTime {
 			return table.RowCursor(row.Key), false, nil
 		}
 	}
+
 	if again, err := e.runActions(ctx, due); err != nil || again != nil {
 		return again, false, err
 	}
@@ -212,6 +225,7 @@ func (e *Expirer) runActions(ctx context.Context, all []action) (again table.Cur
 		e.Release(ctx, e.released...)
 		e.released = nil
 	}
+
 	if i := slices.Index(more, true); i >= 0 {
 		again = table.KeyCursor(metaapi.Objects, all[i].row.Bucket, all[i].row.Key)
 	}
@@ -225,14 +239,17 @@ func (e *Expirer) plan(b *catalog.Bucket, row *table.LiveRow, now time.Time) (ac
 	if err != nil {
 		return nil, err
 	}
+
 	head, err := record.DecodeObjectHead(row.Head)
 	if err != nil {
 		return nil, err
 	}
+
 	others := past.Count
 	if past.Hidden {
 		others--
 	}
+
 	var due []record.VersionName
 	mark := false
 	switch latest := describe(b, row.Key.Key, &head); {
@@ -244,10 +261,12 @@ func (e *Expirer) plan(b *catalog.Bucket, row *table.LiveRow, now time.Time) (ac
 	default:
 		mark = true
 	}
+
 	old := others > 0 && expiry.Versions(b.Lifecycle)
 	if len(due) == 0 && !mark && !old {
 		return nil, nil
 	}
+
 	return func(ctx context.Context) (more bool, err error) {
 		if old {
 			most := maxVersions
@@ -258,8 +277,10 @@ func (e *Expirer) plan(b *catalog.Bucket, row *table.LiveRow, now time.Time) (ac
 			if err != nil {
 				return false, err
 			}
-			due, more = append(due, past...), len(past) == most
+			due = append(due, past...)
+			more = len(past) == most
 		}
+
 		if len(due) == 0 && !mark {
 			return false, nil
 		}
@@ -315,6 +336,7 @@ func (e *Expirer) noncurrent(ctx context.Context, b *catalog.Bucket, row metaapi
 		if page, more, err = e.Versions.List(ctx, at, after, pageRows); err != nil {
 			return nil, err
 		}
+
 		for i := range page {
 			if h := &page[i]; n >= 0 && len(due) < most && expiry.Noncurrent(b.Lifecycle, describe(b, at.Key, h), noncurrentSince(h, since), n).Passed(now) {
 				if versions.Locked(h, now) {
@@ -323,7 +345,9 @@ func (e *Expirer) noncurrent(ctx context.Context, b *catalog.Bucket, row metaapi
 					due = append(due, h.Name())
 				}
 			}
-			n, since, after = n+1, appearedAt(&page[i]), new(page[i].Name())
+			n = n + 1
+			since = appearedAt(&page[i])
+			after = new(page[i].Name())
 		}
 	}
 	return due, nil

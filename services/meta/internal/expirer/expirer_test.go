@@ -55,6 +55,7 @@ func (w *world) Live(at table.Cursor, first, _ metaapi.Table, _ int) (found []ta
 			}
 		}
 	}
+
 	const few = 2
 	if len(found) <= few {
 		return found, at, true, nil
@@ -112,7 +113,8 @@ func (w *world) run(days int) {
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		if at = next; end {
+		at = next
+		if end {
 			return
 		}
 		if steps > 100 {
@@ -129,6 +131,7 @@ func (w *world) left(b object.BucketID, key string) string {
 	if err != nil {
 		w.t.Fatal(err)
 	}
+
 	var s []string
 	for _, h := range all {
 		age := fmt.Sprint(int(w.now.Sub(h.Modified).Hours() / 24))
@@ -150,10 +153,12 @@ func (w *world) want(what, got, want string) {
 func TestObjectsExpire(t *testing.T) {
 	w := newWorld(t)
 	logs := setting.LifecycleRule{ID: "l", Enabled: true, Filter: setting.Filter{Prefix: "l/"}, ExpireAfterDays: 2}
-	plain, free := w.bucket(setting.Unversioned, logs), w.bucket(setting.Unversioned)
+	plain := w.bucket(setting.Unversioned, logs)
+	free := w.bucket(setting.Unversioned)
 	for i := range 5 {
 		w.put(plain, fmt.Sprint("l/", i), func(h *record.ObjectHead) { h.Blocks = i < 2 })
 	}
+
 	w.put(plain, "k")
 	w.put(free, "l/0")
 	w.run(2)
@@ -163,10 +168,12 @@ func TestObjectsExpire(t *testing.T) {
 	for key, want := range map[string]string{"l/0": "", "l/2": "", "l/3": "1", "l/4": "", "k": "3"} {
 		w.want(key, w.left(plain, key), want)
 	}
+
 	w.want("without rules", w.left(free, "l/0"), "3")
 	if n := w.e.Expired.Load(); n != 4 || w.released != 2 || w.hints != 1 {
 		t.Errorf("%d expired, blocks of %d released with %d hints", n, w.released, w.hints)
 	}
+
 	w.buckets[plain].State = catalog.BucketDeleting
 	w.run(9)
 	w.want("in a bucket that is being deleted", w.left(plain, "l/3"), "10")
@@ -184,6 +191,7 @@ func TestVersionsExpire(t *testing.T) {
 		w.put(b, "o")
 		w.now = w.now.AddDate(0, 0, 1)
 	}
+
 	held := func(h *record.ObjectHead) { h.Hold = record.Held }
 	w.put(b, "oh", held)
 	w.put(b, "oh")
@@ -201,6 +209,7 @@ func TestVersionsExpire(t *testing.T) {
 	if w.e.Locked.Load() == 0 {
 		t.Error("no lock was heeded")
 	}
+
 	w.buckets[b].Versioning = setting.Suspended
 	w.put(b, "cs")
 	w.run(4)
@@ -220,6 +229,7 @@ func TestManyVersionsExpireAtOnce(t *testing.T) {
 			}
 		})
 	}
+
 	w.put(b, "k")
 	w.run(3)
 	all, _, err := w.e.Versions.List(t.Context(), versions.Location{Bucket: b, Key: "k"}, nil, 10*maxVersions)
@@ -239,12 +249,14 @@ func TestEachExpiredVersionSendsAnEvent(t *testing.T) {
 	for range old + 1 {
 		w.put(b, "k")
 	}
+
 	w.run(3)
 	w.want("the object", w.left(b, "k"), "0x 3")
 	waiting, err := events.Queue(w.rows, b, to).Next(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	told := map[string]int{}
 	versions := map[string]bool{}
 	for _, e := range waiting.Entries {

@@ -15,6 +15,7 @@ func (r *Index) compact(tx *kv.Tx, i int) error {
 	if err != nil {
 		return err
 	}
+
 	first, last, live := i, i, len(entries)
 	for _, next := range []int{-1, 1} {
 		for cut == nil {
@@ -25,6 +26,7 @@ func (r *Index) compact(tx *kv.Tx, i int) error {
 			if j < 0 || j == len(r.ranges) || live+r.ranges[j].Live > r.sizes.MaxMerged {
 				break
 			}
+
 			more, over, size, err := r.readRange(tx, j, r.budget-bytes)
 			if err != nil {
 				return err
@@ -32,15 +34,20 @@ func (r *Index) compact(tx *kv.Tx, i int) error {
 			if over != nil || live+len(more) > r.sizes.MaxMerged {
 				break
 			}
-			entries, bytes, live = append(entries, more...), bytes+size, live+len(more)
+
+			entries = append(entries, more...)
+			bytes = bytes + size
+			live = live + len(more)
 			first, last = min(first, j), max(last, j)
 		}
 	}
+
 	r.state.Sheet++
 	for _, e := range entries {
 		tx.Delete(e.Key)
 		tx.Set(record.EntryKey(r.state.Sheet, record.EntryPosition(e.Key)), e.Value)
 	}
+
 	fresh := []keyRange{{end: r.ranges[last].end, Sheet: record.Sheet{Number: r.state.Sheet, Live: live}}}
 	if cut != nil {
 		rest := r.ranges[i]
@@ -57,7 +64,8 @@ func (r *Index) compact(tx *kv.Tx, i int) error {
 // early, and the result `cut` is the first position that was not read.
 func (r *Index) readRange(tx *kv.Tx, i, budget int) (entries []kv.Op, cut []byte, size int, err error) {
 	s := &r.ranges[i]
-	from, to := record.EntryKey(s.Number, r.start(i)), record.EntryKey(s.Number, s.end)
+	from := record.EntryKey(s.Number, r.start(i))
+	to := record.EntryKey(s.Number, s.end)
 	err = tx.Walk(from[:9], from, to, func(key, value []byte) (bool, error) {
 		if len(value) == 0 {
 			return false, corrupt("the listing index has an end marker inside a range")
@@ -85,17 +93,20 @@ func (r *Index) replace(tx *kv.Tx, from, to int, fresh []keyRange) {
 	for _, s := range r.ranges[from:to] {
 		tx.Delete(record.SheetKey(r.state.Number, s.end))
 	}
+
 	high += len(fresh) - (to - from)
 	r.ranges = slices.Replace(r.ranges, from, to, fresh...)
 	for i := range fresh {
 		r.persistRange(tx, &r.ranges[from+i])
 	}
+
 	after := fences(r.ranges[low:high])
 	for key := range before {
 		if !after[key] {
 			tx.Delete([]byte(key))
 		}
 	}
+
 	for key := range after {
 		if !before[key] {
 			tx.Set([]byte(key), nil)

@@ -17,10 +17,12 @@ func Iterate(s kv.Reader, prefix []byte, lists ...record.List) (kv.Iterator, boo
 	if err != nil || !found {
 		return nil, false, err
 	}
+
 	state, err := record.DecodeIndexState(raw)
 	if err != nil || state.Phase == record.Filling {
 		return nil, false, err
 	}
+
 	all := make(mergeIterator, len(lists))
 	for i, l := range lists {
 		all[i].iterator = &iterator{
@@ -132,7 +134,8 @@ func (i *iterator) seek(position []byte) bool {
 		return false
 	}
 	if i.entries == nil || bytes.Compare(position, i.from) < 0 || bytes.Compare(position, i.end) >= 0 {
-		if i.err = i.open(position); i.err != nil {
+		i.err = i.open(position)
+		if i.err != nil {
 			return false
 		}
 	}
@@ -144,14 +147,17 @@ func (i *iterator) open(position []byte) error {
 	if !i.sheets.Seek(append(record.SheetKey(i.index, position), 0)) {
 		return cmp.Or(i.sheets.Err(), corrupt("the listing index lacks its last range"))
 	}
+
 	value, err := i.sheets.Value()
 	if err != nil {
 		return err
 	}
+
 	s, err := record.DecodeSheet(value)
 	if err != nil {
 		return err
 	}
+
 	i.from, i.end = position, bytes.Clone(record.SheetEnd(i.sheets.Key()))
 	if i.entries != nil && i.sheet == s.Number {
 		return nil
@@ -179,8 +185,10 @@ func (i *iterator) skipFences(valid bool) bool {
 		if i.pastPrefix(position) {
 			return false
 		}
+
 		before := i.sheet
-		if i.err = i.open(bytes.Clone(position)); i.err == nil && i.sheet == before {
+		i.err = i.open(bytes.Clone(position))
+		if i.err == nil && i.sheet == before {
 			i.err = corrupt("the listing index has an end marker inside a range")
 		}
 		if i.err != nil {

@@ -113,6 +113,7 @@ func (r *Index) Put(tx *kv.Tx, row []byte, was, is record.List, entry []byte) er
 	if was == record.Unlisted && is == record.Unlisted {
 		return nil
 	}
+
 	exists, err := r.load(tx)
 	if fault.Is(err, fault.Corrupt) { // the index would miss this row, so drop it and rebuild
 		tx.Delete(record.IndexStateKey())
@@ -125,6 +126,7 @@ func (r *Index) Put(tx *kv.Tx, row []byte, was, is record.List, entry []byte) er
 	if r.state.Phase == record.Filling && bytes.Compare(row[1:], r.state.Cursor) >= 0 {
 		return nil // the rebuild has yet to reach this row
 	}
+
 	if was != record.Unlisted && was != is {
 		r.deleteEntry(tx, record.IndexPosition(was, row))
 	}
@@ -144,6 +146,7 @@ func (r *Index) load(tx *kv.Tx) (exists bool, err error) {
 	if r.state, err = record.DecodeIndexState(raw); err != nil {
 		return false, err
 	}
+
 	r.raw, r.ranges, r.toCompact = "", nil, nil
 	number := r.state.Number
 	err = tx.Walk(record.SheetPrefix(), record.SheetKey(number, nil), record.SheetKey(number+1, nil), func(key, value []byte) (bool, error) {
@@ -152,6 +155,7 @@ func (r *Index) load(tx *kv.Tx) (exists bool, err error) {
 		r.queueCompaction(len(r.ranges) - 1)
 		return true, err
 	})
+
 	if n := len(r.ranges); err == nil && (n == 0 || !bytes.Equal(r.ranges[n-1].end, record.LastPosition())) {
 		err = corrupt("the listing index lacks its last range")
 	}
@@ -185,7 +189,12 @@ func (r *Index) setEntry(tx *kv.Tx, position, entry []byte, again bool) {
 	tx.Set(record.EntryKey(s.Number, position), entry)
 	if again {
 		s.Dead++
-	} else if s.Live++; s.Live > r.sizes.SplitAbove && !bytes.Equal(r.start(i), position) {
+		r.countChange(tx, i)
+		return
+	}
+
+	s.Live++
+	if s.Live > r.sizes.SplitAbove && !bytes.Equal(r.start(i), position) {
 		r.split(tx, i, position)
 		return
 	}
@@ -205,7 +214,8 @@ func (r *Index) deleteEntry(tx *kv.Tx, position []byte) {
 // and queues a compaction if one is due.
 func (r *Index) countChange(tx *kv.Tx, i int) {
 	s := &r.ranges[i]
-	if s.changes++; s.changes >= persistEvery {
+	s.changes++
+	if s.changes >= persistEvery {
 		s.changes = 0
 		r.persistRange(tx, s)
 	}
@@ -256,15 +266,18 @@ func (r *Index) startRebuild(tx *kv.Tx) error {
 	for taken := true; taken; {
 		taken = false
 		err := tx.Walk(record.EntryPrefix(), record.EntryKey(number, nil), prefixEnd(record.EntryPrefix()), func(key, _ []byte) (bool, error) {
-			number, taken = record.EntrySheet(key)+1, true
+			number = record.EntrySheet(key) + 1
+			taken = true
 			return false, nil
 		})
 		if err != nil {
 			return err
 		}
 	}
+
 	r.state = record.IndexState{Phase: record.Filling, Number: number, Sheet: number + 1, Changes: r.state.Changes, Maintainer: r.state.Maintainer}
-	r.ranges, r.toCompact = []keyRange{{end: record.LastPosition(), Sheet: record.Sheet{Number: r.state.Sheet}}}, nil
+	r.ranges = []keyRange{{end: record.LastPosition(), Sheet: record.Sheet{Number: r.state.Sheet}}}
+	r.toCompact = nil
 	r.persistRange(tx, &r.ranges[0])
 	r.saveState(tx)
 	return nil

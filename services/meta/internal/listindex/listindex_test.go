@@ -74,6 +74,7 @@ func (w *walker) moved(some bool) bool {
 	if !w.c.watched {
 		return some
 	}
+
 	w.c.passed++
 	for key := range w.c.removed {
 		if key > string(w.at) && key < string(to) {
@@ -107,6 +108,7 @@ func newFixture(t *testing.T, begin bool) *fixture {
 			t.Fatal(err)
 		}
 	}
+
 	w := kv.NewCommitter(k.store)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
@@ -134,11 +136,13 @@ func (k *fixture) set(live bool, names ...string) {
 				if k.rows[name] {
 					was = record.Shown
 				}
+
 				var entry []byte
 				if live {
 					row.Value = &register.Value{Head: []byte(name)}
 					is, entry = record.ListOf(metaapi.Objects, row), record.EncodeEntry(row)
 				}
+
 				tx.Set(rowKey(name), record.Encode(row))
 				if err := k.index.Put(tx, rowKey(name), was, is, entry); err != nil {
 					return err
@@ -169,12 +173,14 @@ func (k *fixture) list(from string, limit int) (names []string, passed int) {
 	k.t.Helper()
 	k.store.watched, k.store.passed = true, 0
 	defer func() { k.store.watched = false }()
+
 	err := k.store.View(func(r kv.Reader) error {
 		it, complete, err := listindex.Iterate(r, record.TablePrefix(metaapi.Objects), record.Shown)
 		if err != nil || !complete {
 			return fmt.Errorf("complete: %v, %w", complete, err)
 		}
 		defer it.Close()
+
 		for more := it.Seek(rowKey(from)); more && len(names) < limit; more = it.Next() {
 			key, err := record.ParseRowKey(it.Key())
 			if err != nil {
@@ -238,6 +244,7 @@ func TestListingReadsFewExtraKeys(t *testing.T) {
 				k.set(false, some...)
 				k.maintain()
 			}
+
 			k.check()
 			for _, from := range []string{"", "001"} {
 				if got, passed := k.list(from, 10); len(got) != 10 || passed > 150 {
@@ -272,6 +279,7 @@ func TestIndexFollowsRandomChanges(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if round%3 == 0 {
 			k.maintain()
 		}

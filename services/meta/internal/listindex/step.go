@@ -23,18 +23,21 @@ func (r *Index) Step(tx *kv.Tx) (done bool, err error) {
 		r.replacement = 0
 		r.invalid.Store(false)
 	}
+
 	switch {
 	case err != nil && !fault.Is(err, fault.Corrupt):
 		return false, err
 	case err != nil || !exists || r.invalid.Load():
 		return true, r.replaceIndex(tx)
 	}
+
 	switch r.state.Phase {
 	case record.Filling:
 		return true, r.fill(tx)
 	case record.Clearing:
 		return true, r.clear(tx)
 	}
+
 	for len(r.toCompact) > 0 {
 		end := r.toCompact[0]
 		r.toCompact = r.toCompact[1:]
@@ -42,7 +45,8 @@ func (r *Index) Step(tx *kv.Tx) (done bool, err error) {
 		if i < 0 || !bytes.Equal(r.ranges[i].end, end) {
 			continue
 		}
-		if r.ranges[i].queued = false; !r.needsCompaction(&r.ranges[i]) {
+		r.ranges[i].queued = false
+		if !r.needsCompaction(&r.ranges[i]) {
 			continue
 		}
 		return true, r.compact(tx, i)
@@ -89,12 +93,14 @@ func (r *Index) fill(tx *kv.Tx) error {
 		if n == stepRows || size > r.budget {
 			return false, nil
 		}
+
 		t := metaapi.Table(key[1])
 		if t == metaapi.Items { // K2V items are not indexed; skip their table
 			cursor = []byte{byte(t) + 1}
 			n = stepRows
 			return false, nil
 		}
+
 		row, err := record.Decode(value)
 		if err != nil {
 			return false, err
@@ -104,6 +110,7 @@ func (r *Index) fill(tx *kv.Tx) error {
 			r.setEntry(tx, record.IndexPosition(l, key), entry, false)
 			size += len(key) + len(entry) + opBytes
 		}
+
 		n++
 		cursor = append(append(make([]byte, 0, len(key)), key[1:]...), 0)
 		return true, nil
@@ -112,6 +119,7 @@ func (r *Index) fill(tx *kv.Tx) error {
 		r.raw = "" // the cached state no longer matches the store
 		return err
 	}
+
 	if n < stepRows && size <= r.budget {
 		r.state.Phase, cursor = record.Clearing, nil
 	}
@@ -135,6 +143,7 @@ func (r *Index) clear(tx *kv.Tx) error {
 		if bytes.Compare(from, end) >= 0 {
 			continue
 		}
+
 		err := tx.Walk(prefix, from, end, func(key, _ []byte) (bool, error) {
 			if n == stepRows {
 				return false, nil
@@ -148,7 +157,9 @@ func (r *Index) clear(tx *kv.Tx) error {
 			return err
 		}
 	}
-	if r.state.Cursor = cursor; n < stepRows {
+
+	r.state.Cursor = cursor
+	if n < stepRows {
 		r.state.Phase, r.state.Cursor = record.Complete, nil
 	}
 	r.saveState(tx)

@@ -87,8 +87,10 @@ func (m *Memory) Observe(w Message) (behind bool) {
 	if w.Node == m.self || w.Node.IsZero() {
 		return false
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if known := w.Heard[m.self]; m.isBehind(known) && m.evidence.Age.Before(known) {
 		m.evidence = Evidence{w.Node, known}
 	}
@@ -96,6 +98,7 @@ func (m *Memory) Observe(w Message) (behind bool) {
 		m.behind[w.Node] = known
 		return true
 	}
+
 	delete(m.behind, w.Node)
 	m.heard[w.Node] = w.Age
 	return false

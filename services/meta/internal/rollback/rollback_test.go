@@ -52,7 +52,11 @@ func (w *world) logf(format string, args ...any) {
 
 // start starts a process with the state on the machine's disk.
 func (m *machine) start() {
-	m.memory, m.serves, m.begun, m.writesAtAge, m.skippedSteps = New(m.id, m.age, m.heard), false, false, m.writes, 0
+	m.memory = New(m.id, m.age, m.heard)
+	m.serves = false
+	m.begun = false
+	m.writesAtAge = m.writes
+	m.skippedSteps = 0
 }
 
 // ask makes a node exchange age counters with all running peers. It returns the number of running
@@ -82,6 +86,7 @@ func (w *world) step(i int) {
 	if wait {
 		return
 	}
+
 	m.serves = true
 	switch {
 	case there == 0: // an isolated node must not overtake the age counter that its peers remember
@@ -90,7 +95,9 @@ func (w *world) step(i int) {
 	case m.writes == m.writesAtAge: // the rows are unchanged, so a copy made since the last step is up to date
 		m.skippedSteps++
 	default:
-		m.age, m.writesAtAge, m.skippedSteps = m.age.Grown(m.skippedSteps+1), m.writes, 0
+		m.age = m.age.Grown(m.skippedSteps + 1)
+		m.writesAtAge = m.writes
+		m.skippedSteps = 0
 	}
 	m.memory.SetAge(m.age)
 	m.heard = m.memory.Retain(w.ids())
@@ -165,6 +172,7 @@ func (w *world) rollBackSome() (recognized int) {
 	for _, i := range old {
 		w.nodes[i].snapshot = w.nodes[i].copy()
 	}
+
 	for _, m := range w.nodes {
 		m.write("marker")
 	}
@@ -172,6 +180,7 @@ func (w *world) rollBackSome() (recognized int) {
 	for _, m := range w.nodes {
 		m.write("")
 	}
+
 	for i, m := range w.nodes {
 		if slices.Contains(old, i) {
 			m.disk = m.snapshot
@@ -183,12 +192,14 @@ func (w *world) rollBackSome() (recognized int) {
 		}
 		m.memory, m.serves = nil, false
 	}
+
 	ended := map[int]bool{}
 	i := 0
 	for range 80 {
 		if w.r.IntN(4) == 0 { // usually the same node gets the next event too
 			i = w.r.IntN(len(w.nodes))
 		}
+
 		switch m := w.nodes[i]; {
 		case m.memory != nil && w.r.IntN(3) == 0:
 			w.logf("node %d is killed at %d", i, m.age>>16)
@@ -204,6 +215,7 @@ func (w *world) rollBackSome() (recognized int) {
 		}
 		w.read()
 	}
+
 	for i := range ended {
 		if !slices.Contains(old, i) {
 			w.t.Fatalf("node %d ended, which is not old:\n%v", i, w.log)

@@ -21,11 +21,13 @@ func TestSnapshotsFromTheFutureGoFirst(t *testing.T) {
 		}
 		return name
 	}
+
 	make(now.AddDate(1, 0, 0))
 	future := make(now.AddDate(2, 0, 0))
 	if when, err := m.Newest(); err != nil || !when.IsZero() {
 		t.Errorf("the newest is of %v, %v", when, err)
 	}
+
 	first := make(now)
 	if err := m.prune(); err != nil {
 		t.Fatal(err)
@@ -33,6 +35,7 @@ func TestSnapshotsFromTheFutureGoFirst(t *testing.T) {
 	if names, err := m.list(); err != nil || !slices.Equal(names, []string{future, first}) {
 		t.Errorf("left are %v, %v", names, err)
 	}
+
 	now = now.Add(time.Hour)
 	second := make(now)
 	if err := m.prune(); err != nil {

@@ -94,6 +94,7 @@ func (t *Table) finishRecount(ctx context.Context, d record.Division, rest Rest)
 	if d.Bits == d.Born {
 		return nil
 	}
+
 	if d.Counted != d.Bits {
 		d.Counted = d.Bits
 		err := t.writer.Update(ctx, func(tx *kv.Tx) error {
@@ -105,6 +106,7 @@ func (t *Table) finishRecount(ctx context.Context, d record.Division, rest Rest)
 		}
 		t.division.Store(&d)
 	}
+
 	for at := record.CounterPrefix(); at != nil; {
 		began := time.Now()
 		var old [][]byte
@@ -112,6 +114,7 @@ func (t *Table) finishRecount(ctx context.Context, d record.Division, rest Rest)
 		if old, at, err = t.oldCounters(at, d); err != nil {
 			return err
 		}
+
 		if len(old) > 0 {
 			err = t.writer.Update(ctx, func(tx *kv.Tx) error {
 				for _, key := range old {
@@ -120,6 +123,7 @@ func (t *Table) finishRecount(ctx context.Context, d record.Division, rest Rest)
 				return nil
 			})
 		}
+
 		if err == nil {
 			err = rest(ctx, time.Since(began))
 		}
@@ -136,9 +140,11 @@ func (t *Table) oldCounters(at []byte, d record.Division) (old [][]byte, next []
 	err = t.store.View(func(r kv.Reader) error {
 		it := r.Iterate(record.CounterPrefix())
 		defer it.Close()
+
 		visited := 0
 		for more := it.Seek(at); more; more = it.Next() {
-			if visited++; visited > recountLooks || len(old) == recountGroup {
+			visited++
+			if visited > recountLooks || len(old) == recountGroup {
 				next = append(next, it.Key()...)
 				return nil
 			}

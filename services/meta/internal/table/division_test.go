@@ -62,7 +62,8 @@ func TestSplit(t *testing.T) {
 		n.handle(t, objectKey(fmt.Sprint("row ", i%400)), q)
 	}
 	for i := range 400 { // rows 0 to 99 are deleted, 300 to 399 are new
-		if write(i, value("head", "1234567")); i < 100 {
+		write(i, value("head", "1234567"))
+		if i < 100 {
 			write(400+i, nil)
 		}
 	}

@@ -33,12 +33,14 @@ func liveNames(t *testing.T, n *node, q metaapi.ScanRequest) (names []string) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, row := range r.Rows {
 			if !row.Deleted {
 				names = append(names, fmt.Sprintf("%s %v %s", row.Key, row.Tag, row.Head))
 			}
 			q.FromKey, q.FromSub = row.Key, "\x00"
 		}
+
 		if r.Exhausted {
 			return names
 		}
@@ -70,6 +72,7 @@ func TestListingsByIndex(t *testing.T) {
 			}
 			all = append(all, metaapi.RowRequest{Key: objectKey(fmt.Sprintf("%04d", rng.IntN(3000))), Request: q})
 		}
+
 		for some := range slices.Chunk(all, metaapi.MaxBatchRows) {
 			for _, r := range n.HandleMany(t.Context(), some) {
 				if r.Err != nil || r.Code != register.Done {

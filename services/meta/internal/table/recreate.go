@@ -25,11 +25,13 @@ func RecreateLostRecords(store kv.Store, d record.Division, holdings []record.Ho
 		// exceeds every earlier change number.
 		string(record.NumberKey()): record.EncodeNumber(uint64(now.UnixMicro())),
 	}
+
 	for slice := range uint16(1) << record.SliceBits {
 		for _, bits := range [...]uint8{d.Born, d.Bits} {
 			wanted[string(record.LowKey(d.Name(slice, bits)))] = low
 		}
 	}
+
 	var lost kv.Batch
 	err := store.View(func(r kv.Reader) error {
 		for key, value := range wanted {

@@ -74,8 +74,10 @@ func (t *Table) commitMany(ctx context.Context, n int, apply func(i int, l *ledg
 		ledgers[i] = ledger{Tx: tx, commit: t.writer.Stats().Commits.Load()}
 		return apply(i, &ledgers[i])
 	})
+
 	t.totals.mu.Lock()
 	defer t.totals.mu.Unlock()
+
 	for i, l := range ledgers {
 		if errs[i] != nil || t.totals.sums == nil || l.commit < t.totals.since {
 			continue
@@ -109,7 +111,10 @@ func (s *totals) known() bool {
 func (s *totals) begin(since int64, readOnly bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sums, s.complete, s.since, s.readOnly = map[totalKey]metaapi.Counters{}, false, since, readOnly
+	s.sums = map[totalKey]metaapi.Counters{}
+	s.complete = false
+	s.since = since
+	s.readOnly = readOnly
 }
 
 // end adds the result of the counter scan to the sums and marks the sums as complete, unless they
@@ -142,12 +147,14 @@ func (t *Table) total(ctx context.Context, rest Rest) error {
 	if t.totals.known() {
 		return nil
 	}
+
 	select {
 	case t.totals.computing <- struct{}{}:
 		defer func() { <-t.totals.computing }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+
 	for !t.totals.known() {
 		if err := t.computeTotals(ctx, rest); err != nil {
 			t.totals.invalidate()
@@ -179,6 +186,7 @@ func (t *Table) computeTotals(ctx context.Context, rest Rest) error {
 		t.totals.begin(t.writer.Stats().Commits.Load(), false)
 		return nil
 	})
+
 	switch {
 	case walked != nil:
 		err = <-walked // the scan is valid even if the commit failed
@@ -186,6 +194,7 @@ func (t *Table) computeTotals(ctx context.Context, rest Rest) error {
 		t.totals.begin(0, true)
 		err = t.store.View(func(r kv.Reader) error { return addUp(ctx, r, before, rest) })
 	}
+
 	if err == nil {
 		t.totals.end(before)
 	}
@@ -208,6 +217,7 @@ func addUp(ctx context.Context, r kv.Reader, sums map[totalKey]metaapi.Counters,
 	if err != nil {
 		return err
 	}
+
 	err = each(ctx, r.Iterate(record.DigestPrefix()), entriesPerRest, rest, func(it kv.Iterator) error {
 		d, err := valueAt(it, record.DecodeDigest)
 		at := totalKey{name: digested}
@@ -217,6 +227,7 @@ func addUp(ctx context.Context, r kv.Reader, sums map[totalKey]metaapi.Counters,
 	if err != nil {
 		return err
 	}
+
 	return each(ctx, r.Iterate(record.VacantPrefix()), entriesPerRest, rest, func(it kv.Iterator) error {
 		_, rk, err := record.ParseVacantKey(it.Key())
 		if err != nil {

@@ -28,15 +28,18 @@ func (n *node) addedUp() (live map[metaapi.Table]map[layout.Partition]metaapi.Co
 	err = n.store.View(func(r kv.Reader) error {
 		counters := r.Iterate(record.CounterPrefix())
 		defer counters.Close()
+
 		for counters.Next() {
 			of, name, err := record.ParseCounterKey(counters.Key())
 			if err != nil {
 				return err
 			}
+
 			b, err := counters.Value()
 			if err != nil {
 				return err
 			}
+
 			c, err := record.DecodeCounters(b)
 			if err != nil {
 				return err
@@ -46,8 +49,10 @@ func (n *node) addedUp() (live map[metaapi.Table]map[layout.Partition]metaapi.Co
 			}
 			live[of][layout.Partition(name)] = live[of][layout.Partition(name)].Plus(c)
 		}
+
 		listed := r.Iterate(record.VacantPrefix())
 		defer listed.Close()
+
 		for listed.Next() {
 			_, rk, err := record.ParseVacantKey(listed.Key())
 			if err != nil {
@@ -59,6 +64,7 @@ func (n *node) addedUp() (live map[metaapi.Table]map[layout.Partition]metaapi.Co
 			}
 			vacant[key.Table]++
 		}
+
 		for slice := range 1 << record.SliceBits {
 			b, found, err := r.Get(record.DigestKey(uint16(slice)))
 			if err != nil {
@@ -85,6 +91,7 @@ func (n *node) checkTotals() error {
 	if err != nil {
 		return err
 	}
+
 	sizes, err := n.Sizes(context.Background())
 	if err != nil {
 		return err
@@ -92,21 +99,26 @@ func (n *node) checkTotals() error {
 	if sizes.Rows != rows {
 		return fmt.Errorf("there are %d rows, told is %d", rows, sizes.Rows)
 	}
+
 	maps.DeleteFunc(sizes.Vacant, func(_ metaapi.Table, n int64) bool { return n == 0 })
 	if !maps.Equal(sizes.Vacant, vacant) {
 		return fmt.Errorf("without a value are %v, told is %v", vacant, sizes.Vacant)
 	}
+
 	for of := metaapi.Objects; of <= metaapi.Versions; of++ {
 		told, err := n.Counters(context.Background(), of, object.BucketID{})
 		if err != nil {
 			return err
 		}
+
 		var sum metaapi.Counters
 		for _, c := range told {
-			if sum = sum.Plus(c.Counters); c.Counters != live[of][c.Partition] {
+			sum = sum.Plus(c.Counters)
+			if c.Counters != live[of][c.Partition] {
 				return fmt.Errorf("table %d has %+v in partition %d, told is %+v", of, live[of][c.Partition], c.Partition, c.Counters)
 			}
 		}
+
 		if sum != sizes.Live[of] {
 			return fmt.Errorf("table %d has %+v in all partitions, told is %+v", of, sum, sizes.Live[of])
 		}
@@ -123,12 +135,14 @@ func TestTotals(t *testing.T) {
 	dir := t.TempDir()
 	epoch := uint64(1)
 	at := int64(1)
+
 	for round := range 6 {
 		disk := openStore(t, dir)
 		disk.fail = new(failing)
 		n := start(t, disk)
 		ctx, stop := context.WithCancel(t.Context())
 		var writing sync.WaitGroup
+
 		for w := range 8 {
 			from := at + int64(w)
 			writing.Go(func() {
@@ -141,6 +155,7 @@ func TestTotals(t *testing.T) {
 				}
 			})
 		}
+
 		for range 20 {
 			n.Uncounted(false) // invalidates the totals
 			if err := n.Total(t.Context(), quick); err != nil {
@@ -151,12 +166,14 @@ func TestTotals(t *testing.T) {
 			require.Until(t, "a failed write", func() bool { return n.writer.Stats().Failures.Load() != failures }, require.Every(100*time.Microsecond))
 			disk.fail.limited.Store(false)
 		}
+
 		stop()
 		writing.Wait()
 		at += 1 << 30
 		if err := n.checkTotals(); err != nil {
 			t.Fatalf("round %d: %v", round, err)
 		}
+
 		switch round {
 		case 1:
 			wrong := record.CounterKey(metaapi.Objects, bucket, 3)
@@ -173,6 +190,7 @@ func TestTotals(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if round%2 == 1 {
 			if _, err := n.Recount(t.Context(), table.Sums, quick); err != nil {
 				t.Fatal(err)
@@ -191,10 +209,12 @@ func (n *node) writeSomething(r *rand.Rand, epoch uint64, at int64) error {
 	if r.IntN(4) == 0 {
 		key.Table, key.Sub = metaapi.Parts, "part"
 	}
+
 	q := register.Request{Kind: register.Apply, Epoch: epoch, Row: register.Row{Tag: tag(at), Op: tag(at)}}
 	if r.IntN(3) > 0 {
 		q.Row.Value = value("head", fmt.Sprint(r.IntN(1e6)))
 	}
+
 	switch r.IntN(10) {
 	case 0:
 		held, err := n.Handle(context.Background(), key, register.Request{Kind: register.Read, Epoch: epoch})
@@ -233,11 +253,13 @@ func TestTotalsRespectTheDeadline(t *testing.T) {
 	for i := range 2000 {
 		n.apply(t, metaapi.RowKey{Table: metaapi.Objects, Bucket: object.BucketID{byte(i), byte(i >> 8)}, Key: "a"}, tag(1), value("head", ""))
 	}
+
 	n.stop()
 	n = start(t, openStore(t, dir))
 	walking, release := make(chan struct{}), make(chan struct{})
 	walk := sync.OnceFunc(func() { close(walking) })
 	taken := make(chan error, 1)
+
 	go func() {
 		taken <- n.Total(t.Context(), func(context.Context, time.Duration) error {
 			walk()
@@ -245,13 +267,16 @@ func TestTotalsRespectTheDeadline(t *testing.T) {
 			return nil
 		})
 	}()
+
 	<-walking
 	n.apply(t, objectKey("during"), tag(1), value("head", "")) // the scan does not block writes
 	if _, err := n.Held(); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("what is not known was told: %v", err)
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
+
 	if _, err := n.Counters(ctx, metaapi.Objects, object.BucketID{}); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("counted before they are taken: %v", err)
 	}
@@ -281,6 +306,7 @@ func TestTotalsOnAFullDisk(t *testing.T) {
 	if _, err := n.Held(); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("what was taken without the writer is told after a write: %v", err)
 	}
+
 	n.verify(t)
 	n.apply(t, objectKey("c"), tag(1), value("head", ""))
 	if held, err := n.Held(); err != nil || held[metaapi.Objects].Count != 3 {

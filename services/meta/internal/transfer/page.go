@@ -47,6 +47,7 @@ func (p *pageCopy) copyRows(ctx context.Context, epoch uint64, rows map[metaapi.
 			return err
 		})
 	}
+
 	err := group.Wait()
 	if err != nil && some.Load() { // if no row is copied, the nodes are offline rather than slow
 		p.inFlight = max(p.inFlight/4, minInFlight)

@@ -19,6 +19,7 @@ func TestOverloadLowersConcurrency(t *testing.T) {
 		for i := range 100 {
 			rows[metaapi.RowKey{Key: strconv.Itoa(i)}] = 1
 		}
+
 		var inFlight, copied atomic.Int64
 		copyRow := func(context.Context, metaapi.RowKey) error {
 			defer inFlight.Add(-1)
@@ -30,17 +31,20 @@ func TestOverloadLowersConcurrency(t *testing.T) {
 			copied.Add(1)
 			return nil
 		}
+
 		p := &pageCopy{inFlight: atOnce}
 		for _, want := range []int{8, 2} {
 			if err := p.copyRows(t.Context(), 1, rows, copyRow); err == nil || p.inFlight != want {
 				t.Fatalf("concurrency %d after the error %v, want %d", p.inFlight, err, want)
 			}
 		}
+
 		if err := p.copyRows(t.Context(), 1, rows, copyRow); err != nil || copied.Load() != 100 {
 			t.Fatalf("%d of 100 rows are copied: %v", copied.Load(), err)
 		}
 		p.nextPage()
-		if p.nextPage(); p.inFlight != atOnce {
+		p.nextPage()
+		if p.inFlight != atOnce {
 			t.Errorf("concurrency %d after two pages, want %d", p.inFlight, atOnce)
 		}
 	})

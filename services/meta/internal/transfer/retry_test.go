@@ -20,6 +20,7 @@ func TestRetryCopiesOnlyTheRest(t *testing.T) {
 	if len(w.copied) != rows*9/10 {
 		t.Errorf("%d rows were copied, want %d", len(w.copied), rows*9/10)
 	}
+
 	for k, n := range w.copied {
 		if n != 1 {
 			t.Fatalf("row %s was copied %d times", k.Key, n)

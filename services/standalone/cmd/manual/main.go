@@ -28,12 +28,14 @@ func main() {
 }
 
 func write(dir string, root *cobra.Command) error {
-	pages, completion := filepath.Join(dir, "man1"), filepath.Join(dir, "completion")
+	pages := filepath.Join(dir, "man1")
+	completion := filepath.Join(dir, "completion")
 	for _, d := range []string{pages, completion} {
 		if err := os.MkdirAll(d, 0o755); err != nil {
 			return err
 		}
 	}
+
 	root.DisableAutoGenTag = true
 	keepColumns(root)
 	// A fixed date makes the output reproducible.
@@ -41,6 +43,7 @@ func write(dir string, root *cobra.Command) error {
 	if err := doc.GenManTree(root, &doc.GenManHeader{Section: "1", Manual: "Hangar", Source: "Hangar", Date: &date}, pages); err != nil {
 		return fmt.Errorf("manual pages: %w", err)
 	}
+
 	for name, generate := range map[string]func(string) error{
 		"hangar":      func(f string) error { return root.GenBashCompletionFileV2(f, true) },
 		"_hangar":     root.GenZshCompletionFile,

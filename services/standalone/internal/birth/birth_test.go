@@ -13,7 +13,8 @@ func TestPollReportsTheCause(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	tries := 0
 	err := Poll(ctx, func() error {
-		if tries++; tries == 1 {
+		tries++
+		if tries == 1 {
 			return why
 		}
 		cancel() // like a call that runs until the deadline

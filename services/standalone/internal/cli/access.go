@@ -25,6 +25,7 @@ func accessCommand(c *command.CLI) *cobra.Command {
 permissions, all kinds of policies, ACLs, websites and public access blocks.`,
 		Example: "  hangar access list photos\n  hangar access check phone write photos/2026/a.jpg",
 	}
+
 	cmd.AddCommand(accessCheck(c), accessDenials(c), &cobra.Command{
 		Use: "list BUCKET", Short: "List everyone who can read, write or administer a bucket", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
@@ -60,11 +61,13 @@ the prefix. The exit code is 0 only if the request is allowed.`,
 				}
 				in.Conditions[name] = append(in.Conditions[name], value)
 			}
+
 			if args[0] != adminv2.PrincipalAnonymous {
 				if in.AccessKeyID, err = findKeyOrPerson(c, cmd, args[0]); err != nil {
 					return err
 				}
 			}
+
 			d, err := command.Fetch(c, cmd, adminclient.CheckAccess(in))
 			if err != nil {
 				return err
@@ -96,17 +99,21 @@ func printDecision(p *terminal.Page, d adminv2.AccessDecision) {
 	} else {
 		p.Line(terminal.Bad(d.Reason))
 	}
+
 	for _, r := range d.Rules {
-		if p.Line("  by ", r.Name); len(r.Statement) > 0 {
+		p.Line("  by ", r.Name)
+		if len(r.Statement) > 0 {
 			p.Line("    ", terminal.Faint(valueText(r.Statement)))
 		}
 	}
+
 	if len(d.Conditions) > 0 {
 		p.Line("Condition values (set them with --condition):")
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Conditions)) {
 		p.Line("  ", name, " = ", cmp.Or(strings.Join(d.Conditions[name], ", "), "(absent)"))
 	}
+
 	for _, note := range d.Notes {
 		p.Line(note)
 	}
@@ -123,6 +130,7 @@ from a client's error. Each gateway keeps a few thousand denials until it restar
 			if err != nil {
 				return err
 			}
+
 			err = c.Print(cmd, found, func(p *terminal.Page) {
 				for i := range found.Entries {
 					printEntry(p, &found.Entries[i])
@@ -131,6 +139,7 @@ from a client's error. Each gateway keeps a few thousand denials until it restar
 					p.Line("No request was denied since the gateways started.")
 				}
 			})
+
 			switch {
 			case err != nil, len(args) > 0 && len(found.Entries) > 0:
 				return err

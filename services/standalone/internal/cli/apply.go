@@ -38,6 +38,7 @@ See docs/operations/apply.md.`,
 			if schema {
 				return printSchema(cmd)
 			}
+
 			file, err := loadApplyFile(cmd, args[0])
 			if err != nil {
 				return command.UsageError(err)
@@ -50,6 +51,7 @@ See docs/operations/apply.md.`,
 			return applyFile(c, cmd, file, o)
 		},
 	}
+
 	f := cmd.Flags()
 	f.BoolVar(&o.DryRun, "dry-run", false, "show the differences, and change nothing")
 	f.BoolVar(&o.Prune, "prune", false, "remove the permissions, settings, keys and empty buckets that have left this file")
@@ -105,6 +107,7 @@ func applyFile(c *command.CLI, cmd *cobra.Command, file *applyfile.File, o apply
 			return err
 		}
 	}
+
 	result, err := apply.Run(cmd.Context(), api, file, o)
 	if err != nil && len(result.Changes) == 0 {
 		return err
@@ -112,11 +115,13 @@ func applyFile(c *command.CLI, cmd *cobra.Command, file *applyfile.File, o apply
 	if err == nil && len(result.Failures) > 0 {
 		err = errors.New(strings.Join(result.Failures, "; "))
 	}
+
 	return errors.Join(err, c.Print(cmd, result, func(p *terminal.Page) {
 		styles := map[apply.Action]func(string) terminal.Cell{apply.Add: terminal.Good, apply.Update: terminal.Warn, apply.Remove: terminal.Bad}
 		for _, change := range result.Changes {
 			p.Line(styles[change.Action](change.String()))
 		}
+
 		for _, notice := range result.Notices {
 			p.Line(notice)
 		}
@@ -142,10 +147,12 @@ use hangar backup.`,
 			if c.JSON() {
 				return command.UsageError(errors.New("hangar export writes YAML only: leave out --json"))
 			}
+
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
+
 			file, omitted, err := apply.Export(cmd.Context(), api)
 			if err != nil {
 				return err

@@ -34,13 +34,15 @@ func (f queryFlags) query(local *time.Location) (url.Values, error) {
 			q.Set(name, *value)
 		}
 	}
+
 	for _, name := range []string{"since", "until"} {
 		if !q.Has(name) {
 			continue
 		}
 		at, err := quantity.Moment(q.Get(name), local)
 		if ago, notSpan := quantity.Span(q.Get(name)); notSpan == nil {
-			at, err = time.Now().Add(-ago), nil
+			at = time.Now().Add(-ago)
+			err = nil
 		}
 		if err != nil {
 			return nil, command.UsageError(fmt.Errorf("--%s: %w, or a time span such as 12h", name, err))
@@ -65,12 +67,14 @@ one entry per line (docs/audit.md).`,
 			if err != nil {
 				return err
 			}
-			if q.Set("failed", strconv.FormatBool(failed)); requests {
+			q.Set("failed", strconv.FormatBool(failed))
+			if requests {
 				q.Set("log", "requests")
 			}
 			return listAudit(c, cmd, q)
 		},
 	}
+
 	cmd.Flags().BoolVar(&requests, "requests", false, "show client requests instead of changes to the cluster")
 	cmd.Flags().BoolVar(&failed, "failed", false, "only failed operations")
 	flags.add(cmd, "since", "7d", "start of the period: a date, a time, or a duration before now")
@@ -84,11 +88,13 @@ one entry per line (docs/audit.md).`,
 
 // listAudit prints audit log entries page by page.
 func listAudit(c *command.CLI, cmd *cobra.Command, q url.Values) error {
-	for found := 0; ; {
+	found := 0
+	for {
 		page, err := command.Fetch(c, cmd, adminclient.ListAuditEntries.WithQuery(q))
 		if err != nil {
 			return err
 		}
+
 		p := c.Page(cmd)
 		for i := range page.Entries {
 			if !c.JSON() {
@@ -97,12 +103,15 @@ func listAudit(c *command.CLI, cmd *cobra.Command, q url.Values) error {
 				return err
 			}
 		}
-		if found += len(page.Entries); found == 0 && page.Next == "" && !c.JSON() {
+
+		found += len(page.Entries)
+		if found == 0 && page.Next == "" && !c.JSON() {
 			p.Line("No entries: use --since to search further back")
 			if q.Has("log") {
 				p.Line("Requests are recorded only where gateways have HANGAR_AUDIT_REQUESTS=writes or all")
 			}
 		}
+
 		if err := p.Flush(); err != nil || page.Next == "" {
 			return err
 		}
@@ -116,6 +125,7 @@ func printEntry(p *terminal.Page, e *audit.Entry) {
 		p.Line(at, "  ", terminal.Bad(terminal.Count(e.Lost)+" entries before this one could not be recorded"))
 		return
 	}
+
 	who := cmp.Or(e.Name, e.Key, e.Token, "anonymous")
 	if id := cmp.Or(e.Key, e.Token); id != "" && id != who {
 		who += " (" + id + ")"
@@ -125,21 +135,28 @@ func printEntry(p *terminal.Page, e *audit.Entry) {
 	} else if e.Subject != "" {
 		who = "user " + e.Subject + " as " + who
 	}
-	line, objects := []any{at, "  ", who, " from ", cmp.Or(e.Address, "?"), " by ", e.Via, "  ", terminal.Strong(e.Operation)}, e.Objects
+
+	line := []any{at, "  ", who, " from ", cmp.Or(e.Address, "?"), " by ", e.Via, "  ", terminal.Strong(e.Operation)}
+	objects := e.Objects
 	if what := cmp.Or(e.Bucket, e.BucketID); len(objects) == 1 && objects[0].Error == "" {
-		line, objects = append(line, " ", what, "/", objectText(objects[0])), nil
+		line = append(line, " ", what, "/", objectText(objects[0]))
+		objects = nil
 	} else if what != "" {
 		line = append(line, " ", what)
 	}
+
 	if e.Source != "" {
 		line = append(line, " from ", e.Source)
 	}
 	if e.Error != "" {
 		line = append(line, "  ", terminal.Bad(e.Error))
 	}
-	if p.Line(line...); e.Reason != "" {
+
+	p.Line(line...)
+	if e.Reason != "" {
 		p.Line("    request ", e.ID, ": ", e.Reason)
 	}
+
 	for _, o := range objects {
 		if o.Error != "" {
 			p.Line("    ", objectText(o), "  ", terminal.Bad(o.Error))
@@ -147,6 +164,7 @@ func printEntry(p *terminal.Page, e *audit.Entry) {
 			p.Line("    ", objectText(o))
 		}
 	}
+
 	for _, change := range e.Changes {
 		p.Line("    ", change.Record, " ", change.Field, ": ", valueText(change.Before), " -> ", valueText(change.After))
 	}

@@ -26,6 +26,7 @@ queued for each target, and why. HANGAR_EVENT_TARGETS defines the targets
 (docs/events.md).`,
 		RunE: command.Runs(c, adminclient.ListEventRoutes, printRoutes),
 	}
+
 	test := &cobra.Command{
 		Use: "test TARGET", Short: "Send a test event to a target", Args: cobra.ExactArgs(1),
 		Example: "  hangar events test orders",
@@ -47,10 +48,12 @@ exists.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in, of := adminv2.EventsToDrop{Target: args[0], Bucket: args[1]}, args[1]
 			if len(args) == 3 {
-				if in.Key, of = args[2], of+"/"+args[2]; in.Key == "" {
+				in.Key, of = args[2], of+"/"+args[2]
+				if in.Key == "" {
 					return command.UsageError(errors.New("the name of the object is empty: leave it out to drop all events"))
 				}
 			}
+
 			if err := c.Confirm(cmd, fmt.Sprintf("%s will never receive the queued events of %s. Drop them?", in.Target, of)); err != nil {
 				return err
 			}
@@ -73,9 +76,12 @@ func printRoutes(p *terminal.Page, all adminv2.EventRoutes) {
 	} else {
 		p.Line("Targets: ", strings.Join(all.Targets, ", "))
 	}
+
 	t := terminal.NewTable("BUCKET", "TARGET", "WAITING", "SINCE", "OLDEST", "PROBLEM")
 	for _, r := range all.Routes {
-		name, since, problem := cmp.Or(r.Name, string(r.BucketID)), "", r.Problem
+		name := cmp.Or(r.Name, string(r.BucketID))
+		since := ""
+		problem := r.Problem
 		if len(r.Aliases) > 0 {
 			name = r.Aliases[0]
 		}
@@ -85,6 +91,7 @@ func printRoutes(p *terminal.Page, all adminv2.EventRoutes) {
 		if !r.Oldest.IsZero() {
 			since = p.Since(r.Oldest)
 		}
+
 		if !r.Known {
 			problem = "no admin process knows the target"
 		}

@@ -49,6 +49,7 @@ processes, the port belongs to hangar nats.`,
 			})
 		},
 	}
+
 	cmd.Flags().StringSliceVar(&addrs, "address", nil, "host:port at which the other machine reaches this one")
 	cmd.Flags().BoolVar(&storageOnly, "storage-only", false, "the machine stores data and serves no clients; it needs no root key")
 	return cmd
@@ -61,10 +62,12 @@ func forStorageOnly(c *command.CLI, cmd *cobra.Command, a adminclient.Answer) ([
 	if err := a.Decode(&made); err != nil {
 		return nil, err
 	}
+
 	line, err := membership.StorageOnly(made.Line)
 	if err != nil {
 		return nil, err
 	}
+
 	status, err := command.Fetch(c, cmd, adminclient.GetSealStatus)
 	if err != nil {
 		return nil, err
@@ -106,12 +109,14 @@ may be offline. It stores all metadata, and object content only while one of the
 lacks it.`,
 		Example: "  hangar join hangar1-AbC... --data /var/lib/hangar\n  sudo hangar join hangar1-AbC... --package\n  hangar join hangar1-AbC... --witness\n  hangar join hangar1-AbC... --services gateway",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.Line = args[0]; o.Only {
+			o.Line = args[0]
+			if o.Only {
 				return joinAsPackage(cmd, s, c.Dir(), o)
 			}
 			return s.Join(cmd.Context(), cmp.Or(c.Dir(), adminclient.DefaultDir), o)
 		},
 	}
+
 	cmd.Flags().StringVar(&o.Zone, "zone", "", "zone (site) of this machine (default: the machine's name)")
 	cmd.Flags().BoolVar(&o.Witness, "witness", false, "join as a witness: a small third machine beside two full replicas")
 	cmd.Flags().StringSliceVar(&o.Services, "services", nil, "run only some of meta, blocks and gateway; this is remembered for later starts")
@@ -131,6 +136,7 @@ func joinAsPackage(cmd *cobra.Command, s Servers, dir string, o JoinOptions) err
 	if _, err := os.Stat("/etc/init.d/hangar"); !installed && err == nil {
 		installed, start = true, [][]string{{"chown", "-R", "hangar:hangar", packageDir}, {"rc-update", "add", "hangar"}, {"rc-service", "hangar", "start"}}
 	}
+
 	switch {
 	case dir != "" && dir != packageDir:
 		return command.UsageError(fmt.Errorf("the packaged service stores its data in %s: omit --data", packageDir))
@@ -139,6 +145,7 @@ func joinAsPackage(cmd *cobra.Command, s Servers, dir string, o JoinOptions) err
 	case os.Geteuid() != 0:
 		return errors.New("only root can start the service: run the command with sudo")
 	}
+
 	if err := s.Join(cmd.Context(), packageDir, o); err != nil {
 		return err
 	}
@@ -147,6 +154,7 @@ func joinAsPackage(cmd *cobra.Command, s Servers, dir string, o JoinOptions) err
 			return fmt.Errorf("this machine has joined, but %s did not start its service: %w: %s", words[0], err, out)
 		}
 	}
+
 	apply := "sudo hangar --data " + packageDir + " layout apply"
 	if a, err := datadir.ReadAccess(packageDir); err == nil && a.Guest {
 		apply = "hangar layout apply    # where you ran hangar invite"

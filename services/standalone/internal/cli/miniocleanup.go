@@ -42,6 +42,7 @@ kept. Encrypted objects need MINIO_KMS_SECRET_KEY.`,
 		Example: "  hangar minio cleanup --data /data --dry-run\n  docker compose exec minio hangar minio cleanup",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return minioCleanup(c, cmd, f) },
 	}
+
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "only verify")
 	cmd.Flags().BoolVar(&f.acceptMissing, "accept-missing", false, "continue even if clients have deleted versions, or users or settings are missing in Hangar")
 	cmd.Flags().BoolVar(&f.acceptNoRedundancy, "accept-no-redundancy", false, "continue even if a failed drive would then lose objects")
@@ -55,17 +56,20 @@ func minioCleanup(c *command.CLI, cmd *cobra.Command, f cleanupFlags) (err error
 	if err != nil {
 		return err
 	}
+
 	cleanup, err := takeover.OpenCleanup(dir, master)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, cleanup.Close()) }()
+
 	out := cmd.OutOrStdout()
 	if !cleanup.Begun() {
 		if err := verifyTakeover(c, cmd, cleanup, dir, f); err != nil {
 			return err
 		}
 	}
+
 	if len(cleanup.Drives()) > 1 && !cleanup.Begun() && !f.acceptNoRedundancy {
 		switch err := checkRedundancy(c, cmd); {
 		case err != nil && f.dryRun:
@@ -74,16 +78,19 @@ func minioCleanup(c *command.CLI, cmd *cobra.Command, f cleanupFlags) (err error
 			return err
 		}
 	}
+
 	if f.dryRun {
 		return nil
 	}
 	if err := c.Confirm(cmd, "Delete MinIO's files from "+strings.Join(cleanup.Drives(), ", ")+"? You cannot roll back to MinIO afterwards."); err != nil {
 		return err
 	}
+
 	kept, err := cleanup.Remove(cmd.Context())
 	if err != nil || c.JSON() {
 		return err
 	}
+
 	for _, path := range kept {
 		fmt.Fprintln(out, "Kept, since MinIO did not write it:", path)
 	}
@@ -116,11 +123,13 @@ func verifyTakeover(c *command.CLI, cmd *cobra.Command, cleanup *takeover.Cleanu
 	if err != nil {
 		return err
 	}
+
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	report, err := cleanup.Verify(cmd.Context(), hangar, importcmd.ShowProgress(progress))
 	if err = errors.Join(err, progress.Clear()); err != nil {
 		return err
 	}
+
 	switch err := c.Print(cmd, report, func(p *terminal.Page) { printVerification(p, report) }); {
 	case err != nil || f.force:
 		return err
@@ -152,12 +161,14 @@ func printVerification(p *terminal.Page, r takeover.Verification) {
 	if r.Missing > 0 {
 		p.Line(terminal.Warn(terminal.Plural(r.Missing, "version")+" copied, and deleted in Hangar since"), ":", importcmd.FirstKeys(r.MissingKeys))
 	}
+
 	for _, text := range r.Warnings {
 		p.Line(terminal.Warn("At the takeover"), ": ", text)
 	}
 	for _, text := range r.Failures {
 		p.Line(terminal.Bad("Failed"), ": ", text)
 	}
+
 	if more := r.Failed - int64(len(r.Failures)); more > 0 {
 		p.Line("and ", terminal.Plural(more, "other failure"))
 	}

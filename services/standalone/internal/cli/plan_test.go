@@ -11,11 +11,13 @@ func TestPlanWithoutACluster(t *testing.T) {
 	if err != nil || !strings.HasPrefix(out, "4.0 TB of usable capacity with 3 copies.") || !strings.Contains(out, "4.0 TB unused") {
 		t.Errorf("%v:\n%s", err, out)
 	}
+
 	for _, args := range []string{"4 4 8", "4, 4, 8 TB", "4 TB 4 TB 8 TB", "4tb,4tb,8tb", "4,4,8", "4,4,8TB"} { // informal spellings of the same plan
 		if as, err := run(t, append([]string{"plan"}, strings.Fields(args)...)...); err != nil || as != out {
 			t.Errorf("plan %s: %v:\n%s", args, err, as)
 		}
 	}
+
 	out, err = run(t, "plan", "--json", "home:2x4TB+2TB", "office:10TB", "--copies", "2")
 	var f struct {
 		UsableBytes int64
@@ -30,6 +32,7 @@ func TestPlanWithoutACluster(t *testing.T) {
 	if err != nil || f.UsableBytes != 10e12 || len(f.Nodes) != 2 || f.Nodes[0].Zone != "home" || f.Nodes[0].CapacityBytes != 10e12 {
 		t.Errorf("%v: %+v\n%s", err, f, out)
 	}
+
 	half, err := run(t, "plan", "1.5TB", "home:2x3.5TB", "2TB", "--add", "2.5T")
 	if err != nil {
 		t.Error(err)
@@ -37,6 +40,7 @@ func TestPlanWithoutACluster(t *testing.T) {
 	if as, err := run(t, "plan", "1,5TB", "home:2x3,5TB", "2TB", "--add", "2,5T"); err != nil || as != half {
 		t.Errorf("with decimal commas: %v:\n%s\nnot\n%s", err, as, half)
 	}
+
 	for _, args := range []string{"1,5", "1,5TB,2,5TB", "4TB,4,8TB", "home:", "0x4TB", "4TB --copies 2", "4TB --mbit 0", "4TB --disk-failures 200", "4TB --redundancy -1", "4TB --attention soon"} {
 		if out, err := run(t, append([]string{"plan"}, strings.Fields(args)...)...); err == nil {
 			t.Errorf("plan %s:\n%s", args, out)

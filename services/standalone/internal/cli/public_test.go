@@ -14,6 +14,7 @@ func TestPublicAndPrivateBuckets(t *testing.T) {
 		// folder is the statement that the console writes for a public folder.
 		folder = `{"Sid":"AnybodyMayRead","Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::photos/shared/*"}`
 	)
+
 	if _, err := run(t, "bucket", "create", "photos"); err != nil {
 		t.Fatal(err)
 	}
@@ -44,12 +45,14 @@ func TestPublicAndPrivateBuckets(t *testing.T) {
 		if strings.Count(out, `"Sid":"AnybodyMayRead"`) > 1 {
 			t.Errorf("step %d, %s: duplicate statement:\n%s", i, step.flags, out)
 		}
+
 		var allowed []string
 		for _, request := range []string{"read photos/cat", "read photos/shared/cat", "read photos/secret/cat", "list photos", "write photos/cat"} {
 			if _, err := run(t, strings.Fields("access check anonymous "+request)...); err == nil {
 				allowed = append(allowed, strings.TrimPrefix(request, "read photos/"))
 			}
 		}
+
 		if got := strings.Join(allowed, " "); got != step.readable {
 			t.Errorf("step %d, %s: anonymous access to %q, want %q", i, step.flags, got, step.readable)
 		}

@@ -31,6 +31,7 @@ the Helm chart and the package hangar-services run this command for you.`,
 				}
 				return err
 			}
+
 			if prefix != "" {
 				api, err := kubesecrets.InPod()
 				if err != nil {
@@ -38,6 +39,7 @@ the Helm chart and the package hangar-services run this command for you.`,
 				}
 				return kubesecrets.Edit(cmd.Context(), api, prefix, renew)
 			}
+
 			if c.Dir() == "" {
 				return command.UsageError(errors.New("specify the secrets directory: hangar init renew --data DIR"))
 			}
@@ -48,6 +50,7 @@ the Helm chart and the package hangar-services run this command for you.`,
 			}
 		},
 	}
+
 	cmd.Flags().StringVar(&prefix, "kubernetes", "", "use the Kubernetes Secrets with this name prefix, instead of --data")
 	cmd.Flags().BoolVar(&watch, "watch", false, "keep running, and check every hour")
 	cmd.MarkFlagsMutuallyExclusive("kubernetes", "watch")

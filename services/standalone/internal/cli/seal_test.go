@@ -23,6 +23,7 @@ func TestNewSealKeys(t *testing.T) {
 		err := cli.Run(t.Context(), cmd)
 		return out.String(), err
 	}
+
 	for n := range 3 {
 		out, err := run(file)
 		if err != nil {
@@ -37,6 +38,7 @@ func TestNewSealKeys(t *testing.T) {
 			t.Fatalf("%d keys, %v, after\n%s", len(keys), err, out)
 		}
 	}
+
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("others may read the file: %v, %v", info, err)
 	}
@@ -48,6 +50,7 @@ func TestNewSealKeys(t *testing.T) {
 	if err := os.WriteFile(file, []byte("a letter to a friend"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := run(file); err == nil || !strings.Contains(err.Error(), "was not changed") {
 		t.Errorf("a key was added to a letter: %v", err)
 	}

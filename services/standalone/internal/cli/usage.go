@@ -31,6 +31,7 @@ within a minute; small numbers of reads are reported later (docs/audit.md).`,
 			return command.Run(c, cmd, adminclient.GetUsage.WithQuery(q), func(p *terminal.Page, u adminv2.Usage) { printUsage(p, u, strings.Split(q.Get("by"), ",")) })
 		},
 	}
+
 	flags.add(cmd, "by", "bucket", "fields to group by, comma separated: key, bucket, and hour or day")
 	flags.add(cmd, "since", "30d", "start of the period: a date, a time, or a duration before now")
 	flags.add(cmd, "until", "", "end of the period (exclusive)")
@@ -47,6 +48,7 @@ func printUsage(p *terminal.Page, u adminv2.Usage, by []string) {
 	if stores {
 		head = append(head, "STORED", "OBJECTS")
 	}
+
 	t := terminal.NewTable(head...)
 	for _, r := range u.Rows {
 		var cells []any

@@ -20,6 +20,7 @@ func TestTheBrokerStopsLast(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a Unix shell and signals")
 	}
+
 	dir := t.TempDir()
 	order := filepath.Join(dir, "order")
 	var all []*Process
@@ -27,6 +28,7 @@ func TestTheBrokerStopsLast(t *testing.T) {
 		script := "trap 'echo " + name + " >>" + order + "; exit' TERM; echo ready; while :; do sleep 0.01; done"
 		all = append(all, &Process{Name: name, bin: "/bin/sh", args: []string{"-c", script}, env: os.Environ()})
 	}
+
 	s := &supervisor{dir: dir, restart: time.Millisecond, out: io.Discard, cluster: &Cluster{Processes: all}}
 	ready := func(p *Process, times int) {
 		t.Helper()
@@ -40,15 +42,18 @@ func TestTheBrokerStopsLast(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, p := range all {
 		if err := s.start(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
 		ready(p, 1)
 	}
+
 	s.mu.Lock()
 	pid := all[0].PID
 	s.mu.Unlock()
+
 	if err := child.Signal(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}

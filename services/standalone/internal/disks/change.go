@@ -80,6 +80,7 @@ func (s *Set) reconcile(ctx context.Context) (done bool, err error) {
 	if _, err := s.save(); err != nil || s.count(unready) > 0 {
 		return false, err
 	}
+
 	plan := s.Plan(s.runtime.Zone)
 	if nodes := plan.Nodes(); !slices.Equal(nodes, *s.published.Load()) {
 		if err := s.runtime.Publish(nodes...); err != nil {
@@ -87,11 +88,14 @@ func (s *Set) reconcile(ctx context.Context) (done bool, err error) {
 		}
 		s.published.Store(&nodes)
 	}
+
 	if done, err = s.runtime.Admin.ApplyDisks(ctx, plan); !done {
 		return false, err
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for _, d := range slices.Clone(s.m.Disks) {
 		if d.Leaving && !d.Blocks.IsZero() {
 			s.drop(d)
@@ -105,7 +109,8 @@ func (s *Set) reconcile(ctx context.Context) (done bool, err error) {
 func (s *Set) drop(d *disk) {
 	d.stop()
 	s.m.Disks = slices.DeleteFunc(s.m.Disks, func(other *disk) bool { return other == d })
-	s.m.Retired, s.m.Removed = append(s.m.Retired, d.nodes()...), append(s.m.Removed, d.Path)
+	s.m.Retired = append(s.m.Retired, d.nodes()...)
+	s.m.Removed = append(s.m.Removed, d.Path)
 }
 
 // Update records a change, which the server then completes on its own. An empty change only returns
@@ -113,9 +118,11 @@ func (s *Set) drop(d *disk) {
 func (s *Set) Update(ctx context.Context, c adminv2.DiskUpdate) (state adminv2.DiskUpdateState, err error) {
 	s.changing.Lock()
 	defer s.changing.Unlock()
+
 	if locked(s, func() bool { return s.runtime.Admin == nil }) {
 		return state, fault.New(fault.Unavailable, "the server is still starting")
 	}
+
 	if c != (adminv2.DiskUpdate{}) {
 		if err := s.change(ctx, c); err != nil {
 			return state, fault.New(fault.Invalid, "%v", err)
@@ -124,10 +131,12 @@ func (s *Set) Update(ctx context.Context, c adminv2.DiskUpdate) (state adminv2.D
 			return state, err
 		}
 	}
+
 	if state.Done, err = s.reconcile(ctx); err != nil {
 		state.Waiting = err.Error()
 	}
-	if state.Warnings = s.Warnings(); state.Done {
+	state.Warnings = s.Warnings()
+	if state.Done {
 		return state, s.Sync() // a drained disk must stay removed after a restart
 	}
 	return state, nil
@@ -147,14 +156,17 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 	if c.Copies < 0 || c.Copies > min(3, s.Len()) {
 		return fmt.Errorf("%d copies are not possible: there can be 1 to 3, and each needs a disk", c.Copies)
 	}
+
 	for _, path := range []*string{&c.Add, &c.Remove} {
 		if *path == "" {
 			continue
 		}
-		if *path = filepath.Clean(*path); !strings.HasPrefix(filepath.Base(*path), s.o.Folder) {
+		*path = filepath.Clean(*path)
+		if !strings.HasPrefix(filepath.Base(*path), s.o.Folder) {
 			*path = filepath.Join(*path, s.o.Folder)
 		}
 	}
+
 	var old, added *disk
 	var lost, lastCopy bool
 	if c.Remove != "" {
@@ -165,6 +177,7 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 			return err
 		}
 	}
+
 	if offline := locked(s, func() *disk { return s.m.find(func(d *disk) bool { return !d.online() }) }); offline != nil && !lost {
 		return fmt.Errorf("%s is offline: bring it back, or first use hangar disk replace or remove on it", offline.Path)
 	}
@@ -173,6 +186,7 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 			return err
 		}
 	}
+
 	if lastCopy { // no replica could refill a new node, so the old one continues without its blocks
 		added.Blocks = locked(s, func() object.NodeID { return old.Blocks })
 		dir := filepath.Join(added.Path, catalog.ServiceBlocks)
@@ -180,8 +194,10 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 			return err
 		}
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if lastCopy {
 		old.Blocks = object.NodeID{}
 	}
@@ -194,6 +210,7 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 		s.m.Disks = append(s.m.Disks, added)
 		s.launch(added)
 	}
+
 	s.m.Copies, s.o.Copies = cmp.Or(c.Copies, s.m.Copies), cmp.Or(c.Copies, s.o.Copies)
 	s.m.assignMeta()
 	return nil
@@ -253,6 +270,7 @@ func (s *Set) prepare(path string, replaced *disk) (*disk, error) {
 			return nil, fmt.Errorf("the former disk at %s still hangs: mount the new one at another path, or restart the server", path)
 		}
 	}
+
 	dir := inspect(path)[0]
 	var online []string
 	s.mu.Lock()
@@ -265,6 +283,7 @@ func (s *Set) prepare(path string, replaced *disk) (*disk, error) {
 		}
 	}
 	s.mu.Unlock()
+
 	switch {
 	case dir.err != nil:
 		return nil, fmt.Errorf("%s: %w", path, dir.err)
@@ -275,6 +294,7 @@ func (s *Set) prepare(path string, replaced *disk) (*disk, error) {
 	case dir.locked || dir.used && dir.marker.Store != s.m.Store && (dir.manifest == nil || dir.manifest.Store != s.m.Store):
 		return nil, fmt.Errorf("%s is in use, or has files of another store: name an empty directory", path)
 	}
+
 	err := cmp.Or(checkMounted(path, online), checkNotSystemDisk(path, s.o.Dir, online), s.o.Check(path))
 	if err == nil && dir.used {
 		err = setAside(path, catalog.StorageServices...)

@@ -48,6 +48,7 @@ func eachFile(dir string, use func(name string, f *os.File, s stamp) error) erro
 		if err != nil {
 			return err
 		}
+
 		info, err := f.Stat()
 		if err == nil && info.Mode().IsRegular() {
 			s := stamp{size: info.Size(), modified: info.ModTime().UnixNano()}
@@ -55,6 +56,7 @@ func eachFile(dir string, use func(name string, f *os.File, s stamp) error) erro
 				err = use(name, f, s)
 			}
 		}
+
 		if err = errors.Join(err, f.Close()); err != nil {
 			return err
 		}
@@ -65,7 +67,8 @@ func eachFile(dir string, use func(name string, f *os.File, s stamp) error) erro
 // copyFiles durably copies the server's files, except for the versions in `copied`, which it updates.
 func copyFiles(from, to string, copied map[string]stamp) error {
 	return eachFile(from, func(name string, f *os.File, now stamp) (err error) {
-		was, target := copied[name], filepath.Join(to, name)
+		was := copied[name]
+		target := filepath.Join(to, name)
 		delete(copied, name)
 		switch {
 		case was == now:
@@ -74,6 +77,7 @@ func copyFiles(from, to string, copied map[string]stamp) error {
 		default:
 			err = replaceFile(target, io.NewSectionReader(f, 0, now.size))
 		}
+
 		if err == nil {
 			copied[name] = now
 		}
@@ -112,10 +116,12 @@ func (s *Set) Sync() error {
 	if err != nil {
 		return err
 	}
+
 	results := make(chan error, len(online))
 	for _, d := range online {
 		go func() { results <- s.update(d) }()
 	}
+
 	stored := 0
 	for err = errAbsent; stored <= cap(results)/2 && len(online) > 0; online = online[1:] {
 		if err = <-results; err == nil {
@@ -132,10 +138,12 @@ func (s *Set) Sync() error {
 func (s *Set) save() (online []*disk, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	stamps := map[string]stamp{}
 	if err := eachFile(s.Dir, func(name string, _ *os.File, now stamp) error { stamps[name] = now; return nil }); err != nil {
 		return nil, err
 	}
+
 	s.m.HasControl = s.m.HasControl || stamps[process.ControlCopy].size > 0
 	text, err := json.Marshal(&s.m)
 	if !bytes.Equal(text, s.saved) || !maps.Equal(stamps, s.stamps) {
@@ -157,6 +165,7 @@ func (s *Set) update(d *disk) error {
 	return bounded(func() error {
 		d.copying.Lock()
 		defer d.copying.Unlock()
+
 		text := locked(s, func() []byte { return s.saved })
 		if err := s.checkMarker(d); err != nil || d.Path == s.Dir || bytes.Equal(text, d.manifest) {
 			return err
@@ -164,8 +173,10 @@ func (s *Set) update(d *disk) error {
 		if d.manifest == nil {
 			d.copied = map[string]stamp{}
 		}
+
 		err := copyFiles(s.Dir, d.Path, d.copied)
-		if d.manifest = nil; err == nil {
+		d.manifest = nil
+		if err == nil {
 			err = atomicfile.Write(filepath.Join(d.Path, manifestFile), text)
 		}
 		if err == nil {
@@ -177,13 +188,16 @@ func (s *Set) update(d *disk) error {
 
 // chooseDir sets and creates the data directory, which must not fail together with one of the disks.
 func (s *Set) chooseDir() error {
-	if s.Dir = s.o.Dir; s.Dir != "" && !slices.ContainsFunc(s.o.Paths, func(path string) bool { return shared.Within(s.Dir, path) }) {
+	s.Dir = s.o.Dir
+	if s.Dir != "" && !slices.ContainsFunc(s.o.Paths, func(path string) bool { return shared.Within(s.Dir, path) }) {
 		return os.MkdirAll(s.Dir, 0o700)
 	}
+
 	// The name depends on the paths too, so that a clone of the disks gets a directory of its own.
 	name := fmt.Sprintf("hangar-%.8x", sha256.Sum256([]byte(s.m.Store+strings.Join(slices.Sorted(slices.Values(s.o.Paths)), "\x00"))))
 	for _, parent := range []string{shared.StateHome(), os.TempDir(), "/dev/shm"} {
-		if s.Dir = filepath.Join(parent, name); parent == "" || os.MkdirAll(s.Dir, 0o700) != nil {
+		s.Dir = filepath.Join(parent, name)
+		if parent == "" || os.MkdirAll(s.Dir, 0o700) != nil {
 			continue
 		}
 		if info, err := os.Lstat(s.Dir); err == nil && info.IsDir() {

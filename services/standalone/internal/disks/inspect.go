@@ -34,7 +34,8 @@ func inspect(paths ...string) []directory {
 	for i, path := range paths {
 		reading.Go(func() {
 			var d directory
-			if all[i].err = bounded(func() (err error) { d, err = readDirectory(path); return err }); all[i].err == nil {
+			all[i].err = bounded(func() (err error) { d, err = readDirectory(path); return err })
+			if all[i].err == nil {
 				all[i] = d
 			}
 			all[i].path = path

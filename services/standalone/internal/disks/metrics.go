@@ -40,7 +40,8 @@ func (*Metrics) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	var collecting sync.WaitGroup
-	all, timeout := make(chan prometheus.Metric), time.After(collectTimeout)
+	all := make(chan prometheus.Metric)
+	timeout := time.After(collectTimeout)
 	for _, node := range m.nodes.Range {
 		unread := make(chan prometheus.Metric)
 		go func() { node.(prometheus.Collector).Collect(unread); close(unread) }()
@@ -52,6 +53,7 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 			}
 		})
 	}
+
 	go func() { collecting.Wait(); close(all) }()
 	for {
 		select {

@@ -62,6 +62,7 @@ func Open(o Options) (_ *Set, err error) {
 	if err := o.resolve(); err != nil {
 		return nil, err
 	}
+
 	s := &Set{o: o}
 	s.published.Store(new([]object.NodeID))
 	listed := inspect(o.Paths...)
@@ -69,6 +70,7 @@ func Open(o Options) (_ *Set, err error) {
 	if o.Origin != "" && !slices.Contains(o.Paths, o.Origin) {
 		all = append(all, inspect(o.Origin)...)
 	}
+
 	store, err := storeOf(all)
 	if err != nil {
 		return nil, err
@@ -81,6 +83,7 @@ func Open(o Options) (_ *Set, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if o.Copies > len(s.m.Disks) {
 		s.Notices = append(s.Notices, fmt.Sprintf("%d copies need as many disks, and there are %d: see hangar disk add.", o.Copies, len(s.m.Disks)))
 	}
@@ -89,6 +92,7 @@ func Open(o Options) (_ *Set, err error) {
 	if err := s.Sync(); err != nil {
 		return nil, err
 	}
+
 	for _, d := range s.m.Disks {
 		if d.online() && len(d.nodes()) == 0 { // the first layout needs the node ids
 			err = errors.Join(err, s.identify(d))
@@ -102,17 +106,20 @@ func (o *Options) resolve() (err error) {
 	if o.Copies < 0 || o.Copies > 3 {
 		return fmt.Errorf("HANGAR_DISK_COPIES: %d is not 1, 2 or 3", o.Copies)
 	}
+
 	absolute := func(path string) string {
 		if path != "" && err == nil {
 			path, err = filepath.Abs(path)
 		}
 		return path
 	}
+
 	given := o.Paths
 	o.Paths, o.Dir, o.Origin = nil, absolute(o.Dir), absolute(cmp.Or(o.Origin, o.Dir))
 	if len(given) == 0 {
 		given = Listed(o.Dir)
 	}
+
 	for _, path := range given {
 		if path = absolute(strings.TrimSpace(path)); slices.Contains(o.Paths, path) {
 			return fmt.Errorf("%s is listed twice", path)
@@ -148,6 +155,7 @@ func (s *Set) create(all []directory) error {
 	if err != nil {
 		return err
 	}
+
 	s.m = manifest{Format: format, Store: rand.Text()}
 	if err := s.chooseDir(); err != nil {
 		return err
@@ -158,16 +166,22 @@ func (s *Set) create(all []directory) error {
 		}
 		s.Notices = append(s.Notices, "The store in "+origin+" is being copied to the disks. For the progress, run: hangar layout watch")
 	}
+
 	for _, dir := range all {
 		listed := slices.Contains(s.o.Paths, dir.path)
 		if !listed && dir.path != origin {
 			continue
 		}
+
 		d, err := s.mark(dir.path)
 		if err != nil {
 			return err
 		}
-		d.Origin, d.HasMeta, d.Unlisted, d.Leaving = dir.path == origin, dir.path == origin, !listed, !listed
+
+		d.Origin = dir.path == origin
+		d.HasMeta = dir.path == origin
+		d.Unlisted = !listed
+		d.Leaving = !listed
 		s.m.Disks = append(s.m.Disks, d)
 	}
 	return nil
@@ -178,6 +192,7 @@ func (s *Set) findOrigin(all []directory) (origin string, err error) {
 	if n, least := len(s.o.Paths), max(2, s.o.Copies); n < least || n > maxDisks {
 		return "", fmt.Errorf("HANGAR_DISKS: name %d to %d disks, not %d", least, maxDisks, n)
 	}
+
 	for _, d := range all {
 		rows := filepath.Join(d.path, "meta")
 		switch {
@@ -190,10 +205,12 @@ func (s *Set) findOrigin(all []directory) (origin string, err error) {
 		case slices.Contains(s.o.Paths, d.path):
 			err = checkMounted(d.path, s.o.Paths)
 		}
+
 		if err := cmp.Or(err, s.o.Check(d.path), shared.Emptied(d.path, rows), shared.Mounted(rows, "node-id")); err != nil {
 			return "", err
 		}
 	}
+
 	switch {
 	case origin == "" && s.o.MustExist:
 		return "", errors.New("the disks hold no store, and HANGAR_NEW_STORE=false forbids creating one: are they mounted?")
@@ -209,22 +226,26 @@ func (s *Set) load(store string, all []directory) error {
 	if err := s.chooseDir(); err != nil {
 		return err
 	}
+
 	home := inspect(s.Dir)[0]
 	if home.used && home.manifest == nil && !IsMember(s.Dir) {
 		return fmt.Errorf("%s holds another store than the disks: name another directory with --data", s.Dir)
 	}
+
 	all = append([]directory{home}, all...)
 	for _, d := range byAge(all, store)[0].manifest.Disks {
 		if d.Unlisted && !slices.ContainsFunc(all, func(dir directory) bool { return dir.path == d.Path }) {
 			all = append(all, inspect(d.Path)...)
 		}
 	}
+
 	var corrupt error
 	for _, source := range byAge(all, store) {
 		if err := bounded(source.verify); err != nil {
 			corrupt = cmp.Or(corrupt, err)
 			continue
 		}
+
 		s.m = *source.manifest
 		s.locate(all)
 		// A minority of the disks may have missed changes of keys and buckets.
@@ -262,6 +283,7 @@ func (s *Set) locate(all []directory) {
 			d.Path, d.Unlisted, d.failure = all[i].path, !slices.Contains(s.o.Paths, all[i].path), nil
 		}
 	}
+
 	for _, d := range s.m.Disks {
 		taken := s.m.count(func(other *disk) bool { return other.Path == d.Path }) > 1
 		if d.online() || !taken && (d.Unlisted || slices.Contains(s.o.Paths, d.Path)) {

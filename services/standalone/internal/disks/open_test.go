@@ -34,6 +34,7 @@ func TestOpenRefuses(t *testing.T) {
 		_, err := open(Options{}, paths)
 		require.NoError(t, err)
 	}
+
 	require.NoError(t, os.MkdirAll("single/meta", 0o700))
 	require.NoError(t, os.WriteFile("y/disks.json", []byte(`{"format":2}`), 0o600))
 	for _, c := range []struct {
@@ -65,9 +66,11 @@ func TestNewestCopyWinsInAnyOrder(t *testing.T) {
 	require.NoError(t, os.Rename("a", "stale"))
 	require.NoError(t, os.WriteFile("data/machine.json", []byte("new"), 0o600))
 	_, err = open(o, "a,b,c,d")
-	if require.NoError(t, err); exists("a") || exists("d") {
+	require.NoError(t, err)
+	if exists("a") || exists("d") {
 		t.Error("a directory became a disk while a disk was missing")
 	}
+
 	require.NoError(t, os.RemoveAll("data"))
 	s, err := open(o, "stale,c,b")
 	require.NoError(t, err)

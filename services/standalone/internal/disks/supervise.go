@@ -93,8 +93,10 @@ func (s *Set) Start(r Runtime) error {
 		s.launch(d)
 	}
 	s.mu.Unlock()
+
 	r.Group.Go("disks", s.maintain)
-	for deadline := time.Now().Add(diskprobe.Stall); ; {
+	deadline := time.Now().Add(diskprobe.Stall)
+	for {
 		starting := s.count((*disk).starting)
 		serving := s.count(func(d *disk) bool { return d.serving })
 		if starting == 0 && serving == 0 {
@@ -136,9 +138,12 @@ func (s *Set) supervise(ctx context.Context, d *disk) {
 		if ctx.Err() != nil {
 			return
 		}
-		if s.setState(d, err); errors.Is(err, errAbsent) {
+
+		s.setState(d, err)
+		if errors.Is(err, errAbsent) {
 			retry.Reset()
 		}
+
 		node := locked(s, func() object.NodeID { return d.Meta })
 		if errors.Is(err, ErrOutdated) && s.dispensable(ctx, node) {
 			if err = setAside(d.Path, catalog.ServiceMeta); err == nil {
@@ -146,6 +151,7 @@ func (s *Set) supervise(ctx context.Context, d *disk) {
 			}
 			s.setState(d, err)
 		}
+
 		if patience.Sleep(ctx, retry.Next()) != nil {
 			return
 		}
@@ -181,6 +187,7 @@ func (s *Set) serve(g *lifecycle.Group, d *disk) error {
 	if err != nil {
 		return err
 	}
+
 	if d.Path != s.Dir {
 		lock, err := datadir.Lock(d.Path, datadir.Server)
 		if err != nil {
@@ -188,10 +195,12 @@ func (s *Set) serve(g *lifecycle.Group, d *disk) error {
 		}
 		g.Defer("lock", func(context.Context) error { return lock.Close() })
 	}
+
 	nodes := map[string]func() error{}
 	if err := cmp.Or(s.removeMovedFiles(d), s.startNodes(g, d, nodes)); err != nil {
 		return err
 	}
+
 	s.setState(d, nil)
 	g.Go("check", func(ctx context.Context) error {
 		probed := new(time.Time)
@@ -221,6 +230,7 @@ func (s *Set) check(g *lifecycle.Group, d *disk, nodes map[string]func() error, 
 			return nil
 		})
 	}
+
 	if failed(err) {
 		return err
 	}
@@ -240,6 +250,7 @@ func (s *Set) startNodes(g *lifecycle.Group, d *disk, running map[string]func() 
 	if err := s.identify(d); err != nil {
 		return err
 	}
+
 	entry := locked(s, func() Disk { return d.Disk })
 	for _, r := range entry.roles("") {
 		if running[r.Service] != nil {
@@ -260,7 +271,8 @@ func (s *Set) checkMarker(d *disk) error {
 	var found marker
 	info, err := os.Stat(filepath.Join(d.Path, markerFile))
 	if err == nil && d.marker == nil {
-		if err = readJSON(d.Path, markerFile, &found); found == (marker{s.m.Store, d.ID}) {
+		err = readJSON(d.Path, markerFile, &found)
+		if found == (marker{s.m.Store, d.ID}) {
 			d.marker = info
 		}
 	}
@@ -287,10 +299,12 @@ func (s *Set) identifyNode(path, service string, open func(dir string) (object.N
 	if err := shared.ForgetMount(dir); err != nil { // the marker has identified the disk
 		return err
 	}
+
 	node, err := open(dir)
 	if err != nil {
 		return err
 	}
+
 	before := locked(s, func() object.NodeID { return *known })
 	switch {
 	case node == before:
@@ -303,9 +317,12 @@ func (s *Set) identifyNode(path, service string, open func(dir string) (object.N
 	case !before.IsZero() && !s.dispensable(s.runtime.Group.Context(), before):
 		return fmt.Errorf("%s has lost its data, and the online disks do not have all of it", dir)
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if *known = node; !before.IsZero() {
+
+	*known = node
+	if !before.IsZero() {
 		s.m.Retired = append(s.m.Retired, before)
 	}
 	return nil
@@ -326,6 +343,7 @@ func setAside(path string, names ...string) error {
 func (s *Set) Warnings() (all []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for _, d := range s.m.Disks {
 		if d.online() {
 			continue
@@ -336,6 +354,7 @@ func (s *Set) Warnings() (all []string) {
 		}
 		all = append(all, fmt.Sprintf("%s: %s. %s%s", d.Path, control.Reason(d.failure), advice, shell.Path(d.Path)))
 	}
+
 	if s.pending != nil {
 		all = append(all, "The layout does not match the disks yet: "+control.Reason(s.pending))
 	}

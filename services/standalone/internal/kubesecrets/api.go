@@ -38,10 +38,12 @@ type API struct {
 
 // InPod returns a client that uses the namespace and the service account of the current pod.
 func InPod() (*API, error) {
-	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
+	host := os.Getenv("KUBERNETES_SERVICE_HOST")
+	port := os.Getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" || port == "" {
 		return nil, errors.New("not running in a Kubernetes pod: KUBERNETES_SERVICE_HOST is not set")
 	}
+
 	var files [3]string
 	for i, name := range []string{"token", "namespace", "ca.crt"} {
 		b, err := os.ReadFile(filepath.Join(serviceAccountDir, name))
@@ -50,10 +52,12 @@ func InPod() (*API, error) {
 		}
 		files[i] = strings.TrimSpace(string(b))
 	}
+
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM([]byte(files[2])) {
 		return nil, fmt.Errorf("%s/ca.crt holds no certificate", serviceAccountDir)
 	}
+
 	return &API{
 		HTTP:  &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}, Timeout: callTimeout},
 		URL:   "https://" + net.JoinHostPort(host, port) + "/api/v1/namespaces/" + files[1] + "/secrets",
@@ -90,7 +94,8 @@ func (a *API) putIfChanged(ctx context.Context, s *Secret, data map[string][]byt
 	s.Data = data
 	method, path := http.MethodPost, ""
 	if s.Metadata["resourceVersion"] != nil {
-		method, path = http.MethodPut, fmt.Sprint("/", s.Metadata["name"])
+		method = http.MethodPut
+		path = fmt.Sprint("/", s.Metadata["name"])
 	}
 	_, err := a.call(ctx, method, path, s, nil)
 	return err
@@ -103,10 +108,12 @@ func (a *API) call(ctx context.Context, method, path string, in, out any) (statu
 			return 0, err
 		}
 	}
+
 	req, err := http.NewRequestWithContext(ctx, method, a.URL+path, bytes.NewReader(body))
 	if err != nil {
 		return 0, err
 	}
+
 	req.Header.Set("Authorization", "Bearer "+a.Token)
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := a.HTTP.Do(req)
@@ -114,10 +121,12 @@ func (a *API) call(ctx context.Context, method, path string, in, out any) (statu
 		return 0, err
 	}
 	defer resp.Body.Close()
+
 	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
 	if err != nil {
 		return resp.StatusCode, err
 	}
+
 	if resp.StatusCode/100 != 2 {
 		var why struct{ Message string }
 		if json.Unmarshal(answer, &why) != nil || why.Message == "" {
@@ -125,6 +134,7 @@ func (a *API) call(ctx context.Context, method, path string, in, out any) (statu
 		}
 		return resp.StatusCode, errors.New(why.Message)
 	}
+
 	if out == nil {
 		return resp.StatusCode, nil
 	}

@@ -35,6 +35,7 @@ func Edit(ctx context.Context, api *API, name string, change func(dir string) er
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
+
 	before := map[string]*Secret{}
 	for _, f := range folders {
 		s, err := api.get(ctx, name+"-"+f.name)
@@ -46,6 +47,7 @@ func Edit(ctx context.Context, api *API, name string, change func(dir string) er
 			return fmt.Errorf("secret %s-%s: %w", name, f.name, err)
 		}
 	}
+
 	if err := change(dir); err != nil {
 		return err
 	}
@@ -74,10 +76,12 @@ func Update(ctx context.Context, api *API, name string, change func(dir string) 
 	if err != nil {
 		return err
 	}
+
 	s, err := api.get(ctx, name+"-s3")
 	if err != nil {
 		return err
 	}
+
 	return api.putIfChanged(ctx, s, map[string][]byte{
 		"AWS_ACCESS_KEY_ID": []byte(a.AccessKey), "AWS_SECRET_ACCESS_KEY": []byte(a.SecretKey),
 		"AWS_DEFAULT_REGION": []byte(a.Region), "AWS_REGION": []byte(a.Region), "AWS_ENDPOINT_URL": []byte(a.S3Endpoint),
@@ -109,6 +113,7 @@ func read(dir string) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	data := map[string][]byte{}
 	for _, e := range entries {
 		if !e.Type().IsRegular() {

@@ -28,6 +28,7 @@ type server struct {
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	fail := func(code int, message string) {
 		w.WriteHeader(code)
 		_ = json.NewEncoder(w).Encode(map[string]any{"kind": "Status", "message": message, "code": code})
@@ -36,6 +37,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fail(http.StatusUnauthorized, "Unauthorized")
 		return
 	}
+
 	name := strings.TrimPrefix(r.URL.Path, "/secrets/")
 	has, there := s.secrets[name]
 	if r.Method == http.MethodGet {
@@ -46,11 +48,13 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(has)
 		return
 	}
+
 	var in Secret
 	if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
 		fail(http.StatusBadRequest, err.Error())
 		return
 	}
+
 	name, _ = in.Metadata["name"].(string)
 	has, there = s.secrets[name]
 	version := 0
@@ -64,6 +68,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case there:
 		version, _ = strconv.Atoi(has.Metadata["resourceVersion"].(string))
 	}
+
 	in.Metadata["resourceVersion"] = strconv.Itoa(version + 1)
 	s.secrets[name], s.order = in, append(s.order, name)
 	_ = json.NewEncoder(w).Encode(in)
@@ -88,10 +93,12 @@ func TestSecretsMirrorADirectory(t *testing.T) {
 	if want := []string{"hangar-credentials", "hangar-nats", "hangar-admin", "hangar-meta", "hangar-blocks", "hangar-gateway", "hangar-s3"}; !slices.Equal(s.order, want) {
 		t.Errorf("written are %v", s.order)
 	}
+
 	first := s.secrets["hangar-s3"].Data
 	if len(first["AWS_SECRET_ACCESS_KEY"]) == 0 || string(first["AWS_ENDPOINT_URL"]) != "http://hangar:3900" {
 		t.Errorf("the first key is %q", first)
 	}
+
 	password := string(s.secrets["hangar-meta"].Data["nats.password"])
 	s.order = nil
 	require.NoError(t, Update(t.Context(), api, "hangar", func(dir string) error {
@@ -100,6 +107,7 @@ func TestSecretsMirrorADirectory(t *testing.T) {
 		}
 		return makeAll(dir)
 	}))
+
 	// The Secret of NATS changes, because the same passwords get new hashes.
 	if want := []string{"hangar-nats"}; !slices.Equal(s.order, want) {
 		t.Errorf("written again are %v", s.order)
@@ -114,12 +122,14 @@ func TestInterruptedUpdateIsRepeated(t *testing.T) {
 		if err := Update(t.Context(), api, "hangar", makeAll); err == nil || !strings.Contains(err.Error(), "forbidden") {
 			t.Errorf("without %s: %v", f.name, err)
 		}
+
 		s.refuse = ""
 		require.NoError(t, Update(t.Context(), api, "hangar", makeAll))
 		token := strings.TrimSpace(string(s.secrets["hangar-admin"].Data["admin.token"]))
 		if !strings.Contains(string(s.secrets["hangar-credentials"].Data["credentials.json"]), `"`+token+`"`) {
 			t.Errorf("after %s was refused operators have another token than the admin service", f.name)
 		}
+
 		for _, folder := range []string{"nats", "admin", "gateway"} {
 			if got, want := s.secrets["hangar-"+folder].Data["ca.crt"], s.secrets["hangar-credentials"].Data["ca.crt"]; string(got) != string(want) {
 				t.Errorf("after %s was refused %s trusts another authority", f.name, folder)

@@ -120,25 +120,31 @@ func (s *Guest) ProposeRoles(ctx context.Context, blockCapacity func(diskBytes i
 	if !unproposed {
 		return "", nil
 	}
+
 	s.mu.Lock()
 	nodes := s.storage()
 	s.mu.Unlock()
+
 	welcome = joinedIn + s.o.Zone
 	if len(nodes) == 0 {
 		return welcome + gatewayOnly, s.net.MarkProposed()
 	}
+
 	disk, err := process.Disk(s.o.Dir)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", s.o.Dir, err)
 	}
+
 	var roles []nodeapi.Proposal
 	for _, n := range nodes {
 		role := nodeapi.Proposal{Node: n.ID, Service: n.Service, CapacityBytes: disk.TotalBytes}
 		if n.Service == machines.Blocks {
-			role.CapacityBytes, role.Witness = blockCapacity(disk.TotalBytes), part.Witness
+			role.CapacityBytes = blockCapacity(disk.TotalBytes)
+			role.Witness = part.Witness
 		}
 		roles = append(roles, role)
 	}
+
 	if err := s.retry(ctx, "Waiting to stage the role of this machine", func() error { return joinserver.Propose(ctx, s.net, roles) }); err != nil {
 		return "", err
 	}

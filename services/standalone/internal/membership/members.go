@@ -27,6 +27,7 @@ func (p peers) Invite(ctx context.Context, addrs []string) (string, error) {
 	if err := machines.CheckAddrs(addrs); err != nil {
 		return "", fault.New(fault.Invalid, "%v", err)
 	}
+
 	cluster := p.local.Mirror.View().Cluster.ID
 	if cluster == "" {
 		return "", fault.New(fault.Unavailable, "there is no cluster yet")
@@ -40,7 +41,8 @@ func (p peers) Invite(ctx context.Context, addrs []string) (string, error) {
 
 // List implements admin.Machines.
 func (p peers) List(ctx context.Context) (all []admin.Machine, _ error) {
-	up, group := p.net.Survey(ctx), p.host.Group()
+	up := p.net.Survey(ctx)
+	group := p.host.Group()
 	current := p.host.CurrentReplicas(ctx, p.local.Admin, group, up)
 	for _, m := range p.net.AllMachines() {
 		presence, isUp := up[m.ID]
@@ -68,10 +70,12 @@ func (p peers) Remove(ctx context.Context, id string, lost bool) (unreached []st
 			return nil, fault.Wrap(fault.Conflict, err, "buckets, keys and layout")
 		}
 	}
+
 	late, err := p.net.Remove(ctx, machine)
 	if err != nil {
 		return nil, fault.Wrap(fault.Internal, err, "remove")
 	}
+
 	for _, m := range late {
 		unreached = append(unreached, m.Name)
 	}

@@ -216,7 +216,8 @@ func (m *Member) Maintain(g *lifecycle.Group) {
 // markUpgraded makes release 1.0 refuse the data directory once the cluster has outgrown it.
 func (m *Member) markUpgraded(ctx context.Context) error {
 	for ctx.Err() == nil {
-		updated, changed := m.local.Mirror.Updated(), m.net.Changed()
+		updated := m.local.Mirror.Updated()
+		changed := m.net.Changed()
 		if m.local.Mirror.View().Cluster.Level > feature.MinIO {
 			if err := m.net.MarkUpgraded(); err != nil { // a full disk must not stop the server
 				m.o.Telemetry.Logger.WarnContext(ctx, "cannot update the format of the machine list", "error", err)

@@ -25,6 +25,7 @@ func StartNATS(g *lifecycle.Group, o natsd.Options, quiet bool) (s *natsd.Server
 		}
 		g.Defer("routes to other NATS servers", func(context.Context) error { r.Close(); return nil })
 	}
+
 	if s, err = natsd.Start(o); err != nil {
 		return nil, err
 	}
@@ -46,16 +47,19 @@ func onLoopback(addr string) bool {
 // new route, the machine list and the control state are checked for missed changes.
 func AcceptGuests(g *lifecycle.Group, s *natsd.Server, self nodeapi.Node, name string, o Options) error {
 	network := o.network()
-	network.Dir, network.Name = filepath.Join(o.Dir, "door"), name
+	network.Dir = filepath.Join(o.Dir, "door")
+	network.Name = name
 	joins, err := joinserver.Start(g, s, self.ID, network)
 	if err != nil {
 		return err
 	}
+
 	o.Telemetry.Health.Warn("door", joins.Warnings)
 	nc, err := s.Connect()
 	if err != nil {
 		return err
 	}
+
 	g.Defer("connection of the NATS server to itself", func(context.Context) error { nc.Close(); return nil })
 	g.Go("connections between NATS servers", func(ctx context.Context) error {
 		return s.Rejoin(ctx, func() {

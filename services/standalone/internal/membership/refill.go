@@ -23,6 +23,7 @@ func (m *Member) Refill(ctx context.Context, why error) error {
 	if l := m.local.Mirror.View().Layout; l == nil || len(l.Meta.Nodes) < 2 || l.Meta.Copies() < 2 {
 		return meta.WithOverride(m.local.Meta.Dir, why)
 	}
+
 	const allRestored = "If all machines were restored from old copies, see docs/operations/recovery.md"
 	switch err := meta.PrepareRefill(ctx, m.local.Meta.Dir, m.local.Meta.Conn, m.local.Mirror, m.o.Telemetry.Logger, why); {
 	case errors.Is(err, meta.ErrTooFewCopies):

@@ -29,12 +29,15 @@ func (m *Member) ProposeRoles(ctx context.Context, adm *admin.Service, all []cat
 	if !unproposed {
 		return nil
 	}
+
 	var roles []catalog.Role
 	for _, r := range all {
-		if r.Witness = part.Witness && r.Service == machines.Blocks; part.Runs(r.Service) {
+		r.Witness = part.Witness && r.Service == machines.Blocks
+		if part.Runs(r.Service) {
 			roles = append(roles, r)
 		}
 	}
+
 	if err := adm.Propose(ctx, roles); err != nil {
 		return err
 	}
@@ -48,11 +51,13 @@ func (m *Member) Welcome() string {
 	if !m.justJoined {
 		return ""
 	}
+
 	hangar := "hangar --data " + shell.Path(m.o.Dir)
 	next := joinedIn + m.o.Zone
 	if !m.Runs(machines.Meta) && !m.Runs(machines.Blocks) {
 		return next + gatewayOnly
 	}
+
 	next += fmt.Sprintf(", and stores nothing yet. Its role is staged. To review it: %s layout preview. To apply it: %s layout apply", hangar, hangar)
 	if part, _ := m.net.Part(); !part.Witness && m.local.Mirror.View().Copies() == 1 {
 		next += fmt.Sprintf("\nThe replication factor is 1, so data on this machine will have no other replica. To add replicas, first run: %s layout config --copies %d",

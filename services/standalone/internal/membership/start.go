@@ -124,10 +124,12 @@ func (m *Member) AwaitCluster(ctx context.Context) error {
 	if !joined || cluster.HostedHere && len(cluster.Control.Hosts) == 1 {
 		return nil
 	}
+
 	mirror := m.local.Mirror
 	if err := mirror.WaitSynced(ctx); err != nil {
 		return err
 	}
+
 	for next := mirror.Updated(); mirror.View().Cluster.ID != cluster.ID; next = mirror.Updated() {
 		if id := mirror.View().Cluster.ID; id != "" && id != cluster.ID {
 			return fmt.Errorf("the control state belongs to cluster %s, but this machine belongs to %s: see docs/operations/recovery.md", id, cluster.ID)
@@ -138,12 +140,14 @@ func (m *Member) AwaitCluster(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+
 	alone := func(n Node, service string) error {
 		if n.Conn == nil { // the server has several disks
 			return nil
 		}
 		return process.Alone(ctx, n.Conn, process.Describe(service, m.o.Version, m.o.Zone, n.Conn.Node()), n.Dir)
 	}
+
 	if err := alone(m.local.Meta, machines.Meta); err != nil {
 		return err
 	}

@@ -27,11 +27,13 @@ func TakeOver(ctx context.Context, dir, file string, force bool) error {
 	if !force {
 		return fmt.Errorf("buckets, keys and layout are hosted on %s. If those hosts are permanently lost, pass --force --yes to lock them out and continue with this machine's copy. No objects are copied, so keep the disks of the machines that are locked out", strings.Join(machines.HostNames(dir), ", "))
 	}
+
 	lock, err := datadir.Lock(dir, datadir.Server)
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
+
 	f, err := os.Open(file)
 	if err != nil {
 		return err
@@ -46,10 +48,12 @@ func checkDataRemains(dir, file string) error {
 	if err != nil {
 		return err
 	}
+
 	lockedOut, err := machines.OtherHostNodes(dir)
 	if err != nil {
 		return err
 	}
+
 	members := state.Members()
 	if len(members) == 0 || slices.ContainsFunc(members, func(n object.NodeID) bool { return !slices.Contains(lockedOut, n) }) {
 		return nil

@@ -100,6 +100,7 @@ func (r *reader) eventTargets() error {
 	if r.isSet(eventTargets) {
 		return nil
 	}
+
 	var all, audit []string
 	for _, kind := range targetKinds {
 		for _, variable := range slices.Sorted(maps.Keys(r.vars)) {
@@ -107,14 +108,17 @@ func (r *reader) eventTargets() error {
 			if !ok || suffix != "" && suffix[0] != '_' || !minioconfig.IsOn(r.vars[variable]) {
 				continue
 			}
+
 			v := variables{r, kind.prefix, suffix}
 			for _, word := range []string{"ENABLE", "QUEUE_DIR", "QUEUE_LIMIT", "QUEUE_SIZE", "COMMENT"} {
 				v.get(word) // accepted and ignored: Hangar queues events in the store itself
 			}
+
 			address, err := kind.address(v)
 			if err != nil {
 				return fmt.Errorf("%s: %w", variable, err)
 			}
+
 			name := cmp.Or(strings.TrimPrefix(suffix, "_"), "_")
 			if rest, ok := strings.CutPrefix(kind.prefix, "MINIO_AUDIT_"); ok {
 				name = "audit-" + strings.ToLower(strings.TrimSuffix(rest, "_")) + suffix
@@ -123,6 +127,7 @@ func (r *reader) eventTargets() error {
 			all = append(all, name+"="+address)
 		}
 	}
+
 	if len(all) > 0 {
 		r.Environ = append(r.Environ, eventTargets+"="+strings.Join(all, "\n"))
 	}
@@ -156,7 +161,8 @@ func natsTarget(v variables) (string, error) {
 		pairs = append(pairs, "jetstream", "on")
 	}
 	if minioconfig.IsOn(v.get("TLS")) {
-		u.Scheme, pairs = "tls", slices.Concat(pairs, []string{"ca", v.get("CERT_AUTHORITY")}, v.tlsOptions("CLIENT_CERT", "CLIENT_KEY"))
+		u.Scheme = "tls"
+		pairs = slices.Concat(pairs, []string{"ca", v.get("CERT_AUTHORITY")}, v.tlsOptions("CLIENT_CERT", "CLIENT_KEY"))
 	}
 	u.RawQuery = options(pairs...)
 	return strings.TrimSpace(targetAddress(u) + " " + v.get("TOKEN")), v.need("ADDRESS", "SUBJECT")
@@ -169,13 +175,16 @@ func kafkaTarget(v variables) (string, error) {
 	for _, b := range brokers[1:] {
 		pairs = append(pairs, "broker", b)
 	}
+
 	if minioconfig.IsOn(v.get("SASL")) {
 		u.User = v.account("SASL_USERNAME", "SASL_PASSWORD")
 		pairs = append(pairs, "sasl", map[string]string{"sha256": "scram-sha-256", "sha512": "scram-sha-512"}[v.get("SASL_MECHANISM")])
 	}
 	if minioconfig.IsOn(v.get("TLS")) {
-		u.Scheme, pairs = "kafkas", append(pairs, v.tlsOptions("CLIENT_TLS_CERT", "CLIENT_TLS_KEY")...)
+		u.Scheme = "kafkas"
+		pairs = append(pairs, v.tlsOptions("CLIENT_TLS_CERT", "CLIENT_TLS_KEY")...)
 	}
+
 	v.get("VERSION") // accepted and ignored: the client negotiates the version
 	u.RawQuery = options(pairs...)
 	return targetAddress(u), v.need("BROKERS", "TOPIC")
@@ -199,6 +208,7 @@ func mqttTarget(v variables) (string, error) {
 	if err != nil {
 		broker = &url.URL{}
 	}
+
 	u := &url.URL{Host: broker.Host, Path: "/" + v.get("TOPIC"), User: v.account("USERNAME", "PASSWORD")}
 	switch broker.Scheme {
 	case "tcp", "mqtt":
@@ -208,6 +218,7 @@ func mqttTarget(v variables) (string, error) {
 	default:
 		return "", errors.New("the variable for its broker has to begin with tcp:// or tls://: Hangar does not speak MQTT over WebSockets")
 	}
+
 	if v.get("QOS") == "2" { // QoS 0 becomes QoS 1, because the broker has to acknowledge each message
 		u.RawQuery = "qos=2"
 	}

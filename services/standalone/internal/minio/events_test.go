@@ -20,10 +20,12 @@ func TestEventTargets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := "HANGAR_EVENT_TARGETS=_=http://all/\nORDERS=http://orders:8080/hook s3cr3t\nBUS=nats://u:p@bus:4222/photos"
 	if !slices.Contains(s.Environ, want) {
 		t.Errorf("the environment %q lacks %q", s.Environ, want)
 	}
+
 	ignored := strings.Join(s.Notices, "\n")
 	if strings.Contains(ignored, "ORDERS") || !strings.Contains(ignored, "MINIO_NOTIFY_WEBHOOK_ENABLE_OLD") {
 		t.Errorf("notices: %s", ignored)
@@ -49,6 +51,7 @@ func TestBrokersAndAudit(t *testing.T) {
 		if _, err := Read([]string{"server", t.TempDir()}, environ); err == nil {
 			t.Errorf("%s needs no address", c.prefix)
 		}
+
 		for v := range strings.FieldsSeq(c.variables) {
 			environ = append(environ, "MINIO_"+c.prefix+"_"+strings.Replace(v, "=", "_X=", 1))
 		}
@@ -56,6 +59,7 @@ func TestBrokersAndAudit(t *testing.T) {
 		if err != nil || !slices.Contains(s.Environ, "HANGAR_EVENT_TARGETS="+c.want) || strings.Contains(strings.Join(s.Notices, ""), c.prefix) {
 			t.Fatalf("%s: %+v, %v; want %s", c.prefix, s, err, c.want)
 		}
+
 		name, _, _ := strings.Cut(c.want, "=")
 		audited := slices.Contains(s.Environ, "HANGAR_AUDIT_TARGETS="+name) && slices.Contains(s.Environ, "HANGAR_AUDIT_REQUESTS=all")
 		if audited != strings.HasPrefix(c.prefix, "AUDIT") {

@@ -35,16 +35,19 @@ func (r *reader) masterKey() (err error) {
 	if _, err := miniodisks.ParseKey(r.MasterKey); err != nil {
 		return err
 	}
+
 	keyName, encoded, _ := strings.Cut(r.MasterKey, ":")
 	r.KeyName = keyName
 	if r.isSet("HANGAR_SEAL_KEY") {
 		return nil
 	}
+
 	master, _ := base64.StdEncoding.DecodeString(encoded) // ParseKey has checked the encoding
 	secret, err := hkdf.Key(sha256.New, master, nil, "hangar root key from MINIO_KMS_SECRET_KEY", sha256.Size)
 	if err != nil {
 		return err
 	}
+
 	key, err := sealkey.FromSecret(secret)
 	r.Environ = append(r.Environ, "HANGAR_SEAL_KEY="+key.Text())
 	r.Notices = append(r.Notices, "All objects and secrets are encrypted with a key derived from "+name+". Keep that variable: the store cannot be read without it.")

@@ -22,6 +22,7 @@ func (r *reader) readEnvFile() error {
 	if file == "" {
 		return nil
 	}
+
 	b, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) && !filepath.IsAbs(file) {
 		return nil // container images name an optional file by default
@@ -29,6 +30,7 @@ func (r *reader) readEnvFile() error {
 	if err != nil {
 		return fmt.Errorf("MINIO_CONFIG_ENV_FILE: %w", err)
 	}
+
 	for line := range strings.FieldsFuncSeq(string(charset.UTF8(b)), func(c rune) bool { return c == '\n' || c == '\r' }) {
 		name, value, ok := strings.Cut(strings.TrimPrefix(strings.TrimSpace(line), "export"), "=")
 		if name = strings.TrimSpace(name); strings.HasPrefix(name, "#") || !strings.Contains(name, "MINIO_") {
@@ -37,6 +39,7 @@ func (r *reader) readEnvFile() error {
 		if mentioned := variableName.FindString(name); !ok || name != mentioned { // ignoring the line could leave the default password
 			return fmt.Errorf("MINIO_CONFIG_ENV_FILE: write the line with %s in %s as NAME=value", mentioned, file)
 		}
+
 		value = strings.TrimSpace(value)
 		if n := len(value); n > 1 && (value[0] == '"' || value[0] == '\'') && value[n-1] == value[0] {
 			value = value[1 : n-1]
@@ -106,6 +109,7 @@ func Buckets(dir string) (names []string, notice string, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, "", fmt.Errorf("data directory: %w", err)
 	}
+
 	var others []string
 	for _, e := range entries {
 		switch name := e.Name(); {
@@ -116,6 +120,7 @@ func Buckets(dir string) (names []string, notice string, err error) {
 			names = append(names, name)
 		}
 	}
+
 	if len(others) > 0 {
 		notice = "Skipped directories with invalid bucket names: " + strings.Join(others, ", ")
 	}

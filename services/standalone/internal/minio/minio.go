@@ -126,6 +126,7 @@ func (r *reader) arguments(args []string) (dirs []string, err error) {
 			}
 		}
 	}
+
 	for _, name := range []string{"quiet", "q", "anonymous", "json", "compat", "no-compat", "strict-s3-compat", "log-compress"} {
 		f.Bool(name, false, "") // accepted and ignored
 	}
@@ -140,8 +141,10 @@ func (r *reader) arguments(args []string) (dirs []string, err error) {
 		if f.NArg() == 0 {
 			break
 		}
-		words, args = append(words, f.Arg(0)), f.Args()[1:]
+		words = append(words, f.Arg(0))
+		args = f.Args()[1:]
 	}
+
 	if len(words) == 0 || words[0] != "server" {
 		return nil, fmt.Errorf("as a replacement for MinIO, Hangar supports only `minio server DIR`, not %q: use hangar for other commands", strings.Join(append([]string{"minio"}, words...), " "))
 	}
@@ -153,14 +156,17 @@ func localDrives(args []string) (drives []string, err error) {
 	if len(args) == 0 {
 		return nil, errors.New("specify a data directory: minio server DIR")
 	}
+
 	for _, arg := range args {
 		if strings.Contains(arg, "://") {
 			return nil, fmt.Errorf("minio server accepts only local directories, not %s: for more machines see docs/operations/install.md", arg)
 		}
+
 		more, err := diskstore.Expand(arg)
 		if err != nil {
 			return nil, err
 		}
+
 		for _, dir := range more {
 			if dir = filepath.Clean(dir); strings.Contains(dir, "{") || slices.Contains(drives, dir) {
 				return nil, fmt.Errorf("%s: name each drive once, and write a series as /data{1...4}", dir)
@@ -184,11 +190,13 @@ func (r *reader) credentials() (err error) {
 			return err
 		}
 	}
+
 	for i, name := range by {
 		if other := by[1-i]; name == "" && other != "" {
 			return fmt.Errorf("%s is set without %s: set both", other, names[i])
 		}
 	}
+
 	if by[0] == "" && !r.RootDisabled {
 		r.Notices = append(r.Notices, fmt.Sprintf("User and password are %s, the well-known default. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.", minioconfig.DefaultCredential))
 	}
@@ -210,6 +218,7 @@ func (r *reader) lookup(s *minioconfig.Setting) (value, name string, err error) 
 			return v, "--" + name, nil
 		}
 	}
+
 	for _, name := range s.Variables() {
 		switch v, ok := r.vars[name]; {
 		case v != "":
@@ -218,6 +227,7 @@ func (r *reader) lookup(s *minioconfig.Setting) (value, name string, err error) 
 			return "", "", fmt.Errorf("%s is empty: give it a value, or unset it", name)
 		}
 	}
+
 	for _, name := range s.Names {
 		file := r.vars[name+"_FILE"]
 		if file == "" || !s.Secret {
@@ -248,6 +258,7 @@ func (r *reader) translate(s *minioconfig.Setting) error {
 	if s.Becomes == "" || r.isSet(s.Becomes) {
 		return nil
 	}
+
 	value, name, err := r.lookup(s)
 	if err != nil {
 		return err
@@ -258,6 +269,7 @@ func (r *reader) translate(s *minioconfig.Setting) error {
 	if s.Convert != nil {
 		value = s.Convert(value)
 	}
+
 	r.origins[s.Becomes] = name
 	r.Environ = append(r.Environ, s.Becomes+"="+value)
 	return nil
@@ -275,10 +287,13 @@ func (r *reader) certificates() {
 	if info, err := os.Stat(filepath.Join(dir, "CAs")); err == nil && info.IsDir() {
 		r.CAs = filepath.Join(dir, "CAs")
 	}
-	cert, key := filepath.Join(dir, "public.crt"), filepath.Join(dir, "private.key")
+
+	cert := filepath.Join(dir, "public.crt")
+	key := filepath.Join(dir, "private.key")
 	if _, err := os.Stat(cert); err != nil || r.isSet("HANGAR_TLS_CERT") {
 		return
 	}
+
 	for _, api := range []string{"HANGAR_TLS_", "HANGAR_ADMIN_TLS_"} {
 		r.Environ = append(r.Environ, api+"CERT="+cert, api+"KEY="+key)
 	}

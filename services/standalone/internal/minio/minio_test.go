@@ -67,16 +67,19 @@ func TestCommandLinesFromComposeFiles(t *testing.T) {
 			if !slices.Equal(s.Drives, []string{"/data"}) {
 				t.Errorf("drives %s", s.Drives)
 			}
+
 			for name, want := range c.want {
 				if got := s.env(name); got != want {
 					t.Errorf("%s is %q, want %q", name, got, want)
 				}
 			}
+
 			if notices := strings.Join(s.Notices, "\n"); strings.Contains(notices, "Ignored by") || strings.Contains(notices, "the well-known default") != (s.env(secretKey) == defaultCredential) {
 				t.Errorf("notices: %s", notices)
 			}
 		})
 	}
+
 	if s, err := Read([]string{"server", "/data"}, nil); err != nil || len(s.env("HANGAR_METRICS_TOKEN")) < 20 {
 		t.Errorf("metrics are open: %v", err)
 	}
@@ -125,6 +128,7 @@ func TestErrorsUseMinIOSettingNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for said, want := range map[string]string{
 		accessKey + ": too short": "MINIO_ROOT_USER: too short", "HANGAR_S3_ADDR: no address": "--address: no address", "HANGAR_REGION: no region": "HANGAR_REGION: no region",
 	} {
@@ -132,6 +136,7 @@ func TestErrorsUseMinIOSettingNames(t *testing.T) {
 			t.Errorf("%s became %v", said, got)
 		}
 	}
+
 	if s.Explain(nil) != nil {
 		t.Error("an error of nothing")
 	}
@@ -166,6 +171,7 @@ func TestPlaceFindsTheDataDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, drives := range [][]string{{t.TempDir(), b}, {b}} {
 		if _, err := Place(drives); err == nil || !strings.Contains(err.Error(), "mounted") {
 			t.Errorf("without the drive of the store: %v", err)

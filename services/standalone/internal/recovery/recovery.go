@@ -100,20 +100,25 @@ func (p Place) hadCluster() bool {
 func (p Place) check(ctx context.Context, o rpc.Options, do func(*control.Store, *control.Copy) (why, err error)) (newest *control.Copy, why, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	o.Name, o.Node = "hangar recovery", object.NewNodeID()
+
+	o.Name = "hangar recovery"
+	o.Node = object.NewNodeID()
 	conn, err := rpc.Connect(ctx, o)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer conn.Close()
+
 	store, err := control.OpenStore(ctx, conn.NATS(), control.StoreOptions{})
 	if err != nil {
 		return nil, nil, err
 	}
+
 	newest, readErr := p.newest()
 	if newest == nil {
 		return nil, nil, p.checkWithoutCopy(ctx, store, readErr)
 	}
+
 	why, err = do(store, newest)
 	if fault.Is(err, fault.Invalid) {
 		return nil, nil, fmt.Errorf("%s: to continue with the copy in %s, run `hangar --data %s control restore %s --force`; to keep the state in NATS, remove that copy",
@@ -145,10 +150,12 @@ func (p Place) checkWithoutCopy(ctx context.Context, store *control.Store, readE
 	if err != nil || born || readErr == nil && !p.hadCluster() {
 		return err
 	}
+
 	problem := fmt.Sprintf("NATS has lost the control state (layout, buckets, keys) of %s, and there is no copy of it", p.Dir)
 	if readErr != nil {
 		problem = fmt.Sprintf("NATS has lost the control state (layout, buckets, keys) of %s, and its copy cannot be read: %v", p.Dir, readErr)
 	}
+
 	file := "FILE"
 	for _, dir := range p.processDirs() {
 		if older := control.OlderCopies(filepath.Join(dir, process.ControlCopy)); len(older) > 0 {

@@ -35,10 +35,12 @@ func MakeLocal(dir string, names []string, now time.Time) (Fingerprints, error) 
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return Fingerprints{}, err
 	}
+
 	m := &maker{Options: Options{Dir: dir}}
 	if err := m.authority("Hangar local CA"); err != nil {
 		return Fingerprints{}, fmt.Errorf("the CA in %s: %w", dir, err)
 	}
+
 	names = slices.Concat(names, local)
 	file := filepath.Join(dir, LocalServerFile)
 	pair, err := tls.LoadX509KeyPair(file, file)

@@ -18,16 +18,19 @@ func TestLocalCertificateChangesOnlyWhenItMust(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ca, err := os.ReadFile(filepath.Join(dir, LocalCAFile))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM(ca)
 		pair, err := tls.LoadX509KeyPair(filepath.Join(dir, LocalServerFile), filepath.Join(dir, LocalServerFile))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, name := range []string{"localhost", "127.0.0.1", "::1", host} {
 			if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: name}); err != nil {
 				t.Error(err)
@@ -35,10 +38,12 @@ func TestLocalCertificateChangesOnlyWhenItMust(t *testing.T) {
 		}
 		return prints
 	}
+
 	first := ensure(now, "photos.s3.lan", "*.s3.lan", "192.0.2.7")
 	if again := ensure(now.AddDate(0, 21, 0), "192.0.2.7", "*.s3.lan", "192.0.2.7"); again != first {
 		t.Error("a restart changed a fingerprint")
 	}
+
 	named := ensure(now, "nas.lan", "nas.lan")
 	renewed := ensure(now.AddDate(0, 23, 0), "nas.lan", "nas.lan")
 	if named.CA != first.CA || renewed.CA != first.CA || renewed.Server == named.Server {

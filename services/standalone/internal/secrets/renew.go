@@ -25,6 +25,7 @@ func Renew(dir string) (renewed []string, err error) {
 	if _, err := os.Stat(filepath.Join(dir, "ca.key")); err != nil {
 		return nil, fmt.Errorf("renewal needs the CA of hangar init secrets: %w", err)
 	}
+
 	m := &maker{Options: Options{Dir: dir, Owner: -1}}
 	if err := m.authority(""); err != nil {
 		return nil, err
@@ -32,6 +33,7 @@ func Renew(dir string) (renewed []string, err error) {
 	if now, ca := time.Now(), m.ca.cert; now.Before(ca.NotBefore) || now.After(ca.NotAfter) {
 		return nil, fmt.Errorf("the CA is not valid on %s: check this machine's clock", now.Format(time.DateOnly))
 	}
+
 	var failures error
 	for _, folder := range []string{"nats", "gateway", "balancer", "admin"} {
 		names, _, err := m.checkRenewal(filepath.Join(dir, folder), nil)
@@ -67,14 +69,17 @@ func (m *maker) checkRenewal(dir string, hosts []string) (names []string, exists
 	if err != nil {
 		return nil, false, err
 	}
+
 	cert, err := os.ReadFile(filepath.Join(dir, "tls.crt"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, true, err
 	}
+
 	leaf := m.issued(cert)
 	if leaf == nil {
 		return nil, true, nil
 	}
+
 	// An interrupted renewal may have left the new certificate with the old key.
 	_, err = tls.X509KeyPair(cert, key)
 	usable := err == nil && leaf.NotBefore.Before(time.Now()) && leaf.NotAfter.Sub(leaf.NotBefore) <= maxLifetime
@@ -82,6 +87,7 @@ func (m *maker) checkRenewal(dir string, hosts []string) (names []string, exists
 	for _, ip := range leaf.IPAddresses {
 		names = append(names, ip.String())
 	}
+
 	lacks := slices.ContainsFunc(hosts, func(h string) bool { return !slices.Contains(names, h) })
 	if usable && !lacks && !m.Renew && time.Now().AddDate(renewYears, 0, 0).Before(leaf.NotAfter) {
 		return nil, true, nil

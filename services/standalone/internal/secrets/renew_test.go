@@ -29,7 +29,8 @@ func leaf(t *testing.T, dir, folder string) *tls.Certificate {
 func TestCertificatesAreRenewedWithTheirNames(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.org", "10.1.2.3"}}))
-	before, bundle := leaf(t, dir, "gateway").Leaf, filepath.Join(dir, "balancer/tls.pem")
+	before := leaf(t, dir, "gateway").Leaf
+	bundle := filepath.Join(dir, "balancer/tls.pem")
 	own, err := os.ReadFile(bundle)
 	require.NoError(t, err)
 
@@ -67,6 +68,7 @@ func TestACertificateGetsTheNamesItLacks(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	if err := leaf(t, dir, "nats").Leaf.VerifyHostname("hangar-nats-0.hangar-nats"); err != nil {
 		t.Error(err)
 	}
@@ -99,10 +101,12 @@ func TestPreviousPasswordHasAGracePeriod(t *testing.T) {
 		require.NoError(t, err)
 		return strings.TrimSpace(string(b))
 	}
+
 	meta, blocks := read("meta/nats.password"), read("blocks/nats.password")
 	if err := Make(Options{Dir: dir, Owner: -1, NewPasswords: []string{"metadata"}}); err == nil {
 		t.Error("a service that does not exist gets a password")
 	}
+
 	for range 2 { // replaced passwords survive another run
 		require.NoError(t, Make(Options{Dir: dir, Owner: -1, NewPasswords: []string{"meta"}}))
 	}
@@ -110,6 +114,7 @@ func TestPreviousPasswordHasAGracePeriod(t *testing.T) {
 	if read("meta/nats.password") == meta || read("blocks/nats.password") != blocks {
 		t.Error("not the password of meta alone has changed")
 	}
+
 	earlier, err := natsd.ReadEarlier(filepath.Join(dir, "nats", natsd.EarlierFile))
 	require.NoError(t, err)
 	if len(earlier) != 1 || len(earlier["meta"]) != 2 || bcrypt.CompareHashAndPassword([]byte(earlier["meta"][0].Hash), []byte(meta)) != nil {
@@ -125,6 +130,7 @@ func TestUnattendedRenewal(t *testing.T) {
 		if owner == 0 {
 			owner = 65532
 		}
+
 		require.NoError(t, Make(Options{Dir: dir, Owner: owner, Hosts: []string{"s3.example.org s3.example.com", ""}}))
 		renewals := 0
 		for range 22 {
@@ -137,11 +143,13 @@ func TestUnattendedRenewal(t *testing.T) {
 					t.Fatalf("on %v, %s is valid from %v to %v", time.Now(), c.Subject, c.NotBefore, c.NotAfter)
 				}
 			}
+
 			time.Sleep(100 * day)
 			renewed, err := Renew(dir)
 			require.NoError(t, err)
 			renewals += len(renewed)
 		}
+
 		if renewals != 5*4 {
 			t.Errorf("%d renewals, want four certificates every 400 days", renewals)
 		}
@@ -160,6 +168,7 @@ func TestRenewReplacesCertificatesThatClientsRefuse(t *testing.T) {
 		require.NoError(t, m.authority(""))
 		c, err := template("gateway", years.to)
 		require.NoError(t, err)
+
 		c.DNSNames, c.NotBefore = []string{"gateway"}, c.NotBefore.AddDate(years.from, 0, 0)
 		cert, key, err := sign(c, m.ca.cert, m.ca.key)
 		require.NoError(t, err)

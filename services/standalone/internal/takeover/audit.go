@@ -16,6 +16,7 @@ func Audit(store string, v *control.View) (warnings []string, err error) {
 	if err != nil || s.Phase == "" || s.Audited {
 		return nil, err
 	}
+
 	var users, open, expiring []string
 	for name, g := range v.Groups() {
 		for _, id := range g.Members {
@@ -24,6 +25,7 @@ func Audit(store string, v *control.View) (warnings []string, err error) {
 			}
 		}
 	}
+
 	for _, name := range s.Buckets {
 		b := v.Alias(name)
 		if b != nil && b.Policy.MayExceedMinIO() {
@@ -33,11 +35,14 @@ func Audit(store string, v *control.View) (warnings []string, err error) {
 			expiring = append(expiring, name)
 		}
 	}
+
 	warn := func(names []string, format string) {
-		if slices.Sort(names); len(names) > 0 {
+		slices.Sort(names)
+		if len(names) > 0 {
 			warnings = append(warnings, "Takeover: warning: "+fmt.Sprintf(format, strings.Join(names, ", ")))
 		}
 	}
+
 	warn(users, "MinIO locked out these members of disabled groups, and Hangar 1.0 let them in: %s. Disable them with mc admin user disable, or remove them from the group.")
 	warn(open, "the policies of these buckets may allow more than they did in MinIO: %s. See docs/operations/import.md#permissions.")
 	warn(expiring, "if Hangar 1.0 needed several attempts, these buckets may lack old versions: %s. Check with hangar minio cleanup --dry-run.")

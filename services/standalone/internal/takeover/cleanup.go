@@ -42,6 +42,7 @@ func OpenCleanup(store, masterKey string) (*Cleanup, error) {
 	if !exists(filepath.Join(store, stateFile)) { // a replaced drive, or the data directory beside the drives
 		store = Newest(append([]string{store}, disks.Listed(store)...))
 	}
+
 	s, err := readState(store)
 	switch {
 	case err != nil:
@@ -53,6 +54,7 @@ func OpenCleanup(store, masterKey string) (*Cleanup, error) {
 	case s.Phase != phaseServing && s.Phase != phaseRemoving:
 		return nil, errors.New("the takeover has not finished: see the log of the server")
 	}
+
 	// If the volume was moved, the recorded paths may belong to another MinIO.
 	resolved, err := filepath.EvalSymlinks(store)
 	if err != nil {
@@ -61,6 +63,7 @@ func OpenCleanup(store, masterKey string) (*Cleanup, error) {
 	if !containsFolder(s.Drives, filepath.Dir(resolved)) {
 		return nil, fmt.Errorf("the server had this volume at %s: run the command where the paths are the same, such as in its container", s.Drives[0])
 	}
+
 	c := &Cleanup{store: store, state: s, lastRun: lastRun(s.Drives)}
 	if !c.Begun() || hasMinIO(s.Drives) {
 		c.drives, err = diskstore.Open(s.Drives, masterKey)
@@ -180,11 +183,13 @@ func (c *Cleanup) Verify(ctx context.Context, hangar migrate.Store, progress fun
 	if inv.fingerprint != c.state.Fingerprint {
 		l.Record(unverified, ledger.Item{Name: "the volume", Detail: "MinIO's files have changed since the takeover"})
 	}
+
 	for _, dir := range c.state.Drives {
 		if !hasMinIO([]string{dir}) && !slices.Contains(c.state.Absent, dir) {
 			l.Record(unverified, ledger.Item{Name: dir, Detail: "it has no files of MinIO. If the drive was not mounted, Hangar's data there is on another file system"})
 		}
 	}
+
 	if c.state.Incomplete {
 		l.Record(unverified, ledger.Item{Name: "the takeover", Detail: "it was accepted without some objects or users"})
 	}
@@ -193,11 +198,13 @@ func (c *Cleanup) Verify(ctx context.Context, hangar migrate.Store, progress fun
 		return r, err
 	}
 	defer store.Close()
+
 	const parallel = 8
 	var mu sync.Mutex
 	var done int64 // bytes; guarded by mu
 	var work errgroup.Group
 	work.SetLimit(parallel)
+
 buckets:
 	for _, bucket := range c.state.Buckets {
 		for o, failed := range c.drives.Walk(bucket, "", "") {
@@ -209,6 +216,7 @@ buckets:
 				if len(versions) != len(o.Versions) {
 					l.Record(unverified, ledger.Item{Name: name, Detail: "its metadata in MinIO's files cannot be read"})
 				}
+
 				for i, v := range versions {
 					if !v.Marker {
 						outcome, why := c.classify(bucket, o.Key, &v, i > 0, c.compare(ctx, store, name, &v))
@@ -233,6 +241,7 @@ func (c *Cleanup) compare(ctx context.Context, hangar *remote.Bucket, name strin
 		return err
 	}
 	defer resp.Body.Close()
+
 	switch resp.StatusCode {
 	case http.StatusOK:
 	case http.StatusNotFound, http.StatusMethodNotAllowed: // 405 means that a delete marker has replaced the null version
@@ -240,11 +249,13 @@ func (c *Cleanup) compare(ctx context.Context, hangar *remote.Bucket, name strin
 	default:
 		return responseError(resp)
 	}
+
 	original, err := c.drives.Content(v, -1, 0)
 	if err != nil {
 		return fmt.Errorf("in MinIO's files: %w", err)
 	}
 	defer original.Close()
+
 	theirs, ours := blake3.New(), blake3.New()
 	if _, err := io.Copy(theirs, original); err != nil {
 		return fmt.Errorf("in MinIO's files: %w", err)
@@ -255,6 +266,7 @@ func (c *Cleanup) compare(ctx context.Context, hangar *remote.Bucket, name strin
 	if bytes.Equal(theirs.Sum(nil), ours.Sum(nil)) {
 		return nil
 	}
+
 	if modified, err := http.ParseTime(resp.Header.Get("Last-Modified")); err == nil && overwritten(modified, v.Modified, c.state.Finished) {
 		return errReplaced
 	}
@@ -273,6 +285,7 @@ func (c *Cleanup) Remove(ctx context.Context) (kept []string, err error) {
 	if hasMinIO(c.state.Drives) && lastRun(c.state.Drives) != c.lastRun {
 		return nil, errors.New("MinIO has used the volume during the verification, and nothing was deleted: stop MinIO")
 	}
+
 	c.state.Phase, c.state.LastRun = phaseRemoving, c.lastRun
 	if err := c.state.write(c.store); err != nil {
 		return nil, err
@@ -282,6 +295,7 @@ func (c *Cleanup) Remove(ctx context.Context) (kept []string, err error) {
 			return kept, err
 		}
 	}
+
 	for _, name := range []string{filepath.Join(system, "format.json"), system} { // format.json first: without it, the directory no longer counts as a drive
 		for _, drive := range c.state.Drives {
 			if err := os.RemoveAll(filepath.Join(drive, name)); err != nil {
@@ -303,6 +317,7 @@ func (c *Cleanup) removeBuckets(ctx context.Context) (kept []string, err error) 
 			}
 			return ctx.Err()
 		})
+
 		for _, drive := range c.state.Drives {
 			err = errors.Join(err, removeEmptyFolders(filepath.Join(drive, bucket)))
 		}

@@ -30,6 +30,7 @@ func (o *Settings) Mounted(drives []string) (usable, absent []string, err error)
 	if drives, err = absolute(drives); err != nil {
 		return nil, nil, err
 	}
+
 	var s state
 	serving := !hasMinIO(drives)
 	if store := Newest(Folders(drives)); exists(store) {
@@ -38,6 +39,7 @@ func (o *Settings) Mounted(drives []string) (usable, absent []string, err error)
 		}
 		serving = serving || s.Phase != phaseCopying && s.Phase != phaseOutdated && holdsStore(store)
 	}
+
 	for _, dir := range drives {
 		switch empty := !serving && !hasMinIO([]string{dir}); {
 		case slices.Contains(s.Absent, dir), empty && s.Phase == "" && o.allows(optionPartial):

@@ -25,10 +25,12 @@ func TestUnmountedDriveGetsNoData(t *testing.T) {
 	if _, _, err := new(Settings).Mounted(drives); err == nil || !strings.Contains(err.Error(), drives[0]) {
 		t.Errorf("without partial: %v", err)
 	}
+
 	usable, absent, err := (&Settings{Takeover: []string{optionPartial}}).Mounted(drives)
 	if err != nil || !slices.Equal(usable, drives[1:]) {
 		t.Fatalf("with partial: %q, %v", usable, err)
 	}
+
 	store := filepath.Join(drives[1], datadir.InVolume)
 	touch(t, store, datadir.AccessFile)
 	s := state{Format: stateFormat, Phase: phaseRemoved, Absent: absent}
@@ -43,7 +45,8 @@ func TestUnmountedDriveGetsNoData(t *testing.T) {
 func TestSecondStoreOnVolumeIsRefused(t *testing.T) {
 	for _, file := range []string{".minio.sys/format.json", ".hangar/credentials.json", ".hangar-blocks/x"} {
 		dir := t.TempDir()
-		if touch(t, dir, file); CheckDataDir(dir) == nil {
+		touch(t, dir, file)
+		if CheckDataDir(dir) == nil {
 			t.Errorf("a new store is allowed beside %s", file)
 		}
 		touch(t, dir, datadir.AccessFile)

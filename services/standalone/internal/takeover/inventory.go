@@ -31,17 +31,20 @@ type inventory struct {
 // scanDrives reads the metadata of all objects, and passes the number of versions so far to the
 // progress callback.
 func scanDrives(ctx context.Context, drives *diskstore.Store, progress func(versions int64)) (inventory, error) {
-	inv, sum := inventory{bytesOf: map[string]int64{}}, sha256.New()
+	inv := inventory{bytesOf: map[string]int64{}}
+	sum := sha256.New()
 	buckets, err := drives.Buckets()
 	if err != nil {
 		return inv, err
 	}
+
 	for _, bucket := range buckets {
 		settings, unreadable := drives.Bucket(bucket)
 		settings.Created = time.Time{} // MinIO may set this field at startup
 		if err := json.NewEncoder(sum).Encode([]any{bucket, settings, unreadable != nil}); err != nil {
 			return inv, err
 		}
+
 		for o, err := range drives.Walk(bucket, "", "") {
 			if err := cmp.Or(ctx.Err(), err); err != nil { // a cancellation may be the cause of err
 				return inv, fmt.Errorf("bucket %s: %w", bucket, err)
@@ -54,6 +57,7 @@ func scanDrives(ctx context.Context, drives *diskstore.Store, progress func(vers
 			progress(inv.versions)
 		}
 	}
+
 	for o, err := range drives.Walk(system, miniodisks.IAMPrefix, "") {
 		if err != nil {
 			return inv, err
@@ -79,6 +83,7 @@ func (v *Volume) checkSpace(inv inventory, copies int64) error {
 	if v.allows(optionNoSpaceCheck) {
 		return nil
 	}
+
 	need := inv.bytes + inv.versions*bytesPerVersion
 	free, usable, least := int64(0), int64(0), int64(math.MaxInt64)
 	var dirs []string
@@ -87,6 +92,7 @@ func (v *Volume) checkSpace(inv inventory, copies int64) error {
 		for !exists(dir) && dir != filepath.Dir(dir) {
 			dir = filepath.Dir(dir)
 		}
+
 		info, err := osfile.Stat(dir)
 		if err != nil {
 			return err
@@ -94,16 +100,22 @@ func (v *Volume) checkSpace(inv inventory, copies int64) error {
 		if seen[info.Device] {
 			continue
 		}
+
 		bytes, err := freespace.Ask(dir)
 		if err != nil {
 			return err
 		}
-		seen[info.Device], dirs = true, append(dirs, dir)
+
+		seen[info.Device] = true
+		dirs = append(dirs, dir)
 		free, usable, least = free+bytes, usable+max(bytes-v.Reserve, 0), min(least, bytes)
 	}
-	if need *= copies; need < usable && (copies == 1 || need/int64(len(dirs)) < least-v.Reserve) { // each drive gets its share
+
+	need *= copies
+	if need < usable && (copies == 1 || need/int64(len(dirs)) < least-v.Reserve) { // each drive gets its share
 		return nil
 	}
+
 	return fmt.Errorf("not enough free space to take MinIO's volume over: the copy needs at least %s in %s, and %s are free. MinIO's "+
 		"files are unchanged. Enlarge the volume, name another disk in HANGAR_BLOCKS_DATA_DIRS, or roll back to MinIO",
 		terminal.Bytes(need+v.Reserve*int64(len(dirs))), strings.Join(dirs, ", "), terminal.Bytes(free))

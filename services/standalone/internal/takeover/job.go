@@ -59,6 +59,7 @@ func (j *Job) Run(ctx context.Context, t Target) (notices []string, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, j.drives.Close()) }()
+
 	j.log("reading the metadata on MinIO's drives. S3 clients wait, or get 503 SlowDown")
 	j.target.Status("reading metadata")
 	ran := lastRun(j.Drives)
@@ -71,6 +72,7 @@ func (j *Job) Run(ctx context.Context, t Target) (notices []string, err error) {
 	if j.state.Phase != phaseCopying {
 		return j.recheck(inv, ran)
 	}
+
 	if err := j.copyAll(ctx, inv); err != nil {
 		return nil, err
 	}
@@ -135,7 +137,8 @@ func (j *Job) failures() int64 { return j.ledger.Report().Count(ledger.Failed) }
 
 // checkComplete returns an error unless the takeover may go on with the failures so far.
 func (j *Job) checkComplete(ctx context.Context) error {
-	if j.state.Incomplete = j.failures() > 0; j.state.Incomplete && !j.allows(optionPartial) && ctx.Err() == nil {
+	j.state.Incomplete = j.failures() > 0
+	if j.state.Incomplete && !j.allows(optionPartial) && ctx.Err() == nil {
 		return fmt.Errorf("the takeover is incomplete: see the %d failures above. MinIO's files are unchanged. Remove the cause "+
 			"and start again, roll back to MinIO, or set %s=%s to serve without these objects and users", j.failures(), Variable, optionPartial)
 	}
@@ -175,10 +178,12 @@ func (j *Job) copyAll(ctx context.Context, inv inventory) error {
 			return err
 		}
 	}
+
 	j.log("copying %d buckets with %s versions, %s", len(j.state.Buckets), terminal.Count(inv.versions), terminal.Bytes(inv.bytes))
 	for _, text := range j.drives.Missing {
 		j.log("missing: %s", text)
 	}
+
 	for _, text := range j.drives.Lost {
 		j.fail("drives", text)
 	}
@@ -191,16 +196,21 @@ func (j *Job) copyAll(ctx context.Context, inv inventory) error {
 	if lastRun(j.Drives) != j.state.LastRun {
 		return errors.New("MinIO has used the volume during the takeover: stop MinIO, and start Hangar again")
 	}
+
 	if err := j.checkComplete(ctx); err != nil {
 		return err
 	}
 	for _, bucket := range j.state.Buckets {
 		j.finishBucket(ctx, bucket)
 	}
+
 	if err := j.checkComplete(ctx); err != nil {
 		return err
 	}
-	j.state.Phase, j.state.Fingerprint, j.state.Finished, j.state.Copied = phaseServing, inv.fingerprint, time.Now().UTC(), nil
+	j.state.Phase = phaseServing
+	j.state.Fingerprint = inv.fingerprint
+	j.state.Finished = time.Now().UTC()
+	j.state.Copied = nil
 	if err := j.state.write(j.Store); err != nil {
 		return err
 	}
@@ -217,15 +227,18 @@ func (j *Job) copyUsers(ctx context.Context) error {
 		j.fail("users", err)
 		return nil
 	}
+
 	users := ids.Convert(j.RootUser, time.Now())
 	done, err := users.Submit(ctx, j.target.ImportUsers)
 	if err != nil {
 		return fmt.Errorf("import users: %w", err)
 	}
+
 	j.log("%s", miniousers.Summary(done))
 	for _, text := range done.Failures {
 		j.warn("not imported: %s", text)
 	}
+
 	for _, text := range done.Warnings {
 		j.warn("%s", text)
 	}
@@ -261,12 +274,14 @@ func (j *Job) copyBuckets(ctx context.Context, inv inventory) error {
 			j.noteNotCopied(v.Bucket, versionName(v.Key, v.VersionID))
 		}
 	}
+
 	o.Progress = func(c migrate.Copied) {
 		j.progress(func() string {
 			done := min(before+c.SameBytes+c.Sent, inv.bytes)
 			return fmt.Sprintf("%s of %s (%d %%), at version %s of bucket %s", terminal.Bytes(done), terminal.Bytes(inv.bytes), 100*done/max(inv.bytes, 1), terminal.Count(c.Objects), c.Bucket)
 		})
 	}
+
 	for _, bucket := range j.state.Buckets {
 		if !slices.Contains(j.state.Copied, bucket) {
 			if err := j.copyBucket(ctx, bucket, inv.bytesOf[bucket], o); err != nil {
@@ -287,9 +302,12 @@ func (j *Job) copyBucket(ctx context.Context, bucket string, size int64, o migra
 	if err == nil && c.Failed == 0 && c.NewBytes+c.SameBytes < size {
 		err = fmt.Errorf("only %d of its %d bytes were found for the copy: check the drives", c.NewBytes+c.SameBytes, size)
 	}
-	if j.record(c, err); err != nil || len(j.drives.Lost) > 0 {
+
+	j.record(c, err)
+	if err != nil || len(j.drives.Lost) > 0 {
 		j.noteNotCopied(bucket, unlisted)
 	}
+
 	for _, path := range j.drives.Unknown(bucket) { // MinIO did not serve unknown files either, and a cleanup keeps them
 		j.log("warning: %s not taken over: %s", path, diskstore.UnknownFile)
 	}

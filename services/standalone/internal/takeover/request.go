@@ -19,6 +19,7 @@ func Put(ctx context.Context, to migrate.Store, bucket string, query url.Values,
 		return err
 	}
 	defer b.Close()
+
 	resp, err := b.Raw(ctx, http.MethodPut, "", query, document)
 	if err != nil {
 		return err

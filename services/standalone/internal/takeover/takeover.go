@@ -202,6 +202,7 @@ func Prepare(v Volume) (job *Job, notice string, err error) {
 	if v.Drives, err = absolute(v.Drives); err != nil {
 		return nil, "", err
 	}
+
 	s, err := readState(v.Store)
 	if err == nil && s.AgainUsed && !v.allows(optionAgain) {
 		s.AgainUsed = false
@@ -216,7 +217,9 @@ func Prepare(v Volume) (job *Job, notice string, err error) {
 			slog.Warn("cannot save the state of the takeover on every drive", "error", err)
 		}
 	}
-	present, ran := hasMinIO(v.Drives), lastRun(v.Drives) != s.LastRun
+
+	present := hasMinIO(v.Drives)
+	ran := lastRun(v.Drives) != s.LastRun
 	switch {
 	case s.Phase == phaseRemoving:
 		return nil, "MinIO's files are only partly deleted: repeat hangar minio cleanup.", nil
@@ -234,6 +237,7 @@ func Prepare(v Volume) (job *Job, notice string, err error) {
 		}
 		s = state{}
 	}
+
 	job = &Job{Volume: v, state: s}
 	if s.Phase == "" {
 		err = job.begin()
@@ -259,11 +263,13 @@ func (v *Volume) clear(s *state) (notice string, err error) {
 		return "", err
 	}
 	defer lock.Close()
+
 	suffix := "-unfinished"
 	if s.Phase == phaseOutdated {
 		suffix = "-" + s.Finished.Format("20060102-150405")
 		notice = fmt.Sprintf("The earlier store, with all that clients wrote to it, is now in %s.", v.Store+suffix)
 	}
+
 	for _, dir := range v.folders() {
 		if !exists(dir) {
 			continue
@@ -306,6 +312,7 @@ func (j *Job) begin() error {
 	if err != nil {
 		return err
 	}
+
 	j.state.Buckets, err = drives.Buckets()
 	if err = errors.Join(err, drives.Close()); err != nil {
 		return err
@@ -319,6 +326,7 @@ func (j *Job) begin() error {
 	if j.Copies > 0 {
 		j.state.Mirrors = j.folders()
 	}
+
 	if err := j.state.write(j.Store); err != nil {
 		return err
 	}

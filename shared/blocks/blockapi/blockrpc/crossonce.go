@@ -89,6 +89,7 @@ func (h *health) compareRemote(a, b object.NodeID) int {
 		}
 		return 0
 	}
+
 	slowness := func(n object.NodeID) time.Duration {
 		switch r := h.record(n); {
 		case n == h.target.node && h.target.valid(r):
@@ -128,6 +129,7 @@ func (h *health) restrictToTarget(q *quorum, nodes, full []object.NodeID, n int6
 func (h *health) stalled(flying, others []object.NodeID, b blockapi.Block, crossOnce bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	timeout := silence
 	for _, n := range others {
 		r := h.record(n)
@@ -137,6 +139,7 @@ func (h *health) stalled(flying, others []object.NodeID, b blockapi.Block, cross
 		}
 		timeout = max(timeout, needs)
 	}
+
 	return !slices.ContainsFunc(flying, func(n object.NodeID) bool {
 		r := h.record(n)
 		return !r.gone && !r.writesHang() && (r.asked.IsZero() || time.Since(r.asked) < timeout)
@@ -159,6 +162,7 @@ func (h *health) selectRemote(q *quorum, nodes []object.NodeID, n int64) (some [
 			remote = append(remote, node)
 		}
 	}
+
 	if len(remote) == 0 {
 		return nodes, false
 	}
@@ -166,6 +170,7 @@ func (h *health) selectRemote(q *quorum, nodes []object.NodeID, n int64) (some [
 	if first := remote[0]; first != h.target.node || !h.target.valid(h.record(first)) {
 		h.target = remoteTarget{node: first, began: time.Now(), lost: make(chan struct{})}
 	}
+
 	h.target.lastUsed = time.Now()
 	for i, node := range remote {
 		if i > 0 && q.enough(some) {
@@ -186,6 +191,7 @@ func (w *write) sendFetchNotices(ctx context.Context) {
 	if holder < 0 || len(remote) == 0 {
 		return
 	}
+
 	head, err := marshal(&blockpb.ReferenceRequest{
 		Owner: ownerToWire(w.owner), Hashes: w.block.Hash[:], Epoch: w.place.epoch, From: q.acked[holder][:],
 	})
@@ -193,6 +199,7 @@ func (w *write) sendFetchNotices(ctx context.Context) {
 	if err != nil || !w.holdForStragglers() {
 		present = nil
 	}
+
 	retry := patience.Retry{Delay: minRetry, Jitter: true, Attempts: fetchNoticeTries, If: func(err error) bool { return fault.Is(err, fault.Indeterminate) }}
 	errs := make([]error, len(present))
 	var wg sync.WaitGroup
@@ -202,6 +209,7 @@ func (w *write) sendFetchNotices(ctx context.Context) {
 		})
 	}
 	wg.Wait()
+
 	for _, node := range remote {
 		i := slices.Index(present, node)
 		if i >= 0 && fault.Is(errs[i], fault.NotImplemented) {

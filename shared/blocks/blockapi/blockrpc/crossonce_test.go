@@ -143,6 +143,7 @@ func TestSlowLinkIsCrossedOnce(t *testing.T) {
 					t.Error(err)
 					return
 				}
+
 				err = require.Poll(t.Context(), func() error {
 					held, fetching := countCopies(c, h, owner)
 					return require.That(held == 2 && fetching == 1, "got %d copies and %d fetches, want 2 and 1", held, fetching)
@@ -171,6 +172,7 @@ func TestShortPauseCausesNoResend(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	put() // lets the client measure the links
 	before := sent.to(c.ids[1:])
 	for _, id := range c.ids[1:] {
@@ -184,6 +186,7 @@ func TestShortPauseCausesNoResend(t *testing.T) {
 			return nil
 		})
 	}
+
 	put()
 	if n := sent.to(c.ids[1:]) - before; n != 1 {
 		t.Errorf("a block crossed the line %d times", n)

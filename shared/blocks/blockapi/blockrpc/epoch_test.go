@@ -33,6 +33,7 @@ func TestWritesTakeTheNewerRing(t *testing.T) {
 		for _, n := range c.nodes {
 			n.Adopt(2)
 		}
+
 		if err := c.serves[c.ids[1]].Follow(moved); err != nil {
 			t.Fatal(err)
 		}
@@ -45,10 +46,12 @@ func TestWritesTakeTheNewerRing(t *testing.T) {
 				return nil
 			})
 		}
+
 		plain, owner := blocktest.Random(1000), blocktest.Owner()
 		for int(layout.OfHash(blockcodec.Hash(plain), old.Bits))%2 != 0 { // at home on the first node by the old ring
 			plain = blocktest.Random(1000)
 		}
+
 		h, err := c.Put(t.Context(), owner, plain)
 		if err != nil {
 			t.Fatal(err)
@@ -59,11 +62,13 @@ func TestWritesTakeTheNewerRing(t *testing.T) {
 		if held, _ := c.nodes[c.ids[1]].Has(h, owner); !held {
 			t.Error("the node of the new ring has no block")
 		}
+
 		c.ring.Store(&old)
 		refused = sync.Once{}
 		if err := c.Reference(t.Context(), blocktest.Owner(), []object.Hash{h}); err != nil {
 			t.Errorf("Reference: %v", err)
 		}
+
 		c.ring.Store(&old)
 		refused = sync.Once{}
 		if got, err := c.Get(t.Context(), h); err != nil || !bytes.Equal(got, plain) {
@@ -80,6 +85,7 @@ func TestARingThatNeverComes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		c.nodes[c.ids[0]].Adopt(9)
 		if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)); !fault.Is(err, fault.Unavailable) {
 			t.Errorf("Put: %v", err)
@@ -90,6 +96,7 @@ func TestARingThatNeverComes(t *testing.T) {
 		if _, err := c.Get(t.Context(), h); err != nil {
 			t.Errorf("Get of what is there: %v", err)
 		}
+
 		c.nodes[c.ids[0]].Lose(h)
 		if _, err := c.Get(t.Context(), h); !fault.Is(err, fault.Unavailable) {
 			t.Errorf("Get of what may have moved: %v", err)

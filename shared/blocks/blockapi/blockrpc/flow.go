@@ -48,6 +48,7 @@ func (c *Client) choose(ctx context.Context, q *quorum, n int64) (selection, err
 	if to, ok := c.reserve(q, n, false); ok {
 		return to, nil
 	}
+
 	select {
 	case c.line <- struct{}{}:
 	case <-ctx.Done():
@@ -55,8 +56,10 @@ func (c *Client) choose(ctx context.Context, q *quorum, n int64) (selection, err
 	}
 	defer func() { <-c.line }()
 	defer c.health.clearAwaited()
+
 	recheck := time.NewTicker(silence)
 	defer recheck.Stop()
+
 	for {
 		room := c.health.windowOpened()
 		if to, ok := c.reserve(q, n, true); ok {
@@ -79,6 +82,7 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to selection, ok bool)
 	h := c.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	var nodes, absent, full []object.NodeID
 	for _, node := range h.candidates(q) {
 		r := h.record(node)
@@ -94,6 +98,7 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to selection, ok bool)
 			nodes = append(nodes, node)
 		}
 	}
+
 	nodes, full = h.restrictToTarget(q, nodes, full, n)
 	switch {
 	case q.enough(nodes):
@@ -103,7 +108,8 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to selection, ok bool)
 				continue // the request to fetch the block also tests whether the node is back
 			}
 			if h.record(node).mayProbe() {
-				nodes, to.probing = append(nodes, node), true
+				nodes = append(nodes, node)
+				to.probing = true
 			}
 		}
 	case !q.enough(slices.Concat(nodes, full)) && q.enough(slices.Concat(nodes, absent)):
@@ -114,6 +120,7 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to selection, ok bool)
 		}
 		return selection{}, false
 	}
+
 	for _, node := range nodes {
 		r := h.record(node)
 		r.flying += n
@@ -124,7 +131,9 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to selection, ok bool)
 			r.asked = time.Now()
 		}
 	}
-	if to.nodes = nodes; to.crossOnce {
+
+	to.nodes = nodes
+	if to.crossOnce {
 		to.lost = h.target.lost
 		c.startProbe(q, nodes)
 	}
@@ -167,23 +176,31 @@ func (h *health) beginTransfer(node object.NodeID, n int64) transfer {
 func (h *health) endTransfer(t transfer, err error) (heard bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r, n, took := h.record(t.node), t.bytes, time.Since(t.sent)
+
+	r := h.record(t.node)
+	n := t.bytes
+	took := time.Since(t.sent)
 	r.flying -= n
 	kind := fault.KindOf(err)
 	if !unanswered(err) && !r.unacked.IsZero() {
-		if r.unacked = (time.Time{}); r.flying > 0 {
+		r.unacked = (time.Time{})
+		if r.flying > 0 {
 			r.unacked = time.Now()
 		}
 	}
-	if r.replied(err); err == nil {
+
+	r.replied(err)
+	if err == nil {
 		r.took = r.heard
 		r.updateRate(t, took)
 	}
+
 	switch {
 	case err == nil && took < growWindowBelow:
 		r.window = min(r.window+n, maxWindow)
 	case (took > shrinkWindowAbove || kind == fault.Overloaded) && time.Since(r.narrowed) > took:
-		r.window, r.narrowed = max(r.window/2, n), time.Now()
+		r.window = max(r.window/2, n)
+		r.narrowed = time.Now()
 	}
 	h.wakeWaiters()
 	return time.Since(r.heard) < silence

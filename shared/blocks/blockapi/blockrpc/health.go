@@ -95,7 +95,9 @@ func oncePer(interval time.Duration, last *time.Time) bool {
 
 // answer notes that the node answered something.
 func (r *record) answer() {
-	r.asked, r.heard, r.gone = time.Time{}, time.Now(), false
+	r.asked = time.Time{}
+	r.heard = time.Now()
+	r.gone = false
 }
 
 // replied notes what came of a request: an answer, or that nobody is there.
@@ -118,8 +120,12 @@ func unanswered(err error) bool {
 func (h *health) moved(n object.NodeID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r, now := h.record(n), time.Now()
-	r.asked, r.heard, r.took, r.gone = now, now, now, false
+	r := h.record(n)
+	now := time.Now()
+	r.asked = now
+	r.heard = now
+	r.took = now
+	r.gone = false
 	if !r.unacked.IsZero() {
 		r.unacked = now
 	}
@@ -196,13 +202,16 @@ func (h *health) absent(nodes []object.NodeID) bool {
 func (h *health) order(nodes []object.NodeID, witnesses ...object.NodeID) (hedge time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	h.hedges = min(h.hedges+hedgeShare, hedgeBurst)
 	scores := make(map[object.NodeID]float64, len(nodes))
 	for _, n := range nodes {
-		if scores[n] = h.score(n); slices.Contains(witnesses, n) {
+		scores[n] = h.score(n)
+		if slices.Contains(witnesses, n) {
 			scores[n] += (penalty / 2).Seconds()
 		}
 	}
+
 	slices.SortFunc(nodes, func(a, b object.NodeID) int { return cmp.Compare(scores[a], scores[b]) })
 	r := h.nodes[nodes[0]]
 	if r == nil || r.mean == 0 {
@@ -213,7 +222,8 @@ func (h *health) order(nodes []object.NodeID, witnesses ...object.NodeID) (hedge
 
 // score is lower for better nodes. The caller holds mu.
 func (h *health) score(n object.NodeID) float64 {
-	r, unknown := h.record(n), unknownLatency
+	r := h.record(n)
+	unknown := unknownLatency
 	if h.far(n) {
 		unknown = slowLinkTime
 	}

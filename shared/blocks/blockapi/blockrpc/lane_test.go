@@ -36,8 +36,10 @@ func direct(t *testing.T, size, replicas int, o blockrpc.Options) (*cluster, []*
 		}
 		lines = append(lines, line)
 	}
+
 	// Write and read blocks until all direct connections are up. The first blocks may use NATS.
-	for deadline := time.Now().Add(20 * time.Second); ; {
+	deadline := time.Now().Add(20 * time.Second)
+	for {
 		h, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(100))
 		if err == nil {
 			_, err = c.Get(t.Context(), h)
@@ -45,6 +47,7 @@ func direct(t *testing.T, size, replicas int, o blockrpc.Options) (*cluster, []*
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ways := c.caller.Ways()
 		used := 0
 		for _, l := range lines {
@@ -55,6 +58,7 @@ func direct(t *testing.T, size, replicas int, o blockrpc.Options) (*cluster, []*
 		if len(ways) == size && used == size {
 			return c, lines
 		}
+
 		if time.Now().After(deadline) {
 			t.Fatalf("%d of %d nodes are reached directly: %+v", used, size, ways)
 		}
@@ -79,6 +83,7 @@ func TestFaultyLinks(t *testing.T) {
 			for _, l := range lines {
 				spoil(l)
 			}
+
 			var writers sync.WaitGroup
 			for range 4 {
 				writers.Go(func() {
@@ -99,6 +104,7 @@ func throughBadLines(t *testing.T, c *cluster) {
 		t.Errorf("Put: %v", err) // NATS is available as a fallback
 		return
 	}
+
 	held := 0
 	for _, n := range c.nodes {
 		if _, refers := n.Has(h, owner); refers {
@@ -108,6 +114,7 @@ func throughBadLines(t *testing.T, c *cluster) {
 	if held < 2 {
 		t.Errorf("acknowledged with %d copies", held)
 	}
+
 	got, err := c.Get(t.Context(), h)
 	if err == nil && !bytes.Equal(got, plain) || err != nil && !fault.Is(err, fault.Corrupt) { // the error is Corrupt if bit flips hit the copies from all replicas
 		t.Errorf("Get: %d bytes, %v", len(got), err)
@@ -140,6 +147,7 @@ func TestTwoSlowLinks(t *testing.T) {
 	before := throttle(lines[:2], rate)
 	var wg sync.WaitGroup
 	var stored atomic.Int64
+
 	for range writers {
 		wg.Go(func() {
 			for range 4 {
@@ -193,6 +201,7 @@ func TestReadsAvoidAHungReplica(t *testing.T) {
 		}
 		stored = append(stored, h)
 	}
+
 	c.nodes[c.ids[0]].Before(func(ctx context.Context, _ string) error {
 		select {
 		case <-ctx.Done():
@@ -200,8 +209,10 @@ func TestReadsAvoidAHungReplica(t *testing.T) {
 		}
 		return ctx.Err()
 	})
+
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second) // less than one AttemptTimeout
 	defer cancel()
+
 	for _, h := range stored {
 		if _, err := c.Get(ctx, h); err != nil {
 			t.Fatal(errors.Join(err, ctx.Err()))

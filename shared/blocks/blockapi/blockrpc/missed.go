@@ -44,6 +44,7 @@ func (c *Client) notifyMissed(node object.NodeID) {
 		if open && time.Since(last) < missedQuietTime/2 {
 			continue
 		}
+
 		err := c.sendMissed(node)
 		if fault.Is(err, fault.Unavailable) {
 			wait = missedRetryDelay
@@ -62,16 +63,21 @@ func (c *Client) sendMissed(node object.NodeID) error {
 	if ring == nil || !slices.Contains(ring.Nodes, node) {
 		return nil
 	}
+
 	head, err := missedToWire(ring.Epoch)
 	if err != nil {
 		return err
 	}
+
 	ctx, timeout := c.open, c.opts.AttemptTimeout
 	if ctx.Err() != nil {
-		ctx, timeout = context.WithoutCancel(ctx), silence
+		ctx = context.WithoutCancel(ctx)
+		timeout = silence
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	_, err = c.caller.Call(ctx, target(opReference, 0, []object.NodeID{node}), rpc.Message{Head: head})
 	if fault.Is(err, fault.OldEpoch) {
 		return nil // only older releases check the epoch of a notification

@@ -42,12 +42,15 @@ func (c *Client) probeTarget(t remoteTarget, others []object.NodeID) {
 	if ring == nil {
 		return
 	}
+
 	head, err := marshal(&blockpb.ReferenceRequest{Owner: ownerToWire(blockapi.Owner{Key: "-"}), Epoch: ring.Epoch})
 	if err != nil {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(c.open, c.opts.AttemptTimeout)
 	defer cancel()
+
 	answers := make(chan outcome, len(others)+1)
 	for _, node := range append(slices.Clip(others), t.node) {
 		c.sends.Go(func() {
@@ -55,6 +58,7 @@ func (c *Client) probeTarget(t remoteTarget, others []object.NodeID) {
 			answers <- outcome{node, err}
 		})
 	}
+
 	var overdue <-chan time.Time
 	for gone, late := false, false; !late && (!gone || overdue == nil); {
 		select {

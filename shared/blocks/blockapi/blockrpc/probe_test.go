@@ -59,10 +59,12 @@ func TestProbeDetectsUnresponsiveReceiver(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer c.Close()
+
 				now := remoteTarget{node: chosen, began: time.Now(), lost: make(chan struct{})}
 				if test.takesBytes {
 					time.AfterFunc(250*ms, func() { c.health.moved(chosen) })
 				}
+
 				c.probeTarget(now, []object.NodeID{other})
 				var lostAfter time.Duration
 				select {
@@ -70,6 +72,7 @@ func TestProbeDetectsUnresponsiveReceiver(t *testing.T) {
 					lostAfter = time.Since(now.began)
 				default:
 				}
+
 				if lostAfter != test.lostAfter || c.health.absent([]object.NodeID{chosen}) != (lostAfter > 0) {
 					t.Errorf("the turn is lost after %v, want %v", lostAfter, test.lostAfter)
 				}

@@ -60,6 +60,7 @@ func (w *write) store(ctx context.Context, buf []byte, named func(object.Hash)) 
 		c.Recycle(buf)
 		return err
 	}
+
 	plainSum := xxh3.Hash(buf) // computed before the block hash, so that a bit flip in between fails the checksum
 	b, own := c.codec.Encode(buf)
 	if !own && len(buf) <= cap(buf)/2 {
@@ -68,6 +69,7 @@ func (w *write) store(ctx context.Context, buf []byte, named func(object.Hash)) 
 	if own {
 		c.Recycle(buf)
 	}
+
 	named(b.Hash)
 	w.what, w.block, w.plainSum = "store block", b, plainSum
 	if err := w.address(); err != nil {
@@ -77,6 +79,7 @@ func (w *write) store(ctx context.Context, buf []byte, named func(object.Hash)) 
 	if len(w.quorum.nodes) > 1 {
 		return w.start(ctx)
 	}
+
 	ctx, cancel := patience.While(ctx, c.opts.WriteTimeout, w.progressing)
 	defer cancel()
 	w.run(ctx, func(verdict error) { err = verdict })
@@ -171,6 +174,7 @@ func (w *write) start(ctx context.Context) error {
 			verdict <- err
 		})
 	})
+
 	err := <-verdict
 	if err != nil && ctx.Err() != nil {
 		return fault.Wrap(fault.KindOf(ctx.Err()), ctx.Err(), "%s", w.what)
@@ -187,6 +191,7 @@ func (w *write) start(ctx context.Context) error {
 func (w *write) run(ctx context.Context, decided func(error)) {
 	c := w.client
 	defer w.release()
+
 	retry := patience.NewBackoff(minRetry, maxRetry)
 	for {
 		asked, err := w.attempt(ctx, decided)
@@ -194,6 +199,7 @@ func (w *write) run(ctx context.Context, decided func(error)) {
 		if w.crossOnce && w.staged == nil && q.reached() {
 			w.sendFetchNotices(ctx)
 		}
+
 		switch {
 		case q.reached():
 			// Stop also if the ring has changed, because acknowledgements under an older ring do not
@@ -254,6 +260,7 @@ func (w *write) attempt(ctx context.Context, decided func(error)) (asked int, er
 	if err != nil {
 		return 0, err
 	}
+
 	nodes := to.nodes
 	w.crossOnce = to.crossOnce
 	if w.message.Head == nil {
@@ -261,6 +268,7 @@ func (w *write) attempt(ctx context.Context, decided func(error)) (asked int, er
 			return 0, err
 		}
 	}
+
 	w.attempts.Add(1)
 	if len(nodes) == 1 && len(q.open()) == 1 {
 		w.recordOutcome(w.send(ctx, nodes[0]))
@@ -269,17 +277,21 @@ func (w *write) attempt(ctx context.Context, decided func(error)) (asked int, er
 		}
 		return 1, nil
 	}
+
 	outcomes := make(chan outcome, len(nodes))
 	var sending sync.WaitGroup
 	defer sending.Wait() // the senders read the block until they return
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	for _, node := range nodes {
 		sending.Go(func() { outcomes <- w.send(ctx, node) })
 	}
 	began := time.Now()
 	recheck := time.NewTicker(silence / 2)
 	defer recheck.Stop()
+
 	for flying := slices.Clone(nodes); len(flying) > 0; {
 		select {
 		case o := <-outcomes:
@@ -289,12 +301,14 @@ func (w *write) attempt(ctx context.Context, decided func(error)) (asked int, er
 		case <-to.lost:
 			to.lost = nil
 		}
+
 		if !q.reached() {
 			if w.shouldAbandon(flying, time.Since(began)) || c.health.quorumUnreachable(q) {
 				break
 			}
 			continue
 		}
+
 		if !before {
 			before = true
 			decided(nil)
@@ -339,6 +353,7 @@ func (w *write) send(ctx context.Context, node object.NodeID) outcome {
 	if err != nil && ctx.Err() != nil { // whatever the error, the wait was cancelled
 		err = fault.Wrap(fault.Indeterminate, err, "no answer in time")
 	}
+
 	heard := c.health.endTransfer(t, err)
 	if fault.Is(err, fault.Indeterminate) {
 		kind := fault.Unavailable

@@ -28,6 +28,7 @@ func TestSlowLinksDoNotTimeOut(t *testing.T) {
 	before := throttle(lines[:2], rate)
 	began := time.Now()
 	var wg sync.WaitGroup
+
 	for range writers {
 		wg.Go(func() {
 			if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(block)); err != nil {

@@ -29,6 +29,7 @@ func (c *Client) fetchThrottled(ctx context.Context, epoch uint64, nodes []objec
 	if err != nil {
 		return fetched{}, []error{err}
 	}
+
 	c.health.order(nodes)
 	var errs []error
 	for len(nodes) > 0 {
@@ -36,10 +37,12 @@ func (c *Client) fetchThrottled(ctx context.Context, epoch uint64, nodes []objec
 		if len(there) == 0 {
 			there = nodes[:1]
 		}
+
 		node, end, err := c.opts.Turns.Next(ctx, there, typicalBlockBytes)
 		if err != nil {
 			return fetched{}, []error{err}
 		}
+
 		got, err := c.getFrom(ctx, node, h, m)
 		end()
 		if err == nil {

@@ -56,10 +56,12 @@ func (u *upload) Write(ctx context.Context, buf []byte, named func(object.Hash))
 	if err := w.store(ctx, buf, named); err != nil || w.staged == nil {
 		return err
 	}
+
 	u.mu.Lock()
 	if len(u.blocks) == 0 {
 		u.since = time.Now()
 	}
+
 	u.blocks = append(u.blocks, w.staged)
 	due := len(u.blocks) >= commitBlocks || time.Since(u.since) >= commitInterval
 	u.mu.Unlock()
@@ -74,7 +76,8 @@ func (u *upload) recordAck(b *stagedBlock, node object.NodeID, staged bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if !b.committing {
-		b.nodes, b.staged = append(b.nodes, node), b.staged || staged
+		b.nodes = append(b.nodes, node)
+		b.staged = b.staged || staged
 	} else if staged {
 		u.client.sends.Go(func() { _, _ = u.commitAt(context.Background(), node, []*stagedBlock{b}) }) // it reports a failure as a missed write
 	}
@@ -95,14 +98,17 @@ func (u *upload) Commit(ctx context.Context) error {
 	for _, b := range u.blocks {
 		b.committing, b.durable = true, newQuorum(b.sets, u.client.opts.WriteOne())
 	}
+
 	blocks := slices.DeleteFunc(u.blocks, func(b *stagedBlock) bool { return !b.staged })
 	u.blocks = nil
 	u.mu.Unlock()
+
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(4 * rewriteConcurrency)
 	for _, b := range u.commitAll(ctx, blocks) {
 		g.Go(func() error { return u.rewrite(ctx, b) })
 	}
+
 	err := g.Wait()
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -172,15 +178,19 @@ func (u *upload) commitAt(ctx context.Context, node object.NodeID, blocks []*sta
 	ctx, cancel := context.WithTimeout(ctx, u.commitTimeout())
 	defer cancel()
 	defer context.AfterFunc(c.open, func() { time.AfterFunc(silence, cancel) })() // Close waits only briefly
+
 	request := &blockpb.ReferenceRequest{Owner: ownerToWire(u.owner), Epoch: blocks[0].epoch, Commit: true}
 	for _, b := range blocks {
 		request.Hashes = append(request.Hashes, b.hash[:]...)
 	}
+
 	head, err := marshal(request)
 	if err != nil {
 		return nil, err
 	}
-	to, m := c.bulk(opReference, node), rpc.Message{Head: head}
+
+	to := c.bulk(opReference, node)
+	m := rpc.Message{Head: head}
 	retry := patience.Retry{Delay: minRetry, MaxDelay: maxRetry, Jitter: true, If: func(err error) bool {
 		return fault.Is(err, fault.Indeterminate) || fault.Is(err, fault.Overloaded)
 	}}

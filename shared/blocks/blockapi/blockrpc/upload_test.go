@@ -90,11 +90,13 @@ func TestUploadCommitsAtAQuorum(t *testing.T) {
 					case 'w':
 						cl.ring.Load().Witness = id
 					}
+
 					cl.serves[id].Close()
 					if _, err := blockrpc.Serve(cl.conns[id], id, nodes[i]); err != nil {
 						t.Fatal(err)
 					}
 				}
+
 				time.Sleep(time.Millisecond) // the fake clock advances once all messages are delivered
 				upload := cl.NewUpload(blocktest.Owner())
 				var hashes []object.Hash
@@ -103,6 +105,7 @@ func TestUploadCommitsAtAQuorum(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
+
 				time.Sleep(time.Millisecond)
 				for i, n := range nodes {
 					switch c.replicas[i] {
@@ -114,12 +117,14 @@ func TestUploadCommitsAtAQuorum(t *testing.T) {
 						n.Before(failing(fault.StorageFull))
 					}
 				}
+
 				began := time.Now()
 				if err := upload.Commit(t.Context()); (err == nil) != (c.copies > 0) || time.Since(began) > 10*time.Second {
 					t.Fatalf("Commit after %v: %v", time.Since(began), err)
 				} else if err != nil {
 					return
 				}
+
 				fewestCopies := func() int {
 					copies := make([]int, len(hashes))
 					for i, h := range hashes {
@@ -134,6 +139,7 @@ func TestUploadCommitsAtAQuorum(t *testing.T) {
 					}
 					return slices.Min(copies)
 				}
+
 				if got := fewestCopies(); got <= len(nodes)/2 {
 					t.Errorf("acknowledged with %d durable copies", got)
 				}

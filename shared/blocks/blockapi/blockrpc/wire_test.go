@@ -23,16 +23,19 @@ func TestWireRoundTrips(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	epoch, gotOwner, gotBlock, _, err := putFromWire(m)
 	if err != nil || epoch != 7 || gotOwner != o || gotBlock.Hash != b.Hash || gotBlock.Encoding != b.Encoding || gotBlock.PlainBytes != b.PlainBytes {
 		t.Fatalf("got %+v %+v %v; want the encoded epoch, owner and block", gotOwner, gotBlock, err)
 	}
+
 	for _, manifest := range []object.ManifestID{{}, o.Manifest} {
 		want := blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Manifest: manifest, Settled: !manifest.IsZero()}
 		if got, err := releaseFromWire(releaseToWire(want)); err != nil || got != want {
 			t.Fatalf("got %+v %v; want %v", got, err, want)
 		}
 	}
+
 	read := []object.VersionID{o.Version, object.NewVersionID()}
 	if got, err := readingFromWire(readingToWire(read)); err != nil || !slices.Equal(got, read) {
 		t.Fatalf("got %+v %v; want %v", got, err, read)
@@ -62,14 +65,17 @@ func TestPagesRoundTrip(t *testing.T) {
 		{Hash: object.Hash{2}, StoredBytes: 6, Owners: []blockapi.Owner{two}},
 		{Hash: object.Hash{3}},
 	}
+
 	w := entriesToWire(want)
 	if len(w.GetOwners()) != 2 {
 		t.Errorf("%d owners are sent, want each once", len(w.GetOwners()))
 	}
+
 	got, err := entriesFromWire(w)
 	if d := cmp.Diff(want, got); d != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, d)
 	}
+
 	w.Entries[1].Owners = []uint32{2}
 	if _, err := entriesFromWire(w); !fault.Is(err, fault.Invalid) {
 		t.Errorf("an owner that is not in the list: %v", err)
@@ -123,14 +129,17 @@ func TestWhichPutsAreHashed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var w blockpb.PutRequest
 		if err := unmarshal(m.Head, &w); err != nil {
 			t.Fatal(err)
 		}
+
 		c.change(&w, m.Payload)
 		if m.Head, err = marshal(&w); err != nil {
 			t.Fatal(err)
 		}
+
 		_, _, got, _, err := putFromWire(m)
 		if err != nil || got.Hashed != c.trusted {
 			t.Errorf("%s: trusted %v, %v", name, got.Hashed, err)
@@ -148,6 +157,7 @@ func FuzzHeads(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	f.Add(m.Head)
 	f.Fuzz(func(t *testing.T, head []byte) {
 		m := rpc.Message{Head: head}
@@ -158,6 +168,7 @@ func FuzzHeads(f *testing.F) {
 			_, release = releaseFromWire(&w)
 			_, reading = readingFromWire(&w)
 		}
+
 		_, got := gotFromWire(object.Hash{}, m)
 		_, hashes := hashesFromWire(head)
 		for _, err := range []error{put, release, reading, got, hashes} {

@@ -22,6 +22,7 @@ func TestAFullWitnessRefusesAtOnce(t *testing.T) {
 	ring.Witness = witness
 	c.ring.Store(ring)
 	c.nodes[witness].Before(failing(fault.StorageFull))
+
 	for _, gone := range []bool{false, true, false} {
 		c.nodes[keeper].Before(nil)
 		if gone {
@@ -48,6 +49,7 @@ func TestReferenceToALostBlockIsNotFoundWithAWitness(t *testing.T) {
 			return nil
 		})
 	}
+
 	if err := c.Reference(t.Context(), blocktest.Owner(), []object.Hash{{1}}); !fault.Is(err, fault.NotFound) {
 		t.Errorf("got %v, want NotFound", err)
 	}
@@ -66,6 +68,7 @@ func TestWitnessSubstitutesForAReplicaThatCannotWrite(t *testing.T) {
 			}
 			return nil
 		})
+
 		written := make(chan error, 1)
 		go func() {
 			_, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000))
@@ -76,6 +79,7 @@ func TestWitnessSubstitutesForAReplicaThatCannotWrite(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if err := <-written; err != nil {
 			t.Fatal(err)
 		}

@@ -63,7 +63,8 @@ func Start(t testing.TB, o Options) *Server {
 			t.Fatal(err)
 		}
 	}
-	quiet, store := log.New(io.Discard, "", 0), db.NewMemoryStore()
+	quiet := log.New(io.Discard, "", 0)
+	store := db.NewMemoryStore()
 	issuer := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(o.Lifetime.Seconds())}})
 	port := func(addr string) int { return int(netip.MustParseAddrPort(addr).Port()) }
 	validator := va.New(quiet, port(o.HTTPAddr), port(o.TLSAddr), true, startNameServer(t), store)
@@ -80,6 +81,7 @@ func Start(t testing.TB, o Options) *Server {
 				return
 			}
 		}
+
 		if r.URL.Path == OrderPath {
 			s.mu.Lock()
 			s.orders = append(s.orders, time.Now())
@@ -128,6 +130,7 @@ func startNameServer(t testing.TB) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	server := &dns.Server{Listener: l, ReadTimeout: time.Minute, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
 		reply := new(dns.Msg).SetReply(query)
 		for _, q := range query.Question {
@@ -137,6 +140,7 @@ func startNameServer(t testing.TB) string {
 		}
 		_ = w.WriteMsg(reply) // Pebble reports a missing reply
 	})}
+
 	go func() { _ = server.ActivateAndServe() }() // ends when the listener is closed
 	t.Cleanup(func() { l.Close() })
 	return l.Addr().String()

@@ -82,10 +82,12 @@ func (c *Config) Unwrap(ctx context.Context, l sealkey.Line) (k sealkey.Key, err
 	if l.Key != nil {
 		return *l.Key, nil
 	}
+
 	answer, err := c.call(ctx, l.Wrapped.Service, "decrypt", l.Wrapped.Name, message{Ciphertext: l.Wrapped.Ciphertext})
 	if err != nil {
 		return k, err
 	}
+
 	secret, err := base64.StdEncoding.DecodeString(answer.Plaintext)
 	if err == nil {
 		k, err = sealkey.FromSecret(secret)
@@ -121,6 +123,7 @@ func (c *Config) call(ctx context.Context, service, operation, name string, in m
 	if !validName.MatchString(name) {
 		return out, fmt.Errorf("%q cannot be the name of a key of %s", name, service)
 	}
+
 	header, path := http.Header{"Content-Type": {"application/json"}}, "key"
 	if service == sealkey.Vault {
 		path = c.VaultMount
@@ -129,6 +132,7 @@ func (c *Config) call(ctx context.Context, service, operation, name string, in m
 			header.Set("X-Vault-Token", c.VaultToken)
 		}
 	}
+
 	if out, err = c.post(ctx, u.JoinPath("v1", path, operation, name), header, in); err != nil {
 		return out, fmt.Errorf("%s does not %s with its key %s: %w", service, operation, name, err)
 	}
@@ -141,29 +145,35 @@ func (c *Config) call(ctx context.Context, service, operation, name string, in m
 func (c *Config) post(ctx context.Context, to *url.URL, header http.Header, in message) (out message, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
+
 	body, err := json.Marshal(in)
 	if err != nil {
 		return out, err
 	}
+
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(body))
 	if err != nil {
 		return out, err
 	}
+
 	request.Header = header
 	secure, err := c.tls()
 	if err != nil {
 		return out, err
 	}
+
 	client := http.Client{
 		Transport: &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true},
 		// Do not follow redirects: the token and the key may go only to the configured address.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+
 	response, err := client.Do(request)
 	if err != nil {
 		return out, err
 	}
 	defer response.Body.Close()
+
 	err = json.NewDecoder(io.LimitReader(response.Body, largestAnswer)).Decode(&out)
 	if response.StatusCode != http.StatusOK {
 		said := strings.Join(strings.Fields(strings.Join(append(out.Errors, out.Message), " ")), " ")
@@ -181,12 +191,14 @@ func (c *Config) tls() (*tls.Config, error) {
 		}
 		conf.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	}
+
 	if c.CA != "" {
 		text, err := os.ReadFile(c.CA)
 		if err != nil {
 			return nil, fmt.Errorf("HANGAR_SEAL_TLS_CA: %w", err)
 		}
-		if conf.RootCAs = x509.NewCertPool(); !conf.RootCAs.AppendCertsFromPEM(text) {
+		conf.RootCAs = x509.NewCertPool()
+		if !conf.RootCAs.AppendCertsFromPEM(text) {
 			return nil, errors.New("HANGAR_SEAL_TLS_CA: the file has no certificate")
 		}
 	}

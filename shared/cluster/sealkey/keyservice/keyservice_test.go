@@ -28,6 +28,7 @@ func standIn(t *testing.T) keyservice.Config {
 		slices.Reverse(in.Plaintext)
 		slices.Reverse(in.Ciphertext)
 		out := map[string][]byte{"ciphertext": in.Plaintext, "plaintext": in.Ciphertext}
+
 		switch r.URL.Path {
 		case "/v1/key/encrypt/hangar", "/v1/key/decrypt/hangar", "/v1/key/encrypt/forgetful":
 			json.NewEncoder(w).Encode(out)
@@ -41,9 +42,11 @@ func standIn(t *testing.T) keyservice.Config {
 			http.Error(w, `{"message":"key does not exist"}`, http.StatusNotFound)
 		}
 	}))
+
 	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
 	server.StartTLS()
 	t.Cleanup(server.Close)
+
 	write := func(kind string, der []byte) string {
 		name := filepath.Join(t.TempDir(), "file.pem")
 		if err := os.WriteFile(name, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600); err != nil {
@@ -51,10 +54,12 @@ func standIn(t *testing.T) keyservice.Config {
 		}
 		return name
 	}
+
 	key, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cert := write("CERTIFICATE", server.Certificate().Raw)
 	return keyservice.Config{
 		KESAddr: server.URL, VaultAddr: server.URL, VaultToken: "token", VaultMount: "team/transit", CA: cert, Cert: cert, Key: write("PRIVATE KEY", key),
@@ -68,6 +73,7 @@ func TestWrappedKeyRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		c.Keys = "# a comment\n" + wrapped.Text() + "\n"
 		lines, err := c.Lines()
 		if err != nil || len(lines) != 1 || lines[0].Key != nil {
@@ -76,6 +82,7 @@ func TestWrappedKeyRoundTrip(t *testing.T) {
 		if back, err := c.Unwrap(t.Context(), lines[0]); err != nil || back != k {
 			t.Errorf("%s: %v", service, err)
 		}
+
 		lines[0].ID = sealkey.New().ID()
 		if _, err := c.Unwrap(t.Context(), lines[0]); err == nil {
 			t.Errorf("%s: one key passes for another", service)

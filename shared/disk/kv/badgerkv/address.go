@@ -35,7 +35,8 @@ func mappableFree(limit int64) func(dir string) (int64, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		if time.Since(counted) > countInterval {
-			stored, counted = diskBytes(dir), time.Now()
+			stored = diskBytes(dir)
+			counted = time.Now()
 		}
 		free, err := freespace.Ask(dir)
 		return min(free, max(minMappableBytes, limit-stored)), err

@@ -13,10 +13,12 @@ func TestAddressSpaceLimitsFreeSpace(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "table"), make([]byte, 8<<20), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	disk, err := freespace.Ask(dir)
 	if err != nil || disk < 1<<30 {
 		t.Skipf("%d bytes free: %v", disk, err)
 	}
+
 	for most, want := range map[int64]int64{100 << 20: 92 << 20, 10 << 20: minMappableBytes} {
 		// Allow for the blocks that directories take themselves.
 		if got, err := mappableFree(most)(dir); err != nil || got > want || got < want-1<<20 {

@@ -171,7 +171,8 @@ func (s *Store) Lost(key []byte) bool {
 // loss, because these values may be older than the lost values. Until Mended is called, only
 // ViewRest sees the deletions. Errors: the errors of View, and Internal.
 func (s *Store) Forget(d Damage) error {
-	for from := d.From; ; {
+	from := d.From
+	for {
 		var keys [][]byte
 		err := s.ViewRest(func(r kv.Reader) error {
 			it := r.Iterate(nil)
@@ -185,6 +186,7 @@ func (s *Store) Forget(d Damage) error {
 		if err != nil || len(keys) == 0 {
 			return err
 		}
+
 		if err := s.forget(&d, keys); err != nil {
 			return fault.Wrap(fault.Internal, err, "commit to %s", s.dir)
 		}
@@ -196,8 +198,10 @@ func (s *Store) forget(d *Damage, keys [][]byte) error {
 		return err
 	}
 	defer s.using.RUnlock()
+
 	s.committing.Lock()
 	defer s.committing.Unlock()
+
 	err := s.db.Load().Update(func(txn *badger.Txn) error {
 		for _, key := range keys {
 			item, err := txn.Get(key)

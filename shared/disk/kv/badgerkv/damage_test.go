@@ -44,6 +44,7 @@ func fill(t *testing.T, s kv.Store, rnd *rand.Rand, model map[string]string, rou
 			b.Set([]byte(key), value)
 			model[key] = string(value)
 		}
+
 		if err := s.Commit(&b); err != nil {
 			t.Fatal(err)
 		}
@@ -67,6 +68,7 @@ func checkAgainstModel(t *testing.T, s kv.Store, model map[string]string) (all r
 			got, found = string(v), ok
 			return err
 		})
+
 		switch {
 		case err != nil:
 			all.refused++
@@ -75,10 +77,12 @@ func checkAgainstModel(t *testing.T, s kv.Store, model map[string]string) (all r
 		default:
 			all.right++
 		}
+
 		if t.Failed() {
 			return all
 		}
 	}
+
 	keys := slices.Sorted(maps.Keys(model))
 	for _, prefix := range []string{"", "0", "01", "077", "19"} {
 		want := slices.DeleteFunc(slices.Clone(keys), func(k string) bool { return !bytes.HasPrefix([]byte(k), []byte(prefix)) })
@@ -118,6 +122,7 @@ func corruptFile(t *testing.T, path string, rnd *rand.Rand) (how string) {
 	if err != nil || len(data) == 0 {
 		return "empty"
 	}
+
 	at := rnd.IntN(len(data))
 	switch rnd.IntN(6) {
 	case 0:
@@ -129,6 +134,7 @@ func corruptFile(t *testing.T, path string, rnd *rand.Rand) (how string) {
 	default:
 		how = corruptBytes(t, path, rnd, false)
 	}
+
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,10 +153,12 @@ func corruptBytes(t *testing.T, path string, rnd *rand.Rand, seen bool) (how str
 	if seen && len(bytes.Trim(data[:len(data)*3/4], "\x00")) == 0 {
 		return "not written yet" // Badger allocates a table file before it fills it
 	}
+
 	at := rnd.IntN(len(data))
 	for seen && bytes.Contains(data[max(0, at-8):min(len(data), at+72)], []byte{0, 0, 0}) {
 		at = rnd.IntN(len(data) * 3 / 4)
 	}
+
 	noise := make([]byte, min(1+rnd.IntN(64), len(data)-at))
 	for i := range noise {
 		noise[i] = data[at+i] ^ byte(1+rnd.IntN(255))
@@ -170,15 +178,18 @@ func TestCorruptionIsNeverReportedAsNotFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	model := make(map[string]string)
 	fill(t, s, rnd, model, 80)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	entries, err := os.ReadDir(whole)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range 2 * len(entries) {
 		name := entries[i%len(entries)].Name()
 		t.Run(fmt.Sprintf("%s %d", name, i/len(entries)), func(t *testing.T) {
@@ -187,12 +198,14 @@ func TestCorruptionIsNeverReportedAsNotFound(t *testing.T) {
 			if err := os.CopyFS(dir, os.DirFS(whole)); err != nil {
 				t.Fatal(err)
 			}
+
 			t.Log(corruptFile(t, filepath.Join(dir, name), rnd))
 			s, err := badgerkv.Open(dir, small)
 			if err != nil {
 				t.Fatalf("it does not open: %v", err)
 			}
 			defer s.Close()
+
 			all := checkAgainstModel(t, s, model)
 			t.Logf("%d answers, %d refused, %v", all.right, all.refused, s.Damage())
 			if filepath.Ext(name) != ".sst" && all.refused > 0 {
@@ -201,11 +214,13 @@ func TestCorruptionIsNeverReportedAsNotFound(t *testing.T) {
 			if len(s.Damage()) == 0 && all.refused > 0 {
 				t.Error("what is refused is not told")
 			}
+
 			for _, d := range s.Damage() {
 				if err := s.Mended(d); err != nil {
 					t.Fatal(err)
 				}
 			}
+
 			if _, err := list(s, "", false); err != nil {
 				t.Errorf("after all is declared whole: %v", err)
 			}
@@ -222,17 +237,20 @@ func TestDamageWhileOpen(t *testing.T) {
 	dir := t.TempDir()
 	model := make(map[string]string)
 	s := openFlushed(t, dir, small, func(s *badgerkv.Store) { fill(t, s, rnd, model, 100) })
+
 	for range 3 {
 		tables, err := glob.In(dir, "*.sst")
 		if err != nil || len(tables) == 0 {
 			t.Fatal(tables, err)
 		}
+
 		t.Log(corruptBytes(t, tables[rnd.IntN(len(tables))], rnd, true))
 		fill(t, s, rnd, model, 40)
 		all := checkAgainstModel(t, s, model)
 		t.Logf("%d answers, %d refused, %v", all.right, all.refused, s.Damage())
 		rewriteLost(t, s, model)
-		if checkAgainstModel(t, s, model); t.Failed() {
+		checkAgainstModel(t, s, model)
+		if t.Failed() {
 			return
 		}
 	}
@@ -246,11 +264,13 @@ func TestUsedByAnOlderRelease(t *testing.T) {
 	list := filepath.Join(dir, "tables.json")
 	model := make(map[string]string)
 	var before []byte
+
 	for range 3 {
 		s, err := badgerkv.Open(dir, small)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		fill(t, s, rnd, model, 40)
 		if all := checkAgainstModel(t, s, model); all.refused > 0 {
 			t.Errorf("%d answers are refused: %v", all.refused, s.Damage())
@@ -263,6 +283,7 @@ func TestUsedByAnOlderRelease(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if before, err = os.ReadFile(list); err != nil {
 			t.Fatal(err)
 		}
@@ -283,14 +304,17 @@ func TestDamagedLogs(t *testing.T) {
 	if err := os.CopyFS(killed, os.DirFS(from)); err != nil {
 		t.Fatal(err)
 	}
+
 	logs, err := glob.In(killed, "*.mem")
 	if err != nil || len(logs) == 0 {
 		t.Fatal(logs, err)
 	}
+
 	data, err := os.ReadFile(logs[0])
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	length := len(bytes.TrimRight(data, "\x00"))
 	for name, spoil := range map[string]func(path string) error{
 		"whole": func(string) error { return nil },
@@ -332,15 +356,18 @@ func TestBitRotIsDetected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	model := make(map[string]string)
 	fill(t, s, rnd, model, 40)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	tables, err := glob.In(dir, "*.sst")
 	if err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
 	}
+
 	for _, path := range tables {
 		info, err := os.Stat(path)
 		if err != nil {
@@ -351,6 +378,7 @@ func TestBitRotIsDetected(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	s = open(t, dir, small)
 	require.Until(t, "the corruption is detected", func() bool {
 		if len(s.Damage()) > 0 {
@@ -362,6 +390,7 @@ func TestBitRotIsDetected(t *testing.T) {
 		}
 		return false
 	})
+
 	rewriteLost(t, s, model)
 	if all := checkAgainstModel(t, s, model); all.refused > 0 {
 		t.Errorf("%d answers are refused of a store that is mended", all.refused)
@@ -374,6 +403,7 @@ func TestPagesThatCannotBeRead(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("needs Unix: Windows does not truncate a mapped file")
 	}
+
 	rnd := rand.New(rand.NewPCG(1, 2))
 	dir := t.TempDir()
 	model := make(map[string]string)
@@ -385,6 +415,7 @@ func TestPagesThatCannotBeRead(t *testing.T) {
 	if err := os.Truncate(tables[0], 100<<10); err != nil {
 		t.Fatal(err)
 	}
+
 	require.Until(t, "the corruption is detected", func() bool {
 		if len(s.Damage()) > 0 {
 			return true
@@ -395,6 +426,7 @@ func TestPagesThatCannotBeRead(t *testing.T) {
 		}
 		return false
 	})
+
 	rewriteLost(t, s, model)
 	if all := checkAgainstModel(t, s, model); all.refused > 0 {
 		t.Errorf("%d answers are refused of a store that is mended", all.refused)
@@ -432,6 +464,7 @@ func rewriteLost(t *testing.T, s *badgerkv.Store, model map[string]string) {
 				commit(t, s, &b)
 			}
 		}
+
 		commit(t, s, &b)
 		// Mended reads the damaged range, which listings skip. It returns Unavailable if it finds more
 		// corruption there, and the range then stays damaged.

@@ -68,7 +68,8 @@ func (i *isolator) persist() error {
 // log through the real mapping.
 func (i *isolator) writeLog(db *badger.DB) (err error) {
 	memtable := private(reflect.ValueOf(db), "mt")
-	log, end := fileOf(memtable, "wal"), private(memtable, "wal", "writeAt").Uint()
+	log := fileOf(memtable, "wal")
+	end := private(memtable, "wal", "writeAt").Uint()
 	if log == i.log && end > i.written {
 		if _, err = log.Fd.WriteAt(log.Data[i.written:end], int64(i.written)); err == nil && !i.store.opt.NoSync {
 			err = osfile.SyncData(log.Fd)
@@ -96,26 +97,33 @@ func (i *isolator) close(db *badger.DB) (err error) {
 	if i == nil {
 		return db.Close()
 	}
+
 	v := reflect.ValueOf(db)
-	mapped, unmapped := []*z.MmapFile{fileOf(v, "vlog", "discardStats")}, []*z.MmapFile{i.log}
+	mapped := []*z.MmapFile{fileOf(v, "vlog", "discardStats")}
+	unmapped := []*z.MmapFile{i.log}
 	if memtable := private(v, "mt"); i.store.failed.Load() != nil && !memtable.IsNil() {
 		mapped = append(mapped, fileOf(memtable, "wal"))
 		memtable.SetZero()
 	}
+
 	for _, unused := range private(v, "vlog", "filesMap").Seq2() { // overlaid, it is certain to be unmapped
-		err, unmapped = errors.Join(err, overlay(fileOf(unused).Data)), append(unmapped, fileOf(unused))
+		err = errors.Join(err, overlay(fileOf(unused).Data))
+		unmapped = append(unmapped, fileOf(unused))
 	}
+
 	if fault := badgerfile.Guarded(func() error { err = errors.Join(err, db.Close()); return nil }); fault != nil {
 		return fault // compactions may still be reading the tables
 	}
 	for _, memtable := range private(v, "imm").Seq2() {
 		mapped = append(mapped, fileOf(memtable, "wal"))
 	}
+
 	for _, level := range private(v, "lc", "levels").Seq2() {
 		for _, table := range private(level, "tables").Seq2() {
 			mapped = append(mapped, fileOf(table))
 		}
 	}
+
 	for n, f := range append(mapped, unmapped...) {
 		if !errors.Is(f.Fd.Close(), os.ErrClosed) && n < len(mapped) {
 			err = errors.Join(err, z.Munmap(f.Data))

@@ -41,6 +41,7 @@ func TestIsolatedCommitsAreReplayedFromTheLog(t *testing.T) {
 			}
 			keys += n
 		}
+
 		s.refuseWrites(os.ErrClosed)
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
@@ -49,8 +50,10 @@ func TestIsolatedCommitsAreReplayedFromTheLog(t *testing.T) {
 			t.Fatalf("logs after Close: %v, %v", logs, err)
 		}
 	}
+
 	s := openIsolated(t, dir)
 	defer s.Close()
+
 	err := s.View(func(r kv.Reader) error {
 		for i := range keys {
 			if v, _, err := r.Get(fmt.Append(nil, i)); !bytes.Equal(v, bytes.Repeat([]byte{byte(i)}, 1000)) {
@@ -89,6 +92,7 @@ func TestAnIsolatedStoreClosesAlthoughItCannotFlush(t *testing.T) {
 	if s.Close() == nil {
 		t.Error("Close reports no error")
 	}
+
 	if _, err := s.isolator.log.Fd.Stat(); err == nil {
 		t.Error("the log is still open")
 	}

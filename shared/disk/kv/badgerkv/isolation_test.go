@@ -18,15 +18,18 @@ func TestCorruptTableFailsOnlyItsOwnStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	fill(t, corrupt, rand.New(rand.NewPCG(1, 2)), map[string]string{}, 40)
 	if err := corrupt.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	corrupt, intact := open(t, dir, small), open(t, t.TempDir(), small)
 	tables, err := glob.In(dir, "*.sst")
 	if err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
 	}
+
 	for _, path := range tables {
 		f, err := os.OpenFile(path, os.O_WRONLY, 0)
 		if err != nil {
@@ -37,6 +40,7 @@ func TestCorruptTableFailsOnlyItsOwnStore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	scan := func(r kv.Reader) error {
 		it := r.Iterate(nil)
 		defer it.Close()
@@ -44,6 +48,7 @@ func TestCorruptTableFailsOnlyItsOwnStore(t *testing.T) {
 		}
 		return it.Err()
 	}
+
 	err = intact.View(func(r kv.Reader) error {
 		if corrupt.View(scan) == nil {
 			t.Error("the corrupt store was read without an error")

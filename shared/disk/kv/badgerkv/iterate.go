@@ -68,6 +68,7 @@ func (i *iterator) move(key []byte, seek bool) (valid bool) {
 		i.err = i.reader.fail(fault.New(fault.Unavailable, "%s is being repaired", i.reader.store.dir))
 		return false
 	}
+
 	before := failedReads.count.Load()
 	if seek {
 		valid = i.mover.Seek(key)
@@ -92,10 +93,12 @@ func (i *iterator) checkIntact(valid bool) bool {
 	case !i.reverse:
 		at = prefixEnd(i.prefix)
 	}
+
 	from, to := i.last, at
 	if i.reverse {
 		from, to = at, i.last
 	}
+
 	i.last = at
 	if d := i.reader.lost.between(from, to); d != nil {
 		i.err = i.reader.store.lostError(d)
@@ -167,7 +170,8 @@ func (i *reverseMover) Next() bool {
 func (i *reverseMover) last() bool {
 	i.started = true
 	end := prefixEnd(i.prefix)
-	if i.it.Seek(end); i.it.Valid() && len(end) > 0 && bytes.Equal(i.it.Item().Key(), end) {
+	i.it.Seek(end)
+	if i.it.Valid() && len(end) > 0 && bytes.Equal(i.it.Item().Key(), end) {
 		i.it.Next()
 	}
 	return i.valid()

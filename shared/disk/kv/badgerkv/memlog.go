@@ -17,6 +17,7 @@ func (s *Store) readLogs() (lost damages, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	damaged := false
 	for i, path := range logs { // oldest first
 		if damaged && s.opt.NoSync {
@@ -25,6 +26,7 @@ func (s *Store) readLogs() (lost damages, err error) {
 			}
 			continue
 		}
+
 		data, err := os.ReadFile(path)
 		if err == nil {
 			err = badgerfile.ClearLogHeader(path, data)
@@ -35,6 +37,7 @@ func (s *Store) readLogs() (lost damages, err error) {
 		if !badgerfile.BrokenLog(data, i == len(logs)-1) {
 			continue
 		}
+
 		damaged = true
 		s.opt.Log.Error("a memtable log is damaged: later commits are lost unless they can be recovered from elsewhere", "file", path)
 		if !s.opt.NoSync {

@@ -33,6 +33,7 @@ func (s *Store) monitor() {
 	defer close(s.stopped)
 	tick := time.NewTicker(rescueEvery)
 	defer tick.Stop()
+
 	var intactAt time.Time // the directory's modification time when all files were last present
 	for {
 		select {
@@ -43,6 +44,7 @@ func (s *Store) monitor() {
 			continue
 		case <-s.scanRequests:
 		}
+
 		if s.containDamage() {
 			s.reopen(nil)
 		}
@@ -61,17 +63,20 @@ func (s *Store) monitor() {
 func (s *Store) containDamage() (damaged bool) {
 	s.containing.Lock()
 	defer s.containing.Unlock()
+
 	tables, err := s.tables()
 	if err != nil { // reopening the store finds out which table is corrupt
 		s.opt.Log.Error("the index of a table cannot be read", "dir", s.dir, "error", err)
 		s.containments.Add(1)
 		return true
 	}
+
 	for _, t := range tables {
 		if s.damaged[t.ID] {
 			damaged = true
 			continue
 		}
+
 		path := table.NewFilename(t.ID, s.dir)
 		file, err := badgerfile.OpenTable(path, options.Snappy)
 		if err != nil {
@@ -82,6 +87,7 @@ func (s *Store) containDamage() (damaged bool) {
 			}
 			continue
 		}
+
 		bad, found := damageOf(file, path, y.ParseKey(t.Right), s.opt.Log)
 		if len(bad) > 0 && s.hasTable(t.ID) {
 			s.damaged[t.ID], damaged = true, true
@@ -94,6 +100,7 @@ func (s *Store) containDamage() (damaged bool) {
 		}
 		_ = file.Close() // the file was only read
 	}
+
 	if damaged {
 		// Fail all reads in progress. The snapshots of these reads do not include the rewritten keys,
 		// so the reads could miss entries that a compaction now drops.
@@ -124,7 +131,8 @@ func (s *Store) recordLoss(path string, found ...Damage) {
 	defer s.damaging.Unlock()
 	all := damages(slices.DeleteFunc(slices.Clone(s.Damage()), func(d Damage) bool { return d.File == filepath.Base(path) }))
 	for _, d := range found {
-		d.File, d.Found = filepath.Base(path), time.Now()
+		d.File = filepath.Base(path)
+		d.Found = time.Now()
 		all = append(all, d)
 	}
 	if err := s.setDamage(all); err != nil {
@@ -143,15 +151,18 @@ func (s *Store) rewriteTail(t *badgerfile.Table, bad map[int]bool, lost damages)
 	if s.nearWriteStall() {
 		return false
 	}
+
 	var (
 		keys     [][]byte
 		afterBad bool
 		err      error
 	)
+
 	for i := range t.Blocks() {
 		if afterBad = afterBad || bad[i]; !afterBad || bad[i] {
 			continue
 		}
+
 		err = t.Keys(i, func(key []byte) {
 			if len(keys) == 0 || !bytes.Equal(keys[len(keys)-1], key) {
 				keys = append(keys, key)
@@ -167,6 +178,7 @@ func (s *Store) rewriteTail(t *badgerfile.Table, bad map[int]bool, lost damages)
 			keys = keys[:0]
 		}
 	}
+
 	if err == nil {
 		err = s.rewrite(keys, lost)
 	}
@@ -197,8 +209,10 @@ func (s *Store) nearWriteStall() bool {
 func (s *Store) rewrite(keys [][]byte, lost damages) error {
 	s.committing.Lock()
 	defer s.committing.Unlock()
+
 	for len(keys) > 0 {
-		before, n := failedReads.count.Load(), 0
+		before := failedReads.count.Load()
+		n := 0
 		err := s.db.Load().Update(func(txn *badger.Txn) (err error) {
 			for size := 0; n < len(keys) && size < s.MaxBatchBytes()/2 && err == nil; n++ {
 				if lost.between(keys[n], keys[n]) == nil {
@@ -215,6 +229,7 @@ func (s *Store) rewrite(keys [][]byte, lost damages) error {
 		if err == nil {
 			err = s.isolator.persist()
 		}
+
 		if err != nil {
 			return err
 		}
@@ -251,8 +266,10 @@ const openTries = 3
 func (s *Store) reopen(whileClosed func() error) {
 	s.closing.Store(true)
 	defer s.closing.Store(false)
+
 	s.using.Lock()
 	defer s.using.Unlock()
+
 	err := s.closeBadger()
 	if err != nil {
 		s.opt.Log.Warn("closing a damaged store", "dir", s.dir, "error", err)
@@ -260,6 +277,7 @@ func (s *Store) reopen(whileClosed func() error) {
 	if whileClosed != nil {
 		err = whileClosed()
 	}
+
 	for range openTries { // more tables may be corrupt by now
 		if whileClosed != nil && err != nil {
 			break // without the removed files, Badger would open a different store
@@ -268,6 +286,7 @@ func (s *Store) reopen(whileClosed func() error) {
 			break
 		}
 	}
+
 	if err != nil {
 		err = fault.Wrap(fault.Internal, err, "open %s again", s.dir)
 		s.failed.CompareAndSwap(nil, &err)

@@ -41,6 +41,7 @@ func Open(dir string, opt Options) (*Store, error) {
 	if err := writable(dir); err != nil {
 		return nil, err
 	}
+
 	s := &Store{
 		dir: dir, opt: opt, space: freespace.New(dir, opt.FreeBytes),
 		scanRequests: make(chan struct{}, 1), stop: make(chan struct{}), stopped: make(chan struct{}),
@@ -48,6 +49,7 @@ func Open(dir string, opt Options) (*Store, error) {
 	if opt.Isolated && runtime.GOOS == "linux" {
 		s.isolator = &isolator{logger: logger{opt.Log}, store: s}
 	}
+
 	err := s.room(opt.openBytes())
 	if err != nil {
 		return nil, err
@@ -58,6 +60,7 @@ func Open(dir string, opt Options) (*Store, error) {
 	if err := s.openBadger(); err != nil {
 		return nil, errors.Join(err, s.lock.Close())
 	}
+
 	stores.Store(s, nil)
 	go s.monitor()
 	return s, nil
@@ -110,24 +113,29 @@ func (s *Store) openBadger() error {
 	if err := removeEmpty(s.dir); err != nil {
 		return fault.Wrap(fault.Denied, err, "cannot write in %s", s.dir)
 	}
+
 	lost, err := loadDamage(s.dir)
 	if fault.Is(err, fault.Corrupt) { // any key may have been listed as lost
 		s.opt.Log.Error("the list of lost keys is damaged", "dir", s.dir, "error", err)
-		lost, err = damages{{File: damageFile, Found: time.Now()}}, nil
+		lost = damages{{File: damageFile, Found: time.Now()}}
+		err = nil
 	}
 	if err != nil {
 		return err
 	}
+
 	bo := s.badgerOptions()
 	v := salvage{dir: s.dir, opt: bo, log: s.opt.Log}
 	found, err := v.run()
 	if err != nil {
 		return openError(s.dir, err)
 	}
+
 	torn, err := s.readLogs()
 	if err != nil {
 		return openError(s.dir, err)
 	}
+
 	found = append(found, torn...)
 	if len(found) > 0 {
 		lost = lost.with(found...)
@@ -135,19 +143,23 @@ func (s *Store) openBadger() error {
 			return fault.Wrap(fault.StorageFull, err, "%s is damaged, and cannot be repaired", s.dir)
 		}
 	}
+
 	if err := drain(bo); err != nil {
 		return openError(s.dir, err)
 	}
+
 	// Return free memory to the OS first. Go has to zero memory that it reuses, and zeroing would
 	// make the whole empty memtable resident at once.
 	debug.FreeOSMemory()
 	if s.isolator != nil {
 		bo.Logger = s.isolator
 	}
+
 	db, err := badger.Open(bo)
 	if err != nil {
 		return openError(s.dir, err)
 	}
+
 	stopSizePolling(db)
 	if s.opt.Isolated {
 		shrinkMemtables(db, s.opt.MemTableBytes/3)
@@ -158,6 +170,7 @@ func (s *Store) openBadger() error {
 	if err := s.finishOpen(db, lost); err != nil {
 		return errors.Join(err, db.Close())
 	}
+
 	s.damaged = make(map[uint64]bool)
 	s.db.Store(db)
 	return nil
@@ -187,6 +200,7 @@ func (s *Store) closeBadger() error {
 	if db == nil {
 		return nil
 	}
+
 	tables, unreadable := s.tables()
 	if err := s.isolator.close(db); err != nil {
 		return fault.Wrap(fault.Internal, err, "close %s", s.dir)
@@ -194,6 +208,7 @@ func (s *Store) closeBadger() error {
 	if unreadable != nil {
 		return nil // tablesFile still marks the store as open, so the next Open verifies all tables
 	}
+
 	s.containing.Lock()
 	defer s.containing.Unlock()
 	return fault.Wrap(fault.Internal, writeTablesList(s.dir, db.Opts(), tables, s.damaged, false), "close %s", s.dir)
@@ -212,6 +227,7 @@ func writable(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fault.Wrap(fault.Denied, err, "cannot create %s", dir)
 	}
+
 	f, err := os.CreateTemp(dir, ".probe-*")
 	switch {
 	case osfile.IsDiskFull(err):
@@ -219,6 +235,7 @@ func writable(dir string) error {
 	case err != nil:
 		return fault.Wrap(fault.Denied, err, "cannot write in %s", dir)
 	}
+
 	mapErr := probeMapping(f)
 	if err := errors.Join(f.Close(), os.Remove(f.Name())); err != nil {
 		return fault.Wrap(fault.Denied, err, "cannot write in %s", dir)

@@ -15,6 +15,7 @@ func TestThePatchFitsThisBadger(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	run := func(dir string, env []string, name string, args ...string) string {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), name, args...)
@@ -25,11 +26,13 @@ func TestThePatchFitsThisBadger(t *testing.T) {
 		}
 		return strings.TrimSpace(string(out))
 	}
+
 	source := run(".", nil, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/dgraph-io/badger/v4")
 	dir := filepath.Join(t.TempDir(), "badger")
 	if err := os.CopyFS(dir, os.DirFS(source)); err != nil {
 		t.Fatal(err)
 	}
+
 	run(dir, nil, "git", "init", "-q")
 	run(dir, nil, "git", "apply", patch)
 	if os.Getenv("HANGAR_LONG") != "" {

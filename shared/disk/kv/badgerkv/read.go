@@ -30,13 +30,16 @@ func (s *Store) view(read func(kv.Reader) error, rest bool) error {
 	defer s.using.RUnlock()
 	// Turn an I/O error on a page of a memory-mapped table into a recoverable panic.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+
 	before := s.containments.Load()
 	txn := s.db.Load().NewTransaction(false)
 	defer txn.Discard()
+
 	r := &reader{txn: txn, store: s}
 	if l := s.damage.Load(); l != nil && !rest {
 		r.lost = *l
 	}
+
 	err := read(r)
 	if r.failed == nil && s.containments.Load() != before {
 		r.failed = s.unreadableTable()
@@ -104,6 +107,7 @@ func (r *reader) Get(key []byte) (value []byte, found bool, err error) {
 	if err != nil && !errors.Is(err, badger.ErrKeyNotFound) {
 		return nil, false, r.fail(fault.Wrap(fault.Internal, err, "get"))
 	}
+
 	if r.lost != nil {
 		version := uint64(0)
 		if err == nil {
@@ -113,6 +117,7 @@ func (r *reader) Get(key []byte) (value []byte, found bool, err error) {
 			return nil, false, r.store.lostError(d)
 		}
 	}
+
 	if err != nil {
 		return nil, false, nil
 	}

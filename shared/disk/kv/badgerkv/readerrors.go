@@ -40,7 +40,8 @@ func (l *failureLog) failedSince(count int64) bool {
 	if l.count.Load() == count {
 		return false
 	}
-	id, size := goroutineID(), int64(len(l.goroutines))
+	id := goroutineID()
+	size := int64(len(l.goroutines))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for end := l.count.Load(); count < end; count++ {

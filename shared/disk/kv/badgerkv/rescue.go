@@ -39,6 +39,7 @@ func (s *Store) rescue(intactAt time.Time) time.Time {
 	if dir.ModTime().Equal(intactAt) {
 		return intactAt
 	}
+
 	removed, err := removedFiles(s.dir)
 	if err != nil {
 		s.opt.Log.Warn("cannot check for removed files", "dir", s.dir, "error", err)
@@ -49,6 +50,7 @@ func (s *Store) rescue(intactAt time.Time) time.Time {
 		s.reopen(func() error { return restoreFiles(s.dir, removed) })
 		return intactAt
 	}
+
 	if _, err := os.Stat(filepath.Join(s.dir, badger.ManifestFilename)); errors.Is(err, fs.ErrNotExist) && s.db.Load() != nil {
 		s.refuseWrites(fmt.Errorf("the files of %s were moved away: move them back, and start again", s.dir))
 		return intactAt
@@ -78,10 +80,12 @@ func removedFiles(dir string) (map[string]*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	links, err := os.ReadDir(open)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil // not Linux
 	}
+
 	removed := make(map[string]*os.File)
 	for _, link := range links {
 		at := filepath.Join(open, link.Name())

@@ -28,17 +28,20 @@ func TestRemovedFilesAreRestored(t *testing.T) {
 			if err := s.Close(); err != nil { // flushes the data to a table
 				t.Fatal(err)
 			}
+
 			s = store(t, dir)
 			fill(t, s, 300, 600)
 			files, err := glob.In(dir, pattern)
 			if err != nil || len(files) == 0 {
 				t.Fatal(files, err)
 			}
+
 			for _, path := range files {
 				if err := os.Remove(path); err != nil {
 					t.Fatal(err)
 				}
 			}
+
 			require.Eventually(t, "the removed files are restored", func() error {
 				if _, err := os.Stat(filepath.Join(dir, tablesFile)); err != nil && pattern == "*" {
 					return err
@@ -46,12 +49,15 @@ func TestRemovedFilesAreRestored(t *testing.T) {
 				left, err := removedFiles(dir)
 				return require.That(err == nil && len(left) == 0, "missing: %v, %v", left, err)
 			})
+
 			fill(t, s, 600, 700)
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
 			}
+
 			s = store(t, dir)
 			defer s.Close()
+
 			if d := s.Damage(); len(d) > 0 {
 				t.Errorf("something is lost: %v", d)
 			}

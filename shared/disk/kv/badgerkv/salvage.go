@@ -75,11 +75,13 @@ func (v *salvage) run() (damages, error) {
 	if err := readJSON(filepath.Join(v.dir, tablesFile), &list); err != nil {
 		v.log.Warn("cannot read the list of intact tables: verifying all tables", "error", err)
 	}
+
 	v.trusted = !list.Open
 	v.known = make(map[uint64]tableRecord, len(list.Tables))
 	for _, t := range list.Tables {
 		v.known[t.ID] = t
 	}
+
 	err := v.readManifest()
 	if errors.Is(err, fs.ErrNotExist) {
 		tables, listErr := filesWithSuffix(v.dir, ".sst")
@@ -95,11 +97,13 @@ func (v *salvage) run() (damages, error) {
 			return nil, err
 		}
 	}
+
 	var g errgroup.Group
 	g.SetLimit(max(runtime.GOMAXPROCS(0), 2))
 	for id, t := range v.manifest.Tables {
 		g.Go(func() error { return v.checkTable(id, t) })
 	}
+
 	if err := g.Wait(); err != nil || len(v.found) == 0 {
 		return nil, err
 	}
@@ -139,6 +143,7 @@ func (v *salvage) remakeManifest(damage error) error {
 	if err != nil {
 		return err
 	}
+
 	same := len(files) == len(v.known)
 	var tables []badgerfile.ListedTable
 	for _, path := range files {
@@ -147,6 +152,7 @@ func (v *salvage) remakeManifest(damage error) error {
 		same = same && ok && whole
 		tables = append(tables, badgerfile.ListedTable{ID: id, Level: t.Level, Compression: t.Compression})
 	}
+
 	if _, err := os.Stat(filepath.Join(v.dir, tablesFile)); err != nil || !same {
 		return fault.Wrap(fault.Corrupt, damage, "the list of tables of %s is damaged", v.dir)
 	}
@@ -174,9 +180,11 @@ func (v *salvage) checkTable(id uint64, m badger.TableManifest) error {
 			return v.salvageTable(path, t, was.To)
 		}
 	}
+
 	v.log.Error("a table cannot be read: its keys are lost until they are recovered from other nodes", "file", path, "error", err)
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
 	v.gone = append(v.gone, id)
 	v.found = append(v.found, Damage{File: filepath.Base(path), From: was.From, To: was.To, Found: time.Now()})
 	return nil
@@ -189,12 +197,15 @@ func (v *salvage) salvageTable(path string, t *badgerfile.Table, to []byte) erro
 	if len(bad) == 0 {
 		return nil
 	}
+
 	data, err := t.Rebuild(bad, v.opt)
 	if err != nil {
 		return fault.Wrap(fault.Corrupt, err, "%s is damaged", path)
 	}
+
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
 	v.found = append(v.found, damage...)
 	if data == nil {
 		id, _ := table.ParseFileID(path)
@@ -220,6 +231,7 @@ func damageOf(t *badgerfile.Table, path string, to []byte, log *slog.Logger) (ba
 			bad = make(map[int]bool)
 			log.Error("a table is damaged: some of its keys are lost until they are recovered from other nodes", "file", path, "error", err)
 		}
+
 		bad[i] = true
 		// The damaged range includes the first key of the next block, because that key's newest version
 		// may have been in the corrupt block.
@@ -231,6 +243,7 @@ func damageOf(t *badgerfile.Table, path string, to []byte, log *slog.Logger) (ba
 			found[len(found)-1].To = end
 			continue
 		}
+
 		found = append(found, Damage{
 			File: filepath.Base(path), From: t.FirstKey(i), To: end, Found: time.Now(),
 			Filter: t.Filter(), Version: t.MaxVersion(),
@@ -245,10 +258,12 @@ func (v *salvage) replace() error {
 	if len(v.gone)+len(v.fixed) == 0 {
 		return nil
 	}
+
 	aside := filepath.Join(v.dir, AsideDir)
 	if err := os.Mkdir(aside, 0o700); err != nil && !errors.Is(err, os.ErrExist) { // the disk may be unmounted
 		return err
 	}
+
 	for path, data := range v.fixed {
 		if err := atomicfile.LinkOrCopy(path, filepath.Join(aside, filepath.Base(path))); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
@@ -257,12 +272,14 @@ func (v *salvage) replace() error {
 			return err
 		}
 	}
+
 	if len(v.gone) == 0 {
 		return nil
 	}
 	if err := badgerfile.Unlist(v.dir, v.end, v.gone); err != nil {
 		return err
 	}
+
 	for _, id := range v.gone {
 		path := table.NewFilename(id, v.dir)
 		if err := os.Rename(path, filepath.Join(aside, filepath.Base(path))); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -280,10 +297,12 @@ func writeTablesList(dir string, opt badger.Options, infos []badger.TableInfo, s
 	if err := v.readManifest(); err != nil {
 		return err
 	}
+
 	open := make(map[uint64]badger.TableInfo, len(infos))
 	for _, t := range infos {
 		open[t.ID] = t
 	}
+
 	list := tablesList{Format: 1, Open: isOpen}
 	for id, m := range v.manifest.Tables {
 		path := table.NewFilename(id, dir)
@@ -294,9 +313,11 @@ func writeTablesList(dir string, opt badger.Options, infos []badger.TableInfo, s
 		} else {
 			k.From, k.To, err = badgerfile.Ends(path, m.Compression)
 		}
+
 		// An entry without a size and time makes the next Open verify the table in full.
 		if info, missing := os.Stat(path); err == nil && missing == nil && !suspects[id] {
-			k.Size, k.Modified = info.Size(), info.ModTime()
+			k.Size = info.Size()
+			k.Modified = info.ModTime()
 		}
 		list.Tables = append(list.Tables, k)
 	}

@@ -22,6 +22,7 @@ func (s *Store) Shrink() error {
 		return err
 	}
 	defer s.using.RUnlock()
+
 	db := s.db.Load()
 	var all, last int64
 	for _, l := range db.Levels() {
@@ -30,6 +31,7 @@ func (s *Store) Shrink() error {
 			last = l.Size
 		}
 	}
+
 	if upper := all - last; upper == 0 || upper < all/shrinkDivisor || all > maxShrinkBytes {
 		return nil
 	}

@@ -20,13 +20,15 @@ func TestShrinkFreesDeletedData(t *testing.T) {
 			t.Error(err)
 		}
 	}()
+
 	const n = 30_000
 	long := bytes.Repeat([]byte("k"), 300)
 	change := func(do func(b *kv.Batch, key []byte)) {
 		t.Helper()
 		var b kv.Batch
 		for i := range n {
-			if do(&b, fmt.Appendf(nil, "%06d%s", i, long)); b.Bytes() > s.MaxBatchBytes()/2 || i == n-1 {
+			do(&b, fmt.Appendf(nil, "%06d%s", i, long))
+			if b.Bytes() > s.MaxBatchBytes()/2 || i == n-1 {
 				if err := s.Commit(&b); err != nil {
 					t.Fatal(err)
 				}
@@ -34,12 +36,14 @@ func TestShrinkFreesDeletedData(t *testing.T) {
 			}
 		}
 	}
+
 	rng := rand.NewChaCha8([32]byte{})
 	change(func(b *kv.Batch, key []byte) {
 		value := make([]byte, 1000)
 		_, _ = rng.Read(value) // never fails
 		b.Set(key, value)
 	})
+
 	change(func(b *kv.Batch, key []byte) { b.Delete(key) })
 	before := s.DiskBytes()
 	if err := s.Shrink(); err != nil {

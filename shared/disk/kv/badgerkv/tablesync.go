@@ -63,10 +63,12 @@ func (t *tableSyncer) syncManifest(manifest *os.File) error {
 	if err := listed.readManifest(); err != nil {
 		return err
 	}
+
 	var before syncedTables
 	if last, ok := t.synced.Load(dir); ok && last.(syncedTables).manifest == manifest {
 		before = last.(syncedTables)
 	}
+
 	for id := range listed.manifest.Tables {
 		if _, ok := before.tables[id]; ok {
 			continue

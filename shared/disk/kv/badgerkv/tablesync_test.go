@@ -39,6 +39,7 @@ func TestNewTablesAreSyncedOnce(t *testing.T) {
 		}
 		return failure
 	}}
+
 	// These files stand in for Badger's manifest handle, of which tableSyncer uses only the directory
 	// and the identity.
 	var handles [2]*os.File
@@ -50,6 +51,7 @@ func TestNewTablesAreSyncedOnce(t *testing.T) {
 		t.Cleanup(func() { _ = f.Close() }) // the file is empty
 		handles[i] = f
 	}
+
 	for _, step := range []struct {
 		name    string
 		handle  *os.File

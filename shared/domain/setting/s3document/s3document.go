@@ -57,6 +57,7 @@ func parse(d *xml.Decoder, start xml.StartElement) (element, error) {
 		if err != nil {
 			return e, err
 		}
+
 		switch token := token.(type) {
 		case xml.CharData:
 			text = append(text, token...)
@@ -100,7 +101,8 @@ func decoded(name string, v any) element {
 	case float64:
 		e.text = strconv.FormatFloat(v, 'f', -1, 64)
 	case bool:
-		e.form, e.text = boolean, strconv.FormatBool(v)
+		e.form = boolean
+		e.text = strconv.FormatBool(v)
 	default:
 		e.form = null
 	}
@@ -119,10 +121,12 @@ func (e *element) fill(v reflect.Value) error {
 	if e.form != xmlNode && e.form != object || strings.TrimSpace(e.text) != "" {
 		return fmt.Errorf("%s has elements, not a value", e.name)
 	}
+
 	if v.Kind() == reflect.Pointer {
 		v.Set(reflect.New(t))
 		v = v.Elem()
 	}
+
 	seen := map[string]bool{}
 	for i := range e.inner {
 		inner := &e.inner[i]
@@ -130,15 +134,19 @@ func (e *element) fill(v reflect.Value) error {
 		if !found {
 			return fmt.Errorf("%s has no %s: it can have %s", e.name, inner.name, strings.Join(names(t), ", "))
 		}
-		room, several := v.FieldByIndex(f.Index), f.Type.Kind() == reflect.Slice
+
+		room := v.FieldByIndex(f.Index)
+		several := f.Type.Kind() == reflect.Slice
 		if seen[f.Name] && (!several || inner.form != xmlNode) {
 			return fmt.Errorf("%s has more than one %s", e.name, inner.name)
 		}
+
 		seen[f.Name] = true
 		members := []element{*inner}
 		if several && inner.form == list {
 			members = inner.inner
 		}
+
 		for j := range members {
 			to := room
 			if several {
@@ -204,10 +212,12 @@ func (e *element) fillText(v reflect.Value) error {
 		return fmt.Errorf("%s must be a single value", e.name)
 	}
 	if value.Kind() != reflect.String {
-		if e.text = strings.TrimSpace(e.text); e.text == "" && e.form == xmlNode {
+		e.text = strings.TrimSpace(e.text)
+		if e.text == "" && e.form == xmlNode {
 			return nil
 		}
 	}
+
 	if err := setText(value, e.text); err != nil {
 		return fmt.Errorf("%s: %w", e.name, err)
 	}
@@ -228,10 +238,12 @@ func setText(v reflect.Value, text string) error {
 		v.SetBool(b)
 		return err
 	}
+
 	if v.Kind() == reflect.String {
 		v.SetString(text)
 		return nil
 	}
+
 	n, err := strconv.ParseInt(text, 10, v.Type().Bits())
 	v.SetInt(n)
 	return err

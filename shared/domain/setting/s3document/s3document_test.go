@@ -50,6 +50,7 @@ func TestXMLAndJSONAreEquivalent(t *testing.T) {
 	if err := xml.Unmarshal([]byte(`<Rules xmlns="s3"><Rule><ID>a</ID><Days> 3 </Days><On></On><Filter><Prefix> p</Prefix><Tag><Prefix/></Tag><Tag><Larger>5000000</Larger></Tag><Word>x</Word></Filter></Rule></Rules>`), &want); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, doc := range []string{
 		`{"Rule":[{"ID":"a","Days":3,"On":null,"Filter":{"Prefix":" p","Tag":[{"Prefix":""},{"Larger":5000000}],"Word":["x"]}}]}`,
 		`{"Rules":{"id":"a","days":"3","filter":{"prefix":" p","Tags":[{"Prefix":""},{"larger":5000000}],"Words":"x"}}}`,
@@ -101,6 +102,7 @@ func TestHalfARuleIsRefused(t *testing.T) {
 			}
 			err = FromJSON(v, "Rules", new(rules))
 		}
+
 		if err == nil || !strings.Contains(err.Error(), wrong) {
 			t.Errorf("%s: %v, want %q", doc, err, wrong)
 		}

@@ -26,12 +26,14 @@ func (c *Client) Counters(ctx context.Context, t metaapi.Table, b object.BucketI
 		for i, n := range nodes {
 			all[i] = &nodeCounters{node: n}
 		}
+
 		q := hedgedQuery[*nodeCounters]{
 			c: c, p: p, parts: (*placement).all, one: one,
 			node:       func(n *nodeCounters) object.NodeID { return n.node },
 			ask:        func(ctx context.Context, n *nodeCounters) error { return c.askCounters(ctx, n, t, b) },
 			substitute: func(n object.NodeID) *nodeCounters { return &nodeCounters{node: n} },
 		}
+
 		found, err := q.run(ctx, all)
 		if err == nil {
 			sum, err = p.addUp(found)
@@ -80,6 +82,7 @@ func (p *placement) addUp(found []*nodeCounters) (sum metaapi.Counters, err erro
 			width = to - from
 		}
 	}
+
 	most := make([]metaapi.Counters, len(p.slots)/int(width))
 	for _, n := range found {
 		own := make([]metaapi.Counters, len(most))
@@ -93,6 +96,7 @@ func (p *placement) addUp(found []*nodeCounters) (sum metaapi.Counters, err erro
 			m.Count, m.Bytes = max(m.Count, c.Count), max(m.Bytes, c.Bytes)
 		}
 	}
+
 	for _, m := range most {
 		sum = sum.Plus(m)
 	}

@@ -15,6 +15,7 @@ func TestCountersOfSplitPartitions(t *testing.T) {
 	for range 3 {
 		old.Nodes = append(old.Nodes, object.NewNodeID())
 	}
+
 	split := old.Split(2)
 	apart := layout.Assignment{Nodes: old.Nodes, Assign: [][]uint16{{0, 1}, {0, 2}, {1, 0}, {1, 0}}}
 	joint := split.Begin(apart)
@@ -24,6 +25,7 @@ func TestCountersOfSplitPartitions(t *testing.T) {
 		}
 		return all
 	}
+
 	whole, parts := tell(old, 7, 5), tell(split, 3, 4, 5, 0)
 	lagging := tell(split, 2, 4, 5)
 	for _, test := range []struct {
@@ -45,6 +47,7 @@ func TestCountersOfSplitPartitions(t *testing.T) {
 		for i, sums := range test.told {
 			found = append(found, &nodeCounters{old.Nodes[i], sums})
 		}
+
 		sum, err := p.addUp(found)
 		if test.want < 0 {
 			if err == nil {

@@ -17,6 +17,7 @@ func TestErrorsNameFailedNodes(t *testing.T) {
 			c.net.Cut(n, true)
 			want = append(want, n.String())
 		}
+
 		slices.Sort(want)
 		for zones, client := range map[string]*metaclient.Client{"one zone": c.client, "three zones": zonedClient(c)} {
 			errs := map[string]error{"batch": client.GetMany(ctx, []metaapi.RowKey{key("k"), key("l")})[1].Err}
@@ -40,6 +41,7 @@ func TestBatchErrorsNameNodesThatFailBetweenRounds(t *testing.T) {
 			c.net.Cut(c.nodes[2], true)
 			return val("x"), nil
 		}
+
 		want := []string{c.nodes[1].String(), c.nodes[2].String()}
 		slices.Sort(want)
 		for _, changed := range c.client.UpdateMany(t.Context(), []metaapi.Change{{Key: key("k"), Decide: cut}, {Key: key("l"), Decide: cut}}) {

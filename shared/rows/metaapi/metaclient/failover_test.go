@@ -29,6 +29,7 @@ func natsPair(t *testing.T) (addrs [2]string) {
 			t.Fatal(err)
 		}
 	}
+
 	for i := range addrs {
 		s, err := natsd.Start(natsd.Options{
 			Dir: t.TempDir(), Name: fmt.Sprint("nats-", i), Listen: "127.0.0.1:0",

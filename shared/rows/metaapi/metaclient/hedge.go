@@ -67,6 +67,7 @@ func (p *latencyTracker) ranks() map[object.NodeID]int {
 func (p *latencyTracker) record(n object.NodeID, took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.nodes == nil {
 		p.nodes = map[object.NodeID]nodeLatency{}
 	}
@@ -74,9 +75,11 @@ func (p *latencyTracker) record(n object.NodeID, took time.Duration) {
 	if !known {
 		s.took = took
 	}
+
 	p.nodes[n] = nodeLatency{s.took + (took-s.took)/8, time.Now()}
 	p.took[p.answers%latencySamples] = took
-	if p.answers++; p.answers%(latencySamples/4) == 0 {
+	p.answers++
+	if p.answers%(latencySamples/4) == 0 {
 		sorted := p.took
 		known := sorted[:min(p.answers, latencySamples)]
 		slices.Sort(known)
@@ -135,8 +138,10 @@ func (q *hedgedQuery[R]) run(ctx context.Context, all []R) ([]R, error) {
 	if q.substitute == nil || len(q.p.ring.Nodes) == 1 {
 		return all, together(all, func(_ int, r R) error { return q.ask(ctx, r) })
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	answers := make(chan queryResult[R], len(all)+len(q.p.ring.Nodes))
 	send := func(r R, hedged bool) {
 		began := time.Now()
@@ -146,13 +151,16 @@ func (q *hedgedQuery[R]) run(ctx context.Context, all []R) ([]R, error) {
 		}
 		answers <- queryResult[R]{r, err, hedged}
 	}
+
 	late := make(map[object.NodeID]bool, len(all))
 	for _, r := range all {
 		late[q.node(r)] = true
 		go send(r, false)
 	}
+
 	hedgeTimer := time.NewTimer(q.c.latencies.delay())
 	defer hedgeTimer.Stop()
+
 	var came, others []R
 	missing := 0 // substitutes that have yet to answer
 	for {
@@ -170,6 +178,7 @@ func (q *hedgedQuery[R]) run(ctx context.Context, all []R) ([]R, error) {
 				came = append(came, a.of)
 				delete(late, q.node(a.of))
 			}
+
 			if len(late) == 0 {
 				return came, nil
 			}
@@ -194,16 +203,19 @@ func (q *hedgedQuery[R]) hedges(late map[object.NodeID]bool, came []R) (others [
 	if !q.c.latencies.allowHedge() {
 		return nil
 	}
+
 	heard := slices.Clone(q.heard)
 	for _, r := range came {
 		heard = append(heard, q.node(r))
 	}
+
 	down := q.c.down()
 	maps.Copy(down, late)
 	nodes, err := coverFor(q.p.ring, q.parts(q.p), wish{near: q.p.near, down: down, slow: q.c.latencies.ranks()}, q.one, heard...)
 	if err != nil {
 		return nil
 	}
+
 	for _, n := range nodes {
 		others = append(others, q.substitute(n))
 	}

@@ -35,6 +35,7 @@ func TestSlowNodeDoesNotDelayRequests(t *testing.T) {
 					if _, err := c.client.Put(t.Context(), metaapi.RowKey{Table: metaapi.Objects, Bucket: bucket, Key: "k"}, &metaapi.Value{Count: 1}); err != nil {
 						t.Fatal(err)
 					}
+
 					c.net.Settle()
 					c.net.Cut(c.nodes[slow], true)
 					for i, limit := range []time.Duration{50 * time.Millisecond, 0, 0} {

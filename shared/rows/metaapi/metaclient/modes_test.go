@@ -27,6 +27,7 @@ func TestConsistencyModes(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		c.net.Settle()
 		c.net.Cut(c.nodes[0], true)
 		c.net.Cut(c.nodes[2], true)
@@ -35,6 +36,7 @@ func TestConsistencyModes(t *testing.T) {
 			t.Cleanup(cancel)
 			return ctx
 		}
+
 		operations := map[string]func() error{
 			"get": func() error {
 				row, err := client.Get(soon(), key("k03"))
@@ -56,6 +58,7 @@ func TestConsistencyModes(t *testing.T) {
 				return err
 			},
 		}
+
 		for _, mode := range []struct {
 			name                string
 			readOne, writeOne   bool
@@ -91,6 +94,7 @@ func TestRepair(t *testing.T) {
 			}
 			c.net.Settle()
 		}
+
 		put("kept", val("old"))
 		put("deleted", val("old"))
 		away := c.nodes[1]
@@ -103,22 +107,26 @@ func TestRepair(t *testing.T) {
 		if r, err := repair("kept"); err != nil || r.Both || r.Carried {
 			t.Errorf("with a node away: %+v, %v", r, err)
 		}
+
 		c.net.Cut(away, false)
 		for _, k := range []string{"kept", "deleted"} {
 			r, err := repair(k)
 			if err != nil || !r.Both || !r.Carried {
 				t.Errorf("%s: %+v, %v", k, r, err)
 			}
+
 			c.net.Settle()
 			for n, tag := range holders(t, c, k) {
 				if tag != r.Tag {
 					t.Errorf("%s: node %v has %v, not %v", k, n, tag, r.Tag)
 				}
 			}
+
 			if r, err = repair(k); err != nil || !r.Both || r.Carried {
 				t.Errorf("%s again: %+v, %v", k, r, err)
 			}
 		}
+
 		if row, err := c.client.Get(t.Context(), key("deleted")); err != nil || row.Value != nil {
 			t.Errorf("a deleted row reads %+v, %v", row, err)
 		}

@@ -30,20 +30,25 @@ func (l *rowLocks) lock(ctx context.Context, key *metaapi.RowKey) (unlock func()
 	if l.byKey == nil {
 		l.byKey = make(map[metaapi.RowKey]*rowLock)
 	}
+
 	mine := l.byKey[*key]
 	if mine == nil {
 		mine = &rowLock{held: make(chan struct{}, 1)}
 		l.byKey[*key] = mine
 	}
+
 	mine.users++
 	l.mu.Unlock()
+
 	release := func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if mine.users--; mine.users == 0 {
+		mine.users--
+		if mine.users == 0 {
 			delete(l.byKey, *key)
 		}
 	}
+
 	select {
 	case mine.held <- struct{}{}:
 	default:

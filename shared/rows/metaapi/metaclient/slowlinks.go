@@ -65,12 +65,15 @@ func (c *Client) Turn(ctx context.Context, key metaapi.RowKey, bytes int) (done 
 	if c.links == nil {
 		return func() {}, nil
 	}
+
 	nodes := c.place().slot(&key).target.Nodes
 	if !c.links.Cross(nodes) {
 		return func() {}, nil
 	}
+
 	ctx, stop := c.While(ctx, key)
 	defer stop()
+
 	done, err = c.links.Turn(ctx, nodes, bytes)
 	if cause := context.Cause(ctx); err != nil && outage.Of(cause) != nil {
 		return nil, cause
@@ -137,13 +140,16 @@ func (o *operation) exchange(ctx context.Context, x exchange) error {
 			x.target = local
 		}
 	}
+
 	if !o.links.Cross(x.target.Nodes) {
 		ctx, *x.cancel = o.within(ctx, x.within)
 		defer (*x.cancel)()
 		return o.caller.Gather(ctx, x.target, x.message, x.onAnswer)
 	}
+
 	ctx, *x.cancel = context.WithDeadline(ctx, o.deadline.began.Add(o.deadline.limit))
 	defer (*x.cancel)()
+
 	r := metafar.Round{
 		Target: x.target, Message: x.message, Bytes: x.bytes, Silence: min(x.within, o.deadline.left()), Moves: o.deadline.extend,
 		Doors: func() []string { return memberSubjects(x.target.Subject, o.slot.target) }, Need: len(x.target.Nodes)/2 + 1,
@@ -151,6 +157,7 @@ func (o *operation) exchange(ctx context.Context, x exchange) error {
 	if len(o.slot.sets) > 1 {
 		r.Need = len(x.target.Nodes) // during a layout change a quorum is not a simple count, so ask all replicas
 	}
+
 	// A large body is fetched from another zone only if the local replica is out of date.
 	from := o.sent.BodyFrom
 	bodyIsFar := x.target.Doors != nil && from >= 0 && o.links.Far(x.target.Nodes[from])
@@ -169,7 +176,8 @@ func memberSubjects(subject string, row rpc.Target) []string {
 	if subject == row.Subject {
 		return row.Doors
 	}
-	one, many := strings.TrimSuffix(metarpc.RowSubject(0), "0"), strings.TrimSuffix(metarpc.RowsSubject(0), "0")
+	one := strings.TrimSuffix(metarpc.RowSubject(0), "0")
+	many := strings.TrimSuffix(metarpc.RowsSubject(0), "0")
 	doors := make([]string, len(row.Doors))
 	for i, door := range row.Doors {
 		doors[i] = many + strings.TrimPrefix(door, one)

@@ -18,6 +18,7 @@ func TestSplitKeepsNames(t *testing.T) {
 	joint := born.Split(2).Begin(layout.Assignment{Nodes: nodes, Assign: [][]uint16{{0}, {0}, {0}, {1}}})
 	before := newPlacement(born, nil, far)
 	during := newPlacement(joint, before, far)
+
 	for name, c := range map[string]struct {
 		p    *placement
 		want [4]layout.Partition
@@ -35,6 +36,7 @@ func TestSplitKeepsNames(t *testing.T) {
 			}
 		}
 	}
+
 	if doors := during.findDoors(); doors[nodes[0]] != metarpc.RowSubject(0) || doors[nodes[1]] != metarpc.RowSubject(7) {
 		t.Errorf("the doors are %v", doors)
 	}

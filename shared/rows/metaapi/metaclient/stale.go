@@ -37,6 +37,7 @@ func staleReadOutage(ctx context.Context, err error) *outage.Outage {
 func (c *Client) getStale(ctx context.Context, keys []metaapi.RowKey, out *outage.Outage) []metaapi.Got {
 	ctx, cancel := context.WithTimeout(ctx, staleReadTimeout)
 	defer cancel()
+
 	got, ops := make([]metaapi.Got, len(keys)), make([]*operation, 0, len(keys))
 	at := make([]int, 0, len(keys))
 	p := c.place()
@@ -49,6 +50,7 @@ func (c *Client) getStale(ctx context.Context, keys []metaapi.RowKey, out *outag
 		ops = append(ops, &operation{Client: c, key: &keys[i], co: register.NewGet(c.clock, c.timing), without: out})
 		at = append(at, i)
 	}
+
 	c.runMany(ctx, ops)
 	for i, o := range ops {
 		row := o.result.Row
@@ -67,7 +69,8 @@ func (o *operation) reachable(all rpc.Target) rpc.Target {
 		if o.without.Silent(o.zone(n)) {
 			continue
 		}
-		if t.Nodes = append(t.Nodes, n); all.Doors != nil {
+		t.Nodes = append(t.Nodes, n)
+		if all.Doors != nil {
 			t.Doors = append(t.Doors, all.Doors[i])
 		}
 	}
@@ -106,20 +109,24 @@ func (c *Client) askReachable(ctx context.Context, parts func(*placement) []layo
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, staleReadTimeout)
 	defer cancel()
+
 	a, err := admit(ctx)
 	if err != nil {
 		return err
 	}
+
 	lost := map[object.NodeID]bool{}
 	for {
 		p := c.place()
 		nodes := slices.DeleteFunc(slices.Clone(p.ring.Nodes), func(n object.NodeID) bool { return lost[n] || out.Silent(c.zone(n)) })
-		held, all := 0, parts(p)
+		held := 0
+		all := parts(p)
 		for _, part := range all {
 			if slices.ContainsFunc(p.ring.Sets(part)[0], func(n object.NodeID) bool { return slices.Contains(nodes, n) }) {
 				held++
 			}
 		}
+
 		if held == 0 {
 			return fault.Wrap(fault.Unavailable, out, "no replica is reachable")
 		}
@@ -127,6 +134,7 @@ func (c *Client) askReachable(ctx context.Context, parts func(*placement) []layo
 		var old *oldRing
 		var gone *lostNode
 		var behind *behindNode
+
 		switch {
 		case err == nil:
 			metaapi.StaleOf(ctx).Note(out.Since(), held < len(all))

@@ -38,6 +38,7 @@ func (c *Client) watchZones(z Zones) {
 	if z.Home == "" {
 		return
 	}
+
 	c.zone = z.Zone
 	c.outages = outage.New(outage.Options{
 		Home: z.Home, Zone: z.Zone, Heard: func() map[object.NodeID]time.Duration { return c.heard(z) }, Ask: c.ping,
@@ -116,7 +117,8 @@ func (o *operation) lacksQuorum(out *outage.Outage) bool {
 	}
 	s := o.place().slot(o.key)
 	cfg := s.config
-	cfg.ReadOne, cfg.WriteOne = o.readOne(), o.writeOne()
+	cfg.ReadOne = o.readOne()
+	cfg.WriteOne = o.writeOne()
 	return o.co.Blocked(cfg, o.silent(s, out))
 }
 

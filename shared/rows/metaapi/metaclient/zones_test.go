@@ -52,10 +52,12 @@ func TestNetworkPartition(t *testing.T) {
 		if _, err := client.Put(ctx, key("k"), val("old")); err != nil {
 			t.Fatal(err)
 		}
+
 		c.net.Cut(c.nodes[1], true)
 		if _, err := client.Put(ctx, key("k"), val("new")); err != nil {
 			t.Fatalf("with one home away: %v", err)
 		}
+
 		cutOff(t, c, client)
 		decide := func(metaapi.Row) (*metaapi.Value, error) { return val("x"), nil }
 		calls := c.net.Calls()
@@ -82,12 +84,14 @@ func TestNetworkPartition(t *testing.T) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
+
 		if asked := c.net.Calls() - calls; asked > 30 { // allow for pings
 			t.Errorf("%d requests were sent in vain", asked)
 		}
 		for _, n := range c.nodes {
 			c.net.Cut(n, false)
 		}
+
 		require.Eventually(t, "reads succeed after the partition", func() error {
 			row, err := client.Get(ctx, key("k"))
 			if err == nil && string(row.Value.Head) != "new" {
@@ -176,6 +180,7 @@ func TestStaleReadRespectsRevocation(t *testing.T) {
 		if _, err := client.Put(t.Context(), key("k"), val("old")); err != nil {
 			t.Fatal(err)
 		}
+
 		cutOff(t, c, client)
 		c.replicas[c.nodes[0]].SetAccess(8)
 		ctx, _ := metaapi.WithStale(metaapi.WithAdmission(t.Context(), staleAdmission{}))
@@ -210,11 +215,13 @@ func TestPartialStaleListingIsNotComplete(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		c.net.Settle()
 		cutOff(t, c, client)
 		ctx, stale := metaapi.WithStale(t.Context())
 		r := metaapi.Range{Table: metaapi.Objects, Bucket: bucket, Limit: 7}
 		seen := map[string]bool{}
+
 		for {
 			page, err := client.Scan(ctx, r)
 			if outage.Of(err) != nil {
@@ -228,12 +235,14 @@ func TestPartialStaleListingIsNotComplete(t *testing.T) {
 				r.FromKey, r.FromExcluded = e.Key, true
 			}
 		}
+
 		if len(seen) == 0 || len(seen) == 40 {
 			t.Errorf("listed %d of 40 keys", len(seen))
 		}
 		if _, partial := stale.Since(); !partial {
 			t.Error("nothing says that the listing is not whole")
 		}
+
 		for i := range 40 {
 			k := fmt.Sprintf("k%02d", i)
 			if row, err := client.Get(ctx, key(k)); seen[k] != (err == nil && row.Value != nil) || !seen[k] && outage.Of(err) == nil {

@@ -63,6 +63,7 @@ func wrap(m rpc.Message) (p envelope, err error) {
 	if m, err = m.Encoded(); err != nil {
 		return p, err
 	}
+
 	p.payload = binary.AppendUvarint(make([]byte, 0, binary.MaxVarintLen32+len(m.Head)+len(m.Payload)), uint64(len(m.Head)))
 	p.payload = append(append(p.payload, m.Head...), m.Payload...)
 	e, err := encoder()
@@ -99,7 +100,8 @@ func readEnvelope(m rpc.Message) (p envelope, to object.NodeID, onward []address
 			return p, to, nil, errCorruptEnvelope
 		}
 		end := idBytes + 1 + int(rest[idBytes])
-		onward, rest = append(onward, address{object.NodeID(rest), string(rest[idBytes+1 : end])}), rest[end:]
+		onward = append(onward, address{object.NodeID(rest), string(rest[idBytes+1 : end])})
+		rest = rest[end:]
 	}
 	return p, object.NodeID(m.Head[fixedBytes-idBytes:]), onward, nil
 }
@@ -109,6 +111,7 @@ func (p envelope) unwrap() (m rpc.Message, err error) {
 	if crc32.Checksum(p.payload, castagnoli) != p.sum {
 		return m, errCorruptEnvelope
 	}
+
 	b := p.payload
 	switch p.encoding {
 	case plain:
@@ -123,6 +126,7 @@ func (p envelope) unwrap() (m rpc.Message, err error) {
 	default:
 		return m, fault.New(fault.Invalid, "a request of encoding %d", p.encoding)
 	}
+
 	size, n := binary.Uvarint(b)
 	if n <= 0 || size > uint64(len(b)-n) {
 		return m, errCorruptEnvelope

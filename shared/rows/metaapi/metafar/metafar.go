@@ -148,6 +148,7 @@ func (l *Lines) Gather(ctx context.Context, r Round, each func(rpc.Answer) bool)
 		}
 		each = o.forResend(each)
 	}
+
 	var transit time.Duration
 	if slow {
 		transit = time.Duration(r.Bytes*len(far)) * time.Second / slowestLinkRate
@@ -183,7 +184,8 @@ func (l *Lines) node(id object.NodeID) *node {
 // recordAnswer records that a node in another zone has answered a request that was sent at the
 // given time. The caller holds mu.
 func (l *Lines) recordAnswer(id object.NodeID, sent time.Time) {
-	n, now := l.node(id), time.Now()
+	n := l.node(id)
+	now := time.Now()
 	n.lastAnswer, n.lastProgress = now, now
 	if sent.After(n.newestAnswered) {
 		n.newestAnswered = sent
@@ -212,6 +214,7 @@ func (l *Lines) toAll(ctx context.Context, r Round, far []object.NodeID, transit
 		return queued || time.Since(sent) < r.Silence+transit
 	})
 	defer stop()
+
 	r.Target.Silence = r.Silence
 	err := l.caller.Gather(round, r.Target, r.Message, func(a rpc.Answer) bool {
 		l.mu.Lock()

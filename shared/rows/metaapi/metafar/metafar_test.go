@@ -45,6 +45,7 @@ func (r *replica) Handle(ctx context.Context, k metaapi.RowKey, q register.Reque
 	if r.hung.Load() {
 		<-ctx.Done()
 	}
+
 	if q.Row.Value != nil {
 		r.applies.Add(1)
 		if r.queue != nil {
@@ -93,6 +94,7 @@ func start(t *testing.T, o options) *cluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(nats.Shutdown)
+
 	h := &cluster{t: t}
 	ids := []object.NodeID{object.NewNodeID(), object.NewNodeID(), object.NewNodeID()}
 	ring, home := metatest.EvenRing(1, 3, ids...), ""
@@ -111,8 +113,10 @@ func start(t *testing.T, o options) *cluster {
 				home = l.Addr().String()
 			}
 		}
+
 		afar := metafar.NewServer(t.Context(), r.conn, r.conn, id, slog.Default())
 		t.Cleanup(afar.Close)
+
 		var on rpc.Server = afar
 		for _, legacy := range o.legacy {
 			if legacy == i {
@@ -121,6 +125,7 @@ func start(t *testing.T, o options) *cluster {
 		}
 		serve(t, on, r, ring)
 	}
+
 	h.conn, err = rpc.Connect(t.Context(), rpc.Options{URL: nats.ClientURL(), Node: object.NewNodeID(), Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 		c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 		if err != nil || addr == home {
@@ -209,12 +214,14 @@ func TestBatchCrossesTheLinkOnce(t *testing.T) {
 			return &metaapi.Value{Head: []byte("head"), Body: all[i*5000:][:5000]}, nil
 		}})
 	}
+
 	for i, done := range h.rows.UpdateMany(t.Context(), changes) {
 		if done.Err != nil {
 			t.Fatal(done.Err)
 		}
 		h.awaitAll(fmt.Sprint(i), all[i*5000:][:5000])
 	}
+
 	if sent := h.sent.Load(); sent > int64(len(all))*12/10 {
 		t.Errorf("%d bytes left the home for %d", sent, len(all))
 	}
@@ -293,11 +300,13 @@ func TestSlowLinkCausesNoResend(t *testing.T) {
 		ring := metatest.EvenRing(1, 3, ids...)
 		for i, id := range ids {
 			r := &replica{Replica: metatest.NewReplica(), id: id}
-			if h.nodes = append(h.nodes, r); i > 0 {
+			h.nodes = append(h.nodes, r)
+			if i > 0 {
 				r.queue = make(chan struct{}, 1)
 			}
 			serve(t, network.Server(id), r, ring)
 		}
+
 		h.rows = coordinator(network, ring)
 		const writes = 30
 		var writers sync.WaitGroup
@@ -319,6 +328,7 @@ func TestInvalidEnvelopesAreRefused(t *testing.T) {
 	onward := func(door string) []byte {
 		return append(append(append(bytes.Clone(head), to[:]...), byte(len(door))), door...)
 	}
+
 	for name, c := range map[string]struct {
 		m    rpc.Message
 		want fault.Kind

@@ -24,18 +24,23 @@ func (l *Lines) Page(ctx context.Context, n object.NodeID, most int, limit time.
 		most = min(most, max(known.pageBytes, smallestPage))
 	}
 	l.mu.Unlock()
+
 	asking, stop := l.While(ctx, []object.NodeID{n}, limit)
 	defer stop()
+
 	sent := time.Now()
 	bytes, err := ask(asking, most)
 	took := time.Since(sent)
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	known := l.node(n)
 	if err == nil {
 		l.recordAnswer(n, sent)
 		l.paged = time.Now()
 	}
+
 	switch {
 	case took > fastTransfer:
 		known.pageBytes = most / 4

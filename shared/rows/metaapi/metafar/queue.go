@@ -46,21 +46,26 @@ func (l *Lines) Turn(ctx context.Context, nodes []object.NodeID, bytes int) (don
 	if slow, _ := l.classify(far); !slow {
 		return func() {}, nil
 	}
+
 	t := &ticket{in: &l.small, bytes: bytes + writeOverhead, admitted: make(chan struct{})}
 	if bytes >= largeRequest {
 		t.in = &l.large
 	}
+
 	l.mu.Lock()
 	t.in.waiting = append(t.in.waiting, t)
 	t.in.admit()
 	l.mu.Unlock()
+
 	waiting, stop := l.While(ctx, far, silenceTimeout)
 	defer stop()
+
 	select {
 	case <-t.admitted:
 		return func() { l.leave(t, far) }, nil
 	case <-waiting.Done():
 	}
+
 	l.leave(t, nil)
 	if err := ctx.Err(); err != nil {
 		return nil, fault.Wrap(fault.KindOf(err), err, "before anything was sent")
@@ -89,18 +94,22 @@ func (l *Lines) progressedSince(nodes []object.NodeID, at time.Time) bool {
 func (l *Lines) leave(t *ticket, far []object.NodeID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	q := t.in
 	defer q.admit()
+
 	if t.began.IsZero() {
 		q.waiting = slices.DeleteFunc(q.waiting, func(other *ticket) bool { return other == t })
 		return
 	}
+
 	q.bytes, q.writes = q.bytes-t.bytes, q.writes-1
 	switch took := time.Since(t.began); {
 	case took < fastTransfer && len(q.waiting) > 0 && l.progressedSince(far, t.began):
 		q.window = min(q.window+t.bytes, maxWindow)
 	case took > slowTransfer && t.began.After(q.narrowed):
-		q.window, q.narrowed = max(q.window/2, minWindow), time.Now()
+		q.window = max(q.window/2, minWindow)
+		q.narrowed = time.Now()
 	}
 }
 

@@ -88,6 +88,7 @@ func TestWaitEndsOnOutageOrCancellation(t *testing.T) {
 			}
 			defer done()
 		}
+
 		began := time.Now()
 		if _, err := w.Turn(t.Context(), w.to, 100); err != nil || time.Since(began) > 0 {
 			t.Errorf("a small write behind large ones, after %v: %v", time.Since(began), err)
@@ -95,6 +96,7 @@ func TestWaitEndsOnOutageOrCancellation(t *testing.T) {
 		if _, err := w.Turn(t.Context(), w.to, 1<<20); !fault.Is(err, fault.Unavailable) || time.Since(began) != silenceTimeout {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if _, err := w.Turn(ctx, w.to, 1<<20); !fault.Is(err, fault.Canceled) || len(w.large.waiting) > 0 {

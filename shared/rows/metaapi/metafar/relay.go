@@ -55,6 +55,7 @@ func (l *Lines) newRelayRound(r Round, far []object.NodeID) (*relayRound, error)
 	if err != nil {
 		return nil, err
 	}
+
 	o := &relayRound{Lines: l, round: r, envelope: p, outcomes: make(chan rpc.Answer, len(r.Target.Nodes))}
 	for i, door := range r.Doors() {
 		if a := (address{r.Target.Nodes[i], door}); slices.Contains(far, a.node) {
@@ -63,6 +64,7 @@ func (l *Lines) newRelayRound(r Round, far []object.NodeID) (*relayRound, error)
 			o.near = append(o.near, a)
 		}
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// A request ends once a quorum has answered, so the node with the most recent answer is the
@@ -76,6 +78,7 @@ func (l *Lines) newRelayRound(r Round, far []object.NodeID) (*relayRound, error)
 		}
 		return n.lastAnswer
 	}
+
 	slices.SortStableFunc(o.far, func(a, b address) int {
 		switch first := slices.Contains(r.For, a.node); {
 		case first == slices.Contains(r.For, b.node):
@@ -85,6 +88,7 @@ func (l *Lines) newRelayRound(r Round, far []object.NodeID) (*relayRound, error)
 		}
 		return 1
 	})
+
 	if len(o.far) > 0 && r.For == nil {
 		l.node(o.far[0].node).lastChosen = time.Now()
 	}
@@ -98,9 +102,11 @@ func (o *relayRound) gather(caller context.Context, each func(rpc.Answer) bool) 
 	ctx, cancel := context.WithCancel(context.WithoutCancel(caller))
 	defer o.sending.Wait()
 	defer cancel()
+
 	o.begin(ctx)
 	poll := time.NewTicker(stallPoll)
 	defer poll.Stop()
+
 	for len(o.inFlight) > 0 {
 		select {
 		case a := <-o.outcomes:
@@ -122,6 +128,7 @@ func (o *relayRound) gather(caller context.Context, each func(rpc.Answer) bool) 
 			return caller.Err()
 		}
 	}
+
 	if len(o.unreached) > 0 && !slices.ContainsFunc(o.reported, o.Far) {
 		return errNoWay
 	}
@@ -164,21 +171,25 @@ func (o *relayRound) next(ctx context.Context, n int) {
 }
 
 func (o *relayRound) send(ctx context.Context, to address, onward []address) {
-	o.inFlight, o.sent = append(o.inFlight, to.node), time.Now()
+	o.inFlight = append(o.inFlight, to.node)
+	o.sent = time.Now()
 	sent, passed := o.sent, len(o.forwarders) > 0
 	o.maybeReceived = append(o.maybeReceived, to.node)
 	if len(onward) > 0 {
 		o.forwarders = append(o.forwarders, to.node)
 	}
+
 	t := rpc.Target{Subject: to.subject, Nodes: []object.NodeID{to.node}, Bulk: silenceTimeout, Silence: silenceTimeout, Direct: time.Nanosecond}
 	if o.round.Bytes >= directWaitBytes || o.round.Fetches {
 		t.Direct = stallTimeout
 	}
+
 	t.Moves = func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		o.node(to.node).lastProgress = time.Now()
 	}
+
 	o.sending.Go(func() {
 		a := rpc.Answer{From: to.node}
 		err := o.caller.Gather(ctx, t, o.envelope.message(to.node, onward), func(got rpc.Answer) bool {
@@ -188,6 +199,7 @@ func (o *relayRound) send(ctx context.Context, to address, onward []address) {
 		if err != nil {
 			a.Err = fault.Wrap(fault.Indeterminate, err, "no response")
 		}
+
 		if o.Far(to.node) {
 			o.mu.Lock()
 			if a.Err == nil {
@@ -208,6 +220,7 @@ func (o *relayRound) handleAnswer(a rpc.Answer, each func(rpc.Answer) bool) (don
 	if a.Err != nil && !a.Again && (errors.Is(a.Err, rpc.ErrNoWay) || !fault.Is(a.Err, fault.Indeterminate)) {
 		o.maybeReceived, o.forwarders = without(o.maybeReceived, a.From), without(o.forwarders, a.From)
 	}
+
 	switch {
 	case errors.Is(a.Err, rpc.ErrNoWay) && o.Far(a.From):
 		o.unreached = append(o.unreached, a.From)

@@ -83,16 +83,19 @@ func (s *Server) handle(ctx context.Context, subject string, h rpc.Handler, m rp
 	if to != s.self {
 		return rpc.Message{}, errOtherNode
 	}
+
 	for _, a := range onward {
 		// A sender must not make this node send a request that the sender could not have sent itself.
 		if operation(a.subject) != operation(subject) {
 			return rpc.Message{}, fault.New(fault.Denied, "a request to %s may not be forwarded to %q", subject, a.subject)
 		}
 	}
+
 	request, err := p.unwrap()
 	if err != nil {
 		return rpc.Message{}, err
 	}
+
 	answer, err := h(ctx, request)
 	if err == nil && len(onward) > 0 {
 		p.payload = bytes.Clone(p.payload)
@@ -115,6 +118,7 @@ func (s *Server) forward(p envelope, to address) {
 	if s.ctx.Err() != nil || !s.budget.TryAcquire(size) {
 		return
 	}
+
 	s.forwarding.Go(func() {
 		defer s.budget.Release(size)
 		ctx, cancel := context.WithCancel(s.ctx) // without a deadline, the request lives as long as it makes progress
@@ -138,10 +142,12 @@ func (s *Server) deliver(ctx context.Context, p envelope, to address) error {
 	if !fault.Is(err, fault.Invalid) {
 		return err
 	}
+
 	request, err := p.unwrap()
 	if err != nil {
 		return err
 	}
+
 	t.Direct = stallTimeout // never over NATS, where replicas of other partitions would receive the request
 	_, err = s.caller.Call(ctx, t, request)
 	return err

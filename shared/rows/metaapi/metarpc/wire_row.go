@@ -140,6 +140,7 @@ func appendRequest(b []byte, a *Asked) []byte {
 	if !a.BodyFrom.Node.IsZero() {
 		b = appendText(b, 13, a.BodyFrom.Node[:])
 	}
+
 	b = appendBool(b, 14, a.BodyFrom.All)
 	b = appendField(b, 15, q.Admitted)
 	b = appendBool(b, 16, q.Chosen)
@@ -195,11 +196,13 @@ func (f *fields) next() bool {
 	if len(f.rest) == 0 || f.err != nil {
 		return false
 	}
+
 	key, size := protowire.ConsumeVarint(f.rest)
 	if size < 0 || key>>3 < uint64(protowire.MinValidNumber) || key>>3 > uint64(protowire.MaxValidNumber) {
 		f.err = fault.New(fault.Invalid, "a field of a message is damaged")
 		return false
 	}
+
 	f.key, f.rest = key, f.rest[size:]
 	switch key & 7 {
 	case varint:
@@ -211,6 +214,7 @@ func (f *fields) next() bool {
 	default: // skip a wire type that only a later release uses
 		size = protowire.ConsumeFieldValue(protowire.Number(key>>3), protowire.Type(key&7), f.rest)
 	}
+
 	if size < 0 {
 		f.err = fault.New(fault.Invalid, "field %d of a message is damaged", key>>3)
 		return false
@@ -249,7 +253,9 @@ func (f *fields) tag(into *register.Tag) {
 			seq = in.clamped()
 		}
 	}
-	if f.err = in.err; f.err == nil {
+
+	f.err = in.err
+	if f.err == nil {
 		*into, f.err = newTag(int64(time), node, seq)
 	}
 }
@@ -297,6 +303,7 @@ func readRequest(self object.NodeID, b, body []byte) (k metaapi.RowKey, q regist
 	var op *register.Tag
 	q.OmitBody = true
 	f := fields{rest: b}
+
 	for f.next() {
 		switch f.key {
 		case 1<<3 | varint:
@@ -336,15 +343,18 @@ func readRequest(self object.NodeID, b, body []byte) (k metaapi.RowKey, q regist
 			q.Notes = append(q.Notes, f.note())
 		}
 	}
+
 	if f.err != nil {
 		return k, q, f.err
 	}
-	if q.Row.Op = q.Row.Tag; op != nil {
+	q.Row.Op = q.Row.Tag
+	if op != nil {
 		q.Row.Op = *op
 	}
 	if kind < uint32(register.Read) || kind > uint32(register.Swap) {
 		return k, q, fault.New(fault.Invalid, "kind of request %d", kind)
 	}
+
 	q.Kind = register.Kind(kind)
 	k.Table, k.Bucket, err = tableFromWire(table, bucket)
 	return k, q, err
@@ -391,10 +401,12 @@ func readReply(b, body []byte, r *register.Reply) error {
 			r.Earlier = append(r.Earlier, t)
 		}
 	}
+
 	if f.err != nil {
 		return f.err
 	}
-	if r.Row.Op = r.Row.Tag; op != nil {
+	r.Row.Op = r.Row.Tag
+	if op != nil {
 		r.Row.Op = *op
 	}
 	if code < uint32(register.Held) || code > uint32(register.Behind) {

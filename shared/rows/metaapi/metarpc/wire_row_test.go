@@ -27,8 +27,10 @@ func TestRowMessagesMatchTheSchema(t *testing.T) {
 	tag4, wire4 := at(4)
 	tag5, wire5 := at(5)
 	tag6, wire6 := at(6)
-	value, wireValue := &register.Value{Head: bytes.Repeat([]byte("h"), 200), Count: -1, Bytes: 1 << 40}, &metapb.Value{Head: bytes.Repeat([]byte("h"), 200), Count: -1, Bytes: 1 << 40}
+	value := &register.Value{Head: bytes.Repeat([]byte("h"), 200), Count: -1, Bytes: 1 << 40}
+	wireValue := &metapb.Value{Head: bytes.Repeat([]byte("h"), 200), Count: -1, Bytes: 1 << 40}
 	bucket, node := object.BucketID{1, 2}, object.NodeID{3, 4}
+
 	asked := Asked{
 		Key: &metaapi.RowKey{Table: metaapi.Parts, Bucket: bucket, Key: "key", Sub: "sub"},
 		Request: register.Request{
@@ -37,21 +39,25 @@ func TestRowMessagesMatchTheSchema(t *testing.T) {
 		},
 		BodyFrom: BodyFrom{Node: node, All: true},
 	}
+
 	wantRequest := &metapb.RowRequest{
 		Table: uint32(metaapi.Parts), Bucket: bucket[:], Key: []byte("key"), Sub: []byte("sub"), Kind: uint32(register.Swap), Epoch: 7,
 		Ballot: wire1, AskOp: wire2, Tag: wire3, Op: wire4, Low: wire5, Value: wireValue, BodyFrom: node[:], BodyFromAll: true,
 		Admitted: 8, Chosen: true, Notes: []*metapb.Note{{List: 32, Text: []byte("one")}, {List: 33, Text: []byte("two"), Name: []byte("b")}},
 	}
+
 	reply := register.Reply{
 		Code: register.Behind, Epoch: 7, Revision: 8, Row: register.Row{Tag: tag1, Op: tag2, Value: value}, BodyOmitted: true,
 		Promise: tag3, High: tag4, Seen: true, SeenAt: tag5, Replaced: []byte("old"), ReplacedAt: tag6,
 		Earlier: []register.Tag{tag1, {}},
 	}
+
 	wantReply := &metapb.RowReply{
 		Code: uint32(register.Behind), Epoch: 7, Revision: 8, Tag: wire1, Op: wire2, Value: wireValue, BodyOmitted: true,
 		Promise: wire3, High: wire4, Seen: true, SeenAt: wire5, Replaced: []byte("old"), ReplacedAt: wire6,
 		Earlier: []*metapb.Tag{wire1, {}},
 	}
+
 	for _, c := range []struct {
 		written   []byte
 		got, want proto.Message
@@ -78,9 +84,11 @@ func TestRowMessagesRoundTrip(t *testing.T) {
 	some := func(b []byte) []byte { // random lengths around 128, where the length prefix grows to two bytes
 		return append([]byte(nil), b[:max(0, r.IntN(len(b))-20)]...)
 	}
+
 	row := func(body []byte) register.Row {
 		row := register.Row{Tag: tag()}
-		if row.Op = row.Tag; r.IntN(2) == 0 {
+		row.Op = row.Tag
+		if r.IntN(2) == 0 {
 			row.Op = tag()
 			row.Op.Time++ // a row's operation id is never zero
 		}
@@ -89,6 +97,7 @@ func TestRowMessagesRoundTrip(t *testing.T) {
 		}
 		return row
 	}
+
 	again := func(b []byte, m proto.Message) []byte {
 		if err := proto.Unmarshal(b, m); err != nil {
 			t.Fatal(err)
@@ -99,6 +108,7 @@ func TestRowMessagesRoundTrip(t *testing.T) {
 		}
 		return b
 	}
+
 	body := bytes.Repeat([]byte("body "), 40)
 	for range 1000 {
 		key := metaapi.RowKey{Table: metaapi.Table(1 + r.IntN(5)), Bucket: object.BucketID{byte(r.IntN(2))}, Key: string(some(body)), Sub: string(some(body))}
@@ -109,19 +119,23 @@ func TestRowMessagesRoundTrip(t *testing.T) {
 		for range r.IntN(3) {
 			q.Notes = append(q.Notes, register.Note{List: uint8(r.Uint32()), Text: some(body), Name: string(some(body))})
 		}
+
 		written := appendRequest(nil, &Asked{Key: &key, Request: q, BodyFrom: BodyFrom{All: true}})
 		if b := again(written, new(metapb.RowRequest)); !bytes.Equal(b, written) {
 			t.Fatalf("request %+v: %x, generated code writes %x", q, written, b)
 		}
+
 		gotKey, got, err := readRequest(self, written, body)
 		if diff := cmp.Diff(q, got); diff != "" || gotKey != key || err != nil {
 			t.Fatalf("%v, key %+v, request (-want +got):\n%s", err, gotKey, diff)
 		}
+
 		reply := register.Reply{
 			Code: register.Code(1 + r.IntN(int(register.Behind))), Epoch: r.Uint64() >> r.IntN(64), Revision: r.Uint64() >> r.IntN(64),
 			Row: row(body), BodyOmitted: r.IntN(2) == 0, Promise: tag(), High: tag(), Seen: r.IntN(2) == 0, SeenAt: tag(),
 			Replaced: some(body), ReplacedAt: tag(),
 		}
+
 		for range r.IntN(3) {
 			reply.Earlier = append(reply.Earlier, tag())
 		}
@@ -129,6 +143,7 @@ func TestRowMessagesRoundTrip(t *testing.T) {
 		if b := again(written, new(metapb.RowReply)); !bytes.Equal(b, written) {
 			t.Fatalf("reply %+v: %x, generated code writes %x", reply, written, b)
 		}
+
 		var back register.Reply
 		if err := readReply(written, body, &back); err != nil {
 			t.Fatal(err)

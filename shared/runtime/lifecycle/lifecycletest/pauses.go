@@ -41,6 +41,7 @@ func AnswersAfterPauses(t *testing.T, begin func() (serve func(context.Context, 
 			t.Fatal(err)
 		}
 	})
+
 	synctest.Test(t, func(t *testing.T) {
 		OverPipes(t, begin(), func(dial func() net.Conn, _ func()) {
 			unused := dial()
@@ -51,6 +52,7 @@ func AnswersAfterPauses(t *testing.T, begin func() (serve func(context.Context, 
 		})
 		time.Sleep(time.Hour) // lets the server's remaining goroutines exit
 	})
+
 	for _, first := range all {
 		if first.Last {
 			continue
@@ -98,6 +100,7 @@ func runExchanges(c net.Conn, pause time.Duration, all ...Exchange) error {
 	}()
 	defer c.Close()
 	defer close(sends)
+
 	answers := bufio.NewReader(c)
 	for i, e := range all {
 		if i > 0 {

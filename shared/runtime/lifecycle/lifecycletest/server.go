@@ -19,7 +19,9 @@ func EndsBeforeItAccepts(t *testing.T, begin func() (serve func(context.Context,
 		if err != nil {
 			t.Fatal(err)
 		}
-		serve, served := begin(), make(chan error, 1)
+
+		serve := begin()
+		served := make(chan error, 1)
 		go func() { served <- serve(over, ln) }()
 		select {
 		case err := <-served:

@@ -103,16 +103,19 @@ func TestStatisticsInterval(t *testing.T) {
 		require.NoError(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
+
 		var interval time.Duration
 		for range 15 { // the interval starts at 250 ms, and doubles up to statsHBInterval
 			last := time.Now()
 			// NextMsg would put a timer of this bubble into a pool that nats.go shares with other tests.
 			m, err := reports.NextMsgWithContext(ctx)
 			require.NoError(t, err)
-			if interval = time.Since(last); !IsServerReport(m.Subject) {
+			interval = time.Since(last)
+			if !IsServerReport(m.Subject) {
 				t.Errorf("%s is not recognized as a report", m.Subject)
 			}
 		}
+
 		if interval != 2*time.Minute {
 			t.Errorf("the server reports its statistics every %v, want 2m", interval)
 		}
@@ -126,6 +129,7 @@ func startPair(t *testing.T) (pair [2]*server.Server) {
 	silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { silent.Close() })
+
 	route := silent.Addr()
 	for i, name := range []string{"a", "b"} {
 		pair[i] = start(t, &server.Options{
@@ -211,7 +215,8 @@ func TestRaftTimers(t *testing.T) {
 
 	var leader, follower *server.Server
 	require.Until(t, "a leader", func() bool {
-		if leader, follower = pair[0], pair[1]; follower.JetStreamIsLeader() {
+		leader, follower = pair[0], pair[1]
+		if follower.JetStreamIsLeader() {
 			leader, follower = follower, leader
 		}
 		return leader.JetStreamIsLeader()
@@ -234,11 +239,13 @@ func checkLoneLeader(t *testing.T, leader *server.Server) {
 		}
 		return m.Subject == metaVotes
 	})
+
 	// With NATS's default for lostQuorumInterval or lostQuorumCheck, the leader stays for about 10
 	// seconds.
 	if limit := int((lostQuorumInterval+lostQuorumCheck)/hbInterval) + 100; heartbeats > limit {
 		t.Errorf("the leader stepped down after %d heartbeats, want at most %d: lostQuorumInterval or lostQuorumCheck has no effect", heartbeats, limit)
 	}
+
 	// One usage report may be left from the last write. At the default usageTick there are two or
 	// more reports.
 	if usageReports > 1 {

@@ -98,10 +98,12 @@ func (l *Line) forward(from, to net.Conn) {
 		if every := l.Cut.Load(); every > 0 && before/every != (before+int64(n))/every {
 			n, err = n/2, errCut
 		}
+
 		if _, failed := to.Write(b[:n]); failed != nil {
 			err = failed
 		}
 	}
+
 	_, _ = from.Close(), to.Close() // this also ends the other direction
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -114,15 +116,19 @@ func (l *Line) throttle(n int) {
 	if rate <= 0 {
 		return
 	}
+
 	l.mu.Lock()
 	if now := time.Now(); l.free.Before(now) {
 		l.free = now
 	}
+
 	l.free = l.free.Add(time.Duration(n) * time.Second / time.Duration(rate))
 	until := l.free
 	l.mu.Unlock()
+
 	passing := time.NewTimer(time.Until(until))
 	defer passing.Stop()
+
 	select {
 	case <-passing.C:
 	case <-l.closed:

@@ -57,7 +57,9 @@ func (b *batched) Write(p []byte) (int, error) {
 		}
 		b.unsent = batches.Get().(*[batchBytes]byte)[:0]
 	}
-	if b.unsent = append(b.unsent, p...); last {
+
+	b.unsent = append(b.unsent, p...)
+	if last {
 		if err := b.flush(); err != nil {
 			return 0, err
 		}
@@ -87,8 +89,10 @@ func (b *batched) Read(p []byte) (n int, err error) {
 		n, err = b.Conn.Read(b.in[:]) // TCP returns bytes or an error, never both
 		b.unread, b.more = b.in[:n], n == batchBytes
 	}
+
 	n = copy(p, b.unread)
-	if b.unread = b.unread[n:]; len(b.unread) == 0 {
+	b.unread = b.unread[n:]
+	if len(b.unread) == 0 {
 		batches.Put(b.in)
 		b.in, b.unread = nil, nil
 	}

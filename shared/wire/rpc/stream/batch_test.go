@@ -24,7 +24,8 @@ func (t *loopbackConn) Read(p []byte) (int, error) {
 }
 
 func (t *loopbackConn) Write(p []byte) (int, error) {
-	if t.writes++; t.broken != nil {
+	t.writes++
+	if t.broken != nil {
 		return 0, t.broken
 	}
 	return t.bytes.Write(p)
@@ -43,14 +44,17 @@ func TestBatchedHoldsNothingBack(t *testing.T) {
 			b.announced.Store(int64(len(want) - rng.IntN(len(want))))
 			for rest := want; len(rest) > 0; {
 				n, err := b.Write(rest[:1+rng.IntN(min(len(rest), 1<<rng.IntN(20)))])
-				if rest = rest[n:]; err != nil {
+				rest = rest[n:]
+				if err != nil {
 					t.Fatal(err)
 				}
 			}
+
 			got := make([]byte, len(want))
 			for rest := got; len(rest) > 0; {
 				n, err := b.Read(rest[:1+rng.IntN(min(len(rest), 1<<rng.IntN(20)))])
-				if rest = rest[n:]; err != nil {
+				rest = rest[n:]
+				if err != nil {
 					t.Fatalf("seed %d: %d bytes are missing: %v", seed, len(rest), err)
 				}
 			}
@@ -71,11 +75,13 @@ func TestBatchedSavesCalls(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for range block / record {
 		if _, err := io.ReadFull(b, make([]byte, record)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if below.writes != 4 || below.reads != 5 {
 		t.Errorf("a block took %d writes and %d reads, want 4 and 5", below.writes, below.reads)
 	}

@@ -179,6 +179,7 @@ func appendFrame(b []byte, f Frame, payload int, file byte) ([]byte, error) {
 	if len(f.Trace)+len(f.Head) > MaxHeadBytes || payload > MaxPayloadBytes {
 		return b, fmt.Errorf("a frame of %d and %d bytes is too large", len(f.Head), payload)
 	}
+
 	start := len(b)
 	// Round up, so that a budget below one millisecond does not become zero.
 	budget := min(max((f.Budget+time.Millisecond-1)/time.Millisecond, 0), math.MaxUint32)
@@ -205,11 +206,14 @@ func (c *Conn) Receive() (f Frame, payload int, err error) {
 	if _, err := io.ReadFull(c.in, fixed[:]); err != nil {
 		return f, 0, err
 	}
+
 	trace := int(binary.BigEndian.Uint16(fixed[2:]))
-	head, bulk := binary.BigEndian.Uint32(fixed[8:]), binary.BigEndian.Uint32(fixed[12:])
+	head := binary.BigEndian.Uint32(fixed[8:])
+	bulk := binary.BigEndian.Uint32(fixed[12:])
 	if uint64(trace)+uint64(head) > MaxHeadBytes || bulk > MaxPayloadBytes {
 		return f, 0, ErrDamaged
 	}
+
 	b := make([]byte, frameBytes+trace+int(head))
 	copy(b, fixed[:])
 	if _, err := io.ReadFull(c.in, b[frameBytes:]); err != nil {
@@ -218,6 +222,7 @@ func (c *Conn) Receive() (f Frame, payload int, err error) {
 	if checksum(b) != binary.BigEndian.Uint32(fixed[frameBytes-4:]) {
 		return f, 0, ErrDamaged
 	}
+
 	f.Status, f.Budget = fixed[0], time.Duration(binary.BigEndian.Uint32(fixed[4:]))*time.Millisecond
 	f.Trace, f.Head = b[frameBytes:frameBytes+trace:frameBytes+trace], b[frameBytes+trace:]
 	if fixed[1] != 0 {

@@ -117,15 +117,19 @@ func (g *governor) step(now time.Time, r sample, target time.Duration) time.Dura
 	if now.After(g.tolerateUntil) {
 		g.tolerated = 0
 	}
+
 	// Use the minimum RTT: a full buffer delays every packet, but a busy machine or Wi-Fi delays only
 	// some packets.
-	if g.recent = append(g.recent, r.rtt); len(g.recent) > delaySamples {
+	g.recent = append(g.recent, r.rtt)
+	if len(g.recent) > delaySamples {
 		g.recent = g.recent[1:]
 	}
+
 	delay := slices.Min(g.recent) - r.gap - g.base - g.tolerated
 	if g.rate == 0 && !g.detectSaturation(r, target) {
 		return min(max(r.rtt, unlimitedStep), maxStep)
 	}
+
 	g.updateBandwidth(r, delay > target/2)
 	switch {
 	case g.probeSteps > maxProbeSteps:
@@ -134,7 +138,8 @@ func (g *governor) step(now time.Time, r sample, target time.Duration) time.Dura
 		g.delayedSince = time.Time{}
 		g.setRate(target - delay)
 	case g.delayIsForeign(now):
-		g.tolerated, g.tolerateUntil = r.rtt-g.base, now.Add(toleranceTime)
+		g.tolerated = r.rtt - g.base
+		g.tolerateUntil = now.Add(toleranceTime)
 		g.bandwidth, g.delayedSince = g.bandwidthBefore, time.Time{}
 		g.setRate(0)
 	default:
@@ -159,12 +164,14 @@ func (g *governor) updateBaseRTT(now time.Time, r sample) {
 // is saturated. The link counts as saturated if the RTT is far above its target and the throughput
 // is steady.
 func (g *governor) detectSaturation(r sample, target time.Duration) bool {
-	got, before := r.rate(), g.bandwidth
+	got := r.rate()
+	before := g.bandwidth
 	if !r.backlogged {
 		g.bandwidth = max(got, before)
 		return false
 	}
-	if g.bandwidth = got; got > before*steadyRatio || got < before/steadyRatio || r.rtt-g.base-g.tolerated <= 2*target {
+	g.bandwidth = got
+	if got > before*steadyRatio || got < before/steadyRatio || r.rtt-g.base-g.tolerated <= 2*target {
 		return false
 	}
 	g.bandwidth = (got + before) / 2

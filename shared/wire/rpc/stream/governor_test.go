@@ -31,9 +31,11 @@ type sender struct {
 
 // offer returns the number of bytes that the sender sends in one tick.
 func (s *sender) offer(now, delay, tick time.Duration) float64 {
-	if s.lasted += tick; now < s.wakes {
+	s.lasted += tick
+	if now < s.wakes {
 		return 0
 	}
+
 	speed := s.window / (s.base + delay).Seconds()
 	if s.rate > 0 {
 		speed = min(speed, s.rate)
@@ -41,8 +43,10 @@ func (s *sender) offer(now, delay, tick time.Duration) float64 {
 	if s.rest == 0 {
 		return speed * tick.Seconds()
 	}
+
 	sent := min(speed*tick.Seconds(), s.left)
-	if s.left -= sent; s.left <= 0 {
+	s.left -= sent
+	if s.left <= 0 {
 		s.left, s.wakes = 1<<20, now+s.base+delay+s.rest
 	}
 	return sent
@@ -60,6 +64,7 @@ func (p pipe) simulate(senders []*sender, lasts time.Duration, noise func() time
 			offered[i] = s.offer(t, delay, tick)
 			sum += offered[i]
 		}
+
 		if room := p.rate*tick.Seconds() + p.buffer - p.queue; sum > room { // the buffer overflows, and packets are dropped
 			for i, s := range senders {
 				offered[i] *= room / sum
@@ -67,6 +72,7 @@ func (p pipe) simulate(senders []*sender, lasts time.Duration, noise func() time
 			}
 			sum = room
 		}
+
 		out := min(p.queue+sum, p.rate*tick.Seconds())
 		p.queue += sum - out
 		for i, s := range senders {
@@ -78,6 +84,7 @@ func (p pipe) simulate(senders []*sender, lasts time.Duration, noise func() time
 				s.arrived, s.lasted = 0, 0
 			}
 		}
+
 		if t > lasts/4 {
 			waited, passed, ticks = waited+delay.Seconds(), passed+out, ticks+1
 		}
@@ -100,6 +107,7 @@ func TestGovernor(t *testing.T) {
 		}
 		return 0
 	}
+
 	for i, noise := range []func() time.Duration{quiet, busy} {
 		for _, mbit := range []float64{1, 2, 5, 10, 20, 100, 1000} {
 			for _, bases := range [][]time.Duration{{30 * time.Millisecond}, {30 * time.Millisecond, 50 * time.Millisecond}} {
@@ -109,10 +117,12 @@ func TestGovernor(t *testing.T) {
 					for _, base := range bases {
 						all = append(all, &sender{base: base, window: 14480})
 					}
+
 					wait, used := pipe{rate: rate, buffer: max(300_000, rate/5)}.simulate(all, 40*time.Second, noise)
 					if wait > 28*time.Millisecond || used < 0.94 {
 						t.Errorf("packets waited %v, and %.1f %% of the line was used", wait, 100*used)
 					}
+
 					for _, s := range all {
 						if share := s.total / (rate * 40) * float64(len(all)); share < 0.4 && mbit < 100 {
 							t.Errorf("one had %.0f %% of its part", 100*share)

@@ -116,6 +116,7 @@ func Dial(ctx context.Context, v Invitation, invitedAt time.Time, way Way) (*Con
 			return newLocal(c, invitedAt.Add(v.Lasts)), nil
 		} // the listener is on another machine, or in another network namespace
 	}
+
 	var failed []error
 	for _, addr := range v.Addrs {
 		attempt, cancel := context.WithTimeout(ctx, handshakeTimeout/time.Duration(len(v.Addrs)))
@@ -136,6 +137,7 @@ func dial(ctx context.Context, v Invitation, way Way, addr string) (net.Conn, er
 	if err != nil {
 		return nil, err
 	}
+
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	greeted, err := clientHandshake(ctx, c, v)
 	if !stop() && err == nil {
@@ -157,6 +159,7 @@ func clientHandshake(ctx context.Context, c net.Conn, v Invitation) (net.Conn, e
 	if _, err := c.Write([]byte{'H', 'G', version, mode}); err != nil {
 		return nil, err
 	}
+
 	if v.Encrypted {
 		// The certificate need not be verified. The HMAC proofs below are bound to this TLS session, so
 		// a man in the middle can neither forge nor forward them.
@@ -166,14 +169,17 @@ func clientHandshake(ctx context.Context, c net.Conn, v Invitation) (net.Conn, e
 		}
 		c = t
 	}
+
 	binding, err := channelBinding(c)
 	if err != nil {
 		return nil, err
 	}
+
 	nonce := random(idBytes)
 	if _, err := c.Write(append(append([]byte(nil), v.ID...), nonce...)); err != nil {
 		return nil, err
 	}
+
 	var answer [idBytes + proofBytes]byte
 	if _, err := io.ReadFull(c, answer[:]); err != nil {
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -181,6 +187,7 @@ func clientHandshake(ctx context.Context, c net.Conn, v Invitation) (net.Conn, e
 		}
 		return nil, err
 	}
+
 	node := answer[:idBytes]
 	if !hmac.Equal(answer[idBytes:], proof(v.Secret, byNode, binding, v.ID, nonce, node)) {
 		return nil, errors.New("the listener at this address did not issue the invitation")
@@ -195,6 +202,7 @@ func serverHandshake(c net.Conn, conf *tls.Config, find func(id []byte) (secret 
 	if err := c.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return nil, nil, err
 	}
+
 	var first [4]byte
 	if _, err := io.ReadFull(c, first[:]); err != nil {
 		return nil, nil, err
@@ -202,6 +210,7 @@ func serverHandshake(c net.Conn, conf *tls.Config, find func(id []byte) (secret 
 	if string(first[:3]) != "HG\x01" || first[3] > encrypted || conf != nil && first[3] != encrypted {
 		return nil, nil, errRefused
 	}
+
 	if first[3] == encrypted {
 		if conf == nil {
 			return nil, nil, errRefused
@@ -212,15 +221,20 @@ func serverHandshake(c net.Conn, conf *tls.Config, find func(id []byte) (secret 
 		}
 		c = t
 	}
+
 	binding, err := channelBinding(c)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	var hello [2 * idBytes]byte
 	if _, err := io.ReadFull(c, hello[:]); err != nil {
 		return nil, nil, err
 	}
-	id, caller, node := hello[:idBytes], hello[idBytes:], random(idBytes)
+
+	id := hello[:idBytes]
+	caller := hello[idBytes:]
+	node := random(idBytes)
 	secret := find(id)
 	if secret == nil {
 		return nil, nil, errRefused
@@ -228,6 +242,7 @@ func serverHandshake(c net.Conn, conf *tls.Config, find func(id []byte) (secret 
 	if _, err := c.Write(append(node, proof(secret, byNode, binding, id, caller, node)...)); err != nil {
 		return nil, nil, err
 	}
+
 	var shown [proofBytes]byte
 	if _, err := io.ReadFull(c, shown[:]); err != nil {
 		return nil, nil, err
@@ -245,12 +260,14 @@ func ephemeralTLSConfig() (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	now := time.Now()
 	of := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: now.Add(certificateBackdate), NotAfter: now.Add(certificateLifetime)}
 	der, err := x509.CreateCertificate(rand.Reader, of, of, key.Public(), key)
 	if err != nil {
 		return nil, err
 	}
+
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true,
 		Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}},

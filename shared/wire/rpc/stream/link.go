@@ -64,6 +64,7 @@ func (l *links) write(s *Conn, c *net.TCPConn, head, payload []byte) error {
 		return s.writeAll(head, payload)
 	}
 	defer to.end(f)
+
 	if _, err := s.Write(head); err != nil {
 		return err
 	}
@@ -88,23 +89,28 @@ func (l *links) begin(c *net.TCPConn, request bool) (*link, *flow) {
 	if !ok || remote.IP.IsLoopback() {
 		return nil, nil
 	}
+
 	s, ok := readTCPStats(c)
 	if !ok || s.minRTT < localRTT {
 		return nil, nil
 	}
+
 	to := l.linkTo(remote.AddrPort().Addr().Unmap())
 	to.mu.Lock()
 	defer to.mu.Unlock()
+
 	to.used = time.Now()
 	if len(to.flows) == 0 {
 		to.sampledAt, to.backlogged = to.used, false
 		time.AfterFunc(unlimitedStep, to.step)
 	}
+
 	f := to.flows[c]
 	if f == nil {
 		f = &flow{request: request, acked: s.acked, packet: max(s.packet, 2*recordOverhead)}
 		to.flows[c] = f
 	}
+
 	f.writing = true
 	f.limit(c, to.limits())
 	return to, f
@@ -161,8 +167,11 @@ type tcpStats struct {
 func (l *link) step() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	now := time.Now()
-	r, backlogged, requests := sample{duration: now.Sub(l.sampledAt)}, false, false
+	r := sample{duration: now.Sub(l.sampledAt)}
+	backlogged := false
+	requests := false
 	for c, f := range l.flows {
 		s, ok := readTCPStats(c)
 		if !ok {
@@ -173,6 +182,7 @@ func (l *link) step() {
 			delete(l.flows, c)
 			f.limit(c, limits{}) // the connection's next frame may be small, and must not be paced
 		}
+
 		r.acked += s.acked - f.acked
 		f.acked = s.acked
 		backlogged, requests = backlogged || s.unsent || f.writing, requests || f.request
@@ -183,6 +193,7 @@ func (l *link) step() {
 			r.minRTT = s.minRTT
 		}
 	}
+
 	r.backlogged, l.backlogged, l.sampledAt = backlogged && l.backlogged, backlogged, now
 	next := minStep
 	if r.rtt > 0 {
@@ -195,6 +206,7 @@ func (l *link) step() {
 		}
 		next = l.governor.step(now, r, target)
 	}
+
 	for c, f := range l.flows {
 		f.limit(c, l.limits())
 	}

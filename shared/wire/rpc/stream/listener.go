@@ -51,6 +51,7 @@ func Listen(ctx context.Context, addr string, announce []string, encrypt, local 
 	if err != nil {
 		return nil, err
 	}
+
 	l := newListener(ln, announce)
 	at, ok := ln.Addr().(*net.TCPAddr)
 	if !ok {
@@ -63,6 +64,7 @@ func Listen(ctx context.Context, addr string, announce []string, encrypt, local 
 			return nil, err
 		}
 	}
+
 	if encrypt && !at.IP.IsLoopback() {
 		if l.tls, err = ephemeralTLSConfig(); err != nil {
 			ln.Close()
@@ -106,16 +108,19 @@ func reachableAddrs(at *net.TCPAddr) (addrs []string, err error) {
 	if !at.IP.IsUnspecified() {
 		return []string{net.JoinHostPort(at.IP.String(), port)}, nil
 	}
+
 	all, err := net.InterfaceAddrs()
 	if err != nil {
 		return nil, err
 	}
+
 	const maxAddrs = 4 // each unreachable address costs callers a timeout
 	for _, a := range all {
 		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() && len(addrs) < maxAddrs {
 			addrs = append(addrs, net.JoinHostPort(n.IP.String(), port))
 		}
 	}
+
 	if len(addrs) == 0 {
 		addrs = []string{net.JoinHostPort("127.0.0.1", port)}
 	}
@@ -165,6 +170,7 @@ func (l *Listener) accept(from net.Listener) {
 			c.Close()
 			continue
 		}
+
 		l.running.Go(func() {
 			defer l.release(c)
 			l.serve(c)
@@ -201,12 +207,14 @@ func (l *Listener) serve(c net.Conn) {
 	if _, local := c.(*net.UnixConn); local {
 		conf = nil
 	}
+
 	greeted, id, err := serverHandshake(c, conf, func(id []byte) []byte {
 		if g := l.find(id); g != nil {
 			return g.secret
 		}
 		return nil
 	})
+
 	<-l.handshakes
 	if err != nil {
 		return // an unauthenticated caller gets no explanation

@@ -83,11 +83,13 @@ func (c *Conn) SendFile(f Frame, from *os.File, offset, size int64) error {
 	if !ok {
 		return errors.New("files are passed within a machine only")
 	}
+
 	f.Trace = binary.BigEndian.AppendUint64(nil, uint64(offset))
 	b, err := c.encodeHeader(f, int(size), 1)
 	if err != nil {
 		return err
 	}
+
 	n, _, err := u.WriteMsgUnix(b, syscall.UnixRights(int(from.Fd())), nil)
 	if err == nil && n < len(b) {
 		_, err = u.Write(b[n:])
@@ -120,6 +122,7 @@ func (f *fileReceiver) takeFD(rights []byte) {
 	if err != nil {
 		return // expect() reports the missing file
 	}
+
 	for i := range messages {
 		fds, err := syscall.ParseUnixRights(&messages[i])
 		if err != nil {
@@ -144,7 +147,8 @@ func (f *fileReceiver) expect(offset []byte) error {
 	if f == nil || f.fd < 0 || len(offset) != 8 {
 		return ErrDamaged
 	}
-	f.offset, f.next = int64(binary.BigEndian.Uint64(offset)), true
+	f.offset = int64(binary.BigEndian.Uint64(offset))
+	f.next = true
 	return nil
 }
 

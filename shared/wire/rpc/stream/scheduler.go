@@ -45,6 +45,7 @@ func (l *link) awaitSlice(f *flow, left int, aborted <-chan struct{}) (int, erro
 	l.writers = append(l.writers, w)
 	l.grant()
 	l.mu.Unlock()
+
 	select {
 	case n := <-w.granted:
 		return n, nil
@@ -63,6 +64,7 @@ func (l *link) grant() {
 	if l.nextSlice.Before(now.Add(-catchUp)) {
 		l.nextSlice = now.Add(-catchUp)
 	}
+
 	for len(l.writers) > 0 && !l.nextSlice.After(now) {
 		next := l.writers[0]
 		if now.Sub(next.since) < maxSliceWait {
@@ -75,6 +77,7 @@ func (l *link) grant() {
 		}
 		next.granted <- n
 	}
+
 	if len(l.writers) > 0 && !l.granting {
 		l.granting = true
 		time.AfterFunc(l.nextSlice.Sub(now), func() {

@@ -56,7 +56,8 @@ func TestBlocksTakeTurns(t *testing.T) {
 
 func TestAbortEndsTheWaitForATurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, aborted := &link{governor: governor{rate: minRate}, nextSlice: time.Now().Add(time.Second)}, make(chan struct{})
+		l := &link{governor: governor{rate: minRate}, nextSlice: time.Now().Add(time.Second)}
+		aborted := make(chan struct{})
 		close(aborted)
 		if _, err := l.awaitSlice(&flow{packet: packetBytes}, 1, aborted); !errors.Is(err, net.ErrClosed) || len(l.writers) > 0 {
 			t.Errorf("%d writers wait, %v", len(l.writers), err)

@@ -62,19 +62,23 @@ func TestExchange(t *testing.T) {
 			if c.local && runtime.GOOS != "linux" {
 				t.Skip("needs Linux: abstract sockets")
 			}
+
 			l := listen(t, c.addr, c.encrypt)
 			v := invite(t, l, echo)
 			if v.Encrypted != (name == "encrypted" || name == "local") {
 				t.Errorf("encrypted: %v", v.Encrypted)
 			}
+
 			_, port, err := net.SplitHostPort(v.Addrs[0])
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			v.Addrs = []string{"127.0.0.1:" + port}
 			if !c.local {
 				v.Local = ""
 			}
+
 			s, err := Dial(t.Context(), v, time.Now(), nil)
 			if err != nil {
 				t.Fatal(err)
@@ -83,6 +87,7 @@ func TestExchange(t *testing.T) {
 			if (TCP(s.Conn) == nil) != c.local || (s.batch != nil) != (name == "encrypted") {
 				t.Errorf("the connection rests on %T, batched: %v", s.raw, s.batch != nil)
 			}
+
 			for _, n := range []int{0, 1, 100_000, MaxPayloadBytes} {
 				want := Frame{Status: 3, Trace: []byte("trace"), Head: []byte("head"), Budget: 5 * time.Second, Payload: make([]byte, n)}
 				_, _ = rand.Read(want.Payload) // never fails
@@ -92,6 +97,7 @@ func TestExchange(t *testing.T) {
 				if err != nil || <-sent != nil {
 					t.Fatal(err)
 				}
+
 				got.Payload = make([]byte, size)
 				if err := s.ReceivePayload(got.Payload); err != nil || !bytes.Equal(got.Payload, want.Payload) ||
 					string(got.Trace) != "trace" || string(got.Head) != "head" || got.Status != 3 || got.Budget != want.Budget {
@@ -108,12 +114,14 @@ func TestPayloadAsFileDescriptor(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs Linux: abstract sockets")
 	}
+
 	content := make([]byte, 300_000)
 	_, _ = rand.Read(content) // never fails
 	path := filepath.Join(t.TempDir(), "f")
 	if err := os.WriteFile(path, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	v := invite(t, listen(t, "127.0.0.1:0", false), func(c *Conn) {
 		for {
 			if _, _, err := c.Receive(); err != nil {
@@ -126,11 +134,13 @@ func TestPayloadAsFileDescriptor(t *testing.T) {
 			f.Close()
 		}
 	})
+
 	s, err := Dial(t.Context(), v, time.Now(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
+
 	for range 3 {
 		if err := s.Send(Frame{}); err != nil {
 			t.Fatal(err)
@@ -156,6 +166,7 @@ func TestUninvitedPeersAreRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		good.Addrs, good.Local = []string{"127.0.0.1:" + port}, ""
 		for name, spoil := range map[string]func(v *Invitation){
 			"another secret":   func(v *Invitation) { v.Secret = random(secretBytes) },
@@ -182,11 +193,13 @@ func TestCorruptFrameIsRejected(t *testing.T) {
 	a, b := net.Pipe()
 	defer a.Close()
 	defer b.Close()
+
 	from, to := newConn(a, time.Time{}), newConn(b, time.Time{})
 	good, err := from.encodeHeader(Frame{Head: []byte("head"), Trace: []byte("trace"), Budget: time.Second}, 0, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range good {
 		spoiled := bytes.Clone(good)
 		spoiled[i] ^= 0x10
@@ -195,6 +208,7 @@ func TestCorruptFrameIsRejected(t *testing.T) {
 			t.Errorf("byte %d: %v", i, err)
 		}
 	}
+
 	to.in.Reset(bytes.NewReader(good))
 	if _, _, err := to.Receive(); err != nil {
 		t.Error(err)
@@ -211,6 +225,7 @@ func TestCloseEndsConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
+
 	<-served
 	l.Close()
 	if _, _, err := s.Receive(); err == nil {

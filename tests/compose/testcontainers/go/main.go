@@ -33,6 +33,7 @@ func use(ctx context.Context, container *minio.MinioContainer) error {
 	if err != nil {
 		return err
 	}
+
 	c, err := client.New(addr, &client.Options{Creds: credentials.NewStaticV4(container.Username, container.Password, "")})
 	if err != nil {
 		return err
@@ -40,10 +41,12 @@ func use(ctx context.Context, container *minio.MinioContainer) error {
 	if err := c.MakeBucket(ctx, "test", client.MakeBucketOptions{}); err != nil {
 		return err
 	}
+
 	content := strings.NewReader("stored and read")
 	if _, err := c.PutObject(ctx, "test", "k", content, content.Size(), client.PutObjectOptions{}); err != nil {
 		return err
 	}
+
 	object, err := c.GetObject(ctx, "test", "k", client.GetObjectOptions{})
 	if err != nil {
 		return err

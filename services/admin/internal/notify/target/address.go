@@ -121,14 +121,17 @@ func (a *address) tlsConfig() (*tls.Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("the option ca: %w", err)
 		}
-		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(pem) {
+		c.RootCAs = x509.NewCertPool()
+		if !c.RootCAs.AppendCertsFromPEM(pem) {
 			return nil, fmt.Errorf("the option ca: %s holds no certificate in PEM", file)
 		}
 	}
+
 	cert, key := a.text("cert"), a.text("key")
 	if cert == "" && key == "" {
 		return c, nil
 	}
+
 	// The certificate and key files are read for each connection, so that a renewed certificate needs
 	// no restart.
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {

@@ -42,9 +42,12 @@ func newNtfy(a *address) (Target, error) {
 	if a.name() == "" {
 		return nil, errors.New("the topic is missing: write ntfy://HOST/TOPIC")
 	}
-	if a.Scheme = "https"; a.tls == nil {
+
+	a.Scheme = "https"
+	if a.tls == nil {
 		a.Scheme = "http"
 	}
+
 	return newHTTP(a, http.MethodPost, func(m Message, h http.Header) []byte {
 		h.Set("Content-Type", "text/plain; charset=utf-8")
 		h.Set("Title", mime.BEncoding.Encode("utf-8", m.Title))

@@ -42,10 +42,12 @@ func newAMQP(a *address) (Target, error) {
 	if r.exchange == "" && r.key == "" {
 		return nil, errors.New("the address must name an exchange or a queue, such as amqp://example.org?exchange=events or ?routing_key=QUEUE")
 	}
+
 	user, password := a.credentials()
 	if user == "" {
 		user, password = "guest", cmp.Or(password, "guest") // the default credentials of the AMQP URI specification
 	}
+
 	return newPool(func(ctx context.Context) (session, error) {
 		return handshake(ctx, a, a.hostPort("5672", "5671"), func(conn net.Conn) (session, error) {
 			return r.open(conn, amqp.Config{
@@ -61,6 +63,7 @@ func (r *amqpRoute) open(conn net.Conn, c amqp.Config) (session, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	channel, err := broker.Channel()
 	if err != nil {
 		return nil, err
@@ -70,6 +73,7 @@ func (r *amqpRoute) open(conn net.Conn, c amqp.Config) (session, error) {
 			return nil, err
 		}
 	}
+
 	return &amqpSession{
 		amqpRoute: r, conn: conn, channel: channel,
 		returned: channel.NotifyReturn(make(chan amqp.Return, 1)), closed: channel.NotifyClose(make(chan *amqp.Error, 1)),
@@ -82,10 +86,12 @@ func (s *amqpSession) send(ctx context.Context, m Message) error {
 	if err != nil {
 		return err
 	}
+
 	taken, err := confirmation.WaitContext(ctx)
 	if err != nil {
 		return err
 	}
+
 	// The broker returns a message or closes the AMQP channel before the confirmation completes, so
 	// the following channel receives need not block.
 	select {
@@ -95,6 +101,7 @@ func (s *amqpSession) send(ctx context.Context, m Message) error {
 		}
 	default:
 	}
+
 	if taken {
 		return nil
 	}

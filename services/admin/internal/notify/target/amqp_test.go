@@ -16,13 +16,16 @@ func TestRabbitMQ(t *testing.T) {
 	long(t)
 	t.Parallel()
 	// The script in /usr/sbin switches to another user, so use the script in /usr/lib.
-	server, epmd := program(t, "/usr/lib/rabbitmq/bin/rabbitmq-server"), program(t, "epmd")
+	server := program(t, "/usr/lib/rabbitmq/bin/rabbitmq-server")
+	epmd := program(t, "epmd")
 	addr, err := freeport.Addr(t.Context())
 	require.NoError(t, err)
+
 	_, namesPort, _ := net.SplitHostPort(addr)
 	names := exec.Command(epmd, "-address", "127.0.0.1", "-port", namesPort) // otherwise Erlang starts an epmd that outlives the test
 	require.NoError(t, names.Start())
 	t.Cleanup(func() { names.Process.Kill(); names.Wait() })
+
 	b := startBroker(t, func(b *broker) *exec.Cmd {
 		cmd := exec.Command(server)
 		cmd.Env = append(os.Environ(), "HOME="+b.dir, "ERL_EPMD_PORT="+namesPort, "RABBITMQ_NODENAME=test@localhost", "RABBITMQ_DIST_PORT="+b.spare,
@@ -37,6 +40,7 @@ default_pass = s3cr3t
 `))
 		return cmd
 	})
+
 	const account = "amqp://u:s3cr3t@127.0.0.1:$PLAIN"
 	channel := func() *amqp.Channel {
 		conn, err := amqp.Dial(b.fill(account))
@@ -46,11 +50,13 @@ default_pass = s3cr3t
 		require.NoError(t, err)
 		return c
 	}
+
 	c := channel()
 	for name, args := range map[string]amqp.Table{"events": nil, "full": {"x-max-length": 0, "x-overflow": "reject-publish"}} {
 		_, err := c.QueueDeclare(name, true, false, false, false, args)
 		require.NoError(t, err)
 	}
+
 	require.NoError(t, c.QueueBind("events", "photos", "amq.direct", false, nil))
 	b.try(map[string]string{
 		account + "?routing_key=events":                                              "",
@@ -64,6 +70,7 @@ default_pass = s3cr3t
 		"amqp://u:not-s3cr3t@127.0.0.1:$PLAIN?routing_key=events":                    "password",
 		"amqps://u:s3cr3t@127.0.0.1:$SECURE?routing_key=events":                      "unknown authority",
 	})
+
 	b.testOutage(account + "?routing_key=events")
 	c = channel() // confirmed messages have survived the kill
 	for range 3 {

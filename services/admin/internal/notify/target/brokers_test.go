@@ -66,6 +66,7 @@ func startBroker(t *testing.T, command func(b *broker) *exec.Cmd) *broker {
 	b := &broker{t: t, dir: t.TempDir(), command: command}
 	b.certify()
 	t.Cleanup(b.kill)
+
 	for range 3 {
 		for _, port := range []*string{&b.plain, &b.secure, &b.spare} {
 			addr, err := freeport.Addr(t.Context())
@@ -103,7 +104,8 @@ func (b *broker) certify() {
 	require.NoError(b.t, err)
 	private, err := x509.MarshalPKCS8PrivateKey(key)
 	require.NoError(b.t, err)
-	certText, keyText := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
+	certText := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
+	keyText := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
 	b.file("cert.pem", string(certText))
 	b.file("key.pem", string(keyText))
 	b.file("both.pem", string(keyText)+string(certText))
@@ -173,6 +175,7 @@ func (b *broker) testOutage(address string) {
 		defer cancel()
 		return to.Send(ctx, Message{Key: "photos/a", Body: []byte(`"again"`)})
 	}
+
 	require.NoError(b.t, send(brokerTimeout))
 	b.signal(child.Pause)
 	// The signal does not stop all threads of the process at once.
@@ -181,12 +184,14 @@ func (b *broker) testOutage(address string) {
 			b.t.Fatal("a broker that stands still takes messages")
 		}
 	}
+
 	b.signal(child.Resume)
 	require.NoError(b.t, send(brokerTimeout))
 	b.kill()
 	if send(time.Second) == nil {
 		b.t.Error("a dead broker took a message")
 	}
+
 	for deadline := time.Now().Add(brokerTimeout); !b.start(); { // another process may briefly hold the port
 		if time.Now().After(deadline) {
 			b.t.Fatal("the broker does not start again")

@@ -23,6 +23,7 @@ func newKafka(a *address) (Target, error) {
 	if !kafkaTopic.MatchString(a.name()) {
 		return nil, errors.New("the address must end with a topic, such as kafka://example.org:9092/events")
 	}
+
 	options := []kgo.Opt{
 		kgo.SeedBrokers(append(a.values("broker"), a.hostPort("9092", "9093"))...), kgo.Dialer(a.dial), kgo.ClientID("hangar"),
 		kgo.DefaultProduceTopic(a.name()), kgo.AllowAutoTopicCreation(), kgo.RequiredAcks(kgo.AllISRAcks()),
@@ -31,6 +32,7 @@ func newKafka(a *address) (Target, error) {
 		kgo.DisableIdempotentWrite(), kgo.RecordRetries(kafkaRetries),
 		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DisableClientMetrics(),
 	}
+
 	user, password := a.credentials()
 	switch mechanism := a.choice("sasl", "plain", "scram-sha-256", "scram-sha-512"); {
 	case user == "":
@@ -41,6 +43,7 @@ func newKafka(a *address) (Target, error) {
 	default:
 		options = append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism()))
 	}
+
 	return newPool(func(ctx context.Context) (session, error) {
 		client, err := kgo.NewClient(options...)
 		if err != nil {

@@ -22,11 +22,14 @@ func consume(t *testing.T, host string, n int) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(host), kgo.ConsumeTopics("events"), kgo.SASL(plain.Auth{User: "u", Pass: "s3cr3t"}.AsMechanism()))
 	require.NoError(t, err)
 	defer client.Close()
+
 	ctx, cancel := context.WithTimeout(t.Context(), brokerTimeout)
 	defer cancel()
+
 	for n > 0 {
 		for _, r := range client.PollRecords(ctx, n).Records() {
-			if n--; string(r.Key) != "photos/a" || string(r.Value) != `"hello"` {
+			n--
+			if string(r.Key) != "photos/a" || string(r.Value) != `"hello"` {
 				t.Errorf("record %q: %q", r.Key, r.Value)
 			}
 		}
@@ -41,6 +44,7 @@ func TestKafkaProtocol(t *testing.T) {
 		kfake.Superuser("PLAIN", "u", "s3cr3t"), kfake.Superuser("SCRAM-SHA-256", "v", "s3cr3t"), kfake.Superuser("SCRAM-SHA-512", "w", "s3cr3t"))
 	require.NoError(t, err)
 	defer cluster.Close()
+
 	host := cluster.ListenAddrs()[0]
 	b := &broker{t: t, plain: strings.TrimPrefix(host, "127.0.0.1:")}
 	b.try(map[string]string{
@@ -60,6 +64,7 @@ func TestKafka(t *testing.T) {
 	if out, err := exec.Command(program(t, "mvn"), "-q", "-B", "-f", "testdata/kafka.xml", "dependency:copy-dependencies", "-DoutputDirectory="+jars).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v", out, err)
 	}
+
 	run := func(args ...string) *exec.Cmd {
 		return exec.Command(java, append([]string{"-Xmx300m", "-XX:TieredStopAtLevel=1", "-cp", jars + "/*"}, args...)...)
 	}
@@ -72,6 +77,7 @@ func TestKafka(t *testing.T) {
 		}
 		return run("kafka.Kafka", path)
 	})
+
 	first := parseTarget(t, b.fill("kafka://u:s3cr3t@127.0.0.1:$PLAIN/events"))
 	require.Eventually(t, "the broker accepts a message", func() error { return first.Send(t.Context(), Message{Key: "photos/a", Body: []byte(`"hello"`)}) }, require.Within(brokerTimeout))
 	b.try(map[string]string{

@@ -25,13 +25,17 @@ func newMail(a *address) (Target, error) {
 	if len(m.to) == 0 {
 		return nil, errors.New("the recipient is missing: add ?to=you@example.org")
 	}
-	if m.from = a.text("from"); strings.Contains(user, "@") {
+
+	m.from = a.text("from")
+	if strings.Contains(user, "@") {
 		m.from = cmp.Or(m.from, user)
 	}
+
 	m.from = cmp.Or(m.from, m.to[0])
 	if _, err := m.compose(Message{}); err != nil {
 		return nil, errors.New("the options to and from take mail addresses, such as you@example.org")
 	}
+
 	a.tls.ServerName = a.Hostname()
 	m.options = []mail.Option{mail.WithTLSConfig(a.tls), mail.WithTLSPolicy(mail.TLSOpportunistic), mail.WithTimeout(sendTimeout), mail.WithoutRset()}
 	if a.Scheme == "smtp" {
@@ -61,6 +65,7 @@ func (m *mailer) Send(ctx context.Context, content Message) error {
 	if err != nil {
 		return err
 	}
+
 	// The library ignores ctx once it is connected, and does not close the connection after an error.
 	conn, err := m.server.dial(ctx, "tcp", m.server.hostPort("587", "465"))
 	if err != nil {
@@ -68,6 +73,7 @@ func (m *mailer) Send(ctx context.Context, content Message) error {
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
+
 	dial := mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) { return conn, nil })
 	client, err := mail.NewClient(m.server.Hostname(), append(slices.Clip(m.options), dial)...)
 	if err != nil {

@@ -25,10 +25,12 @@ type mqttSession struct {
 }
 
 func newMQTT(a *address) (Target, error) {
-	topic, qos := a.name(), byte(a.number("qos", 1, 2))
+	topic := a.name()
+	qos := byte(a.number("qos", 1, 2))
 	if topic == "" || strings.ContainsAny(topic, "+#") {
 		return nil, errors.New("the address must end with a topic, such as mqtt://example.org:1883/hangar/events")
 	}
+
 	user, password := a.credentials()
 	return newPool(func(ctx context.Context) (session, error) {
 		return handshake(ctx, a, a.hostPort("1883", "8883"), func(conn net.Conn) (session, error) {

@@ -25,6 +25,7 @@ certfile $DIR/cert.pem
 keyfile $DIR/key.pem
 `))
 	})
+
 	// The broker queues messages for a subscriber with a persistent session.
 	const subscriber = "-h 127.0.0.1 -p $PLAIN -u u -P s3cr3t -i reader -c -q 1 -t hangar/# -v -W 180 "
 	b.wantOutput("", "mosquitto_sub", subscriber+"-E")
@@ -37,6 +38,7 @@ keyfile $DIR/key.pem
 		"mqtt://u:s3cr3t@127.0.0.1:$PLAIN/forbidden":                        "not authorized",
 		"mqtt://u:s3cr3t@127.0.0.1:$PLAIN/forbidden?qos=2":                  "not authorized",
 	})
+
 	const line = "hangar/events \"hello\"\n"
 	b.wantOutput(line+line+line, "mosquitto_sub", subscriber+"-C 3")
 	b.testOutage("mqtt://u:s3cr3t@127.0.0.1:$PLAIN/hangar/events")

@@ -95,6 +95,7 @@ func newNATS(a *address) (Target, error) {
 func (b *natsTarget) connect(ctx context.Context) (*nats.Conn, delivery, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.conn == nil || b.conn.IsClosed() {
 		options := []nats.Option{
 			nats.Name("hangar events"), nats.NoReconnect(), nats.Timeout(connectTimeout), nats.PermissionErrOnSubscribe(true),
@@ -106,12 +107,14 @@ func (b *natsTarget) connect(ctx context.Context) (*nats.Conn, delivery, error) 
 		if b.tls != nil {
 			options = append(options, nats.Secure(b.tls))
 		}
+
 		conn, err := nats.Connect(b.server, options...)
 		if err != nil {
 			return nil, unknown, err
 		}
 		b.conn, b.nextLookup = conn, time.Time{}
 	}
+
 	if time.Now().After(b.nextLookup) {
 		b.lookUpStreams(ctx)
 	}
@@ -124,15 +127,19 @@ func (b *natsTarget) connect(ctx context.Context) (*nats.Conn, delivery, error) 
 // lookUpStreams asks the server whether a JetStream stream stores the subject. If the lookup fails,
 // a previously found stream is assumed to still exist. The caller holds b.mu.
 func (b *natsTarget) lookUpStreams(ctx context.Context) {
-	if b.nextLookup = time.Now().Add(streamsTTL); b.delivery == unacknowledged {
+	b.nextLookup = time.Now().Add(streamsTTL)
+	if b.delivery == unacknowledged {
 		b.delivery = unknown
 	}
+
 	js, err := jetstream.New(b.conn)
 	if err != nil || time.Now().Before(b.listAgain) {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
+
 	found := unacknowledged
 	streams := js.ListStreams(ctx, jetstream.WithStreamListSubject(b.subject))
 	for s := range streams.Info() {
@@ -141,10 +148,12 @@ func (b *natsTarget) lookUpStreams(ctx context.Context) {
 			b.warn("the NATS stream " + c.Name + " sends no acknowledgements: events that it refuses are lost")
 			continue
 		}
-		if found = acknowledged; c.Discard == jetstream.DiscardOld && (c.MaxMsgs > 0 || c.MaxBytes > 0) {
+		found = acknowledged
+		if c.Discard == jetstream.DiscardOld && (c.MaxMsgs > 0 || c.MaxBytes > 0) {
 			b.warn("the NATS stream " + c.Name + " drops its oldest events when it is full: with discard=new, events wait in Hangar instead")
 		}
 	}
+
 	switch err := streams.Err(); {
 	case err == nil, errors.Is(err, jetstream.ErrJetStreamNotEnabled), errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount), errors.Is(err, nats.ErrNoResponders):
 		b.delivery = found
@@ -159,8 +168,10 @@ func (b *natsTarget) Send(ctx context.Context, m Message) error {
 	if err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
+
 	switch how {
 	case acknowledged:
 		err = b.sendAcknowledged(ctx, conn, m.Body)
@@ -171,6 +182,7 @@ func (b *natsTarget) Send(ctx context.Context, m Message) error {
 			err = conn.FlushWithContext(ctx)
 		}
 	}
+
 	// The NATS server reports a permission violation asynchronously, but before the reply to the
 	// flush. The violation appears in nats.Conn.LastError. Close the connection, because a new
 	// connection may have different permissions.
@@ -189,6 +201,7 @@ func (b *natsTarget) request(ctx context.Context, conn *nats.Conn, message []byt
 		return err
 	}
 	defer replies.Unsubscribe() //nolint:errcheck // it fails only on a closed connection
+
 	if err := conn.PublishRequest(b.subject, replies.Subject, message); err != nil {
 		return err
 	}
@@ -197,6 +210,7 @@ func (b *natsTarget) request(ctx context.Context, conn *nats.Conn, message []byt
 		if err != nil {
 			return err
 		}
+
 		var ack struct {
 			Stream string
 			Error  *jetstream.APIError
@@ -219,7 +233,8 @@ func (b *natsTarget) sendAcknowledged(ctx context.Context, conn *nats.Conn, mess
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.nextLookup = (time.Time{}); !b.requireAck && time.Now().Before(b.listAgain) { // the stream may have been deleted
+	b.nextLookup = (time.Time{})
+	if !b.requireAck && time.Now().Before(b.listAgain) { // the stream may have been deleted
 		return fmt.Errorf("the stream does not answer; if it was removed on purpose, restart Hangar's admin service: %w", err)
 	}
 	return fmt.Errorf("no stream accepted the event: %w", err)
@@ -230,6 +245,7 @@ func (b *natsTarget) sendAcknowledged(ctx context.Context, conn *nats.Conn, mess
 func (b *natsTarget) sendProbing(ctx context.Context, conn *nats.Conn, message []byte) error {
 	waiting, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
+
 	err := b.request(waiting, conn, message)
 	if _, refused := errors.AsType[*jetstream.APIError](err); err == nil || refused {
 		b.mu.Lock()
@@ -237,11 +253,14 @@ func (b *natsTarget) sendProbing(ctx context.Context, conn *nats.Conn, message [
 		b.delivery = acknowledged
 		return err
 	}
+
 	if err := conn.FlushWithContext(ctx); err != nil {
 		return err
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.delivery == unknown && waiting.Err() != nil { // otherwise every message would wait for lookupTimeout
 		b.delivery = unacknowledged
 	}

@@ -31,6 +31,7 @@ func TestNATSAuthentication(t *testing.T) {
 	}})
 	token := serve(t, natsd.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Token: "s3cr3t"})
 	host := func(s *natsd.Server) string { return strings.TrimPrefix(s.ClientURL(), "nats://") }
+
 	for address, good := range map[string]bool{
 		"nats://u:p%40%3A%2Fss@" + host(users) + "/photos":  true,
 		"nats://u:wrong@" + host(users) + "/photos":         false,
@@ -59,11 +60,13 @@ func TestNATSReconnects(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b, dir := parseTarget(t, "nats://"+address+"/photos"), t.TempDir()
 	for range 2 {
 		if err := b.Send(t.Context(), Message{Body: []byte("lost")}); err == nil {
 			t.Error("a server that is away has taken a message")
 		}
+
 		s := serve(t, natsd.Options{Dir: dir, Listen: address})
 		heard := subscribe(t, s, "photos")
 		for _, message := range []string{"one", "two"} {
@@ -86,6 +89,7 @@ func TestStreamsAcknowledge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// After the deletion of its last stream, NATS removes the streams' directory in the background,
 	// which can make the next stream creation fail. A second stream prevents the removal of the
 	// directory.
@@ -102,6 +106,7 @@ func TestStreamsAcknowledge(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		b := parseTarget(t, s.ClientURL()+"/photos.changed")
 		if err := b.Send(t.Context(), Message{Body: []byte("{}")}); err != nil {
 			t.Fatal(err)
@@ -112,6 +117,7 @@ func TestStreamsAcknowledge(t *testing.T) {
 		if err := js.DeleteStream(t.Context(), c.Name); err != nil {
 			t.Fatal(err)
 		}
+
 		for range 2 { // the first send may only detect that the stream was deleted
 			err = b.Send(t.Context(), Message{Body: []byte("{}")})
 		}
@@ -129,12 +135,14 @@ func TestRestrictedNATSUsers(t *testing.T) {
 		{Name: "publisher", Password: "p", Publish: []string{"full"}},
 		{Name: "deaf", Password: "p", Publish: []string{"full"}, Subscribe: []string{"nothing"}},
 	}})
+
 	address := func(user string) string { return strings.Replace(s.ClientURL(), "://", "://"+user+":p@", 1) }
 	admin, err := nats.Connect(address("admin"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(admin.Close)
+
 	js, err := jetstream.New(admin)
 	for name, discard := range map[string]jetstream.DiscardPolicy{"full": jetstream.DiscardNew, "ring": jetstream.DiscardOld} {
 		if err == nil {
@@ -147,6 +155,7 @@ func TestRestrictedNATSUsers(t *testing.T) {
 	if err == nil {
 		_, err = js.Publish(t.Context(), "ring", nil)
 	}
+
 	if err != nil {
 		t.Fatal(err)
 	}

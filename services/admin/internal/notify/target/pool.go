@@ -44,12 +44,14 @@ var errTimeout = fmt.Errorf("the broker has not answered within %v", sendTimeout
 func (p *pool) Send(ctx context.Context, m Message) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, sendTimeout, errTimeout)
 	defer cancel()
+
 	select {
 	case p.busy <- struct{}{}:
 		defer func() { <-p.busy }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+
 	// The broker may have closed an idle session, so a send that fails on an idle session is retried
 	// on a new session.
 	if s := p.takeIdle(); s != nil {
@@ -57,8 +59,10 @@ func (p *pool) Send(ctx context.Context, m Message) error {
 			return err
 		}
 	}
+
 	connecting, connected := context.WithTimeout(ctx, connectTimeout)
 	defer connected()
+
 	s, err := p.connect(connecting)
 	if err != nil {
 		return err
@@ -108,6 +112,7 @@ func handshake(ctx context.Context, a *address, host string, hello func(net.Conn
 	if err != nil {
 		return nil, err
 	}
+
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	s, err := hello(conn)
 	if !stop() {

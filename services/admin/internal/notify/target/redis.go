@@ -27,11 +27,13 @@ type redisSession struct {
 }
 
 func newRedis(a *address) (Target, error) {
-	key, db := a.name(), a.number("db", 0, math.MaxInt16)
+	key := a.name()
+	db := a.number("db", 0, math.MaxInt16)
 	format := a.choice("format", redisList, redisStream, redisNamespace, redisAccess)
 	if key == "" {
 		return nil, errors.New("the address must end with a key, such as redis://example.org:6379/events")
 	}
+
 	user, password := a.credentials()
 	p := newPool(func(ctx context.Context) (session, error) {
 		return handshake(ctx, a, a.hostPort("6379", "6379"), func(conn net.Conn) (session, error) {
@@ -60,6 +62,7 @@ func (s *redisSession) command(m Message) (name string, args []any, err error) {
 	case redisStream:
 		return "XADD", []any{"*", "event", m.Body}, nil
 	}
+
 	var event struct {
 		EventName string
 		Records   []json.RawMessage
@@ -67,6 +70,7 @@ func (s *redisSession) command(m Message) (name string, args []any, err error) {
 	if err := json.Unmarshal(m.Body, &event); err != nil {
 		return "", nil, err
 	}
+
 	switch {
 	case len(event.Records) == 0: // a test event is not stored: consumers of MinIO's formats could not parse it
 		return "TYPE", nil, nil

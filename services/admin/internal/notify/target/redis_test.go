@@ -23,6 +23,7 @@ requirepass s3cr3t
 user reader on >s3cr3t ~* +@read
 `))
 		require.NoError(t, err)
+
 		cmd := exec.Command(server, "-") // Redis would treat the file's path as a pattern
 		cmd.Stdin = bytes.NewReader(config)
 		return cmd

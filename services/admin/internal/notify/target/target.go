@@ -77,14 +77,17 @@ func Parse(text string) (map[setting.Target]Target, error) {
 		if strings.TrimSpace(line) == "" {
 			continue
 		}
+
 		name, rest, _ := strings.Cut(line, "=")
 		if name = strings.TrimSpace(name); name == "" || strings.ContainsAny(name, ": /") {
 			return nil, errors.New("a target is written NAME=ADDRESS, such as orders=https://example.org/hook")
 		}
+
 		kind, made, err := open(strings.TrimSpace(rest), schemes, "http://, nats://, kafka://, amqp://, mqtt:// or redis://")
 		if err != nil {
 			return nil, fmt.Errorf("target %.100s: %w", name, err)
 		}
+
 		t, _, err := setting.ParseTarget("arn:hangar:sqs::" + name + ":" + kind)
 		if err != nil {
 			return nil, fmt.Errorf("the name of target %.100s is too long", name)
@@ -104,10 +107,12 @@ func open(text string, schemes map[string]scheme, hint string) (kind string, t T
 	if err != nil || u.Host == "" {
 		return "", nil, errors.New("the address is not a URL such as https://example.org/hook")
 	}
+
 	s, ok := schemes[u.Scheme]
 	if !ok {
 		return "", nil, fmt.Errorf("addresses begin with %s, not %.20s://", hint, u.Scheme)
 	}
+
 	a, err := newAddress(u, s, strings.TrimSpace(secret))
 	if err != nil {
 		return "", nil, err

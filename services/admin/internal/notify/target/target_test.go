@@ -19,10 +19,12 @@ func TestParse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var names []string
 	for t := range maps.Keys(all) {
 		names = append(names, t.String())
 	}
+
 	slices.Sort(names)
 	if want := []string{"nats:bus", "webhook:logs", "webhook:orders"}; !slices.Equal(names, want) {
 		t.Errorf("targets %v, want %v", names, want)
@@ -30,6 +32,7 @@ func TestParse(t *testing.T) {
 	if b := all[setting.Target{Kind: setting.NATSTarget, Name: "bus"}].(*natsTarget); b.server != "nats://u:p@example.org:4222" || b.subject != "photos.changed" || !b.requireAck {
 		t.Errorf("got %+v, want the configured server and subject, with acknowledgements", b)
 	}
+
 	for _, wrong := range []string{
 		"https://example.org/secret", "a", "a=", "a=example.org/secret", "a=ftp://example.org/secret", "a=nats://example.org", "a b=http://secret",
 		"a=http://secret;a=http://secret", strings.Repeat("a", 65) + "=http://secret", "a=nats://secret/photos.*",
@@ -60,6 +63,7 @@ func TestWebhooks(t *testing.T) {
 		}
 	}))
 	defer s.Close()
+
 	for path, good := range map[string]bool{"/good": true, "/away": false, "/bad": false} {
 		target := parseTarget(t, s.URL+path)
 		if err := target.Send(t.Context(), Message{Body: []byte("{}")}); (err == nil) != good {
@@ -67,6 +71,7 @@ func TestWebhooks(t *testing.T) {
 		}
 		target.Close()
 	}
+
 	if redirected.Load() {
 		t.Error("a redirect was followed")
 	}
@@ -96,6 +101,7 @@ func TestSignedWebhooks(t *testing.T) {
 		got <- r
 	}))
 	defer s.Close()
+
 	w := parseTarget(t, s.URL+"/hook?a=b#batch=7&sign=whsec_+++/c2VjcmV0 token").(*webhook)
 	if err := w.Send(t.Context(), Message{Body: []byte("{}")}); err != nil {
 		t.Fatal(err)
@@ -103,6 +109,7 @@ func TestSignedWebhooks(t *testing.T) {
 	if r := <-got; r.RequestURI != "/hook?a=b" || r.Header.Get("Authorization") != "Bearer token" || r.Header.Get("Webhook-Signature") == "" || Batch(w) != 7 {
 		t.Errorf("got %s %v; want a signed request to /hook?a=b with the token, and batches of 7", r.RequestURI, r.Header)
 	}
+
 	h := http.Header{}
 	w.sign(h, []byte("{}"), time.Unix(1700000000, 0))
 	if h.Get("Webhook-Id") != "msg_44136fa355b3678a1146ad16f7e8649e" || h.Get("Webhook-Signature") != "v1,hGHxQpG/wz2MtKESHrcxm3xAJJpBld9hMOVwgVwAi7U=" {

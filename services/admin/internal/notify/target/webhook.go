@@ -52,11 +52,13 @@ func newHTTP(a *address, method string, encode encoder) (Target, error) {
 		// Do not follow redirects: events must go only to the configured URL.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
+
 	if a.secret != "" && !strings.Contains(a.secret, " ") {
 		w.authorization = "Bearer " + a.secret
 	}
 	key, encoded := strings.CutPrefix(a.text("sign"), "whsec_")
-	if w.signingKey = []byte(key); encoded {
+	w.signingKey = []byte(key)
+	if encoded {
 		var err error
 		if w.signingKey, err = base64.StdEncoding.DecodeString(key); err != nil || key == "" {
 			return nil, errors.New("in the option sign, whsec_ must be followed by base64")
@@ -69,7 +71,8 @@ func newHTTP(a *address, method string, encode encoder) (Target, error) {
 // of the body, so a resent message has the same id.
 func (w *webhook) sign(h http.Header, body []byte, now time.Time) {
 	sum := sha256.Sum256(body)
-	id, at := fmt.Sprintf("msg_%x", sum[:16]), strconv.FormatInt(now.Unix(), 10)
+	id := fmt.Sprintf("msg_%x", sum[:16])
+	at := strconv.FormatInt(now.Unix(), 10)
 	mac := hmac.New(sha256.New, w.signingKey)
 	mac.Write([]byte(id + "." + at + "."))
 	mac.Write(body)
@@ -86,6 +89,7 @@ func (w *webhook) Send(ctx context.Context, m Message) error {
 	if err != nil {
 		return errors.New("the address is not a URL")
 	}
+
 	r.Header = header
 	r.Header.Set("User-Agent", "Hangar")
 	if w.authorization != "" {
@@ -94,6 +98,7 @@ func (w *webhook) Send(ctx context.Context, m Message) error {
 	if len(w.signingKey) > 0 {
 		w.sign(r.Header, body, time.Now())
 	}
+
 	resp, err := w.client.Do(r)
 	if about, ok := errors.AsType[*url.Error](err); ok {
 		err = about.Err // omit the URL, which may contain secrets
@@ -101,6 +106,7 @@ func (w *webhook) Send(ctx context.Context, m Message) error {
 	if err != nil {
 		return err
 	}
+
 	const most = 64 << 10
 	_, _ = io.CopyN(io.Discard, resp.Body, most) // drain the body so that the connection can be reused
 	_ = resp.Body.Close()

@@ -70,6 +70,7 @@ func (o *Ops) CreateBucket(ctx context.Context, name string, local *adminv2.NewB
 			return nil, ops.Receipt{}, err
 		}
 	}
+
 	if local != nil {
 		if err := o.localNameFree(ctx, local.AccessKeyID, local.Alias); err != nil {
 			return nil, ops.Receipt{}, err
@@ -78,6 +79,7 @@ func (o *Ops) CreateBucket(ctx context.Context, name string, local *adminv2.NewB
 			in.Keys = map[string]catalog.Permission{local.AccessKeyID: allow}
 		}
 	}
+
 	in.Keys = o.ownedToo(in.Keys)
 	b, rev, err := o.Store.CreateBucket(ctx, in)
 	if err == nil && local != nil {
@@ -120,10 +122,12 @@ func (o *Ops) localNameFree(ctx context.Context, keyID, name string) error {
 	if err := o.NameFits(ctx, keyID, name); err != nil {
 		return err
 	}
+
 	k, err := o.Store.Key(ctx, keyID)
 	if err != nil {
 		return err
 	}
+
 	id, ok := k.Aliases[name]
 	if !ok {
 		return nil
@@ -182,6 +186,7 @@ func (o *Ops) RemoveAlias(ctx context.Context, id object.BucketID, keyID, name s
 		(keyID == "" && slices.Contains(global, name) || keyID != "" && slices.Contains(local, control.LocalAlias{KeyID: keyID, Name: name})) {
 		return ops.Receipt{}, fault.New(fault.Invalid, "%q is the last alias of the bucket: add another one first, or delete the bucket", name)
 	}
+
 	if keyID == "" {
 		rev, err := o.Store.RemoveAlias(ctx, id, name)
 		return o.Done(ctx, rev, err)
@@ -204,8 +209,10 @@ func (o *Ops) DeleteBucket(ctx context.Context, id object.BucketID) (ops.Receipt
 	if err := o.look(ctx, id); err != nil {
 		return ops.Receipt{}, err
 	}
+
 	wait, cancel := context.WithTimeout(ctx, shutOutTimeout)
 	defer cancel()
+
 	if err := o.Fleet.Answering(wait); err != nil {
 		return ops.Receipt{}, fault.Wrap(fault.Unavailable, err, notConfirmed)
 	}
@@ -213,6 +220,7 @@ func (o *Ops) DeleteBucket(ctx context.Context, id object.BucketID) (ops.Receipt
 	if err != nil {
 		return ops.Receipt{}, err
 	}
+
 	err = o.shutOutAndLook(ctx, id, mark.Revision)
 	var rev catalog.Revision
 	if err == nil {
@@ -222,10 +230,12 @@ func (o *Ops) DeleteBucket(ctx context.Context, id object.BucketID) (ops.Receipt
 	if err != nil {
 		return ops.Receipt{}, errors.Join(err, o.unmark(ctx, id, mark))
 	}
+
 	receipt, err := o.Settle(ctx, rev)
 	if err != nil {
 		return ops.Receipt{}, err
 	}
+
 	// The bucket is gone for everybody. What remains is tidying, which Sweep
 	// does if it fails here.
 	if _, err := o.Store.Clear(ctx, o.View(), id); err != nil {
@@ -260,6 +270,7 @@ func (o *Ops) look(ctx context.Context, id object.BucketID) error {
 	if o.Rows == nil {
 		return fault.New(fault.Unavailable, "cannot check whether the bucket is empty: no metadata service")
 	}
+
 	page, err := o.Rows.Scan(ctx, metaapi.Range{Table: metaapi.Objects, Bucket: id, Limit: 1})
 	if err != nil {
 		return fault.Wrap(fault.Unavailable, err, "cannot check whether the bucket is empty")
@@ -271,6 +282,7 @@ func (o *Ops) look(ctx context.Context, id object.BucketID) error {
 		}
 		return fault.New(fault.NotEmpty, "the bucket is not empty: it has objects")
 	}
+
 	// Deleted K2V items leave rows behind, so only the counter tells whether any item has a value.
 	items, err := o.Rows.Counters(ctx, metaapi.Items, id)
 	if err != nil {
@@ -309,6 +321,7 @@ func (o *Ops) Sweep(ctx context.Context) error {
 		_, err := o.Store.Clear(ctx, v, b.ID)
 		errs = append(errs, err)
 	}
+
 	for _, b := range v.Deleting() {
 		if o.Now().Sub(b.StateSince) < abandonedAfter {
 			continue
@@ -336,12 +349,14 @@ func (o *Ops) Configure(ctx context.Context, id object.BucketID, settings []sett
 	if err := o.heeded(ctx, settings); err != nil {
 		return ops.Receipt{}, err
 	}
+
 	change := func(b *catalog.Bucket) error {
 		if err := may(b); err != nil {
 			return err
 		}
 		return b.ApplySettings(o.Now(), settings...)
 	}
+
 	if err := o.guard(ctx, id, change); err != nil {
 		return ops.Receipt{}, err
 	}
@@ -365,6 +380,7 @@ func (o *Ops) guard(ctx context.Context, id object.BucketID, change func(*catalo
 	if err != nil {
 		return err
 	}
+
 	then := *b
 	if err := change(&then); err != nil || b.Versioning != setting.Unversioned || then.Versioning == setting.Unversioned {
 		return err
@@ -375,6 +391,7 @@ func (o *Ops) guard(ctx context.Context, id object.BucketID, change func(*catalo
 			return nil
 		})
 	}
+
 	r, err := o.Done(ctx, rev, err)
 	if err == nil && !r.Everywhere {
 		err = fault.New(fault.Unavailable, "versioning is not enabled yet, because some processes have not confirmed the change: try again")

@@ -37,6 +37,7 @@ func (o *Ops) Clone(ctx context.Context, id object.BucketID, in adminv2.Clone) (
 	if err = cmp.Or(err, catalog.ValidBucketName(in.Name), o.Fresh(ctx)); err != nil {
 		return none, err
 	}
+
 	clone := o.View().Alias(in.Name)
 	switch {
 	case clone == nil && (in.After != "" || in.Finish):
@@ -50,12 +51,15 @@ func (o *Ops) Clone(ctx context.Context, id object.BucketID, in adminv2.Clone) (
 	case !clone.Cloning.At.Equal(in.At):
 		err = fault.New(fault.Invalid, "%s is an unfinished clone: resume it with the time %s", in.Name, clone.Cloning.At.Format(time.RFC3339Nano))
 	}
+
 	if err != nil {
 		return none, err
 	}
-	if r.Clone, r.Started = clone.ID, clone.Cloning.Started; !in.Finish {
+	r.Clone, r.Started = clone.ID, clone.Cloning.Started
+	if !in.Finish {
 		return o.runPage(ctx, source, r)
 	}
+
 	_, rev, err := o.Store.UpdateBucket(ctx, clone.ID, func(b *catalog.Bucket) error { b.Cloning = nil; return nil })
 	_, err = o.Done(ctx, rev, err)
 	return adminv2.PointInTimePage{Started: r.Started}, err

@@ -36,10 +36,12 @@ func (s S3Buckets) Create(ctx context.Context, keyID, name string, settings ...s
 	if err := s.localNameFree(ctx, keyID, name); err != nil {
 		return object.BucketID{}, err
 	}
+
 	in := control.NewBucket{Name: name}
 	if k.AllowCreateBucket { // other keys get access only through their policies, so that their access ends when the policies change
 		in.Keys = map[string]catalog.Permission{keyID: catalog.AllPermissions}
 	}
+
 	in.Keys = s.ownedToo(in.Keys)
 	if err := s.heeded(ctx, settings); err != nil {
 		return object.BucketID{}, err
@@ -47,6 +49,7 @@ func (s S3Buckets) Create(ctx context.Context, keyID, name string, settings ...s
 	if err := in.Settings.Apply(settings...); err != nil {
 		return object.BucketID{}, err
 	}
+
 	b, rev, err := s.Store.CreateBucket(ctx, in)
 	if _, err := s.Done(ctx, rev, err); err != nil {
 		return object.BucketID{}, err
@@ -80,6 +83,7 @@ func (s S3Buckets) Set(ctx context.Context, keyID string, id object.BucketID, se
 	if err := s.Notifications.CheckTargets(ctx, settings); err != nil {
 		return err
 	}
+
 	r, err := s.Configure(ctx, id, settings, func(b *catalog.Bucket) error {
 		if !s.owns(k, b, actionsOf(settings)...) {
 			return fault.New(fault.Denied, "key %s does not own the bucket", keyID)
@@ -146,6 +150,7 @@ func actionsOf(settings []setting.Change) (actions []string) {
 func (s S3Buckets) awaitPropagation(ctx context.Context, rev catalog.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, propagationTimeout)
 	defer cancel()
+
 	for {
 		try, stop := context.WithTimeout(ctx, time.Second) // short attempts repeat requests that were lost with a connection
 		err := s.Fleet.Barrier(try, rev, false)

@@ -28,12 +28,14 @@ func TestRestoreObjects(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	change := func(key string, f func(*versions.Change) error) {
 		t.Helper()
 		if _, err := (versions.Store{Rows: b.Rows, Now: b.Now}).Update(t.Context(), versions.Location{Bucket: bucket.ID, Key: key}, f); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	put := func(c *versions.Change) error {
 		body := record.ObjectBody{Kind: record.Inline, Data: []byte{}}
 		return c.Put(record.ObjectHead{Version: object.NewVersionID(), Modified: b.time, Attributes: record.Attributes{Named: true}}, body.Append(nil, record.NoChecksum))
@@ -42,6 +44,7 @@ func TestRestoreObjects(t *testing.T) {
 	for _, key := range []string{"there", "gone"} {
 		change(key, put)
 	}
+
 	for _, key := range []string{"gone", "gone", "never", "never"} {
 		change(key, mark)
 	}
@@ -50,10 +53,12 @@ func TestRestoreObjects(t *testing.T) {
 	if err != nil || next != "" || len(found) != 1 || found[0].Key != "gone" || found[0].Versions != 2 {
 		t.Errorf("got %+v, %q, %v; want only the key gone, with 2 versions", found, next, err)
 	}
+
 	restored, err := objects.Undelete(t.Context(), bucket.ID, []string{"there", "gone", "never", "other"})
 	if err != nil || len(restored) != 1 || restored[0] != "gone" {
 		t.Errorf("%q came back, %v", restored, err)
 	}
+
 	all, more, err := objects.ListVersions(t.Context(), bucket.ID, "gone", "")
 	if err != nil || more || len(all) != 1 || all[0].Marker {
 		t.Errorf("got %+v, %v, %v; want one version that is no delete marker", all, more, err)
@@ -76,14 +81,17 @@ func TestVersioningWaitsForConditionalWrites(t *testing.T) {
 	} else if err := b.Mirror.WaitRevision(t.Context(), rev); err != nil {
 		t.Fatal(err)
 	}
+
 	bucket, _, err := b.Store.CreateBucket(t.Context(), control.NewBucket{Name: "photos"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	on, err := setting.Of("versioning", setting.Enabled)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	now := func() *catalog.Bucket {
 		t.Helper()
 		r, _, err := b.Store.Bucket(t.Context(), bucket.ID)
@@ -92,6 +100,7 @@ func TestVersioningWaitsForConditionalWrites(t *testing.T) {
 		}
 		return r
 	}
+
 	all := b.Fleet
 	b.Fleet = unconfirmingFleet{all}
 	if _, err := b.Set(t.Context(), bucket.ID, []setting.Change{on}); !fault.Is(err, fault.Unavailable) {
@@ -100,6 +109,7 @@ func TestVersioningWaitsForConditionalWrites(t *testing.T) {
 	if r := now(); !r.Guarded || r.Versioning != setting.Unversioned {
 		t.Errorf("the bucket is guarded %v, with versioning %q", r.Guarded, r.Versioning)
 	}
+
 	b.Fleet = all
 	b.time = b.time.Add(time.Second)
 	if _, err := b.Set(t.Context(), bucket.ID, []setting.Change{on}); err != nil || now().Versioning != setting.Enabled {
@@ -117,25 +127,31 @@ func TestSettingsOverS3TakeEffect(t *testing.T) {
 		} else if err := b.Mirror.WaitRevision(t.Context(), rev); err != nil {
 			t.Fatal(err)
 		}
+
 		owner, _, err := b.Store.CreateKey(t.Context(), catalog.Key{})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		bucket, _, err := b.Store.CreateBucket(t.Context(), control.NewBucket{Name: "photos", Keys: map[string]catalog.Permission{owner.ID: catalog.AllPermissions}})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		change, err := setting.Of("cors", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		short, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
+
 		all := b.Fleet
 		b.Fleet = unconfirmingFleet{all}
 		if err := (S3Buckets{b.Ops}).Set(short, owner.ID, bucket.ID, change); !fault.Is(err, fault.Indeterminate) {
 			t.Errorf("with a process that does not confirm it: %v", err)
 		}
+
 		b.Fleet = all
 		if err := (S3Buckets{b.Ops}).Set(t.Context(), owner.ID, bucket.ID, change); err != nil {
 			t.Error(err)

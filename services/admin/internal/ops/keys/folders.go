@@ -16,12 +16,15 @@ func (o *Ops) RevokeFolder(ctx context.Context, keyID string, bucket object.Buck
 		if k.Policy == nil || k.Parent != "" || k.Governed() { // without its policy, a service account would have more access
 			return catalog.ErrUnchanged
 		}
+
 		f, generated := k.Policy.Folder()
 		if b := o.View().Resolve(k, f.Bucket); !generated || b == nil || b.ID != bucket {
 			return catalog.ErrUnchanged
 		}
+
 		k.Policy = nil
-		if f.Read, f.Write = f.Read && !revoked.Read, f.Write && !revoked.Write; f.Read || f.Write {
+		f.Read, f.Write = f.Read && !revoked.Read, f.Write && !revoked.Write
+		if f.Read || f.Write {
 			k.Policy, err = policy.ForKey(f.Policy())
 		}
 		return err
@@ -38,26 +41,31 @@ func (o *Ops) BindFolders(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	for _, k := range v.Keys() {
 		if k.Policy == nil {
 			continue
 		}
+
 		f, ok := k.Policy.Folder()
 		b := v.Alias(f.Bucket)
 		if !ok || b == nil {
 			continue
 		}
+
 		f.Bucket = b.ID.String()
 		bound, err := policy.ForKey(f.Policy())
 		if err != nil {
 			return err
 		}
+
 		_, rev, err := o.Store.UpdateKey(ctx, k.ID, func(now *catalog.Key) error {
 			if now.Policy != nil && now.Policy.String() == k.Policy.String() {
 				now.Policy = bound
 			}
 			return nil
 		})
+
 		if _, err := o.Done(ctx, rev, err); err != nil {
 			return err
 		}

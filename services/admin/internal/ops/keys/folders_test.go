@@ -19,12 +19,14 @@ func TestBindFolders(t *testing.T) {
 			`{"Action":["s3:AbortMultipartUpload","s3:ListMultipartUploadParts","s3:GetObject*","s3:PutObject*","s3:DeleteObject*"],"Effect":"Allow","Resource":"arn:aws:s3:::BUCKET/in/*"}],"Version":"2012-10-17"}`
 		written = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"s3:GetObject","Resource":"arn:aws:s3:::photos/in/*"}}`
 	)
+
 	c, _ := opstest.New(t)
 	b := &Ops{c}
 	bucket, _, err := b.Store.CreateBucket(t.Context(), control.NewBucket{Name: "photos"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	key := func(text string) string {
 		d, err := policy.ForKey([]byte(text))
 		if err != nil {
@@ -36,7 +38,10 @@ func TestBindFolders(t *testing.T) {
 		}
 		return k.ID
 	}
-	ofFolder, ofNothing, own := key(strings.ReplaceAll(made, "BUCKET", "photos")), key(strings.ReplaceAll(made, "BUCKET", "none")), key(written)
+
+	ofFolder := key(strings.ReplaceAll(made, "BUCKET", "photos"))
+	ofNothing := key(strings.ReplaceAll(made, "BUCKET", "none"))
+	own := key(written)
 	for range 2 {
 		if err := b.BindFolders(t.Context()); err != nil {
 			t.Fatal(err)

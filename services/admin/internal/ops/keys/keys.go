@@ -43,14 +43,17 @@ func (c KeyChange) apply(k *catalog.Key, now time.Time) error {
 	if c.Expiration != nil || c.NeverExpires {
 		k.SetExpiration(c.Expiration, now)
 	}
+
 	if c.Disabled != nil {
 		if *c.Disabled && k.IsOwner() {
 			return fault.New(fault.Invalid, "the root user cannot be disabled, because each start restores it from the configuration: change its password instead, or set MINIO_API_ROOT_ACCESS=off")
 		}
-		if k.Disable(*c.Disabled, now); reflect.DeepEqual(k.Account, &catalog.Account{}) {
+		k.Disable(*c.Disabled, now)
+		if reflect.DeepEqual(k.Account, &catalog.Account{}) {
 			k.Account = nil
 		}
 	}
+
 	if c.Policy != nil {
 		k.Policy = *c.Policy
 		if k.Account != nil { // it takes the place of those that were attached
@@ -94,6 +97,7 @@ func (o *Ops) ImportKey(ctx context.Context, id, secret, name string, unlessDele
 			return nil, ops.Receipt{}, err
 		}
 	}
+
 	v, err := o.Store.Sync(ctx, o.Mirror)
 	if err != nil {
 		return nil, ops.Receipt{}, err
@@ -101,6 +105,7 @@ func (o *Ops) ImportKey(ctx context.Context, id, secret, name string, unlessDele
 	if err := v.NewKeyName(id, name); err != nil {
 		return nil, ops.Receipt{}, err
 	}
+
 	made, rev, err := o.Store.ImportKey(ctx, v, catalog.Key{ID: id, Secret: secret, Name: name, Created: o.Now().UTC()})
 	if err == nil && unlessDeleted {
 		err = o.Store.NoteDefaults(ctx, id, "")

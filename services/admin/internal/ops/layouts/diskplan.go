@@ -42,25 +42,31 @@ func (p DiskPlan) Replicas() (blocks, rows int) {
 // changes returns the difference to a layout, or nil if there is none.
 func (p DiskPlan) changes(l *catalog.Layout) *catalog.StagedLayout {
 	var s catalog.StagedLayout
-	own, added := 0, slices.Clone(p.Roles)
+	own := 0
+	added := slices.Clone(p.Roles)
 	for _, r := range l.Roles {
 		if i := slices.IndexFunc(added, func(wanted catalog.Role) bool { return wanted.Node == r.Node }); i >= 0 {
 			if r.Disk != added[i].Disk { // the operator's capacity, zone and tags stay
 				r.Disk = added[i].Disk
 				s.Changes = append(s.Changes, catalog.RoleChange{Node: r.Node, Role: &r})
 			}
-			own, added = own+1, slices.Delete(added, i, i+1)
+			own = own + 1
+			added = slices.Delete(added, i, i+1)
 		} else if slices.Contains(p.Leaving, r.Node) || slices.Contains(p.Lost, r.Node) {
-			own, s.Changes = own+1, append(s.Changes, catalog.RoleChange{Node: r.Node})
+			own = own + 1
+			s.Changes = append(s.Changes, catalog.RoleChange{Node: r.Node})
 		}
 	}
+
 	for _, r := range added {
 		s.Changes = append(s.Changes, catalog.RoleChange{Node: r.Node, Role: &r})
 	}
 	if !p.Exactly {
 		p.Copies = max(p.Copies, l.Blocks.Copies())
 	}
-	if s.Copies, s.MetaCopies = l.Blocks.Copies(), l.Meta.Copies(); own == len(l.Roles) {
+
+	s.Copies, s.MetaCopies = l.Blocks.Copies(), l.Meta.Copies()
+	if own == len(l.Roles) {
 		s.Copies, s.MetaCopies = p.Replicas()
 	}
 	// A machine without any role is being removed from its cluster.
@@ -83,6 +89,7 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 			return o.Duty(ops.ServiceMeta, n) != adminv2.DutyNone || o.Duty(ops.ServiceBlocks, n) != adminv2.DutyNone
 		}), nil
 	}
+
 	if err := o.Require(ctx, feature.Disks, "A server with several disks"); err != nil {
 		return false, err
 	}
@@ -90,6 +97,7 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 	if err != nil || l.Change != nil || p.changes(l) == nil {
 		return false, err
 	}
+
 	next, err := o.Place(l, p.changes(l))
 	if err == nil {
 		err = o.outlook(ctx, &next, l, 0) // refuses a change whose data does not fit
@@ -97,6 +105,7 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 	if err != nil {
 		return false, err
 	}
+
 	rev, err := o.Store.ApplyLayout(ctx, next.Layout, expect, 0)
 	if err != nil {
 		return false, err
@@ -120,6 +129,7 @@ func (o *Ops) unblock(ctx context.Context, l *catalog.Layout, lost []object.Node
 			}
 		}
 	}
+
 	if len(awaited) == 0 {
 		return nil
 	}
@@ -134,8 +144,10 @@ func (o *Ops) Dispensable(ctx context.Context, offline []object.NodeID, nodes ..
 	if l == nil {
 		return true
 	}
+
 	o.Fleet.Look(ctx)
-	up, absent := o.NodesUp(), slices.Concat(offline, nodes)
+	up := o.NodesUp()
+	absent := slices.Concat(offline, nodes)
 	for _, service := range catalog.StorageServices {
 		ring := l.Ring(service)
 		for p := range ring.Assign {

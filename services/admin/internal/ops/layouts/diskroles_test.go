@@ -34,6 +34,7 @@ func TestReplicasAndWitnessesFollowTheNumberOfDisks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o, l := &Ops{Cluster: cluster}, &catalog.Layout{}
 	for _, step := range []struct{ disks, staged, blocks, rows, mayFail int }{
 		{1, 0, 1, 1, 0}, {3, 2, 2, 3, 1}, {2, 0, 2, 2, 0}, {4, 0, 2, 3, 1}, {4, 3, 3, 3, 1}, {64, 2, 2, 3, 1},

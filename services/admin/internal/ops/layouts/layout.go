@@ -70,6 +70,7 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (ops.
 	if err != nil {
 		return ops.Receipt{}, err
 	}
+
 	current = cmp.Or(current, &catalog.Layout{})
 	var staged catalog.StagedLayout
 	for _, r := range roles {
@@ -77,6 +78,7 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (ops.
 			return ops.Receipt{}, err
 		}
 	}
+
 	if p.ZoneRedundancy != nil && *p.ZoneRedundancy < 0 {
 		return ops.Receipt{}, fault.New(fault.Invalid, "zone redundancy must be at least 1, or maximum")
 	}
@@ -87,6 +89,7 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (ops.
 	if err := o.otherCopies(ctx, p.Copies); err != nil {
 		return ops.Receipt{}, err
 	}
+
 	if err := o.checkReplicaFeatures(ctx, staged.Changes, p.MetaCopies); err != nil {
 		return ops.Receipt{}, err
 	}
@@ -94,13 +97,16 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (ops.
 		for _, r := range roles {
 			unstage(s, r.ID)
 		}
-		s.Changes, s.Bystanders = append(s.Changes, staged.Changes...), append(s.Bystanders, staged.Bystanders...)
+
+		s.Changes = append(s.Changes, staged.Changes...)
+		s.Bystanders = append(s.Bystanders, staged.Bystanders...)
 		if p.ZoneRedundancy != nil {
 			s.ZoneRedundancy = p.ZoneRedundancy
 			if *p.ZoneRedundancy == current.ZoneRedundancy {
 				s.ZoneRedundancy = nil
 			}
 		}
+
 		s.PartitionBits = max(s.PartitionBits, bits)
 		o.stageCopies(current, s, p)
 		if err := o.spans(current, s); err != nil {
@@ -140,6 +146,7 @@ func (o *Ops) stage(l *catalog.Layout, s *catalog.StagedLayout, r StagedRole) er
 	case r.CapacityBytes != nil && *r.CapacityBytes < leastCapacity:
 		return fault.New(fault.Invalid, "node %s needs a capacity of at least %d bytes", r.ID, leastCapacity)
 	}
+
 	service := ""
 	if err == nil {
 		service = cmp.Or(r.Service, o.serviceOf(l, node))
@@ -160,6 +167,7 @@ func (o *Ops) stage(l *catalog.Layout, s *catalog.StagedLayout, r StagedRole) er
 		}
 		return nil
 	}
+
 	if r.Witness != nil && *r.Witness {
 		return fault.New(fault.Invalid, "a witness must be a running block node with a capacity, and node %s is not", r.ID)
 	}
@@ -239,11 +247,13 @@ func (o *Ops) CompleteRole(current *catalog.Layout, c *catalog.RoleChange) error
 	if c.Role == nil {
 		return nil
 	}
+
 	r := c.Role
 	r.Node = c.Node
 	if r.Service == "" {
 		r.Service = o.serviceOf(current, c.Node)
 	}
+
 	switch {
 	case r.Service == "":
 		return fault.New(fault.Invalid, "node %s is unknown: specify its service, meta or blocks", c.Node)
@@ -282,6 +292,7 @@ func (o *Ops) Apply(ctx context.Context, version uint64) (LayoutPlan, ops.Receip
 	if version != p.Layout.Version {
 		return p, ops.Receipt{}, fault.New(fault.Invalid, "version %d was requested, but the next version is %d", version, p.Layout.Version)
 	}
+
 	rev, err := o.Store.ApplyLayout(ctx, p.Layout, expect, staged)
 	if err == nil {
 		o.RecordHistory(ctx, &p.Layout)
@@ -330,6 +341,7 @@ func (o *Ops) Place(current *catalog.Layout, changes *catalog.StagedLayout) (p L
 	if changes, err = o.arrived(current, changes); err != nil {
 		return p, err
 	}
+
 	to := merge(current, changes)
 	to.Bits = cluster.PartitionBits
 	least := to.Bits
@@ -342,12 +354,14 @@ func (o *Ops) Place(current *catalog.Layout, changes *catalog.StagedLayout) (p L
 	if to.Meta, err = o.assign(current, &to, ops.ServiceMeta, o.copies(current, changes, ops.ServiceMeta), least); err != nil {
 		return p, err
 	}
+
 	if to.Blocks, err = o.assign(current, &to, ops.ServiceBlocks, o.copies(current, changes, ops.ServiceBlocks), least); err != nil {
 		return p, err
 	}
 	if p.Layout, err = current.Begin(to, o.Now()); err != nil {
 		return p, err
 	}
+
 	for _, s := range catalog.StorageServices {
 		p.Space = append(p.Space, space(s, current, &p.Layout))
 		p.Moves = append(p.Moves, o.moves(s, p.Layout.Ring(s))...)
@@ -362,17 +376,21 @@ func (o *Ops) arrived(l *catalog.Layout, s *catalog.StagedLayout) (*catalog.Stag
 	if s == nil {
 		return nil, nil
 	}
+
 	out := *s
-	out.Changes, out.Bystanders = slices.Clone(s.Changes), nil
+	out.Changes = slices.Clone(s.Changes)
+	out.Bystanders = nil
 	for _, b := range s.Bystanders {
 		if b.CapacityBytes == 0 {
 			out.Bystanders = append(out.Bystanders, b)
 			continue
 		}
+
 		node, err := object.ParseNodeID(b.ID)
 		if err != nil || o.serviceOf(l, node) == "" {
 			return nil, fault.New(fault.Invalid, "unknown node %s: start it first, or remove its staged role", b.ID)
 		}
+
 		c := catalog.RoleChange{Node: node, Role: &catalog.Role{Zone: b.Zone, CapacityBytes: b.CapacityBytes, Tags: b.Tags}}
 		if err := o.CompleteRole(l, &c); err != nil {
 			return nil, err
@@ -388,6 +406,7 @@ func merge(l *catalog.Layout, s *catalog.StagedLayout) catalog.Placement {
 	if s == nil {
 		return p
 	}
+
 	leaves := func(id string) {
 		p.Roles = slices.DeleteFunc(p.Roles, func(r catalog.Role) bool { return r.Node.Long() == id })
 		p.Bystanders = slices.DeleteFunc(p.Bystanders, func(b catalog.Bystander) bool { return b.ID == id })
@@ -398,12 +417,14 @@ func merge(l *catalog.Layout, s *catalog.StagedLayout) catalog.Placement {
 			p.Roles = append(p.Roles, *c.Role)
 		}
 	}
+
 	for _, b := range s.Bystanders {
 		leaves(b.ID)
 		if !b.Removed {
 			p.Bystanders = append(p.Bystanders, b)
 		}
 	}
+
 	slices.SortFunc(p.Bystanders, func(a, b catalog.Bystander) int { return cmp.Compare(a.ID, b.ID) })
 	slices.SortFunc(p.Roles, func(a, b catalog.Role) int {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), slices.Compare(a.Node[:], b.Node[:]))
@@ -425,6 +446,7 @@ func (o *Ops) assign(current *catalog.Layout, to *catalog.Placement, service str
 			in.Nodes = append(in.Nodes, layout.Node{ID: r.Node, Zone: r.Zone, Capacity: r.CapacityBytes})
 		}
 	}
+
 	disks := countDisks(to.Roles, service)
 	// The disks of one machine share its memory, and more partitions would cost each of them some.
 	oneMachine := disks > 0 && !slices.ContainsFunc(in.Nodes, func(n layout.Node) bool { return n.Zone != in.Nodes[0].Zone })
@@ -432,21 +454,25 @@ func (o *Ops) assign(current *catalog.Layout, to *catalog.Placement, service str
 		in.Bits = max(in.Bits, layout.BitsFor(len(in.Nodes)))
 	}
 	if ring.Epoch > 0 {
-		if in.Previous = ring; ring.Bits < in.Bits {
+		in.Previous = ring
+		if ring.Bits < in.Bits {
 			in.Previous = ring.Split(in.Bits)
 		}
 	}
+
 	if len(in.Nodes) < copies {
 		return layout.Assignment{}, fault.New(fault.Invalid, "a replication factor of %d needs at least as many %s nodes with a capacity, there are %d",
 			copies, service, len(in.Nodes))
 	}
+
 	a, err := layout.Compute(in)
 	switch witness := witnesses(to.Roles); {
 	case err != nil || service != ops.ServiceBlocks:
 	case len(witness) > 0:
 		a = a.WithWitness(witness[0].Node)
 	case copies == 2 && disks > 0 && len(in.Nodes) > copies:
-		a, err = a.WithPartitionWitnesses(in.Nodes), o.View().Cluster.Require(feature.Disks, "A server with several disks")
+		a = a.WithPartitionWitnesses(in.Nodes)
+		err = o.View().Cluster.Require(feature.Disks, "A server with several disks")
 	}
 	return a, err
 }
@@ -459,6 +485,7 @@ func PartitionUse(r *layout.Ring, roles []catalog.Role) (stored map[object.NodeI
 	if r.Joint() {
 		sets = r.Next // roles say where it leads
 	}
+
 	for p, set := range sets {
 		for _, i := range set {
 			if n := r.Nodes[i]; n != r.FinalWitnessOf(layout.Partition(p)) {
@@ -466,6 +493,7 @@ func PartitionUse(r *layout.Ring, roles []catalog.Role) (stored map[object.NodeI
 			}
 		}
 	}
+
 	partitionBytes = -1
 	for _, role := range roles {
 		if n := stored[role.Node]; n > 0 {

@@ -51,6 +51,7 @@ func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *catalog.Layou
 	for _, n := range o.Fleet.Nodes() {
 		nodes[n.ID] = n
 	}
+
 	for _, service := range catalog.StorageServices {
 		size := partitionSizer(current.Ring(service), held)
 		after := p.Layout.Ring(service)
@@ -66,6 +67,7 @@ func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *catalog.Layou
 			}
 		}
 	}
+
 	for disk, bytes := range gained {
 		out.Copied, most = out.Copied+bytes, max(most, bytes)
 		if n := disks[disk]; n.Up && n.TotalBytes > 0 && bytes > n.AvailableBytes {
@@ -73,6 +75,7 @@ func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *catalog.Layou
 				n.ID, n.Hostname, bytesText(n.AvailableBytes), bytesText(bytes))
 		}
 	}
+
 	out.Takes = time.Duration(float64(most) / float64(out.Bandwidth) * float64(time.Second))
 	if lines := o.View().Lines; lines != nil {
 		out.applyZoneLimits(p.Moves, slices.Concat(current.Roles, p.Layout.Roles), lines.Zones)
@@ -84,12 +87,15 @@ func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *catalog.Layou
 // applyZoneLimits increases the estimated duration (Takes) to account for the zones' bandwidth
 // limits. If a node has several roles, the last role decides the node's zone.
 func (o *Outlook) applyZoneLimits(moves []Move, roles []catalog.Role, lines map[string]allowance.Line) {
-	zones, sent, received := ops.Zones(roles), map[string]int64{}, map[string]int64{}
+	zones := ops.Zones(roles)
+	sent := map[string]int64{}
+	received := map[string]int64{}
 	for _, m := range moves {
 		if from, to := zones[m.From], zones[m.To]; from != to {
 			sent[from], received[to] = sent[from]+m.Bytes, received[to]+m.Bytes
 		}
 	}
+
 	const century = 100 * 365 * 24 * time.Hour // a cap that avoids overflowing a Duration
 	through := func(zone string, rate allowance.Rate, bytes int64) {
 		mean := rate.Mean(8 * o.Bandwidth)
@@ -100,6 +106,7 @@ func (o *Outlook) applyZoneLimits(moves []Move, roles []catalog.Role, lines map[
 			o.Takes, o.LimitedBy = takes, zone
 		}
 	}
+
 	for _, zone := range slices.Sorted(maps.Keys(lines)) {
 		through(zone, lines[zone].Send, sent[zone])
 		through(zone, lines[zone].Receive, received[zone])
@@ -188,6 +195,7 @@ func (p *LayoutPlan) describeOutlook() {
 			p.say("  until the change has finished, every node must stay online")
 		}
 	}
+
 	if o.StoredBefore == 0 || o.Copied == 0 && o.StoredAfter == o.StoredBefore {
 		return
 	}

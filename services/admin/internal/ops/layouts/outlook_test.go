@@ -12,11 +12,14 @@ import (
 // TestZoneLimitsLengthenRebalancing checks that the estimated duration counts traffic over a limited
 // link in both directions, and no traffic within a zone.
 func TestZoneLimitsLengthenRebalancing(t *testing.T) {
-	home, beside, attic := object.NewNodeID(), object.NewNodeID(), object.NewNodeID()
+	home := object.NewNodeID()
+	beside := object.NewNodeID()
+	attic := object.NewNodeID()
 	roles := []catalog.Role{{Node: home, Zone: "home"}, {Node: beside, Zone: "home"}, {Node: attic, Zone: "attic"}}
 	moves := []Move{{From: home, To: attic, Bytes: 3600e6}, {From: home, To: beside, Bytes: 1e12}}
 	slow := allowance.Rate{BitsPerSecond: new(int64(8e6))}
 	nights := allowance.Rate{BitsPerSecond: new(int64(0)), Hours: []allowance.Hours{{From: 0, To: 6 * 60, BitsPerSecond: new(int64(8e6))}}}
+
 	for _, c := range []struct {
 		lines map[string]allowance.Line
 		zone  string
@@ -28,7 +31,8 @@ func TestZoneLimitsLengthenRebalancing(t *testing.T) {
 		{map[string]allowance.Line{"attic": {Receive: slow}, "home": {Send: nights}}, "home", 4 * time.Hour},
 	} {
 		o := Outlook{Takes: time.Minute, Bandwidth: 125e6}
-		if o.applyZoneLimits(moves, roles, c.lines); o.LimitedBy != c.zone || o.Takes != c.takes {
+		o.applyZoneLimits(moves, roles, c.lines)
+		if o.LimitedBy != c.zone || o.Takes != c.takes {
 			t.Errorf("%+v: %v because of %q, want %v because of %q", c.lines, o.Takes, o.LimitedBy, c.takes, c.zone)
 		}
 	}

@@ -19,6 +19,7 @@ func (o *Ops) TakePlaces(ctx context.Context) error {
 	if l == nil || l.Change != nil {
 		return nil
 	}
+
 	up := o.NodesUp()
 	role := func(n object.NodeID) bool {
 		return slices.ContainsFunc(l.Roles, func(r catalog.Role) bool { return r.Node == n && r.Service == ops.ServiceMeta })
@@ -38,6 +39,7 @@ func (o *Ops) replaceNode(ctx context.Context, old, by object.NodeID) error {
 	if err != nil || l == nil {
 		return err
 	}
+
 	// Any process can forge an entry in the node list, but only metadata nodes can answer this
 	// request.
 	if _, err := nodeapi.AskAdopt(ctx, o.Caller, ops.ServiceMeta, by, l.Meta.Epoch); err != nil {
@@ -52,6 +54,7 @@ func (o *Ops) replaceNode(ctx context.Context, old, by object.NodeID) error {
 	} else if err != nil {
 		return err
 	}
+
 	o.Log.WarnContext(ctx, "a metadata node that restarted empty replaces its predecessor in the layout", "node", by, "before", old, "version", next.Version)
 	o.RecordHistory(ctx, &next)
 	return nil

@@ -56,7 +56,8 @@ func (o *Ops) stageCopies(current *catalog.Layout, s *catalog.StagedLayout, p Pa
 	if p.Copies == 0 && p.MetaCopies == 0 {
 		return
 	}
-	s.Copies, s.MetaCopies = cmp.Or(p.Copies, s.Copies), p.MetaCopies
+	s.Copies = cmp.Or(p.Copies, s.Copies)
+	s.MetaCopies = p.MetaCopies
 	plain := *s
 	plain.Copies, plain.MetaCopies = 0, 0
 	if !slices.ContainsFunc(catalog.StorageServices, func(service string) bool {
@@ -80,11 +81,13 @@ func (o *Ops) copies(current *catalog.Layout, s *catalog.StagedLayout, service s
 	case s.MetaCopies != 0:
 		return s.MetaCopies
 	}
+
 	roles := merge(current, s).Roles
 	if countDisks(roles, ops.ServiceBlocks) > 0 && o.copies(current, s, ops.ServiceBlocks) == 2 {
 		nodes := len(slices.DeleteFunc(roles, func(r catalog.Role) bool { return r.Service != service }))
 		return max(2, min(nodes, max(now, 3)))
 	}
+
 	witness := min(len(witnesses(roles)), 1)
 	if s.Copies == 0 && witness == len(witnesses(current.Roles)) {
 		return now
@@ -94,7 +97,9 @@ func (o *Ops) copies(current *catalog.Layout, s *catalog.StagedLayout, service s
 
 // checkCopies refuses replication factors that conflict with each other or with the roles.
 func (o *Ops) checkCopies(current *catalog.Layout, s *catalog.StagedLayout, roles []catalog.Role) error {
-	rows, blocks, all := o.copies(current, s, ops.ServiceMeta), o.copies(current, s, ops.ServiceBlocks), witnesses(roles)
+	rows := o.copies(current, s, ops.ServiceMeta)
+	blocks := o.copies(current, s, ops.ServiceBlocks)
+	all := witnesses(roles)
 	switch {
 	case s != nil && s.MetaCopies != 0 && rows < blocks:
 		return fault.New(fault.Invalid, "metadata cannot have %d replicas while object data has %d: losing the metadata also loses the data", rows, blocks)
@@ -115,6 +120,7 @@ func (o *Ops) Propose(ctx context.Context, roles []catalog.Role) error {
 	if len(roles) == 0 {
 		return nil
 	}
+
 	var staged []StagedRole
 	for _, r := range roles {
 		staged = append(staged, StagedRole{ID: r.Node.Long(), Service: r.Service, Zone: r.Zone, CapacityBytes: &r.CapacityBytes})
@@ -122,6 +128,7 @@ func (o *Ops) Propose(ctx context.Context, roles []catalog.Role) error {
 			staged[len(staged)-1].Witness = &r.Witness
 		}
 	}
+
 	var p Parameters
 	if len(witnesses(roles)) > 0 && o.View().Copies() == 1 {
 		p.Copies = 2
@@ -136,6 +143,7 @@ func (o *Ops) skipRemoved(ctx context.Context) {
 	if o.Members == nil {
 		return
 	}
+
 	all, err := o.Members.List(ctx)
 	var lost []object.NodeID
 	for _, m := range all {
@@ -143,6 +151,7 @@ func (o *Ops) skipRemoved(ctx context.Context) {
 			lost = append(lost, m.Nodes...)
 		}
 	}
+
 	if len(lost) > 0 {
 		err = o.SkipLost(ctx, lost)
 	}
@@ -157,7 +166,9 @@ func (o *Ops) WitnessWarnings(l *catalog.Layout) (warnings []string) {
 	if l == nil || !l.Blocks.Witnessed() {
 		return nil
 	}
-	zones, said := ops.Zones(l.Roles), map[string]bool{}
+
+	zones := ops.Zones(l.Roles)
+	said := map[string]bool{}
 	witness, has := l.Blocks.FinalWitness()
 	for _, n := range o.Fleet.Nodes() {
 		disk := cmp.Or(n.FileSystem, n.ID.String())

@@ -63,6 +63,7 @@ func (o *Ops) List(ctx context.Context, word string) ([]MachineUse, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var all, removed []MachineUse
 	up := o.nodesUp(listed)
 	for _, m := range listed {
@@ -72,6 +73,7 @@ func (o *Ops) List(ctx context.Context, word string) ([]MachineUse, error) {
 			all = append(all, o.machineUse(m, listed, up))
 		}
 	}
+
 	slices.SortFunc(all, func(a, b MachineUse) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	if word == "" {
 		return all, nil
@@ -114,6 +116,7 @@ func countPartitions(l *catalog.Layout, nodes []object.NodeID, up map[object.Nod
 	if l == nil {
 		return h
 	}
+
 	for _, s := range catalog.StorageServices {
 		ring := l.Ring(s)
 		for p := range ring.Assign {
@@ -152,10 +155,12 @@ func (o *Ops) RemoveMachine(ctx context.Context, r adminv2.MachineRemoval) (out 
 	if r.Machine == "" {
 		return out, fault.New(fault.Invalid, "specify a machine")
 	}
+
 	all, err := o.List(ctx, r.Machine)
 	if err != nil {
 		return out, err
 	}
+
 	m := all[0]
 	out.Machine = m.Describe()
 	switch {
@@ -168,12 +173,14 @@ func (o *Ops) RemoveMachine(ctx context.Context, r adminv2.MachineRemoval) (out 
 	case !r.Lost && m.Needed:
 		return out, fault.New(fault.Conflict, "%s still stores data that the cluster needs: remove its nodes from the layout first", m.Name)
 	}
+
 	if err := o.checkNewest(ctx); err != nil {
 		return out, err
 	}
 	if out.Unheard, err = o.Members.Remove(ctx, m.ID, r.Lost); err != nil {
 		return out, err
 	}
+
 	o.Log.WarnContext(ctx, "a machine was removed from the cluster", "machine", m.Name, "lost", r.Lost)
 	if !r.Lost {
 		return out, nil

@@ -92,11 +92,13 @@ func (a assessment) overview() *Overview {
 	for _, m := range a.machines {
 		v.Machines = append(v.Machines, m.Describe())
 	}
+
 	offline := a.filter(func(m MachineUse) bool { return !m.Up })
 	critical := a.filter(func(m MachineUse) bool {
 		return m.Up && (m.Relay != "" || !hasControl(a.machines, m.ID) || !a.hasQuorums(m.ID) || m.Control && v.Pending != "")
 	})
 	v.fragile = !v.Serves || len(critical) > 0
+
 	switch {
 	case !v.Serves:
 		v.Summary = a.outage(offline)
@@ -107,11 +109,13 @@ func (a assessment) overview() *Overview {
 	default:
 		v.Summary = fmt.Sprintf("The cluster is unavailable without %s. Any one of the other machines may fail.", a.list(critical, "or"))
 	}
+
 	for _, m := range a.machines {
 		if m.Relay != "" {
 			v.Advice = append(v.Advice, m.Relay+".")
 		}
 	}
+
 	v.Advice = append(v.Advice, a.offlineAdvice(offline, v.Serves)...)
 	if !slices.ContainsFunc(offline, func(m MachineUse) bool { return m.Needed || m.Control }) {
 		v.Advice = slices.Concat(v.Advice, a.emptyDiskAdvice(v.Serves), a.layoutAdvice())
@@ -129,7 +133,8 @@ func hasControl(all []MachineUse, without string) bool {
 	hosts, up := 0, 0
 	for _, m := range all {
 		if m.Control {
-			if hosts++; m.Up && m.ID != without {
+			hosts++
+			if m.Up && m.ID != without {
 				up++
 			}
 		}
@@ -143,12 +148,14 @@ func (a assessment) hasQuorums(without string) bool {
 	if a.layout == nil {
 		return false
 	}
+
 	up := map[object.NodeID]bool{}
 	for _, m := range a.machines {
 		for _, n := range m.Nodes {
 			up[n] = m.Up && !m.Starting && m.ID != without
 		}
 	}
+
 	for _, service := range catalog.StorageServices {
 		ring := a.layout.Ring(service)
 		for p := range ring.Assign {
@@ -189,6 +196,7 @@ func (a assessment) offlineAdvice(offline []MachineUse, serves bool) (advice []s
 	if !serves && len(needed) > 1 {
 		return []string{"Switch them on, or check their network. If they are gone permanently, see docs/operations/recovery.md."}
 	}
+
 	for _, m := range offline {
 		switch name := a.label(m); {
 		case m.Alone > 0:
@@ -209,6 +217,7 @@ func (a assessment) emptyDiskAdvice(serves bool) (advice []string) {
 	if a.layout == nil || a.layout.Change != nil {
 		return nil
 	}
+
 	for _, r := range a.layout.Roles {
 		m, empty, found := a.emptyNode(r)
 		if !found {
@@ -248,6 +257,7 @@ func (a assessment) layoutAdvice() []string {
 	if a.layout == nil || a.layout.Change != nil {
 		return nil
 	}
+
 	joining := a.filter(func(m MachineUse) bool {
 		return m.Up && !m.Needed && a.staged != nil &&
 			slices.ContainsFunc(a.staged.Changes, func(c catalog.RoleChange) bool { return c.Role != nil && slices.Contains(m.Nodes, c.Node) })
@@ -260,6 +270,7 @@ func (a assessment) layoutAdvice() []string {
 		}
 		return advice
 	}
+
 	if a.staged != nil && slices.ContainsFunc(a.staged.Changes, func(c catalog.RoleChange) bool {
 		return c.Role == nil && !slices.ContainsFunc(a.machines, func(m MachineUse) bool { return slices.Contains(m.Nodes, c.Node) })
 	}) {
@@ -310,6 +321,7 @@ func relayWarning(m ops.Machine, all []ops.Machine) string {
 			}
 		}
 	}
+
 	if len(names) == 0 {
 		return ""
 	}

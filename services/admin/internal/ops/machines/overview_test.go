@@ -18,7 +18,8 @@ func joinedMachines(names ...string) assessment {
 	ring := layout.Ring{Epoch: 1, Assign: [][]uint16{nil}}
 	for i, name := range names {
 		node, host := object.NodeID{byte(i + 1)}, i == 0 || len(names) >= controlHosts
-		ring.Nodes, ring.Assign[0] = append(ring.Nodes, node), append(ring.Assign[0], uint16(i))
+		ring.Nodes = append(ring.Nodes, node)
+		ring.Assign[0] = append(ring.Assign[0], uint16(i))
 		a.machines = append(a.machines, MachineUse{Needed: true, Machine: ops.Machine{
 			ID: node.String(), Name: name, Zone: name, Up: true, Control: host, ControlReady: host, Nodes: []object.NodeID{node},
 		}})
@@ -34,11 +35,13 @@ func TestOverview(t *testing.T) {
 		a.machines = append(a.machines, MachineUse{Machine: ops.Machine{ID: node.String(), Name: name, Zone: "new", Up: true, Nodes: []object.NodeID{node}}})
 		a.staged = &catalog.StagedLayout{Changes: []catalog.RoleChange{{Node: node, Role: &catalog.Role{}}}}
 	}
+
 	emptyDisk := func(a *assessment, replaces ...object.NodeID) {
 		m, empty := &a.machines[1], object.NodeID{9}
 		a.layout.Roles = []catalog.Role{{Node: m.Nodes[0], Service: ops.ServiceMeta, Zone: m.Zone, CapacityBytes: 5000}}
 		m.Nodes, a.nodes = []object.NodeID{empty}, []ops.Node{{Node: nodeapi.Node{ID: empty, Service: ops.ServiceMeta, Replaces: replaces}}}
 	}
+
 	for _, c := range []struct {
 		what     string
 		names    []string

@@ -90,10 +90,12 @@ func (o *Ops) routes(ctx context.Context) ([]route, error) {
 	if err := ops.NeedRows(o.Rows); err != nil {
 		return nil, err
 	}
+
 	noted, err := notify.Noted(ctx, o.Rows)
 	if err != nil {
 		return nil, err
 	}
+
 	var all, others []route
 	for _, b := range o.View().Buckets() {
 		for _, t := range notify.Targets(b) {
@@ -102,6 +104,7 @@ func (o *Ops) routes(ctx context.Context) ([]route, error) {
 			delete(noted, r)
 		}
 	}
+
 	for r, name := range noted {
 		_, log := audit.LogAt(r.Bucket)
 		others = append(others, route{Route: r, Name: name, Ended: !log})
@@ -116,6 +119,7 @@ func (o *Ops) EventRoutes(ctx context.Context) (adminv2.EventRoutes, error) {
 	if err != nil {
 		return adminv2.EventRoutes{}, err
 	}
+
 	out := adminv2.EventRoutes{Targets: append([]string{}, o.Targets(ctx)...), Routes: []adminv2.EventRoute{}}
 	for _, r := range all {
 		status := adminv2.EventRoute{
@@ -129,6 +133,7 @@ func (o *Ops) EventRoutes(ctx context.Context) (adminv2.EventRoutes, error) {
 		if err != nil {
 			return out, err
 		}
+
 		if _, log := audit.LogAt(r.Bucket); log {
 			status.OldestKey = ""
 		}
@@ -159,6 +164,7 @@ func (o *Ops) DropEvents(ctx context.Context, target, bucket, key string) (dropp
 	if err != nil {
 		return 0, false, err
 	}
+
 	all = slices.DeleteFunc(all, func(r route) bool {
 		named := bucket == r.Name || bucket == r.Bucket.String() || bucket == r.Bucket.Long() || slices.Contains(o.View().GlobalAliases(r.Bucket), bucket)
 		return !named || target != r.Target.String() && target != r.Target.Name
@@ -169,6 +175,7 @@ func (o *Ops) DropEvents(ctx context.Context, target, bucket, key string) (dropp
 	if len(all) > 1 {
 		return 0, false, fault.New(fault.Invalid, "several routes match: name the bucket by its id, and the target with its kind, such as %s", all[0].Target)
 	}
+
 	r := all[0]
 	dropped, more, err = r.Drop(ctx, o.Rows, key)
 	if err == nil && !more && key == "" && !slices.Contains(o.Targets(ctx), r.Target.String()) {

@@ -24,20 +24,24 @@ func New(t testing.TB) (*ops.Cluster, *rpc.Conn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(srv.Shutdown)
+
 	ctx, stop := context.WithCancel(context.Background())
 	conn, err := rpc.Connect(ctx, rpc.Options{InProcess: srv.InProcess(), Node: object.NewNodeID(), Logger: quiet})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(conn.Close)
+
 	store, err := control.OpenStore(ctx, conn.NATS(), control.StoreOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	mirror, err := control.NewMirror(conn.NATS(), control.MirrorOptions{Log: quiet})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	done := make(chan error, 1)
 	go func() { done <- mirror.Run(ctx) }()
 	t.Cleanup(func() {

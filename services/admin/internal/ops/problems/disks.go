@@ -61,6 +61,7 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 		} else if !writable[r.Node] { // the disk's metadata node
 			v.Disks[last] = d
 		}
+
 		switch {
 		case !writable[r.Node]:
 			failed = d.Path + " is " + d.State
@@ -104,9 +105,11 @@ func describeDisk(r catalog.Role, n ops.Node, partitions int, changing bool) adm
 	case changing && partitions == 0:
 		d.State = "draining"
 	case changing && n.Unfilled > 0:
-		d.State, d.Detail = "filling", fmt.Sprintf("%d %%", n.FillPercent)
+		d.State = "filling"
+		d.Detail = fmt.Sprintf("%d %%", n.FillPercent)
 	case n.PendingBlocks > 0:
-		d.State, d.Detail = "syncing", fmt.Sprintf("blocks to fetch or hand over: %d", n.PendingBlocks)
+		d.State = "syncing"
+		d.Detail = fmt.Sprintf("blocks to fetch or hand over: %d", n.PendingBlocks)
 	case n.Uncompared || n.Unfilled > 0:
 		d.State, d.Detail = "syncing", "not yet compared with all other disks"
 	}
@@ -144,6 +147,7 @@ func (h *Health) checkOfflineDisks(l *catalog.Layout, nodes map[object.NodeID]op
 			h.add("disk-offline", "", "%s is offline", r.Disk)
 		}
 	}
+
 	for i := 0; l.Change != nil && i < len(l.Change.RolesBefore); i++ {
 		if r := l.Change.RolesBefore[i]; r.Disk != "" && !offline[r.Node] && !nodes[r.Node].Up && slices.Contains(l.Change.Skip, r.Node) {
 			offline[r.Node] = true

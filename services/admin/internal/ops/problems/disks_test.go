@@ -59,6 +59,7 @@ func TestADiskMayFailOnlyWhileAllOthersAreInSync(t *testing.T) {
 			v.MayFail != mayFail || v.Redundant != (mayFail || c.summary == "loses no data") {
 			t.Errorf("want %s and %q, got %+v", c.state, c.summary, v)
 		}
+
 		if shared := c.summary == "same file system"; shared && v.UsableBytes != 50 || !shared && v.UsableBytes != 100 {
 			t.Errorf("%s: %d bytes are usable", c.summary, v.UsableBytes)
 		}

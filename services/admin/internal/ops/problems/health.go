@@ -66,17 +66,22 @@ type Health struct {
 // during any outage.
 func (o *Ops) Health() Health {
 	h := Health{ClusterHealth: adminv2.ClusterHealth{Problems: []adminv2.Problem{}}}
-	v, nodes, out, joined := o.View(), o.Nodes(), o.Outages.Now(), o.overview.Load()
+	v := o.View()
+	nodes := o.Nodes()
+	out := o.Outages.Now()
+	joined := o.overview.Load()
 	control := o.Mirror.Warnings()
 	for _, w := range control {
 		h.add("control-unavailable", "", "%s", w)
 	}
+
 	byID := map[object.NodeID]ops.Node{}
 	for _, n := range nodes {
 		if n.Refuses != "" {
 			h.add("node-not-starting", n.Service+" on "+n.Hostname, "a %s node on %s refuses to start: %s", n.Service, n.Hostname, n.Refuses)
 		}
-		if n.Up = n.Up && !partitioned(out, n); n.Up {
+		n.Up = n.Up && !partitioned(out, n)
+		if n.Up {
 			h.ConnectedNodes++
 			h.checkProcess(n, v.Cluster.Level, control)
 		}
@@ -84,6 +89,7 @@ func (o *Ops) Health() Health {
 			byID[n.ID] = n
 		}
 	}
+
 	h.KnownNodes = len(byID)
 	h.checkStorage(v.Layout, byID, joined)
 	o.checkGateways(&h, nodes)
@@ -91,6 +97,7 @@ func (o *Ops) Health() Health {
 	for _, w := range o.Layouts.WitnessWarnings(v.Layout) {
 		h.add("disk-space", "witness", "%s", w)
 	}
+
 	// Joined machines know whether a machine is offline, removed or wiped. Other clusters infer it.
 	switch {
 	case o.Machines.Joined():
@@ -105,11 +112,13 @@ func (o *Ops) Health() Health {
 			h.add("zone-unreachable", "", "%s", out.Report())
 		}
 	}
+
 	if joined == nil || !slices.ContainsFunc(joined.Machines, func(m adminv2.Machine) bool { return !m.Up }) {
 		for _, w := range o.unmounted(v.Layout) {
 			h.add("disk-unmounted", "", "%s", w)
 		}
 	}
+
 	h.summarize()
 	o.starts.assign(h.Problems, o.Now())
 	return h
@@ -136,12 +145,14 @@ func (h *Health) checkProcess(n ops.Node, level feature.Level, skip []string) {
 		h.add("node-outdated", subjectOf(n), "%s node %s on %s (%s) is too old for feature level %d of the cluster, and may corrupt data: upgrade it, or stop it",
 			n.Service, n.ID, n.Hostname, n.Version, level)
 	}
+
 	for i, w := range n.Warnings {
 		_, source := telemetry.CutTopic(w) // releases before 1.1 announce no sources
 		if i < len(n.WarningSources) {
 			source = n.WarningSources[i]
 		}
-		name, subject := nameOfSource(source), subjectOf(n)
+		name := nameOfSource(source)
+		subject := subjectOf(n)
 		if kinds[name].clusterWide {
 			subject = ""
 		}
@@ -164,14 +175,17 @@ func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Nod
 		h.add("no-layout", "", "no layout has been applied yet")
 		return
 	}
+
 	offline := h.checkOfflineDisks(l, nodes)
-	h.Changing, h.StorageNodes = l.Joint(), len(l.Roles)
+	h.Changing = l.Joint()
+	h.StorageNodes = len(l.Roles)
 	members := map[object.NodeID]string{} // includes nodes that are leaving, which have no role
 	for _, service := range catalog.StorageServices {
 		for _, id := range l.Ring(service).Nodes {
 			members[id] = service
 		}
 	}
+
 	for _, r := range l.Roles {
 		members[r.Node] = r.Service
 		switch n, known := nodes[r.Node]; {
@@ -184,6 +198,7 @@ func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Nod
 			h.StorageNodesUp++
 		}
 	}
+
 	readable, writable := map[object.NodeID]bool{}, map[object.NodeID]bool{}
 	for id, service := range members {
 		n := nodes[id]
@@ -205,6 +220,7 @@ func (h *Health) checkStorageNode(n ops.Node, l *catalog.Layout, joined *adminv2
 	case n.Failing != "":
 		h.add("node-unwritable", subjectOf(n), "%s node %s refuses writes: %s", n.Service, n.ID, n.Failing)
 	}
+
 	if n.AvailableBytes < min(n.TotalBytes/lowSpaceShare, lowSpaceBytes) {
 		h.add("disk-space", subjectOf(n), "the %s node on %s has less than %d %% of its disk space left", n.Service, n.Hostname, 100/lowSpaceShare)
 	}
@@ -226,6 +242,7 @@ func describeDown(n ops.Node, l *catalog.Layout, joined *adminv2.Overview) strin
 	case !layouts.Holds(ring.Assign, ring.Nodes, n.ID):
 		text += " and joining"
 	}
+
 	if joined != nil {
 		if i := slices.IndexFunc(joined.Machines, func(m adminv2.Machine) bool { return slices.Contains(m.Nodes, n.ID.Long()) }); i >= 0 {
 			return text + " (machine " + joined.Machines[i].Name + ")"
@@ -245,6 +262,7 @@ func (h *Health) checkQuorums(l *catalog.Layout, readable, writable map[object.N
 		h.add("no-layout", "", "the layout needs both metadata and block nodes")
 		return
 	}
+
 	h.Partitions = max(len(l.Meta.Assign), len(l.Blocks.Assign))
 	for p := range h.Partitions {
 		m := layout.Partition(p * len(l.Meta.Assign) / h.Partitions)
@@ -259,10 +277,12 @@ func (h *Health) checkQuorums(l *catalog.Layout, readable, writable map[object.N
 		if quorumM && quorumB {
 			h.PartitionsQuorum++
 		}
+
 		if allM && allB {
 			h.PartitionsAllOK++
 		}
 	}
+
 	h.Readable = h.Partitions > 0 && h.PartitionsReadable == h.Partitions
 	if n := h.Partitions - h.PartitionsReadable; n > 0 {
 		h.add("no-quorum", "", "%d of %d partitions have no quorum", n, h.Partitions)
@@ -275,7 +295,8 @@ func (h *Health) checkQuorums(l *catalog.Layout, readable, writable map[object.N
 // checkGateways reports a cluster in which no gateway can serve clients. A new cluster, whose first
 // gateway has yet to start, is not reported.
 func (o *Ops) checkGateways(h *Health, nodes []ops.Node) {
-	ring, running := o.View().Seals(), false
+	ring := o.View().Seals()
+	running := false
 	for _, n := range nodes {
 		if !n.Up || n.Service != ops.ServiceGateway {
 			continue
@@ -286,6 +307,7 @@ func (o *Ops) checkGateways(h *Health, nodes []ops.Node) {
 			return
 		}
 	}
+
 	if running {
 		h.add("no-root-key", "", "no gateway has a root key of this cluster, so every client is refused: add the key to HANGAR_SEAL_KEY")
 	} else if o.hadGateway.Load() {
@@ -299,10 +321,12 @@ func (o *Ops) unmounted(l *catalog.Layout) (reasons []string) {
 	if l == nil {
 		return nil
 	}
+
 	nodes, hasRole := map[object.NodeID]ops.Node{}, make(map[object.NodeID]bool, len(l.Roles))
 	for _, n := range o.Fleet.Nodes() {
 		nodes[n.ID] = n
 	}
+
 	for _, r := range l.Roles {
 		hasRole[r.Node] = true
 	}

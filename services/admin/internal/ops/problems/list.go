@@ -36,13 +36,16 @@ func (h *Health) summarize() {
 		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Subject, b.Subject))
 	})
 	h.Status, h.Reasons, h.Warnings = Healthy, []string{}, []string{}
+
 	for _, p := range h.Problems {
 		if findings := strings.Split(p.Message, "\n"); p.Severity == warning {
 			h.Warnings = append(h.Warnings, findings...)
 		} else {
-			h.Status, h.Reasons = Degraded, append(h.Reasons, findings...)
+			h.Status = Degraded
+			h.Reasons = append(h.Reasons, findings...)
 		}
 	}
+
 	if h.Partitions == 0 || h.PartitionsQuorum < h.Partitions {
 		h.Status = Unavailable
 	}

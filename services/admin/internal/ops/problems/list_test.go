@@ -39,12 +39,14 @@ func TestWarningsBecomeProblems(t *testing.T) {
 	} {
 		h.checkProcess(ops.Node{Node: nodeapi.Node{Service: "admin", Hostname: host, Status: status}}, 0, nil)
 	}
+
 	h.Partitions, h.PartitionsQuorum = 1, 1
 	h.summarize()
 	var got []string
 	for _, p := range h.Problems {
 		got = append(got, p.Severity+" "+p.Name+" "+p.Subject)
 	}
+
 	if want := []string{"critical lost-data new", "warning events ", "warning other old"}; !slices.Equal(got, want) || h.Status != Degraded {
 		t.Errorf("got %s with %q, want degraded with %q", h.Status, got, want)
 	}
@@ -68,6 +70,7 @@ func TestManualListsEveryProblem(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, k := range kinds {
 		if row := "| `" + name + "` | " + k.severity + " |"; !strings.Contains(string(manual), row) {
 			t.Errorf("alerts.md lacks the row %s", row)

@@ -25,6 +25,7 @@ func TestNodeThatAnswersFromASilentZoneIsUp(t *testing.T) {
 			t.Errorf("%s: partitioned is %t", name, got)
 		}
 	}
+
 	if partitioned(nil, ops.Node{Node: nodeapi.Node{Zone: "b"}}) {
 		t.Error("a node is partitioned without an outage")
 	}

@@ -37,7 +37,9 @@ func (o *Ops) Examine(ctx context.Context) (_ Health, v *machines.Overview, err 
 func (o *Ops) Watch(ctx context.Context, interval time.Duration) error {
 	var read time.Time
 	return o.Jobs.Repeat(ctx, "problems", work.Schedule{Period: watchInterval}, func(ctx context.Context) (err error) {
-		h, v, due := o.Health(), o.overview.Load(), time.Since(read) >= interval
+		h := o.Health()
+		v := o.overview.Load()
+		due := time.Since(read) >= interval
 		switch {
 		case !h.Readable || !o.Connected() || v != nil && !v.Serves || due && h.Status != Healthy:
 			probe, cancel := context.WithTimeout(ctx, time.Minute)
@@ -48,6 +50,7 @@ func (o *Ops) Watch(ctx context.Context, interval time.Duration) error {
 		case due:
 			o.RefreshBackups(ctx)
 		}
+
 		if due && h.Readable {
 			read = time.Now()
 		}

@@ -64,10 +64,12 @@ func (o *Ops) SetRemote(ctx context.Context, id object.BucketID, change adminv2.
 	if err := o.Require(ctx, feature.Replicas, "Replication of a bucket"); err != nil {
 		return set, err
 	}
+
 	b, _, err := o.Store.Bucket(ctx, id)
 	if err != nil {
 		return set, err
 	}
+
 	r, err := o.putRemote(b, &in)
 	if err != nil {
 		return set, err
@@ -77,6 +79,7 @@ func (o *Ops) SetRemote(ctx context.Context, id object.BucketID, change adminv2.
 			return set, err
 		}
 	}
+
 	set.Bucket, set.Receipt, err = o.UpdateRoutes(ctx, id, func(b *catalog.Bucket) (err error) {
 		r, err = o.putRemote(b, &in)
 		return err
@@ -105,8 +108,11 @@ func (o *Ops) putRemote(b *catalog.Bucket, in *remoteChange) (*catalog.Remote, e
 	case !catalog.RemoteRegion.MatchString(in.Region):
 		return nil, fault.New(fault.Invalid, "%.100q is not a valid region name", in.Region)
 	}
-	r.Region, r.Authority = cmp.Or(in.Region, r.Region), cmp.Or(in.Authority, r.Authority)
-	r.KeyID, r.Secret = cmp.Or(in.AccessKeyID, r.KeyID), cmp.Or(in.SecretAccessKey, r.Secret)
+
+	r.Region = cmp.Or(in.Region, r.Region)
+	r.Authority = cmp.Or(in.Authority, r.Authority)
+	r.KeyID = cmp.Or(in.AccessKeyID, r.KeyID)
+	r.Secret = cmp.Or(in.SecretAccessKey, r.Secret)
 	r.Identity = cmp.Or(string(in.identity), r.Identity)
 	if in.Limit != nil {
 		r.Limit = allowance.Line{TimeZone: in.Limit.TimeZone, Send: in.Limit.Send}
@@ -114,6 +120,7 @@ func (o *Ops) putRemote(b *catalog.Bucket, in *remoteChange) (*catalog.Remote, e
 			return nil, err
 		}
 	}
+
 	if in.Rule == nil {
 		return r, nil
 	}
@@ -125,10 +132,12 @@ func (o *Ops) findOrAddRemote(b *catalog.Bucket, in *remoteChange) (*catalog.Rem
 	if in.URL == "" {
 		return findRemote(b, in.Name)
 	}
+
 	u, err := url.Parse(in.URL)
 	if err != nil || !catalog.ValidRemoteURL(u) {
 		return nil, fault.New(fault.Invalid, "a target must be a URL such as https://s3.example.org/bucket, without credentials")
 	}
+
 	r := catalog.Remote{Name: in.Name, Created: o.Now().UTC(), Endpoint: u.Scheme + "://" + strings.ToLower(u.Host), Bucket: strings.Trim(u.Path, "/")}
 	var ids []string
 	for i := range b.Remotes {
@@ -140,12 +149,14 @@ func (o *Ops) findOrAddRemote(b *catalog.Bucket, in *remoteChange) (*catalog.Rem
 		}
 		ids = append(ids, b.Remotes[i].ID)
 	}
+
 	if host := strings.TrimLeft(u.Hostname(), ":"); r.Name == "" {
 		r.Name = host
 		for n := 2; b.Remote(r.Name) != nil; n++ {
 			r.Name = host + "-" + strconv.Itoa(n)
 		}
 	}
+
 	switch {
 	case !catalog.RemoteName.MatchString(r.Name):
 		return nil, fault.New(fault.Invalid, "the name of a target has up to 100 letters, digits, dots and hyphens")
@@ -154,6 +165,7 @@ func (o *Ops) findOrAddRemote(b *catalog.Bucket, in *remoteChange) (*catalog.Rem
 	case len(b.Remotes) >= catalog.MaxRemotes:
 		return nil, fault.New(fault.Invalid, "a bucket has at most %d targets", catalog.MaxRemotes)
 	}
+
 	r.ID = replication.NewID(ids)
 	b.Remotes = append(b.Remotes, r)
 	return &b.Remotes[len(b.Remotes)-1], nil
@@ -188,6 +200,7 @@ func putRule(b *catalog.Bucket, r *catalog.Remote, rule setting.ReplicationRule)
 		}
 		rules = append(rules, rule)
 	}
+
 	change, err := setting.Of("replication", rules)
 	if err != nil {
 		return err
@@ -207,20 +220,25 @@ func (o *Ops) probeRemote(ctx context.Context, b *catalog.Bucket, r *catalog.Rem
 			err = fault.New(fault.Invalid, "%s cannot be used: %v", r.URL(), err)
 		}
 	}()
+
 	if err := o.View().CheckSecret(r.Secret); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+
 	target, err := remote.Open(addressOf(r))
 	if err != nil {
 		return err
 	}
 	defer target.Close()
-	prefix, guessed := "", target.Region()
+
+	prefix := ""
+	guessed := target.Region()
 	if rules := b.RulesFor(r.ID); len(rules) > 0 {
 		prefix = rules[0].Prefix
 	}
+
 	can, err := target.Examine(ctx, prefix, false)
 	if err != nil {
 		return err
@@ -228,9 +246,11 @@ func (o *Ops) probeRemote(ctx context.Context, b *catalog.Bucket, r *catalog.Rem
 	if target.Region() != guessed {
 		in.Region = target.Region()
 	}
+
 	set.Mode = replication.ModeOf(b.Versioning != setting.Unversioned, can.Versions, can.Replicas)
 	own := replication.IdentityOf(o.View().Cluster.ID, b.ID)
-	if in.identity = replication.ParseIdentity(can.Identity); in.identity == own {
+	in.identity = replication.ParseIdentity(can.Identity)
+	if in.identity == own {
 		return fault.New(fault.Invalid, "%s is this bucket itself", r.URL())
 	}
 	if can.ReplicatesToBucket(string(own), o.View().GlobalAliases(b.ID)) && set.Mode != replication.Replicas {
@@ -268,11 +288,13 @@ func (o *Ops) UpdateRoutes(ctx context.Context, id object.BucketID, change func(
 			}
 		}
 	}
+
 	b, rev, err := o.Store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
 		before := map[string]setting.Replication{}
 		for _, r := range b.Remotes {
 			before[r.ID] = b.RulesFor(r.ID)
 		}
+
 		if err := change(b); err != nil {
 			return err
 		}
@@ -285,10 +307,12 @@ func (o *Ops) UpdateRoutes(ctx context.Context, id object.BucketID, change func(
 		ask(b)
 		return b.ValidDestinations()
 	})
+
 	receipt, err := o.Done(ctx, rev, err)
 	if err != nil || len(changed) == 0 {
 		return b, receipt, err
 	}
+
 	b, rev, err = o.Store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error { ask(b); return nil })
 	receipt, err = o.Done(ctx, rev, err)
 	return b, receipt, err
@@ -327,13 +351,16 @@ func (o *Ops) CompareRemote(ctx context.Context, id object.BucketID, order admin
 	default:
 		return ops.Receipt{}, fault.New(fault.Invalid, "resolve must be %s, %s or absent", catalog.Fetch, catalog.Force)
 	}
+
 	_, rev, err := o.Store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
 		r, err := findRemote(b, order.Name)
 		if err != nil {
 			return err
 		}
-		if r.Compare(resolve); !order.RestoredFrom.IsZero() { // also for a target without rules, because rules may be added again
-			r.RestoredFrom, r.RestoredRound = order.RestoredFrom.UTC(), r.Round
+		r.Compare(resolve)
+		if !order.RestoredFrom.IsZero() { // also for a target without rules, because rules may be added again
+			r.RestoredFrom = order.RestoredFrom.UTC()
+			r.RestoredRound = r.Round
 		} else if len(b.RulesFor(r.ID)) == 0 {
 			return fault.New(fault.Conflict, "no rule of the bucket names the target %s: add a rule with hangar replicate add", r.Name)
 		}

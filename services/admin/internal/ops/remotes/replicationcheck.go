@@ -74,6 +74,7 @@ func (o *Ops) bucketsSharingTarget(b *catalog.Bucket, r *catalog.Remote) (names 
 			return strings.HasPrefix(ours.Prefix, theirs.Prefix) || strings.HasPrefix(theirs.Prefix, ours.Prefix)
 		})
 	}
+
 	v := o.View()
 	for _, other := range v.Replicated() {
 		shares := func(to catalog.Remote) bool {

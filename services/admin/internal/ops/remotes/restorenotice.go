@@ -18,6 +18,7 @@ func (o *Ops) NoteRestore(ctx context.Context, n adminapi.RestoreNotice) error {
 		if b == nil {
 			continue
 		}
+
 		for _, r := range b.Remotes {
 			from := n.BackupBegan
 			// A backup that was made while the replication target had newer data than the bucket lacks
@@ -30,6 +31,7 @@ func (o *Ops) NoteRestore(ctx context.Context, n adminapi.RestoreNotice) error {
 			}
 		}
 	}
+
 	if !n.Ended || !o.View().Seals().Begun() {
 		return nil
 	}

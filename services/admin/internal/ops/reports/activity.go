@@ -29,10 +29,12 @@ func (o *Ops) queryGateways(ctx context.Context, q activity.Query) (all activity
 	if err = cmp.Or(selectErr, err); err != nil {
 		return all, []string{err.Error()}
 	}
+
 	for _, r := range answers.Success {
 		all.Denials = append(all.Denials, r.Denials...)
 		all.KeyUse.Merge(r.KeyUse)
 	}
+
 	for _, n := range gateways {
 		if _, ok := answers.Success[n.ID]; !ok {
 			warnings = append(warnings, fmt.Sprintf("gateway %.16s did not respond: it is down, or it or the users.conf of NATS is older than 1.1", n.ID))
@@ -53,11 +55,13 @@ func (o *Ops) KeyUse(ctx context.Context) func(*catalog.Key) *adminv2.KeyUse {
 	r, warnings := o.queryGateways(ctx, activity.Query{KeyUse: true})
 	ctx, cancel := context.WithTimeout(ctx, activityTimeout)
 	defer cancel()
+
 	if o.Rows != nil {
 		if err := r.KeyUse.Load(ctx, o.Rows); err != nil {
 			warnings = append(warnings, "the stored times cannot be read: "+err.Error())
 		}
 	}
+
 	return func(k *catalog.Key) *adminv2.KeyUse {
 		use := &adminv2.KeyUse{Warnings: warnings}
 		if k != nil {

@@ -54,6 +54,7 @@ func (o *Ops) countStored(ctx context.Context, ids []object.BucketID) ([]usage.L
 	for i, id := range ids {
 		counting.Go(func() (err error) { counted[i], err = o.Usage(ctx, id); return err })
 	}
+
 	if err := counting.Wait(); err != nil {
 		return nil, err
 	}
@@ -75,6 +76,7 @@ func (o *Ops) UsageReport(ctx context.Context, q usage.Query, bucket string) (ro
 	if err := ops.NeedRows(o.Rows); err != nil {
 		return nil, err
 	}
+
 	v := o.View()
 	if q.Key != "" && v.Key(q.Key) == nil { // a name, or the id of a deleted key
 		for _, k := range v.Keys() {
@@ -84,6 +86,7 @@ func (o *Ops) UsageReport(ctx context.Context, q usage.Query, bucket string) (ro
 			}
 		}
 	}
+
 	ids := v.BucketIDs()
 	if bucket != "" {
 		var ok bool

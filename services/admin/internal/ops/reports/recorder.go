@@ -110,13 +110,16 @@ func placeOf(n ops.Node, zones map[object.NodeID]string) history.Place {
 
 // sampleTraffic records the gateways' traffic since the previous call.
 func (r *Recorder) sampleTraffic() {
-	now, seen := r.ops.Now(), map[object.NodeID]trafficSample{}
+	now := r.ops.Now()
+	seen := map[object.NodeID]trafficSample{}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	for _, n := range r.ops.Nodes() {
 		if n.Service != ops.ServiceGateway || n.Traffic == nil || !n.Up {
 			continue
 		}
+
 		is := trafficSample{total: *n.Traffic, at: cmp.Or(n.LastSeen, now)}
 		was, known := r.seen[n.ID]
 		if known && was.at.Equal(n.LastSeen) {
@@ -126,6 +129,7 @@ func (r *Recorder) sampleTraffic() {
 		if !known && now.Sub(n.Started).Abs() > newGatewayAge {
 			was = is
 		}
+
 		more := nodeapi.Traffic{
 			Requests: is.total.Requests - was.total.Requests, Failed: is.total.Failed - was.total.Failed,
 			BytesIn: is.total.BytesIn - was.total.BytesIn, BytesOut: is.total.BytesOut - was.total.BytesOut,
@@ -133,6 +137,7 @@ func (r *Recorder) sampleTraffic() {
 		if past := is.at.Sub(was.at).Seconds(); known && past > 0 {
 			is.rate = Rate{float64(more.Requests) / past, float64(more.BytesIn) / past, float64(more.BytesOut) / past}
 		}
+
 		seen[n.ID] = is
 		p := placeOf(n, nil)
 		r.Add(p, history.Requests, more.Requests, now)
@@ -152,17 +157,20 @@ func (r *Recorder) sampleStorage(ctx context.Context) {
 	if now.Before(r.due) {
 		return
 	}
+
 	began := time.Now()
 	stats, err := ops.Ask(ctx, r.ops.Cluster, ops.Question{Nodes: ops.AllNodes, Services: ops.StorageServices, Timeout: ops.QuickAnswer},
 		func(ctx context.Context, n nodeapi.Remote) (nodeapi.Statistics, error) { return n.Statistics(ctx) })
 	if err == nil {
 		r.recordStorage(stats.Success, now)
 	}
+
 	sum, missed := r.ops.countAll(ctx, r.ops.View().BucketIDs())
 	if missed == nil {
 		r.Set(history.Whole, history.Objects, sum.Count, now)
 		r.Set(history.Whole, history.Stored, sum.Bytes, now)
 	}
+
 	r.due = now.Add(countIdleFactor * time.Since(began))
 	if next := now.Truncate(history.Step).Add(history.Step); err == nil && missed == nil && r.due.Before(next) {
 		r.due = next
@@ -197,6 +205,7 @@ func (r *Recorder) mergePeerHistory(ctx context.Context) {
 		if n.Service != ops.ServiceAdmin || !n.Up || r.asked[n.ID] || r.ops.Caller == nil {
 			continue
 		}
+
 		r.asked[n.ID] = true
 		ask, cancel := context.WithTimeout(ctx, peerTimeout)
 		m, err := r.ops.Caller.Call(ask, rpc.Target{Subject: rpc.NodeSubject(ops.ServiceAdmin, opHistory, n.ID), Nodes: []object.NodeID{n.ID}}, rpc.Message{})

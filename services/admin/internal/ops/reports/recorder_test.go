@@ -47,6 +47,7 @@ func TestRecorder(t *testing.T) {
 	gateway := ops.Node{Node: nodeapi.Node{ID: object.NewNodeID(), Service: ops.ServiceGateway, Hostname: "a", Addr: "a:3900", Started: now.Add(-time.Hour), Status: nodeapi.Status{Traffic: served}}, Up: true}
 	earlier := ops.Node{Node: nodeapi.Node{ID: object.NewNodeID(), Service: ops.ServiceGateway, Hostname: "old"}, Up: true} // reports no traffic
 	all, wire := &fakeFleet{}, &directRPC{served: map[string]rpc.Handler{}}
+
 	recorder := func(dir string) *Recorder {
 		self := object.NewNodeID()
 		all.nodes = append(all.nodes, ops.Node{Node: nodeapi.Node{ID: self, Service: ops.ServiceAdmin}, Up: true})
@@ -56,6 +57,7 @@ func TestRecorder(t *testing.T) {
 		}
 		return r
 	}
+
 	all.nodes = []ops.Node{gateway, earlier}
 	requests := func(r *Recorder) (sum int64) {
 		for _, n := range r.Day(now, func(history.Place) bool { return true }).Figures[history.Requests] {
@@ -63,6 +65,7 @@ func TestRecorder(t *testing.T) {
 		}
 		return sum
 	}
+
 	one := recorder(t.TempDir())
 	one.sampleTraffic() // traffic from before the first sample is not counted
 	now = now.Add(10 * time.Second)
@@ -71,20 +74,25 @@ func TestRecorder(t *testing.T) {
 	if got, rate := requests(one), one.Rates()["a a:3900"].Requests; got != 20 || rate != 2 {
 		t.Errorf("%d requests, %g a second", got, rate)
 	}
+
 	// The gateway restarts, and serves requests before the next sample.
 	again := slices.IndexFunc(all.nodes, func(n ops.Node) bool { return n.ID == gateway.ID })
-	all.nodes[again].ID, all.nodes[again].Started, all.nodes[again].Traffic = object.NewNodeID(), now, &nodeapi.Traffic{Requests: 3}
+	all.nodes[again].ID = object.NewNodeID()
+	all.nodes[again].Started = now
+	all.nodes[again].Traffic = &nodeapi.Traffic{Requests: 3}
 	now = now.Add(5 * time.Second)
 	one.sampleTraffic()
 	if got := requests(one); got != 23 || len(one.Places()) != 1 {
 		t.Errorf("%d requests after a restart, of %v", got, one.Places())
 	}
+
 	two := recorder("")
 	two.mergePeerHistory(t.Context())
 	two.mergePeerHistory(t.Context())
 	if got := requests(two); got != 23 {
 		t.Errorf("another admin process knows of %d", got)
 	}
+
 	one.save(t.Context())
 	three := &Recorder{ops: one.ops, file: one.file}
 	if err := three.load(); err != nil || requests(three) != 23 {

@@ -49,10 +49,12 @@ func markApplied(c adminv2.AppliedChange, applied *map[string]string) error {
 	for _, part := range c.Add {
 		next[part] = c.File
 	}
+
 	size := 0
 	for part, file := range next {
 		size += len(part) + len(file)
 	}
+
 	switch {
 	case size > maxAppliedBytes:
 		return fault.New(fault.Invalid, "the list of applied parts of one bucket or key has at most %d KiB", maxAppliedBytes>>10)

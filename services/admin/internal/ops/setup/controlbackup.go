@@ -30,20 +30,26 @@ func (o *Ops) AdoptRecords(ctx context.Context, in adminapi.ControlRecords) (out
 	if out.Replaced, err = o.reclaimNames(ctx, in); err != nil {
 		return out, r, err
 	}
+
 	done, err := o.Store.Adopt(ctx, in.Records, in.Revive)
 	if err != nil {
 		return out, r, err
 	}
-	out.Written, out.Deleted = done.Written, append([]string{}, done.Deleted...)
-	if r.Everywhere = true; done.Revision > 0 {
+
+	out.Written = done.Written
+	out.Deleted = append([]string{}, done.Deleted...)
+	r.Everywhere = true
+	if done.Revision > 0 {
 		if r, err = o.Settle(ctx, done.Revision); err != nil {
 			return out, r, err
 		}
 	}
+
 	saved := map[string]json.RawMessage{}
 	for _, record := range in.Records {
 		saved[record.Key] = record.Value
 	}
+
 	for _, k := range done.Kept {
 		left := adminapi.KeptRecord{Key: k.Key, Fields: k.Fields}
 		if i := slices.Index(k.Fields, "remotes"); i >= 0 && o.sameTargets(control.Record{Key: k.Key, Value: saved[k.Key]}) {
@@ -84,16 +90,19 @@ func (o *Ops) adoptSettings(ctx context.Context, k adminapi.KeptRecord, saved js
 	if err != nil {
 		return left, err
 	}
+
 	have, _, err := o.Store.Bucket(ctx, want.ID)
 	if err != nil {
 		return left, err
 	}
+
 	for _, kind := range setting.Kinds() {
 		name := kind.About().Name
 		change, err := setting.Of(name, kind.Value(&want.Settings))
 		if err != nil {
 			return left, err
 		}
+
 		now, err := setting.Of(name, kind.Value(&have.Settings))
 		if err != nil {
 			return left, err
@@ -101,16 +110,19 @@ func (o *Ops) adoptSettings(ctx context.Context, k adminapi.KeptRecord, saved js
 		if bytes.Equal(now.Value, change.Value) {
 			continue
 		}
+
 		// Event targets are not checked, because they may be configured later.
 		_, err = o.Buckets.Configure(ctx, want.ID, []setting.Change{change}, func(*catalog.Bucket) error { return nil })
 		if fault.Is(err, fault.Invalid) || fault.Is(err, fault.NotImplemented) {
-			left.Fields, left.Why = append(left.Fields, name), err.Error()
+			left.Fields = append(left.Fields, name)
+			left.Why = err.Error()
 			continue
 		}
 		if err != nil {
 			return left, err
 		}
 	}
+
 	for _, name := range k.Fields { // fields that are not settings, such as permissions, still differ
 		if _, _, err := (setting.Change{Name: name}).Needs(); err != nil {
 			left.Fields = append(left.Fields, name)

@@ -46,11 +46,15 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *catalog.Key, err error) {
 			if k.Account != nil && k.Account.Joined || k.Parent != "" {
 				k.Policy = nil // drops the policy from the key's time as an ordinary user
 			}
-			k.AllowCreateBucket, k.Expiration, k.Parent, k.Account = true, nil, "", &catalog.Account{Owner: true}
+			k.AllowCreateBucket = true
+			k.Expiration = nil
+			k.Parent = ""
+			k.Account = &catalog.Account{Owner: true}
 			k.Disable(in.Disabled, o.Now())
 			return nil
 		})
 	}
+
 	if err != nil {
 		return nil, err
 	}
@@ -59,6 +63,7 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *catalog.Key, err error) {
 			return nil, err
 		}
 	}
+
 	if v, err = o.Store.Sync(ctx, o.Mirror); err != nil {
 		return nil, err
 	}
@@ -70,6 +75,7 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *catalog.Key, err error) {
 			return nil, err
 		}
 	}
+
 	for _, id := range in.Former {
 		if id == in.ID {
 			continue
@@ -97,6 +103,7 @@ func (o *Ops) createBucketOnce(ctx context.Context, name string, settings []sett
 	if err := o.Buckets.NameFits(ctx, "", name); err != nil {
 		return err
 	}
+
 	in := control.NewBucket{Name: name}
 	if err := in.Settings.Apply(settings...); err != nil {
 		return err

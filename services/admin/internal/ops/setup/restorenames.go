@@ -22,11 +22,14 @@ func (o *Ops) reclaimNames(ctx context.Context, in adminapi.ControlRecords) (rep
 		if !isAlias {
 			continue
 		}
+
 		want, err := control.DecodeAlias(r)
 		if err != nil {
 			return nil, fault.Wrap(fault.Invalid, err, "record %q", r.Key)
 		}
-		v, free := o.View(), false
+
+		v := o.View()
+		free := false
 		switch holder := v.Alias(name); {
 		case v.Bucket(want.Bucket) == nil, cmp.Or(in.Cluster, v.Cluster.ID) == v.Cluster.ID && len(v.GlobalAliases(want.Bucket)) > 0:
 		case holder == nil:
@@ -41,6 +44,7 @@ func (o *Ops) reclaimNames(ctx context.Context, in adminapi.ControlRecords) (rep
 			rev, err = o.Store.AddAlias(ctx, want.Bucket, name)
 			_, err = o.Done(ctx, rev, err)
 		}
+
 		if err != nil {
 			return nil, err
 		}
@@ -54,17 +58,20 @@ func (o *Ops) removePlaceholder(ctx context.Context, b *catalog.Bucket, name str
 	if isDefault, err := o.Store.IsDefaultBucket(ctx, name); err != nil || !isDefault && b.Applied["bucket"] == "" {
 		return false, err
 	}
+
 	before := o.View()
 	if _, err := o.Buckets.DeleteBucket(ctx, b.ID); fault.Is(err, fault.NotEmpty) {
 		return false, nil
 	} else if err != nil {
 		return false, err
 	}
+
 	for _, alias := range before.LocalAliases(b.ID) {
 		if _, err := o.Store.AddLocalAlias(ctx, successor, alias.KeyID, alias.Name); err != nil {
 			return true, err
 		}
 	}
+
 	for _, id := range before.ByPolicy(b.ID) {
 		if _, _, err := o.Store.UpdateKey(ctx, id, func(k *catalog.Key) (err error) {
 			if k.Policy == nil || k.Applied["policy"] == "" {

@@ -116,6 +116,7 @@ func (h *Host) Start(g *lifecycle.Group) (ready bool, known *control.Copy, err e
 		}
 		return nil
 	})
+
 	if group := h.Group(); group.Edition > firstEdition || h.excludedFrom(group) {
 		return false, nil, h.reconcile()
 	}
@@ -184,6 +185,7 @@ func (h *Host) run(ctx context.Context) error {
 		Period: maintainInterval, Prompt: true, Retry: firstMoveRetry, MaxRetry: longestMoveRetry,
 		Wait: func(ctx context.Context, pause time.Duration) { patience.Doze(ctx, pause, changed) },
 	}
+
 	return h.t.Jobs.Repeat(ctx, "control-hosts", when, func(ctx context.Context) error {
 		changed = h.net.Changed()
 		err := h.maintain(ctx)
@@ -229,11 +231,14 @@ func (h *Host) tryReconcile(ctx context.Context) bool {
 func (h *Host) reconcile() error {
 	h.reconciling.Lock()
 	defer h.reconciling.Unlock()
+
 	group := h.Group()
 	if group.Edition == firstEdition {
 		return nil
 	}
-	here, current := group.Has(h.net.Self()), group.Generation()
+
+	here := group.Has(h.net.Self())
+	current := group.Generation()
 	switch srv := h.server(current); {
 	case here && srv == nil:
 		if err := h.startServer(group); err != nil {

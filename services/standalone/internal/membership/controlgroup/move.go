@@ -56,6 +56,7 @@ func (h *Host) prepare(_ context.Context, group machines.Group) error {
 	if group.Edition <= now {
 		return fmt.Errorf("edition %d of the control group is not newer than the current one", group.Edition)
 	}
+
 	h.stopServers(func(generation uint64) bool { return generation > now })
 	if !group.Has(h.net.Self()) {
 		return nil
@@ -124,6 +125,7 @@ func (h *Host) addHosts(ctx context.Context, hosts []machines.ID) []machines.ID 
 func (h *Host) move(ctx context.Context, next machines.Group) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
 	defer cancel()
+
 	h.stopLeftovers(ctx, next)
 	results := make(chan error, len(next.Hosts))
 	for _, id := range next.Hosts {
@@ -135,12 +137,14 @@ func (h *Host) move(ctx context.Context, next machines.Group) (err error) {
 			}
 		}()
 	}
+
 	for range next.Hosts {
 		err = errors.Join(err, <-results)
 	}
 	if err != nil {
 		return err
 	}
+
 	generation := h.Group().Generation()
 	old := h.server(generation)
 	store, end, err := h.openNext(ctx, next)
@@ -148,10 +152,12 @@ func (h *Host) move(ctx context.Context, next machines.Group) (err error) {
 		return err
 	}
 	defer end()
+
 	// From here on, no client can change the control state.
 	h.mu.Lock()
 	h.moving = true
 	h.mu.Unlock()
+
 	old.Shutdown()
 	if err = h.copyState(ctx, generation, store); err != nil {
 		if failed := h.startUnclustered(generation); failed != nil {
@@ -160,9 +166,12 @@ func (h *Host) move(ctx context.Context, next machines.Group) (err error) {
 	} else if err = h.net.SetGroup(next); err != nil {
 		return fmt.Errorf("%w: %w", errStuck, err)
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.moving, h.moved = false, time.Now()
+
+	h.moving = false
+	h.moved = time.Now()
 	return err
 }
 
@@ -215,8 +224,10 @@ func (h *Host) copyState(ctx context.Context, generation uint64, to *control.Sto
 		return err
 	}
 	defer s.Shutdown()
+
 	file := filepath.Join(h.o.Dir, "control.moving")
 	defer func() { _ = os.Remove(file) }() // the file holds secrets
+
 	done := errors.New("done")
 	err = lifecycle.Run(ctx, func(g *lifecycle.Group) error {
 		conn, err := rpc.Connect(ctx, rpc.Options{InProcess: s.InProcess(), Name: "hangar moves", Node: object.NewNodeID(), Logger: h.t.Logger})
@@ -232,6 +243,7 @@ func (h *Host) copyState(ctx context.Context, generation uint64, to *control.Sto
 	if !errors.Is(err, done) {
 		return errors.Join(err, ctx.Err())
 	}
+
 	f, err := os.Open(file)
 	if err != nil {
 		return err

@@ -25,6 +25,7 @@ func newHosts(ctx context.Context, t *testing.T, n int) (all []*Host) {
 			require.NoError(t, err)
 			require.NoError(t, machines.Join(ctx, o, machines.Request{Line: line}, func(string) {}, func(machines.Access) error { return nil }))
 		}
+
 		network, err := machines.Open(o)
 		require.NoError(t, err)
 		require.NoError(t, network.Start(ctx))
@@ -38,6 +39,7 @@ func newHosts(ctx context.Context, t *testing.T, n int) (all []*Host) {
 		})
 		all = append(all, h)
 	}
+
 	require.NoError(t, birth.Poll(ctx, func() error {
 		if slices.ContainsFunc(all, func(h *Host) bool { return len(h.net.Machines()) < n }) {
 			return context.DeadlineExceeded
@@ -60,6 +62,7 @@ func groupOf(on ...*Host) machines.Group {
 func TestAServerOfAFailedAttemptIsDismissed(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
+
 	all := newHosts(ctx, t, 2)
 	leftover := all[1]
 	leftover.net.Serve(prepareService, commandHandler(leftover.prepare))
@@ -82,14 +85,17 @@ func TestAServerOfAFailedAttemptStaysOut(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the control state moves on Linux only")
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
+
 	all := newHosts(ctx, t, 4)
 	chosen, leftover := all[:3], all[3]
 	next := groupOf(chosen...)
 	for _, h := range chosen {
 		require.NoError(t, h.prepare(ctx, next))
 	}
+
 	require.NoError(t, leftover.prepare(ctx, groupOf(all[0], all[1], leftover)))
 	_, end, err := all[0].openNext(ctx, next)
 	require.NoError(t, err)

@@ -72,11 +72,13 @@ func (c *replicaCheck) step(ctx context.Context) error {
 	if len(group.Hosts) < 2 || !group.Has(c.net.Self()) {
 		return nil
 	}
+
 	why := c.diagnose(ctx)
 	// Without a leader, a replica that merely lags also looks wrong, and this machine may be
 	// partitioned.
 	wrong := (fault.Is(why, fault.Corrupt) || fault.Is(why, fault.Conflict) || fault.Is(why, fault.NotFound)) && c.hasLeader(ctx)
-	wrongSince, stalledSince := heldFor(&c.wrong, wrong), heldFor(&c.stalled, why != nil && c.allConnected(ctx, group))
+	wrongSince := heldFor(&c.wrong, wrong)
+	stalledSince := heldFor(&c.stalled, why != nil && c.allConnected(ctx, group))
 	if wrongSince < wrongFor && stalledSince < stalledFor {
 		return nil
 	}
@@ -133,8 +135,10 @@ func (c *replicaCheck) allConnected(ctx context.Context, group machines.Group) b
 func (c *replicaCheck) rebuild(ctx context.Context, group machines.Group) error {
 	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
 	defer cancel()
+
 	c.changing.Lock()
 	defer c.changing.Unlock()
+
 	if c.Group().Edition != group.Edition {
 		return nil
 	}
@@ -225,11 +229,13 @@ func (h *Host) replaceGroup(ctx context.Context, group machines.Group, fill func
 	if err := h.prepare(ctx, next); err != nil {
 		return err
 	}
+
 	store, end, err := h.openNext(ctx, next)
 	if err != nil {
 		return err
 	}
 	defer end()
+
 	if err := fill(store); err != nil {
 		return err
 	}
@@ -244,11 +250,13 @@ func Restore(ctx context.Context, dir string, group machines.Group, from io.Read
 	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
+
 	s, err := natsd.Start(natsd.Options{Dir: dir})
 	if err != nil {
 		return err
 	}
 	defer s.Shutdown()
+
 	store, end, err := openStore(ctx, rpc.Options{InProcess: s.InProcess(), Name: "hangar control"}, control.StoreOptions{})
 	if err != nil {
 		return err

@@ -28,13 +28,15 @@ const leavingFor = time.Minute
 func (h *Host) markLeaving(id machines.ID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.leaving, h.leavingSince = id, time.Now()
+	h.leaving = id
+	h.leavingSince = time.Now()
 }
 
 // staying returns the cluster's machines, except for a machine that is about to be removed.
 func (h *Host) staying() []machines.Machine {
 	h.mu.Lock()
-	leaving, still := h.leaving, time.Since(h.leavingSince) < leavingFor
+	leaving := h.leaving
+	still := time.Since(h.leavingSince) < leavingFor
 	h.mu.Unlock()
 	return slices.DeleteFunc(h.net.Machines(), func(m machines.Machine) bool { return still && m.ID == leaving })
 }
@@ -53,10 +55,12 @@ func (h *Host) Evacuate(ctx context.Context, id machines.ID) (err error) {
 		}
 		return nil // the other hosts replace the machine after its removal: see replaceRemoved
 	}
+
 	for ; h.Group().Has(id); err = patience.Sleep(ctx, retryInterval) {
 		if err != nil {
 			return err
 		}
+
 		var all []error
 		for _, host := range h.Group().Hosts {
 			if err = h.send(ctx, host, evacuateService, id); err == nil {
@@ -66,6 +70,7 @@ func (h *Host) Evacuate(ctx context.Context, id machines.ID) (err error) {
 				all = append(all, err)
 			}
 		}
+
 		if ctx.Err() != nil {
 			return fmt.Errorf("they have not moved to other machines yet: %w", errors.Join(append(all, ctx.Err())...))
 		}
@@ -78,6 +83,7 @@ func (h *Host) Evacuate(ctx context.Context, id machines.ID) (err error) {
 func (h *Host) evacuateHere(ctx context.Context, id machines.ID) error {
 	h.changing.Lock()
 	defer h.changing.Unlock()
+
 	h.markLeaving(id)
 	group := h.Group()
 	if !group.Has(id) {
@@ -89,6 +95,7 @@ func (h *Host) evacuateHere(ctx context.Context, id machines.ID) error {
 		}
 		return h.replaceRemoved(ctx)
 	}
+
 	next := machines.Group{Edition: group.Edition + 1, Hosts: h.addHosts(ctx, nil)}
 	if len(next.Hosts) == 0 {
 		return errors.New("no other machine is online")
@@ -103,10 +110,12 @@ func (h *Host) evacuateHere(ctx context.Context, id machines.ID) error {
 // removed. Only the machine that runs the NATS leader acts. The replacement never costs the group
 // its quorum or a committed change.
 func (h *Host) replaceRemoved(ctx context.Context) error {
-	group, srv := h.Group(), h.local()
+	group := h.Group()
+	srv := h.local()
 	if srv == nil || group.Unclustered() || !srv.Leads() {
 		return nil
 	}
+
 	hosts := h.remainingHosts(group)
 	switch {
 	case len(hosts) == 0: // add a host before the last one leaves
@@ -119,12 +128,15 @@ func (h *Host) replaceRemoved(ctx context.Context) error {
 	case len(h.staying()) >= groupSize:
 		hosts = h.addHosts(ctx, hosts)
 	}
+
 	leave := h.toExpel(srv, hosts)
 	if len(leave) == 0 && slices.Equal(hosts, group.Hosts) {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
+
 	for _, id := range leave {
 		if err := h.checkCaughtUp(ctx, srv, hosts, group); err != nil {
 			return err
@@ -133,6 +145,7 @@ func (h *Host) replaceRemoved(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if slices.Equal(hosts, group.Hosts) {
 		return nil
 	}
@@ -173,17 +186,21 @@ func (h *Host) checkCaughtUp(ctx context.Context, srv *natsServer, hosts []machi
 		return err
 	}
 	defer nc.Close()
+
 	query, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
+
 	current, err := control.Keepers(query, nc)
 	if err != nil {
 		return err
 	}
+
 	for _, id := range hosts {
 		if group.Has(id) && !slices.Contains(current, id.String()) {
 			return errors.New("a host of the control state has to catch up first")
 		}
 	}
+
 	if !slices.ContainsFunc(hosts, func(id machines.ID) bool { return id.String() == current[0] }) {
 		return errors.Join(errors.New("another machine has to become the leader first"), control.StepDown(ctx, nc))
 	}

@@ -108,6 +108,7 @@ func (r *router) serve(at string) {
 			do(ctx, local, remote)
 		}
 	}
+
 	r.net.Serve(r.service, toServer(machines.Splice))
 	r.net.Serve(r.service+relaySuffix, toServer(func(ctx context.Context, local, remote net.Conn) {
 		from, _ := machines.Caller(remote) // a machine never uses the relay to reach itself
@@ -151,10 +152,12 @@ func (r *router) forwardTo(ctx context.Context, to machines.ID) {
 // listenAndForward listens on the loopback address of a host and forwards each connection, until
 // ctx ends or the host cannot be reached.
 func (r *router) listenAndForward(ctx context.Context, to machines.ID, relayed bool) error {
-	addr, name := r.addr(to), r.service
+	addr := r.addr(to)
+	name := r.service
 	if relayed {
 		name += relaySuffix
 	}
+
 	// Another Hangar process on this operating system may be forwarding the address.
 	retry := patience.Retry{Delay: firstProbeDelay, If: neterr.IsAddrInUse}
 	l, err := patience.RetryValue(ctx, retry, func() (net.Listener, error) { return new(net.ListenConfig).Listen(ctx, "tcp", addr) })
@@ -165,17 +168,21 @@ func (r *router) listenAndForward(ctx context.Context, to machines.ID, relayed b
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { l.Close() })()
+
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer l.Close()
+
 	for {
 		c, err := l.Accept()
 		if err != nil {
 			return nil //nolint:nilerr // the listener was closed
 		}
+
 		running.Go(func() {
 			dial, cancel := context.WithTimeout(ctx, dialTimeout)
 			defer cancel()
+
 			remote, err := r.net.Dial(dial, to, name)
 			if err != nil {
 				c.Close()

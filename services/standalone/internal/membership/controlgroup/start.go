@@ -64,6 +64,7 @@ func (h *Host) stopServers(match func(generation uint64) bool) {
 		}
 	}
 	h.mu.Unlock()
+
 	for _, srv := range old {
 		srv.Shutdown()
 		if srv.router != nil {
@@ -82,6 +83,7 @@ func (h *Host) startFirst(ctx context.Context) (known *control.Copy, err error) 
 	if err != nil {
 		return nil, err
 	}
+
 	known, why, err := place.Verify(ctx, rpc.Options{InProcess: s.InProcess(), Token: h.o.Token, Logger: h.t.Logger})
 	if err != nil {
 		s.Shutdown()
@@ -129,6 +131,7 @@ func (h *Host) startClustered(group machines.Group) error {
 	for _, id := range group.Hosts {
 		routes = append(routes, r.addr(id))
 	}
+
 	s, err := h.startReplica(len(group.Hosts) > 1, natsd.Options{
 		Dir: serverDir(h.o.Dir, generation), Name: h.net.Self().String(), Listen: "127.0.0.1:0", Private: true, Logger: h.t.Logger,
 		Cluster: &natsd.Cluster{
@@ -140,6 +143,7 @@ func (h *Host) startClustered(group machines.Group) error {
 		r.stop()
 		return err
 	}
+
 	r.serve(s.RoutesAddr().String())
 	r.running.Go(func() { h.refreshOnReconnect(r.ctx, s) })
 	h.add(generation, s, r)

@@ -100,6 +100,7 @@ func (h *Host) InProcessConn() (net.Conn, error) {
 	if srv := h.local(); srv != nil {
 		return srv.InProcess().InProcessConn()
 	}
+
 	_, fallback := h.detours.state()
 	if fallback == nil {
 		c, err := h.dialControl(context.Background())
@@ -113,6 +114,7 @@ func (h *Host) InProcessConn() (net.Conn, error) {
 			return nil, err
 		}
 	}
+
 	c, err := fallback.InProcess().InProcessConn()
 	if err != nil {
 		return nil, err
@@ -158,6 +160,7 @@ func (h *Host) endDetours(ctx context.Context) error {
 			}
 			again = time.After(detourInterval)
 		}
+
 		select {
 		case <-changed:
 			// Host.run also calls reconcile, but only after startup, and startup may be waiting for an

@@ -77,10 +77,12 @@ func (js *Server) forwardProposal(ctx context.Context, c net.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
+
 	m := js.guest(c)
 	if m == nil {
 		return
 	}
+
 	machines.ServeCommand(ctx, c, maxProposalBytes, func(ctx context.Context, roles []nodeapi.Proposal) error {
 		if err := restrictRoles(roles, m); err != nil {
 			return err
@@ -98,7 +100,8 @@ func restrictRoles(roles []nodeapi.Proposal, guest *machines.Machine) error {
 		if at < 0 || r.Service == machines.Gateway {
 			return errors.New("the machine has not joined for that role")
 		}
-		left, roles[i].Zone = slices.Delete(left, at, at+1), guest.Zone
+		left = slices.Delete(left, at, at+1)
+		roles[i].Zone = guest.Zone
 	}
 	return nil
 }

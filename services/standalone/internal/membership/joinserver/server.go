@@ -117,7 +117,8 @@ func (js *Server) Announce() { patience.Wake(js.announce) }
 // publishLists sends the machine list after each change, after Announce and periodically, until ctx
 // ends.
 func (js *Server) publishLists(ctx context.Context) error {
-	changed, repeat := js.net.Changed(), (<-chan time.Time)(nil)
+	changed := js.net.Changed()
+	repeat := (<-chan time.Time)(nil)
 	for {
 		select {
 		case <-changed:
@@ -126,11 +127,14 @@ func (js *Server) publishLists(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
+
 		changed = js.net.Changed()
 		var list memberList
 		if cluster, active := js.net.Cluster(); active {
-			list, repeat = memberList{cluster.ID, js.net.AllMachines()}, time.After(republishInterval)
+			list = memberList{cluster.ID, js.net.AllMachines()}
+			repeat = time.After(republishInterval)
 		}
+
 		b, err := json.Marshal(list)
 		if err != nil {
 			return err
@@ -146,6 +150,7 @@ func (js *Server) mergeList(ctx context.Context, m rpc.Message) (none rpc.Messag
 	if err := json.Unmarshal(m.Payload, &list); err != nil {
 		return none, fault.Wrap(fault.Invalid, err, "machine list of another join server")
 	}
+
 	behind := js.Status().Open
 	if list.Cluster != "" {
 		if err = js.activate(ctx, list.Cluster); err == nil {

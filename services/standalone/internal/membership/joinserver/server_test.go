@@ -28,6 +28,7 @@ func newServer(t *testing.T) *Server {
 	s, err := natsd.Start(natsd.Options{Dir: t.TempDir(), UsersFile: filepath.Join(dir, "nats", "users.conf"), Account: broker.ServicesAccount, Logger: quiet})
 	require.NoError(t, err)
 	t.Cleanup(s.Shutdown)
+
 	o := machines.Options{Dir: filepath.Join(t.TempDir(), "door"), Listen: "127.0.0.1:0", Name: "nats-1", Log: quiet}
 	started, ended := make(chan *Server, 1), make(chan error, 1)
 	go func() {

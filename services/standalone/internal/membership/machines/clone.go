@@ -32,8 +32,10 @@ func (n *Network) Introduce(ctx context.Context) (answered []ID, err error) {
 	if n.snapshot() == nil {
 		return nil, nil
 	}
+
 	dialing, cancel := context.WithTimeout(ctx, introTimeout)
 	defer cancel()
+
 	var asking sync.WaitGroup
 	var mu sync.Mutex // guards answered and err
 	for _, m := range n.Machines() {
@@ -67,11 +69,13 @@ func (n *Network) introduce(ctx, dialing context.Context, m Machine) error {
 		c.Close()
 		return ErrClone
 	}
+
 	c, err := n.dialDirect(dialing, m.ID)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+
 	r, err := sendHello(ctx, c, hello{RunID: n.runID})
 	if errors.Is(err, ErrRemoved) {
 		n.markSelfRemoved(ctx, m.Name)

@@ -33,6 +33,7 @@ func (n *Network) Dial(ctx context.Context, to ID, name string) (net.Conn, error
 	default:
 		return nil, errUnreachable
 	}
+
 	if to == n.self {
 		n.mu.Lock()
 		serve := n.handlers[name]
@@ -44,6 +45,7 @@ func (n *Network) Dial(ctx context.Context, to ID, name string) (net.Conn, error
 		go serve(context.WithoutCancel(ctx), far) // ends when either end closes the pipe
 		return near, nil
 	}
+
 	c, _, err := greet(ctx, n.connect, to, hello{Open: name})
 	if err != nil {
 		return nil, err
@@ -71,6 +73,7 @@ func (n *Network) DialAny(ctx context.Context, to []ID, name string) (net.Conn, 
 func firstConn[T any, C net.Conn](ctx context.Context, to []T, dial func(context.Context, T) (C, error)) (none C, _ error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	won, failed := make(chan C), make(chan error, len(to))
 	for _, target := range to {
 		go func() {
@@ -86,6 +89,7 @@ func firstConn[T any, C net.Conn](ctx context.Context, to []T, dial func(context
 			}
 		}()
 	}
+
 	var reasons []string
 	for range to {
 		select {
@@ -168,6 +172,7 @@ func (n *Network) dialLinked(ctx context.Context, to ID) (*tls.Conn, error) {
 			return c, nil
 		}
 	}
+
 	if l.runID != "" {
 		l.sendPing(false) // closes the link if the machine is dead, which ends the wait for the dial-back
 	}
@@ -201,14 +206,17 @@ func (n *Network) dialDirect(ctx context.Context, to ID) (*tls.Conn, error) {
 	n.mu.Lock()
 	s, last := n.state, n.lastAddr[to]
 	n.mu.Unlock()
+
 	m := s.member(to)
 	if m == nil {
 		return nil, errNotMember
 	}
+
 	addrs := union(s.addrsOf(m), n.o.Peers)
 	if i := slices.Index(addrs, last); i > 0 {
 		addrs[0], addrs[i] = addrs[i], addrs[0]
 	}
+
 	c, at, err := n.dialAddrs(ctx, to, addrs)
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -228,21 +236,26 @@ func (n *Network) dialAddrs(ctx context.Context, to ID, addrs []string) (*tls.Co
 	if len(addrs) == 0 {
 		return nil, "", errUnreachable
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
+
 	type result struct {
 		c   *tls.Conn
 		at  string
 		err error
 	}
+
 	results := make(chan result, len(addrs))
 	attempt := func(addr string) {
 		c, err := n.dial(ctx, addr, to)
 		results <- result{c, addr, err}
 	}
 	go attempt(addrs[0])
-	rest, later := addrs[1:], time.NewTimer(headStart)
+	rest := addrs[1:]
+	later := time.NewTimer(headStart)
 	defer later.Stop()
+
 	var failed []error
 	for len(failed) < len(addrs) {
 		select {
@@ -261,6 +274,7 @@ func (n *Network) dialAddrs(ctx context.Context, to ID, addrs []string) (*tls.Co
 			}
 			failed = append(failed, r.err)
 		}
+
 		for _, addr := range rest {
 			go attempt(addr)
 		}
@@ -296,6 +310,7 @@ func (n *Network) handshake(ctx context.Context, c net.Conn, to ID) (*tls.Conn, 
 			err = errWrongPeer
 		}
 	}
+
 	if known := n.snapshot(); err == nil && known != nil && known.find(to) != nil && !n.trackConn(to, s) { // a joining machine has no entry for its inviter yet
 		err = errNotMember
 	}

@@ -66,11 +66,13 @@ func (s *state) mergeFrom(from ID, msg message) bool {
 	case !sender.Guest():
 		return s.merge(msg.Machines, msg.Control)
 	}
+
 	i := slices.IndexFunc(msg.Machines, func(m Machine) bool { return m.ID == from })
 	storageServices := slices.DeleteFunc(slices.Clone(sender.Services), func(service string) bool { return service == Gateway })
 	if i < 0 || msg.Machines[i].Edition <= sender.Edition || len(msg.Machines[i].Nodes) > len(storageServices) {
 		return false
 	}
+
 	const maxNodeBytes = 64
 	if slices.ContainsFunc(msg.Machines[i].Nodes, func(node string) bool { return len(node) > maxNodeBytes }) {
 		return false
@@ -96,6 +98,7 @@ func (n *Network) DialJoinServer(ctx context.Context, name string) (net.Conn, er
 			joinServers = append(joinServers, m.ID)
 		}
 	}
+
 	c, err := firstConn(ctx, joinServers, func(ctx context.Context, joinServer ID) (net.Conn, error) {
 		c, _, err := greet(ctx, n.dialDirect, joinServer, hello{Open: name})
 		return c, err

@@ -15,11 +15,13 @@ func TestGuestIsTrustedOnlyAboutItsNodes(t *testing.T) {
 		{ID: guest.ID, Name: "cellar", JoinServer: true, Services: []string{Meta}, Addrs: []string{"example.org:1"}, Nodes: []string{"a"}, Edition: 2},
 		{ID: ID{3}, Name: "friend", Services: []string{Meta}, Edition: 1},
 	}}
+
 	guest.Nodes, guest.Edition = []string{"a"}, 2
 	want := &state{Machines: []Machine{joinServer, guest}}
 	if !s.mergeFrom(guest.ID, said) || !reflect.DeepEqual(s, want) {
 		t.Errorf("the door knows %+v, want %+v", s, want)
 	}
+
 	said.Machines[1].Nodes, said.Machines[1].Edition = []string{"a", "b"}, 3
 	if s.mergeFrom(guest.ID, said) || s.mergeFrom(ID{3}, said) {
 		t.Errorf("more nodes than services, or a stranger, were believed: %+v", s)
@@ -35,6 +37,7 @@ func TestJoinServerValidatesRequests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i, c := range []struct {
 		what string
 		joinRequest

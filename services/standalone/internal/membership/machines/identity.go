@@ -70,6 +70,7 @@ func tlsConfig(seed []byte) (id ID, conf *tls.Config, err error) {
 	if len(seed) != ed25519.SeedSize {
 		return id, nil, errors.New("the key of this machine is corrupt")
 	}
+
 	key := ed25519.NewKeyFromSeed(seed)
 	public, _ := key.Public().(ed25519.PublicKey)
 	of := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)}
@@ -77,6 +78,7 @@ func tlsConfig(seed []byte) (id ID, conf *tls.Config, err error) {
 	if err != nil {
 		return id, nil, err
 	}
+
 	return idOf(public), &tls.Config{
 		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true,
 		Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}},

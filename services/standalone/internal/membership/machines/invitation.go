@@ -64,15 +64,18 @@ func ParseLine(s string) (l Line, err error) {
 		}
 		return l, errMistyped
 	}
+
 	// Decode strictly, because the checksum does not cover the last character's unused bits.
 	b, err := base64.RawURLEncoding.Strict().DecodeString(strings.TrimPrefix(s, linePrefix))
 	if err != nil || len(b) < len(l.By)+secretBytes+checksumBytes {
 		return l, errMistyped
 	}
+
 	b, sum := b[:len(b)-checksumBytes], b[len(b)-checksumBytes:]
 	if want := sha256.Sum256(b); string(want[:checksumBytes]) != string(sum) {
 		return l, errMistyped
 	}
+
 	copy(l.By[:], b)
 	l.Secret, l.Addrs = b[len(l.By):len(l.By)+secretBytes], strings.Split(string(b[len(l.By)+secretBytes:]), ",")
 	if last := len(l.Addrs) - 1; l.Addrs[last] == storageOnly {
@@ -106,12 +109,14 @@ func addInvitation(issued []invitation, now time.Time) ([]invitation, []byte) {
 // invitation again, since the response may have been lost. Errors are meant for the joining
 // machine's operator.
 func redeem(issued []invitation, secret []byte, id ID, now time.Time) ([]invitation, error) {
-	hash, at := sha256.Sum256(secret), -1
+	hash := sha256.Sum256(secret)
+	at := -1
 	for i := range issued {
 		if subtle.ConstantTimeCompare(issued[i].Hash, hash[:]) == 1 {
 			at = i
 		}
 	}
+
 	const another = "run hangar invite there again for a new one"
 	switch {
 	case at < 0:
@@ -123,6 +128,7 @@ func redeem(issued []invitation, secret []byte, id ID, now time.Time) ([]invitat
 	case now.After(issued[at].Until):
 		return nil, fmt.Errorf("this invitation expired %v ago: %s", now.Sub(issued[at].Until).Round(time.Minute), another)
 	}
+
 	issued = slices.Clone(issued)
 	issued[at].By = &id
 	return issued, nil

@@ -51,6 +51,7 @@ func Join(ctx context.Context, o Options, r Request, notify func(string), saveAc
 	if err != nil {
 		return err
 	}
+
 	s, err := readState(o.Dir)
 	if err != nil {
 		return err
@@ -58,6 +59,7 @@ func Join(ctx context.Context, o Options, r Request, notify func(string), saveAc
 	if s != nil && s.selfRemoved() {
 		return fmt.Errorf("%s belongs to a machine that was removed from its cluster: choose an empty directory", o.Dir)
 	}
+
 	a := joinRequest{Secret: l.Secret, Name: o.Name, Zone: r.Zone, Services: r.Part.serviceList()}
 	if s != nil && s.Cluster != "" {
 		if !s.hasJoinServers() || s.find(l.By) != nil {
@@ -66,6 +68,7 @@ func Join(ctx context.Context, o Options, r Request, notify func(string), saveAc
 		// The join servers may have lost their data, including the list of joined machines.
 		a.Cluster, a.Services = s.Cluster, s.Part.serviceList()
 	}
+
 	if s == nil {
 		// The machine's key is stored before it is used. If the response is lost, the machine can then
 		// repeat the request with the same key.
@@ -74,6 +77,7 @@ func Join(ctx context.Context, o Options, r Request, notify func(string), saveAc
 			return err
 		}
 	}
+
 	n, err := newNetwork(o, s)
 	if err != nil {
 		return err
@@ -81,14 +85,17 @@ func Join(ctx context.Context, o Options, r Request, notify func(string), saveAc
 	if before := s.find(n.self); before != nil {
 		a.Zone = before.Zone
 	}
+
 	msg, err := n.requestJoin(ctx, l, a, notify)
 	if err != nil {
 		return err
 	}
+
 	msg.Access.Guest = slices.ContainsFunc(msg.Machines, func(m Machine) bool { return m.JoinServer })
 	if err := saveAccess(msg.Access); err != nil {
 		return err
 	}
+
 	return n.update(func(s *state) error {
 		s.Cluster, s.Control, s.Machines = msg.Cluster, msg.Control, msg.Machines
 		if a.Cluster == "" {

@@ -45,11 +45,16 @@ func (n *Network) maintainLink(ctx context.Context, id ID) {
 	n.staggerDial(ctx, id)
 	for ctx.Err() == nil {
 		n.mu.Lock()
-		m, current, changed, retry := n.state.member(id), n.links[id], n.changed, n.retry
+		m := n.state.member(id)
+		current := n.links[id]
+		changed := n.changed
+		retry := n.retry
 		n.mu.Unlock()
+
 		if m == nil {
 			return
 		}
+
 		if current != nil {
 			select {
 			case <-current.ended:
@@ -59,6 +64,7 @@ func (n *Network) maintainLink(ctx context.Context, id ID) {
 			n.staggerDial(ctx, id)
 			continue
 		}
+
 		c, r, err := greet(ctx, n.dialDirect, id, hello{Link: true, RunID: n.runID})
 		if err == nil {
 			redial.Reset()
@@ -73,6 +79,7 @@ func (n *Network) maintainLink(ctx context.Context, id ID) {
 			n.markSelfRemoved(ctx, m.Name)
 			return
 		}
+
 		n.o.Log.DebugContext(ctx, "cannot open a link to a machine", "machine", m.Name, "error", err)
 		select {
 		case <-changed: // the machine may have a new address
@@ -95,8 +102,10 @@ func (n *Network) staggerDial(ctx context.Context, to ID) {
 func (n *Network) serveLink(ctx context.Context, id ID, runID string, c *tls.Conn, outgoing bool) {
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	defer c.Close()
+
 	l := &link{conn: c, runID: runID, outgoing: outgoing, ended: make(chan struct{})}
 	defer close(l.ended)
+
 	n.mu.Lock()
 	replaced := n.links[id]
 	n.links[id] = l
@@ -114,6 +123,7 @@ func (n *Network) serveLink(ctx context.Context, id ID, runID string, c *tls.Con
 			replaced.abort()
 		}
 	}()
+
 	n.running.Go(func() { n.sendUpdates(l, id) })
 	for {
 		var msg message
@@ -128,6 +138,7 @@ func (n *Network) serveLink(ctx context.Context, id ID, runID string, c *tls.Con
 				n.o.Log.WarnContext(ctx, "cannot record another machine's update of the machine list", "error", err)
 			}
 		}
+
 		switch {
 		case msg.DialBack != "":
 			n.running.Go(func() { n.dialBack(ctx, id, msg.DialBack) })
@@ -149,6 +160,7 @@ func (n *Network) sendUpdates(l *link, to ID) {
 		all, control, changed := n.state.Machines, n.state.Control, n.changed
 		removed := n.state.member(to) == nil
 		n.mu.Unlock()
+
 		if control.supersedes(group) || !slices.EqualFunc(all, last, func(a, b Machine) bool { return a.ID == b.ID && a.Edition == b.Edition && a.Removed == b.Removed }) {
 			if l.send(message{Machines: all, Control: control}) != nil {
 				l.conn.Close()
@@ -156,10 +168,12 @@ func (n *Network) sendUpdates(l *link, to ID) {
 			}
 			last, group = all, control
 		}
+
 		if removed {
 			l.conn.Close()
 			return
 		}
+
 		select {
 		case <-changed:
 		case <-l.ended:
@@ -191,7 +205,8 @@ func (n *Network) updateIfChanged(do func(*state) (changed bool)) error {
 // requestDialBack asks a machine over its link to connect to the local machine, and returns the new
 // connection.
 func (n *Network) requestDialBack(ctx context.Context, id ID) (*tls.Conn, error) {
-	name, answered := rand.Text(), make(chan *tls.Conn)
+	name := rand.Text()
+	answered := make(chan *tls.Conn)
 	n.mu.Lock()
 	l := n.links[id]
 	if l != nil {
@@ -206,10 +221,12 @@ func (n *Network) requestDialBack(ctx context.Context, id ID) (*tls.Conn, error)
 		defer n.mu.Unlock()
 		delete(n.dialBacks, name)
 	}()
+
 	if err := l.send(message{DialBack: name}); err != nil {
 		l.conn.Close()
 		return nil, err
 	}
+
 	select {
 	case c := <-answered:
 		return c, nil

@@ -23,6 +23,7 @@ func TestInvitationRoundTrip(t *testing.T) {
 	if err != nil || got.By != l.By || strings.Join(got.Addrs, " ") != strings.Join(l.Addrs, " ") || string(got.Secret) != string(secret) {
 		t.Fatalf("got %+v, %v; want the encoded invitation", got, err)
 	}
+
 	s := l.String()
 	for i := range s {
 		for _, c := range []byte("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_") {
@@ -64,12 +65,14 @@ func TestInvitationIsSingleUseAndExpires(t *testing.T) {
 			issued = next
 		}
 	}
+
 	if issued, _ = addInvitation(issued, now.Add(invitationLifetime+invitationRetention+time.Second)); len(issued) != 1 {
 		t.Errorf("%d invitations are remembered for ever", len(issued))
 	}
 	for range 2 * maxInvitations {
 		issued, _ = addInvitation(issued, now)
 	}
+
 	if len(issued) != maxInvitations {
 		t.Errorf("%d invitations are kept", len(issued))
 	}
@@ -102,6 +105,7 @@ func start(t *testing.T, o Options) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	n.Serve("echo", func(_ context.Context, c net.Conn) {
 		defer c.Close()
 		_, _ = io.Copy(c, c)
@@ -114,6 +118,7 @@ func start(t *testing.T, o Options) *site {
 		ended <- err
 		done <- err
 	}()
+
 	s := &site{Network: n, dir: o.Dir, ended: ended}
 	s.stop = sync.OnceFunc(func() {
 		cancel()
@@ -149,6 +154,7 @@ func echoes(t *testing.T, from, to *site) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
+
 	require.Eventually(t, from.o.Name+" reaches "+to.o.Name, func() error {
 		c, err := from.Dial(ctx, to.Self(), "echo")
 		if err != nil {
@@ -177,9 +183,11 @@ func TestMachinesFindEachOther(t *testing.T) {
 	if err := join(t, oc, a.invite(t)); err != nil {
 		t.Fatalf("the same folder with a good one: %v", err)
 	}
+
 	if err := join(t, ob, line); err != nil {
 		t.Fatalf("the same line again: %v", err)
 	}
+
 	// Neither machine b nor machine c can be dialed. Both are reached by asking them to dial back, or
 	// through machine a as a relay.
 	ob.Announce, oc.Announce = []string{"127.0.0.1:1"}, []string{"127.0.0.1:1"}
@@ -187,14 +195,17 @@ func TestMachinesFindEachOther(t *testing.T) {
 	for _, way := range [][2]*site{{b, a}, {a, b}, {b, c}, {c, b}, {a, a}} {
 		echoes(t, way[0], way[1])
 	}
+
 	if _, err := b.Dial(t.Context(), a.Self(), "nothing"); err == nil {
 		t.Error("what is not served was opened")
 	}
+
 	// A stopped machine is unreachable at once.
 	c.stop()
 	if _, err := b.Dial(t.Context(), c.Self(), "echo"); err == nil {
 		t.Error("a machine that has stopped was reached")
 	}
+
 	c = start(t, oc)
 	echoes(t, b, c)
 	// Machine a restarts at a new address. Machine a dials b, and c learns the new address from b.
@@ -205,6 +216,7 @@ func TestMachinesFindEachOther(t *testing.T) {
 	for _, other := range []*site{a, c} { // otherwise machine c could reach no machine after machine a has moved
 		require.Until(t, "the new addresses of b are known", func() bool { return slices.Equal(other.snapshot().find(b.Self()).Addrs, b.addrs()) }, require.Within(20*time.Second))
 	}
+
 	a.stop()
 	a = start(t, options(a.dir, "a"))
 	echoes(t, a, c)
@@ -225,6 +237,7 @@ func TestNonMembersAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	at := a.addrs()[0]
 	for what, h := range map[string]hello{
 		"open": {Open: "echo"}, "link": {Link: true}, "relay": {Relay: &ID{}}, "answer": {DialBack: "x"}, "relayed": {Relayed: true}, "nothing": {},
@@ -237,10 +250,12 @@ func TestNonMembersAreRefused(t *testing.T) {
 			t.Errorf("%s: %+v, %v", what, r, err)
 		}
 	}
+
 	c, err := stranger.dial(t.Context(), at, a.Self())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	r, err := sendHello(t.Context(), c, hello{Join: &joinRequest{Secret: make([]byte, secretBytes), Name: "x"}})
 	if err == nil || !strings.Contains(err.Error(), "does not know this invitation") || r.Joined != nil {
 		t.Errorf("a made-up invitation: %+v, %v", r, err)

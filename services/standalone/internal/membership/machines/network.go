@@ -125,12 +125,14 @@ func newNetwork(o Options, s *state) (n *Network, err error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+
 	n = &Network{
 		o: o, state: s, listening: make(chan struct{}), changed: make(chan struct{}), handlers: map[string]func(context.Context, net.Conn){},
 		links: map[ID]*link{}, dialBacks: map[string]chan<- *tls.Conn{}, lastAddr: map[ID]string{}, unauthenticated: make(chan struct{}, maxUnauthenticated),
 		conns: map[ID][]weak.Pointer[tls.Conn]{}, relayed: map[ID][]weak.Pointer[tls.Conn]{},
 		runID: rand.Text(), retry: make(chan struct{}), cloned: make(chan struct{}),
 	}
+
 	n.markCloned = sync.OnceFunc(func() { close(n.cloned) })
 	n.handlers[updateService] = n.serveUpdate
 	if s == nil { // this key is stored only if Bootstrap is called
@@ -234,6 +236,7 @@ func (n *Network) snapshot() *state {
 func (n *Network) update(do func(*state) error) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	next := n.state.clone()
 	if err := do(next); err != nil {
 		return err
@@ -241,6 +244,7 @@ func (n *Network) update(do func(*state) error) error {
 	if err := next.write(n.o.Dir); err != nil {
 		return err
 	}
+
 	n.state = next
 	close(n.changed)
 	n.changed = make(chan struct{})
@@ -253,6 +257,7 @@ func (n *Network) update(do func(*state) error) error {
 func (n *Network) Bootstrap(ctx context.Context, cluster, zone string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	if n.state != nil {
 		return nil
 	}
@@ -264,6 +269,7 @@ func (n *Network) Bootstrap(ctx context.Context, cluster, zone string) error {
 	if err := n.listen(ctx); err != nil {
 		return err
 	}
+
 	if err := s.write(n.o.Dir); err != nil {
 		return errors.Join(err, n.listener.Close())
 	}
@@ -329,18 +335,22 @@ func (n *Network) ownAddrs() (all []string) {
 	if len(n.o.Announce) > 0 {
 		return n.o.Announce
 	}
+
 	at, ok := n.listener.Addr().(*net.TCPAddr)
 	if !ok {
 		return nil
 	}
+
 	port := strconv.Itoa(at.Port)
 	if !at.IP.IsUnspecified() {
 		return []string{net.JoinHostPort(at.IP.String(), port)}
 	}
+
 	own, err := net.InterfaceAddrs()
 	if err != nil {
 		return nil
 	}
+
 	const limit = 8 // other machines dial all published addresses
 	for _, a := range own {
 		if ip, ok := a.(*net.IPNet); ok && ip.IP.IsGlobalUnicast() && len(all) < limit {
@@ -368,6 +378,7 @@ func (n *Network) Invite(at []string) (string, error) {
 	default:
 		return "", errors.New("this machine does not belong to a cluster yet")
 	}
+
 	if len(at) == 0 {
 		at = n.snapshot().Public
 	}
@@ -375,6 +386,7 @@ func (n *Network) Invite(at []string) (string, error) {
 	if len(l.Addrs) == 0 {
 		return "", errors.New("this machine has no address at which others could reach it")
 	}
+
 	err := n.update(func(s *state) error {
 		s.Invitations, l.Secret = addInvitation(s.Invitations, n.o.Now())
 		s.Public = at
@@ -428,6 +440,7 @@ func (n *Network) maintainLinks(ctx context.Context) error {
 		if err := n.publishSelf(); err != nil {
 			n.o.Log.WarnContext(ctx, "cannot record the addresses of this machine", "error", err)
 		}
+
 		s := n.snapshot()
 		for _, m := range s.Machines {
 			if !dialing[m.ID] && n.needsLink(s, m) {
@@ -435,6 +448,7 @@ func (n *Network) maintainLinks(ctx context.Context) error {
 				n.running.Go(func() { n.maintainLink(ctx, m.ID) })
 			}
 		}
+
 		select {
 		case <-changed:
 		case <-n.cloned:
@@ -462,6 +476,7 @@ func (n *Network) publishSelf() error {
 	n.mu.Lock()
 	nodes := n.nodes
 	n.mu.Unlock()
+
 	m := n.snapshot().find(n.self)
 	if nodes == nil && m != nil { // SetNodes has not been called yet
 		nodes = m.Nodes
@@ -469,6 +484,7 @@ func (n *Network) publishSelf() error {
 	if m != nil && slices.Equal(m.Addrs, addrs) && m.Name == n.o.Name && slices.Equal(m.Nodes, nodes) {
 		return nil
 	}
+
 	return n.update(func(s *state) error {
 		if m := s.find(n.self); m != nil {
 			m.Addrs, m.Name, m.Nodes = addrs, n.o.Name, nodes

@@ -59,12 +59,14 @@ func (n *Network) Survey(ctx context.Context) Survey {
 			found[p.ID] = p
 		}
 	}
+
 	for _, answer := range answers {
 		neighbor := answer[0]
 		for _, p := range answer[1:] {
 			neighbor.links = append(neighbor.links, p.ID)
 		}
-		found[neighbor.ID], self.links = neighbor, append(self.links, neighbor.ID)
+		found[neighbor.ID] = neighbor
+		self.links = append(self.links, neighbor.ID)
 	}
 	found[n.self] = self
 	return found
@@ -110,8 +112,10 @@ func (n *Network) pingAll(ctx context.Context, survey bool) (answers [][]Presenc
 	if survey {
 		timeout *= 2
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	var pinging sync.WaitGroup
 	var mu sync.Mutex // guards answers
 	n.mu.Lock()
@@ -147,7 +151,8 @@ func (l *link) ping(ctx context.Context, survey bool) []Presence {
 // sendPing sends a ping, and returns the channel for its answer. The link is closed unless the
 // answer arrives within linkTimeout.
 func (l *link) sendPing(survey bool) <-chan []Presence {
-	token, p := rand.Text(), pendingPing{answer: make(chan []Presence, 1), expiry: time.AfterFunc(linkTimeout, l.abort)}
+	token := rand.Text()
+	p := pendingPing{answer: make(chan []Presence, 1), expiry: time.AfterFunc(linkTimeout, l.abort)}
 	l.pings.Store(token, p)
 	go func() { // a write to a dead link may block until the link is closed
 		if l.send(message{Ping: token, Survey: survey}) != nil {

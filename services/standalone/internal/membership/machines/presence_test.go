@@ -54,6 +54,7 @@ func TestSurveyFindsRelayedMachines(t *testing.T) {
 			t.Errorf("seen from %s, %v depend on b", from.o.Name, ids)
 		}
 	}
+
 	c.stop()
 	if _, up := b.Survey(t.Context())[c.Self()]; up {
 		t.Error("a stopped machine is up")

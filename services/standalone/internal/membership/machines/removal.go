@@ -28,6 +28,7 @@ func (n *Network) Remove(ctx context.Context, id ID) (unreached []Machine, err e
 	if err := n.LockOut(id); err != nil {
 		return nil, err
 	}
+
 	var mu sync.Mutex // guards unreached
 	var notifying sync.WaitGroup
 	for _, m := range n.Machines() {
@@ -76,16 +77,19 @@ const updateService = "news"
 func (n *Network) pushUpdate(ctx context.Context, id ID) error {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
+
 	c, err := n.Dial(ctx, id, updateService)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
+
 	s := n.snapshot()
 	if err := send(c, message{Machines: s.Machines, Control: s.Control}); err != nil {
 		return err
 	}
+
 	var r reply
 	if err := receive(c, &r, maxHelloBytes); err != nil {
 		return err

@@ -23,6 +23,7 @@ func (n *Network) accept(ctx context.Context) {
 			time.Sleep(10 * time.Millisecond)
 			continue
 		}
+
 		select {
 		case n.unauthenticated <- struct{}{}:
 			n.running.Go(func() { n.authenticate(ctx, c) })
@@ -39,8 +40,10 @@ func (n *Network) authenticate(ctx context.Context, raw net.Conn) {
 	defer context.AfterFunc(ctx, func() { raw.Close() })()
 	release := sync.OnceFunc(func() { <-n.unauthenticated })
 	defer release()
+
 	c := tls.Server(stream.Batched(raw), n.tls)
-	id, err := ID{}, raw.SetDeadline(time.Now().Add(helloTimeout))
+	id := ID{}
+	err := raw.SetDeadline(time.Now().Add(helloTimeout))
 	if err == nil {
 		err = c.HandshakeContext(ctx)
 	}
@@ -51,6 +54,7 @@ func (n *Network) authenticate(ctx context.Context, raw net.Conn) {
 		raw.Close()
 		return
 	}
+
 	if !n.trackConn(id, c) {
 		defer c.Close()
 		var h hello
@@ -72,6 +76,7 @@ func (n *Network) authenticate(ctx context.Context, raw net.Conn) {
 func (n *Network) serveConn(ctx context.Context, id ID, c *tls.Conn) {
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
+
 	var h hello
 	err := c.SetDeadline(time.Now().Add(helloTimeout))
 	if err == nil {
@@ -87,6 +92,7 @@ func (n *Network) serveConn(ctx context.Context, id ID, c *tls.Conn) {
 		c.Close()
 		return
 	}
+
 	do, r := n.dispatch(id, h)
 	if send(c, r) != nil || c.SetDeadline(time.Time{}) != nil || do == nil {
 		c.Close()
@@ -115,6 +121,7 @@ func (n *Network) awaitReady(ctx context.Context) bool {
 func (n *Network) dispatch(id ID, h hello) (do func(context.Context, *tls.Conn), r reply) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	switch {
 	case h.Join != nil: // the machine has missed the response to its join
 		return nil, n.joinReply()
@@ -148,6 +155,7 @@ func (n *Network) dispatch(id ID, h hello) (do func(context.Context, *tls.Conn),
 			}
 		}, r
 	}
+
 	if serve := n.handlers[h.Open]; serve != nil {
 		return func(ctx context.Context, c *tls.Conn) { serve(ctx, c) }, r
 	}
@@ -173,6 +181,7 @@ func (n *Network) admit(ctx context.Context, id ID, a joinRequest) reply {
 	if len(a.Name) > maxNameBytes || len(a.Zone) > maxNameBytes {
 		return reply{Error: "the name of the machine or its zone is too long"}
 	}
+
 	err := n.update(func(s *state) (err error) {
 		var services []string
 		if n.o.JoinServer {
@@ -183,6 +192,7 @@ func (n *Network) admit(ctx context.Context, id ID, a joinRequest) reply {
 		} else if a.Cluster != "" {
 			return errOtherCluster
 		}
+
 		if s.Invitations, err = redeem(s.Invitations, a.Secret, id, n.o.Now()); err != nil {
 			return err
 		}
@@ -192,6 +202,7 @@ func (n *Network) admit(ctx context.Context, id ID, a joinRequest) reply {
 		case m != nil: // two concurrent requests of the same machine
 			return nil
 		}
+
 		zone := cmp.Or(a.Zone, s.unusedZone(strings.ToLower(a.Name)))
 		s.merge([]Machine{{ID: id, Name: a.Name, Zone: zone, Services: services, Edition: 1}}, s.Control)
 		return nil
@@ -199,6 +210,7 @@ func (n *Network) admit(ctx context.Context, id ID, a joinRequest) reply {
 	if err != nil {
 		return reply{Error: err.Error()}
 	}
+
 	n.o.Log.InfoContext(ctx, "a machine has joined the cluster", "machine", a.Name)
 	n.mu.Lock()
 	defer n.mu.Unlock()

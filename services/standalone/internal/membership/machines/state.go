@@ -54,7 +54,8 @@ func (m *Machine) NodeIDs() (ids []object.NodeID) {
 // markRemoved turns the entry into a tombstone, unless it is a tombstone already.
 func (m *Machine) markRemoved() {
 	if !m.Removed {
-		m.Removed, m.RemovedAt = true, time.Now().UTC().Truncate(time.Second)
+		m.Removed = true
+		m.RemovedAt = time.Now().UTC().Truncate(time.Second)
 		m.Edition++
 	}
 }
@@ -133,6 +134,7 @@ func readState(dir string) (*state, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var s state
 	if err := json.Unmarshal(b, &s); err != nil {
 		return nil, fmt.Errorf("%s is corrupt: %w", path, err)
@@ -153,7 +155,8 @@ func (s *state) write(dir string) error {
 // clone returns a copy that can be modified while other goroutines read s.
 func (s *state) clone() *state {
 	c := *s
-	c.Machines, c.Invitations = slices.Clone(s.Machines), slices.Clone(s.Invitations)
+	c.Machines = slices.Clone(s.Machines)
+	c.Invitations = slices.Clone(s.Invitations)
 	return &c
 }
 
@@ -190,11 +193,13 @@ func (s *state) merge(others []Machine, control Group) (changed bool) {
 	if control.supersedes(s.Control) {
 		s.Control, changed = control, true
 	}
+
 	for _, o := range others {
 		known := s.find(o.ID)
 		switch {
 		case known == nil:
-			s.Machines, changed = append(s.Machines, o), true
+			s.Machines = append(s.Machines, o)
+			changed = true
 		case known.Removed:
 		case o.Removed || o.Edition > known.Edition:
 			*known, changed = o, true

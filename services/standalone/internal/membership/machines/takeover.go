@@ -41,6 +41,7 @@ func TakeOver(dir string, fill func(Group) error) error {
 	if s == nil || s.Cluster == "" {
 		return errors.New("this machine does not belong to a cluster")
 	}
+
 	id, _, err := tlsConfig(s.Key)
 	if err != nil {
 		return err
@@ -48,11 +49,13 @@ func TakeOver(dir string, fill func(Group) error) error {
 	if s.selfRemoved() {
 		return ErrRemoved
 	}
+
 	for _, lost := range s.Control.Hosts {
 		if m := s.find(lost); m != nil && lost != id {
 			m.markRemoved()
 		}
 	}
+
 	s.Control = Group{Edition: s.Control.Edition + 1, Hosts: []ID{id}}
 	if err := fill(s.Control); err != nil {
 		return err

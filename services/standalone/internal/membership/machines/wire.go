@@ -132,10 +132,12 @@ func (r refusal) Error() string { return string(r) }
 func sendHello(ctx context.Context, c net.Conn, h hello) (r reply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
+
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	if err = send(c, h); err == nil {
 		err = receive(c, &r, maxFrameBytes)
 	}
+
 	switch {
 	case !stop():
 		err = ctx.Err()
@@ -148,6 +150,7 @@ func sendHello(ctx context.Context, c net.Conn, h hello) (r reply, err error) {
 	case err == nil && r.Error != "":
 		err = refusal(r.Error)
 	}
+
 	if err != nil {
 		c.Close()
 	}

@@ -66,6 +66,7 @@ func (p *compressor) compress(raw []byte) (body []byte, err error) {
 			return nil, err
 		}
 	}
+
 	p.out.Reset()
 	p.out.Write(binary.AppendUvarint(nil, uint64(len(raw))))
 	if _, err := p.encoder.Write(raw); err != nil {
@@ -86,6 +87,7 @@ func (u *decompressor) decompress(body []byte) (raw []byte, err error) {
 	if n <= 0 || size > maxCompressedBytes {
 		return nil, errFrame
 	}
+
 	u.in.Reset(body[n:])
 	if u.decoder == nil { // without concurrency a decoder has no goroutines, and needs no Close
 		u.decoder, err = zstd.NewReader(&u.in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window), zstd.WithDecoderLowmem(true))
@@ -93,6 +95,7 @@ func (u *decompressor) decompress(body []byte) (raw []byte, err error) {
 			return nil, err
 		}
 	}
+
 	raw = make([]byte, size)
 	_, err = io.ReadFull(u.decoder, raw)
 	return raw, err

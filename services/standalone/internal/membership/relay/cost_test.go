@@ -16,6 +16,7 @@ func FuzzRouteCost(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	seeds := []fuzztest.Seed{
 		{Unit: "RMSG a b c 1\r\nx\r\n"},
 		{Head: "RMSG a b 67000000\r\n", Unit: "x"},
@@ -26,11 +27,13 @@ func FuzzRouteCost(f *testing.F) {
 		{Head: "\x00\xff\xff\xff\x1f", Unit: "x"},
 		{Head: string(append([]byte{byte(frameCompressedRequest), byte(len(body))}, body...))},
 	}
+
 	// Reading a frame body allocates up to 1 MiB in advance, and at least bytes.MinRead.
 	fuzztest.Run(f, fuzztest.Budget{Alloc: 8 << 20, AllocPerByte: 1024}, seeds, func(_ *testing.T, stream []byte) {
 		reader := func() *bufio.Reader { return bufio.NewReaderSize(bytes.NewReader(stream), maxLineBytes) }
 		_, _ = (&handshakeConn{in: reader()}).expect("INFO")
-		for in := reader(); ; {
+		in := reader()
+		for {
 			m, err := readMessage(in, new(atomic.Bool))
 			if err != nil {
 				break

@@ -46,6 +46,7 @@ func (r *Relay) dial(to *url.URL) (net.Conn, error) {
 func (r *Relay) dialAs(to *url.URL, certName string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, handshakeTimeout)
 	defer cancel()
+
 	ips, err := net.DefaultResolver.LookupHost(ctx, to.Hostname())
 	if err != nil {
 		return nil, err
@@ -53,11 +54,13 @@ func (r *Relay) dialAs(to *url.URL, certName string) (net.Conn, error) {
 	if others := slices.DeleteFunc(slices.Clone(ips), func(ip string) bool { return r.listensAt(ip, to.Port()) }); len(others) > 0 {
 		ips = others
 	}
+
 	d := net.Dialer{Timeout: dialTimeout, KeepAlive: KeepAlive}
 	c, err := d.DialContext(ctx, "tcp", net.JoinHostPort(ips[rand.IntN(len(ips))], to.Port())) //nolint:gosec // any will do
 	if err != nil || r.tls == nil {
 		return c, err
 	}
+
 	config := r.tls.Clone()
 	config.ServerName = certName
 	secure := tls.Client(c, config)
@@ -76,7 +79,8 @@ func (r *Relay) address() *net.TCPAddr {
 
 // listensAt reports whether the relay itself listens at the given address.
 func (r *Relay) listensAt(host, port string) bool {
-	ip, at := net.ParseIP(host), r.address()
+	ip := net.ParseIP(host)
+	at := r.address()
 	if port != strconv.Itoa(at.Port) {
 		return false
 	}

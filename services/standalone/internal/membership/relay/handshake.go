@@ -150,6 +150,7 @@ func (r *Relay) serveInbound(remote net.Conn, local net.Addr) error {
 		}
 		remote = secure
 	}
+
 	m := &handshake{Relay: r, remote: newHandshakeConn(remote)}
 	login, err := m.remote.expect("CONNECT")
 	if err != nil {
@@ -159,15 +160,18 @@ func (r *Relay) serveInbound(remote net.Conn, local net.Addr) error {
 		_, _ = io.WriteString(remote, "-ERR 'Authorization Violation'\r\n") // the caller may be gone
 		return errSecret
 	}
+
 	c, err := new(net.Dialer).DialContext(r.ctx, "tcp", local.String())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+
 	m.local = newHandshakeConn(c)
 	if err := m.forwardLocalInfo(); err != nil {
 		return err
 	}
+
 	login["user"], login["pass"] = natsd.ClusterUser, r.password
 	if err := m.local.send("CONNECT", login); err != nil {
 		return err
@@ -189,6 +193,7 @@ func (r *Relay) serveOutbound(local net.Conn, to *target) error {
 	if err := patience.Sleep(r.ctx, time.Duration(to.dialDelay.Load())); err != nil {
 		return err
 	}
+
 	began := time.Now()
 	remote, err := r.dial(to.url)
 	if err != nil {
@@ -196,6 +201,7 @@ func (r *Relay) serveOutbound(local net.Conn, to *target) error {
 	}
 	defer remote.Close()
 	defer context.AfterFunc(r.ctx, func() { remote.Close() })()
+
 	login["user"], login["tls_required"] = to.url.User.Username(), r.tls != nil
 	login["pass"], _ = to.url.User.Password()
 	m.remote = newHandshakeConn(remote)
@@ -208,6 +214,7 @@ func (r *Relay) serveOutbound(local net.Conn, to *target) error {
 	if m.theirs.text("server_name") < r.name {
 		to.setDialDelay(time.Since(began))
 	}
+
 	if err := m.forwardLocalInfo(); err != nil {
 		return err
 	}
@@ -221,23 +228,29 @@ func (m *handshake) carry(dialed bool) error {
 	if err := errors.Join(m.local.SetDeadline(time.Time{}), m.remote.SetDeadline(time.Time{})); err != nil {
 		return err
 	}
+
 	caller := m.theirs
 	if dialed {
 		caller = m.ours
 	}
+
 	local := gossipRewriter{m.local, m}
 	if m.theirs[quietField] == true {
 		return m.peer(m.theirs.text("server_name")).carry(m.ctx, local, m.remote, dialed, caller.line("INFO"))
 	}
+
 	var copying sync.WaitGroup
 	defer copying.Wait()
 	defer m.remote.Close()
 	defer m.local.Close()
+
 	copying.Go(func() {
 		_, _ = m.local.in.WriteTo(m.remote.Conn) // the loop below returns why the route has ended
 		m.remote.Close()
 	})
-	for unpinned := new(atomic.Bool); ; { // subjects are not inspected here
+	unpinned := new(atomic.Bool)
+
+	for { // subjects are not inspected here
 		message, err := readMessage(m.remote.in, unpinned)
 		if err == nil {
 			_, err = local.Write(message.raw)
@@ -261,17 +274,20 @@ func (n gossipRewriter) Write(raw []byte) (int, error) {
 	if !bytes.HasPrefix(raw, []byte("INFO ")) {
 		return n.Conn.Write(raw)
 	}
+
 	info, _ := parseFields(raw, "INFO")
 	third, err := url.Parse(info.text("ip"))
 	if err != nil || third.Port() == "" || info.text("server_id") == n.m.theirs.text("server_id") {
 		return n.Conn.Write(raw)
 	}
+
 	third.User = n.m.secret
 	at, err := n.m.forwarder(third)
 	if err != nil {
 		n.m.log.WarnContext(n.m.ctx, "not connecting to a NATS server that is not in HANGAR_NATS_ROUTES", "server", third.Host, "reason", err)
 		return len(raw), nil
 	}
+
 	_, port, _ := strings.Cut(at, ":")
 	info["ip"], info["port"], info["auth_required"] = routeURL(at), json.Number(port), true
 	_, err = n.Conn.Write(info.line("INFO"))

@@ -84,7 +84,8 @@ func (e *replayer) confirm(active byte, now time.Time) {
 func (e *replayer) due(now time.Time) (raw []byte) {
 	for i := range e {
 		if s := &e[i]; now.Sub(s.confirmed) <= replayFor && now.Sub(s.replayed) >= replayInterval {
-			raw, s.replayed = append(raw, s.raw...), now
+			raw = append(raw, s.raw...)
+			s.replayed = now
 		}
 	}
 	return raw

@@ -41,11 +41,14 @@ func readMessage(in *bufio.Reader, pinned *atomic.Bool) (m message, err error) {
 	if err != nil {
 		return m, err
 	}
+
 	words := strings.Fields(string(line))
 	if len(words) == 0 {
 		return m, errors.New("the NATS server wrote an empty line")
 	}
-	m.op, m.raw = words[0], bytes.Clone(line)
+
+	m.op = words[0]
+	m.raw = bytes.Clone(line)
 	switch m.op {
 	case "RMSG", "HMSG", "LMSG":
 		size, err := strconv.Atoi(words[len(words)-1])
@@ -90,6 +93,7 @@ func address(line string, pinned bool) (subject, reply string) {
 	if strings.HasPrefix(line, "LMSG") || len(words) <= first+sizes {
 		return "", ""
 	}
+
 	switch rest := words[first+1 : len(words)-sizes]; {
 	case len(rest) == 1:
 		reply = rest[0]

@@ -51,6 +51,7 @@ func NewRelay(o natsd.Options) (*Relay, *natsd.Cluster, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
 	r := &Relay{
 		name: o.Name, secret: o.Cluster.Login(), password: rand.Text(), log: o.Logger,
 		forwarders: map[string]string{}, peers: map[string]*Peer{},
@@ -58,16 +59,19 @@ func NewRelay(o natsd.Options) (*Relay, *natsd.Cluster, error) {
 	if r.tls, err = o.RoutesTLS(); err != nil {
 		return nil, nil, err
 	}
+
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if r.public, err = (&net.ListenConfig{KeepAlive: KeepAlive}).Listen(r.ctx, "tcp", o.Cluster.Listen); err != nil {
 		r.cancel()
 		return nil, nil, fmt.Errorf("nats: listening for other servers: %w", err)
 	}
+
 	for _, peer := range peers {
 		if r.certName == "" && net.ParseIP(peer.Hostname()) == nil {
 			r.certName = peer.Hostname()
 		}
 	}
+
 	behind := &natsd.Cluster{Name: o.Cluster.Name, Listen: "127.0.0.1:0", Secret: r.password, Uncompressed: true}
 	for _, peer := range peers {
 		at, err := r.forwarder(peer)
@@ -127,16 +131,19 @@ func (r *Relay) accept(l net.Listener, handle func(net.Conn)) {
 func (r *Relay) forwarder(to *url.URL) (string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if at, ok := r.forwarders[to.Host]; ok {
 		return at, nil
 	}
 	if len(r.forwarders) >= maxForwarders {
 		return "", fmt.Errorf("nats: more than %d addresses of other servers", maxForwarders)
 	}
+
 	l, err := new(net.ListenConfig).Listen(r.ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", fmt.Errorf("nats: %w", err)
 	}
+
 	p := &target{url: to}
 	r.accept(l, func(local net.Conn) {
 		if err := r.serveOutbound(local, p); err != nil && r.ctx.Err() == nil {

@@ -66,9 +66,11 @@ func (c trust) start(t *testing.T, name string, relayed bool, calls string) *bro
 		Cluster: &natsd.Cluster{Name: "homes", Listen: "127.0.0.1:0", Routes: []string{calls}, Secret: c.secret},
 	}
 	if c.certificates != "" {
-		o.TLSCert, o.TLSKey = filepath.Join(c.certificates, "tls.crt"), filepath.Join(c.certificates, "tls.key")
+		o.TLSCert = filepath.Join(c.certificates, "tls.crt")
+		o.TLSKey = filepath.Join(c.certificates, "tls.key")
 		o.Cluster.TLSCA = filepath.Join(c.certificates, "ca.crt")
 	}
+
 	var err error
 	if relayed {
 		if b.relay, o.Cluster, err = NewRelay(o); err != nil {
@@ -76,12 +78,15 @@ func (c trust) start(t *testing.T, name string, relayed bool, calls string) *bro
 		}
 		t.Cleanup(b.relay.Close)
 	}
+
 	s, err := natsd.Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.Shutdown)
-	if b.addr = s.RoutesAddr().String(); relayed {
+
+	b.addr = s.RoutesAddr().String()
+	if relayed {
 		b.relay.Serve(s.RoutesAddr())
 		b.addr = b.relay.address().String()
 	}
@@ -89,6 +94,7 @@ func (c trust) start(t *testing.T, name string, relayed bool, calls string) *bro
 		t.Fatal(err)
 	}
 	t.Cleanup(b.nc.Close)
+
 	if _, err := b.nc.Subscribe(name, func(m *nats.Msg) { _ = m.Respond(m.Data) }); err != nil {
 		t.Fatal(err)
 	}
@@ -128,6 +134,7 @@ func TestRelays(t *testing.T) {
 					require.Until(t, from.name+" reaches "+to.name, func() bool { return from.reaches(to) })
 				}
 			}
+
 			require.Until(t, "the routes of Raft and of all else are quiet", func() bool { return second.quietRoutes(third) == 2 })
 			if n := first.quietRoutes(plain); n != 0 {
 				t.Errorf("%d routes to a server without a relay carry frames", n)
@@ -170,10 +177,12 @@ func TestForwardersAcceptOnlyTheLocalServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	at, err := second.relay.forwarder(peers[0])
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for password, want := range map[string]bool{"": false, "guess": false, second.relay.password: true} {
 		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", at)
 		if err != nil {
@@ -181,7 +190,8 @@ func TestForwardersAcceptOnlyTheLocalServer(t *testing.T) {
 		}
 		fmt.Fprintf(conn, "CONNECT {\"user\":\"hangar\",\"pass\":%q,\"cluster\":\"homes\"}\r\n", password)
 		line, err := bufio.NewReader(conn).ReadString('\n')
-		if conn.Close(); strings.HasPrefix(line, "INFO ") != want || !want && err != io.EOF { //nolint:errorlint // Read returns it bare
+		conn.Close()
+		if strings.HasPrefix(line, "INFO ") != want || !want && err != io.EOF { //nolint:errorlint // Read returns it bare
 			t.Errorf("with the password %q the entrance says %q, %v", password, line, err)
 		}
 	}

@@ -80,17 +80,21 @@ func (m *Peer) carry(ctx context.Context, local, remote net.Conn, dialed bool, i
 	r.inspectInfo(info)
 	r.batchTimer = time.AfterFunc(batchDelay, r.flushBatch)
 	defer r.batchTimer.Stop()
+
 	m.routes.Store(r, nil)
 	defer m.routes.Delete(r)
+
 	var running sync.WaitGroup
 	for _, loop := range []func(context.Context) error{r.send, r.receive, r.sendPulses, r.replay, r.watchSilence} {
 		running.Go(func() { end(loop(ctx)) })
 	}
+
 	<-ctx.Done()
 	err := context.Cause(ctx)
 	if errors.Is(err, ErrSilent) {
 		m.closeSilent()
 	}
+
 	for _, c := range []net.Conn{local, remote} {
 		_ = c.SetDeadline(time.Now()) // unblocks writes to a congested link; fails if c is closed
 	}
@@ -150,6 +154,7 @@ func (r *route) send(context.Context) error {
 		if err := r.local.SetReadDeadline(time.Now().Add(silenceTimeout)); err != nil { // a server pings every two seconds
 			return err
 		}
+
 		m, err := readMessage(in, &r.pinned)
 		if err != nil {
 			return err
@@ -157,9 +162,11 @@ func (r *route) send(context.Context) error {
 		if r.dialed {
 			r.inspectInfo(m.raw)
 		}
+
 		r.mu.Lock()
 		routine := len(m.raw) <= maxCompressedBytes && (isRoutine(m.subject) || r.pending.has(m.subject) || m.inbox())
 		r.mu.Unlock()
+
 		if err := r.forward(m, routine, in.Buffered() == 0); err != nil {
 			return err
 		}
@@ -179,6 +186,7 @@ func (r *route) inspectInfo(raw []byte) {
 func (r *route) forward(m message, routine, last bool) (err error) {
 	r.outMu.Lock()
 	defer r.outMu.Unlock()
+
 	switch {
 	case m.op == "PING" && time.Since(r.started) > warmup:
 	case m.heartbeat():
@@ -193,6 +201,7 @@ func (r *route) forward(m message, routine, last bool) (err error) {
 	default:
 		err = r.write(framePlain, m.raw)
 	}
+
 	switch {
 	case err != nil:
 	case r.urgent && last:
@@ -207,7 +216,8 @@ func (r *route) forward(m message, routine, last bool) (err error) {
 // flush sends the buffered frames, which count as a response to the other end. The caller holds
 // outMu.
 func (r *route) flush() error {
-	if r.urgent = false; r.out.Buffered() == 0 {
+	r.urgent = false
+	if r.out.Buffered() == 0 {
 		return nil
 	}
 	r.mu.Lock()
@@ -261,7 +271,8 @@ func (l *remoteReader) Read(p []byte) (int, error) {
 	n, err := l.remote.Read(p)
 	if n > 0 {
 		l.mu.Lock()
-		l.lastReceived, l.awaitingSince = time.Now(), time.Time{}
+		l.lastReceived = time.Now()
+		l.awaitingSince = time.Time{}
 		l.mu.Unlock()
 		if l.inFrame { // a slow frame delays the frames behind it, so the sender needs acknowledgements in the meantime
 			l.oweReceipt()
@@ -289,10 +300,12 @@ func (r *route) receive(context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		k := frameKind(first)
 		if k.needsResponse() {
 			r.oweReceipt()
 		}
+
 		from.inFrame = true
 		body, err := readBody(in)
 		if err == nil && (k == frameCompressedRequest || k == frameCompressed) {
@@ -311,6 +324,7 @@ func (r *route) receive(context.Context) error {
 func (r *route) deliver(k frameKind, body []byte) error {
 	r.inMu.Lock()
 	defer r.inMu.Unlock()
+
 	now := time.Now()
 	switch {
 	case k == framePlain && !r.dialed:
@@ -359,7 +373,8 @@ func (r *route) sendPulses(ctx context.Context) error {
 	var pulsed time.Time
 	return everyTick(ctx, r.wake, func(now time.Time) error {
 		r.mu.Lock()
-		k, due := frameReceipt, !r.owingSince.IsZero() && now.Sub(r.owingSince) >= receiptAfter
+		k := frameReceipt
+		due := !r.owingSince.IsZero() && now.Sub(r.owingSince) >= receiptAfter
 		switch {
 		case r.pulseOwed:
 			k, due, r.pulseOwed = framePulseReply, true, false
@@ -370,8 +385,10 @@ func (r *route) sendPulses(ctx context.Context) error {
 		if !due {
 			return nil
 		}
+
 		r.outMu.Lock()
 		defer r.outMu.Unlock()
+
 		var body []byte
 		if k != frameReceipt {
 			body = []byte{r.suppressed.activeSlots(time.Now())}
@@ -390,7 +407,8 @@ func (r *route) replay(ctx context.Context) error {
 		defer r.inMu.Unlock()
 		raw := r.replays.due(time.Now())
 		if now.Sub(r.started) > warmup && now.Sub(ponged) > time.Second {
-			raw, ponged = append(raw, "PONG\r\n"...), now
+			raw = append(raw, "PONG\r\n"...)
+			ponged = now
 		}
 		return r.writeLocal(raw)
 	})

@@ -29,7 +29,8 @@ func (l *link) pass(from, to net.Conn) {
 	queue := make(chan []byte, 1<<16)
 	go func() {
 		defer close(queue)
-		for buf := make([]byte, 1400); ; {
+		buf := make([]byte, 1400)
+		for {
 			n, err := from.Read(buf)
 			if err != nil {
 				return
@@ -39,6 +40,7 @@ func (l *link) pass(from, to net.Conn) {
 			queue <- bytes.Clone(buf[:n])
 		}
 	}()
+
 	for packet := range queue {
 		if rate := l.rate.Load(); rate > 0 {
 			time.Sleep(time.Duration(len(packet)) * time.Second / time.Duration(rate))
@@ -74,9 +76,11 @@ func (s *server) run(pinned bool) {
 			}
 		}
 	}()
+
 	var is atomic.Bool
 	is.Store(pinned)
-	for in := bufio.NewReaderSize(s.conn, maxLineBytes); ; {
+	in := bufio.NewReaderSize(s.conn, maxLineBytes)
+	for {
 		m, err := readMessage(in, &is)
 		if err != nil {
 			return
@@ -120,9 +124,11 @@ func connect(t *testing.T, l *link, machines *[2]Peer, pinned bool) (a, b *serve
 		go s.run(pinned)
 		go func() { s.ended <- machines[i].Carry(t.Context(), local, remote, i == 0) }()
 	}
+
 	go l.pass(wires[0], wires[1])
 	go l.pass(wires[1], wires[0])
 	t.Cleanup(func() { time.Sleep(time.Hour) }) // lets all sleeping goroutines end
+
 	ends[1].say("INFO {}\r\n")
 	if pinned {
 		ends[0].say(`INFO {"route_account":"$SYS"}` + "\r\n")
@@ -165,6 +171,7 @@ func TestHeartbeatsAreReplayedLocally(t *testing.T) {
 		if n := l.writes.Load() - before; n > 2*30+4 {
 			t.Errorf("%d packets in a minute, want a pulse and its answer in two seconds", n)
 		}
+
 		for what, at := range map[string][]time.Time{"heartbeats": b.times(heartbeat('1')), "answers": a.times(agree), "pongs": a.times("PONG\r\n")} {
 			most := time.Second
 			if what == "pongs" {
@@ -174,6 +181,7 @@ func TestHeartbeatsAreReplayedLocally(t *testing.T) {
 				t.Errorf("%d %s, up to %v apart", len(at), what, longestGap(at))
 			}
 		}
+
 		stopped := time.Now()
 		time.Sleep(time.Minute)
 		if at := b.times(heartbeat('1')); at[len(at)-1].Sub(stopped) > activeFor+replayFor {
@@ -226,6 +234,7 @@ func TestPartitionClosesAllRoutes(t *testing.T) {
 			if err := <-a.ended; !errors.Is(err, ErrSilent) {
 				t.Errorf("ends because %v", err)
 			}
+
 			<-b.ended
 			<-c.ended
 			<-d.ended
@@ -280,9 +289,11 @@ func TestOnlyPeriodicMessagesAreCompressed(t *testing.T) {
 		for i := range 500 {
 			fmt.Fprint(&text, i*i*7919, " ")
 		}
+
 		cost := func(subject string, round int) int64 {
 			before, inbox := l.bytes.Load(), fmt.Sprint("_INBOX.", subject, round)
-			question, answer := publish("$G "+subject+" "+inbox, ""), publish("$G "+inbox, text.String())
+			question := publish("$G "+subject+" "+inbox, "")
+			answer := publish("$G "+inbox, text.String())
 			a.say(question)
 			time.Sleep(time.Second / 10)
 			b.say(answer)
@@ -292,10 +303,12 @@ func TestOnlyPeriodicMessagesAreCompressed(t *testing.T) {
 			}
 			return l.bytes.Load() - before
 		}
+
 		var routine, other []int64
 		for round := range 200 { // more than the compression window holds
 			routine, other = append(routine, cost("$SRV.STATS", round)), append(other, cost("$JS.API.DIRECT.GET", round))
 		}
+
 		if most := slices.Max(routine[1:]); most > 200 {
 			t.Errorf("the same again costs up to %d bytes", most)
 		}

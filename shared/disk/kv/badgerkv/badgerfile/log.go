@@ -60,7 +60,8 @@ func BrokenLog(data []byte, newest bool) bool {
 // transaction. The third result is true if no valid entry follows the last complete transaction.
 func readLog(data []byte) (at int, last uint64, ended bool) {
 	ended = true
-	for at = min(logHeaderBytes, len(data)); ; {
+	at = min(logHeaderBytes, len(data))
+	for {
 		key, n, _ := logEntry(data[at:])
 		if n == 0 {
 			return at, last, ended
@@ -89,6 +90,7 @@ func logEntry(data []byte) (key []byte, n int, room bool) {
 		}
 		numbers[i], at = v, at+w
 	}
+
 	keyBytes, valueBytes := numbers[0], numbers[1]
 	if keyBytes == 0 || keyBytes > math.MaxUint16 {
 		return nil, 0, true
@@ -96,6 +98,7 @@ func logEntry(data []byte) (key []byte, n int, room bool) {
 	if valueBytes > uint64(len(data)) || at+int(keyBytes+valueBytes)+4 > len(data) {
 		return nil, 0, false
 	}
+
 	end := at + int(keyBytes+valueBytes)
 	if crc32.Checksum(data[:end], y.CastagnoliCrcTable) != binary.BigEndian.Uint32(data[end:]) {
 		return nil, 0, true

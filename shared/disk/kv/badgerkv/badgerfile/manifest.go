@@ -47,14 +47,17 @@ func Unlist(dir string, end int64, ids []uint64) error {
 	for _, id := range ids {
 		set.Changes = append(set.Changes, &pb.ManifestChange{Id: id, Op: pb.ManifestChange_DELETE})
 	}
+
 	record, err := manifestRecord(&set)
 	if err != nil {
 		return err
 	}
+
 	f, err := os.OpenFile(filepath.Join(dir, badger.ManifestFilename), os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
+
 	err = f.Truncate(end)
 	if err == nil {
 		_, err = f.WriteAt(record, end)

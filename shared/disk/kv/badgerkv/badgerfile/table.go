@@ -53,27 +53,34 @@ func (t *Table) readIndex() error {
 	if err != nil {
 		return err
 	}
+
 	end := info.Size()
 	part := func() (b []byte, err error) {
 		var n [4]byte
-		if end -= 4; end < 0 {
+		end -= 4
+		if end < 0 {
 			return nil, io.ErrUnexpectedEOF
 		}
 		if _, err := t.file.ReadAt(n[:], end); err != nil {
 			return nil, err
 		}
+
 		size := int64(binary.BigEndian.Uint32(n[:]))
-		if end -= size; end < 0 {
+		end -= size
+		if end < 0 {
 			return nil, io.ErrUnexpectedEOF
 		}
+
 		b = make([]byte, size)
 		_, err = t.file.ReadAt(b, end)
 		return b, err
 	}
+
 	sum, err := part()
 	if err != nil {
 		return err
 	}
+
 	index, err := part()
 	if err != nil {
 		return err
@@ -81,6 +88,7 @@ func (t *Table) readIndex() error {
 	if err := checkSum(index, sum); err != nil {
 		return err
 	}
+
 	t.index = fb.GetRootAsTableIndex(index, 0)
 	if t.Blocks() == 0 {
 		return errors.New("it lists no blocks")
@@ -142,10 +150,12 @@ func (t *Table) block(i int) (b blockEntries, err error) {
 	if n := int(at.Len()); cap(t.buf) < n {
 		t.buf = make([]byte, n)
 	}
+
 	data := t.buf[:at.Len()]
 	if _, err := t.file.ReadAt(data, int64(at.Offset())); err != nil {
 		return b, err
 	}
+
 	switch t.compression {
 	case options.None:
 	case options.Snappy:
@@ -156,12 +166,14 @@ func (t *Table) block(i int) (b blockEntries, err error) {
 	default:
 		return b, fmt.Errorf("unknown compression type %d", t.compression)
 	}
+
 	end := len(data) - 4
 	sum := data[end-int(binary.BigEndian.Uint32(data[end:])) : end]
 	data = data[:end-len(sum)]
 	if err := checkSum(data, sum); err != nil {
 		return b, err
 	}
+
 	end = len(data) - 4
 	places := end - 4*int(binary.BigEndian.Uint32(data[end:]))
 	return blockEntries{data: data[:places], places: data[places:end]}, nil
@@ -176,16 +188,20 @@ type blockEntries struct{ data, places []byte }
 func (b blockEntries) each(do func(key []byte, value y.ValueStruct)) {
 	var first []byte
 	for i := 0; i < len(b.places); i += 4 {
-		from, to := binary.LittleEndian.Uint32(b.places[i:]), uint32(len(b.data))
+		from := binary.LittleEndian.Uint32(b.places[i:])
+		to := uint32(len(b.data))
 		if i+4 < len(b.places) {
 			to = binary.LittleEndian.Uint32(b.places[i+4:])
 		}
+
 		entry := b.data[from:to]
-		shared, rest := binary.LittleEndian.Uint16(entry), binary.LittleEndian.Uint16(entry[2:])
+		shared := binary.LittleEndian.Uint16(entry)
+		rest := binary.LittleEndian.Uint16(entry[2:])
 		key := append(append(make([]byte, 0, int(shared)+int(rest)), first[:shared]...), entry[4:4+rest]...)
 		if first == nil {
 			first = key
 		}
+
 		var value y.ValueStruct
 		value.Decode(entry[4+rest:])
 		do(key, value)
@@ -199,6 +215,7 @@ func (t *Table) Rebuild(bad map[int]bool, opt badger.Options) (data []byte, err 
 		BlockSize: opt.BlockSize, BloomFalsePositive: opt.BloomFalsePositive, Compression: t.compression, TableSize: uint64(t.index.UncompressedSize()),
 	})
 	defer b.Close()
+
 	for i := range t.Blocks() {
 		if bad[i] {
 			continue
@@ -209,6 +226,7 @@ func (t *Table) Rebuild(bad map[int]bool, opt badger.Options) (data []byte, err 
 		}
 		entries.each(func(key []byte, value y.ValueStruct) { b.Add(key, value, 0) })
 	}
+
 	if b.Empty() {
 		b.Finish()
 		return nil, nil
