@@ -30,9 +30,8 @@ linters:
         - pattern: ^filepath\.Glob$
           msg: a directory named "disk [1]" would be read as a pattern; use glob.In or os.ReadDir
     funlen:
-      lines: 80
-      statements: -1
-      ignore-comments: true
+      lines: -1
+      statements: 60
     errcheck:
       exclude-functions:
         - (io.Closer).Close

@@ -84,7 +84,7 @@ QUICK   = $(TEST) -scratch=$(SCRATCH)
 FRESH  := -- -vet=off -count=1
 
 # Most tests wait much of the time, so more of them run at once than there are cores.
-UNITS  := .:./...,./client/...,./bench/...,./tests/tidy,./tests/runner,./tests/compatibility
+UNITS  := .:./...,./client/...,./bench/...,./tests/tidy,./tests/runner,./tests/internal/...,./tests/compatibility
 UNIT   := $(UNITS),-p=4,-parallel=4
 DEPLOY := tests/observability:./... tests/kubernetes:./... deploy/images:./...
 # The consistency tests run alone: their clusters under load would starve any test beside them.
