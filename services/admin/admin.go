@@ -39,8 +39,8 @@ import (
 	"hangar.example/hangar.git/shared/cluster/sealkey/keyservice"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/certificate"
@@ -147,7 +147,7 @@ type Deps struct {
 	// Now is the wall clock; nil means time.Now.
 	Now func() time.Time
 	// Clock guards deletions against a wrong Now. If it is nil, Now is trusted.
-	Clock *clockguard.Guard
+	Clock *process.ClockGuard
 	// Jobs registers the periodic jobs. It may be nil.
 	Jobs *work.Set
 }

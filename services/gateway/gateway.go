@@ -43,9 +43,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
-	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/certificate"
@@ -180,7 +180,7 @@ type Deps struct {
 	// Now is the wall clock; nil means time.Now.
 	Now func() time.Time
 	// Clock guards deletions against a wrong Now. If it is nil, Now is trusted.
-	Clock *clockguard.Guard
+	Clock *process.ClockGuard
 }
 
 // Gateway serves the S3 and K2V APIs.

@@ -11,7 +11,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/versions"
-	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
@@ -48,7 +47,7 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 		}},
 		Step: func(ctx context.Context, cursor []byte) (work.Step, error) {
 			next, end, err := e.Step(ctx, cursor)
-			if errors.Is(err, clockguard.ErrPaused) {
+			if errors.Is(err, process.ErrClockPaused) {
 				return work.Step{Progress: err.Error(), Done: true}, nil
 			}
 			if end && clock != nil {

@@ -38,7 +38,6 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
 	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
-	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -93,7 +92,7 @@ type Deps struct {
 	// time.Now.
 	Now func() time.Time
 	// Clock guards deletions against a wrong Now. If it is nil, Now is trusted.
-	Clock *clockguard.Guard
+	Clock *process.ClockGuard
 }
 
 // Service is a metadata node.

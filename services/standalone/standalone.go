@@ -36,7 +36,6 @@ import (
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -269,7 +268,7 @@ type server struct {
 	lane    *rpc.Lane
 	mirror  *control.Mirror
 	now     func() time.Time // the wall clock
-	clock   *clockguard.Guard
+	clock   *process.ClockGuard
 	// failing are those of the storage nodes that run.
 	failing   []func() error
 	lacking   bool         // folders here hold nothing of what is stored

@@ -13,7 +13,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/versions"
-	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -25,7 +24,7 @@ type storageNode struct {
 	g     *lifecycle.Group
 	t     *telemetry.Instance
 	conn  *rpc.Conn
-	clock *clockguard.Guard
+	clock *process.ClockGuard
 	name  string // under which other machines connect
 	disk  string // empty unless the server has several disks
 }

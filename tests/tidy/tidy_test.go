@@ -145,10 +145,8 @@ var layers = map[string][]string{
 	"shared/runtime/config":    {"fault", "quantity"},
 	"shared/runtime/telemetry": {"fault", "certificate", "connlimit", "work"},
 	"shared/runtime/work":      {"fault", "nodeapi", "lifecycle", "quantity", "atomicfile", "patience"},
-	"shared/runtime/process":   {"object", "certificate", "datadir", "fault", "feature", "layout", "rpc", "catalog", "control", "metaapi", "nodeapi", "telemetry", "config", "lifecycle", "freespace", "allowance", "patience", "sealkey", "osfile", "clockguard", "work"},
+	"shared/runtime/process":   {"object", "certificate", "datadir", "fault", "feature", "layout", "rpc", "catalog", "control", "metaapi", "nodeapi", "telemetry", "config", "lifecycle", "freespace", "allowance", "patience", "sealkey", "osfile", "atomicfile", "work"},
 	"shared/runtime/turnstile": {},
-
-	"shared/runtime/clockguard": {"object", "fault", "layout", "atomicfile", "patience", "work"},
 }
 
 // contracts are packages of types, interfaces and pure judgement. What carries

@@ -11,8 +11,8 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/runtime/process/internal/clockguard"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
@@ -68,9 +68,19 @@ func parseOffset(s string) (time.Duration, error) {
 	return time.ParseDuration(s)
 }
 
+// ClockGuard compares the wall clock with the time that a majority of the nodes confirms.
+type ClockGuard = clockguard.Guard
+
+// The errors with which a ClockGuard refuses an irreversible step.
+var (
+	ErrClockPaused  = clockguard.ErrPaused
+	ErrClockInDoubt = clockguard.ErrInDoubt
+	ErrClockBehind  = clockguard.ErrBehind
+)
+
 // GuardClock starts the guard of a process's wall clock. The connection is that of the given
 // service, whose NATS permissions decide which nodes it can ask for the time.
-func GuardClock(g *lifecycle.Group, t *telemetry.Instance, wall func() time.Time, layouts Layouts, service string, conn *rpc.Conn) *clockguard.Guard {
+func GuardClock(g *lifecycle.Group, t *telemetry.Instance, wall func() time.Time, layouts Layouts, service string, conn *rpc.Conn) *ClockGuard {
 	asked, voters := "meta", Rings{layouts}.Ring
 	switch service {
 	case "admin":

@@ -21,7 +21,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -84,7 +83,7 @@ type Process struct {
 	// Now is the wall clock: see Clock.
 	Now func() time.Time
 	// Clock guards deletions against a wrong Now.
-	Clock *clockguard.Guard
+	Clock *ClockGuard
 
 	metrics  *Metrics
 	id       Identity
@@ -116,7 +115,7 @@ type Identity struct {
 	// Now is the wall clock; nil means time.Now.
 	Now func() time.Time
 	// Clock is the guard of Now; may be nil.
-	Clock *clockguard.Guard
+	Clock *ClockGuard
 	// Warnings are what needs care although requests succeed: those of the process's
 	// health, unless they are given. It does not wait.
 	Warnings func() []string

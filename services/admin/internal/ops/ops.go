@@ -18,7 +18,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/runtime/clockguard"
+	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
@@ -83,7 +83,7 @@ type Cluster struct {
 	Self   object.NodeID
 	Now    func() time.Time
 	// Clock guards deletions against a wrong Now. If it is nil, Now is trusted.
-	Clock *clockguard.Guard
+	Clock *process.ClockGuard
 	Log   *slog.Logger
 	// Jobs registers the periodic jobs. It may be nil.
 	Jobs *work.Set

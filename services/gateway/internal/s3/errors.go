@@ -22,7 +22,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
-	"hangar.example/hangar.git/shared/runtime/clockguard"
+	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -89,8 +89,8 @@ var sentinels = []webapi.Sentinel{
 	{access.ErrNoSuchKey, invalidAccessKeyID},
 	{access.ErrNoSuchBucket, code("NoSuchBucket", http.StatusNotFound, "The specified bucket does not exist")},
 	{access.ErrBucketBusy, code("SlowDown", http.StatusServiceUnavailable, access.Busy)}, // which clients repeat
-	{clockguard.ErrInDoubt, code("ServiceUnavailable", http.StatusServiceUnavailable, "The server's clock is in doubt, so the bucket's compliance lock could end too early or too late. See hangar health.")},
-	{clockguard.ErrBehind, code("ServiceUnavailable", http.StatusServiceUnavailable, "The server's clock is far behind, so the object would expire or lose its retention early. Set the clock; see hangar health.")},
+	{process.ErrClockInDoubt, code("ServiceUnavailable", http.StatusServiceUnavailable, "The server's clock is in doubt, so the bucket's compliance lock could end too early or too late. See hangar health.")},
+	{process.ErrClockBehind, code("ServiceUnavailable", http.StatusServiceUnavailable, "The server's clock is far behind, so the object would expire or lose its retention early. Set the clock; see hangar health.")},
 
 	{setting.ErrMalformed, malformedXML},
 	{setting.ErrArgument, invalidArgument},

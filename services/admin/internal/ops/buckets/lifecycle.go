@@ -13,8 +13,8 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/lease"
+	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
@@ -70,7 +70,7 @@ func (o *Ops) LifecycleStep(ctx context.Context, cursor []byte, note func(error)
 		r.FromKey, r.FromSub, r.FromExcluded = string(at.Key), string(at.Sub), len(at.Sub) > 0
 	}
 	now, err := o.ConfirmedTime(ctx)
-	if errors.Is(err, clockguard.ErrPaused) {
+	if errors.Is(err, process.ErrClockPaused) {
 		return work.Step{Progress: err.Error(), Done: true}, nil
 	}
 	if err != nil {
