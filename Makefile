@@ -189,7 +189,7 @@ consistency-bites: runner ## check that the consistency tests fail when a rule o
 
 CLIENTS := AWSCLI|MC|Boto3|Rclone|Restic|Duplicity|S3cmd|MinioGo|Python|Java|Page|Uppy|Proxies|MinIOReplicates|ImportBesideReplication|OpenTofu|Ansible
 clients-test: export HANGAR_TEST_ALL_CLIENTS := yes
-clients-test: runner build clients ## all real clients, also those too large for make test (installs 3 GB of them)
+clients-test: runner build clients ## all real clients, also those too large for make test-full (installs 3 GB of them)
 	@$(TEST) tests:./e2e $(FRESH) -timeout=40m '-run=$(CLIENTS)'
 
 compose-test: runner compose-images clients ## the cluster of containers with a zone lost, gateways added and restarted, NATS emptied; containers that join; compose files of MinIO; Testcontainers

@@ -19,7 +19,7 @@ import (
 	"hangar.example/hangar.git/tests/harness/netns"
 )
 
-// shortSeed is the seed under -short, so that make test plays the same faults on
+// shortSeed is the seed under -short, so that make test-full plays the same faults on
 // every commit. Its plan has nine kinds of fault and a layout change, on a versioned bucket.
 const shortSeed = 1209235601
 

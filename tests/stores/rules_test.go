@@ -226,7 +226,7 @@ func normalizesUnicode() rule {
 	}
 }
 
-// carelessRules imitate faults seen in self-hosted stores, so that make test covers these faults
+// carelessRules imitate faults seen in self-hosted stores, so that make test-full covers these faults
 // without the stores' binaries. The rules also imitate an access key with few permissions.
 func carelessRules() []rule {
 	return []rule{

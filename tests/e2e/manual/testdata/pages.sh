@@ -8,7 +8,7 @@ packages='changes the system: make packages-test'
 
 page:README() {
 	leave 'make run' 'builds, and starts hangar server on fixed ports'
-	leave 'make test' 'runs this test'
+	leave 'make test' 'CI runs it first'
 	leave 'make images' "$containers"
 	leave docker "$containers"
 }
