@@ -34,6 +34,12 @@ func newHome(t *testing.T, net *netns.Network, name string) *home {
 	return &home{Host: host, Server: harness.NewMachine(t, host, filepath.Join(t.TempDir(), name)), t: t}
 }
 
+// relocate carries the stopped machine, with its data directory, to another host.
+func (h *home) relocate(to *netns.Host) {
+	h.Host = to
+	h.Server = harness.NewMachine(h.t, to, h.Dir, h.Env...)
+}
+
 // start runs a long-running hangar command, and waits until the server is ready.
 func (h *home) start(env []string, args ...string) {
 	h.t.Helper()

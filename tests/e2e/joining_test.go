@@ -160,7 +160,7 @@ func TestMachineIsRelocated(t *testing.T) {
 	a.Hangar("layout", "apply", "--yes", "--wait")
 
 	b.Stop()
-	b.Host = net.Host(t, "b carried", "at the parents")
+	b.relocate(net.Host(t, "b carried", "at the parents"))
 	behindNAT := "HANGAR_CLUSTER_ADDR=127.0.0.1:3901"
 	before := net.Carried(a.Zone())
 	b.start([]string{behindNAT}, "server")
@@ -173,7 +173,7 @@ func TestMachineIsRelocated(t *testing.T) {
 
 	a.Stop()
 	b.Stop()
-	a.Host = net.Host(t, "a carried", "at the new flat")
+	a.relocate(net.Host(t, "a carried", "at the new flat"))
 	a.start(nil, "server")
 	b.start([]string{behindNAT, "HANGAR_CLUSTER_PEERS=" + a.AddrPort(3901)}, "server")
 	all.add(ctx, b, "another note", 100_000)
