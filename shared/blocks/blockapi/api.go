@@ -159,7 +159,7 @@ type Store interface {
 	// Recycle hands a slice got from Get or Buffer back for reuse.
 	Recycle(plain []byte)
 	// Reference makes owner an owner of existing blocks at a write quorum of
-	// each. Errors: NotFound when some block cannot be referenced at a quorum.
+	// each, rewriting any that too few replicas have. Errors: NotFound (no intact copy); those of Put.
 	Reference(ctx context.Context, owner Owner, hashes []object.Hash) error
 	// Release hints that owners died: many at once, since each hint goes to all nodes.
 	Release(ctx context.Context, all ...Released)

@@ -349,7 +349,7 @@ func TestReferenceNeedsAMajority(t *testing.T) {
 				t.Fatalf("referenced at %d replicas", held)
 			}
 		}
-		// One replica of the first block lost it: still a majority. Two: no more.
+		// One replica of the first block lost it: still a majority. Two: it is written again.
 		var holders []*blocktest.Node
 		for _, n := range c.nodes {
 			if held, _ := n.Has(hashes[0], blocktest.Owner()); held {
@@ -361,8 +361,8 @@ func TestReferenceNeedsAMajority(t *testing.T) {
 			t.Fatalf("one copy lost: %v", err)
 		}
 		holders[1].Lose(hashes[0])
-		if err := c.Reference(t.Context(), blocktest.Owner(), hashes); !fault.Is(err, fault.NotFound) {
-			t.Fatalf("two copies lost: %v", err)
+		if err := c.Reference(t.Context(), blocktest.Owner(), hashes); err != nil {
+			t.Fatalf("two copies lost: got %v, want success", err)
 		}
 		for _, id := range c.ids[:3] {
 			c.nodes[id].Before(down)

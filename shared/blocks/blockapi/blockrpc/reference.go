@@ -34,8 +34,8 @@ func (c *Client) Reference(ctx context.Context, owner blockapi.Owner, hashes []o
 	}
 }
 
-// referenceOnce asks within ctx. Blocks that a witness has to be sent take their time, as
-// all writes do, within caller.
+// referenceOnce asks within ctx. Blocks that too few replicas have are written again, which only
+// caller bounds.
 func (c *Client) referenceOnce(ctx, caller context.Context, owner blockapi.Owner, hashes []object.Hash) error {
 	groups, err := c.group(hashes)
 	if err != nil {
@@ -107,7 +107,7 @@ func (c *Client) referenceGroup(ctx context.Context, owner blockapi.Owner, g *pl
 		nodes := r.all.open()
 		err := c.caller.Gather(attempt, target(opReference, g.partition, nodes), rpc.Message{Head: head}, func(a rpc.Answer) bool {
 			r.take(a)
-			return r.reached() || r.needsWitness(g.standby, c.health)
+			return r.reached() || r.needsRewrite(c.health)
 		})
 		cancel()
 		switch {
@@ -116,15 +116,15 @@ func (c *Client) referenceGroup(ctx context.Context, owner blockapi.Owner, g *pl
 			return nil
 		case c.moved(g.epoch):
 			return errMoved
-		case len(g.standby) > 0 && r.all.reached():
+		case r.all.reached():
 			return &underReplicatedError{r.underReplicated()}
 		case len(r.all.open()) == 0 || r.all.hopeless():
-			return r.err()
+			return r.all.err("reference blocks")
 		case patience.SleepAbout(ctx, retry.Next()) != nil:
 			if err != nil && len(r.all.failed) == 0 {
 				return r.all.withFailedNodes(fault.Wrap(fault.Unavailable, err, "reference blocks"))
 			}
-			return r.err()
+			return r.all.err("reference blocks")
 		}
 	}
 }
@@ -176,11 +176,4 @@ func (r *references) without(h *health) (nodes []object.NodeID) {
 		nodes = append(nodes, lackers...)
 	}
 	return nodes
-}
-
-func (r *references) err() error {
-	if !r.all.reached() {
-		return r.all.err("reference blocks")
-	}
-	return fault.New(fault.NotFound, "%d blocks are not held by a quorum of their replicas", len(r.lacking))
 }

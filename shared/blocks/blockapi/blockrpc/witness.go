@@ -1,23 +1,15 @@
 package blockrpc
 
 import (
-	"context"
-	"fmt"
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // A witness is a node that counts towards a quorum like any other replica, but gets a block only if
 // the full replicas cannot form a quorum by themselves. See docs/adr/0041.
-
-// rewriteConcurrency is the number of blocks of one request that rewrite() processes concurrently.
-const rewriteConcurrency = 2
 
 // withoutWitnesses removes the witness nodes from the given slice, in place.
 func (q *quorum) withoutWitnesses(nodes []object.NodeID) []object.NodeID {
@@ -74,49 +66,4 @@ func (c *Client) witnesses(h object.Hash) []object.NodeID {
 	}
 	at, _ := c.place(h) // after an error, the placement has no witnesses
 	return at.standby
-}
-
-// underReplicatedError means that a quorum answered a Reference request, but too few of the
-// answering nodes have the listed blocks. The error is normal while a witness node substitutes for
-// a full replica.
-type underReplicatedError struct{ hashes []object.Hash }
-
-func (s *underReplicatedError) Error() string {
-	return fmt.Sprintf("%d blocks are not held by a quorum of their replicas", len(s.hashes))
-}
-
-// underReplicated returns the blocks that too few of the answering nodes have.
-func (r *references) underReplicated() (hashes []object.Hash) {
-	for h, lackers := range r.lacking {
-		if r.tooFew(lackers) {
-			hashes = append(hashes, h)
-		}
-	}
-	return hashes
-}
-
-// needsWitness reports whether to stop waiting for answers, because a quorum that includes a
-// witness node has answered and the remaining nodes are unresponsive.
-func (r *references) needsWitness(standby []object.NodeID, h *health) bool {
-	return len(standby) > 0 && r.all.reached() && h.absent(r.all.open())
-}
-
-// rewrite reads existing blocks and writes them again for a new manifest (owner), so that a quorum
-// has the blocks.
-func (c *Client) rewrite(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(rewriteConcurrency)
-	for _, h := range hashes {
-		g.Go(func() error {
-			plain, err := c.Get(ctx, h)
-			if fault.Is(err, fault.Corrupt) { // a restore sends the block after NotFound
-				return fault.New(fault.NotFound, "no replica has an intact copy: %s", err)
-			}
-			if err != nil {
-				return err
-			}
-			return c.Write(ctx, owner, plain, func(object.Hash) {})
-		})
-	}
-	return g.Wait()
 }
