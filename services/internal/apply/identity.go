@@ -74,7 +74,7 @@ func identify(f *applyfile.File, s *store, prune bool) (identity, error) {
 	}
 
 	// The entries of release 1.0 belong to this file, unless the store has another unnamed file.
-	maps.DeleteFunc(owners, func(owner string, _ bool) bool { return id.includes(owner) })
+	maps.DeleteFunc(owners, func(owner string, _ relation) bool { return id.includes(owner) })
 	if len(owners) == 0 {
 		id.replaced = append(id.replaced, sharedOwner)
 	}
@@ -86,32 +86,43 @@ func (id *identity) includes(owner string) bool {
 	return owner == id.owner || slices.Contains(id.replaced, owner)
 }
 
-// pathOwners returns the owners that a path identifies. An owner's value is true if it has an entry
-// on a bucket or key that f declares.
-func pathOwners(f *applyfile.File, s *store) map[string]bool {
-	owners := map[string]bool{}
-	visit := func(applied map[string]string, declared bool) {
+// relation compares the entries of an owner with a file.
+type relation struct {
+	// overlaps is true if the owner has an entry on a bucket or key that the file declares.
+	overlaps bool
+	// bothHaveBuckets is true if the owner has an entry on any bucket, and the file declares one.
+	bothHaveBuckets bool
+}
+
+// pathOwners returns the owners that a path identifies, and their relation to f.
+func pathOwners(f *applyfile.File, s *store) map[string]relation {
+	owners := map[string]relation{}
+	visit := func(applied map[string]string, found relation) {
 		for _, owner := range applied {
-			if baseOf(owner) != "" {
-				owners[owner] = owners[owner] || declared
+			if baseOf(owner) == "" {
+				continue
 			}
+			r := owners[owner]
+			r.overlaps = r.overlaps || found.overlaps
+			r.bothHaveBuckets = r.bothHaveBuckets || found.bothHaveBuckets
+			owners[owner] = r
 		}
 	}
 
 	for id, k := range s.keys {
-		visit(k.Applied, f.Keys[id] != nil)
+		visit(k.Applied, relation{overlaps: f.Keys[id] != nil})
 	}
 	for name, b := range s.buckets {
-		visit(b.Applied, f.Buckets[name] != nil)
+		visit(b.Applied, relation{overlaps: f.Buckets[name] != nil, bothHaveBuckets: len(f.Buckets) > 0})
 	}
 	return owners
 }
 
 // findEarlierVersions classifies the result of pathOwners for a file at a new path in dir.
-func (id *identity) findEarlierVersions(dir string, owners map[string]bool) {
+func (id *identity) findEarlierVersions(dir string, owners map[string]relation) {
 	base := baseOf(id.owner)
 	var continued, disjoint []string
-	for owner, overlaps := range applyfile.Sorted(owners) {
+	for owner, r := range applyfile.Sorted(owners) {
 		other := baseOf(owner)
 		temporary := temporaryName.MatchString(base) && temporaryName.MatchString(other) ||
 			base == other && temporaryName.MatchString(filepath.Base(dir))
@@ -119,16 +130,18 @@ func (id *identity) findEarlierVersions(dir string, owners map[string]bool) {
 		deleted := base != applyfile.Stdin && wasDeletedFrom(dir, owner)
 
 		switch {
-		case overlaps && temporary:
+		case r.overlaps && temporary:
 			continued = append(continued, owner)
 			id.replaced = append(id.replaced, owner)
-		case overlaps && base == other:
+		case r.overlaps && base == other:
 			continued = append(continued, owner)
-		case overlaps && (deleted || variable && dir == filepath.Clean(os.TempDir())):
+		case r.overlaps && (deleted || variable && dir == filepath.Clean(os.TempDir())):
 			id.replaced = append(id.replaced, owner)
+		case !r.overlaps && r.bothHaveBuckets:
+			// Another application: a new version may replace all keys, but buckets hold data.
 		case temporary:
 			disjoint = append(disjoint, owner)
-		case variable && (overlaps || deleted):
+		case variable && (r.overlaps || deleted):
 			id.ambiguous = append(id.ambiguous, owner)
 		}
 	}

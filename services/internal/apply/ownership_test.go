@@ -173,3 +173,26 @@ func TestStartSkipsReferencesToDeletedKeysAndBuckets(t *testing.T) {
     logging: {bucket: gone, key: phone}`))
 	s.expectS3(200, "app", firstSecret, http.MethodPut, "photos/cat")
 }
+
+func TestUnnamedFilesPruneOnlyTheirOwnKeys(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	for _, run := range [][2]string{
+		{"a/hangar.yaml", "aaa"}, {"b/hangar.yaml", "bbb"}, {"a/loki.yaml", "ccc"},
+		{"stdin", "ddd"}, {"stdin", "eee"}, {"tmp.Ab3dEf9hIj", "fff"},
+	} {
+		s.path = run[0]
+		result, err := s.try("keys: {"+run[1]+": {}}\nbuckets: {"+run[1]+": {}}", prune)
+		if err != nil || len(result.Failures) > 0 || len(result.Changes) != 2 {
+			t.Fatalf("%v: got %+v, %v, want only a new key and a new bucket", run, result, err)
+		}
+	}
+
+	for path, name := range map[string]string{"stdin": "ddd", "moved/hangar.yaml": "bbb"} {
+		s.path = path
+		out := s.apply("buckets: {"+name+": {}}", prune)
+		if !strings.HasPrefix(out, "- key "+name) || strings.Contains(out, "\n- ") || !strings.Contains(out, "key eee is kept") {
+			t.Errorf("%s: got %q, want only key %s removed, and a notice of key eee", path, out, name)
+		}
+	}
+}
