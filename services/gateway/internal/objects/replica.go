@@ -113,6 +113,11 @@ func (s *replicaReceiver) merge(ctx context.Context, at Location, theirs record.
 		if err != nil {
 			return err
 		}
+		// The location may name another version: the completion of an upload has no version id.
+		if err := s.committer.checker.authorize(ctx, at, found); err != nil {
+			return err
+		}
+
 		head = *found
 		changed, err := c.Merge(head.Name(), theirs, w)
 		if err == nil && !changed {

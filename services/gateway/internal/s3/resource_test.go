@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 )
@@ -26,8 +27,11 @@ type racingRows struct {
 	afterGet, beforePut atomic.Pointer[func()]
 }
 
+// archiveKey is the key in the request line of an extracted archive. It triggers no hook.
+const archiveKey = "files.tar"
+
 func runOnce(hook *atomic.Pointer[func()], key metaapi.RowKey) {
-	if key.Table != metaapi.Objects {
+	if key.Table != metaapi.Objects || key.Key == archiveKey {
 		return
 	}
 	if f := hook.Swap(nil); f != nil {
@@ -226,5 +230,66 @@ func TestNewTagConditionStopsABlindWrite(t *testing.T) {
 		}))
 
 		r.wants(scan, r.request(nobody, "PUT", "/photos/k", []byte("new")), status)
+	}
+}
+
+func TestLocksFormsArchivesAndReplicasCheckTheVersionInUse(t *testing.T) {
+	const replica = "/photos/k?versionId=" + uuidA
+	hold := []byte("<LegalHold><Status>ON</Status></LegalHold>")
+	retention := retained("GOVERNANCE", soon)
+	request := func(method, target string, body []byte, header ...string) func(*tagRace) *answer {
+		return func(r *tagRace) *answer { return r.request(nobody, method, target, body, header...) }
+	}
+
+	for name, send := range map[string]func(*tagRace) *answer{
+		"put retention":  request("PUT", "/photos/k?retention", retention),
+		"put legal hold": request("PUT", "/photos/k?legal-hold", hold),
+		"get retention":  request("GET", "/photos/k?retention", nil),
+		"get legal hold": request("GET", "/photos/k?legal-hold", nil),
+		"archive":        request("PUT", "/photos/"+archiveKey, tarred(t, "k", "new"), unpack, "true"),
+		"put replica":    request("PUT", replica, []byte("a"), replicaOf(1)...),
+		"alter replica":  request("PUT", replica, nil, replicaOf(1, "X-Amz-Copy-Source", replica, "X-Amz-Tagging-Directive", "REPLACE")...),
+		"delete replica": request("DELETE", replica, nil, replicaOf(1)...),
+		"replica marker": request("DELETE", "/photos/k?versionId="+uuidB, nil, replicaOf(2, "X-Minio-Source-Deletemarker", "true")...),
+		"form": func(r *tagRace) *answer {
+			return r.post(bucket, append(signPolicy(nobody, soon, inPhotos, `{"key": "k"}`), "key", "k"), "file", "new")
+		},
+	} {
+		for _, scan := range []string{"pending", "harmless"} {
+			t.Run(name+", "+scan, func(t *testing.T) {
+				t.Parallel()
+				r := startTagRace(t, objects.Enabled)
+				r.dir.buckets[bucket].Versioning = setting.Enabled
+				r.dir.buckets[bucket].ObjectLock = &setting.ObjectLock{}
+				r.wants("delete", r.request(owner, "DELETE", "/photos/k?versionId="+r.version, nil), http.StatusNoContent)
+				r.replicate("PUT", uuidA, "a", replicaOf(1)...)
+				if strings.HasPrefix(name, "get") {
+					r.wants("retain", r.request(owner, "PUT", "/photos/k?retention", retention), http.StatusOK)
+					r.wants("hold", r.request(owner, "PUT", "/photos/k?legal-hold", hold), http.StatusOK)
+				}
+				r.denyPending("s3:*", existingTag)
+				r.retagAfterLookup(scan)
+
+				a := send(r)
+				if scan == "pending" {
+					r.wants(name, a, http.StatusForbidden)
+					r.wantTags("after the denial", "/photos/k?tagging", "scan", "pending")
+				} else if a.StatusCode >= http.StatusBadRequest {
+					t.Errorf("got %s %s, want success", a.Status, a.body)
+				}
+			})
+		}
+	}
+}
+
+// Completing a replica that the object already has changes the tags and locks of that version.
+func TestDuplicateMultipartReplicaChecksTheVersionChanged(t *testing.T) {
+	for scan, status := range map[string]int{"pending": http.StatusForbidden, "harmless": http.StatusOK} {
+		r := startTagRace(t, objects.Enabled)
+		r.wants("replicate", r.inParts(uuidA, "a", owner, replicaOf(1)...), http.StatusOK)
+		r.wants("tag", r.request(owner, "PUT", "/photos/k?tagging&versionId="+uuidA, tagged("scan", scan)), http.StatusOK)
+		r.denyPending("s3:*", existingTag)
+
+		r.wants(scan, r.inParts(uuidA, "a", nobody, replicaOf(1)...), status)
 	}
 }
