@@ -25,6 +25,9 @@ func TestFailuresSayWhatWasExpected(t *testing.T) {
 		"expected: 3 nodes; timed out after 1m0s: 2 are up": func(t testing.TB) {
 			Eventually(t, "3 nodes", func() error { return That(false, "%d are up", 2) })
 		},
+		"expected: a leader; gave up after 3 attempts: the condition is still false": func(t testing.TB) {
+			Until(t, "a leader", func() bool { return false }, Attempts(3, time.Hour))
+		},
 		"expected: a leader; timed out after 5s: the condition is still false": func(t testing.TB) {
 			Until(t, "a leader", func() bool { return false }, Within(5*time.Second))
 		},

@@ -27,6 +27,7 @@ type timing struct {
 	timeout              time.Duration // 0 if only ctx ends the wait
 	firstPause, maxPause time.Duration
 	extendOnProgress     bool
+	attempts             int // 0 if there is no limit
 }
 
 // Within sets the timeout.
@@ -45,6 +46,16 @@ func During(ctx context.Context) Option {
 // Every sets a fixed pause between checks, for a check that is expensive or a state that is brief.
 func Every(pause time.Duration) Option {
 	return func(t *timing) { t.firstPause, t.maxPause = pause, pause }
+}
+
+// Attempts replaces the timeout with a number of checks at a fixed pause, so that the duration of
+// the checks does not count.
+func Attempts(n int, pause time.Duration) Option {
+	return func(t *timing) {
+		Every(pause)(t)
+		t.attempts = n
+		t.timeout = 0
+	}
 }
 
 // WhileProgressing restarts the timeout whenever the check returns an error text that it has not
@@ -87,6 +98,7 @@ func Poll(ctx context.Context, check func() error, options ...Option) error {
 	}
 
 	var last error
+	failures := 0
 	deadline := time.Now().Add(t.timeout)
 	seen := map[string]bool{}
 	for pause := t.firstPause; ; pause = min(pause*3/2, t.maxPause) {
@@ -97,6 +109,11 @@ func Poll(ctx context.Context, check func() error, options ...Option) error {
 		}
 		if last == nil || t.ctx.Err() == nil { // a canceled check says nothing about the state
 			last = err
+		}
+
+		failures++
+		if failures == t.attempts {
+			return fmt.Errorf("gave up after %d attempts: %w", failures, last)
 		}
 
 		sleep := pause

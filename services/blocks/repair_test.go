@@ -95,11 +95,12 @@ func newCluster(t *testing.T, size, members int) *cluster {
 	return c
 }
 
-// connect gives the cluster a new client. It has the timeouts of a gateway, because the nodes sync to
-// a real disk, and no test here is about a timeout.
+// connect gives the cluster a new client.
 func (c *cluster) connect() {
 	c.t.Helper()
-	client, err := blockrpc.NewClient(rpctest.Connect(c.t, c.nats, rpc.Options{}), c.ctl.ring, blockrpc.Options{Buffers: &c.ctl.buffers})
+	client, err := blockrpc.NewClient(rpctest.Connect(c.t, c.nats, rpc.Options{}), c.ctl.ring, blockrpc.Options{
+		Buffers: &c.ctl.buffers, WriteTimeout: 5 * time.Second, AttemptTimeout: time.Second,
+	})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -231,7 +232,7 @@ func TestANodeThatWasDownCatchesUp(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 3)
 	old := c.put(blocktest.Owner(), blocktest.Random(1000))
-	c.alike(1, c.ids...) // Put awaits any two replicas, but Reference needs the two that stay
+	c.alike(1, c.ids...) // Put awaits only two replicas
 	away := c.ids[2]
 	c.stop(away)
 	copier, doomed := blocktest.Owner(), blocktest.Owner()
@@ -286,7 +287,9 @@ func TestWhatWritersLeftOutComesSoon(t *testing.T) {
 		c.until("it has compared at its start", func() bool { return c.rounds(id) > 0 })
 	}
 	line := &cut{Caller: rpctest.Connect(t, c.nats, rpc.Options{}), node: c.ids[1]}
-	writer, err := blockrpc.NewClient(line, c.ctl.ring, blockrpc.Options{Buffers: &c.ctl.buffers})
+	writer, err := blockrpc.NewClient(line, c.ctl.ring, blockrpc.Options{
+		Buffers: &c.ctl.buffers, WriteTimeout: 5 * time.Second, AttemptTimeout: time.Second,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

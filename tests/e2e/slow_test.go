@@ -320,8 +320,7 @@ func TestLargeSparseObject(t *testing.T) {
 	for i := range parts {
 		w := &wireRequest{method: "PUT", target: fmt.Sprintf("%s?partNumber=%d&uploadId=%s", objectPath(key), i+1, *out.UploadId), length: partBytes, payload: unsigned}
 		c := dial(t, s.S3)
-		deadline, _ := ctx.Deadline() // the test is about memory, not throughput
-		require.NoError(t, c.SetDeadline(deadline))
+		require.NoError(t, c.SetDeadline(time.Now().Add(time.Minute)))
 		head, _ := w.head(c.RemoteAddr().String())
 		mark := fmt.Sprintf("part %03d", i+1)
 		if _, err := io.Copy(c, io.MultiReader(strings.NewReader(head+mark), io.LimitReader(zeros{}, partBytes-int64(len(mark))))); err != nil {

@@ -262,9 +262,7 @@ func checkVerifyFindsDamage(t *testing.T, at float64) {
 	if err := verify(); !fault.Is(err, fault.Corrupt) || !strings.Contains(err.Error(), filepath.Base(tables[0])) {
 		t.Errorf("damage at %v of a table: %v", at, err)
 	}
-	require.Eventually(t, "the store verifies again", func() error {
-		return verify()
-	})
+	require.Eventually(t, "the store verifies again", verify, require.Attempts(1000, 10*time.Millisecond))
 	if len(s.Damage()) == 0 {
 		t.Error("nothing is said to be lost")
 	}

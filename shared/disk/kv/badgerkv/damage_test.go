@@ -389,7 +389,7 @@ func TestBitRotIsDetected(t *testing.T) {
 			t.FailNow()
 		}
 		return false
-	})
+	}, require.Attempts(1000, 10*time.Millisecond))
 
 	rewriteLost(t, s, model)
 	if all := checkAgainstModel(t, s, model); all.refused > 0 {
@@ -425,7 +425,7 @@ func TestPagesThatCannotBeRead(t *testing.T) {
 			t.FailNow()
 		}
 		return false
-	})
+	}, require.Attempts(1000, 10*time.Millisecond))
 
 	rewriteLost(t, s, model)
 	if all := checkAgainstModel(t, s, model); all.refused > 0 {
@@ -440,7 +440,7 @@ func awaitStableDamage(t *testing.T, s *badgerkv.Store) []badgerkv.Damage {
 	require.Eventually(t, "the store is available", func() error {
 		_, err := list(s, "", false)
 		return require.That(!fault.Is(err, fault.Unavailable), "got %v", err)
-	})
+	}, require.Attempts(1000, 10*time.Millisecond))
 	return s.Damage()
 }
 
