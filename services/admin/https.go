@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net"
 
+	"hangar.example/hangar.git/services/internal/certrenewal"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
@@ -29,7 +30,7 @@ func (s *Service) withHTTPS(g *lifecycle.Group, l net.Listener, conf *tls.Config
 			Config: s.cfg.ACME, Rows: s.deps.Rows, Keys: s.deps.Mirror.Seals, Log: s.deps.Log, Now: s.deps.Now,
 			Supported: func() error { return s.deps.Mirror.View().Cluster.Require(feature.Replicas, "HANGAR_TLS_DOMAIN") },
 		})
-		g.Go("certificates", m.Run)
+		certrenewal.Start(g, s.deps.Jobs, m.Jobs())
 		s.deps.Warn("https", m.Warnings)
 		conf = m.TLSConfig(conf)
 	}

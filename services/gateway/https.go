@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"net"
 
+	"hangar.example/hangar.git/services/internal/certrenewal"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
@@ -38,7 +39,7 @@ func (g *Gateway) manageCertificates(ctx context.Context, group *lifecycle.Group
 		group.Go("ACME challenges", func(ctx context.Context) error { return m.ServeChallenges(ctx, challenges) })
 	}
 
-	group.Go("certificates", m.Run)
+	certrenewal.Start(group, t.Jobs, m.Jobs())
 	t.Health.Warn("https", m.Warnings)
 	seen.add(m.Collectors()...)
 	return m.TLSConfig(files)

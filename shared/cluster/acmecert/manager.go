@@ -83,12 +83,14 @@ func New(o Options) *Manager {
 	return m
 }
 
-// Run loads, orders and renews certificates until ctx ends. Failures become Warnings.
+// Run repeats the Jobs until ctx ends, for a caller that has no scheduler.
 func (m *Manager) Run(ctx context.Context) error {
 	var running sync.WaitGroup
-	for _, d := range m.domains {
+	for _, job := range m.Jobs() {
 		running.Go(func() {
-			for patience.Sleep(ctx, m.refresh(ctx, d)) == nil {
+			for ctx.Err() == nil {
+				pause, _ := job.Refresh(ctx) // Warnings reports the error
+				patience.Doze(ctx, pause, nil)
 			}
 		})
 	}
@@ -96,9 +98,26 @@ func (m *Manager) Run(ctx context.Context) error {
 	return nil
 }
 
-// refresh loads the domain's certificate, and orders a new certificate if an order is due and
-// allowed. It returns the time until the next refresh.
-func (m *Manager) refresh(ctx context.Context, d *domain) time.Duration {
+// Job keeps the certificate of one domain current.
+type Job struct {
+	// Period is the longest pause that Refresh returns.
+	Period time.Duration
+	// Refresh loads the certificate, and orders a new one if that is due and allowed. It returns the
+	// pause before the next call, also after a failure.
+	Refresh func(context.Context) (time.Duration, error)
+}
+
+// Jobs returns one job for each domain.
+func (m *Manager) Jobs() (jobs []Job) {
+	for _, d := range m.domains {
+		refresh := func(ctx context.Context) (time.Duration, error) { return m.refresh(ctx, d) }
+		jobs = append(jobs, Job{Period: idlePoll, Refresh: refresh})
+	}
+	return jobs
+}
+
+// refresh implements Job.Refresh.
+func (m *Manager) refresh(ctx context.Context, d *domain) (time.Duration, error) {
 	// Allow a stale read, so that a partitioned site still gets its certificate. A certificate order
 	// rereads the row from a quorum.
 	stale := metaapi.Scope{Admission: metaapi.Internal, Stale: new(metaapi.Stale)}
@@ -113,13 +132,19 @@ func (m *Manager) refresh(ctx context.Context, d *domain) time.Duration {
 			m.install(d, r)
 		}
 	}
-	if err != nil && !errors.Is(err, errClaimed) {
-		d.problem.Store(new(err.Error()))
+	if errors.Is(err, errClaimed) {
+		return duePoll, nil
 	}
 	if err != nil {
-		return duePoll
+		d.problem.Store(new(err.Error()))
+		return duePoll, err
 	}
-	return min(max(r.renewalTime(d.name).Sub(m.o.Now()), duePoll), idlePoll)
+
+	pause := min(max(r.renewalTime(d.name).Sub(m.o.Now()), duePoll), idlePoll)
+	if r.Error != "" {
+		return pause, fmt.Errorf("the last order for %s has failed: %s", d.name, r.Error)
+	}
+	return pause, nil
 }
 
 // install starts serving the certificate in the given record. If the record has no usable
