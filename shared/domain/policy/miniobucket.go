@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -60,12 +61,14 @@ func FromMinIOBucket(text []byte, bucket string) (d *Document, dropped []string,
 // which may be nil. A policy with a Deny for "*" gets the meaning that a takeover gives it, and
 // concerns only anonymous requests.
 //
-// It keeps AWS's meaning if it names users, whom the Deny may be meant to limit, or if the previous
-// policy denies something to everybody: editing that policy must not open the bucket.
+// It keeps AWS's meaning if it cannot have been written for MinIO, or if the previous policy denies
+// something to everybody: editing that policy must not open the bucket. So does a policy that names
+// users, whom the Deny may be meant to limit, unless it replaces a Deny with MinIO's meaning.
 func (d *Document) AsInMinIO(previous *Document) (*Document, error) {
-	namesOthers := slices.ContainsFunc(d.statements, func(s statement) bool { return !s.principals.all || s.principals.except })
-	oldVersion := strings.Contains(d.text, `"Version":"2008-10-17"`) // which MinIO refuses
-	if !d.deniesEverybody() || namesOthers || oldVersion || previous.deniesEverybody() {
+	switch {
+	case !d.has(deniesEverybody), d.has(deniesNamedUsers), refusedByMinIO.MatchString(d.text), previous.has(deniesEverybody):
+		return d, nil
+	case d.has(namesUsers) && !previous.has(deniesAnonymous):
 		return d, nil
 	}
 
@@ -76,8 +79,24 @@ func (d *Document) AsInMinIO(previous *Document) (*Document, error) {
 	return cmp.Or(converted, d), err
 }
 
-func (d *Document) deniesEverybody() bool {
-	return d != nil && slices.ContainsFunc(d.statements, func(s statement) bool { return s.deny && s.principals.all && !s.anonymous })
+// refusedByMinIO matches the version, actions and condition keys that only Hangar and AWS accept.
+var refusedByMinIO = regexp.MustCompile(`(?i)"(2008-10-17|k2v:[\w*?]+|s3:\w+Acl|aws:(Principal|Source)(Arn|Account|OrgId))"`)
+
+// has reports whether any statement matches. d may be nil.
+func (d *Document) has(match func(statement) bool) bool {
+	return d != nil && slices.ContainsFunc(d.statements, match)
+}
+
+func deniesEverybody(s statement) bool { return s.deny && s.principals.all && !s.anonymous }
+
+func deniesAnonymous(s statement) bool { return s.deny && s.anonymous }
+
+func deniesNamedUsers(s statement) bool { return s.deny && (!s.principals.all || s.principals.except) }
+
+// namesUsers reports whether a statement tells users apart, by its principal or by a condition.
+func namesUsers(s statement) bool {
+	onUser := func(c condition) bool { return c.key.name == "aws:username" || c.key.name == "aws:userid" }
+	return !s.principals.all || s.principals.except || slices.ContainsFunc(s.conditions, onUser)
 }
 
 // Written is like String, but undoes AsInMinIO.
