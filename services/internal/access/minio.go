@@ -2,6 +2,7 @@ package access
 
 import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -45,4 +46,19 @@ func hidesMissing(k *catalog.Key, limit *policy.Document, ask *Ask) bool {
 		}
 		return refusal{}
 	}).refused()
+}
+
+// AlwaysDenies reports whether an action on an object is denied regardless of conditions and of the
+// object's ACL. It reads no object, and gives no permission.
+func (a *Admission) AlwaysDenies(bucket, key, action string, need Need) bool {
+	conditional := false
+	facts := func(string) []string {
+		conditional = true
+		return nil
+	}
+
+	// Without a.seen, which must not cache the results of these empty facts.
+	ask := Ask{Bucket: bucket, Key: key, Action: action, Need: need, Facts: facts, Listed: need == Read}
+	_, err := Bucket(a.view, a.key, a.who.Limit, &ask)
+	return fault.Is(err, fault.Denied) && !conditional
 }
