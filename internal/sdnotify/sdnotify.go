@@ -14,6 +14,12 @@ import (
 // Ready ends the start of the unit. `systemctl status` shows the text.
 func Ready(status string) { notify("READY=1", status) }
 
+// ReadyAfter calls Ready after a delay, unless the returned timer is stopped. It is for a start that
+// waits for other machines, which may be down for days and must not block the boot.
+func ReadyAfter(delay time.Duration, status string) *time.Timer {
+	return time.AfterFunc(delay, func() { Ready(status) })
+}
+
 // Starting reports progress, and keeps the unit's start timeout from ending a long start.
 func Starting(status string) {
 	notify(fmt.Sprint("EXTEND_TIMEOUT_USEC=", time.Hour.Microseconds()), status)

@@ -89,6 +89,8 @@ type Process struct {
 	id       Identity
 	ready    func(nodeapi.Node, *telemetry.Health) // may be nil
 	appeared func() error                          // ends that it is said to start; nil once it serves
+	// bootWait ends the start of the systemd unit if Announce does not come in time.
+	bootWait *time.Timer
 }
 
 // Identity is who the process is.
@@ -156,6 +158,10 @@ func Observe(g *lifecycle.Group, c telemetry.Config, service, version string) (*
 	return t, nil
 }
 
+// maxBootWait is how long systemd waits for a service to serve. Its own timeout is 90 seconds, and
+// would kill the process.
+const maxBootWait = 30 * time.Second
+
 // Start connects, follows the control state and serves /health and /metrics.
 // It returns once the mirror has caught up. Everything it starts belongs to g.
 func Start(g *lifecycle.Group, c Config, id Identity) (*Process, error) {
@@ -171,6 +177,7 @@ func Start(g *lifecycle.Group, c Config, id Identity) (*Process, error) {
 	WarnOfDates(t.Health, now, id.DataDir)
 	metrics := NewMetrics(t.Registry)
 	p := &Process{Telemetry: t, Now: now, metrics: metrics, id: id, ready: c.Ready}
+	p.bootWait = sdnotify.ReadyAfter(maxBootWait, "not serving yet: recovering, or waiting for the cluster")
 	t.Health.Register("nats", func(context.Context) error { return errors.New("cannot reach NATS yet; still trying") })
 	conn, err := p.Connect(g, c.NATS)
 	if err != nil {
@@ -307,6 +314,9 @@ func (p *Process) Announce(g *lifecycle.Group, id Identity) error {
 	p.Telemetry.Health.Register("ready", func(context.Context) error { return nil })
 	if p.ready != nil {
 		p.ready(id.Node, p.Telemetry.Health)
+	}
+	if p.bootWait != nil {
+		p.bootWait.Stop()
 	}
 	sdnotify.Ready("serving")
 	return nil
