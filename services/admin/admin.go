@@ -142,6 +142,9 @@ type Deps struct {
 	Machines Machines
 	// UpdateDisks changes the disks of this server; nil if it has one data directory.
 	UpdateDisks func(context.Context, adminv2.DiskUpdate) (adminv2.DiskUpdateState, error)
+	// MinIOSettings holds the settings for `mc admin config`, by the names of MinIO's variables. It is
+	// nil unless the server runs in MinIO's place.
+	MinIOSettings map[string]string
 	// Log defaults to slog.Default.
 	Log *slog.Logger
 	// Now is the wall clock; nil means time.Now.
@@ -265,7 +268,7 @@ func (s *Service) Buckets() adminapi.Buckets {
 
 // Management is the same for calls of MinIO's admin API.
 func (s *Service) Management() adminapi.Management {
-	return s.sso.Management(s.auditor.Management(minioapi.API{Ops: s.ops}))
+	return s.sso.Management(s.auditor.Management(minioapi.API{Ops: s.ops, Settings: s.deps.MinIOSettings}))
 }
 
 // ConsolePath is the path of a link that signs in at the console once.

@@ -90,7 +90,7 @@ func TestManagementAuthorization(t *testing.T) {
 	s.manage("root", "PUT set-user-status", "accessKey=app&status=enabled", "", 200, "")
 	s.manage("root", "POST idp/builtin/policy/detach", "", `{"policies":["consoleAdmin"],"user":"app"}`, 200, "")
 	refused("app")
-	s.manage("root", "DELETE del-config-kv", "", "", 501, "hangar server --help")
+	s.manage("root", "GET help-config-kv", "", "", 501, "hangar server --help")
 	s.manage("root", "PUT something-new", "", "", 501, "hangar --help")
 }
 

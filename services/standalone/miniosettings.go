@@ -34,6 +34,7 @@ func (c *Config) applyStoredSettings(start *minio.Start, v *takeover.Volume, job
 	c.Gateway = complete.Gateway
 	c.Admin = complete.Admin
 	c.Region = complete.Region
+	c.minioSettings = start.InEffect
 	c.minioProblems = problems
 	c.Notices = slices.Concat(start.Notices, c.Notices)
 	for _, problem := range problems {

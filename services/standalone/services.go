@@ -192,7 +192,7 @@ func (s *server) admin(ctx context.Context, n conns, rows, loose *metaclient.Cli
 	deps := admin.Deps{
 		Conn: n.admin, Store: store, Listener: s.adminPort, Mirror: s.mirror, Rows: rows, LeftRows: loose, Blocks: content, Dir: s.c.Dir,
 		Registry: s.t.Registry, Health: s.t.Health, Warn: s.t.Health.Warn, Log: s.t.Logger, Now: s.now, Clock: s.clock,
-		Machines: s.member.Peers(), Outages: rows.Outages(), Jobs: s.t.Jobs,
+		Machines: s.member.Peers(), Outages: rows.Outages(), Jobs: s.t.Jobs, MinIOSettings: s.c.minioSettings,
 	}
 	if s.c.disks != nil {
 		deps.UpdateDisks = s.c.disks.Update

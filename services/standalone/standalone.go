@@ -100,6 +100,8 @@ type Config struct {
 	dataLink    string `env:"-"`
 	// disabledRoot, unless empty, is the id of a disabled root user. AccessKey is then localRoot.
 	disabledRoot string `env:"-"`
+	// minioSettings are the settings of MinIO that are in effect.
+	minioSettings map[string]string `env:"-"`
 	// minioProblems describe the settings of MinIO that are not in effect.
 	minioProblems []string `env:"-"`
 	// origin, unless empty, is the store of hangar minio server that moves to Disks.

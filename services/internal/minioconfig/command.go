@@ -11,8 +11,9 @@ import (
 var assignment = regexp.MustCompile(`(?:^|\s)([a-z0-9_]+)=("[^"]*"|'[^']*'|\S*)`)
 
 // CheckChange takes the lines of `mc admin config set`. It returns an error with advice unless each
-// setting is harmless to ignore, because Hangar's configuration cannot change while it runs.
-func CheckChange(text string) error {
+// setting is harmless to ignore or has that value in v already, because Hangar's configuration cannot
+// change while it runs.
+func (v Values) CheckChange(text string) error {
 	if strings.TrimSpace(text) == "" {
 		return errors.New("there are no settings")
 	}
@@ -21,14 +22,14 @@ func CheckChange(text string) error {
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		if err := checkLine(line); err != nil {
+		if err := v.checkLine(line); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func checkLine(line string) error {
+func (v Values) checkLine(line string) error {
 	subsystem, target, _ := strings.Cut(strings.Fields(line)[0], ":")
 	matches := assignment.FindAllStringSubmatch(line, -1)
 	if len(matches) == 0 {
@@ -50,13 +51,14 @@ func checkLine(line string) error {
 
 	var needed []string
 	for _, p := range pairs {
+		name := Variable(subsystem, p.Key, target)
 		switch s := Find(Variable(subsystem, p.Key, "")); {
 		case s == nil:
 			return fmt.Errorf("MinIO has no setting %.100q", subsystem+" "+p.Key)
 		case s.Restricts(p.Value, values), subsystem == "credentials":
 			return fmt.Errorf("%s %s is not supported: %s", subsystem, p.Key, s.Note)
-		case s.Kind == Translated:
-			needed = append(needed, Variable(subsystem, p.Key, target))
+		case s.Kind == Translated && v.current(s, name) != p.Value:
+			needed = append(needed, name)
 		}
 	}
 	if len(needed) > 0 {
@@ -65,24 +67,35 @@ func checkLine(line string) error {
 	return nil
 }
 
-// Describe answers `mc admin config get` with comments on how Hangar treats the keys of a subsystem,
-// or of all subsystems if the name is empty. The result is empty for an unknown subsystem.
-func Describe(name string) string {
-	name, _, _ = strings.Cut(name, " ")
-	name, _, _ = strings.Cut(name, ":")
+// current returns the value of a translated setting, or its default. MinIO's defaults do not apply
+// to a server without Values.
+func (v Values) current(s *Setting, name string) string {
+	if value, ok := v[name]; ok || v == nil {
+		return value
+	}
+	return s.Default
+}
 
-	var b strings.Builder
-	for _, s := range Table {
-		subsystem, _ := s.Keys()
-		switch {
-		case subsystem == "" || name != "" && name != subsystem:
-		case s.Kind == Translated:
-			fmt.Fprintf(&b, "# %s: read at the start, from %s\n", s.Stored, s.Variables()[0])
-		case s.Kind == Harmless:
-			fmt.Fprintf(&b, "# %s: ignored. %s\n", s.Stored, s.Note)
-		default:
-			fmt.Fprintf(&b, "# %s: not supported. %s\n", s.Stored, s.Note)
+// CheckReset takes the argument of `mc admin config reset`. It returns an error with advice if that
+// would change a setting in effect.
+func (v Values) CheckReset(text string) error {
+	name, rest, _ := strings.Cut(strings.TrimSpace(text), " ")
+	subsystem, target, _ := strings.Cut(name, ":")
+	if len(rowsOf(subsystem)) == 0 {
+		return fmt.Errorf("MinIO has no subsystem %.100q", subsystem)
+	}
+
+	keys := strings.Fields(rest)
+	if len(keys) == 0 {
+		for _, p := range v.pairs(subsystem, target) {
+			keys = append(keys, p.Key)
 		}
 	}
-	return b.String()
+	for _, key := range keys {
+		name := Variable(subsystem, key, target)
+		if s := Find(name); s != nil && v.current(s, name) != s.Default {
+			return fmt.Errorf("nothing was changed: set %.1000s in the server's environment, and restart it", name)
+		}
+	}
+	return nil
 }

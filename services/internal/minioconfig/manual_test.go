@@ -10,19 +10,49 @@ import (
 	"hangar.example/hangar.git/internal/require"
 )
 
-var update = flag.Bool("update", false, "write the tables of docs/operations/minio-settings.md instead of comparing them")
+var update = flag.Bool("update", false, "write the manual's tables instead of comparing them")
 
 func TestManualMatchesTheTable(t *testing.T) {
-	const path, begin = "../../../docs/operations/minio-settings.md", "<!-- settings -->\n"
+	checkPage(t, "minio-settings.md", "<!-- settings -->\n", requestsMarkdown()+markdown())
+	checkPage(t, "import.md", "<!-- differences -->\n", differencesMarkdown())
+}
+
+// checkPage compares or writes the generated part of a page, which follows the line begin.
+func checkPage(t *testing.T, name, begin, generated string) {
+	const end = "\n<!-- end -->\n"
+	path := "../../../docs/operations/" + name
 	have := string(require.Value(os.ReadFile(path))(t))
-	introduction, _, _ := strings.Cut(have, begin)
-	want := introduction + begin + markdown()
+	before, rest, _ := strings.Cut(have, begin)
+	_, after, _ := strings.Cut(rest, end)
+	want := before + begin + generated + end + after
 
 	if *update {
 		require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
 	} else if have != want {
 		t.Errorf("%s does not match the code: run this test with -update", path)
 	}
+}
+
+func differencesMarkdown() string {
+	var b strings.Builder
+	for i, d := range Differences {
+		if i == 0 || d.Topic != Differences[i-1].Topic {
+			fmt.Fprintf(&b, "\n**%s**\n\n", d.Topic)
+		}
+		fmt.Fprintf(&b, "- %s\n", d.Text)
+	}
+	return b.String()
+}
+
+func requestsMarkdown() string {
+	var b strings.Builder
+	b.WriteString("\n## Requests\n\nMinIO corrects some requests that AWS takes literally or refuses. The first two rows apply to the root user, " +
+		"users with attached policies and anonymous clients, and not to keys from `hangar key create`.\n\n" +
+		"| request | in `hangar minio server` | switch |\n|---|---|---|\n")
+	for _, r := range Requests {
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", r.Form, r.Treatment, code(r.Switch))
+	}
+	return b.String()
 }
 
 var headings = map[Kind]string{

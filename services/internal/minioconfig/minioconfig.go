@@ -1,6 +1,6 @@
-// Package minioconfig is the table of MinIO's flags, variables, stored settings and defaults, with
-// the way in which Hangar treats each. The start-up report of `hangar minio server`, the answers to
-// `mc admin config` and the manual are derived from it.
+// Package minioconfig is the table of MinIO's flags, variables, stored settings, defaults and request
+// normalizations, with the way in which Hangar treats each. The start-up report of
+// `hangar minio server`, the answers to `mc admin config` and the manual are derived from it.
 package minioconfig
 
 import (
@@ -78,6 +78,9 @@ func (s *Setting) Keys() (subsystem string, keys []string) {
 	subsystem, rest, _ := strings.Cut(s.Stored, " ")
 	return subsystem, strings.Fields(rest)
 }
+
+// IsFamily reports whether the row stands for all keys of a kind of target or provider.
+func (s *Setting) IsFamily() bool { return strings.HasSuffix(s.Stored, "*") }
 
 // Variables returns the variables of the stored keys, followed by Names.
 func (s *Setting) Variables() (names []string) {

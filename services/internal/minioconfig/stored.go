@@ -56,7 +56,11 @@ func isDisabled(subsystem string, pairs []Pair) bool {
 
 func (v Values) addRelevant(name, value string) {
 	s := Find(name)
-	if s != nil && s.Kind != Harmless && value != "" && value != s.Default {
+	switch {
+	case s == nil || s.Kind == Harmless || value == "" || value == s.Default:
+	case name == "MINIO_CREDENTIALS_SECRET_KEY" || s.Kind == Unsupported && s.applies == nil:
+		v[name] = "set" // the value has no use, and may hold a password
+	default:
 		v[name] = value
 	}
 }

@@ -1,7 +1,6 @@
 package minioconfig
 
 import (
-	"net"
 	"os"
 	"path/filepath"
 	"time"
@@ -29,8 +28,6 @@ var unsupported = []Setting{
 	{Names: variables("WORM"), applies: whenOn, Note: "Hangar would let clients overwrite and delete objects. Use Object Lock"},
 	{Names: variables("STS_DURATION BROWSER_SESSION_DURATION"), applies: shortensSessions,
 		Note: "Hangar cannot limit temporary credentials and console sessions to less than 12 hours"},
-	{Names: variables("BROWSER"), applies: exposesConsole,
-		Note: "Hangar cannot turn its console off. To keep other machines out, omit `--console-address`, or set `HANGAR_ADMIN_ADDR=127.0.0.1:9001`"},
 	{Names: variables("INTERFACE"), Flags: []string{"interface"}, Note: "Hangar does not bind to a network device. Name the device's IP address in `--address` and `--console-address`"},
 	{Names: variables("CONFIG"), Flags: []string{"config"}, Note: "Hangar does not read MinIO's YAML file. Pass its credentials, addresses and drives as variables and arguments"},
 	{Flags: []string{"config-dir", "C"}, applies: hidesCertificate, Note: "Hangar does not use a certificate in that directory, and would serve plain HTTP. Name it with `--certs-dir`"},
@@ -62,10 +59,4 @@ func hidesCertificate(dir string, all Values) bool {
 func shortensSessions(value string, _ Values) bool {
 	d, err := time.ParseDuration(value)
 	return err == nil && d < 12*time.Hour
-}
-
-// exposesConsole reports whether other machines could reach a console that MinIO had turned off.
-func exposesConsole(value string, all Values) bool {
-	host, _, err := net.SplitHostPort(all["HANGAR_ADMIN_ADDR"])
-	return !IsOn(value) && err == nil && host != "localhost" && !net.ParseIP(host).IsLoopback()
 }

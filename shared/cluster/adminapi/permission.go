@@ -63,6 +63,7 @@ var permissions = map[string]permission{
 	"set-group-status":     anyOf("EnableGroup"),
 
 	"set-config-kv": anyOf("ConfigUpdate"),
+	"del-config-kv": anyOf("ConfigUpdate"),
 	"get-config-kv": anyOf("ConfigUpdate"),
 
 	"set-bucket-quota": anyOf("SetBucketQuota"),

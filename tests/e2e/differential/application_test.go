@@ -130,9 +130,13 @@ func testSettingsTable(t *testing.T, minio, hangar *volume) {
 		t.Errorf("MinIO lists %d settings, want at least 200", checked)
 	}
 
+	hangar.runMC("admin config reset root scanner")
+	if out := hangar.runMC("admin config get root site"); !bytes.Contains(out, []byte(`{"key":"region","value":"`+region+`"}`)) {
+		t.Errorf("mc admin config get: %s, want the region %s", out, region)
+	}
 	for change, want := range map[string]string{
 		"compression extensions=.html": "success", "api root_access=off": "MINIO_API_ROOT_ACCESS",
-		"notify_mysql:1 table=events": "not supported", "scanner sped=slow": "no setting",
+		"notify_mysql:1 table=events": "not supported", "scanner sped=slow": "no setting", "site region=" + region: "success",
 	} {
 		out, err := hangar.mc(t, strings.Fields("admin config set root "+change)...).CombinedOutput()
 		if (err == nil) != (want == "success") || !strings.Contains(string(out), want) {
@@ -148,7 +152,10 @@ func testStoredSlashKeys(t *testing.T, v *volume) {
 	v.expect(200, root, call("PUT", "/extras//old", "", "slash"), call("PUT", "/extras/old", "", "plain"))
 	upload := "uploadId=" + strings.Join(v.send(root, call("POST", "/extras//big", "uploads=", "")).elements("UploadId"), "")
 
+	v.expect(200, root, call("PUT", "/mixed", "", ""), call("PUT", "/mixed//literal/1", "", ""), call("PUT", "/mixed//both/1", "", ""), call("PUT", "/mixed/both/0", "", ""))
+
 	v.serveHangar()
+	testNewSlashKeys(t, v)
 	v.expect(200, root, call("GET", "/extras//big", upload, ""), call("PUT", "/extras/copy", "", "", "X-Amz-Copy-Source", "extras//old"))
 	v.expect(204, root, call("DELETE", "/extras//old", "", ""))
 	for path, want := range map[string]string{"/extras/copy": "slash", "/extras/old": "plain"} {
@@ -156,6 +163,21 @@ func testStoredSlashKeys(t *testing.T, v *volume) {
 			t.Errorf("%s has %q, want %q", path, got, want)
 		}
 	}
+}
+
+// testNewSlashKeys checks that new objects appear in the folders where their application lists them.
+func testNewSlashKeys(t *testing.T, v *volume) {
+	v.expect(200, root, call("PUT", "/mixed//literal/2", "", ""), call("PUT", "/mixed//both/2", "", ""), call("PUT", "/mixed//new/1", "", ""), call("PUT", "/mixed//bo", "", ""))
+	v.expect(204, root, call("DELETE", "/mixed//both/0", "", ""))
+	const want = "/bo /both/1 /literal/1 /literal/2 /new/1 both/2"
+	if got := strings.Join(v.send(root, call("GET", "/mixed", "", "")).elements("Key"), " "); got != want {
+		t.Errorf("the bucket has %s, want %s", got, want)
+	}
+
+	// A visitor of one folder does not learn which keys exist outside it.
+	v.expect(204, root, call("PUT", "/mixed", "policy=", `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::mixed/both/*"},
+		{"Effect":"Allow","Principal":"*","Action":"s3:ListBucket","Resource":"arn:aws:s3:::mixed","Condition":{"StringEquals":{"s3:prefix":"both/"}}}]}`))
+	v.expect(404, user{}, call("GET", "/mixed//both/1", "", ""), call("GET", "/mixed//both/missing", "", ""))
 }
 
 // testHeadAsGet sends the signature of a HEAD with a GET, as a caching proxy does.
@@ -175,7 +197,7 @@ func testHeadAsGet(t *testing.T, v *volume) {
 // testCurl uploads with the machine's curl, by a signed PUT and by forms.
 func testCurl(t *testing.T, v *volume) {
 	curl := func(args ...string) {
-		cmd := exec.CommandContext(t.Context(), harness.Program(t, "curl"), append([]string{"-fsS", "--noproxy", "*"}, args...)...)
+		cmd := exec.CommandContext(t.Context(), harness.Program(t, "curl"), append([]string{"-fsS", "--globoff", "--noproxy", "*"}, args...)...)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("curl %s: %v, want success:\n%s", args, err, out)
 		}

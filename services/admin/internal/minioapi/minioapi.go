@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
+	"hangar.example/hangar.git/services/internal/minioconfig"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -17,7 +18,11 @@ import (
 )
 
 // API implements adminapi.Management.
-type API struct{ Ops *controlplane.Plane }
+type API struct {
+	Ops *controlplane.Plane
+	// Settings are the settings of MinIO that are in effect.
+	Settings minioconfig.Values
+}
 
 var _ adminapi.Management = API{}
 
@@ -70,8 +75,9 @@ var operations = map[string]operation{
 	"GET groups":               listGroups,
 	"PUT set-group-status":     setGroupStatus,
 
-	"PUT set-config-kv": setConfig,
-	"GET get-config-kv": getConfig,
+	"PUT set-config-kv":    setConfig,
+	"GET get-config-kv":    getConfig,
+	"DELETE del-config-kv": resetConfig,
 
 	"PUT set-bucket-quota": onBucket(setQuota),
 	"GET get-bucket-quota": onBucket(getQuota),

@@ -13,7 +13,6 @@ var alternatives = []struct{ command, say string }{
 	{"background-heal", "hangar repair --help: Hangar repairs automatically, and hangar health lists the problems"},
 	{"bandwidth", "hangar zone limit --help"},
 	{"config", "hangar server --help: settings are environment variables"},
-	{"del-config-kv", "hangar server --help: settings are environment variables"},
 	{"export-bucket-metadata", "hangar backup DIRECTORY"},
 	{"export-iam", "hangar backup DIRECTORY"},
 	{"heal", "hangar repair --help: Hangar repairs automatically, and hangar health lists the problems"},

@@ -47,6 +47,7 @@ var encryptedCommands = map[string]struct{ body, answer bool }{
 	"idp/builtin/policy/detach":   {body: true, answer: true},
 	"idp/builtin/policy-entities": {answer: true},
 	"set-config-kv":               {body: true},
+	"del-config-kv":               {body: true},
 	"get-config-kv":               {answer: true},
 	"set-remote-target":           {body: true},
 }
@@ -276,7 +277,7 @@ func (a *API) forward(ctx context.Context, call adminapi.ManagementCall, secret 
 		kind = "application/octet-stream"
 	}
 
-	if answer.Status == http.StatusOK && call.Command == "set-config-kv" {
+	if answer.Status == http.StatusOK && (call.Command == "set-config-kv" || call.Command == "del-config-kv") {
 		resp.Set("X-Minio-Config-Applied", "true") // otherwise mc asks for a restart
 	}
 	if len(resp.Body) > 0 {

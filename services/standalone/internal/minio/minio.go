@@ -39,6 +39,8 @@ type Start struct {
 	Notices []string
 	// Unsupported lists the settings in use that Hangar does not keep.
 	Unsupported []Unsupported
+	// InEffect has the values of the translated settings of `mc admin config`.
+	InEffect minioconfig.Values
 	// RootDisabled is true if MinIO would refuse the root user and its service accounts.
 	RootDisabled bool
 
@@ -100,6 +102,7 @@ func read(args, environ []string, stored Stored) (*Start, error) {
 	if err := r.credentials(); err != nil {
 		return nil, err
 	}
+	r.closeConsole(stored.Applied)
 	for _, s := range minioconfig.Table {
 		if err := r.translate(&s); err != nil {
 			return nil, err
@@ -111,6 +114,7 @@ func read(args, environ []string, stored Stored) (*Start, error) {
 		return nil, err
 	}
 	r.report()
+	r.InEffect = r.inEffect()
 	r.noteLaxDefaults()
 	return &r.Start, nil
 }

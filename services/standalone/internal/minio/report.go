@@ -1,6 +1,7 @@
 package minio
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,6 +19,8 @@ type Unsupported struct {
 // Stored holds the settings that `mc admin config set` has saved on MinIO's drives.
 type Stored struct {
 	Values minioconfig.Values `json:"values"`
+	// Sealed holds more values, which package takeover has encrypted.
+	Sealed []byte `json:"sealed,omitempty"`
 	// Applied is false for a store that served clients before Hangar read stored settings. Applying
 	// them now could lock those clients out, so they are only reported.
 	Applied bool `json:"applied,omitempty"`
@@ -77,13 +80,13 @@ func (r *reader) report() {
 
 		s := minioconfig.Find(name)
 		// Of a family of variables, only the options that the translation has read have an effect.
-		effective := r.understood[name] || s != nil && s.Kind == minioconfig.Translated && !strings.HasSuffix(s.Stored, "*")
+		effective := r.understood[name] || s != nil && s.Kind == minioconfig.Translated && !s.IsFamily()
 		switch {
 		case s != nil && s.Restricts(all[name], all):
 			r.Unsupported = append(r.Unsupported, Unsupported{name, fmt.Sprintf("%s: %s", r.describe(name), s.Note)})
 		case effective && r.inherited[name]:
 			applied = append(applied, name)
-		case !effective && !r.inherited[name]:
+		case !effective && (!r.inherited[name] || s.Kind == minioconfig.Translated && strings.Contains(name, "_ENABLE")):
 			ignored = append(ignored, name)
 		}
 	}
@@ -94,6 +97,28 @@ func (r *reader) report() {
 	if len(applied) > 0 {
 		r.Notices = append(r.Notices, "Taken from MinIO's stored configuration, unless you set the variable: "+strings.Join(applied, ", "))
 	}
+}
+
+// inEffect returns the value of Start.InEffect.
+func (r *reader) inEffect() minioconfig.Values {
+	all := r.effective()
+	values := minioconfig.Values{minioconfig.RootAccess: cmp.Or(all[minioconfig.RootAccess], "on")}
+	for name := range r.understood {
+		values[name] = all[name]
+		if strings.HasPrefix(name, openIDPrefix+"ENABLE") { // a provider is on without this variable
+			values[name] = "on"
+		}
+	}
+
+	for _, s := range minioconfig.Table {
+		if s.Stored == "" || s.Becomes == "" || s.Convert != nil && all[s.Becomes] == "" {
+			continue
+		}
+		for _, name := range s.Variables() {
+			values[name] = all[s.Becomes]
+		}
+	}
+	return values
 }
 
 // describe names a setting, and says so if it is not in the environment.

@@ -1,6 +1,7 @@
 package minio
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,5 +55,14 @@ func TestRestrictionsAreKeptOrReported(t *testing.T) {
 		if s.RootDisabled != c.disabled || strings.Join(reported, ",") != c.reported {
 			t.Errorf("%s: root disabled %t, reported %q; want %t, %q", name, s.RootDisabled, reported, c.disabled, c.reported)
 		}
+	}
+}
+
+func TestTakeoverKeepsTheConsoleClosed(t *testing.T) {
+	s := require.Value(Read(strings.Fields("server /data --console-address :9001"), []string{"MINIO_BROWSER=off"}))(t)
+	s = require.Value(s.With(Stored{Applied: true}))(t)
+
+	if !slices.Contains(s.Environ, "HANGAR_ADMIN_ADDR=127.0.0.1:0") || !slices.Contains(s.Environ, "HANGAR_S3_CONSOLE_PORT=") || len(s.Unsupported) > 0 {
+		t.Errorf("got %v and %v, want the console on loopback, no redirect and no refusal", s.Environ, s.Unsupported)
 	}
 }

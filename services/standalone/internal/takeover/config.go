@@ -33,12 +33,19 @@ func (v *Volume) Configure(start *minio.Start, job *Job) (_ *minio.Start, proble
 	upgraded := s.Phase != "" && !isNew && s.Config == nil
 
 	var unsupported []minio.Unsupported
+	if s.Config, err = openConfig(s.Config, v.MasterKey); err != nil {
+		unsupported = append(unsupported, minio.Unsupported{Name: "MINIO_KMS_SECRET_KEY", Message: "MINIO_KMS_SECRET_KEY does not decrypt MinIO's stored settings " +
+			"for events, the audit log and single sign-on. Restore the key of the takeover, or set those as variables"})
+	}
+
 	if job != nil || upgraded {
 		values, err := v.readConfig()
 		switch {
 		case err == nil:
 			s.Config = refreshed(s.Config, values, isNew)
-			v.saveConfig(&s, job)
+			if err := v.saveConfig(s, job); err != nil {
+				return nil, nil, err
+			}
 		case isNew && !v.allows(optionPartial):
 			return nil, nil, fmt.Errorf("MinIO's settings and users cannot be read: %w. To serve without them, set %s=%s", err, Variable, optionPartial)
 		case !slices.Contains(v.Ignore, configFile):
@@ -79,17 +86,22 @@ func refreshed(saved *minio.Stored, current minioconfig.Values, isNew bool) *min
 	merged := minioconfig.Values{}
 	maps.Copy(merged, saved.Values)
 	maps.Copy(merged, current)
-	return &minio.Stored{Values: merged, Applied: saved.Applied}
+	return &minio.Stored{Values: merged, Sealed: saved.Sealed, Applied: saved.Applied}
 }
 
 // saveConfig saves the settings in s. A job does so itself, before clients are served. Otherwise a
 // failure must not stop a store with a full disk: the next start reads the settings again.
-func (v *Volume) saveConfig(s *state, job *Job) {
+func (v *Volume) saveConfig(s state, job *Job) (err error) {
+	if s.Config, err = sealConfig(s.Config, v.MasterKey); err != nil {
+		return err
+	}
+
 	if job != nil {
 		job.state.Config = s.Config
 	} else if err := s.write(v.Store); err != nil {
 		slog.Warn("cannot save MinIO's stored settings", "error", err)
 	}
+	return nil
 }
 
 // readConfig reads the stored settings from MinIO's drives. There are none after a cleanup.
