@@ -43,6 +43,7 @@ func (c commands) MinIO(ctx context.Context, args []string) error {
 		cfg.Version = c.version
 		cfg.Out = os.Stdout
 		cfg.Owned = true
+		cfg.openIDGrant = start.OpenIDGrant()
 		job, err := cfg.onDrives(start)
 		if err != nil {
 			return err

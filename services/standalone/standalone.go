@@ -91,6 +91,8 @@ type Config struct {
 	// Invited, unless nil, has the machine join a cluster first.
 	Invited *Invited `env:"-"`
 
+	// openIDGrant is the result of minio.Start.OpenIDGrant.
+	openIDGrant string `env:"-"`
 	// setup, unless nil, runs before S3 clients are served.
 	setup setup `env:"-"`
 	// volume, unless empty, is the folder whose subfolders become buckets.
@@ -254,6 +256,7 @@ func (c *Config) recall() (datadir.Access, error) {
 	case err != nil:
 		return a, err
 	}
+	c.admitMinIOOpenID(&a)
 	c.Admin.Token = cmp.Or(c.Admin.Token, a.AdminToken, catalog.NewSecret())
 	return a, c.Admin.Validate()
 }
@@ -371,7 +374,7 @@ func (s *server) remember(before datadir.Access, made admin.Bootstrapped) (datad
 		S3Endpoint: endpoint(s.c.Gateway.TLSCert != "", s.c.Gateway.S3Addr), Region: made.Cluster.Region,
 		Bucket:        cmp.Or(s.c.Bucket, before.Bucket),
 		AdminEndpoint: endpoint(s.c.Admin.TLSCert != "", s.c.Admin.Addr), AdminToken: s.c.Admin.Token, Loopback: before.Loopback,
-		Owners: before.Owners, CA: s.c.localCA(),
+		Owners: before.Owners, MinIOOpenID: before.MinIOOpenID, CA: s.c.localCA(),
 	}
 	if addr := s.c.Gateway.K2VAddr; addr != "" {
 		a.K2VEndpoint = endpoint(s.c.Gateway.TLSCert != "", addr)

@@ -31,8 +31,8 @@ func startOpenID(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	issuer := "http://" + l.Addr().String() + "/"
-	storage.RegisterClients(storage.WebClient(openIDClient, openIDSecret, openIDBack))
-	p := httptest.NewUnstartedServer(exampleop.SetupServer(issuer, storage.NewStorage(storage.NewUserStore(issuer)), slog.New(slog.DiscardHandler), false))
+	clients := map[string]*storage.Client{openIDClient: storage.WebClient(openIDClient, openIDSecret, openIDBack)}
+	p := httptest.NewUnstartedServer(exampleop.SetupServer(issuer, storage.NewStorageWithClients(storage.NewUserStore(issuer), clients), slog.New(slog.DiscardHandler), false))
 	p.Listener.Close()
 	p.Listener = l
 	p.Start()

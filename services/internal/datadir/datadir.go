@@ -43,6 +43,9 @@ type Access struct {
 	// Owners are the ids of keys that were made for an owner of the store, with spaces between
 	// them, the present one included: see admin.Owner.
 	Owners string `json:"owners,omitempty"`
+	// MinIOOpenID says that MINIO_IDENTITY_OPENID_ variables may grant policies. Releases up to 1.1
+	// ignored them, and did not write this field.
+	MinIOOpenID bool `json:"minioOpenId,omitempty"`
 	// Guest says that the machine has joined a cluster of separate processes, and has no Admin API.
 	Guest bool `json:"guest,omitempty"`
 }

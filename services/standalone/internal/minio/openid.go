@@ -63,6 +63,7 @@ func (r *reader) translateProvider(suffix string) {
 		name = "HANGAR_OIDC_" + name
 		if value != "" && r.vars[name] == "" && r.vars[name+"_FILE"] == "" {
 			r.Environ = append(r.Environ, name+"="+value)
+			r.origins[name] = openIDPrefix + "*"
 		}
 	}
 
@@ -84,4 +85,16 @@ func (r *reader) translateProvider(suffix string) {
 	if r.vars["HANGAR_OIDC_ISSUER"] == "" {
 		set("CLAIM", openid.ClaimOff) // in MinIO, a claim with the name of a user grants nothing
 	}
+}
+
+// OpenIDGrant returns the setting, as NAME=VALUE, by which MinIO's variables give policies to the users
+// of a provider. It is empty if they give none, or if the operator has set Hangar's variable.
+func (s *Start) OpenIDGrant() string {
+	for _, entry := range slices.Backward(s.Environ) {
+		name, _, _ := strings.Cut(entry, "=")
+		if s.origins[name] != "" && (name == "HANGAR_OIDC_POLICY_CLAIM" || name == "HANGAR_OIDC_ROLE_POLICY") {
+			return entry
+		}
+	}
+	return ""
 }
