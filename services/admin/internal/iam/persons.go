@@ -44,7 +44,9 @@ func (m *Manager) SetPerson(ctx context.Context, v *control.View, id string, p c
 	if err != nil {
 		return nil, err
 	}
-	if !changed {
+
+	// An admin process of release 1.1 may have recomputed the policy without the claims.
+	if current, err := r.isCurrent(k); err == nil && current && !changed {
 		return k, m.Mirror.WaitRevision(ctx, rev)
 	}
 	return k, m.recompute(ctx, []string{id}, rev)
