@@ -41,6 +41,13 @@ func (s *claimStorage) SetUserinfoFromRequest(_ context.Context, info *oidc.User
 	return nil
 }
 
+// SetUserinfoFromToken serves the UserInfo endpoint, which alone has the claim "extra".
+func (s *claimStorage) SetUserinfoFromToken(_ context.Context, info *oidc.UserInfo, _, subject, _ string) error {
+	info.Subject = subject
+	info.AppendClaims("extra", "readwrite")
+	return nil
+}
+
 // ssoSite is a server whose console is behind a proxy, under a sub-path, and on another site than
 // its provider.
 type ssoSite struct {
@@ -52,10 +59,11 @@ type ssoSite struct {
 	issuer, console string
 }
 
-func startSSOSite(t *testing.T, env ...string) *ssoSite {
+// startSSOSite registers a public client if the secret is empty.
+func startSSOSite(t *testing.T, secret string, env ...string) *ssoSite {
 	s := &ssoSite{t: t, browser: consoletest.Open(t), provider: httptest.NewUnstartedServer(nil)}
 	s.issuer = "http://" + s.provider.Listener.Addr().String() + "/"
-	s.Server = harness.Start(t, append(env, "HANGAR_OIDC_ISSUER="+s.issuer, "HANGAR_OIDC_CLIENT_ID="+openIDClient, "HANGAR_OIDC_CLIENT_SECRET="+openIDSecret)...)
+	s.Server = harness.Start(t, append(env, "HANGAR_OIDC_ISSUER="+s.issuer, "HANGAR_OIDC_CLIENT_ID="+openIDClient, "HANGAR_OIDC_CLIENT_SECRET="+secret)...)
 
 	admin := require.Value(url.Parse(s.Admin))(t)
 	proxy := httptest.NewServer(http.StripPrefix("/store", &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(admin) }}))
@@ -63,7 +71,10 @@ func startSSOSite(t *testing.T, env ...string) *ssoSite {
 	root := strings.Replace(proxy.URL, "127.0.0.1", "localhost", 1) + "/store"
 	s.console = root + "/console/"
 
-	client := storage.WebClient(openIDClient, openIDSecret, root+"/oauth_callback", openIDBack)
+	client := storage.WebClient(openIDClient, secret, root+"/oauth_callback", openIDBack)
+	if secret == "" {
+		client = storage.NativeClient(openIDClient, root+"/oauth_callback")
+	}
 	s.users = &claimStorage{Storage: storage.NewStorageWithClients(storage.NewUserStore(s.issuer), map[string]*storage.Client{openIDClient: client})}
 	s.provider.Config.Handler = exampleop.SetupServer(s.issuer, s.users, slog.New(slog.DiscardHandler), false)
 	s.provider.Start()
@@ -132,7 +143,7 @@ const homePolicy = `{"Version":"2012-10-17","Statement":[
 
 func TestConsoleSingleSignOn(t *testing.T) {
 	t.Parallel()
-	s := startSSOSite(t, "HANGAR_OIDC_POLICY_CLAIM=policy", "HANGAR_OIDC_ADMINS=ops=operators")
+	s := startSSOSite(t, openIDSecret, "HANGAR_OIDC_POLICY_CLAIM=policy", "HANGAR_OIDC_ADMINS=ops=operators")
 	file := filepath.Join(t.TempDir(), "home.json")
 	require.NoError(t, os.WriteFile(file, []byte(homePolicy), 0o600))
 	hangarOn(t, s.Server, 0, "policy", "set", "home", file)
@@ -194,4 +205,31 @@ func TestConsoleSingleSignOn(t *testing.T) {
 	b.Shows("The identity provider cannot be reached")
 	b.Load(regexp.MustCompile(`http\S+ticket=\S+`).FindString(hangarOn(t, s.Server, 0, "console")), "nav")
 	b.Shows("Signed in as administrator")
+}
+
+func TestConsoleSignsInAsAPublicClientWithUserInfo(t *testing.T) {
+	t.Parallel()
+	s := startSSOSite(t, "", "HANGAR_OIDC_POLICY_CLAIM=extra", "HANGAR_OIDC_USERINFO=true")
+	putTexts(t, s.Server, harness.Bucket, map[string]string{"x": "shared"})
+	b := s.browser
+	b.Load(s.console, ".sign-in")
+	s.signIn("#/buckets/"+harness.Bucket+"/files", map[string]any{"preferred_username": "ann"})
+
+	b.Press("x")
+	b.Press("Share")
+	b.Shows("The link expires in 12 hours")
+	b.CheckPage("sso-share")
+	link := b.Eval(`return top().querySelector('pre').innerText;`)
+	expectStatus := func(want int) {
+		t.Helper()
+		resp := require.Value(http.Get(link))(t)
+		defer resp.Body.Close()
+		if resp.StatusCode != want {
+			t.Errorf("the person's share link: got %s, want %d", resp.Status, want)
+		}
+	}
+
+	expectStatus(http.StatusOK)
+	hangarOn(t, s.Server, 0, "key", "delete", "oidc:ann", "--yes")
+	expectStatus(http.StatusBadRequest)
 }
