@@ -1,5 +1,5 @@
 // The frame around the pages: who is signed in, where to go, and what is shown.
-import { el, fill, own, note } from './lib.js';
+import { Failure, el, fill, own, note } from './lib.js';
 import { icon } from './chart.js';
 import { providerCard, personMenu, restorePage } from './sso.js';
 
@@ -56,7 +56,9 @@ async function show() {
   } catch (e) {
     if (mine !== turn) return;
     if (e.status === 403 && !(await own('me').catch(() => null))) { signIn(); return; }
-    fill(place, el('h1', {}, 'The page could not be loaded'), el('p', { class: 'bad' }, e.message), el('button', { onclick: show }, 'Try again'));
+    // The browser fetches a module that has failed, or that an upgrade has replaced, only after a reload.
+    const retry = e instanceof Failure ? show : () => location.reload();
+    fill(place, el('h1', {}, 'The page could not be loaded'), el('p', { class: 'bad' }, e.message), el('button', { onclick: retry }, 'Try again'));
   }
   const title = main.querySelector('h1');
   if (title) {
