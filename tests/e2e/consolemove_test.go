@@ -93,7 +93,7 @@ func (b fileBrowser) holdRequest(text string) {
 
 func TestConsoleMovesFiles(t *testing.T) {
 	t.Parallel()
-	const odd = "<i>a+b %41?ü.txt"
+	const odd = "<i>a+b %41?&amp;\rü.txt "
 	b := openFileBrowser(t, map[string]string{"a/" + odd: "1", "a/deep/x": "2", "x": "3"})
 
 	b.transfer("Move", "a/", "Folder", "a/deep")
@@ -115,15 +115,18 @@ func TestConsoleMovesFiles(t *testing.T) {
 	files["b/deep/x"] = "3"
 	b.expectFiles(files)
 
-	// The source changes before the copy, and then between the copy and the delete.
-	for _, method := range []string{"PUT", "DELETE"} {
-		b.holdRequest(method)
+	// The source changes before the copy. Then it is written again between the copy and the delete,
+	// with the same ETag.
+	files["x"] = "changed"
+	for _, request := range []string{"PUT", "query=delete"} {
+		b.holdRequest(request)
 		b.transfer("Rename", "x", "Name", "y")
 		b.Eval(`await until(() => release);`)
-		if method == "DELETE" {
+		if request != "PUT" {
 			files["y"] = files["x"]
+			listed := time.Now().Unix()
+			require.Until(t, "the next second, which a listing can tell apart", func() bool { return time.Now().Unix() > listed })
 		}
-		files["x"] = "before " + method
 		putTexts(t, b.server, b.bucket, map[string]string{"x": files["x"]})
 		b.Eval(`release();`)
 		b.Shows("changed meanwhile")
@@ -217,6 +220,11 @@ func TestConsoleSearchesAndEmptiesALargeBucket(t *testing.T) {
 	b.CheckPage("files-search")
 	b.Press("Continue")
 	expectNames("z/März/", "Invoice-Ma\u0308rz.pdf", "z/<i>MÄRZ")
+
+	b.Eval(`const search = document.querySelector('[type=search]'); search.value = 'many/'; search.dispatchEvent(new Event('input'));`)
+	b.Shows("1,000 results in 1,004 files")
+	b.Press("Show more")
+	b.Shows("many/999")
 
 	b.Press("Settings")
 	b.Press("Delete bucket")

@@ -1,17 +1,28 @@
-// Server-side copies of one file. They fail if the source no longer has the ETag that was listed.
-import { s3, s3Result, xml, textOf } from './lib.js';
+// @ts-check
+// Copying and deleting one file on the server. Both fail if the file has changed since it was listed.
+import { Failure, s3, s3Result, xml, textOf } from './lib.js';
+import { sum } from './crc.js';
 
 // maxCopyBytes is S3's limit for CopyObject.
 const maxCopyBytes = 5 * 1024 ** 3;
 const partBytes = 1024 ** 3;
 
-// A source is { bucket, key, etag, size }, and a target is { bucket, key }.
+/** @typedef {{ bucket: string, key: string }} Target */
+/** @typedef {Target & import('./listing.js').Entry} Source */
+
+/** @param {Source} source */
 const sourceQuery = ({ bucket, key, etag }) => ({
   'x-amz-copy-source': '/' + [bucket, ...key.split('/')].map(encodeURIComponent).join('/'),
   'x-amz-copy-source-if-match': etag,
 });
 
-// copyFile returns once the copy exists. conditions are the headers of the request that creates it.
+/**
+ * copyFile returns once the copy exists. conditions are the headers of the request that creates it.
+ * @param {Source} source
+ * @param {Target} target
+ * @param {Record<string, string>} conditions
+ * @param {(copied: number) => void} report
+ */
 export async function copyFile(source, target, conditions, report) {
   if (source.size > maxCopyBytes) await copyInParts(source, target, conditions, report, partBytes);
   else await s3Result({ method: 'PUT', ...target, query: sourceQuery(source), conditional: true }, { headers: conditions });
@@ -30,7 +41,14 @@ async function startUpload({ bucket, key }, target) {
   return textOf(await s3Result({ method: 'POST', ...target, query }, { headers }), 'UploadId');
 }
 
-// copyInParts calls report with the bytes copied before each part. If report throws, the copy is abandoned.
+/**
+ * copyInParts calls report with the bytes copied before each part. If report throws, the copy is abandoned.
+ * @param {Source} source
+ * @param {Target} target
+ * @param {Record<string, string>} conditions
+ * @param {(copied: number) => void} report
+ * @param {number} size
+ */
 export async function copyInParts(source, target, conditions, report, size) {
   const uploadId = await startUpload(source, target);
   try {
@@ -49,4 +67,20 @@ export async function copyInParts(source, target, conditions, report, size) {
     await s3({ method: 'DELETE', ...target, query: { uploadId } }).catch(() => { e.message += ' An incomplete multipart upload remains.'; });
     throw e;
   }
+}
+
+/** @param {string} text */
+const escapeXML = (text) => text.replace(/[&<>\p{Cc}]/gu, (c) => `&#${c.codePointAt(0)};`);
+
+/**
+ * deleteIfUnchanged also compares the modification time, because a file that was written again with
+ * the same content keeps its ETag. Only DeleteObjects has that condition.
+ * @param {Source} source
+ */
+export async function deleteIfUnchanged({ bucket, key, etag, modified }) {
+  const body = new Blob([`<Delete><Object><Key>${escapeXML(key)}</Key><ETag>${escapeXML(etag)}</ETag><LastModifiedTime>${modified}</LastModifiedTime></Object><Quiet>true</Quiet></Delete>`]);
+  const result = await s3Result({ method: 'POST', bucket, query: { delete: '' } }, { body, headers: { 'x-amz-checksum-crc32': await sum(body) } });
+
+  const error = result.querySelector('Error');
+  if (error) throw new Failure(textOf(error, 'Message'), 400, textOf(error, 'Code'));
 }

@@ -1,3 +1,4 @@
+// @ts-check
 // Deleting a bucket, together with its files.
 import { el, get, post, bytes, plural, form, confirm, dialog, note, named } from './lib.js';
 import { go, may } from './app.js';
@@ -39,7 +40,11 @@ const showKept = ({ deleted, kept, examples }) => dialog('The bucket was not del
   el('ul', {}, examples.map((item) => el('li', {}, named(item.name), ': ', item.detail))),
   el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
 
-// deleteBucket asks once, and then empties and deletes a bucket.
+/**
+ * deleteBucket asks once, and then empties and deletes a bucket.
+ * @param {string} id
+ * @param {string} name
+ */
 export async function deleteBucket(id, name) {
   const page = location.hash;
   const bucket = await get('GetBucketInfo', { id });

@@ -1,9 +1,13 @@
+// @ts-check
 // The table of the file browser, with its search field, its order and its selection.
 import { el, fill, attempt } from './lib.js';
 import { listPage, covers } from './listing.js';
 import { Scan } from './search.js';
 
+/** @import { Entry } from './listing.js' */
+
 const pageSize = 200;
+const resultsPerPage = 500;
 const typingPause = 250; // milliseconds
 const redrawInterval = 1000; // milliseconds, during a scan
 
@@ -21,12 +25,15 @@ export class FileTable {
   requests = new AbortController();
   token = '';
   timer = 0;
+  /** @type {Scan | null} */
+  scan = null;
+  resultLimit = resultsPerPage;
 
   rows = el('tbody', {});
   toolbar = el('div', { class: 'row' });
   status = el('p', { class: 'dim small', hidden: true });
   nothing = el('div', { class: 'empty', hidden: true });
-  more = el('button', { hidden: true, onclick: () => attempt(() => this.nextPage()) }, 'Show more');
+  more = el('button', { hidden: true, onclick: () => attempt(() => this.scan ? this.moreResults() : this.nextPage()) }, 'Show more');
   selectAll = el('input', { type: 'checkbox', 'aria-label': 'Select all that are shown', onchange: () => this.selectShown() });
   heads = columns.map(({ sort, title, style }) => el('th', { scope: 'col', class: style },
     el('button', { class: 'plain sorts', onclick: () => this.sortBy(sort, this.view.sort === sort ? !this.view.descending : sort !== 'name') }, title)));
@@ -86,7 +93,9 @@ export class FileTable {
     fill(this.rows);
     for (const part of [this.status, this.nothing, this.more]) part.hidden = true;
 
-    if (this.view.search || this.view.sort) await this.runScan(new Scan(this.bucket, this.prefix, { ...this.view, sort: this.view.sort || 'name' }));
+    this.resultLimit = resultsPerPage;
+    this.scan = this.view.search || this.view.sort ? new Scan(this.bucket, this.prefix, { ...this.view, sort: this.view.sort || 'name' }) : null;
+    if (this.scan) await this.runScan(this.scan);
     else await this.nextPage();
   }
 
@@ -106,6 +115,7 @@ export class FileTable {
     }
   }
 
+  /** @param {Scan} scan */
   async runScan(scan) {
     const requests = new AbortController();
     this.requests = requests;
@@ -133,9 +143,18 @@ export class FileTable {
     if (scan.complete) this.showIfEmpty(scan.search ? el('p', {}, 'No name in this folder or its subfolders contains this text.') : this.content.empty());
   }
 
-  // showResults reuses the rows that stay, and drops the others from the selection.
+  moreResults() {
+    this.resultLimit += resultsPerPage;
+    this.showResults(this.scan.results);
+  }
+
+  /**
+   * showResults reuses the rows that stay, and drops the others from the selection.
+   * @param {Entry[]} entries
+   */
   showResults(entries) {
-    const rows = entries.map((entry) => this.rowOf(entry));
+    const rows = entries.slice(0, this.resultLimit).map((entry) => this.rowOf(entry));
+    this.more.hidden = entries.length <= this.resultLimit;
     this.table.hidden = false;
     if (rows.every((row, i) => row === this.rows.children[i])) return;
 
@@ -153,6 +172,7 @@ export class FileTable {
     fill(this.nothing, message).hidden = this.shown.size > 0;
   }
 
+  /** @param {Entry} entry */
   rowOf(entry) {
     if (this.shown.has(entry.key)) return this.shown.get(entry.key);
 
@@ -180,7 +200,8 @@ export class FileTable {
   showSelection() {
     // Search results can include both a folder and its content.
     const all = [...this.selected.values()];
-    const selection = this.status.hidden ? all : all.filter((entry) => !all.some((other) => other !== entry && covers(other, entry.key)));
+    const folders = this.scan?.search ? all.filter((entry) => entry.folder) : [];
+    const selection = all.filter((entry) => !folders.some((folder) => folder !== entry && covers(folder, entry.key)));
     fill(this.toolbar, all.length > 0 && el('strong', { 'aria-live': 'polite' }, all.length + ' selected'), this.content.actions(selection));
   }
 }

@@ -1,9 +1,17 @@
+// @ts-check
 // The progress box of a long job. It stays in a corner while the user visits other pages.
 import { el, fill } from './lib.js';
 
+/** @typedef {(name: unknown, text: string, fraction?: number) => void} Show */
+
 const boxes = el('div', { class: 'jobs' });
 
-// runJob calls work with an abort signal and a function that shows the progress, and returns its result.
+/**
+ * runJob calls work with an abort signal and a function that shows the progress, and returns its result.
+ * @template T
+ * @param {string} title
+ * @param {(signal: AbortSignal, show: Show) => Promise<T>} work
+ */
 export async function runJob(title, work) {
   const stop = new AbortController();
   const bar = el('progress', { 'aria-label': 'Progress' });

@@ -1,10 +1,19 @@
+// @ts-check
 // Object listings. A folder may hold millions of objects, so callers keep only a page at a time.
 import { s3, xml, textOf } from './lib.js';
 
+/** @typedef {{ key: string, folder: boolean, size: number, modified: string, etag?: string }} Entry */
+
 const decode = (text) => decodeURIComponent(text.replaceAll('+', ' '));
 
-// listPage returns the entries that begin with a prefix, and the token of the next page, if any.
-// With a delimiter, subfolders are entries too.
+/**
+ * listPage returns the entries that begin with a prefix, and the token of the next page, if any.
+ * With a delimiter, subfolders are entries too.
+ * @param {string} bucket
+ * @param {string} prefix
+ * @param {{ delimiter?: string, token?: string, limit?: number, signal?: AbortSignal }} options
+ * @returns {Promise<{ entries: Entry[], next: string }>}
+ */
 export async function listPage(bucket, prefix, { delimiter = '', token = '', limit = 1000, signal = undefined }) {
   const query = { 'list-type': '2', prefix, 'max-keys': String(limit), 'encoding-type': 'url', ...delimiter && { delimiter }, ...token && { 'continuation-token': token } };
   const doc = (await xml(await s3({ method: 'GET', bucket, query }, { signal }))).documentElement;
@@ -17,7 +26,12 @@ export async function listPage(bucket, prefix, { delimiter = '', token = '', lim
   return { entries: [...folders, ...files], next: textOf(doc, 'IsTruncated') === 'true' ? textOf(doc, 'NextContinuationToken') : '' };
 }
 
-// filesOf yields the selected files and the files in the selected folders, a page at a time.
+/**
+ * filesOf yields the selected files and the files in the selected folders, a page at a time.
+ * @param {string} bucket
+ * @param {Entry[]} selection
+ * @param {AbortSignal} [signal]
+ */
 export async function* filesOf(bucket, selection, signal) {
   yield selection.filter((entry) => !entry.folder);
 
@@ -31,7 +45,13 @@ export async function* filesOf(bucket, selection, signal) {
   }
 }
 
-// measure counts the files and bytes of a selection, and reports the sums after each page.
+/**
+ * measure counts the files and bytes of a selection, and reports the sums after each page.
+ * @param {string} bucket
+ * @param {Entry[]} selection
+ * @param {AbortSignal} signal
+ * @param {(total: { files: number, bytes: number }) => void} report
+ */
 export async function measure(bucket, selection, signal, report) {
   const total = { files: 0, bytes: 0 };
   for await (const files of filesOf(bucket, selection, signal)) {
@@ -42,8 +62,15 @@ export async function measure(bucket, selection, signal, report) {
   return total;
 }
 
-// covers reports whether a key is the given file, or is in the given folder.
+/**
+ * covers reports whether a key is the given file, or is in the given folder.
+ * @param {Entry} entry
+ * @param {string} key
+ */
 export const covers = (entry, key) => entry.folder ? key.startsWith(entry.key) : key === entry.key;
 
-// parentOf returns the folder of a file or folder.
+/**
+ * parentOf returns the folder of a file or folder.
+ * @param {string} key
+ */
 export const parentOf = (key) => key.slice(0, key.slice(0, -1).lastIndexOf('/') + 1);

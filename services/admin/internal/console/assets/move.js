@@ -1,11 +1,16 @@
+// @ts-check
 // Rename, move and copy. S3 has no rename, so a move is a copy followed by a conditional delete.
-import { el, s3, bytes, count, plural, form, dialog, note, named } from './lib.js';
+import { el, bytes, count, plural, form, dialog, note, named } from './lib.js';
 import { filesOf, measure, covers, parentOf } from './listing.js';
 import { bucketNames } from './list.js';
 import { permissionsOf } from './permissions.js';
 import { overwriteGuard } from './overwrite.js';
-import { copyFile } from './copy.js';
+import { copyFile, deleteIfUnchanged } from './copy.js';
 import { runJob } from './job.js';
+
+/** @import { Entry } from './listing.js' */
+/** @typedef {{ bucket: string, can: Awaited<ReturnType<typeof permissionsOf>> }} Bucket */
+/** @typedef {Bucket & { prefix: string, reload: () => Promise<void> }} Folder */
 
 const parallelFiles = 4;
 const maxFailuresShown = 20;
@@ -29,7 +34,12 @@ class Transfer {
   failedInARow = 0;
   failures = [];
 
-  // from and to are buckets, as { bucket, can }.
+  /**
+   * @param {typeof verbs.Move} verb
+   * @param {Bucket} from
+   * @param {Bucket} to
+   * @param {(Entry & { target: string })[]} selection
+   */
   constructor(verb, from, to, selection) {
     this.verb = verb;
     this.from = from;
@@ -55,6 +65,10 @@ class Transfer {
     if (denied) throw new Error(`You have no permission to write ${denied.target} in ${this.to.bucket}.`);
   }
 
+  /**
+   * @param {AbortSignal} signal
+   * @param {import('./job.js').Show} show
+   */
   async run(signal, show) {
     const total = await measure(this.from.bucket, this.selection, signal, (sum) => show('Counting…', plural(sum.files, 'file')));
     const report = (file, copied) => {
@@ -87,6 +101,10 @@ class Transfer {
     }
   }
 
+  /**
+   * @param {Entry} file
+   * @param {(copied: number) => void} report
+   */
   async transferFile(file, report) {
     const entry = this.selection.find((e) => covers(e, file.key));
     const source = { ...file, bucket: this.from.bucket };
@@ -97,7 +115,7 @@ class Transfer {
     if (!this.verb.removes) return true;
 
     try {
-      await s3({ method: 'DELETE', bucket: source.bucket, key: source.key, conditional: true }, { headers: { 'If-Match': source.etag } });
+      await deleteIfUnchanged(source);
     } catch (e) {
       const reason = failedCondition(e) ? 'it has changed meanwhile, so both files are kept.' : 'deleting the original failed: ' + e.message;
       throw new Error('It was copied, but ' + reason, { cause: e });
@@ -140,8 +158,12 @@ function targetOf(entry, values, prefix) {
   return target;
 }
 
-// transfer asks for a destination, and runs the action Rename, Move or Copy. folder is the open
-// folder, as { bucket, prefix, can, reload }.
+/**
+ * transfer asks for a destination, and runs the action Rename, Move or Copy.
+ * @param {keyof typeof verbs} action
+ * @param {Folder} folder
+ * @param {Entry[]} selection
+ */
 export async function transfer(action, folder, selection) {
   const verb = verbs[action];
   const subject = selection.length === 1 ? nameOf(selection[0]) : plural(selection.length, 'item');

@@ -1,3 +1,4 @@
+// @ts-check
 // Asks before a write replaces a file that has no history. The write itself is conditional, so a
 // file that appears at the last moment is protected too.
 import { el, dialog, named } from './lib.js';
@@ -14,8 +15,13 @@ function ask(key, several) {
   });
 }
 
-// overwriteGuard returns a function that writes one file of a job, and reports whether it did. Its
-// argument write sends the given headers with the request that creates the file.
+/**
+ * overwriteGuard returns a function that writes one file of a job, and reports whether it did. Its
+ * argument write sends the given headers with the request that creates the file.
+ * @param {boolean} versioned
+ * @param {boolean} several
+ * @returns {(key: string, write: (headers: Record<string, string>) => Promise<void>) => Promise<boolean>}
+ */
 export function overwriteGuard(versioned, several) {
   let standing = versioned ? { replace: true } : null; // the answer for all remaining files
   let queue = Promise.resolve(false);

@@ -1,7 +1,11 @@
+// @ts-check
 // The file actions that the signed-in user may attempt in a bucket. Gateways decide each request.
 import { own } from './lib.js';
 
-// permissionsOf returns the bucket's id, whether it keeps versions, and tests for S3 actions.
+/**
+ * permissionsOf returns the bucket's id, whether it keeps versions, and tests for S3 actions.
+ * @param {string} bucket
+ */
 export async function permissionsOf(bucket) {
   const { id, versioned, writesSomewhere, prefixes = [] } = await own('permissions?' + new URLSearchParams({ bucket }));
   const allows = (entry, action) => Boolean(entry?.actions.includes('s3:' + action));

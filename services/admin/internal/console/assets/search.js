@@ -1,9 +1,12 @@
+// @ts-check
 // Search, sorting and folder sizes. S3 lists only by key, so each of them reads the whole listing.
 import { el, fill, bytes, count, plural, note } from './lib.js';
 import { listPage, measure } from './listing.js';
 
-// maxResults bounds the memory of a scan, and the rows that it shows.
-const maxResults = 500;
+/** @import { Entry } from './listing.js' */
+
+// maxResults bounds the memory of a scan.
+const maxResults = 5000;
 
 const { compare } = new Intl.Collator('en', { numeric: true });
 const orders = {
@@ -17,6 +20,7 @@ const fold = (text) => text.toUpperCase().normalize();
 
 // Scan finds the first entries of a folder in some order. With a search text, it includes subfolders.
 export class Scan {
+  /** @type {Entry[]} */
   results = [];
   checked = 0;
   matches = 0;
@@ -24,6 +28,11 @@ export class Scan {
   token = '';
   lastKey = '';
 
+  /**
+   * @param {string} bucket
+   * @param {string} prefix
+   * @param {{ search: string, sort: string, descending: boolean }} view
+   */
   constructor(bucket, prefix, { search, sort, descending }) {
     this.bucket = bucket;
     this.prefix = prefix;
@@ -51,8 +60,11 @@ export class Scan {
     }
   }
 
-  // matchesOf returns a file if its name has the text, and the matching folders that begin with it.
-  // A text with a slash is compared with the whole path.
+  /**
+   * matchesOf returns a file if its name has the text, and the matching folders that begin with it.
+   * A text with a slash is compared with the whole path.
+   * @param {Entry} file
+   */
   matchesOf(file) {
     const text = fold(this.search);
     const path = file.key.slice(this.prefix.length);
@@ -71,19 +83,30 @@ export class Scan {
     return found;
   }
 
+  /** @param {Entry[]} found */
   keep(found) {
+    const last = this.results[maxResults - 1];
+    const candidates = last ? found.filter((entry) => this.order(entry, last) < 0) : found;
+    if (candidates.length === 0) return;
+
     const known = new Set(this.results.map((entry) => entry.key));
-    this.results = this.results.concat(found.filter((entry) => !known.has(entry.key))).sort(this.order).slice(0, maxResults);
+    this.results = this.results.concat(candidates.filter((entry) => !known.has(entry.key))).sort(this.order).slice(0, maxResults);
   }
 
   summary() {
     const matches = Math.max(this.matches, this.results.length);
     const text = this.search ? `${plural(matches, 'result')} in ${plural(this.checked, 'file')}.` : `${plural(this.checked, 'name')} sorted.`;
-    return matches > maxResults ? `${text} Only the first ${count(maxResults)} are shown.` : text;
+    return matches > maxResults ? `${text} Only the first ${count(maxResults)} can be shown.` : text;
   }
 }
 
-// folderSize returns a button that adds up the files of a folder. It stops when it leaves the page.
+/**
+ * folderSize returns a button that adds up the files of a folder. It stops when it leaves the page.
+ * @param {string} bucket
+ * @param {string} key
+ * @param {string} text
+ * @param {string} [label]
+ */
 export function folderSize(bucket, key, text, label) {
   const result = el('span', {});
   const button = el('button', { class: 'plain', 'aria-label': label, onclick: () => running ? running.abort() : start() }, text);
@@ -94,7 +117,7 @@ export function folderSize(bucket, key, text, label) {
     running = new AbortController();
     fill(button, 'Stop').removeAttribute('aria-label');
     try {
-      await measure(bucket, [{ key, folder: true }], running.signal, (total) => {
+      await measure(bucket, [{ key, folder: true, size: 0, modified: '' }], running.signal, (total) => {
         if (!result.isConnected) running.abort();
         sum = `${bytes(total.bytes)} in ${plural(total.files, 'file')}`;
         fill(result, sum + ' so far');

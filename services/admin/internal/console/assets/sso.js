@@ -1,3 +1,4 @@
+// @ts-check
 // Single sign-on: the sign-in button, the choice of a role, and temporary credentials.
 import { el, fill, own, ago, attempt, snippets } from './lib.js';
 import { shell } from './text.js';
