@@ -56,22 +56,12 @@ func curl(ctx context.Context, args []string, out io.Writer) error {
 		defer stop()
 	}
 
-	url := f.Arg(0)
-	if !strings.Contains(url, "://") {
-		url = "http://" + url
-	}
 	if *method == "" && *head {
 		*method = http.MethodHead
 	}
-
-	req, err := http.NewRequestWithContext(ctx, *method, url, nil)
+	req, err := curlRequest(ctx, *method, f.Arg(0), *headers)
 	if err != nil {
 		return said(curlUsage, err)
-	}
-
-	for _, h := range *headers {
-		name, value, _ := strings.Cut(h, ":")
-		req.Header.Set(name, strings.TrimSpace(value))
 	}
 
 	client := http.Client{Transport: &http.Transport{
@@ -109,6 +99,23 @@ func curl(ctx context.Context, args []string, out io.Writer) error {
 		return said(curlWrite, err)
 	}
 	return nil
+}
+
+// curlRequest builds a request from curl's arguments. A URL without a scheme uses HTTP.
+func curlRequest(ctx context.Context, method, url string, headers []string) (*http.Request, error) {
+	if !strings.Contains(url, "://") {
+		url = "http://" + url
+	}
+	req, err := http.NewRequestWithContext(ctx, method, url, nil)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, h := range headers {
+		name, value, _ := strings.Cut(h, ":")
+		req.Header.Set(name, strings.TrimSpace(value))
+	}
+	return req, nil
 }
 
 // show prints the response body, and before it the status line and headers if withHeader is set.
