@@ -27,8 +27,10 @@ import (
 )
 
 const (
-	maxCheckInterval  = 5 * time.Second
-	heartbeatInterval = time.Minute
+	maxCheckInterval = 5 * time.Second
+	// heartbeatInterval and deliveryTimeout add up to less than a minute, after which Uptime Kuma
+	// raises an alarm by default.
+	heartbeatInterval = 30 * time.Second
 	// deliveryTimeout is shorter than the timeout of an Admin API request.
 	deliveryTimeout = 25 * time.Second
 )
@@ -37,7 +39,7 @@ const (
 type Config struct {
 	URL       string        `env:"HANGAR_ALERT_URL" file:"true" desc:"Where to send a message when a problem begins and ends: smtp://USER:PASSWORD@HOST?to=ADDRESS, ntfy://HOST/TOPIC or the URL of a webhook. Separate several with semicolons or lines"`
 	Delay     time.Duration `env:"HANGAR_ALERT_DELAY" envDefault:"1m" desc:"How long a problem must last before it is reported, and be absent before it counts as resolved"`
-	Heartbeat string        `env:"HANGAR_HEARTBEAT_URL" file:"true" desc:"URL that is requested every minute, so that an outside service can detect that this machine is down"`
+	Heartbeat string        `env:"HANGAR_HEARTBEAT_URL" file:"true" desc:"URL that is requested twice a minute, so that an outside service can detect that this machine is down"`
 }
 
 // destination is a recipient of alerts or heartbeats.
@@ -45,21 +47,29 @@ type destination struct {
 	target target.Target
 	// name and id identify the destination without revealing the secrets in its URL.
 	name, id string
+	// stateID names the state file. The recipients of one URL share an id, but not their state.
+	stateID string
 	// failure is the error of the last delivery; nil if it succeeded.
 	failure atomic.Pointer[error]
 }
 
-func newDestination(text string, parse func(string) (target.Target, error)) (*destination, error) {
-	text = strings.TrimSpace(text)
-	t, err := parse(text)
-	if err != nil {
-		return nil, err
-	}
+// newDestinations returns a destination for each target that was parsed from text.
+func newDestinations(text string, targets ...target.Target) (all []*destination) {
 	address, _, _ := strings.Cut(text, " ")
-	u, _ := url.Parse(address) // parse has accepted it
+	u, _ := url.Parse(address) // the parser of the targets has accepted it
 	u.User = nil
 	sum := sha256.Sum256([]byte(u.String()))
-	return &destination{target: t, name: u.Scheme + "://" + u.Host, id: hex.EncodeToString(sum[:3])}, nil
+	id := hex.EncodeToString(sum[:3])
+
+	for i, t := range targets {
+		d := &destination{target: t, name: u.Scheme + "://" + u.Host, id: id, stateID: id}
+		if i > 0 {
+			d.name += fmt.Sprintf(" (recipient %d)", i+1)
+			d.stateID += fmt.Sprintf("-%d", i+1)
+		}
+		all = append(all, d)
+	}
+	return all
 }
 
 func (d *destination) deliver(ctx context.Context, m target.Message) error {
@@ -86,26 +96,29 @@ type Sender struct {
 }
 
 // New validates the settings. It opens no connection.
-func New(c Config) (_ *Sender, err error) {
+func New(c Config) (*Sender, error) {
 	s := &Sender{delay: c.Delay}
 	for text := range strings.FieldsFuncSeq(c.URL, func(r rune) bool { return r == ';' || r == '\n' }) {
-		if strings.TrimSpace(text) == "" {
+		text = strings.TrimSpace(text)
+		if text == "" {
 			continue
 		}
-		d, err := newDestination(text, target.ParseAlert)
+		targets, err := target.ParseAlert(text)
 		if err != nil {
 			return nil, fmt.Errorf("HANGAR_ALERT_URL: %w", err)
 		}
-		s.destinations = append(s.destinations, d)
+		s.destinations = append(s.destinations, newDestinations(text, targets...)...)
 	}
 	if len(s.destinations) > 0 && (c.Delay < time.Second || c.Delay > time.Hour) {
 		return nil, errors.New("HANGAR_ALERT_DELAY must be between 1s and 1h")
 	}
 
-	if c.Heartbeat != "" {
-		if s.heartbeat, err = newDestination(c.Heartbeat, target.ParseHeartbeat); err != nil {
+	if text := strings.TrimSpace(c.Heartbeat); text != "" {
+		t, err := target.ParseHeartbeat(text)
+		if err != nil {
 			return nil, fmt.Errorf("HANGAR_HEARTBEAT_URL: %w", err)
 		}
+		s.heartbeat = newDestinations(text, t)[0]
 	}
 	return s, nil
 }
@@ -115,7 +128,7 @@ func (s *Sender) IDs() (ids []string) {
 	for _, d := range s.destinations {
 		ids = append(ids, d.id)
 	}
-	return ids
+	return slices.Compact(ids)
 }
 
 // all returns the destinations of alerts and of the heartbeat.
@@ -174,7 +187,7 @@ func (s *Sender) Run(ctx context.Context, from Source) error {
 	var wg sync.WaitGroup
 	var jobs errgroup.Group
 	for _, d := range s.destinations {
-		state := newStateFile(from, d.id)
+		state := newStateFile(from, d.stateID)
 		wg.Go(func() { state.run(ctx) })
 		jobs.Go(func() error { return s.report(ctx, d, from, state) })
 	}

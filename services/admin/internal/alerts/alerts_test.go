@@ -43,7 +43,7 @@ func (*process) Close() {}
 func start(t *testing.T, dir string) *process {
 	p := &process{problems: new(atomic.Value), titles: make(chan string, 10000)}
 	p.problems.Store([]adminv2.Problem{})
-	p.sender = &Sender{delay: time.Minute, destinations: []*destination{{target: p, id: "a"}}}
+	p.sender = &Sender{delay: time.Minute, destinations: []*destination{{target: p, id: "a", stateID: "a"}}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 

@@ -14,7 +14,11 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-// payload is the JSON body that a webhook receives. Chat services display its text.
+// maxDiscordBytes is within Discord's limit of 2,000 characters.
+const maxDiscordBytes = 2000
+
+// payload is the JSON body that a webhook receives. Chat services ignore unknown fields, so one
+// body has the text under each name that they expect.
 type payload struct {
 	Title string            `json:"title"`
 	Text  string            `json:"text"`
@@ -23,6 +27,14 @@ type payload struct {
 	Began []adminv2.Problem `json:"began,omitempty"`
 	Ended []adminv2.Problem `json:"ended,omitempty"`
 	Open  []adminv2.Problem `json:"open,omitempty"`
+
+	Body    string `json:"body"`    // Apprise
+	Message string `json:"message"` // Gotify
+	Content string `json:"content"` // Discord
+	// AllowedMentions is always empty, so that Discord shows an @everyone in a name as plain text.
+	AllowedMentions struct {
+		Parse [0]string `json:"parse"`
+	} `json:"allowed_mentions"`
 }
 
 // describe formats changes for people and for webhooks.
@@ -64,11 +76,17 @@ func (d *destination) send(ctx context.Context, p payload) error {
 	p.Host, _ = os.Hostname() // an alert without the host name is still useful
 	p.Title = "[Hangar on " + p.Host + "] " + p.Title
 	p.Time = time.Now().UTC()
-	p.Text += "Sent by Hangar on " + p.Host + ". For the current state, run: hangar health\n"
+	text := p.Text + "Sent by Hangar on " + p.Host + ". For the current state, run: hangar health\n"
+
+	p.Text = target.Shorten(text, target.MaxChatBytes)
+	p.Body = p.Text
+	p.Message = p.Text
+	p.Content = target.Shorten(p.Title+"\n"+text, maxDiscordBytes)
 	body, err := json.Marshal(p)
 	if err != nil {
 		return err
 	}
+
 	urgent := slices.ContainsFunc(p.Began, func(p adminv2.Problem) bool { return p.Severity == adminv2.SeverityCritical })
-	return d.deliver(ctx, target.Message{Body: body, Title: p.Title, Text: p.Text, Urgent: urgent})
+	return d.deliver(ctx, target.Message{Body: body, Title: p.Title, Text: text, Urgent: urgent})
 }

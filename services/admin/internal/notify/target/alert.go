@@ -11,32 +11,49 @@ import (
 
 // alertSchemes are the URL schemes of alert destinations.
 var alertSchemes = map[string]scheme{
-	"http": schemes["http"], "https": schemes["https"],
+	"http": {setting.WebhookTarget, false, newAlertWebhook}, "https": {setting.WebhookTarget, true, newAlertWebhook},
 	"ntfy": {setting.WebhookTarget, true, newNtfy}, "ntfy+http": {setting.WebhookTarget, false, newNtfy},
 	"smtp": {"mail", true, newMail}, "smtps": {"mail", true, newMail},
 }
 
-// ParseAlert parses an alert destination: a URL, optionally followed by a space and a secret.
-// Errors never contain secrets.
-func ParseAlert(text string) (Target, error) {
+var heartbeatSchemes = map[string]scheme{
+	"http": {setting.WebhookTarget, false, newHeartbeat}, "https": {setting.WebhookTarget, true, newHeartbeat},
+}
+
+// ParseAlert parses an alert destination: a URL, optionally followed by a space and a secret. It
+// returns one target for each mail recipient, so that each fails and is retried on its own, and one
+// target for any other destination. Errors never contain secrets.
+func ParseAlert(text string) ([]Target, error) {
 	if topic, ok := strings.CutPrefix(text, "https://ntfy.sh/"); ok {
 		text = "ntfy://ntfy.sh/" + topic
 	}
+	if strings.HasPrefix(text, "smtp") {
+		text = trimRecipientList(text)
+	}
+
 	_, t, err := open(text, alertSchemes, "smtp://, smtps://, ntfy://, ntfy+http://, https:// or http://")
-	return t, err
+	if err != nil {
+		return nil, err
+	}
+	if m, ok := t.(*mailer); ok {
+		return m.perRecipient(), nil
+	}
+	return []Target{t}, nil
 }
 
 // ParseHeartbeat parses an HTTP URL. The target sends a GET request for each message.
 func ParseHeartbeat(text string) (Target, error) {
-	get := func(a *address) (Target, error) {
-		return newHTTP(a, http.MethodGet, func(Message, http.Header) []byte { return nil })
-	}
-	_, t, err := open(text, map[string]scheme{"http": {setting.WebhookTarget, false, get}, "https": {setting.WebhookTarget, true, get}}, "https:// or http://")
+	_, t, err := open(text, heartbeatSchemes, "https:// or http://")
 	return t, err
 }
 
-// maxNtfyBytes is below the size from which ntfy turns a message into an attachment.
-const maxNtfyBytes = 4000
+func newAlertWebhook(a *address) (Target, error) {
+	return newHTTP(a, http.MethodPost, encodeJSON, a.checkWithReason)
+}
+
+func newHeartbeat(a *address) (Target, error) {
+	return newHTTP(a, http.MethodGet, func(Message, http.Header) []byte { return nil }, a.checkHeartbeat)
+}
 
 func newNtfy(a *address) (Target, error) {
 	if a.name() == "" {
@@ -47,16 +64,27 @@ func newNtfy(a *address) (Target, error) {
 	if a.tls == nil {
 		a.Scheme = "http"
 	}
+	return newHTTP(a, http.MethodPost, encodeNtfy, a.checkWithReason)
+}
 
-	return newHTTP(a, http.MethodPost, func(m Message, h http.Header) []byte {
-		h.Set("Content-Type", "text/plain; charset=utf-8")
-		h.Set("Title", mime.BEncoding.Encode("utf-8", m.Title))
-		if m.Urgent {
-			h.Set("Priority", "high")
-		}
-		if len(m.Text) > maxNtfyBytes {
-			m.Text = strings.ToValidUTF8(m.Text[:maxNtfyBytes], "") + "…"
-		}
-		return []byte(m.Text)
-	})
+// MaxChatBytes is below the size at which ntfy turns a message into an attachment, and Telegram
+// refuses it.
+const MaxChatBytes = 4000
+
+func encodeNtfy(m Message, h http.Header) []byte {
+	h.Set("Content-Type", "text/plain; charset=utf-8")
+	h.Set("Title", mime.BEncoding.Encode("utf-8", m.Title))
+	if m.Urgent {
+		h.Set("Priority", "high")
+	}
+	return []byte(Shorten(m.Text, MaxChatBytes))
+}
+
+// Shorten cuts the text of an alert to at most limit bytes, and says where to find the rest.
+func Shorten(text string, limit int) string {
+	const ending = "…\nFor the full list, run: hangar health"
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit-len(ending)], "") + ending
 }

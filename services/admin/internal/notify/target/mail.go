@@ -3,8 +3,12 @@ package target
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -17,6 +21,20 @@ type mailer struct {
 	options []mail.Option
 	from    string
 	to      []string
+	// helo is the operator's name for this host in the greeting. It may be empty.
+	helo string
+}
+
+// spaceInList matches a URL up to its first space, if that space is next to a comma.
+var spaceInList = regexp.MustCompile(`^(\S*?)(?:, +| +, +)(\S+@)`)
+
+// trimRecipientList removes the spaces in a list of recipients. They would end the URL, and turn
+// the remaining recipients into a password.
+func trimRecipientList(text string) string {
+	for spaceInList.MatchString(text) {
+		text = spaceInList.ReplaceAllString(text, "$1,$2")
+	}
+	return text
 }
 
 func newMail(a *address) (Target, error) {
@@ -36,6 +54,14 @@ func newMail(a *address) (Target, error) {
 		return nil, errors.New("the options to and from take mail addresses, such as you@example.org")
 	}
 
+	// A mail server on this machine usually has a self-signed certificate. It may also offer no TLS at
+	// all, so verification would protect nothing.
+	local := slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, a.Hostname())
+	if local && a.Scheme == "smtp" && a.tls.RootCAs == nil && !a.Query().Has("verify") {
+		a.tls.InsecureSkipVerify = true
+	}
+
+	m.helo = a.text("helo")
 	a.tls.ServerName = a.Hostname()
 	m.options = []mail.Option{mail.WithTLSConfig(a.tls), mail.WithTLSPolicy(mail.TLSOpportunistic), mail.WithTimeout(sendTimeout), mail.WithoutRset()}
 	if a.Scheme == "smtp" {
@@ -43,11 +69,34 @@ func newMail(a *address) (Target, error) {
 	}
 	if user != "" {
 		m.options = append(m.options, mail.WithOpportunisticSMTPAuth(mail.SMTPAuthPlain, mail.SMTPAuthLogin), mail.WithUsername(user), mail.WithPassword(password))
-		if a.tls == nil && !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, a.Hostname()) {
+		if a.tls == nil && !local {
 			m.options = append(m.options, mail.WithTLSPolicy(mail.TLSMandatory))
 		}
 	}
 	return m, nil
+}
+
+func (m *mailer) perRecipient() (all []Target) {
+	for _, recipient := range m.to {
+		single := *m
+		single.to = []string{recipient}
+		all = append(all, &single)
+	}
+	return all
+}
+
+// greetingName returns the argument of EHLO. RFC 5321, section 4.1.4, asks for a fully qualified
+// name, or an address literal if the host has none.
+func greetingName(conn net.Conn) string {
+	if name, err := os.Hostname(); err == nil && strings.Contains(name, ".") {
+		return name
+	}
+
+	ip := conn.LocalAddr().(*net.TCPAddr).IP
+	if ip.To4() == nil {
+		return "[IPv6:" + ip.String() + "]"
+	}
+	return "[" + ip.String() + "]"
 }
 
 func (m *mailer) compose(content Message) (*mail.Msg, error) {
@@ -61,6 +110,17 @@ func (m *mailer) compose(content Message) (*mail.Msg, error) {
 
 // Send implements Target.
 func (m *mailer) Send(ctx context.Context, content Message) error {
+	err := m.send(ctx, content)
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return fmt.Errorf("%w. For a self-signed certificate, add &ca=FILE to the URL, or &verify=off on a trusted network", err)
+	}
+	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" && m.server.Port() == "" && m.server.Scheme == "smtp" {
+		return fmt.Errorf("%w. A default Postfix or Exim listens only on port 25: add :25 after the host", err)
+	}
+	return err
+}
+
+func (m *mailer) send(ctx context.Context, content Message) error {
 	msg, err := m.compose(content)
 	if err != nil {
 		return err
@@ -75,7 +135,8 @@ func (m *mailer) Send(ctx context.Context, content Message) error {
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 
 	dial := mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) { return conn, nil })
-	client, err := mail.NewClient(m.server.Hostname(), append(slices.Clip(m.options), dial)...)
+	helo := mail.WithHELO(cmp.Or(m.helo, greetingName(conn)))
+	client, err := mail.NewClient(m.server.Hostname(), append(slices.Clip(m.options), dial, helo)...)
 	if err != nil {
 		return err
 	}

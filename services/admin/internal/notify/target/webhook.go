@@ -23,6 +23,7 @@ const maxBatch = 1000
 type webhook struct {
 	method, address, authorization string
 	encode                         encoder
+	check                          responseCheck
 	// signingKey is empty if requests are not signed.
 	signingKey []byte
 	batch      int
@@ -32,22 +33,24 @@ type webhook struct {
 // encoder returns the request body for a message, and sets the headers that describe it.
 type encoder func(Message, http.Header) []byte
 
-func newWebhook(a *address) (Target, error) {
-	return newHTTP(a, http.MethodPost, func(m Message, h http.Header) []byte {
-		h.Set("Content-Type", "application/json")
-		if m.Lines {
-			h.Set("Content-Type", "application/x-ndjson")
-		}
-		return m.Body
-	})
+func encodeJSON(m Message, h http.Header) []byte {
+	h.Set("Content-Type", "application/json")
+	if m.Lines {
+		h.Set("Content-Type", "application/x-ndjson")
+	}
+	return m.Body
 }
 
-func newHTTP(a *address, method string, encode encoder) (Target, error) {
+func newWebhook(a *address) (Target, error) {
+	return newHTTP(a, http.MethodPost, encodeJSON, checkStatus)
+}
+
+func newHTTP(a *address, method string, encode encoder, check responseCheck) (Target, error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost, transport.TLSClientConfig = AtOnce, a.tls
 	endpoint := *a.URL
 	endpoint.Fragment, endpoint.RawFragment = "", ""
-	w := &webhook{method: method, encode: encode, address: endpoint.String(), authorization: a.secret, batch: a.number("batch", 1, maxBatch), client: &http.Client{
+	w := &webhook{method: method, encode: encode, check: check, address: endpoint.String(), authorization: a.secret, batch: a.number("batch", 1, maxBatch), client: &http.Client{
 		Transport: transport, Timeout: sendTimeout,
 		// Do not follow redirects: events must go only to the configured URL.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -106,14 +109,12 @@ func (w *webhook) Send(ctx context.Context, m Message) error {
 	if err != nil {
 		return err
 	}
+	defer resp.Body.Close()
 
+	// The status still counts if the body breaks off: the receiver has the message by then.
 	const most = 64 << 10
-	_, _ = io.CopyN(io.Discard, resp.Body, most) // drain the body so that the connection can be reused
-	_ = resp.Body.Close()
-	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("the webhook answered %s", resp.Status)
-	}
-	return nil
+	answer, _ := io.ReadAll(io.LimitReader(resp.Body, most))
+	return w.check(resp, answer)
 }
 
 // Close implements Target.
