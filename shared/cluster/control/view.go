@@ -196,6 +196,20 @@ func (v *View) BucketIDs() (ids []object.BucketID) {
 	return ids
 }
 
+// BucketIDsFrom iterates in ascending order over the ids of BucketIDs that are not below first.
+func (v *View) BucketIDsFrom(first object.BucketID) iter.Seq[object.BucketID] {
+	return func(yield func(object.BucketID) bool) {
+		if v.records == nil {
+			return
+		}
+		v.records.AscendGreaterOrEqual(searchKey(keyOfBucket(first)), func(s packedRecord) bool {
+			name, isBucket := strings.CutPrefix(s.key(), prefixBkt)
+			id, err := object.ParseBucketID(name)
+			return isBucket && (err != nil || !s.exists() || yield(id))
+		})
+	}
+}
+
 // Deleting lists the buckets whose deletion has started and can still be canceled.
 func (v *View) Deleting() []*catalog.Bucket {
 	return decodeAll[catalog.Bucket](v, prefixBkt, func(s packedRecord) bool { return s.is(isDeleting) })

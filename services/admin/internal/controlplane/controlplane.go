@@ -69,6 +69,7 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p.Notifications = &notifications.Ops{Cluster: c, Rows: o.Rows, Notify: o.Notify}
 	p.Remotes = &remotes.Ops{Cluster: c, Rows: o.Rows, Seals: p.Seals}
 	p.Buckets = buckets.New(c, o.Rows, o.ACLs, p.Notifications, p.Remotes)
+	p.Buckets.Blocks = o.Blocks
 	p.Layouts = &layouts.Ops{Cluster: c, Driver: o.Driver, Members: o.Machines}
 	p.Machines = &machines.Ops{Cluster: c, Members: o.Machines, Layouts: p.Layouts}
 	p.Setup = &setup.Ops{Cluster: c, Buckets: p.Buckets, Layouts: p.Layouts, Notifications: p.Notifications, Remotes: p.Remotes, IAM: p.IAM}

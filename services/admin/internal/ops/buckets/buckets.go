@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/notifications"
 	"hangar.example/hangar.git/services/admin/internal/ops/remotes"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -30,6 +31,8 @@ type Ops struct {
 	Notifications *notifications.Ops
 	Remotes       *remotes.Ops
 	UploadExpiry  UploadExpiry
+	// Blocks gets the deletion hints for aborted uploads. It may be nil.
+	Blocks blockapi.Store
 
 	abandoned abandonedUploads
 	sweeps    work.Results

@@ -1,11 +1,11 @@
 package buckets
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -37,8 +37,8 @@ const (
 	lifecycleRows = 100
 )
 
-// LifecycleStep does a piece of a run over all buckets: a page of the unfinished
-// uploads of one, of which those are aborted that judgeUpload finds due. It goes by
+// LifecycleStep does a piece of a run over all buckets: it examines lifecycleRows
+// uploads or empty buckets, and aborts the uploads that judgeUpload finds due. It goes by
 // the rules as they are when it begins, not by what this process last heard of
 // them. Rows that cannot be read are left and told to note.
 //
@@ -59,15 +59,8 @@ func (o *Ops) LifecycleStep(ctx context.Context, cursor []byte, note func(error)
 	if err != nil {
 		return work.Step{}, err
 	}
-	b := nextBucket(v, at)
-	if b == nil {
+	if nextBucket(v, at) == nil {
 		return work.Step{Cursor: cursor, Progress: "100 %", Done: true}, nil
-	}
-	r := metaapi.Range{Table: metaapi.Uploads, Bucket: b.ID, Limit: lifecycleRows}
-	var idleBytes int64
-	if b.ID == at.Bucket {
-		idleBytes = at.IdleBytes
-		r.FromKey, r.FromSub, r.FromExcluded = string(at.Key), string(at.Sub), len(at.Sub) > 0
 	}
 	now, err := o.ConfirmedTime(ctx)
 	if errors.Is(err, process.ErrClockPaused) {
@@ -76,9 +69,36 @@ func (o *Ops) LifecycleStep(ctx context.Context, cursor []byte, note func(error)
 	if err != nil {
 		return work.Step{}, err
 	}
+
+	for budget := lifecycleRows; budget > 0; {
+		b := nextBucket(v, at)
+		if b == nil {
+			return work.Step{Cursor: cursor, Progress: "100 %", Done: true}, nil
+		}
+		if b.ID != at.Bucket {
+			at = lifecycleCursor{Format: lifecycleFormat, Bucket: b.ID}
+		}
+
+		scanned, err := o.expireUploads(ctx, b, &at, budget, now, note)
+		if err != nil {
+			return work.Step{}, err
+		}
+		budget -= max(scanned, 1)
+	}
+
+	cursor, err = json.Marshal(at)
+	return work.Step{Cursor: cursor, Progress: lifecycleProgress(at.Bucket)}, err
+}
+
+// expireUploads judges up to limit uploads of a bucket, advances the cursor, and returns their number.
+func (o *Ops) expireUploads(ctx context.Context, b *catalog.Bucket, at *lifecycleCursor, limit int, now time.Time, note func(error)) (int, error) {
+	r := metaapi.Range{
+		Table: metaapi.Uploads, Bucket: b.ID, Limit: limit,
+		FromKey: string(at.Key), FromSub: string(at.Sub), FromExcluded: len(at.Sub) > 0,
+	}
 	page, err := o.dropUploads(ctx, r, func(u upload) (bool, error) {
 		due, size, err := o.judgeUpload(ctx, b, u, now)
-		idleBytes += size
+		at.IdleBytes += size
 		return due, err
 	})
 	o.aborted.Add(page.removed)
@@ -89,18 +109,15 @@ func (o *Ops) LifecycleStep(ctx context.Context, cursor []byte, note func(error)
 		note(fault.Wrap(fault.Corrupt, err, "an unfinished upload in bucket %s", b.ID))
 	}
 	if err != nil {
-		return work.Step{}, err
+		return 0, err
 	}
-	at = lifecycleCursor{Format: lifecycleFormat, Bucket: b.ID, Done: !page.more, IdleBytes: idleBytes}
-	if page.more {
-		at.Key, at.Sub = []byte(page.next.FromKey), []byte(page.next.FromSub)
-	} else {
-		o.abandoned.set(b.ID, idleBytes)
+
+	at.Key, at.Sub = []byte(page.next.FromKey), []byte(page.next.FromSub)
+	at.Done = !page.more
+	if at.Done {
+		o.abandoned.set(b.ID, at.IdleBytes)
 	}
-	if cursor, err = json.Marshal(at); err != nil {
-		return work.Step{}, err
-	}
-	return work.Step{Cursor: cursor, Progress: lifecycleProgress(b.ID)}, nil
+	return page.scanned, nil
 }
 
 // readLifecycleCursor reads where a run goes on: at the beginning if another
@@ -114,8 +131,8 @@ func readLifecycleCursor(b []byte) (at lifecycleCursor) {
 
 // nextBucket returns the bucket in which a run continues, or nil at its end.
 func nextBucket(v *control.View, at lifecycleCursor) *catalog.Bucket {
-	for _, id := range v.BucketIDs() {
-		if c := bytes.Compare(id[:], at.Bucket[:]); c < 0 || c == 0 && at.Done {
+	for id := range v.BucketIDsFrom(at.Bucket) {
+		if id == at.Bucket && at.Done {
 			continue
 		}
 		if b := v.Bucket(id); b != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -112,7 +113,7 @@ func TestLifecycleAbortsOldUploads(t *testing.T) {
 	b.put(record.UploadKey(ruled, "tmp/0007a", object.NewVersionID()), &metaapi.Value{Head: []byte{0xFF}})
 
 	steps, noted, _ := b.runLifecycle(nil)
-	if steps != 6 || b.AbortedUploads() != many {
+	if steps != 3 || b.AbortedUploads() != many {
 		t.Errorf("%d uploads aborted in %d steps", b.AbortedUploads(), steps)
 	}
 	if len(noted) != 1 || !fault.Is(noted[0], fault.Corrupt) {
@@ -147,7 +148,7 @@ func TestLifecycleGoesByTheRulesOfTheMoment(t *testing.T) {
 		b.upload(id, fmt.Sprintf("%04d", i), record.UploadHead{Started: b.time.Add(-49 * time.Hour)})
 	}
 	steps, _, _ := b.runLifecycle(func() { b.rule(id) })
-	if left := b.left(metaapi.Uploads, id); steps != 3 || len(left) != 1 {
+	if left := b.left(metaapi.Uploads, id); steps != 2 || len(left) != 1 {
 		t.Errorf("%d steps, %d uploads left", steps, len(left))
 	}
 }
@@ -219,5 +220,21 @@ func TestAbandonedUploadsExpireOrAreReported(t *testing.T) {
 		if left != c.left || reported != c.reported {
 			t.Errorf("with %+v: left %q and reported %q, want %q and %q", c.expiry, left, reported, c.left, c.reported)
 		}
+	}
+}
+
+func TestLifecyclePassesManyBucketsInOneStepAndSendsHints(t *testing.T) {
+	const buckets = 20
+	b := newBench(t)
+	b.Rows = metatest.NewRows()
+	blocks := blocktest.NewStore()
+	b.Blocks = blocks
+	b.UploadExpiry.After = time.Hour
+	for i := range buckets {
+		b.upload(b.bucketWith(fmt.Sprint("bucket-", i)), "k", record.UploadHead{Started: b.time.Add(-49 * time.Hour)})
+	}
+
+	if steps, _, _ := b.runLifecycle(nil); steps != 1 || len(blocks.Released()) != buckets {
+		t.Errorf("%d steps and %d deletion hints, want 1 and %d", steps, len(blocks.Released()), buckets)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -48,6 +49,7 @@ func (o *Ops) CleanUploads(ctx context.Context, bucket object.BucketID, age time
 
 // droppedPage is what became of a page of unfinished uploads.
 type droppedPage struct {
+	scanned int
 	removed int64
 	// unreadable are the errors of rows that are Corrupt; they are left.
 	unreadable []error
@@ -64,9 +66,10 @@ func (o *Ops) dropUploads(ctx context.Context, r metaapi.Range, old func(upload)
 		return p, err
 	}
 	p.next = r
+	p.scanned = len(page.Entries)
 	uploads := versions.Uploads{Rows: o.Rows, Now: o.Now}
 	for _, e := range page.Entries {
-		done, err := dropUpload(ctx, uploads, r.Bucket, e, old)
+		done, err := o.dropUpload(ctx, uploads, r.Bucket, e, old)
 		switch {
 		case fault.Is(err, fault.Corrupt):
 			p.unreadable = append(p.unreadable, err)
@@ -81,7 +84,7 @@ func (o *Ops) dropUploads(ctx context.Context, r metaapi.Range, old func(upload)
 	return p, nil
 }
 
-func dropUpload(ctx context.Context, uploads versions.Uploads, bucket object.BucketID, e metaapi.Entry, old func(upload) (bool, error)) (done bool, err error) {
+func (o *Ops) dropUpload(ctx context.Context, uploads versions.Uploads, bucket object.BucketID, e metaapi.Entry, old func(upload) (bool, error)) (done bool, err error) {
 	head, err := record.DecodeUploadHead(e.Head)
 	if err != nil {
 		return false, err
@@ -103,5 +106,10 @@ func dropUpload(ctx context.Context, uploads versions.Uploads, bucket object.Buc
 	if err != nil {
 		return false, err
 	}
-	return true, uploads.Remove(ctx, held)
+
+	err = uploads.Remove(ctx, held)
+	if o.Blocks != nil { // without a hint, the block nodes would take the parts for lost rows
+		o.Blocks.Release(ctx, blockapi.Released{Bucket: bucket, Key: e.Key, Version: id})
+	}
+	return true, err
 }
