@@ -3,6 +3,7 @@
 package sdnotify
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -36,7 +37,7 @@ func notify(state, status string) {
 }
 
 func send(socket, message string) error {
-	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"})
+	conn, err := new(net.Dialer).DialContext(context.Background(), "unixgram", socket)
 	if err != nil {
 		return err
 	}

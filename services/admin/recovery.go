@@ -218,6 +218,11 @@ func (s *Service) askLateNodes(ctx context.Context, waited time.Duration) (agree
 	return v == proceed && !slices.ContainsFunc(f.members, func(m object.NodeID) bool { return !f.answered(m) })
 }
 
+// doubtPersists reports whether the control state is in doubt both now and after recoveryDelay.
+func (s *Service) doubtPersists(ctx context.Context) bool {
+	return s.deps.Mirror.Doubt() != nil && patience.Sleep(ctx, recoveryDelay) == nil && s.deps.Mirror.Doubt() != nil
+}
+
 // watchControlState restores the control state when NATS loses it while this process runs.
 func (s *Service) watchControlState(ctx context.Context) error {
 	began := time.Now()
@@ -227,7 +232,7 @@ func (s *Service) watchControlState(ctx context.Context) error {
 		if waited := time.Since(began); !agreed && waited < lateNodesWait && s.deps.Mirror.Doubt() == nil {
 			agreed = s.askLateNodes(ctx, waited)
 		}
-		if s.deps.Mirror.Doubt() == nil || patience.Sleep(ctx, recoveryDelay) != nil || s.deps.Mirror.Doubt() == nil {
+		if !s.doubtPersists(ctx) {
 			lastInSync = time.Now()
 			return nil
 		}

@@ -7,8 +7,10 @@ import (
 )
 
 const (
-	// AccessKey and SecretKey are Hangar's variables for the root user's credentials.
-	AccessKey, SecretKey = "HANGAR_DEFAULT_ACCESS_KEY", "HANGAR_DEFAULT_SECRET_KEY"
+	// AccessKey is Hangar's variable for the root user's name.
+	AccessKey = "HANGAR_DEFAULT_ACCESS_KEY"
+	// SecretKey is Hangar's variable for the root user's password.
+	SecretKey = "HANGAR_DEFAULT_SECRET_KEY"
 	// DefaultCredential is MinIO's default for both the user and the password.
 	DefaultCredential = "minioadmin"
 	// RootAccess is the variable that disables the root user with any value but "on".

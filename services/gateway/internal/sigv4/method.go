@@ -1,6 +1,9 @@
 package sigv4
 
-import "errors"
+import (
+	"errors"
+	"net/http"
+)
 
 // ErrHeadAsGet accompanies ErrSignatureDoesNotMatch. Its text is for the operator, since the client
 // of a HEAD gets no body.
@@ -10,6 +13,6 @@ var ErrHeadAsGet = errors.New("the request was signed as HEAD and arrived as GET
 // because that signature must not release the content.
 func (s *scratch) signedAsHead(r *Request, c *claim, key *signingKey) bool {
 	head := *r
-	head.Method = "HEAD"
-	return r.Method == "GET" && s.matchesAny(&head, c, key)
+	head.Method = http.MethodHead
+	return r.Method == http.MethodGet && s.matchesAny(&head, c, key)
 }

@@ -97,7 +97,7 @@ func TestAReplacedDiskIsRebuiltAndNotExpectedBack(t *testing.T) {
 
 func TestUnknownDeviceQualifiesTheSummary(t *testing.T) {
 	l, nodes := healthyDisks(3)
-	nodes[object.NodeID{'b'}].Disk.Devices = ""
+	nodes[object.NodeID{'b'}].Devices = ""
 
 	var h Health
 	h.checkStorage(l, nodes, nil)
@@ -112,7 +112,7 @@ func TestZonesOnOneDeviceAreReportedWithoutAProblem(t *testing.T) {
 		for i := range l.Roles {
 			l.Roles[i].Disk = ""
 		}
-		nodes[object.NodeID{'b'}].Disk.Devices = device
+		nodes[object.NodeID{'b'}].Devices = device
 
 		var h Health
 		h.checkStorage(l, nodes, nil)
