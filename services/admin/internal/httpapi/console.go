@@ -152,16 +152,16 @@ func (s *Server) sendFile(c *fiber.Ctx, f *console.File) error {
 // s3Endpoint returns the S3 address for presigned URLs and client configurations: the configured
 // address, or else the request's host with the port of a gateway.
 func (s *Server) s3Endpoint(c *fiber.Ctx) string {
-	if s.publicS3 != "" {
-		return s.publicS3
-	}
-
 	host := c.Hostname()
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
 	if strings.Trim(strings.ToLower(host), hostChars) != "" {
 		host = "localhost"
+	}
+
+	if s.publicS3 != "" {
+		return replaceWildcard(s.publicS3, host)
 	}
 
 	port := "3900"
@@ -171,6 +171,18 @@ func (s *Server) s3Endpoint(c *fiber.Ctx) string {
 		}
 	}
 	return c.Protocol() + "://" + net.JoinHostPort(strings.Trim(host, "[]"), port)
+}
+
+// replaceWildcard puts host into an endpoint such as https://0.0.0.0:3900. Compose knows the address
+// on which it publishes S3, but not the name by which a client reaches that machine.
+func replaceWildcard(endpoint, host string) string {
+	u, err := url.Parse(endpoint)
+	if err != nil || !net.ParseIP(u.Hostname()).IsUnspecified() {
+		return endpoint
+	}
+
+	u.Host = strings.TrimSuffix(net.JoinHostPort(strings.Trim(host, "[]"), u.Port()), ":")
+	return u.String()
 }
 
 // sharedS3 returns an S3 address that works from other machines. The address differs from

@@ -92,7 +92,7 @@ func getNodeInfo(c call) (adminv2.PerNode[adminv2.NodeInfo], error) {
 		s := c.s.describe(n, v)
 		info := adminv2.NodeInfo{
 			NodeID: adminv2.Node(n.ID), GarageVersion: wire.GarageVersion(n.Version), Version: n.Version, GarageFeatures: features, RustVersion: "-", Service: n.Service, Zone: n.Zone,
-			ConnectionParameters: adminv2.ConnectionParameters{Region: v.Cluster.Region, S3Endpoint: c.s.publicS3, PathStyle: c.s.publicS3 != ""},
+			ConnectionParameters: adminv2.ConnectionParameters{Region: v.Cluster.Region, S3Endpoint: replaceWildcard(c.s.publicS3, "127.0.0.1"), PathStyle: c.s.publicS3 != ""},
 			Addr:                 s.Addr, IsUp: s.IsUp, Role: s.Role, Draining: s.Draining, DataPartition: s.DataPartition, MetadataPartition: s.MetadataPartition,
 		}
 		info.Hostname, info.DBEngine = wire.NilIfZero(n.Hostname), cmp.Or(engines[n.Service], "none")
