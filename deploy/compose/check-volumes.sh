@@ -8,6 +8,12 @@ shopt -s nullglob
 project=$1
 record=/secrets/project
 
+# See save_placement in env.sh.
+if [[ -f /secrets/placement.env && -z ${PLACEMENT_SAVED:-} ]]; then
+	echo ".env no longer says on which disks or hosts the data is. To restore that, run: cat secrets/placement.env >>.env" >&2
+	exit 1
+fi
+
 previous=$project
 if [ -f $record ]; then
 	previous=$(<$record)

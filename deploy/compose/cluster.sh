@@ -19,6 +19,8 @@ cd "$(dirname "$0")"
 . ./project.sh
 # shellcheck source=/dev/null
 . ./disks.sh
+# shellcheck source=/dev/null
+. ./hosts.sh
 
 # Pruning deletes keys and buckets, so it is never taken from .env.
 prune=
@@ -104,7 +106,10 @@ await_healthy() {
 		done
 		log=$(docker logs --tail 5 "$id" 2>&1)
 		echo "$log" >&2
-		[[ $log != *'permission denied'* ]] || echo "The containers run as user $(setting HANGAR_UID 65532), who needs access to this file." >&2
+		case $log in
+		*/data*'permission denied'*) echo 'Check that its disk is mounted. For a new disk, see "A lost disk or host" in docs/operations/compose.md.' ;;
+		*'permission denied'*) echo "The containers run as user $(setting HANGAR_UID 65532), who needs access to this file." ;;
+		esac >&2
 		echo "$(inspect "$id" 'slice .Name 1') is not healthy, so no further container is replaced. Fix the cause, and run make up again." >&2
 		return 1
 	done
@@ -258,11 +263,12 @@ prepare() {
 	store HANGAR_ADMIN_FILES "$(fingerprint admin)"
 	store HANGAR_BACKUP_FILES "$(fingerprint backup)"
 	build_images
-	storage="$(nodes meta 1 "$(wanted meta)") $(nodes blocks 1 "$(wanted blocks)")"
+	storage=$(here $(nodes meta 1 "$(wanted meta)") $(nodes blocks 1 "$(wanted blocks)"))
+	mkdir -p "$secrets/shared"
 	place_new_nodes
+	save_placement
 
 	say "Preparing certificates and passwords in ${secrets#"$caller"/}"
-	mkdir -p "$secrets/shared"
 	# settings.sh has checked the volumes, so this only records the project.
 	HANGAR_START_EMPTY=yes quietly "${compose[@]}" run --rm -T check-volumes
 	quietly "${compose[@]}" run --rm -T --no-deps secrets
@@ -275,7 +281,7 @@ failed() { [ "$(inspect "$1" '.State.Status}}/{{.State.Health.Status')" != runni
 # start_failed comes before any replacement: after a failed update, a second zone must not stop.
 start_failed() {
 	local service id down=
-	for service in nats-{1,2,3} admin-{1,2} $storage; do
+	for service in $(here nats-{1,2,3} admin-{1,2}) $storage; do
 		id=$(containers "$service")
 		if [ -z "$id" ] || failed "$id"; then down+=" $service"; fi
 	done
@@ -312,7 +318,7 @@ require_replicas() {
 replace() {
 	[ -n "$(outdated "$@")" ] || return 0
 	say "Replacing $*"
-	if [[ $1 == meta-* || $1 == blocks-* ]]; then require_replicas "$*"; fi
+	if [[ $1 == meta-* || $1 == blocks-* ]] || { [[ $1 == nats-* ]] && several_hosts; }; then require_replicas "$*"; fi
 	up "$@"
 	await_healthy $(containers "$@")
 }
@@ -351,7 +357,7 @@ update_gateways() {
 update() {
 	local service zone
 	hashes=$("${compose[@]}" config --hash '*')
-	for service in nats-{1,2,3} admin-{2,1}; do replace "$service"; done
+	for service in $(here nats-{1,2,3} admin-{2,1}); do replace "$service"; done
 	update_gateways
 	for zone in $(printf '%s\n' $storage | cut -d - -f 2 | sort -nu); do
 		replace $(printf '%s\n' $storage | grep -e "-$zone\$")
@@ -393,26 +399,43 @@ start_others() {
 	if observed; then up $observers; else remove $(containers $observers); fi
 }
 
+# print_risks warns if the cluster serves, but would not survive the loss of a disk.
+print_risks() {
+	local status
+	status=$(hangar status --verbose 2>/dev/null </dev/null) || return 0
+	sed -n 's/^Replicas share a device.*/Warning: & See "A disk for each zone" in docs\/operations\/compose.md./p' <<<"$status" >&2
+	if grep -Eq ' DOWN.* (serving|joining|leaving) ' <<<"$status"; then
+		warn 'A storage node is down: see hangar status. If its data is gone, see "A lost disk or host" in docs/operations/compose.md.'
+	fi
+}
+
 start() {
+	local expected=(--meta "$(wanted meta)" --blocks "$(wanted blocks)")
+	if several_hosts; then start_host; fi
 	start_failed
 	if serving; then
 		update
 	else
 		say "Starting the gateways and the balancer"
-		up nats-{1,2,3} admin-{1,2} $(nodes meta 1 "$(defined meta)") $(nodes blocks 1 "$(defined blocks)") gateway balancer
+		up $(here nats-{1,2,3} admin-{1,2} $(nodes meta 1 "$(defined meta)") $(nodes blocks 1 "$(defined blocks)")) gateway balancer
 	fi
+
 	say "Waiting for the cluster"
+	if several_hosts && reports '^Layout version [1-9]'; then expected=(--meta 2 --blocks 2); fi # one host may be down
 	local greeting probe=''
 	[ "${PREBUILT:-}" = yes ] || probe='--quiet --s3 https://balancer:3900'
-	if ! greeting=$(hangar init cluster --meta "$(wanted meta)" --blocks "$(wanted blocks)" $probe </dev/null); then
+	if ! greeting=$(hangar init cluster "${expected[@]}" $probe </dev/null); then
 		"${compose[@]}" logs --no-color --tail 3 gateway balancer >&2
 		exit 1
 	fi
 	resize
 	move_nodes
 	start_others
+	if several_hosts; then finish_host; fi
+
 	: "${greeting:=The cluster is ready. Its endpoints and first key are in ${secrets#"$caller"/}/credentials.json.}"
 	sed '/^Some nodes have no role/,$d' <<<"$greeting" # that advice is from before the resize
+	print_risks
 	apply $prune
 }
 
@@ -443,6 +466,7 @@ start)
 	start
 	;;
 restore-control)
+	if several_hosts; then fail 'On three hosts, restore the control state as in docs/operations/recovery.md.'; fi
 	prepare
 	restore_control
 	start
@@ -457,8 +481,8 @@ delete)
 	[ -z "$project" ] || remove_volumes
 	clear_directories
 	# secrets/shared stays: its keys may still be needed to restore a backup.
-	rm -rf .env generated{,-v1}.yaml zones.yaml ../observability/added-nodes.yml \
-		"$secrets"/{ca.crt,ca.key,credentials.json,project,nats,gateway,balancer,admin,meta,blocks}
+	rm -rf .env generated{,-v1,-host}.yaml zones.yaml hangar-join.tar ../observability/{added-nodes,generated-host}.yml \
+		"$secrets"/{ca.crt,ca.key,credentials.json,project,placement.env,hosts.env,nats,gateway,balancer,admin,meta,blocks}
 	;;
 *)
 	echo "usage: $0 start|restore-control|stop|delete" >&2

@@ -108,7 +108,7 @@ x-admin-environment: &admin-environment
   HANGAR_ADMIN_TOKEN_FILE: /etc/hangar/admin.token
   HANGAR_ADMIN_TLS_CERT: /etc/hangar/tls.crt
   HANGAR_ADMIN_TLS_KEY: /etc/hangar/tls.key
-  HANGAR_CONSOLE_S3_URL: "${HANGAR_CONSOLE_S3_URL:-https://127.0.0.1:${HANGAR_S3_PORT:-3900}}" # for share links
+  HANGAR_CONSOLE_S3_URL: "${HANGAR_CONSOLE_S3_URL:-https://${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_S3_PORT:-3900}}" # for share links
   HANGAR_CONTROL_REPLICAS: "3"
   HANGAR_REPLICATION_FACTOR: "${HANGAR_REPLICATION_FACTOR:-3}"
   HANGAR_DATA_DIR: /data
@@ -132,7 +132,7 @@ services:
     cap_add: [DAC_OVERRIDE]
     restart: "no"
     entrypoint: [bash, /check-volumes.sh, "${COMPOSE_PROJECT_NAME:-hangar}"]
-    environment: [HANGAR_START_EMPTY]
+    environment: [HANGAR_START_EMPTY, PLACEMENT_SAVED]
     volumes: ["./check-volumes.sh:/check-volumes.sh:ro", "admin-1:/data:ro", "${HANGAR_SECRETS:-./secrets}:/secrets"]
 
   # Creates the missing certificates and passwords, and exits.
@@ -150,7 +150,8 @@ services:
         VERSION: "${BUILD_VERSION:-}"
     entrypoint: [/hangar, init, secrets, --data, /secrets, --owner, "${HANGAR_UID:-65532}",
       --host, "${HANGAR_HOSTS:-localhost}", --region, "${HANGAR_REGION:-hangar}",
-      --host, "${HANGAR_S3_BIND:-localhost},${HANGAR_ADMIN_BIND:-localhost}",
+      --host, "${HANGAR_S3_BIND:-localhost},${HANGAR_ADMIN_BIND:-localhost},${HANGAR_ZONE_HOSTS:-localhost}",
+      --nats-host, "${HANGAR_ZONE_HOSTS:-localhost}",
       --s3, "https://${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_S3_PORT:-3900}",
       --k2v, "https://${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_K2V_PORT:-3904}",
       --admin, "https://${HANGAR_ADMIN_BIND:-127.0.0.1}:${HANGAR_ADMIN_PORT:-3903}"]

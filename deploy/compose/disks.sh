@@ -8,41 +8,60 @@ data_variable() { tr a-z- A-Z_ <<<"data_$1"; }
 # current_place NODE prints the node's directory or volume.
 current_place() { setting "$(data_variable "$1")" "$(setting HANGAR_VOLUME_PREFIX "$project")_$1"; }
 
-# zone_directory NODE prints the directory of the node's zone, if there is one.
+# zone_directory NODE prints the directory of the node's zone, if there is one, as Docker spells it.
 zone_directory() {
 	local zone=${1#*-} directory
-	directory=$(setting "HANGAR_ZONE_${zone}_DIR")
-	echo "${directory%/}"
+	((zone != 1)) || zone=$(own_zone)
+	directory=$(setting "HANGAR_ZONE_${zone}_DIR" | tr -s /)
+	[ -n "$directory" ] || return 0
+	(cd "$directory" 2>/dev/null && pwd) || echo "${directory%/}" # the operator may lack the permission
 }
 
 # misplaced prints the nodes whose data is not yet in their zone's directory.
 misplaced() {
 	local node directory
-	for node in nats-{1,2,3} $storage; do
+	for node in $(here nats-{1,2,3}) $storage; do
 		directory=$(zone_directory "$node")
 		[[ -z $directory || $(current_place "$node") == "$directory/$node" ]] || echo "$node"
 	done
 }
 
+# set_place NODE DIRECTORY records durably where the node's data is. An empty directory means its volume.
+set_place() {
+	store "$(data_variable "$1")" "$2"
+	save_placement
+	sync .env . "$secrets/placement.env"
+}
+
+# uses_place NODE PLACE succeeds if the node's container mounts this volume or directory.
+uses_place() {
+	local mounted
+	mounted=$(inspect "$(containers "$1")" 'range .Mounts}}{{if eq .Destination "/data"}}{{or .Name .Source}}{{end}}{{end')
+	[ "${mounted#/host_mnt}" = "$2" ] # Docker Desktop adds the prefix
+}
+
 # move_data PLACE COMMAND [NODE] runs move-data.sh. Without a place, the old data is empty.
 move_data() {
-	local mounts=(--volume "${1:+$1:}/old" --volume "$PWD/move-data.sh:/move-data.sh:ro")
+	local name=${project}_move-data mounts=(--volume "${1:+$1:}/old" --volume "$PWD/move-data.sh:/move-data.sh:ro")
 	[ -z "${3:-}" ] || mounts+=(--volume "$(zone_directory "$3"):/zone")
-	docker run --rm --network none --user 0:0 --env "OWNER=$(setting HANGAR_UID 65532)" "${mounts[@]}" \
+
+	# The copy of an interrupted make up may still run, and would mix its files with this one's.
+	if docker container inspect "$name" >/dev/null 2>&1; then quietly docker rm --force "$name"; fi
+	docker run --rm --name "$name" --network none --user 0:0 --env "OWNER=$(setting HANGAR_UID 65532)" "${mounts[@]}" \
 		--entrypoint bash "$(setting HANGAR_BALANCER_IMAGE "$(public_balancer_image)")" /move-data.sh "${@:2}"
 }
 
-# move_node NODE deletes the old copy only after the node runs on the new one.
+refuse_override() { fail "The override file sets /data of $1. Remove that line, or unset the directory of its zone."; }
+
+# move_node NODE deletes the old copy only after the node serves its replicas from the new one.
 move_node() {
-	local node=$1 old new id
+	local node=$1 old new id recorded
 	old=$(current_place "$node")
+	recorded=$(stored "$(data_variable "$node")")
 	new=$(zone_directory "$node")/$node
 	id=$(containers "$node")
-	[[ $(docker inspect --format '{{range .Mounts}}{{if eq .Destination "/data"}}{{or .Name .Source}}{{end}}{{end}}' "$id") == "$old" ]] ||
-		fail "$node does not keep its data in $old. Remove its /data from the override file, or unset the directory of its zone."
-	move_data "$old" check "$node"
 
-	say "Moving the data of $node to $new"
+	say "Moving the data of $node from $old to $new"
 	require_replicas "$node"
 	quietly docker stop "$id"
 	if ! move_data "$old" copy "$node"; then
@@ -52,34 +71,53 @@ move_node() {
 
 	# From here on the old container must not run again: it would write to the old copy.
 	quietly docker rm "$id"
-	store "$(data_variable "$node")" "$new"
-	sync
+	set_place "$node" "$new"
 	up "$node"
-	await_healthy $(containers "$node")
+	if uses_place "$node" "$old"; then
+		set_place "$node" "$recorded"
+		move_data "$new" clear
+		refuse_override "$node"
+	fi
+
+	# A node on an empty directory would be healthy too, but as a new node without replicas.
+	if ! { uses_place "$node" "$new" && await_healthy $(containers "$node") && await fully_replicated; }; then
+		fail "Not all replicas are available after the move of $node, so its old copy stays in $old. See hangar status."
+	fi
 	move_data "$old" clear
 }
 
 # place_new_nodes gives nodes that have never run their directory from the start.
 place_new_nodes() {
-	local node old
+	local node old command=copy
+	if has_secrets; then command=adopt; fi
+
 	for node in $(misplaced); do
 		old=$(current_place "$node")
 		[[ $old != /* && -z $(containers "$node") ]] || continue
 		if docker volume inspect "$old" >/dev/null 2>&1; then continue; fi
 
-		move_data '' copy "$node"
-		store "$(data_variable "$node")" "$(zone_directory "$node")/$node"
+		move_data '' $command "$node"
+		set_place "$node" "$(zone_directory "$node")/$node"
 	done
 }
 
 move_nodes() {
 	local node
+	for node in $(misplaced); do
+		uses_place "$node" "$(current_place "$node")" || refuse_override "$node"
+		move_data "$(current_place "$node")" check "$node"
+	done
+
 	for node in $(misplaced); do move_node "$node"; done
 }
 
 clear_directories() {
 	local name
-	for name in $(stored_names | grep -E '^DATA_(NATS|META|BLOCKS)_[0-9]+$'); do
-		[ ! -d "$(stored "$name")" ] || move_data "$(stored "$name")" clear
+	for name in $(data_variables); do
+		if [ -d "$(stored "$name")" ]; then
+			move_data "$(stored "$name")" clear
+		else
+			warn "$(stored "$name") is not accessible, so its data was not deleted."
+		fi
 	done
 }

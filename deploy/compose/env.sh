@@ -66,3 +66,37 @@ defined() {
 		grep -hs "^  $1-[0-9]*:" generated.yaml zones.yaml | cut -d : -f 1 | tr -dc '0-9\n' || true
 	} | sort -n | tail -n 1
 }
+
+several_hosts() { [ -n "$(setting HANGAR_ZONE_HOSTS)" ]; }
+
+own_zone() { setting HANGAR_HOST_ZONE 1; }
+
+# zone_host ZONE prints the address of a zone's host.
+zone_host() { setting HANGAR_ZONE_HOSTS | cut -d , -f "$1"; }
+
+# zone_bind prints the address at which this host listens for the other two.
+zone_bind() { setting HANGAR_ZONE_BIND "$(zone_host "$(own_zone)")"; }
+
+other_hosts() { setting HANGAR_ZONE_HOSTS | tr , '\n' | sed "$(own_zone)d"; }
+
+# here SERVICE... prints the services that run on this host.
+here() {
+	local service retired
+	retired=$(setting RETIRED_SERVICES)
+	for service; do [[ ,$retired, == *",$service,"* ]] || echo "$service"; done
+}
+
+# data_variables prints the names of the variables that hold a node's directory.
+data_variables() { stored_names | sed -nE '/^DATA_(NATS|META|BLOCKS)_[0-9]+$/p'; }
+
+# save_placement copies the lines of .env that locate the data to the secrets. Without these lines, nodes
+# would start on empty volumes, so settings.sh and check-volumes.sh refuse an .env that has lost them.
+save_placement() {
+	local file
+	file=$(setting HANGAR_SECRETS secrets)/placement.env
+	[[ -n $(data_variables)$(stored HANGAR_ZONE_HOSTS) || -f $file ]] || return 0
+
+	store PLACEMENT_SAVED yes
+	grep -E '^(DATA_(NATS|META|BLOCKS)_[0-9]+|HANGAR_(ZONE_HOSTS|ZONE_BIND|HOST_ZONE|UID|VOLUME_PREFIX)|COMPOSE_(FILE|PROJECT_NAME)|RETIRED_SERVICES|AWAIT_HANDOVER|PLACEMENT_SAVED)=' .env >"$file.new"
+	mv "$file.new" "$file"
+}

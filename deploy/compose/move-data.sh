@@ -3,6 +3,7 @@
 #
 #   check NODE   fail if /zone/NODE holds other data
 #   copy NODE    copy the stopped node's data to /zone/NODE
+#   adopt NODE   like copy, but keep existing data: a reinstalled host continues with its disk
 #   clear        delete the data at /old
 set -euo pipefail
 shopt -s nullglob dotglob
@@ -11,20 +12,20 @@ old_files=(/old/*)
 new_files=("$new"/*)
 
 if [ "$1" = clear ]; then
-	rm -rf "${old_files[@]}"
+	rm -rf --one-file-system "${old_files[@]}"
 	exit
 fi
 
-if [ /old -ef "$new" ]; then
+if [[ /old -ef $new || /old -ef /zone ]]; then
 	echo "The new directory of $2 is its current one under another name. Keep the former name." >&2
 	exit 1
 fi
 if ((${#new_files[@]} > 0)); then
-	((${#old_files[@]} > 0)) || exit 0 # a reinstalled host continues with the data on its disk
-	echo "The zone's directory already has data in $2, and so has the node. Move that subdirectory away, or choose another directory." >&2
+	[ "$1" != adopt ] || exit 0
+	echo "The zone's directory already has data in $2, from another cluster or an interrupted move. Choose another directory, or move that data away if nothing uses it." >&2
 	exit 1
 fi
-[ "$1" = copy ] || exit 0
+[ "$1" != check ] || exit 0
 
 # The copy gets its name only when it is complete and durable.
 trap 'rm -rf "$new.partial"' EXIT

@@ -9,6 +9,8 @@ cd "$(dirname "$0")"
 . ./env.sh
 # shellcheck source=/dev/null
 . ./project.sh
+# shellcheck source=/dev/null
+. ./host-settings.sh
 
 refuse() { fail "$1" 'Nothing was changed.'; }
 
@@ -16,7 +18,7 @@ known=$({
 	passed '[a-z]*'
 	grep -ohE '\$\{(HANGAR|BACKUP)_[A-Z0-9_]+' compose*.y*ml | cut -c 3-
 	printf '%s\n' HANGAR_S3_HOST HANGAR_ZONES HANGAR_META_NODES HANGAR_BLOCK_NODES HANGAR_APPLY_FILE HANGAR_VOLUME_PREFIX \
-		DERIVED_S3_URL COMPOSE_PROJECT_NAME COMPOSE_PROFILES
+		HANGAR_HOST_ZONE HANGAR_ZONE_BIND RETIRED_SERVICES AWAIT_HANDOVER DERIVED_S3_URL COMPOSE_PROJECT_NAME COMPOSE_PROFILES
 	{ stored_names && compgen -e; } | sed -n '/^HANGAR_ZONE_[1-9][0-9]*_DIR$/p'
 } | sort -u)
 
@@ -74,11 +76,11 @@ check_zones() {
 	refuse "There are $(defined "$1") zones. To move their data to the first $count and remove the others, run: make up ZONES=$count DECOMMISSION=yes"
 }
 
-# s3_host prints the host name for share links.
+# s3_host prints the host name for share links. The console replaces a wildcard with its own host.
 s3_host() {
 	local host
 	host=$(setting HANGAR_S3_BIND)
-	[[ $host != 0.0.0.0 && $host != '[::]' ]] || host=''
+	if [[ $host == 0.0.0.0 || $host == '[::]' ]] && several_hosts; then host=$(zone_host "$(own_zone)"); fi
 	setting HANGAR_S3_HOST "${host:-127.0.0.1}"
 }
 
@@ -102,7 +104,10 @@ translate_options() {
 	others=$(setting COMPOSE_PROFILES | sed -E 's/(^|,)observability//; s/^,//')
 	case ${OBSERVE:-} in
 	'') ;;
-	yes) COMPOSE_PROFILES=${others:+$others,}observability OTEL_EXPORTER_OTLP_ENDPOINT=http://otel-collector:4318 ;;
+	yes)
+		COMPOSE_PROFILES=${others:+$others,}observability
+		(($(own_zone) != 1)) || OTEL_EXPORTER_OTLP_ENDPOINT=http://otel-collector:4318
+		;;
 	no)
 		COMPOSE_PROFILES=$others
 		[[ $(setting OTEL_EXPORTER_OTLP_ENDPOINT) != http://otel-collector:* ]] || OTEL_EXPORTER_OTLP_ENDPOINT=
@@ -112,6 +117,32 @@ translate_options() {
 	BACKUP_MOUNT=$(setting HANGAR_BACKUP_TO | sed -n '/^\//p')
 }
 
+# See save_placement in env.sh.
+check_placement() {
+	local file
+	file=$(setting HANGAR_SECRETS secrets)/placement.env
+	[[ ! -f $file || -n $(stored PLACEMENT_SAVED) ]] ||
+		refuse ".env no longer says on which disks or hosts the data is. To restore that, run in $PWD: cat $file >>.env"
+}
+
+check_zone_directory() {
+	local directory parent name
+	directory=$(setting "$1")
+	[ -n "$directory" ] || return 0
+	if [[ $directory != /?* || $directory == *:* || ! -d $directory ]] || ! storable "$directory"; then
+		refuse "$1=$directory must be the absolute path of an existing directory, without a colon, a quote or a backslash."
+	fi
+
+	# Moving the outer node would delete this zone's data.
+	for name in $(data_variables); do
+		parent=$directory
+		while [[ -d $parent && ! $parent -ef / ]]; do
+			[[ ! $parent -ef $(stored "$name") ]] || refuse "$1=$directory is inside the data of a node, $(stored "$name")."
+			parent+=/..
+		done
+	done
+}
+
 check_values() {
 	local name value
 	[[ $(setting HANGAR_GATEWAYS 2) =~ ^([1-9]|1[0-6])$ ]] || refuse 'SCALE (HANGAR_GATEWAYS) must be between 1 and 16.'
@@ -119,10 +150,7 @@ check_values() {
 		[[ $(wanted $name) =~ ^([3-9]|[1-9][0-9])$ ]] || refuse 'META, BLOCKS and ZONES must be between 3 and 99, because all data has three replicas.'
 	done
 	for name in $known; do
-		if [[ $name == HANGAR_ZONE_*_DIR ]]; then
-			value=$(setting "$name")
-			[[ -z $value || $value == /?* && $value != *:* && -d $value ]] || refuse "$name=$value must be the absolute path of an existing directory, without a colon."
-		fi
+		[[ $name != HANGAR_ZONE_*_DIR ]] || check_zone_directory "$name"
 		value=${!name:-}
 		if names_file "$name" && [[ $value != /* && -f $caller/$value ]]; then printf -v "$name" %s "$caller/$value"; fi
 	done
@@ -172,12 +200,16 @@ remember() {
 }
 
 check_names
+check_placement
 identify
+[ -z "${JOIN:-}" ] || read_join_file
+check_hosts
 translate_options
 check_values
 check_zones meta HANGAR_META_NODES "${META:-}"
 check_zones blocks HANGAR_BLOCK_NODES "${BLOCKS:-}"
 check_ports
 remember
+[ -z "${JOIN:-}" ] || unpack_secrets
 # An explicit number also applies if the layout was changed by hand since the last run.
 [ -z "${META:-}${BLOCKS:-}${ZONES:-}" ] || store HANGAR_LAYOUT_NODES pending

@@ -19,7 +19,9 @@ import (
 // ends. The cluster can run beside the developer's own.
 func newDeployment(t *testing.T, environ ...string) *deployment {
 	t.Helper()
-	if out, err := exec.Command("docker", "info").CombinedOutput(); err != nil {
+	info := exec.Command("docker", "info")
+	info.Env = append(os.Environ(), environ...)
+	if out, err := info.CombinedOutput(); err != nil {
 		t.Skipf("Docker is not here: %s", bytes.TrimSpace(out))
 	}
 
@@ -74,6 +76,9 @@ func (d *deployment) connect() {
 	b, err := os.ReadFile(filepath.Join(d.secrets, "credentials.json"))
 	require.NoError(d.t, err)
 	require.NoError(d.t, json.Unmarshal(b, &d.access))
+	if d.hostIP != "" {
+		d.access.S3Endpoint = strings.Replace(d.access.S3Endpoint, "127.0.0.1", d.hostIP, 1)
+	}
 	d.client()
 }
 

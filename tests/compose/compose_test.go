@@ -44,6 +44,8 @@ type deployment struct {
 	access  struct{ S3Endpoint, AccessKey, SecretKey, AdminEndpoint, AdminToken string }
 	sdk     *s3.Client
 	retries atomic.Int64 // of sdk
+
+	namespace, hostIP string // of its host; empty for this machine
 }
 
 func freePort(t *testing.T) string {
@@ -98,6 +100,9 @@ func (c counted) Do(r *http.Request) (*http.Response, error) {
 
 func (d *deployment) command(name string, args ...string) (string, error) {
 	cmd := exec.Command(name, args...)
+	if d.namespace != "" {
+		cmd = exec.Command("nsenter", append([]string{"--net=/run/netns/" + d.namespace, name}, args...)...)
+	}
 	cmd.Env = d.environ
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -139,15 +144,12 @@ func (d *deployment) tryCompose(args ...string) string {
 // aws runs the command line client.
 func (d *deployment) aws(args ...string) string {
 	d.t.Helper()
-	cmd := exec.Command("/usr/bin/aws", append([]string{"--endpoint-url", d.access.S3Endpoint, "s3"}, args...)...)
-	cmd.Env = append(os.Environ(), "AWS_ACCESS_KEY_ID="+d.access.AccessKey, "AWS_SECRET_ACCESS_KEY="+d.access.SecretKey,
-		"AWS_DEFAULT_REGION=hangar", "AWS_CA_BUNDLE="+filepath.Join(d.secrets, "ca.crt"), "AWS_MAX_ATTEMPTS=10",
-		"AWS_RETRY_MODE=standard", "AWS_EC2_METADATA_DISABLED=true", "HOME="+d.secrets)
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		d.t.Fatalf("aws %v: %v: %s", args, err, out)
+	env := []string{
+		"AWS_ACCESS_KEY_ID=" + d.access.AccessKey, "AWS_SECRET_ACCESS_KEY=" + d.access.SecretKey,
+		"AWS_DEFAULT_REGION=hangar", "AWS_CA_BUNDLE=" + filepath.Join(d.secrets, "ca.crt"), "AWS_MAX_ATTEMPTS=10",
+		"AWS_RETRY_MODE=standard", "HOME=" + d.secrets,
 	}
-	return string(out)
+	return harness.Command(d.t, env, "aws", append([]string{"--endpoint-url", d.access.S3Endpoint, "s3"}, args...)...)
 }
 
 func TestDeployment(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/harness"
 )
 
 // TestTestcontainers starts Hangar's image with the MinIO module of Testcontainers in four
@@ -38,7 +39,7 @@ func TestTestcontainers(t *testing.T) {
 			cmd.Dir = t.TempDir()
 			require.NoError(t, os.CopyFS(cmd.Dir, os.DirFS("testcontainers/"+module.folder)))
 			// Ryuk and Testcontainers' startup checks would pull images from a registry.
-			cmd.Env = append(os.Environ(), "TESTCONTAINERS_RYUK_DISABLED=true", "TESTCONTAINERS_CHECKS_DISABLE=true",
+			cmd.Env = append(harness.Environ(), "TESTCONTAINERS_RYUK_DISABLED=true", "TESTCONTAINERS_CHECKS_DISABLE=true",
 				"TESTCONTAINERS_HOST_OVERRIDE=127.0.0.1", "TESTCONTAINERS_CONNECTION_MODE=docker_host") // even if the test itself runs in a container
 			if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("stored and read")) {
 				t.Errorf("%v: %s", err, out)

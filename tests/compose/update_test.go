@@ -217,6 +217,9 @@ func TestDeploymentUpgradeKeepsVolumes(t *testing.T) {
 // TestDeploymentFeatures starts a fresh checkout with Compose alone. It compiles in a container, so
 // it needs a registry, or local images in HANGAR_GO_IMAGE and HANGAR_BALANCER_IMAGE.
 func TestDeploymentFeatures(t *testing.T) {
+	if name, _ := composeCommand(nil); name != "docker" {
+		t.Skip("Compose 1 needs make up")
+	}
 	web := freePort(t)
 	d := newDeployment(t, "HANGAR_WEB_PORT="+web)
 	d.checkOut()
