@@ -192,6 +192,7 @@ func (d *deployment) awaitHealthy() {
 // replaceHost wipes the host, and follows "A lost disk or host" of the manual.
 func (d *deployment) replaceHost(remaining *deployment, zone int) {
 	d.run("make", d.makeArgs("clean", "DATA_TOO=yes")...)
+	d.checkOut() // make clean has removed the binaries
 	if out := remaining.makeUp(); !strings.Contains(out, "A storage node is down") {
 		d.t.Errorf("want a warning of the lost nodes, got:\n%s", out)
 	}
