@@ -99,7 +99,7 @@ type Sender struct {
 func New(c Config) (*Sender, error) {
 	s := &Sender{delay: c.Delay}
 	for text := range strings.FieldsFuncSeq(c.URL, func(r rune) bool { return r == ';' || r == '\n' }) {
-		text = strings.TrimSpace(text)
+		text = target.TrimRecipients(strings.TrimSpace(text))
 		if text == "" {
 			continue
 		}

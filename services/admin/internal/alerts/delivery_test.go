@@ -48,7 +48,7 @@ func TestResponsesOfMonitors(t *testing.T) {
 		{200, "OK", ""},
 		{200, `{"ok":true}`, ""},
 		{200, "OK (not found)", "no check with this URL"},
-		{200, "OK (rate limited)", "rate limit"},
+		{200, "OK (rate limited)", ""},
 		{200, `{"ok":false}`, "refused the heartbeat"},
 		{404, `{"ok":false,"msg":"Monitor not found or not active."}`, "not active"},
 		{404, "Cannot GET /api/push/secret", "404"},

@@ -27,9 +27,6 @@ func ParseAlert(text string) ([]Target, error) {
 	if topic, ok := strings.CutPrefix(text, "https://ntfy.sh/"); ok {
 		text = "ntfy://ntfy.sh/" + topic
 	}
-	if strings.HasPrefix(text, "smtp") {
-		text = trimRecipientList(text)
-	}
 
 	_, t, err := open(text, alertSchemes, "smtp://, smtps://, ntfy://, ntfy+http://, https:// or http://")
 	if err != nil {

@@ -13,7 +13,11 @@ import (
 	"strings"
 
 	"github.com/wneessen/go-mail"
+	"golang.org/x/sync/semaphore"
 )
+
+// maxMailConnections is the number of concurrent connections to one mail server.
+const maxMailConnections = 2
 
 // mailer is a Target that sends each message over a new SMTP connection.
 type mailer struct {
@@ -23,15 +27,21 @@ type mailer struct {
 	to      []string
 	// helo is the operator's name for this host in the greeting. It may be empty.
 	helo string
+	// connections is shared by all recipients, because providers limit concurrent connections.
+	connections *semaphore.Weighted
 }
 
-// spaceInList matches a URL up to its first space, if that space is next to a comma.
-var spaceInList = regexp.MustCompile(`^(\S*?)(?:, +| +, +)(\S+@)`)
+var (
+	// spaceInList matches a mail URL up to its first space, if that space is next to a comma.
+	spaceInList = regexp.MustCompile(`^(smtp\S*?)(?:, +| +, +)(\S+@)`)
+	// passwordFollows matches a URL with a user but no password, and a single word after it.
+	passwordFollows = regexp.MustCompile(`^\w+://[^:/?\s]+@\S+ +\S+$`)
+)
 
-// trimRecipientList removes the spaces in a list of recipients. They would end the URL, and turn
-// the remaining recipients into a password.
-func trimRecipientList(text string) string {
-	for spaceInList.MatchString(text) {
+// TrimRecipients removes the spaces in the recipient list of a mail destination. They would end the
+// URL, and turn the remaining recipients into a password.
+func TrimRecipients(text string) string {
+	for spaceInList.MatchString(text) && !passwordFollows.MatchString(text) {
 		text = spaceInList.ReplaceAllString(text, "$1,$2")
 	}
 	return text
@@ -61,6 +71,7 @@ func newMail(a *address) (Target, error) {
 		a.tls.InsecureSkipVerify = true
 	}
 
+	m.connections = semaphore.NewWeighted(maxMailConnections)
 	m.helo = a.text("helo")
 	a.tls.ServerName = a.Hostname()
 	m.options = []mail.Option{mail.WithTLSConfig(a.tls), mail.WithTLSPolicy(mail.TLSOpportunistic), mail.WithTimeout(sendTimeout), mail.WithoutRset()}
@@ -125,6 +136,11 @@ func (m *mailer) send(ctx context.Context, content Message) error {
 	if err != nil {
 		return err
 	}
+
+	if err := m.connections.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer m.connections.Release(1)
 
 	// The library ignores ctx once it is connected, and does not close the connection after an error.
 	conn, err := m.server.dial(ctx, "tcp", m.server.hostPort("587", "465"))

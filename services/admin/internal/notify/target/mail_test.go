@@ -54,11 +54,11 @@ func TestPostfix(t *testing.T) {
 	})
 
 	for address, wants := range map[string][]string{
-		"smtp://127.0.0.1:$PLAIN?to=closed@home.test, owner@home.test": {"User unknown", ""},
-		"smtp://127.0.0.1:$PLAIN?to=owner@home.test&helo=attic":        {"fully-qualified"},
-		"smtp://127.0.0.1:$PLAIN?to=owner@home.test&verify=on":         {"verify=off"},
-		"smtps://127.0.0.1:$SECURE?to=owner@home.test":                 {"verify=off"},
-		"smtps://127.0.0.1:$SECURE?to=owner@home.test&verify=off":      {""},
+		"smtp://127.0.0.1:$PLAIN?to=closed@home.test,owner@home.test": {"User unknown", ""},
+		"smtp://127.0.0.1:$PLAIN?to=owner@home.test&helo=attic":       {"fully-qualified"},
+		"smtp://127.0.0.1:$PLAIN?to=owner@home.test&verify=on":        {"verify=off"},
+		"smtps://127.0.0.1:$SECURE?to=owner@home.test":                {"verify=off"},
+		"smtps://127.0.0.1:$SECURE?to=owner@home.test&verify=off":     {""},
 	} {
 		recipients := require.Value(ParseAlert(b.fill(address)))(t)
 		if len(recipients) != len(wants) {
@@ -74,5 +74,19 @@ func TestPostfix(t *testing.T) {
 
 	if queued := require.Value(os.ReadDir(filepath.Join(queue, "incoming")))(t); len(queued) != 2 {
 		t.Errorf("Postfix has queued %d messages, want 2", len(queued))
+	}
+}
+
+func TestTrimRecipients(t *testing.T) {
+	for text, want := range map[string]string{
+		"smtp://host?to=a@x, b@y":         "smtp://host?to=a@x,b@y",
+		"smtp://u:p@host?to=a@x, b@y":     "smtp://u:p@host?to=a@x,b@y",
+		"smtp://u@host?to=a@x, b@y p@ss":  "smtp://u@host?to=a@x,b@y p@ss",
+		"smtp://u@host?to=a@x, p@ss":      "smtp://u@host?to=a@x, p@ss",
+		"https://host/hook?tags=a, t@ken": "https://host/hook?tags=a, t@ken",
+	} {
+		if got := TrimRecipients(text); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
 	}
 }

@@ -34,17 +34,19 @@ func (a *address) checkWithReason(resp *http.Response, body []byte) error {
 // others are words such as "api".
 func (a *address) revealedBy(text string, r *http.Request) bool {
 	const shortestToken = 12
-	_, password := a.credentials()
+	user, password := a.credentials()
 	_, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	secrets := []string{password, token, a.RawQuery}
+	secrets := []string{user, password, token, a.RawQuery}
 	for _, values := range a.Query() {
 		secrets = append(secrets, values...)
 	}
 
-	segments := strings.Split(strings.Trim(a.EscapedPath(), "/"), "/")
-	for i, segment := range segments {
-		if i == len(segments)-1 || len(segment) >= shortestToken {
-			secrets = append(secrets, segment)
+	for _, path := range []string{a.Path, a.EscapedPath()} {
+		segments := strings.Split(strings.Trim(path, "/"), "/")
+		for i, segment := range segments {
+			if i == len(segments)-1 || len(segment) >= shortestToken {
+				secrets = append(secrets, segment)
+			}
 		}
 	}
 
@@ -62,11 +64,9 @@ func (a *address) checkHeartbeat(resp *http.Response, body []byte) error {
 		return err
 	}
 
-	switch strings.TrimSpace(string(body)) { // Healthchecks
-	case "OK (not found)":
+	// Healthchecks. Its "OK (rate limited)" is no failure: it has received enough heartbeats.
+	if strings.TrimSpace(string(body)) == "OK (not found)" {
 		return errors.New("the monitor has no check with this URL: copy its ping URL again")
-	case "OK (rate limited)":
-		return errors.New("the monitor has dropped the heartbeat because of its rate limit: give each process its own URL")
 	}
 
 	var result struct{ OK *bool } // Uptime Kuma
