@@ -15,6 +15,9 @@ import (
 // importableRoots are the directories with packages that other modules can import.
 var importableRoots = []string{"bench", "client", "services", "shared"}
 
+// aliases spells type aliases as the types that they denote, because signatures are compared as text.
+var aliases = strings.NewReplacer("*process.ClockGuard", "*clockguard.Guard", "*ClockGuard", "*clockguard.Guard")
+
 // listGoNames lists the exported names of importable packages, with their signatures. It reads
 // the files of all platforms.
 func listGoNames(tree fs.FS) (entries []string, err error) {
@@ -43,7 +46,7 @@ func listGoNames(tree fs.FS) (entries []string, err error) {
 
 		for _, declaration := range file.Decls {
 			for _, entry := range declared(declaration) {
-				entries = append(entries, path.Dir(name)+" "+entry)
+				entries = append(entries, path.Dir(name)+" "+aliases.Replace(entry))
 			}
 		}
 		return nil
