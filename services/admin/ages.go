@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -25,11 +26,11 @@ const (
 // trackAges stores the logical clocks (nodeapi.Age) of metadata nodes in the control state. If a
 // node restarted with a new id, trackAges also gives the node the layout role of its predecessor.
 func (s *Service) trackAges(ctx context.Context) error {
-	stored, last := map[object.NodeID]time.Time{}, time.Now() // start time of each node whose logical clock is stored
+	stored, last := map[object.NodeID]time.Time{}, simtime.Now() // start time of each node whose logical clock is stored
 	highest := map[object.NodeID]nodeapi.Age{}
 	ended := s.deps.Jobs.Repeat(ctx, "node-ages", work.Schedule{Period: agesPollInterval}, func(ctx context.Context) error {
-		if time.Since(last) > agesInterval {
-			last = time.Now()
+		if simtime.Since(last) > agesInterval {
+			last = simtime.Now()
 			clear(stored)
 		}
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -167,7 +168,7 @@ func (f *fleet) list(ctx context.Context, silence time.Duration) ([]nodeapi.Node
 		return n.Refuses != ""
 	})
 	for _, n := range nodes {
-		key, s := nodeKey{n.Service, n.ID}, sighting{node: n, at: now, ahead: n.Clock.Sub(now)}
+		key, s := nodeKey{n.Service, n.ID}, sighting{node: n, at: now, ahead: n.Clock.Sub(now) - simtime.Skipped()}
 		if other, ok := fresh[key]; ok && !other.node.Started.Equal(n.Started) {
 			s.twin = &other.node
 		}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
@@ -61,9 +62,9 @@ func (s *Service) keepTidy(g *lifecycle.Group, set *work.Set, rows *badgerkv.Sto
 	var shrunk time.Time
 	compact := func(ctx context.Context) error {
 		err := large.CompactIfDue(ctx)
-		if large.Short() && time.Since(shrunk) >= shrinkEvery {
+		if large.Short() && simtime.Since(shrunk) >= shrinkEvery {
 			err = errors.Join(err, rows.Shrink())
-			shrunk = time.Now()
+			shrunk = simtime.Now()
 		}
 		return err
 	}

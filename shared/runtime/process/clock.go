@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
@@ -36,9 +37,13 @@ const (
 // measured durations stay right, and where this clock jumps the difference of
 // two of its times jumps too.
 func Clock(log *slog.Logger) (func() time.Time, error) {
+	if simtime.Enabled() {
+		log.Warn("THIS PROCESS SKIPS TIME ON PURPOSE: a test has set " + simtime.Variable)
+	}
+
 	text, path := os.Getenv(clockOffset), os.Getenv(clockFile)
 	if text == "" && path == "" {
-		return time.Now, nil
+		return simtime.Now, nil
 	}
 	offset, err := parseOffset(text)
 	if err != nil {
@@ -47,7 +52,7 @@ func Clock(log *slog.Logger) (func() time.Time, error) {
 	log.Warn("THE WALL CLOCK OF THIS PROCESS IS WRONG ON PURPOSE: a test has set "+clockOffset+" or "+clockFile,
 		"offset", offset, "file", path)
 	if path == "" {
-		return func() time.Time { return time.Now().Add(offset) }, nil
+		return func() time.Time { return simtime.Now().Add(offset) }, nil
 	}
 	var last atomic.Int64 // holds while the file cannot be read
 	last.Store(int64(offset))
@@ -57,7 +62,7 @@ func Clock(log *slog.Logger) (func() time.Time, error) {
 				last.Store(int64(d))
 			}
 		}
-		return time.Now().Add(time.Duration(last.Load()))
+		return simtime.Now().Add(time.Duration(last.Load()))
 	}, nil
 }
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"hangar.example/hangar.git/internal/simtime"
 )
 
 // JobStatus is the record that every worker, task and housekeeping job has in common. It suffices
@@ -32,7 +34,7 @@ type job struct {
 }
 
 func newJob(name string) *job {
-	now := time.Now()
+	now := simtime.Now()
 	return &job{status: JobStatus{Name: name, Registered: now, LastProgress: now}}
 }
 
@@ -49,7 +51,7 @@ func (j *job) snapshot() JobStatus {
 }
 
 func (j *job) recordProgress() {
-	j.update(func(s *JobStatus) { s.LastProgress = time.Now() })
+	j.update(func(s *JobStatus) { s.LastProgress = simtime.Now() })
 }
 
 func (j *job) finishRun(err error) {
@@ -57,7 +59,7 @@ func (j *job) finishRun(err error) {
 		s.RunningSince = time.Time{}
 		switch {
 		case err == nil:
-			s.LastProgress = time.Now()
+			s.LastProgress = simtime.Now()
 			s.LastCompleted = s.LastProgress
 			s.Failures = 0
 		case !errors.Is(err, ErrNotDue):

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -84,7 +85,7 @@ func (j *job) repeat(ctx context.Context, when Schedule, run func(context.Contex
 
 	for ctx.Err() == nil {
 		began := time.Now()
-		j.update(func(s *JobStatus) { s.RunningSince = began })
+		j.update(func(s *JobStatus) { s.RunningSince = simtime.Now() })
 		err := run(ctx)
 		if fatal, ok := errors.AsType[fatalError](err); ok {
 			return fatal.error
@@ -98,6 +99,7 @@ func (j *job) repeat(ctx context.Context, when Schedule, run func(context.Contex
 
 // wait spends the pause after a run.
 func (s Schedule) wait(ctx context.Context, took time.Duration, failures int) {
+	now := simtime.Now()
 	pause := cmp.Or(s.Poll, s.Period)
 	switch {
 	case failures > 0 && s.Retry > 0:
@@ -105,6 +107,9 @@ func (s Schedule) wait(ctx context.Context, took time.Duration, failures int) {
 	case s.Pause != nil:
 		pause = s.Pause(took)
 	}
+
+	ctx, cancel := simtime.Interrupt(ctx, now.Add(pause))
+	defer cancel()
 
 	if s.Wait != nil {
 		s.Wait(ctx, pause)

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/wire/patience"
@@ -223,7 +224,7 @@ func (t *Task) Pause() error {
 		if !k.Running {
 			return fault.New(fault.Conflict, "%s is not under way", t.opts.Name)
 		}
-		k.PausedUntil = time.Now().Add(pauseFor)
+		k.PausedUntil = simtime.Now().Add(pauseFor)
 		return nil
 	})
 }
@@ -265,7 +266,7 @@ func (t *Task) order(change func(*keptTask) error) error {
 	if err := t.set.memory.setTask(t.opts.Name, k); err != nil {
 		return err
 	}
-	t.kept, t.saved = k, time.Now()
+	t.kept, t.saved = k, simtime.Now()
 	t.ordered = k.Running
 	t.notify()
 	return nil
@@ -273,7 +274,7 @@ func (t *Task) order(change func(*keptTask) error) error {
 
 // begin makes k a run that begins now. The caller holds mu.
 func (t *Task) begin(k *keptTask) {
-	k.Running, k.PausedUntil, k.Cursor, k.Progress, k.Begun = true, time.Time{}, nil, "", time.Now()
+	k.Running, k.PausedUntil, k.Cursor, k.Progress, k.Begun = true, time.Time{}, nil, "", simtime.Now()
 	t.Progress("")
 	t.abandon()
 }
@@ -287,16 +288,19 @@ func (t *Task) abandon() {
 }
 
 // schedule says when the next run begins by itself. The caller holds mu.
-func (t *Task) schedule(k *keptTask) { k.Next = t.interval.next(time.Now()) }
+func (t *Task) schedule(k *keptTask) { k.Next = t.interval.next(simtime.Now()) }
 
 // Go runs the task as a part of g.
 func (t *Task) Go(g *lifecycle.Group) {
 	t.Worker.Go(g, func(ctx context.Context) error {
 		for ctx.Err() == nil {
+			now := simtime.Now()
 			run, cursor, wait, wake := t.due()
 			if wait > 0 {
 				t.Idle()
-				patience.Doze(ctx, wait, wake)
+				pause, cancel := simtime.Interrupt(ctx, now.Add(wait))
+				patience.Doze(pause, wait, wake)
+				cancel()
 				continue
 			}
 			t.step(ctx, run, cursor)
@@ -313,7 +317,7 @@ func (t *Task) Go(g *lifecycle.Group) {
 func (t *Task) due() (run uint64, cursor []byte, wait time.Duration, wake <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	now, k := time.Now(), &t.kept
+	now, k := simtime.Now(), &t.kept
 	// A pause that is longer than any was made when the clock was ahead.
 	if k.PausedUntil.After(now) && !k.PausedUntil.After(now.Add(pauseFor)) {
 		return 0, nil, min(k.PausedUntil.Sub(now), look), t.wake
@@ -368,7 +372,9 @@ func (t *Task) step(ctx context.Context, run uint64, cursor []byte) {
 	switch {
 	case wait > 0:
 		t.Idle()
-		patience.Doze(ctx, wait, wake)
+		pause, end := simtime.Interrupt(ctx, simtime.Now().Add(wait))
+		defer end()
+		patience.Doze(pause, wait, wake)
 	case !next.Done:
 		// The end of ctx is the end of the run or of the node: the caller sees it.
 		_ = t.Rest(ctx, took)
@@ -406,12 +412,12 @@ func (t *Task) advance(ctx context.Context, run uint64, next Step, err error) (w
 	k.Cursor, k.Progress = next.Cursor, next.Progress
 	t.Progress("%s", next.Progress)
 	if next.Done {
-		k.Running, k.PausedUntil, k.Ended = false, time.Time{}, time.Now()
+		k.Running, k.PausedUntil, k.Ended = false, time.Time{}, simtime.Now()
 		t.schedule(k)
 		t.ordered = false
 		t.run++
 	}
-	if next.Done || time.Since(t.saved) >= keepEvery {
+	if next.Done || simtime.Since(t.saved) >= keepEvery {
 		t.save()
 	}
 	return 0
@@ -424,5 +430,5 @@ func (t *Task) save() {
 			slog.String("work", t.opts.Name), slog.Any("error", err))
 		return
 	}
-	t.saved = time.Now()
+	t.saved = simtime.Now()
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/usage"
 	"hangar.example/hangar.git/shared/runtime/work"
@@ -46,19 +47,19 @@ type Pruner struct {
 // Run prunes periodically until ctx ends.
 func (p *Pruner) Run(ctx context.Context) error {
 	// Backdate the last pruning run, so that the first requests after a start trigger a run soon.
-	last := time.Now().Add(-time.Hour)
+	last := simtime.Now().Add(-time.Hour)
 	served := int64(0)
 	return p.Jobs.Repeat(ctx, "audit-retention", work.Schedule{Period: day, Poll: checkInterval}, func(ctx context.Context) error {
 		requests := p.Requests()
-		ago := time.Since(last)
-		due := requests != served && ago >= time.Hour-checkInterval/2 || p.Window.Due(time.Now(), ago, day)
+		ago := simtime.Since(last)
+		due := requests != served && ago >= time.Hour-checkInterval/2 || p.Window.Due(simtime.Now(), ago, day)
 		if p.ready() != nil || !due && requests-served < manyRequests {
 			return work.ErrNotDue
 		}
 
 		err := p.Prune(ctx)
 		if due {
-			last = time.Now()
+			last = simtime.Now()
 			err = errors.Join(err, p.RecordStorage(ctx))
 		}
 

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -49,7 +50,7 @@ func (o *owners) known(owner blockapi.Owner) blockapi.Verdict {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	v, ok := o.verdicts[index.IDOf(owner)]
-	if !ok || time.Now().After(v.until) {
+	if !ok || simtime.Now().After(v.until) {
 		return blockapi.Unknown
 	}
 	return v.is
@@ -67,11 +68,11 @@ func (o *owners) verify(ctx context.Context, owner blockapi.Owner) (is blockapi.
 	if err != nil {
 		return blockapi.Unknown, true, err
 	}
-	v := verdict{is, time.Now().Add(aliveFor)}
+	v := verdict{is, simtime.Now().Add(aliveFor)}
 	switch is {
 	case blockapi.Alive:
 	case blockapi.Dead:
-		v.until = time.Now().Add(deadFor)
+		v.until = simtime.Now().Add(deadFor)
 	default:
 		return blockapi.Unknown, true, nil
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -97,13 +98,14 @@ func (c *Compactor) Compact(ctx context.Context) error {
 
 // compactIfDue compacts every now and then, and often while room is short.
 func (c *Compactor) compactIfDue(ctx context.Context) error {
-	if time.Since(c.compacted) < compactEvery && !c.log.Short() {
+	if simtime.Since(c.compacted) < compactEvery && !c.log.Short() {
 		return nil
 	}
 	err := c.Compact(ctx)
-	if c.compacted = time.Now(); c.log.Short() && time.Since(c.shrunk) >= shrinkEvery {
+	c.compacted = simtime.Now()
+	if c.log.Short() && simtime.Since(c.shrunk) >= shrinkEvery {
 		err = errors.Join(err, c.index.Shrink())
-		c.shrunk = time.Now()
+		c.shrunk = simtime.Now()
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -98,8 +99,8 @@ func (s *Store) keepClock(ctx context.Context) error {
 // only ever make owners seem younger than they are.
 func runningTime(r kv.Reader) (func() time.Duration, error) {
 	base, err := timeMark(r, markClock)
-	start := time.Now()
-	return func() time.Duration { return base + time.Since(start) }, err
+	start := simtime.Now()
+	return func() time.Duration { return base + simtime.Since(start) }, err
 }
 
 func (s *Store) saveClock(ctx context.Context) error {

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"hangar.example/hangar.git/internal/simtime"
 )
 
 // Verifier checks requests for one service. Its fields are set before the first
@@ -162,7 +164,8 @@ func (v *Verifier) checkScope(c *claim) error {
 func (v *Verifier) checkTime(c *claim) error {
 	now := v.now()
 	if !c.presigned {
-		if d := now.Sub(c.when); d > MaxSkew || d < -MaxSkew {
+		// When a test skips time, its clients keep the real clock.
+		if d := now.Sub(c.when); d > MaxSkew+simtime.Skipped() || d < -MaxSkew {
 			return &Refusal{denied(ErrRequestTimeTooSkewed,
 				"The difference between the request time and the current time is too large."), Headers{
 				{"RequestTime", c.when.UTC().Format(stampLayout)}, {"ServerTime", now.UTC().Format(time.RFC3339)},

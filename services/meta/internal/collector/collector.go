@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -95,12 +96,12 @@ type future struct {
 
 // old returns the span of such rows that have been there for the grace.
 func (f *future) old(t *table.Table, now time.Time, grace time.Duration) (span, error) {
-	if f.looked.IsZero() || time.Since(f.looked) >= grace {
+	if f.looked.IsZero() || simtime.Since(f.looked) >= grace {
 		newest, err := t.NewestVacant()
 		if err != nil {
 			return span{}, err
 		}
-		f.last, f.newest, f.looked = f.newest, newest, time.Now()
+		f.last, f.newest, f.looked = f.newest, newest, simtime.Now()
 	}
 	return span{from: now.Add(grace), before: f.last.Add(time.Microsecond)}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/blocks/segment"
@@ -66,7 +67,7 @@ func (t *Table) keepBodies(ctx context.Context, changes ...*change) (settle func
 
 // isNew guesses whether a row is written for the first time rather than brought
 // to where it is missing. A wrong guess costs a look or the space of a body.
-func isNew(tag register.Tag) bool { return time.Since(time.UnixMicro(tag.Time)) < time.Second }
+func isNew(tag register.Tag) bool { return simtime.Since(time.UnixMicro(tag.Time)) < time.Second }
 
 // taken reports whether the row of an Apply would be taken now: what stands in its
 // way does so for ever.

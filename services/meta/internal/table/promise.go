@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -37,7 +38,7 @@ func (t *Table) number(rk []byte) uint64 { return maphash.Bytes(t.seed, rk) }
 // mayPromise sees to it, before a Prepare is run, that the limit is above its
 // ballot.
 func (t *Table) mayPromise(ctx context.Context, q *register.Request) error {
-	if q.Kind != register.Prepare || t.promises.Covers(q.Ballot) || time.Until(time.UnixMicro(q.Ballot.Time)) > promiseAhead {
+	if q.Kind != register.Prepare || t.promises.Covers(q.Ballot) || simtime.Until(time.UnixMicro(q.Ballot.Time)) > promiseAhead {
 		return nil
 	}
 	t.extending.Lock()

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/machines"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -39,7 +40,7 @@ func (o *Ops) Watch(ctx context.Context, interval time.Duration) error {
 	return o.Jobs.Repeat(ctx, "problems", work.Schedule{Period: watchInterval}, func(ctx context.Context) (err error) {
 		h := o.Health()
 		v := o.overview.Load()
-		due := time.Since(read) >= interval
+		due := simtime.Since(read) >= interval
 		switch {
 		case !h.Readable || !o.Connected() || v != nil && !v.Serves || due && h.Status != Healthy:
 			probe, cancel := context.WithTimeout(ctx, time.Minute)
@@ -52,7 +53,7 @@ func (o *Ops) Watch(ctx context.Context, interval time.Duration) error {
 		}
 
 		if due && h.Readable {
-			read = time.Now()
+			read = simtime.Now()
 		}
 		return err
 	})

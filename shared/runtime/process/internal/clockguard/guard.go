@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -99,13 +100,13 @@ type Guard struct {
 // anchor is a time that advances with the monotonic clock, which nobody can set.
 type anchor struct{ wall, taken time.Time }
 
-func anchorAt(t time.Time) anchor { return anchor{t.Round(0), time.Now()} }
+func anchorAt(t time.Time) anchor { return anchor{t.Round(0), simtime.Now()} }
 
 func (a anchor) now() time.Time {
 	if a.taken.IsZero() {
 		return time.Time{}
 	}
-	return a.wall.Add(time.Since(a.taken))
+	return a.wall.Add(simtime.Since(a.taken))
 }
 
 func later(a, b time.Time) time.Time {
@@ -151,8 +152,8 @@ func (g *Guard) observe() observation {
 	}
 
 	if g.jump < 0 {
-		g.steadySince = time.Now() // NTP has yet to set the clock
-	} else if g.jump == 0 && time.Since(g.steadySince) > bootPeriod {
+		g.steadySince = simtime.Now() // NTP has yet to set the clock
+	} else if g.jump == 0 && simtime.Since(g.steadySince) > bootPeriod {
 		g.downtime = 0
 	}
 	g.jump = step
@@ -160,7 +161,7 @@ func (g *Guard) observe() observation {
 		g.acceptStep(wall, step)
 	}
 
-	return observation{wall, g.trusted.now(), g.jump, g.majority.now(), time.Since(g.majority.taken), g.spread}
+	return observation{wall, g.trusted.now(), g.jump, g.majority.now(), simtime.Since(g.majority.taken), g.spread}
 }
 
 // acceptStep trusts a clock that has moved by a plausible step. The caller holds mu.
@@ -174,7 +175,7 @@ func (g *Guard) acceptStep(wall time.Time, step time.Duration) {
 		g.advances = g.advances[max(0, len(g.advances)-maxAdvances):]
 	}
 	if step > maxStep {
-		g.settled = time.Now().Add(settlePeriod)
+		g.settled = simtime.Now().Add(settlePeriod)
 	}
 }
 
@@ -247,7 +248,7 @@ func (g *Guard) Settling() time.Duration {
 	g.observe()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return max(0, time.Until(g.settled))
+	return max(0, simtime.Until(g.settled))
 }
 
 // Jumped reports whether the wall clock has made a jump that nobody has confirmed.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/work"
@@ -141,16 +142,16 @@ func (o observation) disagrees() bool {
 // the clock is steady and confirmed.
 func (g *Guard) Run(ctx context.Context) error {
 	jumped := false
-	saved := time.Now()
+	saved := simtime.Now()
 	when := work.Schedule{Period: pollInterval, Prompt: true, Retry: time.Second, MaxRetry: pollInterval, Wake: g.stepped}
 	return g.opts.Jobs.Repeat(ctx, "clock-guard", when, func(ctx context.Context) (err error) {
 		if g.observe().disagrees() {
 			err = g.poll(ctx)
 		}
 
-		if now := g.Jumped(); now != jumped || time.Since(saved) > saveInterval {
+		if now := g.Jumped(); now != jumped || simtime.Since(saved) > saveInterval {
 			jumped = now
-			saved = time.Now()
+			saved = simtime.Now()
 			g.Save()
 		}
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
@@ -40,7 +41,7 @@ func (g *Guard) Restore(dir string) {
 		g.opts.Log.Warn("cannot read the last known time; using the dates of files instead", "file", file, "error", err)
 	}
 
-	restarted := time.Now()
+	restarted := simtime.Now()
 	if err != nil || s.Format != stateFormat {
 		s = state{Trusted: later(NewestFile(dir), earliest)}
 		restarted = time.Time{}
@@ -50,7 +51,7 @@ func (g *Guard) Restore(dir string) {
 	g.file = file
 	g.trusted = anchorAt(s.Trusted)
 	g.majority = anchor{}
-	g.steadySince = time.Now()
+	g.steadySince = simtime.Now()
 	g.advances = s.Advances
 	if !s.Ahead {
 		g.downtime = maxDowntime

@@ -1,0 +1,117 @@
+// Package simtime lets a test skip time in running processes, so that years pass in minutes.
+//
+// HANGAR_TEST_SKIP_FILE names a file that holds the total time skipped so far, such as "720h". The
+// test replaces it atomically, and only with a larger value. A skip is uptime, not a clock error: it
+// advances the wall clock and the monotonic clock together. Without the variable, this package is
+// equivalent to package time.
+//
+// Use it for dates, ages and the schedules of jobs. Timeouts and latencies use package time, so that
+// a skip fails no request. Never compare a time from one package with a time from the other.
+package simtime
+
+import (
+	"context"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Variable is the environment variable that names the file.
+const Variable = "HANGAR_TEST_SKIP_FILE"
+
+// pollInterval is how soon a process notices a skip.
+const pollInterval = 25 * time.Millisecond
+
+// process returns the clock of this process, or nil outside tests.
+var process = sync.OnceValue(func() *clock {
+	path := os.Getenv(Variable)
+	if path == "" {
+		return nil
+	}
+
+	c := newClock()
+	c.load(path)
+	go func() {
+		for range time.Tick(pollInterval) {
+			c.load(path)
+		}
+	}()
+	return c
+})
+
+// Enabled reports whether a test may skip time in this process.
+func Enabled() bool { return process() != nil }
+
+// Skipped returns the total time skipped so far.
+func Skipped() time.Duration {
+	if c := process(); c != nil {
+		return c.state.Load().skipped
+	}
+	return 0
+}
+
+// Now is time.Now plus the skipped time.
+func Now() time.Time { return time.Now().Add(Skipped()) }
+
+// Since is time.Since for a time from Now.
+func Since(t time.Time) time.Duration { return time.Since(t) + Skipped() }
+
+// Until is time.Until for a time from Now.
+func Until(t time.Time) time.Duration { return t.Sub(Now()) }
+
+// Interrupt returns a context that also ends when a skip reaches end. It shortens a pause that has its
+// own timer.
+func Interrupt(ctx context.Context, end time.Time) (context.Context, context.CancelFunc) {
+	if c := process(); c != nil {
+		return c.interrupt(ctx, end)
+	}
+	return ctx, func() {}
+}
+
+// clock follows the file. It has one writer and many readers.
+type clock struct{ state atomic.Pointer[state] }
+
+type state struct {
+	skipped  time.Duration
+	outdated chan struct{} // closed by the next skip
+}
+
+func newClock() *clock {
+	c := &clock{}
+	c.state.Store(&state{outdated: make(chan struct{})})
+	return c
+}
+
+// load keeps the last value while the file is missing or invalid.
+func (c *clock) load(path string) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return
+	}
+
+	skipped, err := time.ParseDuration(strings.TrimSpace(string(text)))
+	if err == nil && skipped > c.state.Load().skipped {
+		previous := c.state.Swap(&state{skipped, make(chan struct{})})
+		close(previous.outdated)
+	}
+}
+
+func (c *clock) interrupt(ctx context.Context, end time.Time) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		for {
+			s := c.state.Load()
+			select {
+			case <-s.outdated:
+			case <-time.After(time.Until(end.Add(-s.skipped))):
+				return
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return ctx, cancel
+}
