@@ -60,6 +60,13 @@ type Reader interface {
 	IterateReverse(prefix []byte) Iterator
 }
 
+// ChangeReader is implemented by Readers that find recently written keys without reading all keys.
+type ChangeReader interface {
+	// IterateChanged is like Iterate, but yields only the keys that the latest commits have set. It
+	// returns false if the store has had no more than that many commits.
+	IterateChanged(prefix []byte, commits uint64) (Iterator, bool)
+}
+
 // Iterator is a position in a snapshot.
 //
 //	it := r.Iterate(prefix)

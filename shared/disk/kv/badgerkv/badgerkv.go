@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/ristretto/v2/z"
 
 	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -107,8 +108,10 @@ type Store struct {
 	closing atomic.Bool
 	// containments counts the scans that found a corrupt table. Each fails the reads in progress.
 	containments atomic.Int64
-	// committing is read-held by commits, and held by those of an isolated store.
-	committing sync.RWMutex
+	// committing serializes commits. Badger replaces its memtable only during a commit.
+	committing sync.Mutex
+	// advisedLog is the last log whose read-ahead was turned off; guarded by committing.
+	advisedLog *z.MmapFile
 
 	// damage is what was lost, nil for nothing; stored under damaging.
 	damage     atomic.Pointer[damages]
@@ -144,12 +147,13 @@ func (s *Store) commit(b *kv.Batch) error {
 		return err
 	}
 	defer s.using.RUnlock()
-	lock := s.committing.RLocker()
-	if s.isolator != nil {
-		lock = &s.committing
-	}
-	lock.Lock()
-	defer lock.Unlock()
+	s.committing.Lock()
+	defer s.committing.Unlock()
+	return s.commitLocked(b)
+}
+
+// commitLocked commits a batch. The caller has called enter, and holds committing.
+func (s *Store) commitLocked(b *kv.Batch) error {
 	if b.Bytes() > s.MaxBatchBytes() {
 		return fault.New(fault.Invalid, "batch of %d bytes is larger than %d", b.Bytes(), s.MaxBatchBytes())
 	}
@@ -181,6 +185,7 @@ func (s *Store) commit(b *kv.Batch) error {
 		s.failed.CompareAndSwap(nil, &err)
 		return err
 	}
+	s.disableLogReadAhead()
 	return nil
 }
 

@@ -10,8 +10,21 @@ import (
 )
 
 // Iterate implements kv.Reader.
-func (r *reader) Iterate(prefix []byte) kv.Iterator {
-	it := r.txn.NewIterator(badger.IteratorOptions{Prefix: prefix})
+func (r *reader) Iterate(prefix []byte) kv.Iterator { return r.iterateSince(prefix, 0) }
+
+// IterateChanged implements kv.ChangeReader. Each commit has the next version number, and Badger
+// does not read tables that hold only older versions.
+func (r *reader) IterateChanged(prefix []byte, commits uint64) (kv.Iterator, bool) {
+	latest := r.txn.ReadTs()
+	if latest <= commits {
+		return nil, false
+	}
+	return r.iterateSince(prefix, latest-commits), true
+}
+
+// iterateSince iterates over the keys with a version above the given one.
+func (r *reader) iterateSince(prefix []byte, version uint64) kv.Iterator {
+	it := r.txn.NewIterator(badger.IteratorOptions{Prefix: prefix, SinceTs: version})
 	i := &iterator{reader: r, it: it, prefix: prefix, last: prefix}
 	i.mover = &forwardMover{it: it, prefix: prefix}
 	return i

@@ -1,0 +1,92 @@
+package badgerkv
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/wire/patience"
+)
+
+// flushTimeout bounds the wait for a flush, which Badger retries forever on a failing disk.
+const flushTimeout = time.Minute
+
+// rotationKey is reserved. Deleting it is a commit that changes nothing.
+const rotationKey = "\x00rotate"
+
+// Flush returns once all earlier commits are in durable tables, so that they survive the corruption
+// of a memtable's log. Reads and commits continue meanwhile. Errors: those of Commit and Sync, and
+// Unavailable if the flush does not end in time.
+func (s *Store) Flush(ctx context.Context) error {
+	if err := s.Writable(); err != nil {
+		return err
+	}
+
+	log, version, err := s.rotateMemtable()
+	if err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	poll := patience.Retry{Delay: time.Millisecond, MaxDelay: 100 * time.Millisecond}
+	if err := poll.Do(ctx, func() error { return s.checkFlushed(log, version) }); err != nil {
+		return fault.Wrap(fault.Unavailable, err, "flush %s", s.dir)
+	}
+	return s.Sync()
+}
+
+// rotateMemtable queues the current memtable for flushing, and returns its log file and its highest
+// version. Badger's public calls that flush, Close and DropPrefix, block all reads. So the memtable
+// is declared full, and a commit makes Badger replace it.
+func (s *Store) rotateMemtable() (log string, version uint64, err error) {
+	if err := s.enter(); err != nil {
+		return "", 0, err
+	}
+	defer s.using.RUnlock()
+	s.committing.Lock()
+	defer s.committing.Unlock()
+
+	// The first commit makes sure that the memtable is not empty, and so has a version.
+	var noop kv.Batch
+	noop.Delete([]byte(rotationKey))
+	if err := s.commitLocked(&noop); err != nil {
+		return "", 0, err
+	}
+
+	memtable := private(reflect.ValueOf(s.db.Load()), "mt")
+	log = fileOf(memtable, "wal").Fd.Name()
+	version = private(memtable, "maxVersion").Uint()
+	private(memtable, "opt", "MemTableSize").SetInt(0)
+	return log, version, s.commitLocked(&noop)
+}
+
+// checkFlushed returns nil if the memtable with the given log and highest version is in a table.
+// Badger flushes memtables in order. Either sign alone could fail to appear: an open iterator keeps
+// the log, and a compaction may drop the highest version.
+func (s *Store) checkFlushed(log string, version uint64) error {
+	if err := s.enter(); err != nil {
+		return err
+	}
+	defer s.using.RUnlock()
+
+	tables, err := s.tables()
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(tables, func(t badger.TableInfo) bool { return t.MaxVersion >= version }) {
+		return nil
+	}
+	if _, err := os.Stat(log); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return errors.New("the memtable has not been written to a table")
+}
