@@ -368,9 +368,8 @@ func (s *Service) open(g *lifecycle.Group) (*badgerkv.Store, *journal.Store, err
 			OnSync:       func(d time.Duration) { s.syncs.Observe(d.Seconds()) },
 			Log:          s.log,
 		},
-		Restored:  restored,
-		KeepBytes: 4 * s.cfg.MemTableMiB << 20, // Badger has three, and what it adds to them
-		Log:       s.log,
+		Restored: restored,
+		Log:      s.log,
 	})
 	if errors.Is(err, journal.ErrLacking) {
 		err = incomplete{fmt.Errorf("%w. The directory may have been copied while it was in use", err)}

@@ -49,7 +49,7 @@ func fill(dir string, bucket object.BucketID, objects int) error {
 	if err != nil {
 		return err
 	}
-	store, err := journal.Open(filepath.Join(dir, snapshot.BodiesDir), base, journal.Options{Segments: segment.Options{SegmentBytes: 256 << 20, NoSync: true}, KeepBytes: 256 << 20})
+	store, err := journal.Open(filepath.Join(dir, snapshot.BodiesDir), base, journal.Options{Segments: segment.Options{SegmentBytes: 256 << 20, NoSync: true}})
 	if err != nil {
 		return errors.Join(err, base.Close())
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/blocks/segment"
@@ -35,27 +36,31 @@ const (
 // only when no row points to the segment any more is the file deleted. Which are
 // worth it depends on how much room is left: see segment.Room. It is safe at any
 // time and after any crash. A segment with a live body that cannot be read is
-// kept, and so are those that the journal needs; what the journal wrote in others
-// is dead.
+// kept. Journal records count as dead. Segments begun during the call are left to
+// the next call, so that it ends although writers continue.
 func (l *Log) Compact(ctx context.Context) error {
 	l.compacting.Lock()
 	defer l.compacting.Unlock()
 	var errs []error
 	tried := make(map[segment.ID]bool)
+	last, _ := l.log.End()
 	for ctx.Err() == nil {
-		w, found, err := l.worst(tried)
+		w, found, err := l.worst(last, tried)
 		if err != nil || !found {
 			return errors.Join(append(errs, err)...)
 		}
-		if err := l.release(w); err != nil {
-			return errors.Join(append(errs, err)...)
-		}
 		if w.Active {
+			if err := l.log.Seal(w.ID); err != nil {
+				return errors.Join(append(errs, err)...)
+			}
 			continue // it is one among others now, unless a body in it is not settled
 		}
-		if tried[w.ID] = true; w.ID >= l.journal.Kept() {
-			continue
+		if w.ID >= l.journal.Kept() {
+			if err := l.journal.Release(ctx); err != nil {
+				return errors.Join(append(errs, err)...)
+			}
 		}
+		tried[w.ID] = true
 		errs = append(errs, l.rewrite(ctx, w.ID))
 	}
 	return errors.Join(errs...)
@@ -63,11 +68,11 @@ func (l *Log) Compact(ctx context.Context) error {
 
 // CompactIfDue compacts every now and then, and often while room is short.
 func (l *Log) CompactIfDue(ctx context.Context) error {
-	if time.Since(l.compacted) < compactEvery && !l.Short() {
+	if simtime.Since(l.compacted) < compactEvery && !l.Short() {
 		return nil
 	}
 	err := l.Compact(ctx)
-	l.compacted = time.Now()
+	l.compacted = simtime.Now()
 	return err
 }
 
@@ -80,9 +85,9 @@ func (l *Log) room() segment.Room {
 	return segment.Room{SizeBytes: size, FreeBytes: l.log.Room(size)}
 }
 
-// worst chooses the segment to be emptied next, none that was tried. The caller
-// holds compacting.
-func (l *Log) worst(tried map[segment.ID]bool) (segment.Waste, bool, error) {
+// worst chooses the segment to be emptied next, up to last, none that was tried. The
+// caller holds compacting.
+func (l *Log) worst(last segment.ID, tried map[segment.ID]bool) (segment.Waste, bool, error) {
 	// The files first: a segment that is not busy now has all its rows in the
 	// usage read after.
 	segments := l.log.Segments()
@@ -92,6 +97,9 @@ func (l *Log) worst(tried map[segment.ID]bool) (segment.Waste, bool, error) {
 	}
 	var all []segment.Waste
 	for _, s := range segments {
+		if s.ID > last {
+			break
+		}
 		u := live[s.ID]
 		if was, stuck := l.stuck[s.ID]; tried[s.ID] || s.Busy && !s.Active || stuck && was == u.LiveBytes {
 			continue // nothing has changed since it could not be emptied
@@ -102,19 +110,6 @@ func (l *Log) worst(tried map[segment.ID]bool) (segment.Waste, bool, error) {
 	}
 	w, found := l.room().Worst(all, l.opts.DeadShare, l.log.SegmentBytes(), l.log.Spare())
 	return w, found, nil
-}
-
-// release has the journal need a segment no longer.
-func (l *Log) release(w segment.Waste) error {
-	if w.Active {
-		if err := l.log.Seal(w.ID); err != nil {
-			return err
-		}
-	}
-	if w.ID < l.journal.Kept() {
-		return nil
-	}
-	return l.journal.Checkpoint()
 }
 
 // rewrite empties a segment and deletes it.

@@ -12,10 +12,11 @@
 // It does so before anything is read.
 //
 // A checkpoint has the ordered store sync itself, then notes in it the record up
-// to which that was. The note is never ahead of what is durable. Segments from
-// that of the note on must stay, and some before it, from which an earlier note
-// goes on if the end of the ordered store's own log is damaged. Kept says which
-// those are, and moves on only once the note itself is durable.
+// to which that was. The note is never ahead of what is durable.
+//
+// If the ordered store's own log is corrupt, the store falls back to the last note
+// in its tables, and needs all records since. So a checkpoint frees no segment.
+// Release does: it makes a checkpoint, and flushes the note to a table.
 //
 // Records are numbered without a gap. A torn record at the end of the log is
 // cut: nobody heard of it. A record that is missing anywhere else, or that the
@@ -59,6 +60,8 @@ type Base interface {
 	// Sync returns once every commit that has returned is durable. Errors:
 	// Internal, after which the store refuses commits.
 	Sync() error
+	// Flush returns once all earlier commits are durable without the store's own log.
+	Flush(ctx context.Context) error
 }
 
 // Options of a Store.
@@ -69,9 +72,6 @@ type Options struct {
 	// CheckpointBytes is how much is written to the journal between two
 	// checkpoints; twice as much may have to be read when it is opened. 16 MiB.
 	CheckpointBytes int64
-	// KeepBytes is how much of the journal is kept before the last checkpoint: what
-	// base has not put into its tables yet, it loses if its own log is damaged.
-	KeepBytes int64
 	// Restored says that base and the journal are all there is: what the journal lacks of
 	// base is given up.
 	Restored bool
@@ -97,23 +97,16 @@ type Store struct {
 	// changes is what Changes returns.
 	changes atomic.Uint64
 
-	// checkpointing serializes checkpoints. It guards those that are kept.
+	// checkpointing serializes checkpoints.
 	checkpointing sync.Mutex
-	checkpoints   []checkpoint
 	// unsaved is how many bytes of records are after the last checkpoint.
 	unsaved atomic.Int64
-	// kept is the first segment that holds records after a durable checkpoint.
+	// kept is the first segment that may hold records that are not in the tables of base.
 	kept atomic.Uint64
 	// wake has Run make a checkpoint now.
 	wake chan struct{}
 
 	counters Counters
-}
-
-// checkpoint is where one was: the bytes of records before it, and its segment.
-type checkpoint struct {
-	written int64
-	segment segment.ID
 }
 
 // Counters count what a Store did since it was opened.
@@ -270,7 +263,7 @@ func (s *Store) Run(ctx context.Context, w *work.Worker) error {
 }
 
 // Checkpoint makes durable in the ordered store what was committed so far, so
-// that the records of the journal until now are no longer needed. Errors:
+// that Open need not replay the records until now. Errors:
 // Internal, StorageFull; the last checkpoint stays, as it does once a commit may have
 // happened: its record is to be applied when the store is opened again.
 func (s *Store) Checkpoint() error {
@@ -291,15 +284,26 @@ func (s *Store) Checkpoint() error {
 	if err := s.base.Sync(); err != nil {
 		return err
 	}
-	s.checkpoints = append(s.checkpoints, checkpoint{written, at.Segment})
-	for len(s.checkpoints) > 1 && s.checkpoints[1].written <= written-s.opts.KeepBytes {
-		s.checkpoints = s.checkpoints[1:]
-	}
-	s.kept.Store(uint64(s.checkpoints[0].segment))
 	s.mu.Lock()
 	s.unsaved.Store(s.written - written)
 	s.mu.Unlock()
 	s.counters.Checkpoints.Add(1)
+	return nil
+}
+
+// Release ends the journal's need for all segments before the active one: see Kept. It costs a
+// flush of the ordered store, so it is called only when a segment is to be removed. Errors: those
+// of Checkpoint and Base.Flush.
+func (s *Store) Release(ctx context.Context) error {
+	active, _ := s.log.End() // the checkpoint is in this segment, or in a later one
+	if err := s.Checkpoint(); err != nil {
+		return err
+	}
+	if err := s.base.Flush(ctx); err != nil {
+		return err
+	}
+
+	s.kept.Store(uint64(active))
 	return nil
 }
 

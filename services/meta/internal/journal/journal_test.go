@@ -195,7 +195,7 @@ func TestCheckpointIsNotedAfterTheSync(t *testing.T) {
 	p := &powered{Store: j, base: base}
 	p.commitAll(t, rand.New(rand.NewPCG(1, 1)), 1, 20)
 	before := j.Kept()
-	if err := j.Checkpoint(); err != nil {
+	if err := j.Release(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if w.unsynced != 0 || w.notes != 2 {

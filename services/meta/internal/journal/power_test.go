@@ -42,7 +42,7 @@ func start(t *testing.T, dir string, steps int, also ...func(*journal.Options)) 
 	p := &powered{base: base, disk: d}
 	o := journal.Options{
 		Segments:        segment.Options{SegmentBytes: 100_000, ReserveBytes: 1, ZeroAhead: 20_000, OpenFile: d.OpenFile},
-		CheckpointBytes: 60_000, KeepBytes: 32 << 20,
+		CheckpointBytes: 60_000,
 	}
 	for _, set := range also {
 		set(&o)

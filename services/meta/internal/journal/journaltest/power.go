@@ -5,6 +5,7 @@ package journaltest
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io/fs"
 	"maps"
@@ -209,6 +210,11 @@ func (b base) CommitReserved(batch *kv.Batch) error {
 
 // Sync implements journal.Base.
 func (b base) Sync() error { return b.disk.do(b.disk.syncRows) }
+
+// Flush implements journal.Base.
+func (b base) Flush(ctx context.Context) error {
+	return b.disk.do(func() error { return b.Base.Flush(ctx) })
+}
 
 func (d *Disk) syncRows() error {
 	d.mu.Lock()
