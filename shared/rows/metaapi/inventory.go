@@ -67,6 +67,9 @@ type InventoryRequest struct {
 	// MaxBytes bounds the answer, 1 to MaxInventoryBytes: see
 	// InventoryRowBytes. The first row is returned whatever its size.
 	MaxBytes int
+	// LastCommits, unless 0, asks only for the rows that the node wrote in so many of its latest
+	// commits. A node may ignore it: see InventoryReply.Recent.
+	LastCommits uint64
 }
 
 // Check is nil when the bounds of the request are in order. Errors: Invalid.
@@ -96,6 +99,9 @@ type InventoryReply struct {
 	// Total is, for a request without After, how many rows that were ever
 	// written the node holds in the slices, forgotten ones left out.
 	Total uint64
+	// Recent reports that Rows is limited by LastCommits. It is false if the node has no more commits
+	// than that, or runs version 1.1 or older.
+	Recent bool
 }
 
 // InventoryRow is a row as one node holds it, committed or not.

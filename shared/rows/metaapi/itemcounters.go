@@ -38,6 +38,13 @@ func ParseItemCounters(head []byte) (c ItemCounters, rest []byte, err error) {
 	return c, rest, nil
 }
 
+// IsLiveItem reports whether the K2V item with this head has a value besides tombstones. A malformed
+// head counts as live, so that it reaches a reader, which reports the corruption.
+func IsLiveItem(head []byte) bool {
+	c, _, err := ParseItemCounters(head)
+	return err != nil || c.Entries > 0
+}
+
 // Plus is the sum of two counters.
 func (c ItemCounters) Plus(d ItemCounters) ItemCounters {
 	return ItemCounters{c.Entries + d.Entries, c.Conflicts + d.Conflicts, c.Values + d.Values, c.Bytes + d.Bytes}

@@ -42,6 +42,10 @@ type KeyRange struct {
 	Reverse  bool
 	// Bodies has small ones come along with their rows, as far as that is easy.
 	Bodies bool
+	// SkipDeleted allows the scan to omit deleted items (see IsLiveItem), in a time that does not
+	// depend on their number. The scan then waits for all replicas instead of a quorum. Deleted items
+	// are still listed while a replica is down or has no index of live items.
+	SkipDeleted bool
 	// Limit is the most entries to return, 1 to MaxScanLimit. Fewer with More
 	// are possible where rows are large.
 	Limit int

@@ -147,6 +147,9 @@ type ScanRequest struct {
 	// one now and then, so that a page ends. Not with what is only with Key. Nodes of
 	// before there was Live list them all.
 	Live bool
+	// SkipDeleted, only with Key and without Changes, allows the node to omit deleted K2V items (see
+	// IsLiveItem). Nodes without an index of live items list them all the same.
+	SkipDeleted bool
 	// Limit bounds the rows of the answer, 1 to MaxScanRows.
 	Limit int
 	// BodyBytes, only with Key, is how long a body may be to come along with its
@@ -187,7 +190,7 @@ type ScanReply struct {
 	// the picture that Rows are from. Only with Changes.
 	Incarnation, Last uint64
 	// Rows ascend by (Key, Sub), or descend with Reverse. Every row the node holds between the start of
-	// the request and the last of Rows is among them, or was folded, or is deleted while Live was asked for.
+	// the request and the last of Rows is among them, or was folded, or is deleted while Live or SkipDeleted was asked for.
 	Rows []ScanRow
 	// Exhausted says that no row follows the last of Rows.
 	Exhausted bool

@@ -71,11 +71,12 @@ type Client struct {
 	// readOne and writeOne are those of the Options.
 	readOne, writeOne func() bool
 
-	placed    atomic.Pointer[placement]
-	shunned   sync.Map // object.NodeID → time.Time until which
-	shuns     atomic.Int64
-	writers   rowLocks
-	latencies latencyTracker
+	placed     atomic.Pointer[placement]
+	shunned    sync.Map // object.NodeID → time.Time until which
+	shuns      atomic.Int64
+	lastAbsent sync.Map // object.NodeID → time.Time at which it last failed a scan of all replicas
+	writers    rowLocks
+	latencies  latencyTracker
 
 	zone    func(object.NodeID) string
 	outages *outage.Watch  // nil: all nodes are in one zone

@@ -44,6 +44,7 @@ func (c *Client) ScanKey(ctx context.Context, r metaapi.KeyRange) (metaapi.Page,
 	l := &listing{
 		Range:    metaapi.Range{Table: r.Table, Bucket: r.Bucket, Key: r.Key, Limit: r.Limit},
 		untilSub: high, reverse: r.Reverse, bodies: r.Bodies, maxBytes: maxKeyPage,
+		maySkipDeleted: r.SkipDeleted && r.Table == metaapi.Items,
 	}
 	return c.list(ctx, l, r.Key, low)
 }
@@ -56,6 +57,8 @@ type listing struct {
 	reverse  bool
 	// live asks for what is not deleted only.
 	live bool
+	// maySkipDeleted allows the omission of deleted K2V items.
+	maySkipDeleted bool
 	// changes asks for what changed only, where the nodes know that.
 	changes bool
 	// bodies asks one node for small bodies too.
@@ -85,7 +88,11 @@ func (c *Client) list(ctx context.Context, l *listing, fromKey, fromSub string) 
 	err = c.askNodes(ctx, l.parts(), one, &a, func(ctx context.Context, p *placement, nodes []object.NodeID) error {
 		m := newMerge(c, p, l, nodes, fromKey, fromSub)
 		m.one, m.admitted = one, a.revision
-		page, err = m.page(ctx)
+		if l.maySkipDeleted {
+			page, err = m.pageOfLiveItems(ctx)
+		} else {
+			page, err = m.page(ctx)
+		}
 		return err
 	})
 	if out := staleReadOutage(ctx, err); out != nil {
@@ -103,6 +110,8 @@ type merge struct {
 	// stale says that the runs are all that can be asked: a row is settled if those that
 	// hold its partition agree.
 	stale bool
+	// skipDeleted lets the nodes omit deleted K2V items: see pageOfLiveItems.
+	skipDeleted bool
 	// admitted is what requests are admitted by.
 	admitted uint64
 	runs     []*run
@@ -218,6 +227,7 @@ func (m *merge) collect(ctx context.Context) (end bool, err error) {
 			m.found = append(m.found, candidate{Entry: metaapi.Entry{Key: prefix, Prefix: true}})
 			m.passPrefix(prefix)
 		default:
+			settled = settled || m.skipDeleted && !m.hasLiveItem(key, sub)
 			if !settled || !row.Deleted {
 				e := metaapi.Entry{Key: key, Sub: sub, Head: row.Head, Body: m.body(row)}
 				m.found = append(m.found, candidate{Entry: e, unsettled: !settled, reports: m.reports(key, sub, settled)})
@@ -424,7 +434,7 @@ func (m *merge) fill(ctx context.Context) error {
 		node: func(r *run) object.NodeID { return r.node },
 		ask:  func(ctx context.Context, r *run) error { return m.fetch(ctx, r, limit) },
 	}
-	if !m.r.changes && !m.stale { // of which a mark names the nodes
+	if !m.r.changes && !m.stale && (m.one || !m.skipDeleted) { // else no node can replace another
 		at := *empty[0] // which changes when the node answers
 		q.substitute = func(n object.NodeID) *run {
 			return &run{node: n, fromKey: at.fromKey, fromSub: at.fromSub, untilSub: at.untilSub, bodies: m.r.bodies}
@@ -454,7 +464,7 @@ func (m *merge) fetch(ctx context.Context, r *run, limit int) error {
 		Prefix: m.r.Prefix, Key: m.r.Key, Delimiter: m.r.Delimiter,
 		FromKey: r.fromKey, FromSub: r.fromSub, UntilSub: r.untilSub, Reverse: m.r.reverse,
 		Live: m.r.live, Current: m.r.Current, Changes: m.r.changes, Incarnation: r.incarnation, After: r.after,
-		Limit: limit,
+		Limit: limit, SkipDeleted: m.skipDeleted,
 	}
 	if r.bodies {
 		q.BodyBytes = maxBodyAlong

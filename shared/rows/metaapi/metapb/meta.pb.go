@@ -723,8 +723,10 @@ type ScanRequest struct {
 	// With key only: how long a body may be to come along.
 	BodyBytes int32 `protobuf:"varint,17,opt,name=body_bytes,json=bodyBytes,proto3" json:"body_bytes,omitempty"`
 	// Objects whose latest version is a delete marker are listed as deleted.
-	Current       bool `protobuf:"varint,18,opt,name=current,proto3" json:"current,omitempty"`
-	Live          bool `protobuf:"varint,19,opt,name=live,proto3" json:"live,omitempty"` // without deleted rows
+	Current bool `protobuf:"varint,18,opt,name=current,proto3" json:"current,omitempty"`
+	Live    bool `protobuf:"varint,19,opt,name=live,proto3" json:"live,omitempty"` // without deleted rows
+	// With key only: the node may omit deleted K2V items.
+	SkipDeleted   bool `protobuf:"varint,20,opt,name=skip_deleted,json=skipDeleted,proto3" json:"skip_deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -888,6 +890,13 @@ func (x *ScanRequest) GetCurrent() bool {
 func (x *ScanRequest) GetLive() bool {
 	if x != nil {
 		return x.Live
+	}
+	return false
+}
+
+func (x *ScanRequest) GetSkipDeleted() bool {
+	if x != nil {
+		return x.SkipDeleted
 	}
 	return false
 }
@@ -1519,6 +1528,7 @@ type InventoryRequest struct {
 	After         []byte                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`   // opaque; the same for all nodes
 	Limit         int32                  `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
 	MaxBytes      int32                  `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	LastCommits   uint64                 `protobuf:"varint,6,opt,name=last_commits,json=lastCommits,proto3" json:"last_commits,omitempty"` // unless 0, only rows that so many recent commits wrote
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1588,6 +1598,13 @@ func (x *InventoryRequest) GetMaxBytes() int32 {
 	return 0
 }
 
+func (x *InventoryRequest) GetLastCommits() uint64 {
+	if x != nil {
+		return x.LastCommits
+	}
+	return 0
+}
+
 type InventoryReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Old           bool                   `protobuf:"varint,1,opt,name=old,proto3" json:"old,omitempty"`
@@ -1596,6 +1613,7 @@ type InventoryReply struct {
 	Next          []byte                 `protobuf:"bytes,4,opt,name=next,proto3" json:"next,omitempty"`
 	Done          bool                   `protobuf:"varint,5,opt,name=done,proto3" json:"done,omitempty"`
 	Total         uint64                 `protobuf:"varint,6,opt,name=total,proto3" json:"total,omitempty"`
+	Recent        bool                   `protobuf:"varint,7,opt,name=recent,proto3" json:"recent,omitempty"` // last_commits was applied
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1670,6 +1688,13 @@ func (x *InventoryReply) GetTotal() uint64 {
 		return x.Total
 	}
 	return 0
+}
+
+func (x *InventoryReply) GetRecent() bool {
+	if x != nil {
+		return x.Recent
+	}
+	return false
 }
 
 type InventoryRow struct {
@@ -1838,7 +1863,7 @@ const file_meta_proto_rawDesc = "" +
 	"\n" +
 	"body_bytes\x18\x02 \x01(\rR\tbodyBytes\x12\x14\n" +
 	"\x05fault\x18\x03 \x01(\rR\x05fault\x12\x18\n" +
-	"\amessage\x18\x04 \x01(\tR\amessage\"\xf4\x03\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\"\x97\x04\n" +
 	"\vScanRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05table\x18\x02 \x01(\rR\x05table\x12\x16\n" +
@@ -1860,7 +1885,8 @@ const file_meta_proto_rawDesc = "" +
 	"\n" +
 	"body_bytes\x18\x11 \x01(\x05R\tbodyBytes\x12\x18\n" +
 	"\acurrent\x18\x12 \x01(\bR\acurrent\x12\x12\n" +
-	"\x04live\x18\x13 \x01(\bR\x04live\"\xcc\x01\n" +
+	"\x04live\x18\x13 \x01(\bR\x04live\x12!\n" +
+	"\fskip_deleted\x18\x14 \x01(\bR\vskipDeleted\"\xcc\x01\n" +
 	"\tScanReply\x12\x10\n" +
 	"\x03old\x18\x01 \x01(\bR\x03old\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x1c\n" +
@@ -1914,20 +1940,22 @@ const file_meta_proto_rawDesc = "" +
 	"\x10PartitionCounter\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x03R\x05count\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\x89\x01\n" +
+	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\xac\x01\n" +
 	"\x10InventoryRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06slices\x18\x02 \x01(\fR\x06slices\x12\x14\n" +
 	"\x05after\x18\x03 \x01(\fR\x05after\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\x05R\x05limit\x12\x1b\n" +
-	"\tmax_bytes\x18\x05 \x01(\x05R\bmaxBytes\"\xa8\x01\n" +
+	"\tmax_bytes\x18\x05 \x01(\x05R\bmaxBytes\x12!\n" +
+	"\flast_commits\x18\x06 \x01(\x04R\vlastCommits\"\xc0\x01\n" +
 	"\x0eInventoryReply\x12\x10\n" +
 	"\x03old\x18\x01 \x01(\bR\x03old\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x120\n" +
 	"\x04rows\x18\x03 \x03(\v2\x1c.hangar.meta.v1.InventoryRowR\x04rows\x12\x12\n" +
 	"\x04next\x18\x04 \x01(\fR\x04next\x12\x12\n" +
 	"\x04done\x18\x05 \x01(\bR\x04done\x12\x14\n" +
-	"\x05total\x18\x06 \x01(\x04R\x05total\"\xe0\x01\n" +
+	"\x05total\x18\x06 \x01(\x04R\x05total\x12\x16\n" +
+	"\x06recent\x18\a \x01(\bR\x06recent\"\xe0\x01\n" +
 	"\fInventoryRow\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\rR\x05table\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x12\x10\n" +

@@ -140,6 +140,7 @@ func encodeScanRequest(q *metaapi.ScanRequest) (rpc.Message, error) {
 		FromSub: []byte(q.FromSub), Limit: int32(q.Limit), MaxBytes: int32(q.MaxBytes),
 		UntilSub: []byte(q.UntilSub), Reverse: q.Reverse,
 		Changes: q.Changes, Incarnation: q.Incarnation, After: q.After, BodyBytes: int32(q.BodyBytes), Current: q.Current, Live: q.Live,
+		SkipDeleted: q.SkipDeleted,
 	}, nil)
 }
 
@@ -153,6 +154,7 @@ func decodeScanRequest(m rpc.Message) (q metaapi.ScanRequest, err error) {
 		FromKey: string(w.FromKey), FromSub: string(w.FromSub), Limit: int(w.Limit), MaxBytes: int(w.MaxBytes),
 		UntilSub: string(w.UntilSub), Reverse: w.Reverse,
 		Changes: w.Changes, Incarnation: w.Incarnation, After: w.After, BodyBytes: int(w.BodyBytes), Current: w.Current, Live: w.Live,
+		SkipDeleted: w.SkipDeleted,
 	}
 	if q.Table, q.Bucket, err = tableFromWire(w.Table, w.Bucket); err != nil {
 		return q, err

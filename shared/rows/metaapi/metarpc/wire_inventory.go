@@ -12,7 +12,7 @@ import (
 func encodeInventoryRequest(q *metaapi.InventoryRequest) (rpc.Message, error) {
 	return marshal(&metapb.InventoryRequest{
 		Epoch: q.Epoch, Slices: slicesToWire(&q.Slices), After: q.After,
-		Limit: int32(q.Limit), MaxBytes: int32(q.MaxBytes),
+		Limit: int32(q.Limit), MaxBytes: int32(q.MaxBytes), LastCommits: q.LastCommits,
 	}, nil)
 }
 
@@ -21,7 +21,7 @@ func decodeInventoryRequest(m rpc.Message) (q metaapi.InventoryRequest, err erro
 	if err := unmarshal(m, &w); err != nil {
 		return q, err
 	}
-	q = metaapi.InventoryRequest{Epoch: w.Epoch, After: w.After, Limit: int(w.Limit), MaxBytes: int(w.MaxBytes)}
+	q = metaapi.InventoryRequest{Epoch: w.Epoch, After: w.After, Limit: int(w.Limit), MaxBytes: int(w.MaxBytes), LastCommits: w.LastCommits}
 	if q.Slices, err = slicesFromWire(w.Slices); err != nil {
 		return q, err
 	}
@@ -30,7 +30,7 @@ func decodeInventoryRequest(m rpc.Message) (q metaapi.InventoryRequest, err erro
 
 func encodeInventoryReply(r *metaapi.InventoryReply) (rpc.Message, error) {
 	w := metapb.InventoryReply{
-		Old: r.Old, Epoch: r.Epoch, Next: r.Next, Done: r.Done, Total: r.Total,
+		Old: r.Old, Epoch: r.Epoch, Next: r.Next, Done: r.Done, Total: r.Total, Recent: r.Recent,
 		Rows: make([]*metapb.InventoryRow, len(r.Rows)),
 	}
 	for i := range r.Rows {
@@ -49,7 +49,7 @@ func decodeInventoryReply(m rpc.Message) (r metaapi.InventoryReply, err error) {
 		return r, err
 	}
 	r = metaapi.InventoryReply{
-		Old: w.Old, Epoch: w.Epoch, Next: w.Next, Done: w.Done, Total: w.Total,
+		Old: w.Old, Epoch: w.Epoch, Next: w.Next, Done: w.Done, Total: w.Total, Recent: w.Recent,
 		Rows: make([]metaapi.InventoryRow, len(w.Rows)),
 	}
 	for i, in := range w.Rows {

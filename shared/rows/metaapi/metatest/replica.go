@@ -202,6 +202,9 @@ func (r *Replica) Scan(ctx context.Context, q metaapi.ScanRequest) (metaapi.Scan
 		if q.Live && deleted {
 			continue
 		}
+		if q.SkipDeleted && k.Table == metaapi.Items && (deleted || !metaapi.IsLiveItem(st.Value.Head)) {
+			continue
+		}
 		row := metaapi.ScanRow{Key: k.Key, Sub: k.Sub, Tag: st.Tag, Deleted: deleted}
 		if q.Changes {
 			row.Change = r.changes[k]
