@@ -10,7 +10,8 @@
 // in their first round after a start: they may be the one that was away. A node
 // that was away for a moment without being missed is found at the next interval.
 //
-// Rows have no order by slice, so a listing passes all rows of both nodes. It is
+// Rows have no order by slice, so a listing passes all rows of both nodes. A round
+// therefore searches the nodes' recent writes first: see recent.go. A listing is
 // bounded: see Round. Slices that are being written to differ at every look; a
 // listing of nothing else is cut into pieces, one a round.
 //
@@ -31,6 +32,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -168,7 +170,7 @@ func (w *Worker) Run(ctx context.Context) error {
 
 	var changed <-chan struct{}
 	var next time.Time
-	when := work.Schedule{Period: w.Interval, Prompt: true, Pause: func(time.Duration) time.Duration { return time.Until(next) }}
+	when := work.Schedule{Period: w.Interval, Prompt: true, Pause: func(time.Duration) time.Duration { return simtime.Until(next) }}
 	when.Wait = func(ctx context.Context, pause time.Duration) {
 		select {
 		case <-ctx.Done():
@@ -180,7 +182,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	return w.Work.Repeat(ctx, when, func(ctx context.Context) error {
 		defer w.Work.Idle()
 		changed = w.Changed() // before the look at the ring, so that no change is missed
-		next = time.Now().Add(w.Interval)
+		next = simtime.Now().Add(w.Interval)
 		ring := w.Ring()
 		if ring == nil || ring.Joint() { // while it is joint everything is copied anyway
 			return nil
@@ -206,11 +208,11 @@ func (w *Worker) pass(ctx context.Context, ring *layout.Ring) (next time.Time) {
 		}
 	}
 	w.Work.Busy()
-	next = time.Now().Add(w.Interval)
+	next = simtime.Now().Add(w.Interval)
 	well, differing := true, 0
 	for _, n := range inOrder(shared) {
 		p := w.peers[n]
-		if !time.Now().Before(p.due) && ctx.Err() == nil {
+		if !simtime.Now().Before(p.due) && ctx.Err() == nil {
 			w.meet(ctx, ring, n, shared[n])
 		}
 		well = well && p.well
@@ -221,7 +223,7 @@ func (w *Worker) pass(ctx context.Context, ring *layout.Ring) (next time.Time) {
 	}
 	w.stats.Differing.Store(int64(differing))
 	if well && ctx.Err() == nil {
-		w.stats.LastSuccess.Store(time.Now().Unix())
+		w.stats.LastSuccess.Store(simtime.Now().Unix())
 	}
 	return next
 }
@@ -256,6 +258,7 @@ func (w *Worker) meet(ctx context.Context, ring *layout.Ring, n object.NodeID, p
 		take[i] |= p.before[i] & all[i]
 	}
 	r := NewRound(ring.Bits, parts, take, p.rest)
+	r.windows = searchWindows
 	w.arrival = time.Time{}
 	err := w.play(ctx, ring.Epoch, n, r)
 	p.well, p.away = err == nil, err != nil
@@ -265,7 +268,7 @@ func (w *Worker) meet(ctx context.Context, ring *layout.Ring, n object.NodeID, p
 		if rest := r.Rest(); !rest.Empty() {
 			p.rest = rest
 		}
-		p.due = time.Now().Add(min(w.Interval, awayRetry))
+		p.due = simtime.Now().Add(min(w.Interval, awayRetry))
 		if ctx.Err() == nil {
 			w.stats.Failures.Add(1)
 			w.Work.Result(fault.Wrap(fault.KindOf(err), err, "rows were not compared with node %v", n))
@@ -274,7 +277,7 @@ func (w *Worker) meet(ctx context.Context, ring *layout.Ring, n object.NodeID, p
 	}
 	w.Work.Result(nil)
 	w.stats.Rounds.Add(1)
-	p.met, p.due, p.rest = true, time.Now().Add(w.Interval), r.Rest()
+	p.met, p.due, p.rest = true, simtime.Now().Add(w.Interval), r.Rest()
 	p.before, p.differing = r.Differing()
 	// One early round, no more: while large rows are being written, every round finds some in transit.
 	if !rechecked && !w.arrival.IsZero() && w.arrival.Before(p.due) {
@@ -329,6 +332,12 @@ func (w *Worker) play(ctx context.Context, epoch uint64, n object.NodeID, r *Rou
 			}
 		case List:
 			e, err = w.list(ctx, epoch, n, r, e.Inventory)
+		case Search:
+			var found SearchResult
+			if found, err = w.search(ctx, epoch, n, e.Inventory); err == nil {
+				failed += found.Failed
+				e = r.Searched(found)
+			}
 		case Mend:
 			var left int64
 			if left, err = w.mend(ctx, n, w.skipInTransit(n, e.Rows)); err == nil {

@@ -33,6 +33,8 @@ const (
 	List
 	// Mend: repair Effect.Rows; go on with Mended.
 	Mend
+	// Search: repair the recent writes that Effect.Inventory selects; go on with Searched.
+	Search
 	// End: there is nothing more to do.
 	End
 )
@@ -93,6 +95,8 @@ type Round struct {
 	last       bool   // then nothing follows
 	done       bool   // all is listed and mended
 	compared   int64
+	// windows are the numbers of recent commits still to be searched before all rows are listed.
+	windows []uint64
 }
 
 // NewRound compares partitions, in a cluster with so many partition bits, and
@@ -135,7 +139,7 @@ func (r *Round) Looked(mine, theirs *metaapi.DigestsReply) Effect {
 	if r.looked < looks {
 		return Effect{Do: Wait}
 	}
-	r.differing = r.countPartitions()
+	r.differing = max(r.differing, r.countPartitions())
 	return r.plan()
 }
 
@@ -181,7 +185,38 @@ func (r *Round) plan() Effect {
 	if resume && !fresh {
 		r.after = r.rest.After
 	}
+	if fresh {
+		return r.search()
+	}
 	return r.list()
+}
+
+// search tries the next window of recent commits, or lists all rows if none is left.
+func (r *Round) search() Effect {
+	if len(r.windows) == 0 {
+		return r.list()
+	}
+
+	commits := r.windows[0]
+	r.windows = r.windows[1:]
+	return Effect{Do: Search, Inventory: metaapi.InventoryRequest{
+		Slices: r.walk, LastCommits: commits, Limit: metaapi.MaxPeerRows, MaxBytes: metaapi.MaxInventoryBytes,
+	}}
+}
+
+// Searched hands in the result of a Search.
+func (r *Round) Searched(s SearchResult) Effect {
+	r.compared += s.Compared
+	if s.Unsupported {
+		r.windows = nil
+	}
+	if s.Differing == 0 {
+		return r.search()
+	}
+
+	// Only the digests tell whether that was all. It takes two looks to find the calm slices.
+	r.looked = looks - 2
+	return r.Waited()
 }
 
 func (r *Round) countPartitions() int {
@@ -300,7 +335,7 @@ func (r *Round) Rest() Rest {
 // they are of.
 func (r *Round) Differing() (metaapi.Slices, int) {
 	if r.looked < looks {
-		return metaapi.Slices{}, 0
+		return metaapi.Slices{}, r.differing
 	}
 	return r.suspect, r.differing
 }

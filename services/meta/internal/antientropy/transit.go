@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
 )
@@ -24,7 +25,7 @@ func (w *Worker) skipInTransit(n object.NodeID, rows []Row) []Row {
 		if age.Abs() >= transit {
 			return false
 		}
-		if at := time.Now().Add(transit - age); at.After(w.arrival) {
+		if at := simtime.Now().Add(transit - age); at.After(w.arrival) {
 			w.arrival = at
 		}
 		return true

@@ -55,7 +55,13 @@ func written(r kv.Getter, slices *metaapi.Slices) (n uint64, err error) {
 
 // inventory fills one page.
 func inventory(ctx context.Context, r kv.Reader, q *metaapi.InventoryRequest, reply *metaapi.InventoryReply) error {
-	it := r.Iterate(record.RowPrefix())
+	var it kv.Iterator
+	if changes, ok := r.(kv.ChangeReader); ok && q.LastCommits > 0 {
+		it, reply.Recent = changes.IterateChanged(record.RowPrefix(), q.LastCommits)
+	}
+	if !reply.Recent {
+		it = r.Iterate(record.RowPrefix())
+	}
 	defer it.Close()
 	start := record.RowPrefix()
 	if len(q.After) > 0 {
