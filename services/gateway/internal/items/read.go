@@ -248,10 +248,13 @@ type walk struct {
 	started bool
 	over    bool
 	scanned int // see maxScanRows
+	// tombstones is set if the caller wants deleted items too.
+	tombstones bool
+	deleted    int // deleted items read so far
 }
 
 func (s *Session) walk(bucket object.BucketID, q *Search) *walk {
-	return &walk{s: s, limit: metaapi.MaxScanLimit, over: nothing(q.Start, q.End, q.Reverse), r: metaapi.KeyRange{
+	return &walk{s: s, tombstones: q.Tombstones, limit: metaapi.MaxScanLimit, over: nothing(q.Start, q.End, q.Reverse), r: metaapi.KeyRange{
 		Table: metaapi.Items, Bucket: bucket, Key: q.Partition, Prefix: text(q.Prefix),
 		From: text(q.Start), To: text(q.End), Reverse: q.Reverse,
 	}}
@@ -277,6 +280,7 @@ func (w *walk) next(ctx context.Context) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.countDeleted(rows)
 	if w.over = !page.More || len(rows) == 0; len(rows) > 0 {
 		if w.started && w.r.Reverse && rows[0].sort == w.last {
 			rows = rows[1:]
@@ -284,6 +288,20 @@ func (w *walk) next(ctx context.Context) ([]entry, error) {
 		w.started, w.last = true, page.Entries[len(page.Entries)-1].Sub
 	}
 	return rows, nil
+}
+
+// skipAfter is the number of deleted items after which a walk has the metadata nodes omit them. It
+// does not do so from the start, because such a scan waits for the slowest replica.
+const skipAfter = 30
+
+// countDeleted counts the deleted items of a page, and decides whether the next page omits them.
+func (w *walk) countDeleted(rows []entry) {
+	for _, e := range rows {
+		if e.head.Counters.Entries == 0 {
+			w.deleted++
+		}
+	}
+	w.r.SkipDeleted = !w.tombstones && w.deleted >= skipAfter
 }
 
 // span is a range of sort keys that includes both of its ends.

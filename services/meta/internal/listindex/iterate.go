@@ -13,27 +13,30 @@ import (
 // row. Iterate reports false if the store has no complete index. Errors: Corrupt, and the errors of
 // the store.
 func Iterate(s kv.Reader, prefix []byte, lists ...record.List) (kv.Iterator, bool, error) {
-	raw, found, err := s.Get(record.IndexStateKey())
-	if err != nil || !found {
-		return nil, false, err
-	}
-
-	state, err := record.DecodeIndexState(raw)
-	if err != nil || state.Phase == record.Filling {
+	state, usable, err := readState(s)
+	if !usable {
 		return nil, false, err
 	}
 
 	all := make(mergeIterator, len(lists))
 	for i, l := range lists {
-		all[i].iterator = &iterator{
-			store: s, index: state.Number, list: l, prefix: record.IndexPosition(l, prefix),
-			sheets: s.Iterate(record.SheetKey(state.Number, nil)),
-		}
+		all[i].iterator = newIterator(s, state.Number, l, prefix)
 	}
 	if len(all) == 1 {
 		return all[0].iterator, true, nil
 	}
 	return all, true, nil
+}
+
+// readState reads the state of the index, and reports whether the index covers all rows.
+func readState(s kv.Reader) (state record.IndexState, usable bool, err error) {
+	raw, found, err := s.Get(record.IndexStateKey())
+	if err != nil || !found {
+		return state, false, err
+	}
+
+	state, err = record.DecodeIndexState(raw)
+	return state, err == nil && state.Phase != record.Filling, err
 }
 
 // mergeIterator merges several lists of the index in row order. The first element of the slice is
@@ -108,6 +111,13 @@ type iterator struct {
 	key       []byte
 	err       error
 	begun     bool
+}
+
+func newIterator(s kv.Reader, index uint64, l record.List, prefix []byte) *iterator {
+	return &iterator{
+		store: s, index: index, list: l, prefix: record.IndexPosition(l, prefix),
+		sheets: s.Iterate(record.SheetKey(index, nil)),
+	}
 }
 
 // Next implements kv.Iterator.

@@ -110,8 +110,8 @@ func (r *Index) Invalid() bool { return r.invalid.Load() }
 // Put updates the index entry of a row. The parameters `was` and `is` are the row's old and new
 // list. The entry is nil if the new list is Unlisted.
 func (r *Index) Put(tx *kv.Tx, row []byte, was, is record.List, entry []byte) error {
-	if was == record.Unlisted && is == record.Unlisted {
-		return nil
+	if was == is && (is == record.Unlisted || is == record.LiveItems) {
+		return nil // there is no entry, or it does not depend on the value
 	}
 
 	exists, err := r.load(tx)
@@ -125,6 +125,9 @@ func (r *Index) Put(tx *kv.Tx, row []byte, was, is record.List, entry []byte) er
 	}
 	if r.state.Phase == record.Filling && bytes.Compare(row[1:], r.state.Cursor) >= 0 {
 		return nil // the rebuild has yet to reach this row
+	}
+	if r.state.LacksItems && (was == record.LiveItems || is == record.LiveItems) {
+		return nil // Claim starts a rebuild
 	}
 
 	if was != record.Unlisted && was != is {

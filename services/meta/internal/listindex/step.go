@@ -67,21 +67,32 @@ func (r *Index) replaceIndex(tx *kv.Tx) error {
 // Claim stores the id of the process that maintains the index from now on. The callback reports
 // whether the previously stored maintainer was the last process to use the store. If the callback
 // returns false, another process has changed rows without updating the index, so Claim starts a
-// rebuild.
+// rebuild. It also does so if an older release has built the index without the store's K2V items.
 func (r *Index) Claim(tx *kv.Tx, last func(maintainer uint64) bool, maintainer uint64) error {
 	exists, err := r.load(tx)
 	if err != nil && !fault.Is(err, fault.Corrupt) {
 		return err
 	}
-	if err != nil || !exists || !last(r.state.Maintainer) {
+	if err != nil || !exists || !last(r.state.Maintainer) || r.state.LacksItems && mayHaveItems(tx) {
 		if err := r.startRebuild(tx); err != nil {
 			return err
 		}
 	}
+	r.state.LacksItems = false
 	r.state.Maintainer = maintainer
 	r.saveState(tx)
 	patience.Wake(r.due)
 	return nil
+}
+
+// mayHaveItems reports whether the store has a K2V item, or cannot read their table.
+func mayHaveItems(tx *kv.Tx) bool {
+	found := false
+	err := tx.Walk(record.RowPrefix(), record.TablePrefix(metaapi.Items), record.TablePrefix(metaapi.Items+1), func(_, _ []byte) (bool, error) {
+		found = true
+		return false, nil
+	})
+	return found || err != nil
 }
 
 // fill indexes the next batch of rows.
@@ -94,19 +105,12 @@ func (r *Index) fill(tx *kv.Tx) error {
 			return false, nil
 		}
 
-		t := metaapi.Table(key[1])
-		if t == metaapi.Items { // K2V items are not indexed; skip their table
-			cursor = []byte{byte(t) + 1}
-			n = stepRows
-			return false, nil
-		}
-
 		row, err := record.Decode(value)
 		if err != nil {
 			return false, err
 		}
-		if l := record.ListOf(t, row); l != record.Unlisted {
-			entry := record.EncodeEntry(row)
+		if l := record.ListOf(metaapi.Table(key[1]), row); l != record.Unlisted {
+			entry := l.Entry(row)
 			r.setEntry(tx, record.IndexPosition(l, key), entry, false)
 			size += len(key) + len(entry) + opBytes
 		}

@@ -20,19 +20,35 @@ const (
 	// Hidden is the list of the objects with a delete marker as their latest version. Such objects
 	// appear only in listings of all versions.
 	Hidden List = 2
+	// LiveItems is the list of the K2V items that are not deleted. Scans use it to skip tombstones,
+	// and read the values from the rows.
+	LiveItems List = 3
 )
 
 // ListOf returns the index list that a row belongs in. Listings never have to skip Unlisted rows,
-// and only listings of all versions read Hidden rows. K2V items are Unlisted because they have
-// their own index.
+// and only listings of all versions read Hidden rows.
 func ListOf(t metaapi.Table, r *Row) List {
 	switch {
-	case r.Value == nil || t == metaapi.Items:
+	case r.Value == nil, t == metaapi.Items && !metaapi.IsLiveItem(r.Value.Head):
 		return Unlisted
+	case t == metaapi.Items:
+		return LiveItems
 	case metaapi.Hides(t, r.Value.Head):
 		return Hidden
 	default:
 		return Shown
+	}
+}
+
+// Entry returns the index entry of a row in this list, or nil for Unlisted.
+func (l List) Entry(r *Row) []byte {
+	switch l {
+	case Unlisted:
+		return nil
+	case LiveItems:
+		return []byte{1} // an empty entry would be a fence
+	default:
+		return EncodeEntry(r)
 	}
 }
 
@@ -141,6 +157,8 @@ const (
 // IndexState is the value stored under IndexStateKey.
 type IndexState struct {
 	Phase Phase
+	// LacksItems is set for an index of format version 1, which has no list LiveItems.
+	LacksItems bool
 	// Number identifies this build of the index. The key prefixes (sheets) of this build have numbers
 	// above Number, and the prefixes of earlier builds have numbers below it.
 	Number uint64
@@ -159,22 +177,26 @@ type IndexState struct {
 // indexStateVersion is the format version of an encoded IndexState. indexStateBytes is the size of
 // the fixed-length part of an encoded IndexState.
 const (
-	indexStateVersion = 1
+	indexStateVersion = 2
 	indexStateBytes   = 2 + 4*8
 )
 
 // EncodeIndexState encodes the value stored under IndexStateKey.
 func EncodeIndexState(r *IndexState) []byte {
 	b := append(make([]byte, 0, indexStateBytes+len(r.Cursor)), indexStateVersion, byte(r.Phase))
+	if r.LacksItems {
+		b[0] = 1
+	}
 	b = appendWords(b, r.Number, r.Sheet, r.Changes, r.Maintainer)
 	return append(b, r.Cursor...)
 }
 
 // DecodeIndexState decodes the value stored under IndexStateKey.
 func DecodeIndexState(b []byte) (r IndexState, err error) {
-	if len(b) < indexStateBytes || b[0] != indexStateVersion || b[1] < byte(Filling) || b[1] > byte(Complete) {
+	if len(b) < indexStateBytes || b[0] < 1 || b[0] > indexStateVersion || b[1] < byte(Filling) || b[1] > byte(Complete) {
 		return r, corrupt("listing index state of %d bytes", len(b))
 	}
+	r.LacksItems = b[0] == 1
 	r.Phase = Phase(b[1])
 	for i, into := range [...]*uint64{&r.Number, &r.Sheet, &r.Changes, &r.Maintainer} {
 		*into = binary.BigEndian.Uint64(b[2+8*i:])

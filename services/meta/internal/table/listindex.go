@@ -12,11 +12,7 @@ import (
 // commits the store's writes.
 func (t *Table) updateIndexEntry(tx *kv.Tx, table metaapi.Table, rk []byte, before, after *record.Row) error {
 	was, is := record.ListOf(table, before), record.ListOf(table, after)
-	var entry []byte
-	if is != record.Unlisted {
-		entry = record.EncodeEntry(after)
-	}
-	return t.listIndex.Put(tx, rk, was, is, entry)
+	return t.listIndex.Put(tx, rk, was, is, is.Entry(after))
 }
 
 // ListIndexDue returns a channel that is signalled when MaintainListIndex has work to do.

@@ -39,7 +39,7 @@ func (t *Table) ScanWithout(ctx context.Context, q metaapi.ScanRequest, hidden *
 		read.Int("hangar.rows", int64(len(reply.Rows)))
 		read.End(err)
 	}()
-	s := scanner{q: q, reply: &reply, hidden: hidden, useIndex: q.Live && q.Table != metaapi.Items && !t.listIndexOff.Load() && !t.listIndex.Invalid()}
+	s := scanner{q: q, reply: &reply, hidden: hidden, useIndex: benefitsFromIndex(&q) && !t.listIndexOff.Load() && !t.listIndex.Invalid()}
 	err = t.scan(ctx, &s)
 	if s.useIndex && fault.Is(err, fault.Corrupt) { // the rows themselves may be whole
 		t.listIndex.Invalidate()
@@ -51,6 +51,14 @@ func (t *Table) ScanWithout(ctx context.Context, q metaapi.ScanRequest, hidden *
 		t.addBodies(ctx, &s)
 	}
 	return reply, err
+}
+
+// benefitsFromIndex reports whether the listing index can speed up a scan.
+func benefitsFromIndex(q *metaapi.ScanRequest) bool {
+	if q.Table == metaapi.Items {
+		return q.SkipDeleted && q.Key != "" && q.Delimiter == "" && !q.Live && !q.Changes
+	}
+	return q.Live
 }
 
 // scan fills a page.
@@ -208,7 +216,18 @@ func (t *Table) scanKey(ctx context.Context, r kv.Reader, s *scanner) (err error
 	if name.Sub = q.UntilSub; name.Sub != "" {
 		w.high = record.RowKey(name)
 	}
-	s.reply.Exhausted, err = w.run(ctx, r, record.KeyPrefix(q.Table, q.Bucket, q.Key), func(it kv.Iterator) (bool, error) {
+	prefix := record.KeyPrefix(q.Table, q.Bucket, q.Key)
+	if s.useIndex {
+		finder, indexed, err := listindex.FindItems(r, prefix)
+		if err != nil {
+			return err
+		}
+		if indexed {
+			defer finder.Close()
+			r = liveItemReader{r, finder}
+		}
+	}
+	s.reply.Exhausted, err = w.run(ctx, r, prefix, func(it kv.Iterator) (bool, error) {
 		b, err := it.Value()
 		if err != nil {
 			return false, err
