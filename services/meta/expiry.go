@@ -40,10 +40,21 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 		e.Versions.Now, e.Versions.Confirm = clock.Now, clock.Confirm
 	}
 
+	s.deps.Telemetry.Health.Warn("expiry", func() []string {
+		if n, err := e.Skipped(); err != nil { // the error names a key, and health is public
+			return []string{fmt.Sprintf("the last lifecycle run skipped %d objects after errors", n)}
+		}
+		return nil
+	})
+
 	return n.set.Task(work.TaskOptions{
 		WorkerOptions: work.WorkerOptions{Name: "expiry", Tranquility: restful, Notes: func() []string {
-			return []string{fmt.Sprintf("since the start: %d objects checked, %d of them expired or lost old versions, %d are locked",
+			notes := []string{fmt.Sprintf("since the start: %d objects checked, %d of them expired or lost old versions, %d are locked",
 				e.Examined.Load(), e.Expired.Load(), e.Locked.Load())}
+			if n, err := e.Skipped(); err != nil {
+				notes = append(notes, fmt.Sprintf("the last run skipped %d objects, such as %v", n, err))
+			}
+			return notes
 		}},
 		Step: func(ctx context.Context, cursor []byte) (work.Step, error) {
 			next, end, err := e.Step(ctx, cursor)

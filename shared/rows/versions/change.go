@@ -35,7 +35,7 @@ type Change struct {
 	unproven []unprovenContent  // see setApart
 	obsolete []metaapi.RowKey
 	writes   []newRow
-	pages    []metaapi.RowKey // keys of the new history pages in c.writes
+	pages    []metaapi.RowKey // keys of the new history pages
 }
 
 // newRow is a row with a version's content or with a page of the version history, which must be
@@ -43,6 +43,7 @@ type Change struct {
 type newRow struct {
 	key   metaapi.RowKey
 	value *metaapi.Value
+	page  record.PageID // zero for a content row
 }
 
 // read fetches the object's row, and returns a Change for inspecting its versions.
@@ -337,5 +338,7 @@ func (c *Change) finish() (*metaapi.Value, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	c.s.prepared.remember(c.writes)
 	return c.object.Value(), nil
 }

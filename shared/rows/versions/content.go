@@ -18,7 +18,7 @@ import (
 
 // writeContent schedules the write of a version's content row.
 func (c *Change) writeContent(h *record.ObjectHead, content []byte) {
-	row := newRow{record.ContentOf(c.at.Bucket, c.at.Key, h.Version), record.NewContent(c.s.Now(), h, content)}
+	row := newRow{key: record.ContentOf(c.at.Bucket, c.at.Key, h.Version), value: record.NewContent(c.s.Now(), h, content)}
 	if scheduled := c.scheduled(h.Version); scheduled != nil {
 		*scheduled = row
 		return
@@ -226,18 +226,39 @@ func (c *Change) eachContentID(visit func(object.VersionID)) error {
 			}
 		}
 
-		if err := c.s.load(c.ctx, c.at, unread...); err != nil {
-			return err
-		}
-		for _, p := range unread {
-			for _, id := range c.s.index(p).contents {
-				visit(id)
+		for chunk := range slices.Chunk(unread, maxParallel) {
+			children, err := c.visitPages(chunk, visit)
+			if err != nil {
+				return err
 			}
-			below = append(below, p.pages...)
+			below = append(below, children...)
 		}
 		level = below
 	}
 	return nil
+}
+
+// visitPages visits the content ids on some pages, and returns their children. It loads copies of the
+// pages, so that a long history is never in memory as a whole.
+func (c *Change) visitPages(pages []*page, visit func(object.VersionID)) (children []*page, err error) {
+	copies := make([]*page, len(pages))
+	for i, p := range pages {
+		copies[i] = new(*p)
+	}
+
+	s := c.s
+	s.prepared = nil
+	if err := s.load(c.ctx, c.at, copies...); err != nil {
+		return nil, err
+	}
+
+	for _, p := range copies {
+		for _, id := range s.index(p).contents {
+			visit(id)
+		}
+		children = append(children, p.pages...)
+	}
+	return children, nil
 }
 
 // index returns the content ids or child page ids of a loaded history page, and caches the result

@@ -43,6 +43,21 @@ func (s Store) list(ctx context.Context, at Location, after *record.VersionName,
 		}
 	}
 
+	return l.collect(c)
+}
+
+// ListFrom returns up to limit versions, newest first, from the given sort key on (see
+// record.ObjectHead.Place). It must be called before the object is changed.
+func (c *Change) ListFrom(place record.VersionName, limit int) ([]record.ObjectHead, error) {
+	if !c.exists {
+		return nil, nil
+	}
+	l := lister{s: c.s, ctx: c.ctx, at: c.at, below: place, inclusive: true, limit: limit}
+	return l.collect(c)
+}
+
+// collect lists the versions of an object that exists.
+func (l *lister) collect(c *Change) ([]record.ObjectHead, error) {
 	l.add(c.object.ObjectHead)
 	l.add(c.object.Recent...)
 	for _, list := range c.older {
@@ -61,11 +76,14 @@ type lister struct {
 	below record.VersionName // only versions listed after this sort key are collected
 	limit int
 	found []record.ObjectHead
+
+	inclusive bool // the version at below is collected too
 }
 
 func (l *lister) add(all ...record.ObjectHead) {
 	for _, h := range all {
-		if l.below.Above(h.Place()) && len(l.found) < l.limit {
+		wanted := l.below.Above(h.Place()) || l.inclusive && l.below == h.Place()
+		if wanted && len(l.found) < l.limit {
 			l.found = append(l.found, h)
 		}
 	}

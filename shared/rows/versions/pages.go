@@ -47,7 +47,7 @@ func (s Store) load(ctx context.Context, at Location, pages ...*page) error {
 			return nil
 		}
 
-		row, err := s.Rows.Get(ctx, record.PageKey(at.Bucket, at.Key, p.ID))
+		row, err := s.readPage(ctx, at, p.ID)
 		if err != nil {
 			return err
 		}
@@ -255,10 +255,19 @@ func (c *Change) write(p *page) {
 	for _, below := range p.pages {
 		p.include(below.PageRef)
 	}
-	body := record.HistoryPage{Versions: p.versions, Pages: refsOf(p.pages)}
+
+	content := record.HistoryPage{Versions: p.versions, Pages: refsOf(p.pages)}
+	body := content.Append(nil)
+	id, written := c.s.prepared.find(body)
+	if written {
+		p.ID = id
+	}
+
 	key := record.PageKey(c.at.Bucket, c.at.Key, p.ID)
 	c.pages = append(c.pages, key)
-	c.writes = append(c.writes, newRow{key, &metaapi.Value{Head: record.VersionsHead(c.s.Now()), Body: body.Append(nil)}})
+	if !written {
+		c.writes = append(c.writes, newRow{key: key, value: &metaapi.Value{Head: record.VersionsHead(c.s.Now()), Body: body}, page: p.ID})
+	}
 }
 
 // include adds the versions that r summarizes to the page's summary. The added versions must be

@@ -3,6 +3,8 @@ package versions
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,6 +29,8 @@ type Store struct {
 	Gaps func() bool
 	// Pages is a cache that speeds up deletes from objects with many versions. The cache may be nil.
 	Pages *PageCache
+
+	prepared *preparedPages // nil outside UpdatePrepared
 }
 
 // Location names an object.
@@ -56,11 +60,17 @@ type Outcome struct {
 // called more than once. Afterwards, the caller should call Tidy to delete the rows that are no
 // longer referenced. Errors: the errors of the callback and of metaapi.Rows.
 func (s Store) Update(ctx context.Context, at Location, decide func(*Change) error) (Outcome, error) {
-	var last *Change
-	var spare []metaapi.RowKey // pages written by attempts that did not commit
+	return s.update(ctx, at, nil, decide)
+}
+
+// update implements Update. last is an earlier attempt that did not commit, or nil.
+func (s Store) update(ctx context.Context, at Location, last *Change, decide func(*Change) error) (Outcome, error) {
+	spare := map[metaapi.RowKey]bool{} // pages written by attempts that did not commit
 	attempt := func(row metaapi.Row) (*metaapi.Value, error) {
 		if last != nil {
-			spare = append(spare, last.pages...)
+			for _, key := range last.pages {
+				spare[key] = true
+			}
 		}
 		var err error
 		if last, err = s.begin(ctx, at, row); err != nil {
@@ -77,7 +87,11 @@ func (s Store) Update(ctx context.Context, at Location, decide func(*Change) err
 		return Outcome{}, err
 	}
 
-	out := Outcome{Written: written, Removed: last.removed, obsolete: append(spare, last.obsolete...)}
+	for _, key := range last.pages {
+		delete(spare, key) // the committed attempt has reused the page
+	}
+
+	out := Outcome{Written: written, Removed: last.removed, obsolete: slices.AppendSeq(last.obsolete, maps.Keys(spare))}
 	if last.exists {
 		out.Latest = new(last.object.ObjectHead)
 	}

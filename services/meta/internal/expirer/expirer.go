@@ -1,14 +1,14 @@
 // Package expirer deletes objects and versions according to the lifecycle rules of their buckets.
 // Each metadata node scans its own rows. The replicas of a partition take daily turns in applying
 // the rules, so an offline node delays expiry only briefly. Every deletion is a conditional write
-// at a quorum, which requires that the object is unchanged since the rules were evaluated, and that
-// the version is not locked.
+// at a quorum, which evaluates the rules and Object Lock on the committed state of the object.
 package expirer
 
 import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,12 +21,8 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/domain/setting"
-	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
-	"hangar.example/hangar.git/shared/rows/record"
-	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
@@ -42,6 +38,15 @@ const (
 	// maxNotifiedVersions replaces maxVersions in buckets with event notifications, where each
 	// deleted version causes an event.
 	maxNotifiedVersions = 20
+	// minVersions is the size to which a batch shrinks while clients' writes keep aborting it.
+	minVersions = 16
+	// maxConflicts is the number of aborted attempts after which a batch shrinks.
+	maxConflicts = 4
+	// maxFailures is the number of consecutive errors after which a run skips an object.
+	maxFailures = 3
+	// cachedPages bounds the cache of history pages, at about three million versions or 64 MiB. Each
+	// batch searches the whole history for versions that share content with the deleted ones.
+	cachedPages = 1 << 16
 )
 
 // Rows lists the node's local rows. *table.Table implements it.
@@ -68,6 +73,13 @@ type Expirer struct {
 	// Release tells the block nodes that the blocks of deleted versions may no longer be needed.
 	Release func(context.Context, ...blockapi.Released)
 
+	// The state of the current run.
+	buckets []object.BucketID // sorted
+	page    *page
+	skipped skippedObjects
+
+	lastSkipped atomic.Pointer[skippedObjects]
+
 	mu sync.Mutex
 	// released lists the deleted versions that have yet to be passed to Release. The list is guarded
 	// by mu.
@@ -87,7 +99,7 @@ func parseCursor(cursor []byte) (b object.BucketID, at table.Cursor, begun bool)
 
 // Step applies the lifecycle rules to one page of rows, starting at the cursor and skipping buckets
 // without rules. It returns the next cursor, and whether all buckets are done. It is safe to repeat
-// a step.
+// a step. An object that fails maxFailures steps in a row is left to the next run: see Skipped.
 func (e *Expirer) Step(ctx context.Context, cursor []byte) (next []byte, end bool, err error) {
 	ring := e.Ring()
 	if ring == nil {
@@ -100,55 +112,97 @@ func (e *Expirer) Step(ctx context.Context, cursor []byte) (next []byte, end boo
 	}
 
 	id, at, begun := parseCursor(cursor)
-	b := v.Bucket(id)
-	if !begun || b == nil || !hasRules(b) {
-		if b = nextBucket(v, id, begun); b == nil {
-			return cursor, true, nil
-		}
-		at = nil
+	if !begun || e.buckets == nil {
+		e.beginRun(v)
 	}
 
-	at, done, err := e.page(ctx, b, ring, at)
-	if err != nil {
-		return cursor, false, err
-	}
-	if done {
-		if b = nextBucket(v, b.ID, true); b == nil {
-			return nil, true, nil
+	if b := v.Bucket(id); begun && b != nil && hasRules(b) {
+		at, done, err := e.expirePage(ctx, b, ring, at)
+		if err != nil {
+			return cursor, false, err
 		}
-		at = nil
+		if !done {
+			return append(id[:], at...), false, nil
+		}
 	}
-	return append(bytes.Clone(b.ID[:]), at...), false, nil
+
+	e.page = nil
+	if b := e.nextBucket(v, id); b != nil {
+		return bytes.Clone(b.ID[:]), false, nil
+	}
+	e.endRun()
+	return nil, true, nil
+}
+
+// beginRun prepares a new run, or one that resumes after a restart.
+func (e *Expirer) beginRun(v Buckets) {
+	e.buckets = v.BucketIDs()
+	slices.SortFunc(e.buckets, compareIDs)
+	e.skipped = skippedObjects{}
+	e.Versions.Pages = versions.NewPageCache()
+	e.Versions.Pages.Resize(cachedPages)
+}
+
+// endRun publishes the outcome of a run, and frees its memory.
+func (e *Expirer) endRun() {
+	e.lastSkipped.Store(new(e.skipped))
+	e.buckets = nil
+	e.Versions.Pages = nil
+}
+
+// skippedObjects counts the objects that a run gave up on.
+type skippedObjects struct {
+	count int
+	last  error
+}
+
+func (s *skippedObjects) add(row metaapi.RowKey, err error) {
+	s.count++
+	s.last = fmt.Errorf("%q in bucket %s: %w", row.Key, row.Bucket, err)
+}
+
+// Skipped returns the number of objects that the last complete run skipped, and the error of one of
+// them. It is safe for concurrent use.
+func (e *Expirer) Skipped() (count int, example error) {
+	if s := e.lastSkipped.Load(); s != nil {
+		return s.count, s.last
+	}
+	return 0, nil
 }
 
 func hasRules(b *catalog.Bucket) bool {
 	return b.State == catalog.BucketActive && expiry.Objects(b.Lifecycle)
 }
 
-// nextBucket returns the next bucket after the given id that has lifecycle rules. If the parameter
-// `begun` is false, it returns the first bucket with lifecycle rules.
-func nextBucket(v Buckets, id object.BucketID, begun bool) (next *catalog.Bucket) {
-	for _, other := range v.BucketIDs() {
-		if begun && bytes.Compare(other[:], id[:]) <= 0 || next != nil && bytes.Compare(other[:], next.ID[:]) > 0 {
-			continue
-		}
-		if b := v.Bucket(other); b != nil && hasRules(b) {
-			next = b
+func compareIDs(a, b object.BucketID) int { return bytes.Compare(a[:], b[:]) }
+
+// nextBucket returns the first bucket after the given id that has lifecycle rules, or nil.
+func (e *Expirer) nextBucket(v Buckets, after object.BucketID) *catalog.Bucket {
+	first, found := slices.BinarySearchFunc(e.buckets, after, compareIDs)
+	if found {
+		first++
+	}
+
+	for _, id := range e.buckets[first:] {
+		if b := v.Bucket(id); b != nil && hasRules(b) {
+			return b
 		}
 	}
-	return next
+	return nil
 }
 
-// page applies the lifecycle rules to one page of a bucket's rows, and reports whether the bucket
-// is done. After an error, the returned cursor is meaningless.
-func (e *Expirer) page(ctx context.Context, b *catalog.Bucket, ring *layout.Ring, at table.Cursor) (next table.Cursor, end bool, err error) {
+// page is a scanned range of a bucket's rows. Its deletions may take several steps.
+type page struct {
+	start, next table.Cursor
+	last        bool         // the bucket ends with this page
+	pending     []*candidate // objects that may still have expired versions
+}
+
+// expirePage works on the page at the cursor for about maxStepTime, and reports whether the bucket
+// is done. The cursor advances once the page is finished.
+func (e *Expirer) expirePage(ctx context.Context, b *catalog.Bucket, ring *layout.Ring, at table.Cursor) (next table.Cursor, end bool, err error) {
 	if len(at) == 0 {
 		at = table.KeyCursor(metaapi.Objects, b.ID, "")
-	}
-
-	rows, next, end, err := e.Rows.Live(at, metaapi.Objects, metaapi.Objects, pageRows)
-	if err != nil {
-		return at, false, err
 	}
 
 	now, err := e.Versions.ConfirmedTime(ctx)
@@ -156,19 +210,43 @@ func (e *Expirer) page(ctx context.Context, b *catalog.Bucket, ring *layout.Ring
 		return at, false, err
 	}
 
+	r := rules{b, now}
+	if e.page == nil || !bytes.Equal(e.page.start, at) {
+		if e.page, err = e.scan(r, ring, at); err != nil {
+			return at, false, err
+		}
+	}
+
+	p := e.page
 	began := time.Now()
-	today := int(now.Unix() / (24 * 60 * 60))
-	due := make([]action, 0, maxParallel)
-	for i := range rows {
-		row := &rows[i]
-		from, any := expiry.From(b.Lifecycle, row.Key.Key)
-		if row.Key.Bucket != b.ID || !any {
-			end = true
+	for len(p.pending) > 0 {
+		if err := e.expireSome(ctx, r, p); err != nil || time.Since(began) > maxStepTime {
+			return at, false, err
+		}
+	}
+
+	e.page = nil
+	return p.next, p.last, nil
+}
+
+// scan reads a page of local rows, and selects the objects that this node has to examine today.
+func (e *Expirer) scan(r rules, ring *layout.Ring, at table.Cursor) (*page, error) {
+	rows, next, end, err := e.Rows.Live(at, metaapi.Objects, metaapi.Objects, pageRows)
+	if err != nil {
+		return nil, err
+	}
+
+	p := &page{start: at, next: next, last: end}
+	today := int(r.now.Unix() / (24 * 60 * 60))
+	for _, row := range rows {
+		from, matches := expiry.From(r.Lifecycle, row.Key.Key)
+		if row.Key.Bucket != r.ID || !matches {
+			p.last = true
 			break
 		}
 		if from != row.Key.Key {
-			next = table.KeyCursor(metaapi.Objects, b.ID, from)
-			end = false
+			p.next = table.KeyCursor(metaapi.Objects, r.ID, from)
+			p.last = false
 			break
 		}
 
@@ -178,236 +256,45 @@ func (e *Expirer) page(ctx context.Context, b *catalog.Bucket, ring *layout.Ring
 			continue
 		}
 
-		act, err := e.plan(b, row, now)
+		c, err := newCandidate(r, row)
 		if err != nil {
-			return at, false, err
-		}
-		if act == nil {
-			continue
-		}
-		if due = append(due, action{row.Key, act}); len(due) < maxParallel {
-			continue
-		}
-
-		if again, err := e.runActions(ctx, due); err != nil || again != nil {
-			return again, false, err
-		}
-		due = due[:0]
-		if time.Since(began) > maxStepTime {
-			return table.RowCursor(row.Key), false, nil
+			e.skipped.add(row.Key, err)
+		} else if c != nil {
+			p.pending = append(p.pending, c)
 		}
 	}
-
-	if again, err := e.runActions(ctx, due); err != nil || again != nil {
-		return again, false, err
-	}
-	return next, end, nil
+	return p, nil
 }
 
-// action deletes the expired versions of one object. The action's function reports whether the
-// object may have more expired versions.
-type action struct {
-	row metaapi.RowKey
-	do  func(context.Context) (more bool, err error)
-}
-
-// runActions runs actions concurrently, so that they share disk syncs, and then releases the blocks
-// of the deleted versions. It returns the cursor of an object that has more expired versions, or
-// nil if there is no such object.
-func (e *Expirer) runActions(ctx context.Context, all []action) (again table.Cursor, err error) {
-	more, errs := make([]bool, len(all)), make([]error, len(all))
-	var acting sync.WaitGroup
-	for i := range all {
-		acting.Go(func() { more[i], errs[i] = all[i].do(ctx) })
+// expireSome makes one write to each of the page's first pending objects. The writes run concurrently,
+// so that they share disk syncs. Unfinished objects go to the end of the queue.
+func (e *Expirer) expireSome(ctx context.Context, r rules, p *page) error {
+	some := p.pending[:min(len(p.pending), maxParallel)]
+	errs := make([]error, len(some))
+	var running sync.WaitGroup
+	for i, c := range some {
+		running.Go(func() { errs[i] = e.advance(ctx, r, c) })
 	}
-	acting.Wait()
+	running.Wait()
+
 	if len(e.released) > 0 {
-		e.Release(ctx, e.released...)
+		e.Release(context.WithoutCancel(ctx), e.released...)
 		e.released = nil
 	}
 
-	if i := slices.Index(more, true); i >= 0 {
-		again = table.KeyCursor(metaapi.Objects, all[i].row.Bucket, all[i].row.Key)
-	}
-	return again, errors.Join(errs...)
-}
-
-// plan evaluates the lifecycle rules for an object, and returns a function that deletes the
-// object's expired versions. It returns nil if no version can have expired.
-func (e *Expirer) plan(b *catalog.Bucket, row *table.LiveRow, now time.Time) (act func(context.Context) (more bool, err error), err error) {
-	past, _, err := metaapi.ParsePast(row.Head)
-	if err != nil {
-		return nil, err
-	}
-
-	head, err := record.DecodeObjectHead(row.Head)
-	if err != nil {
-		return nil, err
-	}
-
-	others := past.Count
-	if past.Hidden {
-		others--
-	}
-
-	var due []record.VersionName
-	mark := false
-	switch latest := describe(b, row.Key.Key, &head); {
-	case head.Marker && others == 0 && expiry.Marker(b.Lifecycle, latest).Passed(now):
-		due = append(due, head.Name())
-	case head.Marker || !expiry.Current(b.Lifecycle, latest).Passed(now):
-	case b.Versioning == setting.Unversioned:
-		due = append(due, head.Name())
-	default:
-		mark = true
-	}
-
-	old := others > 0 && expiry.Versions(b.Lifecycle)
-	if len(due) == 0 && !mark && !old {
-		return nil, nil
-	}
-
-	return func(ctx context.Context) (more bool, err error) {
-		if old {
-			most := maxVersions
-			if len(b.Notifications) > 0 {
-				most = maxNotifiedVersions
-			}
-			past, err := e.noncurrent(ctx, b, row.Key, most, now)
-			if err != nil {
-				return false, err
-			}
-			due = append(due, past...)
-			more = len(past) == most
+	p.pending = p.pending[len(some):]
+	for i, c := range some {
+		c.failures++
+		if errs[i] == nil {
+			c.failures = 0
 		}
 
-		if len(due) == 0 && !mark {
-			return false, nil
-		}
-		return more, e.change(ctx, b, row, func(c *versions.Change) error {
-			if err := remove(c, due); err != nil || !mark {
-				return err
-			}
-			return c.Mark(b.Versioning == setting.Enabled)
-		})
-	}, nil
-}
-
-// remove deletes the given versions, except for versions under Object Lock. It returns ErrLocked if
-// all given versions are locked.
-func remove(c *versions.Change, due []record.VersionName) error {
-	locked := 0
-	for _, name := range due {
-		_, err := c.Remove(name, false)
-		if errors.Is(err, versions.ErrLocked) {
-			locked++
-		} else if err != nil {
-			return err
+		switch {
+		case c.failures == maxFailures:
+			e.skipped.add(c.row.Key, errs[i])
+		case c.history || c.latest:
+			p.pending = append(p.pending, c)
 		}
 	}
-	if locked > 0 && locked == len(due) {
-		return versions.ErrLocked
-	}
-	return nil
-}
-
-// describe converts a version into the input of lifecycle rules. Encrypted tags are included only
-// if a rule filters on them.
-func describe(b *catalog.Bucket, key string, h *record.ObjectHead) *expiry.Version {
-	v := &expiry.Version{Key: key, Size: h.Size, Modified: h.Modified}
-	for _, t := range h.Tags.List() {
-		if t.Key != "" {
-			v.Tags = append(v.Tags, setting.Tag(t))
-		} else if opened, ok := b.RuleTagOf(t.Value); ok {
-			v.Tags = append(v.Tags, opened)
-		}
-	}
-	return v
-}
-
-// noncurrent lists an object's noncurrent versions that are due to expire, up to the given maximum
-// number.
-func (e *Expirer) noncurrent(ctx context.Context, b *catalog.Bucket, row metaapi.RowKey, most int, now time.Time) (due []record.VersionName, err error) {
-	at := versions.Location{Bucket: row.Bucket, Key: row.Key}
-	var after *record.VersionName
-	var since time.Time // when the next newer version appeared
-	for n, more := -1, true; more && len(due) < most; {
-		var page []record.ObjectHead
-		if page, more, err = e.Versions.List(ctx, at, after, pageRows); err != nil {
-			return nil, err
-		}
-
-		for i := range page {
-			if h := &page[i]; n >= 0 && len(due) < most && expiry.Noncurrent(b.Lifecycle, describe(b, at.Key, h), noncurrentSince(h, since), n).Passed(now) {
-				if versions.Locked(h, now) {
-					e.Locked.Add(1)
-				} else {
-					due = append(due, h.Name())
-				}
-			}
-			n = n + 1
-			since = appearedAt(&page[i])
-			after = new(page[i].Name())
-		}
-	}
-	return due, nil
-}
-
-// noncurrentSince returns when version h became noncurrent in this store, given the time at which
-// the next newer version was created. A version that arrived after the creation of its successor
-// counts as noncurrent from its arrival.
-func noncurrentSince(h *record.ObjectHead, replaced time.Time) time.Time {
-	if arrived := time.UnixMicro(int64(h.Arrived)); arrived.After(replaced) {
-		return arrived
-	}
-	return replaced
-}
-
-// appearedAt returns when a version appeared in this store. The modification time is not enough:
-// replicated, imported and restored versions carry the times of their originals, which the sender
-// can choose freely.
-func appearedAt(h *record.ObjectHead) time.Time {
-	if t := time.UnixMicro(int64(max(h.Serial, h.Arrived))); t.After(h.Modified) {
-		return t
-	}
-	return h.Modified
-}
-
-// errChanged aborts the expiry of an object that has changed since the rules were evaluated.
-var errChanged = fault.New(fault.Precondition, "the object has changed")
-
-// change updates an object unless its row has changed since it was scanned, and queues the blocks
-// of deleted versions for release.
-func (e *Expirer) change(ctx context.Context, b *catalog.Bucket, row *table.LiveRow, how func(*versions.Change) error) error {
-	at := versions.Location{Bucket: row.Key.Bucket, Key: row.Key.Key}
-	notifier := events.TellOn(ctx, &events.Occasion{Expired: true}, e.Meter, b.Notifications, at, e.Versions.Now)
-	copies := replication.TellFrom(ctx, "", e.Meter, b.RemotesOf(at.Key), at, e.Versions.Now)
-	copies.KeepsRemoved = true // replication targets apply their own lifecycle rules
-
-	store := e.Versions
-	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: copies.Notes(notifier.Notes())}.Bind(store.Rows)
-	out, err := store.Update(ctx, at, copies.Deciding(notifier.Deciding(func(c *versions.Change) error {
-		if c.Row.Value == nil || !bytes.Equal(c.Row.Value.Head, row.Head) {
-			return errChanged
-		}
-		return how(c)
-	})))
-	switch {
-	case errors.Is(err, versions.ErrLocked):
-		e.Locked.Add(1)
-		return nil
-	case errors.Is(err, errChanged), errors.Is(err, versions.ErrNoSuchVersion):
-		return nil
-	case err != nil:
-		return err
-	}
-	e.Expired.Add(1)
-	for i := range out.Removed {
-		if h := &out.Removed[i]; h.Blocks || h.Manifests {
-			e.mu.Lock()
-			e.released = append(e.released, blockapi.Released{Bucket: row.Key.Bucket, Key: row.Key.Key, Version: h.Version})
-			e.mu.Unlock()
-		}
-	}
-	return e.Versions.Tidy(ctx, out)
+	return errors.Join(errs...)
 }
