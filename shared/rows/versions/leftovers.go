@@ -73,6 +73,7 @@ type Leftovers struct {
 	of         Location
 	since      time.Time
 	referenced map[string]bool // keyed by the row's sub-key
+	fenced     bool            // referenced comes from a rewrite of the object's row
 }
 
 const (
@@ -94,17 +95,13 @@ func (l *Leftovers) Clear(ctx context.Context, key metaapi.RowKey, head []byte) 
 		return false, err
 	}
 
-	if at := (Location{key.Bucket, key.Key}); l.referenced == nil || at != l.of || now.Sub(l.since) > referencesTTL {
-		l.referenced = nil
-		if l.referenced, err = retryIfMissing(func() (map[string]bool, error) { return l.referencedRows(ctx, at) }); err != nil {
+	// A read is enough to keep a row. Only a deletion needs the fence.
+	for _, fence := range []bool{false, true} {
+		if err := l.loadReferences(ctx, Location{key.Bucket, key.Key}, fence); err != nil || l.referenced[key.Sub] {
 			return false, err
 		}
-		l.of, l.since = at, now
 	}
 
-	if l.referenced[key.Sub] {
-		return false, nil
-	}
 	_, err = l.Rows.Update(ctx, key, func(current metaapi.Row) (*metaapi.Value, error) {
 		if current.Value == nil || !bytes.Equal(current.Value.Head, head) {
 			return nil, errStays
@@ -117,15 +114,37 @@ func (l *Leftovers) Clear(ctx context.Context, key metaapi.RowKey, head []byte) 
 	return err == nil, err
 }
 
-// referencedRows returns the sub-keys of the rows that an object references. It rewrites the
-// object's row unchanged, so that an older, uncommitted write with other references can never take
-// effect.
-func (s Store) referencedRows(ctx context.Context, at Location) (map[string]bool, error) {
-	var row metaapi.Row
-	_, err := s.Rows.Update(ctx, at.row(), func(current metaapi.Row) (*metaapi.Value, error) {
+// loadReferences fills l.referenced for an object, unless the cached references will do.
+func (l *Leftovers) loadReferences(ctx context.Context, at Location, fence bool) (err error) {
+	now := l.Now()
+	if l.referenced != nil && at == l.of && now.Sub(l.since) <= referencesTTL && (l.fenced || !fence) {
+		return nil
+	}
+
+	l.of = at
+	l.since = now
+	l.fenced = fence
+	l.referenced, err = retryIfMissing(func() (map[string]bool, error) { return l.referencedRows(ctx, at, fence) })
+	return err
+}
+
+// readFenced reads a row and rewrites it unchanged, so that an older, uncommitted write can never
+// take effect.
+func (s Store) readFenced(ctx context.Context, key metaapi.RowKey) (row metaapi.Row, err error) {
+	_, err = s.Rows.Update(ctx, key, func(current metaapi.Row) (*metaapi.Value, error) {
 		row = current
 		return current.Value, nil
 	})
+	return row, err
+}
+
+// referencedRows returns the sub-keys of the rows that an object references, or nil after an error.
+func (s Store) referencedRows(ctx context.Context, at Location, fence bool) (map[string]bool, error) {
+	read := s.Rows.Get
+	if fence {
+		read = s.readFenced
+	}
+	row, err := read(ctx, at.row())
 	if err != nil {
 		return nil, err
 	}

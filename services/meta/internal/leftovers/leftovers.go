@@ -88,7 +88,7 @@ func (t *Tidier) judge(ctx context.Context, row table.LiveRow) (removed bool, er
 		}
 		copy(upload[:], key.Sub)
 		if _, part := record.ParsePartSub(upload, key.Sub); !part {
-			return t.claim(ctx, key)
+			return t.claim(ctx, row)
 		}
 		var of metaapi.Row
 		of, err = t.Rows.Get(ctx, record.UploadKey(key.Bucket, key.Key, upload))
@@ -113,8 +113,12 @@ func (t *Tidier) upload(row table.LiveRow) (left bool, err error) {
 }
 
 // claim removes a claim that ended long ago.
-func (t *Tidier) claim(ctx context.Context, key metaapi.RowKey) (removed bool, err error) {
-	_, err = t.Rows.Update(ctx, key, func(current metaapi.Row) (*metaapi.Value, error) {
+func (t *Tidier) claim(ctx context.Context, row table.LiveRow) (removed bool, err error) {
+	if local, err := record.DecodeClaim(row.Head); err == nil && t.Now().Sub(local.Until) <= age {
+		return false, nil
+	}
+
+	_, err = t.Rows.Update(ctx, row.Key, func(current metaapi.Row) (*metaapi.Value, error) {
 		if removed = current.Value != nil; !removed {
 			return nil, nil
 		}
