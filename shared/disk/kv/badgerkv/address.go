@@ -1,6 +1,7 @@
 package badgerkv
 
 import (
+	"fmt"
 	"math"
 	"sync"
 	"time"
@@ -20,6 +21,8 @@ const (
 	// countInterval is how often the store's size is measured. The amount that can be written in one
 	// interval is far below the reserved free space.
 	countInterval = time.Second
+	// warnPercent is the share of the usable address space from which a store warns.
+	warnPercent = 60
 )
 
 // is32Bit is true if addresses have 32 bits.
@@ -41,4 +44,22 @@ func mappableFree(limit int64) func(dir string) (int64, error) {
 		free, err := freespace.Ask(dir)
 		return min(free, max(minMappableBytes, limit-stored)), err
 	}
+}
+
+// AddressSpaceWarnings returns a warning if the store approaches the size at which a 32-bit process
+// refuses writes.
+func (s *Store) AddressSpaceWarnings() []string {
+	if !is32Bit {
+		return nil
+	}
+	return s.sizeWarnings(mappableBytes)
+}
+
+func (s *Store) sizeWarnings(limit int64) []string {
+	usable := limit - s.opt.ReserveBytes
+	stored := s.DiskBytes()
+	if stored*100 < usable*warnPercent {
+		return nil
+	}
+	return []string{fmt.Sprintf("the database in %s has %d MiB; on this 32-bit system, writes stop at %d MiB even if the disk has space", s.dir, stored>>20, usable>>20)}
 }

@@ -26,3 +26,16 @@ func TestAddressSpaceLimitsFreeSpace(t *testing.T) {
 		}
 	}
 }
+
+func TestWarningPrecedesTheAddressSpaceLimit(t *testing.T) {
+	s := &Store{dir: t.TempDir(), opt: Options{ReserveBytes: 4 << 20}}
+	if err := os.WriteFile(filepath.Join(s.dir, "table"), make([]byte, 8<<20), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	for limit, want := range map[int64]int{20 << 20: 0, 16 << 20: 1} {
+		if got := s.sizeWarnings(limit); len(got) != want {
+			t.Errorf("8 MiB with a limit of %d MiB: got %q, want %d warnings", limit>>20, got, want)
+		}
+	}
+}

@@ -53,6 +53,8 @@ var kinds = map[string]kind{
 	"node-not-starting": {severity: warning, nextStep: "Follow the steps in the node's log."},
 	"block-storage":     {severity: warning, sources: []string{"blocks"}, nextStep: "Check the data directories with: hangar node statistics"},
 	"corruption":        {severity: warning, sources: []string{"meta", "blocks index"}, nextStep: "Check the disk's SMART data. See docs/operations/recovery.md."},
+	"database-size":     {severity: warning, sources: []string{"index size", "metadata size"}, nextStep: "Move the data directory to a 64-bit system, or add nodes. See docs/operations/install.md."},
+	"expiry":            {severity: warning, sources: []string{"expiry"}, nextStep: "The notes of the expiry worker give the cause (hangar worker list --json). Fix it, then run: hangar repair lifecycle"},
 	"tombstones":        {severity: warning, sources: []string{"absence"}, nextStep: "Bring back the metadata node that is down."},
 	"certificate":       {severity: warning, sources: []string{"certificates", "https"}, nextStep: "Check the certificate's renewal. See docs/operations/https.md."},
 	"clock-jump":        {severity: warning, sources: []string{"clock", "dates"}, nextStep: "Check the machine's date. See docs/operations/clocks.md."},
