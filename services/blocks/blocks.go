@@ -24,6 +24,7 @@ import (
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -74,7 +75,9 @@ type Deps struct {
 	Purger blockapi.Purger
 	// Census tells whose blocks these are, when the index has lost that and no other
 	// node knows. Nil: nobody does, and such blocks stay for good.
-	Census    blockapi.Census
+	Census blockapi.Census
+	// Rows lets the sweep list the live versions. Without it, the sweep verifies every owner.
+	Rows      metaapi.Rows
 	Telemetry *telemetry.Instance
 	// Buffers may be shared with a block client in the same process; nil is a
 	// pool of its own.
@@ -173,6 +176,7 @@ func (s *Service) Run(ctx context.Context) error {
 		r.start(g, s.ready)
 		s.deps.Telemetry.Health.Register(service, func(context.Context) error { return s.check() })
 		s.deps.Telemetry.Health.Warn(service, s.warnings)
+		s.deps.Telemetry.Health.Warn("index size", idx.AddressSpaceWarnings)
 		// This comes last, because following the first layout makes the node ready.
 		g.Go("layout", func(ctx context.Context) error { return s.follow(ctx, endpoint, st) })
 		return nil
@@ -233,6 +237,7 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 		SweepEvery:  s.cfg.GCSweep,
 		DeadShare:   s.cfg.DeadShare,
 		Verifier:    s.deps.Verifier,
+		Rows:        s.deps.Rows,
 		Buffers:     s.deps.Buffers,
 		Concurrency: runtime.GOMAXPROCS(0),
 		Work:        set,

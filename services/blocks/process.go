@@ -62,8 +62,8 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		s, err := New(c.Blocks, Deps{
 			Server: p.Conn, Caller: p.Conn, Control: p.Mirror,
 			Verifier: versions.NewVerifier(rows, p.Clock.Confirmed), Purger: versions.Store{Rows: rows, Now: p.Clock.Now, Confirm: p.Clock.Confirm}.Purger(),
-			Census:    versions.NewCensus(rows, func() []object.BucketID { return p.Mirror.View().BucketIDs() }),
-			Telemetry: p.Telemetry, Buffers: buffers,
+			Census: versions.NewCensus(rows, func() []object.BucketID { return p.Mirror.View().BucketIDs() }),
+			Rows:   rows, Telemetry: p.Telemetry, Buffers: buffers,
 		})
 		if fault.Is(err, fault.Invalid) {
 			return p.Refuse(ctx, err)

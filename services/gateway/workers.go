@@ -3,9 +3,11 @@ package gateway
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/replicator"
+	"hangar.example/hangar.git/services/internal/liveset"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -79,7 +81,14 @@ type sweeper struct {
 	buckets []object.BucketID
 	next    int
 	after   string
+	// live has the versions of a bucket with more than a page of block lists, and is otherwise nil.
+	live *liveset.Set
+	// steps serves as the cursor, which has to change while the sweep advances.
+	steps int
 }
+
+// assumedBlockLists sizes the listing of a large bucket, because block lists are not counted.
+const assumedBlockLists = 1 << 20
 
 // step sweeps one page of a bucket's rows. Only the gateway that holds the lease starts a new
 // sweep.
@@ -97,12 +106,20 @@ func (s *sweeper) step(ctx context.Context, cursor []byte) (work.Step, error) {
 		s.buckets = s.g.deps.View().BucketIDs()
 		s.next = 0
 		s.after = ""
+		s.live = nil
 	}
 
 	if s.next == len(s.buckets) {
 		return work.Step{Done: true, Progress: "100 %"}, nil
 	}
-	after, more, err := s.g.store.Load().Sweep(ctx, s.buckets[s.next], s.after)
+
+	s.steps++
+	running := work.Step{Cursor: fmt.Append(nil, s.steps), Progress: fmt.Sprintf("%d %%", 100*s.next/len(s.buckets))}
+	if s.live != nil && !s.live.Filled() {
+		return running, s.live.Fill(ctx)
+	}
+
+	after, more, err := s.g.store.Load().Sweep(ctx, s.buckets[s.next], s.after, s.live)
 	if err != nil && ctx.Err() == nil {
 		// Retries could fail forever on a corrupt row, so the rest of the bucket waits for the next run.
 		s.g.workers.sweep.Result(fmt.Errorf("bucket %s: %w", s.buckets[s.next], err))
@@ -111,6 +128,9 @@ func (s *sweeper) step(ctx context.Context, cursor []byte) (work.Step, error) {
 	s.after = after
 	if !more {
 		s.next, s.after = s.next+1, ""
+		s.live = nil
+	} else if s.live == nil {
+		s.live = liveset.New(s.g.deps.Rows, map[object.BucketID]int64{s.buckets[s.next]: assumedBlockLists}, time.Now())
 	}
-	return work.Step{Cursor: []byte("running"), Progress: fmt.Sprintf("%d %%", 100*s.next/len(s.buckets))}, nil
+	return running, nil
 }

@@ -90,7 +90,7 @@ func (s *server) startMeta(n storageNode, c meta.Config, refill func(context.Con
 // startBlocks starts a block node.
 func (s *server) startBlocks(n storageNode, c blocks.Config, rows metaapi.Rows) (failing func() error, err error) {
 	b, err := blocks.New(c, blocks.Deps{
-		Server: n.conn, Caller: n.conn, Control: s.mirror, Verifier: versions.NewVerifier(rows, s.clock.Confirmed),
+		Server: n.conn, Caller: n.conn, Control: s.mirror, Rows: rows, Verifier: versions.NewVerifier(rows, s.clock.Confirmed),
 		Purger: versions.Store{Rows: rows, Now: s.clock.Now, Confirm: s.clock.Confirm}.Purger(),
 		Census: versions.NewCensus(rows, func() []object.BucketID { return s.mirror.View().BucketIDs() }), Telemetry: n.t, Buffers: s.buffers,
 	})

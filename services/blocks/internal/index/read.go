@@ -53,9 +53,24 @@ func OwnersReleased(r kv.Reader, hint blockapi.Released, after OwnerID, limit in
 	return owners(r, releasedPrefix(hint), after, limit)
 }
 
-// Owners lists up to limit owners that come after the id after.
-func Owners(r kv.Reader, after OwnerID, limit int) ([]OwnerID, error) {
-	return owners(r, nil, after, limit)
+// Owners reads up to limit owners that follow the id after, in one sequential scan.
+func Owners(r kv.Reader, after OwnerID, limit int) (all []Owner, err error) {
+	it := r.Iterate([]byte{keyOwner})
+	defer it.Close()
+
+	for ok := it.Seek(append(ownerKey(after), 0)); ok && len(all) < limit; ok = it.Next() {
+		k := it.Key()
+		if len(k) != 1+ownerBytes {
+			return nil, fault.New(fault.Corrupt, "index: owner key of %d bytes", len(k))
+		}
+
+		o, err := decodeValue(it, func(v []byte) (Owner, error) { return decodeOwner(OwnerID(k[1:]), v) })
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, o)
+	}
+	return all, it.Err()
 }
 
 func owners(r kv.Reader, prefix []byte, after OwnerID, limit int) ([]OwnerID, error) {
@@ -138,21 +153,21 @@ func Due(r kv.Reader, from, now time.Duration, limit int) ([]Queued, error) {
 	return queue, it.Err()
 }
 
-// QueueLen counts the entries of the queue, and those that are unexplained.
-func QueueLen(r kv.Reader) (n, without int64, err error) {
+// EachQueued visits the owner of each entry in the queue.
+func EachQueued(r kv.Reader, visit func(id OwnerID, unexplained bool)) error {
 	it := r.Iterate([]byte{keyQueue})
 	defer it.Close()
+
 	for it.Next() {
-		n++
 		v, err := it.Value()
 		if err != nil {
-			return n, without, err
+			return err
 		}
-		if len(v) >= 9 && binary.BigEndian.Uint64(v[1:])&unexplained != 0 {
-			without++
+		if k := it.Key(); len(k) == 1+8+ownerBytes { // Due reports other keys
+			visit(OwnerID(k[9:]), len(v) >= 9 && binary.BigEndian.Uint64(v[1:])&unexplained != 0)
 		}
 	}
-	return n, without, it.Err()
+	return it.Err()
 }
 
 // CountOwners counts all owners.

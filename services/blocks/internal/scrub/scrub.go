@@ -51,6 +51,7 @@ type Tasks struct {
 	others  func(blockapi.Leaf) bool
 	log     *slog.Logger
 	tasks   map[nodeapi.RepairKind]*work.Task
+	sweep   *store.SweepPass // only verifyAll uses it
 }
 
 // New adds the tasks to a set. compare has what other nodes have looked for once
@@ -223,17 +224,25 @@ func (t *Tasks) queueAll(ctx context.Context, cursor []byte) (work.Step, error) 
 	return c.step(done), nil
 }
 
-// verifyAll asks the metadata about some owners, as the sweep does.
+// verifyAll does a step of a sweep that an operator has started.
 func (t *Tasks) verifyAll(ctx context.Context, cursor []byte) (work.Step, error) {
 	c := decodeTally(cursor)
-	var after index.OwnerID
-	copy(after[:], c.at)
-	last, n, err := t.store.Sweeper.SweepAfter(ctx, after)
+	if cursor == nil || t.sweep == nil {
+		var after index.OwnerID
+		copy(after[:], c.at)
+		t.sweep = t.store.Sweeper.NewPass(after)
+	}
+
+	done, err := t.sweep.Step(ctx)
 	if err != nil {
 		return work.Step{}, err
 	}
-	c.at, c.seen = last[:], c.seen+int64(n)
-	return c.step(last == (index.OwnerID{})), nil
+
+	c.at = t.sweep.After[:]
+	if done {
+		t.sweep = nil
+	}
+	return c.step(done), nil
 }
 
 func (t *Tasks) countNotes() []string {

@@ -80,10 +80,10 @@ func newCollector(st *storage, guard *DeletionGuard, stager *Stager) *Collector 
 func (c *Collector) load(r kv.Reader) error {
 	c.activity.init(c.now(), min(c.opts.Settled, blockapi.ReadingTime))
 
-	all, unexplained, err := index.QueueLen(r)
-	c.queued.Store(all)
-	c.guard.queued.Store(unexplained)
-	return err
+	return index.EachQueued(r, func(id index.OwnerID, unexplained bool) {
+		c.queued.Add(1)
+		c.guard.add(id, unexplained)
+	})
 }
 
 // hint takes a hint without waiting.
@@ -177,19 +177,29 @@ func (c *Collector) suspect(ctx context.Context, owners []index.OwnerID, wait ti
 	if len(owners) == 0 {
 		return nil
 	}
+
+	// The guard must know an entry before Collect can see it.
+	for _, o := range owners {
+		c.guard.add(o, unexplained)
+	}
 	err := c.committer.Update(ctx, func(tx *kv.Tx) error {
 		for _, o := range owners {
 			index.Enqueue(tx, index.Queued{Due: c.now() + wait, Owner: o, Unexplained: unexplained})
 		}
 		return nil
 	})
-	if err == nil {
-		c.queued.Add(int64(len(owners)))
+	if err != nil {
+		// The next sweep must not skip these owners. Unexplained ones stay counted until it queues them.
+		if !unexplained {
+			for _, o := range owners {
+				c.guard.remove(o)
+			}
+		}
+		return err
 	}
-	if err == nil && unexplained {
-		c.guard.queued.Add(int64(len(owners)))
-	}
-	return err
+
+	c.queued.Add(int64(len(owners)))
+	return nil
 }
 
 // Collect verifies every owner whose time in the queue has come and drops the
@@ -366,9 +376,7 @@ func (c *Collector) dequeue(ctx context.Context, e index.Queued) error {
 func (c *Collector) dequeued(e index.Queued) {
 	c.queued.Add(-1)
 	c.activity.forget(e.Owner)
-	if e.Unexplained {
-		c.guard.queued.Add(-1)
-	}
+	c.guard.forget(e.Owner)
 }
 
 func (c *Collector) requeue(ctx context.Context, e index.Queued, due time.Duration, tries uint32) error {

@@ -9,6 +9,7 @@ package store
 
 import (
 	"context"
+	"hash/maphash"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -22,6 +23,7 @@ import (
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
@@ -51,6 +53,8 @@ type Options struct {
 	Damaged func() bool
 	// Verifier decides whether an owner lives.
 	Verifier blockapi.Verifier
+	// Rows lets the sweep list the live versions. Without it, the sweep verifies every owner.
+	Rows metaapi.Rows
 	// Buffers to take blocks' memory from.
 	Buffers *blockcodec.Buffers
 	// Concurrency is how many blocks are decompressed at once.
@@ -146,7 +150,7 @@ func newStore(st *storage) *Store {
 		reader: s.Reader, resync: s.Resync, scanner: s.Scanner,
 	}
 
-	s.Guard = &DeletionGuard{storage: st}
+	s.Guard = &DeletionGuard{storage: st, suspects: suspects{seed: maphash.MakeSeed()}}
 	s.Collector = newCollector(st, s.Guard, s.Stager)
 	s.Sweeper = &Sweeper{storage: st, gc: s.Collector}
 

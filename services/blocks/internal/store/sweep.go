@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
-	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
@@ -23,78 +22,55 @@ type Sweeper struct {
 	// window is when the sweep begins.
 	window      func() work.Window
 	cachedState kv.Seen[sweepState]
+
+	// pass is the unfinished sweep, or nil, and begun its start. Only the worker uses them.
+	pass  *SweepPass
+	begun time.Duration
 }
 
-// Sweep verifies all owners that were not touched for a grace, and queues
-// those that look dead, so that lost hints and crashed uploads leak nothing
-// for ever. It goes on where an interrupted one stopped.
+// saveSweepEvery is how often a sweep saves its position, at the cost of a sync.
+const saveSweepEvery = 5 * time.Minute
+
+// Sweep queues the dead owners that were not touched for the grace period, so that lost hints and
+// crashed uploads leak no space. It resumes an interrupted sweep.
 func (s *Sweeper) Sweep(ctx context.Context) error {
-	after, begun, err := s.sweepState()
-	if err != nil {
-		return err
-	}
-	if after == (index.OwnerID{}) {
-		begun = s.now()
-	}
-
-	for {
-		if err := s.awaitRoom(ctx); err != nil {
-			return err
-		}
-
-		began := time.Now()
-		next, n, err := s.SweepAfter(ctx, after)
+	if s.pass == nil {
+		after, begun, err := s.sweepState()
 		if err != nil {
 			return err
 		}
-		if err := s.saveSweep(ctx, next, begun); err != nil {
+		if after == (index.OwnerID{}) {
+			begun = s.now()
+		}
+		s.pass = s.NewPass(after)
+		s.begun = begun
+	}
+
+	saved := time.Now()
+	for {
+		began := time.Now()
+		done, err := s.pass.Step(ctx)
+		if err != nil {
 			return err
 		}
-		if after = next; after == (index.OwnerID{}) {
+		if done {
+			s.pass = nil
 			s.worker.Progress("100 %%")
-			return nil
+			return s.saveSweep(ctx, index.OwnerID{}, s.begun)
 		}
 
-		s.worker.Progress("%s", Share(after[:]))
-		if n > 0 {
-			if err := s.worker.Rest(ctx, time.Since(began)); err != nil {
+		if time.Since(saved) >= saveSweepEvery && s.pass.After != (index.OwnerID{}) {
+			if err := s.saveSweep(ctx, s.pass.After, s.begun); err != nil {
 				return err
 			}
+			saved = time.Now()
+		}
+
+		s.worker.Progress("%s", Share(s.pass.After[:]))
+		if err := s.worker.Rest(ctx, time.Since(began)); err != nil {
+			return err
 		}
 	}
-}
-
-// SweepAfter is a piece of a sweep: it looks at the owners that follow after (the
-// zero id: from the first), and returns the last it saw, zero when there are no
-// more, and how many it asked the metadata about.
-func (s *Sweeper) SweepAfter(ctx context.Context, after index.OwnerID) (last index.OwnerID, asked int, err error) {
-	owners, err := s.ripe(after)
-	if err != nil || len(owners.seen) == 0 {
-		return index.OwnerID{}, 0, err
-	}
-
-	asked = len(owners.old)
-	ask := make([]blockapi.Owner, asked)
-	dead := []index.OwnerID(nil)
-	for i, o := range owners.old {
-		ask[i] = o.Owner
-	}
-
-	for i, verdict := range s.gc.verify(ctx, ask) {
-		if verdict == blockapi.Dead {
-			dead = append(dead, index.IDOf(ask[i]))
-		}
-	}
-
-	if ctx.Err() != nil {
-		return after, 0, ctx.Err()
-	}
-	if len(dead) > 0 {
-		if err := s.gc.suspect(ctx, dead, s.opts.Grace, true); err != nil {
-			return after, 0, err
-		}
-	}
-	return owners.seen[len(owners.seen)-1], asked, nil
 }
 
 // run sweeps whenever a sweep is due, until ctx ends.
@@ -125,29 +101,6 @@ func Share(key []byte) string {
 	var at [2]byte
 	copy(at[:], key)
 	return fmt.Sprintf("%.1f %%", float64(binary.BigEndian.Uint16(at[:]))/(1<<16)*100)
-}
-
-// page is a stretch of owners, and those of them that are old enough.
-type page struct {
-	seen []index.OwnerID
-	old  []index.Owner
-}
-
-func (s *Sweeper) ripe(after index.OwnerID) (p page, err error) {
-	err = s.index.View(func(r kv.Reader) error {
-		p.seen, err = index.Owners(r, after, collectPage)
-		for _, id := range p.seen {
-			o, found, err := index.FindOwner(r, id)
-			if err != nil {
-				return err
-			}
-			if found && s.now() >= o.Touched+s.opts.Grace {
-				p.old = append(p.old, o)
-			}
-		}
-		return err
-	})
-	return p, err
 }
 
 // sweepState is the progress of the garbage collector's sweep over all manifests (owners). The
@@ -184,5 +137,5 @@ func (s *Sweeper) saveSweep(ctx context.Context, after index.OwnerID, begun time
 // sweepDue reports whether a sweep is under way or it is time for the next.
 func (s *Sweeper) sweepDue() (bool, error) {
 	after, begun, err := s.sweepState()
-	return after != (index.OwnerID{}) || s.window().Due(time.Now(), s.now()-begun, s.opts.SweepEvery), err
+	return s.pass != nil || after != (index.OwnerID{}) || s.window().Due(time.Now(), s.now()-begun, s.opts.SweepEvery), err
 }

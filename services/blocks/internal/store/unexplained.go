@@ -33,8 +33,9 @@ const (
 // metadata without a deletion hint. It is safe for concurrent use.
 type DeletionGuard struct {
 	*storage
+	suspects
 
-	queued        atomic.Int64
+	usedHints     atomic.Int64 // dropped hints that have explained a manifest; changed under mu
 	overrideUntil atomic.Int64 // Unix seconds; until this time, all unexplained manifests may be collected
 
 	mu      sync.Mutex // guards the fields `owners` and `counted`
@@ -42,10 +43,27 @@ type DeletionGuard struct {
 	counted time.Time
 }
 
+// spareHints returns the number of deletion hints that this node had to drop, and that can each still
+// explain one missing manifest.
+func (g *DeletionGuard) spareHints() int64 { return g.counters.HintsLost.Load() - g.usedHints.Load() }
+
+// forget records that a manifest has left the queue.
+func (g *DeletionGuard) forget(id index.OwnerID) {
+	if !g.remove(id) {
+		return
+	}
+
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.spareHints() > 0 {
+		g.usedHints.Add(1)
+	}
+}
+
 // withheld reports whether garbage collection is held back, because too many manifests vanished
 // without a deletion hint and no operator has allowed their collection.
 func (g *DeletionGuard) withheld() (bool, error) {
-	n := g.queued.Load() - g.counters.HintsLost.Load() // each deletion hint that this node dropped explains one missing manifest
+	n := g.unexplained() - g.spareHints()
 	if n <= plausibleOwners || time.Now().Unix() < g.overrideUntil.Load() {
 		return false, nil
 	}
@@ -72,7 +90,7 @@ func (g *DeletionGuard) Withheld() int64 {
 	if held, err := g.withheld(); err != nil || !held {
 		return 0
 	}
-	return g.queued.Load()
+	return g.unexplained()
 }
 
 // The values of the worker variable collect-unexplained.
@@ -121,5 +139,6 @@ func (g *DeletionGuard) UnexplainedWarning() string {
 		return ""
 	}
 	return fmt.Sprintf("the metadata does not know %d owners of blocks, more than is plausible: their blocks are kept. "+
-		"Has it lost rows, or was it restored from an older copy? If all is in order: hangar worker set collect-unexplained %s", n, collectYes)
+		"If it has lost rows or was restored from an older copy, restore the missing metadata. "+
+		"Only if no object is missing, delete these blocks permanently with: hangar worker set collect-unexplained %s", n, collectYes)
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/services/internal/liveset"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -206,7 +207,7 @@ func (s *collector) sweepWaiting(ctx context.Context, due <-chan waiting) {
 func (s *collector) sweepPrefix(ctx context.Context, w waiting) {
 	for after, more := "", true; more; {
 		var err error
-		after, more, err = s.sweep(ctx, w.bucket, w.prefix, after, s.cfg.Grace)
+		after, more, err = s.sweep(ctx, w.bucket, w.prefix, after, s.cfg.Grace, nil)
 		if err != nil {
 			s.log.WarnContext(ctx, "cannot remove the manifest rows of a deleted version; a sweep will remove them", "error", err)
 			return
@@ -217,11 +218,12 @@ func (s *collector) sweepPrefix(ctx context.Context, w waiting) {
 // Sweep looks at a page of a bucket's manifest rows, from after on (empty to
 // begin), and removes those whose owner is dead. It returns where to go on.
 // One that ends early loses nothing; it is meant for a background worker.
-func (s *collector) Sweep(ctx context.Context, bucket object.BucketID, after string) (next string, more bool, err error) {
-	return s.sweep(ctx, bucket, "", after, s.cfg.SweepAge)
+// It skips the versions in live, which may be nil.
+func (s *collector) Sweep(ctx context.Context, bucket object.BucketID, after string, live *liveset.Set) (next string, more bool, err error) {
+	return s.sweep(ctx, bucket, "", after, s.cfg.SweepAge, live)
 }
 
-func (s *collector) sweep(ctx context.Context, bucket object.BucketID, prefix, after string, age time.Duration) (string, bool, error) {
+func (s *collector) sweep(ctx context.Context, bucket object.BucketID, prefix, after string, age time.Duration, live *liveset.Set) (string, bool, error) {
 	const pageRows = 500
 	page, err := s.rows.Scan(ctx, metaapi.Range{
 		Table: metaapi.Manifests, Bucket: bucket, Prefix: prefix,
@@ -239,7 +241,7 @@ func (s *collector) sweep(ctx context.Context, bucket object.BucketID, prefix, a
 			return after, false, err
 		}
 		after = e.Key
-		if s.cfg.Confirmed().Sub(written) < age {
+		if s.cfg.Confirmed().Sub(written) < age || live.Has(owner) {
 			continue
 		}
 		if n := len(owners); n == 0 || owners[n-1] != owner {

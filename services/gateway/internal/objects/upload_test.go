@@ -495,7 +495,7 @@ func (w *world) sweepAll(t *testing.T) {
 	t.Helper()
 	for after, more := "", true; more; {
 		var err error
-		if after, more, err = w.Sweep(t.Context(), w.bucket, after); err != nil {
+		if after, more, err = w.Sweep(t.Context(), w.bucket, after, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

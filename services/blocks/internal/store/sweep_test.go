@@ -1,0 +1,99 @@
+package store
+
+import (
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/services/internal/synthetic"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
+	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/versions"
+)
+
+func TestSweepLooksUpOnlyDoubtfulOwners(t *testing.T) {
+	const objects, deleted = 2*collectPage + 10, 5
+	rows := metatest.NewRows()
+	w := newWorld(t, func(o *Options) {
+		o.Rows = rows
+		o.Verifier = versions.NewVerifier(rows, time.Now)
+	})
+
+	bucket := object.BucketID{1}
+	require.NoError(t, w.Writer.TakeMany(t.Context(), func(take TakeFunc) error {
+		for i := range objects {
+			o := synthetic.New(bucket, i)
+			require.NoError(t, take(t.Context(), o.Owner, o.Block))
+			if i >= deleted {
+				require.Value(rows.Put(t.Context(), record.ObjectKey(bucket, o.Owner.Key), o.Row(time.Now()).Value()))(t)
+			}
+		}
+		return nil
+	}))
+
+	replaced := synthetic.New(bucket, deleted).Owner
+	replaced.Manifest[15]++
+	garbage := w.put(t, replaced, []byte("an earlier block list of a live version"))
+
+	w.pass(2 * grace)
+	require.NoError(t, w.Sweeper.Sweep(t.Context()))
+	if got := w.Counters().Verified.Load(); got != deleted+2 {
+		t.Errorf("looked up %d owners, want %d", got, deleted+2)
+	}
+
+	w.pass(2 * grace)
+	w.collect(t)
+	if w.has(t, garbage) {
+		t.Error("the replaced block list was kept, want it collected")
+	}
+	for i := range objects {
+		if got, want := w.has(t, synthetic.New(bucket, i).Block.Hash), i >= deleted; got != want {
+			t.Errorf("block %d is stored: got %t, want %t", i, got, want)
+		}
+	}
+}
+
+// Expiry and the sweep run in the same maintenance window, so the sweep meets hinted owners.
+func TestGuardCountsOnlyOwnersWithoutHint(t *testing.T) {
+	w := newWorld(t)
+	owners := make([]blockapi.Owner, 60)
+	for i := range owners {
+		owners[i] = blocktest.Owner()
+		w.put(t, owners[i], blocktest.Random(10+i))
+		w.kill(owners[i])
+	}
+
+	hint := func(some []blockapi.Owner) {
+		w.pass(time.Second)
+		for _, o := range some {
+			w.hint(t, o)
+		}
+	}
+	wantWithheld := func(when string, want int64) {
+		t.Helper()
+		if got := w.Guard.Withheld(); got != want {
+			t.Errorf("withheld %s: got %d, want %d", when, got, want)
+		}
+	}
+
+	w.pass(2 * grace)
+	hint(owners[:20])
+	for range 2 {
+		w.pass(time.Second)
+		require.NoError(t, w.Sweeper.Sweep(t.Context()))
+		wantWithheld("after a sweep", 40)
+	}
+
+	hint(owners[20:40])
+	wantWithheld("after late hints", 20)
+	w.restart(t)
+	wantWithheld("after a restart", 20)
+	w.pass(2 * grace)
+	w.collect(t)
+	wantWithheld("after garbage collection", 20)
+	hint(owners[40:])
+	wantWithheld("once all have a hint", 0)
+}

@@ -1,0 +1,123 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/internal/liveset"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// SweepPass is one sweep over the owners. The index has them in hash order, and the metadata in key
+// order, so a lookup for each would be a random read. Instead, a pass makes three sequential scans:
+//
+//  1. It counts the owners of each bucket.
+//  2. It lists the live versions of these buckets.
+//  3. It reads the owners again, and looks up only the ones without a live version.
+//
+// A pass is not safe for concurrent use.
+type SweepPass struct {
+	*Sweeper
+	// After is the last owner that the third scan has checked. A new pass can resume there.
+	After index.OwnerID
+
+	counts  map[object.BucketID]int64 // nil after the first scan
+	counted index.OwnerID
+	live    *liveset.Set // nil before the second scan, and without Options.Rows
+}
+
+// NewPass begins a pass over the owners that follow after, or over all for the zero id.
+func (s *Sweeper) NewPass(after index.OwnerID) *SweepPass {
+	p := &SweepPass{Sweeper: s, After: after, counted: after}
+	if s.opts.Rows != nil {
+		p.counts = map[object.BucketID]int64{}
+	}
+	return p
+}
+
+// Step reads one page, and reports whether the pass is done. It may be repeated after an error.
+func (p *SweepPass) Step(ctx context.Context) (done bool, err error) {
+	switch {
+	case p.counts != nil:
+		return false, p.count()
+	case p.live != nil && !p.live.Filled():
+		return false, p.live.Fill(ctx)
+	}
+	return p.check(ctx)
+}
+
+// count counts a page of owners by bucket.
+func (p *SweepPass) count() error {
+	owners, err := p.owners(p.counted)
+	if err != nil {
+		return err
+	}
+
+	for _, o := range owners {
+		p.counts[o.Bucket]++
+	}
+	if len(owners) == collectPage {
+		p.counted = index.IDOf(owners[collectPage-1].Owner)
+		return nil
+	}
+
+	p.live = liveset.New(p.opts.Rows, p.counts, time.Now())
+	p.counts = nil
+	return nil
+}
+
+// check queues the dead owners of a page for the Collector.
+func (p *SweepPass) check(ctx context.Context) (done bool, err error) {
+	if err := p.awaitRoom(ctx); err != nil {
+		return false, err
+	}
+
+	owners, err := p.owners(p.After)
+	if err != nil || len(owners) == 0 {
+		return err == nil, err
+	}
+
+	var ask []blockapi.Owner
+	for i, o := range owners {
+		doubtful := !p.live.Has(o.Owner) || sharesPart(owners, i)
+		if doubtful && p.now() >= o.Touched+p.opts.Grace && !p.gc.guard.hinted(index.IDOf(o.Owner)) {
+			ask = append(ask, o.Owner)
+		}
+	}
+
+	var dead []index.OwnerID
+	for i, verdict := range p.gc.verify(ctx, ask) {
+		if verdict == blockapi.Dead {
+			dead = append(dead, index.IDOf(ask[i]))
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return false, err
+	}
+	if err := p.gc.suspect(ctx, dead, p.opts.Grace, true); err != nil {
+		return false, err
+	}
+
+	p.After = index.IDOf(owners[len(owners)-1].Owner)
+	return len(owners) < collectPage, nil
+}
+
+// sharesPart reports whether a neighbor of owners[i] stands for the same part of the same version.
+// Only one of the two can be in use.
+func sharesPart(owners []index.Owner, i int) bool {
+	same := func(j int) bool {
+		return j >= 0 && j < len(owners) && owners[j].Version == owners[i].Version && owners[j].Part == owners[i].Part
+	}
+	return same(i-1) || same(i+1)
+}
+
+func (p *SweepPass) owners(after index.OwnerID) (owners []index.Owner, err error) {
+	err = p.index.View(func(r kv.Reader) error {
+		owners, err = index.Owners(r, after, collectPage)
+		return err
+	})
+	return owners, err
+}
