@@ -3,8 +3,8 @@ package gateway
 import (
 	"context"
 	"fmt"
-	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/replicator"
 	"hangar.example/hangar.git/services/internal/liveset"
@@ -130,7 +130,7 @@ func (s *sweeper) step(ctx context.Context, cursor []byte) (work.Step, error) {
 		s.next, s.after = s.next+1, ""
 		s.live = nil
 	} else if s.live == nil {
-		s.live = liveset.New(s.g.deps.Rows, map[object.BucketID]int64{s.buckets[s.next]: assumedBlockLists}, time.Now())
+		s.live = liveset.New(s.g.deps.Rows, map[object.BucketID]int64{s.buckets[s.next]: assumedBlockLists}, simtime.Now())
 	}
 	return running, nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/runtime/work"
@@ -137,5 +138,5 @@ func (s *Sweeper) saveSweep(ctx context.Context, after index.OwnerID, begun time
 // sweepDue reports whether a sweep is under way or it is time for the next.
 func (s *Sweeper) sweepDue() (bool, error) {
 	after, begun, err := s.sweepState()
-	return s.pass != nil || after != (index.OwnerID{}) || s.window().Due(time.Now(), s.now()-begun, s.opts.SweepEvery), err
+	return s.pass != nil || after != (index.OwnerID{}) || s.window().Due(simtime.Now(), s.now()-begun, s.opts.SweepEvery), err
 }

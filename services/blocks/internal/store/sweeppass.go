@@ -2,8 +2,8 @@ package store
 
 import (
 	"context"
-	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/internal/liveset"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -64,7 +64,7 @@ func (p *SweepPass) count() error {
 		return nil
 	}
 
-	p.live = liveset.New(p.opts.Rows, p.counts, time.Now())
+	p.live = liveset.New(p.opts.Rows, p.counts, simtime.Now())
 	p.counts = nil
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -64,14 +65,14 @@ func (g *DeletionGuard) forget(id index.OwnerID) {
 // without a deletion hint and no operator has allowed their collection.
 func (g *DeletionGuard) withheld() (bool, error) {
 	n := g.unexplained() - g.spareHints()
-	if n <= plausibleOwners || time.Now().Unix() < g.overrideUntil.Load() {
+	if n <= plausibleOwners || simtime.Now().Unix() < g.overrideUntil.Load() {
 		return false, nil
 	}
 
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
-	if time.Since(g.counted) > countOwnersEvery {
+	if simtime.Since(g.counted) > countOwnersEvery {
 		err := g.index.View(func(r kv.Reader) (err error) {
 			g.owners, err = index.CountOwners(r)
 			return err
@@ -79,7 +80,7 @@ func (g *DeletionGuard) withheld() (bool, error) {
 		if err != nil {
 			return true, err
 		}
-		g.counted = time.Now()
+		g.counted = simtime.Now()
 	}
 	return float64(n) > plausibleShare*float64(g.owners), nil
 }
@@ -103,7 +104,7 @@ const (
 // until" and a time.
 func (g *DeletionGuard) CollectUnexplained() string {
 	until := time.Unix(g.overrideUntil.Load(), 0)
-	if time.Now().After(until) {
+	if simtime.Now().After(until) {
 		return collectNo
 	}
 	return collectYes + " until " + until.UTC().Format(time.RFC3339)
@@ -118,13 +119,13 @@ func (g *DeletionGuard) SetCollectUnexplained(order string) error {
 	case order == collectNo:
 		g.overrideUntil.Store(0)
 	case order == collectYes:
-		g.overrideUntil.Store(time.Now().Add(overrideLifetime).Unix())
+		g.overrideUntil.Store(simtime.Now().Add(overrideLifetime).Unix())
 	case timed:
 		t, err := time.Parse(time.RFC3339, until)
 		if err != nil {
 			return fault.Wrap(fault.Invalid, err, "%q", order)
 		}
-		g.overrideUntil.Store(min(t.Unix(), time.Now().Add(overrideLifetime).Unix()))
+		g.overrideUntil.Store(min(t.Unix(), simtime.Now().Add(overrideLifetime).Unix()))
 	default:
 		return fault.New(fault.Invalid, "%q is neither %s nor %s", order, collectYes, collectNo)
 	}
