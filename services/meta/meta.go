@@ -244,6 +244,7 @@ func (s *Service) Run(ctx context.Context) error {
 		s.deps.Telemetry.Health.Register("meta", func(context.Context) error { return s.check() })
 		s.deps.Telemetry.Health.Warn("absence", func() []string { return costOfAbsence(old.Retained()) })
 		s.deps.Telemetry.Health.Warn("meta", corruption.warnings)
+		s.deps.Telemetry.Health.Warn("metadata size", n.base.AddressSpaceWarnings)
 		metrics := newMetrics(s.deps.Telemetry.Registry, n.rows, n.writer, n.large, old, repair)
 		metrics.held(n.rows)
 		metrics.disk(s, n.store)
