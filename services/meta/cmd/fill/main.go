@@ -1,6 +1,7 @@
 // Command fill quickly creates a large store for benchmarks. It writes many small objects directly
 // into the database of a stopped metadata node that holds all partitions. One object in a hundred
-// is dated a year ago, and the rest are dated now.
+// is dated a year ago, and the rest are dated now. With -blocks, the objects refer to the blocks that
+// the fill command of the block service writes, and a tenth of them have a version id.
 package main
 
 import (
@@ -15,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/services/internal/synthetic"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/record"
@@ -33,10 +35,12 @@ func main() {
 	dir := flag.String("data", "", "the node's data directory")
 	bucket := flag.String("bucket", "", "the bucket's id")
 	objects := flag.Int("objects", 1_000_000, "how many objects to write")
+	blocks := flag.Bool("blocks", false, "write objects with a block instead of inline objects")
+	oldEvery := flag.Int("old-every", 100, "date one in so many objects a year ago")
 	flag.Parse()
 	id, err := object.ParseBucketID(*bucket)
 	if err == nil {
-		err = fill(*dir, id, *objects)
+		err = fill(*dir, content{bucket: id, objects: *objects, oldEvery: max(*oldEvery, 1), blocks: *blocks})
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -44,7 +48,14 @@ func main() {
 	}
 }
 
-func fill(dir string, bucket object.BucketID, objects int) error {
+// content describes the objects to write.
+type content struct {
+	bucket            object.BucketID
+	objects, oldEvery int
+	blocks            bool
+}
+
+func fill(dir string, c content) error {
 	base, err := badgerkv.Open(filepath.Join(dir, snapshot.RowsDir), badgerkv.Options{MemTableBytes: 64 << 20, CacheBytes: 64 << 20, NoSync: true})
 	if err != nil {
 		return err
@@ -53,11 +64,11 @@ func fill(dir string, bucket object.BucketID, objects int) error {
 	if err != nil {
 		return errors.Join(err, base.Close())
 	}
-	return errors.Join(write(store, bucket, objects), store.Close(), base.Close())
+	return errors.Join(write(store, c), store.Close(), base.Close())
 }
 
 // write opens the table on store and writes the objects.
-func write(store *journal.Store, bucket object.BucketID, objects int) error {
+func write(store *journal.Store, c content) error {
 	var bits uint8
 	err := store.View(func(r kv.Reader) error {
 		b, _, err := r.Get(record.BitsKey())
@@ -86,26 +97,29 @@ func write(store *journal.Store, bucket object.BucketID, objects int) error {
 	writing, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- writer.Run(writing) }()
-	err = put(writing, rows, bucket, objects)
+	err = put(writing, rows, c)
 	stop()
 	return errors.Join(err, <-ended)
 }
 
 // put writes the objects in batches of a few thousand.
-func put(ctx context.Context, rows *table.Table, bucket object.BucketID, objects int) error {
+func put(ctx context.Context, rows *table.Table, c content) error {
 	const writers, atOnce = 4, 4000
 	began := time.Now()
 	clock := register.NewClock(register.NewNode(), time.Now)
 	writing, running := errgroup.WithContext(ctx)
 	writing.SetLimit(writers)
 
-	for first := 0; first < objects && running.Err() == nil; first += atOnce {
+	for first := 0; first < c.objects && running.Err() == nil; first += atOnce {
 		writing.Go(func() (err error) {
-			batch := make([]metaapi.RowRequest, min(atOnce, objects-first))
-			for i := range batch {
-				batch[i].Key = stored.ObjectKey(bucket, fmt.Sprintf("filled/%010d", first+i))
+			var batch []metaapi.RowRequest
+			add := func(key metaapi.RowKey, value *metaapi.Value) {
 				tag := clock.Next(register.Tag{})
-				batch[i].Request = register.Request{Kind: register.Apply, Epoch: rows.Epoch(), Row: register.Row{Tag: tag, Op: tag, Value: small(began, (first+i)%100 == 0)}}
+				request := register.Request{Kind: register.Apply, Epoch: rows.Epoch(), Row: register.Row{Tag: tag, Op: tag, Value: value}}
+				batch = append(batch, metaapi.RowRequest{Key: key, Request: request})
+			}
+			for i := first; i < min(first+atOnce, c.objects); i++ {
+				c.addRows(i, began, add)
 			}
 
 			for _, r := range rows.HandleMany(ctx, batch) {
@@ -120,13 +134,33 @@ func put(ctx context.Context, rows *table.Table, bucket object.BucketID, objects
 	return writing.Wait()
 }
 
-// small returns the row value of a tiny inline object.
-func small(now time.Time, old bool) *metaapi.Value {
-	data := []byte("small")
-	o := stored.Object{ObjectHead: stored.ObjectHead{Version: object.NewVersionID(), Size: int64(len(data)), Modified: now}}
-	if old {
-		o.Modified = now.AddDate(-1, 0, 0)
+// addRows adds the rows of one object.
+func (c content) addRows(number int, now time.Time, add func(metaapi.RowKey, *metaapi.Value)) {
+	yearAgo := now.AddDate(-1, 0, 0)
+	modified := now
+	if number%c.oldEvery == 0 {
+		modified = yearAgo
 	}
+
+	o := synthetic.New(c.bucket, number)
+	key := stored.ObjectKey(c.bucket, o.Owner.Key)
+	if !c.blocks {
+		add(key, small(modified))
+		return
+	}
+
+	row := o.Row(modified)
+	if number%10 == 5 {
+		row.Attributes = stored.Attributes{Serial: uint64(modified.UnixMicro()), Named: true, Apart: true}
+		add(stored.ContentOf(c.bucket, key.Key, row.Version), stored.NewContent(yearAgo, &row.ObjectHead, row.Content))
+	}
+	add(key, row.Value())
+}
+
+// small returns the row value of a tiny inline object.
+func small(modified time.Time) *metaapi.Value {
+	data := []byte("small")
+	o := stored.Object{ObjectHead: stored.ObjectHead{Version: object.NewVersionID(), Size: int64(len(data)), Modified: modified}}
 	body := stored.ObjectBody{Kind: stored.Inline, Data: data}
 	o.Content = body.Append(nil, stored.NoChecksum)
 	return o.Value()
