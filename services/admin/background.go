@@ -19,7 +19,7 @@ const (
 // background opens the set of the background work that operators may steer, and
 // runs it.
 func (s *Service) background(g *lifecycle.Group) (*work.Set, *work.Task, error) {
-	o := work.Options{Service: "admin", Window: s.cfg.Window, Registry: s.deps.Registry, Log: s.deps.Log}
+	o := work.Options{Service: "admin", Window: s.cfg.Window, Registry: s.deps.Registry, Log: s.deps.Log, Warn: s.deps.Warn}
 	if s.deps.Dir != "" {
 		o.File = filepath.Join(s.deps.Dir, workFile)
 	}

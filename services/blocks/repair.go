@@ -30,6 +30,7 @@ const slowest = 2 * time.Minute
 func (s *Service) openWork(g *lifecycle.Group) (*work.Set, error) {
 	set, err := work.Open(work.Options{
 		Service: service, Window: s.cfg.Window, File: filepath.Join(s.cfg.Dir, workFile), Registry: s.deps.Telemetry.Registry, Log: s.log,
+		Warn: s.deps.Telemetry.Health.Warn,
 	})
 	if err != nil {
 		return nil, err

@@ -38,7 +38,8 @@ func (workers) Snapshot(context.Context) error {
 // returned work.Set.
 func (g *Gateway) openWorkers() (w workers, err error) {
 	t := g.deps.Telemetry
-	if w.Set, err = work.Open(work.Options{Service: "gateway", Window: g.cfg.Window, Registry: t.Registry, Log: t.Logger}); err != nil || g.cfg.RequestsOnly {
+	w.Set, err = work.Open(work.Options{Service: "gateway", Window: g.cfg.Window, Registry: t.Registry, Log: t.Logger, Warn: t.Health.Warn})
+	if err != nil || g.cfg.RequestsOnly {
 		return w, err
 	}
 	if w.replication, err = w.Worker(work.WorkerOptions{Name: "replication"}); err != nil {

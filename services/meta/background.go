@@ -34,7 +34,7 @@ const unresting = "0"
 func (s *Service) background(g *lifecycle.Group) (*work.Set, error) {
 	set, err := work.Open(work.Options{
 		Service: "meta", Window: s.cfg.Window, File: filepath.Join(s.cfg.Dir, workFile),
-		Registry: s.deps.Telemetry.Registry, Log: s.log,
+		Registry: s.deps.Telemetry.Registry, Log: s.log, Warn: s.deps.Telemetry.Health.Warn,
 	})
 	if err != nil {
 		return nil, err

@@ -25,6 +25,8 @@ type JobStatus struct {
 	LastCompleted time.Time
 	// Failures counts the consecutive failed runs, or the failed steps of a Task.
 	Failures int
+
+	backlog backlog
 }
 
 // job holds a JobStatus. It is safe for concurrent use.
@@ -62,8 +64,12 @@ func (j *job) finishRun(err error) {
 			s.LastProgress = simtime.Now()
 			s.LastCompleted = s.LastProgress
 			s.Failures = 0
-		case !errors.Is(err, ErrNotDue):
+			s.backlog = backlog{}
+		case errors.Is(err, ErrNotDue):
+			s.backlog.attempt = time.Time{}
+		default:
 			s.Failures++
+			s.backlog.endAttempt(true)
 		}
 	})
 }

@@ -51,6 +51,8 @@ type keptTask struct {
 	// end.
 	Begun time.Time `json:"begun,omitzero"`
 	Ended time.Time `json:"ended,omitzero"`
+	// Spent is the uptime that the current run has taken, without pauses.
+	Spent time.Duration `json:"spent,omitempty"`
 	// Next is when a task with a schedule begins by itself.
 	Next time.Time `json:"next,omitzero"`
 }

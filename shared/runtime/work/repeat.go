@@ -79,27 +79,30 @@ func (w *Worker) Reporting(run func(context.Context) error) func(context.Context
 // repeat is the loop of every periodic job that is not a Task.
 func (j *job) repeat(ctx context.Context, when Schedule, run func(context.Context) error) error {
 	j.update(func(s *JobStatus) { s.Period = when.Period })
+	defer j.clearBacklog()
+
 	if !when.Prompt {
-		when.wait(ctx, 0, 0)
+		when.wait(ctx, simtime.Now(), 0, 0)
 	}
 
 	for ctx.Err() == nil {
 		began := time.Now()
 		j.update(func(s *JobStatus) { s.RunningSince = simtime.Now() })
+		j.beginAttempt(0)
 		err := run(ctx)
 		if fatal, ok := errors.AsType[fatalError](err); ok {
 			return fatal.error
 		}
 
+		ended := simtime.Now()
 		j.finishRun(err)
-		when.wait(ctx, time.Since(began), j.snapshot().Failures)
+		when.wait(ctx, ended, time.Since(began), j.snapshot().Failures)
 	}
 	return nil
 }
 
 // wait spends the pause after a run.
-func (s Schedule) wait(ctx context.Context, took time.Duration, failures int) {
-	now := simtime.Now()
+func (s Schedule) wait(ctx context.Context, ended time.Time, took time.Duration, failures int) {
 	pause := cmp.Or(s.Poll, s.Period)
 	switch {
 	case failures > 0 && s.Retry > 0:
@@ -108,7 +111,7 @@ func (s Schedule) wait(ctx context.Context, took time.Duration, failures int) {
 		pause = s.Pause(took)
 	}
 
-	ctx, cancel := simtime.Interrupt(ctx, now.Add(pause))
+	ctx, cancel := simtime.Interrupt(ctx, ended.Add(pause))
 	defer cancel()
 
 	if s.Wait != nil {

@@ -1,6 +1,7 @@
 package work
 
 import (
+	"bytes"
 	"context"
 	"log/slog"
 	"sync"
@@ -275,6 +276,8 @@ func (t *Task) order(change func(*keptTask) error) error {
 // begin makes k a run that begins now. The caller holds mu.
 func (t *Task) begin(k *keptTask) {
 	k.Running, k.PausedUntil, k.Cursor, k.Progress, k.Begun = true, time.Time{}, nil, "", simtime.Now()
+	k.Spent = 0
+	t.job.clearBacklog()
 	t.Progress("")
 	t.abandon()
 }
@@ -297,6 +300,7 @@ func (t *Task) Go(g *lifecycle.Group) {
 			now := simtime.Now()
 			run, cursor, wait, wake := t.due()
 			if wait > 0 {
+				t.job.clearBacklog()
 				t.Idle()
 				pause, cancel := simtime.Interrupt(ctx, now.Add(wait))
 				patience.Doze(pause, wait, wake)
@@ -386,6 +390,8 @@ func (t *Task) enter(run uint64, cancel context.CancelFunc) (wake <-chan struct{
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.stop = cancel
+	t.job.update(func(s *JobStatus) { s.Period = time.Duration(t.interval) })
+	t.job.beginAttempt(t.kept.Spent)
 	return t.wake, run == t.run
 }
 
@@ -405,6 +411,12 @@ func (t *Task) advance(ctx context.Context, run uint64, next Step, err error) (w
 		return 0
 	}
 	t.Result(err)
+	// A task without a cursor keeps its position in memory.
+	repeated := len(next.Cursor) > 0 && bytes.Equal(next.Cursor, t.kept.Cursor) && !next.Done
+	t.job.update(func(s *JobStatus) {
+		s.backlog.endAttempt(err != nil || repeated)
+		t.kept.Spent = simtime.Since(s.backlog.since)
+	})
 	if err != nil {
 		return patience.BackoffDelay(minRetry, maxRetry, int(t.results.inARow())-1)
 	}

@@ -10,7 +10,8 @@
 // shown to the operator, and tried again.
 //
 // Every periodic job is a Task, or runs through Worker.Repeat or Set.Repeat. Set.Jobs
-// therefore knows its period, its progress and its last completion.
+// therefore knows its period, its progress and its last completion, and health reports a job that is
+// stuck or overdue (see Options.Warn).
 //
 // Work rests after each piece (Worker.Rest) by its tranquility: a multiple of
 // the time that the piece took, or as much as it takes to keep requests as fast
@@ -50,6 +51,9 @@ type Options struct {
 	Registry prometheus.Registerer
 	// Log gets what went wrong; nil drops it.
 	Log *slog.Logger
+	// Warn, unless nil, registers the health warnings about stuck and overdue jobs, under the name
+	// "SERVICE jobs".
+	Warn func(name string, warnings func() []string)
 }
 
 // Set is the background work of a service: it implements the half of
@@ -92,6 +96,9 @@ func Open(o Options) (*Set, error) {
 		if err := s.registry.Register(s.metrics); err != nil {
 			return nil, err
 		}
+	}
+	if o.Warn != nil {
+		o.Warn(o.Service+" jobs", s.lateJobs)
 	}
 	return s, nil
 }

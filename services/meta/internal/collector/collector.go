@@ -70,10 +70,10 @@ func (c *Collector) Run(ctx context.Context) error {
 	restart := min(max(c.Grace, time.Second), maxRestart)
 	var at, ahead table.Cursor
 	var future future
-	began := time.Now()
+	began := simtime.Now()
 	return c.Work.Every(ctx, c.interval(), func(ctx context.Context) error {
-		if time.Since(began) > restart {
-			at, ahead, began = nil, nil, time.Now()
+		if simtime.Since(began) > restart {
+			at, ahead, began = nil, nil, simtime.Now()
 			c.absent.startRound()
 		}
 		now := c.Now()
