@@ -1,0 +1,106 @@
+package lifetime
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+)
+
+var (
+	advisedCommand = regexp.MustCompile(`(?m)(?:[Rr]un|give them up): hangar (.+)$`)
+	shellWord      = regexp.MustCompile(`'[^']*'|\S+`)
+)
+
+// report is the content of hangar health and hangar status.
+type report struct {
+	adminv2.ClusterHealth
+	machines adminv2.Overview // zero without joined machines
+}
+
+func (w *world) report() (r report, err error) {
+	var status adminv2.ClusterStatus
+	if w.topology == threeMachines {
+		err = w.query("GetClusterStatus", &status)
+	}
+	if status.Overview != nil {
+		r.machines = *status.Overview
+	}
+
+	err = errors.Join(err, w.query("GetClusterHealth", &r.ClusterHealth))
+	return r, err
+}
+
+func (r report) has(problem string) bool {
+	return slices.ContainsFunc(r.Problems, func(p adminv2.Problem) bool { return p.Name == problem })
+}
+
+// mayFail reports whether Hangar promises to survive the loss of any one disk or machine.
+func (r report) mayFail() bool {
+	return r.Disks != nil && r.Disks.MayFail || r.machines.Summary == "Any one machine may fail."
+}
+
+func (r report) String() string {
+	lines := append([]string{r.Status, r.machines.Summary, r.machines.Pending}, r.machines.Advice...)
+	for _, p := range r.Problems {
+		lines = append(lines, p.Name+": "+p.Message, p.NextStep)
+	}
+	if r.Disks != nil {
+		lines = append(lines, r.Disks.Summary)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (w *world) awaitReport(expected string, holds func(report) bool) (r report) {
+	w.t.Helper()
+	w.await(expected, func() (err error) {
+		r, err = w.report()
+		if err != nil {
+			return err
+		}
+		return require.That(holds(r), "Hangar reports: %v", r)
+	})
+	return r
+}
+
+// followAdvice waits for full health and redundancy, and makes a backup if Hangar asks for one. Advice
+// that depends on the fault, as in "if the disk is lost", is followed by the operation that caused it.
+func (w *world) followAdvice() {
+	w.t.Helper()
+	healthy := func(r report) bool {
+		return r.Status == "healthy" && len(r.Problems) == 0 && !r.Changing && (w.topology == singleServer || r.mayFail())
+	}
+
+	r := w.awaitReport("the store becomes healthy", func(r report) bool {
+		return healthy(r) || len(r.Problems) == 1 && r.has("backup-overdue")
+	})
+	if !healthy(r) {
+		w.backUp()
+		w.awaitReport("a backup restores health", healthy)
+	}
+}
+
+// awaitAdvice waits until Hangar advises a command.
+func (w *world) awaitAdvice() string {
+	w.t.Helper()
+	return fmt.Sprint(w.awaitReport("Hangar advises a command", func(r report) bool { return advisedCommand.MatchString(r.String()) }))
+}
+
+// runAdvice runs the first command that a text advises. The flags answer its questions.
+func (w *world) runAdvice(text string, flags ...string) {
+	w.t.Helper()
+	found := advisedCommand.FindStringSubmatch(text)
+	if found == nil {
+		w.t.Fatalf("expected advice with a command, got:\n%s", text)
+	}
+
+	var args []string
+	for _, word := range shellWord.FindAllString(found[1], -1) {
+		args = append(args, strings.Trim(word, "'"))
+	}
+	w.hangar(append(args, flags...)...)
+}

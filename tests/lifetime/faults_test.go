@@ -1,0 +1,165 @@
+package lifetime
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/drills"
+)
+
+// fillDisks lets another program take space until uploads are refused, but not deletions.
+func (w *world) fillDisks() {
+	const left = 300 << 20
+	probe := name{plainBucket, "probe"}
+	c := drawContent(w.rng, 1000, 100_000)
+	require.NoError(w.t, w.write(probe, c))
+
+	w.duringOutage(func() {
+		for _, d := range w.disks {
+			size := fmt.Sprint(w.diskSpace(d, "avail") - left)
+			w.record("fallocate -l %s %s/filler", size, d.Path)
+			w.execute("fallocate", "-l", size, d.Path+"/filler")
+		}
+
+		w.await("uploads are refused", func() error {
+			c.seed++
+			err := w.write(probe, c)
+			return require.That(err != nil && strings.Contains(err.Error(), "InsufficientStorage"), "got %v", err)
+		})
+		w.awaitReport("health says that only reads work", func(r report) bool { return r.has("read-only") && r.Readable })
+		require.NoError(w.t, w.write(probe, deletion))
+		w.paused(func() {
+			w.checkListing()
+			w.checkContent(sample)
+		})
+
+		for _, d := range w.disks {
+			w.record("rm %s/filler", d.Path)
+			require.NoError(w.t, os.Remove(d.Path+"/filler"))
+		}
+	})
+}
+
+// rot corrupts one replica of an object that nobody reads, and leaves it to the monthly scrub.
+func (w *world) rot() {
+	c := drawContent(w.rng, 100_000, 2<<20)
+	n := name{plainBucket, fmt.Sprint("cold/", c.seed)}
+	require.NoError(w.t, w.write(n, c))
+
+	piece := c.bytes()[1000:1064]
+	var intact []string
+	replicated := func() error {
+		intact = w.replicas(piece)
+		return require.That(int64(len(intact)) == w.topology.copies(), "intact replicas are in %q", intact)
+	}
+	w.await("all replicas are written", replicated)
+
+	dir := pick(w.rng, intact)
+	w.record("# overwrite 64 bytes of %s/%s in %s", n.bucket, n.key, dir)
+	drills.CorruptContent(w.t, dir, string(piece))
+	w.passDays(monthDays)
+	if w.topology != singleServer {
+		w.await("the scrub repairs the replica", replicated)
+		return
+	}
+
+	w.awaitReport("health reports the loss", func(r report) bool { return r.has("lost-data") })
+	lost := w.hangar("object", "lost")
+	if _, err := w.read(w.s3, n, nil, c); err == nil || errors.Is(err, drills.ErrWrong) || !strings.Contains(lost, n.key) {
+		w.t.Fatalf("expected %v to be unreadable and listed as lost, got: %v\n%s", n, err, lost)
+	}
+
+	if w.rng.IntN(2) == 0 {
+		w.record("# upload it again")
+		require.NoError(w.t, w.write(n, c))
+	} else {
+		w.runAdvice(lost, "--yes")
+		w.recordWrite(n, version{content: deletion}, nil)
+	}
+}
+
+// replicas returns the directories of the block nodes that store a piece of content.
+func (w *world) replicas(piece []byte) (dirs []string) {
+	for _, d := range w.disks {
+		pattern := "data/blocks/*/*.seg"
+		if w.topology == threeDisks {
+			pattern = "blocks/*/*.seg"
+		}
+
+		for _, path := range require.Value(glob.In(d.Path, pattern))(w.t) {
+			data, err := os.ReadFile(path)
+			if !errors.Is(err, fs.ErrNotExist) { // compacted meanwhile
+				require.NoError(w.t, err)
+			}
+			if bytes.Contains(data, piece) {
+				dirs = append(dirs, filepath.Dir(path))
+				break
+			}
+		}
+	}
+	return dirs
+}
+
+// loseDisk takes Hangar at its word that a disk may fail. The disk either returns or is replaced. No
+// request may fail.
+func (w *world) loseDisk() {
+	if w.topology == singleServer {
+		return
+	}
+
+	i := w.rng.IntN(len(w.disks))
+	w.awaitReport("a disk may fail", report.mayFail)
+	if w.topology == threeMachines {
+		i = max(i, 1) // the clients use the first machine
+		w.kill(w.servers[i])
+	}
+
+	d := w.disks[i]
+	w.record("umount --lazy %s", d.Path)
+	d.Unmount()
+	advice := w.awaitAdvice()
+	w.awaitReport("health reports the fault", func(r report) bool { return r.Status == "degraded" && !r.mayFail() })
+	w.exerciseClients()
+	w.checkData(everything)
+
+	if w.rng.IntN(3) > 0 {
+		w.replaceDisk(i, advice)
+		return
+	}
+
+	w.record("mount %s", d.Path)
+	d.Mount()
+	if w.topology == threeMachines {
+		w.start(w.servers[i])
+	}
+}
+
+func (w *world) replaceDisk(i int, advice string) {
+	d := w.disks[i]
+	w.record("mount NEW-DISK %s", d.Path)
+	d.MountNew()
+	if w.topology == threeMachines {
+		w.runAdvice(advice, "--yes")
+		w.servers[i] = w.join(d)
+		w.await("the advice leads back to three replicas", func() error {
+			r, err := w.report()
+			if err == nil && len(r.machines.Advice) > 0 {
+				w.runAdvice(r.machines.Advice[0], "--yes")
+			}
+			return errors.Join(err, require.That(r.mayFail(), "Hangar reports: %v", r))
+		})
+		return
+	}
+
+	w.runAdvice(advice)
+	if r := require.Value(w.report())(w.t); r.Changing || r.has("disk-offline") {
+		w.t.Errorf("expected exit code 0 to mean that the disk is replaced, got: %v", r)
+	}
+}

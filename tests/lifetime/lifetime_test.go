@@ -1,0 +1,122 @@
+// Package lifetime plays years of one store against the real binary, with default settings, small ext4
+// file systems and skipped time. Clients write throughout, an operator acts at random and follows
+// Hangar's advice, and a model checks data, health, jobs, space and I/O. See docs/testing.md.
+package lifetime
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/tests/harness"
+)
+
+const (
+	day = 24 * time.Hour
+	// monthDays is long enough for every monthly job to become due.
+	monthDays = 37
+	// timeout bounds each wait in real time.
+	timeout = 2 * time.Minute
+)
+
+// world is one store with its clients and its model. Only the test's goroutine acts as the operator.
+type world struct {
+	t     *testing.T
+	rng   *rand.Rand
+	story []string
+	began time.Time
+
+	store
+	clock
+	model
+
+	// gate is held for reading during each action of a client, and for writing to pause the clients.
+	gate    sync.RWMutex
+	clients []*client
+	// outage is set while the operator has caused a fault during which requests may fail.
+	outage atomic.Bool
+
+	backupDir string
+	// backedUp holds the objects in the last backup that no client overwrites.
+	backedUp map[name]content
+}
+
+func TestLifetime(t *testing.T) {
+	first, last := uint64(1), uint64(3)
+	if text := os.Getenv("HANGAR_TEST_SEEDS"); text != "" {
+		if _, err := fmt.Sscanf(text, "%d-%d", &first, &last); err != nil {
+			t.Fatalf("HANGAR_TEST_SEEDS is written like 1-30: %v", err)
+		}
+	} else if harness.IsLong() {
+		first = rand.Uint64N(1e9)
+		last = first + 29
+	}
+
+	for seed := first; seed <= last; seed++ {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			t.Parallel()
+			play(t, seed)
+		})
+	}
+}
+
+func play(t *testing.T, seed uint64) {
+	w := &world{t: t, rng: rand.New(rand.NewPCG(seed, 0)), began: time.Now(), backupDir: t.TempDir()}
+	t.Cleanup(func() {
+		t.Logf("%sHANGAR_TEST_SEEDS=%d-%[2]d played %d days:\n%s", harness.Size("", "HANGAR_LONG=1 "), seed, w.skipped()/day, strings.Join(w.story, "\n"))
+	})
+
+	upgrades := harness.IsLong() && seed%2 == 0
+	w.install(topology(seed%3), upgrades)
+	w.createBuckets()
+	stopClients := w.startClients()
+	defer stopClients()
+
+	if upgrades {
+		w.startBurst(w.clients...)
+		w.awaitBursts()
+		w.upgrade()
+	}
+
+	for _, operation := range w.drawOperations() {
+		w.startBurst(pick(w.rng, w.clients))
+		operation(w)
+		w.followAdvice()
+		w.awaitBursts()
+
+		w.startBurst(pick(w.rng, w.clients))
+		w.passDays(pick(w.rng, []int{1, 2, 7, monthDays, 90, 180}))
+		w.awaitBursts()
+		w.followAdvice()
+		w.checkData(sample)
+		w.checkSpace(busySlack)
+	}
+
+	stopClients()
+	w.checkData(everything)
+	w.checkBackgroundCost()
+	w.deleteEverything()
+	w.checkSpace(emptySlack)
+	w.checkIdle()
+}
+
+// drawOperations returns each operation twice, or in the short form a few, in random order.
+func (w *world) drawOperations() []func(*world) {
+	all := slices.Repeat(operations, harness.Size(1, 2))
+	w.rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all[:harness.Size(3, len(all))]
+}
+
+func pick[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
+
+// record adds a command or a comment to the story, with its real and its simulated time.
+func (w *world) record(format string, args ...any) {
+	when := fmt.Sprintf("%4.0fs, day %4d:  ", time.Since(w.began).Seconds(), w.skipped()/day)
+	w.story = append(w.story, when+fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,190 @@
+package lifetime
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// operations are the events of a store's life. Each begins on a healthy store, and draws from w.rng
+// independently of timing, so that a seed repeats its story.
+var operations = []func(*world){
+	(*world).changeRules,
+	(*world).rewind,
+	(*world).restoreObjects,
+	(*world).restoreElsewhere,
+	(*world).restart,
+	(*world).powerOff,
+	(*world).fillDisks,
+	(*world).rot,
+	(*world).loseDisk,
+}
+
+const projectFiles = 12
+
+func projectFile(bucket string, i int) name { return name{bucket, fmt.Sprint(projectPrefix, i)} }
+
+// changeRules sets the length of the history and the lifetime of logs.
+func (w *world) changeRules() {
+	historyDays := pick(w.rng, []int32{2, 7, 30})
+	w.hangar("bucket", "set", historyBucket, "--history", fmt.Sprint(historyDays, "d"), "--yes")
+
+	logDays := pick(w.rng, []int32{1, 7, 30})
+	w.record("mc ilm rule add hangar/%s --prefix %s --expire-days %d", plainBucket, logPrefix, logDays)
+	rules := []types.LifecycleRule{{
+		Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{Prefix: new(logPrefix)},
+		Expiration: &types.LifecycleExpiration{Days: &logDays},
+	}, {
+		Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{Prefix: new("")},
+		AbortIncompleteMultipartUpload: &types.AbortIncompleteMultipartUpload{DaysAfterInitiation: new(int32(1))},
+	}}
+	require.Value(w.s3.PutBucketLifecycleConfiguration(w.t.Context(), &s3.PutBucketLifecycleConfigurationInput{
+		Bucket: new(plainBucket), LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: rules},
+	}))(w.t)
+
+	w.history = time.Duration(historyDays) * day
+	w.logLifetime = time.Duration(logDays) * day
+	w.rulesChanged = w.now()
+}
+
+func (w *world) editProject(bucket string) {
+	w.record("# overwrite and delete objects in %s/%s", bucket, projectPrefix)
+	for range projectFiles {
+		require.NoError(w.t, w.write(projectFile(bucket, w.rng.IntN(projectFiles)), drawEdit(w.rng, 100_000)))
+	}
+}
+
+// expectProject checks the current objects as soon as a command has reported success.
+func (w *world) expectProject(bucket string, want map[name]content) {
+	w.t.Helper()
+	for i := range projectFiles {
+		n := projectFile(bucket, i)
+		w.update(n, func(o *object) { o.doubts = append(o.doubts, want[n]) })
+	}
+
+	w.paused(w.checkListing)
+	if got := w.snapshot(bucket, projectPrefix); !maps.Equal(got, want) {
+		w.t.Fatalf("current objects: got %v, want %v", got, want)
+	}
+}
+
+// rewind undoes yesterday's edits.
+func (w *world) rewind() {
+	w.editProject(historyBucket)
+	want := w.snapshot(historyBucket, projectPrefix)
+	moment := w.now().Add(time.Minute)
+	w.pass(2 * time.Minute)
+
+	w.editProject(historyBucket)
+	w.passDays(1)
+	w.hangar("bucket", "rewind", historyBucket, "--prefix", projectPrefix, "--to", moment.Format(time.RFC3339), "--yes")
+	w.expectProject(historyBucket, want)
+}
+
+func (w *world) backUp() {
+	args := []string{"backup", w.backupDir, "--keep", "30d"}
+	if w.backedUp == nil {
+		args = append(args, "--new")
+	}
+
+	w.backedUp = w.snapshot(historyBucket, archivePrefix)
+	maps.Copy(w.backedUp, w.snapshot(plainBucket, projectPrefix))
+	w.hangar(args...)
+}
+
+// restoreObjects undoes edits in the bucket without versions, after their blocks have been collected.
+func (w *world) restoreObjects() {
+	w.editProject(plainBucket)
+	saved := w.snapshot(plainBucket, projectPrefix)
+	w.backUp()
+
+	w.editProject(plainBucket)
+	w.passDays(1)
+	want := w.snapshot(plainBucket, projectPrefix)
+	maps.Copy(want, saved)
+
+	w.hangar("restore", w.backupDir, "--bucket", plainBucket, "--prefix", projectPrefix, "--overwrite")
+	w.expectProject(plainBucket, want)
+}
+
+// restoreElsewhere is a disaster recovery drill on a new server.
+func (w *world) restoreElsewhere() {
+	w.editProject(plainBucket)
+	w.backUp()
+
+	spare := w.newServer(w.t.TempDir())
+	w.start(spare)
+	w.hangarOn(spare, "restore", w.backupDir)
+
+	restored := connect(spare)
+	for n, c := range w.backedUp {
+		require.Value(w.read(restored, n, nil, c))(w.t)
+	}
+	w.stop(spare)
+}
+
+// restart stops or kills one server.
+func (w *world) restart() {
+	s := pick(w.rng, w.servers)
+	end := pick(w.rng, []func(*harness.Server){w.stop, w.kill})
+	w.duringOutage(func() {
+		end(s)
+		w.start(s)
+	})
+}
+
+// powerOff switches the whole store off for days or weeks.
+func (w *world) powerOff() {
+	w.duringOutage(func() {
+		w.paused(func() {
+			for _, s := range w.servers {
+				w.kill(s)
+			}
+			w.skip(pick(w.rng, []time.Duration{2 * day, 60 * day}))
+		})
+
+		w.start(w.servers...)
+		if r := w.awaitReport("the store serves", func(r report) bool { return r.Readable }); r.has("job-overdue") {
+			w.t.Errorf("expected downtime to make no job overdue, got: %v", r)
+		}
+	})
+}
+
+// upgrade replaces the previous release, one server at a time. That release cannot skip time.
+func (w *world) upgrade() {
+	w.binary = w.currentBinary()
+	for _, s := range w.servers {
+		w.duringOutage(func() {
+			w.stop(s)
+			s.Binary = w.binary
+			w.start(s)
+		})
+	}
+}
+
+// deleteEverything deletes all versions. The clients have stopped.
+func (w *world) deleteEverything() {
+	buckets := map[string][]types.ObjectIdentifier{}
+	for n, o := range w.objects {
+		for _, v := range o.versions {
+			buckets[n.bucket] = append(buckets[n.bucket], types.ObjectIdentifier{Key: &n.key, VersionId: &v.id})
+		}
+	}
+
+	for bucket, versions := range buckets {
+		w.record("mc rm --recursive --versions --force hangar/%s", bucket)
+		for batch := range slices.Chunk(versions, 1000) {
+			require.Value(w.s3.DeleteObjects(w.t.Context(), &s3.DeleteObjectsInput{Bucket: &bucket, Delete: &types.Delete{Objects: batch}}))(w.t)
+		}
+	}
+
+	clear(w.objects)
+	w.checkListing()
+}
