@@ -10,6 +10,7 @@ services:
       # Passed on if set. For a directory, also mount it: docs/operations/scheduled-backups.md.
       HANGAR_BACKUP_TO:
       HANGAR_BACKUP_KEEP:
+      HANGAR_BACKUP_VERIFY:
       HANGAR_BACKUP_KEY_FILE:
       HANGAR_ALERT_URL:
       HANGAR_HEARTBEAT_URL:

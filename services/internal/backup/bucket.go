@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"hangar.example/hangar.git/shared/wire/remote"
@@ -20,7 +21,18 @@ const maxOutage = 10 * time.Minute
 type bucket struct {
 	client         *remote.Bucket
 	bucket, prefix string
+	location       string
 	waiting        func(message string)
+	downloaded     atomic.Int64
+}
+
+// Downloaded returns the bytes that were read from p, if it is on an S3 server, which may bill them.
+func Downloaded(p Repository) int64 {
+	raw, _ := unwrap(p)
+	if b, ok := raw.(*bucket); ok {
+		return b.downloaded.Load()
+	}
+	return 0
 }
 
 // OnWait sets a callback that is told why a request to p is about to be retried. The callback must be
@@ -50,7 +62,7 @@ func openBucket(name string, env func(string) string) (Repository, error) {
 	}
 
 	client, err := remote.Open(remote.Address{
-		Endpoint: cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL")), Name: b, Region: cmp.Or(env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
+		Endpoint: s3Endpoint(env), Name: b, Region: cmp.Or(env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
 		KeyID: id, Secret: secret, Token: env("AWS_SESSION_TOKEN"), Transport: transport,
 	})
 	if err != nil {
@@ -59,10 +71,12 @@ func openBucket(name string, env func(string) string) (Repository, error) {
 	if prefix = strings.Trim(prefix, "/"); prefix != "" {
 		prefix += "/"
 	}
-	return &bucket{client, b, prefix, func(string) {}}, nil
+	return &bucket{client: client, bucket: b, prefix: prefix, location: Locate("s3://"+name, env), waiting: func(string) {}}, nil
 }
 
 func (b *bucket) String() string { return "s3://" + b.bucket + "/" + b.prefix }
+
+func (b *bucket) Location() string { return b.location }
 
 // requestError is a failed request, described with the repository's location.
 type requestError struct {
@@ -112,12 +126,13 @@ func (b *bucket) Read(ctx context.Context, name string) (data []byte, err error)
 	if remote.Code(err) == "NoSuchKey" {
 		return nil, fmt.Errorf("%s%s: %w", b, name, fs.ErrNotExist)
 	}
+	b.downloaded.Add(int64(len(data)))
 	return data, err
 }
 
-// Write implements Repository. Only the files outside folders get different content.
+// Write implements Repository. Only sharedLock and the files outside folders get different content.
 func (b *bucket) Write(ctx context.Context, name string, data []byte) error {
-	o := &remote.Object{Key: b.prefix + name, Header: http.Header{"Content-Type": {"application/octet-stream"}}, OnTop: !strings.Contains(name, "/")}
+	o := &remote.Object{Key: b.prefix + name, Header: http.Header{"Content-Type": {"application/octet-stream"}}, OnTop: !strings.Contains(name, "/") || name == sharedLock}
 	return b.send(ctx, func() error { return b.client.WriteFile(ctx, o, data) })
 }
 
@@ -125,7 +140,7 @@ func (b *bucket) Write(ctx context.Context, name string, data []byte) error {
 // Object Lock allows.
 func (b *bucket) Remove(ctx context.Context, name string) error {
 	return b.send(ctx, func() error {
-		if isSharded(name) {
+		if isSharded(name) || strings.HasPrefix(name, summariesFolder) {
 			return b.client.Delete(ctx, b.prefix+name, "")
 		}
 		// A lock file may be less than a second old, and B2 can reorder such a write and its deletion.

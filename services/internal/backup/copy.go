@@ -45,67 +45,53 @@ func (t *backupRun) buckets(ctx context.Context, b *Backup) error {
 
 // bucket backs up the objects and K2V items of a bucket.
 func (t *backupRun) bucket(ctx context.Context, id object.BucketID) (Contents, error) {
-	var files []*string
+	var written []*RowFile
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(parallelFiles)
-	begin := func(rows []adminapi.Row) {
-		if len(rows) == 0 {
-			return
-		}
-		name := new(string)
-		files = append(files, name)
+	reused, err := t.diff(ctx, id, func(rows []adminapi.Row) {
+		f := new(RowFile)
+		written = append(written, f)
 		g.Go(func() (err error) {
-			*name, err = t.file(ctx, rows)
+			f.Name, err = t.file(ctx, rows)
 			return err
 		})
-	}
-
-	err := t.walk(ctx, id, begin)
+	})
 	if e := g.Wait(); e != nil {
-		err = e // this error also caused the walk to fail
+		err = e // this error also caused the listing to fail
 	}
 
-	c := Contents{Bucket: id, Rows: []string{}}
-	for _, name := range files {
-		if *name != "" {
-			c.Rows = append(c.Rows, *name)
+	c := Contents{Bucket: id, Rows: []RowFile{}}
+	for _, f := range written {
+		if f.Name != "" {
+			c.Rows = append(c.Rows, *f)
 		}
 	}
+	c.Rows = append(c.Rows, reused...)
 	return c, err
 }
 
-// walk lists the objects and K2V items of a bucket, and runs the callback with the rows of each row
-// file.
-func (t *backupRun) walk(ctx context.Context, id object.BucketID, file func([]adminapi.Row)) error {
+// walk lists the objects and K2V items of a bucket, in the chunks that a first backup stores as files.
+func (t *backupRun) walk(ctx context.Context, id object.BucketID, each func([]adminapi.Row) error) error {
+	var failed error
+	chunks := packer{write: func(rows []adminapi.Row) { failed = cmp.Or(failed, each(rows)) }}
 	for _, table := range []metaapi.Table{metaapi.Objects, metaapi.Items} {
-		var rows []adminapi.Row
-		var cut splitter
 		for at := (&adminapi.RowName{Table: uint8(table), Bucket: id}); at != nil; {
 			page, next, err := t.from.heads(ctx, *at, table == metaapi.Objects && !t.options.CurrentOnly)
-			if err := cmp.Or(err, t.lease.hold(ctx)); err != nil {
+			if err := cmp.Or(failed, err, t.advance(ctx)); err != nil {
 				return err
 			}
-			for i := range page {
-				rows = append(rows, page[i])
-				if cut.ends(&page[i]) {
-					file(rows)
-					rows = nil
-				}
-			}
+			chunks.add(page...)
 			at = next
 		}
-		file(rows)
 	}
-	return nil
+
+	chunks.flush()
+	return failed
 }
 
 // file backs up the rows of one row file with their manifests and blocks, and returns the file's
 // name. The name is empty if all the rows were deleted or are unreadable.
 func (t *backupRun) file(ctx context.Context, heads []adminapi.Row) (string, error) {
-	if name := nameOfRows(heads); t.known[name] {
-		return name, t.recordSaved(heads)
-	}
-
 	var rows []*adminapi.Row
 	err := isolate(heads, func(some []adminapi.Row) error {
 		read, err := t.read(ctx, some...)
@@ -120,8 +106,15 @@ func (t *backupRun) file(ctx context.Context, heads []adminapi.Row) (string, err
 	if err != nil || len(kept) == 0 {
 		return "", err
 	}
+
 	name := nameOfRows(kept)
-	return name, cmp.Or(t.writeIfMissing(ctx, rowsFile(name), func() ([]byte, error) { return packLines(kept...) }), t.recordSaved(kept))
+	err = t.writeIfMissing(ctx, rowsFile(name), func() ([]byte, error) {
+		if _, err := t.saveSummary(ctx, name, kept); err != nil {
+			return nil, err
+		}
+		return packLines(kept...)
+	})
+	return name, cmp.Or(err, t.recordSaved(kept))
 }
 
 // copyRows copies the content of rows, and returns the rows to save, in order. Small objects are copied

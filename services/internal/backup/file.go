@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,15 +23,17 @@ import (
 
 // The folders and files of a repository.
 const (
-	infoFile       = "hangar-backup.json"
-	checkpointFile = "checkpoint" + suffix
-	damageFile     = "damaged" + suffix
-	locksFolder    = "locks"
-	backupsFolder  = "backups"
-	rowsFolder     = "rows"
-	listsFolder    = "lists"
-	blocksFolder   = "blocks"
-	suffix         = ".zst"
+	infoFile        = "hangar-backup.json"
+	checkpointFile  = "checkpoint" + suffix
+	damageFile      = "damaged" + suffix
+	verifiedFile    = "verified" + suffix
+	summariesFolder = "summaries"
+	locksFolder     = "locks"
+	backupsFolder   = "backups"
+	rowsFolder      = "rows"
+	listsFolder     = "lists"
+	blocksFolder    = "blocks"
+	suffix          = ".zst"
 	// hiddenSuffix ends the name of an index that releases up to 1.0 ignore.
 	hiddenSuffix = ".v2" + suffix
 )
@@ -80,6 +83,9 @@ type Backup struct {
 	// Level is the feature level that a store needs to restore all of the backup. It is 0 in the backups
 	// of releases up to 1.0.
 	Level feature.Level `json:"level,omitempty"`
+	// Confirmed is the time that the store's clocks had confirmed, or the zero time if they were in doubt.
+	// It is nil in the backups of releases up to 1.1.
+	Confirmed *time.Time `json:"confirmed,omitempty"`
 	// Damage says why the index cannot be read. It is never stored.
 	Damage string `json:"damage,omitempty"`
 	// Objects counts current objects, and Versions counts noncurrent versions and delete markers.
@@ -103,10 +109,17 @@ func (b Backup) Summary() *Backup {
 	return &b
 }
 
-// Contents lists the row files of a bucket, in order.
+// skipsRows reports whether b uses only a part of some row file.
+func (b Backup) skipsRows() bool {
+	return slices.ContainsFunc(b.Buckets, func(c Contents) bool {
+		return slices.ContainsFunc(c.Rows, func(f RowFile) bool { return f.skip != "" })
+	})
+}
+
+// Contents lists the row files of a bucket.
 type Contents struct {
 	Bucket object.BucketID `json:"bucketId"`
-	Rows   []string        `json:"rows"`
+	Rows   []RowFile       `json:"rows"`
 }
 
 var (
@@ -208,19 +221,21 @@ func backupNumber(file string) int {
 // nameOfRows returns the name of the file that holds the given rows. The file name is a hash of
 // only the rows' names and heads (metadata without the body), since rows with the same name and
 // head are identical. A listing is therefore enough to tell whether an existing file can be reused.
-func nameOfRows(rows []adminapi.Row) string {
-	h := blake3.New()
-	var length [8]byte
+func nameOfRows(rows []adminapi.Row) string { return hex.EncodeToString(hashRows(rows...)) }
+
+func hashRows(rows ...adminapi.Row) []byte {
+	var input []byte
 	for _, r := range rows {
 		parts := [][]byte{{r.Table}, r.Bucket[:], r.Key, r.Sub, r.Head}
 		if r.Version != nil {
 			parts = append(parts, r.Version)
 		}
 		for _, part := range parts {
-			binary.LittleEndian.PutUint64(length[:], uint64(len(part)))
-			_, _ = h.Write(length[:]) // writing to a hash never fails
-			_, _ = h.Write(part)
+			input = binary.LittleEndian.AppendUint64(input, uint64(len(part)))
+			input = append(input, part...)
 		}
 	}
-	return hex.EncodeToString(h.Sum(nil))
+
+	sum := blake3.Sum256(input)
+	return sum[:]
 }

@@ -9,8 +9,6 @@ import (
 	"unique"
 
 	"hangar.example/hangar.git/internal/ledger"
-	"hangar.example/hangar.git/shared/cluster/adminapi"
-	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // history holds the indexes of a repository, without their control state.
@@ -25,9 +23,7 @@ type history struct {
 type index struct {
 	*Backup
 	file string
-	rows []unique.Handle[string] // most row files belong to many backups
-	// buckets is filled only for the backups of releases up to 1.0.
-	buckets []object.BucketID
+	rows []unique.Handle[RowFile] // most row files belong to many backups
 	// err is why the index cannot be read. Only Number is valid then.
 	err error
 	// spare means that the file is damaged, and the checkpoint's copy is used.
@@ -37,11 +33,8 @@ type index struct {
 func newIndex(file string, b *Backup) *index {
 	x := &index{Backup: b.Summary(), file: file}
 	for _, c := range b.Buckets {
-		if x.legacy() {
-			x.buckets = append(x.buckets, c.Bucket)
-		}
-		for _, name := range c.Rows {
-			x.rows = append(x.rows, unique.Make(name))
+		for _, f := range c.Rows {
+			x.rows = append(x.rows, unique.Make(f))
 		}
 	}
 	return x
@@ -107,35 +100,6 @@ func lineageHeads(backups []*index) (heads []*index) {
 		}
 	}
 	return heads
-}
-
-// predecessor returns the backup that a store's next backup continues: its own, or that of the store
-// from which it was restored. The result is nil if the repository belongs to other stores.
-func (h *history) predecessor(store adminapi.ControlRecords) *index {
-	for _, x := range lineageHeads(h.backups) {
-		restoring := func(r adminapi.Restore) bool { return r.Cluster == x.Cluster && r.Bucket == "" }
-		// An admin service of release 1.0 does not record restores.
-		if r := store.Restores; x.Cluster == store.Cluster || r == nil || r.From == x.Cluster || slices.ContainsFunc(r.Unfinished, restoring) {
-			return x
-		}
-	}
-	return nil
-}
-
-// legacyPredecessor is predecessor for a store that release 1.0 restored, which left no record. Bucket
-// ids are random, so a common one proves a restore, but not that it was complete: see endsLegacyStore.
-func (h *history) legacyPredecessor(buckets []object.BucketID) *index {
-	inStore := map[object.BucketID]bool{}
-	for _, id := range buckets {
-		inStore[id] = true
-	}
-
-	for _, x := range lineageHeads(h.backups) {
-		if slices.ContainsFunc(x.buckets, func(id object.BucketID) bool { return inStore[id] }) {
-			return x
-		}
-	}
-	return nil
 }
 
 // endsLegacyStore reports whether x is the last backup of a release up to 1.0, and another cluster made

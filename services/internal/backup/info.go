@@ -74,6 +74,9 @@ func (s *session) indexFileFor(ctx context.Context, b *Backup) (string, error) {
 	switch {
 	case len(b.Restoring) > 0:
 		return hiddenBackupFile(b.Number), nil
+	case b.skipsRows() && slices.ContainsFunc(s.backups, (*index).legacy):
+		// An index that release 1.0 cannot decode would lock it out of its own backups.
+		return hiddenBackupFile(b.Number), nil
 	case b.Versions == 0:
 		return backupFile(b.Number), nil
 	case s.format == formatCurrent && slices.ContainsFunc(s.backups, (*index).legacy):

@@ -2,8 +2,10 @@ package backup
 
 import (
 	"crypto/subtle"
+	"encoding/binary"
 	"encoding/hex"
 	"maps"
+	"slices"
 	"sync"
 
 	"github.com/zeebo/blake3"
@@ -17,6 +19,9 @@ func idOf(name string) fileID {
 	return fileID(sum[:])
 }
 
+// rank orders files for verification, independently of their kind and age.
+func (id fileID) rank() uint64 { return binary.BigEndian.Uint64(id[:]) }
+
 // fileFlags holds what a run knows about a file.
 type fileFlags uint8
 
@@ -25,6 +30,8 @@ const (
 	present fileFlags = 1 << iota
 	// needed means that a backup, or the run in progress, refers to the file.
 	needed
+	// reported means that the ledger has the file as damaged or missing.
+	reported
 )
 
 // inventory tracks the blocks, manifests and row files of a repository. It is filled from a listing,
@@ -66,6 +73,7 @@ func (v *inventory) drop(name string, damage error) bool {
 	delete(v.damaged, name)
 	if damage != nil {
 		v.damaged[name] = damage
+		v.flags[id] |= reported
 	}
 	return was&present != 0
 }
@@ -83,6 +91,19 @@ func (v *inventory) clearNeeded() {
 	for id := range v.flags {
 		v.flags[id] &^= needed
 	}
+}
+
+// ranks returns the sorted ranks of the present files.
+func (v *inventory) ranks() (ranks []uint64) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for id, f := range v.flags {
+		if f&present != 0 {
+			ranks = append(ranks, id.rank())
+		}
+	}
+	slices.Sort(ranks)
+	return ranks
 }
 
 // digest identifies the set of present files, and counts them.

@@ -55,6 +55,10 @@ type lease struct {
 	renewed time.Time // guarded by mu
 	// leftover means that a lock file may remain after a failed request. Guarded by mu.
 	leftover bool
+	// shared means that the run uses sharedLock instead of its own files. Guarded by mu.
+	shared bool
+	// clock is the repository's time at the last renewal, or zero if it is unknown. Guarded by mu.
+	clock time.Time
 }
 
 func alivePath(id string) string { return filepath.Join(os.TempDir(), "hangar-backup-"+id) }
@@ -92,7 +96,24 @@ func (l *lease) hold(ctx context.Context) error {
 		return nil
 	}
 
+	if l.serial == 0 {
+		if err := l.chooseFile(ctx); err != nil {
+			return err
+		}
+	}
 	l.serial++
+
+	if l.shared {
+		err := l.renewShared(ctx)
+		if err == nil {
+			l.renewed = now
+		}
+		if !isReadOnly(err) && !isFull(err) {
+			return err
+		}
+		l.shared = false // some providers need the permission to delete for an overwrite
+	}
+
 	next := fmt.Sprintf("%s/%s-%d", locksFolder, l.id, l.serial)
 	// A full repository must still be pruned. Until a lock file fits, each change checks for others.
 	unwritten := l.repository.Write(ctx, next, nil)
@@ -110,35 +131,62 @@ func (l *lease) hold(ctx context.Context) error {
 	return nil
 }
 
+func (l *lease) list(ctx context.Context) (map[string]File, error) {
+	locks := map[string]File{}
+	err := l.repository.List(ctx, locksFolder, func(f File) { locks[f.Name] = f })
+	return locks, err
+}
+
+// repositoryTime returns the time of the last renewal by the repository's clock, or the zero time.
+func (l *lease) repositoryTime() time.Time {
+	if l == nil {
+		return time.Time{}
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.clock
+}
+
 // checkOthers fails if another run holds the lease or has held it meanwhile. It removes stale locks.
 func (l *lease) checkOthers(ctx context.Context, next string) error {
-	written := map[string]time.Time{}
-	if err := l.repository.List(ctx, locksFolder, func(f File) { written[f.Name] = f.Modified }); err != nil {
+	locks, err := l.list(ctx)
+	var holder string
+	if _, exists := locks[sharedLock]; exists && err == nil {
+		holder, err = l.sharedHolder(ctx)
+	}
+	if err != nil {
 		return err
 	}
-	now := cmp.Or(written[next], time.Now())
-	if since, exists := written[l.current]; l.current != "" && !exists {
+
+	l.clock = locks[next].Modified
+	now := cmp.Or(l.clock, time.Now())
+	if own, exists := locks[l.current]; l.current != "" && !exists || l.current == sharedLock && holder != l.id {
 		return errLockLost
-	} else if exists && now.Sub(since) < lockTTL {
+	} else if exists && now.Sub(own.Modified) < lockTTL {
 		return nil // any other run sees this lease, and gives up
 	}
 
 	var stale []string
-	for _, name := range slices.Sorted(maps.Keys(written)) {
-		m := lockName.FindStringSubmatch(name)
-		if m == nil || m[1] == l.id {
+	for _, name := range slices.Sorted(maps.Keys(locks)) {
+		var id string
+		if name == sharedLock {
+			id = holder
+		} else if m := lockName.FindStringSubmatch(name); m != nil {
+			id = m[1]
+		}
+		if id == "" || id == l.id {
 			continue
 		}
 
-		_, ended := written[endMarker(m[1])]
-		if left := lockTTL - now.Sub(written[name]); left > 0 && !ended && !hasExited(m[1]) {
+		_, ended := locks[endMarker(id)]
+		if left := lockTTL - now.Sub(locks[name].Modified); left > 0 && !ended && !hasExited(id) {
 			return fmt.Errorf("%s: %w; if it has crashed, its lock expires in %s", l.repository, ErrLocked, left.Round(time.Second))
 		}
 		stale = append(stale, name)
 	}
 
-	// A key that may not delete leaves files at every run, so one refusal ends the cleanup. That also
-	// keeps a marker as long as its lock files.
+	// One refusal ends the cleanup, which keeps a marker as long as its lock files.
 	for _, name := range stale {
 		if err := l.repository.Remove(ctx, name); isReadOnly(err) {
 			break
@@ -151,9 +199,14 @@ func (l *lease) checkOthers(ctx context.Context, next string) error {
 func (l *lease) remove(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
-	if name != "" && l.repository.Remove(ctx, name) != nil {
-		l.leftover = true
+
+	var err error
+	if name == sharedLock {
+		err = l.freeShared(ctx)
+	} else if name != "" {
+		err = l.repository.Remove(ctx, name)
 	}
+	l.leftover = l.leftover || err != nil
 }
 
 // release ends the lease. No other method may be running.

@@ -1,11 +1,14 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 func TestLeaseIsExclusiveUntilItExpires(t *testing.T) {
@@ -44,4 +47,41 @@ func TestLeaseIsExclusiveUntilItExpires(t *testing.T) {
 	renew(second, nil)
 	second.release(ctx)
 	renew(first, errLockLost)
+}
+
+// appendOnly is a repository as a key sees it that may not delete.
+type appendOnly struct{ Repository }
+
+func (appendOnly) Remove(context.Context, string) error { return os.ErrPermission }
+
+func TestLocksDoNotAccumulateWithoutDeletion(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	ctx := t.Context()
+	p := require.Value(OpenRepository(t.TempDir(), nil))(t)
+	hold := func(p Repository, want error) *lease {
+		t.Helper()
+		l := newLease(p)
+		if err := l.hold(ctx); !errors.Is(err, want) {
+			t.Fatalf("got %v, want %v", err, want)
+		}
+		return l
+	}
+
+	hold(appendOnly{p}, nil).release(ctx)
+	for range 5 {
+		l := hold(appendOnly{p}, nil)
+		hold(appendOnly{p}, ErrLocked).release(ctx)
+		l.renewed = time.Time{}
+		require.NoError(t, l.hold(ctx))
+		l.release(ctx)
+	}
+	if names := require.Value(listNames(ctx, p, locksFolder))(t); len(names) != 4 {
+		t.Errorf("got the lock files %q, want two of the first run and two shared ones", names)
+	}
+
+	l := hold(appendOnly{p}, nil)
+	hold(p, ErrLocked).release(ctx)
+	l.release(ctx)
+	defer hold(p, nil).release(ctx)
+	hold(appendOnly{p}, ErrLocked).release(ctx)
 }

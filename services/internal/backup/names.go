@@ -21,11 +21,14 @@ type bucketNames struct {
 	local map[string][]object.BucketID
 	// shown holds an alias of each bucket that has one, preferably a global alias.
 	shown map[object.BucketID]string
+	// keysCreated holds the creation time of each access key, as it is stored.
+	keysCreated map[string]string
 }
 
 // namesOf reads only the fields that it needs, so that it accepts records of any feature level.
 func namesOf(records []control.Record) (*bucketNames, error) {
 	n := &bucketNames{global: map[string]object.BucketID{}, local: map[string][]object.BucketID{}, shown: map[object.BucketID]string{}}
+	n.keysCreated = map[string]string{}
 	for _, r := range records {
 		var err error
 		switch kind, name, _ := strings.Cut(r.Key, "."); kind {
@@ -39,9 +42,13 @@ func namesOf(records []control.Record) (*bucketNames, error) {
 			n.global[name], n.shown[alias.Data.Bucket] = alias.Data.Bucket, name
 		case "key":
 			var key struct {
-				Data struct{ Aliases map[string]object.BucketID }
+				Data struct {
+					Aliases map[string]object.BucketID
+					Created json.RawMessage
+				}
 			}
 			err = json.Unmarshal(r.Value, &key)
+			n.keysCreated[name] = string(key.Data.Created)
 			for name, id := range key.Data.Aliases {
 				n.local[name], n.shown[id] = append(n.local[name], id), cmp.Or(n.shown[id], name)
 			}

@@ -72,7 +72,7 @@ func describeRow(r *adminapi.Row) string {
 const reportEvery = 500 * time.Millisecond
 
 // report reports progress periodically until the returned function is called.
-func report(onProgress func(Progress), now func() Progress) (stop func()) {
+func report(interval time.Duration, onProgress func(Progress), now func() Progress) (stop func()) {
 	if onProgress == nil {
 		return func() {}
 	}
@@ -80,7 +80,7 @@ func report(onProgress func(Progress), now func() Progress) (stop func()) {
 	done := make(chan struct{})
 	var wait sync.WaitGroup
 	wait.Go(func() {
-		tick := time.Tick(reportEvery)
+		tick := time.Tick(interval)
 		for {
 			select {
 			case <-tick:

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/internal/simtime"
 )
 
 const (
@@ -110,11 +112,49 @@ func (t *backupRun) confirmTime(local time.Time, store *time.Time) {
 	}
 }
 
+// provenTime returns a time that has passed even if this machine's clock is ahead: the latest one that
+// the store has confirmed in a backup. For the backups of earlier releases, an S3 server's clock counts.
+func (s *session) provenTime(head *index) time.Time {
+	now := simtime.Now()
+	var proven time.Time
+	for _, x := range s.backups {
+		if x.Lineage == head.Lineage && x.Confirmed != nil {
+			proven = cmp.Or(*x.Confirmed, proven)
+		}
+	}
+
+	if head.Confirmed == nil {
+		proven = cmp.Or(s.lease.repositoryTime(), now)
+	} else if proven.IsZero() {
+		s.log.Record(clockInDoubt, ledger.Item{Name: "correct its clocks and make a backup, or use --forget"})
+	}
+	if proven.Before(now) {
+		return proven
+	}
+	return now
+}
+
+// KeepWarning returns a warning if a retention looks like a number of months with the unit m, or "".
+func KeepWarning(keep time.Duration) string {
+	if keep <= 0 || keep >= time.Hour || keep%time.Minute != 0 {
+		return ""
+	}
+	n := int(keep.Minutes())
+	return fmt.Sprintf("%dm means %d minutes; for %d months, set --keep or HANGAR_BACKUP_KEEP to %dd", n, n, n, 31*n)
+}
+
+func (s *session) checkRetention(keep time.Duration) {
+	if warning := KeepWarning(keep); warning != "" {
+		s.log.Record(shortRetention, ledger.Item{Name: "--keep", Detail: warning})
+	}
+}
+
 // Prune deletes the backups with the given numbers, the expired backups unless keep is 0, and all files
 // that no backup refers to. It needs neither a store nor free space.
 func Prune(ctx context.Context, p Repository, keep time.Duration, forget []int, onProgress func(Progress)) (ledger.Report, error) {
 	s := newSession(p)
-	defer report(onProgress, func() Progress { return s.withFileCounts(Progress{}) })()
+	s.checkRetention(keep)
+	defer report(reportEvery, onProgress, func() Progress { return s.withFileCounts(Progress{}) })()
 
 	err := s.exclusively(ctx, false, func() error {
 		drop := slices.DeleteFunc(slices.Clone(s.backups), func(x *index) bool { return !slices.Contains(forget, x.Number) })
@@ -126,7 +166,7 @@ func Prune(ctx context.Context, p Repository, keep time.Duration, forget []int, 
 
 		for _, head := range lineageHeads(s.backups) {
 			if keep > 0 {
-				drop = append(drop, s.expired(head.Lineage, keep, time.Now())...)
+				drop = append(drop, s.expired(head.Lineage, keep, s.provenTime(head))...)
 			}
 		}
 
@@ -160,8 +200,9 @@ func (s *session) unreadIndex() *index {
 }
 
 // prune deletes backups, and then the files that no other backup refers to. Finding these files is
-// costly, so without the flag thorough it is done only if a row file has become unreferenced.
+// costly, so without the flag thorough it is done only if a row has become unreferenced.
 func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error {
+	before := s.rowFiles()
 	for _, x := range drop {
 		if err := s.recordDeletion(backupPruned, s.dropIndex(ctx, x)); err != nil {
 			return err
@@ -176,9 +217,10 @@ func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error
 	}
 
 	due := thorough || len(drop) > 0
-	live := slices.Sorted(slices.Values(s.rowFiles()))
+	live := s.rowFiles()
+	thorough = thorough || !maps.Equal(before, live)
 	if err := s.repository.List(ctx, rowsFolder, func(f File) {
-		_, referenced := slices.BinarySearch(live, f.Name)
+		_, referenced := live[rowFileName(f.Name)]
 		thorough = thorough || !referenced
 	}); err != nil || !thorough {
 		return err
@@ -187,7 +229,7 @@ func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error
 	if err := s.repository.Sync(ctx); err != nil { // otherwise a crash could bring back an index without its files
 		return err
 	}
-	if certain, err := s.markNeeded(ctx, live); err != nil || !certain {
+	if certain, err := s.markNeeded(ctx, slices.Collect(maps.Values(live))); err != nil || !certain {
 		return err
 	}
 	return s.sweep(ctx, due)
@@ -195,11 +237,11 @@ func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error
 
 // markNeeded marks the files that the given row files refer to. The marks are uncertain if a row file or
 // a manifest cannot be read now, but may be readable later.
-func (s *session) markNeeded(ctx context.Context, rowFiles []string) (certain bool, err error) {
+func (s *session) markNeeded(ctx context.Context, rowFiles []RowFile) (certain bool, err error) {
 	var blocked atomic.Bool
 	damage := s.files.damage()
-	err = forEach(ctx, parallelFiles, rowFiles, func(ctx context.Context, file string) error {
-		err := s.references(ctx, file, func(name string) bool {
+	err = forEach(ctx, parallelFiles, rowFiles, func(ctx context.Context, f RowFile) error {
+		err := s.references(ctx, f, func(_ int, name string) bool {
 			why := damage[name]
 			gone := !s.files.is(name, present) && (why == nil || errors.Is(why, errCorrupt))
 			return s.files.set(name, needed) && !gone
@@ -218,6 +260,13 @@ func (s *session) markNeeded(ctx context.Context, rowFiles []string) (certain bo
 // notices an interrupted sweep. Unless pruning is due, a key that may not delete is no failure.
 func (s *session) sweep(ctx context.Context, due bool) error {
 	var unused []string
+	if err := s.repository.List(ctx, summariesFolder, func(f File) {
+		if name := rowFileName(f.Name); len(name) < 2 || !s.files.is(rowsFile(name), needed) {
+			unused = append(unused, f.Name)
+		}
+	}); err != nil {
+		return err
+	}
 	if err := s.listData(ctx, func(name string) {
 		if !s.files.is(name, needed) {
 			unused = append(unused, name)

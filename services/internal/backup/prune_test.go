@@ -89,3 +89,18 @@ func TestLastBackupOfALegacyStoreDoesNotExpire(t *testing.T) {
 		t.Errorf("expired: %v, want %v", got, want)
 	}
 }
+
+func TestPruningWithoutAStoreUsesItsLastConfirmedTime(t *testing.T) {
+	right := time.Now().AddDate(-20, 0, 0) // this machine's clock is 20 years ahead
+	s := &session{history: &history{}}
+	for _, began := range daily(10, right) {
+		s.backups = append(s.backups, newIndex("", &Backup{Began: began, Confirmed: &began}))
+	}
+	for _, began := range daily(3, time.Now()) {
+		s.backups = append(s.backups, newIndex("", &Backup{Began: began, Confirmed: new(time.Time)}))
+	}
+
+	if got := s.expired(0, 30*day, s.provenTime(lineageHeads(s.backups)[0])); len(got) > 0 {
+		t.Errorf("%d backups expire, want none", len(got))
+	}
+}

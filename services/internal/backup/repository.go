@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -37,6 +38,8 @@ type Repository interface {
 	// Errors: ErrLocked; errors.ErrUnsupported, if the caller must use a lease instead.
 	Lock() (release func(), err error)
 	String() string
+	// Location returns the result of Locate.
+	Location() string
 }
 
 // File is an entry of a listing.
@@ -54,7 +57,7 @@ func isFull(err error) bool {
 
 // isReadOnly reports whether a repository has refused a write for lack of permission.
 func isReadOnly(err error) bool {
-	return osfile.IsReadOnlyDisk(err) || errors.Is(err, fs.ErrPermission) || remote.Status(err) == http.StatusForbidden
+	return osfile.IsReadOnlyDisk(err) || errors.Is(err, fs.ErrPermission) || remote.Status(err) == http.StatusForbidden && !remote.Capped(err) && !isFull(err)
 }
 
 // OpenRepository opens a repository by name: a directory, or s3://BUCKET/PREFIX.
@@ -68,12 +71,17 @@ func OpenRepository(name string, env func(string) string) (Repository, error) {
 // folder is a Repository in a local directory.
 type folder struct {
 	root string
+	// locked is set while this process has the lock. Only then do writes wait in group.
+	locked atomic.Bool
+	group  groupCommit
 
 	mu    sync.Mutex
 	dirty map[string]bool // directories that need a sync; guarded by mu
 }
 
 func (f *folder) String() string { return f.root }
+
+func (f *folder) Location() string { return Locate(f.root, nil) }
 
 func (f *folder) path(name string) string { return filepath.Join(f.root, filepath.FromSlash(name)) }
 
@@ -91,6 +99,10 @@ func (f *folder) Create() error {
 }
 
 func (f *folder) Read(_ context.Context, name string) ([]byte, error) {
+	if err := f.group.flush(); err != nil {
+		return nil, err
+	}
+
 	return os.ReadFile(f.path(name))
 }
 
@@ -106,16 +118,33 @@ func (f *folder) Write(_ context.Context, name string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	defer file.Discard()
-
 	if _, err := file.Write(data); err != nil {
+		file.Discard()
 		return err
 	}
-	if err := file.Rename(); err != nil {
+	defer f.markDirty(dir)
+
+	if f.mayDefer(name) {
+		osfile.StartWriteback(file.File, 0, 0)
+		return f.group.add(file)
+	}
+
+	defer file.Discard()
+	if err := f.group.flush(); err != nil { // the file may refer to the group's
 		return err
 	}
-	f.markDirty(dir)
-	return nil
+	return file.Rename()
+}
+
+// mayDefer reports whether a file may join a group commit. If that fails, the listing before the index is
+// written shows that a new file is missing. It would not show that a damaged file was not replaced.
+func (f *folder) mayDefer(name string) bool {
+	kind, _, _ := strings.Cut(name, "/")
+	if !f.locked.Load() || kind != blocksFolder && kind != listsFolder && kind != summariesFolder {
+		return false
+	}
+	_, err := os.Lstat(f.path(name))
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 func (f *folder) markDirty(dir string) {
@@ -142,6 +171,10 @@ func (f *folder) makeDir(dir string) error {
 }
 
 func (f *folder) Remove(_ context.Context, name string) error {
+	if err := f.group.flush(); err != nil {
+		return err
+	}
+
 	err := os.Remove(f.path(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -151,6 +184,10 @@ func (f *folder) Remove(_ context.Context, name string) error {
 }
 
 func (f *folder) List(ctx context.Context, dir string, each func(File)) error {
+	if err := f.group.flush(); err != nil {
+		return err
+	}
+
 	entries, err := os.ReadDir(f.path(dir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -174,6 +211,10 @@ func (f *folder) List(ctx context.Context, dir string, each func(File)) error {
 }
 
 func (f *folder) Sync(context.Context) error {
+	if err := f.group.flush(); err != nil {
+		return err
+	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for dir := range f.dirty {
@@ -194,7 +235,12 @@ func (f *folder) Lock() (release func(), err error) {
 
 	switch err = osfile.TryLock(file); {
 	case err == nil:
-		return func() { file.Close() }, nil
+		f.locked.Store(true)
+		return func() {
+			f.locked.Store(false)
+			_ = f.group.flush() // only a failed run leaves files, and the next one copies the missing ones
+			file.Close()
+		}, nil
 	case errors.Is(err, osfile.ErrLocked):
 		err = ErrLocked
 	case errors.Is(err, syscall.ENOLCK):

@@ -123,7 +123,7 @@ func Restore(ctx context.Context, from Repository, to Store, o RestoreOptions) (
 		return out, err
 	}
 
-	stop := report(o.Progress, r.progress)
+	stop := report(reportEvery, o.Progress, r.progress)
 	err = r.run(ctx)
 	stop()
 	return r.result(), err

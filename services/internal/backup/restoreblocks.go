@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -30,7 +31,7 @@ const (
 func (r *restoreRun) withBlocks(ctx context.Context, size int64, lists []list, writeRow func() error) error {
 	var claims []adminapi.Row
 	if size >= claimThreshold {
-		claim := record.Claim{Until: time.Now().Add(claimTTL)}.Append(nil)
+		claim := record.Claim{Until: simtime.Now().Add(claimTTL)}.Append(nil)
 		for i := range lists {
 			o := &lists[i].owner
 			key := record.ClaimKey(o.Bucket, o.Key, o.Manifest)

@@ -25,7 +25,7 @@ func (r *restoreRun) buckets(ctx context.Context, records []control.Record, all 
 	type rowFile struct {
 		bucket    object.BucketID
 		versioned bool
-		name      string
+		RowFile
 	}
 
 	var files []rowFile
@@ -35,11 +35,11 @@ func (r *restoreRun) buckets(ctx context.Context, records []control.Record, all 
 			r.log.Record(rowDamaged, failure(r.names.bucket(c.Bucket)+"/", err))
 			continue
 		}
-		for _, name := range c.Rows {
-			files = append(files, rowFile{c.Bucket, b.Versioning != setting.Unversioned, name})
+		for _, f := range c.Rows {
+			files = append(files, rowFile{c.Bucket, b.Versioning != setting.Unversioned, f})
 		}
 	}
-	return forEach(ctx, parallelFiles, files, func(ctx context.Context, f rowFile) error { return r.file(ctx, f.bucket, f.versioned, f.name) })
+	return forEach(ctx, parallelFiles, files, func(ctx context.Context, f rowFile) error { return r.file(ctx, f.bucket, f.versioned, f.RowFile) })
 }
 
 // pendingRow is a row of the backup, with the store's answer about it.
@@ -58,16 +58,16 @@ func plainRows(pending []*pendingRow) (rows []adminapi.Row) {
 }
 
 // file restores the selected rows of one row file.
-func (r *restoreRun) file(ctx context.Context, bucket object.BucketID, versioned bool, name string) error {
-	all, err := readLines[adminapi.Row](ctx, r.from, rowsFile(name))
+func (r *restoreRun) file(ctx context.Context, bucket object.BucketID, versioned bool, f RowFile) error {
+	all, err := readLines[adminapi.Row](ctx, r.from, rowsFile(f.Name))
 	if err != nil {
-		return r.recordFailure(r.names.bucket(bucket)+"/"+rowsFile(name), err)
+		return r.recordFailure(r.names.bucket(bucket)+"/"+rowsFile(f.Name), err)
 	}
 
 	var objects, items []*pendingRow
-	for _, row := range all {
+	for i, row := range all {
 		switch {
-		case row.Bucket != bucket || !r.wanted(&row):
+		case f.skip.has(i) || row.Bucket != bucket || !r.wanted(&row):
 		case metaapi.Table(row.Table) != metaapi.Objects:
 			items = append(items, &pendingRow{Row: row})
 		case row.Version == nil && !versioned: // without versioning, every object is the null version

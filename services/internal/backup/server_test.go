@@ -36,7 +36,7 @@ const keyID, secret = "GK0123456789abcdef01234567", "a-secret-of-the-backup-test
 // server is a complete Hangar that runs in the test's process.
 type server struct {
 	backup.Store
-	s3URL, region string
+	s3URL, region, dir string
 }
 
 // startupWriter closes its channel when the server prints its startup message.
@@ -78,7 +78,7 @@ func start(t testing.TB, env ...string) *server {
 	access, err := datadir.ReadAccess(cfg.Dir)
 	require.NoError(t, err)
 	api := &adminclient.Client{Access: adminclient.Access{Endpoint: access.AdminEndpoint, Token: access.AdminToken}, HTTP: &http.Client{Transport: transport}}
-	return &server{backup.Store{API: api}, access.S3Endpoint, access.Region}
+	return &server{backup.Store{API: api}, access.S3Endpoint, access.Region, cfg.Dir}
 }
 
 // request sends an S3 request for "bucket/key?query", and returns the body if it has succeeded.
@@ -191,6 +191,8 @@ type provider struct {
 	requests atomic.Int64
 	// busy makes the next request fail with 503.
 	busy atomic.Bool
+	// deny returns the message of a 403 AccessDenied for a request, or "".
+	deny atomic.Pointer[func(*http.Request) string]
 }
 
 func newProvider(t *testing.T, s *server) *provider {
@@ -202,7 +204,14 @@ func newProvider(t *testing.T, s *server) *provider {
 
 	front := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p.requests.Add(1)
-		if p.busy.Swap(false) {
+		var denial string
+		if deny := p.deny.Load(); deny != nil {
+			denial = (*deny)(r)
+		}
+
+		if denial != "" {
+			http.Error(w, "<Error><Code>AccessDenied</Code><Message>"+denial+"</Message></Error>", http.StatusForbidden)
+		} else if p.busy.Swap(false) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		} else {
 			proxy.ServeHTTP(w, r)

@@ -6,12 +6,11 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"unique"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/internal/ledger"
-	"hangar.example/hangar.git/shared/cluster/adminapi"
 )
 
 // session is one run's access to a repository. Every change goes through write or remove, which check
@@ -28,6 +27,12 @@ type session struct {
 	savedDamage []string
 	// pages reads manifests.
 	pages readPage
+	// writesSummaries is set in a backup. Other runs must not need space or permissions for them.
+	writesSummaries bool
+	// steps grows as long as the run does not hang.
+	steps atomic.Int64
+	// verifiedBytes is the stored size of the files that were read back.
+	verifiedBytes atomic.Int64
 }
 
 func newSession(p Repository) *session {
@@ -75,6 +80,7 @@ func (s *session) exclusively(ctx context.Context, create bool, work func() erro
 func (s *session) listData(ctx context.Context, each func(name string)) error {
 	for _, folder := range dataFolders {
 		if err := s.repository.List(ctx, folder, func(f File) {
+			s.steps.Add(1)
 			if isSharded(f.Name) {
 				each(f.Name)
 			}
@@ -120,7 +126,7 @@ func (s *session) saveDamage(ctx context.Context) (err error) {
 }
 
 func (s *session) write(ctx context.Context, name string, data []byte) error {
-	if err := s.lease.hold(ctx); err != nil {
+	if err := s.advance(ctx); err != nil {
 		return err
 	}
 	err := s.repository.Write(ctx, name, data)
@@ -139,7 +145,7 @@ func writeLines[T any](ctx context.Context, s *session, name string, values ...T
 }
 
 func (s *session) remove(ctx context.Context, name string) error {
-	if err := s.lease.hold(ctx); err != nil {
+	if err := s.advance(ctx); err != nil {
 		return err
 	}
 	if err := s.repository.Remove(ctx, name); err != nil {
@@ -149,37 +155,62 @@ func (s *session) remove(ctx context.Context, name string) error {
 	return nil
 }
 
-// rowFiles returns the row files of all readable backups.
-func (s *session) rowFiles() (files []string) {
-	seen := map[unique.Handle[string]]bool{}
+// advance counts a step of the run, and renews the lease if that is due.
+func (s *session) advance(ctx context.Context) error {
+	s.steps.Add(1)
+	return s.lease.hold(ctx)
+}
+
+// rowFiles returns the row files of all readable backups, by name. Each skips the rows that none uses.
+func (s *session) rowFiles() map[string]RowFile {
+	files := map[string]RowFile{}
 	for _, x := range s.backups {
-		for _, name := range x.rows {
-			if !seen[name] {
-				seen[name], files = true, append(files, rowsFile(name.Value()))
+		for _, handle := range x.rows {
+			f := handle.Value()
+			if other, seen := files[f.Name]; seen {
+				f.skip = f.skip.intersect(other.skip)
 			}
+			files[f.Name] = f
 		}
 	}
 	return files
 }
 
-// references visits a row file, its manifests and their blocks. It reads a row file or a manifest only
-// if visit returns true for it, and stops at a file that it cannot read.
-func (s *session) references(ctx context.Context, file string, visit func(name string) bool) (err error) {
-	if err := s.lease.hold(ctx); err != nil || !visit(file) {
+// allRows is the position that stands for a whole row file.
+const allRows = -1
+
+// visitor gets a file, and the position of the row that needs it. It returns whether to go on to the
+// files that this one refers to.
+type visitor func(position int, name string) bool
+
+// references visits a row file, its manifests and their blocks. It stops at a file that it cannot read.
+func (s *session) references(ctx context.Context, f RowFile, visit visitor) error {
+	if err := s.advance(ctx); err != nil || !visit(allRows, rowsFile(f.Name)) {
 		return err
 	}
-	defer func() { s.noteDamage(err) }()
 
-	rows, err := readLines[adminapi.Row](ctx, s.repository, file)
-	for i := range rows {
-		lists, err := listsOf(&rows[i])
+	sum, err := s.readSummary(ctx, f.Name)
+	if err == nil {
+		err = s.visitContent(ctx, sum, f.skip, visit)
+	}
+	s.noteDamage(err)
+	return err
+}
+
+// visitContent visits the manifests and blocks of the rows that are not skipped.
+func (s *session) visitContent(ctx context.Context, sum *summary, skip bitmap, visit visitor) error {
+	for position, row := range sum.WithBlocks {
+		if skip.has(position) {
+			continue
+		}
+		lists, err := listsOf(&row)
 		if err != nil {
 			return err
 		}
 
 		for _, l := range lists {
 			for n := range max(l.pages, 1) {
-				if l.pages > 0 && !visit(listFile(l.owner.Manifest, n)) {
+				if l.pages > 0 && !visit(position, listFile(l.owner.Manifest, n)) {
 					continue
 				}
 				p, err := l.page(ctx, s.pages, n)
@@ -187,12 +218,12 @@ func (s *session) references(ctx context.Context, file string, visit func(name s
 					return err
 				}
 				for _, h := range p.all() {
-					visit(blockFile(h))
+					visit(position, blockFile(h))
 				}
 			}
 		}
 	}
-	return err
+	return nil
 }
 
 // noteDamage reports whether err concerns a single file, and then takes the file out of use.

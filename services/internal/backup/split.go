@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/zeebo/blake3"
 
@@ -26,7 +28,7 @@ type splitter struct{ bytes, rows int }
 
 // ends reports whether a row file ends after r. The row does not need to include its body.
 func (c *splitter) ends(r *adminapi.Row) bool {
-	size := rowBytes(*r) + estimatedBodyBytes(r)
+	size := listedBytes(r)
 	c.bytes, c.rows = c.bytes+size, c.rows+1
 	sum := blake3.Sum256(append(append([]byte{r.Table}, r.Key...), r.Sub...))
 	drawn := float64(binary.BigEndian.Uint64(sum[:])) / (1 << 64)
@@ -50,4 +52,35 @@ func estimatedBodyBytes(r *adminapi.Row) int {
 		return int(min(head.Size, targetFileBytes))
 	}
 	return 64 * max(1, head.Parts)
+}
+
+// listedBytes estimates the size of a row from the fields that a listing has.
+func listedBytes(r *adminapi.Row) int { return rowBytes(*r) - len(r.Body) + estimatedBodyBytes(r) }
+
+// packer collects rows into row files. A file holds rows of one table.
+type packer struct {
+	write func([]adminapi.Row)
+	cut   splitter
+	rows  []adminapi.Row
+}
+
+func (p *packer) add(rows ...adminapi.Row) {
+	for _, r := range rows {
+		if len(p.rows) > 0 && p.rows[0].Table != r.Table {
+			p.flush()
+		}
+		p.rows = append(p.rows, r)
+		if p.cut.ends(&r) {
+			p.flush()
+		}
+	}
+}
+
+// flush ends the current file. The versions of an object keep their order.
+func (p *packer) flush() {
+	if len(p.rows) > 0 {
+		slices.SortStableFunc(p.rows, func(a, b adminapi.Row) int { return bytes.Compare(a.Key, b.Key) })
+		p.write(p.rows)
+	}
+	*p = packer{write: p.write}
 }

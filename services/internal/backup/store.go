@@ -13,7 +13,6 @@ import (
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
-	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/patience"
@@ -80,13 +79,6 @@ func (s Store) records(ctx context.Context, after string) (adminapi.ControlRecor
 		}
 		after = all[len(all)-1].Key
 	}
-}
-
-// recordBackup sends the outcome of a backup to the store, even after an interrupt.
-func (s Store) recordBackup(ctx context.Context, r adminv2.BackupReport) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
-	defer cancel()
-	return adminclient.RecordBackup(r).Send(ctx, s.API)
 }
 
 func (s Store) importRecords(ctx context.Context, in adminapi.ControlRecords) (adminapi.ImportedRecords, error) {

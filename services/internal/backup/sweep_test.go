@@ -35,7 +35,7 @@ func TestSweepKeepsReferencedFiles(t *testing.T) {
 
 	random := rand.NewChaCha8([32]byte{1})
 	wanted := map[object.Hash]bool{}
-	var files []string
+	var files []RowFile
 	for f := range 4 {
 		var rows []adminapi.Row
 		for o := range 5 {
@@ -60,7 +60,7 @@ func TestSweepKeepsReferencedFiles(t *testing.T) {
 		}
 
 		name := nameOfRows(rows)
-		files = append(files, name)
+		files = append(files, RowFile{Name: name})
 		if p.Write(ctx, rowsFile(name), packed) != nil {
 			t.Fatal("no file of rows")
 		}

@@ -5,14 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
-	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -32,6 +33,13 @@ type Options struct {
 	// Verify selects files that are read back first. Damaged data is copied again if the store still
 	// has it.
 	Verify Share
+	// Budget limits the files that are read back after the backup. The next run continues behind them.
+	Budget Budget
+	// Scheduled marks a run of HANGAR_BACKUP_TO. It neither creates a directory nor takes over the backups
+	// of another store.
+	Scheduled bool
+	// Now is the clock that dates the backup; nil means the current time.
+	Now func() time.Time
 	// CurrentOnly leaves out noncurrent versions and delete markers.
 	CurrentOnly bool
 	// Level, unless 0, is the feature level of an older release that must be able to restore the backup.
@@ -58,8 +66,14 @@ type backupRun struct {
 	from    Store
 	options Options
 	names   *bucketNames
-	// known holds the row files that are complete with their manifests and blocks.
-	known map[string]bool
+	// last is the backup that this one continues, or nil, and previous holds its row files.
+	last     *index
+	previous map[object.BucketID][]RowFile
+	// previousComplete means that the repository is known to have all files of that backup.
+	previousComplete bool
+	// owner is the cluster that the repository belongs to, once that is known.
+	owner    string
+	verified verification
 	// mayBeEmpty allows a backup without any rows.
 	mayBeEmpty bool
 	slots      *semaphore.Weighted
@@ -76,15 +90,24 @@ type backupRun struct {
 	attempt *ledger.Ledger
 }
 
-// Take verifies a share of a repository, backs up a store, prunes old backups, and records the result
+// Take backs up a store, prunes old backups, verifies files as the options say, and records the result
 // in the store. An error means that no backup was written; all other failures are in Taken.Ledger.
 func Take(ctx context.Context, from Store, to Repository, o Options) (out Taken, err error) {
 	o.CurrentOnly = o.CurrentOnly || o.Level != 0 && o.Level < feature.Identities
+	if o.Now == nil {
+		o.Now = simtime.Now
+	}
 	t := &backupRun{session: newSession(to), from: from, options: o, slots: semaphore.NewWeighted(parallelBlocks)}
 	t.pages = t.readPage
-	stop := report(o.Progress, func() Progress { return t.withFileCounts(t.progress()) })
-	err = t.exclusively(ctx, o.New || o.Init, func() error { return t.run(ctx) })
+	t.writesSummaries = true
+	t.checkRetention(o.Keep)
+
+	stopHeartbeat := t.startHeartbeat(ctx)
+	stop := report(reportEvery, o.Progress, func() Progress { return t.withFileCounts(t.progress()) })
+	err = t.start(ctx)
 	stop()
+	stopHeartbeat()
+
 	if t.written != nil {
 		out.Backup = t.written.Backup
 		if err != nil {
@@ -93,9 +116,11 @@ func Take(ctx context.Context, from Store, to Repository, o Options) (out Taken,
 		err = nil
 	} else if isFull(err) {
 		err = fmt.Errorf("%w; to free space, pass a shorter --keep, or delete backups with --forget NUMBER", err)
+	} else if o.Scheduled {
+		err = explainSandbox(directoryOf(to), err)
 	}
 
-	if err := from.recordBackup(ctx, statusOf(to, out.Backup, t.log.Report(), err)); err != nil {
+	if err := from.Record(ctx, t.finalReport(err)); err != nil {
 		t.log.Record(notRecorded, failure("the console will not show this backup", err))
 	}
 	r := t.log.Report()
@@ -103,19 +128,6 @@ func Take(ctx context.Context, from Store, to Repository, o Options) (out Taken,
 	out.Progress = t.withFileCounts(t.progress())
 	out.Damaged, out.Lacking, out.Dropped, out.Freed = r.Of(fileDamaged).Count, r.Of(backupBroken).Count, r.Of(backupPruned).Count, r.Of(fileFreed).Count
 	return out, err
-}
-
-// statusOf returns the status that the store records for a run.
-func statusOf(to Repository, b *Backup, r ledger.Report, err error) adminv2.BackupReport {
-	if err != nil {
-		return adminv2.BackupReport{Result: adminv2.BackupFailed, Destination: to.String(), Error: err.Error()}
-	}
-	status := adminv2.BackupReport{Result: adminv2.BackupComplete, Destination: to.String(), Objects: b.Objects, Bytes: b.Bytes}
-	if err := r.Err(); err != nil {
-		status.Result = adminv2.BackupPartial
-		status.Error = err.Error()
-	}
-	return status
 }
 
 // readPage reads a manifest from the store if it is still there, which saves a billed request.
@@ -127,24 +139,72 @@ func (t *backupRun) readPage(ctx context.Context, l *list, page int) (*adminapi.
 	return row, err
 }
 
+// start runs the backup under the repository's lock.
+func (t *backupRun) start(ctx context.Context) error {
+	if t.options.Scheduled {
+		// A new directory could end up on the disk below a mount point.
+		if dir := directoryOf(t.repository); dir != "" {
+			if _, err := os.Stat(dir); err != nil {
+				return fmt.Errorf("%w: mount the disk of HANGAR_BACKUP_TO; before the first backup, create the directory on it", err)
+			}
+		}
+		if err := t.refuseBeforeLocking(ctx); err != nil {
+			return err
+		}
+	}
+	return t.exclusively(ctx, t.options.New || t.options.Init, func() error { return t.run(ctx) })
+}
+
 func (t *backupRun) run(ctx context.Context) error {
 	b, err := t.newBackup(ctx)
 	if err != nil {
+		return err
+	}
+	t.warnOfDataDir()
+	if err := t.refuseOwnBucket(ctx); err != nil {
 		return err
 	}
 	if err := t.takeInventory(ctx); err != nil {
 		return err
 	}
 
-	verify := t.options.Verify
-	if verify.Of > 0 {
-		if err := t.verifyShare(ctx, verify); err != nil {
+	verify := t.options.Verify.Of > 0
+	if verify {
+		if err := t.verifyShare(ctx, t.options.Verify); err != nil {
 			return err
 		}
 	}
+	if t.options.Budget == (Budget{}) {
+		return t.backUp(ctx, b, verify)
+	}
+	return t.backUpThenVerify(ctx, b)
+}
 
-	// Checking the backups reads all row files, so a series of partial verifications does it once.
-	check := verify.Of > 0 && (verify.Index == 0 || !t.matchesCheckpoint() || len(t.savedDamage) > 0 || t.unreadIndex() != nil)
+// backUpThenVerify reads files back only after a successful backup, so that retries do not download them.
+// If it finds damage, a second backup copies the data again.
+func (t *backupRun) backUpThenVerify(ctx context.Context, b *Backup) error {
+	if err := t.loadVerification(ctx); err != nil {
+		return err
+	}
+
+	// Checking all backups reads all summaries, so it needs a reason.
+	check := t.beginsCycle() || !t.matchesCheckpoint() || len(t.savedDamage) > 0 || t.unreadIndex() != nil
+	if err := t.backUp(ctx, b, check); err != nil {
+		return err
+	}
+	if err := t.verifyWithinBudget(ctx); err != nil || t.matchesCheckpoint() {
+		return err
+	}
+
+	b, err := t.newBackup(ctx)
+	if err != nil {
+		return err
+	}
+	return t.backUp(ctx, b, true)
+}
+
+// backUp writes a backup and prunes. A full repository is pruned first.
+func (t *backupRun) backUp(ctx context.Context, b *Backup, check bool) (err error) {
 	if err = t.take(ctx, b); isFull(err) && t.prunes(b) {
 		if e := t.prune(ctx, t.expired(b.Lineage, t.options.Keep, t.confirmed), true); e != nil || t.log.Report().Of(fileFreed).Count == 0 {
 			return errors.Join(err, e, t.log.Report().Err())
@@ -168,7 +228,7 @@ func (t *backupRun) matchesCheckpoint() bool {
 
 // newBackup begins the index of the next backup, unless the repository is not one for this store.
 func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
-	b := &Backup{Number: 1, Began: time.Now().UTC()}
+	b := &Backup{Number: 1, Began: t.options.Now().UTC()}
 	if len(t.backups) > 0 {
 		b.Number = t.backups[len(t.backups)-1].Number + 1
 	}
@@ -179,6 +239,7 @@ func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
 	b.Cluster, b.Region, b.Control = store.Cluster, store.Region, store.Records
 	b.noteRestores(store.Restores)
 	t.confirmTime(b.Began, store.ConfirmedTime)
+	b.Confirmed = new(t.confirmed)
 	if t.names, err = namesOf(b.Control); err != nil {
 		return nil, err
 	}
@@ -189,26 +250,19 @@ func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
 		}
 	}
 
-	last := t.predecessor(store)
-	if last == nil && !t.options.New {
-		last = t.legacyPredecessor(t.names.ids)
+	if t.last, err = t.predecessor(ctx, store); err != nil {
+		return nil, err
 	}
-	if last != nil && last.legacy() && last.Cluster != store.Cluster {
-		t.log.Record(inherited, ledger.Item{Name: last.String(), Detail: fmt.Sprint("once you know that all its data was restored, delete it with --forget ", last.Number)})
-	}
-
-	switch others := lineageHeads(t.backups); {
-	case last != nil:
-		b.Lineage, t.mayBeEmpty = last.Lineage, len(last.rows) == 0
-	case len(others) > 0 && !t.options.New:
-		return nil, fmt.Errorf("%s holds the backups of another store (cluster %s): restore them with hangar restore %s, choose another location, or pass --new to keep the backups of both stores there",
-			t.repository, others[0].Cluster, quoted(t.repository.String()))
+	switch {
+	case t.last != nil:
+		b.Lineage = t.last.Lineage
+		t.mayBeEmpty = len(t.last.rows) == 0
 	case len(t.backups) > 0:
 		b.Lineage = b.Number
 	default:
 		t.mayBeEmpty = true
 	}
-	return b, t.refuseOwnBucket(ctx)
+	return b, nil
 }
 
 // noteRestores adds the store's unfinished restores to b.Restoring.
@@ -251,18 +305,47 @@ func (t *backupRun) refuseOwnBucket(ctx context.Context) error {
 	return nil
 }
 
+// warnOfDataDir records a repository that lies in a data directory.
+func (t *backupRun) warnOfDataDir() {
+	dir := directoryOf(t.repository)
+	if dir == "" {
+		return
+	}
+	if data := enclosingDataDir(dir); data != "" {
+		t.log.Record(insideStore, ledger.Item{Name: dir, Detail: "move it from the data directory " + data + " to another disk"})
+	}
+}
+
+// loadPrevious reads the row files that the backup may reuse. A backup for an older release reuses none.
+func (t *backupRun) loadPrevious(ctx context.Context) (err error) {
+	t.previous = map[object.BucketID][]RowFile{}
+	if t.last == nil || t.options.Level != 0 {
+		return nil
+	}
+
+	var b *Backup
+	t.previousComplete = t.matchesCheckpoint() && t.checkpoint.File == t.last.file
+	if t.previousComplete {
+		b = &t.checkpoint.Backup
+	} else if b, _, err = t.history.read(ctx, t.repository, t.last.file); err != nil {
+		return err
+	}
+
+	for _, c := range b.Buckets {
+		t.previous[c.Bucket] = c.Rows
+	}
+	return nil
+}
+
 // take copies the store's data, and then writes the index.
 func (t *backupRun) take(ctx context.Context, b *Backup) error {
 	if err := cmp.Or(t.saveDamage(ctx), t.requireFormat(ctx, formatCurrent)); err != nil {
 		return err
 	}
 
-	// After an interrupted run or a loss of files, each row is checked against the inventory instead.
-	t.known, t.attempt = map[string]bool{}, new(ledger.Ledger)
-	if t.matchesCheckpoint() && t.options.Level == 0 {
-		for _, name := range newIndex("", &t.checkpoint.Backup).rows {
-			t.known[name.Value()] = true
-		}
+	t.attempt = new(ledger.Ledger)
+	if err := t.loadPrevious(ctx); err != nil {
+		return err
 	}
 	if err := t.buckets(ctx, b); err != nil {
 		return err
@@ -301,7 +384,7 @@ func (t *backupRun) finishIndex(ctx context.Context, b *Backup) error {
 
 	b.noteRestores(now.Restores)
 	lost := t.attempt.Report().Of(rowLost)
-	b.Ended = time.Now().UTC()
+	b.Ended = t.options.Now().UTC()
 	b.Unreadable = lost.Names()
 	b.Omitted = lost.Count
 	b.Objects = t.objects.Load()
@@ -338,6 +421,7 @@ func (t *backupRun) commit(ctx context.Context, b *Backup) error {
 			if err := writeLines(ctx, t.session, x.file, &t.checkpoint.Backup); err != nil {
 				return err
 			}
+			x.spare = false
 			t.log.Record(fileDamaged, ledger.Item{Name: x.file, Detail: "replaced by its spare copy"})
 		}
 	}
@@ -380,6 +464,7 @@ func (t *backupRun) upkeep(ctx context.Context, b *Backup, check bool) error {
 	if t.log.Report().Of(fileDamaged).Count == damaged { // later damage may concern the new backup
 		next.Files, _ = t.files.digest()
 	}
+	t.checkpoint = &next
 
 	saved := t.saveDamage(ctx)
 	// Some providers need the permission to delete for an overwrite. An old checkpoint only costs time.

@@ -3,12 +3,13 @@ package backup
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -24,15 +25,14 @@ type Share struct{ Index, Of int }
 var Everything = Share{Of: 1}
 
 func (s Share) includes(name string) bool {
-	id := idOf(name)
-	return s.Of > 0 && binary.BigEndian.Uint64(id[:])%uint64(s.Of) == uint64(s.Index)
+	return s.Of > 0 && idOf(name).rank()%uint64(s.Of) == uint64(s.Index)
 }
 
 // Verify reads a share of a repository's files, and checks that every backup has all of its files. It
 // needs no store, and repairs nothing: the next backup copies damaged data again.
 func Verify(ctx context.Context, p Repository, share Share, onProgress func(Progress)) (ledger.Report, error) {
 	s := newSession(p)
-	defer report(onProgress, func() Progress { return s.withFileCounts(Progress{}) })()
+	defer report(reportEvery, onProgress, func() Progress { return s.withFileCounts(Progress{}) })()
 
 	verify := func() error {
 		if err := s.takeInventory(ctx); err != nil {
@@ -79,7 +79,7 @@ func (s *session) verifyShare(ctx context.Context, share Share) error {
 	g, work := errgroup.WithContext(ctx)
 	g.SetLimit(parallelBlocks)
 	err := s.listData(work, func(name string) {
-		if share.includes(name) && strings.HasSuffix(name, suffix) && work.Err() == nil {
+		if share.includes(name) && work.Err() == nil {
 			g.Go(func() error { return s.verifyFile(work, name) })
 		}
 	})
@@ -87,14 +87,16 @@ func (s *session) verifyShare(ctx context.Context, share Share) error {
 }
 
 func (s *session) verifyFile(ctx context.Context, name string) error {
-	err := s.lease.hold(ctx)
-	if err != nil || !s.files.is(name, present) {
+	err := s.advance(ctx)
+	if err != nil || !s.files.is(name, present) || !strings.HasSuffix(name, suffix) {
 		return err
 	}
+
+	from := metered{s.repository, &s.verifiedBytes}
 	if strings.HasPrefix(name, blocksFolder) {
-		_, err = readBlock(ctx, s.repository, name)
+		_, err = readBlock(ctx, from, name)
 	} else {
-		_, err = readLines[adminapi.Row](ctx, s.repository, name)
+		_, err = readLines[adminapi.Row](ctx, from, name)
 	}
 	if err == nil {
 		s.log.Record(fileVerified, ledger.Item{})
@@ -104,23 +106,48 @@ func (s *session) verifyFile(ctx context.Context, name string) error {
 	return err
 }
 
-// checkBackups records each backup that refers to a missing or damaged file.
-func (s *session) checkBackups(ctx context.Context) error {
-	var lacks sync.Map // a file that each incomplete row file lacks
-	err := forEach(ctx, parallelFiles, s.rowFiles(), func(ctx context.Context, file string) error {
-		err := s.references(ctx, file, func(name string) bool {
+// metered counts the bytes that are read from a repository.
+type metered struct {
+	Repository
+	bytes *atomic.Int64
+}
+
+func (m metered) Read(ctx context.Context, name string) ([]byte, error) {
+	data, err := m.Repository.Read(ctx, name)
+	m.bytes.Add(int64(len(data)))
+	return data, err
+}
+
+// findGaps returns a missing or damaged file for each incomplete row, by row file and position.
+func (s *session) findGaps(ctx context.Context) (map[string]map[int]string, error) {
+	var mu sync.Mutex
+	gaps := map[string]map[int]string{}
+	err := forEach(ctx, parallelFiles, slices.Collect(maps.Values(s.rowFiles())), func(ctx context.Context, f RowFile) error {
+		lacks := map[int]string{}
+		err := s.references(ctx, f, func(position int, name string) bool {
 			there := s.files.is(name, present)
 			if !there {
-				lacks.Store(file, name)
+				lacks[position] = name
 			}
 			return there
 		})
 		if d, ok := errors.AsType[*damageError](err); ok {
-			lacks.Store(file, d.file)
-			return nil
+			lacks[allRows] = d.file
+		} else if err != nil {
+			return err
 		}
-		return err
+
+		mu.Lock()
+		defer mu.Unlock()
+		gaps[f.Name] = lacks
+		return nil
 	})
+	return gaps, err
+}
+
+// checkBackups records each backup that refers to a missing or damaged file.
+func (s *session) checkBackups(ctx context.Context) error {
+	gaps, err := s.findGaps(ctx)
 	if err != nil {
 		return err
 	}
@@ -130,9 +157,13 @@ func (s *session) checkBackups(ctx context.Context) error {
 	for _, x := range slices.Backward(s.backups) {
 		why := x.err
 		for i := 0; i < len(x.rows) && why == nil; i++ {
-			if name, ok := lacks.Load(rowsFile(x.rows[i].Value())); ok {
-				why = cmp.Or[error](damage[name.(string)], &damageError{name.(string), errMissingFile})
-				s.files.drop(name.(string), why) // so that the next partial verification checks the backups again
+			f := x.rows[i].Value()
+			for position, name := range gaps[f.Name] {
+				if !f.skip.has(position) {
+					why = cmp.Or[error](damage[name], &damageError{name, errMissingFile})
+					s.files.drop(name, why) // so that the next scheduled run checks the backups again
+					break
+				}
 			}
 		}
 

@@ -79,6 +79,9 @@ var (
 	expectedRegion = regexp.MustCompile(`expect(?:ing|ed):? '(?:\d{8}/)?([a-zA-Z0-9_-]+)['/]`)
 	validRegion    = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,64}$`)
 	notSupported   = regexp.MustCompile(`(?i)unsupported|not (supported|implemented)`)
+	// Garage and Backblaze B2 report their limits as 403 AccessDenied, so only the message tells.
+	quotaReached = regexp.MustCompile(`(?i)quota is reached|storage cap exceeded`)
+	capExceeded  = regexp.MustCompile(`(?i)cap[ _]exceeded`)
 )
 
 // parseError reads an error response.
@@ -111,7 +114,14 @@ func transportError(cause error) *Error {
 
 // Full reports whether the store is out of space or quota.
 func (e *Error) Full() bool {
-	return e.Status == http.StatusInsufficientStorage || slices.Contains(fullCodes, e.Code)
+	return e.Status == http.StatusInsufficientStorage || slices.Contains(fullCodes, e.Code) ||
+		e.Status == http.StatusForbidden && quotaReached.MatchString(e.Message)
+}
+
+// Capped reports whether the account has reached its provider's cap on downloads or requests.
+func Capped(err error) bool {
+	e := asError(err)
+	return e.Status == http.StatusForbidden && !e.Full() && capExceeded.MatchString(e.Code+" "+e.Message)
 }
 
 // General reports whether requests for other objects would fail too: the store is down, busy or
@@ -121,7 +131,7 @@ func (e *Error) General() bool {
 	case http.StatusUnauthorized, http.StatusRequestTimeout, http.StatusTooManyRequests:
 		return true
 	}
-	return e.Status < http.StatusBadRequest || e.Status > http.StatusNotImplemented || e.Full() ||
+	return e.Status < http.StatusBadRequest || e.Status > http.StatusNotImplemented || e.Full() || Capped(e) ||
 		slices.Contains(generalCodes, e.Code) || slices.Contains(regionCodes, e.Code)
 }
 

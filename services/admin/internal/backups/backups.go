@@ -1,5 +1,5 @@
 // Package backups is the server side of hangar backup and hangar restore. It exports and imports
-// rows and blocks in their stored form, and records the result of the latest backup.
+// rows and blocks in their stored form, and keeps a record of each destination.
 package backups
 
 import (
@@ -34,6 +34,8 @@ type Service struct {
 	Now   func() time.Time
 	// Confirm is as in versions.Store.
 	Confirm func(context.Context) (time.Time, error)
+
+	unsaved unsavedRuns
 }
 
 // document is a metadata row that holds a T as JSON. A missing row stands for the zero T.

@@ -18,35 +18,44 @@ const maxReportText = 1000
 // cluster does not claim to have been backed up.
 var statusDocument = document[adminv2.BackupStatus]{"status", "the backup status"}
 
-// Record stores the result of the latest backup. Errors: Invalid.
+// Record updates the record of a destination. Errors: Invalid, NotFound.
 func (s *Service) Record(ctx context.Context, r adminv2.BackupReport) error {
-	if !slices.Contains([]string{adminv2.BackupComplete, adminv2.BackupPartial, adminv2.BackupFailed}, r.Result) {
-		return fault.New(fault.Invalid, "the result of a backup is complete, partial or failed")
+	if !slices.Contains([]string{adminv2.BackupComplete, adminv2.BackupPartial, adminv2.BackupFailed, adminv2.BackupRunning, adminv2.BackupRetired}, r.Result) {
+		return fault.New(fault.Invalid, "the result of a backup is complete, partial, failed, running or retired")
 	}
-	if r.Destination == "" || r.Objects < 0 || r.Bytes < 0 {
+	if r.Destination == "" || r.Objects < 0 || r.Bytes < 0 || r.Damaged < 0 {
 		return fault.New(fault.Invalid, "a backup report needs a destination, and counts that are not negative")
 	}
 	if err := s.needBackupStatus(); err != nil {
 		return err
 	}
 
-	for _, text := range []*string{&r.Destination, &r.Error} {
+	for _, text := range []*string{&r.Destination, &r.Location, &r.Owner, &r.Error, &r.Warning} {
 		if len(*text) > maxReportText {
 			*text = strings.ToValidUTF8((*text)[:maxReportText], "") + "…"
 		}
 	}
 
 	run := &adminv2.BackupRun{BackupReport: r, Ended: s.Now().UTC()}
-	return statusDocument.update(ctx, s.Rows, func(status *adminv2.BackupStatus) error {
-		status.Last = run
-		if r.Result == adminv2.BackupComplete {
-			status.LastComplete = run
+	earlier := s.unsaved.list()
+	err := statusDocument.update(ctx, s.Rows, func(status *adminv2.BackupStatus) error {
+		catchUp(status, earlier)
+		if r.Result == adminv2.BackupRetired {
+			return retire(status, r)
 		}
+		apply(status, run)
 		return nil
 	})
+
+	if err == nil {
+		s.unsaved.remove(earlier)
+	} else if r.Result != adminv2.BackupRetired {
+		s.unsaved.add(run)
+	}
+	return err
 }
 
-// Status returns the latest backup and the latest complete backup that Record has stored.
+// Status returns the records that Record has made.
 func (s *Service) Status(ctx context.Context) (adminv2.BackupStatus, error) {
 	if err := s.needBackupStatus(); err != nil {
 		return adminv2.BackupStatus{}, err
@@ -55,6 +64,8 @@ func (s *Service) Status(ctx context.Context) (adminv2.BackupStatus, error) {
 	if err != nil {
 		return adminv2.BackupStatus{}, err
 	}
+	catchUp(&status, s.unsaved.list())
+
 	schedule, err := s.Schedule(ctx)
 	status.Due = schedule.Next
 	if schedule.Renewed.After(status.Due) {

@@ -16,12 +16,12 @@ import (
 // backupStatusOperations record and show the outcome of backups.
 func backupStatusOperations() []operation {
 	return []operation{
-		write("RecordBackup", tagBackup, "Records the outcome of a backup; hangar backup calls it after each run. An extension.",
+		write("RecordBackup", tagBackup, "Updates the record of a backup destination; hangar backup calls it during and after each run. An extension.",
 			func(c call, in adminv2.BackupReport) (nothing, error) {
 				defer c.s.ops.Problems.RefreshBackups(c.ctx)
 				return nothing{}, c.s.ops.Backups.Record(c.ctx, in)
 			}),
-		read("GetBackupStatus", tagBackup, "The time and result of the latest backup, and of the latest complete one. An extension.",
+		read("GetBackupStatus", tagBackup, "The record of each backup destination, the latest backup, and the latest complete one. An extension.",
 			func(c call) (adminv2.BackupStatus, error) { return c.s.ops.Backups.Status(c.ctx) }),
 		read("GetBackupSchedule", tagBackup, "When the next scheduled backup is due, and which process runs it. An extension.",
 			func(c call) (adminv2.BackupSchedule, error) { return c.s.ops.Backups.Schedule(c.ctx) }),

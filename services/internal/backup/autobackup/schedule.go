@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"hangar.example/hangar.git/services/internal/backup"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
@@ -12,10 +11,8 @@ const (
 	// takeoverDelay is how long other processes wait for the preferred process, or for a silent holder.
 	takeoverDelay = time.Hour
 	renewInterval = takeoverDelay / 6
-	// verifyShares is the number of runs that together verify the whole backup. If days were missed,
-	// the first run after maxCycle verifies everything.
+	// verifyShares is the number of parts in which release 1.1 verifies a backup.
 	verifyShares = 28
-	maxCycle     = 30 * 24 * time.Hour
 	// maxDestinations bounds BackupSchedule.Destinations.
 	maxDestinations = 16
 )
@@ -39,21 +36,16 @@ func (s schedule) dueFor(self, destination string, now time.Time) time.Time {
 	return due
 }
 
-// share returns the part of the backup that a run verifies.
-func (s schedule) share(now time.Time) backup.Share {
-	if !s.CycleBegan.IsZero() && now.Sub(s.CycleBegan) > maxCycle {
-		return backup.Everything
-	}
-	return backup.Share{Index: s.NextShare % verifyShares, Of: verifyShares}
-}
-
 // written records a backup that began at the given time.
 func (s *schedule) written(self, destination string, began, next time.Time) {
-	verified := s.share(began)
-	if verified.Index == 0 {
+	// A process of release 1.1 that takes over reads the whole backup if its cycle looks overdue.
+	if s.NextShare == 0 {
 		s.CycleBegan = began
 	}
-	s.NextShare, s.Next, s.Preferred = (verified.Index+1)%verifyShares, next, self
-	others := slices.DeleteFunc(s.Destinations, func(d string) bool { return d == destination })
+	s.NextShare = (s.NextShare + 1) % verifyShares
+
+	s.Next = next
+	s.Preferred = self
+	others := slices.DeleteFunc(slices.Clone(s.Destinations), func(d string) bool { return d == destination })
 	s.Destinations = append([]string{destination}, others[:min(len(others), maxDestinations-1)]...)
 }

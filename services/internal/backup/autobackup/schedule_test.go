@@ -3,8 +3,6 @@ package autobackup
 import (
 	"testing"
 	"time"
-
-	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 var noon = time.Date(2027, 1, 10, 12, 0, 0, 0, time.Local)
@@ -29,34 +27,10 @@ func TestOneProcessIsDueAtATime(t *testing.T) {
 	}
 }
 
-func TestEveryShareIsVerifiedMonthly(t *testing.T) {
-	window, err := work.ParseWindow("03:00")
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for interval, maxDays := range map[int]int{1: 28, 2: 32, 7: 35} { // the first run after 30 days
-		var s schedule
-		var verified [verifyShares]int
-		for day := 0; day < 200; day += interval {
-			now := noon.AddDate(0, 0, day)
-			share := s.share(now)
-			for i, last := range verified {
-				if day-last > maxDays {
-					t.Fatalf("a run every %d days: share %d was not verified from day %d to %d", interval, i, last, day)
-				}
-				if i%share.Of == share.Index {
-					verified[i] = day
-				}
-			}
-			if interval == 1 && share.Of != verifyShares {
-				t.Fatalf("day %d verifies everything although no day was missed", day)
-			}
-
-			s.written("a", "/usb", now, window.Next(now))
-			if s.Next.YearDay() != now.YearDay()+1 || len(s.Destinations) != 1 {
-				t.Fatalf("after a backup at %v: %+v", now, s)
-			}
+func TestOnlyCostlyFailuresDelayTheRetry(t *testing.T) {
+	for f, want := range map[failures]time.Duration{{1, 1 << 30, noon}: 0, {100, 1 << 20, noon}: 0, {3, 1 << 30, noon}: 5 * time.Hour} {
+		if got := f.pause(noon.Add(time.Hour)); got != want {
+			t.Errorf("an hour after %+v: the pause is %v, want %v", f, got, want)
 		}
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/internal/backup/autobackup"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/shared/runtime/config"
@@ -22,7 +22,8 @@ func autobackupCommand(c *command.CLI) *cobra.Command {
 		Use: "autobackup", GroupID: "run", Short: "Run the daily backups of a cluster of separate processes", Args: cobra.NoArgs,
 		Long: `Back up daily, prune and verify, as hangar server does with HANGAR_BACKUP_TO. Run one
 such process beside a cluster of separate services. It reads HANGAR_BACKUP_TO,
-HANGAR_BACKUP_KEEP, HANGAR_BACKUP_KEY_FILE and HANGAR_MAINTENANCE_WINDOW.`,
+HANGAR_BACKUP_KEEP, HANGAR_BACKUP_VERIFY, HANGAR_BACKUP_KEY_FILE and
+HANGAR_MAINTENANCE_WINDOW.`,
 		Example: "  hangar autobackup --endpoint https://admin.example.org:3903",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var settings struct {
@@ -52,7 +53,7 @@ HANGAR_BACKUP_KEEP, HANGAR_BACKUP_KEY_FILE and HANGAR_MAINTENANCE_WINDOW.`,
 			}
 
 			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
-			r := autobackup.Runner{Config: settings.Backup, Self: "hangar autobackup", API: api, Window: settings.Window, Log: log, Now: time.Now}
+			r := autobackup.Runner{Config: settings.Backup, Self: "hangar autobackup", API: api, Window: settings.Window, Log: log, Now: simtime.Now}
 			return r.Run(cmd.Context())
 		},
 	}

@@ -4,11 +4,11 @@ package backupcmd
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/internal/ledger"
-	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/backup"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
@@ -22,14 +22,14 @@ func Commands(c *command.CLI) []*cobra.Command {
 }
 
 // releaseLevels holds the feature level of each release that --for-release accepts.
-var releaseLevels = map[string]feature.Level{"0.3": feature.Replicas, "1.0": feature.MinIO}
+var releaseLevels = map[string]feature.Level{"0.3": feature.Replicas, "1.0": feature.MinIO, "1.1": feature.Rewind}
 
 // backupFlags holds the flags of hangar backup.
 type backupFlags struct {
 	backup.Options
-	keep, release                 string
-	verify, verifyOnly, pruneOnly bool
-	forget                        []int
+	keep, release                         string
+	verify, verifyOnly, pruneOnly, retire bool
+	forget                                []int
 }
 
 func backupCommand(c *command.CLI) *cobra.Command {
@@ -61,7 +61,11 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 
 			o.Level = releaseLevels[o.release]
 			if o.Level == 0 && o.release != "" {
-				return command.UsageError(errors.New("--for-release must be 0.3 or 1.0"))
+				return command.UsageError(errors.New("--for-release must be 0.3, 1.0 or 1.1"))
+			}
+
+			if o.retire {
+				return retire(c, cmd, args[0])
 			}
 
 			maintenance := o.verifyOnly || o.pruneOnly || len(o.forget) > 0
@@ -87,17 +91,36 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 	f.BoolVar(&o.verifyOnly, "verify-only", false, "only verify the existing backups; needs no server")
 	f.BoolVar(&o.pruneOnly, "prune-only", false, "only prune old backups; needs no server and no free space")
 	f.IntSliceVar(&o.forget, "forget", nil, "only delete the backups with these numbers, permanently")
+	f.BoolVar(&o.retire, "retire", false, "only stop monitoring DEST, which gets no more backups; deletes no files")
 	f.BoolVar(&o.CurrentOnly, "current-only", false, "leave out noncurrent versions and delete markers")
-	f.StringVar(&o.release, "for-release", "", "for a rollback: leave out data that release 0.3 or 1.0 would refuse")
+	f.StringVar(&o.release, "for-release", "", "for a rollback: leave out data that release 0.3, 1.0 or 1.1 would refuse")
 	f.String(backupKeyFlag, "", "encrypt the backups with the key in this file")
-	cmd.MarkFlagsMutuallyExclusive("verify", "verify-only", "prune-only", "forget")
+	cmd.MarkFlagsMutuallyExclusive("verify", "verify-only", "prune-only", "forget", "retire")
 	return cmd
+}
+
+// record updates the store's record of a destination without opening the destination.
+func record(c *command.CLI, cmd *cobra.Command, report adminv2.BackupReport) error {
+	api, err := c.API()
+	if err != nil {
+		return err
+	}
+	report.Location = backup.Locate(report.Destination, os.Getenv)
+	return backup.Store{API: api}.Record(cmd.Context(), report)
+}
+
+func retire(c *command.CLI, cmd *cobra.Command, destination string) error {
+	report := adminv2.BackupReport{Result: adminv2.BackupRetired, Destination: destination}
+	if err := record(c, cmd, report); err != nil {
+		return err
+	}
+	return c.Print(cmd, report, func(p *terminal.Page) { p.Line(destination, " is no longer monitored. Its backups were not deleted") })
 }
 
 // recordSetupFailure reports a backup that could not start, for example without its key file.
 func recordSetupFailure(c *command.CLI, cmd *cobra.Command, destination string, failure error) {
 	report := adminv2.BackupReport{Result: adminv2.BackupFailed, Destination: destination, Error: failure.Error()}
-	if _, err := c.Call(cmd, adminclient.RecordBackup(report).Request); err != nil {
+	if err := record(c, cmd, report); err != nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: hangar health will not show this failure:", terminal.Clean(err.Error()))
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/internal/backup"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
@@ -45,7 +46,7 @@ the selected data is back.`,
 			}
 
 			var err error
-			if o.AsOf, err = parseAsOf(asOf, time.Now()); err != nil {
+			if o.AsOf, err = parseAsOf(asOf, simtime.Now()); err != nil {
 				return command.UsageError(err)
 			}
 			if abandon {

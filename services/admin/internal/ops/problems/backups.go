@@ -12,6 +12,10 @@ const (
 	maxBackupAge = 8 * 24 * time.Hour
 	// maxBackupDelay leaves another machine the time to take over a scheduled backup.
 	maxBackupDelay = 3 * time.Hour
+	// maxBackupSilence exceeds a run's heartbeat interval plus the outage that it waits for.
+	maxBackupSilence = 30 * time.Minute
+	// damageMemory is how long damage stays a problem if no more is found.
+	damageMemory = 30 * 24 * time.Hour
 	// backupReadTimeout keeps a hanging metadata node from delaying the list of problems.
 	backupReadTimeout = 2 * time.Second
 )
@@ -29,19 +33,45 @@ func (o *Ops) RefreshBackups(ctx context.Context) {
 	o.backups.Store(&status)
 }
 
-// checkBackups reports a failed or overdue backup. A store that was never backed up has neither.
+// checkBackups reports the problems of each destination. A store that was never backed up has none.
 func (h *Health) checkBackups(s *adminv2.BackupStatus, now time.Time) {
-	if s == nil || s.Last == nil {
+	if s == nil {
 		return
 	}
-	switch last := s.Last; {
+
+	for _, d := range s.Destinations {
+		// A single run, such as a copy before an upgrade, does not promise further backups.
+		superseded := s.LastComplete != nil && s.LastComplete.Ended.After(d.Updated)
+		if d.Runs <= 1 && !d.Scheduled && superseded && now.Sub(d.Updated) > maxBackupAge {
+			continue
+		}
+
+		if d.Running != nil && now.Sub(d.Running.Ended) > maxBackupSilence {
+			h.add("backup-stalled", d.ID, "the backup to %s hangs or was killed: it has not advanced since %s", d.Location, d.Running.Ended.Format(time.RFC3339)).Since = d.Running.Ended.Add(maxBackupSilence)
+		}
+		if d.Damaged > 0 && now.Sub(d.DamageFound) < damageMemory {
+			h.add("backup-damaged", d.ID, "%d of the files in %s were found corrupt or missing, the latest on %s", d.Damaged, d.Location, d.DamageFound.Format(time.DateOnly)).Since = d.DamageFound
+		}
+		if d.LastComplete != nil && d.LastComplete.Warning != "" {
+			h.add("backup-unsafe", d.ID, "the backups in %s are at risk: %s", d.Location, d.LastComplete.Warning)
+		}
+		h.checkLastBackup(d, s.Due, now)
+	}
+}
+
+// checkLastBackup reports a failed or overdue backup.
+func (h *Health) checkLastBackup(d adminv2.BackupDestination, due, now time.Time) {
+	// Release 1.1 reports neither a location nor whether a run was scheduled.
+	scheduled := d.Scheduled || d.Last != nil && d.Last.Location == ""
+	switch last := d.Last; {
+	case last == nil:
 	case last.Result == adminv2.BackupFailed:
-		h.add("backup-failed", "", "the last backup to %s failed: %s", last.Destination, last.Error).Since = last.Ended
+		h.add("backup-failed", d.ID, "the last backup to %s failed: %s", d.Location, last.Error).Since = last.Ended
 	case last.Result == adminv2.BackupPartial:
-		h.add("backup-failed", "", "the last backup to %s is incomplete: %s", last.Destination, last.Error).Since = last.Ended
-	case s.Due.After(last.Ended) && now.Sub(s.Due) > maxBackupDelay:
-		h.add("backup-overdue", "", "no process with HANGAR_BACKUP_TO has run the backup that was due on %s", s.Due.Format(time.DateOnly)).Since = s.Due.Add(maxBackupDelay)
+		h.add("backup-failed", d.ID, "the last backup to %s is incomplete: %s", d.Location, last.Error).Since = last.Ended
+	case scheduled && d.Running == nil && due.After(last.Ended) && now.Sub(due) > maxBackupDelay:
+		h.add("backup-overdue", d.ID, "no process with HANGAR_BACKUP_TO has run the backup to %s that was due on %s", d.Location, due.Format(time.DateOnly)).Since = due.Add(maxBackupDelay)
 	case now.Sub(last.Ended) > maxBackupAge:
-		h.add("backup-overdue", "", "the last backup, to %s, was on %s", last.Destination, last.Ended.Format(time.DateOnly)).Since = last.Ended.Add(maxBackupAge)
+		h.add("backup-overdue", d.ID, "the last backup to %s was on %s", d.Location, last.Ended.Format(time.DateOnly)).Since = last.Ended.Add(maxBackupAge)
 	}
 }

@@ -47,8 +47,11 @@ var kinds = map[string]kind{
 	"zone-unreachable":    {severity: degraded, nextStep: "Check the link between the zones."},
 	"control-unavailable": {severity: degraded, nextStep: "Check the hosts of the control state. See docs/operations/recovery.md."},
 
-	"backup-failed":     {severity: warning, private: true, nextStep: "Fix the cause, and run the backup again. See docs/operations/backup.md."},
-	"backup-overdue":    {severity: warning, private: true, nextStep: "Run a backup, and check its schedule. See docs/operations/backup.md."},
+	"backup-failed":     {severity: warning, private: true, nextStep: "Fix the cause, and run the backup again. For a destination that is no longer used, add --retire. See docs/operations/backup.md."},
+	"backup-overdue":    {severity: warning, private: true, nextStep: "Run a backup, and check its schedule. For a destination that is no longer used, add --retire. See docs/operations/backup.md."},
+	"backup-stalled":    {severity: warning, private: true, nextStep: "Check the destination's disk or mount, then restart the backup or its server."},
+	"backup-damaged":    {severity: warning, private: true, nextStep: "Check the destination's disk, and run hangar backup DEST --verify until it finds no damage. If it keeps finding some, back up to a new disk."},
+	"backup-unsafe":     {severity: warning, private: true, nextStep: "Correct the backup's settings. After a move, run: hangar backup OLD-DEST --retire"},
 	"disk-space":        {severity: warning, nextStep: "Add capacity or delete objects. See docs/operations/disks.md."},
 	"node-not-starting": {severity: warning, nextStep: "Follow the steps in the node's log."},
 	"block-storage":     {severity: warning, sources: []string{"blocks"}, nextStep: "Check the data directories with: hangar node statistics"},

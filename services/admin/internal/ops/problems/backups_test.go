@@ -1,0 +1,35 @@
+package problems
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+)
+
+func TestDestinationProblemsOutlastASuccessElsewhere(t *testing.T) {
+	const day = 24 * time.Hour
+	now := time.Now()
+	ago := func(d time.Duration) *adminv2.BackupRun {
+		return &adminv2.BackupRun{BackupReport: adminv2.BackupReport{Result: adminv2.BackupComplete}, Ended: now.Add(-d)}
+	}
+
+	for name, c := range map[string]struct {
+		record adminv2.BackupDestination
+		want   string
+	}{
+		"advancing":   {adminv2.BackupDestination{Scheduled: true, Running: ago(5 * time.Minute)}, ""},
+		"hanging":     {adminv2.BackupDestination{Scheduled: true, Running: ago(time.Hour)}, "backup-stalled"},
+		"job stopped": {adminv2.BackupDestination{Runs: 2, Last: ago(9 * day)}, "backup-overdue"},
+		"single copy": {adminv2.BackupDestination{Runs: 1, Last: ago(9 * day)}, ""},
+		"rotting":     {adminv2.BackupDestination{Runs: 2, Damaged: 1, DamageFound: now.Add(-29 * day)}, "backup-damaged"},
+		"old damage":  {adminv2.BackupDestination{Runs: 2, Damaged: 1, DamageFound: now.Add(-31 * day)}, ""},
+	} {
+		var h Health
+		h.checkBackups(&adminv2.BackupStatus{LastComplete: ago(0), Destinations: []adminv2.BackupDestination{c.record}}, now)
+		if got, _, _ := strings.Cut(strings.Join(h.Findings(true), ""), ":"); got != c.want {
+			t.Errorf("%s: got the problem %q, want %q", name, got, c.want)
+		}
+	}
+}
