@@ -125,26 +125,35 @@ func TestCopiedServer(t *testing.T) {
 func TestDiskIsNotMounted(t *testing.T) {
 	t.Parallel()
 	inside := []string{"--mount"}
+	enter := []string{"--mount"}
 	if os.Geteuid() != 0 {
 		inside = append(inside, "--map-root-user")
+		enter = append(enter, "--user", "--preserve-credentials")
 	}
 	if out, err := exec.CommandContext(t.Context(), "unshare", append(slices.Clone(inside), "true")...).CombinedOutput(); err != nil {
 		t.Skipf("nothing can be mounted here: %v %s", err, out)
 	}
 
+	// The disk stays mounted in this process's namespace. A second tmpfs would be another disk,
+	// whose device number depends on the other mounts of the machine.
 	disk, notes := t.TempDir(), t.TempDir()
+	holder := harness.Run(t, nil, "unshare", append(inside, "sh", "-c", `mount -t tmpfs -o size=3g none "$0" && echo attached && exec sleep infinity`, disk)...)
+	holder.AwaitOutput("attached")
+	withDisk := append([]string{"nsenter", "--target", fmt.Sprint(holder.PID())}, enter...)
+
 	addr := func() string { return harness.FreeAddr(t) }
 	admin := addr()
-	run := func(before string) *harness.Process {
+	run := func(wrapper ...string) *harness.Process {
+		command := slices.Concat(wrapper, []string{harness.Bin(t, "hangar"), "server", "--data", filepath.Join(disk, "store")})
 		return harness.Run(t, []string{
 			"XDG_STATE_HOME=" + notes, "HANGAR_S3_ADDR=" + addr(), "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=", "HANGAR_ADMIN_ADDR=" + admin,
-		}, "unshare", append(slices.Clone(inside), "sh", "-c", before+` exec "$0" server --data "$1"`, harness.Bin(t, "hangar"), filepath.Join(disk, "store"))...)
+		}, command[0], command[1:]...)
 	}
 
-	p := run("mount -t tmpfs -o size=3g none " + disk + " &&") // the mount ends with the server
+	p := run(withDisk...)
 	p.AwaitHealthy("http://" + admin + "/health")
 	p.Stop()
-	p = run("")
+	p = run()
 	if exit, err := p.Wait(time.Minute); err != nil || exit != 1 || !strings.Contains(p.Output(), "mount it and start again") {
 		t.Fatalf("exit %d, %v\n%s", exit, err, p.Output())
 	}
@@ -152,7 +161,7 @@ func TestDiskIsNotMounted(t *testing.T) {
 		t.Errorf("it has left %v in the mount point, %v", left, err)
 	}
 
-	p = run("mount -t tmpfs -o size=3g none " + disk + " &&")
+	p = run(withDisk...)
 	p.AwaitHealthy("http://" + admin + "/health")
 	p.Stop()
 }
