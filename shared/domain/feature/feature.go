@@ -61,9 +61,12 @@ const (
 	Rewind Level = 18
 	// Disks is the level from which roles may name a disk, and each partition may have its own witness.
 	Disks = Rewind
+	// ProtectedHistory is the level from which a bucket's history may be protected, rewinds are
+	// recorded, and clones inherit the denials of their source.
+	ProtectedHistory Level = 19
 
 	// Newest is the highest level that this build of Hangar supports.
-	Newest = Rewind
+	Newest = ProtectedHistory
 )
 
 // Outgrown returns an error if this build of Hangar is too old for a cluster at level l.
