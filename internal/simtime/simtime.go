@@ -5,6 +5,10 @@
 // advances the wall clock and the monotonic clock together. Without the variable, this package is
 // equivalent to package time.
 //
+// A skip expires objects and retention periods, and the clock guard accepts it. So the file must hold a
+// valid time, such as "0s", when the process starts: a variable that a finished test has left in a
+// shell has no effect, even if another user creates the file later.
+//
 // Use it for dates, ages and the schedules of jobs. Timeouts and latencies use package time, so that
 // a skip fails no request. Never compare a time from one package with a time from the other.
 package simtime
@@ -27,12 +31,11 @@ const pollInterval = 25 * time.Millisecond
 // process returns the clock of this process, or nil outside tests.
 var process = sync.OnceValue(func() *clock {
 	path := os.Getenv(Variable)
-	if path == "" {
+	c := newClock()
+	if path == "" || !c.load(path) {
 		return nil
 	}
 
-	c := newClock()
-	c.load(path)
 	go func() {
 		for range time.Tick(pollInterval) {
 			c.load(path)
@@ -61,6 +64,29 @@ func Since(t time.Time) time.Duration { return time.Since(t) + Skipped() }
 // Until is time.Until for a time from Now.
 func Until(t time.Time) time.Duration { return t.Sub(Now()) }
 
+// After is time.After, except that skipped time counts too.
+func After(d time.Duration) <-chan time.Time {
+	if !Enabled() {
+		return time.After(d)
+	}
+
+	fired := make(chan time.Time, 1)
+	ctx, cancel := Interrupt(context.Background(), Now().Add(d))
+	context.AfterFunc(ctx, func() {
+		cancel()
+		fired <- Now()
+	})
+	return fired
+}
+
+// Shorten returns the real duration of a pause that only throttles a job.
+func Shorten(pause time.Duration) time.Duration {
+	if Enabled() {
+		return pause / 1000
+	}
+	return pause
+}
+
 // Interrupt returns a context that also ends when a skip reaches end. It shortens a pause that has its
 // own timer.
 func Interrupt(ctx context.Context, end time.Time) (context.Context, context.CancelFunc) {
@@ -84,11 +110,11 @@ func newClock() *clock {
 	return c
 }
 
-// load keeps the last value while the file is missing or invalid.
-func (c *clock) load(path string) {
+// load reports whether the file is valid, and otherwise keeps the last value.
+func (c *clock) load(path string) bool {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return
+		return false
 	}
 
 	skipped, err := time.ParseDuration(strings.TrimSpace(string(text)))
@@ -96,6 +122,7 @@ func (c *clock) load(path string) {
 		previous := c.state.Swap(&state{skipped, make(chan struct{})})
 		close(previous.outdated)
 	}
+	return err == nil
 }
 
 func (c *clock) interrupt(ctx context.Context, end time.Time) (context.Context, context.CancelFunc) {

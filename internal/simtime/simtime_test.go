@@ -32,3 +32,10 @@ func TestSkipEndsOnlyThePausesThatItReaches(t *testing.T) {
 		}
 	})
 }
+
+func TestVariableWithoutAFileHasNoEffect(t *testing.T) {
+	t.Setenv(Variable, filepath.Join(t.TempDir(), "missing"))
+	if Enabled() || Shorten(time.Second) != time.Second {
+		t.Error("got a clock that can skip, want the real one")
+	}
+}

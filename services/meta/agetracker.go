@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/meta/internal/rollback"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -165,17 +166,17 @@ func (p *ageTracker) start(g *lifecycle.Group, jobs *work.Set, changes func() ui
 			}
 
 			soon := !p.hasRunAge() && (!alone || p.askedByPeer.Load())
-			if !soon && time.Since(last).Abs() < p.peers.ageStep() {
+			if !soon && simtime.Since(last).Abs() < p.peers.ageStep() {
 				return nil
 			}
 			if !soon && p.peers.canSkipExchange() {
-				last = time.Now().Round(0)
+				last = simtime.Now().Round(0)
 				p.skippedSteps++ // count the step as skipped, as if the rows had not changed
 				return nil
 			}
 
 			p.askedByPeer.Store(false)
-			last = time.Now().Round(0)
+			last = simtime.Now().Round(0)
 			if !alone {
 				_ = p.step() // row writes already report a disk that refuses writes
 			}

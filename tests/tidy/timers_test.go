@@ -20,7 +20,7 @@ const timerLoopsFile = "testdata/timerloops.txt"
 var (
 	// tickers make a timer loop wherever they are called, and sleeps only inside a loop.
 	tickers = regexp.MustCompile(`^(time\.(NewTicker|Tick)|backoff\.Retry)$`)
-	sleeps  = regexp.MustCompile(`^time\.(After|NewTimer)$|\.(Sleep|SleepAbout|Doze)$`)
+	sleeps  = regexp.MustCompile(`^(sim)?time\.(After|NewTimer)$|\.(Sleep|SleepAbout|Doze)$`)
 )
 
 // TestTimerLoopsUseTheCommonMechanisms keeps private retry loops and unregistered jobs out of the product.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/wire/patience"
@@ -179,7 +180,7 @@ func (m *Meter) Run(ctx context.Context, now func() time.Time) error {
 		return ctx.Err() == nil
 	}
 
-	for await(m.counted, nil) && await(m.worthWriting, time.After(idleFlushDelay)) && await(nil, time.After(flushDelay)) {
+	for await(m.counted, nil) && await(m.worthWriting, simtime.After(idleFlushDelay)) && await(nil, simtime.After(flushDelay)) {
 		attempt, cancel := context.WithTimeout(ctx, flushDelay)
 		if err := m.Flush(attempt, now()); err != nil {
 			m.log.DebugContext(ctx, "usage is not stored yet", "error", err)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
@@ -123,7 +124,7 @@ func (w *Worker) Rest(ctx context.Context, took time.Duration) error {
 		t, changed := w.tranquility, w.changed
 		w.mu.Unlock()
 		rest := min(time.Duration(w.set.foreground.ratio(t)*float64(took)), maxRest)
-		left := rest - time.Since(began)
+		left := simtime.Shorten(rest) - time.Since(began)
 		if left <= 0 || ctx.Err() != nil {
 			return ctx.Err()
 		}
