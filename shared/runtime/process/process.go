@@ -143,7 +143,7 @@ func Observe(g *lifecycle.Group, c telemetry.Config, service, version string) (*
 	}
 	g.Defer("telemetry", t.Shutdown)
 	t.Health.Register("ready", func(context.Context) error { return errors.New("starting") })
-	if t.Jobs, err = work.Open(work.Options{Service: "process", Registry: t.Registry, Log: t.Logger}); err != nil {
+	if t.Jobs, err = work.Open(work.Options{Service: "process", Registry: t.Registry, Log: t.Logger, Warn: t.Health.Warn}); err != nil {
 		return nil, err
 	}
 	g.Go("warnings", warningLogger(t))

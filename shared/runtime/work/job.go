@@ -53,7 +53,10 @@ func (j *job) snapshot() JobStatus {
 }
 
 func (j *job) recordProgress() {
-	j.update(func(s *JobStatus) { s.LastProgress = simtime.Now() })
+	j.update(func(s *JobStatus) {
+		s.LastProgress = simtime.Now()
+		s.backlog.recordProgress(s.LastProgress)
+	})
 }
 
 func (j *job) finishRun(err error) {
@@ -65,6 +68,8 @@ func (j *job) finishRun(err error) {
 			s.LastCompleted = s.LastProgress
 			s.Failures = 0
 			s.backlog = backlog{}
+		case errors.Is(err, ErrNotDue) && s.Period == 0:
+			s.backlog = backlog{} // a failed run on demand is not retried
 		case errors.Is(err, ErrNotDue):
 			s.backlog.attempt = time.Time{}
 		default:

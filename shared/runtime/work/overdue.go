@@ -11,8 +11,11 @@ import (
 const (
 	// maxFutile is how long all attempts of a job may fail, or leave its cursor unchanged.
 	maxFutile = 6 * time.Hour
-	// maxSilence is how long a run may report no progress. Some runs, such as a backup, are one step.
+	// maxSilence is how long a run may report no progress.
 	maxSilence = 2 * day
+	// minProductive is how long an attempt must make progress to end a series of futile ones. A job
+	// that always fails at the same item also makes a little progress each time.
+	minProductive = time.Hour
 )
 
 // backlog describes the unfinished work of a job. Its times are compared on the monotonic clock, so
@@ -46,6 +49,13 @@ func (b *backlog) endAttempt(futile bool) {
 	b.lastFutile = simtime.Now()
 	if b.firstFutile.IsZero() {
 		b.firstFutile = b.lastFutile
+	}
+}
+
+// recordProgress ends a series of futile attempts if the current one has lasted long enough.
+func (b *backlog) recordProgress(now time.Time) {
+	if !b.attempt.IsZero() && now.Sub(b.attempt) >= minProductive {
+		*b = backlog{since: b.since, attempt: b.attempt}
 	}
 }
 

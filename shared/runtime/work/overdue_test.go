@@ -71,6 +71,15 @@ func TestLatePeriodicJobs(t *testing.T) {
 		}
 		return nil
 	}
+	interrupted := func(ctx context.Context, w *Worker) error {
+		ctx, cancel := context.WithTimeout(ctx, 8*time.Hour)
+		defer cancel()
+		return errors.Join(progresses(ctx, w), ctx.Err())
+	}
+	failsAtOneItem := func(_ context.Context, w *Worker) error {
+		w.Result(nil)
+		return errors.New("corrupt row")
+	}
 
 	for name, c := range map[string]struct {
 		period time.Duration
@@ -82,6 +91,8 @@ func TestLatePeriodicJobs(t *testing.T) {
 		"is switched off":      {0, returns(ErrNotDue), 30 * day, ""},
 		"works off a queue":    {time.Minute, progresses, 30 * day, ""},
 		"fails":                {day, returns(errors.New("no quorum")), 6 * time.Hour, "have failed"},
+		"has a flaky link":     {time.Minute, interrupted, 30 * day, ""},
+		"fails at one item":    {time.Minute, failsAtOneItem, 6 * time.Hour, "have failed"},
 		"hangs":                {30 * day, hangs, 2 * day, "no progress for 2d"},
 		"never starts":         {day, returns(ErrNotDue), 3 * day, "overdue"},
 		"is too slow to cycle": {day, progresses, 3 * day, "overdue"},
@@ -102,6 +113,20 @@ func TestLatePeriodicJobs(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestJobWithOwnHealthMayRunForWeeks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openWatched(t, "")
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+
+		require.NoError(t, s.Repeat(ctx, "backup", Schedule{Period: day, OwnHealth: true}, func(context.Context) error {
+			s.expectAfter(30*day, "")
+			cancel()
+			return nil
+		}))
+	})
 }
 
 func TestTaskWithAnUnchangedCursorIsStuckUnlessPaused(t *testing.T) {

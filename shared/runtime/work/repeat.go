@@ -26,6 +26,9 @@ type Schedule struct {
 	Wake <-chan struct{}
 	// Wait, unless nil, spends each pause, for a job that Wake does not suffice for.
 	Wait func(ctx context.Context, pause time.Duration)
+	// OwnHealth marks a job that reports its failures and stalls as problems of their own. It is never
+	// reported as stuck or overdue in addition.
+	OwnHealth bool
 }
 
 // ErrNotDue is the result of a run that has neither failed nor completed the job.
@@ -88,7 +91,10 @@ func (j *job) repeat(ctx context.Context, when Schedule, run func(context.Contex
 	for ctx.Err() == nil {
 		began := time.Now()
 		j.update(func(s *JobStatus) { s.RunningSince = simtime.Now() })
-		j.beginAttempt(0)
+		if !when.OwnHealth {
+			j.beginAttempt(0)
+		}
+
 		err := run(ctx)
 		if fatal, ok := errors.AsType[fatalError](err); ok {
 			return fatal.error

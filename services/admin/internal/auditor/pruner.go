@@ -50,10 +50,14 @@ func (p *Pruner) Run(ctx context.Context) error {
 	last := simtime.Now().Add(-time.Hour)
 	served := int64(0)
 	return p.Jobs.Repeat(ctx, "audit-retention", work.Schedule{Period: day, Poll: checkInterval}, func(ctx context.Context) error {
+		if errors.Is(p.ready(), errNotReady) {
+			return nil // there is no log to prune yet
+		}
+
 		requests := p.Requests()
 		ago := simtime.Since(last)
 		due := requests != served && ago >= time.Hour-checkInterval/2 || p.Window.Due(simtime.Now(), ago, day)
-		if p.ready() != nil || !due && requests-served < manyRequests {
+		if !due && requests-served < manyRequests {
 			return work.ErrNotDue
 		}
 

@@ -114,7 +114,7 @@ func (r *Runner) Run(ctx context.Context) error {
 
 	var next time.Time
 	when := work.Schedule{
-		Period: 24 * time.Hour, Prompt: true, Retry: firstRetry, MaxRetry: longestRetry,
+		Period: 24 * time.Hour, Prompt: true, Retry: firstRetry, MaxRetry: longestRetry, OwnHealth: true,
 		Pause: func(time.Duration) time.Duration { return next.Sub(r.Now()) },
 		Wait:  r.sleepByWallClock,
 	}

@@ -64,7 +64,7 @@ var kinds = map[string]kind{
 	"clock-skew":        {severity: warning, sources: []string{"clocks"}, clusterWide: true, nextStep: "Enable NTP on every machine."},
 	"control-state":     {severity: warning, sources: []string{"control", "control state", "nats"}, clusterWide: true, nextStep: "Read the log on that host. See docs/operations/recovery.md."},
 	"no-workers":        {severity: warning, sources: []string{"workers"}, clusterWide: true, nextStep: "See docs/operations/background.md."},
-	"job-overdue":       {severity: warning, sources: []string{"admin jobs", "blocks jobs", "gateway jobs", "meta jobs", "process jobs"}, nextStep: "Resolve other problems first. Then look for the job's error in hangar worker list and in the log. See docs/operations/background.md."},
+	"job-overdue":       {severity: warning, sources: []string{"admin jobs", "blocks jobs", "gateway jobs", "meta jobs", "process jobs"}, clusterWide: true, nextStep: "Resolve other problems first. Then look for the job's error in hangar worker list and in the log. See docs/operations/background.md."},
 	"replication":       {severity: warning, sources: []string{"replication"}, clusterWide: true, nextStep: "Run: hangar replicate status"},
 	"events":            {severity: warning, sources: []string{"events"}, clusterWide: true, nextStep: "Run: hangar events status"},
 	"audit-log":         {severity: warning, sources: []string{"audit", "logs"}, nextStep: "Check that the store accepts writes. See docs/audit.md."},
