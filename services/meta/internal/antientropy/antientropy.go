@@ -259,6 +259,7 @@ func (w *Worker) meet(ctx context.Context, ring *layout.Ring, n object.NodeID, p
 	}
 	r := NewRound(ring.Bits, parts, take, p.rest)
 	r.windows = searchWindows
+	r.differedBefore = p.before
 	w.arrival = time.Time{}
 	err := w.play(ctx, ring.Epoch, n, r)
 	p.well, p.away = err == nil, err != nil
@@ -336,11 +337,12 @@ func (w *Worker) play(ctx context.Context, epoch uint64, n object.NodeID, r *Rou
 			var found SearchResult
 			if found, err = w.search(ctx, epoch, n, e.Inventory); err == nil {
 				failed += found.Failed
-				e = r.Searched(found)
+				e = r.Searched(&found)
 			}
 		case Mend:
 			var left int64
-			if left, err = w.mend(ctx, n, w.skipInTransit(n, e.Rows)); err == nil {
+			rows, _ := w.skipInTransit(n, e.Rows)
+			if left, err = w.mend(ctx, n, rows); err == nil {
 				failed += left
 				e = r.Mended()
 			}

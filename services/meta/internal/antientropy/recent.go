@@ -16,11 +16,15 @@ import (
 // searchWindows are the sizes of the windows, in commits.
 var searchWindows = []uint64{1 << 4, 1 << 7, 1 << 10, 1 << 13, 1 << 16, 1 << 20}
 
+// maxBusyWindow is the largest window for slices that are being written, and so may lack nothing.
+const maxBusyWindow = 1 << 13
+
 // SearchResult is the outcome of a search of both nodes' recent writes.
 type SearchResult struct {
-	// Compared counts the rows that were compared, Differing the rows that differed, and Failed the
-	// rows that could not be repaired.
-	Compared, Differing, Failed int64
+	// Compared counts the rows that were compared, and Failed the rows that could not be repaired.
+	Compared, Failed int64
+	// InTransit holds the slices of the differing rows that may still be crossing a slow link.
+	InTransit metaapi.Slices
 	// Unsupported reports that a node could not limit its inventory to the window.
 	Unsupported bool
 }
@@ -64,8 +68,9 @@ func (s *searcher) searchNode(ctx context.Context, q metaapi.InventoryRequest, t
 			return err
 		}
 
-		s.result.Differing += int64(len(rows))
-		failed, err := w.mend(ctx, s.peer, w.skipInTransit(s.peer, rows))
+		rows, inTransit := w.skipInTransit(s.peer, rows)
+		inTransit.Each(s.result.InTransit.Add)
+		failed, err := w.mend(ctx, s.peer, rows)
 		s.result.Failed += failed
 		if err != nil || next == nil {
 			return err

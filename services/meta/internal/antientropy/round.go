@@ -97,6 +97,8 @@ type Round struct {
 	compared   int64
 	// windows are the numbers of recent commits still to be searched before all rows are listed.
 	windows []uint64
+	// differedBefore holds the slices that differed in the previous round.
+	differedBefore metaapi.Slices
 }
 
 // NewRound compares partitions, in a cluster with so many partition bits, and
@@ -184,16 +186,15 @@ func (r *Round) plan() Effect {
 	}
 	if resume && !fresh {
 		r.after = r.rest.After
+		return r.list()
 	}
-	if fresh {
-		return r.search()
-	}
-	return r.list()
+	return r.search(fresh)
 }
 
-// search tries the next window of recent commits, or lists all rows if none is left.
-func (r *Round) search() Effect {
-	if len(r.windows) == 0 {
+// search tries the next window of recent commits, or lists all rows if none is left. Only calm
+// slices, which certainly differ, are worth the large windows.
+func (r *Round) search(calm bool) Effect {
+	if r.walk.Len() == 0 || len(r.windows) == 0 || !calm && r.windows[0] > maxBusyWindow {
 		return r.list()
 	}
 
@@ -205,16 +206,24 @@ func (r *Round) search() Effect {
 }
 
 // Searched hands in the result of a Search.
-func (r *Round) Searched(s SearchResult) Effect {
+func (r *Round) Searched(s *SearchResult) Effect {
 	r.compared += s.Compared
 	if s.Unsupported {
 		r.windows = nil
-	}
-	if s.Differing == 0 {
-		return r.search()
+		if s.Compared == 0 {
+			return r.list()
+		}
 	}
 
-	// Only the digests tell whether that was all. It takes two looks to find the calm slices.
+	// A row in transit explains why its slice differs, but only for one round, because it could hide
+	// an older difference.
+	for i := range r.take {
+		r.take[i] &^= s.InTransit[i] &^ r.differedBefore[i]
+	}
+
+	// The digests are compared again even if the search found nothing: the peer or a read may have
+	// repaired the row meanwhile. It takes two looks to find the calm slices.
+	r.walk = metaapi.Slices{}
 	r.looked = looks - 2
 	return r.Waited()
 }
