@@ -46,6 +46,8 @@ const (
 	// behind is how many times the bytes that call for a checkpoint may be
 	// without one before commits wait for it.
 	behind = 2
+	// flushTimeout bounds the wait for a flush, which Badger retries forever on a failing disk.
+	flushTimeout = time.Minute
 )
 
 // Base is the ordered store under the journal; *badgerkv.Store is one. Nothing
@@ -60,8 +62,9 @@ type Base interface {
 	// Sync returns once every commit that has returned is durable. Errors:
 	// Internal, after which the store refuses commits.
 	Sync() error
-	// Flush returns once all earlier commits are durable without the store's own log.
-	Flush(ctx context.Context) error
+	// StartFlush starts to write all earlier commits to tables. Once check returns nil, a Sync makes
+	// them durable without the store's own log.
+	StartFlush() (check func() error, err error)
 }
 
 // Options of a Store.
@@ -293,18 +296,34 @@ func (s *Store) Checkpoint() error {
 
 // Release ends the journal's need for all segments before the active one: see Kept. It costs a
 // flush of the ordered store, so it is called only when a segment is to be removed. Errors: those
-// of Checkpoint and Base.Flush.
+// of Checkpoint and Commit, and Unavailable if the flush does not end in time.
 func (s *Store) Release(ctx context.Context) error {
 	active, _ := s.log.End() // the checkpoint is in this segment, or in a later one
 	if err := s.Checkpoint(); err != nil {
 		return err
 	}
-	if err := s.base.Flush(ctx); err != nil {
+	if err := s.flush(ctx); err != nil {
 		return err
 	}
 
 	s.kept.Store(uint64(active))
 	return nil
+}
+
+// flush returns once all earlier commits are in durable tables of the ordered store.
+func (s *Store) flush(ctx context.Context) error {
+	check, err := s.base.StartFlush()
+	if err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	poll := patience.Retry{Delay: time.Millisecond, MaxDelay: 100 * time.Millisecond}
+	if err := poll.Do(ctx, check); err != nil {
+		return fault.Wrap(fault.Unavailable, err, "flush the rows")
+	}
+	return s.base.Sync()
 }
 
 // Outlast returns once what was committed will outlast a power loss: at once, unless

@@ -1,47 +1,33 @@
 package badgerkv
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"reflect"
 	"slices"
-	"time"
 
 	"github.com/dgraph-io/badger/v4"
 
 	"hangar.example/hangar.git/shared/disk/kv"
-	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
-
-// flushTimeout bounds the wait for a flush, which Badger retries forever on a failing disk.
-const flushTimeout = time.Minute
 
 // rotationKey is reserved. Deleting it is a commit that changes nothing.
 const rotationKey = "\x00rotate"
 
-// Flush returns once all earlier commits are in durable tables, so that they survive the corruption
-// of a memtable's log. Reads and commits continue meanwhile. Errors: those of Commit and Sync, and
-// Unavailable if the flush does not end in time.
-func (s *Store) Flush(ctx context.Context) error {
+// StartFlush starts to write all earlier commits to tables, where they survive the corruption of a
+// memtable's log. Reads and commits continue meanwhile. The function check returns nil once the
+// tables are written, and a Sync then makes their names durable. Errors: those of Commit.
+func (s *Store) StartFlush() (check func() error, err error) {
 	if err := s.Writable(); err != nil {
-		return err
+		return nil, err
 	}
 
 	log, version, err := s.rotateMemtable()
 	if err != nil {
-		return err
+		return nil, err
 	}
-
-	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
-	defer cancel()
-	poll := patience.Retry{Delay: time.Millisecond, MaxDelay: 100 * time.Millisecond}
-	if err := poll.Do(ctx, func() error { return s.checkFlushed(log, version) }); err != nil {
-		return fault.Wrap(fault.Unavailable, err, "flush %s", s.dir)
-	}
-	return s.Sync()
+	return func() error { return s.checkFlushed(log, version) }, nil
 }
 
 // rotateMemtable queues the current memtable for flushing, and returns its log file and its highest

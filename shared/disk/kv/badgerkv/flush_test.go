@@ -26,6 +26,12 @@ func commitKey(t *testing.T, s *Store, key string) {
 	require.NoError(t, s.Commit(&b))
 }
 
+func flushMemtable(t *testing.T, s *Store) {
+	t.Helper()
+	check := require.Value(s.StartFlush())(t)
+	require.Until(t, "the memtable is in a table", func() bool { return check() == nil })
+}
+
 func TestFlushMakesMemtableLogsUnnecessary(t *testing.T) {
 	for _, isolated := range []bool{false, true} {
 		t.Run(fmt.Sprint("isolated=", isolated), func(t *testing.T) {
@@ -36,7 +42,7 @@ func TestFlushMakesMemtableLogsUnnecessary(t *testing.T) {
 			require.NoError(t, s.View(func(r kv.Reader) error {
 				it := r.Iterate(nil) // pins the old log, which must not hold up the flush
 				defer it.Close()
-				require.NoError(t, s.Flush(t.Context()))
+				flushMemtable(t, s)
 				return os.CopyFS(crashed, os.DirFS(s.dir))
 			}))
 			for _, log := range require.Value(filesWithSuffix(crashed, memSuffix))(t) {
@@ -66,7 +72,7 @@ func TestMemtableLogsHaveNoReadAhead(t *testing.T) {
 		if !slices.Contains(strings.Fields(flags), "rr") {
 			t.Errorf("flags of the mapping of %s: got %q, want rr (random reads)", log, flags)
 		}
-		require.NoError(t, s.Flush(t.Context()))
+		flushMemtable(t, s)
 	}
 }
 
@@ -74,7 +80,7 @@ func TestIterateChangedReadsNoOldTables(t *testing.T) {
 	s := openForFlush(t, t.TempDir(), false)
 	commitKey(t, s, "a")
 	commitKey(t, s, "b")
-	require.NoError(t, s.Flush(t.Context()))
+	flushMemtable(t, s)
 	commitKey(t, s, "c")
 	commitKey(t, s, "a")
 

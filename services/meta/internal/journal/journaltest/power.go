@@ -5,7 +5,6 @@ package journaltest
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"io/fs"
 	"maps"
@@ -211,9 +210,13 @@ func (b base) CommitReserved(batch *kv.Batch) error {
 // Sync implements journal.Base.
 func (b base) Sync() error { return b.disk.do(b.disk.syncRows) }
 
-// Flush implements journal.Base.
-func (b base) Flush(ctx context.Context) error {
-	return b.disk.do(func() error { return b.Base.Flush(ctx) })
+// StartFlush implements journal.Base.
+func (b base) StartFlush() (check func() error, err error) {
+	err = b.disk.do(func() (err error) {
+		check, err = b.Base.StartFlush()
+		return err
+	})
+	return check, err
 }
 
 func (d *Disk) syncRows() error {
@@ -322,8 +325,7 @@ func (d *Disk) loseRows(to string, r *rand.Rand, keep float64) error {
 		return err
 	}
 	again, err := read(dir)
-	if err != nil || !slices.Equal(slices.Sorted(maps.Keys(files)), slices.Sorted(maps.Keys(again))) ||
-		!bytes.Equal(files["MANIFEST"], again["MANIFEST"]) {
+	if err != nil || !maps.EqualFunc(files, again, bytes.Equal) {
 		return errMoved
 	}
 	for name, b := range files {
