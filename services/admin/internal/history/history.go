@@ -62,6 +62,16 @@ var Whole = Place{Service: "cluster"}
 // its step number modulo Steps.
 type ring [Steps]int64
 
+// before returns the last known value before a step. Slow sampling leaves steps out.
+func (r *ring) before(step int64) int64 {
+	for back := int64(1); back < int64(Steps); back++ {
+		if n := r[index(step-back)]; n != Unknown {
+			return n
+		}
+	}
+	return Unknown
+}
+
 type series struct {
 	Place
 	figures map[Figure]*ring
@@ -95,7 +105,7 @@ func (h *History) put(p Place, f Figure, at time.Time, change func(int64) int64)
 	defer h.mu.Unlock()
 	h.advanceTo(stepNumber(at))
 	if r := h.ring(p, f); r != nil {
-		was, before := r[index(h.newest)], r[index(h.newest-1)]
+		was, before := r[index(h.newest)], r.before(h.newest)
 		is := change(was)
 		r[index(h.newest)] = is
 		h.changed = h.changed || is != was && (is != 0 || f.isGauge()) && (is != before || !f.isGauge())

@@ -57,6 +57,7 @@ func TestIdleClusterReportsNoChange(t *testing.T) {
 		{"another in the same step", 1, 9, 0, true},
 		{"space is freed", 0, 8, 5, true},
 		{"nothing again", 0, 8, 5, false},
+		{"nothing, after steps without a sample", 0, 8, 30, false},
 	} {
 		now = now.Add(time.Duration(c.within) * time.Minute)
 		h.Add(gateway, Requests, c.requests, now)
