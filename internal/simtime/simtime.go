@@ -59,7 +59,7 @@ func Skipped() time.Duration {
 func Now() time.Time { return time.Now().Add(Skipped()) }
 
 // Since is time.Since for a time from Now.
-func Since(t time.Time) time.Duration { return time.Since(t) + Skipped() }
+func Since(t time.Time) time.Duration { return Now().Sub(t) }
 
 // Until is time.Until for a time from Now.
 func Until(t time.Time) time.Duration { return t.Sub(Now()) }
