@@ -13,10 +13,17 @@ import (
 type Disk struct {
 	Path string
 	t    testing.TB
+	size string
 }
 
 // NewDisks mounts n empty disks until the test ends, and returns them with their paths.
 func NewDisks(t testing.TB, n int) (disks []*Disk, paths []string) {
+	t.Helper()
+	return NewDisksOfSize(t, n, "2G")
+}
+
+// NewDisksOfSize is NewDisks with a size in the notation of truncate(1).
+func NewDisksOfSize(t testing.TB, n int, size string) (disks []*Disk, paths []string) {
 	t.Helper()
 	if _, err := os.Stat("/dev/loop-control"); err != nil || os.Getuid() != 0 {
 		t.Skip("needs root and loop devices")
@@ -24,7 +31,7 @@ func NewDisks(t testing.TB, n int) (disks []*Disk, paths []string) {
 
 	harness.Program(t, "xfs_io")
 	for range n {
-		d := &Disk{Path: filepath.Join(t.TempDir(), "disk"), t: t}
+		d := &Disk{Path: filepath.Join(t.TempDir(), "disk"), t: t, size: size}
 		t.Cleanup(func() { d.run("! mountpoint -q disk || umount --lazy disk") })
 		d.run("mkdir disk")
 		d.MountNew()
@@ -45,7 +52,7 @@ func (d *Disk) run(script string) {
 
 // MountNew mounts an empty file system in place of an unmounted one.
 func (d *Disk) MountNew() {
-	d.run("rm -f image; truncate -s 2G image; mkfs.ext4 -q -m 0 -J size=8 -N 4096 image; mount -o loop image disk")
+	d.run("rm -f image; truncate -s " + d.size + " image; mkfs.ext4 -q -m 0 -J size=8 -N 4096 image; mount -o loop image disk")
 }
 
 // Unmount detaches the file system, even while files are open.
