@@ -2,6 +2,8 @@ package backups
 
 import (
 	"context"
+	"errors"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -130,7 +132,7 @@ func (s *Service) ReferenceBlocks(ctx context.Context, owner blockapi.Owner, has
 	return err == nil, nil, err
 }
 
-// unreadableBlocks returns the blocks that have no intact replica.
+// unreadableBlocks returns the blocks that have no intact replica on a reachable node.
 func (s *Service) unreadableBlocks(ctx context.Context, hashes []object.Hash) (missing []object.Hash, err error) {
 	const concurrency = 8 // bounds the blocks in memory
 	bad := make([]bool, len(hashes))
@@ -142,7 +144,7 @@ func (s *Service) unreadableBlocks(ctx context.Context, hashes []object.Hash) (m
 			if err == nil {
 				s.Blocks.Recycle(plain)
 			}
-			bad[i] = fault.Is(err, fault.NotFound) || fault.Is(err, fault.Corrupt)
+			bad[i] = someReplicaLacks(err)
 			if bad[i] {
 				return nil
 			}
@@ -157,4 +159,15 @@ func (s *Service) unreadableBlocks(ctx context.Context, hashes []object.Hash) (m
 		}
 	}
 	return missing, err
+}
+
+// someReplicaLacks reports whether a node has answered a failed read that its copy is missing or corrupt.
+// A restore then writes the block again, instead of waiting for the nodes that are down.
+func someReplicaLacks(err error) bool {
+	if fault.Is(err, fault.NotFound) || fault.Is(err, fault.Corrupt) {
+		return true
+	}
+
+	var replicas interface{ Unwrap() []error }
+	return errors.As(err, &replicas) && slices.ContainsFunc(replicas.Unwrap(), someReplicaLacks)
 }
