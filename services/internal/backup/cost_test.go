@@ -25,9 +25,15 @@ type billed struct {
 	uploaded, downloaded, dataReads atomic.Int64
 	// full refuses new blocks.
 	full bool
+	// onSummary, unless nil, is called before a summary is read.
+	onSummary func()
 }
 
 func (b *billed) Read(ctx context.Context, name string) ([]byte, error) {
+	if b.onSummary != nil && strings.HasPrefix(name, "summaries/") {
+		b.onSummary()
+	}
+
 	data, err := b.Repository.Read(ctx, name)
 	b.downloaded.Add(int64(len(data)))
 	if strings.HasPrefix(name, "blocks/") || strings.HasPrefix(name, "rows/") {
@@ -124,6 +130,23 @@ func TestGrowthFollowsTheChange(t *testing.T) {
 	require.NoError(t, take(ctx, s.Store, p, nightly))
 	if got := p.uploaded.Load(); got > constant {
 		t.Errorf("a backup without summaries uploads %d bytes, want at most %d", got, constant)
+	}
+	expectExactly(t, p, 0, m)
+}
+
+func TestWriteDuringABackupCopiesNoOtherRows(t *testing.T) {
+	t.Parallel()
+	m := model{"cache/first": "first"}
+	s := startWith(t, m)
+	s.addRandom(t, m, 40, 8<<10)
+	p := &billed{Repository: s.firstBackup(t)}
+
+	// Without a checkpoint, summaries are read between the two listings.
+	require.NoError(t, p.Remove(t.Context(), "checkpoint.zst"))
+	p.onSummary = sync.OnceFunc(func() { s.addRandom(t, m, 1, 100) })
+	require.NoError(t, take(t.Context(), s.Store, p, backup.Options{}))
+	if got, limit := p.uploaded.Load(), int64(32<<10); got > limit || len(m) != 42 {
+		t.Errorf("a backup of %d objects uploads %d bytes, want 42 and at most %d", len(m), got, limit)
 	}
 	expectExactly(t, p, 0, m)
 }

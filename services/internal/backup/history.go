@@ -17,6 +17,8 @@ type history struct {
 	backups []*index
 	// checkpoint is nil if checkpointFile is missing or damaged.
 	checkpoint *checkpoint
+	// guarded means that guardFile exists.
+	guarded bool
 }
 
 // index is the summary of a backup, with the names of its files.
@@ -64,7 +66,7 @@ func readHistory(ctx context.Context, p Repository) (*history, error) {
 		files = append(files, last.File)
 	}
 
-	h := &history{checkpoint: last}
+	h := &history{checkpoint: last, guarded: slices.Contains(files, guardFile)}
 	for _, file := range files {
 		if backupNumber(file) == 0 {
 			continue
@@ -130,6 +132,7 @@ func (h *history) choose(p Repository, o RestoreOptions, cluster string, log *le
 			return nil, fmt.Errorf("%s in %s cannot be read: %w; see --list for others", x, p, x.err)
 		case x.err != nil:
 			log.Record(newerUnread, failure(x.String(), x.err))
+		case i > 0 && x.precedesRollback(candidates): // a lower number is newer
 		case !x.regular() && x.Cluster == cluster && i > 0:
 			log.Record(newerPartial, ledger.Item{Name: x.String()})
 		default:

@@ -23,6 +23,8 @@ const (
 type baseline struct {
 	// unchanged holds the complete files that equal a chunk of the listing. They need no summary.
 	unchanged map[string]bool
+	// edges names those files by their first and last rows.
+	edges map[rowID]string
 	// files are the other files, and rows locates the rows that the previous backup used in them.
 	files []*baseFile
 	rows  map[rowID]rowPosition
@@ -49,14 +51,17 @@ type baseFile struct {
 
 // loadBaseline lists a bucket to find the unchanged row files, and reads the summaries of the others.
 func (t *backupRun) loadBaseline(ctx context.Context, id object.BucketID) (*baseline, error) {
-	b := &baseline{unchanged: map[string]bool{}, rows: map[rowID]rowPosition{}}
+	b := &baseline{unchanged: map[string]bool{}, edges: map[rowID]string{}, rows: map[rowID]rowPosition{}}
 	if len(t.previous[id]) == 0 {
 		return b, nil
 	}
 
 	chunks := map[RowFile]bool{}
 	if err := t.walk(ctx, id, func(rows []adminapi.Row) error {
-		chunks[RowFile{Name: nameOfRows(rows)}] = true
+		name := nameOfRows(rows)
+		chunks[RowFile{Name: name}] = true
+		b.edges[idOfRow(rows[0])] = name
+		b.edges[idOfRow(rows[len(rows)-1])] = name
 		return nil
 	}); err != nil {
 		return nil, err
@@ -64,6 +69,10 @@ func (t *backupRun) loadBaseline(ctx context.Context, id object.BucketID) (*base
 
 	var mu sync.Mutex
 	err := forEach(ctx, parallelBlocks, t.previous[id], func(ctx context.Context, f RowFile) (err error) {
+		if !chunks[f] && !t.maySkipRows() {
+			return nil
+		}
+
 		var sum *summary
 		complete := true
 		if !chunks[f] || !t.previousComplete {
@@ -78,12 +87,35 @@ func (t *backupRun) loadBaseline(ctx context.Context, id object.BucketID) (*base
 			return err
 		case chunks[f] && complete:
 			b.unchanged[f.Name] = true
-		default:
+		case t.maySkipRows():
 			b.add(f, sum, complete)
 		}
 		return nil
 	})
 	return b, err
+}
+
+// loadLateChanges adds the files of a chunk that clients have changed since loadBaseline listed it.
+func (t *backupRun) loadLateChanges(ctx context.Context, b *baseline, chunk []adminapi.Row) error {
+	if !t.maySkipRows() || len(b.unchanged) == 0 {
+		return nil
+	}
+
+	for _, r := range chunk {
+		name := b.edges[idOfRow(r)]
+		if !b.unchanged[name] {
+			continue
+		}
+
+		delete(b.unchanged, name)
+		sum, err := t.readSummary(ctx, name)
+		if err == nil {
+			b.add(RowFile{Name: name}, sum, true)
+		} else if !t.noteDamage(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 // inspect returns the summary of a row file, and whether the repository has all data of its rows.
@@ -211,6 +243,10 @@ func (t *backupRun) diff(ctx context.Context, id object.BucketID, write func([]a
 		if name := nameOfRows(chunk); base.unchanged[name] {
 			reused = append(reused, RowFile{Name: name})
 			return t.recordSaved(chunk)
+		}
+
+		if err := t.loadLateChanges(ctx, base, chunk); err != nil {
+			return err
 		}
 
 		var saved []adminapi.Row

@@ -69,24 +69,6 @@ func (s *session) requireFormat(ctx context.Context, format int) error {
 	return err
 }
 
-// indexFileFor chooses the name of a new index, so that no earlier release misreads the backup.
-func (s *session) indexFileFor(ctx context.Context, b *Backup) (string, error) {
-	switch {
-	case len(b.Restoring) > 0:
-		return hiddenBackupFile(b.Number), nil
-	case b.skipsRows() && slices.ContainsFunc(s.backups, (*index).legacy):
-		// An index that release 1.0 cannot decode would lock it out of its own backups.
-		return hiddenBackupFile(b.Number), nil
-	case b.Versions == 0:
-		return backupFile(b.Number), nil
-	case s.format == formatCurrent && slices.ContainsFunc(s.backups, (*index).legacy):
-		// Release 0.3 would restore each version as an object. A higher format would prevent that, but
-		// would also lock the release out of its own backups.
-		return hiddenBackupFile(b.Number), nil
-	}
-	return backupFile(b.Number), s.requireFormat(ctx, formatVersions)
-}
-
 // quoted returns a location as an argument of a printed command.
 func quoted(location string) string {
 	if strings.HasPrefix(location, "s3://") {

@@ -23,7 +23,7 @@ func TestVersionsDoNotLockAnEarlierReleaseOut(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		file, err := s.indexFileFor(ctx, &Backup{Number: 2, Versions: 1})
+		file, err := s.indexFileFor(ctx, &Backup{Number: 2, Versions: 1}, feature.Newest)
 		err = cmp.Or(err, s.open(ctx))
 		if got := fmt.Sprint(file, " in format ", s.format); err != nil || got != want {
 			t.Errorf("after a backup of level %d: %s, want %s: %v", level, got, want, err)

@@ -202,7 +202,7 @@ func (s *session) unreadIndex() *index {
 // prune deletes backups, and then the files that no other backup refers to. Finding these files is
 // costly, so without the flag thorough it is done only if a row has become unreferenced.
 func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error {
-	before := s.rowFiles()
+	before := rowFilesOf(s.backups)
 	for _, x := range drop {
 		if err := s.recordDeletion(backupPruned, s.dropIndex(ctx, x)); err != nil {
 			return err
@@ -216,8 +216,14 @@ func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error
 		return nil
 	}
 
+	if len(drop) > 0 {
+		if err := s.trimGuard(ctx); err != nil {
+			return err
+		}
+	}
+
 	due := thorough || len(drop) > 0
-	live := s.rowFiles()
+	live := rowFilesOf(s.backups)
 	thorough = thorough || !maps.Equal(before, live)
 	if err := s.repository.List(ctx, rowsFolder, func(f File) {
 		_, referenced := live[rowFileName(f.Name)]

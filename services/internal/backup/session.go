@@ -161,10 +161,10 @@ func (s *session) advance(ctx context.Context) error {
 	return s.lease.hold(ctx)
 }
 
-// rowFiles returns the row files of all readable backups, by name. Each skips the rows that none uses.
-func (s *session) rowFiles() map[string]RowFile {
+// rowFilesOf returns the row files of some backups, by name. Each skips the rows that none uses.
+func rowFilesOf(backups []*index) map[string]RowFile {
 	files := map[string]RowFile{}
-	for _, x := range s.backups {
+	for _, x := range backups {
 		for _, handle := range x.rows {
 			f := handle.Value()
 			if other, seen := files[f.Name]; seen {

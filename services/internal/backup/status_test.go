@@ -2,6 +2,7 @@ package backup_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"hangar.example/hangar.git/services/internal/backup"
 	"hangar.example/hangar.git/services/internal/backup/autobackup"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
@@ -81,7 +83,9 @@ func TestEachDestinationHasItsOwnProblems(t *testing.T) {
 
 func TestFullStoreIsBackedUp(t *testing.T) {
 	t.Parallel()
-	s := start(t, "HANGAR_META_RESERVE_MIB=1000000000")
+	// A store refuses writes below its reserve, and starts with a quarter of it.
+	freeMiB := require.Value(freespace.Ask(t.TempDir()))(t) >> 20
+	s := start(t, fmt.Sprint("HANGAR_META_RESERVE_MIB=", 2*freeMiB))
 	p := directory(t)
 	r := autobackup.Runner{
 		Config: autobackup.Config{To: p.String(), Keep: time.Hour}, Self: "test", API: s.API,

@@ -71,6 +71,8 @@ type backupRun struct {
 	previous map[object.BucketID][]RowFile
 	// previousComplete means that the repository is known to have all files of that backup.
 	previousComplete bool
+	// storeLevel is the store's feature level, or 0 for a release up to 1.1.
+	storeLevel feature.Level
 	// owner is the cluster that the repository belongs to, once that is known.
 	owner    string
 	verified verification
@@ -237,6 +239,7 @@ func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
 		return nil, err
 	}
 	b.Cluster, b.Region, b.Control = store.Cluster, store.Region, store.Records
+	t.storeLevel = store.FeatureLevel
 	b.noteRestores(store.Restores)
 	t.confirmTime(b.Began, store.ConfirmedTime)
 	b.Confirmed = new(t.confirmed)
@@ -426,16 +429,22 @@ func (t *backupRun) commit(ctx context.Context, b *Backup) error {
 		}
 	}
 
-	file, err := t.indexFileFor(ctx, b)
-	if err := cmp.Or(err, t.repository.Sync(ctx)); err != nil {
+	file, err := t.indexFileFor(ctx, b, t.storeLevel)
+	if err != nil {
+		return err
+	}
+
+	x := newIndex(file, b)
+	all := append(slices.Clone(t.backups), x)
+	if err := cmp.Or(t.writeGuard(ctx, all), t.repository.Sync(ctx)); err != nil {
 		return err
 	}
 	if err := cmp.Or(writeLines(ctx, t.session, file, b), t.repository.Sync(ctx)); err != nil {
 		return err
 	}
 
-	t.written = newIndex(file, b)
-	t.backups = append(t.backups, t.written)
+	t.written = x
+	t.backups = all
 	return nil
 }
 

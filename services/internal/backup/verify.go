@@ -122,7 +122,7 @@ func (m metered) Read(ctx context.Context, name string) ([]byte, error) {
 func (s *session) findGaps(ctx context.Context) (map[string]map[int]string, error) {
 	var mu sync.Mutex
 	gaps := map[string]map[int]string{}
-	err := forEach(ctx, parallelFiles, slices.Collect(maps.Values(s.rowFiles())), func(ctx context.Context, f RowFile) error {
+	err := forEach(ctx, parallelFiles, slices.Collect(maps.Values(rowFilesOf(s.backups))), func(ctx context.Context, f RowFile) error {
 		lacks := map[int]string{}
 		err := s.references(ctx, f, func(position int, name string) bool {
 			there := s.files.is(name, present)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -55,6 +56,8 @@ type (
 		// ConfirmedTime also accompanies the last page. It is the time by which backups may be pruned, or
 		// the zero time while the cluster's clocks are in doubt. Releases before 1.2 omit it.
 		ConfirmedTime *time.Time `json:"confirmedTime,omitempty"`
+		// FeatureLevel is the cluster's feature level, on the last page. Releases before 1.2 omit it.
+		FeatureLevel feature.Level `json:"featureLevel,omitempty"`
 	}
 	// Restores is a cluster's record of the restores into it.
 	Restores struct {

@@ -43,6 +43,7 @@ func exportControlRecords(c call, _ nothing) (out adminapi.ControlRecords, err e
 		if !out.More {
 			out.Restores, err = c.s.ops.Backups.Restores(c.ctx)
 			out.ConfirmedTime = new(pruningTime(c))
+			out.FeatureLevel = cluster.Level
 		}
 	}
 	out.Records = wire.NonNil(out.Records)

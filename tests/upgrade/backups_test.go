@@ -1,0 +1,111 @@
+package upgrade
+
+import (
+	"crypto/rand"
+	"maps"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/features"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// backedUpStore is a server with a model of its objects and one backup location.
+type backedUpStore struct {
+	*joinedMachine
+	objects  map[string]string
+	location string
+}
+
+// newBackedUpStore starts a server and makes backup 1, whose row files are too large to be merged.
+func newBackedUpStore(t *testing.T, binary string) *backedUpStore {
+	s := &backedUpStore{newJoinedMachine(t), map[string]string{}, t.TempDir()}
+	s.restart(binary, harness.DefaultKeyEnv()...)
+	for _, key := range strings.Split("abcdefghijkl", "") {
+		s.put(key, 8000)
+	}
+	s.Hangar("backup", s.location, "--new")
+	return s
+}
+
+func (s *backedUpStore) put(key string, size int) {
+	s.objects[key] = rand.Text() + strings.Repeat(".", size)
+	in := &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: &key, Body: strings.NewReader(s.objects[key])}
+	require.Value(harness.SDK(s.S3).PutObject(s.t.Context(), in))(s.t)
+}
+
+// expectRestore restores the location into a new server of a release.
+func (s *backedUpStore) expectRestore(binary string, want map[string]string, flags ...string) {
+	s.t.Helper()
+	spare := newJoinedMachine(s.t)
+	spare.restart(binary)
+	defer spare.Stop()
+
+	spare.Hangar(append([]string{"restore", s.location}, flags...)...)
+	for key, content := range want {
+		require.NoError(s.t, features.CheckObject(s.t.Context(), harness.SDK(spare.S3), harness.Bucket, key, []byte(content)))
+	}
+}
+
+func TestBackupsAtAHeldLevelSuitTheOldRelease(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	for commit, level := range map[string]string{"78a1c6f": "17", "3e6f5fd": "18"} {
+		t.Run(commit, func(t *testing.T) {
+			old := filepath.Join(released(t, commit), "hangar")
+			s := newBackedUpStore(t, old)
+			s.restart(harness.Bin(t, "hangar"), "HANGAR_MAX_FEATURE_LEVEL="+level)
+			require.NoError(t, keepVersions(t.Context(), s.S3))
+			s.put("f", 100_000)
+			s.Hangar("backup", s.location)
+			s.expectRestore(old, s.objects)
+
+			s.restart(old)
+			for range 3 {
+				s.Hangar("backup", s.location, "--keep", "1ms", "--verify")
+			}
+		})
+	}
+}
+
+func TestOldReleasesDoNotPruneNewBackups(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	// Release 1.1 reports the backups that it cannot read.
+	for commit, mayFail := range map[string]bool{"78a1c6f": false, "3e6f5fd": true} {
+		t.Run(commit, func(t *testing.T) {
+			old := filepath.Join(released(t, commit), "hangar")
+			current := harness.Bin(t, "hangar")
+			s := newBackedUpStore(t, old)
+			first := maps.Clone(s.objects)
+
+			s.restart(current)
+			for range 6 {
+				s.put("f", 100_000)
+				s.Hangar("backup", s.location)
+			}
+			seventh := maps.Clone(s.objects)
+			s.expectRestore(current, first, "--backup", "1")
+
+			s.put("f", 100_000)
+			s.Binary = old
+			for range 4 {
+				if out, err := s.TryHangar("backup", s.location, "--keep", "1ms", "--verify"); err != nil && !mayFail {
+					t.Fatalf("the old release's backup fails: %v\n%s", err, out)
+				}
+			}
+			if left := require.Value(filepath.Glob(filepath.Join(s.location, "backups", "00000001.*")))(t); len(left) > 0 {
+				t.Fatalf("%s is left, want it pruned", left)
+			}
+
+			s.Binary = current
+			s.Hangar("backup", s.location, "--verify-only")
+			s.expectRestore(current, seventh, "--backup", "7")
+			s.expectRestore(current, s.objects)
+		})
+	}
+}
