@@ -3,6 +3,7 @@ package upgrade
 import (
 	"crypto/rand"
 	"maps"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -38,6 +39,17 @@ func (s *backedUpStore) put(key string, size int) {
 	require.Value(harness.SDK(s.S3).PutObject(s.t.Context(), in))(s.t)
 }
 
+// pruneFirstBackup makes backups with the shortest retention until backup 1 has expired.
+func (s *backedUpStore) pruneFirstBackup(mayFail bool) {
+	require.Until(s.t, "backup 1 is pruned", func() bool {
+		if out, err := s.TryHangar("backup", s.location, "--keep", "1s", "--verify"); err != nil && !mayFail {
+			s.t.Fatalf("want a backup, got: %v\n%s", err, out)
+		}
+		_, err := os.Stat(filepath.Join(s.location, "backups", "00000001.zst"))
+		return os.IsNotExist(err)
+	})
+}
+
 // expectRestore restores the location into a new server of a release.
 func (s *backedUpStore) expectRestore(binary string, want map[string]string, flags ...string) {
 	s.t.Helper()
@@ -65,9 +77,7 @@ func TestBackupsAtAHeldLevelSuitTheOldRelease(t *testing.T) {
 			s.expectRestore(old, s.objects)
 
 			s.restart(old)
-			for range 3 {
-				s.Hangar("backup", s.location, "--keep", "1ms", "--verify")
-			}
+			s.pruneFirstBackup(false)
 		})
 	}
 }
@@ -93,14 +103,7 @@ func TestOldReleasesDoNotPruneNewBackups(t *testing.T) {
 
 			s.put("f", 100_000)
 			s.Binary = old
-			for range 4 {
-				if out, err := s.TryHangar("backup", s.location, "--keep", "1ms", "--verify"); err != nil && !mayFail {
-					t.Fatalf("the old release's backup fails: %v\n%s", err, out)
-				}
-			}
-			if left := require.Value(filepath.Glob(filepath.Join(s.location, "backups", "00000001.*")))(t); len(left) > 0 {
-				t.Fatalf("%s is left, want it pruned", left)
-			}
+			s.pruneFirstBackup(mayFail)
 
 			s.Binary = current
 			s.Hangar("backup", s.location, "--verify-only")
