@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -203,11 +204,9 @@ func compactAmongRequests(t *testing.T, o segment.Options) {
 		})
 	}
 	working.Wait()
+	require.Until(t, "a segment is removed", func() bool { return n.bodies.Counters().SegmentsRemoved.Load() > 0 })
 	stop()
 	compacting.Wait()
-	if n.bodies.Counters().SegmentsRemoved.Load() == 0 {
-		t.Error("nothing was compacted: the test shows nothing")
-	}
 	n.verify(t)
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/journal/journaltest"
@@ -105,7 +106,10 @@ func losePower(t *testing.T, dir string, r *rand.Rand, round int64, acked map[st
 	if err := verify(j, bits); err != nil {
 		t.Error(err)
 	}
-	d.FailAfter(200 + r.IntN(1500))
+	steps := 200 + r.IntN(1500)
+	if round > 1 {
+		d.FailAfter(steps)
+	}
 	running.Go(func() {
 		for !d.Dead() {
 			_ = n.compact(ctx) // fails when the power does
@@ -118,6 +122,10 @@ func losePower(t *testing.T, dir string, r *rand.Rand, round int64, acked map[st
 				continue
 			}
 		})
+	}
+	if round == 1 { // a removal waits for a real flush, which the writers could always outrun
+		require.Until(t, "a segment is removed", func() bool { return large.Counters().SegmentsRemoved.Load() > 0 })
+		d.FailAfter(steps)
 	}
 	working.Wait()
 	cancel()
