@@ -28,6 +28,9 @@ func (s *Service) background(g *lifecycle.Group) (*work.Set, *work.Task, error) 
 		return nil, nil, err
 	}
 	g.Defer("background work", func(context.Context) error { set.Close(); return nil })
+	if err := s.watchLoss(g, set); err != nil {
+		return nil, nil, err
+	}
 	rules, err := s.followRules(g, set)
 	return set, rules, err
 }

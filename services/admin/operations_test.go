@@ -377,6 +377,11 @@ func walkBlocks(t *testing.T, do doing, all string, blocksID object.NodeID) {
 	do(200, "ListBlockErrors", all, nil)
 	do(200, "ListLostObjects", "", nil)
 	do(400, "ListLostObjects", "?after=nonsense", nil)
+	do(200, "ListLostObjects", "?after=scan.", nil)
+	do(400, "ListLostObjects", "?after=scan.nonsense", nil)
+	do(400, "ListLostObjects", "?only=nonsense", nil)
+	do(400, "DeleteLostObject", "", m{"bucketId": object.BucketID{1}.Long(), "key": "k"})
+	do(200, "DeleteLostObject", "", m{"bucketId": object.BucketID{1}.Long(), "key": "k", "versionId": "null"})
 	a := do(200, "GetBlockInfo", all, m{"blockHash": hash})
 	if info, _ := a.multi(blocksID); info.(m)["refcount"] != 2.0 {
 		t.Errorf("%s", a.body)

@@ -21,9 +21,9 @@ const (
 	lostOwnersBytes = 16 << 10
 )
 
-// lostPage returns a page of the live references to lost blocks. The cursor is the last block's
+// LostBlocks returns a page of the live references to lost blocks. The cursor is the last block's
 // hash, or a position of Peer.List, which begins with the hash, if that block has more references.
-func (o *operator) lostPage(ctx context.Context, cursor []byte) (page nodeapi.LostPage, err error) {
+func (o *operator) LostBlocks(ctx context.Context, cursor []byte) (page nodeapi.LostPage, err error) {
 	if err := o.gate.enter(); err != nil {
 		return page, err
 	}

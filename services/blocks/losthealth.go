@@ -48,7 +48,7 @@ func (s *Service) startLossMonitor(g *lifecycle.Group, o *operator) error {
 		return err
 	}
 
-	stop, err := nodeapi.ServeLostBlocks(s.deps.Server, service, s.node, o.lostPage)
+	stop, err := nodeapi.ServeLossInspector(s.deps.Server, service, s.node, o)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (m *lossMonitor) count(ctx context.Context) (versions int, complete bool, e
 	seen := map[object.VersionID]bool{}
 	var page nodeapi.LostPage
 	for references := 0; references < maxCountedReferences; references += len(page.References) {
-		page, err = m.lostPage(ctx, page.Next)
+		page, err = m.LostBlocks(ctx, page.Next)
 		for _, r := range page.References {
 			seen[r.Content] = true
 		}

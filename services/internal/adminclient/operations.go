@@ -39,6 +39,7 @@ var (
 	GetWorkerVariable           = postBody[adminv2.WhichVariable, adminv2.PerNode[map[string]string]]("GetWorkerVariable")
 	SetWorkerVariable           = postBody[adminv2.VariableChange, adminv2.PerNode[adminv2.Variable]]("SetWorkerVariable")
 	ListLostObjects             = get[adminv2.LostObjects]("ListLostObjects")
+	DeleteLostObject            = postBody[adminv2.LostObjectDeletion, adminv2.DeletedLostObject]("DeleteLostObject")
 	ListBlockErrors             = get[adminv2.PerNode[[]adminv2.BlockError]]("ListBlockErrors")
 	GetBlockInfo                = postBody[adminv2.WhichBlock, adminv2.PerNode[adminv2.BlockInfo]]("GetBlockInfo")
 	RetryBlockResync            = postBody[adminv2.RetryBlocks, adminv2.PerNode[adminv2.RetriedBlocks]]("RetryBlockResync")

@@ -91,12 +91,12 @@ type CleanedUp struct {
 // can appear on several pages.
 type LostObjects struct {
 	Objects []LostObject `json:"objects"`
-	// Errors name the nodes that could not be examined. The list may then be incomplete.
+	// Errors name the nodes and objects that could not be examined. The list may then be incomplete.
 	Errors []string `json:"errors,omitempty"`
 	Next   string   `json:"next,omitempty"`
 }
 
-// LostObject is an object version, or an unfinished multipart upload, with a block that no replica
+// LostObject is an object version, or an unfinished multipart upload, with content that no replica
 // can read.
 type LostObject struct {
 	BucketID BucketID `json:"bucketId"`
@@ -109,6 +109,21 @@ type LostObject struct {
 	IsLatest  bool   `json:"isLatest"`
 	Size      int64  `json:"size"`
 	// BlockHash is one of the lost blocks, and Node a node that lacks it, as PurgeBlocks takes them.
+	// Node is empty if no node has a record of the block, and both are empty if metadata is lost.
 	BlockHash string `json:"blockHash"`
 	Node      string `json:"node"`
+}
+
+// LostObjectDeletion names an entry of ListLostObjects, by either VersionID or UploadID.
+type LostObjectDeletion struct {
+	BucketID  BucketID `json:"bucketId"`
+	Key       string   `json:"key"`
+	VersionID string   `json:"versionId,omitempty"`
+	UploadID  string   `json:"uploadId,omitempty"`
+}
+
+// DeletedLostObject is the result of DeleteLostObject.
+type DeletedLostObject struct {
+	// Deleted is false if the version no longer exists, or is readable again.
+	Deleted bool `json:"deleted"`
 }

@@ -234,6 +234,10 @@ type Layout struct {
 	// AbortedVersion is the last version that was taken back before it was in
 	// place; 0 when none was.
 	AbortedVersion uint64 `json:"abortedVersion,omitempty"`
+	// LossSuspected counts the events that may have lost data unknown to the block nodes. LossCleared
+	// is its value when a check of all object versions last found none that is lost.
+	LossSuspected uint64 `json:"lossSuspected,omitempty"`
+	LossCleared   uint64 `json:"lossCleared,omitempty"`
 }
 
 // Change is a layout change under way: at least one ring is joint.

@@ -9,6 +9,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/iam"
 	"hangar.example/hangar.git/services/admin/internal/inspect"
 	"hangar.example/hangar.git/services/admin/internal/keyring"
+	"hangar.example/hangar.git/services/admin/internal/loss"
 	"hangar.example/hangar.git/services/admin/internal/notify"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/buckets"
@@ -58,6 +59,7 @@ type Plane struct {
 	Seals         *keyring.Manager
 	Backups       *backups.Service
 	Objects       *inspect.Objects
+	Loss          *loss.Finder
 }
 
 // New builds the use cases of a cluster.
@@ -73,6 +75,7 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p.Layouts = &layouts.Ops{Cluster: c, Driver: o.Driver, Members: o.Machines}
 	p.Machines = &machines.Ops{Cluster: c, Members: o.Machines, Layouts: p.Layouts}
 	p.Setup = &setup.Ops{Cluster: c, Buckets: p.Buckets, Layouts: p.Layouts, Notifications: p.Notifications, Remotes: p.Remotes, IAM: p.IAM}
+	p.Loss = &loss.Finder{Cluster: c, Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks}
 	p.Objects = &inspect.Objects{Cluster: c, Rows: o.Rows}
 	p.Backups = &backups.Service{
 		Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks, View: c.View, MissingKey: p.Seals.Missing, Pages: versions.NewPageCache(),

@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/versions"
 )
 
 func listBlockErrors(c call) (adminv2.PerNode[[]adminv2.BlockError], error) {
@@ -108,5 +109,15 @@ func cleanupIncompleteUploads(c call, in adminv2.OlderThan) (out adminv2.Cleaned
 }
 
 func listLostObjects(c call) (adminv2.LostObjects, error) {
-	return c.s.ops.Objects.ListLost(c.ctx, c.Query("after"))
+	return c.s.ops.Loss.List(c.ctx, c.Query("only"), c.Query("after"))
+}
+
+func deleteLostObject(c call, in adminv2.LostObjectDeletion) (adminv2.DeletedLostObject, error) {
+	id, err := parseBucket(string(in.BucketID))
+	if err != nil {
+		return adminv2.DeletedLostObject{}, err
+	}
+
+	deleted, err := c.s.ops.Loss.Delete(c.ctx, versions.Location{Bucket: id, Key: in.Key}, in.VersionID, in.UploadID)
+	return adminv2.DeletedLostObject{Deleted: deleted}, err
 }

@@ -38,6 +38,7 @@ var (
 	fromOffset   = openapi.Parameter{Name: "offset", Summary: "The id of the first entry to return, or a number of up to 7 digits: how many entries to skip."}
 	toLimit      = openapi.Parameter{Name: "limit", Type: "integer", Summary: "The maximum number of entries to return."}
 	onlyIDs      = openapi.Parameter{Name: "ids", Summary: "An extension: only these entries, in this order. Up to 100 exact ids, comma separated."}
+	onlyLost     = openapi.Parameter{Name: "only", Summary: "reported: only the losses that block nodes know of, without checking every version. orphaned: the keys of objects that have blocks, but no metadata replica that is up."}
 	ofDomain     = openapi.Parameter{Name: "domain", Required: true, Summary: "A host name."}
 )
 
@@ -92,7 +93,8 @@ func operations() []operation {
 		unaudited(write("GetWorkerVariable", tagWorker, "Settings of background work.", getWorkerVariable, nodeParam)),
 		auditBody(write("SetWorkerVariable", tagWorker, "Changes a setting of background work, durably.", setWorkerVariable, nodeParam)),
 
-		slow(read("ListLostObjects", tagBlock, "Object versions with a block that no replica can read. A page may be empty although others follow, and a version may appear on several pages.", listLostObjects, afterKey)),
+		slow(read("ListLostObjects", tagBlock, "Object versions with content that no replica can read. A page may be empty although others follow, and a version may appear on several pages.", listLostObjects, afterKey, onlyLost)),
+		auditBody(slow(write("DeleteLostObject", tagBlock, "Permanently deletes a version, or parts of an upload, if every replica confirms that the content is lost. An extension.", deleteLostObject))),
 		read("ListBlockErrors", tagBlock, "Blocks that failed to resync.", listBlockErrors, nodeParam),
 		unaudited(write("GetBlockInfo", tagBlock, "The objects and uploads that reference a block.", getBlockInfo, nodeParam)),
 		auditBody(write("RetryBlockResync", tagBlock, "Retries the resync of failed blocks now.", retryBlockResync, nodeParam)),

@@ -111,6 +111,15 @@ func (inv *Inventory) Owner(h object.Hash) (o blockapi.Owner, found bool, err er
 	return p.Entries[0].Owners[0], true, nil
 }
 
+// Owners lists up to limit owners that follow the given id.
+func (inv *Inventory) Owners(after index.OwnerID, limit int) (owners []index.Owner, err error) {
+	err = inv.index.View(func(r kv.Reader) error {
+		owners, err = index.Owners(r, after, limit)
+		return err
+	})
+	return owners, err
+}
+
 // Missing lists up to limit referenced blocks of which this node is known to have no intact copy,
 // in hash order after the given hash. Other nodes may have them. An empty list reads no disk.
 func (inv *Inventory) Missing(after object.Hash, limit int) ([]object.Hash, error) {

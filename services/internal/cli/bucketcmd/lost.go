@@ -15,19 +15,28 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
+// maxLostErrors bounds the reasons that are given for an incomplete list.
+const maxLostErrors = 100
+
 func objectLost(c *command.CLI) *cobra.Command {
-	var remove bool
+	var remove, quick bool
 	cmd := &cobra.Command{
 		Use: "lost", Short: "List objects that no replica can read", Args: cobra.NoArgs,
-		Long: `List the object versions that have lost data to corruption or a dead disk. Corruption
-is known once a read or a scrub has found it: see hangar repair scrub.
+		Long: `List the object versions that have lost data to corruption or a dead disk. The command
+reads the metadata of every version, and looks its blocks up. A corrupt block is known
+once a read or a scrub has found it: see hangar repair scrub.
 
 A version leaves the list when it is restored from a backup, uploaded again or deleted.`,
 		Example: "  hangar object lost\n  hangar object lost --json\n  hangar object lost --delete",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			all, err := fetchLost(c, cmd)
+			only := ""
+			if quick {
+				only = "reported"
+			}
+
+			all, err := FetchLost(c, cmd, only)
 			if err == nil {
-				err = c.Print(cmd, all, func(p *terminal.Page) { printLost(p, all, remove) })
+				err = c.Print(cmd, all, func(p *terminal.Page) { PrintLost(p, all, remove) })
 			}
 
 			switch {
@@ -42,11 +51,12 @@ A version leaves the list when it is restored from a backup, uploaded again or d
 		},
 	}
 	cmd.Flags().BoolVar(&remove, "delete", false, "delete the listed versions permanently")
+	cmd.Flags().BoolVar(&quick, "quick", false, "list only the losses that block nodes know of, which omits those of a replaced disk")
 	return c.Dangerous(cmd)
 }
 
-// fetchLost returns each lost version once, sorted by bucket and key.
-func fetchLost(c *command.CLI, cmd *cobra.Command) (all adminv2.LostObjects, err error) {
+// FetchLost returns each lost version once, sorted by bucket and key. It passes only to ListLostObjects.
+func FetchLost(c *command.CLI, cmd *cobra.Command, only string) (all adminv2.LostObjects, err error) {
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	defer func() { err = errors.Join(err, progress.Clear()) }()
 
@@ -57,7 +67,7 @@ func fetchLost(c *command.CLI, cmd *cobra.Command) (all adminv2.LostObjects, err
 	seen := map[string]bool{}
 
 	for more := true; more; more = all.Next != "" {
-		page, err := command.Fetch(c, cmd, adminclient.ListLostObjects.With("after", all.Next))
+		page, err := command.Fetch(c, cmd, adminclient.ListLostObjects.With("only", only).With("after", all.Next))
 		if err == nil && progress.Live() {
 			err = progress.Show(fmt.Sprintf("Searching: %d found\n", len(seen)))
 		}
@@ -71,14 +81,15 @@ func fetchLost(c *command.CLI, cmd *cobra.Command) (all adminv2.LostObjects, err
 				seen[id] = true
 			}
 		}
-		all.Errors = append(all.Errors, page.Errors...)
+		all.Errors = append(all.Errors, page.Errors[:min(len(page.Errors), maxLostErrors-len(all.Errors))]...)
 		all.Next = page.Next
 	}
 	slices.SortFunc(all.Objects, func(a, b adminv2.LostObject) int { return cmp.Compare(identity(a), identity(b)) })
 	return all, nil
 }
 
-func printLost(p *terminal.Page, all adminv2.LostObjects, deleting bool) {
+// PrintLost prints the lost versions, and unless they are being deleted, the next step.
+func PrintLost(p *terminal.Page, all adminv2.LostObjects, deleting bool) {
 	t := terminal.NewTable("BUCKET", "VERSION", "STATE", ">SIZE", "KEY")
 	for _, o := range all.Objects {
 		state := "noncurrent"
@@ -97,8 +108,8 @@ func printLost(p *terminal.Page, all adminv2.LostObjects, deleting bool) {
 	}
 }
 
-// deleteLost purges one lost block of each version, and continues after a refusal. The node checks
-// again that no replica can read the block.
+// deleteLost deletes the versions, and continues after a refusal. The server checks again that no
+// replica can read them.
 func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) error {
 	question := fmt.Sprintf("Permanently delete %s? A disk that returns cannot bring them back then.", terminal.Plural(int64(len(lost)), "version"))
 	if err := c.Confirm(cmd, question); err != nil {
@@ -108,16 +119,14 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	var refusal string
 	for i, o := range lost {
-		result, err := command.Fetch(c, cmd, adminclient.PurgeBlocks([]string{o.BlockHash}).With("node", o.Node))
+		reason, err := deleteLostVersion(c, cmd, o)
 		if err == nil && progress.Live() {
 			err = progress.Show(fmt.Sprintf("Deleting: %d of %d\n", i+1, len(lost)))
 		}
 		if err != nil {
 			return err
 		}
-		for _, reason := range result.Error {
-			refusal = reason
-		}
+		refusal = cmp.Or(reason, refusal)
 	}
 
 	if err := progress.Clear(); err != nil {
@@ -128,4 +137,21 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "The lost versions are deleted.")
 	return nil
+}
+
+// deleteLostVersion deletes a version through the node that has reported it, or else by its name.
+func deleteLostVersion(c *command.CLI, cmd *cobra.Command, o adminv2.LostObject) (refusal string, err error) {
+	if o.Node != "" {
+		result, err := command.Fetch(c, cmd, adminclient.PurgeBlocks([]string{o.BlockHash}).With("node", o.Node))
+		for _, reason := range result.Error {
+			refusal = reason
+		}
+		return refusal, err
+	}
+
+	_, err = command.Fetch(c, cmd, adminclient.DeleteLostObject(adminv2.LostObjectDeletion{BucketID: o.BucketID, Key: o.Key, VersionID: o.VersionID, UploadID: o.UploadID}))
+	if refused, ok := errors.AsType[*adminclient.Error](err); ok {
+		return refused.Error(), nil
+	}
+	return "", err
 }

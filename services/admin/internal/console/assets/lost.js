@@ -4,6 +4,8 @@ import { may } from './app.js';
 
 const maxRows = 200;
 const maxPages = 200;
+// The search reads every version, so the card shows the first findings after this time.
+const searchMillis = 5000;
 
 // lostObjects returns a card with the lost versions, or null if none is found.
 async function lostObjects() {
@@ -11,12 +13,13 @@ async function lostObjects() {
   const errors = [];
   let after = '';
   let pages = 0;
+  const deadline = Date.now() + searchMillis;
   do {
     const page = await get('ListLostObjects', { after });
     for (const o of page.objects) found.set(JSON.stringify([o.bucket, o.key, o.versionId, o.uploadId]), o);
     errors.push(...(page.errors || []));
     after = page.next;
-  } while (after && found.size < maxRows && ++pages < maxPages);
+  } while (after && found.size < maxRows && ++pages < maxPages && (found.size === 0 || Date.now() < deadline));
   if (found.size === 0) return null;
   const version = (o) => o.uploadId ? 'unfinished upload' : `${o.versionId} (${o.isLatest ? 'current' : 'noncurrent'})`;
   const rows = [...found.keys()].sort().map((id) => found.get(id)).map((o) => [o.bucket, o.key, version(o), bytes(o.size)]);

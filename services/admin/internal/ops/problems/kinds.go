@@ -33,7 +33,7 @@ var kinds = map[string]kind{
 	"nats-unreachable":    {severity: critical, nextStep: "Check the NATS servers and the network."},
 	"no-gateway":          {severity: critical, nextStep: "Read the gateway's log, and start it again."},
 	"no-root-key":         {severity: critical, nextStep: "Restart the gateways with the root key. See docs/encryption.md."},
-	"lost-data":           {severity: critical, sources: []string{"lost-data"}, nextStep: "Keep all disks, including failed ones. See docs/operations/lost-data.md."},
+	"lost-data":           {severity: critical, sources: []string{"lost-data", "lost-objects"}, nextStep: "Keep all disks, including failed ones. See docs/operations/lost-data.md."},
 	"certificate-expired": {severity: critical, sources: []string{"certificate-expired"}, nextStep: "Renew the certificate. See docs/operations/https.md."},
 	"takeover":            {severity: critical, sources: []string{"takeover"}, nextStep: "Wait for the copy to finish. The server's log shows its progress."},
 
@@ -58,6 +58,7 @@ var kinds = map[string]kind{
 	"corruption":        {severity: warning, sources: []string{"meta", "blocks index"}, nextStep: "Check the disk's SMART data. See docs/operations/recovery.md."},
 	"database-size":     {severity: warning, sources: []string{"index size", "metadata size"}, nextStep: "Move the data directory to a 64-bit system, or add nodes. See docs/operations/install.md."},
 	"expiry":            {severity: warning, sources: []string{"expiry"}, nextStep: "The notes of the expiry worker give the cause (hangar worker list --json). Fix it, then run: hangar repair lifecycle"},
+	"loss-check":        {severity: warning, sources: []string{"loss-check"}, nextStep: "Keep all disks, and bring back the nodes that are down. See docs/operations/lost-data.md."},
 	"tombstones":        {severity: warning, sources: []string{"absence"}, nextStep: "Bring back the metadata node that is down."},
 	"certificate":       {severity: warning, sources: []string{"certificates", "https"}, nextStep: "Check the certificate's renewal. See docs/operations/https.md."},
 	"clock-jump":        {severity: warning, sources: []string{"clock", "dates"}, nextStep: "Check the machine's date. See docs/operations/clocks.md."},

@@ -1,0 +1,106 @@
+package loss
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/record"
+)
+
+// statesTimeout bounds one lookup of blocks in a node's index.
+const statesTimeout = 15 * time.Second
+
+// presence combines the answers of a block's replicas.
+type presence struct {
+	stored bool
+	// missingAt is a node that knows that the block is missing, or the zero id.
+	missingAt object.NodeID
+	// down is set if a replica is down, and failed if one is up but did not answer.
+	down, failed bool
+}
+
+// locate looks up to nodeapi.MaxBlockStates blocks up in the indexes of their replicas, until it has
+// found a copy of each.
+func (f *Finder) locate(ctx context.Context, hashes []object.Hash) map[object.Hash]*presence {
+	ring := &cmp.Or(f.View().Layout, new(catalog.Layout)).Blocks
+	found := map[object.Hash]*presence{}
+	byNode := map[object.NodeID][]object.Hash{}
+	for _, h := range hashes {
+		found[h] = new(presence)
+		for _, node := range slices.Concat(ring.Sets(layout.OfHash(h, ring.Bits))...) {
+			if !slices.Contains(byNode[node], h) {
+				byNode[node] = append(byNode[node], h)
+			}
+		}
+	}
+
+	up := f.NodesUp()
+	for node, wanted := range byNode {
+		wanted = slices.DeleteFunc(wanted, func(h object.Hash) bool { return found[h].stored })
+		var states []nodeapi.BlockState
+		var err error
+		if up[node] && len(wanted) > 0 {
+			ask, cancel := context.WithTimeout(ctx, statesTimeout)
+			states, err = f.blockNode(node).BlockStates(ask, wanted)
+			cancel()
+		}
+
+		for i, h := range wanted {
+			switch {
+			case !up[node]:
+				found[h].down = true
+			case err != nil:
+				found[h].failed = true
+			case states[i] == nodeapi.BlockStored:
+				found[h].stored = true
+			case states[i] == nodeapi.BlockMissing:
+				found[h].missingAt = node
+			}
+		}
+	}
+	return found
+}
+
+// OnlyOnDownNodes reports whether a replica of the block is down, and all others lack the block.
+func (f *Finder) OnlyOnDownNodes(ctx context.Context, h object.Hash) bool {
+	p := f.locate(ctx, []object.Hash{h})[h]
+	return p.down && !p.stored && !p.failed
+}
+
+// lostBlockError identifies a block that no replica can read.
+type lostBlockError struct {
+	hash      object.Hash
+	missingAt object.NodeID
+}
+
+func (e lostBlockError) Error() string { return "no replica has block " + e.hash.String() }
+
+// checkBlocks returns a Corrupt error with the first lost block. A read decides about each block that
+// no index lists, because the block may be moving, or on a node of an older release.
+func (c checker) checkBlocks(ctx context.Context, hashes record.Hashes) error {
+	for some := range slices.Chunk(hashes.List(), nodeapi.MaxBlockStates) {
+		found := c.locate(ctx, some)
+		for _, h := range some {
+			if found[h].stored {
+				continue
+			}
+
+			switch plain, err := c.Blocks.Get(ctx, h); {
+			case err == nil:
+				c.Blocks.Recycle(plain)
+			case fault.Is(err, fault.NotFound), fault.Is(err, fault.Corrupt), c.rescue && fault.Is(err, fault.Unavailable) && c.OnlyOnDownNodes(ctx, h):
+				return fault.Wrap(fault.Corrupt, lostBlockError{h, found[h].missingAt}, "the content is lost")
+			default:
+				return err
+			}
+		}
+	}
+	return nil
+}

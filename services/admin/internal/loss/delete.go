@@ -1,0 +1,84 @@
+package loss
+
+import (
+	"context"
+	"errors"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/versions"
+)
+
+// errReadOnly ends an update that only looks up a version, whose content row may be missing.
+var errReadOnly = errors.New("nothing to write")
+
+// Delete permanently deletes a version, or the parts of an upload, if every replica confirms that the
+// content is lost. Errors: Invalid; Denied under Object Lock; Unavailable; Corrupt if the object's
+// row cannot be read.
+func (f *Finder) Delete(ctx context.Context, at versions.Location, versionID, uploadID string) (deleted bool, err error) {
+	name, isVersion := record.ParseVersionName(versionID)
+	upload, err := object.ParseVersionID(uploadID)
+	switch isUpload := err == nil; {
+	case isVersion == isUpload || at.Key == "" || len(at.Key) > object.MaxKeyBytes:
+		return false, fault.New(fault.Invalid, "specify a key, and either a version id or an upload id")
+	case !f.reachesStorage():
+		return false, fault.New(fault.NotImplemented, "this admin service has no connection to the storage services")
+	case isUpload:
+		return f.strict().deleteParts(ctx, at, upload)
+	}
+	return f.strict().deleteVersion(ctx, at, name)
+}
+
+func (c checker) deleteVersion(ctx context.Context, at versions.Location, name record.VersionName) (deleted bool, err error) {
+	// The check reads the object's row, so it runs between two updates rather than inside one.
+	var checked record.ObjectHead
+	_, err = c.store.Update(ctx, at, func(change *versions.Change) error {
+		head, err := change.Find(name)
+		if err != nil {
+			return err
+		}
+		checked = *head
+		return errReadOnly
+	})
+	if !errors.Is(err, errReadOnly) {
+		return false, unlessGone(err)
+	}
+	if err := c.checkVersion(ctx, at, &checked); !fault.Is(err, fault.Corrupt) {
+		return false, err
+	}
+
+	outcome, err := c.store.Update(ctx, at, func(change *versions.Change) error {
+		removed, err := change.Remove(name, false)
+		if err == nil && removed.Version != checked.Version {
+			return versions.ErrNoSuchVersion // a new upload has replaced the null version
+		}
+		return err
+	})
+	if err != nil {
+		return false, unlessGone(err)
+	}
+
+	c.Blocks.Release(ctx, blockapi.Released{Bucket: at.Bucket, Key: at.Key, Version: checked.Version})
+	return true, c.store.Tidy(ctx, outcome)
+}
+
+func unlessGone(err error) error {
+	if errors.Is(err, versions.ErrNoSuchVersion) {
+		return nil
+	}
+	return err
+}
+
+func (c checker) deleteParts(ctx context.Context, at versions.Location, upload object.VersionID) (deleted bool, err error) {
+	err = c.checkUpload(ctx, at, upload, func(part blockapi.Owner, _ error) error {
+		result, err := c.store.Purger().Purge(ctx, part)
+		if result != blockapi.PurgedNothing {
+			deleted = true
+			c.Blocks.Release(ctx, blockapi.Released{Bucket: at.Bucket, Key: at.Key, Version: upload, Manifest: part.Manifest})
+		}
+		return err
+	})
+	return deleted, err
+}

@@ -1,0 +1,48 @@
+// Package loss finds the object versions whose content no replica can read. Block nodes report the
+// blocks that they know to be missing. A lost disk takes its index with it, so the complete list comes
+// from the metadata: it follows each version to its inline content, manifests and blocks.
+package loss
+
+import (
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/versions"
+)
+
+// Finder lists and deletes lost object versions. It is safe for concurrent use.
+type Finder struct {
+	*ops.Cluster
+	// Rows reads from a quorum, and SurvivingRows from one replica if the consistency mode allows it.
+	// They and Blocks are nil if the process cannot reach the storage services.
+	Rows, SurvivingRows metaapi.Rows
+	Blocks              blockapi.Store
+}
+
+func (f *Finder) reachesStorage() bool { return f.Rows != nil && f.Blocks != nil }
+
+func (f *Finder) blockNode(id object.NodeID) nodeapi.Remote {
+	return nodeapi.Remote{Caller: f.Caller, Service: ops.ServiceBlocks, Node: id}
+}
+
+// checker decides whether versions are lost.
+type checker struct {
+	*Finder
+	store versions.Store
+	// rescue is set if nodes that are down count as lost.
+	rescue bool
+}
+
+// strict returns a checker that needs a metadata quorum, and the answer of every block replica.
+func (f *Finder) strict() checker {
+	gaps := func() bool { return f.View().Cluster.Level >= feature.Rewind }
+	return checker{Finder: f, store: versions.Store{Rows: f.Rows, Now: f.DataTime, Confirm: f.ConfirmedTime, Gaps: gaps}}
+}
+
+// surviving returns a checker that also works after hangar layout rescue.
+func (f *Finder) surviving() checker {
+	return checker{Finder: f, store: versions.Store{Rows: f.SurvivingRows, Now: f.DataTime}, rescue: f.View().Cluster.Consistency.ReadsOne()}
+}

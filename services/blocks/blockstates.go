@@ -1,0 +1,55 @@
+package blocks
+
+import (
+	"context"
+
+	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// BlockStates implements nodeapi.LossInspector.
+func (o *operator) BlockStates(_ context.Context, hashes []object.Hash) ([]nodeapi.BlockState, error) {
+	if err := o.gate.enter(); err != nil {
+		return nil, err
+	}
+	defer o.gate.leave()
+
+	if o.store.Damaged() {
+		return nil, fault.New(fault.Unavailable, "the block index is being repaired")
+	}
+
+	states := make([]nodeapi.BlockState, len(hashes))
+	for i, h := range hashes {
+		switch found, err := o.store.Inventory.Describe(h, 0); {
+		case err != nil:
+			return nil, err
+		case found.Present:
+			states[i] = nodeapi.BlockStored
+		case found.References > 0:
+			states[i] = nodeapi.BlockMissing
+		}
+	}
+	return states, nil
+}
+
+// BlockOwners implements nodeapi.LossInspector. The cursor is the id of the last owner.
+func (o *operator) BlockOwners(_ context.Context, cursor []byte) (page nodeapi.LostPage, err error) {
+	if err := o.gate.enter(); err != nil {
+		return page, err
+	}
+	defer o.gate.leave()
+
+	var last index.OwnerID
+	copy(last[:], cursor)
+	owners, err := o.store.Inventory.Owners(last, lostPageOwners)
+	for _, owner := range owners {
+		page.References = append(page.References, nodeapi.LostReference{Bucket: owner.Bucket, Key: owner.Key, Content: owner.Version})
+		last = index.IDOf(owner.Owner)
+	}
+	if len(owners) == lostPageOwners {
+		page.Next = last[:]
+	}
+	return page, err
+}
