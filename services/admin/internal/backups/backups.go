@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
@@ -24,6 +25,8 @@ type Service struct {
 	SurvivingRows metaapi.Rows
 	// Blocks is nil if the process cannot reach the block service.
 	Blocks blockapi.Store
+	// OnlyOnDownNodes reports whether a replica of a block is down, and all others lack the block.
+	OnlyOnDownNodes func(context.Context, object.Hash) bool
 	// View returns the current control state.
 	View func() *control.View
 	// MissingKey names the root key that the cluster lacks to decrypt data with the given key. It

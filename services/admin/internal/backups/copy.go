@@ -90,7 +90,8 @@ func (s *Service) needBlocks() error {
 	return nil
 }
 
-// ReadBlock reads a block. Errors: NotFound, also if every replica is corrupt.
+// ReadBlock reads a block. Errors: NotFound, also if every replica is corrupt, or after hangar layout
+// rescue if no surviving replica has the block.
 func (s *Service) ReadBlock(ctx context.Context, h object.Hash) ([]byte, error) {
 	if err := s.needBlocks(); err != nil {
 		return nil, err
@@ -98,6 +99,9 @@ func (s *Service) ReadBlock(ctx context.Context, h object.Hash) ([]byte, error) 
 	plain, err := s.Blocks.Get(ctx, h)
 	if fault.Is(err, fault.Corrupt) {
 		return nil, fault.Wrap(fault.NotFound, err, "every replica is corrupt")
+	}
+	if fault.Is(err, fault.Unavailable) && s.View().Cluster.Consistency.ReadsOne() && s.OnlyOnDownNodes(ctx, h) {
+		return nil, fault.New(fault.NotFound, "block %s is on no node that is up", h)
 	}
 	return plain, err
 }

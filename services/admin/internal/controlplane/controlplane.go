@@ -79,7 +79,7 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p.Objects = &inspect.Objects{Cluster: c, Rows: o.Rows}
 	p.Backups = &backups.Service{
 		Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks, View: c.View, MissingKey: p.Seals.Missing, Pages: versions.NewPageCache(),
-		Now: c.DataTime, Confirm: c.ConfirmedTime,
+		Now: c.DataTime, Confirm: c.ConfirmedTime, OnlyOnDownNodes: p.Loss.OnlyOnDownNodes,
 	}
 	p.Problems = &problems.Ops{Cluster: c, Outages: o.Outages, Layouts: p.Layouts, Machines: p.Machines, BackupStatus: p.Backups.Status, Connected: o.Connected}
 	return p
