@@ -5,7 +5,8 @@ type DiskUpdate struct {
 	// Add and Remove are absolute paths on that server.
 	Add    string `json:"add,omitempty"`
 	Remove string `json:"remove,omitempty"`
-	// GiveUp replaces a disk even if it had the only replica of some blocks.
+	// GiveUp replaces a disk even if it had the only replica of some data. Without Remove, it adds a
+	// disk even if that is the other side of a split store.
 	GiveUp bool `json:"giveUp,omitempty"`
 	// Copies is the number of disks that hold each object; 0 keeps it.
 	Copies int `json:"copies,omitempty"`

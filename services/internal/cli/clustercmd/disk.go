@@ -41,12 +41,15 @@ the server completes the change on its own.`,
 	list.Long = ""
 	list.Example = "  hangar disk list"
 
-	cmd.AddCommand(list, replace, &cobra.Command{
+	add := &cobra.Command{
 		Use: "add PATH", Short: "Add a disk, and move its share of the data to it", Args: cobra.ExactArgs(1), Example: "  hangar disk add /mnt/d",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return updateDisks(c, cmd, adminv2.DiskUpdate{Add: args[0]})
+			return updateDisks(c, cmd, adminv2.DiskUpdate{Add: args[0], GiveUp: giveUp})
 		},
-	}, c.Dangerous(&cobra.Command{
+	}
+	add.Flags().BoolVar(&giveUp, "give-up", false, "add the other half of a split mirror, although it may have the only copy of some objects")
+
+	cmd.AddCommand(list, replace, add, c.Dangerous(&cobra.Command{
 		Use: "remove PATH", Short: "Drain a disk, or continue without a lost one", Args: cobra.ExactArgs(1), Example: "  hangar disk remove /mnt/b",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := c.Confirm(cmd, "Remove "+args[0]+"? With fewer disks than copies, the number of copies goes down."); err != nil {

@@ -182,7 +182,7 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 		return fmt.Errorf("%s is offline: bring it back, or first use hangar disk replace or remove on it", offline.Path)
 	}
 	if c.Add != "" && (old != nil || !s.keep(c.Add)) {
-		if added, err = s.prepare(c.Add, old); err != nil {
+		if added, err = s.prepare(c.Add, old, c.GiveUp && old == nil); err != nil {
 			return err
 		}
 	}
@@ -261,7 +261,7 @@ func (s *Set) dispensable(ctx context.Context, nodes ...object.NodeID) bool {
 }
 
 // prepare checks a directory and makes it a disk of the store, perhaps in place of another one.
-func (s *Set) prepare(path string, replaced *disk) (*disk, error) {
+func (s *Set) prepare(path string, replaced *disk, giveUpSplit bool) (*disk, error) {
 	if !filepath.IsAbs(path) || shared.Within(s.Dir, path) {
 		return nil, fmt.Errorf("%s is not an absolute path outside the data directory", path)
 	}
@@ -296,7 +296,9 @@ func (s *Set) prepare(path string, replaced *disk) (*disk, error) {
 	}
 
 	err := cmp.Or(checkMounted(path, online), checkNotSystemDisk(path, s.o.Dir, online), s.o.Check(path))
-	if err == nil && dir.used {
+	if err == nil && locked(s, func() bool { return s.m.splitFrom(dir.manifest) }) {
+		err = releaseOtherSide(dir, giveUpSplit)
+	} else if err == nil && dir.used {
 		err = setAside(path, catalog.StorageServices...)
 	}
 	if err != nil {

@@ -239,6 +239,10 @@ func (s *Set) load(store string, all []directory) error {
 		}
 	}
 
+	if err := s.checkNotSplit(all); err != nil {
+		return err
+	}
+
 	var corrupt error
 	for _, source := range byAge(all, store) {
 		if err := bounded(source.verify); err != nil {
@@ -306,7 +310,7 @@ func (s *Set) addListed(listed []directory) {
 		}
 		if dir.used || slices.Contains(s.m.Removed, dir.path) || s.m.count((*disk).online) < len(s.m.Disks) {
 			s.Notices = append(s.Notices, fmt.Sprintf("%s is listed, but not in use. To use it, run: hangar disk add %s", dir.path, shell.Path(dir.path)))
-		} else if d, err := s.prepare(dir.path, nil); err != nil {
+		} else if d, err := s.prepare(dir.path, nil, false); err != nil {
 			s.Notices = append(s.Notices, fmt.Sprintf("Disk %s was not added: %v", dir.path, err))
 		} else {
 			s.m.Disks = append(s.m.Disks, d)

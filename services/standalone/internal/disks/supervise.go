@@ -329,8 +329,11 @@ func (s *Set) identifyNode(path, service string, open func(dir string) (object.N
 }
 
 // setAside moves the named entries of a disk into a new directory there. Only operators delete it.
-func setAside(path string, names ...string) error {
-	aside, err := os.MkdirTemp(path, "before-")
+func setAside(path string, names ...string) error { return moveInto(path, "before-", names) }
+
+// moveInto is setAside for a directory whose name has the given prefix.
+func moveInto(path, prefix string, names []string) error {
+	aside, err := os.MkdirTemp(path, prefix)
 	for _, name := range names {
 		if err == nil && exists(path, name) {
 			err = os.Rename(filepath.Join(path, name), filepath.Join(aside, name))
