@@ -10,6 +10,9 @@ import (
 // DiskPlan is the part of the layout that a server with several disks wants.
 type DiskPlan = layouts.DiskPlan
 
+// GivenUp reports whether a recovery has removed a node from the layout.
+func (s *Service) GivenUp(node object.NodeID) bool { return s.ops.Layouts.GivenUp(node) }
+
 // ApplyDisks takes one step towards a plan, and reports whether the plan is in place.
 func (s *Service) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error) {
 	return s.ops.Layouts.ApplyDisks(ctx, p)

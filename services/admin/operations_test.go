@@ -139,6 +139,8 @@ func walkCluster(do doing, metaID object.NodeID) {
 	do(200, "ClusterLayoutSkipDeadNodes", "", m{"version": 2, "allowMissingData": false})
 	do(200, "AbortClusterLayoutChange", "", m{"version": 2})
 	do(200, "GetClusterLayoutHistory", "", nil)
+	do(200, "RecoverClusterLayout", "", m{})
+	do(409, "RecoverClusterLayout", "", m{"giveUp": []string{metaID.Long()}})
 }
 
 func walkKeysAndBuckets(t *testing.T, s *site, do doing) {

@@ -106,4 +106,8 @@ func TestLostMachines(t *testing.T) {
 	hangar(t, "--data", s.Dir, "restore", place)
 	there := &facts{t: t, Facts: c.Facts, s3: func() string { return s.S3 }, admin: func() string { return s.Admin }}
 	there.hold("everything is in a new store")
+
+	hangar(t, "--data", c.Dir, "layout", "recover", "--yes")
+	c.put("after", strings.Repeat("after", 300_000))
+	c.hold("the store is rebuilt in place")
 }

@@ -30,6 +30,7 @@ var (
 	RevertClusterLayout         = post[adminv2.ClusterLayout]("RevertClusterLayout")
 	ClusterLayoutSkipDeadNodes  = postBody[adminv2.SkipOrder, adminv2.SkippedNodes]("ClusterLayoutSkipDeadNodes")
 	AbortClusterLayoutChange    = postBody[adminv2.AtVersion, adminv2.ClusterLayout]("AbortClusterLayoutChange")
+	RecoverClusterLayout        = postBody[adminv2.RecoveryOrder, adminv2.Recovery]("RecoverClusterLayout")
 	GetNodeInfo                 = get[adminv2.PerNode[adminv2.NodeInfo]]("GetNodeInfo")
 	GetNodeStatistics           = get[adminv2.PerNode[adminv2.NodeStatistics]]("GetNodeStatistics")
 	CreateMetadataSnapshot      = post[adminv2.PerNode[*struct{}]]("CreateMetadataSnapshot")

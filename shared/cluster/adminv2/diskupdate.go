@@ -18,4 +18,6 @@ type DiskUpdateState struct {
 	// Waiting says why the layout cannot be changed. The server keeps trying.
 	Waiting  string   `json:"waiting,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
+	// Offline lists the disks that have to return or be replaced before a change can finish.
+	Offline []string `json:"offline,omitempty"`
 }

@@ -234,6 +234,8 @@ type Layout struct {
 	// AbortedVersion is the last version that was taken back before it was in
 	// place; 0 when none was.
 	AbortedVersion uint64 `json:"abortedVersion,omitempty"`
+	// GivenUp lists the nodes that a recovery has removed, with any data that only they had.
+	GivenUp []object.NodeID `json:"givenUp,omitempty"`
 	// LossSuspected counts the events that may have lost data unknown to the block nodes. LossCleared
 	// is its value when a check of all object versions last found none that is lost.
 	LossSuspected uint64 `json:"lossSuspected,omitempty"`

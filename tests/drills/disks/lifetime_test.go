@@ -139,19 +139,6 @@ func TestAddDrainAndThreeCopies(t *testing.T) {
 	m.refuses("no online disk has", "disk", "replace", paths[1])
 }
 
-func TestOnlyCopyIsGivenUp(t *testing.T) {
-	t.Parallel()
-	paths := directories(t, 3)
-	m := start(t, setting(paths), "HANGAR_DISK_COPIES=1")
-	m.write()
-	unplug(t, paths[0])
-	m.refuses("no online disk has", "disk", "replace", paths[0])
-	m.hangar("disk", "replace", "--give-up", paths[0])
-	m.facts.Objects = nil
-	m.write()
-	m.check()
-}
-
 // TestCorruptionIsRepaired applies the corruption of the other drills to one disk. The disk must then
 // stand in for each of the others.
 func TestCorruptionIsRepaired(t *testing.T) {

@@ -140,6 +140,10 @@ func TestTwoOfThreeAreLost(t *testing.T) {
 	fresh.start()
 	fresh.Hangar("restore", backup)
 	fresh.s3("the restore", s.Check)
+
+	survivor.Hangar("layout", "recover", "--yes")
+	s.write(survivor)
+	s.verify("the recovery in place", survivor)
 }
 
 // TestOnlyControlHostIsOld rolls back the control state on the first of two machines, which is the

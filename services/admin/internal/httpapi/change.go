@@ -81,6 +81,10 @@ func clusterLayoutSkipDeadNodes(c call, in adminv2.SkipOrder) (none adminv2.Skip
 	return skipped, c.applied(receipt, err)
 }
 
+func recoverClusterLayout(c call, in adminv2.RecoveryOrder) (adminv2.Recovery, error) {
+	return c.s.ops.Layouts.Recover(c.ctx, in.GiveUp)
+}
+
 func abortClusterLayoutChange(c call, in adminv2.AtVersion) (none adminv2.ClusterLayout, _ error) {
 	if in.Version == nil {
 		return none, errNoChangeVersion

@@ -82,6 +82,7 @@ func operations() []operation {
 		write("RevertClusterLayout", tagLayout, "Drops the staged changes.", revertClusterLayout),
 		auditBody(write("ClusterLayoutSkipDeadNodes", tagLayout, "Lets a change continue without nodes that are down.", clusterLayoutSkipDeadNodes)),
 		auditBody(write("AbortClusterLayoutChange", tagLayout, "Aborts the running layout change. An extension.", abortClusterLayoutChange)),
+		auditBody(slow(write("RecoverClusterLayout", tagLayout, "Gives up the nodes that are down after a quorum is lost, and rebuilds from the surviving replicas. An empty request only shows what survives. An extension.", recoverClusterLayout))),
 
 		read("GetNodeInfo", tagNode, "The software versions of nodes.", getNodeInfo, nodeParam),
 		read("GetNodeStatistics", tagNode, "The statistics of nodes.", getNodeStatistics, nodeParam),

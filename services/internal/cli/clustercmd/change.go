@@ -98,6 +98,9 @@ func watchLayout(c *command.CLI, cmd *cobra.Command, version uint64) error {
 	})
 }
 
+// errSuperseded means that the awaited layout change will not finish.
+var errSuperseded = errors.New("was aborted or replaced")
+
 // awaitLayout shows the progress of a change, as watch does, and returns the layout then.
 func awaitLayout(c *command.CLI, cmd *cobra.Command, version uint64) (adminclient.Answer, error) {
 	a, l, err := command.FetchAnswer(c, cmd, adminclient.GetClusterLayout)
@@ -132,7 +135,7 @@ func awaitLayout(c *command.CLI, cmd *cobra.Command, version uint64) (adminclien
 		return a, err
 	}
 	if l.Version != version {
-		err = fmt.Errorf("version %d was aborted or replaced: the layout is at version %d", version, l.Version)
+		err = fmt.Errorf("version %d %w: the layout is at version %d", version, errSuperseded, l.Version)
 	}
 	return a, err
 }

@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -29,7 +30,11 @@ the server completes the change on its own.`,
 		Use: "replace PATH [NEW-PATH]", Short: "Fill a new disk in place of an old one", Args: cobra.RangeArgs(1, 2),
 		Example: "  hangar disk replace /mnt/b\n  hangar disk replace /mnt/b /mnt/larger",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return updateDisks(c, cmd, adminv2.DiskUpdate{Remove: args[0], Add: args[len(args)-1], GiveUp: giveUp})
+			change := adminv2.DiskUpdate{Remove: args[0], Add: args[len(args)-1], GiveUp: giveUp}
+			if giveUp {
+				return giveUpDisk(c, cmd, change)
+			}
+			return updateDisks(c, cmd, change)
 		},
 	}
 
@@ -49,7 +54,7 @@ the server completes the change on its own.`,
 	}
 	add.Flags().BoolVar(&giveUp, "give-up", false, "add the other half of a split mirror, although it may have the only copy of some objects")
 
-	cmd.AddCommand(list, replace, add, c.Dangerous(&cobra.Command{
+	cmd.AddCommand(list, c.Dangerous(replace), add, c.Dangerous(&cobra.Command{
 		Use: "remove PATH", Short: "Drain a disk, or continue without a lost one", Args: cobra.ExactArgs(1), Example: "  hangar disk remove /mnt/b",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := c.Confirm(cmd, "Remove "+args[0]+"? With fewer disks than copies, the number of copies goes down."); err != nil {
@@ -76,12 +81,8 @@ the server completes the change on its own.`,
 }
 
 // updateDisks requests a change, and shows the progress of its layout changes.
-func updateDisks(c *command.CLI, cmd *cobra.Command, change adminv2.DiskUpdate) (err error) {
-	for _, path := range []*string{&change.Add, &change.Remove} {
-		if *path != "" && err == nil {
-			*path, err = filepath.Abs(*path)
-		}
-	}
+func updateDisks(c *command.CLI, cmd *cobra.Command, change adminv2.DiskUpdate) error {
+	err := makeAbsolute(&change)
 
 	const maxBlocked = 10 * time.Second // a new server first has to raise its feature level
 	for unblocked := time.Now(); err == nil; change = (adminv2.DiskUpdate{}) {
@@ -97,6 +98,9 @@ func updateDisks(c *command.CLI, cmd *cobra.Command, change adminv2.DiskUpdate) 
 			})
 		case state.Waiting == "":
 			_, err = awaitLayout(c, cmd, 0)
+			if errors.Is(err, errSuperseded) { // the server has begun the next change
+				err = nil
+			}
 			unblocked = time.Now()
 		case time.Since(unblocked) > maxBlocked:
 			err = fmt.Errorf("the change is recorded, but cannot proceed: %s", state.Waiting)
@@ -104,6 +108,15 @@ func updateDisks(c *command.CLI, cmd *cobra.Command, change adminv2.DiskUpdate) 
 
 		if err == nil {
 			err = patience.Sleep(cmd.Context(), 200*time.Millisecond)
+		}
+	}
+	return err
+}
+
+func makeAbsolute(change *adminv2.DiskUpdate) (err error) {
+	for _, path := range []*string{&change.Add, &change.Remove} {
+		if *path != "" && err == nil {
+			*path, err = filepath.Abs(*path)
 		}
 	}
 	return err

@@ -245,7 +245,7 @@ func removeLostMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, gi
 		p.Line(m.Name, " is ", terminal.Good("locked out"), ".")
 		printUnreached(p, r)
 	})
-	if err != nil || m.OnlyCopies > 0 { // after data loss, only hangar layout rescue helps
+	if err != nil || m.OnlyCopies > 0 { // after data loss, only hangar layout rescue and recover help
 		return err
 	}
 	return replaceMachine(c, cmd, m, order)

@@ -47,7 +47,7 @@ func (s *Set) Len() int { return locked(s, func() int { return len(s.m.Disks) })
 func (s *Set) Plan(zone string) admin.DiskPlan {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := admin.DiskPlan{Lost: slices.Clone(s.m.Retired), Copies: s.m.Copies, Exactly: s.o.Copies != 0}
+	p := admin.DiskPlan{Lost: slices.Clone(s.m.Retired), GivenUp: slices.Clone(s.m.GivenUp), Copies: s.m.Copies, Exactly: s.o.Copies != 0}
 	for _, d := range s.m.Disks {
 		if d.Leaving {
 			p.Leaving = append(p.Leaving, d.nodes()...)
@@ -76,6 +76,7 @@ func (s *Set) maintain(ctx context.Context) error {
 // reconcile takes the next step towards the layout that the manifest describes, and reports whether
 // that layout is in place. The caller holds changing.
 func (s *Set) reconcile(ctx context.Context) (done bool, err error) {
+	s.dropGivenUp()
 	unready := func(d *disk) bool { return d.starting() || d.online() && d.HasMeta && d.Meta.IsZero() }
 	if _, err := s.save(); err != nil || s.count(unready) > 0 {
 		return false, err
@@ -136,6 +137,7 @@ func (s *Set) Update(ctx context.Context, c adminv2.DiskUpdate) (state adminv2.D
 		state.Waiting = err.Error()
 	}
 	state.Warnings = s.Warnings()
+	state.Offline = s.offlinePaths()
 	if state.Done {
 		return state, s.Sync() // a drained disk must stay removed after a restart
 	}
@@ -187,19 +189,11 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 		}
 	}
 
-	if lastCopy { // no replica could refill a new node, so the old one continues without its blocks
-		added.Blocks = locked(s, func() object.NodeID { return old.Blocks })
-		dir := filepath.Join(added.Path, catalog.ServiceBlocks)
-		if err := cmp.Or(os.Mkdir(dir, 0o700), shared.Restore(dir, catalog.ServiceBlocks, 1, added.Blocks)); err != nil {
-			return err
-		}
-	}
-
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	if lastCopy {
-		old.Blocks = object.NodeID{}
+		s.m.GivenUp = append(s.m.GivenUp, old.nodes()...)
 	}
 	if lost {
 		s.drop(old)
@@ -229,7 +223,7 @@ func (s *Set) keep(path string) bool {
 }
 
 // checkRemoval decides whether a disk may go. An online disk is drained, and an offline one is lost.
-// lastCopy is set if the operator has given up blocks that have no other replica.
+// lastCopy is set if the operator has given up data that may have no other replica.
 func (s *Set) checkRemoval(ctx context.Context, d *disk, c adminv2.DiskUpdate) (lost, lastCopy bool, err error) {
 	entry := locked(s, func() Disk { return d.Disk })
 	lost = !locked(s, d.online) || failed(s.update(d))
@@ -239,10 +233,10 @@ func (s *Set) checkRemoval(ctx context.Context, d *disk, c adminv2.DiskUpdate) (
 	case c.Add == "" && s.count(func(other *disk) bool { return other != d && !other.Leaving }) == 0:
 		err = fmt.Errorf("%s is the last disk", d.Path)
 	case !lost || s.dispensable(ctx, entry.nodes()...):
-	case c.GiveUp && c.Add != "" && s.dispensable(ctx, entry.Meta):
+	case c.GiveUp && c.Add != "":
 		lastCopy = true
 	default:
-		err = fmt.Errorf("%s may have data that no online disk has: bring it or the other disks back. If that is impossible, see docs/operations/several-disks.md", d.Path)
+		err = fmt.Errorf("%s may have data that no online disk has: bring it or the other disks back. If that is impossible, use hangar disk replace --give-up: see docs/operations/several-disks.md", d.Path)
 	}
 	return lost, lastCopy, err
 }

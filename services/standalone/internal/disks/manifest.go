@@ -53,6 +53,8 @@ type manifest struct {
 	// Retired nodes never serve again, and Removed paths are not added automatically.
 	Retired []object.NodeID `json:"retired,omitempty"`
 	Removed []string        `json:"removed,omitempty"`
+	// GivenUp are the retired nodes that may have had the only copy of some data.
+	GivenUp []object.NodeID `json:"givenUp,omitempty"`
 }
 
 // marker identifies a disk, wherever it is mounted.

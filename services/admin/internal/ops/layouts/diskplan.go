@@ -18,6 +18,8 @@ type DiskPlan struct {
 	Roles []catalog.Role
 	// Leaving nodes hand their data over, and Lost nodes are not waited for.
 	Leaving, Lost []object.NodeID
+	// GivenUp are the Lost nodes that may have had the only copy of some data.
+	GivenUp []object.NodeID
 	// Copies is the replication factor of blocks while no other machine stores data. A higher one in
 	// the layout is kept, unless Exactly is set.
 	Copies  int
@@ -82,6 +84,8 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 	switch l := o.View().Layout; {
 	case l == nil:
 		return false, nil
+	case p.awaitsRecovery(l):
+		return false, o.recoverDisks(ctx, p)
 	case l.Change != nil:
 		return false, o.unblock(ctx, l, p.Lost)
 	case p.changes(l) == nil:

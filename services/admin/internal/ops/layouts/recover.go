@@ -1,0 +1,218 @@
+package layouts
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// Recover assesses the loss of the nodes that are down. If giveUp names exactly these nodes, it starts a
+// layout change that rebuilds the store from the survivors, and applies the staged changes with it.
+// Errors: Conflict if all partitions have a quorum or other nodes are down; Invalid if the data does not
+// fit.
+func (o *Ops) Recover(ctx context.Context, giveUp []adminv2.NodeID) (out adminv2.Recovery, err error) {
+	if err := o.Fleet.Refresh(ctx, nodeapi.Quiet); err != nil {
+		return out, err
+	}
+	l, expect, err := o.Store.Layout(ctx)
+	if err != nil || l == nil {
+		return out, cmp.Or(err, fault.New(fault.Conflict, "there is no layout yet"))
+	}
+	staged, stagedRevision, err := o.Store.Staged(ctx)
+	if err != nil {
+		return out, err
+	}
+
+	out, lost := assess(l, o.NodesUp())
+	next, err := o.planRecovery(ctx, l, staged, lost)
+	if err != nil {
+		out.Obstacle = err.Error()
+	} else {
+		out.Metadata.Copies, out.Blocks.Copies = next.Meta.Copies(), next.Blocks.Copies()
+	}
+
+	switch {
+	case len(giveUp) == 0:
+		return out, nil
+	case !out.Needed:
+		return out, fault.New(fault.Conflict, "nothing to recover: every partition has a quorum")
+	case !slices.Equal(slices.Sorted(slices.Values(giveUp)), slices.Sorted(slices.Values(adminv2.Nodes(lost)))):
+		return out, fault.New(fault.Conflict, "the nodes that are down differ from the named ones, and nothing was changed: assess the loss again")
+	case err != nil:
+		return out, err
+	}
+
+	out.Version = next.Version
+	return out, o.startRecovery(ctx, next, expect, stagedRevision)
+}
+
+// assess describes the effect of losing the nodes of a layout that are not up.
+func assess(l *catalog.Layout, up map[object.NodeID]bool) (r adminv2.Recovery, lost []object.NodeID) {
+	roles := l.Roles
+	if l.Change != nil {
+		roles = slices.Concat(roles, l.Change.RolesBefore)
+	}
+
+	r.Down = []adminv2.DownNode{}
+	for _, role := range roles {
+		used := ops.HasRole(l.Roles, role.Node) || slices.Contains(l.Ring(role.Service).Nodes, role.Node)
+		if used && !up[role.Node] && !slices.Contains(lost, role.Node) {
+			lost = append(lost, role.Node)
+			r.Down = append(r.Down, adminv2.DownNode{ID: adminv2.Node(role.Node), Service: role.Service, Zone: role.Zone, Disk: role.Disk})
+		}
+	}
+
+	var rows, blocks bool
+	r.Metadata, rows = survival(&l.Meta, lost)
+	r.Blocks, blocks = survival(&l.Blocks, lost)
+	r.Needed = !rows || !blocks
+	return r, lost
+}
+
+// planRecovery returns the layout that rebuilds l without the lost nodes. It replaces a running change
+// in the same step, because an abort would make the new replicas drop the rows that they have received.
+func (o *Ops) planRecovery(ctx context.Context, l *catalog.Layout, staged *catalog.StagedLayout, lost []object.NodeID) (*catalog.Layout, error) {
+	base := *l
+	if l.Change != nil {
+		if err := base.Abort(l.Version); err != nil {
+			return nil, err
+		}
+		base.Version = l.Version
+	}
+
+	to, err := o.placeSurvivors(l, &base, staged, lost)
+	if err != nil {
+		return nil, err
+	}
+	var p LayoutPlan
+	if p.Layout, err = base.Begin(to, o.Now()); err != nil {
+		return nil, err
+	}
+	if err := o.outlook(ctx, &p, &base, 0); err != nil {
+		return nil, err
+	}
+
+	next := &p.Layout
+	if next.Meta.Joint() {
+		next.MetaLowsEpoch = forceQuorums(&next.Meta, &l.Meta, lost)
+	}
+	if next.Blocks.Joint() {
+		forceQuorums(&next.Blocks, &l.Blocks, lost)
+	}
+	if next.Change != nil {
+		next.Change.Skip = lost
+		next.Change.RolesBefore = withSourceRoles(next, base.Roles, slices.Concat(l.Roles, next.Roles))
+	}
+	next.GivenUp = slices.Concat(survivors(l.GivenUp, lost), lost)
+	next.LossSuspected++
+	return next, nil
+}
+
+// withSourceRoles adds the roles of the nodes that forceQuorums has put into the old assignments, so
+// that every replica has a role after an abort.
+func withSourceRoles(l *catalog.Layout, roles, candidates []catalog.Role) []catalog.Role {
+	roles = slices.Clone(roles)
+	for _, r := range candidates {
+		if ring := l.Ring(r.Service); !ops.HasRole(roles, r.Node) && Holds(ring.Assign, ring.Nodes, r.Node) {
+			roles = append(roles, r)
+		}
+	}
+	return roles
+}
+
+// placeSurvivors assigns the partitions to the remaining and staged nodes of l, close to the rings of
+// base. It lowers a replication factor that exceeds the number of nodes.
+func (o *Ops) placeSurvivors(l, base *catalog.Layout, staged *catalog.StagedLayout, lost []object.NodeID) (to catalog.Placement, err error) {
+	if staged, err = o.arrived(l, staged); err != nil {
+		return to, err
+	}
+
+	to = merge(l, staged)
+	to.Bits = o.View().Cluster.PartitionBits
+	to.Roles = slices.DeleteFunc(to.Roles, func(r catalog.Role) bool { return slices.Contains(lost, r.Node) })
+	up := o.NodesUp()
+	nodes := map[string]int{}
+	for _, r := range to.Roles {
+		if !up[r.Node] {
+			return to, fault.New(fault.Conflict, "%s is down too: bring it back, or give it up as well", cmp.Or(r.Disk, "node "+r.Node.String()))
+		}
+		if !r.Witness {
+			nodes[r.Service]++
+		}
+	}
+
+	rows := min(o.copies(l, staged, ops.ServiceMeta), nodes[ops.ServiceMeta])
+	blocks := min(o.copies(l, staged, ops.ServiceBlocks), nodes[ops.ServiceBlocks])
+	if rows == 0 || blocks == 0 {
+		return to, fault.New(fault.Invalid, "no node is left for metadata or for blocks: first add a disk or machine")
+	}
+	if blocks%2 == 1 { // a witness needs an even replication factor
+		to.Roles = slices.DeleteFunc(to.Roles, func(r catalog.Role) bool { return r.Witness })
+	}
+
+	if to.Meta, err = o.assign(base, &to, ops.ServiceMeta, rows, to.Bits); err != nil {
+		return to, err
+	}
+	to.Blocks, err = o.assign(base, &to, ops.ServiceBlocks, blocks, to.Bits)
+	return to, err
+}
+
+// startRecovery publishes the layout of planRecovery. It first ends the reads from single replicas of
+// hangar layout rescue, because writes resume.
+func (o *Ops) startRecovery(ctx context.Context, next *catalog.Layout, expect, staged catalog.Revision) error {
+	if err := o.Require(ctx, feature.Copies, "A recovery in place"); err != nil {
+		return err
+	}
+	if o.View().Cluster.Consistency == catalog.Degraded {
+		if _, err := o.Store.SetConsistency(ctx, catalog.Consistent); err != nil {
+			return err
+		}
+	}
+
+	revision, err := o.Store.ApplyLayout(ctx, *next, expect, staged)
+	if err != nil {
+		return err
+	}
+	o.Log.WarnContext(ctx, "lost nodes were given up, and the store is rebuilt from the surviving replicas", "version", next.Version)
+	o.RecordHistory(ctx, next)
+	return o.Mirror.WaitRevision(ctx, revision)
+}
+
+// awaitsRecovery reports whether the layout still depends on a disk that the operator has given up.
+func (p DiskPlan) awaitsRecovery(l *catalog.Layout) bool {
+	return slices.ContainsFunc(p.GivenUp, func(n object.NodeID) bool { return inRings(l, n) && !slices.Contains(l.GivenUp, n) })
+}
+
+func inRings(l *catalog.Layout, n object.NodeID) bool {
+	return slices.Contains(l.Meta.Nodes, n) || slices.Contains(l.Blocks.Nodes, n)
+}
+
+// recoverDisks starts the recovery for a server's given-up disks, together with its other changes.
+func (o *Ops) recoverDisks(ctx context.Context, p DiskPlan) error {
+	o.Fleet.Look(ctx)
+	l, expect, err := o.Store.Layout(ctx)
+	if err != nil || !p.awaitsRecovery(l) {
+		return err
+	}
+
+	lost := slices.DeleteFunc(slices.Clone(p.Lost), func(n object.NodeID) bool { return !inRings(l, n) })
+	next, err := o.planRecovery(ctx, l, p.changes(l), lost)
+	if err != nil {
+		return err
+	}
+	return o.startRecovery(ctx, next, expect, 0)
+}
+
+// GivenUp reports whether a recovery has removed a node, which has had no role since.
+func (o *Ops) GivenUp(n object.NodeID) bool {
+	l := o.View().Layout
+	return l != nil && slices.Contains(l.GivenUp, n) && !ops.HasRole(l.Roles, n)
+}

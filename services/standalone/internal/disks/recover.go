@@ -1,0 +1,31 @@
+package disks
+
+import (
+	"slices"
+)
+
+// dropGivenUp removes the offline disks that hangar layout recover has given up. The next layout would
+// otherwise include them again.
+func (s *Set) dropGivenUp() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, d := range slices.Clone(s.m.Disks) {
+		if !d.online() && s.m.count((*disk).online) > 0 && slices.ContainsFunc(d.nodes(), s.runtime.Admin.GivenUp) {
+			s.drop(d)
+			s.m.assignMeta()
+		}
+	}
+}
+
+func (s *Set) offlinePaths() (paths []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, d := range s.m.Disks {
+		if !d.online() {
+			paths = append(paths, d.Path)
+		}
+	}
+	return paths
+}
