@@ -457,6 +457,7 @@ page:operations/recovery() {
 	after 'hangar restore'
 	holds photos/dog.jpg 'a dog'
 	stop
+	leave 'layout recover' 'needs the cluster that has just been stopped: TestLostMachines in tests/drills'
 	mv ~/mnt/usb ~/mnt/second
 	mv ~/mnt/first ~/mnt/usb
 
