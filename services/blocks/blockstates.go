@@ -4,13 +4,14 @@ import (
 	"context"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // BlockStates implements nodeapi.LossInspector.
-func (o *operator) BlockStates(_ context.Context, hashes []object.Hash) ([]nodeapi.BlockState, error) {
+func (o *operator) BlockStates(_ context.Context, owner nodeapi.OwnerRef, hashes []object.Hash) ([]nodeapi.BlockState, error) {
 	if err := o.gate.enter(); err != nil {
 		return nil, err
 	}
@@ -22,16 +23,27 @@ func (o *operator) BlockStates(_ context.Context, hashes []object.Hash) ([]nodea
 
 	states := make([]nodeapi.BlockState, len(hashes))
 	for i, h := range hashes {
-		switch found, err := o.store.Inventory.Describe(h, 0); {
-		case err != nil:
+		state, err := o.blockState(blockapi.Owner(owner), h)
+		if err != nil {
 			return nil, err
-		case found.Present:
-			states[i] = nodeapi.BlockStored
-		case found.References > 0:
-			states[i] = nodeapi.BlockMissing
 		}
+		states[i] = state
 	}
 	return states, nil
+}
+
+func (o *operator) blockState(owner blockapi.Owner, h object.Hash) (nodeapi.BlockState, error) {
+	switch unreferenced, stored, err := o.store.Inventory.Lacking(h, []blockapi.Owner{owner}); {
+	case err != nil:
+		return nodeapi.BlockUnknown, err
+	case stored && len(unreferenced) > 0:
+		return nodeapi.BlockUnreferenced, nil
+	case stored:
+		return nodeapi.BlockStored, nil
+	case len(unreferenced) == 0:
+		return nodeapi.BlockMissing, nil
+	}
+	return nodeapi.BlockUnknown, nil
 }
 
 // BlockOwners implements nodeapi.LossInspector. The cursor is the id of the last owner.

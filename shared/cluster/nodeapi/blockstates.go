@@ -14,13 +14,24 @@ type BlockState int
 
 // The states of a block. The values are sent between processes.
 const (
-	// BlockUnknown means that the node has no reference to the block.
+	// BlockUnknown means that the node has neither an intact copy nor the owner's reference.
 	BlockUnknown BlockState = iota
-	// BlockMissing means that the node has references, but no intact copy.
+	// BlockMissing means that the node has the owner's reference, but no intact copy.
 	BlockMissing
-	// BlockStored means that the node has a copy without a known defect.
+	// BlockStored means that the node has the reference, and a copy without a known defect.
 	BlockStored
+	// BlockUnreferenced means that the node has such a copy only for other owners.
+	BlockUnreferenced
 )
+
+// OwnerRef is the wire form of blockapi.Owner.
+type OwnerRef struct {
+	Bucket   object.BucketID   `json:"bucket"`
+	Key      string            `json:"key"`
+	Version  object.VersionID  `json:"version"`
+	Manifest object.ManifestID `json:"manifest"`
+	Part     int32             `json:"part"`
+}
 
 // MaxBlockStates bounds the hashes in one call of BlockStates.
 const MaxBlockStates = 512
@@ -31,7 +42,7 @@ type LossInspector interface {
 	// LostBlocks is described at Remote.LostBlocks.
 	LostBlocks(ctx context.Context, cursor []byte) (LostPage, error)
 	// BlockStates returns the state of each block, from the index alone.
-	BlockStates(ctx context.Context, hashes []object.Hash) ([]BlockState, error)
+	BlockStates(ctx context.Context, owner OwnerRef, hashes []object.Hash) ([]BlockState, error)
 	// BlockOwners lists the owners of all blocks, without hashes. The first cursor is empty.
 	BlockOwners(ctx context.Context, cursor []byte) (LostPage, error)
 }
@@ -39,6 +50,7 @@ type LossInspector interface {
 // lossQuery is a request of BlockStates or, without hashes, of BlockOwners. Both use the subject of
 // LostBlocks, for which existing NATS users have permission. Release 1.1 refuses them as Invalid.
 type lossQuery struct {
+	Owner  OwnerRef      `json:"owner,omitzero"`
 	Hashes []object.Hash `json:"hashes,omitempty"`
 	Cursor []byte        `json:"cursor,omitempty"`
 }
@@ -51,7 +63,7 @@ func ServeLossInspector(srv rpc.Server, service string, self object.NodeID, node
 			return nil, fault.New(fault.Invalid, "name at most %d blocks, not %d", MaxBlockStates, len(q.Hashes))
 		}
 		if len(q.Hashes) > 0 {
-			return node.BlockStates(ctx, q.Hashes)
+			return node.BlockStates(ctx, q.Owner, q.Hashes)
 		}
 		return node.BlockOwners(ctx, q.Cursor)
 	})
@@ -65,8 +77,8 @@ func ServeLossInspector(srv rpc.Server, service string, self object.NodeID, node
 }
 
 // BlockStates implements LossInspector, for 1 to MaxBlockStates hashes.
-func (r Remote) BlockStates(ctx context.Context, hashes []object.Hash) ([]BlockState, error) {
-	states, err := query[[]BlockState](ctx, r, opLostBlocks, lossQuery{Hashes: hashes})
+func (r Remote) BlockStates(ctx context.Context, owner OwnerRef, hashes []object.Hash) ([]BlockState, error) {
+	states, err := query[[]BlockState](ctx, r, opLostBlocks, lossQuery{Owner: owner, Hashes: hashes})
 	if err == nil && len(states) != len(hashes) {
 		return nil, fault.New(fault.Internal, "node %s returned %d states for %d blocks", r.Node, len(states), len(hashes))
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
@@ -67,7 +68,7 @@ func (m *machine) awaitLossInHealth(want bool) {
 			return errors.Join(fmt.Errorf("want loss reported: %t, got:\n%s", want, out), err)
 		}
 		return nil
-	})
+	}, require.Within(2*time.Minute))
 }
 
 // restartWithout stops the server, and starts it with empty directories in place of some disks.
@@ -158,6 +159,16 @@ func TestOnlyCopyIsGivenUp(t *testing.T) {
 	require.NoError(t, m.facts.Put(t.Context(), m.client(), "again", block))
 	m.wantLost(nil)
 	m.awaitLossInHealth(false)
+
+	var again struct {
+		Versions []struct{ Blocks []struct{ Hash string } }
+	}
+	m.AdminCall("GET", "/v2/InspectObject?key=again&bucketId="+intact.ID, nil, &again)
+	var info json.RawMessage
+	m.AdminCall("POST", "/v2/GetBlockInfo?node=*", map[string]string{"blockHash": again.Versions[0].Blocks[0].Hash}, &info)
+	if !bytes.Contains(info, []byte(`"versioned"`)) {
+		t.Errorf("the repaired version must reference its block, or it is lost with the other upload: %s", info)
+	}
 }
 
 func TestTwoOfFourDisksAreRescuedAndRecovered(t *testing.T) {

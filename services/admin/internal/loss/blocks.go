@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -19,7 +20,9 @@ const statesTimeout = 15 * time.Second
 
 // presence combines the answers of a block's replicas.
 type presence struct {
-	stored bool
+	// stored is set if a replica has the block with the owner's reference, and unreferenced if one has
+	// it without.
+	stored, unreferenced bool
 	// missingAt is a node that knows that the block is missing, or the zero id.
 	missingAt object.NodeID
 	// down is set if a replica is down, and failed if one is up but did not answer.
@@ -28,7 +31,7 @@ type presence struct {
 
 // locate looks up to nodeapi.MaxBlockStates blocks up in the indexes of their replicas, until it has
 // found a copy of each.
-func (f *Finder) locate(ctx context.Context, hashes []object.Hash) map[object.Hash]*presence {
+func (f *Finder) locate(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) map[object.Hash]*presence {
 	ring := &cmp.Or(f.View().Layout, new(catalog.Layout)).Blocks
 	found := map[object.Hash]*presence{}
 	byNode := map[object.NodeID][]object.Hash{}
@@ -48,7 +51,7 @@ func (f *Finder) locate(ctx context.Context, hashes []object.Hash) map[object.Ha
 		var err error
 		if up[node] && len(wanted) > 0 {
 			ask, cancel := context.WithTimeout(ctx, statesTimeout)
-			states, err = f.blockNode(node).BlockStates(ask, wanted)
+			states, err = f.blockNode(node).BlockStates(ask, nodeapi.OwnerRef(owner), wanted)
 			cancel()
 		}
 
@@ -60,6 +63,8 @@ func (f *Finder) locate(ctx context.Context, hashes []object.Hash) map[object.Ha
 				found[h].failed = true
 			case states[i] == nodeapi.BlockStored:
 				found[h].stored = true
+			case states[i] == nodeapi.BlockUnreferenced:
+				found[h].unreferenced = true
 			case states[i] == nodeapi.BlockMissing:
 				found[h].missingAt = node
 			}
@@ -70,8 +75,8 @@ func (f *Finder) locate(ctx context.Context, hashes []object.Hash) map[object.Ha
 
 // OnlyOnDownNodes reports whether a replica of the block is down, and all others lack the block.
 func (f *Finder) OnlyOnDownNodes(ctx context.Context, h object.Hash) bool {
-	p := f.locate(ctx, []object.Hash{h})[h]
-	return p.down && !p.stored && !p.failed
+	p := f.locate(ctx, blockapi.Owner{}, []object.Hash{h})[h]
+	return p.down && !p.unreferenced && !p.failed
 }
 
 // lostBlockError identifies a block that no replica can read.
@@ -84,9 +89,9 @@ func (e lostBlockError) Error() string { return "no replica has block " + e.hash
 
 // checkBlocks returns a Corrupt error with the first lost block. A read decides about each block that
 // no index lists, because the block may be moving, or on a node of an older release.
-func (c checker) checkBlocks(ctx context.Context, hashes record.Hashes) error {
+func (c checker) checkBlocks(ctx context.Context, owner blockapi.Owner, hashes record.Hashes) error {
 	for some := range slices.Chunk(hashes.List(), nodeapi.MaxBlockStates) {
-		found := c.locate(ctx, some)
+		found := c.locate(ctx, owner, some)
 		for _, h := range some {
 			if found[h].stored {
 				continue
@@ -95,6 +100,9 @@ func (c checker) checkBlocks(ctx context.Context, hashes record.Hashes) error {
 			switch plain, err := c.Blocks.Get(ctx, h); {
 			case err == nil:
 				c.Blocks.Recycle(plain)
+				if err := c.restoreReference(ctx, owner, h, found[h]); err != nil {
+					return err
+				}
 			case fault.Is(err, fault.NotFound), fault.Is(err, fault.Corrupt), c.rescue && fault.Is(err, fault.Unavailable) && c.OnlyOnDownNodes(ctx, h):
 				return fault.Wrap(fault.Corrupt, lostBlockError{h, found[h].missingAt}, "the content is lost")
 			default:
@@ -103,4 +111,13 @@ func (c checker) checkBlocks(ctx context.Context, hashes record.Hashes) error {
 		}
 	}
 	return nil
+}
+
+// restoreReference protects a block that another upload has brought back. The owner's reference was lost
+// with the index, so the block would be collected together with that upload.
+func (c checker) restoreReference(ctx context.Context, owner blockapi.Owner, h object.Hash, p *presence) error {
+	if !p.unreferenced || c.rescue && p.down {
+		return nil
+	}
+	return fault.Wrap(fault.Unavailable, c.Blocks.Reference(ctx, owner, []object.Hash{h}), "cannot restore a reference")
 }

@@ -23,7 +23,7 @@ func (c checker) checkVersion(ctx context.Context, at versions.Location, head *r
 		return err
 	}
 
-	lost := c.checkBody(ctx, at.Bucket, before)
+	lost := c.checkBody(ctx, at, before)
 	if !fault.Is(lost, fault.Corrupt) {
 		return lost
 	}
@@ -45,26 +45,29 @@ func (c checker) readVersion(ctx context.Context, at versions.Location, head *re
 	return v, err
 }
 
-func (c checker) checkBody(ctx context.Context, bucket object.BucketID, v *versions.Found) error {
+func (c checker) checkBody(ctx context.Context, at versions.Location, v *versions.Found) error {
 	body, err := v.Body()
 	if err != nil {
 		return err
 	}
+
+	owner := blockapi.Owner{Bucket: at.Bucket, Key: at.Key, Version: v.Version, Manifest: body.Manifest.ID}
 	if body.Kind == record.Paged {
-		return c.checkManifest(ctx, bucket, body.Manifest)
+		return c.checkManifest(ctx, owner, body.Manifest)
 	}
 
 	for _, part := range body.Parts {
-		if err := c.checkManifest(ctx, bucket, part.Manifest); err != nil {
+		owner.Manifest, owner.Part = part.Manifest.ID, int32(part.Number)
+		if err := c.checkManifest(ctx, owner, part.Manifest); err != nil {
 			return err
 		}
 	}
-	return c.checkBlocks(ctx, body.Hashes)
+	return c.checkBlocks(ctx, owner, body.Hashes)
 }
 
-func (c checker) checkManifest(ctx context.Context, bucket object.BucketID, m record.Manifest) error {
+func (c checker) checkManifest(ctx context.Context, owner blockapi.Owner, m record.Manifest) error {
 	for number := range m.Pages() {
-		row, err := c.store.Rows.Get(ctx, record.ManifestKey(bucket, m.ID, number))
+		row, err := c.store.Rows.Get(ctx, record.ManifestKey(owner.Bucket, m.ID, number))
 		if err != nil {
 			return err
 		}
@@ -76,7 +79,7 @@ func (c checker) checkManifest(ctx context.Context, bucket object.BucketID, m re
 		if err != nil {
 			return err
 		}
-		if err := c.checkBlocks(ctx, page.Hashes); err != nil {
+		if err := c.checkBlocks(ctx, owner, page.Hashes); err != nil {
 			return err
 		}
 	}
@@ -102,7 +105,7 @@ func (c checker) checkUpload(ctx context.Context, at versions.Location, id objec
 }
 
 func (c checker) checkPart(ctx context.Context, part blockapi.Owner, m record.Manifest) error {
-	lost := c.checkManifest(ctx, part.Bucket, m)
+	lost := c.checkManifest(ctx, part, m)
 	if !fault.Is(lost, fault.Corrupt) {
 		return lost
 	}

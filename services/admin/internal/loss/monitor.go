@@ -14,9 +14,8 @@ import (
 )
 
 const (
-	// recheckInterval is the least pause between two checks of a lost version. A slow check is followed
-	// by recheckRest times its duration.
-	recheckInterval, recheckRest = time.Second, 20
+	// recheckInterval is the least pause between two checks of a lost version.
+	recheckInterval = 2 * time.Second
 	// idleInterval is the pause while no loss is suspected.
 	idleInterval = 24 * time.Hour
 	// noneAccepted is the default of the variable accept-loss.
@@ -44,7 +43,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		if !m.suspected() {
 			return idleInterval
 		}
-		return min(max(recheckInterval, recheckRest*took), time.Minute)
+		return min(max(recheckInterval, took), time.Minute)
 	}}
 	when.Wait = func(ctx context.Context, pause time.Duration) { patience.Doze(ctx, pause, changed) }
 
