@@ -142,20 +142,3 @@ func Span(text string) (time.Duration, error) {
 	}
 	return time.Duration(sum), nil
 }
-
-// Moment parses a time, or a date, which means midnight. Input without a time zone is interpreted
-// in the given location.
-func Moment(text string, local *time.Location) (time.Time, error) {
-	text = strings.TrimSpace(text)
-	date, clock, _ := strings.Cut(strings.Replace(text, " ", "T", 1), "T")
-	clock = strings.TrimSpace(clock)
-	for _, form := range []string{"", "15:04", time.TimeOnly, "15:04Z07:00", "15:04:05Z07:00", "15:04 Z07:00", "15:04:05 Z07:00", "15:04:05 -0700", "15:04:05 MST"} {
-		if form == "15:04:05 MST" && !strings.HasSuffix(clock, " UTC") {
-			continue // other zone abbreviations are ambiguous
-		}
-		if t, err := time.ParseInLocation(time.DateOnly+"T"+form, date+"T"+clock, local); err == nil {
-			return t, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("time %q: want a date or a time, such as 2027-01-31, \"2027-01-31 12:00\" or 2027-01-31T12:00:00Z", text)
-}

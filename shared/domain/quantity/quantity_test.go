@@ -58,10 +58,12 @@ func TestSpan(t *testing.T) {
 }
 
 func TestMoment(t *testing.T) {
-	zone := time.FixedZone("here", 3600)
+	zone := time.FixedZone("CET", 3600)
 	noon := time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
 	for s, want := range map[string]time.Time{
 		"2027-01-31T12:00:00Z": noon, "2027-01-31 12:00:00Z": noon, "2027-01-31T13:00:00+01:00": noon, "2027-01-31 13:00:00 +0100": noon, "2027-01-31 12:00:00 UTC": noon,
+		"2027-01-31 13:00:00 CET": noon, "2027-01-31 13:00 CET": noon, "2027-01-31 12:00 UTC": noon, "2027-01-31 09:00:00 -03": noon, "2027-01-31 17:45 +0545": noon,
+		"Jan 31, 2027, 14:00:00 GMT+2": noon, "Jan 31, 2027, 17:30:00 GMT+5:30": noon, "Sun, 31 Jan 2027 12:00:00 GMT": noon, "31/Jan/2027:12:00:00 +0000": noon,
 		"2027-01-31T12:00Z": noon, "2027-01-31T12:00:00.000Z": noon,
 		"2027-01-31 13:00:00": noon, "2027-01-31 13:00": noon, "2027-01-31T13:00:00": noon, " 2027-01-31 13:00 ": noon, "2027-01-31": noon.Add(-13 * time.Hour),
 	} {
