@@ -106,13 +106,14 @@ var settingsOf = map[string][2]string{
 	"objectLock": {`{"default":{"mode":"GOVERNANCE","days":1}}`, `{}`}, "tags": {`[{"key":"a","value":"b"}]`, `[{"key":"a","value":"c"}]`},
 	"policy":            {`{"bucket":"set","document":{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::set/*"}]}}`, "null"},
 	"publicAccessBlock": {`{"blockPublicAcls":true,"ignorePublicAcls":false,"blockPublicPolicy":false,"restrictPublicBuckets":false}`, "null"}, "ownership": {`"BucketOwnerPreferred"`, "null"},
-	"acl":           {`[{"group":"AllUsers","permission":"READ"}]`, "null"},
-	"replication":   {`[{"id":"a","destination":"arn:aws:s3:::copy"}]`, "null"},
-	"encryption":    {`{"algorithm":"AES256"}`, "null"},
-	"acceleration":  {`"Suspended"`, "null"},
-	"mfaDelete":     {`"Disabled"`, "null"},
-	"logging":       {`{"bucket":"logs","key":"GKwriter00"}`, "null"},
-	"notifications": {`[{"id":"a","arn":"arn:hangar:sqs::away:webhook","events":["s3:ObjectCreated:*"]}]`, "null"},
+	"acl":              {`[{"group":"AllUsers","permission":"READ"}]`, "null"},
+	"replication":      {`[{"id":"a","destination":"arn:aws:s3:::copy"}]`, "null"},
+	"encryption":       {`{"algorithm":"AES256"}`, "null"},
+	"acceleration":     {`"Suspended"`, "null"},
+	"protectedHistory": {`{"days":30}`, "null"},
+	"mfaDelete":        {`"Disabled"`, "null"},
+	"logging":          {`{"bucket":"logs","key":"GKwriter00"}`, "null"},
+	"notifications":    {`[{"id":"a","arn":"arn:hangar:sqs::away:webhook","events":["s3:ObjectCreated:*"]}]`, "null"},
 }
 
 // adoptSettings imports the backup's record of an existing bucket. Each setting that differs from

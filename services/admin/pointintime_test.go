@@ -37,7 +37,10 @@ func walkPointInTime(t *testing.T, s *site, do doing) {
 	id := do(200, "CreateBucket", "", m{"globalAlias": "rewound"}).json["id"].(string)
 	do(200, "UpdateBucket", "?id="+id, m{"settings": m{"versioning": "Enabled"}})
 	do(400, "RewindBucket", "", m{"bucketId": id})
-	do(200, "RewindBucket", "", m{"bucketId": id, "to": time.Now()})
+	job := do(200, "RewindBucket", "", m{"bucketId": id, "to": time.Now()}).json["job"]
+	do(400, "RewindBucket", "", m{"bucketId": id, "undo": job, "to": time.Now()})
+	do(404, "RewindBucket", "", m{"bucketId": id, "undo": "unknown"})
+	do(200, "ListRewinds", "?bucketId="+id, nil)
 	do(200, "CloneBucket", "", m{"bucketId": id, "name": "cloned"})
 	do(200, "CloneBucket", "", m{"bucketId": id, "name": "cloned", "finish": true})
 	do(409, "CloneBucket", "", m{"bucketId": id, "name": "cloned"})

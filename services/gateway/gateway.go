@@ -264,6 +264,8 @@ func (g *Gateway) Run(ctx context.Context) error {
 		Identities: g.reached(feature.Identities),
 		// An older process cannot read the gaps in a version history.
 		Gaps: g.reached(feature.Rewind),
+		// An older admin process would not delete these records with their bucket.
+		Erasures: g.reached(feature.ProtectedHistory),
 		// An older event sender does not read the outbox that several targets share.
 		CommonNotes: g.reached(feature.Replicas),
 	}))

@@ -54,7 +54,8 @@ func (s *store) pointInTime(m moment, args ...string) (unknown []string) {
 
 	noHistory := ledger.Outcome{Status: ledger.Failed, Reason: "skipped, because the history is incomplete for that time"}
 	failed := ledger.Outcome{Status: ledger.Failed, Reason: "failed"}
-	unknown = result.Outcomes.Of(noHistory).Names()
+	erased := ledger.Outcome{Status: ledger.Failed, Reason: "missing, because a client has permanently deleted all versions"}
+	unknown = append(result.Outcomes.Of(noHistory).Names(), result.Outcomes.Of(erased).Names()...)
 	if result.Outcomes.Of(failed).Count > 0 || (err == nil) != (len(unknown) == 0 && result.IncompleteBefore.IsZero()) {
 		failf("command: %v ends with %v\n%s", args, err, out)
 	}

@@ -53,6 +53,7 @@ func TestHistoryCommands(t *testing.T) {
 	s.AdminCall("GET", "/v2/GetBucketInfo?globalAlias="+bucket, nil, &info)
 	clone := bucket + "-clone"
 	s.AdminCall("POST", "/v2/CloneBucket", adminv2.Clone{BucketID: info.ID, Name: clone}, nil) // an interrupted run
+	prints(0, "unfinished. Resume with", "bucket", "info", clone)
 	prints(0, "2 already in the clone", "bucket", "clone", bucket, clone)
 	prints(1, clone, "bucket", "clone", bucket, clone)
 	prints(1, bucket, "bucket", "clone", clone, bucket)
@@ -74,7 +75,7 @@ func TestConsoleUndo(t *testing.T) {
 	b.Press("Next")
 	b.Press("Save")
 	b.DialogClosed()
-	b.Shows("at least 30 days")
+	b.Shows("at least 30 days, protected")
 	b.CheckLayout("history")
 	empty := time.Now().Truncate(time.Second).Add(time.Second) // the form takes whole seconds
 	time.Sleep(time.Until(empty.Add(time.Millisecond)))
@@ -109,4 +110,13 @@ func TestConsoleUndo(t *testing.T) {
 	b.Press("Restore all")
 	b.Shows("510 files restored")
 	wantFiles(510)
+
+	b.Visit("Buckets")
+	b.Press("Settings of " + harness.Bucket)
+	b.Shows("complete, 510 files")
+	b.Press("Undo")
+	b.Shows("Undo the rewind")
+	b.Press("Undo")
+	b.Press("Done")
+	b.Shows("complete, 0 files")
 }

@@ -11,7 +11,15 @@ func decide(v Directory, b *catalog.Bucket, k *catalog.Key, limit *policy.Docume
 	names := namesOf(v, b, k, limit, ask.Bucket)
 	act := new(ask.firstAct())
 	for i := 0; ; i++ {
-		if why := decideAct(v, b, k, limit, ask, act, names); why.refused() || i == len(ask.Also) {
+		why := decideAct(v, b, k, limit, ask, act, names)
+		if !why.refused() {
+			why = decideProtected(v, b, k, limit, ask, act, names)
+		}
+		if !why.refused() {
+			why = decideBySources(v, b, k, limit, ask, act)
+		}
+
+		if why.refused() || i == len(ask.Also) {
 			why.action = act.Action
 			return why
 		}

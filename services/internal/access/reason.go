@@ -49,6 +49,10 @@ const (
 	policyBlocked  = "the public access block (RestrictPublicBuckets) overrides the public bucket policy"
 	websiteBlocked = "the public access block (RestrictPublicBuckets) turns off the website"
 	aclIgnored     = "the bucket ACL is ignored, because of the public access block or because ACLs are off"
+
+	historyProtected = "the bucket's history is protected, so only an owner can do this"
+	sourceDenies     = "the bucket is a clone, and a policy denies this in its source"
+	sourceNotGranted = "the bucket is a clone, and the key cannot read its source: grant access with hangar bucket allow"
 )
 
 // refusal is the reason why an action is denied. The action is allowed if cause is empty.
@@ -72,7 +76,12 @@ func (r refusal) asError(k *catalog.Key) error {
 	if k != nil {
 		who = k.ID
 	}
-	return &Denial{error: errDenied, Cause: r.action + " is denied for " + who + ": " + r.cause, Rule: r.rule}
+
+	err := errDenied
+	if r.cause == historyProtected { // the caller has the permission, and would look for a mistake in it
+		err = fault.New(fault.Denied, "Access Denied: %s", r.cause)
+	}
+	return &Denial{error: err, Cause: r.action + " is denied for " + who + ": " + r.cause, Rule: r.rule}
 }
 
 // Denial is an error with a reason for operators. The reason is not part of the error's text, so

@@ -80,6 +80,14 @@ func (s Simulation) Prefixes(b *catalog.Bucket, facts func(string) []string) []s
 		return nil
 	}
 
+	for _, source := range b.Sources {
+		r := sourceRequest(s.View, source, s.Key, new(Ask), &Act{Facts: facts})
+		all = slices.Concat(all, source.Policy.Prefixes(r), s.limit.Prefixes(r))
+		if s.Key != nil {
+			all = append(all, s.Key.Policy.Prefixes(r)...)
+		}
+	}
+
 	all = append(all, "")
 	slices.Sort(all)
 	resources := len(all)

@@ -68,6 +68,7 @@ var (
 	ListDeletedObjects          = get[adminv2.DeletedObjects]("ListDeletedObjects")
 	RestoreObjects              = postBody[adminv2.Restoration, adminv2.Restored]("RestoreObjects")
 	RewindBucket                = postBody[adminv2.Rewind, adminv2.PointInTimePage]("RewindBucket")
+	ListRewinds                 = get[[]adminv2.RewindJob]("ListRewinds")
 	CloneBucket                 = postBody[adminv2.Clone, adminv2.PointInTimePage]("CloneBucket")
 	AddBucketAlias              = postBody[adminv2.AliasChange, adminv2.BucketInfo]("AddBucketAlias")
 	RemoveBucketAlias           = postBody[adminv2.AliasChange, adminv2.BucketInfo]("RemoveBucketAlias")

@@ -1,5 +1,6 @@
 // Package pointintime is the contract by which a gateway rewinds or clones a bucket, one page of
-// objects per request. The caller holds the cursor, and every page is safe to repeat.
+// objects per request. The caller holds the cursor, and every page is safe to repeat. The package also
+// stores the records of a bucket's rewinds and erased objects.
 package pointintime
 
 import (
@@ -24,6 +25,12 @@ type Request struct {
 	After string `json:"after,omitempty"`
 	// DryRun reports the outcomes of a rewind without writing.
 	DryRun bool `json:"dryRun,omitempty"`
+	// Quick checks only for known losses, and does not read the versions that a rewind brings back.
+	Quick bool `json:"quick,omitempty"`
+	// Job is stored in the versions that a rewind adds. It is 0 below feature.ProtectedHistory.
+	Job JobID `json:"job,omitempty"`
+	// Undoes, unless 0, is the rewind to take back. At is then the time when that rewind was recorded.
+	Undoes JobID `json:"undoes,omitempty"`
 }
 
 // Page is the result of a Request.
@@ -31,6 +38,22 @@ type Page struct {
 	Outcomes ledger.Report `json:"outcomes"`
 	// Next is the After of the next request, or empty after the last page.
 	Next string `json:"next,omitempty"`
+	// NoMatch is set if no object or delete marker has the request's prefix.
+	NoMatch bool `json:"noMatch,omitempty"`
+	// RecentWrites counts the objects that clients have changed within ActiveWindow.
+	RecentWrites int64 `json:"recentWrites,omitempty"`
+}
+
+// ActiveWindow is how long after its last write a client counts as still writing.
+const ActiveWindow = time.Minute
+
+// Added returns the versions and bytes that a rewind adds to a bucket's quota usage.
+func Added(r ledger.Report) (versions, bytes int64) {
+	for _, o := range []ledger.Outcome{Reverted, Undeleted, Deleted} {
+		versions += r.Of(o).Count
+		bytes += r.Of(o).Bytes
+	}
+	return versions, bytes
 }
 
 // Timeout bounds the work on one page. It is below the timeouts of the connections to the client.
@@ -46,6 +69,8 @@ var (
 	Present   = ledger.Outcome{Status: ledger.Done, Reason: "already in the clone"}
 	Newer     = ledger.Outcome{Status: ledger.Skipped, Reason: "kept, because of a write after the rewind began"}
 	Unknown   = ledger.Outcome{Status: ledger.Failed, Reason: "skipped, because the history is incomplete for that time"}
+	Erased    = ledger.Outcome{Status: ledger.Failed, Reason: "missing, because a client has permanently deleted all versions"}
+	Lost      = ledger.Outcome{Status: ledger.Failed, Reason: "skipped, because the earlier version is lost or corrupt"}
 	ClientKey = ledger.Outcome{Status: ledger.Failed, Reason: "not cloned, because only the client has the encryption key (SSE-C)"}
 	Failed    = ledger.Outcome{Status: ledger.Failed, Reason: "failed"}
 )

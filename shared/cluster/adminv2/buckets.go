@@ -22,6 +22,7 @@ type BucketItem struct {
 	GlobalAliases []string      `json:"globalAliases"`
 	LocalAliases  []LocalAlias  `json:"localAliases"`
 	Public        *PublicAccess `json:"public,omitempty" jsonschema:"an extension: absent unless anonymous requests have access"`
+	Clone         *CloneInfo    `json:"clone,omitempty" jsonschema:"an extension: present for a clone"`
 }
 
 // BucketInfo describes a bucket.
@@ -58,6 +59,9 @@ type BucketInfo struct {
 	// Settings extends Garage's API with all settings of the bucket, in the form that UpdateBucket
 	// accepts.
 	Settings setting.Settings `json:"settings"`
+
+	Clone          *CloneInfo `json:"clone,omitempty" jsonschema:"an extension: present for a clone"`
+	HistoryErasers []string   `json:"historyErasers,omitzero" jsonschema:"with the parameter access, for a versioned bucket: who can delete unlocked versions permanently, apart from admin tokens"`
 }
 
 // TotalBytes is the size of the bucket's objects, old versions, incomplete uploads and K2V items.
@@ -135,6 +139,8 @@ type BucketUpdate struct {
 	LifecycleRules []any          `json:"lifecycleRules,omitempty" jsonschema:"rules in S3's format; an empty list removes the existing rules"`
 	// Settings extends Garage's API.
 	Settings SettingsUpdate `json:"settings,omitempty"`
+
+	DropSourceDenials bool `json:"dropSourceDenials,omitempty" jsonschema:"an extension: a clone no longer denies the reads that its source denies"`
 }
 
 // SettingsUpdate changes some of the bucket settings in BucketInfo.Settings.

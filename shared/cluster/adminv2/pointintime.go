@@ -9,11 +9,33 @@ import (
 // Rewind is the body of RewindBucket.
 type Rewind struct {
 	BucketID BucketID  `json:"bucketId"`
-	To       time.Time `json:"to"`
+	To       time.Time `json:"to,omitzero" jsonschema:"required unless resume or undo is present"`
 	Prefix   string    `json:"prefix,omitempty"`
 	DryRun   bool      `json:"dryRun,omitempty" jsonschema:"report the outcomes without writing"`
 	Started  time.Time `json:"started,omitzero" jsonschema:"the field started of the first response; objects written after it are kept"`
 	After    string    `json:"after,omitempty" jsonschema:"the field next of the previous response"`
+	Resume   string    `json:"resume,omitempty" jsonschema:"the id of a rewind to continue, in place of to, prefix and started"`
+	Undo     string    `json:"undo,omitempty" jsonschema:"the id of a rewind to take back, in place of to and prefix"`
+	Quick    bool      `json:"quick,omitempty" jsonschema:"check only for known losses, and do not read the versions that are brought back"`
+}
+
+// RewindJob is an element of the response of ListRewinds.
+type RewindJob struct {
+	ID      string    `json:"id"`
+	Created time.Time `json:"created"`
+	To      time.Time `json:"to"`
+	Prefix  string    `json:"prefix,omitempty"`
+	Undoes  string    `json:"undoes,omitempty" jsonschema:"the id of the rewind that this one takes back"`
+	State   string    `json:"state" jsonschema:"unfinished (running or interrupted), partial (some objects were kept or failed), or complete"`
+	Changed int64     `json:"changed" jsonschema:"the number of changed objects, without those of an interrupted page"`
+}
+
+// CloneInfo describes a bucket that is a clone.
+type CloneInfo struct {
+	Source        string    `json:"source" jsonschema:"the name or id of the source"`
+	At            time.Time `json:"at,omitzero" jsonschema:"the requested time of an unfinished clone"`
+	Unfinished    bool      `json:"unfinished,omitempty"`
+	SourceDenials bool      `json:"sourceDenials,omitempty" jsonschema:"reads that the source denies are denied in the clone too"`
 }
 
 // Clone is the body of CloneBucket.
@@ -32,4 +54,13 @@ type PointInTimePage struct {
 	Started  time.Time     `json:"started"`
 	// IncompleteBefore is set if the requested time is earlier.
 	IncompleteBefore time.Time `json:"incompleteBefore,omitzero" jsonschema:"present if the requested time is before the start of the bucket's complete history"`
+
+	Job           string   `json:"job,omitempty" jsonschema:"the id of the rewind; absent below feature level 19"`
+	Undoes        string   `json:"undoes,omitempty" jsonschema:"the id of the rewind that this one takes back"`
+	NoMatch       bool     `json:"noMatch,omitempty" jsonschema:"no object or delete marker has the prefix"`
+	AddedVersions int64    `json:"addedVersions,omitempty" jsonschema:"the versions and delete markers that a rewind adds to the quota usage"`
+	AddedBytes    int64    `json:"addedBytes,omitempty" jsonschema:"the size of those versions"`
+	RecentWrites  int64    `json:"recentWrites,omitempty" jsonschema:"the objects that clients have changed in the last minute"`
+	ActiveKeys    []string `json:"activeKeys,omitempty" jsonschema:"on the last page of a dry run: the keys that may write to the bucket and were used in the last minute"`
+	SourceDenials bool     `json:"sourceDenials,omitempty" jsonschema:"when a clone is finished: reads that the source denies are denied in the clone too"`
 }

@@ -1,12 +1,15 @@
 package catalog
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -18,23 +21,50 @@ type Cloning struct {
 	Started time.Time `json:"started"`
 }
 
+// CloneSource describes a bucket at the time when it was cloned. A read that is denied in that
+// bucket is denied in the clone too.
+type CloneSource struct {
+	ID object.BucketID `json:"id"`
+	// Names are the global aliases, to which the policies of keys may refer.
+	Names []string `json:"names,omitempty"`
+	// Policy is the bucket policy, of which only the Deny statements count.
+	Policy *policy.Document `json:"policy,omitempty"`
+}
+
+func (b *Bucket) sourcesLevel() feature.Level {
+	if len(b.Sources) > 0 {
+		return feature.ProtectedHistory
+	}
+	return feature.Released
+}
+
+// maxHistoryPrefixes bounds Bucket.PrefixHistoryFrom.
+const maxHistoryPrefixes = 32
+
 // HistoryStart returns the time since which the bucket's settings have kept every version of the
 // objects under a prefix.
 func (b *Bucket) HistoryStart(prefix string, now time.Time) time.Time {
 	if b.Versioning != setting.Enabled {
 		return now
 	}
+	overlaps := func(other string) bool { return strings.HasPrefix(prefix, other) || strings.HasPrefix(other, prefix) }
+
 	start := laterOf(b.Created, b.HistoryFrom)
+	for other, from := range b.PrefixHistoryFrom {
+		if overlaps(other) {
+			start = laterOf(start, from)
+		}
+	}
 	for i := range b.Lifecycle {
-		if r := &b.Lifecycle[i]; strings.HasPrefix(prefix, r.Prefix) || strings.HasPrefix(r.Prefix, prefix) {
-			start = laterOf(start, expiredUntil(r, now))
+		if r := &b.Lifecycle[i]; overlaps(r.Prefix) {
+			start = laterOf(start, expiredUntil(r, b.ProtectedHistory, now))
 		}
 	}
 	return start
 }
 
-// ApplySettings is Settings.Apply, and also advances HistoryFrom: enabling versioning or removing a
-// lifecycle rule does not bring discarded versions back.
+// ApplySettings is Settings.Apply, and also advances the start of the history: enabling versioning,
+// removing a lifecycle rule or protecting the history does not bring discarded versions back.
 func (b *Bucket) ApplySettings(now time.Time, changes ...setting.Change) error {
 	before := b.Settings
 	if err := b.Apply(changes...); err != nil || b.Versioning != setting.Enabled {
@@ -43,21 +73,55 @@ func (b *Bucket) ApplySettings(now time.Time, changes ...setting.Change) error {
 	if before.Versioning != setting.Enabled {
 		b.HistoryFrom = now.UTC()
 	}
+
+	sameProtection := reflect.DeepEqual(before.ProtectedHistory, b.ProtectedHistory)
 	for _, old := range before.Lifecycle {
-		if !slices.ContainsFunc(b.Lifecycle, func(r setting.LifecycleRule) bool { return r.ID == old.ID && reflect.DeepEqual(r, old) }) {
-			b.HistoryFrom = laterOf(b.HistoryFrom, expiredUntil(&old, now))
+		kept := slices.ContainsFunc(b.Lifecycle, func(r setting.LifecycleRule) bool { return r.ID == old.ID && reflect.DeepEqual(r, old) })
+		if !kept || !sameProtection {
+			b.advanceHistory(old.Prefix, expiredUntil(&old, before.ProtectedHistory, now))
 		}
 	}
 	return nil
 }
 
+func (b *Bucket) advanceHistory(prefix string, to time.Time) {
+	if prefix == "" {
+		b.HistoryFrom = laterOf(b.HistoryFrom, to)
+	}
+	if !to.After(laterOf(b.HistoryFrom, b.PrefixHistoryFrom[prefix])) {
+		return
+	}
+	if len(b.PrefixHistoryFrom) >= maxHistoryPrefixes {
+		b.MergeHistoryPrefixes()
+	}
+
+	all := map[string]time.Time{} // a copy of the bucket may share the old map
+	maps.Copy(all, b.PrefixHistoryFrom)
+	all[prefix] = to
+	b.PrefixHistoryFrom = all
+}
+
+// MergeHistoryPrefixes moves PrefixHistoryFrom into HistoryFrom, which is less precise, but known
+// to processes below the level feature.ProtectedHistory.
+func (b *Bucket) MergeHistoryPrefixes() {
+	for _, from := range b.PrefixHistoryFrom {
+		b.HistoryFrom = laterOf(b.HistoryFrom, from)
+	}
+	b.PrefixHistoryFrom = nil
+}
+
 // expiredUntil returns the time before which a version must have become noncurrent for the rule to
 // have expired it. It is the inverse of expiry.Noncurrent.
-func expiredUntil(r *setting.LifecycleRule, now time.Time) time.Time {
+func expiredUntil(r *setting.LifecycleRule, protection *setting.ProtectedHistory, now time.Time) time.Time {
 	if !r.Enabled || r.NoncurrentDays == 0 {
 		return time.Time{}
 	}
-	return now.UTC().Truncate(24*time.Hour).AddDate(0, 0, -int(r.NoncurrentDays))
+
+	until := now.UTC().Truncate(24*time.Hour).AddDate(0, 0, -int(r.NoncurrentDays))
+	if protection.Covers(until, now) {
+		return protection.Start(now)
+	}
+	return until
 }
 
 func laterOf(a, b time.Time) time.Time {

@@ -21,6 +21,9 @@ func TestHistoryStartFollowsPastAndPresentSettings(t *testing.T) {
 		{10, "lifecycle", temporary.WithHistory(30), 2, 9},
 		{40, "versioning", setting.Enabled, 10, 39},
 		{50, "lifecycle", temporary.WithHistory(365), 20, 49},
+		{52, "protectedHistory", setting.ProtectedHistory{Days: 3}, 20, 51},
+		{56, "lifecycle", nil, 20, 53},
+		{58, "protectedHistory", nil, 20, 53},
 		{60, "versioning", setting.Suspended, 60, 60},
 		{70, "versioning", setting.Enabled, 70, 70},
 	} {

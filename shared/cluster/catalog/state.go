@@ -167,6 +167,10 @@ type Bucket struct {
 	Guarded bool `json:"guarded,omitempty"`
 	// HistoryFrom is the time before which earlier settings may have discarded versions.
 	HistoryFrom time.Time `json:"historyFrom,omitzero"`
+	// PrefixHistoryFrom is like HistoryFrom, for earlier lifecycle rules with a prefix.
+	PrefixHistoryFrom map[string]time.Time `json:"prefixHistoryFrom,omitempty"`
+	// Sources are the bucket that this one is a clone of, and that bucket's own sources.
+	Sources []CloneSource `json:"sources,omitempty"`
 	// Cloning is set while the bucket is an unfinished clone.
 	Cloning *Cloning `json:"cloning,omitempty"`
 	// RuleTags are kept up by the Store.
@@ -179,7 +183,9 @@ type Bucket struct {
 }
 
 // ReadableFrom is the feature level that a reader of the record must know.
-func (b Bucket) ReadableFrom() feature.Level { return max(b.Settings.Level(), b.remotesLevel()) }
+func (b Bucket) ReadableFrom() feature.Level {
+	return max(b.Settings.Level(), b.remotesLevel(), b.sourcesLevel())
+}
 
 // Role is what an operator says about a node.
 type Role struct {

@@ -20,8 +20,9 @@ type NewBucket struct {
 	// Keys and what each may do.
 	Keys     map[string]catalog.Permission
 	Settings setting.Settings
-	// Cloning is set for the target of a clone.
+	// Cloning and Sources are set for the target of a clone.
 	Cloning *catalog.Cloning
+	Sources []catalog.CloneSource
 }
 
 // CreateBucket makes a bucket, visible under its name from its first moment.
@@ -33,7 +34,7 @@ type NewBucket struct {
 // is never given again: rows may be left under it. AlreadyExists: the name is
 // taken.
 func (s *Store) CreateBucket(ctx context.Context, in NewBucket) (*catalog.Bucket, catalog.Revision, error) {
-	b := &catalog.Bucket{ID: object.NewBucketID(), Created: time.Now().UTC(), Keys: in.Keys, Settings: in.Settings, Cloning: in.Cloning}
+	b := &catalog.Bucket{ID: object.NewBucketID(), Created: time.Now().UTC(), Keys: in.Keys, Settings: in.Settings, Cloning: in.Cloning, Sources: in.Sources}
 	b.Guarded = b.Versioning != setting.Unversioned // from its first moment
 	if in.Name != "" {
 		if err := catalog.ValidBucketName(in.Name); err != nil {

@@ -1,6 +1,9 @@
 package control
 
 import (
+	"slices"
+
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
@@ -50,6 +53,14 @@ func DowngradeBucket(r Record, level feature.Level) (_ Record, removed []string,
 		b.Keys = nil
 		removed = append(removed, "permissions of keys")
 	}
+	if level < feature.ProtectedHistory {
+		if slices.ContainsFunc(b.Sources, func(s catalog.CloneSource) bool { return s.Policy != nil }) {
+			removed = append(removed, "the denials of the clone's source")
+		}
+		b.Sources = nil
+		b.MergeHistoryPrefixes()
+	}
+
 	r.Value, err = encodeRecord(b)
 	return r, removed, err
 }

@@ -62,7 +62,7 @@ type Kept struct {
 }
 
 // incidental lists the bookkeeping fields that are ignored when two records are compared.
-var incidental = []string{"created", "state", "stateSince", "guarded", "ruleTags"}
+var incidental = []string{"created", "state", "stateSince", "guarded", "ruleTags", "prefixHistoryFrom"}
 
 // differing returns the names of the fields in which two records differ.
 func differing(a, b json.RawMessage) (fields []string, err error) {

@@ -273,6 +273,8 @@ func placeholder(key string, refused packedRecord) packedRecord {
 	closed := catalog.Bucket{ID: id, Guarded: true}
 	if b, err := decodeRecord[catalog.Bucket](refused.value()); err == nil {
 		closed.Created, closed.Versioning, closed.ObjectLock = b.Created, b.Versioning, b.ObjectLock
+		closed.ProtectedHistory = b.ProtectedHistory
+		closed.Sources = b.Sources
 	}
 
 	value, err := encodeRecord(closed)

@@ -40,6 +40,8 @@ var versioning = &definition[Versioning, versioningDocument]{
 		switch {
 		case v != Enabled && s.ObjectLock != nil:
 			return fault.Wrap(fault.Invalid, ErrState, "An Object Lock configuration is present on this bucket, so the versioning state cannot be changed.")
+		case v != Enabled && s.ProtectedHistory != nil:
+			return fault.Wrap(fault.Invalid, ErrState, "The history of this bucket is protected, so versioning cannot be suspended. An administrator must turn off the protection first.")
 		case v == Unversioned && s.Versioning != Unversioned:
 			return fault.Wrap(fault.Invalid, ErrState, "Versioning can be suspended, but not disabled: the bucket may hold versions.")
 		}

@@ -15,6 +15,17 @@ type Gap struct {
 	Deleted uint64
 }
 
+// Union returns the smallest gap that includes g and other.
+func (g Gap) Union(other Gap) Gap {
+	return Gap{min(g.Oldest, other.Oldest), max(g.Newest, other.Newest), max(g.Deleted, other.Deleted)}
+}
+
+// Hides reports whether a version of the gap may have been the latest at the given time, instead of
+// the version found, which may be nil.
+func (g Gap) Hides(micros uint64, found *ObjectHead) bool {
+	return g.Oldest <= micros && micros < g.Deleted && (found == nil || g.Newest > found.WrittenMicros())
+}
+
 // maxGaps bounds History.Gaps, and is part of the stored format.
 const maxGaps = 4
 
@@ -24,7 +35,7 @@ func (h *History) AddGap(g Gap) {
 	slices.SortFunc(h.Gaps, func(a, b Gap) int { return cmp.Compare(a.Oldest, b.Oldest) })
 	if len(h.Gaps) > maxGaps {
 		a, b := h.Gaps[0], h.Gaps[1]
-		h.Gaps = slices.Replace(h.Gaps, 0, 2, Gap{a.Oldest, max(a.Newest, b.Newest), max(a.Deleted, b.Deleted)})
+		h.Gaps = slices.Replace(h.Gaps, 0, 2, a.Union(b))
 	}
 }
 

@@ -51,5 +51,7 @@ func (h *ObjectHead) Alone(content []byte) *metaapi.Value {
 func (h *ObjectHead) Portable() []byte {
 	o := Object{ObjectHead: *h}
 	o.Apart, o.Arrived = !h.Marker, 0 // unless Apart is set, the encoding of a null version omits the Serial
+	o.ByArrival = false
+	o.Rewind = 0
 	return o.Value().Head
 }

@@ -35,6 +35,10 @@ type Attributes struct {
 	// Arrived is when this store received the version by replication, import or restore, in
 	// microseconds since 1970. Arrived is 0 for any other version.
 	Arrived uint64
+	// ByArrival is set if a rewind counts the version from its arrival, not from its original time.
+	ByArrival bool
+	// Rewind is the id of the rewind that added the version, or 0.
+	Rewind uint32
 }
 
 // Stamps are the times at which a version's attributes were last changed, in microseconds since
@@ -53,6 +57,8 @@ func (a Attributes) Own() Attributes {
 	a.Given = VersionName{}
 	a.Changed = Stamps{}
 	a.Arrived = 0
+	a.ByArrival = false
+	a.Rewind = 0
 	return a
 }
 
@@ -158,13 +164,16 @@ const (
 	hasUUID
 	hasStamps
 	hasArrival
+	isByArrival
+	hasRewind
 )
 
 // more returns the second flag byte of the encoded Attributes.
 func (a *Attributes) more() byte {
 	return bitIf(a.Hold == Lifted, isLifted) | bitIf(a.Replica, isReplica) |
 		bitIf(a.Given.Serial != 0, hasGivenID) | bitIf(a.Given.IsUUID(), hasUUID) |
-		bitIf(a.Changed != Stamps{}, hasStamps) | bitIf(a.Arrived != 0, hasArrival)
+		bitIf(a.Changed != Stamps{}, hasStamps) | bitIf(a.Arrived != 0, hasArrival) |
+		bitIf(a.ByArrival, isByArrival) | bitIf(a.Rewind != 0, hasRewind)
 }
 
 // appendVersion encodes h with its Attributes.
@@ -210,6 +219,9 @@ func (a *Attributes) append(b []byte) []byte {
 	}
 	if more&hasArrival != 0 {
 		b = binary.AppendUvarint(b, a.Arrived)
+	}
+	if more&hasRewind != 0 {
+		b = binary.AppendUvarint(b, uint64(a.Rewind))
 	}
 	return b
 }
@@ -272,6 +284,11 @@ func (d *decoder) moreAttributes(a *Attributes) {
 	if more&hasArrival != 0 {
 		a.Arrived = d.uint(1<<63 - 1)
 	}
+	a.ByArrival = more&isByArrival != 0
+	if more&hasRewind != 0 {
+		a.Rewind = uint32(d.uint(1<<32 - 1))
+	}
+
 	if more == 0 || more != a.more() || !a.Named && !a.Given.IsNull() {
 		d.fail("unknown attributes %#x", more)
 	}

@@ -19,8 +19,18 @@ type State struct {
 	Null bool
 }
 
-// AsOf reads the state of an object at time t.
+// AsOf reads the state of an object at time t. Versions from other stores count from their original
+// time.
 func (s Store) AsOf(ctx context.Context, at Location, t time.Time) (State, error) {
+	return s.asOf(ctx, at, t, false)
+}
+
+// AsOfArrival is like AsOf, but versions with the attribute ByArrival count from their arrival.
+func (s Store) AsOfArrival(ctx context.Context, at Location, t time.Time) (State, error) {
+	return s.asOf(ctx, at, t, true)
+}
+
+func (s Store) asOf(ctx context.Context, at Location, t time.Time, byArrival bool) (State, error) {
 	micros := uint64(max(t.UnixMicro(), 0))
 	return retryIfMissing(func() (state State, err error) {
 		c, err := s.read(ctx, at)
@@ -30,6 +40,10 @@ func (s Store) AsOf(ctx context.Context, at Location, t time.Time) (State, error
 
 		state.Latest = c.Latest()
 		state.Then, err = c.newest(func(h *record.ObjectHead) bool {
+			if byArrival && h.ByArrival && h.Arrived > micros {
+				return false
+			}
+
 			// A time that the user has copied from a listing selects that version, although the
 			// version was committed a moment later.
 			listed := h.Modified.Equal(t) && h.WrittenMicros() < micros+uint64(time.Second.Microseconds())
@@ -38,11 +52,73 @@ func (s Store) AsOf(ctx context.Context, at Location, t time.Time) (State, error
 			return existed
 		})
 
-		state.Gap = slices.ContainsFunc(c.object.Gaps, func(g record.Gap) bool {
-			return g.Oldest <= micros && micros < g.Deleted && (state.Then == nil || g.Newest > state.Then.WrittenMicros())
-		})
+		state.Gap = c.hasGap(micros, state.Then)
 		return state, err
 	})
+}
+
+func (c *Change) hasGap(micros uint64, found *record.ObjectHead) bool {
+	return slices.ContainsFunc(c.object.Gaps, func(g record.Gap) bool { return g.Hides(micros, found) })
+}
+
+// BeforeRewind returns the version that a rewind has added to an object, or nil, and the object's
+// state just before. The search ends at the versions from before notBefore.
+func (s Store) BeforeRewind(ctx context.Context, at Location, rewind uint32, notBefore time.Time) (added *record.ObjectHead, _ State, _ error) {
+	state, err := retryIfMissing(func() (state State, err error) {
+		c, err := s.read(ctx, at)
+		if err != nil {
+			return state, err
+		}
+
+		added = nil
+		state.Latest = c.Latest()
+		err = c.eachVersion(func(h *record.ObjectHead) bool {
+			switch {
+			case added != nil:
+				state.Then = h
+				return false
+			case h.Rewind == rewind:
+				added = h
+				return true
+			}
+			return int64(h.WrittenMicros()) >= notBefore.UnixMicro()
+		})
+
+		// A rewind never adds the first version of an object.
+		state.Gap = added != nil && (state.Then == nil || c.hasGap(added.Serial, state.Then))
+		return state, err
+	})
+	return added, state, err
+}
+
+// SetRewind records that a rewind has added the latest version.
+func (c *Change) SetRewind(id uint32) { c.object.Rewind = id }
+
+// Erased returns the union of the object's gaps if the change has removed the object's row, or has
+// left only a delete marker, which a lifecycle rule may remove at any time. Errors: Corrupt.
+func (c *Change) Erased() (all record.Gap, erased bool, _ error) {
+	if len(c.removed) == 0 || c.Current() != nil || len(c.object.Recent)+len(slices.Concat(c.older...)) > 0 {
+		return all, false, nil
+	}
+	before, err := record.DecodeObjectHead(c.Row.Value.Head)
+	if err != nil {
+		return all, false, err
+	}
+
+	for _, g := range c.object.Gaps {
+		if before.Marker && g.Newest <= before.Serial { // the object was deleted anyway from then on
+			g.Deleted = min(g.Deleted, before.Serial)
+		}
+		if g.Oldest >= g.Deleted {
+			continue
+		}
+		if erased {
+			g = g.Union(all)
+		}
+		all = g
+		erased = true
+	}
+	return all, erased, nil
 }
 
 // Reinstate adds a version with the content, tags and ACL of a noncurrent version. The two versions

@@ -221,7 +221,7 @@ func (c *Change) Remove(n record.VersionName, bypass bool) (record.ObjectHead, e
 	}
 
 	c.removed = append(c.removed, gone)
-	if !gone.Marker && c.s.Gaps != nil && c.s.Gaps() {
+	if c.s.Gaps != nil && c.s.Gaps() {
 		written := gone.WrittenMicros()
 		c.object.AddGap(record.Gap{Oldest: written, Newest: written, Deleted: uint64(c.s.Now().UnixMicro())})
 	}
@@ -264,6 +264,8 @@ func (c *Change) Alter(n record.VersionName, f func(*record.Attributes) error) e
 	now.Marker = found.Marker
 	now.Apart = found.Apart
 	now.Replica, now.Given, now.Arrived = found.Replica, found.Given, found.Arrived
+	now.ByArrival = found.ByArrival
+	now.Rewind = found.Rewind
 	n = found.Name()
 	c.altered = new(*found)
 	c.altered.Attributes = now

@@ -292,7 +292,7 @@ func TestLockedVersionsAreNeverDeleted(t *testing.T) {
 // TestAloneKeepsTagsLocksAndACL sets every attribute, and checks that Alone keeps the tags, locks and ACL for a
 // backup, but drops the attributes that describe the version's identity and order.
 func TestAloneKeepsTagsLocksAndACL(t *testing.T) {
-	place := []string{"Serial", "Named", "Marker", "Apart", "Replica", "Given", "Changed", "Arrived"}
+	place := []string{"Serial", "Named", "Marker", "Apart", "Replica", "Given", "Changed", "Arrived", "ByArrival", "Rewind"}
 	tags, err := record.PackTags([]record.Tag{{Key: "a", Value: "b"}})
 	if err != nil {
 		t.Fatal(err)

@@ -78,16 +78,21 @@ func (a *Analyzer) Tokens() (all []Caller) {
 	return all
 }
 
+// groups returns the callers that stand for anonymous requests and for every key.
+func (a *Analyzer) groups() []Caller {
+	return []Caller{
+		{adminv2.PrincipalAccess{Kind: adminv2.PrincipalAnonymous, Name: "anonymous"}, access.Simulation{View: a.view}},
+		// No policy can name this id as a principal, and it reads well inside a prefix.
+		{adminv2.PrincipalAccess{Kind: adminv2.PrincipalAnyKey, Name: "any key"}, access.Simulation{View: a.view, Key: &catalog.Key{ID: "${aws:username}"}}},
+	}
+}
+
 // Bucket lists the access to b of anonymous requests, of every key, and of the given callers.
 func (a *Analyzer) Bucket(ctx context.Context, b *catalog.Bucket, callers ...Caller) (adminv2.BucketAccess, error) {
 	out := adminv2.BucketAccess{
 		BucketID: adminv2.BucketID(b.ID.Long()), Name: a.view.BucketLabel(b.ID), Principals: []adminv2.PrincipalAccess{},
 	}
-	groups := []Caller{
-		{adminv2.PrincipalAccess{Kind: adminv2.PrincipalAnonymous, Name: "anonymous"}, access.Simulation{View: a.view}},
-		// No policy can name this id as a principal, and it reads well inside a prefix.
-		{adminv2.PrincipalAccess{Kind: adminv2.PrincipalAnyKey, Name: "any key"}, access.Simulation{View: a.view, Key: &catalog.Key{ID: "${aws:username}"}}},
-	}
+	groups := a.groups()
 
 	var common []adminv2.AccessGrant
 	for i, c := range slices.Concat(groups, callers) {

@@ -249,6 +249,7 @@ func (s *Service) restoreVersions(ctx context.Context, at versions.Location, sav
 	}
 
 	store := versions.Store{Rows: s.Rows, Now: s.Now, Confirm: s.Confirm, Pages: s.Pages, Identities: func() bool { return v.Cluster.Level >= feature.Identities }}
+	store.Gaps = func() bool { return rules.Versioned && v.Cluster.Level >= feature.Rewind }
 	done, err := store.Update(copies.Context(ctx), at, copies.Deciding(func(c *versions.Change) error {
 		results, changed, err := c.Restore(saved, rules)
 		for i, r := range results {

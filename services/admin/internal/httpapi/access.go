@@ -114,6 +114,7 @@ func addBucketAccess(c call, infos []adminv2.BucketInfo) error {
 				return err
 			}
 			infos[i].Access = found.Principals
+			infos[i].HistoryErasers = a.HistoryErasers(b, found.Principals)
 		}
 	}
 	return nil

@@ -27,6 +27,7 @@ func listBuckets(c call) ([]adminv2.BucketItem, error) {
 			item.LocalAliases = append(item.LocalAliases, adminv2.LocalAlias{AccessKeyID: l.KeyID, Alias: l.Name})
 		}
 		item.Public = analyzer.Public(v, b)
+		item.Clone = wire.DescribeClone(v, b)
 		items = append(items, item)
 	}
 	return items, err
@@ -158,6 +159,9 @@ func updateBucket(c call, id object.BucketID, in adminv2.BucketUpdate) (none adm
 		return none, err
 	}
 	r, err := c.s.ops.Buckets.Set(c.ctx, id, settings)
+	if err == nil && in.DropSourceDenials {
+		r, err = c.s.ops.Buckets.DropSourceDenials(c.ctx, id)
+	}
 	return changed(c, id, r, err)
 }
 

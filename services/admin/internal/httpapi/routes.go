@@ -125,6 +125,7 @@ func operations() []operation {
 		read("ListDeletedObjects", tagBucket, "Objects that were deleted and can be restored. A page may be empty although others follow.", listDeletedObjects, inBucket, ofPrefix, afterKey),
 		auditBody(write("RestoreObjects", tagBucket, "Restores deleted objects.", restoreObjects)),
 		pointInTime(write("RewindBucket", tagBucket, "Restores a page of objects to their state at an earlier time, by adding versions and delete markers. An extension.", rewindBucket)),
+		read("ListRewinds", tagBucket, "The recorded rewinds of a bucket, newest first. An extension.", listRewinds, inBucket),
 		pointInTime(write("CloneBucket", tagBucket, "Copies a page of objects into a new bucket that shares their blocks. An extension.", cloneBucket)),
 
 		auditBody(write("AddBucketAlias", tagAlias, "Adds a global alias to a bucket, or an alias that is local to one key.", addBucketAlias)),

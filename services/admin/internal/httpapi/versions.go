@@ -53,7 +53,21 @@ func rewindBucket(c call, in adminv2.Rewind) (out adminv2.PointInTimePage, err e
 	if err != nil {
 		return out, err
 	}
-	return c.s.ops.Buckets.Rewind(c.ctx, id, in)
+
+	out, err = c.s.ops.Buckets.Rewind(c.ctx, id, in)
+	if b := c.s.ops.View().Bucket(id); err == nil && b != nil && in.DryRun && out.Next == "" {
+		since := c.s.ops.Now().Add(-pointintime.ActiveWindow)
+		out.ActiveKeys = c.analyzer().ActiveWriters(b, since, c.s.ops.Reports.KeyUse(c.ctx))
+	}
+	return out, err
+}
+
+func listRewinds(c call) ([]adminv2.RewindJob, error) {
+	id, err := parseBucket(c.Query("bucketId"))
+	if err != nil {
+		return nil, err
+	}
+	return c.s.ops.Buckets.Rewinds(c.ctx, id)
 }
 
 func cloneBucket(c call, in adminv2.Clone) (out adminv2.PointInTimePage, err error) {

@@ -9,6 +9,7 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/events"
@@ -144,6 +145,7 @@ func (o *Objects) undelete(ctx context.Context, at versions.Location) (bool, err
 	copies := replication.TellFrom(ctx, "", nil, b.RemotesOf(at.Key), at, o.Now)
 
 	store := o.versions()
+	store.Gaps = func() bool { return o.Mirror.View().Cluster.Level >= feature.Rewind }
 	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: copies.Notes(teller.Notes())}.Bind(store.Rows)
 	out, err := store.Update(ctx, at, copies.Deciding(teller.Deciding(func(c *versions.Change) error {
 		if c.Latest() == nil || !c.Latest().Marker {

@@ -20,6 +20,7 @@ func DescribeBucket(v *control.View, b *catalog.Bucket) adminv2.BucketInfo {
 	info := adminv2.BucketInfo{
 		ID: adminv2.Bucket(b.ID), Created: b.Created, GlobalAliases: NonNil(v.GlobalAliases(b.ID)), Keys: []adminv2.BucketInfoKey{},
 		Quotas: adminv2.BucketQuotas{MaxSize: b.MaxBytes, MaxObjects: b.MaxObjects}, Settings: b.Settings, Public: analyzer.Public(v, b),
+		Clone: DescribeClone(v, b),
 	}
 	if w := b.Website; w != nil {
 		info.WebsiteAccess, info.WebsiteConfig = true, &adminv2.WebsiteConfig{IndexDocument: w.IndexDocument, ErrorDocument: NilIfZero(w.ErrorDocument), RoutingRules: describeRouting(w.Rules)}
@@ -48,4 +49,15 @@ func DescribeBucket(v *control.View, b *catalog.Bucket) adminv2.BucketInfo {
 		}
 	}
 	return info
+}
+
+// DescribeClone returns nil unless b is an unfinished clone, or inherits the denials of a source.
+func DescribeClone(v *control.View, b *catalog.Bucket) *adminv2.CloneInfo {
+	switch {
+	case b.Cloning != nil:
+		return &adminv2.CloneInfo{Source: v.BucketLabel(b.Cloning.Source), At: b.Cloning.At, Unfinished: true, SourceDenials: len(b.Sources) > 0}
+	case len(b.Sources) > 0:
+		return &adminv2.CloneInfo{Source: v.BucketLabel(b.Sources[0].ID), SourceDenials: true}
+	}
+	return nil
 }

@@ -516,6 +516,8 @@ type Replica struct {
 	// locally, and not as a replica. When a multipart upload is completed, the field ID is set only
 	// for imports.
 	Imported bool
+	// ByArrival is record.Attributes.ByArrival.
+	ByArrival bool
 	// MayPurge is set if the sender of a delete marker also has permission to remove versions.
 	MayPurge bool
 }

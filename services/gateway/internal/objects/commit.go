@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/events"
@@ -201,12 +202,22 @@ func (s *committer) change(ctx context.Context, at Location, decide func(*versio
 	clean, done := cleanupContext(ctx)
 	defer done()
 	s.logCleanup(ctx, "cannot remove the rows of a deleted version; the versions repair will remove them", s.internal.versions.Tidy(clean, out))
+	s.logCleanup(ctx, "cannot record that an object has lost all versions; a rewind will not report it", s.recordErasure(clean, at, last))
 	for i := range out.Removed {
 		s.collector.released(at, &out.Removed[i], out.Settled != nil)
 	}
 	return out, teller.committed(ctx, out.Tag, func(late *events.Teller) error {
 		return late.Deciding(func(*versions.Change) error { return nil })(last)
 	})
+}
+
+// recordErasure saves the gaps of an object if a committed change has removed its last version.
+func (s *committer) recordErasure(ctx context.Context, at Location, c *versions.Change) error {
+	gap, erased, err := c.Erased()
+	if !erased || s.versioning(at.Bucket) != Enabled || s.cfg.Erasures == nil || !s.cfg.Erasures() {
+		return err
+	}
+	return pointintime.Records{Rows: &s.internal.rows, Bucket: at.Bucket}.AddErasure(ctx, at.Key, gap)
 }
 
 // putVersion makes the given head and body the latest version of an object, if the preconditions

@@ -84,6 +84,8 @@ type Config struct {
 	Replicas func() error
 	// Identities and Gaps are as in versions.Store.
 	Identities, Gaps func() bool
+	// Erasures reports whether objects that lose all their versions are recorded; nil means never.
+	Erasures func() bool
 	// Encryption says whether content may be encrypted with keys of clients yet; nil means
 	// always.
 	Encryption func() error

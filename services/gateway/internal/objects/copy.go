@@ -284,6 +284,8 @@ type sharing struct {
 	version  object.VersionID
 	// inPlace repeats the source's own references, which fails if a block is known to be lost.
 	inPlace bool
+	// visit, if not nil, is called instead of blockapi.Store.Reference.
+	visit func(context.Context, blockapi.Owner, []object.Hash) error
 }
 
 // body references all blocks of the source's content, and turns b into the content of the copy.
@@ -340,12 +342,17 @@ func (c sharing) manifest(ctx context.Context, m *record.Manifest, part int) err
 
 // reference makes owner an owner of the blocks, a bounded number at a time.
 func (c sharing) reference(ctx context.Context, owner blockapi.Owner, hashes record.Hashes) error {
+	visit := c.visit
+	if visit == nil {
+		visit = c.s.blocks.Reference
+	}
+
 	const batch = 256
 	list := make([]object.Hash, 0, min(batch, hashes.Len()))
 	for i := range hashes.Len() {
 		list = append(list, hashes.At(i))
 		if len(list) == batch || i == hashes.Len()-1 {
-			if err := c.s.blocks.Reference(ctx, owner, list); err != nil {
+			if err := visit(ctx, owner, list); err != nil {
 				return err
 			}
 			list = list[:0]

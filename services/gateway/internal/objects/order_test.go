@@ -18,7 +18,7 @@ var fileOrder = strings.Fields(`
 	attributes api errors convert hashed config settings storage fence
 	encryption uploadid sealing sealtags info conditions cleanup quota streams changerecorder commit
 	get original alter delete replica put copy upload complete list listversions
-	reencrypt sealold pointintime session service`)
+	reencrypt sealold pointintime rewind pointintimepage session service`)
 
 func TestFilesReferOnlyToEarlierFiles(t *testing.T) {
 	rank := func(name string) int { return slices.Index(fileOrder, strings.TrimSuffix(name, ".go")) }

@@ -45,6 +45,7 @@ func (r *Replica) withIdentity(a record.Attributes) record.Attributes {
 func (r *Replica) setOrigin(h *record.ObjectHead) {
 	h.Modified = r.Modified.Truncate(time.Millisecond).UTC()
 	h.Replica = !r.Imported
+	h.ByArrival = r.ByArrival
 	h.Serial = cmp.Or(h.Serial, r.Order, uint64(max(r.Modified.UnixMicro(), 1)))
 	if md5, parts, ok := parseETag(r.ETag); ok && parts == h.Parts {
 		h.MD5 = md5

@@ -63,6 +63,9 @@ func (a *API) newObjectAttributes(c *call) (with objects.Attributes, err error) 
 	if with.Hold, with.Retention, err = c.lockHeaders(); err != nil || with.Retention.Mode == objects.Unlocked {
 		return with, err
 	}
+	if err := c.authorizeRetention(with.Retention); err != nil {
+		return with, err
+	}
 	if c.replicates() && with.Retention.Until.After(time.Unix(0, 0)) { // a replica's retention may already have expired
 		return with, nil
 	}
@@ -138,6 +141,19 @@ func (a *API) checkFuture(r objects.Retention, name, value string) error {
 	return nil
 }
 
+// authorizeRetention allows only owners to lock a version beyond the window of a protected history.
+func (c *call) authorizeRetention(r objects.Retention) error {
+	if c.bucket.ProtectedHistory.AllowsRetention(r.Until, c.api.Now()) {
+		return nil
+	}
+
+	owner, err := c.resource.admission.Optional(c.resource.ask(bypassRetention, access.Lift))
+	if err != nil || owner {
+		return err
+	}
+	return fail(accessDenied, "Access Denied: the bucket's history is protected, so only an owner can lock a version for more than %d days.", c.bucket.ProtectedHistory.Days)
+}
+
 // checkLockChecksum rejects an upload without a checksum if the object will be locked. A locked
 // object that was corrupted in transit could not be deleted afterwards.
 func (c *call) checkLockChecksum(a *objects.Attributes) error {
@@ -161,7 +177,7 @@ func (c *call) bypass() (bool, error) {
 	if value == "" || minio && c.bucket.ObjectLock == nil {
 		return false, nil
 	}
-	if c.bucket.ObjectLock == nil {
+	if c.bucket.ObjectLock == nil && c.bucket.ProtectedHistory == nil { // owners send the header to delete protected versions too
 		return false, failWith(invalidArgument, hdrBypass+" is only applicable to Object Lock enabled buckets.", "ArgumentName", hdrBypass)
 	}
 	if !strings.EqualFold(value, "true") {
@@ -253,6 +269,10 @@ func (a *API) putRetention(c *call) (*httpd.Response, error) {
 		err = a.checkFuture(r, "RetainUntilDate", pacificTime(r.Until))
 	}
 	if err != nil {
+		return nil, err
+	}
+
+	if err := c.authorizeRetention(r); err != nil {
 		return nil, err
 	}
 

@@ -62,7 +62,7 @@ func bucketList(c *command.CLI) *cobra.Command {
 					for _, l := range b.LocalAliases {
 						names = append(names, l.Alias+" (of "+l.AccessKeyID+")")
 					}
-					t.Row(command.FullID(b.ID), p.Since(b.Created), strings.Join(names, ", "), command.PublicMark(b.Public))
+					t.Row(command.FullID(b.ID), p.Since(b.Created), strings.Join(names, ", ")+cloneMark(b.Clone), command.PublicMark(b.Public))
 				}
 				p.List(t, noBuckets)
 			})
@@ -89,7 +89,7 @@ func bucketSizes(c *command.CLI, cmd *cobra.Command) error {
 					keys = append(keys, who.Name)
 				}
 			}
-			t.Row(command.BucketName(b.ID, b.GlobalAliases), terminal.Count(b.Objects), terminal.Bytes(b.Bytes), terminal.Bytes(b.NoncurrentBytes), terminal.Bytes(b.TotalBytes()), strings.Join(keys, ", "))
+			t.Row(command.BucketName(b.ID, b.GlobalAliases)+cloneMark(b.Clone), terminal.Count(b.Objects), terminal.Bytes(b.Bytes), terminal.Bytes(b.NoncurrentBytes), terminal.Bytes(b.TotalBytes()), strings.Join(keys, ", "))
 		}
 		p.List(t, noBuckets)
 	})
@@ -110,6 +110,9 @@ func printBucket(p *terminal.Page, b adminv2.BucketInfo) {
 	t.Row(terminal.Strong("Bucket"), strings.Join(b.GlobalAliases, ", "))
 	t.Row("ID", command.FullID(b.ID))
 	t.Row("Created", p.Since(b.Created))
+	if b.Clone != nil {
+		t.Row("Clone of", cloneText(b))
+	}
 	t.Row("Objects", terminal.Count(b.Objects)+ofQuota(b.Objects+b.NoncurrentVersions, b.Quotas.MaxObjects, terminal.Count))
 	t.Row("Size", fmt.Sprintf("%s (%s bytes)", terminal.Bytes(b.Bytes), terminal.Count(b.Bytes))+ofQuota(b.Bytes+b.NoncurrentBytes, b.Quotas.MaxSize, terminal.Bytes))
 	if b.NoncurrentVersions > 0 {
@@ -158,6 +161,7 @@ func printBucket(p *terminal.Page, b adminv2.BucketInfo) {
 		t.Row("Lifecycle", terminal.Plural(int64(n), "rule"))
 	}
 
+	printHistory(t, b)
 	printSettings(t, &b.Settings)
 	p.Table(t)
 	p.Line()

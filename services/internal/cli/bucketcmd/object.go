@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
@@ -85,7 +86,7 @@ aws s3api copy-object --bucket B --key K --copy-source "B/K?versionId=ID"`,
 					}
 					if v.LegalHold {
 						note = "legal hold"
-					} else if v.RetainedUntil != nil && v.RetainedUntil.After(time.Now()) {
+					} else if v.RetainedUntil != nil && v.RetainedUntil.After(simtime.Now()) {
 						note = "locked until " + v.RetainedUntil.Format(time.DateOnly)
 					}
 					t.Row(v.Modified.Local().Format("2006-01-02T15:04:05.000Z07:00"), size, v.VersionID, note)

@@ -3,7 +3,6 @@ package bucketcmd
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -121,16 +120,18 @@ func bucketSet(c *command.CLI) *cobra.Command {
 		Use: "set BUCKET", Short: "Change settings of a bucket", Args: cobra.ExactArgs(1),
 		Long: `Change settings of a bucket. Settings that you do not pass stay unchanged. --setting
 takes any setting in the format of the Admin API; see hangar bucket info --json.`,
-		Example: "  hangar bucket set photos --history 30d\n  hangar bucket set photos --public\n  hangar bucket set photos --tag team=maps --tag stage=test\n  hangar bucket set backups --lock 30d\n  hangar bucket set photos --setting 'cors=null'",
+		Example: "  hangar bucket set photos --protected-history 30d\n  hangar bucket set photos --public\n  hangar bucket set photos --tag team=maps --tag stage=test\n  hangar bucket set backups --lock 30d\n  hangar bucket set photos --setting 'cors=null'",
 	}
 
-	typed, flags := make([][]string, len(settingFlags)), []string{"setting", "history", "public", "private"}
+	typed, flags := make([][]string, len(settingFlags)), []string{"setting", "history", "protected-history", "drop-source-denials", "public", "private"}
 	for i, f := range settingFlags {
 		cmd.Flags().StringArrayVar(&typed[i], f.flag, nil, f.usage)
 		flags = append(flags, f.flag)
 	}
 
-	history := cmd.Flags().String("history", "", "keep overwritten and deleted objects for this long, such as 30d, or forever; enables versioning")
+	cmd.Flags().String("history", "", "keep overwritten and deleted objects for this long, such as 30d, or forever; enables versioning")
+	cmd.Flags().String("protected-history", "", "like --history, and only owners can delete versions or lock them for longer; off ends the protection")
+	dropDenials := cmd.Flags().Bool("drop-source-denials", false, "for a clone: stop denying the reads that its source denies")
 	others := cmd.Flags().StringArray("setting", nil, "NAME=JSON; null removes the setting")
 	public := cmd.Flags().Bool("public", false, "let anyone download objects without a key, but not list them; adds a statement to the bucket policy")
 	private := cmd.Flags().Bool("private", false, "undo --public; fails if other rules still allow anonymous access")
@@ -161,16 +162,15 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 			settings[name] = json.RawMessage(value)
 		}
 
-		if cmd.Flags().Changed("history") {
-			if err := addHistory(c, cmd, args[0], *history, settings); err != nil {
-				return err
-			}
+		if err := addHistory(c, cmd, args[0], settings); err != nil {
+			return err
 		}
 
 		update, err := adminclient.Settings(settings)
 		if err != nil {
 			return err
 		}
+		update.DropSourceDenials = *dropDenials
 		if err := confirmCompliance(c, cmd, update.Settings["objectLock"]); err != nil {
 			return err
 		}
@@ -182,43 +182,16 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 	return c.Dangerous(cmd)
 }
 
-// addHistory adds versioning and the lifecycle rule of --history to the settings that will change.
-func addHistory(c *command.CLI, cmd *cobra.Command, bucket, length string, settings map[string]any) error {
-	days, err := setting.ParseHistory(length)
-	if v := settings["versioning"]; v != nil && v != "Enabled" || settings["lifecycle"] != nil {
-		err = errors.New("--history sets versioning and a lifecycle rule: change those in a separate command")
-	}
-	if err != nil {
-		return command.UsageError(err)
-	}
-	b, err := c.FindBucket(cmd, bucket)
-	settings["versioning"], settings["lifecycle"] = setting.Enabled, b.Settings.Lifecycle.WithHistory(days)
-	return err
-}
-
-// historyText describes how long old versions are kept, by the rule that expires them first.
-func historyText(rules setting.Lifecycle) string {
-	rules = slices.DeleteFunc(slices.Clone(rules), func(r setting.LifecycleRule) bool { return !r.Enabled || r.NoncurrentDays == 0 })
-	if len(rules) == 0 {
-		return "forever"
-	}
-	first := slices.MinFunc(rules, func(a, b setting.LifecycleRule) int { return int(a.NoncurrentDays - b.NoncurrentDays) })
-	return fmt.Sprintf("at least %s (lifecycle rule %s)", terminal.Plural(int64(first.NoncurrentDays), "day"), first.ID)
-}
-
 // printSettings adds a row for each setting that printBucket does not show itself.
 func printSettings(t *terminal.Table, all *setting.Settings) {
 	var settings map[string]json.RawMessage
 	if text, err := json.Marshal(all); err != nil || json.Unmarshal(text, &settings) != nil {
 		t.Row("Settings", "see hangar bucket info --json")
 	}
-	if all.Versioning == setting.Enabled {
-		t.Row("History", historyText(all.Lifecycle))
-	}
 
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		switch name {
-		case "maxBytes", "maxObjects", "website", "cors", "lifecycle":
+		case "maxBytes", "maxObjects", "website", "cors", "lifecycle", "protectedHistory":
 			continue
 		case "tags":
 			for _, tag := range all.Tags {

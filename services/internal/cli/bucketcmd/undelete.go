@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
@@ -89,7 +90,7 @@ func (u *undeletion) run(c *command.CLI, cmd *cobra.Command, b adminv2.BucketInf
 func (u *undeletion) selectKeys(page adminv2.DeletedObjects) (keys []string) {
 	for _, o := range page.Objects {
 		switch {
-		case u.within != 0 && time.Since(o.Deleted) > u.within:
+		case u.within != 0 && simtime.Since(o.Deleted) > u.within:
 		case o.Key == u.key:
 			u.exact = !u.prefix
 			keys = append(keys, o.Key)

@@ -51,6 +51,10 @@ func (r rules) historyBounds(key string) historyBounds {
 		b.minKept = min(b.minKept, int(rule.KeepNoncurrent))
 		b.maxKept = max(b.maxKept, int(rule.KeepNoncurrent))
 	}
+
+	if r.ProtectedHistory.Covers(b.cutoff, r.now) {
+		b.cutoff = r.ProtectedHistory.Start(r.now)
+	}
 	return b
 }
 
@@ -87,6 +91,8 @@ func (r rules) evaluate(c *versions.Change, key string, from record.VersionName,
 		since := noncurrentSince(h, appearedAt(&all[i]))
 		switch {
 		case !expiry.Noncurrent(r.Lifecycle, describe(r.Bucket, key, h), since, newer+i).Passed(r.now):
+			b.next = h.Place()
+		case r.ProtectedHistory.Covers(since, r.now):
 			b.next = h.Place()
 		case versions.Locked(h, r.now):
 			b.next = h.Place()

@@ -188,7 +188,7 @@ page:sizing() { :; }
 
 page:versions() {
 	start photos backups
-	after '--history 30d'
+	after '--protected-history 30d'
 	s3 PUT photos/2026/cat.jpg 'a cat'
 	s3 DELETE photos/2026/cat.jpg
 	after 'object restore'
@@ -199,8 +199,8 @@ as_laptop() { AWS_ACCESS_KEY_ID=$laptop AWS_SECRET_ACCESS_KEY=$laptop_secret "$@
 
 page:operations/ransomware() {
 	start photos
-	s3 PUT photos/cat.jpg 'a cat' # older than the lock, so that only the policy protects it
-	after DeleteObjectVersion
+	s3 PUT photos/cat.jpg 'a cat' # older than the protection
+	after 'key create'
 	laptop=$(hangar --json key info laptop | json 'j["accessKeyId"]')
 	laptop_secret=$(hangar --json key info laptop --show-secret | json 'j["secretAccessKey"]')
 	fill 2027-01-31T12:00:00Z "$(python3 -Sc 'import datetime as d; print(d.datetime.now(d.timezone.utc).isoformat())')"

@@ -7,9 +7,9 @@ import encryptionPage, { bucketEncryption } from './encryption.js';
 import { notifications } from './events.js';
 import { browse, bucketPage, mayReadFiles, ownBuckets } from './list.js';
 import { deleteBucket } from './deletebucket.js';
-import { settings, documents, setting } from './settings.js';
+import { settings, documents, setting, historyRule } from './settings.js';
 import { create as createKey, newKey, secret, label } from './keys.js';
-import { rewind } from './rewind.js';
+import { rewind, rewinds } from './rewind.js';
 import { shell } from './text.js';
 import { anonymousOf, checkAccess, grantLines, principalName, publicTag, showRemaining } from './access.js';
 
@@ -77,7 +77,7 @@ async function listed(name, pageSize) {
     const words = s.words(i.settings.maxBytes);
     return may('UpdateBucket') ? el('button', { class: 'plain', 'aria-label': `Quota of ${nameOf(i)}: ${words}`, onclick: () => edit(i, s, reload) }, words) : words;
   };
-  const columns = [{ title: 'Name', class: 'name', cell: (b) => [el('a', { href: bucketPage(b.id) }, nameOf(b)), b.public && [' ', publicTag(b)]], by: nameOf },
+  const columns = [{ title: 'Name', class: 'name', cell: (b) => [el('a', { href: bucketPage(b.id) }, nameOf(b)), b.public && [' ', publicTag(b)], cloneTag(b)], by: nameOf },
     ...told ? [{ title: 'Objects', class: 'number optional', cell: of((i) => count(i.objects)), by: number((i) => i.objects), learns: true },
       { title: 'Size', class: 'number', cell: of((i) => [bytes(total(i)), i.noncurrentBytes > 0 && el('div', { class: 'dim small' }, `${bytes(i.noncurrentBytes)} in old versions`)]), by: number(total), learns: true },
       { title: 'Quota', class: 'number optional', cell: of(quota) },
@@ -105,11 +105,14 @@ async function warnOfLockBypass(id) {
   if (keys.length > 0) note(`${plural(keys.length, 'key')} can administer the bucket and may bypass its lock: ${keys.slice(0, 5).join(', ')}`, true);
 }
 
+const cloneTag = (b) => b.clone?.unfinished && el('span', { class: 'warn' }, ' unfinished clone');
+
 async function create() {
   const keys = may('ListKeys') && may('AllowBucketKey') ? await get('ListKeys') : [];
   const v = await form('New bucket', [nameField,
     may('CreateKey') && may('AllowBucketKey') && ['make', 'Create a key for the bucket', { type: 'checkbox' }, 'The key gets the name of the bucket. The secret key is shown next.'],
-    keys.length > 0 && ['key', 'Access for an existing key', [['', 'None yet'], ...keys.filter((k) => !k.expired).map((k) => [k.id, label(k, keys)])], 'To read and write. Without Object Lock, also to change settings.'],
+    keys.length > 0 && ['key', 'Access for an existing key', [['', 'None yet'], ...keys.filter((k) => !k.expired).map((k) => [k.id, label(k, keys)])], 'To read and write. Without a protected history or Object Lock, also to change settings.'],
+    ['history', 'Protected history: days for which the bucket can be rewound', { type: 'number', min: 1 }, 'Recommended against mistakes and ransomware, for example 30. The new key cannot erase old versions.'],
     ['versioning', 'Versioning', { type: 'checkbox' }, 'Overwritten and deleted files can be restored.'],
     ['lock', 'Object Lock: days for which new objects cannot be deleted', { type: 'number', min: 1 }, 'The new key cannot delete locked versions, so ransomware that steals it cannot either. Administrators and keys with the owner permission can. Empty for no lock.'],
     ['public', 'Public', { type: 'checkbox' }, 'Anyone can read files by their address, without a key.'],
@@ -117,7 +120,11 @@ async function create() {
   ], 'Create', async (values) => ({ ...values, bucket: await post('CreateBucket', { globalAlias: values.name }) }));
   if (!v) return;
   const chosen = {};
-  if (v.versioning || v.lock) chosen.versioning = 'Enabled';
+  if (v.versioning || v.lock || v.history) chosen.versioning = 'Enabled';
+  if (v.history) {
+    chosen.lifecycle = [historyRule(Number(v.history))];
+    chosen.protectedHistory = { days: Number(v.history) };
+  }
   if (v.lock) chosen.objectLock = setting('objectLock').parse({ days: v.lock, mode: 'GOVERNANCE' });
   if (v.public) chosen.policy = setting('policy').parse({ folder: '' }, null, v.name);
   if (v.quota) chosen.maxBytes = v.quota;
@@ -126,7 +133,7 @@ async function create() {
   try {
     if (Object.keys(chosen).length) await post('UpdateBucket', { settings: chosen }, { id });
     const made = v.make && await post('CreateKey', { name: v.name });
-    for (const accessKeyId of [made?.accessKeyId, v.key].filter(Boolean)) await post('AllowBucketKey', { bucketId: id, accessKeyId, permissions: { ...everything, owner: !v.lock } });
+    for (const accessKeyId of [made?.accessKeyId, v.key].filter(Boolean)) await post('AllowBucketKey', { bucketId: id, accessKeyId, permissions: { ...everything, owner: !v.lock && !v.history } });
     if (made) await secret(made, v.name);
     if (v.lock && may('GetBucketInfo')) await warnOfLockBypass(id);
     note(['Bucket ', named(v.name), ' created.']);
@@ -163,7 +170,7 @@ async function grant(b, again) {
   const keys = (await get('ListKeys')).filter((k) => !k.expired);
   if (keys.length === 0) { await confirm('There is no key yet', ['Choose New key to create a key.'], 'OK'); return; }
   await form('Grant access', [['key', 'Key', keys.map((k) => [k.id, label(k, keys)])], ['read', 'Read', { type: 'checkbox', checked: true }, 'List and download.'],
-    ['write', 'Write', { type: 'checkbox', checked: true }, 'Upload and delete.'], ['owner', 'Owner', { type: 'checkbox' }, 'Change settings, delete the bucket, and bypass Object Lock in governance mode.']], 'Grant', async (v) => {
+    ['write', 'Write', { type: 'checkbox', checked: true }, 'Upload and delete.'], ['owner', 'Owner', { type: 'checkbox' }, 'Change settings, delete the bucket, erase a protected history, and bypass Object Lock in governance mode.']], 'Grant', async (v) => {
     await post('AllowBucketKey', { bucketId: b.id, accessKeyId: v.key, permissions: { read: v.read, write: v.write, owner: v.owner } });
     note(['Access for ', named(keys.find((k) => k.id === v.key)?.name || v.key), ' granted.']);
     again();
@@ -174,12 +181,13 @@ async function one(place, id, me) {
   const b = await get('GetBucketInfo', { id, access: true });
   const again = () => one(place, id, me);
   const encryption = await bucketEncryption(b, nameOf(b), again);
+  const jobs = b.settings.versioning && await rewinds(id, again);
   fill(place, el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets')),
-    el('div', { class: 'head' }, el('h1', {}, nameOf(b)), publicTag(b), mayReadFiles() && el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files'),
+    el('div', { class: 'head' }, el('h1', {}, nameOf(b)), publicTag(b), cloneTag(b), mayReadFiles() && el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files'),
       may('RewindBucket') && b.settings.versioning === 'Enabled' && el('button', { onclick: () => rewind(id, nameOf(b), '', again) }, 'Rewind')),
     el('div', { class: 'grid' }, tile('Objects', count(b.objects)), tile('Size', bytes(b.bytes), b.settings.maxBytes && `of a quota of ${bytes(b.settings.maxBytes)}`), tile('Old versions', b.noncurrentVersions ? bytes(b.noncurrentBytes) : 'none', b.noncurrentVersions ? plural(b.noncurrentVersions, 'version') : ''),
       tile('Incomplete uploads', count(b.unfinishedUploads), b.unfinishedMultipartUploadBytes ? bytes(b.unfinishedMultipartUploadBytes) : '')),
-    grants(b, id, again), configured(b, again), encryption, notifications(b, again), replication(id), called(b, id, me, again));
+    grants(b, id, again), configured(b, again), jobs, encryption, notifications(b, again), replication(id), called(b, id, me, again));
 }
 
 async function save(b, title, chosen, again) {
@@ -202,10 +210,11 @@ function write(b, [name, title], again) {
 function edit(b, s, again) {
   const now = b.settings[s.name];
   if (s.simple && !s.simple(now)) return write(b, [s.name, s.title], again);
-  return form(`${s.title} of ${nameOf(b)}`, s.fields(now), s.action?.(now) || (s.sure ? 'Next' : 'Save'), async (v) => {
+  return form(`${s.title} of ${nameOf(b)}`, s.fields(now, b.settings), s.action?.(now) || (s.sure ? 'Next' : 'Save'), async (v) => {
     const then = s.parse(v, now, nameOf(b));
-    if (s.sure && !await change(s.title, s.words(now, b.settings), s.words(then), s.sure(then))) return false;
-    return save(b, s.title, { ...s.with, [s.name]: then }, again);
+    const chosen = { ...s.with?.(v, b.settings), [s.name]: then };
+    if (s.sure && !await change(s.title, s.words(now, b.settings), s.words(then, { ...b.settings, ...chosen }), s.sure(then))) return false;
+    return save(b, s.title, chosen, again);
   }, s.warning && el('p', { class: 'warn' }, s.warning));
 }
 

@@ -1,5 +1,6 @@
 // Point-in-time restore: previews the rewind of a bucket, asks, and runs it page by page.
-import { el, fill, post, count, plural, form, confirm, dialog, named } from './lib.js';
+import { el, fill, get, post, bytes, count, plural, form, confirm, dialog, named, table, attempt } from './lib.js';
+import { may } from './app.js';
 import { dateTime } from './versions.js';
 
 const maxNames = 10;
@@ -9,17 +10,20 @@ async function allPages(request, status) {
   const groups = new Map();
   let page = { started: request.started };
   let seen = 0;
+  const totals = { addedVersions: 0, addedBytes: 0, recentWrites: 0 };
   do {
     if (!status.isConnected) throw new Error('The rewind was stopped. It is safe to repeat.');
     fill(status, `${request.dryRun ? 'Counting' : 'Rewinding'}: ${plural(seen, 'file')}. Keep this page open.`);
     page = await post('RewindBucket', { ...request, started: page.started, after: page.next }).finally(() => fill(status));
+    if (page.noMatch && request.prefix) throw new Error('No file name begins with that text.');
+    for (const name of Object.keys(totals)) totals[name] += page[name] || 0;
     for (const g of page.outcomes || []) {
       const sum = groups.get(g.reason) || { count: 0, items: [] };
       groups.set(g.reason, { ...g, count: sum.count + g.count, items: sum.items.concat(g.items || []).slice(0, maxNames) });
       seen += g.count;
     }
   } while (page.next);
-  return { ...page, outcomes: [...groups.values()] };
+  return { ...page, ...totals, outcomes: [...groups.values()] };
 }
 
 const summary = ({ outcomes, incompleteBefore }) => [
@@ -30,6 +34,38 @@ const summary = ({ outcomes, incompleteBefore }) => [
   incompleteBefore && el('span', { class: 'warn' }, `The history is incomplete before ${dateTime(incompleteBefore)}: files that were overwritten or deleted earlier may be missing.`),
 ].filter(Boolean);
 
+const previewLines = (preview) => [
+  ...summary(preview),
+  preview.addedVersions > 0 && `${plural(preview.addedVersions, 'new version')} with ${bytes(preview.addedBytes)} will count towards quotas.`,
+  preview.recentWrites > 0 && el('span', { class: 'warn' }, `Clients may still be writing: ${plural(preview.recentWrites, 'file')} changed in the last minute. Stop them first.`,
+    preview.activeKeys && [' Active keys: ', named(preview.activeKeys.join(', '))]),
+  'No version is removed, so you can undo this.',
+];
+
+const showResult = (result) => dialog('Result of the rewind', (close) => [
+  el('ul', {}, summary(result).map((line) => el('li', {}, line))),
+  el('p', {}, result.job ? `The settings page of the bucket lists this rewind as ${result.job}, and can undo it.` : `To undo it and all writes since, rewind to ${dateTime(result.started)}.`),
+  el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
+
+// rewinds returns a card that lists, resumes and undoes the recorded rewinds, or null without any.
+export async function rewinds(bucketId, again) {
+  const jobs = may('ListRewinds') && await attempt(() => get('ListRewinds', { bucketId }));
+  if (!jobs?.length) return null;
+
+  const status = el('p', { class: 'dim', role: 'status' });
+  const run = async (action, id) => {
+    const request = { bucketId, [action.toLowerCase()]: id };
+    const preview = await allPages({ ...request, dryRun: true }, status);
+    if (!await confirm(`${action} the rewind ${id}?`, previewLines(preview), action, true)) return;
+    await showResult(await allPages({ ...request, started: preview.started }, status));
+    again();
+  };
+  const button = (action, job) => may('RewindBucket') && el('button', { class: 'plain', onclick: () => attempt(() => run(action, job.id)) }, action);
+  const row = (job) => [job.id, [job.undoes ? `before ${job.undoes}` : dateTime(job.to), job.prefix && [' in ', named(job.prefix)]],
+    `${job.state}, ${plural(job.changed, 'file')}`, [job.state !== 'complete' && button('Resume', job), button('Undo', job)]];
+  return el('section', { class: 'card' }, el('h2', {}, 'Rewinds'), table([['ID'], ['To', 'name'], ['State'], ['']], jobs.map(row)), status);
+}
+
 export async function rewind(bucketId, name, folder, again) {
   const status = el('p', { class: 'dim', role: 'status' });
   let started; // kept for a second attempt, which must not rewind the writes since the first
@@ -39,13 +75,10 @@ export async function rewind(bucketId, name, folder, again) {
   ], 'Preview', async ({ to, prefix }) => {
     const request = { bucketId, to: new Date(to).toISOString(), prefix };
     const preview = await allPages({ ...request, started, dryRun: true }, status);
-    if (!await confirm(`Rewind to ${dateTime(to)}?`, [...summary(preview), 'No version is removed, so you can undo this.'], 'Rewind', true)) return false;
+    if (!await confirm(`Rewind to ${dateTime(to)}?`, previewLines(preview), 'Rewind', true)) return false;
     ({ started } = preview);
     return allPages({ ...request, started }, status);
   }, status);
-  if (result) {
-    await dialog('Result of the rewind', (close) => [el('ul', {}, summary(result).map((line) => el('li', {}, line))),
-      el('p', {}, `To undo it, rewind to ${dateTime(result.started)}.`), el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
-  }
+  if (result) await showResult(result);
   if (started) again();
 }

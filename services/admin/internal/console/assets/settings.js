@@ -56,23 +56,33 @@ function expires(rules) {
 
 // The history of a bucket is versioning and one lifecycle rule, as in package setting.
 const isHistory = (rule) => rule.id === 'hangar-history';
+export const historyRule = (noncurrentDays) => ({ id: 'hangar-history', enabled: true, noncurrentDays, expireMarkers: true, abortUploadsAfterDays: 0 });
 
 function history(rules, all) {
   if (all && all.versioning !== 'Enabled') return 'none';
   const limits = (rules || []).filter((r) => r.enabled && r.noncurrentDays).map((r) => r.noncurrentDays);
-  return limits.length ? 'at least ' + days(Math.min(...limits)) : 'forever';
+  const protection = all?.protectedHistory;
+  const kept = Math.max(Math.min(...limits), protection ? protection.days || Infinity : 0);
+  return (kept < Infinity ? 'at least ' + days(kept) : 'forever') + (protection ? ', protected' : ', not protected');
+}
+
+// protectionOf reads the History form. Unchanged days keep a window that differs from them.
+function protectionOf(f, all) {
+  if (!f.protect) return null;
+  const unchanged = number(f.days) === all.lifecycle?.find(isHistory)?.noncurrentDays;
+  return unchanged && all.protectedHistory || { days: number(f.days) };
 }
 
 // Each: name of the setting, title, words for a value, and fields that ask for another, with
 // what they make of it. simple says whether the fields can hold a value; sure, for a change
-// with consequences, what they are; with is what else has to be set. A warning stands above the
+// with consequences, what they are; with returns the other settings to change. A warning stands above the
 // fields, and action names the button.
 export const settings = [
   { name: 'maxBytes', title: 'Quota', words: (v) => v ? bytes(v) : 'none', fields: (v) => [['value', 'Maximum size', { ...sized(v), placeholder: '500GB' }, 'Old versions count too. Empty for no limit.']], parse: (f) => f.value },
   { name: 'maxObjects', title: 'Quota of objects', words: (v) => v ? count(v) : 'none', fields: (v) => [['value', 'Maximum number of objects', { type: 'number', min: 1, value: v ?? '' }, 'Old versions count too. Empty for no limit.']], parse: (f) => f.value ? Number(f.value) : null },
   { name: 'versioning', title: 'Versioning', words: (v) => v === 'Enabled' ? 'on' : v === 'Suspended' ? 'suspended' : 'off',
     fields: (v) => [['value', 'When an object is overwritten or deleted', [['Enabled', 'On: keep the old version'], ['Suspended', 'Suspended: existing versions stay, new versions are not kept', v === 'Suspended']]]], parse: (f) => f.value },
-  { name: 'objectLock', title: 'Object Lock', words: lock, with: { versioning: 'Enabled' }, sure: (v) => 'Object Lock cannot be disabled later. Versioning is enabled too.' + (v.default?.mode === 'COMPLIANCE' ? ' Not even an administrator can delete a locked version or free its space.' : ''),
+  { name: 'objectLock', title: 'Object Lock', words: lock, with: () => ({ versioning: 'Enabled' }), sure: (v) => 'Object Lock cannot be disabled later. Versioning is enabled too.' + (v.default?.mode === 'COMPLIANCE' ? ' Not even an administrator can delete a locked version or free its space.' : ''),
     fields: (v) => [['days', 'Days for which new versions cannot be deleted', { type: 'number', min: 1, value: lockDays(v) }, 'Empty: only objects for which a client requests retention are locked.'],
       ['mode', 'Mode', Object.entries(lockModes).map(([m, text]) => [m, `${m[0]}${m.slice(1).toLowerCase()}: ${text}`, v?.default?.mode === m])]],
     parse: (f, v) => f.days ? { default: { ...Number(f.days) === lockDays(v) ? v.default : { days: Number(f.days) }, mode: f.mode } } : {} },
@@ -98,9 +108,10 @@ export const settings = [
     fields: (v) => [folderField('prefix', v?.[0]?.prefix || '', 'logs/', folderName), ['expire', 'Delete objects after days', { type: 'number', min: 1, value: v?.[0]?.expireAfterDays || '' }, 'Empty: never.'],
       ['old', 'Delete old versions after days', { type: 'number', min: 1, value: v?.[0]?.noncurrentDays || '' }, 'Counted from the day a version was replaced. Empty: never.'], ['uploads', 'Abort incomplete multipart uploads after days', { type: 'number', min: 1, value: v?.[0]?.abortUploadsAfterDays || '' }, 'Empty: never.']],
     parse: (f, v) => f.expire || f.old || f.uploads ? [{ id: 'console', enabled: true, ...v?.[0], ...f.prefix !== (v?.[0]?.prefix || '') && { form: undefined }, prefix: f.prefix || undefined, expireAfterDays: number(f.expire), noncurrentDays: number(f.old), abortUploadsAfterDays: Number(f.uploads || 0) }] : null },
-  { name: 'lifecycle', title: 'History', words: history, with: { versioning: 'Enabled' }, sure: () => 'Versioning is switched on. Versions that are older than the history are deleted within a day.',
-    fields: (v) => [['days', 'Days for which overwritten and deleted files are kept', { type: 'number', min: 1, placeholder: '30', value: v?.find(isHistory)?.noncurrentDays || '' }, 'The bucket can be rewound that far. Empty: forever.']],
-    parse: (f, v) => (v || []).filter((r) => !isHistory(r)).concat(f.days ? { id: 'hangar-history', enabled: true, noncurrentDays: Number(f.days), expireMarkers: true, abortUploadsAfterDays: 0 } : []) },
+  { name: 'lifecycle', title: 'History', words: history, with: (f, all) => ({ versioning: 'Enabled', protectedHistory: protectionOf(f, all) }), sure: () => 'Versioning is switched on. Versions that are older than the history are deleted within a day.',
+    fields: (v, all) => [['days', 'Days for which overwritten and deleted files are kept', { type: 'number', min: 1, placeholder: '30', value: v?.find(isHistory)?.noncurrentDays || '' }, 'The bucket can be rewound that far. Empty: forever.'],
+      ['protect', 'Protect the history', { type: 'checkbox', checked: Boolean(all.protectedHistory) || !v?.some(isHistory) }, 'Only owners and administrators can then delete versions, so a stolen key or a faulty script cannot.']],
+    parse: (f, v) => (v || []).filter((r) => !isHistory(r)).concat(f.days ? historyRule(Number(f.days)) : []) },
   { name: 'staleReads', title: 'Stale reads', words: (v) => v ? 'on' : 'off', sure: (v) => v && 'A partitioned zone then serves its local replicas, which may be stale, and keys that were revoked meanwhile still work there.',
     fields: (v) => [['on', 'Serve reads in a partitioned zone', { type: 'checkbox', checked: Boolean(v) }, 'Writes are unavailable until the zone reconnects.']], parse: (f) => f.on ? true : null },
   { name: 'tags', title: 'Tags', words: bucketTags, fields: (v) => [['tags', 'One tag per line, such as team=maps', { rows: 4, text: tagLines(v).join('\n'), spellcheck: 'false' }]],

@@ -59,15 +59,21 @@ function listDeleted(bucket, prefix, each) {
     if (v.latest) file = v.marker ? { ...v, markers: [] } : null;
     if (file?.key !== v.key) return true;
     if (v.marker) return file.markers.push(v.id);
-    const found = file;
+    const found = { ...file, content: v.id };
     file = null;
     return each(found);
   });
 }
 
 // undelete removes the newest marker last, so that an interrupted restore leaves the file deleted.
+// A user who may not remove markers, as in a protected history, copies the last content instead.
 async function undelete(bucket, file) {
-  for (const versionId of file.markers.toReversed()) await s3({ method: 'DELETE', bucket, key: file.key, query: { versionId } });
+  try {
+    for (const versionId of file.markers.toReversed()) await s3({ method: 'DELETE', bucket, key: file.key, query: { versionId } });
+  } catch (e) {
+    if (e.status !== 403) throw e;
+    await s3Result({ method: 'PUT', bucket, key: file.key, query: { 'x-amz-copy-source': `${path(bucket, file.key)}?versionId=${file.content}` }, conditional: true }, { headers: { 'If-None-Match': '*' } });
+  }
 }
 
 // undeleteAll restores every deleted file under a prefix, and returns their number. Closing the

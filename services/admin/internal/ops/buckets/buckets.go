@@ -16,6 +16,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -206,7 +207,8 @@ func (o *Ops) RemoveAlias(ctx context.Context, id object.BucketID, keyID, name s
 // when some process did not confirm the mark or the bucket could not be looked
 // into. After each of them the bucket takes writes again.
 func (o *Ops) DeleteBucket(ctx context.Context, id object.BucketID) (ops.Receipt, error) {
-	if _, _, err := o.Store.Bucket(ctx, id); err != nil {
+	b, _, err := o.Store.Bucket(ctx, id)
+	if err != nil {
 		return ops.Receipt{}, err
 	}
 	if err := o.look(ctx, id); err != nil {
@@ -243,6 +245,11 @@ func (o *Ops) DeleteBucket(ctx context.Context, id object.BucketID) (ops.Receipt
 	// does if it fails here.
 	if _, err := o.Store.Clear(ctx, o.View(), id); err != nil {
 		o.Log.WarnContext(ctx, "cleaning up a deleted bucket", "bucket", id, "error", err)
+	}
+	if b.Versioning != setting.Unversioned {
+		if err := o.records(id).Delete(ctx); err != nil {
+			o.Log.WarnContext(ctx, "deleting the history records of a deleted bucket", "bucket", id, "error", err)
+		}
 	}
 	return receipt, nil
 }
@@ -357,7 +364,11 @@ func (o *Ops) Configure(ctx context.Context, id object.BucketID, settings []sett
 		if err := may(b); err != nil {
 			return err
 		}
-		return b.ApplySettings(o.Now(), settings...)
+		err := b.ApplySettings(o.Now(), settings...)
+		if o.View().Cluster.Level < feature.ProtectedHistory {
+			b.MergeHistoryPrefixes()
+		}
+		return err
 	}
 
 	if err := o.guard(ctx, id, change); err != nil {

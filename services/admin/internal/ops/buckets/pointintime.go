@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -16,18 +17,8 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
-// Rewind rewinds one page of a bucket. Errors: NotFound, Invalid, NotImplemented, Unavailable.
-func (o *Ops) Rewind(ctx context.Context, id object.BucketID, in adminv2.Rewind) (none adminv2.PointInTimePage, _ error) {
-	if in.To.IsZero() || in.After != "" && in.Started.IsZero() {
-		return none, fault.New(fault.Invalid, "specify the field to, and from the second page on the field started")
-	}
-	r := pointintime.Request{Bucket: id, At: in.To, Started: cmp.Or(in.Started, o.Now().UTC()), Prefix: in.Prefix, After: in.After, DryRun: in.DryRun}
-	b, err := o.pointInTimeSource(ctx, r)
-	if err != nil {
-		return none, err
-	}
-	return o.runPage(ctx, b, r)
-}
+// maxCloneDepth bounds catalog.Bucket.Sources.
+const maxCloneDepth = 16
 
 // Clone clones one page of a bucket, and creates the clone unless it resumes an unfinished one.
 // Errors: those of Rewind, and AlreadyExists.
@@ -62,7 +53,7 @@ func (o *Ops) Clone(ctx context.Context, id object.BucketID, in adminv2.Clone) (
 
 	_, rev, err := o.Store.UpdateBucket(ctx, clone.ID, func(b *catalog.Bucket) error { b.Cloning = nil; return nil })
 	_, err = o.Done(ctx, rev, err)
-	return adminv2.PointInTimePage{Started: r.Started}, err
+	return adminv2.PointInTimePage{Started: r.Started, SourceDenials: len(clone.Sources) > 0}, err
 }
 
 func (o *Ops) createClone(ctx context.Context, source *catalog.Bucket, name string, cloning catalog.Cloning) (*catalog.Bucket, error) {
@@ -71,9 +62,25 @@ func (o *Ops) createClone(ctx context.Context, source *catalog.Bucket, name stri
 	}
 	in := control.NewBucket{Name: name, Keys: o.ownedToo(nil), Settings: o.DefaultSettings(), Cloning: &cloning}
 	in.Settings.Encryption = source.Encryption
+	if v := o.View(); v.Cluster.Level >= feature.ProtectedHistory {
+		in.Sources = append([]catalog.CloneSource{{ID: source.ID, Names: v.GlobalAliases(source.ID), Policy: source.Policy}}, source.Sources...)
+	}
+	if len(in.Sources) > maxCloneDepth {
+		return nil, fault.New(fault.Invalid, "the source already inherits the denials of %d buckets: review its access, then run hangar bucket set --drop-source-denials on it", maxCloneDepth)
+	}
+
 	b, rev, err := o.Store.CreateBucket(ctx, in)
 	_, err = o.Done(ctx, rev, err)
 	return b, err
+}
+
+// DropSourceDenials makes the access to a clone independent of its source. Errors: NotFound.
+func (o *Ops) DropSourceDenials(ctx context.Context, id object.BucketID) (ops.Receipt, error) {
+	_, rev, err := o.Store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
+		b.Sources = nil
+		return nil
+	})
+	return o.Done(ctx, rev, err)
 }
 
 // pointInTimeSource validates a request, and returns the bucket that it reads.
@@ -100,6 +107,13 @@ func (o *Ops) runPage(ctx context.Context, b *catalog.Bucket, r pointintime.Requ
 	}
 	page, err := forward.Call[pointintime.Page](ctx, conn, r)
 	out = adminv2.PointInTimePage{Outcomes: page.Outcomes, Next: page.Next, Started: r.Started}
+	if r.Clone.IsZero() {
+		out.Job = r.Job.String()
+		out.Undoes = r.Undoes.String()
+		out.NoMatch = page.NoMatch
+		out.RecentWrites = page.RecentWrites
+		out.AddedVersions, out.AddedBytes = pointintime.Added(page.Outcomes)
+	}
 	if start := b.HistoryStart(r.Prefix, o.Now()); !r.At.IsZero() && r.At.Before(start) {
 		out.IncompleteBefore = start
 	}

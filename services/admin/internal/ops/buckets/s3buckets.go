@@ -106,7 +106,9 @@ func (s S3Buckets) owns(k *catalog.Key, b *catalog.Bucket, actions ...string) bo
 		return true
 	}
 	names := append(s.View().GlobalAliases(b.ID), b.ID.String(), b.ID.Long())
-	return len(actions) > 0 && !slices.ContainsFunc(actions, func(action string) bool { return !k.Confirms(names, action) })
+	return len(actions) > 0 && !slices.ContainsFunc(actions, func(action string) bool {
+		return !k.Confirms(names, action) || access.ReservedForOwners(b, action)
+	})
 }
 
 // settingActions maps each bucket setting to the policy actions for changing it and for removing

@@ -32,6 +32,8 @@ buckets:
       blockPublicPolicy: true
     encryption:
       algorithm: AES256
+    protectedHistory:
+      days: 30
   photos:
     aliases: [images]
     permissions:

@@ -1,0 +1,104 @@
+package pointintime
+
+import (
+	"context"
+	"hash/crc32"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/record"
+)
+
+const (
+	// erasureShards is the number of rows per bucket, so that concurrent deletions rarely conflict. It
+	// is part of the stored format.
+	erasureShards    = 64
+	erasuresPerShard = 8
+)
+
+// Erasure keeps the gaps of an object that has lost all its versions, and with them its row. Without
+// it, a rewind could not know that the object ever existed.
+type Erasure struct {
+	Key string `json:"key"`
+	// IsPrefix is set if the erasure stands for several objects, whose keys begin with Key.
+	IsPrefix bool       `json:"isPrefix,omitempty"`
+	Gap      record.Gap `json:"gap"`
+}
+
+// Matches reports whether the erasure may stand for the object with the given key.
+func (e Erasure) Matches(key string) bool {
+	return key == e.Key || e.IsPrefix && strings.HasPrefix(key, e.Key)
+}
+
+func (r Records) erasureRow(shard int) metaapi.RowKey { return r.row("erased " + strconv.Itoa(shard)) }
+
+func (r Records) erasureRows() (all []metaapi.RowKey) {
+	for shard := range erasureShards {
+		all = append(all, r.erasureRow(shard))
+	}
+	return all
+}
+
+// AddErasure records that an object has lost all its versions.
+func (r Records) AddErasure(ctx context.Context, key string, gap record.Gap) error {
+	shard := int(crc32.ChecksumIEEE([]byte(key)) % erasureShards)
+	return updateList(ctx, r.Rows, r.erasureRow(shard), func(all []Erasure) []Erasure {
+		all = append(all, Erasure{Key: key, Gap: gap})
+		if len(all) > erasuresPerShard {
+			return mergeClosest(all)
+		}
+		return all
+	})
+}
+
+// mergeClosest merges the two erasures with the longest common prefix, so that a purge of one folder
+// casts no doubt on other folders.
+func mergeClosest(all []Erasure) []Erasure {
+	slices.SortStableFunc(all, compareKeys)
+
+	best := 0
+	prefix := ""
+	for i := range all[1:] {
+		if common := commonPrefix(all[i].Key, all[i+1].Key); len(common) > len(prefix) {
+			best = i
+			prefix = common
+		}
+	}
+
+	a, b := all[best], all[best+1]
+	merged := Erasure{Key: prefix, IsPrefix: a.IsPrefix || b.IsPrefix || a.Key != b.Key, Gap: a.Gap.Union(b.Gap)}
+	return slices.Replace(all, best, best+2, merged)
+}
+
+func compareKeys(a, b Erasure) int { return strings.Compare(a.Key, b.Key) }
+
+func commonPrefix(a, b string) string {
+	n := 0
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return strings.ToValidUTF8(a[:n], "") // n may be within a character
+}
+
+// Erasures returns the erased objects under a prefix that may have existed at time t, sorted by key.
+func (r Records) Erasures(ctx context.Context, prefix string, t time.Time) ([]Erasure, error) {
+	var found []Erasure
+	for _, got := range r.Rows.GetMany(ctx, r.erasureRows()) {
+		all, err := decodeList[Erasure](got.Row, got.Err)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, e := range all {
+			if e.Gap.Hides(uint64(t.UnixMicro()), nil) && (strings.HasPrefix(e.Key, prefix) || e.Matches(prefix)) {
+				found = append(found, e)
+			}
+		}
+	}
+
+	slices.SortFunc(found, compareKeys)
+	return found, nil
+}
