@@ -290,11 +290,31 @@ var ErrBroken = errors.New("the log refuses records until it is reopened")
 // AppendMany is Append for several records at once: all of them are written, in
 // as few system calls as they fit in, or none. Each must be settled.
 func (l *Log) AppendMany(all []blockapi.Block) ([]Location, error) {
+	return l.appendMany(all, l.opts.ReserveBytes)
+}
+
+// AppendUrgent is AppendMany for the records that the recovery from a full disk needs. It may use a
+// part of the reserve, and leaves room for AppendMoved.
+func (l *Log) AppendUrgent(all []blockapi.Block) ([]Location, error) {
+	return l.appendMany(all, l.urgentReserve())
+}
+
+// WritableUrgently is Writable for AppendUrgent.
+func (l *Log) WritableUrgently() error {
+	if l.opts.ReadOnly {
+		return l.Writable()
+	}
+	return l.room(l.urgentReserve())
+}
+
+func (l *Log) urgentReserve() int64 { return l.opts.ReserveBytes / 8 * 5 }
+
+func (l *Log) appendMany(all []blockapi.Block, reserve int64) ([]Location, error) {
 	if len(all) == 0 {
 		return nil, nil
 	}
 	records := make([]Entry, len(all))
-	if err := l.appendAll(0, all, records, l.opts.ReserveBytes); err != nil {
+	if err := l.appendAll(0, all, records, reserve); err != nil {
 		return nil, err
 	}
 	places := make([]Location, len(all))

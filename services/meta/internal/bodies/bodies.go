@@ -144,6 +144,18 @@ type Body struct{ Row, Data []byte }
 // updates that call Account. The caller must Settle each place once its update is
 // committed or given up. Errors: StorageFull, and nothing was written.
 func (l *Log) Append(all []Body) ([]segment.Location, error) {
+	return l.appendWith(l.log.AppendMany, all)
+}
+
+// AppendUrgent is like Append, but may use a part of the reserve.
+func (l *Log) AppendUrgent(all []Body) ([]segment.Location, error) {
+	return l.appendWith(l.log.AppendUrgent, all)
+}
+
+// WritableUrgently is Writable for AppendUrgent.
+func (l *Log) WritableUrgently() error { return l.log.WritableUrgently() }
+
+func (l *Log) appendWith(write func([]blockapi.Block) ([]segment.Location, error), all []Body) ([]segment.Location, error) {
 	size := 0
 	for _, b := range all {
 		size += binary.MaxVarintLen64 + len(b.Row) + len(b.Data)
@@ -157,7 +169,7 @@ func (l *Log) Append(all []Body) ([]segment.Location, error) {
 		buf = append(append(buf, b.Row...), b.Data...)
 		records[i] = recordOf(b.Row, buf[from:])
 	}
-	return l.log.AppendMany(records)
+	return write(records)
 }
 
 // recordOf is the record of the row under rk. Its name in the log is the hash of

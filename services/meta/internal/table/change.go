@@ -2,6 +2,7 @@ package table
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"hangar.example/hangar.git/internal/simtime"
@@ -36,11 +37,16 @@ func (t *Table) apart(c *change) (bool, error) {
 	case len(v.Body) > bodies.MaxBytes:
 		return false, fault.New(fault.Invalid, "body of %d bytes is larger than %d", len(v.Body), bodies.MaxBytes)
 	case len(v.Body) <= record.MaxInlineBody:
-		return false, t.bodies.Writable()
+		return false, t.checkRoom(c)
 	case isNew(c.q.Row.Tag):
-		return true, nil
+		return true, t.checkRoom(c)
 	}
-	return t.taken(c)
+
+	taken, err := t.taken(c)
+	if err != nil || !taken {
+		return false, err
+	}
+	return true, t.checkRoom(c)
 }
 
 // keepBodies stores the bodies of requests, all or none, and sets their places.
@@ -54,6 +60,9 @@ func (t *Table) keepBodies(ctx context.Context, changes ...*change) (settle func
 	_, s := span.Start(ctx, "segment.append")
 	s.Int("hangar.bytes", int64(bytes))
 	places, err := t.bodies.Append(all)
+	if fault.Is(err, fault.StorageFull) && slices.ContainsFunc(changes, mayUseReserve) {
+		places, err = t.bodies.AppendUrgent(all) // the other changes have passed checkRoom
+	}
 	s.End(err)
 	for i, at := range places {
 		changes[i].place = at
