@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"hangar.example/hangar.git/shared/wire/certificate"
 	"hangar.example/hangar.git/shared/wire/neterr"
@@ -67,7 +68,7 @@ func failure(op string, status int, body []byte) *Error {
 		e.Message = fmt.Sprintf("the admin token is wrong or does not allow %s: pass another one with --token or HANGAR_ADMIN_TOKEN", op)
 	case bytes.HasPrefix(body, []byte(certificate.PlainHTTPMessage)):
 		e.Message = "the Admin API serves HTTPS: begin --endpoint or HANGAR_ADMIN_ENDPOINT with https://, or name the server's data directory with --data"
-	case status == http.StatusNotImplemented:
+	case status == http.StatusNotImplemented && !strings.Contains(e.Message, "feature level"): // that message has the remedy
 		e.Message = fmt.Sprintf("this cluster does not offer %s: it may run an older version", op)
 	case e.Message == "" && status < http.StatusInternalServerError: // such as S3's port
 		e.Message = "the endpoint is not an Admin API: check --endpoint and HANGAR_ADMIN_ENDPOINT"

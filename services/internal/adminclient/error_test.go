@@ -69,6 +69,7 @@ func TestFailureIsOneLine(t *testing.T) {
 		{404, `{"code":"NoSuchBucket","message":"no such bucket"}`, "no such bucket"},
 		{403, `{"code":"AccessDenied","message":"a valid bearer token for this operation is needed"}`, "the admin token is wrong or does not allow ListKeys"},
 		{403, `{"code":"AccessDenied","message":"public access is blocked"}`, "public access is blocked"},
+		{501, `{"message":"Versioning needs feature level 3"}`, "Versioning needs feature level 3"},
 		{501, `{"message":"x"}`, "this cluster does not offer ListKeys"},
 		{400, "<Error><Code>InvalidArgument</Code></Error>", "the endpoint is not an Admin API"},
 		{502, "<html>\nBad gateway", "ListKeys: status 502: <html>"},
