@@ -239,6 +239,7 @@ func (t *Tasks) verifyAll(ctx context.Context, cursor []byte) (work.Step, error)
 	}
 
 	c.at = t.sweep.After[:]
+	c.seen++ // the cursor shows progress during the first two scans too
 	if done {
 		t.sweep = nil
 	}

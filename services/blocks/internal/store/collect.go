@@ -80,6 +80,14 @@ func newCollector(st *storage, guard *DeletionGuard, stager *Stager) *Collector 
 func (c *Collector) load(r kv.Reader) error {
 	c.activity.init(c.now(), min(c.opts.Settled, blockapi.ReadingTime))
 
+	cursor, _, err := index.Mark(r, markCursor)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(cursor, func(b byte) bool { return b != 0 }) {
+		c.guard.sweepRuns()
+	}
+
 	return index.EachQueued(r, func(id index.OwnerID, unexplained bool) {
 		c.queued.Add(1)
 		c.guard.add(id, unexplained)
@@ -171,7 +179,9 @@ func (c *Collector) suspectReleased(ctx context.Context, hints ...blockapi.Relea
 // told that they are gone.
 func (c *Collector) suspect(ctx context.Context, owners []index.OwnerID, wait time.Duration, unexplained bool) error {
 	if room := max(0, c.opts.QueueLimit-c.queued.Load()); int64(len(owners)) > room {
-		c.counters.HintsLost.Add(int64(len(owners)) - room)
+		if !unexplained {
+			c.counters.HintsLost.Add(int64(len(owners)) - room)
+		}
 		owners = owners[:room] // the sweep finds the others again
 	}
 	if len(owners) == 0 {
@@ -189,11 +199,8 @@ func (c *Collector) suspect(ctx context.Context, owners []index.OwnerID, wait ti
 		return nil
 	})
 	if err != nil {
-		// The next sweep must not skip these owners. Unexplained ones stay counted until it queues them.
-		if !unexplained {
-			for _, o := range owners {
-				c.guard.remove(o)
-			}
+		for _, o := range owners {
+			c.guard.remove(o) // or else sweeps would skip it
 		}
 		return err
 	}
@@ -278,7 +285,7 @@ func (c *Collector) settle(ctx context.Context, e index.Queued, o index.Owner, v
 		verdict = blockapi.Unknown
 	}
 	if verdict == blockapi.Dead && e.Unexplained {
-		if held, err := c.guard.withheld(); err != nil {
+		if held, err := c.guard.keepsUnexplained(); err != nil {
 			return err
 		} else if held {
 			verdict = blockapi.Unknown

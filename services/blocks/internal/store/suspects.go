@@ -57,11 +57,13 @@ func (s *suspects) remove(id index.OwnerID) (unexplained bool) {
 	return unexplained
 }
 
-// hinted reports whether a hint has queued the owner.
-func (s *suspects) hinted(id index.OwnerID) bool {
+// status reports whether an owner is queued, and whether a hint has named it.
+func (s *suspects) status(id index.OwnerID) (queued, hinted bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.hasHint[maphash.Bytes(s.seed, id[:])]
+
+	hinted, queued = s.hasHint[maphash.Bytes(s.seed, id[:])]
+	return queued, hinted
 }
 
 // unexplained returns the number of queued owners that no hint has named.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/internal/synthetic"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -96,4 +97,66 @@ func TestGuardCountsOnlyOwnersWithoutHint(t *testing.T) {
 	wantWithheld("after garbage collection", 20)
 	hint(owners[40:])
 	wantWithheld("once all have a hint", 0)
+}
+
+// putForgotten stores blocks of synthetic objects, and lets the metadata forget every step-th of them.
+func (w *world) putForgotten(t *testing.T, objects, step int) {
+	t.Helper()
+	require.NoError(t, w.Writer.TakeMany(t.Context(), func(take TakeFunc) error {
+		for i := range objects {
+			o := synthetic.New(object.BucketID{1}, i)
+			require.NoError(t, take(t.Context(), o.Owner, o.Block))
+			if i%step == 0 {
+				w.kill(o.Owner)
+			}
+		}
+		return nil
+	}))
+	w.pass(2 * grace)
+}
+
+func (w *world) wantAllWithheld(t *testing.T, want int64) {
+	t.Helper()
+	w.pass(2 * grace)
+	w.collect(t)
+
+	dropped := w.Counters().OwnersDropped.Load()
+	queued := w.Collector.queued.Load()
+	if got := w.Guard.Withheld(); got != want || queued != want || dropped != 0 {
+		t.Errorf("%d owners withheld, %d queued and %d dropped, want %d, %[4]d and 0", got, queued, dropped, want)
+	}
+}
+
+// Each page has fewer missing owners than the guard allows, but all pages together have more.
+func TestGuardAwaitsTheEndOfASlowSweep(t *testing.T) {
+	w := newWorld(t)
+	w.putForgotten(t, 2000, 20)
+
+	pass := w.Sweeper.NewPass(index.OwnerID{})
+	for !require.Value(pass.Step(t.Context()))(t) {
+		w.pass(2 * grace)
+		w.collect(t)
+	}
+	w.wantAllWithheld(t, 100)
+}
+
+func TestWithheldOwnersLeaveRoomForHints(t *testing.T) {
+	for _, objects := range []int{100, 2 * collectPage} {
+		w := newWorld(t, func(o *Options) { o.QueueLimit = 2*collectPage - 2 })
+		w.putForgotten(t, objects, 1)
+		for range 3 {
+			require.NoError(t, w.Sweeper.Sweep(t.Context()))
+			w.wantAllWithheld(t, int64(min(objects, collectPage)))
+		}
+	}
+}
+
+func TestOldDroppedHintsDoNotExcuseLostRows(t *testing.T) {
+	w := newWorld(t)
+	w.Counters().HintsLost.Add(1000)
+	require.NoError(t, w.Sweeper.Sweep(t.Context()))
+
+	w.putForgotten(t, 50, 1)
+	require.NoError(t, w.Sweeper.Sweep(t.Context()))
+	w.wantAllWithheld(t, 50)
 }

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"sync"
 
 	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/blocks/internal/index"
@@ -27,6 +28,9 @@ type SweepPass struct {
 	counts  map[object.BucketID]int64 // nil after the first scan
 	counted index.OwnerID
 	live    *liveset.Set // nil before the second scan, and without Options.Rows
+
+	// lostHints is the number of hints that were dropped before the pass. It is 0 for a resumed pass.
+	lostHints int64
 }
 
 // NewPass begins a pass over the owners that follow after, or over all for the zero id.
@@ -35,18 +39,27 @@ func (s *Sweeper) NewPass(after index.OwnerID) *SweepPass {
 	if s.opts.Rows != nil {
 		p.counts = map[object.BucketID]int64{}
 	}
+	if after == (index.OwnerID{}) {
+		p.lostHints = s.counters.HintsLost.Load()
+	}
 	return p
 }
 
 // Step reads one page, and reports whether the pass is done. It may be repeated after an error.
 func (p *SweepPass) Step(ctx context.Context) (done bool, err error) {
+	p.gc.guard.sweepRuns()
 	switch {
 	case p.counts != nil:
 		return false, p.count()
 	case p.live != nil && !p.live.Filled():
 		return false, p.live.Fill(ctx)
 	}
-	return p.check(ctx)
+
+	done, err = p.check(ctx)
+	if done {
+		p.gc.guard.sweepEnded(p.lostHints)
+	}
+	return done, err
 }
 
 // count counts a page of owners by bucket.
@@ -71,6 +84,9 @@ func (p *SweepPass) count() error {
 
 // check queues the dead owners of a page for the Collector.
 func (p *SweepPass) check(ctx context.Context) (done bool, err error) {
+	if p.gc.guard.fillsQueue() {
+		return true, nil // further owners would only be withheld too
+	}
 	if err := p.awaitRoom(ctx); err != nil {
 		return false, err
 	}
@@ -80,14 +96,7 @@ func (p *SweepPass) check(ctx context.Context) (done bool, err error) {
 		return err == nil, err
 	}
 
-	var ask []blockapi.Owner
-	for i, o := range owners {
-		doubtful := !p.live.Has(o.Owner) || sharesPart(owners, i)
-		if doubtful && p.now() >= o.Touched+p.opts.Grace && !p.gc.guard.hinted(index.IDOf(o.Owner)) {
-			ask = append(ask, o.Owner)
-		}
-	}
-
+	ask := p.doubtful(owners)
 	var dead []index.OwnerID
 	for i, verdict := range p.gc.verify(ctx, ask) {
 		if verdict == blockapi.Dead {
@@ -103,6 +112,24 @@ func (p *SweepPass) check(ctx context.Context) (done bool, err error) {
 
 	p.After = index.IDOf(owners[len(owners)-1].Owner)
 	return len(owners) < collectPage, nil
+}
+
+// doubtful selects the owners that need a lookup.
+func (p *SweepPass) doubtful(owners []index.Owner) (ask []blockapi.Owner) {
+	withheld := sync.OnceValue(p.gc.guard.Withheld)
+	for i, o := range owners {
+		if p.now() < o.Touched+p.opts.Grace || p.live.Has(o.Owner) && !sharesPart(owners, i) {
+			continue
+		}
+
+		// Withheld owners would fill the queue with an entry a day. Once the guard lets them go, a
+		// second entry shortens their backoff.
+		if queued, hinted := p.gc.guard.status(index.IDOf(o.Owner)); hinted || queued && withheld() > 0 {
+			continue
+		}
+		ask = append(ask, o.Owner)
+	}
+	return ask
 }
 
 // sharesPart reports whether a neighbor of owners[i] stands for the same part of the same version.

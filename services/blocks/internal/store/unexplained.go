@@ -28,6 +28,8 @@ const (
 	overrideLifetime = 24 * time.Hour
 	// countOwnersEvery is how long the total number of manifests is cached.
 	countOwnersEvery = 10 * time.Minute
+	// sweepTimeout is the time without a step after which a sweep counts as abandoned.
+	sweepTimeout = time.Hour
 )
 
 // DeletionGuard holds back garbage collection if too many queued manifests vanished from the
@@ -36,8 +38,9 @@ type DeletionGuard struct {
 	*storage
 	suspects
 
-	usedHints     atomic.Int64 // dropped hints that have explained a manifest; changed under mu
+	usedHints     atomic.Int64 // dropped hints that have explained a manifest, or have lapsed; changed under mu
 	overrideUntil atomic.Int64 // Unix seconds; until this time, all unexplained manifests may be collected
+	sweepUntil    atomic.Int64 // the node's age until which a sweep counts as running
 
 	mu      sync.Mutex // guards the fields `owners` and `counted`
 	owners  int64
@@ -61,12 +64,47 @@ func (g *DeletionGuard) forget(id index.OwnerID) {
 	}
 }
 
+// sweepRuns records that a sweep may still find more unexplained manifests.
+func (g *DeletionGuard) sweepRuns() { g.sweepUntil.Store(int64(g.now() + sweepTimeout)) }
+
+// sweepEnded records that a sweep has queued the manifests behind the first lostHints dropped hints.
+// The surplus named manifests of other nodes. It lapses, so that it cannot excuse a later loss of rows.
+func (g *DeletionGuard) sweepEnded(lostHints int64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	g.usedHints.Store(max(g.usedHints.Load(), lostHints-g.unexplained()))
+	g.sweepUntil.Store(0)
+}
+
+// suspicious returns the number of unexplained manifests, or 0 if they are few or an operator has
+// allowed their collection.
+func (g *DeletionGuard) suspicious() int64 {
+	n := g.unexplained() - g.spareHints()
+	if n <= plausibleOwners || simtime.Now().Unix() < g.overrideUntil.Load() {
+		return 0
+	}
+	return n
+}
+
+// keepsUnexplained reports whether unexplained manifests must stay for now. Their number is known only
+// at the end of a sweep: collected as fast as a long sweep finds them, they would never seem many.
+func (g *DeletionGuard) keepsUnexplained() (bool, error) {
+	if g.suspicious() > 0 && int64(g.now()) < g.sweepUntil.Load() {
+		return true, nil
+	}
+	return g.withheld()
+}
+
 // withheld reports whether garbage collection is held back, because too many manifests vanished
 // without a deletion hint and no operator has allowed their collection.
 func (g *DeletionGuard) withheld() (bool, error) {
-	n := g.unexplained() - g.spareHints()
-	if n <= plausibleOwners || simtime.Now().Unix() < g.overrideUntil.Load() {
+	n := g.suspicious()
+	if n == 0 {
 		return false, nil
+	}
+	if g.fillsQueue() { // on a very large node, plausibleShare is more than the queue holds
+		return true, nil
 	}
 
 	g.mu.Lock()
@@ -84,6 +122,9 @@ func (g *DeletionGuard) withheld() (bool, error) {
 	}
 	return float64(n) > plausibleShare*float64(g.owners), nil
 }
+
+// fillsQueue reports whether suspicious manifests take half of the queue. Hints need the other half.
+func (g *DeletionGuard) fillsQueue() bool { return g.suspicious() > g.opts.QueueLimit/2 }
 
 // Withheld returns the number of manifests that are missing from the metadata, but are not
 // garbage-collected because implausibly many are missing. The result is normally 0.
