@@ -2,6 +2,7 @@ package expirer
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -138,7 +139,7 @@ func TestCorruptObjectIsSkippedAndReported(t *testing.T) {
 		}
 	}
 
-	w.want("a key on a later page", w.left(b, "c"), "3")
+	w.want("a later key", w.left(b, "c"), "3")
 	if n, err := w.e.Skipped(); n != 1 || !strings.HasPrefix(err.Error(), `"a"`) {
 		t.Errorf("skipped %d objects (%v), want the corrupt one", n, err)
 	}
@@ -147,5 +148,24 @@ func TestCorruptObjectIsSkippedAndReported(t *testing.T) {
 	w.run(0)
 	if n, err := w.e.Skipped(); n != 0 {
 		t.Errorf("skipped %d objects after the repair (%v), want none", n, err)
+	}
+}
+
+// The writes of one round share their disk syncs, and each round sends one deletion hint.
+func TestScatteredObjectsExpireInFullRounds(t *testing.T) {
+	const rounds = 2
+	w := newWorld(t)
+	b := w.bucket(setting.Unversioned, setting.LifecycleRule{ID: "r", Enabled: true, ExpireAfterDays: 1})
+	for i := range rounds * maxParallel {
+		w.put(b, fmt.Sprintf("%02d-new", i))
+		w.put(b, fmt.Sprintf("%02d-old", i), func(h *record.ObjectHead) {
+			h.Blocks = true
+			h.Modified = w.now.AddDate(-1, 0, 0)
+		})
+	}
+
+	w.run(0)
+	if w.released != rounds*maxParallel || w.hints != rounds {
+		t.Errorf("%d objects expired in %d rounds, want %d in %d", w.released, w.hints, rounds*maxParallel, rounds)
 	}
 }

@@ -27,8 +27,10 @@ import (
 )
 
 const (
-	// pageRows is the number of rows that one call of Step examines.
+	// pageRows is the number of rows that one scan examines.
 	pageRows = 1000
+	// maxScans is the number of scans that one call of Step may join into a page.
+	maxScans = 32
 	// maxStepTime is the time after which Step returns early if its deletions are slow.
 	maxStepTime = 500 * time.Millisecond
 	// maxParallel is the number of objects that are changed concurrently.
@@ -212,7 +214,7 @@ func (e *Expirer) expirePage(ctx context.Context, b *catalog.Bucket, ring *layou
 
 	r := rules{b, now}
 	if e.page == nil || !bytes.Equal(e.page.start, at) {
-		if e.page, err = e.scan(r, ring, at); err != nil {
+		if e.page, err = e.gather(r, ring, at); err != nil {
 			return at, false, err
 		}
 	}
@@ -227,6 +229,26 @@ func (e *Expirer) expirePage(ctx context.Context, b *catalog.Bucket, ring *layou
 
 	e.page = nil
 	return p.next, p.last, nil
+}
+
+// gather scans a page. If the page has only a few candidates, it is extended until they fill a round
+// of concurrent writes, so that scattered deletions share disk syncs too.
+func (e *Expirer) gather(r rules, ring *layout.Ring, at table.Cursor) (*page, error) {
+	p := &page{start: at, next: at}
+	for range maxScans {
+		more, err := e.scan(r, ring, p.next)
+		if err != nil {
+			return nil, err
+		}
+
+		p.next = more.next
+		p.last = more.last
+		p.pending = append(p.pending, more.pending...)
+		if p.last || len(p.pending) == 0 || len(p.pending) >= maxParallel {
+			break
+		}
+	}
+	return p, nil
 }
 
 // scan reads a page of local rows, and selects the objects that this node has to examine today.
