@@ -1,6 +1,7 @@
 package drills
 
 import (
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,12 +20,12 @@ import (
 )
 
 // dailyExpiries is the daily change, which is the same at each size.
-const dailyExpiries = 1000
+var dailyExpiries = flag.Int("daily-expiries", 1000, "objects that BenchmarkBackgroundJobs expires")
 
 // BenchmarkBackgroundJobs counts the requests that each background job sends to a block device, from
 // a cold cache. Run it as root with -benchtime 1x. docs/operations/background.md has the results.
 func BenchmarkBackgroundJobs(b *testing.B) {
-	for _, objects := range []int{100_000, 1_000_000} {
+	for _, objects := range []int{10_000, 100_000, 1_000_000} {
 		b.Run(fmt.Sprint(objects), func(b *testing.B) {
 			s := newFilledServer(b, objects)
 			s.measure(b, "expiry", s.expire)
@@ -50,10 +51,12 @@ func newFilledServer(b *testing.B, objects int) filledServer {
 
 	var bucket struct{ ID string }
 	s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &bucket)
-	s.Hangar("worker", "set", "scrub-tranquility", "1")
+	for _, worker := range []string{"expiry", "scrub", "repair-references", "repair-versions", "repair-counters", "repair-tables", "repair-counts"} {
+		s.Hangar("worker", "set", worker+"-tranquility", "0")
+	}
 	s.Stop()
 
-	for service, flags := range map[string][]string{"meta": {"-blocks", "-old-every", fmt.Sprint(objects / dailyExpiries)}, "blocks": nil} {
+	for service, flags := range map[string][]string{"meta": {"-blocks", "-old-every", fmt.Sprint(objects / *dailyExpiries)}, "blocks": nil} {
 		args := []string{"run", "./services/" + service + "/cmd/fill", "-data", filepath.Join(s.Dir, service), "-bucket", bucket.ID, "-objects", fmt.Sprint(objects)}
 		fill := exec.Command("go", append(args, flags...)...)
 		fill.Dir = harness.Root(b)
@@ -70,13 +73,15 @@ func newFilledServer(b *testing.B, objects int) filledServer {
 
 // measure restarts the server with cold caches, and reports the cost of a job.
 func (s filledServer) measure(b *testing.B, name string, job func(*testing.B)) {
-	s.Stop()
-	s.disk.run("umount disk")
-	s.disk.Mount()
-	s.Restart()
-
 	b.Run(name, func(b *testing.B) {
+		s.Stop()
+		s.disk.run("umount disk")
+		s.disk.Mount()
+		s.Restart()
+
+		// Read-ahead during the start has cached much of the databases.
 		before := s.awaitIdleDisk(b)
+		s.disk.run("find disk -name '*.sst' -exec dd if={} iflag=nocache count=0 status=none ';'")
 		for b.Loop() {
 			job(b)
 		}
@@ -106,7 +111,7 @@ func (s filledServer) expire(b *testing.B) {
 
 	s.repair(b, "lifecycle")
 	require.Until(b, "the blocks of the expired objects are collected", func() bool {
-		return s.metric(b, "hangar_blocks_gc_owners_dropped_total") == dailyExpiries
+		return s.metric(b, "hangar_blocks_gc_owners_dropped_total") == float64(*dailyExpiries)
 	}, require.Every(time.Second))
 }
 
