@@ -41,7 +41,7 @@ const (
 	// deleted version causes an event.
 	maxNotifiedVersions = 20
 	// minVersions is the size to which a batch shrinks while clients' writes keep aborting it.
-	minVersions = 16
+	minVersions = 64
 	// maxConflicts is the number of aborted attempts after which a batch shrinks.
 	maxConflicts = 4
 	// maxFailures is the number of consecutive errors after which a run skips an object.
