@@ -57,6 +57,10 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 			return notes
 		}},
 		Step: func(ctx context.Context, cursor []byte) (work.Step, error) {
+			if err := s.awaitBlockNodes(ctx); err != nil {
+				return work.Step{}, err
+			}
+
 			next, end, err := e.Step(ctx, cursor)
 			if errors.Is(err, process.ErrClockPaused) {
 				return work.Step{Progress: err.Error(), Done: true}, nil
@@ -68,4 +72,18 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 		},
 		Interval: work.Daily, Prompt: true, Postpone: clock.Settling,
 	})
+}
+
+// awaitBlockNodes waits for Deps.BlocksStarted.
+func (s *Service) awaitBlockNodes(ctx context.Context) error {
+	if s.deps.BlocksStarted == nil {
+		return nil
+	}
+
+	select {
+	case <-s.deps.BlocksStarted:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

@@ -88,6 +88,9 @@ type Deps struct {
 	// Stirred, unless nil, returns a time that changes soon after NATS has made a connection
 	// anew. With it, nodes whose rows stay as they are ask each other for their ages less often.
 	Stirred func() time.Time
+	// BlocksStarted, unless nil, is closed once the block nodes of this process have started. Expiry
+	// waits for that, because a block node takes deletions that it has missed for lost metadata.
+	BlocksStarted <-chan struct{}
 	// Now is the wall clock, by which delete markers grow old; nil means
 	// time.Now.
 	Now func() time.Time

@@ -288,6 +288,9 @@ type server struct {
 	buffers     *blockcodec.Buffers
 	diskMetrics disks.Metrics
 	blockNodes  sync.Map // the latest *blocks.Service, by directory
+
+	// storageStarted is closed once the storage nodes of this machine have started.
+	storageStarted chan struct{}
 }
 
 func (c *Config) telemetry() (telemetry.Config, error) {

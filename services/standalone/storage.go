@@ -52,6 +52,7 @@ func (s *server) firstLayout(n conns, in *admin.BootstrapInput) error {
 
 // storage starts the storage nodes of this machine.
 func (s *server) storage(n conns, adm *admin.Service, rows metaapi.Rows) (err error) {
+	s.storageStarted = make(chan struct{})
 	s.member.Expose()
 	var failing func() error
 	if s.c.disks != nil {
@@ -67,6 +68,7 @@ func (s *server) storage(n conns, adm *admin.Service, rows metaapi.Rows) (err er
 	}
 
 	if err == nil {
+		close(s.storageStarted)
 		s.member.MarkServing()
 	}
 	return err
@@ -74,7 +76,10 @@ func (s *server) storage(n conns, adm *admin.Service, rows metaapi.Rows) (err er
 
 // startMeta starts a metadata node, and passes the node's errors to refill.
 func (s *server) startMeta(n storageNode, c meta.Config, refill func(context.Context, error) error) (failing func() error, err error) {
-	m, err := meta.New(c, meta.Deps{Server: n.conn, Caller: n.conn, Control: s.mirror, Fresh: s.mirror.Fresh, Telemetry: n.t, Now: s.now, Clock: n.clock, Others: true, Stirred: s.mirror.Current})
+	m, err := meta.New(c, meta.Deps{
+		Server: n.conn, Caller: n.conn, Control: s.mirror, Fresh: s.mirror.Fresh, Telemetry: n.t, Now: s.now, Clock: n.clock,
+		Others: true, Stirred: s.mirror.Current, BlocksStarted: s.storageStarted,
+	})
 	if err != nil {
 		return nil, refill(n.g.Context(), err)
 	}
