@@ -25,8 +25,13 @@ import (
 // Variable is the environment variable that names the file.
 const Variable = "HANGAR_TEST_SKIP_FILE"
 
-// pollInterval is how soon a process notices a skip.
-const pollInterval = 25 * time.Millisecond
+const (
+	// pollInterval is how soon an idle process notices a skip.
+	pollInterval = 50 * time.Millisecond
+	// maxCacheAge is how long a process uses the file's value without reading it again. It also waits
+	// this long before it applies a skip, so that no peer can answer it with the time before the skip.
+	maxCacheAge = 10 * time.Millisecond
+)
 
 // process returns the clock of this process, or nil outside tests.
 var process = sync.OnceValue(func() *clock {
@@ -36,9 +41,10 @@ var process = sync.OnceValue(func() *clock {
 		return nil
 	}
 
+	c.path = path
 	go func() {
 		for range time.Tick(pollInterval) {
-			c.load(path)
+			c.refresh()
 		}
 	}()
 	return c
@@ -50,6 +56,7 @@ func Enabled() bool { return process() != nil }
 // Skipped returns the total time skipped so far.
 func Skipped() time.Duration {
 	if c := process(); c != nil {
+		c.refresh()
 		return c.state.Load().skipped
 	}
 	return 0
@@ -96,8 +103,14 @@ func Interrupt(ctx context.Context, end time.Time) (context.Context, context.Can
 	return ctx, func() {}
 }
 
-// clock follows the file. It has one writer and many readers.
-type clock struct{ state atomic.Pointer[state] }
+// clock follows the file. It is safe for concurrent use.
+type clock struct {
+	path  string
+	state atomic.Pointer[state] // replaced under mu
+
+	mu     sync.Mutex
+	loaded time.Time // guarded by mu
+}
 
 type state struct {
 	skipped  time.Duration
@@ -110,6 +123,16 @@ func newClock() *clock {
 	return c
 }
 
+func (c *clock) refresh() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if time.Since(c.loaded) >= maxCacheAge {
+		c.loaded = time.Now()
+		c.load(c.path)
+	}
+}
+
 // load reports whether the file is valid, and otherwise keeps the last value.
 func (c *clock) load(path string) bool {
 	text, err := os.ReadFile(path)
@@ -119,6 +142,7 @@ func (c *clock) load(path string) bool {
 
 	skipped, err := time.ParseDuration(strings.TrimSpace(string(text)))
 	if err == nil && skipped > c.state.Load().skipped {
+		time.Sleep(maxCacheAge)
 		previous := c.state.Swap(&state{skipped, make(chan struct{})})
 		close(previous.outdated)
 	}
