@@ -89,7 +89,7 @@ UNIT   := $(UNITS),-p=4,-parallel=4
 DEPLOY := tests/observability:./... tests/kubernetes:./... deploy/images:./...
 # The consistency tests run alone: their clusters under load would starve any test beside them.
 SYSTEM := tests:./consistency/...,-parallel=4 \
-	tests:./e2e/...,./geo,./drills/...,./features,./install,./upgrade,./copies,./stores,./harness/...,-p=2,-parallel=4
+	tests:./e2e/...,./geo,./drills/...,./features,./install,./upgrade,./copies,./lifetime,./stores,./harness/...,-p=2,-parallel=4
 # The system tests of make test: S3 and K2V with Go clients, killed nodes, and stored data of releases.
 CORE_FILES := $(addprefix tests/,e2e/sdk_test.go e2e/k2vclient_test.go e2e/cluster_test.go e2e/durability_test.go upgrade/stored_test.go)
 CORE        = ^($(shell grep -ho '^func Test[A-Za-z0-9_]*' $(CORE_FILES) | cut -c6- | paste -sd'|' -))$$
@@ -155,6 +155,10 @@ faults: runner build released ## consistency, durability, disaster drills and up
 
 drills: runner build ## disasters: lost folders, old backups, corrupt files (long form)
 	@HANGAR_LONG=1 $(TEST) tests:./drills/... $(FRESH) -timeout=1h
+
+lifetime: runner build released ## years of one store in accelerated time, with 30 fresh seeds or SEEDS=1-30; needs root
+	@first=$$((RANDOM * 32768 + RANDOM)); HANGAR_LONG=1 HANGAR_TEST_SEEDS=$(or $(SEEDS),$$first-$$((first + 29))) \
+		$(QUICK) tests:./lifetime $(FRESH) -parallel=3 -timeout=4h
 
 consistency: runner build ## linearizability under faults (long form), then make upgrades; HANGAR_SEED=… and HANGAR_LENGTH=… repeat a run
 	@HANGAR_LONG=1 $(TEST) tests:./consistency $(FRESH) -timeout=2h \

@@ -67,18 +67,26 @@ func (w *world) awaitReport(expected string, holds func(report) bool) (r report)
 	return r
 }
 
-// followAdvice waits for full health and redundancy, and makes a backup if Hangar asks for one. Advice
+// followAdvice waits for full health and redundancy, and does the routine work that Hangar asks for. Advice
 // that depends on the fault, as in "if the disk is lost", is followed by the operation that caused it.
 func (w *world) followAdvice() {
 	w.t.Helper()
 	healthy := func(r report) bool {
 		return r.Status == "healthy" && len(r.Problems) == 0 && !r.Changing && (w.topology == singleServer || r.mayFail())
 	}
+	needsBackup := func(r report) bool { return len(r.Problems) == 1 && r.has("backup-overdue") }
+	keepsBlocks := func(r report) bool {
+		return w.missedDeletions && strings.Contains(r.String(), "collect-unexplained yes")
+	}
 
-	r := w.awaitReport("the store becomes healthy", func(r report) bool {
-		return healthy(r) || len(r.Problems) == 1 && r.has("backup-overdue")
-	})
-	if !healthy(r) {
+	r := w.awaitReport("the store becomes healthy", func(r report) bool { return healthy(r) || needsBackup(r) || keepsBlocks(r) })
+	if keepsBlocks(r) {
+		w.checkData(everything) // the advice applies only if no object is missing
+		w.hangar("worker", "set", "collect-unexplained", "yes")
+		w.finishDeletions()
+		r = w.awaitReport("the advice restores health", func(r report) bool { return healthy(r) || needsBackup(r) })
+	}
+	if needsBackup(r) {
 		w.backUp()
 		w.awaitReport("a backup restores health", healthy)
 	}

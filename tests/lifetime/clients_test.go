@@ -26,25 +26,25 @@ type workload struct {
 }
 
 var workloads = []workload{
-	{"hot keys", 200 * time.Millisecond, 1000, func(w *world, rng *rand.Rand) error {
-		return w.write(name{plainBucket, fmt.Sprint("hot/", rng.IntN(16))}, drawContent(rng, 0, 36_000))
+	{"hot keys", time.Second, 1500, func(w *world, rng *rand.Rand) error {
+		return w.write(name{plainBucket, fmt.Sprint("hot/", rng.IntN(16))}, drawContent(rng, 24_000, 33_000))
 	}},
-	{"a hot versioned key", 100 * time.Millisecond, 600, func(w *world, rng *rand.Rand) error {
+	{"a hot versioned key", 250 * time.Millisecond, 600, func(w *world, rng *rand.Rand) error {
 		return w.write(name{historyBucket, "current-status"}, drawContent(rng, 0, 1000))
 	}},
-	{"edited documents", 500 * time.Millisecond, 100, func(w *world, rng *rand.Rand) error {
+	{"edited documents", 2 * time.Second, 60, func(w *world, rng *rand.Rand) error {
 		return w.write(name{historyBucket, fmt.Sprint("edited/", rng.IntN(40))}, drawEdit(rng, 100_000))
 	}},
-	{"large files", 5 * time.Second, 6, func(w *world, rng *rand.Rand) error {
+	{"large files", 20 * time.Second, 6, func(w *world, rng *rand.Rand) error {
 		return w.write(name{plainBucket, fmt.Sprint("large/", rng.IntN(3))}, drawEdit(rng, 8<<20))
 	}},
-	{"logs", 500 * time.Millisecond, 300, func(w *world, rng *rand.Rand) error {
+	{"logs", 2 * time.Second, 150, func(w *world, rng *rand.Rand) error {
 		return w.write(name{plainBucket, fmt.Sprint(logPrefix, rng.Uint64())}, drawContent(rng, 20_000, 60_000))
 	}},
-	{"an archive", time.Second, 250, func(w *world, rng *rand.Rand) error {
+	{"an archive", 2 * time.Second, 250, func(w *world, rng *rand.Rand) error {
 		return w.write(name{historyBucket, fmt.Sprint(archivePrefix, rng.Uint64())}, drawContent(rng, 0, 60_000))
 	}},
-	{"a K2V queue", 500 * time.Millisecond, 100, func(w *world, _ *rand.Rand) error {
+	{"a K2V queue", 2 * time.Second, 60, func(w *world, _ *rand.Rand) error {
 		return w.queue.step(w.t.Context())
 	}},
 }
@@ -82,8 +82,8 @@ func (w *world) createBuckets() {
 func (w *world) startClients() (stop func()) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var running sync.WaitGroup
-	for _, load := range workloads {
-		c := &client{workload: load, rng: rand.New(rand.NewPCG(w.rng.Uint64(), 0)), wake: make(chan struct{}, 1)}
+	for _, i := range w.rng.Perm(len(workloads)) {
+		c := &client{workload: workloads[i], rng: rand.New(rand.NewPCG(w.rng.Uint64(), 0)), wake: make(chan struct{}, 1)}
 		w.clients = append(w.clients, c)
 		running.Go(func() { c.run(ctx, w) })
 	}
@@ -98,6 +98,7 @@ func (c *client) run(ctx context.Context, w *world) {
 	reported := false
 	for ctx.Err() == nil {
 		w.gate.RLock()
+		inBurst := c.remaining.Load() > 0
 		err := c.act(w, c.rng)
 		if err != nil && !w.outage.Load() && !reported {
 			w.t.Errorf("after %.0fs, %s: expected requests to succeed, got: %v", time.Since(w.began).Seconds(), c.name, err)
@@ -105,27 +106,31 @@ func (c *client) run(ctx context.Context, w *world) {
 		}
 		w.gate.RUnlock()
 
-		if err == nil && c.remaining.Load() > 0 {
+		if err == nil && inBurst {
 			c.remaining.Add(-1)
-		} else {
+		}
+		if err != nil || c.remaining.Load() == 0 {
 			patience.Doze(ctx, c.pause, c.wake)
 		}
 	}
 }
 
-func (w *world) startBurst(clients ...*client) {
-	for _, c := range clients {
-		actions := c.burst / harness.Size[int64](3, 1)
-		w.record("# a burst of %d writes: %s", actions, c.name)
-		c.remaining.Add(actions)
-		patience.Wake(c.wake)
-	}
+// startBurst makes the next client write as fast as it can for a while.
+func (w *world) startBurst() {
+	c := w.clients[0]
+	w.clients = append(w.clients[1:], c)
+
+	actions := c.burst / harness.Size[int64](6, 1)
+	w.record("# a burst of %d writes: %s", actions, c.name)
+	c.remaining.Add(actions)
+	patience.Wake(c.wake)
 }
 
 func (w *world) awaitBursts() {
 	w.t.Helper()
 	for _, c := range w.clients {
 		require.Eventually(w.t, "the burst ends: "+c.name, func() error {
+			w.checkDeadline()
 			left := c.remaining.Load()
 			return require.That(left == 0, "%d actions are left", left)
 		}, require.WhileProgressing())

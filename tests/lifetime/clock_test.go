@@ -92,7 +92,7 @@ func (w *world) awaitWorkers(expected string, holds func(adminv2.WorkerInfo) boo
 		for node, jobs := range nodes.Success {
 			for _, job := range jobs {
 				if !holds(job) {
-					return fmt.Errorf("at %v, node %.8s has %s", w.now(), node, require.Value(json.Marshal(job))(w.t))
+					return fmt.Errorf("node %.8s has %s at %v", node, require.Value(json.Marshal(job))(w.t), w.now())
 				}
 			}
 		}

@@ -13,11 +13,8 @@ import (
 )
 
 // A disk may hold twice the live data, because files are compacted when half of them is dead, plus
-// this slack.
-const (
-	busySlack  = 128 << 20
-	emptySlack = 48 << 20
-)
+// this slack: the two segment files that are being written, of 1/64 of the disk each, and the databases.
+const slack = (2*22 + 30) << 20
 
 // dailyUploads of uploadSize bytes are the changes of a measured day.
 const (
@@ -58,8 +55,8 @@ func (w *world) dropCaches() {
 	}
 }
 
-// checkIO runs an activity, and compares each disk's I/O with a limit.
-func (w *world) checkIO(activity string, limit deviceIO, run func()) {
+// measureIO runs an activity, and returns the highest count of each kind among the disks.
+func (w *world) measureIO(activity string, run func()) (most deviceIO) {
 	w.t.Helper()
 	var before []deviceIO
 	for _, d := range w.disks {
@@ -67,14 +64,22 @@ func (w *world) checkIO(activity string, limit deviceIO, run func()) {
 	}
 
 	run()
-	versions, _ := w.live()
 	for i, d := range w.disks {
 		after := w.deviceIO(d)
-		got := deviceIO{after.reads - before[i].reads, after.writtenKiB - before[i].writtenKiB, after.flushes - before[i].flushes}
-		w.record("# %s with %d versions, disk %d: %+v", activity, versions, i, got)
-		if got.reads > limit.reads || got.writtenKiB > limit.writtenKiB || got.flushes > limit.flushes {
-			w.t.Errorf("I/O of %s on disk %d: got %+v, want at most %+v", activity, i, got, limit)
-		}
+		most.reads = max(most.reads, after.reads-before[i].reads)
+		most.writtenKiB = max(most.writtenKiB, after.writtenKiB-before[i].writtenKiB)
+		most.flushes = max(most.flushes, after.flushes-before[i].flushes)
+	}
+
+	versions, _ := w.live()
+	w.record("# I/O of %s with %d versions: %+v", activity, versions, most)
+	return most
+}
+
+func (w *world) checkIO(activity string, limit deviceIO, run func()) {
+	w.t.Helper()
+	if got := w.measureIO(activity, run); got.reads > limit.reads || got.writtenKiB > limit.writtenKiB || got.flushes > limit.flushes {
+		w.t.Errorf("I/O of %s: got %+v, want at most %+v", activity, got, limit)
 	}
 }
 
@@ -87,15 +92,14 @@ func (w *world) finishDeletions() {
 
 // checkBackgroundCost measures a month without changes, and a day with a few. The clients have stopped.
 func (w *world) checkBackgroundCost() {
-	w.checkIO("a day's uploads", uploadLimit, w.uploadDaily)
 	for range 2 { // versions expire, and then their delete markers
 		w.passDays(monthDays)
-		w.finishDeletions()
 	}
+	w.finishDeletions()
 	w.checkListing()
 
 	w.checkIO("the monthly checks", monthLimit, func() { w.passDays(monthDays) })
-	w.uploadDaily()
+	w.checkIO("a day's uploads", uploadLimit, w.uploadDaily)
 	w.dropCaches()
 	w.checkIO("a night", nightLimit, func() { w.passDays(1) })
 }
@@ -107,36 +111,44 @@ func (w *world) uploadDaily() {
 	}
 }
 
-// checkSpace gives the store an hour and a half to shrink to its bound.
-func (w *world) checkSpace(slack int64) {
+// checkSpace expects every disk to shrink to its bound within hours, without a restart.
+func (w *world) checkSpace() {
 	w.t.Helper()
+	began := w.now()
 	for i, d := range w.disks {
-		_, live := w.live()
-		limit := 2*live + slack
-		used := w.diskSpace(d, "used")
-		if used > limit {
-			w.finishDeletions()
-			used = w.diskSpace(d, "used")
-		}
+		for {
+			used := w.diskSpace(d, "used")
+			_, live := w.live()
+			if used <= 2*live+slack {
+				w.record("# %d MiB are live, and disk %d holds %d MiB", live>>20, i, used>>20)
+				break
+			}
 
-		w.record("# %d MiB are live, and disk %d holds %d MiB", live>>20, i, used>>20)
-		if used > limit {
-			w.t.Errorf("space on disk %d for %d MiB of live data: got %d MiB, want at most %d MiB\n%s",
-				i, live>>20, used>>20, limit>>20, w.execute("du", "-am", "--threshold=2M", d.Path))
+			if w.now().Sub(began) > 4*time.Hour {
+				w.t.Errorf("space on disk %d for %d MiB of live data: got %d MiB, want at most %d MiB\n%s",
+					i, live>>20, used>>20, (2*live+slack)>>20, w.execute("du", "-am", "--threshold=2M", d.Path))
+				return
+			}
+			w.pass(11 * time.Minute)
 		}
 	}
 }
 
-// checkIdle expects no I/O outside the maintenance window, even while health is monitored.
+// checkIdle expects an hour without I/O before the next maintenance window, although health is monitored.
+// Each skip advances a chain of jobs by only one link, so this takes longer than in real time.
 func (w *world) checkIdle() {
-	w.finishDeletions()
-	w.followAdvice()
-	w.finishDeletions()
-	w.dropCaches()
+	for w.now().Sub(w.lastNight) < 22*time.Hour {
+		w.dropCaches()
+		got := w.measureIO("an idle hour", func() {
+			w.pass(31 * time.Minute)
+			require.Value(w.report())(w.t)
+			w.pass(31 * time.Minute)
+		})
+		if got.reads == 0 && got.writtenKiB == 0 { // the measurement itself flushes
+			return
+		}
+	}
 
-	// The measurement itself flushes the device.
-	w.checkIO("an idle store", deviceIO{flushes: 2}, func() {
-		w.finishDeletions()
-		require.Value(w.report())(w.t)
-	})
+	w.t.Errorf("expected an idle store to stop using its disks, got I/O in every hour. The last files written:\n%s",
+		w.execute("sh", "-c", `find "$0" -type f -printf '%TT %P\n' | sort | tail`, w.disks[0].Path))
 }

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 )
@@ -44,6 +46,14 @@ func (w *world) checkContent(downloads int64) {
 				w.t.Fatalf("expected the acknowledged version %s to read back, got: %v", v.id, err)
 			}
 		}
+	}
+}
+
+// checkNoUploads expects that the lifecycle rule has aborted all abandoned multipart uploads.
+func (w *world) checkNoUploads() {
+	listed := require.Value(w.s3.ListMultipartUploads(w.t.Context(), &s3.ListMultipartUploadsInput{Bucket: new(plainBucket)}))(w.t)
+	if len(listed.Uploads) > 0 {
+		w.t.Errorf("abandoned uploads: got %d, want none", len(listed.Uploads))
 	}
 }
 
@@ -94,7 +104,9 @@ func (w *world) reconcile(n name, o *object, listed []identity) (versions []vers
 		case !current && v.superseded.IsZero():
 			v.superseded = w.landed
 		case w.lastNight.Sub(w.rulesChanged) > expiryDelay && w.expired(n, v, w.lastNight.Add(-expiryDelay)):
-			w.t.Fatalf("%v: %+v is listed at %v, want it expired", n, v, w.now())
+			w.lateExpiry.Do(func() {
+				w.t.Errorf("%v: version %s of %v is listed at %v, want it expired", n, v.id, v.written, w.now())
+			})
 		}
 		versions = append(versions, v)
 	}
@@ -104,7 +116,7 @@ func (w *world) reconcile(n name, o *object, listed []identity) (versions []vers
 		// Expiry removes a delete marker that hides no version.
 		hidesNothing := v.content == deletion && !slices.ContainsFunc(versions, func(older version) bool { return older.written.Before(v.written) })
 		if !replaced && !hidesNothing && !w.expired(n, v, w.now()) {
-			w.t.Fatalf("%v: %+v is missing at %v, want it listed", n, v, w.now())
+			w.t.Fatalf("%v: version %s of %v is missing at %v, want it listed", n, v.id, v.written, w.now())
 		}
 	}
 	return versions

@@ -16,9 +16,9 @@ import (
 
 // fillDisks lets another program take space until uploads are refused, but not deletions.
 func (w *world) fillDisks() {
-	const left = 300 << 20
+	left := pick(w.rng, []int64{300 << 20, 700 << 20}) // within the reserve for metadata, or only that for blocks
 	probe := name{plainBucket, "probe"}
-	c := drawContent(w.rng, 1000, 100_000)
+	c := drawContent(w.rng, 50_000, 100_000)
 	require.NoError(w.t, w.write(probe, c))
 
 	w.duringOutage(func() {
@@ -124,6 +124,7 @@ func (w *world) loseDisk() {
 	d := w.disks[i]
 	w.record("umount --lazy %s", d.Path)
 	d.Unmount()
+	w.missedDeletions = true
 	advice := w.awaitAdvice()
 	w.awaitReport("health reports the fault", func(r report) bool { return r.Status == "degraded" && !r.mayFail() })
 	w.exerciseClients()

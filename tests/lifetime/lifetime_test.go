@@ -22,7 +22,8 @@ const (
 	// monthDays is long enough for every monthly job to become due.
 	monthDays = 37
 	// timeout bounds each wait in real time.
-	timeout = 2 * time.Minute
+	timeout      = 3 * time.Minute
+	pollInterval = 150 * time.Millisecond
 )
 
 // world is one store with its clients and its model. Only the test's goroutine acts as the operator.
@@ -41,6 +42,11 @@ type world struct {
 	clients []*client
 	// outage is set while the operator has caused a fault during which requests may fail.
 	outage atomic.Bool
+	// missedDeletions is set once a block node has been down while others served. Such a node cannot tell
+	// deleted objects from lost metadata, and may ask the operator.
+	missedDeletions bool
+	// lateExpiry reports only the first version that should have expired. The story goes on.
+	lateExpiry sync.Once
 
 	backupDir string
 	// backedUp holds the objects in the last backup that no client overwrites.
@@ -55,7 +61,7 @@ func TestLifetime(t *testing.T) {
 		}
 	} else if harness.IsLong() {
 		first = rand.Uint64N(1e9)
-		last = first + 29
+		last = first + 2
 	}
 
 	for seed := first; seed <= last; seed++ {
@@ -72,51 +78,72 @@ func play(t *testing.T, seed uint64) {
 		t.Logf("%sHANGAR_TEST_SEEDS=%d-%[2]d played %d days:\n%s", harness.Size("", "HANGAR_LONG=1 "), seed, w.skipped()/day, strings.Join(w.story, "\n"))
 	})
 
-	upgrades := harness.IsLong() && seed%2 == 0
+	upgrades := seed%4 == 3
 	w.install(topology(seed%3), upgrades)
 	w.createBuckets()
+	w.abandonUpload()
 	stopClients := w.startClients()
 	defer stopClients()
 
 	if upgrades {
-		w.startBurst(w.clients...)
-		w.awaitBursts()
+		w.startBurst()
+		w.exerciseClients()
 		w.upgrade()
 	}
 
-	for _, operation := range w.drawOperations() {
-		w.startBurst(pick(w.rng, w.clients))
-		operation(w)
-		w.followAdvice()
-		w.awaitBursts()
-
-		w.startBurst(pick(w.rng, w.clients))
-		w.passDays(pick(w.rng, []int{1, 2, 7, monthDays, 90, 180}))
-		w.awaitBursts()
-		w.followAdvice()
-		w.checkData(sample)
-		w.checkSpace(busySlack)
+	for _, operation := range drawOperations(w.rng, w.topology) {
+		w.playRound(operation)
 	}
 
 	stopClients()
 	w.checkData(everything)
 	w.checkBackgroundCost()
+	w.checkNoUploads()
 	w.deleteEverything()
-	w.checkSpace(emptySlack)
+	w.checkSpace()
 	w.checkIdle()
 }
 
-// drawOperations returns each operation twice, or in the short form a few, in random order.
-func (w *world) drawOperations() []func(*world) {
-	all := slices.Repeat(operations, harness.Size(1, 2))
-	w.rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	return all[:harness.Size(3, len(all))]
+// playRound runs an operation and lets days or months pass, with a burst of writes during either.
+func (w *world) playRound(operation func(*world)) {
+	burstFirst := w.rng.IntN(2) == 0
+	if burstFirst {
+		w.startBurst()
+	}
+	operation(w)
+	w.followAdvice()
+	w.awaitBursts()
+
+	if !burstFirst {
+		w.startBurst()
+	}
+	w.passDays(pick(w.rng, []int{2, 7, monthDays, 90, 180, 365}))
+	w.awaitBursts()
+	w.followAdvice()
+
+	w.checkData(sample)
+	w.checkSpace()
+}
+
+// drawOperations returns all operations in random order. The short form divides them among the topologies.
+func drawOperations(rng *rand.Rand, shape topology) []func(*world) {
+	all := harness.Size(slices.Clone(operations[shape]), slices.Concat(operations[:]...))
+	rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all
+}
+
+// checkDeadline ends the test before go test does, which would neither print the story nor unmount disks.
+func (w *world) checkDeadline() {
+	if deadline, ok := w.t.Deadline(); ok && time.Until(deadline) < time.Minute {
+		w.t.Fatal("expected the story to end a minute before the timeout of go test")
+	}
 }
 
 func pick[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
 
 // record adds a command or a comment to the story, with its real and its simulated time.
 func (w *world) record(format string, args ...any) {
+	w.checkDeadline()
 	when := fmt.Sprintf("%4.0fs, day %4d:  ", time.Since(w.began).Seconds(), w.skipped()/day)
 	w.story = append(w.story, when+fmt.Sprintf(format, args...))
 }

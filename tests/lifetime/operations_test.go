@@ -15,16 +15,11 @@ import (
 
 // operations are the events of a store's life. Each begins on a healthy store, and draws from w.rng
 // independently of timing, so that a seed repeats its story.
-var operations = []func(*world){
-	(*world).changeRules,
-	(*world).rewind,
-	(*world).restoreObjects,
-	(*world).restoreElsewhere,
-	(*world).restart,
-	(*world).powerOff,
-	(*world).fillDisks,
-	(*world).rot,
-	(*world).loseDisk,
+// They are listed under the topology that plays them in the short form.
+var operations = [...][]func(*world){
+	singleServer:  {(*world).changeRules, (*world).rewind, (*world).restoreObjects, (*world).restoreElsewhere, (*world).fillDisks, (*world).powerOff},
+	threeDisks:    {(*world).rot, (*world).loseDisk},
+	threeMachines: {(*world).restart},
 }
 
 const projectFiles = 12

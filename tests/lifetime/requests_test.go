@@ -94,6 +94,16 @@ func (w *world) putMultipart(n name, c content) (identity, error) {
 	return identify(out.VersionId, out.ETag), nil
 }
 
+// abandonUpload begins a multipart upload that nobody completes.
+func (w *world) abandonUpload() {
+	w.record("# abandon a multipart upload in %s", plainBucket)
+	upload := require.Value(w.s3.CreateMultipartUpload(w.t.Context(), &s3.CreateMultipartUploadInput{Bucket: new(plainBucket), Key: new("abandoned")}))(w.t)
+	require.Value(w.s3.UploadPart(w.t.Context(), &s3.UploadPartInput{
+		Bucket: upload.Bucket, Key: upload.Key, UploadId: upload.UploadId, PartNumber: new(int32(1)),
+		Body: bytes.NewReader(drawContent(w.rng, 1<<20, 2<<20).bytes()),
+	}))(w.t)
+}
+
 // read downloads a version, or the current one if id is nil, and returns which of the allowed contents
 // it has. Any other content is drills.ErrWrong.
 func (w *world) read(from *s3.Client, n name, id *string, allowed ...content) (content, error) {

@@ -21,6 +21,9 @@ import (
 // previousRelease is a directory in .tools, which tests/released.sh fills.
 const previousRelease = "3e6f5fd"
 
+// diskSize leaves about 350 MiB above the default reserve.
+const diskSize = "1400M"
+
 type topology int
 
 const (
@@ -53,7 +56,6 @@ func (w *world) currentBinary() string {
 
 func (w *world) install(shape topology, previous bool) {
 	w.topology = shape
-	w.landed = w.now()
 	w.skipFile = filepath.Join(w.t.TempDir(), "skipped")
 	w.env = []string{simtime.Variable + "=" + w.skipFile, "TZ=UTC", "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}
 	w.binary = w.currentBinary()
@@ -65,7 +67,7 @@ func (w *world) install(shape topology, previous bool) {
 	}
 
 	var paths []string
-	w.disks, paths = drills.NewDisks(w.t, [...]int{1, 3, 3}[shape])
+	w.disks, paths = drills.NewDisksOfSize(w.t, [...]int{1, 3, 3}[shape], diskSize)
 	dir := filepath.Join(paths[0], "data")
 	env := harness.DefaultKeyEnv()
 	if shape == threeDisks {
@@ -74,6 +76,7 @@ func (w *world) install(shape topology, previous bool) {
 	}
 
 	w.record("export %s", strings.Join(slices.Concat(w.env, env), " "))
+	w.skip(0)
 	w.servers = []*harness.Server{w.newServer(dir, env...)}
 	w.s3 = connect(w.servers[0])
 	w.start(w.servers...)
@@ -98,6 +101,7 @@ func (w *world) newServer(dir string, env ...string) *harness.Server {
 }
 
 func (w *world) start(servers ...*harness.Server) {
+	w.missedDeletions = w.missedDeletions || len(w.servers) > 1
 	for _, s := range servers {
 		w.record("%s server --data %s &", s.Binary, s.Dir)
 		s.Launch(nil, "server")
@@ -166,5 +170,5 @@ func (w *world) query(operation string, result any) error {
 
 func (w *world) await(expected string, check func() error) {
 	w.t.Helper()
-	w.servers[0].Process.Await(expected, check, require.Within(timeout))
+	w.servers[0].Process.Await(expected, check, require.Within(timeout), require.Every(pollInterval))
 }
