@@ -1,6 +1,7 @@
 package lifetime
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -70,7 +73,7 @@ func (w *world) expectProject(bucket string, want map[name]content) {
 	}
 }
 
-// rewind undoes yesterday's edits.
+// rewind undoes yesterday's edits, and then undoes the rewind.
 func (w *world) rewind() {
 	w.editProject(historyBucket)
 	want := w.snapshot(historyBucket, projectPrefix)
@@ -79,8 +82,14 @@ func (w *world) rewind() {
 
 	w.editProject(historyBucket)
 	w.passDays(1)
-	w.hangar("bucket", "rewind", historyBucket, "--prefix", projectPrefix, "--to", moment.Format(time.RFC3339), "--yes")
+	edited := w.snapshot(historyBucket, projectPrefix)
+	out := w.hangar("bucket", "rewind", historyBucket, "--prefix", projectPrefix, "--to", moment.Format(time.RFC3339), "--yes", "--json")
 	w.expectProject(historyBucket, want)
+
+	var rewound struct{ Job string }
+	require.NoError(w.t, json.Unmarshal([]byte(out), &rewound))
+	w.hangar("bucket", "rewind", historyBucket, "--undo", rewound.Job, "--yes")
+	w.expectProject(historyBucket, edited)
 }
 
 func (w *world) backUp() {
@@ -162,6 +171,14 @@ func (w *world) upgrade() {
 			w.start(s)
 		})
 	}
+
+	w.await("the feature level rises", func() error {
+		var status adminv2.ClusterStatus
+		if err := w.query("GetClusterStatus", &status); err != nil {
+			return err
+		}
+		return require.That(status.FeatureLevel == feature.Newest, "it is %d", status.FeatureLevel)
+	})
 }
 
 // deleteEverything deletes all versions. The clients have stopped.
