@@ -43,7 +43,8 @@ func TestYearOfBackups(t *testing.T) {
 		}
 
 		o := onDay(day, backup.Budget{Percent: 2})
-		require.NoError(t, take(t.Context(), s.Store, p, o))
+		taken := make(chan error, 1)
+		go func() { taken <- take(t.Context(), s.Store, p, o) }()
 
 		before := all
 		all = maps.Clone(small)
@@ -54,12 +55,16 @@ func TestYearOfBackups(t *testing.T) {
 			peer.run("forget", "--keep-within-daily", "31d", "--keep-within-weekly", "1y", "--prune")
 			peer.run("check", "--no-lock", "--with-cache", "--read-data-subset", fmt.Sprint(day/7%7+1, "/7"))
 		}
+		require.NoError(t, <-taken)
+
+		if days := day + 1; days%30 == 0 || days == 365 {
+			t.Logf("day %d: clients wrote %d bytes; %d backups are kept", days, written, len(files(t, p, "backups")))
+			t.Logf("Hangar: %d bytes stored, %d uploaded, %d downloaded", directoryBytes(t, p.String()), p.uploaded.Load(), p.downloaded.Load())
+			t.Logf("restic: %s", peer)
+		}
 	}
 
 	stored := directoryBytes(t, p.String())
-	t.Logf("clients wrote %d bytes; %d backups are kept", written, len(files(t, p, "backups")))
-	t.Logf("Hangar: %d bytes stored, %d uploaded, %d downloaded", stored, p.uploaded.Load(), p.downloaded.Load())
-	t.Logf("restic: %s", peer)
 	if p.uploaded.Load() > 3*written || p.downloaded.Load() > 12*stored {
 		t.Error("want uploads within three times the written bytes, and downloads below one full read a month")
 	}
