@@ -48,19 +48,6 @@ func (f *osFile) Prefetch(offset, length int64) { osfile.Prefetch(f.File, offset
 // Evict implements cachedFile.
 func (f *osFile) Evict(offset, length int64) { osfile.DropCache(f.File, offset, length) }
 
-// Evict drops a record from the page cache where the system allows it, so that the next Read tests
-// the disk.
-func (l *Log) Evict(at Location) {
-	s, err := l.acquire(at.Segment)
-	if err != nil {
-		return
-	}
-	defer func() { _ = s.release() }() // nothing was written
-	if f, ok := s.f.(cachedFile); ok {
-		f.Evict(at.Offset/pageBytes*pageBytes, at.StoredBytes+2*pageBytes) // partial pages would stay
-	}
-}
-
 // readAhead reads a record, with prefetching unless the page cache or the disk has been fast without.
 func (l *Log) readAhead(s *file, at Location, buf []byte) error {
 	if at.StoredBytes <= prefetchFrom {

@@ -23,7 +23,6 @@ import (
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
-	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -47,6 +46,7 @@ const (
 // Tasks are those of one node. Safe for concurrent use.
 type Tasks struct {
 	store   *store.Store
+	pass    *store.ScrubPass // only scrub uses it
 	compare func()
 	others  func(blockapi.Leaf) bool
 	log     *slog.Logger
@@ -175,8 +175,10 @@ func (t *Tasks) scrub(ctx context.Context, cursor []byte) (work.Step, error) {
 		c = tally{at: prefix}
 	}
 	at := store.DecodeCursor(c.at[len(prefix):])
-	more, err := t.store.Scanner.Walk(&at, piece, func(e segment.Entry) error {
-		n, err := t.store.Reader.Verify(ctx, e.Hash)
+	if at == (store.Cursor{}) || t.pass == nil {
+		t.pass = t.store.NewScrubPass()
+	}
+	more, err := t.pass.Step(ctx, &at, piece, func(n int64, err error) error {
 		switch {
 		case fault.Is(err, fault.Corrupt):
 			c.corrupt++ // it is logged and queued by now

@@ -22,8 +22,7 @@ func (rd *Reader) Intact(ctx context.Context, h object.Hash) (bool, error) {
 	if err != nil || !found || known.Missing() || !rd.log.Reliable(known.Segment) {
 		return false, err
 	}
-	rd.log.Evict(known.Location)
-	b, err := rd.reading(ctx, h, nil)
+	b, err := rd.reading(ctx, h, rd.log.ReadDirect, nil)
 	if err == nil {
 		rd.opts.Buffers.Put(b.Data)
 	}
@@ -31,6 +30,16 @@ func (rd *Reader) Intact(ctx context.Context, h object.Hash) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// isDuplicate reports whether an upload may rely on the stored copy of a block. Where a read does not
+// prove that the disk has that copy, the upload replaces it.
+func (rd *Reader) isDuplicate(ctx context.Context, h object.Hash) (bool, error) {
+	known, found, err := rd.find(h)
+	if err != nil || !found || rd.log.HasOwnCache(known.Segment) {
+		return false, err
+	}
+	return rd.Intact(ctx, h)
 }
 
 // splitIntact separates the blocks that are Intact from the others.

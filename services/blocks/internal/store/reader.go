@@ -23,7 +23,7 @@ var _ blockapi.Opener = (*Reader)(nil)
 // Get reads a block as it is stored.
 func (rd *Reader) Get(ctx context.Context, h object.Hash) (blockapi.Block, error) {
 	rd.counters.Gets.Add(1)
-	return rd.reading(ctx, h, nil)
+	return rd.reading(ctx, h, rd.log.Read, nil)
 }
 
 // Open implements blockapi.Opener.
@@ -51,13 +51,20 @@ func (rd *Reader) Open(ctx context.Context, h object.Hash) (_ blockapi.Stored, e
 	}, nil
 }
 
-// Verify reads a block and holds everything that is known of it against its
+// Verify reads a block from the disk, and holds everything that is known of it against its
 // content: the index entry, the record's header, the hash. It returns the size as
 // stored. What is wrong is counted and queued, to be replaced by the copy of
 // another node. Errors: NotFound, Corrupt.
 func (rd *Reader) Verify(ctx context.Context, h object.Hash) (storedBytes int64, err error) {
+	return rd.verify(ctx, h, rd.log.ReadDirect)
+}
+
+// readFunc reads a record, through the page cache or past it.
+type readFunc func(segment.Location, []byte) error
+
+func (rd *Reader) verify(ctx context.Context, h object.Hash, read readFunc) (storedBytes int64, err error) {
 	var verified segment.Location
-	b, err := rd.reading(ctx, h, func(b blockapi.Block, at segment.Location) error {
+	b, err := rd.reading(ctx, h, read, func(b blockapi.Block, at segment.Location) error {
 		verified = at
 		if err := rd.log.Check(segment.Entry{Location: at, Hash: h, Encoding: b.Encoding, PlainBytes: b.PlainBytes}); err != nil {
 			return err
@@ -88,7 +95,7 @@ func (rd *Reader) Check(ctx context.Context, h object.Hash) (found bool, err err
 }
 
 // reading reads a block that passes a check, nil for none.
-func (rd *Reader) reading(ctx context.Context, h object.Hash, check func(blockapi.Block, segment.Location) error) (blockapi.Block, error) {
+func (rd *Reader) reading(ctx context.Context, h object.Hash, read readFunc, check func(blockapi.Block, segment.Location) error) (blockapi.Block, error) {
 	// A compaction may move the block between the look-up and the read, but
 	// hardly again and again.
 	var at segment.Location
@@ -99,7 +106,7 @@ func (rd *Reader) reading(ctx context.Context, h object.Hash, check func(blockap
 
 		var b blockapi.Block
 		var err error
-		b, at, err = rd.read(ctx, h)
+		b, at, err = rd.read(ctx, h, read)
 		if err == nil && check != nil {
 			if err = check(b, at); err != nil {
 				rd.opts.Buffers.Put(b.Data)
@@ -128,7 +135,7 @@ func (rd *Reader) reading(ctx context.Context, h object.Hash, check func(blockap
 }
 
 // read looks for a block once, and says where.
-func (rd *Reader) read(ctx context.Context, h object.Hash) (blockapi.Block, segment.Location, error) {
+func (rd *Reader) read(ctx context.Context, h object.Hash, read readFunc) (blockapi.Block, segment.Location, error) {
 	_, look := span.Start(ctx, "badger.get")
 	known, found, err := rd.find(h)
 	look.End(err)
@@ -142,7 +149,7 @@ func (rd *Reader) read(ctx context.Context, h object.Hash) (blockapi.Block, segm
 	buf := rd.opts.Buffers.Get(int(known.StoredBytes))
 	_, reading := span.Start(ctx, "segment.read")
 	reading.Int("hangar.bytes", known.StoredBytes)
-	err = rd.log.Read(known.Location, buf)
+	err = read(known.Location, buf)
 	reading.End(err)
 	if err != nil {
 		rd.opts.Buffers.Put(buf)

@@ -46,7 +46,7 @@ func (w *Writer) deduplicate(ctx context.Context, epoch uint64, owner blockapi.O
 	}
 
 	w.counters.Puts.Add(1)
-	if intact, err := w.reader.Intact(ctx, b.Hash); err != nil || !intact {
+	if intact, err := w.reader.isDuplicate(ctx, b.Hash); err != nil || !intact {
 		return false, err
 	}
 	if missing, err := w.refer(ctx, w.fence.fenced(epoch), owner, []object.Hash{b.Hash}); err != nil || len(missing) > 0 {
@@ -168,7 +168,7 @@ func (w *Writer) Take(ctx context.Context, owner blockapi.Owner, b blockapi.Bloc
 // RepairHeader rewrites a block that fails verification although its content matches its hash,
 // because the header of its record is corrupt. It returns false if the content is bad too.
 func (w *Writer) RepairHeader(ctx context.Context, owner blockapi.Owner, h object.Hash) (bool, error) {
-	if b, _, err := w.reader.read(ctx, h); err == nil {
+	if b, _, err := w.reader.read(ctx, h, w.log.Read); err == nil {
 		defer w.opts.Buffers.Put(b.Data)
 		if w.codec.Verify(b) == nil {
 			return true, w.Take(ctx, owner, b)

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/pagecache"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
@@ -54,6 +55,7 @@ type volume struct {
 	// shareBytes is what its share is measured by: the capacity, or the size of
 	// the file system.
 	shareBytes int64
+	ownCache   bool // see Set.HasOwnCache
 	// probe is nil for the main directory, which its owner watches, and for one
 	// that nothing is written to.
 	probe *diskprobe.Probe
@@ -103,7 +105,7 @@ func open(d Dir, opts segment.Options, durable map[segment.ID]int64) (*volume, e
 			return nil, errors.Join(err, log.Close())
 		}
 	}
-	v := &volume{Dir: d, log: log, shareBytes: d.CapacityBytes}
+	v := &volume{Dir: d, log: log, shareBytes: d.CapacityBytes, ownCache: pagecache.HasOwnCache(d.Path)}
 	if v.shareBytes == 0 {
 		if v.shareBytes, err = freespace.Size(d.Path); err != nil {
 			return nil, errors.Join(fault.Wrap(fault.Denied, err, "the size of %s", d.Path), log.Close())
@@ -352,11 +354,25 @@ func (s *Set) Reliable(id segment.ID) bool {
 	return v != nil && v.Use == Write && v.trouble() == nil
 }
 
-// Evict is that of segment.Log.
-func (s *Set) Evict(at segment.Location) {
-	if v := s.of(at.Segment); v != nil {
-		v.log.Evict(at)
+// ReadDirect calls segment.Log.ReadDirect in the record's directory.
+func (s *Set) ReadDirect(at segment.Location, buf []byte) error {
+	v := s.of(at.Segment)
+	if v == nil {
+		return segment.ErrGone
 	}
+	return v.log.ReadDirect(at, buf)
+}
+
+// HasOwnCache reports whether even ReadDirect may not reach the disk of a segment.
+func (s *Set) HasOwnCache(id segment.ID) bool {
+	v := s.of(id)
+	return v != nil && v.ownCache
+}
+
+// EvictSegment calls segment.Log.EvictSegment in the segment's directory.
+func (s *Set) EvictSegment(id segment.ID) bool {
+	v := s.of(id)
+	return v != nil && v.log.EvictSegment(id)
 }
 
 // Whole is that of segment.Log.
