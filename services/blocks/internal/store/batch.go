@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/wire/span"
 )
 
@@ -68,6 +69,9 @@ func (b *batch) flush(ctx context.Context) (err error) {
 	_, syncing := span.Start(ctx, "segment.sync")
 	for i := 0; i < len(records) && err == nil; i++ {
 		err = w.log.Sync(records[i].Location)
+		if err != nil && w.log.Len() > 1 {
+			err = w.relocate(ctx, &records[i], err)
+		}
 	}
 
 	syncing.End(err)
@@ -79,6 +83,27 @@ func (b *batch) flush(ctx context.Context) (err error) {
 		w.log.Settle(p.Location)
 	}
 	return err
+}
+
+// relocate copies a record whose sync has failed to another directory. The page cache usually still
+// has the data; otherwise the client must send it again.
+func (w *Writer) relocate(ctx context.Context, p *pending, cause error) error {
+	buf := w.opts.Buffers.Get(int(p.StoredBytes))
+	defer w.opts.Buffers.Put(buf)
+
+	if err := w.log.Read(p.Location, buf); err != nil {
+		return fault.New(fault.Unavailable, "a data directory has lost a new block: %v; %v", cause, err)
+	}
+
+	b := blockapi.Block{Hash: p.Hash, PlainBytes: p.PlainBytes, Encoding: p.Encoding, Data: buf}
+	at, err := w.durably(ctx, b, volume.Placement{Version: p.owner.Version})
+	if err != nil {
+		return err
+	}
+
+	w.log.Settle(p.Location)
+	p.Location = at
+	return nil
 }
 
 // indexRecords adds durable records to the index in one commit. If a record replaces a missing

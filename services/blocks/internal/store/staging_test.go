@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -142,6 +143,23 @@ func TestRebuildDoesNotIndexUnsyncedRecords(t *testing.T) {
 	}
 	require.NoError(s.t, s.Rebuilder.Search(t.Context(), Lost{Key: func([]byte) bool { return true }}, func(context.Context, time.Duration) error { return nil }))
 	require.NoError(s.t, s.upload(s.staged[0].blocks))
+	s.reboot(true)
+	s.check()
+}
+
+func TestFailedSyncMovesAnUploadToAnotherDirectory(t *testing.T) {
+	s := withLargeSegments(t)
+	o := simObject{blocktest.Owner(), s.newBlocks(5, 1000)}
+	for _, b := range o.blocks {
+		require.NoError(t, s.Stager.Stage(t.Context(), epoch, o.owner, b))
+	}
+
+	s.disk.failAfter(0, syscall.EIO)
+	if missing, err := s.Stager.Commit(t.Context(), epoch, o.owner, o.hashes()); err != nil || len(missing) > 0 {
+		t.Fatalf("got %d missing blocks and %v, want a complete upload", len(missing), err)
+	}
+
+	s.acknowledge(o)
 	s.reboot(true)
 	s.check()
 }
