@@ -3,7 +3,6 @@ package disks
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -145,10 +144,10 @@ func (s *Set) save() (online []*disk, err error) {
 	}
 
 	s.m.HasControl = s.m.HasControl || stamps[process.ControlCopy].size > 0
-	text, err := json.Marshal(&s.m)
+	text, err := s.m.encode()
 	if !bytes.Equal(text, s.saved) || !maps.Equal(stamps, s.stamps) {
 		s.m.Generation++
-		if text, err = json.Marshal(&s.m); err == nil {
+		if text, err = s.m.encode(); err == nil {
 			err = atomicfile.Write(filepath.Join(s.Dir, manifestFile), text)
 		}
 	}

@@ -49,9 +49,7 @@ func readDirectory(path string) (d directory, err error) {
 	if err := readJSON(path, markerFile, &d.marker); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return d, err
 	}
-	if readJSON(path, manifestFile, &d.manifest) != nil {
-		d.manifest = nil // the other disks have a copy
-	}
+	d.manifest = readManifest(path) // if it is corrupt, the other disks have a copy
 	_, err = recovery.Find(path)
 	d.used = err == nil
 	if lock, err := os.OpenFile(filepath.Join(path, "lock"), os.O_RDWR, 0); err == nil {

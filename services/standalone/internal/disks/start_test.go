@@ -1,0 +1,32 @@
+package disks
+
+import (
+	"bytes"
+	"os"
+	"testing"
+
+	"hangar.example/hangar.git/internal/require"
+)
+
+func TestNoFlippedBitChangesAManifest(t *testing.T) {
+	inTempDir(t)
+	require.Value(open(Options{}, "a,b,c"))(t)
+	good := require.Value(os.ReadFile("a/disks.json"))(t)
+	f := require.Value(os.OpenFile("a/disks.json", os.O_WRONLY, 0))(t)
+
+	for bit := range 8 * len(good) {
+		bad := bytes.Clone(good)
+		bad[bit/8] ^= 1 << (bit % 8)
+		require.Value(f.WriteAt(bad, 0))(t)
+		if m := readManifest("a"); m != nil && !bytes.Equal(require.Value(m.encode())(t), good) {
+			t.Fatalf("a corrupt manifest was accepted: %s", bad)
+		}
+	}
+	require.NoError(t, f.Close())
+
+	require.NoError(t, os.WriteFile("a/disks.json", bytes.Replace(good, []byte(`"format":1`), []byte(`"format":3`), 1), 0o600))
+	s := require.Value(open(Options{}, "a,b,c"))(t)
+	if readManifest("a") == nil || len(s.Warnings()) > 0 {
+		t.Errorf("got the warnings %q, want none and a repaired manifest", s.Warnings())
+	}
+}
