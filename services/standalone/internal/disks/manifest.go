@@ -50,6 +50,8 @@ type manifest struct {
 	HasControl bool    `json:"hasControl,omitempty"`
 	Copies     int     `json:"copies"`
 	Disks      []*disk `json:"disks"`
+	// CopiesSetting is Options.Copies of the last start; nil if it is unknown.
+	CopiesSetting *int `json:"copiesSetting,omitempty"`
 	// Retired nodes never serve again, and Removed paths are not added automatically.
 	Retired []object.NodeID `json:"retired,omitempty"`
 	Removed []string        `json:"removed,omitempty"`

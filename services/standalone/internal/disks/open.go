@@ -87,7 +87,7 @@ func Open(o Options) (_ *Set, err error) {
 	if o.Copies > len(s.m.Disks) {
 		s.Notices = append(s.Notices, fmt.Sprintf("%d copies need as many disks, and there are %d: see hangar disk add.", o.Copies, len(s.m.Disks)))
 	}
-	s.m.Copies = cmp.Or(o.Copies, s.m.Copies, 2)
+	s.chooseCopies()
 	s.m.assignMeta()
 	if err := s.Sync(); err != nil {
 		return nil, err
@@ -99,6 +99,24 @@ func Open(o Options) (_ *Set, err error) {
 		}
 	}
 	return s, cmp.Or(err, s.Sync())
+}
+
+// chooseCopies applies Options.Copies. Only a setting that has changed since the last start lowers
+// the number of copies: an old one must not undo hangar disk copies.
+func (s *Set) chooseCopies() {
+	setting := s.o.Copies
+	changed := s.m.CopiesSetting != nil && *s.m.CopiesSetting != setting
+	s.m.CopiesSetting = &setting
+
+	switch {
+	case setting == 0 || setting >= s.m.Copies:
+	case changed:
+		s.Notices = append(s.Notices, fmt.Sprintf("--copies or HANGAR_DISK_COPIES lowers the number of copies from %d to %d.", s.m.Copies, setting))
+	default:
+		s.Notices = append(s.Notices, fmt.Sprintf("The store keeps its %d copies, although --copies or HANGAR_DISK_COPIES is %d. Correct the setting, or run: hangar disk copies %[2]d", s.m.Copies, setting))
+		s.o.Copies = s.m.Copies
+	}
+	s.m.Copies = cmp.Or(s.o.Copies, s.m.Copies, 2)
 }
 
 // resolve makes the paths absolute, and validates the options.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 func TestNoFlippedBitChangesAManifest(t *testing.T) {
@@ -28,5 +29,19 @@ func TestNoFlippedBitChangesAManifest(t *testing.T) {
 	s := require.Value(open(Options{}, "a,b,c"))(t)
 	if readManifest("a") == nil || len(s.Warnings()) > 0 {
 		t.Errorf("got the warnings %q, want none and a repaired manifest", s.Warnings())
+	}
+}
+
+func TestOnlyAChangedSettingLowersTheCopies(t *testing.T) {
+	inTempDir(t)
+	s := require.Value(open(Options{Copies: 2}, "a,b,c"))(t)
+	require.NoError(t, s.change(t.Context(), adminv2.DiskUpdate{Copies: 3}))
+	require.Value(s.save())(t)
+
+	for _, start := range []struct{ setting, copies, notices int }{{2, 3, 1}, {2, 3, 1}, {0, 3, 0}, {2, 2, 1}, {3, 3, 0}} {
+		s = require.Value(open(Options{Copies: start.setting}, "a,b,c"))(t)
+		if got := s.Plan("").Copies; got != start.copies || len(s.Notices) != start.notices {
+			t.Errorf("got %d copies and the notices %q, want %+v", got, s.Notices, start)
+		}
 	}
 }
