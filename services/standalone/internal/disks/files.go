@@ -2,7 +2,6 @@ package disks
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -11,13 +10,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
-	shared "hangar.example/hangar.git/shared/disk/datadir"
-	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/runtime/process"
 )
 
@@ -188,21 +184,14 @@ func (s *Set) update(d *disk) error {
 // chooseDir sets and creates the data directory, which must not fail together with one of the disks.
 func (s *Set) chooseDir() error {
 	s.Dir = s.o.Dir
-	if s.Dir != "" && !slices.ContainsFunc(s.o.Paths, func(path string) bool { return shared.Within(s.Dir, path) }) {
+	if s.o.namesDir() {
 		return os.MkdirAll(s.Dir, 0o700)
 	}
 
-	// The name depends on the paths too, so that a clone of the disks gets a directory of its own.
-	name := fmt.Sprintf("hangar-%.8x", sha256.Sum256([]byte(s.m.Store+strings.Join(slices.Sorted(slices.Values(s.o.Paths)), "\x00"))))
-	for _, parent := range []string{shared.StateHome(), os.TempDir(), "/dev/shm"} {
-		s.Dir = filepath.Join(parent, name)
-		if parent == "" || os.MkdirAll(s.Dir, 0o700) != nil {
-			continue
-		}
-		if info, err := os.Lstat(s.Dir); err == nil && info.IsDir() {
-			if owner, _, known := osfile.Owner(info); !known || owner == os.Geteuid() {
-				return nil
-			}
+	for _, parent := range stateParents() {
+		s.Dir = filepath.Join(parent, stateName(s.m.Store, s.o.Paths))
+		if os.MkdirAll(s.Dir, 0o700) == nil && isOwnDir(s.Dir) {
+			return nil
 		}
 	}
 	return errors.New("the server needs a directory for its own files outside the disks: name one with --data or XDG_STATE_HOME")

@@ -75,6 +75,9 @@ func Open(o Options) (_ *Set, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if store == "" && !o.namesDir() {
+		store = o.rememberedStore()
+	}
 	if store == "" {
 		err = s.create(all)
 	} else if err = s.load(store, all); err == nil {
@@ -93,8 +96,10 @@ func Open(o Options) (_ *Set, err error) {
 		return nil, err
 	}
 
+	first := !s.m.HasControl || store == ""
 	for _, d := range s.m.Disks {
-		if d.online() && len(d.nodes()) == 0 { // the first layout needs the node ids
+		// The first layout needs the node ids. A later disk gets them from its supervisor, and fails alone.
+		if d.online() && len(d.nodes()) == 0 && first {
 			err = errors.Join(err, s.identify(d))
 		}
 	}
@@ -251,6 +256,9 @@ func (s *Set) load(store string, all []directory) error {
 	}
 
 	all = append([]directory{home}, all...)
+	if len(byAge(all, store)) == 0 {
+		return fmt.Errorf("neither %s nor a listed disk has the store's manifest: list the disks that were added later", s.Dir)
+	}
 	for _, d := range byAge(all, store)[0].manifest.Disks {
 		if d.Unlisted && !slices.ContainsFunc(all, func(dir directory) bool { return dir.path == d.Path }) {
 			all = append(all, inspect(d.Path)...)

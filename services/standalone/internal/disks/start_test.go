@@ -2,7 +2,9 @@ package disks
 
 import (
 	"bytes"
+	"errors"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"hangar.example/hangar.git/internal/require"
@@ -43,5 +45,27 @@ func TestOnlyAChangedSettingLowersTheCopies(t *testing.T) {
 		if got := s.Plan("").Copies; got != start.copies || len(s.Notices) != start.notices {
 			t.Errorf("got %d copies and the notices %q, want %+v", got, s.Notices, start)
 		}
+	}
+}
+
+func TestStoreStartsWithoutItsLastListedDisk(t *testing.T) {
+	inTempDir(t)
+	before := require.Value(open(Options{}, "a,b"))(t)
+	before.m.Disks = before.m.Disks[1:]
+	for _, added := range []string{"c", "d"} {
+		path := require.Value(filepath.Abs(added))(t)
+		before.m.Disks = append(before.m.Disks, require.Value(before.mark(path))(t))
+	}
+	require.Value(before.save())(t)
+
+	require.NoError(t, errors.Join(os.RemoveAll("a"), os.RemoveAll("b")))
+	s := require.Value(open(Options{}, "a,b"))(t)
+	if online := s.count((*disk).online); s.ID() != before.ID() || online != 2 || exists("b") {
+		t.Errorf("got the store %s on %d disks, want %s on the 2 added ones", s.ID(), online, before.ID())
+	}
+
+	require.NoError(t, errors.Join(os.RemoveAll("c"), os.RemoveAll("d")))
+	if require.Value(open(Options{}, "a,b"))(t).ID() == before.ID() {
+		t.Error("got the old store after all its disks were wiped, want a new one")
 	}
 }
