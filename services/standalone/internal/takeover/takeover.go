@@ -186,14 +186,15 @@ func hasMinIO(drives []string) bool {
 
 // lastRun returns the latest modification time of MinIO's temporary directories. MinIO recreates
 // these directories at each start and uses them for each write.
-func lastRun(drives []string) string {
-	var last time.Time
+func lastRun(drives []string) string { return lastRunTime(drives).UTC().Format(time.RFC3339Nano) }
+
+func lastRunTime(drives []string) (last time.Time) {
 	for _, dir := range drives {
 		if info, err := os.Stat(filepath.Join(dir, system, "tmp")); err == nil && info.ModTime().After(last) {
 			last = info.ModTime()
 		}
 	}
-	return last.UTC().Format(time.RFC3339Nano)
+	return last
 }
 
 // Prepare decides, before the server starts, whether a MinIO volume must be taken over or checked.
@@ -229,7 +230,7 @@ func Prepare(v Volume) (job *Job, notice string, err error) {
 		return nil, "", nil
 	case s.Phase == "" && exists(filepath.Join(v.Store, datadir.AccessFile)), s.Phase == phaseRemoved:
 		return nil, ForeignFiles(v.Drives), nil
-	case s.Phase == phaseServing && !ran:
+	case s.Phase == phaseServing && (!ran || s.lostLatestDrive(v.Drives)):
 		return nil, s.notice(), nil
 	case s.Phase == phaseOutdated, s.Phase == phaseCopying && (ran || !s.Audited):
 		if notice, err = v.clear(&s); err != nil {
@@ -243,6 +244,14 @@ func Prepare(v Volume) (job *Job, notice string, err error) {
 		err = job.begin()
 	}
 	return job, notice, err
+}
+
+// lostLatestDrive reports whether lastRun has only gone back, because the drive that MinIO wrote last
+// is missing or was replaced.
+func (s *state) lostLatestDrive(drives []string) bool {
+	left := slices.DeleteFunc(slices.Clone(drives), func(dir string) bool { return !hasMinIO([]string{dir}) })
+	recorded, err := time.Parse(time.RFC3339Nano, s.LastRun)
+	return err == nil && len(left) < len(s.Drives)-len(s.Absent) && lastRunTime(drives).Before(recorded)
 }
 
 // notice is shown at each start while MinIO's files exist.
