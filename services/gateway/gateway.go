@@ -97,6 +97,7 @@ type Config struct {
 	BucketLogAfter time.Duration `env:"HANGAR_BUCKET_LOG_AFTER" envDefault:"60s" desc:"How long a gateway buffers a bucket's access log before it writes a log object, from 1s to 1h. A crash loses the buffered lines"`
 	ReadMemory     config.Bytes  `env:"HANGAR_READ_MEMORY" envDefault:"67108864" desc:"Memory for data that is read ahead from block nodes, in bytes or as 64MiB"`
 	SpoolDir       string        `env:"HANGAR_SPOOL_DIR" desc:"Directory for encrypted temporary files that hold one block for each slow client while memory is scarce; empty: the data directory of hangar server, or else the temporary directory of the system"`
+	SpoolKeepFree  int64         `env:"-"` // bytes of its disk that the spool leaves to the control state
 
 	RequestsOnly bool        `env:"HANGAR_GATEWAY_REQUESTS_ONLY" envDefault:"false" desc:"Serve requests only, and leave bucket replication, re-encryption and the daily sweep to other gateways. At least one gateway must run without this"`
 	Window       work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Local time of day at which daily and less frequent maintenance starts, such as scrubs, so that idle disks can spin down for the rest of the day. off: at any time"`
@@ -246,7 +247,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	copies := g.newReplicator()
 	store := objects.New(g.deps.Rows, g.deps.Blocks, log, g.withClockGuard(objects.Config{
 		InlineBytes: int64(g.cfg.InlineBytes), Witnessed: g.witnessed, BlockBytes: int64(g.cfg.BlockBytes),
-		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory), Spool: spool.New(g.cfg.SpoolDir, log),
+		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory), Spool: g.cfg.newSpool(log),
 		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Seals: g.seals, While: g.deps.While,
 		Limits: g.limits, Notifications: g.notifications, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Jobs: g.workers.Set, Now: g.deps.Now,
 
@@ -475,4 +476,10 @@ func (g *Gateway) Drain(ctx context.Context) error {
 func (g *Gateway) witnessed() bool {
 	l := g.deps.View().Layout
 	return l != nil && (!l.Blocks.Witness.IsZero() || !l.Blocks.NextWitness.IsZero())
+}
+
+func (c *Config) newSpool(log *slog.Logger) *spool.Dir {
+	dir := spool.New(c.SpoolDir, log)
+	dir.KeepFree = c.SpoolKeepFree
+	return dir
 }

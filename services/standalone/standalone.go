@@ -134,6 +134,9 @@ func Run(ctx context.Context, c Config) (ended error) {
 		return err
 	}
 	defer lock.Close()
+	if err := c.limitSpool(); err != nil {
+		return err
+	}
 	if c.Invited != nil {
 		if err := membership.Join(ctx, c.membership(nil), c.Invited.Request); err != nil || c.Invited.Only {
 			return err

@@ -41,6 +41,7 @@ var documentedLimits = []struct{ phrase, dir, expressions string }{
 	{"more than # for a block", inGateway + "blockstream", "slowBlock"},
 	{"one block of #", "services/gateway", "HANGAR_BLOCK_BYTES"},
 	{"beyond # only while its disk has #", inGateway + "spool", "guaranteedBytes reserveBytes"},
+	{"always leaves #", "services/standalone", "maxControlReserve"},
 	{"about # idle", inGateway + "httpd", "MaxIdleConns"},
 	{"keeps # connections", inAdmin + "httpapi", "maxConnections"},
 	{"(at most #) | #", inGateway + "httpd", "HeaderBytes HeaderTimeout"},

@@ -46,10 +46,14 @@ type Writer interface {
 
 // Dir creates spool files in one directory. It is safe for concurrent use.
 type Dir struct {
+	// KeepFree is the disk space that the spool never takes. It must be set before the first Create.
+	KeepFree int64
+
 	path     string
 	log      *slog.Logger
 	free     func(dir string) (int64, error)
 	bytes    atomic.Int64
+	writing  atomic.Int64 // the bytes of running appends
 	warnings rate.Sometimes
 }
 
@@ -79,13 +83,27 @@ func (d *Dir) warn(err error) {
 	})
 }
 
+// checkFree returns an error unless the running appends leave the given space.
+func (d *Dir) checkFree(least int64) error {
+	if least == 0 {
+		return nil
+	}
+
+	writing := d.writing.Load()
+	free, err := d.free(d.path)
+	if err == nil && free-writing < least {
+		return fmt.Errorf("only %d MiB are free", free>>20)
+	}
+	return err
+}
+
 func (d *Dir) create() (*File, error) {
+	least := d.KeepFree
 	if d.Bytes() >= guaranteedBytes {
-		if free, err := d.free(d.path); err != nil {
-			return nil, err
-		} else if free < reserveBytes {
-			return nil, fmt.Errorf("only %d MiB are free", free>>20)
-		}
+		least = max(least, reserveBytes)
+	}
+	if err := d.checkFree(least); err != nil {
+		return nil, err
 	}
 
 	var key, iv [aes.BlockSize]byte // the IV can be zero, because each file has its own key
@@ -122,6 +140,13 @@ var scratch = sync.Pool{New: func() any { return new([scratchBytes]byte) }}
 // Append adds all of p to the file, or nothing, and reports which. After a failure, which Append
 // logs, the file may only be read and closed.
 func (f *File) Append(p []byte) bool {
+	f.dir.writing.Add(int64(len(p)))
+	defer f.dir.writing.Add(-int64(len(p)))
+	if err := f.dir.checkFree(f.dir.KeepFree); err != nil {
+		f.dir.warn(err)
+		return false
+	}
+
 	buf := scratch.Get().(*[scratchBytes]byte)
 	defer scratch.Put(buf)
 	for piece := range slices.Chunk(p, scratchBytes) {

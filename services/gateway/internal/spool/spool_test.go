@@ -80,3 +80,15 @@ func TestUnusableDirectoryIsLoggedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestOpenFilesDoNotGrowIntoTheReserve(t *testing.T) {
+	d := New(t.TempDir(), slog.New(slog.DiscardHandler))
+	d.KeepFree = 600
+	d.free = func(string) (int64, error) { return 1000 - d.Bytes(), nil }
+	f := d.Create()
+	defer f.Close()
+
+	if !f.Append(content[:400]) || f.Append(content[:1]) {
+		t.Errorf("the spool took %d bytes, want 400", d.Bytes())
+	}
+}

@@ -54,6 +54,7 @@ var kinds = map[string]kind{
 	"backup-unsafe":     {severity: warning, private: true, nextStep: "Correct the backup's settings. After a move, run: hangar backup OLD-DEST --retire"},
 	"disk-space":        {severity: warning, nextStep: "Add capacity or delete objects. See docs/operations/disks.md."},
 	"node-not-starting": {severity: warning, nextStep: "Follow the steps in the node's log."},
+	"system-disk":       {severity: warning, sources: []string{"system disk"}, nextStep: "Free space on that disk. Deleting objects does not help, because they are on the other disks."},
 	"block-storage":     {severity: warning, sources: []string{"blocks"}, nextStep: "Check the data directories with: hangar node statistics"},
 	"corruption":        {severity: warning, sources: []string{"meta", "blocks index"}, nextStep: "Check the disk's SMART data. See docs/operations/recovery.md."},
 	"database-size":     {severity: warning, sources: []string{"index size", "metadata size"}, nextStep: "Move the data directory to a 64-bit system, or add nodes. See docs/operations/install.md."},
