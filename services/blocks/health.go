@@ -107,6 +107,7 @@ func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 	if r := s.repair.Load(); r != nil && s.cfg.Disks > 0 {
 		all.PendingBlocks = s.store.Resync.Wanted() + r.mover.Witnessed.Load()
 		all.Unfilled, all.FillPercent = r.mover.Unfilled()
+		all.ReleasedEpoch = r.mover.Released.Load()
 		all.Uncompared = !r.comparer.Current.Load() || s.store.Damaged()
 	}
 	disks := make(map[string]*nodeapi.Disk)
@@ -135,8 +136,10 @@ func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 			all.Devices = strings.TrimSpace(all.Devices + " " + on.Devices)
 		}
 		sum.FreeBytes, sum.TotalBytes = min(sum.FreeBytes+free, d.FreeBytes), min(sum.TotalBytes+size, d.SizeBytes)
+		sum.ReserveBytes = sum.FreeBytes - min(sum.FreeBytes, max(d.FreeBytes-s.cfg.ReserveMiB<<20, 0))
 	}
 	for _, d := range disks {
+		all.ReserveBytes += d.ReserveBytes
 		all.FreeBytes, all.TotalBytes = all.FreeBytes+d.FreeBytes, all.TotalBytes+d.TotalBytes
 		if len(disks) == 1 {
 			all.FileSystem = d.FileSystem

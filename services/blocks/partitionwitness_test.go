@@ -2,8 +2,10 @@ package blocks_test
 
 import (
 	"maps"
+	"slices"
 	"testing"
 
+	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -12,6 +14,16 @@ import (
 // spreadOver changes the layout to two replicas on the given disks, with a witness per partition if
 // there is a third disk. When the change ends, both replicas must have the given blocks.
 func (c *cluster) spreadOver(disks []object.NodeID, all map[object.Hash][]byte, dead ...object.NodeID) {
+	c.t.Helper()
+	joint := c.copyTo(disks, dead...)
+	for h, plain := range all {
+		c.mustHold(map[object.Hash][]byte{h: plain}, joint.Sets(layout.OfHash(h, bits))[1][:2]...)
+	}
+	c.ctl.set(*joint.End(false))
+}
+
+// copyTo begins such a change, and returns its ring once the change may end.
+func (c *cluster) copyTo(disks []object.NodeID, dead ...object.NodeID) *layout.Ring {
 	c.t.Helper()
 	in := layout.Input{Bits: bits, ReplicationFactor: 2, Previous: c.ctl.ring()}
 	for _, id := range disks {
@@ -23,7 +35,7 @@ func (c *cluster) spreadOver(disks []object.NodeID, all map[object.Hash][]byte, 
 		c.t.Fatal(err)
 	}
 	if len(disks) > 2 {
-		a = a.WithPartitionWitnesses(in.Nodes)
+		a = a.WithPartitionWitnessesAfter(in.Previous, in.Nodes)
 	}
 
 	joint := c.begin(a, dead...)
@@ -39,11 +51,7 @@ func (c *cluster) spreadOver(disks []object.NodeID, all map[object.Hash][]byte, 
 			return err == nil && len(progress.Done) == len(order.Partitions)
 		})
 	}
-
-	for h, plain := range all {
-		c.mustHold(map[object.Hash][]byte{h: plain}, joint.Sets(layout.OfHash(h, bits))[1][:2]...)
-	}
-	c.ctl.set(*joint.End(false))
+	return joint
 }
 
 // references counts the references on the given nodes.
@@ -72,4 +80,31 @@ func TestEveryBlockStaysOnTwoDisks(t *testing.T) {
 		}
 		c.spreadOver(disks[1:], all, disks[0])
 	}
+}
+
+// TestFullDiskHoldsUpNoChange replaces a dead disk and adds one, while a disk takes no block.
+func TestFullDiskHoldsUpNoChange(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 5, 1)
+	c.spreadOver(c.ids[:3], nil)
+
+	full := c.ids[0]
+	c.stop(full)
+	c.nodes[full] = startWith(t, c.nats, nil, c.ctl, c.dirs[full], c.meta, func(cfg *blocks.Config) { cfg.ReserveMiB = 1 << 40 })
+	all := written(t, c.Client, 40)
+
+	change := func(disks []object.NodeID, dead ...object.NodeID) {
+		joint := c.copyTo(disks, dead...)
+		for h, plain := range all {
+			set := joint.Sets(layout.OfHash(h, bits))[1]
+			if holders := slices.DeleteFunc(set, func(n object.NodeID) bool { return c.holds(n, h, plain) != nil }); len(holders) < 2 {
+				t.Fatalf("block %s is on %d members of its next replica set, want 2", h, len(holders))
+			}
+		}
+		c.ctl.set(*joint.End(false))
+	}
+
+	c.stop(c.ids[1])
+	change([]object.NodeID{full, c.ids[2], c.ids[3]}, c.ids[1])
+	change([]object.NodeID{full, c.ids[2], c.ids[3], c.ids[4]})
 }

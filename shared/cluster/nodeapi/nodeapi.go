@@ -168,6 +168,10 @@ type Disk struct {
 	// Uncompared is set while the node may lack further blocks: it has started or missed writes, and
 	// has not compared itself with all other replicas since.
 	Uncompared bool `json:"uncompared,omitempty"`
+	// ReserveBytes is the part of FreeBytes that the node does not fill; 0: unknown.
+	ReserveBytes int64 `json:"reserveBytes,omitempty"`
+	// ReleasedEpoch is the last epoch in which a block node has freed the space of its former partitions.
+	ReleasedEpoch uint64 `json:"releasedEpoch,omitempty"`
 }
 
 // Register makes self visible to List until stop is called or the connection

@@ -33,6 +33,18 @@ func (a Assignment) WithWitness(node object.NodeID) Assignment {
 // Weighted rendezvous hashing spreads the witnesses by capacity, and changes few of them when a
 // node is added or removed.
 func (a Assignment) WithPartitionWitnesses(nodes []Node) Assignment {
+	return a.WithPartitionWitnessesAfter(&Ring{}, nodes)
+}
+
+// WithPartitionWitnessesAfter is WithPartitionWitnesses for a layout change. A witness has to take the
+// blocks that a full keeper lacks, so it prefers the partition's previous members, which have them, and
+// new nodes, which have space.
+func (a Assignment) WithPartitionWitnessesAfter(previous *Ring, nodes []Node) Assignment {
+	known := map[object.NodeID]bool{}
+	for _, n := range previous.Nodes {
+		known[n] = true
+	}
+
 	zones := map[object.NodeID]string{}
 	for _, n := range nodes {
 		zones[n.ID] = n.Zone
@@ -49,6 +61,9 @@ func (a Assignment) WithPartitionWitnesses(nodes []Node) Assignment {
 			cost := -math.Log((float64(binary.BigEndian.Uint32(sum[:]))+0.5)/(1<<32)) / float64(n.Capacity)
 			if slices.ContainsFunc(set, func(k uint16) bool { return zones[a.Nodes[k]] == n.Zone }) {
 				cost *= 1e100 // more than any node of another zone costs
+			}
+			if known[n.ID] && !previous.Holds(Partition(p), n.ID) {
+				cost *= 1e50 // matters less than the zone
 			}
 			if cost < best && !slices.ContainsFunc(set, func(k uint16) bool { return a.Nodes[k] == n.ID }) {
 				witness, best = n.ID, cost

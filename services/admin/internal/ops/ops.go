@@ -205,3 +205,11 @@ func NeedRows(rows metaapi.Rows) error {
 	}
 	return nil
 }
+
+// WritableBytes returns the free space of a storage node above its reserve.
+func (n Node) WritableBytes() int64 {
+	if n.Disk == nil {
+		return n.AvailableBytes
+	}
+	return max(n.AvailableBytes-n.ReserveBytes, 0)
+}

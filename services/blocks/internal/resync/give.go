@@ -21,13 +21,35 @@ const giveBytes = 16 << 10
 // request's timeout.
 const confirmBlocks = 16
 
+// adoptionLag is how long a member that fails to confirm may just not know the new ring yet.
+const adoptionLag = 10 * time.Second
+
+// release drops the blocks that belong to other nodes. After a layout change it also frees their space
+// if that is short, and then sets Released.
+func (m *Mover) release(ctx context.Context, ring *layout.Ring) error {
+	silent := map[object.NodeID]bool{} // members that failed to confirm: not asked again in this pass
+	err := m.give(ctx, ring, silent)
+
+	m.mu.Lock()
+	early := len(silent) > 0 && time.Since(m.began) < adoptionLag
+	m.mu.Unlock()
+	if early || m.Released.Load() == ring.Epoch {
+		return err
+	}
+
+	if m.Given.Load() > 0 {
+		err = errors.Join(err, m.Store.Compactor.CompactIfShort(ctx))
+	}
+	m.Released.Store(ring.Epoch)
+	return err
+}
+
 // give drops what the node holds of partitions that it is no member of, each
 // reference once all members have confirmed that they hold it. What they lack
 // they fetch from here, or have found to be dead: then the hint that they send
 // has it collected here. Either way a later pass is done. The error says that
 // something is left. A witness gives up its blocks in the same way, to the keepers.
-func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
-	silent := map[object.NodeID]bool{} // members that failed to confirm: not asked again in this pass
+func (m *Mover) give(ctx context.Context, ring *layout.Ring, silent map[object.NodeID]bool) error {
 	if ring.Bits >= blockapi.LeastSetBits {
 		witnessed := func(p layout.Partition) bool { return ring.StandsBy(p, m.Self) }
 		defer func() {

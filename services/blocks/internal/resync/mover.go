@@ -44,11 +44,14 @@ type Mover struct {
 	Given atomic.Int64
 	// Witnessed counts the blocks that the last pass could not hand over because a keeper was down.
 	Witnessed atomic.Int64
-	wake      chan struct{}
-	work      *work.Worker
+	// Released is the last epoch in which the node has freed as much space as the other nodes allow.
+	Released atomic.Uint64
+	wake     chan struct{}
+	work     *work.Worker
 
 	mu     sync.Mutex
 	epoch  uint64                     // guarded by mu: that what follows is of
+	began  time.Time                  // guarded by mu: when the mover learned of the epoch
 	filled map[layout.Partition]*fill // guarded by mu
 	// sure are the partitions of which others are to leave, and whether this node is known
 	// to have all that they have. Guarded by mu.
@@ -161,6 +164,7 @@ func (m *Mover) Now() { patience.Wake(m.wake) }
 func (m *Mover) reset(epoch uint64) {
 	if epoch > m.epoch {
 		m.epoch, m.skip, m.err, m.expected = epoch, nil, "", blockapi.Digest{}
+		m.began = time.Now()
 		clear(m.copied)
 		clear(m.filled)
 		clear(m.sure)
@@ -282,14 +286,15 @@ func (m *Mover) Pass(ctx context.Context) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
+	var unfilled error
 	if len(errs) > 0 {
 		// One says enough for people, who read this in the progress of a change.
-		return fault.Wrap(fault.Unavailable, errs[0], "%d partitions are still to be filled", len(errs))
+		unfilled = fault.Wrap(fault.Unavailable, errs[0], "%d partitions are still to be filled", len(errs))
 	}
 	if ring.Joint() {
-		return nil
+		return unfilled
 	}
-	return m.give(ctx, ring)
+	return errors.Join(unfilled, m.release(ctx, ring)) // filling may need that space
 }
 
 // dead are the nodes that nothing is expected of.
@@ -394,7 +399,11 @@ func (m *Mover) take(ctx context.Context, from origin, n object.NodeID, l blocka
 		if err != nil {
 			return err
 		}
-		if err := m.takePage(ctx, n, page, began, func(object.Hash) (origin, layout.Partition, *fill) { return from, l.Partition, seen }); err != nil {
+		err = m.takePage(ctx, n, page, began, func(object.Hash) (origin, layout.Partition, *fill) { return from, l.Partition, seen })
+		if witness, ok := m.standIn(from.epoch, l.Partition); ok && fault.Is(err, fault.StorageFull) {
+			err = m.copyToWitness(ctx, from, witness, page)
+		}
+		if err != nil {
 			return err
 		}
 		if l.After = page.Next; l.After == nil {

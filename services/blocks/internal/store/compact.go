@@ -96,6 +96,14 @@ func (c *Compactor) Compact(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
+// CompactIfShort compacts if a directory is short of space.
+func (c *Compactor) CompactIfShort(ctx context.Context) error {
+	if !c.log.Short() {
+		return nil
+	}
+	return c.Compact(ctx)
+}
+
 // compactIfDue compacts every now and then, and often while room is short.
 func (c *Compactor) compactIfDue(ctx context.Context) error {
 	if simtime.Since(c.compacted) < compactEvery && !c.log.Short() {

@@ -89,7 +89,7 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 	case l.Change != nil:
 		return false, o.unblock(ctx, l, p.Lost)
 	case p.changes(l) == nil:
-		return !slices.ContainsFunc(p.Leaving, func(n object.NodeID) bool {
+		return !o.freeingSpace(p, l) && !slices.ContainsFunc(p.Leaving, func(n object.NodeID) bool {
 			return o.Duty(ops.ServiceMeta, n) != adminv2.DutyNone || o.Duty(ops.ServiceBlocks, n) != adminv2.DutyNone
 		}), nil
 	}
@@ -116,6 +116,16 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 	}
 	o.RecordHistory(ctx, &next.Layout)
 	return false, o.Mirror.WaitRevision(ctx, rev)
+}
+
+// freeingSpace reports whether a nearly full disk has yet to drop the blocks that it has handed over.
+// Uploads would still be refused, so the change is not complete for the operator.
+func (o *Ops) freeingSpace(p DiskPlan, l *catalog.Layout) bool {
+	own := p.Nodes()
+	return slices.ContainsFunc(o.Fleet.Nodes(), func(n ops.Node) bool {
+		nearlyFull := n.WritableBytes() < min(n.TotalBytes/10, 1<<30)
+		return n.Up && n.Service == ops.ServiceBlocks && n.Disk != nil && nearlyFull && n.ReleasedEpoch < l.Blocks.Epoch && slices.Contains(own, n.ID)
+	})
 }
 
 // unblock keeps a running layout change from waiting for lost nodes. A change that would copy data to

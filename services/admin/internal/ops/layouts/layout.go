@@ -471,7 +471,7 @@ func (o *Ops) assign(current *catalog.Layout, to *catalog.Placement, service str
 	case len(witness) > 0:
 		a = a.WithWitness(witness[0].Node)
 	case copies == 2 && disks > 0 && len(in.Nodes) > copies:
-		a = a.WithPartitionWitnesses(in.Nodes)
+		a = a.WithPartitionWitnessesAfter(cmp.Or(in.Previous, ring), in.Nodes)
 		err = o.View().Cluster.Require(feature.Disks, "A server with several disks")
 	}
 	return a, err
