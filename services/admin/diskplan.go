@@ -13,6 +13,9 @@ type DiskPlan = layouts.DiskPlan
 // GivenUp reports whether a recovery has removed a node from the layout.
 func (s *Service) GivenUp(node object.NodeID) bool { return s.ops.Layouts.GivenUp(node) }
 
+// NoSpaceError is the error of ApplyDisks for a plan whose data does not fit.
+type NoSpaceError = layouts.NoSpaceError
+
 // ApplyDisks takes one step towards a plan, and reports whether the plan is in place.
 func (s *Service) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error) {
 	return s.ops.Layouts.ApplyDisks(ctx, p)

@@ -178,6 +178,11 @@ func New(cfg Config, deps Deps) (*Service, error) {
 // layout that was in force when it started.
 func (s *Service) Ready() <-chan struct{} { return s.ready }
 
+// DescribeDisk completes the measurement of the node's file system.
+func (s *Service) DescribeDisk(d *nodeapi.Disk) {
+	d.ReserveBytes = min(d.FreeBytes, s.cfg.ReserveMiB<<20)
+}
+
 // node is what a running service consists of.
 type node struct {
 	base    *badgerkv.Store // under store

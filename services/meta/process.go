@@ -86,6 +86,7 @@ func (c *ProcessConfig) run(ctx context.Context, version string) (ended error) {
 		served = true
 		id.Log = p.Telemetry.Logger
 		id.Failing, id.Age = s.Failing, s.Age
+		id.DescribeDisk = s.DescribeDisk
 		id.Await = func(ctx context.Context, rev catalog.Revision) error { return s.Await(ctx, p.Mirror, rev) }
 		return p.Announce(g, id)
 	})

@@ -88,6 +88,7 @@ func (s *server) startMeta(n storageNode, c meta.Config, refill func(context.Con
 		return nil, err
 	}
 	id.Failing, id.Age = m.Failing, m.Age
+	id.DescribeDisk = m.DescribeDisk
 	id.Await = func(ctx context.Context, rev catalog.Revision) error { return m.Await(ctx, s.mirror, rev) }
 	return m.Failing, s.serveNode(n, "metadata", id, func(ctx context.Context) error { return refill(ctx, m.Run(ctx)) }, m.Ready())
 }

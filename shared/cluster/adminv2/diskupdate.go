@@ -20,4 +20,6 @@ type DiskUpdateState struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Offline lists the disks that have to return or be replaced before a change can finish.
 	Offline []string `json:"offline,omitempty"`
+	// NoSpace is set if the change waits because its data does not fit.
+	NoSpace bool `json:"noSpace,omitempty"`
 }

@@ -31,6 +31,17 @@ type Input struct {
 	Nodes          []Node
 	// Previous is the ring to stay close to; nil for a first assignment.
 	Previous *Ring
+	// MaxPartitions limits the nodes that it names, for example to their free space.
+	MaxPartitions map[object.NodeID]int
+}
+
+// room returns the number of partitions of the given size that a node can hold.
+func (in Input) room(n Node, size int64) int64 {
+	room := min(n.Capacity/size, 1<<in.Bits)
+	if limit, limited := in.MaxPartitions[n.ID]; limited {
+		return min(room, int64(limit))
+	}
+	return room
 }
 
 // Assignment is the outcome: which nodes hold each partition.
@@ -145,7 +156,7 @@ func feasible(in Input, nodes []Node, size int64) bool {
 		var room int64 // what the zone can take
 		zone := nodes[i].Zone
 		for ; i < len(nodes) && nodes[i].Zone == zone; i++ {
-			room += min(nodes[i].Capacity/size, parts)
+			room += in.room(nodes[i], size)
 		}
 		distinct += min(room, parts)
 		extra += min(room, rest*parts)

@@ -67,7 +67,7 @@ func newPlacement(in Input, nodes []Node, size int64) *placement {
 		}
 		p.zones[len(p.zones)-1].to = i + 1
 		p.zoneOf = append(p.zoneOf, len(p.zones)-1)
-		p.room = append(p.room, int(min(n.Capacity/size, int64(p.parts))))
+		p.room = append(p.room, int(in.room(n, size)))
 	}
 
 	cells := p.parts * len(p.zones)

@@ -114,6 +114,8 @@ type Identity struct {
 	// how they fare; without any, DataDir is measured. It does not wait. Nil: there
 	// are none.
 	Disks func() (nodeapi.Disk, []nodeapi.Directory)
+	// DescribeDisk, unless nil, adds the facts that only the node knows. It does not wait.
+	DescribeDisk func(*nodeapi.Disk)
 	// Now is the wall clock; nil means time.Now.
 	Now func() time.Time
 	// Clock is the guard of Now; may be nil.
@@ -393,6 +395,9 @@ func (id Identity) status() (s nodeapi.Status) {
 		if disk, dirs := id.Disks(); len(dirs) > 0 {
 			s.Disk, s.Directories = &disk, dirs
 		}
+	}
+	if id.DescribeDisk != nil && s.Disk != nil {
+		id.DescribeDisk(s.Disk)
 	}
 	if id.Failing != nil {
 		if err := id.Failing(); err != nil {

@@ -102,7 +102,7 @@ func updateDisks(c *command.CLI, cmd *cobra.Command, change adminv2.DiskUpdate) 
 				err = nil
 			}
 			unblocked = time.Now()
-		case time.Since(unblocked) > maxBlocked:
+		case state.NoSpace || time.Since(unblocked) > maxBlocked:
 			err = fmt.Errorf("the change is recorded, but cannot proceed: %s", state.Waiting)
 		}
 

@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -91,7 +92,7 @@ func (s *Set) reconcile(ctx context.Context) (done bool, err error) {
 	}
 
 	if done, err = s.runtime.Admin.ApplyDisks(ctx, plan); !done {
-		return false, err
+		return false, adviseOnSpace(err)
 	}
 
 	s.mu.Lock()
@@ -134,7 +135,8 @@ func (s *Set) Update(ctx context.Context, c adminv2.DiskUpdate) (state adminv2.D
 	}
 
 	if state.Done, err = s.reconcile(ctx); err != nil {
-		state.Waiting = err.Error()
+		state.Waiting = control.Reason(err)
+		state.NoSpace = errors.As(err, new(noSpace))
 	}
 	state.Warnings = s.Warnings()
 	state.Offline = s.offlinePaths()

@@ -7,6 +7,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -89,7 +90,7 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 	case l.Change != nil:
 		return false, o.unblock(ctx, l, p.Lost)
 	case p.changes(l) == nil:
-		return !o.freeingSpace(p, l) && !slices.ContainsFunc(p.Leaving, func(n object.NodeID) bool {
+		return !o.freeingSpace(ctx, p, l) && !slices.ContainsFunc(p.Leaving, func(n object.NodeID) bool {
 			return o.Duty(ops.ServiceMeta, n) != adminv2.DutyNone || o.Duty(ops.ServiceBlocks, n) != adminv2.DutyNone
 		}), nil
 	}
@@ -102,10 +103,10 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 		return false, err
 	}
 
-	next, err := o.Place(l, p.changes(l))
-	if err == nil {
-		err = o.outlook(ctx, &next, l, 0) // refuses a change whose data does not fit
+	if err := o.Fleet.Refresh(ctx, nodeapi.Quiet); err != nil { // a new disk has only just started
+		return false, err
 	}
+	next, err := o.placeWithin(o.measure(ctx), l, p.changes(l))
 	if err != nil {
 		return false, err
 	}
@@ -120,12 +121,16 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 
 // freeingSpace reports whether a nearly full disk has yet to drop the blocks that it has handed over.
 // Uploads would still be refused, so the change is not complete for the operator.
-func (o *Ops) freeingSpace(p DiskPlan, l *catalog.Layout) bool {
+func (o *Ops) freeingSpace(ctx context.Context, p DiskPlan, l *catalog.Layout) bool {
 	own := p.Nodes()
-	return slices.ContainsFunc(o.Fleet.Nodes(), func(n ops.Node) bool {
+	freeing := slices.ContainsFunc(o.Fleet.Nodes(), func(n ops.Node) bool {
 		nearlyFull := n.WritableBytes() < min(n.TotalBytes/10, 1<<30)
 		return n.Up && n.Service == ops.ServiceBlocks && n.Disk != nil && nearlyFull && n.ReleasedEpoch < l.Blocks.Epoch && slices.Contains(own, n.ID)
 	})
+	if freeing {
+		o.Fleet.Look(ctx) // for the next call: an idle server lists its nodes rarely
+	}
+	return freeing
 }
 
 // unblock keeps a running layout change from waiting for lost nodes. A change that would copy data to

@@ -25,7 +25,7 @@ func diskRoles(current *catalog.Layout, disks int) (changes []catalog.RoleChange
 	return changes
 }
 
-func TestReplicasAndWitnessesFollowTheNumberOfDisks(t *testing.T) {
+func newOps(t *testing.T) *Ops {
 	cluster, _ := opstest.New(t)
 	_, rev, err := cluster.Store.CreateCluster(t.Context(), catalog.Cluster{ID: "test", Region: "test", ReplicationFactor: 1, PartitionBits: layout.DefaultBits})
 	if err == nil {
@@ -34,8 +34,12 @@ func TestReplicasAndWitnessesFollowTheNumberOfDisks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return &Ops{Cluster: cluster}
+}
 
-	o, l := &Ops{Cluster: cluster}, &catalog.Layout{}
+func TestReplicasAndWitnessesFollowTheNumberOfDisks(t *testing.T) {
+	o := newOps(t)
+	l := &catalog.Layout{}
 	for _, step := range []struct{ disks, staged, blocks, rows, mayFail int }{
 		{1, 0, 1, 1, 0}, {3, 2, 2, 3, 1}, {2, 0, 2, 2, 0}, {4, 0, 2, 3, 1}, {4, 3, 3, 3, 1}, {64, 2, 2, 3, 1},
 	} {

@@ -322,14 +322,20 @@ func (o *Ops) plan(ctx context.Context, bandwidth int64) (p LayoutPlan, expect, 
 	if err != nil {
 		return p, 0, 0, err
 	}
-	if p, err = o.Place(current, changes); err == nil {
-		err = o.outlook(ctx, &p, current, bandwidth)
+	u := o.measure(ctx)
+	if p, err = o.placeWithin(u, current, changes); err == nil {
+		o.outlook(&p, current, u, bandwidth)
 	}
 	return p, expect, staged, err
 }
 
 // Place computes the layout that changes make of current.
-func (o *Ops) Place(current *catalog.Layout, changes *catalog.StagedLayout) (p LayoutPlan, err error) {
+func (o *Ops) Place(current *catalog.Layout, changes *catalog.StagedLayout) (LayoutPlan, error) {
+	return o.place(current, changes, nil)
+}
+
+// place is Place with a limit on the partitions of some nodes.
+func (o *Ops) place(current *catalog.Layout, changes *catalog.StagedLayout, limits map[object.NodeID]int) (p LayoutPlan, err error) {
 	cluster := o.View().Cluster
 	if cluster.ID == "" {
 		return p, fault.New(fault.Unavailable, "the cluster does not exist yet")
@@ -351,11 +357,11 @@ func (o *Ops) Place(current *catalog.Layout, changes *catalog.StagedLayout) (p L
 	if err := o.checkCopies(current, changes, to.Roles); err != nil {
 		return p, err
 	}
-	if to.Meta, err = o.assign(current, &to, ops.ServiceMeta, o.copies(current, changes, ops.ServiceMeta), least); err != nil {
+	if to.Meta, err = o.assign(current, &to, ops.ServiceMeta, o.copies(current, changes, ops.ServiceMeta), least, limits); err != nil {
 		return p, err
 	}
 
-	if to.Blocks, err = o.assign(current, &to, ops.ServiceBlocks, o.copies(current, changes, ops.ServiceBlocks), least); err != nil {
+	if to.Blocks, err = o.assign(current, &to, ops.ServiceBlocks, o.copies(current, changes, ops.ServiceBlocks), least, limits); err != nil {
 		return p, err
 	}
 	if p.Layout, err = current.Begin(to, o.Now()); err != nil {
@@ -437,10 +443,10 @@ func merge(l *catalog.Layout, s *catalog.StagedLayout) catalog.Placement {
 
 // assign computes the assignment of a service's partitions, close to the
 // present one. There are as many as now, or as least says, or more if there are many nodes.
-func (o *Ops) assign(current *catalog.Layout, to *catalog.Placement, service string, copies int, least uint8) (layout.Assignment, error) {
+func (o *Ops) assign(current *catalog.Layout, to *catalog.Placement, service string, copies int, least uint8, limits map[object.NodeID]int) (layout.Assignment, error) {
 	ring := current.Ring(service)
 	// An abort may have left a service with fewer copies than the other has.
-	in := layout.Input{Bits: max(ring.Bits, least), ReplicationFactor: copies, ZoneRedundancy: min(to.ZoneRedundancy, copies)}
+	in := layout.Input{Bits: max(ring.Bits, least), ReplicationFactor: copies, ZoneRedundancy: min(to.ZoneRedundancy, copies), MaxPartitions: limits}
 	for _, r := range to.Roles {
 		if r.Service == service && !r.Witness {
 			in.Nodes = append(in.Nodes, layout.Node{ID: r.Node, Zone: r.Zone, Capacity: r.CapacityBytes})

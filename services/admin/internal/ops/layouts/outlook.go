@@ -2,7 +2,6 @@ package layouts
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,8 +11,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/cluster/nodeapi"
-	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/plan"
@@ -34,46 +31,29 @@ type Outlook struct {
 	LimitedBy string
 }
 
-// statisticsTimeout is how long a node may take to report its stored bytes.
-const statisticsTimeout = 3 * time.Second
-
 // outlook fills in the Outlook of a layout plan. The parameter `bandwidth` is the bytes per second
-// that each node receives, or 0 for the default. Errors: Invalid if the data does not fit on a
-// disk.
-func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *catalog.Layout, bandwidth int64) error {
+// that each node receives, or 0 for the default.
+func (o *Ops) outlook(p *LayoutPlan, current *catalog.Layout, u usage, bandwidth int64) {
 	out := &p.Outlook
 	out.Bandwidth = cmp.Or(bandwidth, plan.Usual.Bandwidth)
 	out.Before, out.After = safety(current), safety(p.Layout.Settled())
-	held, gained := o.storedBytes(ctx), map[string]int64{} // `gained` is indexed by disk
-	p.estimateMoves(current, held)
-	disks, most := map[string]ops.Node{}, int64(0)
-	nodes := map[object.NodeID]ops.Node{}
-	for _, n := range o.Fleet.Nodes() {
-		nodes[n.ID] = n
-	}
+	p.estimateMoves(current, u.held)
 
 	for _, service := range catalog.StorageServices {
-		size := partitionSizer(current.Ring(service), held)
+		size := partitionSizer(current.Ring(service), u.held)
 		after := p.Layout.Ring(service)
 		for i := range after.Assign {
 			part := layout.Partition(i)
-			sets, gains := keepers(after, part)
+			sets, _ := keepers(after, part)
 			out.StoredBefore += size(part, after) * int64(len(sets[0]))
 			out.StoredAfter += size(part, after) * int64(len(sets[len(sets)-1]))
-			for _, n := range gains {
-				disk := cmp.Or(nodes[n].FileSystem, n.String())
-				disks[disk] = nodes[n]
-				gained[disk] += size(part, after)
-			}
 		}
 	}
 
-	for disk, bytes := range gained {
-		out.Copied, most = out.Copied+bytes, max(most, bytes)
-		if n := disks[disk]; n.Up && n.TotalBytes > 0 && bytes > n.AvailableBytes {
-			return fault.New(fault.Invalid, "not enough space: the disk of node %s on %s has %s free, but would receive %s",
-				n.ID, n.Hostname, bytesText(n.AvailableBytes), bytesText(bytes))
-		}
+	most := int64(0)
+	for _, in := range u.inflows(current, &p.Layout) {
+		out.Copied += in.bytes
+		most = max(most, in.bytes)
 	}
 
 	out.Takes = time.Duration(float64(most) / float64(out.Bandwidth) * float64(time.Second))
@@ -81,7 +61,6 @@ func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *catalog.Layou
 		out.applyZoneLimits(p.Moves, slices.Concat(current.Roles, p.Layout.Roles), lines.Zones)
 	}
 	p.describeOutlook()
-	return nil
 }
 
 // applyZoneLimits increases the estimated duration (Takes) to account for the zones' bandwidth
@@ -111,22 +90,6 @@ func (o *Outlook) applyZoneLimits(moves []Move, roles []catalog.Role, lines map[
 		through(zone, lines[zone].Send, sent[zone])
 		through(zone, lines[zone].Receive, received[zone])
 	}
-}
-
-// storedBytes returns the bytes stored on each storage node that responds in time.
-func (o *Ops) storedBytes(ctx context.Context) map[object.NodeID]int64 {
-	up := slices.DeleteFunc(slices.Clone(o.Nodes()), func(n ops.Node) bool { return !n.Up })
-	answers := ops.AskEach(ctx, o.Cluster, up, ops.Question{Services: ops.StorageServices, Timeout: statisticsTimeout},
-		func(ctx context.Context, r nodeapi.Remote) (nodeapi.Statistics, error) { return r.Statistics(ctx) })
-	held := map[object.NodeID]int64{}
-	for id, s := range answers.Success {
-		if s.Blocks != nil {
-			held[id] = s.Blocks.LiveBytes
-		} else if s.Rows != nil {
-			held[id] = s.Rows.DiskBytes
-		}
-	}
-	return held
 }
 
 // estimateMoves sets the size of each move whose source node has reported its stored bytes.

@@ -96,7 +96,7 @@ func (o *Ops) planRecovery(ctx context.Context, l *catalog.Layout, staged *catal
 	if p.Layout, err = base.Begin(to, o.Now()); err != nil {
 		return nil, err
 	}
-	if err := o.outlook(ctx, &p, &base, 0); err != nil {
+	if err := o.measure(ctx).checkFit(&base, &p.Layout); err != nil {
 		return nil, err
 	}
 
@@ -158,10 +158,10 @@ func (o *Ops) placeSurvivors(l, base *catalog.Layout, staged *catalog.StagedLayo
 		to.Roles = slices.DeleteFunc(to.Roles, func(r catalog.Role) bool { return r.Witness })
 	}
 
-	if to.Meta, err = o.assign(base, &to, ops.ServiceMeta, rows, to.Bits); err != nil {
+	if to.Meta, err = o.assign(base, &to, ops.ServiceMeta, rows, to.Bits, nil); err != nil {
 		return to, err
 	}
-	to.Blocks, err = o.assign(base, &to, ops.ServiceBlocks, blocks, to.Bits)
+	to.Blocks, err = o.assign(base, &to, ops.ServiceBlocks, blocks, to.Bits, nil)
 	return to, err
 }
 
