@@ -56,6 +56,13 @@ func (s *Set) Plan(zone string) admin.DiskPlan {
 			p.Roles = append(p.Roles, d.roles(zone)...)
 		}
 	}
+
+	if s.m.count((*disk).online) == len(s.m.Disks) { // rebalancing would wait for an offline disk
+		p.Outgrown = map[string][]int64{}
+		for _, d := range s.m.Disks {
+			p.Outgrown[d.Path] = d.Outgrown
+		}
+	}
 	return p
 }
 

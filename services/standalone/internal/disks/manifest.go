@@ -38,6 +38,8 @@ type Disk struct {
 	Meta    object.NodeID `json:"meta,omitzero"`
 	Blocks  object.NodeID `json:"blocks,omitzero"`
 	Size    int64         `json:"size,omitempty"`
+	// Outgrown lists the earlier values of Size.
+	Outgrown []int64 `json:"outgrown,omitempty"`
 }
 
 // manifest lists the disks of a store.

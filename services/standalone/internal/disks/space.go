@@ -1,6 +1,7 @@
 package disks
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/disk/freespace"
 )
 
 // noSpace explains a change that does not fit, with the next step.
@@ -35,4 +37,35 @@ func adviseOnSpace(err error) error {
 			"If hangar object lost then lists nothing and you miss no object, delete " + strings.Join(outdated, " ")
 	}
 	return noSpace{fmt.Errorf("%s. The change begins once there is space. %s", control.Reason(err), advice)}
+}
+
+// recordSize follows a file system that has grown by more than a twentieth. The size of a ZFS dataset
+// varies all the time, and must not keep the data moving. The caller holds mu.
+func (d *Disk) recordSize(size int64) {
+	if size <= d.Size+d.Size/20 {
+		return
+	}
+	if d.Size > 0 {
+		d.Outgrown = append(d.Outgrown, d.Size)
+	}
+	d.Size = size
+}
+
+// measure records the size of a disk that serves.
+func (s *Set) measure(d *disk) error {
+	return bounded(func() error {
+		size, err := freespace.Size(d.Path)
+
+		d.copying.Lock()
+		err = cmp.Or(s.checkMarker(d), err) // a bare mount point has the size of another file system
+		d.copying.Unlock()
+		if err != nil {
+			return err
+		}
+
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		d.recordSize(size)
+		return nil
+	})
 }

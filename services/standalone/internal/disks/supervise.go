@@ -218,7 +218,10 @@ func (s *Set) serve(g *lifecycle.Group, d *disk) error {
 // check returns an error if a disk is absent, hangs or fails. A full disk stays online. Nodes report
 // both alike, so a write decides.
 func (s *Set) check(g *lifecycle.Group, d *disk, nodes map[string]func() error, probed *time.Time) error {
-	err := s.update(d)
+	err := s.measure(d)
+	if err == nil {
+		err = s.update(d)
+	}
 	if err == nil {
 		err = bounded(func() error {
 			for _, failing := range nodes {
@@ -288,7 +291,7 @@ func (s *Set) identify(d *disk) error {
 	if err != nil {
 		return err
 	}
-	if locked(s, func() bool { d.Size = size; return d.HasMeta }) {
+	if locked(s, func() bool { d.recordSize(size); return d.HasMeta }) {
 		err = s.identifyNode(d.Path, catalog.ServiceMeta, meta.Identify, &d.Meta)
 	}
 	return cmp.Or(err, s.identifyNode(d.Path, catalog.ServiceBlocks, blocks.Identify, &d.Blocks))

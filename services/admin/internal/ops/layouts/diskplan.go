@@ -25,6 +25,8 @@ type DiskPlan struct {
 	// the layout is kept, unless Exactly is set.
 	Copies  int
 	Exactly bool
+	// Outgrown has the former sizes of each disk. A role with such a capacity gets the present size.
+	Outgrown map[string][]int64
 }
 
 // Nodes lists the nodes that the server runs.
@@ -49,7 +51,11 @@ func (p DiskPlan) changes(l *catalog.Layout) *catalog.StagedLayout {
 	added := slices.Clone(p.Roles)
 	for _, r := range l.Roles {
 		if i := slices.IndexFunc(added, func(wanted catalog.Role) bool { return wanted.Node == r.Node }); i >= 0 {
-			if r.Disk != added[i].Disk { // the operator's capacity, zone and tags stay
+			grown := slices.Contains(p.Outgrown[added[i].Disk], r.CapacityBytes)
+			if grown {
+				r.CapacityBytes = added[i].CapacityBytes
+			}
+			if grown || r.Disk != added[i].Disk { // the operator's capacity, zone and tags stay
 				r.Disk = added[i].Disk
 				s.Changes = append(s.Changes, catalog.RoleChange{Node: r.Node, Role: &r})
 			}

@@ -57,3 +57,15 @@ func TestReplicasAndWitnessesFollowTheNumberOfDisks(t *testing.T) {
 		}
 	}
 }
+
+func TestCapacityFollowsAGrownDiskUnlessTheOperatorHasSetIt(t *testing.T) {
+	role := catalog.Role{Node: object.NodeID{'b'}, Service: catalog.ServiceBlocks, Disk: "/mnt/a", CapacityBytes: 800}
+	plan := DiskPlan{Roles: []catalog.Role{role}, Outgrown: map[string][]int64{role.Disk: {200, 400}}}
+	for before, want := range map[int64]int64{200: 800, 300: 300, 800: 800} {
+		role.CapacityBytes = before
+		l := &catalog.Layout{Roles: []catalog.Role{role}}
+		if got := merge(l, plan.changes(l)).Roles[0].CapacityBytes; got != want {
+			t.Errorf("a capacity of %d becomes %d, want %d", before, got, want)
+		}
+	}
+}

@@ -112,6 +112,8 @@ func describeDisk(r catalog.Role, n ops.Node, partitions int, changing bool) adm
 		d.Detail = fmt.Sprintf("blocks to fetch or hand over: %d", n.PendingBlocks)
 	case n.Uncompared || n.Unfilled > 0:
 		d.State, d.Detail = "syncing", "not yet compared with all other disks"
+	case n.TotalBytes-n.TotalBytes/10 > r.CapacityBytes:
+		d.Detail = fmt.Sprintf("the layout uses %d %% of it: see hangar layout assign", r.CapacityBytes/max(n.TotalBytes/100, 1))
 	}
 	return d
 }
