@@ -13,6 +13,7 @@ import (
 
 	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
+	"hangar.example/hangar.git/services/internal/diskerrors"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
@@ -94,6 +95,7 @@ type Service struct {
 	ready    chan struct{}
 	followed atomic.Uint64 // the epoch whose partitions are served
 	disk     *diskprobe.Probe
+	errors   *diskerrors.Counter
 
 	opened sync.RWMutex // held while the state of the store is looked at
 	store  *store.Store // guarded by opened; nil before it is open and when it closes
@@ -124,8 +126,9 @@ func New(cfg Config, deps Deps) (*Service, error) {
 	}
 	return &Service{
 		cfg: cfg, dirs: dirs, deps: deps, node: node, ready: make(chan struct{}),
-		log:  deps.Telemetry.Logger.With("node", node.String()),
-		disk: diskprobe.New(cfg.Dir, nil, deps.Telemetry.Logger),
+		log:    deps.Telemetry.Logger.With("node", node.String()),
+		disk:   diskprobe.New(cfg.Dir, nil, deps.Telemetry.Logger),
+		errors: openErrorCounter(cfg.Dir, dirs, deps.Telemetry.Logger),
 	}, nil
 }
 
@@ -144,6 +147,9 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 		idx, st, err := s.open(g, m, set)
 		if err != nil {
+			return err
+		}
+		if err := s.errors.Start(g, set); err != nil {
 			return err
 		}
 		g.Go("store", st.Run)
@@ -176,6 +182,7 @@ func (s *Service) Run(ctx context.Context) error {
 		r.start(g, s.ready)
 		s.deps.Telemetry.Health.Register(service, func(context.Context) error { return s.check() })
 		s.deps.Telemetry.Health.Warn(service, s.warnings)
+		s.deps.Telemetry.Health.Warn(diskerrors.Source, s.errors.Warnings)
 		s.deps.Telemetry.Health.Warn("index size", idx.AddressSpaceWarnings)
 		// This comes last, because following the first layout makes the node ready.
 		g.Go("layout", func(ctx context.Context) error { return s.follow(ctx, endpoint, st) })
@@ -224,12 +231,14 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 	}
 	st, err = store.Open(s.cfg.Dir, idx, store.Options{
 		Damaged:     idx.damaged,
+		Errors:      s.errors,
 		Node:        s.node,
 		Directories: s.dirs,
 		Segments: segment.Options{
 			SegmentBytes: s.cfg.SegmentMiB << 20,
 			ReserveBytes: s.cfg.ReserveMiB << 20,
 			OnSync:       m.observeSync,
+			OnWriteError: func(segments string, err error) { s.errors.WriteFailed(filepath.Dir(segments), err) },
 			Log:          s.log,
 		},
 		Grace:       cmp.Or(s.cfg.GCGrace, defaultGrace),

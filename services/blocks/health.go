@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"time"
 
 	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
+	"hangar.example/hangar.git/services/internal/diskerrors"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
 	"hangar.example/hangar.git/shared/runtime/process"
@@ -90,7 +92,19 @@ func (s *Service) Disks() (nodeapi.Disk, []nodeapi.Directory) {
 		d.all, d.dirs = s.look()
 		d.at = time.Now()
 	}
+	d.all.Errors = s.errors.Sum()
 	return d.all, d.dirs
+}
+
+// openErrorCounter forgets the errors of directories that are drained, lost or no longer listed.
+func openErrorCounter(main string, dirs []volume.Spec, log *slog.Logger) *diskerrors.Counter {
+	var inUse []string
+	for _, d := range dirs {
+		if d.Use == volume.Write && d.Path != volume.Main {
+			inUse = append(inUse, d.Path)
+		}
+	}
+	return diskerrors.Open(main, log, inUse...)
 }
 
 // look finds out what Disks says.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"hangar.example/hangar.git/services/internal/diskerrors"
 	"hangar.example/hangar.git/services/meta/internal/admission"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/services/meta/internal/journal"
@@ -109,6 +110,7 @@ type Service struct {
 	followed atomic.Uint64 // the epoch whose partitions are served
 	gate     atomic.Pointer[admission.Gate]
 	disk     *diskprobe.Probe
+	errors   *diskerrors.Counter
 	syncs    prometheus.Histogram
 	failing  atomic.Pointer[func() error] // set once the store is open
 	ages     *ageTracker
@@ -164,9 +166,10 @@ func New(cfg Config, deps Deps) (*Service, error) {
 	deps.Caller = meter.Caller()
 	s := &Service{
 		cfg: cfg, deps: deps, node: node, ages: ages, rows: rows, ready: make(chan struct{}), meter: meter,
-		log:   deps.Telemetry.Logger.With("node", node.String()),
-		syncs: newSyncs(),
-		disk:  diskprobe.New(cfg.Dir, nil, deps.Telemetry.Logger),
+		log:    deps.Telemetry.Logger.With("node", node.String()),
+		syncs:  newSyncs(),
+		errors: diskerrors.Open(cfg.Dir, deps.Telemetry.Logger),
+		disk:   diskprobe.New(cfg.Dir, nil, deps.Telemetry.Logger),
 	}
 	if deps.Others {
 		ages.peers = &agePeers{Service: s}
@@ -181,6 +184,7 @@ func (s *Service) Ready() <-chan struct{} { return s.ready }
 // DescribeDisk completes the measurement of the node's file system.
 func (s *Service) DescribeDisk(d *nodeapi.Disk) {
 	d.ReserveBytes = min(d.FreeBytes, s.cfg.ReserveMiB<<20)
+	d.Errors = s.errors.Sum()
 }
 
 // node is what a running service consists of.
@@ -283,7 +287,8 @@ func (s *Service) load(g *lifecycle.Group) (n node, err error) {
 		return n, err
 	}
 	n.writer = kv.NewCommitter(n.store)
-	if n.large, err = bodies.New(n.store, n.writer, bodies.Options{DeadShare: s.cfg.DeadShare, CacheDivisor: s.cfg.cacheDivisor(), Log: s.log}); err != nil {
+	unreadable := func(err error) { s.errors.ReadFailed(s.cfg.Dir, err) }
+	if n.large, err = bodies.New(n.store, n.writer, bodies.Options{DeadShare: s.cfg.DeadShare, CacheDivisor: s.cfg.cacheDivisor(), OnReadError: unreadable, Log: s.log}); err != nil {
 		return n, err
 	}
 	bits := s.deps.Control.View().Cluster.PartitionBits
@@ -301,6 +306,10 @@ func (s *Service) load(g *lifecycle.Group) (n node, err error) {
 	if n.set, err = s.background(g); err != nil {
 		return n, err
 	}
+	if err := s.errors.Start(g, n.set); err != nil {
+		return n, err
+	}
+	s.deps.Telemetry.Health.Warn(diskerrors.Source, s.errors.Warnings)
 	n.count, err = newCountWorker(n.set, n.rows)
 	return n, err
 }
@@ -375,6 +384,7 @@ func (s *Service) open(g *lifecycle.Group) (*badgerkv.Store, *journal.Store, err
 			NoSync:       !s.cfg.Sync,
 			ZeroAhead:    process.Staggered(s.node, 7<<17),
 			OnSync:       func(d time.Duration) { s.syncs.Observe(d.Seconds()) },
+			OnWriteError: func(_ string, err error) { s.errors.WriteFailed(s.cfg.Dir, err) },
 			Log:          s.log,
 		},
 		Restored: restored,

@@ -42,10 +42,11 @@ func fetch(ctx context.Context, c *http.Client, url string) (string, error) {
 
 // DisksRedundant returns nil if all disks of a server are online and hold all of their data.
 func DisksRedundant(admin string) error {
+	lags := func(d adminv2.DiskStatus) bool { return d.State != "ok" && d.State != "failing" } // its errors are repaired
 	var update adminv2.DiskUpdateState
 	var health adminv2.ClusterHealth
 	err := errors.Join(harness.AdminCall(admin, "POST", "/v2/UpdateDisks", adminv2.DiskUpdate{}, &update), harness.AdminCall(admin, "GET", "/v2/GetClusterHealth", nil, &health))
-	if err == nil && (!update.Done || len(update.Warnings) > 0 || health.Disks == nil || slices.ContainsFunc(health.Disks.Disks, func(d adminv2.DiskStatus) bool { return d.State != "ok" })) {
+	if err == nil && (!update.Done || len(update.Warnings) > 0 || health.Disks == nil || slices.ContainsFunc(health.Disks.Disks, lags)) {
 		return fmt.Errorf("the disks are not in sync: %+v, %+v", update, health.Disks)
 	}
 	return err

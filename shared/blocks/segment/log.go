@@ -48,6 +48,8 @@ type Options struct {
 	ZeroAhead int64
 	// OnSync learns how long each fsync took.
 	OnSync func(time.Duration)
+	// OnWriteError, unless nil, is called for each failed write or sync of records. It must not wait.
+	OnWriteError func(dir string, err error)
 	// First is the number after which those of new files begin, for several logs
 	// whose numbers must not meet.
 	First ID
@@ -136,6 +138,9 @@ func Open(dir string, opts Options, durable map[ID]int64) (*Log, error) {
 		next: opts.First + 1, files: make(map[ID]*file),
 	}
 	l.prefetchesLeft.Store(firstReads)
+	if opts.OnWriteError != nil {
+		l.vitals.report = func(err error) { opts.OnWriteError(dir, err) }
+	}
 	if opts.ReadOnly {
 		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 			return l, nil

@@ -16,6 +16,7 @@ type vitals struct {
 	busy, since        atomic.Int64
 	begun              atomic.Uint64 // writes and syncs so far
 	writtenBytes, read atomic.Int64
+	report             func(error) // gets each failure; may be nil
 }
 
 // begin notes that a write or sync begins; end follows.
@@ -32,6 +33,9 @@ func (v *vitals) end(now time.Time, err error) {
 	v.busy.Add(-1)
 	if err != nil {
 		v.failed.Store(&err)
+		if v.report != nil {
+			v.report(err)
+		}
 	} else if v.failed.Load() != nil {
 		v.failed.Store(nil)
 	}

@@ -14,8 +14,12 @@ type DiskOverview struct {
 type DiskStatus struct {
 	Path       string `json:"path"`
 	Zone       string `json:"zone"`
-	State      string `json:"state" jsonschema:"ok, offline, unwritable, filling, syncing or draining"`
+	State      string `json:"state" jsonschema:"ok, offline, unwritable, failing, filling, syncing or draining"`
 	Detail     string `json:"detail,omitempty"`
 	UsedBytes  int64  `json:"usedBytes"`
 	TotalBytes int64  `json:"totalBytes"`
+	// The errors are counted until the operator clears them, even if the data was repaired.
+	ReadErrors     int64 `json:"readErrors,omitempty"`
+	WriteErrors    int64 `json:"writeErrors,omitempty"`
+	ChecksumErrors int64 `json:"checksumErrors,omitempty"`
 }

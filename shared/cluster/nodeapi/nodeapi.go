@@ -172,6 +172,8 @@ type Disk struct {
 	ReserveBytes int64 `json:"reserveBytes,omitempty"`
 	// ReleasedEpoch is the last epoch in which a block node has freed the space of its former partitions.
 	ReleasedEpoch uint64 `json:"releasedEpoch,omitempty"`
+	// Errors counts the errors of the node's disks since the operator last cleared them.
+	Errors DiskErrors `json:"errors,omitzero"`
 }
 
 // Register makes self visible to List until stop is called or the connection

@@ -97,9 +97,9 @@ func (s *Set) Task(o TaskOptions) (*Task, error) {
 		return t, nil
 	}
 	for _, v := range []Variable{
-		{o.Name + "-interval", t.intervalText, t.setInterval},
-		{o.Name + "-last-completed", func() string { return clock(t.now().Ended) }, nil},
-		{o.Name + "-next-run", func() string { return clock(t.next()) }, nil},
+		{Name: o.Name + "-interval", Get: t.intervalText, Set: t.setInterval},
+		{Name: o.Name + "-last-completed", Get: func() string { return clock(t.now().Ended) }},
+		{Name: o.Name + "-next-run", Get: func() string { return clock(t.next()) }},
 	} {
 		if err := s.Variable(v); err != nil {
 			return nil, err

@@ -17,6 +17,8 @@ type Variable struct {
 	// Set checks a value and takes it. It takes whatever Get returns. nil: it
 	// can only be read.
 	Set func(value string) error
+	// Transient keeps the value from being saved, and set again at the next start.
+	Transient bool
 }
 
 // Variable adds a variable, and gives it the value that was kept of it. A value

@@ -180,6 +180,8 @@ func (s *Set) SetVariable(_ context.Context, name, value string) error {
 		return err
 	case err != nil:
 		return fault.Wrap(fault.Invalid, err, "%s", name)
+	case v.Transient:
+		return nil
 	}
 	if err := s.memory.setVariable(name, v.Get()); err != nil {
 		if undone := v.Set(before); undone != nil {

@@ -176,6 +176,10 @@ func TestCorruptionIsRepaired(t *testing.T) {
 			m.check()
 			m.awaitRedundant()
 			m.hangar("repair", "scrub", "start", "--wait")
+			if name == "blocks" {
+				m.awaitStatus("checksum errors")
+				m.hangar("worker", "set", "disk-errors", "0")
+			}
 			m.checkWithoutEach(paths[1:])
 		})
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
@@ -59,10 +60,13 @@ func (rd *Reader) splitIntact(ctx context.Context, all []object.Hash) (intact, o
 }
 
 // recordUnreadable marks the copy of a block at a location as missing, and queues its repair.
-func (rd *Reader) recordUnreadable(ctx context.Context, h object.Hash, at segment.Location) {
+func (rd *Reader) recordUnreadable(ctx context.Context, h object.Hash, at segment.Location, cause error) {
 	ctx = context.WithoutCancel(ctx)
 	known, _, err := rd.find(h)
 	if err == nil && !known.Missing() {
+		if dir, open := rd.log.PathOf(at.Segment); open && !errors.Is(cause, segment.ErrGone) {
+			rd.opts.Errors.ReadFailed(dir, cause)
+		}
 		err = rd.committer.Update(ctx, func(tx *kv.Tx) error { return index.SetDefect(tx, h, at, index.Unreadable, true) })
 	}
 	if err == nil && (!known.Missing() || rd.resync.Wanted() < maxQueuedMissing) {

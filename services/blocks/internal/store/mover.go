@@ -79,7 +79,7 @@ func (m *mover) visit(e segment.Entry) (err error) {
 		m.skipped = true
 		if c.liesAt(e.Hash, e.Location) {
 			c.counters.CorruptReads.Add(1)
-			c.reader.recordUnreadable(m.ctx, e.Hash, e.Location)
+			c.reader.recordUnreadable(m.ctx, e.Hash, e.Location, err)
 		}
 		return nil // a live record stays, and so does the segment
 	}

@@ -125,12 +125,12 @@ func (rd *Reader) reading(ctx context.Context, h object.Hash, read readFunc, che
 				rd.counters.CorruptReads.Add(1)
 				rd.opts.Log.LogAttrs(ctx, slog.LevelError, "a stored block is corrupt",
 					slog.String("block", h.String()), slog.Any("error", err))
-				rd.recordUnreadable(ctx, h, at)
+				rd.recordUnreadable(ctx, h, at, err)
 			}
 			return b, err
 		}
 	}
-	rd.recordUnreadable(ctx, h, at)
+	rd.recordUnreadable(ctx, h, at, segment.ErrGone)
 	return blockapi.Block{}, fault.New(fault.Corrupt, "block %s: its segment is missing", h)
 }
 

@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
+	"hangar.example/hangar.git/services/internal/diskerrors"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/blocks/segment"
@@ -51,6 +52,8 @@ type Options struct {
 	// Damaged reports whether the index has lost something that is not found again:
 	// nothing is deleted then. Nil: never.
 	Damaged func() bool
+	// Errors, unless nil, counts the blocks that cannot be read.
+	Errors *diskerrors.Counter
 	// Verifier decides whether an owner lives.
 	Verifier blockapi.Verifier
 	// Rows lets the sweep list the live versions. Without it, the sweep verifies every owner.

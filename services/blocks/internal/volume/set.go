@@ -348,6 +348,14 @@ func (s *Set) Has(id segment.ID) bool {
 	return v != nil && v.log.Has(id)
 }
 
+// PathOf returns the data directory of a segment.
+func (s *Set) PathOf(id segment.ID) (path string, open bool) {
+	if v := s.of(id); v != nil {
+		return v.Path, true
+	}
+	return "", false
+}
+
 // Reliable reports whether a segment is in a directory that is neither failing nor being drained.
 func (s *Set) Reliable(id segment.ID) bool {
 	v := s.of(id)

@@ -23,6 +23,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -59,6 +60,8 @@ type Options struct {
 	DeadShare float64
 	// CacheDivisor reduces the cache of records where several nodes share a process.
 	CacheDivisor int
+	// OnReadError, unless nil, is called for each record that is corrupt or cannot be read.
+	OnReadError func(error)
 	// Log gets what was found wrong.
 	Log *slog.Logger
 }
@@ -98,6 +101,9 @@ func (l *Log) Counters() *Counters { return &l.counters }
 func New(j *journal.Store, writer *kv.Committer, opts Options) (*Log, error) {
 	if opts.DeadShare <= 0 {
 		opts.DeadShare = 0.5
+	}
+	if opts.OnReadError == nil {
+		opts.OnReadError = func(error) {}
 	}
 	if opts.Log == nil {
 		opts.Log = slog.New(slog.DiscardHandler)
@@ -216,6 +222,8 @@ func (l *Log) load(ctx context.Context, at segment.Location) ([]byte, error) {
 	s.End(err)
 	if fault.Is(err, fault.Corrupt) {
 		l.corrupt(ctx, at, err)
+	} else if err != nil && !errors.Is(err, segment.ErrGone) {
+		l.opts.OnReadError(err)
 	}
 	return data, err
 }
@@ -234,6 +242,7 @@ func (l *Log) bodyIn(ctx context.Context, data, rk []byte, at segment.Location, 
 
 func (l *Log) corrupt(ctx context.Context, at segment.Location, err error) {
 	l.counters.CorruptReads.Add(1)
+	l.opts.OnReadError(err)
 	l.opts.Log.LogAttrs(ctx, slog.LevelError, "the body of a row is corrupt",
 		slog.Uint64("segment", uint64(at.Segment)), slog.Int64("offset", at.Offset), slog.Any("error", err))
 }

@@ -8,8 +8,10 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
+	"hangar.example/hangar.git/services/internal/diskerrors"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -69,6 +71,10 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 			unsafe = cmp.Or(unsafe, d.Path+" is catching up with the other disks")
 		}
 	}
+	for i := range v.Disks {
+		addErrors(&v.Disks[i], roles, nodes)
+	}
+
 	redundant, spare := margins(l, writable)
 	v.Redundant, v.MayFail = redundant && unsafe == "", spare && unsafe == ""
 	switch {
@@ -89,6 +95,9 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 	}
 	if caveat := unknownDevices(roles, nodes); caveat != "" && v.Redundant {
 		v.Summary = caveat + " If they are: " + v.Summary
+	}
+	if i := slices.IndexFunc(v.Disks, func(d adminv2.DiskStatus) bool { return d.State == "failing" }); i >= 0 && v.Redundant {
+		v.Summary = v.Disks[i].Path + " is failing. Only if its copies are still intact: " + v.Summary
 	}
 	h.Disks = v
 }
@@ -116,6 +125,26 @@ func describeDisk(r catalog.Role, n ops.Node, partitions int, changing bool) adm
 		d.Detail = fmt.Sprintf("the layout uses %d %% of it: see hangar layout assign", r.CapacityBytes/max(n.TotalBytes/100, 1))
 	}
 	return d
+}
+
+// addErrors adds the error counts of a disk's nodes to its status.
+func addErrors(d *adminv2.DiskStatus, roles []catalog.Role, nodes map[object.NodeID]ops.Node) {
+	var sum nodeapi.DiskErrors
+	for _, r := range roles {
+		n := nodes[r.Node]
+		if r.Disk != d.Path || r.Zone != d.Zone || n.Disk == nil {
+			continue
+		}
+		sum = sum.Plus(n.Errors)
+		if d.State == "ok" && slices.Contains(n.WarningSources, diskerrors.Source) {
+			d.State = "failing"
+		}
+	}
+
+	d.ReadErrors, d.WriteErrors, d.ChecksumErrors = sum.Read, sum.Write, sum.Checksum
+	if sum.Total() > 0 {
+		d.Detail = strings.TrimPrefix(d.Detail+"; "+sum.String(), "; ")
+	}
 }
 
 // margins reports whether, after the loss of one more node, every acknowledged write would still

@@ -121,3 +121,19 @@ func TestZonesOnOneDeviceAreReportedWithoutAProblem(t *testing.T) {
 		}
 	}
 }
+
+func TestDiskShowsTheErrorsOfBothNodes(t *testing.T) {
+	l, nodes := healthyDisks(3)
+	nodes[object.NodeID{'m'}].Errors.Read = 1
+	n := nodes[object.NodeID{'b'}]
+	n.Errors.Checksum = 30
+	n.WarningSources = []string{"disk errors"}
+	nodes[object.NodeID{'b'}] = n
+
+	var h Health
+	h.checkStorage(l, nodes, nil)
+	want := "1 read, 0 write and 30 checksum errors"
+	if d := h.Disks.Disks; d[0].State != "failing" || d[0].Detail != want || d[1].State != "ok" || d[1].Detail != "" {
+		t.Errorf("got %+v, want only the first disk failing with %s", d, want)
+	}
+}

@@ -3,6 +3,7 @@ package problems
 import (
 	"slices"
 
+	"hangar.example/hangar.git/services/internal/diskerrors"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
@@ -52,6 +53,7 @@ var kinds = map[string]kind{
 	"backup-stalled":    {severity: warning, private: true, nextStep: "Check the destination's disk or mount, then restart the backup or its server."},
 	"backup-damaged":    {severity: warning, private: true, nextStep: "Check the destination's disk, and run hangar backup DEST --verify until it finds no damage. If it keeps finding some, back up to a new disk."},
 	"backup-unsafe":     {severity: warning, private: true, nextStep: "Correct the backup's settings. After a move, run: hangar backup OLD-DEST --retire"},
+	"disk-errors":       {severity: warning, sources: []string{diskerrors.Source}, nextStep: "Check the disk's cable and SMART data, and replace the disk unless you find another cause. To clear the counts, use: hangar worker set disk-errors 0"},
 	"disk-space":        {severity: warning, nextStep: "Add capacity or delete objects. See docs/operations/disks.md."},
 	"node-not-starting": {severity: warning, nextStep: "Follow the steps in the node's log."},
 	"system-disk":       {severity: warning, sources: []string{"system disk"}, nextStep: "Free space on that disk. Deleting objects does not help, because they are on the other disks."},
