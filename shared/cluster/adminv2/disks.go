@@ -5,6 +5,7 @@ type DiskOverview struct {
 	Disks       []DiskStatus `json:"disks"`
 	Copies      int          `json:"copies" jsonschema:"the number of disks that hold each object"`
 	UsableBytes int64        `json:"usableBytes" jsonschema:"the capacity for objects"`
+	FreeBytes   *int64       `json:"freeBytes,omitempty" jsonschema:"the size of the objects that fit until the first disk reaches its reserve; absent during a layout change"`
 	Redundant   bool         `json:"redundant" jsonschema:"the loss of any one disk would lose no data right now"`
 	MayFail     bool         `json:"mayFail" jsonschema:"it would also cause no failed request"`
 	Summary     string       `json:"summary"`

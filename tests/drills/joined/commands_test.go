@@ -32,7 +32,8 @@ func TestFirstOfTwoDies(t *testing.T) {
 			}
 			const command = "hangar machine remove attic --lost"
 			status := parents.says(command)
-			if !strings.Contains(status, "waiting for attic") || strings.Contains(status, "local") || strings.Contains(status, "DOWN") {
+			// The default zone belongs in the table, and the advice names the machine.
+			if !strings.Contains(status, "waiting for attic") || strings.Count(status, "local") != 1 || strings.Contains(status, "DOWN") {
 				t.Errorf("hangar status:\n%s", status)
 			}
 			parents.refuses(command, "layout", "config", "--copies", "1")

@@ -35,7 +35,7 @@ func machineListCommand(c *command.CLI) *cobra.Command {
 		RunE: command.Runs(c, adminclient.ListMachines, func(p *terminal.Page, l adminv2.Machines) {
 			t := terminal.NewTable("NAME", "ZONE", "ID", "STATE", "STORES")
 			for _, m := range l.Machines {
-				t.Row(m.Name, zoneLabel(m), command.ShortID(m.ID), machineState(m), machineDuties(m))
+				t.Row(m.Name, m.Zone, command.ShortID(m.ID), machineState(m), machineDuties(m))
 			}
 			p.Table(t)
 		}),

@@ -18,18 +18,6 @@ import (
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
-// firstZone is the zone of a server that was started without HANGAR_ZONE.
-const firstZone = "local"
-
-// zoneLabel returns a machine's zone for display. The default zone of the first machine is shown as
-// the machine's name, because the default zone of every joined machine is that machine's name.
-func zoneLabel(m adminv2.Machine) string {
-	if m.Zone == firstZone {
-		return m.Name
-	}
-	return m.Zone
-}
-
 // printMachines prints the status of joined machines, with a row for each machine instead of each
 // node.
 func printMachines(p *terminal.Page, s adminv2.ClusterStatus) {
@@ -37,6 +25,7 @@ func printMachines(p *terminal.Page, s adminv2.ClusterStatus) {
 	for _, m := range s.Overview.Machines {
 		state := machineState(m)
 		free := terminal.Cell{}
+		disks := map[string]adminv2.FreeSpace{} // of the block nodes, by file system
 		for _, n := range s.Nodes {
 			if !m.Up || !n.IsUp || !slices.Contains(m.Nodes, n.ID) {
 				continue
@@ -44,11 +33,15 @@ func printMachines(p *terminal.Page, s adminv2.ClusterStatus) {
 			if n.Failing != "" {
 				state = nodeState(p, n)
 			}
+			if n.Service == "blocks" && n.DataPartition != nil {
+				disks[cmp.Or(n.DataPartition.FileSystem, n.ID)] = *n.DataPartition
+				n.DataPartition = totalSpace(disks)
+			}
 			if n.Service == "blocks" || free == (terminal.Cell{}) {
 				free = freeSpace(n, map[string]string{})
 			}
 		}
-		t.Row(m.Name, zoneLabel(m), state, free, machineDuties(m))
+		t.Row(m.Name, m.Zone, state, free, machineDuties(m))
 	}
 
 	p.Table(t)
@@ -56,6 +49,15 @@ func printMachines(p *terminal.Page, s adminv2.ClusterStatus) {
 	printOverview(p, s.Overview)
 	printFailing(p, s)
 	printNotes(p, s)
+}
+
+func totalSpace(disks map[string]adminv2.FreeSpace) *adminv2.FreeSpace {
+	var sum adminv2.FreeSpace
+	for _, d := range disks {
+		sum.Available += d.Available
+		sum.Total += d.Total
+	}
+	return &sum
 }
 
 // printOverview prints the cluster's fault tolerance and the recommended next steps.
@@ -160,5 +162,8 @@ func printDisks(p *terminal.Page, v *adminv2.DiskOverview) {
 	p.Table(t)
 	p.Line()
 	p.Line("Usable space: ", terminal.Bytes(v.UsableBytes), ", with each object on ", terminal.Plural(int64(v.Copies), "disk"), ".")
+	if v.FreeBytes != nil {
+		p.Line("Free for new objects: ", terminal.Bytes(*v.FreeBytes), ", until the first disk is full.")
+	}
 	p.Line(terminal.Strong(v.Summary))
 }

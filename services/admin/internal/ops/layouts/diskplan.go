@@ -1,6 +1,7 @@
 package layouts
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -68,6 +69,7 @@ func (p DiskPlan) changes(l *catalog.Layout) *catalog.StagedLayout {
 	}
 
 	for _, r := range added {
+		r.Zone = cmp.Or(ZoneOf(l, slices.Concat(p.Nodes(), p.Lost)), r.Zone)
 		s.Changes = append(s.Changes, catalog.RoleChange{Node: r.Node, Role: &r})
 	}
 	if !p.Exactly {
@@ -83,6 +85,21 @@ func (p DiskPlan) changes(l *catalog.Layout) *catalog.StagedLayout {
 		return nil
 	}
 	return &s
+}
+
+// ZoneOf returns the zone that the layout gives a machine's nodes, or "" if they have none or several.
+// The operator may have assigned another one than the machine's setting.
+func ZoneOf(l *catalog.Layout, nodes []object.NodeID) (zone string) {
+	for _, r := range l.Roles {
+		if !slices.Contains(nodes, r.Node) {
+			continue
+		}
+		if zone != "" && zone != r.Zone {
+			return ""
+		}
+		zone = r.Zone
+	}
+	return zone
 }
 
 // ApplyDisks takes one step towards a plan, and reports whether the plan is in place. The operator's

@@ -69,3 +69,11 @@ func TestCapacityFollowsAGrownDiskUnlessTheOperatorHasSetIt(t *testing.T) {
 		}
 	}
 }
+
+func TestNewDiskJoinsTheZoneOfItsMachine(t *testing.T) {
+	l := &catalog.Layout{Roles: []catalog.Role{{Node: object.NodeID{1}, Zone: "attic"}}}
+	plan := DiskPlan{Roles: []catalog.Role{{Node: object.NodeID{1}, Zone: "local"}, {Node: object.NodeID{2}, Zone: "local"}}}
+	if got := plan.changes(l).Changes[0].Role.Zone; got != "attic" {
+		t.Errorf("got the zone %q, want attic", got)
+	}
+}

@@ -99,6 +99,9 @@ func (o *Ops) nodesUp(all []ops.Machine) map[object.NodeID]bool {
 
 func (o *Ops) machineUse(m ops.Machine, all []ops.Machine, up map[object.NodeID]bool) MachineUse {
 	u := MachineUse{Machine: m, Held: countPartitions(o.View().Layout, m.Nodes, up), Relay: relayWarning(m, all)}
+	if l := o.View().Layout; l != nil {
+		u.Zone = cmp.Or(layouts.ZoneOf(l, m.Nodes), m.Zone)
+	}
 	for _, n := range m.Nodes {
 		if l := o.View().Layout; l != nil && l.Blocks.Witness == n {
 			u.Witness = true

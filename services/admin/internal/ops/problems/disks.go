@@ -52,7 +52,7 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 			size = min(size, n.TotalBytes/partitions[n.FileSystem])
 		}
 	}
-	v := &adminv2.DiskOverview{Copies: l.Blocks.Copies(), UsableBytes: size * int64(len(l.Blocks.Assign))}
+	v := &adminv2.DiskOverview{Copies: l.Blocks.Copies(), UsableBytes: size * int64(len(l.Blocks.Assign)), FreeBytes: freeForObjects(l, nodes)}
 	failed := ""
 	unsafe := shared
 	for _, r := range roles {
@@ -100,6 +100,26 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 		v.Summary = v.Disks[i].Path + " is failing. Only if its copies are still intact: " + v.Summary
 	}
 	h.Disks = v
+}
+
+// freeForObjects returns the bytes that fit until the first disk is full, or nil if that is unknown.
+// Hashes fill all partitions evenly.
+func freeForObjects(l *catalog.Layout, nodes map[object.NodeID]ops.Node) (free *int64) {
+	if l.Blocks.Joint() {
+		return nil
+	}
+
+	stored, _ := layouts.PartitionUse(&l.Blocks, nil)
+	partitions := map[string]int64{} // by file system, which disks may share
+	for id, count := range stored {
+		n := nodes[id]
+		disk := cmp.Or(n.FileSystem, id.String())
+		partitions[disk] += int64(count)
+		if fits := n.WritableBytes() / partitions[disk] * int64(len(l.Blocks.Assign)); n.Up && (free == nil || fits < *free) {
+			free = &fits
+		}
+	}
+	return free
 }
 
 // describeDisk describes a disk by one of its nodes, which is to keep the given number of partitions.

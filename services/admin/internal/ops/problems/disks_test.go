@@ -137,3 +137,11 @@ func TestDiskShowsTheErrorsOfBothNodes(t *testing.T) {
 		t.Errorf("got %+v, want only the first disk failing with %s", d, want)
 	}
 }
+
+func TestFullestDiskLimitsTheFreeSpace(t *testing.T) {
+	l, nodes := healthyDisks(3)
+	nodes[object.NodeID{'b'}].ReserveBytes = 70
+	if got := *freeForObjects(l, nodes); got != 30 {
+		t.Errorf("got %d free bytes, want 30", got)
+	}
+}
