@@ -332,6 +332,10 @@ func (c *Collector) verify(ctx context.Context, owners []blockapi.Owner) []block
 // drop takes all references of a dead owner away, page by page. The owner and its entry in the
 // queue go with the last of them.
 func (c *Collector) drop(ctx context.Context, e index.Queued, o index.Owner) error {
+	return c.stager.duplicates.suspend(ctx, func() error { return c.dropPages(ctx, e, o) })
+}
+
+func (c *Collector) dropPages(ctx context.Context, e index.Queued, o index.Owner) error {
 	for {
 		hashes, err := c.blocks(e.Owner)
 		if err != nil {

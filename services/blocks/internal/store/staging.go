@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -23,9 +24,10 @@ var _ blockapi.Stager = (*Stager)(nil)
 // Stager batches the blocks of each running upload, so that they share one sync and one commit.
 type Stager struct {
 	*storage
-	fence     *Fence
-	inventory *Inventory
-	writer    *Writer
+	fence      *Fence
+	inventory  *Inventory
+	writer     *Writer
+	duplicates *duplicates
 
 	mu      sync.Mutex // guards the rest
 	byOwner map[blockapi.Owner]*upload
@@ -33,7 +35,8 @@ type Stager struct {
 }
 
 func newStager(st *storage, fence *Fence, inventory *Inventory, writer *Writer) *Stager {
-	return &Stager{storage: st, fence: fence, inventory: inventory, writer: writer, byOwner: make(map[blockapi.Owner]*upload)}
+	d := &duplicates{writer: writer, delayed: make(map[blockapi.Owner]map[object.Hash]bool)}
+	return &Stager{storage: st, fence: fence, inventory: inventory, writer: writer, duplicates: d, byOwner: make(map[blockapi.Owner]*upload)}
 }
 
 type upload struct {
@@ -70,7 +73,7 @@ func (s *Stager) lockUpload(owner blockapi.Owner) *upload {
 func (s *Stager) closeUpload(ctx context.Context, owner blockapi.Owner) error {
 	u := s.lockUpload(owner)
 	defer u.mu.Unlock()
-	err := u.flush(ctx)
+	err := cmp.Or(u.flush(ctx), s.duplicates.flush(ctx, owner))
 	u.closed = true
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,7 +108,12 @@ func (s *Stager) closeIdleUploads(ctx context.Context) error {
 
 // Stage implements blockapi.Stager.
 func (s *Stager) Stage(ctx context.Context, epoch uint64, owner blockapi.Owner, b blockapi.Block) error {
-	if done, err := s.writer.deduplicate(ctx, epoch, owner, b); done || err != nil {
+	refer := func() (bool, error) {
+		u := s.lockUpload(owner) // closing it commits the reference
+		defer u.mu.Unlock()
+		return s.duplicates.add(ctx, owner, b.Hash)
+	}
+	if done, err := s.writer.deduplicate(ctx, epoch, b, refer); done || err != nil {
 		return err
 	}
 	u := s.lockUpload(owner)

@@ -163,3 +163,30 @@ func TestFailedSyncMovesAnUploadToAnotherDirectory(t *testing.T) {
 	s.reboot(true)
 	s.check()
 }
+
+func TestRepeatedUploadTakesOneCommit(t *testing.T) {
+	for _, collected := range []bool{false, true} {
+		s := withLargeSegments(t)
+		s.objects = nil
+		s.uploadInterleaved(1, 64)
+		s.disk.syncs, s.disk.commits = 0, 0
+
+		o := simObject{blocktest.Owner(), s.objects[0].blocks}
+		for _, b := range o.blocks {
+			require.NoError(t, s.Stager.Stage(t.Context(), epoch, o.owner, b))
+		}
+		if collected {
+			require.NoError(t, s.delete())
+		}
+
+		if missing, err := s.Stager.Commit(t.Context(), epoch, o.owner, o.hashes()); err != nil || len(missing) > 0 {
+			t.Fatalf("first owner collected: %t: got %d missing blocks and %v, want none", collected, len(missing), err)
+		}
+		if !collected && (s.disk.syncs != 0 || s.disk.commits != 1) {
+			t.Errorf("got %d syncs and %d commits, want 0 and 1", s.disk.syncs, s.disk.commits)
+		}
+		s.acknowledge(o)
+		s.reboot(true)
+		s.check()
+	}
+}

@@ -26,14 +26,18 @@ type Writer struct {
 
 // Put stores a block durably for an owner, or references an intact copy that is stored already.
 func (w *Writer) Put(ctx context.Context, epoch uint64, owner blockapi.Owner, b blockapi.Block) error {
-	if done, err := w.deduplicate(ctx, epoch, owner, b); done || err != nil {
+	refer := func() (bool, error) {
+		missing, err := w.refer(ctx, w.fence.fenced(epoch), owner, []object.Hash{b.Hash})
+		return len(missing) == 0, err
+	}
+	if done, err := w.deduplicate(ctx, epoch, b, refer); done || err != nil {
 		return err
 	}
 	return w.write(ctx, w.fence.fenced(epoch), owner, b)
 }
 
 // deduplicate validates a put, and completes it with a reference if an intact copy is stored.
-func (w *Writer) deduplicate(ctx context.Context, epoch uint64, owner blockapi.Owner, b blockapi.Block) (done bool, err error) {
+func (w *Writer) deduplicate(ctx context.Context, epoch uint64, b blockapi.Block, refer func() (held bool, err error)) (done bool, err error) {
 	if err := w.fence.check(epoch); err != nil { // before the work
 		w.counters.OldEpochs.Add(1)
 		return false, err
@@ -49,7 +53,7 @@ func (w *Writer) deduplicate(ctx context.Context, epoch uint64, owner blockapi.O
 	if intact, err := w.reader.isDuplicate(ctx, b.Hash); err != nil || !intact {
 		return false, err
 	}
-	if missing, err := w.refer(ctx, w.fence.fenced(epoch), owner, []object.Hash{b.Hash}); err != nil || len(missing) > 0 {
+	if held, err := refer(); err != nil || !held {
 		return false, err
 	}
 	w.counters.Known.Add(1)
