@@ -99,7 +99,7 @@ func (c *Coordinator) onPrepare(over bool) Effect {
 		c.mine, c.applied = true, c.ballot
 		c.traces.incomplete = c.traces.incomplete || c.mayHideQuorum(0)
 		e := c.carry(recommitting, Row{Tag: c.ballot, Op: row.Op, Value: c.value})
-		c.req.Own = true
+		c.req.Own, c.req.Carried = true, false
 		return e
 	case needsBase && !whole:
 		c.allBodies = true

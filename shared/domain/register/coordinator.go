@@ -431,7 +431,7 @@ func (c *Coordinator) apply(p phase, row Row) Effect {
 
 // carry sends a row that exists already: a write-back or a re-commit.
 func (c *Coordinator) carry(p phase, row Row) Effect {
-	c.req = Request{Kind: Apply, Row: row}
+	c.req = Request{Kind: Apply, Row: row, Carried: true}
 	return c.send(p, Nobody)
 }
 

@@ -76,6 +76,9 @@ type Request struct {
 	// Own says of an Apply or Swap that it brings the value of the operation itself, not
 	// one that was found.
 	Own bool
+	// Carried marks an Apply of a value that was found on a replica. Reads and layout changes depend
+	// on it, so a full replica may store it in its reserve.
+	Carried bool
 	// Notes are to be written down beside a row that is taken, in the same commit. Done
 	// says that they are durable too, also if the row was there before.
 	Notes []Note

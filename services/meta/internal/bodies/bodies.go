@@ -86,6 +86,7 @@ type Log struct {
 	compacted  time.Time // the compaction's own: when it last ended
 
 	counters Counters
+	borrowed atomic.Int64 // see Borrow
 }
 
 // Counters count what a Log did since it was opened.

@@ -396,6 +396,31 @@ func TestNoRoomForBodies(t *testing.T) {
 	n.verify(t)
 }
 
+func TestFullDiskTakesWriteBacks(t *testing.T) {
+	var free atomic.Int64
+	free.Store(1 << 40)
+	n := startWith(t, openStore(t, t.TempDir()), segment.Options{
+		ReserveBytes: 1 << 20,
+		FreeBytes:    func(string) (int64, error) { return free.Load(), nil },
+	})
+	writeBack := func(key string) error {
+		row := register.Row{Tag: tag(1), Op: tag(1), Value: value("h", bodyOf(key, 1))}
+		_, err := n.Handle(t.Context(), objectKey(key), register.Request{Kind: register.Apply, Row: row, Carried: true})
+		return err
+	}
+
+	free.Store(1<<20 - 1)
+	require.NoError(t, writeBack("a"))
+	n.expect(t, "a", 1)
+
+	free.Store(1 << 19)
+	require.NoError(t, writeBack("a"))
+	if err := writeBack("b"); !fault.Is(err, fault.StorageFull) {
+		t.Errorf("a new row at half of the reserve: got %v, want a full disk", err)
+	}
+	n.verify(t)
+}
+
 // TestSyncFails: a row whose body could not be made durable may or may not have
 // been written. Nothing more is, until the store is opened again.
 func TestSyncFails(t *testing.T) {

@@ -28,7 +28,7 @@ type change struct {
 
 // apart reports whether the body that a request brings is to be stored apart
 // before the request is run: a large one, unless it is already known that the row
-// will not be taken. Values of any size are refused when the log has no room.
+// will not be taken. New values of any size are refused when the log has no room.
 func (t *Table) apart(c *change) (bool, error) {
 	v := c.q.Row.Value
 	switch {
@@ -36,6 +36,8 @@ func (t *Table) apart(c *change) (bool, error) {
 		return false, nil
 	case len(v.Body) > bodies.MaxBytes:
 		return false, fault.New(fault.Invalid, "body of %d bytes is larger than %d", len(v.Body), bodies.MaxBytes)
+	case c.q.Carried && t.bodies.RoomFor(len(v.Body)) != nil:
+		return t.apartInReserve(c)
 	case len(v.Body) <= record.MaxInlineBody:
 		return false, t.checkRoom(c)
 	case isNew(c.q.Row.Tag):
@@ -47,6 +49,20 @@ func (t *Table) apart(c *change) (bool, error) {
 		return false, err
 	}
 	return true, t.checkRoom(c)
+}
+
+// apartInReserve is apart for a write-back to a full disk. A row that is here already needs no space.
+func (t *Table) apartInReserve(c *change) (bool, error) {
+	if taken, err := t.taken(c); !taken || err != nil {
+		return false, err
+	}
+
+	v := c.q.Row.Value
+	large := len(v.Body) > record.MaxInlineBody
+	if t.bodies.Borrow(len(c.row) + len(v.Head) + len(v.Body)) {
+		return large, nil
+	}
+	return large, t.checkRoom(c)
 }
 
 // keepBodies stores the bodies of requests, all or none, and sets their places.
@@ -62,6 +78,9 @@ func (t *Table) keepBodies(ctx context.Context, changes ...*change) (settle func
 	places, err := t.bodies.Append(all)
 	if fault.Is(err, fault.StorageFull) && slices.ContainsFunc(changes, mayUseReserve) {
 		places, err = t.bodies.AppendUrgent(all) // the other changes have passed checkRoom
+	}
+	if fault.Is(err, fault.StorageFull) && slices.ContainsFunc(changes, func(c *change) bool { return c.q.Carried }) {
+		places, err = t.bodies.AppendBorrowed(all)
 	}
 	s.End(err)
 	for i, at := range places {

@@ -166,8 +166,9 @@ type RowRequest struct {
 	// Revision of the control state by which the request was let in; 0 is not
 	// checked.
 	Admitted      uint64  `protobuf:"varint,15,opt,name=admitted,proto3" json:"admitted,omitempty"`
-	Chosen        bool    `protobuf:"varint,16,opt,name=chosen,proto3" json:"chosen,omitempty"` // Apply: a quorum has taken the row under this tag
-	Notes         []*Note `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`    // Apply, Swap: written down beside the row
+	Chosen        bool    `protobuf:"varint,16,opt,name=chosen,proto3" json:"chosen,omitempty"`   // Apply: a quorum has taken the row under this tag
+	Notes         []*Note `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`      // Apply, Swap: written down beside the row
+	Carried       bool    `protobuf:"varint,18,opt,name=carried,proto3" json:"carried,omitempty"` // Apply: the value was found on a replica, and may use the disk's reserve
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -319,6 +320,13 @@ func (x *RowRequest) GetNotes() []*Note {
 		return x.Notes
 	}
 	return nil
+}
+
+func (x *RowRequest) GetCarried() bool {
+	if x != nil {
+		return x.Carried
+	}
+	return false
 }
 
 type Note struct {
@@ -1810,7 +1818,7 @@ const file_meta_proto_rawDesc = "" +
 	"\x05Value\x12\x12\n" +
 	"\x04head\x18\x01 \x01(\fR\x04head\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x03R\x05count\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\xa2\x04\n" +
+	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\xbc\x04\n" +
 	"\n" +
 	"RowRequest\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\rR\x05table\x12\x16\n" +
@@ -1830,7 +1838,8 @@ const file_meta_proto_rawDesc = "" +
 	"\rbody_from_all\x18\x0e \x01(\bR\vbodyFromAll\x12\x1a\n" +
 	"\badmitted\x18\x0f \x01(\x04R\badmitted\x12\x16\n" +
 	"\x06chosen\x18\x10 \x01(\bR\x06chosen\x12*\n" +
-	"\x05notes\x18\x11 \x03(\v2\x14.hangar.meta.v1.NoteR\x05notes\"B\n" +
+	"\x05notes\x18\x11 \x03(\v2\x14.hangar.meta.v1.NoteR\x05notes\x12\x18\n" +
+	"\acarried\x18\x12 \x01(\bR\acarried\"B\n" +
 	"\x04Note\x12\x12\n" +
 	"\x04list\x18\x01 \x01(\rR\x04list\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\fR\x04text\x12\x12\n" +

@@ -149,7 +149,7 @@ func appendRequest(b []byte, a *Asked) []byte {
 			return appendText(appendText(appendField(b, 1, uint64(n.List)), 2, n.Text), 3, n.Name)
 		})
 	}
-	return b
+	return appendBool(b, 18, q.Carried)
 }
 
 // replyBytes returns an upper bound for the number of bytes that appendReply appends.
@@ -341,6 +341,8 @@ func readRequest(self object.NodeID, b, body []byte) (k metaapi.RowKey, q regist
 			q.Chosen = f.n != 0
 		case 17<<3 | text:
 			q.Notes = append(q.Notes, f.note())
+		case 18<<3 | varint:
+			q.Carried = f.n != 0
 		}
 	}
 
