@@ -1,6 +1,7 @@
 package drills
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -60,6 +61,14 @@ func (d *Disk) Unmount() { d.run("umount --lazy disk") }
 
 // Mount undoes Unmount.
 func (d *Disk) Mount() { d.run("mount -o loop image disk") }
+
+// LeaveFree fills the disk with a foreign file, up to the given space.
+func (d *Disk) LeaveFree(mib int) {
+	d.run(fmt.Sprintf("rm -f disk/filler; sync -f disk; fallocate -l $(($(df -m --output=avail disk | tail -1) - %d))M disk/filler", mib))
+}
+
+// Grow doubles the size of an unmounted file system.
+func (d *Disk) Grow() { d.run("truncate -s 4G image; resize2fs -f image") }
 
 // Wipe deletes all files.
 func (d *Disk) Wipe() { d.run("until find disk -mindepth 1 -delete; do :; done") }
