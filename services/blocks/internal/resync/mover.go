@@ -400,8 +400,8 @@ func (m *Mover) take(ctx context.Context, from origin, n object.NodeID, l blocka
 			return err
 		}
 		err = m.takePage(ctx, n, page, began, func(object.Hash) (origin, layout.Partition, *fill) { return from, l.Partition, seen })
-		if witness, ok := m.standIn(from.epoch, l.Partition); ok && fault.Is(err, fault.StorageFull) {
-			err = m.copyToWitness(ctx, from, witness, page)
+		if fault.Is(err, fault.StorageFull) && m.Ring().Joint() {
+			err = m.takeWhileFull(ctx, from, n, l.Partition, page)
 		}
 		if err != nil {
 			return err

@@ -2,6 +2,7 @@ package resync
 
 import (
 	"context"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -16,6 +17,24 @@ import (
 // So the change must not wait for it to fetch them: the next witness stands in instead. Each block was
 // on a majority, so only a minority of the keepers lack it. The other keepers and the witness are then
 // a majority of the next replica set, unless that set is smaller.
+
+// takeWhileFull stores a page that node n has listed on the witness, or else in this node's reserve.
+func (m *Mover) takeWhileFull(ctx context.Context, from origin, n object.NodeID, p layout.Partition, page blockapi.Page) error {
+	if witness, ok := m.standIn(from.epoch, p); ok {
+		if err := m.copyToWitness(ctx, from, witness, page); !fault.Is(err, fault.StorageFull) {
+			return err
+		}
+	}
+
+	for _, e := range page.Entries {
+		for owner := range slices.Chunk(e.Owners, 1) { // with several owners, bring would use Writer.Take
+			if err := m.bring(ctx, from, n, blockapi.Entry{Hash: e.Hash, Owners: owner}, m.Store.Writer.TakeInReserve); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
 
 // standIn returns the witness that may take the blocks of p for which this node has no space.
 func (m *Mover) standIn(epoch uint64, p layout.Partition) (witness object.NodeID, ok bool) {

@@ -66,3 +66,16 @@ func mountSmallDisk(t *testing.T, dir string, size int) {
 		}
 	})
 }
+
+func TestLayoutChangeUsesAQuarterOfTheReserve(t *testing.T) {
+	for free, fits := range map[int64]bool{800_000: true, 750_000: false} {
+		w := newWorld(t, func(o *Options) {
+			o.Segments.ReserveBytes = 1_000_000
+			o.Segments.FreeBytes = func(string) (int64, error) { return free, nil }
+		})
+		err := w.Writer.TakeInReserve(t.Context(), blocktest.Owner(), blocktest.BlockOf(blocktest.Random(1000)))
+		if (err == nil) != fits {
+			t.Errorf("with %d bytes free: got %v, want success=%t", free, err, fits)
+		}
+	}
+}

@@ -169,6 +169,16 @@ func (w *Writer) Take(ctx context.Context, owner blockapi.Owner, b blockapi.Bloc
 	return err
 }
 
+// TakeInReserve is Take for the last blocks of a layout change, which may use a part of the reserve.
+func (w *Writer) TakeInReserve(ctx context.Context, owner blockapi.Owner, b blockapi.Block) error {
+	at, err := w.durably(ctx, b, volume.Placement{Version: owner.Version, InReserve: true})
+	if err != nil {
+		return err
+	}
+	defer w.log.Settle(at)
+	return w.indexRecords(ctx, w.committer.Update, newPending(owner, b, at))
+}
+
 // RepairHeader rewrites a block that fails verification although its content matches its hash,
 // because the header of its record is corrupt. It returns false if the content is bad too.
 func (w *Writer) RepairHeader(ctx context.Context, owner blockapi.Owner, h object.Hash) (bool, error) {

@@ -11,6 +11,8 @@ type Placement struct {
 	// room, so that a lost disk destroys few objects instead of a piece of each.
 	Version object.VersionID
 	Lane    segment.Lane
+	// InReserve lets the record use the first quarter of a disk's reserve.
+	InReserve bool
 }
 
 // affinityGeneration is the least number of recently written objects whose directory is remembered.

@@ -66,7 +66,8 @@ type volume struct {
 // Set is the open directories of a node, as one log: the numbers of segments tell
 // them apart. It offers what segment.Log does. Safe for concurrent use.
 type Set struct {
-	volumes []*volume // in the order of slots; it never changes
+	volumes      []*volume // in the order of slots; it never changes
+	reserveBytes int64     // of each disk
 
 	mu       sync.Mutex
 	balance  balance  // guarded by mu
@@ -83,7 +84,7 @@ func Open(dirs []Dir, opts segment.Options, durable map[segment.ID]int64) (*Set,
 		wg.Go(func() { opened[i], errs[i] = open(d, opts, durable) })
 	}
 	wg.Wait()
-	s := &Set{volumes: slices.DeleteFunc(opened, func(v *volume) bool { return v == nil })}
+	s := &Set{reserveBytes: opts.ReserveBytes, volumes: slices.DeleteFunc(opened, func(v *volume) bool { return v == nil })}
 	if err := errors.Join(errs...); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -248,7 +249,24 @@ func (s *Set) pick(n int64, version object.VersionID, limit map[Slot]int64, trie
 // Append is that of segment.Log, in the object's directory or else the next; one that
 // fails is passed over. Errors: StorageFull: none took the record.
 func (s *Set) Append(b blockapi.Block, p Placement) (segment.Location, error) {
+	if p.InReserve {
+		if v := s.withReserveFor(int64(len(b.Data))); v != nil {
+			return v.log.AppendTo(segment.MovedLane, b)
+		}
+	}
 	return s.AppendWithin(b, p, nil)
+}
+
+// withReserveFor returns a directory that leaves half of compaction's part of the reserve after n more
+// bytes, or nil.
+func (s *Set) withReserveFor(n int64) *volume {
+	for _, v := range s.volumes {
+		withinCapacity := v.CapacityBytes == 0 || v.log.Bytes()+n <= v.CapacityBytes
+		if v.Use == Write && withinCapacity && v.sound(time.Now()) && v.log.Spare()-n >= s.reserveBytes/4 {
+			return v
+		}
+	}
+	return nil
 }
 
 // AppendWithin is Append to directories that limit names, each for as much as it

@@ -36,10 +36,13 @@ type usage struct {
 	nodes map[object.NodeID]ops.Node
 	// held counts the live bytes of a node, and dead the bytes that compaction can free.
 	held, dead map[object.NodeID]int64
+	// tight counts an eighth of each reserve as free. Block nodes use up to a quarter to finish a change,
+	// and the size of the rows includes dead ones, which are not copied.
+	tight bool
 }
 
 func (o *Ops) measure(ctx context.Context) usage {
-	u := usage{map[object.NodeID]ops.Node{}, map[object.NodeID]int64{}, map[object.NodeID]int64{}}
+	u := usage{nodes: map[object.NodeID]ops.Node{}, held: map[object.NodeID]int64{}, dead: map[object.NodeID]int64{}}
 	for _, n := range o.Fleet.Nodes() {
 		u.nodes[n.ID] = n
 	}
@@ -60,7 +63,11 @@ func (o *Ops) measure(ctx context.Context) usage {
 // free returns the bytes that a node can receive. Compaction leaves a hundredth of a segment dead.
 func (u usage) free(id object.NodeID) (bytes int64, known bool) {
 	n := u.nodes[id]
-	return n.WritableBytes() + max(u.dead[id]-u.held[id]/100, 0), n.Up && n.TotalBytes > 0
+	bytes = n.WritableBytes()
+	if u.tight && bytes > 0 {
+		bytes += (n.AvailableBytes - bytes) / 8
+	}
+	return bytes + max(u.dead[id]-u.held[id]/100, 0), n.Up && n.TotalBytes > 0
 }
 
 // inflow is the data that a layout change copies to one file system.
@@ -150,8 +157,12 @@ func (o *Ops) placeWithin(u usage, current *catalog.Layout, changes *catalog.Sta
 	}
 
 	limited, err := o.place(current, changes, u.partitionLimits(current, &p.Layout))
-	if err != nil || u.checkFit(current, &limited.Layout) != nil {
-		return p, full
+	u.tight = true
+	switch {
+	case err == nil && u.checkFit(current, &limited.Layout) == nil:
+		return limited, nil
+	case u.checkFit(current, &p.Layout) == nil:
+		return p, nil
 	}
-	return limited, nil
+	return p, full
 }

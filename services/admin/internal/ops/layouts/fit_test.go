@@ -12,7 +12,7 @@ import (
 )
 
 func TestChangeUsesTheFreeSpaceOrIsRefused(t *testing.T) {
-	const reserve, held = 1 << 30, 120 << 20
+	const reserve, held = 1 << 30, 120 << 30
 	o := newOps(t)
 	four := require.Value(o.Place(&catalog.Layout{}, &catalog.StagedLayout{Changes: diskRoles(&catalog.Layout{}, 4), Copies: 2}))(t).Layout
 
@@ -22,7 +22,8 @@ func TestChangeUsesTheFreeSpaceOrIsRefused(t *testing.T) {
 		fits bool
 	}{
 		{"a disk is added to full ones", []int64{0, 0, 0, 0, held}, true},
-		{"its share fits only into its reserve", []int64{0, 0, 0, 0, held / 2}, false},
+		{"its share needs a little of its reserve", []int64{0, 0, 0, 0, held/128*100 - reserve/10}, true},
+		{"its share needs half of its reserve", []int64{0, 0, 0, 0, held/128*100 - reserve/2}, false},
 		{"a disk is removed beside a full one", []int64{0, held, held}, true},
 		{"a disk is removed from full ones", []int64{0, held / 4, held / 4}, false},
 	} {

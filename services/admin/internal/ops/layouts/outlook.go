@@ -107,14 +107,26 @@ func (p *LayoutPlan) estimateMoves(current *catalog.Layout, held map[object.Node
 
 // partitionSizer returns a function that estimates the bytes in a partition of a later layout,
 // which may have more partitions. The estimate is the largest average partition size among the
-// partition's current replicas.
+// partition's current replicas. With a witness per partition it is the average of all nodes, because
+// a node also holds the blocks that a full one lacks.
 func partitionSizer(ring *layout.Ring, held map[object.NodeID]int64) func(layout.Partition, *layout.Ring) int64 {
 	stored, _ := PartitionUse(ring, nil)
+	var bytes, partitions int64
+	for n, count := range stored {
+		if size, known := held[n]; known {
+			bytes += size
+			partitions += int64(count)
+		}
+	}
+
 	return func(p layout.Partition, later *layout.Ring) (most int64) {
 		if len(ring.Assign) == 0 {
 			return 0
 		}
 		parts := len(later.Assign) / len(ring.Assign)
+		if ring.LastIsWitness {
+			return bytes / max(partitions, 1) / int64(parts)
+		}
 		for _, i := range ring.Assign[int(p)/parts] {
 			n := ring.Nodes[i]
 			if stored[n] > 0 { // a witness has no partitions of its own
