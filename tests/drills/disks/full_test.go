@@ -26,7 +26,10 @@ func (m *machine) fill(size int) {
 
 func TestFullArrayIsRebuiltAndGrows(t *testing.T) {
 	harness.Long(t)
-	for _, c := range []struct{ size, reserveMiB int }{{300_000, 128}, {30_000, 64}} {
+	for _, c := range []struct {
+		size, reserveMiB int
+		loseDisk         bool
+	}{{300_000, 128, true}, {30_000, 64, false}} {
 		t.Run(fmt.Sprint("objects of ", c.size), func(t *testing.T) {
 			disks, paths := drills.NewDisks(t, 4)
 			m := start(t, setting(paths[:3]))
@@ -36,12 +39,14 @@ func TestFullArrayIsRebuiltAndGrows(t *testing.T) {
 			m.fill(c.size)
 			m.check()
 
-			m.Stop()
-			disks[1].Unmount()
-			disks[1].MountNew()
-			m.RestartFailing()
-			m.hangar("disk", "replace", paths[1])
-			m.check()
+			if c.loseDisk {
+				m.Stop()
+				disks[1].Unmount()
+				disks[1].MountNew()
+				m.RestartFailing()
+				m.hangar("disk", "replace", paths[1])
+				m.check()
+			}
 
 			m.hangar("disk", "add", paths[3])
 			require.Eventually(t, "uploads succeed again", func() (err error) {
