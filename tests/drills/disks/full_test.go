@@ -2,7 +2,6 @@ package disks
 
 import (
 	"crypto/rand"
-	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -24,40 +23,43 @@ func (m *machine) fill(size int) {
 	}
 }
 
+// startFull fills three of four disks down to a reserve. The first one is full well before the others.
+func startFull(t *testing.T, objectBytes, reserveMiB int) (*machine, []*drills.Disk) {
+	disks, paths := drills.NewDisks(t, 4)
+	m := start(t, setting(paths[:3]))
+	for i, mib := range []int{20, 28, 28} {
+		disks[i].LeaveFree(reserveMiB + mib)
+	}
+	m.fill(objectBytes)
+	return m, disks
+}
+
+func TestArrayFullOfInlineObjectsIsReadable(t *testing.T) {
+	harness.Long(t)
+	m, _ := startFull(t, 30_000, 64)
+	m.check()
+}
+
 func TestFullArrayIsRebuiltAndGrows(t *testing.T) {
 	harness.Long(t)
-	for _, c := range []struct {
-		size, reserveMiB int
-		loseDisk         bool
-	}{{300_000, 128, true}, {30_000, 64, false}} {
-		t.Run(fmt.Sprint("objects of ", c.size), func(t *testing.T) {
-			disks, paths := drills.NewDisks(t, 4)
-			m := start(t, setting(paths[:3]))
-			for i, mib := range []int{20, 28, 28} {
-				disks[i].LeaveFree(c.reserveMiB + mib)
-			}
-			m.fill(c.size)
-			m.check()
+	const size = 300_000
+	m, disks := startFull(t, size, 128)
 
-			if c.loseDisk {
-				m.Stop()
-				disks[1].Unmount()
-				disks[1].MountNew()
-				m.RestartFailing()
-				m.hangar("disk", "replace", paths[1])
-				m.check()
-			}
+	m.Stop()
+	disks[1].Unmount()
+	disks[1].MountNew()
+	m.RestartFailing()
+	m.hangar("disk", "replace", disks[1].Path)
+	m.check()
 
-			m.hangar("disk", "add", paths[3])
-			require.Eventually(t, "uploads succeed again", func() (err error) {
-				for i := 0; err == nil && i < 10; i++ {
-					err = m.facts.Put(t.Context(), m.client(), rand.Text(), random(c.size))
-				}
-				return err
-			})
-			m.check()
-		})
-	}
+	m.hangar("disk", "add", disks[3].Path)
+	require.Eventually(t, "uploads succeed again", func() (err error) {
+		for i := 0; err == nil && i < 10; i++ {
+			err = m.facts.Put(t.Context(), m.client(), rand.Text(), random(size))
+		}
+		return err
+	})
+	m.check()
 }
 
 func TestReturnedDiskWithoutSpaceNamesItsFormerData(t *testing.T) {
