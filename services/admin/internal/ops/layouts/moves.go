@@ -49,6 +49,10 @@ func (o *Ops) moves(service string, ring *layout.Ring) (moves []Move) {
 	for i := range ring.Next {
 		p := layout.Partition(i)
 		sets, gained := keepers(ring, p)
+		if len(sets[0]) == 0 { // an interrupted recovery has left one replica, in the place of the witness
+			continue
+		}
+
 		for _, n := range sets[0] {
 			if len(gained) > 0 && !sets[1].Has(n) {
 				count[pair{n, gained[0]}]++
