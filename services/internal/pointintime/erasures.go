@@ -1,6 +1,7 @@
 package pointintime
 
 import (
+	"cmp"
 	"context"
 	"hash/crc32"
 	"slices"
@@ -54,23 +55,34 @@ func (r Records) AddErasure(ctx context.Context, key string, gap record.Gap) err
 	})
 }
 
-// mergeClosest merges the two erasures with the longest common prefix, so that a purge of one folder
-// casts no doubt on other folders.
+// mergeClosest merges two erasures. The result casts doubt on all keys with their common prefix, and
+// on all times between their gaps, so the choice keeps both small.
 func mergeClosest(all []Erasure) []Erasure {
-	slices.SortStableFunc(all, compareKeys)
+	slices.SortStableFunc(all, func(a, b Erasure) int { return cmp.Compare(a.Gap.Deleted, b.Gap.Deleted) })
 
-	best := 0
-	prefix := ""
-	for i := range all[1:] {
-		if common := commonPrefix(all[i].Key, all[i+1].Key); len(common) > len(prefix) {
-			best = i
-			prefix = common
-		}
+	i, j, prefix := closestPair(all, func(older, newer Erasure) bool { return newer.Gap.Oldest <= older.Gap.Deleted })
+	if prefix == "" { // most rewinds go to a recent time, so the newer half stays precise
+		i, j, prefix = closestPair(all[:len(all)/2+1], func(_, _ Erasure) bool { return true })
 	}
 
-	a, b := all[best], all[best+1]
-	merged := Erasure{Key: prefix, IsPrefix: a.IsPrefix || b.IsPrefix || a.Key != b.Key, Gap: a.Gap.Union(b.Gap)}
-	return slices.Replace(all, best, best+2, merged)
+	a, b := all[i], all[j]
+	all[i] = Erasure{Key: prefix, IsPrefix: a.IsPrefix || b.IsPrefix || a.Key != b.Key, Gap: a.Gap.Union(b.Gap)}
+	return slices.Delete(all, j, j+1)
+}
+
+// closestPair returns the eligible pair with the longest common prefix, or the first two erasures if
+// no such pair has one.
+func closestPair(all []Erasure, eligible func(older, newer Erasure) bool) (first, second int, prefix string) {
+	second = 1
+	for j, newer := range all {
+		for i, older := range all[:j] {
+			if common := commonPrefix(older.Key, newer.Key); len(common) > len(prefix) && eligible(older, newer) {
+				first, second = i, j
+				prefix = common
+			}
+		}
+	}
+	return first, second, prefix
 }
 
 func compareKeys(a, b Erasure) int { return strings.Compare(a.Key, b.Key) }

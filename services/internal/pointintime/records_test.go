@@ -1,6 +1,8 @@
 package pointintime
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"slices"
 	"strconv"
 	"testing"
@@ -39,6 +41,33 @@ func TestErasuresStayBoundedAndWithinTheirFolder(t *testing.T) {
 	require.NoError(t, r.Delete(t.Context()))
 	if left := under(""); len(left) > 0 {
 		t.Errorf("got %d erasures after Delete, want none", len(left))
+	}
+}
+
+func TestErasuresCastNoDoubtOnTheTimeBetweenThem(t *testing.T) {
+	for name, c := range map[string]struct {
+		folder          string
+		lifetime, later uint64
+	}{
+		"two purges of one folder": {"tmp/", 5000, 1000},
+		"short-lived objects":      {"", 1, 60},
+	} {
+		r := Records{Rows: metatest.NewRows(), Bucket: object.NewBucketID()}
+		erase := func(from, count uint64) {
+			for i := range count {
+				written := from + 2*i
+				key := fmt.Sprintf("%s%.4x", c.folder, sha256.Sum256(fmt.Append(nil, written)))
+				require.NoError(t, r.AddErasure(t.Context(), key, record.Gap{Oldest: written, Newest: written, Deleted: written + c.lifetime}))
+			}
+		}
+		erase(1, 1000)
+		erase(20_000, c.later)
+
+		found, err := r.Erasures(t.Context(), "", time.UnixMicro(10_000))
+		require.NoError(t, err)
+		if len(found) > 0 {
+			t.Errorf("%s: got %d erasures for a time without objects, want none", name, len(found))
+		}
 	}
 }
 
