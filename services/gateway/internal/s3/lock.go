@@ -151,6 +151,9 @@ func (c *call) authorizeRetention(r objects.Retention) error {
 	if err != nil || owner {
 		return err
 	}
+	if c.bucket.ProtectedHistory.Days == 0 {
+		return fail(accessDenied, "Access Denied: the bucket's history is protected forever, so only an owner can lock a version.")
+	}
 	return fail(accessDenied, "Access Denied: the bucket's history is protected, so only an owner can lock a version for more than %d days.", c.bucket.ProtectedHistory.Days)
 }
 
