@@ -141,11 +141,12 @@ func (r *rewinding) advice(job string) (resume, undo string) {
 	return resume, "To undo this run and all writes since: " + again + " --to " + exactTime(before)
 }
 
-// finish prints a result. Kept writes make it partial, unless the user has asked to keep them.
+// finish prints a result. Kept writes make it partial, unless the user has asked to keep them. A
+// dry run is exempt, because it usually runs before the clients are stopped.
 func (r *rewinding) finish(result adminv2.PointInTimePage, show func(*terminal.Page)) error {
 	err := printResult(r.c, r.cmd, result, show)
 	kept := result.Outcomes.Of(pointintime.Newer).Count
-	if err != nil || kept == 0 || result.Undoes != "" || r.cmd.Flags().Changed("keep-after") {
+	if err != nil || kept == 0 || r.in.DryRun || result.Undoes != "" || r.cmd.Flags().Changed("keep-after") {
 		return err
 	}
 	return command.PartialError(fmt.Errorf("clients have changed %s since the rewind began: to rewind those too, stop the clients and start a new rewind", terminal.Plural(kept, "object")))
