@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/consoletest"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -67,6 +68,8 @@ func TestWriteKeyCannotDestroyProtectedHistory(t *testing.T) {
 	id := rewind(0, `1 undeleted.*grows by 4 B.*will be refused.*Active keys.*--undo (\w+)`, "--to", good)[1]
 	rewind(0, "2 unchanged.*--undo "+id, "--resume", id)
 	rewind(0, "1 deleted", "--undo", id)
+	rewind(0, "1 kept", "--resume", id, "--dry-run")
+	rewind(6, "1 kept", "--resume", id)
 	rewind(0, "complete +1 +before "+id, "--list")
 	rewind(1, "has the prefix", "--to", good, "--prefix", "/cat")
 
@@ -74,5 +77,42 @@ func TestWriteKeyCannotDestroyProtectedHistory(t *testing.T) {
 	hangarOn(t, s, 0, "bucket", "allow", bucket, harness.AccessKey, "--owner")
 	require.NoError(t, putLocked(31))
 	_, err = c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key, VersionId: first.VersionId})
+	require.NoError(t, err)
+}
+
+func TestWriteKeyUndeletesInProtectedHistory(t *testing.T) {
+	t.Parallel()
+	s := harness.Start(t)
+	bucket := "protected"
+	key := "a cat+1.txt"
+
+	b := consoletest.Open(t)
+	b.SignIn(s.Admin, harness.AdminToken)
+	b.Visit("Buckets")
+	b.Press("New bucket")
+	b.Fill("Name", bucket)
+	b.Fill("Protected history: days for which the bucket can be rewound", "30")
+	b.Press("Create")
+	b.Shows("Deleted files")
+	hangarOn(t, s, 0, "bucket", "deny", bucket, harness.AccessKey, "--owner")
+	hangarOn(t, s, 0, "bucket", "allow", bucket, harness.AccessKey, "--read", "--write")
+	hangarOn(t, s, 1, "access", "check", harness.AccessKey, "s3:DeleteObjectVersion", bucket+"/"+key)
+
+	c := harness.SDK(s.S3)
+	_, err := c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("good")})
+	require.NoError(t, err)
+	_, err = c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
+	require.NoError(t, err)
+
+	b.Visit("Buckets")
+	b.Press("Sign out")
+	b.Shows("Your files")
+	b.Eval(`const [id, secret] = document.querySelectorAll('form input'); [id.value, secret.value] = args; id.form.requestSubmit();`, harness.AccessKey, harness.SecretKey)
+	b.Press(bucket)
+	b.Press("Deleted files")
+	b.Press("Restore")
+	b.Shows(key + " restored.")
+
+	_, err = c.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
 	require.NoError(t, err)
 }

@@ -104,6 +104,7 @@ export default async function objects(place, id, prefix, me) {
   const table = new FileTable(bucket, prefix, { cells, empty, actions: (selection) => selectionActions(folder, selection) });
   const area = lists ? table.element : el('div', { class: 'drop card empty' }, empty());
 
+  const mayUndelete = can.below('DeleteObjectVersion', prefix) || can.below('GetObjectVersion', prefix) && can.below('PutObject', prefix);
   const parts = prefix.split('/').slice(0, -1);
   const crumb = (at, name) => !folders || folders.some((f) => at.startsWith(f)) ? el('a', { href: link('buckets', id, 'files', ...at ? [at] : []) }, name) : name;
   fill(place, el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets'), ' / ', crumb('', bucket),
@@ -111,7 +112,7 @@ export default async function objects(place, id, prefix, me) {
   el('div', { class: 'head' }, el('h1', {}, parts.at(-1) || bucket), el('span', { class: 'end row' }, me.kind !== 'key' && !prefix && el('a', { class: 'button', href: link('buckets', id) }, 'Settings'), can.below('PutObject', prefix) && el('button', { onclick: async () => {
     const v = await form('New folder', [['name', 'Name', { required: true }, 'A folder exists as long as it holds a file.']], 'Open');
     if (v) go('buckets', id, 'files', prefix + v.name.replace(/\/+$/, '') + '/');
-  } }, 'New folder'), can.on('ListBucketVersions', '') && can.below('DeleteObjectVersion', prefix) && el('button', { onclick: () => deleted(bucket, prefix, reload) }, 'Deleted files'),
+  } }, 'New folder'), can.on('ListBucketVersions', '') && mayUndelete && el('button', { onclick: () => deleted(bucket, prefix, reload) }, 'Deleted files'),
   may('RewindBucket') && el('button', { onclick: () => rewind(id, bucket, prefix, reload) }, 'Rewind'), writes && [el('button', { onclick: () => choose(true) }, 'Upload a folder'), el('button', { class: 'first', onclick: () => choose(false) }, 'Upload files')])), area);
 
   const listeners = new AbortController();
