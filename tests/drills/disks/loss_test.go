@@ -288,3 +288,24 @@ func TestCorruptInlineObjectIsLost(t *testing.T) {
 	require.NoError(t, m.facts.Delete(t.Context(), m.client(), "inline"))
 	m.awaitLossInHealth(false)
 }
+
+func TestRecoveryCannotBeAborted(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	paths := directories(t, 3)
+	m := start(t, setting(paths))
+	m.restartWithout(paths[:2]...)
+	m.refuses("a metadata node is down", "json-api", "DeleteLostObject", `{"bucketId":"`+strings.Repeat("1", 32)+`","key":"k","versionId":"null"}`)
+
+	var r struct{ Down []struct{ ID string } }
+	m.AdminCall("POST", "/v2/RecoverClusterLayout", struct{}{}, &r)
+	var down []string
+	for _, node := range r.Down {
+		down = append(down, node.ID)
+	}
+	m.AdminCall("POST", "/v2/RecoverClusterLayout", map[string]any{"giveUp": down}, &r)
+	m.refuses("cannot be aborted", "layout", "abort") // a change takes at least three seconds
+	m.hangar("layout", "watch")
+	m.write()
+	m.check()
+}

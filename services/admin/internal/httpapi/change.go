@@ -89,7 +89,7 @@ func abortClusterLayoutChange(c call, in adminv2.AtVersion) (none adminv2.Cluste
 	if in.Version == nil {
 		return none, errNoChangeVersion
 	}
-	if err := c.applied(c.s.ops.Layouts.Abort(c.ctx, *in.Version)); err != nil {
+	if err := c.applied(c.s.ops.Layouts.AbortUnlessRecovering(c.ctx, *in.Version)); err != nil {
 		return none, err
 	}
 	return getClusterLayout(c)

@@ -3,6 +3,7 @@ package loss
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -15,8 +16,8 @@ import (
 var errReadOnly = errors.New("nothing to write")
 
 // Delete permanently deletes a version, or the parts of an upload, if every replica confirms that the
-// content is lost. Errors: Invalid; Denied under Object Lock; Unavailable; Corrupt if the object's
-// row cannot be read.
+// content is lost. Errors: Invalid; Denied under Object Lock; Conflict or Unavailable while a node is
+// down; Corrupt if the object's row cannot be read.
 func (f *Finder) Delete(ctx context.Context, at versions.Location, versionID, uploadID string) (deleted bool, err error) {
 	name, isVersion := record.ParseVersionName(versionID)
 	upload, err := object.ParseVersionID(uploadID)
@@ -25,10 +26,21 @@ func (f *Finder) Delete(ctx context.Context, at versions.Location, versionID, up
 		return false, fault.New(fault.Invalid, "specify a key, and either a version id or an upload id")
 	case !f.reachesStorage():
 		return false, fault.New(fault.NotImplemented, "this admin service has no connection to the storage services")
+	case !f.allMetadataUp(ctx):
+		return false, fault.New(fault.Conflict, "a metadata node is down, and may have an intact copy: bring it back, or remove it from the layout")
 	case isUpload:
 		return f.strict().deleteParts(ctx, at, upload)
 	}
 	return f.strict().deleteVersion(ctx, at, name)
+}
+
+// allMetadataUp reports whether every metadata node of the layout is up. A read fails as Corrupt once a
+// majority is corrupt, whatever the other replicas have.
+func (f *Finder) allMetadataUp(ctx context.Context) bool {
+	f.Look(ctx)
+	up := f.NodesUp()
+	l := f.View().Layout
+	return l != nil && !slices.ContainsFunc(l.Meta.Nodes, func(n object.NodeID) bool { return !up[n] })
 }
 
 func (c checker) deleteVersion(ctx context.Context, at versions.Location, name record.VersionName) (deleted bool, err error) {

@@ -216,3 +216,18 @@ func (o *Ops) GivenUp(n object.NodeID) bool {
 	l := o.View().Layout
 	return l != nil && slices.Contains(l.GivenUp, n) && !ops.HasRole(l.Roles, n)
 }
+
+// AbortUnlessRecovering is Abort for operators. Aborting a recovery would leave partitions on their
+// survivors alone, with no later change to restore their replicas. Errors: Conflict.
+func (o *Ops) AbortUnlessRecovering(ctx context.Context, version uint64) (ops.Receipt, error) {
+	l, _, err := o.Store.Layout(ctx)
+	if err != nil {
+		return ops.Receipt{}, err
+	}
+
+	beingGivenUp := func(n object.NodeID) bool { return slices.Contains(l.GivenUp, n) && inRings(l, n) }
+	if l != nil && l.Change != nil && slices.ContainsFunc(l.Change.Skip, beingGivenUp) {
+		return ops.Receipt{}, fault.New(fault.Conflict, "a recovery cannot be aborted. If another node is lost, use hangar layout skip-dead-nodes, or hangar layout recover again")
+	}
+	return o.Abort(ctx, version)
+}

@@ -28,7 +28,7 @@ type kind struct {
 // docs/operations/alerts.md.
 var kinds = map[string]kind{
 	"no-layout":           {severity: critical, nextStep: "Assign roles to the nodes, and run: hangar layout apply"},
-	"no-quorum":           {severity: critical, nextStep: "Bring back the nodes that are down. They may hold the only copies, so remove one only if hangar status advises it."},
+	"no-quorum":           {severity: critical, nextStep: "Bring back the nodes that are down. They may hold the only copies, so remove one only if hangar status advises it. If they are permanently lost, see docs/operations/recovery.md."},
 	"read-only":           {severity: critical, nextStep: "Free space on the nodes that refuse writes, or repair their disks. See docs/operations/disks.md."},
 	"machines-offline":    {severity: critical, nextStep: "Check the power and network of those machines, then run: hangar status"},
 	"nats-unreachable":    {severity: critical, nextStep: "Check the NATS servers and the network."},
