@@ -76,6 +76,8 @@ type Log struct {
 	buffers blockcodec.Buffers
 	// recent has records by their place, where nothing else is ever written.
 	recent *lru.Cache[segment.Location, []byte]
+	// reported has the bad records that OnReadError was last called for.
+	reported *lru.Cache[segment.Location, struct{}]
 
 	// compacting serializes compactions; it guards stuck: what lives in the
 	// segments that could not be emptied, and noteBytes: about what the journal
@@ -112,6 +114,9 @@ func New(j *journal.Store, writer *kv.Committer, opts Options) (*Log, error) {
 	l := &Log{journal: j, writer: writer, log: j.Log(), opts: opts, stuck: make(map[segment.ID]int64), noteBytes: startNote}
 	var err error
 	if l.recent, err = lru.New[segment.Location, []byte](recentRecords / max(opts.CacheDivisor, 1)); err != nil {
+		return nil, err
+	}
+	if l.reported, err = lru.New[segment.Location, struct{}](recentRecords); err != nil {
 		return nil, err
 	}
 	usage, err := journal.Usage(j)
@@ -224,7 +229,7 @@ func (l *Log) load(ctx context.Context, at segment.Location) ([]byte, error) {
 	if fault.Is(err, fault.Corrupt) {
 		l.corrupt(ctx, at, err)
 	} else if err != nil && !errors.Is(err, segment.ErrGone) {
-		l.opts.OnReadError(err)
+		l.reportOnce(at, err)
 	}
 	return data, err
 }
@@ -243,9 +248,16 @@ func (l *Log) bodyIn(ctx context.Context, data, rk []byte, at segment.Location, 
 
 func (l *Log) corrupt(ctx context.Context, at segment.Location, err error) {
 	l.counters.CorruptReads.Add(1)
-	l.opts.OnReadError(err)
+	l.reportOnce(at, err)
 	l.opts.Log.LogAttrs(ctx, slog.LevelError, "the body of a row is corrupt",
 		slog.Uint64("segment", uint64(at.Segment)), slog.Int64("offset", at.Offset), slog.Any("error", err))
+}
+
+// reportOnce keeps the retries of one bad record from looking like a failing disk.
+func (l *Log) reportOnce(at segment.Location, err error) {
+	if known, _ := l.reported.ContainsOrAdd(at, struct{}{}); !known {
+		l.opts.OnReadError(err)
+	}
 }
 
 // split takes the data of a record apart.
