@@ -99,7 +99,7 @@ func (s *Set) reconcile(ctx context.Context) (done bool, err error) {
 	}
 
 	if done, err = s.runtime.Admin.ApplyDisks(ctx, plan); !done {
-		return false, adviseOnSpace(err)
+		return false, s.adviseOnSpace(err)
 	}
 
 	s.mu.Lock()

@@ -17,7 +17,7 @@ import (
 type noSpace struct{ error }
 
 // adviseOnSpace turns an admin.NoSpaceError into a noSpace, and returns other errors unchanged.
-func adviseOnSpace(err error) error {
+func (s *Set) adviseOnSpace(err error) error {
 	full, ok := errors.AsType[*admin.NoSpaceError](err)
 	if !ok {
 		return err
@@ -35,6 +35,9 @@ func adviseOnSpace(err error) error {
 	if full.Disk != "" && bounded(list) == nil && len(outdated) > 0 {
 		advice = "The disk still holds its former data. Check the other disks with hangar repair scrub start --wait. " +
 			"If hangar object lost then lists nothing and you miss no object, delete " + strings.Join(outdated, " ")
+		if locked(s, func() bool { return len(s.m.GivenUp) > 0 }) {
+			advice = "The disk's former data may be the only copy of objects that were given up. Move it to other storage: " + strings.Join(outdated, " ")
+		}
 	}
 	return noSpace{fmt.Errorf("%s. The change begins once there is space. %s", control.Reason(err), advice)}
 }

@@ -96,7 +96,9 @@ func (o *Ops) planRecovery(ctx context.Context, l *catalog.Layout, staged *catal
 	if p.Layout, err = base.Begin(to, o.Now()); err != nil {
 		return nil, err
 	}
-	if err := o.measure(ctx).checkFit(&base, &p.Layout); err != nil {
+	u := o.measure(ctx)
+	u.tight = true
+	if err := u.checkFit(&base, &p.Layout); err != nil {
 		return nil, err
 	}
 
