@@ -124,12 +124,33 @@ func atWork(c *command.CLI, cmd *cobra.Command) (busy map[workerID]adminv2.Worke
 	busy = map[workerID]adminv2.WorkerInfo{}
 	for node, workers := range m.Success {
 		for _, w := range workers {
-			if works(w.State) && !slices.Contains(gatewayWorkers, w.Name) {
+			if (works(w.State) || retries(w)) && !slices.Contains(gatewayWorkers, w.Name) {
 				busy[workerID{node, w.ID}] = w
 			}
 		}
 	}
 	return busy, m.Error, nil
+}
+
+// maxFailedSteps ends --wait. A task's backoff reaches it after half a minute.
+const maxFailedSteps = 6
+
+// retries reports whether a task has an unfinished run whose last step failed. Such a task shows as
+// idle during its backoff. The note is the only sign of a run that older nodes send too.
+func retries(w adminv2.WorkerInfo) bool {
+	hasNote := func(prefix string) bool {
+		return slices.ContainsFunc(w.Freeform, func(note string) bool { return strings.HasPrefix(note, prefix) })
+	}
+	return w.ConsecutiveErrors > 0 && hasNote("begun ") && !hasNote("paused until ")
+}
+
+// persistentFailure returns an error if a task fails too often to be awaited.
+func persistentFailure(node string, w adminv2.WorkerInfo) error {
+	if !retries(w) || w.ConsecutiveErrors < maxFailedSteps || w.LastError == nil {
+		return nil
+	}
+	return fmt.Errorf("%s on node %s is not done: %s. The node keeps trying; follow it with hangar worker list",
+		w.Name, command.ShortID(node), w.LastError.Message)
 }
 
 // awaitWorkers shows what the workers have to do that an order set to work, all
@@ -155,6 +176,11 @@ func awaitWorkers(c *command.CLI, cmd *cobra.Command, before map[workerID]adminv
 		maps.DeleteFunc(mine, func(id workerID, _ bool) bool { _, works := busy[id]; return !works })
 		if len(mine) == 0 {
 			return progress.Clear()
+		}
+		for id := range mine {
+			if err := persistentFailure(id.node, busy[id]); err != nil {
+				return err
+			}
 		}
 		if err := progress.Show(progressOf(mine, busy)); err != nil {
 			return err
