@@ -79,7 +79,14 @@ func (w *world) followAdvice() {
 		return w.missedDeletions && strings.Contains(r.String(), "collect-unexplained yes")
 	}
 
-	r := w.awaitReport("the store becomes healthy", func(r report) bool { return healthy(r) || needsBackup(r) || keepsBlocks(r) })
+	routine := func(r report) bool { return healthy(r) || needsBackup(r) || keepsBlocks(r) }
+	hasErrors := func(r report) bool { return w.damagedDisk && r.has("disk-errors") }
+
+	r := w.awaitReport("the store becomes healthy", func(r report) bool { return routine(r) || hasErrors(r) })
+	if hasErrors(r) {
+		w.hangar("worker", "set", "disk-errors", "0") // the operator knows the cause
+		r = w.awaitReport("clearing the error counts restores health", routine)
+	}
 	if keepsBlocks(r) {
 		w.checkData(everything) // the advice applies only if no object is missing
 		w.hangar("worker", "set", "collect-unexplained", "yes")

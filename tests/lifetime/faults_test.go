@@ -64,6 +64,7 @@ func (w *world) rot() {
 	dir := pick(w.rng, intact)
 	w.record("# overwrite 64 bytes of %s/%s in %s", n.bucket, n.key, dir)
 	drills.CorruptContent(w.t, dir, string(piece))
+	w.damagedDisk = true
 	w.passDays(monthDays)
 	if w.topology != singleServer {
 		w.await("the scrub repairs the replica", replicated)
@@ -124,6 +125,7 @@ func (w *world) loseDisk() {
 	d := w.disks[i]
 	w.record("umount --lazy %s", d.Path)
 	d.Unmount()
+	w.damagedDisk = true
 	w.missedDeletions = true
 	advice := w.awaitAdvice()
 	w.awaitReport("health reports the fault", func(r report) bool { return r.Status == "degraded" && !r.mayFail() })

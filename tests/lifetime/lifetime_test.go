@@ -45,6 +45,8 @@ type world struct {
 	// missedDeletions is set once a block node has been down while others served. Such a node cannot tell
 	// deleted objects from lost metadata, and may ask the operator.
 	missedDeletions bool
+	// damagedDisk is set once the operator has caused errors that Hangar may count against a disk.
+	damagedDisk bool
 	// lateExpiry reports only the first version that should have expired. The story goes on.
 	lateExpiry sync.Once
 
