@@ -2,6 +2,8 @@ package disks
 
 import (
 	"slices"
+
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // dropGivenUp removes the offline disks that hangar layout recover has given up. The next layout would
@@ -11,7 +13,13 @@ func (s *Set) dropGivenUp() {
 	defer s.mu.Unlock()
 
 	for _, d := range slices.Clone(s.m.Disks) {
-		if !d.online() && s.m.count((*disk).online) > 0 && slices.ContainsFunc(d.nodes(), s.runtime.Admin.GivenUp) {
+		if d.online() || s.m.count((*disk).online) == 0 {
+			continue
+		}
+
+		givenUp := slices.DeleteFunc(d.nodes(), func(n object.NodeID) bool { return !s.runtime.Admin.GivenUp(n) })
+		if len(givenUp) > 0 {
+			s.m.GivenUp = append(s.m.GivenUp, givenUp...)
 			s.drop(d)
 			s.m.assignMeta()
 		}
