@@ -9,49 +9,37 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/gateway"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
+	"hangar.example/hangar.git/services/standalone/internal/cli"
 	"hangar.example/hangar.git/services/standalone/internal/takeover"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 
 var update = flag.Bool("update", false, "write docs/config.md instead of comparing it")
 
-// commonSettings are listed first in docs/config.md.
-var commonSettings = []struct{ name, example, effect string }{
-	{"HANGAR_S3_ADDR", ":3900", "opens S3 to other machines"},
-	{"HANGAR_ADMIN_ADDR", ":3903", "opens the [console](console.md) and the Admin API to other machines"},
-	{"HANGAR_DISKS", "/mnt/a,/mnt/b,/mnt/c", "replicates data across several disks, so that it survives the loss of one"},
-	{"HANGAR_DEFAULT_ACCESS_KEY", "…", "sets the id of the first access key, which is random by default"},
-	{"HANGAR_DEFAULT_SECRET_KEY", "…", "sets the secret of that key"},
-	{"HANGAR_DEFAULT_BUCKET", "photos", "creates a first bucket"},
-	{"HANGAR_TLS_DOMAIN", "s3.example.org", "serves [HTTPS](operations/https.md) with Let's Encrypt certificates"},
-	{"HANGAR_TLS_LOCAL", "true", "serves HTTPS with a local CA, without a public domain"},
-	{"HANGAR_SEAL_KEY_FILE", "/etc/hangar/seal.key", "enables [encryption at rest](encryption.md)"},
-	{"HANGAR_BACKUP_TO", "/mnt/backup", "runs a daily [backup](operations/backup.md)"},
-	{"HANGAR_ALERT_URL", "ntfy://HOST/TOPIC", "reports problems by ntfy, mail or webhook"},
-	{"HANGAR_APPLY_FILE", "hangar.yaml", "creates buckets, keys and policies [from a file](operations/apply.md)"},
-}
-
 // TestConfigDocumentation keeps docs/config.md equal to the code.
 func TestConfigDocumentation(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("# Configuration\n\nEvery setting is an environment variable. A variable that begins with `HANGAR_` and is not known is an error; those of the command line, at the end of this page, are known everywhere. Secrets can also be read from a file whose path is in the variable of the same name with `_FILE` added. Traces are exported when the standard `OTEL_EXPORTER_OTLP_…` variables are set.\n\nThis page is generated from the code: `go test ./services/standalone -run ConfigDocumentation -update`.\n")
-	b.WriteString("\n## Common settings\n\nMost installations of `hangar server` need only these. The tables below have all settings and their defaults.\n\n")
-	for _, s := range commonSettings {
-		if !slices.ContainsFunc(config.Fields(Config{}), func(f config.Field) bool { return f.Name == s.name || f.Secret && f.Name+"_FILE" == s.name }) {
-			t.Errorf("hangar server has no setting %s", s.name)
+	b.WriteString("\n## Common settings\n\nMost installations of `hangar server` need only these, which the [guide](guide/README.md) explains. The tables below have all settings and their defaults.\n\n")
+	for _, s := range cli.CommonSettings {
+		if !slices.ContainsFunc(config.Fields(Config{}), func(f config.Field) bool { return f.Name == s.Name || f.Secret && f.Name+"_FILE" == s.Name }) {
+			t.Errorf("hangar server has no setting %s", s.Name)
 		}
-		b.WriteString("- `" + s.name + "=" + s.example + "` " + s.effect + ".\n")
+		b.WriteString("- `" + s.Name + "=" + s.Example + "` " + s.Effect + ".\n")
 	}
+
+	server := settingsTable(t, Config{})
+	b.WriteString("\n## `hangar server`\n\n" + server)
 	for _, s := range []struct {
 		title string
 		cfg   any
 	}{
-		{"hangar server", Config{}},
 		{"hangar minio server", takeover.Settings{}},
 		{"gateway", gateway.ProcessConfig{}},
 		{"meta", meta.ProcessConfig{}},
@@ -60,10 +48,7 @@ func TestConfigDocumentation(t *testing.T) {
 		{"hangar nats", brokerConfig{}},
 		{"hangar", config.CommandLine{}},
 	} {
-		b.WriteString("\n## `" + s.title + "`\n\n")
-		if err := config.Markdown(&b, s.cfg); err != nil {
-			t.Fatal(err)
-		}
+		b.WriteString("\n## `" + s.title + "`\n\n" + foldSharedSettings(settingsTable(t, s.cfg), server))
 	}
 	const path = "../../docs/config.md"
 	if *update {
@@ -78,6 +63,30 @@ func TestConfigDocumentation(t *testing.T) {
 	if string(have) != b.String() {
 		t.Error("docs/config.md does not match the code: run go test ./services/standalone -run ConfigDocumentation -update")
 	}
+}
+
+func settingsTable(t *testing.T, cfg any) string {
+	var b strings.Builder
+	require.NoError(t, config.Markdown(&b, cfg))
+	return b.String()
+}
+
+// foldSharedSettings replaces the rows that the server's table has too with one row of their names.
+func foldSharedSettings(table, server string) string {
+	var own strings.Builder
+	var shared []string
+	for row := range strings.Lines(table) {
+		if strings.HasPrefix(row, "| `") && strings.Contains(server, row) {
+			shared = append(shared, strings.Split(strings.Fields(row)[1], "<br>")...)
+		} else {
+			own.WriteString(row)
+		}
+	}
+
+	if len(shared) > 0 {
+		fmt.Fprintf(&own, "\n| With the same default and meaning as in [`hangar server`](#hangar-server) |\n|---|\n| %s |\n", strings.Join(shared, ", "))
+	}
+	return own.String()
 }
 
 // TestNATSTable keeps the table of docs/security.md equal to the code.

@@ -171,7 +171,8 @@ func read(t *testing.T, recipe string, typed []string) (out string, ok bool) {
 	webhook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer webhook.Close()
 
-	addresses := make([]string, 150)
+	// Each machine takes five ports, which stay reserved until all pages have run.
+	addresses := make([]string, harness.Size(50, 130))
 	for i := range addresses {
 		addresses[i] = harness.FreeAddr(t)
 	}

@@ -34,10 +34,11 @@ func chapter(b *strings.Builder, cmd *cobra.Command) {
 			fmt.Fprintf(b, "\nAlias: `%s`.\n", path)
 		}
 	}
-	if cmd.Long != "" && cmd.Name() != "server" { // whose settings are in config.md
+	if cmd.Long != "" {
 		fmt.Fprintf(b, "\n%s\n", cmd.Long)
 	}
-	if cmd.Example != "" {
+	isGroup := cmd.HasSubCommands() && cmd.Use == cmd.Name() // its subcommands have the examples
+	if cmd.Example != "" && !isGroup {
 		b.WriteString("\n```sh\n")
 		for line := range strings.Lines(cmd.Example) {
 			b.WriteString(strings.TrimPrefix(line, "  "))

@@ -205,12 +205,18 @@ func misuse(cmd *cobra.Command, err error) string {
 func serverCommand(c *command.CLI, s Servers) *cobra.Command {
 	var disks []string
 	var copies int
+	var listSettings bool
 	cmd := &cobra.Command{
 		Use: "server --data DIR", GroupID: "run", Args: cobra.NoArgs,
 		Short:   "Run the whole store in this process",
-		Long:    "Run the gateway, metadata, block and admin services and a NATS server in one\nprocess on one data directory. The first start creates the cluster and prints\nhow to connect; the credentials are kept in DIR/credentials.json (mode 0600).\n\nWith --disks, the store survives the loss of any one disk, and of DIR.\n\nSettings:\n" + s.ServerHelp(),
+		Long:    "Run the gateway, metadata, block and admin services and a NATS server in one\nprocess on one data directory. The first start creates the cluster and prints\nhow to connect; the credentials are kept in DIR/credentials.json (mode 0600).\n\nWith --disks, the store survives the loss of any one disk, and of DIR.",
 		Example: "  hangar server --data /var/lib/hangar\n  hangar server --disks /mnt/a,/mnt/b,/mnt/c\n  HANGAR_S3_ADDR=:9000 HANGAR_DEFAULT_BUCKET=photos hangar server --data ./data",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if listSettings {
+				_, err := fmt.Fprint(cmd.OutOrStdout(), s.ServerHelp())
+				return err
+			}
+
 			var settings []string
 			if len(disks) > 0 {
 				settings = append(settings, "HANGAR_DISKS="+strings.Join(disks, ","))
@@ -225,6 +231,8 @@ func serverCommand(c *command.CLI, s Servers) *cobra.Command {
 	}
 	cmd.Flags().StringArrayVar(&disks, "disks", nil, "`directories` on separate disks, comma separated (default from HANGAR_DISKS)")
 	cmd.Flags().IntVar(&copies, "copies", 0, "number of disks that hold each object (default from HANGAR_DISK_COPIES, else 2)")
+	cmd.Flags().BoolVar(&listSettings, "list-settings", false, "print all settings with their defaults, and exit")
+	cmd.SetHelpTemplate(cmd.HelpTemplate() + commonSettingsHelp())
 	return cmd
 }
 
