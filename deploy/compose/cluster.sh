@@ -353,7 +353,7 @@ update_gateways() {
 	trap - EXIT
 }
 
-# update follows the order of docs/operations/upgrade.md.
+# update follows the order of docs/guide/upgrade.md.
 update() {
 	local service zone
 	hashes=$("${compose[@]}" config --hash '*')

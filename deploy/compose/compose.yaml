@@ -238,7 +238,7 @@ services:
     volumes: ["admin-2:/data", "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro", *shared]
     ports: ["${HANGAR_ADMIN_BIND:-127.0.0.1}:${HANGAR_ADMIN2_PORT:-3913}:3903"]
 
-  # Idle without HANGAR_BACKUP_TO: see docs/operations/scheduled-backups.md. Its dependency makes
+  # Idle without HANGAR_BACKUP_TO: see docs/guide/backup.md. Its dependency makes
   # `docker compose up -d` wait until the cluster serves.
   backup:
     <<: *hangar

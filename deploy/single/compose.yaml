@@ -7,7 +7,7 @@ services:
     environment:
       HANGAR_APPLY_FILE: /etc/hangar.yaml
       APP_SECRET: ${APP_SECRET:?set a secret of at least 8 characters}
-      # Passed on if set. For a directory, also mount it: docs/operations/scheduled-backups.md.
+      # Passed on if set. For a directory, also mount it: docs/guide/backup.md.
       HANGAR_BACKUP_TO:
       HANGAR_BACKUP_KEEP:
       HANGAR_BACKUP_VERIFY:

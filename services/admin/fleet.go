@@ -341,7 +341,7 @@ func (f *fleet) Barrier(ctx context.Context, rev catalog.Revision, certain bool)
 // guards is the ring whose replicas have to know of a change, nil when none
 // have: they keep those out who were let in before access was changed. What is
 // in force at the change, or later, will do: what came before it is fenced off,
-// see docs/protocol.md.
+// see docs/internals/protocol.md.
 func (f *fleet) guards(rev catalog.Revision) *layout.Ring {
 	v := f.mirror.View()
 	if v.Access < rev || v.Layout == nil || len(v.Layout.Meta.Assign) == 0 {

@@ -89,9 +89,9 @@ func foldSharedSettings(table, server string) string {
 	return own.String()
 }
 
-// TestNATSTable keeps the table of docs/security.md equal to the code.
+// TestNATSTable keeps the table of docs/internals/nats-permissions.md equal to the code.
 func TestNATSTable(t *testing.T) {
-	const path, mark = "../../docs/security.md", "<!-- table -->\n"
+	const path, mark = "../../docs/internals/nats-permissions.md", "<!-- table -->\n"
 	have, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +112,7 @@ func TestNATSTable(t *testing.T) {
 		return
 	}
 	if string(have) != b.String() {
-		t.Error("docs/security.md does not match the code: run go test ./services/standalone -run NATSTable -update")
+		t.Error("docs/internals/nats-permissions.md does not match the code: run go test ./services/standalone -run NATSTable -update")
 	}
 }
 

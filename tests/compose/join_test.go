@@ -29,7 +29,7 @@ type box struct {
 	name string
 }
 
-// newBox starts an unprivileged container on a network, as in docs/operations/homes.md. The given
+// newBox starts an unprivileged container on a network, as in docs/guide/add-machine.md. The given
 // options are passed to docker run, and the given command follows the image name.
 func newBox(d *deployment, network, host string, options []string, command ...string) box {
 	d.t.Helper()

@@ -119,7 +119,7 @@ func garageView(t *testing.T, at *garageNode, keys ...garageRecord) (view string
 	return view
 }
 
-// TestImportFromGarage runs the commands of docs/operations/garage.md.
+// TestImportFromGarage runs the commands of docs/guide/garage.md.
 func TestImportFromGarage(t *testing.T) {
 	t.Parallel()
 	g, to, ctx := startGarage(t), harness.Start(t), harness.Context(t)
@@ -175,7 +175,7 @@ func TestImportFromGarage(t *testing.T) {
 		return err == nil && len(page.Partitions) > 0
 	}, require.During(harness.Context(t)))
 
-	page, err := os.ReadFile(filepath.Join(harness.Root(t), "docs/operations/garage.md"))
+	page, err := os.ReadFile(filepath.Join(harness.Root(t), "docs/guide/garage.md"))
 	require.NoError(t, err)
 	steps := regexp.MustCompile("(?s)```sh(.*?)```").FindAllStringSubmatch(string(page), -1)
 	run := func(on *harness.Server, exit int, want, script string) {

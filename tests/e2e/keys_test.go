@@ -21,7 +21,7 @@ type madeKey struct {
 	Secret string `json:"secretAccessKey"`
 }
 
-// makeKey creates an access key as described in docs/access.md.
+// makeKey creates an access key as described in docs/guide/keys.md.
 func makeKey(t *testing.T, s *harness.Server, args ...string) (k madeKey) {
 	t.Helper()
 	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, append([]string{"--json", "key", "create"}, args...)...)), &k))

@@ -63,7 +63,7 @@ func (h holder) session(t *testing.T, s *harness.Server) (made holder, ends time
 	return holder{madeKey{c.AccessKeyID, c.SecretAccessKey}, c.SessionToken}, c.Expiration
 }
 
-// TestRotatedKey rotates a key's secret while clients use it, as described in docs/access.md.
+// TestRotatedKey rotates a key's secret while clients use it, as described in docs/guide/keys.md.
 func TestRotatedKey(t *testing.T) {
 	t.Parallel()
 	s, ctx := sharedServer(t), t.Context()

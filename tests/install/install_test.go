@@ -24,7 +24,7 @@ type outside struct {
 	commit string
 }
 
-// goOutside sets up git and go as docs/operations/install.md describes. They fetch Hangar from a
+// goOutside sets up git and go as docs/guide/install.md describes. They fetch Hangar from a
 // temporary repository, in which main is the checkout's HEAD, so uncommitted changes are not
 // tested.
 func goOutside(t *testing.T) *outside {

@@ -1,6 +1,6 @@
 // Package lifetime plays years of one store against the real binary, with default settings, small ext4
 // file systems and skipped time. Clients write throughout, an operator acts at random and follows
-// Hangar's advice, and a model checks data, health, jobs, space and I/O. See docs/testing.md.
+// Hangar's advice, and a model checks data, health, jobs, space and I/O. See docs/internals/testing.md.
 package lifetime
 
 import (

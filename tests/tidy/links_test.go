@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 var (
@@ -96,6 +98,28 @@ func brokenLinks(t *testing.T, tree fs.FS) (broken []string) {
 func TestLinksResolve(t *testing.T) {
 	for _, l := range brokenLinks(t, os.DirFS(root)) {
 		t.Errorf("%s does not exist", l)
+	}
+}
+
+// TestReleasedLinksResolve checks the pages and sections that released binaries, scripts and alert
+// rules name.
+func TestReleasedLinksResolve(t *testing.T) {
+	links := require.Value(os.ReadFile("testdata/released-links.txt"))(t)
+	for target := range strings.FieldsSeq(string(links)) {
+		if !resolves(os.DirFS(root), target) {
+			t.Errorf("a release prints %s: keep it, if only as a link to its new place", target)
+		}
+	}
+}
+
+func TestGuideListsItsPages(t *testing.T) {
+	const contents = "docs/guide/README.md"
+	tree := os.DirFS(root)
+	listed := targets(contents, string(require.Value(fs.ReadFile(tree, contents))(t)))
+	for _, page := range require.Value(fs.Glob(tree, "docs/guide/*.md"))(t) {
+		if page != contents && !slices.Contains(listed, page) {
+			t.Errorf("want a link to %s in %s", page, contents)
+		}
 	}
 }
 

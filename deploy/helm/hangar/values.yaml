@@ -1,4 +1,4 @@
-# How to use this chart: docs/operations/kubernetes.md. Each value is checked against
+# How to use this chart: docs/guide/kubernetes.md. Each value is checked against
 # values.schema.json.
 
 # cluster: each service in pods of its own, three copies of everything.
@@ -112,7 +112,7 @@ admin:
   priorityClassName: ""
 
 # Daily backups: a pod runs if env has HANGAR_BACKUP_TO. HANGAR_ALERT_URL belongs in admin.env. In
-# mode single, both belong in server.env. See docs/operations/scheduled-backups.md.
+# mode single, both belong in server.env. See docs/guide/backup.md.
 backup:
   env: {}
   resources: {requests: {cpu: 50m, memory: 128Mi}, limits: {memory: 1Gi}}

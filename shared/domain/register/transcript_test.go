@@ -16,7 +16,7 @@ var rewriteTranscripts = flag.Bool("update", false, "rewrite the output in testd
 const outputIndent = "    "
 
 // TestTranscripts runs the commands of each transcript against the real Coordinator and Handle, and
-// compares the output. docs/protocol.md describes the commands.
+// compares the output. docs/internals/protocol.md describes the commands.
 func TestTranscripts(t *testing.T) {
 	const dir = "testdata/transcripts"
 	files, err := os.ReadDir(dir)

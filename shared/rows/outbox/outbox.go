@@ -6,7 +6,7 @@
 // crashes, node failures and layout changes, so a reader receives each acknowledged change at least
 // once, and receives the changes of one object in order.
 //
-// docs/adr/0038 gives the reasons for this design, and docs/protocol.md explains the guarantees.
+// docs/adr/0038 gives the reasons for this design, and docs/internals/protocol.md explains the guarantees.
 package outbox
 
 import (

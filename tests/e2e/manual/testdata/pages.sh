@@ -10,134 +10,62 @@ page:README() {
 	leave 'make run' 'builds, and starts hangar server on fixed ports'
 	leave 'make test' 'CI runs it first'
 	leave 'make images' "$containers"
+	leave 'make up' "$containers"
 	leave docker "$containers"
 }
 
-page:access() {
-	start photos media
-	echo 'a cat' >cat.jpg
-	echo '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}]}' >less.json
+page:guide/add-disk() {
+	HANGAR_DISKS=$HOME/mnt/a,$HOME/mnt/b start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	after 'disk copies'
+	holds photos/cat.jpg 'a cat'
 }
 
-page:admin-api() { start; }
-
-page:audit() {
-	start photos logs
-	fill '--since 2027-01-01 --until 2027-02-01' '--since 30d' # a month of which usage is kept
-}
-
-page:clients() {
-	leave s3fs 'needs FUSE'
-	start backups archive
-	fill GK… "$AWS_ACCESS_KEY_ID"
-	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
-	mkdir photos ~/photos ~/documents
-	echo 'a cat' >photos/cat.jpg
-	cp photos/cat.jpg ~/photos
-	echo 'a letter' >~/documents/letter
-	export PASSPHRASE=$RESTIC_PASSWORD # duplicity would ask
-	after 'duplicity restore'
-	grep -q 'a letter' restored/letter
-	gpgconf --kill gpg-agent
-}
-
-page:consistency() {
-	leave 'pip install' 'make clients has installed boto3'
+page:guide/add-machine() {
+	long 'machines join' || return 0
 	start photos
-	fill bench/ "$CHECKOUT/bench/"
-	long 'fifty writers in Python' || true
+	s3 PUT photos/cat.jpg 'a cat'
+	after invite
+	fill hangar1-2uV44A… "$(invitation <~/printed) --zone attic"
+	machine attic
+	after 'hangar join'
+	machine home
+	join home office "$(hangar invite | invitation)"
+	confirm 'apply --wait'
+	after 'hangar status'
+	holds photos/cat.jpg 'a cat'
 }
 
-page:console() { start; }
+page:guide/addresses() {
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	second_machine
+	stop attic
+	stop home
 
-page:sso() { start; }
-
-page:encryption() {
-	leave VAULT 'needs Vault or OpenBao'
-	leave 'vault ' 'needs Vault or OpenBao'
-	leave 'mc encrypt' 'needs mc'
-	echo 'Dear diary' >diary.txt
-	echo 'alice,1' >pay.csv
-	export HANGAR_DEFAULT_ACCESS_KEY=$AWS_ACCESS_KEY_ID HANGAR_DEFAULT_SECRET_KEY=$AWS_SECRET_ACCESS_KEY HANGAR_DEFAULT_BUCKET=photos
-	export HANGAR_BEHIND_TLS=true
-	fill https://s3.example.org "http://$HANGAR_S3_ADDR"
-	NEW=$(openssl rand -hex 16)
-	after 'seal status'
-	buckets office
-	stop
+	# Both machines get new ports.
+	unset 'machines[attic]' 'machines[home]'
+	machine home
+	hangar server --data "$data"
+	fill 192.168.2.10:3901 "$HANGAR_CLUSTER_ADDR"
+	machine attic
+	after PEERS
+	await hangar health
+	after status
+	holds photos/cat.jpg 'a cat'
 }
 
-page:events() {
-	export HANGAR_DEFAULT_ACCESS_KEY=$AWS_ACCESS_KEY_ID HANGAR_DEFAULT_SECRET_KEY=$AWS_SECRET_ACCESS_KEY HANGAR_DEFAULT_BUCKET=photos
-	fill https://example.org "$WEBHOOK"
-	confirm 'events drop'
+page:guide/admin-api() {
+	start
+	fill 'hangar admin-token' 'hangar --json admin-token'
+	after admin-token
+	fill SECRET "$(json 'j["secretToken"]' <~/printed)"
+	after python3
+	read -r AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY <~/printed
+	s3 PUT customer-42/cat.jpg 'a cat'
 }
 
-page:getting-started() {
-	leave 'make build' 'has made the programs of this test'
-	leave 'sudo install' 'changes the system'
-	machine drill
-	fill 127.0.0.1:4900 "$HANGAR_S3_ADDR"
-	fill 127.0.0.1:4903 "$HANGAR_ADMIN_ADDR"
-	terminal home
-	after 'hangar console'
-	stop
-	after '--disks'
-	hangar disk copies 2 # waits for the conversion
-	if [ -n "$LONG" ]; then
-		after 'hangar invite'
-		fill hangar1-AbC… "$(invitation <~/printed)"
-		terminal attic
-		after 'zone attic'
-		terminal home
-		fill hangar1-XyZ… "$(hangar invite | invitation)"
-		terminal office
-		after 'zone office'
-		terminal home
-		confirm 'apply --wait'
-		after 'hangar status'
-		prints 'Any one machine may fail'
-	else
-		long 'machines join' || before 'hangar backup'
-		leave_all ''
-	fi
-	before 'server --data ./drill'
-	here=drill
-	after 'hello.txt -'
-	prints 'Hello, Hangar'
-}
-
-page:k2v() {
-	start my-bucket
-	fill GK… "$AWS_ACCESS_KEY_ID"
-	fill SECRET=… "SECRET=$AWS_SECRET_ACCESS_KEY"
-	after 'k2v -i'
-	fill AAZTmJEEUMQAAAAAAAAAAQAGU5iRBFDF "$(sed -n 's/^X-Garage-Causality-Token: \(.*\)\r/\1/p' ~/printed)"
-	after 'both had seen'
-	prints '["c2Vjb25k","dGhpcmQ="]'
-	after poll_range
-	fill M1 "$(json 'j["seenMarker"]' <~/printed)"
-	k2v -X PUT --data-binary fourth "$K/mailboxes?sort_key=INBOX" # ends the poll
-}
-
-page:k2v-client() {
-	leave 'git config' 'compiles: tests/install'
-	leave 'go get' 'compiles: tests/install'
-	leave --follow 'ends only by Ctrl-C: TestK2VCommandFollows'
-	start mail other
-	confirm '--prefix old/'
-}
-
-page:performance() {
-	leave 'make peers' 'builds three other stores from their source'
-	leave 'make bench-report' 'a benchmark of an hour'
-	leave 'export WARP_HOST' 'only for warp'
-	leave warp 'needs warp, which make clients does not install'
-}
-
-page:planner() { start; }
-
-page:recipes() {
+page:guide/applications() {
 	leave proxmox-backup-manager 'needs Proxmox Backup Server'
 	leave 'velero install' 'needs Kubernetes'
 	start
@@ -157,178 +85,218 @@ page:recipes() {
 	forbidden "$media/cat.jpg"
 }
 
-page:replication() {
-	machine other
+page:guide/apply() { start; }
+
+page:guide/audit() {
 	start photos
-	fill https://s3.example.org "http://$HANGAR_S3_ADDR"
-	fill ID=… "ID=$AWS_ACCESS_KEY_ID"
-	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
-	machine home
-	start photos
-	s3 PUT photos/cat.jpg 'a cat'
-	after 'replicate add'
-	machine other
-	await s3 GET photos/cat.jpg
+	fill '--since 2027-01-01 --until 2027-02-01' '--since 30d' # a month of which usage is kept
 }
 
-page:s3-tests() { leave_all 'fetches the suite, and takes minutes'; }
-
-page:testing() { leave_all 'is a part of make test-long'; }
-
-page:sites() {
-	start
-	mkdir public
-	echo Home >public/index.html
-	echo Nothing >public/404.html
-	after curl
-	prints Home
-}
-
-page:sizing() { :; }
-
-page:versions() {
-	start photos backups
-	after '--protected-history 30d'
-	s3 PUT photos/2026/cat.jpg 'a cat'
-	s3 DELETE photos/2026/cat.jpg
-	after 'object restore'
-	holds photos/2026/cat.jpg 'a cat'
-}
-
-as_laptop() { AWS_ACCESS_KEY_ID=$laptop AWS_SECRET_ACCESS_KEY=$laptop_secret "$@"; }
-
-page:operations/ransomware() {
-	start photos
-	s3 PUT photos/cat.jpg 'a cat' # older than the protection
-	after 'key create'
-	laptop=$(hangar --json key info laptop | json 'j["accessKeyId"]')
-	laptop_secret=$(hangar --json key info laptop --show-secret | json 'j["secretAccessKey"]')
-	fill 2027-01-31T12:00:00Z "$(python3 -Sc 'import datetime as d; print(d.datetime.now(d.timezone.utc).isoformat())')"
-	echo pay >note
-	for name in cat.jpg README.txt; do
-		as_laptop aws --endpoint-url "http://$HANGAR_S3_ADDR" s3 cp note "s3://photos/$name"
-	done
-	if as_laptop s3 DELETE 'photos/cat.jpg?versionId=null'; then fail 'the key has destroyed the history'; fi
-	holds photos/cat.jpg pay
-	confirm 'key delete'
-	confirm 'bucket rewind'
-	after 'bucket rewind'
-	holds photos/cat.jpg 'a cat'
-	if s3 GET photos/README.txt; then fail 'the ransom note is still there'; fi
-}
-
-page:operations/background() {
+page:guide/background() {
+	leave hdparm 'needs a disk that spins'
+	leave inotifywait 'ends only by Ctrl-C'
 	start
 	fill 8f3a "$(node blocks)"
 }
 
-page:operations/apply() { start; }
-
-page:operations/backup() {
+page:guide/backup() {
 	machine other
 	start my-backups
 	fill https://s3.example.org "http://$HANGAR_S3_ADDR"
 	fill ID=… "ID=$AWS_ACCESS_KEY_ID"
 	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
+	machine drill
+	fill 127.0.0.1:4900 "$HANGAR_S3_ADDR"
+	fill 127.0.0.1:4903 "$HANGAR_ADMIN_ADDR"
 	machine home
 	start photos
-	s3 PUT photos/a.jpg 'a cat'
-	s3 PUT photos/holidays/b.jpg 'a beach'
-	after s3://my-backups
-	machine new
-	hangar server --data "$data"
-	fill GK0123456789abcdef01234567 "$(hangar --json key list | json 'j[0]["id"]')"
-	confirm 'key delete'
-	after 'key delete'
-	hangar key env default | grep "$AWS_ACCESS_KEY_ID"
-	holds photos/a.jpg 'a cat'
-	s3 DELETE photos/holidays/b.jpg
-	fill '--as-of 2d' '--as-of 2099-01-31' # the backup is new
-	fill 2027-01-31 2099-01-31
-	after holidays/
-	holds photos/holidays/b.jpg 'a beach'
+	s3 PUT photos/hello.txt 'Hello, Hangar'
+	before 'server --data ./drill'
+	stop
+	terminal drill
+	after 'hello.txt -'
+	prints 'Hello, Hangar'
 }
 
-page:operations/compose() { leave_all "$containers"; }
+page:guide/browser-uploads() { start photos; }
 
-page:operations/disks() {
-	leave hdparm 'needs a disk that spins'
-	leave inotifywait 'ends only by Ctrl-C'
-	start
+page:guide/clients() {
+	leave s3fs 'needs FUSE'
+	start backups
+	fill GK… "$AWS_ACCESS_KEY_ID"
+	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
+	mkdir ~/photos ~/documents
+	echo 'a cat' >~/photos/cat.jpg
+	echo 'a letter' >~/documents/letter
+	export PASSPHRASE=$RESTIC_PASSWORD # duplicity would ask
+	after 'duplicity restore'
+	grep -q 'a letter' restored/letter
+	gpgconf --kill gpg-agent
 }
 
-page:operations/several-disks() {
-	machine home
-	fill 'hangar status' "hangar --data ${data@Q} status"
-	fill 'hangar disk' "hangar --data ${data@Q} disk"
-	after 'hangar status'
-	mv "$HOME/mnt/b" "$HOME/dead"
-}
+page:guide/compose() { leave_all "$containers"; }
 
-page:operations/geo() {
-	HANGAR_ZONE=attic start photos
-}
+page:guide/compose-changes() { leave_all "$containers"; }
 
-page:operations/alerts() {
-	fill 'smtp://USER:PASSWORD@mail.example.org?to=you@example.org' "$WEBHOOK"
-}
+page:guide/console() { start; }
 
-page:operations/clocks() {
-	start
-	fill YYYY-MM-DD "$(printf '%(%F)T')"
-}
-
-page:operations/erasing() {
+page:guide/delete-bucket() {
 	start photos
-	machine attic
-	hangar join "$(machine home && hangar invite --address "$HANGAR_CLUSTER_ADDR" | invitation)" --data "$data" --zone attic
-	machine home
-	hangar layout config --copies 2
-	hangar layout apply --yes --wait
 	s3 PUT photos/cat.jpg 'a cat'
+	hangar bucket set photos --history 30d
+	s3 PUT photos/cat.jpg 'another cat'
+	confirm 'bucket delete'
+	after 'bucket delete'
+	[ "$(hangar --json bucket list | json 'len(j)')" = 0 ] || fail 'the bucket is still listed'
+}
 
-	# The second machine locks the first one out.
-	machine attic
+page:guide/encrypt() {
+	leave VAULT 'needs Vault or OpenBao'
+	leave 'vault ' 'needs Vault or OpenBao'
+	after 'seal status'
 	stop
-	hangar --data "$data" control restore --force --yes
-	hangar server --data "$data"
+}
+
+page:guide/events() {
+	export HANGAR_DEFAULT_ACCESS_KEY=$AWS_ACCESS_KEY_ID HANGAR_DEFAULT_SECRET_KEY=$AWS_SECRET_ACCESS_KEY HANGAR_DEFAULT_BUCKET=photos
+	fill https://example.org "$WEBHOOK"
+	after put-bucket-notification
+	hangar events test orders
+}
+
+page:guide/expire() { start photos; }
+
+page:guide/first-file() {
+	leave 'make build' 'has made the programs of this test'
+	leave 'sudo install' 'changes the system'
+	terminal home
+	after 'hello.txt -'
+	prints 'Hello, Hangar'
+}
+
+page:guide/garage() { leave_all 'needs Garage: TestImportFromGarage'; }
+
+page:guide/import() {
+	machine old
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	old=http://$HANGAR_S3_ADDR
+	fill minioadmin "$AWS_ACCESS_KEY_ID"
+	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
 	machine home
-	await grep -q 'removed from its cluster' ~/home.log
-	stop
-	fill DIR "${data@Q}"
-	confirm 'layout rescue'
-	after 'backup'
-	prints '1 object'
+	hangar server --data "$data"
+	fill http://old:9000 "$old --s3 http://$HANGAR_S3_ADDR" # which is not at the usual port
+	hangar key create phone
+}
+
+page:guide/install() {
+	leave_all "$packages" 'sudo hangar' 'aws ' HANGAR_DEFAULT 'hangar dev'
+	leave docker "$containers"
+	hangar server --data "$data"
+	echo 'a cat' >cat.jpg
+	before HANGAR_DEFAULT
+	machine preset
+	after HANGAR_DEFAULT
+	AWS_ACCESS_KEY_ID=GKmyaccesskey AWS_SECRET_ACCESS_KEY=mysecretmysecret s3 PUT photos/cat.jpg 'a cat'
+	machine dev
+}
+
+page:guide/keys() { start; }
+
+page:guide/kubernetes() { leave_all "$kubernetes" 'hangar init secrets'; }
+
+page:guide/kubernetes-changes() { leave_all "$kubernetes"; }
+
+page:guide/layout() {
+	long 'a cluster changes its layout four times' || return 0
+	meta() { storage_node meta; }
+	blocks() { storage_node blocks; }
+	confirm 'layout apply'
+	cluster --meta 3 --blocks 3 --replication-factor 1
+	s3 PUT photos/cat.jpg 'a cat'
+	fill nats://10.0.0.1:4222 "$(json 'j["nats"]' <"$data/cluster.json")"
+	fill :3906 "$HANGAR_CLUSTER_ADDR"
+	after 'blocks'
+	fill META "$(await unassigned meta)"
+	new=$(await unassigned blocks)
+	fill BLOCKS "$new"
+	after '--partitions'
+	after 'layout apply'
+	hangar layout watch
+	before skip-dead-nodes
+	stop blocks KILL
+	# An equal share leaves partitions for the next change to move to this node.
+	share=$(hangar --json status | json "max(n['role']['capacity'] for n in j['nodes'] if n['service'] == 'blocks' and n['id'] != '$new')")
+	hangar layout assign "$new" --zone attic --capacity "$share" --witness=false
+	hangar layout config --copies 3
+	hangar layout apply --yes
+	confirm skip-dead-nodes
+	await down "$new"
+	after skip-dead-nodes
+	hangar layout watch
+	hangar layout assign "$new" --zone attic --capacity $((2 * share)) # waits for the dead node again
+	hangar layout apply --yes
+	after history
 	holds photos/cat.jpg 'a cat'
 }
 
-page:operations/garage() { leave_all 'needs Garage: TestImportFromGarage'; }
+page:guide/minio-drives() { leave_all 'needs drives that MinIO wrote: TestImportDrives'; }
 
-page:operations/lost-data() { start; }
+page:guide/minio-replication() { leave_all 'needs a MinIO and mc: TestMinIOReplicates and TestImportBesideReplication in make clients-test'; }
 
-page:operations/homes() {
+page:guide/monitor() { fill 'smtp://USER:PASSWORD@mail.example.org?to=you@example.org' "$WEBHOOK"; }
+
+page:guide/move() {
+	leave chown 'needs the user of the package'
+	systemctl() { if [ "$1" = disable ]; then stop; else hangar server --data "$data"; fi; }
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	after 'cp -a'
+	machine new
+	after health
+	holds photos/cat.jpg 'a cat'
+	stop
+
+	machine cluster
+	hangar server --data "$data"
+	fill http://10.0.0.1:3903 "$HANGAR_ADMIN_ENDPOINT"
+	fill TOKEN "$HANGAR_ADMIN_TOKEN"
+	machine new
+	after 'restore /mnt'
+	machine cluster
+	holds photos/cat.jpg 'a cat'
+}
+
+page:guide/object-lock() { start backups; }
+
+page:guide/plan() { start; }
+
+page:guide/recovery() {
+	start
+	after accept-loss
+	stop
+
+	# Most replicas are permanently lost.
+	machine burnt
+	cluster --meta 3 --blocks 3
+	s3 PUT photos/dog.jpg 'a dog'
+	kill -KILL $(json "*[p['pid'] for p in j['processes'] if p['name'] in ('meta-2', 'meta-3', 'blocks-2', 'blocks-3')]" <"$data/cluster.json")
+	await unreadable
+	confirm 'layout rescue'
+	after 'hangar backup'
+	stop
+	machine there
+	hangar server --data "$data"
+	after 'hangar restore'
+	holds photos/dog.jpg 'a dog'
+	stop
+	leave 'layout recover' 'needs the cluster that has just been stopped: TestLostMachines in tests/drills'
+}
+
+page:guide/remove-machine() {
 	long 'machines join and leave, which takes minutes' || return 0
 	confirm 'machine remove attic'
-	start photos
-	s3 PUT photos/cat.jpg 'a cat'
-	after invite
-	fill hangar1-2uV44A… "$(invitation <~/printed) --zone attic"
-	machine attic
-	after 'hangar join'
-	machine home
-	join home office "$(hangar invite | invitation)"
 	confirm 'apply --wait'
-	after 'hangar status'
-	holds photos/cat.jpg 'a cat'
-
-	homes first attic
-	fill LINE "$(hangar invite | invitation) --zone small"
-	machine witness
-	after --witness
-	machine first
-	fill home.example.org:3901 "$HANGAR_CLUSTER_ADDR"
-	after --address
-	holds photos/cat.jpg 'a cat'
 
 	homes four attic office cellar
 	after 'machine remove attic'
@@ -364,69 +332,261 @@ page:operations/homes() {
 	holds photos/cat.jpg 'a cat'
 }
 
-page:operations/import() {
-	machine old
+page:guide/rename() {
 	start photos
 	s3 PUT photos/cat.jpg 'a cat'
-	old=http://$HANGAR_S3_ADDR
-	fill minioadmin "$AWS_ACCESS_KEY_ID"
-	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
-	machine home
-	hangar server --data "$data"
-	fill http://old:9000 "$old --s3 http://$HANGAR_S3_ADDR" # which is not at the usual port
-	hangar key create phone
+	s3 PUT photos/new/dog.jpg 'a dog'
+	after unalias
+	holds pictures/tom.jpg 'a cat'
+	holds pictures/2027/dog.jpg 'a dog'
 }
 
-page:operations/install() {
-	leave_all "$packages" 'sudo hangar' 'aws ' HANGAR_DEFAULT 'hangar dev'
-	leave docker "$containers"
-	hangar server --data "$data"
-	echo 'a cat' >cat.jpg
-	before HANGAR_DEFAULT
-	machine preset
-	after HANGAR_DEFAULT
-	AWS_ACCESS_KEY_ID=GKmyaccesskey AWS_SECRET_ACCESS_KEY=mysecretmysecret s3 PUT photos/cat.jpg 'a cat'
-	machine dev
-}
-
-page:operations/kubernetes() { leave_all "$kubernetes" 'hangar init secrets'; }
-
-page:operations/layout() {
-	long 'a cluster changes its layout four times' || return 0
-	meta() { storage_node meta; }
-	blocks() { storage_node blocks; }
-	confirm 'layout apply'
-	cluster --meta 3 --blocks 3 --replication-factor 1
+page:guide/replace-disk() {
+	HANGAR_DISKS=$HOME/mnt/a,$HOME/mnt/b,$HOME/mnt/d start photos
 	s3 PUT photos/cat.jpg 'a cat'
-	fill nats://10.0.0.1:4222 "$(json 'j["nats"]' <"$data/cluster.json")"
-	fill :3906 "$HANGAR_CLUSTER_ADDR"
-	after 'blocks'
-	fill META "$(await unassigned meta)"
-	new=$(await unassigned blocks)
-	fill BLOCKS "$new"
-	after '--partitions'
-	after 'layout apply'
-	hangar layout watch
-	before skip-dead-nodes
-	stop blocks KILL
-	# An equal share leaves partitions for the next change to move to this node.
-	share=$(hangar --json status | json "max(n['role']['capacity'] for n in j['nodes'] if n['service'] == 'blocks' and n['id'] != '$new')")
-	hangar layout assign "$new" --zone attic --capacity "$share" --witness=false
-	hangar layout config --copies 3
-	hangar layout apply --yes
-	confirm skip-dead-nodes
-	await down "$new"
-	after skip-dead-nodes
-	hangar layout watch
-	hangar layout assign "$new" --zone attic --capacity $((2 * share)) # waits for the dead node again
-	hangar layout apply --yes
-	after history
+	mv ~/mnt/b ~/dead
+	after 'disk remove'
 	holds photos/cat.jpg 'a cat'
 }
 
-page:operations/minio-disks() { leave_all 'needs drives that MinIO wrote: TestImportDrives'; }
+page:guide/replicate() {
+	machine other
+	start photos
+	fill https://s3.example.org "http://$HANGAR_S3_ADDR"
+	fill ID=… "ID=$AWS_ACCESS_KEY_ID"
+	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
+	machine home
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	after 'replicate add'
+	machine other
+	await s3 GET photos/cat.jpg
+}
 
-page:operations/minio-replication() { leave_all 'needs a MinIO and mc: TestMinIOReplicates and TestImportBesideReplication in make clients-test'; }
+page:guide/restore() {
+	start photos
+	s3 PUT photos/a.jpg 'a cat'
+	s3 PUT photos/holidays/b.jpg 'a beach'
+	hangar backup ~/mnt/usb/hangar --new
+	stop
+	machine new
+	hangar server --data "$data"
+	fill GK0123456789abcdef01234567 "$(hangar --json key list | json 'j[0]["id"]')"
+	confirm 'key delete'
+	after 'key delete'
+	hangar key env default | grep "$AWS_ACCESS_KEY_ID"
+	holds photos/a.jpg 'a cat'
+	s3 DELETE photos/holidays/b.jpg
+	fill '--as-of 2d' '--as-of 2099-01-31' # the backup is new
+	fill 2027-01-31 2099-01-31
+	after holidays/
+	holds photos/holidays/b.jpg 'a beach'
+}
+
+page:guide/several-disks() {
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	stop
+	after --disks
+	hangar disk copies 2 # waits for the conversion
+	holds photos/cat.jpg 'a cat'
+}
+
+page:guide/share() {
+	start photos media
+	s3 PUT photos/cat.jpg 'a cat'
+	echo 'a cat' >cat.jpg
+	after presign
+	curl -sS "$(cat ~/printed)" | grep 'a cat'
+	after copy.jpg
+	grep 'a cat' copy.jpg
+	forbidden "http://$HANGAR_S3_ADDR/shared"
+}
+
+page:guide/sites() {
+	if long 'machines join'; then
+		confirm 'apply --wait'
+		homes first attic
+		fill LINE "$(hangar invite | invitation) --zone small"
+		machine witness
+		after --witness
+		machine first
+		fill home.example.org:3901 "$HANGAR_CLUSTER_ADDR"
+		after --address
+		holds photos/cat.jpg 'a cat'
+	else
+		before 'zone limit'
+		leave_all ''
+		HANGAR_ZONE=attic start photos
+	fi
+}
+
+page:guide/sizes() {
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	s3 PUT photos/2027/dog.jpg 'a dog'
+	after --summarize
+	prints 'Total Size: 5 Bytes'
+}
+
+page:guide/sso() { start; }
+
+page:guide/troubleshooting() {
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	LINK=$(aws --endpoint-url "http://$HANGAR_S3_ADDR" s3 presign s3://photos/cat.jpg)
+}
+
+page:guide/undo() {
+	start photos
+	after '--protected-history 30d'
+	s3 PUT photos/2026/cat.jpg 'a cat'
+	s3 DELETE photos/2026/cat.jpg
+	after 'object restore'
+	holds photos/2026/cat.jpg 'a cat'
+}
+
+page:guide/upgrade() {
+	# The service and its package are this test's server; tests/upgrade has the old versions.
+	systemctl() { stop; }
+	apt() { start; }
+	start photos
+	before 'backup /mnt'
+	s3 PUT photos/cat.jpg 'a cat'
+	after 'restore /mnt'
+	holds photos/cat.jpg 'a cat'
+}
+
+page:guide/website() {
+	start
+	mkdir public
+	echo Home >public/index.html
+	echo Nothing >public/404.html
+	after curl
+	prints Home
+}
+
+page:access() {
+	start
+	echo '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}]}' >less.json
+}
+
+page:admin-api() { start; }
+
+page:audit() { start photos logs; }
+
+page:clients() {
+	start archive
+	mkdir photos
+	echo 'a cat' >photos/cat.jpg
+}
+
+page:consistency() {
+	leave 'pip install' 'make clients has installed boto3'
+	start photos
+	fill bench/ "$CHECKOUT/bench/"
+	long 'fifty writers in Python' || true
+}
+
+page:encryption() {
+	leave 'mc encrypt' 'needs mc'
+	echo 'Dear diary' >diary.txt
+	echo 'alice,1' >pay.csv
+	export HANGAR_BEHIND_TLS=true
+	fill https://s3.example.org "http://$HANGAR_S3_ADDR"
+	NEW=$(openssl rand -hex 16)
+	hangar seal key new seal.key
+	HANGAR_SEAL_KEY_FILE=$PWD/seal.key start photos office
+}
+
+page:events() {
+	HANGAR_EVENT_TARGETS="orders=$WEBHOOK" start photos
+	hangar bucket set photos --setting 'notifications=[{"id": "new", "arn": "arn:hangar:sqs::orders:webhook", "events": ["s3:ObjectCreated:*"]}]'
+	confirm 'events drop'
+}
+
+page:k2v() {
+	start my-bucket
+	fill GK… "$AWS_ACCESS_KEY_ID"
+	fill SECRET=… "SECRET=$AWS_SECRET_ACCESS_KEY"
+	after 'k2v -i'
+	fill AAZTmJEEUMQAAAAAAAAAAQAGU5iRBFDF "$(sed -n 's/^X-Garage-Causality-Token: \(.*\)\r/\1/p' ~/printed)"
+	after 'both had seen'
+	prints '["c2Vjb25k","dGhpcmQ="]'
+	after poll_range
+	fill M1 "$(json 'j["seenMarker"]' <~/printed)"
+	k2v -X PUT --data-binary fourth "$K/mailboxes?sort_key=INBOX" # ends the poll
+}
+
+page:k2v-client() {
+	leave 'git config' 'compiles: tests/install'
+	leave 'go get' 'compiles: tests/install'
+	leave --follow 'ends only by Ctrl-C: TestK2VCommandFollows'
+	start mail other
+	confirm '--prefix old/'
+}
+
+page:performance() {
+	leave 'make peers' 'builds three other stores from their source'
+	leave 'make bench-report' 'a benchmark of an hour'
+	leave 'export WARP_HOST' 'only for warp'
+	leave warp 'needs warp, which make clients does not install'
+}
+
+page:replication() { start; }
+
+page:s3-tests() { leave_all 'fetches the suite, and takes minutes'; }
+
+page:internals/testing() { leave_all 'is a part of make test-long'; }
+
+page:operations/background() { leave_all 'is a benchmark that needs root'; }
+
+page:operations/clocks() {
+	start
+	fill YYYY-MM-DD "$(printf '%(%F)T')"
+}
+
+page:operations/compose() { leave_all "$containers"; }
+
+page:operations/erasing() {
+	start photos
+	second_machine
+	s3 PUT photos/cat.jpg 'a cat'
+
+	# The second machine locks the first one out.
+	machine attic
+	stop
+	hangar --data "$data" control restore --force --yes
+	hangar server --data "$data"
+	machine home
+	await grep -q 'removed from its cluster' ~/home.log
+	stop
+	fill DIR "${data@Q}"
+	confirm 'layout rescue'
+	after 'backup'
+	prints '1 object'
+	holds photos/cat.jpg 'a cat'
+}
+
+page:operations/ransomware() {
+	start photos
+	s3 PUT photos/cat.jpg 'a cat' # older than the protection
+	after 'key create'
+	laptop=$(hangar --json key info laptop | json 'j["accessKeyId"]')
+	laptop_secret=$(hangar --json key info laptop --show-secret | json 'j["secretAccessKey"]')
+	fill 2027-01-31T12:00:00Z "$(python3 -Sc 'import datetime as d; print(d.datetime.now(d.timezone.utc).isoformat())')"
+	echo pay >note
+	for name in cat.jpg README.txt; do
+		as_laptop aws --endpoint-url "http://$HANGAR_S3_ADDR" s3 cp note "s3://photos/$name"
+	done
+	if as_laptop s3 DELETE 'photos/cat.jpg?versionId=null'; then fail 'the key has destroyed the history'; fi
+	holds photos/cat.jpg pay
+	confirm 'key delete'
+	confirm 'bucket rewind'
+	after 'bucket rewind'
+	holds photos/cat.jpg 'a cat'
+	if s3 GET photos/README.txt; then fail 'the ransom note is still there'; fi
+}
 
 page:operations/recovery() {
 	leave 'make restore-control' "$containers"
@@ -436,33 +596,6 @@ page:operations/recovery() {
 	start photos
 	s3 PUT photos/holidays/cat.jpg 'a cat'
 	hangar backup ~/mnt/usb/hangar --new
-	stop
-	machine new
-	hangar server --data "$data"
-	after 'hangar restore'
-	holds photos/holidays/cat.jpg 'a cat'
-
-	# Most copies are gone for good.
-	machine burnt
-	cluster --meta 3 --blocks 3
-	s3 PUT photos/dog.jpg 'a dog'
-	kill -KILL $(json "*[p['pid'] for p in j['processes'] if p['name'] in ('meta-2', 'meta-3', 'blocks-2', 'blocks-3')]" <"$data/cluster.json")
-	await unreadable
-	confirm 'layout rescue'
-	mv ~/mnt/usb ~/mnt/first
-	after 'hangar backup'
-	stop
-	machine there
-	hangar server --data "$data"
-	after 'hangar restore'
-	holds photos/dog.jpg 'a dog'
-	stop
-	leave 'layout recover' 'needs the cluster that has just been stopped: TestLostMachines in tests/drills'
-	mv ~/mnt/usb ~/mnt/second
-	mv ~/mnt/first ~/mnt/usb
-
-	machine new
-	fill '--as-of 2d' '--as-of 2099-01-31' # the backup is new
 	before 'mv /var/lib/hangar/meta'
 	fill NODE "$(node meta)"
 	stop
@@ -472,12 +605,8 @@ page:operations/recovery() {
 	rm -r "$data/nats"
 	confirm 'hangar control restore'
 
-	machine cluster
-	hangar server --data "$data"
-	fill http://10.0.0.1:3903 "$HANGAR_ADMIN_ENDPOINT"
-	fill TOKEN "$HANGAR_ADMIN_TOKEN"
-	machine new
-	after /mnt/usb/move
+	after 'make restore-control'
+	start
 	snapshot
 	before 'meta restore --from'
 	stop
@@ -494,9 +623,10 @@ page:operations/recovery() {
 	cluster --meta 2 --blocks 1 --replication-factor 1
 	fill NODE "$(node meta)"
 	confirm 'layout apply'
-}
+	after 'layout apply'
+	stop
 
-page:operations/snapshots() {
+	machine last
 	start photos
 	s3 PUT photos/cat.jpg 'a cat'
 	snapshot
@@ -508,22 +638,7 @@ page:operations/snapshots() {
 	holds photos/cat.jpg 'a cat'
 }
 
-page:operations/troubleshooting() {
-	start photos
-	s3 PUT photos/cat.jpg 'a cat'
-	LINK=$(aws --endpoint-url "http://$HANGAR_S3_ADDR" s3 presign s3://photos/cat.jpg)
-}
-
-page:operations/upgrade() {
-	# The service and its package are this test's server; tests/upgrade has the old versions.
-	systemctl() { stop; }
-	apt() { start; }
-	start photos
-	before 'backup /mnt'
-	s3 PUT photos/cat.jpg 'a cat'
-	after 'restore /mnt'
-	holds photos/cat.jpg 'a cat'
-}
+as_laptop() { AWS_ACCESS_KEY_ID=$laptop AWS_SECRET_ACCESS_KEY=$laptop_secret "$@"; }
 
 # homes NAME ZONE...: the reader is at a new machine, which a machine in each zone has joined.
 # Three or more machines keep three copies.
@@ -542,6 +657,15 @@ homes() {
 		sleep 0.2
 	done
 	hangar layout config --copies 3
+	hangar layout apply --yes --wait
+}
+
+# second_machine: the machine attic joins the machine home, and both store all data.
+second_machine() {
+	machine attic
+	hangar join "$(machine home && hangar invite --address "$HANGAR_CLUSTER_ADDR" | invitation)" --data "$data" --zone attic
+	machine home
+	hangar layout config --copies 2
 	hangar layout apply --yes --wait
 }
 
