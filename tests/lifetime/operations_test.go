@@ -20,7 +20,7 @@ import (
 // independently of timing, so that a seed repeats its story.
 // They are listed under the topology that plays them in the short form.
 var operations = [...][]func(*world){
-	singleServer:  {(*world).changeRules, (*world).rewind, (*world).restoreObjects, (*world).restoreElsewhere, (*world).fillDisks, (*world).powerOff},
+	singleServer:  {(*world).changeRules, (*world).rewind, (*world).purgeProtectedHistory, (*world).restoreObjects, (*world).restoreElsewhere, (*world).fillDisks, (*world).powerOff},
 	threeDisks:    {(*world).rot, (*world).loseDisk},
 	threeMachines: {(*world).restart},
 }
