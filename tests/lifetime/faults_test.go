@@ -151,6 +151,16 @@ func (w *world) replaceDisk(i int, advice string) {
 	if w.topology == threeMachines {
 		w.runAdvice(advice, "--yes")
 		w.servers[i] = w.join(d)
+		// Until the others hear from it, the advice for offline machines names the new one.
+		w.awaitReport("the new machine is online", func(r report) bool {
+			online := 0
+			for _, m := range r.machines.Machines {
+				if m.Up {
+					online++
+				}
+			}
+			return online == len(w.servers)
+		})
 		w.await("the advice leads back to three replicas", func() error {
 			r, err := w.report()
 			if err == nil && len(r.machines.Advice) > 0 {
