@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -77,6 +78,10 @@ func maintenanceRows() []diskRow {
 		{"backup to a second disk", everything, 1, 1, func(d *diskRun, _ diskRow) (load.Work, error) {
 			return d.command("backup", d.drive(1), "--new"), nil
 		}},
+		{"backup to a fast disk", everything, 1, 1, func(d *diskRun, _ diskRow) (load.Work, error) {
+			return d.command("backup", d.fastBackup(), "--new"), nil
+		}},
+		{"cp and sync of a backup, from memory to a second disk", everything, 1, 1, (*diskRun).copyBackup},
 		{"GET 64 MiB during a scrub", diskConcurrent, 3, 1, func(d *diskRun, row diskRow) (load.Work, error) {
 			if err := d.operator(d.o).do(d.ctx, "repair", "scrub", "start"); err != nil {
 				return nil, err
@@ -124,4 +129,18 @@ func (d *diskRun) awsCopy(row diskRow) (work load.Work, err error) {
 // command runs a hangar command that reads all objects.
 func (d *diskRun) command(args ...string) load.Work {
 	return func(int, int) (int64, int64, error) { return d.stored, 0, d.operator(d.o).do(d.ctx, args...) }
+}
+
+// fastBackup returns a backup destination outside the simulated disks.
+func (d *diskRun) fastBackup() string { return filepath.Join(d.dir, "backup") }
+
+// copyBackup measures how fast the second disk can take the files of a backup, without Hangar.
+func (d *diskRun) copyBackup(diskRow) (load.Work, error) {
+	err := d.operator(d.o).do(d.ctx, "backup", d.fastBackup(), "--new")
+
+	return func(int, int) (int64, int64, error) {
+		cmd := exec.CommandContext(d.ctx, "cp", "-r", d.fastBackup(), filepath.Join(d.drive(1), "copy"))
+		cmd.Stderr = os.Stderr
+		return d.stored, 0, errors.Join(cmd.Run(), d.sync())
+	}, err
 }
