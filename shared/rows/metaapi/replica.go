@@ -246,7 +246,7 @@ type ScanRow struct {
 	// witness for that prefix: the node then left out every further row under
 	// it. The common prefix is Key up to the end of the first Delimiter that
 	// follows the request's Prefix. Deleted rows before the witness are listed
-	// like any other.
+	// like any other. The witness may come without its Head.
 	Folded bool
 	// Change is the number of the row's last change on this node. Only with
 	// Changes.

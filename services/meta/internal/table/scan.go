@@ -137,6 +137,7 @@ func (s *scanner) run(ctx context.Context, r kv.Reader) error {
 			more = it.Next()
 			continue
 		}
+		folded, isFolded := s.fold(&row)
 		if !s.room(&row, 0) {
 			return nil
 		}
@@ -145,7 +146,6 @@ func (s *scanner) run(ctx context.Context, r kv.Reader) error {
 			return nil
 		}
 		passed = 0
-		folded, isFolded := s.fold(&row)
 		s.reply.Rows = append(s.reply.Rows, row)
 		if !isFolded {
 			more = it.Next()
@@ -334,16 +334,20 @@ func (s *scanner) fold(row *metaapi.ScanRow) (prefix string, folded bool) {
 		return "", false
 	}
 	prefix, row.Folded = metaapi.CommonPrefix(row.Key, s.q.Prefix, s.q.Delimiter)
+	if row.Folded {
+		row.Head = nil // every node may send a row for this prefix, and no release reads its head
+	}
 	return prefix, row.Folded
 }
 
-// headsChunk is how much memory for heads is taken at once.
+// headsChunk is the most memory that is allocated at once for several heads.
 const headsChunk = 64 << 10
 
 // keep copies a head out of the store's memory.
 func (s *scanner) keep(head []byte) []byte {
 	if len(head) > cap(s.heads)-len(s.heads) {
-		s.heads = make([]byte, 0, max(headsChunk, len(head)))
+		expected := len(head) * (s.q.Limit + 1)
+		s.heads = make([]byte, 0, max(min(expected, headsChunk), len(head)))
 	}
 	start := len(s.heads)
 	s.heads = append(s.heads, head...)

@@ -103,6 +103,9 @@ func TestScan(t *testing.T) {
 			for _, row := range reply.Rows {
 				name := show([]metaapi.ScanRow{{Key: row.Key, Sub: row.Sub}})[0]
 				want := metaapi.ScanRow{Key: row.Key, Sub: row.Sub, Tag: tag(1), Head: []byte("head of " + name), Folded: row.Folded}
+				if row.Folded {
+					want.Head = nil
+				}
 				if row.Deleted {
 					want.Tag, want.Head, want.Deleted = tag(2), nil, true
 				}
