@@ -165,12 +165,12 @@ func (c *Client) covering(p *placement, parts []layout.Partition, lost map[objec
 	if last := p.cover[index(one)].Load(); all && last != nil && last.shuns == shuns && time.Since(last.at) < coverTime {
 		return last.nodes, nil
 	}
-	w := wish{near: p.near, down: c.down(), slow: c.latencies.ranks()}
+	w := wish{near: p.near, down: c.down(), slow: c.latencies.slowNodes()}
 	maps.Copy(w.down, lost)
-	nodes, err := coverFor(p.ring, parts, w, one)
+	nodes, err := fastCover(p.ring, parts, w, one)
 	if err != nil {
 		w.down = lost
-		nodes, err = coverFor(p.ring, parts, w, one)
+		nodes, err = fastCover(p.ring, parts, w, one)
 	}
 	if err == nil && all {
 		p.cover[index(one)].Store(&covered{nodes, time.Now(), shuns})
@@ -178,11 +178,39 @@ func (c *Client) covering(p *placement, parts []layout.Partition, lost map[objec
 	return nodes, err
 }
 
+// fastCover is coverFor, but accepts more or farther nodes if that halves the expected latency.
+func fastCover(ring *layout.Ring, parts []layout.Partition, w wish, one bool) ([]object.NodeID, error) {
+	nodes, err := coverFor(ring, parts, w, one)
+	if err != nil {
+		return nil, err
+	}
+
+	var worst time.Duration
+	for _, n := range nodes {
+		if l := w.slow[n]; l.streak >= slowStreak {
+			worst = max(worst, l.took)
+		}
+	}
+	if worst <= slowLatency {
+		return nodes, nil
+	}
+
+	avoided := map[object.NodeID]bool{}
+	for _, n := range ring.Nodes {
+		avoided[n] = w.down[n] || w.slow[n].took > worst/2
+	}
+	w.down = avoided
+	if faster, err := coverFor(ring, parts, w, one); err == nil {
+		return faster, nil
+	}
+	return nodes, nil
+}
+
 // wish is which nodes are to be asked: none that is down, near ones first, then those that
 // are not slow.
 type wish struct {
 	near, down map[object.NodeID]bool
-	slow       map[object.NodeID]int
+	slow       map[object.NodeID]nodeLatency
 }
 
 // all is every partition of the ring.
@@ -214,90 +242,6 @@ func need[S ~[]E, E any](i int, set S, one bool) int {
 	default:
 		return 0
 	}
-}
-
-// coverFor chooses few nodes that hold as many members of each replica set of each of parts as
-// need says, besides nodes that were heard. Time and again it takes the node that helps most
-// sets. Errors: Unavailable, there are too few.
-func coverFor(ring *layout.Ring, parts []layout.Partition, w wish, one bool, heard ...object.NodeID) ([]object.NodeID, error) {
-	c := choice{gain: make([]int, len(ring.Nodes)), setsOf: make([][]int, len(ring.Nodes))}
-	for _, part := range parts {
-		c.add(ring.Assign[part], need(0, ring.Assign[part], one))
-		if ring.Next != nil {
-			c.add(ring.Next[part], need(1, ring.Next[part], one))
-		}
-	}
-	order, extra := make([]int, 0, len(ring.Nodes)), make([]int, len(ring.Nodes)) // what being near is worth
-	for i, n := range ring.Nodes {
-		if slices.Contains(heard, n) {
-			c.take(i)
-		}
-		if !w.down[n] {
-			order = append(order, i)
-		}
-		if w.near[n] {
-			extra[i] = len(c.sets)
-		}
-	}
-	if len(w.slow) > 0 {
-		slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(w.slow[ring.Nodes[a]], w.slow[ring.Nodes[b]]) })
-	}
-	var chosen []object.NodeID
-	for c.lacking > 0 {
-		best, most := 0, 0
-		for _, i := range order {
-			if g := c.gain[i]; g > 0 && g+extra[i] > most {
-				best, most = i, g+extra[i]
-			}
-		}
-		if most == 0 {
-			return nil, fault.New(fault.Unavailable, "too few metadata nodes are available to cover every partition")
-		}
-		chosen = append(chosen, ring.Nodes[best])
-		c.take(best)
-	}
-	return chosen, nil
-}
-
-// choice is what the nodes chosen so far lack. Nodes are numbered as in the ring.
-type choice struct {
-	sets    [][]uint16
-	missing []int   // by set: how many of its members are still to be chosen
-	lacking int     // sets that miss any
-	gain    []int   // by node: how many of those it is in; 0 once it is chosen
-	setsOf  [][]int // by node
-}
-
-// add makes so many members of a set wanted.
-func (c *choice) add(set []uint16, wanted int) {
-	for _, n := range set {
-		c.setsOf[n] = append(c.setsOf[n], len(c.sets))
-		if wanted > 0 {
-			c.gain[n]++
-		}
-	}
-	c.sets, c.missing = append(c.sets, set), append(c.missing, wanted)
-	if wanted > 0 {
-		c.lacking++
-	}
-}
-
-// take chooses a node.
-func (c *choice) take(node int) {
-	for _, set := range c.setsOf[node] {
-		if c.missing[set] == 0 {
-			continue
-		}
-		if c.missing[set]--; c.missing[set] > 0 {
-			continue
-		}
-		c.lacking--
-		for _, n := range c.sets[set] {
-			c.gain[n]--
-		}
-	}
-	c.gain[node] = 0
-	c.setsOf[node] = nil
 }
 
 // CoverAssigned chooses few nodes that together hold a majority of the old

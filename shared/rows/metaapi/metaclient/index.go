@@ -2,6 +2,7 @@ package metaclient
 
 import (
 	"context"
+	"slices"
 
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -64,6 +65,8 @@ type indexMerge struct {
 type indexRun struct {
 	node        object.NodeID
 	rows        []metaapi.IndexEntry // not yet merged
+	sent        int                  // rows received so far
+	limit       int                  // rows of the next request
 	from, until string               // of the next page
 	exhausted   bool
 }
@@ -74,7 +77,7 @@ func (m *indexMerge) page(ctx context.Context, nodes []object.NodeID, low, high 
 		m.runs = append(m.runs, &indexRun{node: n, from: low, until: high})
 	}
 	for {
-		if err := m.fill(ctx); err != nil {
+		if err := m.fill(ctx, len(page.Entries)); err != nil {
 			return metaapi.IndexPage{}, err
 		}
 		key, some := m.first()
@@ -121,40 +124,66 @@ func (m *indexMerge) take(key string) metaapi.IndexEntry {
 	return most
 }
 
-// fill fetches the next page of every run that stands nowhere: see merge.fill.
-func (m *indexMerge) fill(ctx context.Context) error {
-	var empty, kept []*indexRun
-	for _, r := range m.runs {
-		if len(r.rows) == 0 && !r.exhausted {
-			empty = append(empty, r)
-		} else {
-			kept = append(kept, r)
-		}
-	}
-	if len(empty) == 0 {
+// fill is merge.fill for an index page that has the given number of entries.
+func (m *indexMerge) fill(ctx context.Context, found int) error {
+	empty := slices.IndexFunc(m.runs, func(r *indexRun) bool { return len(r.rows) == 0 && !r.exhausted })
+	if empty < 0 {
 		return nil
 	}
-	at := *empty[0]
+
+	m.setLimits(found)
 	q := hedgedQuery[*indexRun]{
 		c: m.c, p: m.p, parts: (*placement).all, one: m.one, ask: m.fetch,
 		node: func(r *indexRun) object.NodeID { return r.node },
 	}
 	if !m.stale {
-		q.substitute = func(n object.NodeID) *indexRun { return &indexRun{node: n, from: at.from, until: at.until} }
+		at := *m.runs[empty]
+		q.substitute = func(n object.NodeID) *indexRun {
+			return &indexRun{node: n, limit: m.rowsWanted(n, 0, found), from: at.from, until: at.until}
+		}
 	}
-	for _, r := range kept {
-		q.heard = append(q.heard, r.node)
+
+	var short, kept []*indexRun
+	for _, r := range m.runs {
+		if !r.exhausted && r.limit > 0 {
+			short = append(short, r)
+		} else {
+			kept = append(kept, r)
+			q.heard = append(q.heard, r.node)
+		}
 	}
-	came, err := q.run(ctx, empty)
+
+	came, err := q.run(ctx, short)
 	m.runs = append(kept, came...)
 	return err
 }
 
-// fetch asks a node for its next page.
+// setLimits decides how many more rows to fetch for each run.
+func (m *indexMerge) setLimits(found int) {
+	buffered := make([][]position, len(m.runs))
+	for i, r := range m.runs {
+		for _, row := range r.rows {
+			buffered[i] = append(buffered[i], position{key: row.Key})
+		}
+	}
+
+	for i, ahead := range entriesReached(buffered, m.r.Reverse) {
+		r := m.runs[i]
+		r.limit = m.rowsWanted(r.node, r.sent, found+ahead)
+	}
+}
+
+// rowsWanted returns how many rows to fetch from node n: see demand.
+func (m *indexMerge) rowsWanted(n object.NodeID, sent, reached int) int {
+	d := demand{share: m.p.shares[m.p.numbers[n]], sent: sent, reached: reached, limit: m.r.Limit}
+	return min(d.rows(), m.r.Limit+1, metaapi.MaxScanLimit)
+}
+
+// fetch appends a node's next rows to its run.
 func (m *indexMerge) fetch(ctx context.Context, r *indexRun) error {
 	q := metaapi.IndexRequest{
 		Epoch: m.p.epoch(), Admitted: m.admitted, Table: m.r.Table, Bucket: m.r.Bucket,
-		From: r.from, Until: r.until, Reverse: m.r.Reverse, Limit: min(m.r.Limit+1, metaapi.MaxScanLimit),
+		From: r.from, Until: r.until, Reverse: m.r.Reverse, Limit: r.limit,
 	}
 	var reply metaapi.IndexReply
 	err := m.c.askPage(ctx, r.node, func(ctx context.Context, _ int) (_ int, err error) {
@@ -164,7 +193,9 @@ func (m *indexMerge) fetch(ctx context.Context, r *indexRun) error {
 	if err := unserved(r.node, err, reply.Old, reply.Epoch, reply.Behind); err != nil {
 		return err
 	}
-	r.rows, r.exhausted = reply.Rows, reply.Exhausted
+	r.sent += len(reply.Rows)
+	r.rows = slices.Concat(r.rows, reply.Rows)
+	r.exhausted = reply.Exhausted
 	if n := len(r.rows); n > 0 && m.r.Reverse {
 		r.until = r.rows[n-1].Key
 	} else if n > 0 {

@@ -62,9 +62,9 @@ func (c *Client) recentlyAbsent(n object.NodeID) bool {
 	return found && time.Since(at) < absenceMemory
 }
 
-// hasLiveItem reports whether any node lists the given row as a live K2V item.
-func (m *merge) hasLiveItem(key, sub string) bool {
-	return slices.ContainsFunc(m.runs, func(r *run) bool {
-		return r.at(key, sub) && !r.rows[0].Deleted && metaapi.IsLiveItem(r.rows[0].Head)
+// hasLiveItem reports whether any node lists the current row as a live K2V item.
+func (m *merge) hasLiveItem() bool {
+	return slices.ContainsFunc(m.current, func(r *run) bool {
+		return !r.rows[0].Deleted && metaapi.IsLiveItem(r.rows[0].Head)
 	})
 }

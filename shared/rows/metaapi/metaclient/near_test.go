@@ -12,8 +12,8 @@ import (
 // TestNearIsAskedFirst: whoever is near is asked for bodies, and covers a
 // listing together with as few others as it takes.
 func TestNearIsAskedFirst(t *testing.T) {
-	ring := &layout.Ring{Epoch: 1, Bits: 1, Assign: [][]uint16{{0, 1, 2}, {3, 1, 2}}}
-	for range 4 {
+	ring := &layout.Ring{Epoch: 1, Bits: 1, Assign: [][]uint16{{0, 1, 2}, {3, 4, 5}}}
+	for range 6 {
 		ring.Nodes = append(ring.Nodes, object.NewNodeID())
 	}
 	for i, near := range ring.Nodes {
@@ -22,7 +22,7 @@ func TestNearIsAskedFirst(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if nodes[0] != near {
+		if nodes[0] != near || len(nodes) != 4 {
 			t.Errorf("node %d is near, but %v cover", i, nodes)
 		}
 		c := &Client{}

@@ -35,8 +35,10 @@ type placement struct {
 	near   map[object.NodeID]bool
 	// cover is who was asked for the last listing of all partitions, by index.
 	cover [2]atomic.Pointer[covered]
-	// share is the part of all partitions that a node holds, on average.
-	share float64
+	// numbers has the position of each node in ring.Nodes.
+	numbers map[object.NodeID]int
+	// shares has the fraction of all partitions that each node holds, by its number.
+	shares []float64
 	// doors has for each node the subject of one of its partitions.
 	doors func() map[object.NodeID]string
 }
@@ -58,17 +60,17 @@ type slot struct {
 
 // newPlacement is what follows from a ring that takes the place of before, which may be nil.
 func newPlacement(ring *layout.Ring, before *placement, near func(object.NodeID) bool) *placement {
-	p := &placement{ring: ring, share: 1, near: map[object.NodeID]bool{}}
+	p := &placement{ring: ring, numbers: map[object.NodeID]int{}, near: map[object.NodeID]bool{}}
 	if before != nil && before.ring != nil && ring.Joint() {
 		p.wholes = before.ring.Bits < ring.Bits || before.wholes && before.ring.Epoch == ring.Epoch
 	}
 	if ring != nil && len(ring.Assign) > 0 {
 		p.slots = make([]slotOnce, len(ring.Assign))
-		members := len(ring.Assign[0])
-		p.share = min(1, float64(members)/float64(max(1, len(ring.Nodes))))
+		p.shares = sharesOf(ring)
 	}
 	if ring != nil {
-		for _, n := range ring.Nodes {
+		for i, n := range ring.Nodes {
+			p.numbers[n] = i
 			if near(n) {
 				p.near[n] = true
 			}

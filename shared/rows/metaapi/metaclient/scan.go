@@ -115,6 +115,7 @@ type merge struct {
 	// admitted is what requests are admitted by.
 	admitted uint64
 	runs     []*run
+	current  []*run // the runs whose first row is the one being merged
 	found    []candidate
 	bytes    int // of heads and bodies in found
 }
@@ -123,6 +124,8 @@ type merge struct {
 type run struct {
 	node             object.NodeID
 	rows             []metaapi.ScanRow // not yet merged
+	sent             int               // rows received so far
+	limit            int               // rows of the next request
 	fromKey, fromSub string            // where the next page starts
 	untilSub         string            // where it ends, if that is not empty
 	exhausted        bool              // there is no next page
@@ -209,9 +212,9 @@ func (m *merge) collect(ctx context.Context) (end bool, err error) {
 		}
 		key, sub := low.Key, low.Sub
 		prefix, folds := metaapi.CommonPrefix(key, m.r.Prefix, m.r.Delimiter)
-		row, settled := m.judge(key, sub)
+		row, settled := m.judge(key)
 		switch {
-		case row == nil || row.Deleted && m.r.live && !m.shown(key, sub):
+		case row == nil || row.Deleted && m.r.live && !m.shown():
 			m.pass(key, sub)
 		case folds:
 			live := !row.Deleted
@@ -227,10 +230,10 @@ func (m *merge) collect(ctx context.Context) (end bool, err error) {
 			m.found = append(m.found, candidate{Entry: metaapi.Entry{Key: prefix, Prefix: true}})
 			m.passPrefix(prefix)
 		default:
-			settled = settled || m.skipDeleted && !m.hasLiveItem(key, sub)
+			settled = settled || m.skipDeleted && !m.hasLiveItem()
 			if !settled || !row.Deleted {
 				e := metaapi.Entry{Key: key, Sub: sub, Head: row.Head, Body: m.body(row)}
-				m.found = append(m.found, candidate{Entry: e, unsettled: !settled, reports: m.reports(key, sub, settled)})
+				m.found = append(m.found, candidate{Entry: e, unsettled: !settled, reports: m.reports(settled)})
 				m.bytes += len(e.Head) + len(e.Body)
 			}
 			m.pass(key, sub)
@@ -241,8 +244,8 @@ func (m *merge) collect(ctx context.Context) (end bool, err error) {
 
 // body is that of a row if a run that stands at it has it.
 func (m *merge) body(row *metaapi.ScanRow) []byte {
-	for _, r := range m.runs {
-		if r.at(row.Key, row.Sub) && r.rows[0].Tag == row.Tag && r.rows[0].Body != nil {
+	for _, r := range m.current {
+		if r.rows[0].Tag == row.Tag && r.rows[0].Body != nil {
 			return r.rows[0].Body
 		}
 	}
@@ -250,23 +253,33 @@ func (m *merge) body(row *metaapi.ScanRow) []byte {
 }
 
 // reports gathers what may have to be listed again.
-func (m *merge) reports(key, sub string, settled bool) (all []report) {
+func (m *merge) reports(settled bool) (all []report) {
 	if settled || !m.r.changes {
 		return nil
 	}
-	for _, r := range m.runs {
-		if r.at(key, sub) {
-			all = append(all, report{r, r.rows[0].Tag, r.rows[0].Change})
-		}
+	for _, r := range m.current {
+		all = append(all, report{r, r.rows[0].Tag, r.rows[0].Change})
 	}
 	return all
 }
 
-// lowest returns the first row that a run stands at, nil when all have ended.
+// lowest returns the next row to merge, or nil if all runs have ended. It sets m.current.
 func (m *merge) lowest() (low *metaapi.ScanRow) {
 	for _, r := range m.runs {
-		if len(r.rows) > 0 && (low == nil || metaapi.Compare(r.rows[0].Key, r.rows[0].Sub, low.Key, low.Sub, m.r.reverse) < 0) {
+		if len(r.rows) == 0 {
+			continue
+		}
+
+		order := -1
+		if low != nil {
+			order = metaapi.Compare(r.rows[0].Key, r.rows[0].Sub, low.Key, low.Sub, m.r.reverse)
+		}
+		if order < 0 {
 			low = &r.rows[0]
+			m.current = m.current[:0]
+		}
+		if order <= 0 {
+			m.current = append(m.current, r)
 		}
 	}
 	return low
@@ -276,10 +289,10 @@ func (m *merge) lowest() (low *metaapi.ScanRow) {
 // newest; settled means that a quorum of the row's replicas agree on it. Nodes
 // that are no members of the row's partition have no say: nil means that there
 // were no others.
-func (m *merge) judge(key, sub string) (row *metaapi.ScanRow, settled bool) {
+func (m *merge) judge(key string) (row *metaapi.ScanRow, settled bool) {
 	s := m.p.slot(&metaapi.RowKey{Bucket: m.r.Bucket, Key: key})
-	for _, r := range m.runs {
-		if r.at(key, sub) && s.index(r.node) >= 0 && (row == nil || row.Tag.Less(r.rows[0].Tag)) {
+	for _, r := range m.current {
+		if s.index(r.node) >= 0 && (row == nil || row.Tag.Less(r.rows[0].Tag)) {
 			row = &r.rows[0]
 		}
 	}
@@ -287,19 +300,15 @@ func (m *merge) judge(key, sub string) (row *metaapi.ScanRow, settled bool) {
 		return nil, false
 	}
 	for i, set := range s.sets {
-		agree, asked := 0, 0
-		for _, r := range m.runs {
-			if !set.Has(r.node) {
-				continue
-			}
-			asked++
-			if r.at(key, sub) && r.rows[0].Tag == row.Tag {
+		agree := 0
+		for _, r := range m.current {
+			if set.Has(r.node) && r.rows[0].Tag == row.Tag {
 				agree++
 			}
 		}
 		wanted := need(i, set, m.one)
 		if m.stale {
-			wanted = asked * need(i, set, true)
+			wanted = runsIn(set, m.runs) * need(i, set, true)
 		}
 		if agree < wanted {
 			return row, false
@@ -310,22 +319,26 @@ func (m *merge) judge(key, sub string) (row *metaapi.ScanRow, settled bool) {
 
 // shown reports whether a run stands at a row that it has not as deleted. Without one
 // there is nothing to list: a write that was acknowledged is known to one of the runs.
-func (m *merge) shown(key, sub string) bool {
-	return slices.ContainsFunc(m.runs, func(r *run) bool { return r.at(key, sub) && !r.rows[0].Deleted })
+func (m *merge) shown() bool {
+	return slices.ContainsFunc(m.current, func(r *run) bool { return !r.rows[0].Deleted })
 }
 
-func (r *run) at(key, sub string) bool {
-	return len(r.rows) > 0 && r.rows[0].Key == key && r.rows[0].Sub == sub
+// runsIn counts the runs that come from members of a replica set.
+func runsIn(set layout.ReplicaSet, runs []*run) (n int) {
+	for _, r := range runs {
+		if set.Has(r.node) {
+			n++
+		}
+	}
+	return n
 }
 
 // pass moves the runs behind a row. A run that folded behind it has left out
 // what now must be seen.
 func (m *merge) pass(key, sub string) {
-	for _, r := range m.runs {
-		if !r.at(key, sub) {
-			continue
-		}
+	for _, r := range m.current {
 		if r.rows[0].Folded {
+			r.sent -= len(r.rows) // these rows say nothing about the demand
 			r.rows, r.exhausted = nil, false
 			r.fromKey, r.fromSub = key, sub+"\x00"
 			continue
@@ -414,57 +427,83 @@ func (m *merge) settle(ctx context.Context) error {
 	return nil
 }
 
-// fill fetches the next page of every run that stands nowhere. All of those go on from the
-// same position: where the merge is. So may others in their place.
+// fill fetches more rows if any run has none left. Other runs that end within the page are
+// refilled in the same round trip.
 func (m *merge) fill(ctx context.Context) error {
-	var empty, kept []*run
-	for _, r := range m.runs {
-		if len(r.rows) == 0 && !r.exhausted {
-			empty = append(empty, r)
-		} else {
-			kept = append(kept, r)
-		}
-	}
-	if len(empty) == 0 {
+	empty := slices.IndexFunc(m.runs, func(r *run) bool { return len(r.rows) == 0 && !r.exhausted })
+	if empty < 0 {
 		return nil
 	}
-	limit := m.limit()
+
+	m.setLimits()
 	q := hedgedQuery[*run]{
-		c: m.c, p: m.p, parts: m.r.parts(), one: m.one,
+		c: m.c, p: m.p, parts: m.r.parts(), one: m.one, ask: m.fetch,
 		node: func(r *run) object.NodeID { return r.node },
-		ask:  func(ctx context.Context, r *run) error { return m.fetch(ctx, r, limit) },
 	}
 	if !m.r.changes && !m.stale && (m.one || !m.skipDeleted) { // else no node can replace another
-		at := *empty[0] // which changes when the node answers
+		at := *m.runs[empty] // only an empty run continues at the position of the merge
 		q.substitute = func(n object.NodeID) *run {
-			return &run{node: n, fromKey: at.fromKey, fromSub: at.fromSub, untilSub: at.untilSub, bodies: m.r.bodies}
+			limit := m.rowsWanted(n, 0, 0)
+			return &run{node: n, limit: limit, fromKey: at.fromKey, fromSub: at.fromSub, untilSub: at.untilSub, bodies: m.r.bodies}
 		}
 	}
-	for _, r := range kept {
-		q.heard = append(q.heard, r.node)
+
+	var short, kept []*run
+	for _, r := range m.runs {
+		if r.limit > 0 {
+			short = append(short, r)
+		} else {
+			kept = append(kept, r)
+			q.heard = append(q.heard, r.node)
+		}
 	}
-	came, err := q.run(ctx, empty)
+
+	came, err := q.run(ctx, short)
 	m.runs = append(kept, came...)
 	return err
 }
 
-// limit is how many rows of a node the page is likely to take.
-func (m *merge) limit() int {
-	wanted := float64(m.r.Limit + 1 - len(m.found))
-	if m.r.Key == "" {
-		wanted *= m.p.share
+// setLimits decides how many more rows to fetch for each run. A page of one key may be bounded in
+// bytes and end at any row, so its runs are refilled only when empty.
+func (m *merge) setLimits() {
+	buffered := make([][]position, len(m.runs))
+	for i, r := range m.runs {
+		for _, row := range r.rows {
+			entry := position{row.Key, row.Sub}
+			if prefix, folds := metaapi.CommonPrefix(row.Key, m.r.Prefix, m.r.Delimiter); folds {
+				entry = position{key: prefix}
+			}
+			buffered[i] = append(buffered[i], entry)
+		}
 	}
-	return min(int(wanted)+8, metaapi.MaxScanRows)
+
+	for i, ahead := range entriesReached(buffered, m.r.reverse) {
+		r := m.runs[i]
+		r.limit = 0
+		if !r.exhausted && (len(r.rows) == 0 || m.r.Key == "") {
+			r.limit = m.rowsWanted(r.node, r.sent, ahead)
+		}
+	}
 }
 
-// fetch asks a node for its next page.
-func (m *merge) fetch(ctx context.Context, r *run, limit int) error {
+// rowsWanted returns how many rows to fetch from node n, whose rows so far reach the given number of
+// entries ahead of the merge.
+func (m *merge) rowsWanted(n object.NodeID, sent, ahead int) int {
+	d := demand{share: 1, sent: sent, reached: len(m.found) + ahead, limit: m.r.Limit}
+	if m.r.Key == "" {
+		d.share = m.p.shares[m.p.numbers[n]]
+	}
+	return d.rows()
+}
+
+// fetch appends a node's next rows to its run.
+func (m *merge) fetch(ctx context.Context, r *run) error {
 	q := metaapi.ScanRequest{
 		Epoch: m.p.epoch(), Admitted: m.admitted, Table: m.r.Table, Bucket: m.r.Bucket,
 		Prefix: m.r.Prefix, Key: m.r.Key, Delimiter: m.r.Delimiter,
 		FromKey: r.fromKey, FromSub: r.fromSub, UntilSub: r.untilSub, Reverse: m.r.reverse,
 		Live: m.r.live, Current: m.r.Current, Changes: m.r.changes, Incarnation: r.incarnation, After: r.after,
-		Limit: limit, SkipDeleted: m.skipDeleted,
+		Limit: r.limit, SkipDeleted: m.skipDeleted,
 	}
 	if r.bodies {
 		q.BodyBytes = maxBodyAlong
@@ -478,6 +517,10 @@ func (m *merge) fetch(ctx context.Context, r *run, limit int) error {
 	}
 	if !r.began {
 		r.began, r.now, r.last = true, reply.Incarnation, reply.Last
+	}
+	r.sent += len(reply.Rows)
+	if len(r.rows) > 0 {
+		reply.Rows = slices.Concat(r.rows, reply.Rows)
 	}
 	r.rows, r.exhausted = reply.Rows, reply.Exhausted
 	if len(r.rows) > 0 {

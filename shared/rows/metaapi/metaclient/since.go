@@ -93,14 +93,15 @@ func (m *merge) begin(ctx context.Context) error {
 		run *run
 		err error
 	}
-	began, limit := time.Now(), m.limit()
+	m.setLimits()
+	began := time.Now()
 	asking, cancel := context.WithCancel(ctx)
 	answers := make(chan first, len(m.runs))
 	var fetching sync.WaitGroup
 	defer fetching.Wait()
 	defer cancel()
 	for _, r := range m.runs {
-		fetching.Go(func() { answers <- first{r, m.fetch(asking, r, limit)} })
+		fetching.Go(func() { answers <- first{r, m.fetch(asking, r)} })
 	}
 	var heard []*run
 	var last error
@@ -137,13 +138,7 @@ func (m *merge) begin(ctx context.Context) error {
 func (m *merge) enough(runs []*run) bool {
 	s := m.p.slot(&metaapi.RowKey{Bucket: m.r.Bucket, Key: m.r.Key})
 	for i, set := range s.sets {
-		n := 0
-		for _, r := range runs {
-			if set.Has(r.node) {
-				n++
-			}
-		}
-		if n < need(i, set, m.one) {
+		if runsIn(set, runs) < need(i, set, m.one) {
 			return false
 		}
 	}
