@@ -78,6 +78,8 @@ type Released struct {
 	// make it live again: if it is dead, only those who read it may still need its
 	// blocks.
 	Settled bool
+	// Prefixes selects the nodes that get the hint. It is not sent to them.
+	Prefixes Prefixes
 }
 
 // Who reads a version for longer than ReadingEvery says so that often, so that its
@@ -183,6 +185,12 @@ type Verifier interface {
 	// VerifyMany is Verify for many owners, in few messages. The answers are in the
 	// order of owners.
 	VerifyMany(ctx context.Context, owners []Owner) []Judged
+}
+
+// ReleaseVerifier is a Verifier with a cheaper check for owners that are probably dead.
+type ReleaseVerifier interface {
+	// VerifyReleased is as safe as VerifyMany, but a live owner costs it a write.
+	VerifyReleased(ctx context.Context, owners []Owner) []Judged
 }
 
 // Judged is an answer of VerifyMany. With an error the Verdict is Unknown.

@@ -30,7 +30,10 @@ type Verifier struct {
 	now  func() time.Time
 }
 
-var _ blockapi.Verifier = (*Verifier)(nil)
+var (
+	_ blockapi.Verifier        = (*Verifier)(nil)
+	_ blockapi.ReleaseVerifier = (*Verifier)(nil)
+)
 
 // NewVerifier returns a Verifier. The given wall clock decides when the claims that abandoned
 // uploads hold on their blocks expire.
@@ -47,8 +50,19 @@ func (v *Verifier) Verify(ctx context.Context, o blockapi.Owner) (blockapi.Verdi
 // VerifyMany implements blockapi.Verifier. A row that references several manifests, such as all
 // parts of an object, is read only once for all these manifests.
 func (v *Verifier) VerifyMany(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
+	return v.verify(ctx, owners, v.rows.GetMany, v.readAndRewrite)
+}
+
+// VerifyReleased implements blockapi.ReleaseVerifier. It omits the read-only pass, whose only
+// purpose is to spare live owners the rewrite.
+func (v *Verifier) VerifyReleased(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
+	return v.verify(ctx, owners, v.readAndRewrite)
+}
+
+// verify declares the owners dead for which no pass finds a reference. The last pass must rewrite.
+func (v *Verifier) verify(ctx context.Context, owners []blockapi.Owner, passes ...readRows) []blockapi.Judged {
 	c := &verification{ctx: ctx, now: v.now(), owners: owners, judged: make([]blockapi.Judged, len(owners))}
-	for _, read := range []readRows{v.rows.GetMany, v.readAndRewrite} {
+	for _, read := range passes {
 		// The order of the checks matters: an upload releases the claim on its blocks, and
 		// CompleteMultipartUpload deletes the part rows, only after the object's row is written.
 		c.claims(v.rows.GetMany)

@@ -273,7 +273,8 @@ func (c *Collector) check(ctx context.Context, queue []index.Queued) error {
 		}
 		ask, ripe, found = append(ask, o.Owner), append(ripe, e), append(found, o)
 	}
-	for i, verdict := range c.verify(ctx, ask) {
+	released := !slices.ContainsFunc(ripe, func(e index.Queued) bool { return e.Unexplained || e.Tries > 0 })
+	for i, verdict := range c.verify(ctx, ask, released) {
 		g.Go(func() error { return c.settle(ctx, ripe[i], found[i], verdict) })
 	}
 	return g.Wait()
@@ -309,8 +310,9 @@ func (c *Collector) owner(id index.OwnerID) (o index.Owner, found bool, err erro
 	return o, found, err
 }
 
-// verify asks about owners, all at once; no answer is Unknown.
-func (c *Collector) verify(ctx context.Context, owners []blockapi.Owner) []blockapi.Verdict {
+// verify asks about owners, all at once; no answer is Unknown. released says that this is the first
+// check after a hint for each of them.
+func (c *Collector) verify(ctx context.Context, owners []blockapi.Owner, released bool) []blockapi.Verdict {
 	verdicts := make([]blockapi.Verdict, len(owners))
 	if c.opts.Verifier == nil || len(owners) == 0 {
 		return verdicts
@@ -318,7 +320,11 @@ func (c *Collector) verify(ctx context.Context, owners []blockapi.Owner) []block
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 	c.counters.Verified.Add(int64(len(owners)))
-	for i, j := range c.opts.Verifier.VerifyMany(ctx, owners) {
+	verify := c.opts.Verifier.VerifyMany
+	if v, ok := c.opts.Verifier.(blockapi.ReleaseVerifier); ok && released {
+		verify = v.VerifyReleased
+	}
+	for i, j := range verify(ctx, owners) {
 		if j.Err != nil || j.Verdict != blockapi.Alive && j.Verdict != blockapi.Dead {
 			c.counters.Unknown.Add(1)
 			c.opts.Log.LogAttrs(ctx, slog.LevelDebug, "an owner could not be verified", slog.Any("error", j.Err))

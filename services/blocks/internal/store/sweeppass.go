@@ -98,7 +98,7 @@ func (p *SweepPass) check(ctx context.Context) (done bool, err error) {
 
 	ask := p.doubtful(owners)
 	var dead []index.OwnerID
-	for i, verdict := range p.gc.verify(ctx, ask) {
+	for i, verdict := range p.gc.verify(ctx, ask, false) {
 		if verdict == blockapi.Dead {
 			dead = append(dead, index.IDOf(ask[i]))
 		}
