@@ -38,11 +38,12 @@ func (h *ObjectHead) SameWrite(other *ObjectHead) bool {
 }
 
 // Alone returns the row that the object would have if h were its only version, stored as the null
-// version.
+// version. The row is for backups, so it omits the block prefixes, which older releases cannot read.
 func (h *ObjectHead) Alone(content []byte) *metaapi.Value {
 	o := Object{ObjectHead: *h, Content: content}
 	o.Attributes = h.Own()
 	o.Marker = h.Marker
+	o.Prefixes = ""
 	return o.Value()
 }
 
@@ -53,5 +54,23 @@ func (h *ObjectHead) Portable() []byte {
 	o.Apart, o.Arrived = !h.Marker, 0 // unless Apart is set, the encoding of a null version omits the Serial
 	o.ByArrival = false
 	o.Rewind = 0
+	o.Prefixes = ""
 	return o.Value().Head
+}
+
+// WithoutPrefixes removes the block prefixes from the encoded head of an object row. A corrupt head
+// is returned unchanged, for its reader to report.
+func WithoutPrefixes(head []byte) []byte {
+	h, err := DecodeObjectHead(head)
+	if err != nil || h.Prefixes == "" {
+		return head
+	}
+
+	encode := h.appendFields
+	if metaapi.HasPast(head) {
+		encode = h.appendVersion
+	}
+	start := len(head) - len(encode(nil))
+	h.Prefixes = ""
+	return encode(bytes.Clone(head[:start]))
 }

@@ -62,6 +62,7 @@ const (
 	flagFull       = 1 << 3 // of an upload
 	flagPartSummed = 1 << 4 // of a list of parts
 	flagSealed     = 1 << 5 // of an object
+	flagPrefixes   = 1 << 6 // of an object
 )
 
 // SealID names a key that gateways seal with: see package sealkey. The zero SealID is none.
@@ -86,6 +87,8 @@ type ObjectHead struct {
 	// Blocks: the content is in the block store. Manifests: rows of the
 	// Manifests table belong to this version.
 	Blocks, Manifests bool
+	// Prefixes locates the blocks, for the hint that follows the version's deletion. It may be empty.
+	Prefixes blockapi.Prefixes
 	// Seal names the key by which a gateway sealed the content. MD5 is hidden then.
 	Seal SealID
 	// Attributes is what else there may be to say of a version.
@@ -97,7 +100,7 @@ func (h ObjectHead) Append(b []byte) []byte { return h.appendFields(append(b, fo
 
 func (h *ObjectHead) appendFields(b []byte) []byte {
 	flags := bitIf(h.Blocks, flagBlocks) | bitIf(h.Manifests, flagManifests) |
-		bitIf(h.Composite, flagComposite) | bitIf(h.Seal != SealID{}, flagSealed)
+		bitIf(h.Composite, flagComposite) | bitIf(h.Seal != SealID{}, flagSealed) | bitIf(h.Prefixes != "", flagPrefixes)
 	b = append(b, flags, byte(h.Checksum))
 	b = append(b, h.Version[:]...)
 	b = append(b, h.MD5[:]...)
@@ -107,6 +110,9 @@ func (h *ObjectHead) appendFields(b []byte) []byte {
 	b = appendString(b, h.StorageClass)
 	if h.Seal != (SealID{}) {
 		b = append(b, h.Seal[:]...)
+	}
+	if h.Prefixes != "" {
+		b = appendString(b, string(h.Prefixes))
 	}
 	return b
 }
@@ -129,7 +135,7 @@ func DecodeObjectHead(b []byte) (ObjectHead, error) {
 
 func (d *decoder) objectHead() ObjectHead {
 	flags := d.byte()
-	if flags&^(flagBlocks|flagManifests|flagComposite|flagSealed) != 0 {
+	if flags&^(flagBlocks|flagManifests|flagComposite|flagSealed|flagPrefixes) != 0 {
 		d.fail("unknown flags %#x", flags)
 	}
 	h := ObjectHead{
@@ -147,6 +153,12 @@ func (d *decoder) objectHead() ObjectHead {
 	if flags&flagSealed != 0 {
 		if copy(h.Seal[:], d.take(len(h.Seal))); d.err == nil && h.Seal == (SealID{}) {
 			d.fail("sealed with no key")
+		}
+	}
+	if flags&flagPrefixes != 0 {
+		h.Prefixes = blockapi.Prefixes(d.string(blockapi.MaxPrefixes * blockapi.PrefixBytes))
+		if h.Prefixes == "" || len(h.Prefixes)%blockapi.PrefixBytes != 0 {
+			d.fail("%d bytes of block prefixes", len(h.Prefixes))
 		}
 	}
 	return h

@@ -13,6 +13,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/record"
 )
 
 const (
@@ -27,10 +28,16 @@ func (s *Service) Heads(ctx context.Context, after metaapi.RowKey) (metaapi.Page
 	if err := ops.NeedRows(s.Rows); err != nil {
 		return metaapi.Page{}, err
 	}
-	return s.SurvivingRows.Scan(ctx, metaapi.Range{
+	page, err := s.SurvivingRows.Scan(ctx, metaapi.Range{
 		Table: after.Table, Bucket: after.Bucket, FromKey: after.Key, FromSub: after.Sub, FromExcluded: after.Key != "",
 		Limit: metaapi.MaxScanLimit,
 	})
+	if after.Table == metaapi.Objects {
+		for i := range page.Entries { // a backup compares these heads with those of the exported rows
+			page.Entries[i].Head = record.WithoutPrefixes(page.Entries[i].Head)
+		}
+	}
+	return page, err
 }
 
 // ReadRows reads the named rows in order until the response is full, so it may return fewer rows

@@ -73,7 +73,7 @@ func (s *collector) replaced(at Location, now object.VersionID, w metaapi.Writte
 func (s *collector) released(at Location, head *record.ObjectHead, settled bool) {
 	if head.Blocks || head.Manifests {
 		s.hint(hint{
-			Released:  blockapi.Released{Bucket: at.Bucket, Key: at.Key, Version: head.Version, Settled: settled},
+			Released:  blockapi.Released{Bucket: at.Bucket, Key: at.Key, Version: head.Version, Settled: settled, Prefixes: head.Prefixes},
 			manifests: head.Manifests, parts: head.Parts > 0,
 		})
 	}
@@ -131,7 +131,7 @@ const (
 	// hintsAtOnce is how many hints are passed on together at most.
 	hintsAtOnce = 256
 	// hintPause is between two times that hints are passed on, unless there are that many.
-	// Every block node gets a message each time. Hints that wait are lost with a process that
+	// A block node may get a message each time. Hints that wait are lost with a process that
 	// is killed, and then the space of their objects is free a day later.
 	hintPause = 10 * time.Millisecond
 )

@@ -86,6 +86,8 @@ type Config struct {
 	Identities, Gaps func() bool
 	// Erasures reports whether objects that lose all their versions are recorded; nil means never.
 	Erasures func() bool
+	// BlockPrefixes reports whether new rows get record.ObjectHead.Prefixes; nil means never.
+	BlockPrefixes func() bool
 	// Encryption says whether content may be encrypted with keys of clients yet; nil means
 	// always.
 	Encryption func() error

@@ -6,6 +6,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/services/gateway/internal/seal"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -83,6 +84,11 @@ func (s *sealer) encodeRow(at Location, c cipher, head record.ObjectHead, body r
 	for i := range body.Parts {
 		p := &body.Parts[i]
 		p.Checksum = c.maskPart(&p.MD5, p.Manifest.ID, p.Checksum)
+	}
+
+	head.Prefixes = "" // the head may come from a version with other blocks
+	if body.Kind == record.Listed && s.cfg.BlockPrefixes != nil && s.cfg.BlockPrefixes() {
+		head.Prefixes = blockapi.PrefixesOf(body.Hashes.List())
 	}
 	return head, body.Append(nil, head.Checksum), nil
 }

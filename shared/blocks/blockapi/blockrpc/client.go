@@ -6,7 +6,6 @@ package blockrpc
 import (
 	"context"
 	"runtime"
-	"slices"
 	"sync"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
-	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -193,40 +191,3 @@ func (c *Client) bulk(op string, node object.NodeID) rpc.Target {
 
 // Recycle implements blockapi.Store.
 func (c *Client) Recycle(plain []byte) { c.opts.Buffers.Put(plain) }
-
-// Release implements blockapi.Store.
-func (c *Client) Release(ctx context.Context, all ...blockapi.Released) {
-	Release(ctx, c.caller, c.opts.Together(), all...)
-}
-
-// Release hints that owners died, for those who have no other use of blocks. together is
-// what Options.Together says.
-func Release(ctx context.Context, c rpc.Caller, together bool, all ...blockapi.Released) {
-	most := maxReleased
-	if !together {
-		most = 1
-	}
-	for some := range slices.Chunk(all, most) {
-		w := releaseToWire(some[0])
-		for _, r := range some[1:] {
-			w.More = append(w.More, releaseToWire(r))
-		}
-		hint(ctx, c, w)
-	}
-}
-
-// Reading implements blockapi.Store.
-func (c *Client) Reading(ctx context.Context, versions []object.VersionID) {
-	for some := range slices.Chunk(versions, maxReading) {
-		hint(ctx, c.caller, readingToWire(some))
-	}
-}
-
-// hint tells all nodes.
-func hint(ctx context.Context, c rpc.Caller, w *blockpb.Release) {
-	head, err := marshal(w)
-	if err != nil {
-		return // a hint may be lost
-	}
-	c.Publish(ctx, rpc.ServiceSubject(service, opRelease), rpc.Message{Head: head})
-}

@@ -29,6 +29,7 @@ func Serve(srv rpc.Server, self object.NodeID, n blockapi.Node) (*Endpoint, erro
 		rpc.NodeSubject(service, opGet, self):       e.get,
 		rpc.NodeSubject(service, opReference, self): e.reference,
 		rpc.ServiceSubject(service, opRelease):      e.release,
+		hintSubject(self):                           e.release,
 	}
 	var err error
 	if e.stop, err = rpc.HandleEach(srv.Handle, subjects); err != nil {
