@@ -6,12 +6,14 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"hangar.example/hangar.git/services/meta/internal/rollback"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -28,8 +30,7 @@ const (
 	// rolled-back peer to exit.
 	agesRetryInterval = 100 * time.Millisecond
 	// agesGapPerPeer, multiplied by the number of peers, is the minimum interval between two
-	// exchanges of age counters. Every peer answers each exchange, so large clusters exchange and
-	// advance their age counters less often.
+	// exchanges of age counters, unless the peers are asked in rotation.
 	agesGapPerPeer = time.Second / 2
 	// agesIdleInterval is the longest interval between two exchanges of age counters while the node
 	// is idle.
@@ -41,6 +42,9 @@ const (
 // releases already have permission to publish there.
 var agesSubject = rpc.NodeSubject("meta", "digests", object.NodeID{})
 
+// agesSubjectOf is like agesSubject, for a single node.
+func agesSubjectOf(n object.NodeID) string { return rpc.NodeSubject("meta", "digests", n) + "-ages" }
+
 // agePeers exchanges age counters with the other metadata nodes of the layout, to detect a node
 // that was restored from an old copy. Each node remembers the counters of all its peers. A nil
 // *agePeers means that there are no peers.
@@ -49,7 +53,8 @@ type agePeers struct {
 	persisted map[object.NodeID]nodeapi.Age // the peers' age counters as last written to disk
 	// agreed is this node's state at the last exchange of age counters. The field is nil unless every
 	// peer answered that exchange and no peer was rolled back.
-	agreed *ageSnapshot
+	agreed   *ageSnapshot
+	rotation ageRotation
 }
 
 // ageSnapshot is this node's state at the time when it exchanged age counters with its peers.
@@ -91,7 +96,9 @@ func (o *agePeers) start(g *lifecycle.Group, known func() nodeapi.Age) (alone bo
 		return false, nil
 	}
 
-	stop, err := o.deps.Server.Handle(agesSubject, o.ages.handleQuestion)
+	stop, err := rpc.HandleEach(o.deps.Server.Handle, map[string]rpc.Handler{
+		agesSubject: o.ages.handleQuestion, agesSubjectOf(o.node): o.ages.handleQuestion,
+	})
 	if err != nil {
 		return false, err
 	}
@@ -99,9 +106,9 @@ func (o *agePeers) start(g *lifecycle.Group, known func() nodeapi.Age) (alone bo
 	g.Defer("ages", func(context.Context) error { stop(); return nil })
 	for logged := false; ; logged = true {
 		nodes := o.nodes()
-		heard, old := o.ask(g.Context(), nodes)
+		heard, old := o.ask(g.Context(), ageTargets(nodes, nodes)...)
 		if err := o.ages.check(known()); err != nil || len(old) == 0 {
-			return len(nodes) > 0 && heard == 0 && isReplicated(o.ring()), err
+			return len(nodes) > 0 && len(heard) == 0 && isReplicated(o.ring()), err
 		}
 		if !logged {
 			o.log.Warn("other metadata nodes were rolled back to older rows; waiting for them to exit before serving", "nodes", old)
@@ -130,46 +137,83 @@ func (p *ageTracker) handleQuestion(_ context.Context, m rpc.Message) (rpc.Messa
 }
 
 // nodes returns the other metadata nodes of the layout, or nil if this node is not in the layout.
+// The list begins after this node, so that the nodes' rotations do not all select the same peers.
 func (o *agePeers) nodes() []object.NodeID {
 	ring := o.ring()
 	if ring == nil || !slices.Contains(ring.Nodes, o.node) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(ring.Nodes), func(n object.NodeID) bool { return n == o.node })
+	self := slices.Index(ring.Nodes, o.node)
+	return slices.Concat(ring.Nodes[self+1:], ring.Nodes[:self])
 }
 
 // ageStep returns the interval at which the node advances its age counter and sends it to its
 // peers.
 func (o *agePeers) ageStep() time.Duration {
-	if o == nil {
+	if o == nil || o.rotates() {
 		return nodeapi.AgeStep
 	}
 	return max(nodeapi.AgeStep, time.Duration(len(o.nodes()))*agesGapPerPeer)
 }
 
-// ask sends this node's age counter to the given nodes and records their counters. It returns the
-// number of nodes that answered, and the nodes that reported a lower counter than this node
-// remembers.
-func (o *agePeers) ask(ctx context.Context, nodes []object.NodeID) (heard int, old []object.NodeID) {
+// rotates reports whether routine exchanges involve only some of the peers: see ageRotation. The
+// nodes of `hangar server` skip their idle exchanges instead.
+func (o *agePeers) rotates() bool {
+	return o.deps.Stirred == nil && o.deps.Control.View().Cluster.Level >= feature.ProtectedHistory
+}
+
+func (o *agePeers) session() ageSession {
+	s := ageSession{hasRunAge: o.ages.hasRunAge()}
+	if conn, ok := o.deps.Server.(*rpc.Conn); ok {
+		s.reconnects = conn.NATS().Stats().Reconnects
+	}
+	return s
+}
+
+// ask sends this node's age counter to the targets and records their counters. It returns the nodes
+// that answered, and those of them that reported a lower counter than this node remembers.
+func (o *agePeers) ask(ctx context.Context, targets ...rpc.Target) (heard, old []object.NodeID) {
 	head, err := json.Marshal(o.ages.memory.Question())
-	if err != nil || len(nodes) == 0 {
-		return 0, nil
+	if err != nil {
+		return nil, nil
+	}
+
+	var mu sync.Mutex // guards heard and old
+	receive := func(a rpc.Answer) bool {
+		var w rollback.Message
+		if a.Err != nil || json.Unmarshal(a.Head, &w) != nil || w.Node != a.From {
+			return false
+		}
+
+		mu.Lock()
+		defer mu.Unlock()
+		heard = append(heard, w.Node)
+		if o.ages.memory.Observe(w) {
+			old = append(old, w.Node)
+		}
+		return false
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, agesTimeout)
 	defer cancel()
-	// The error is ignored: a missing answer is no evidence of a rollback.
-	_ = o.deps.Caller.Gather(ctx, rpc.Target{Subject: agesSubject, Nodes: nodes}, rpc.Message{Head: head}, func(a rpc.Answer) bool {
-		var w rollback.Message
-		if a.Err == nil && json.Unmarshal(a.Head, &w) == nil && w.Node == a.From {
-			heard++
-			if o.ages.memory.Observe(w) {
-				old = append(old, w.Node)
-			}
-		}
-		return false
-	})
+	var asking sync.WaitGroup
+	for _, t := range targets {
+		// The error is ignored: a missing answer is no evidence of a rollback.
+		asking.Go(func() { _ = o.deps.Caller.Gather(ctx, t, rpc.Message{Head: head}, receive) })
+	}
+	asking.Wait()
 	return heard, old
+}
+
+// ageTargets addresses some of the peers: by a broadcast if that is all of them, and else one by one.
+func ageTargets(some, peers []object.NodeID) (targets []rpc.Target) {
+	if len(some) > 0 && len(some) == len(peers) {
+		return []rpc.Target{{Subject: agesSubject, Nodes: peers}}
+	}
+	for _, n := range some {
+		targets = append(targets, rpc.Target{Subject: agesSubjectOf(n), Nodes: []object.NodeID{n}})
+	}
+	return targets
 }
 
 // exchange sends this node's age counter to its peers and persists the peers' counters. It returns
@@ -187,8 +231,14 @@ func (o *agePeers) exchange(ctx context.Context) (alone bool) {
 		o.agreed = o.snapshot()
 	}
 
-	answers, old := o.ask(ctx, nodes)
-	if answers < len(nodes) || len(old) > 0 {
+	asked := nodes
+	if o.rotates() {
+		asked = o.rotation.next(nodes, o.session(), time.Now().Round(0))
+	}
+
+	answers, old := o.ask(ctx, ageTargets(asked, nodes)...)
+	o.rotation.record(asked, answers, old)
+	if len(answers) < len(nodes) || len(old) > 0 {
 		o.agreed = nil
 	}
 
@@ -199,7 +249,7 @@ func (o *agePeers) exchange(ctx context.Context) (alone bool) {
 		}
 	}
 	ring := o.ring()
-	return answers == 0 && isReplicated(ring) && !o.anyPeerAnswers(ctx, ring.Epoch, nodes)
+	return len(answers) == 0 && isReplicated(ring) && !o.anyPeerAnswers(ctx, ring.Epoch, nodes)
 }
 
 // anyPeerAnswers reports whether any of the given nodes answers an anti-entropy request. Peers of

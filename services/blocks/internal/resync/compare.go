@@ -47,6 +47,7 @@ type Comparer struct {
 	Current atomic.Bool
 	wake    chan struct{}
 	work    *work.Worker
+	agreed  agreements // owned by run
 }
 
 // NewComparer returns a Comparer; Start makes it work. Errors: those of Work.
@@ -102,13 +103,18 @@ func (c *Comparer) await(ctx context.Context, changed <-chan struct{}, wait time
 		case <-changed:
 		case <-c.wake:
 		case <-due.C:
+			if soon == nil {
+				return
+			}
 		}
+		c.agreed.forget()
 		return
 	}
 }
 
 // Round compares the node's partitions once with each other member. While nothing differs,
-// that takes one question for each member, and no disk. An error says that a member could
+// that takes at most one question for each member (see agreements), and no disk.
+// An error says that a member could
 // not be asked; the others were.
 func (c *Comparer) Round(ctx context.Context) error {
 	ring := c.Ring()
@@ -147,14 +153,23 @@ func (c *Comparer) compareSums(ctx context.Context, ring *layout.Ring) (done out
 		return done, false, nil
 	}
 	var differ []object.NodeID
-	for with, partitions := range shared(ring, c.Self) {
+	peers := shared(ring, c.Self)
+	c.agreed.beginRound(ring, peers, c.Store.Peer.DetailedComparisons())
+	for with, partitions := range peers {
 		n, began := with.node, time.Now()
 		mine, err := c.Store.Peer.Sum(ctx, partitions)
 		if err != nil {
 			return nil, false, err
 		}
+		if c.agreed.holds(with, mine) {
+			if _, asked := done[n]; !asked {
+				done[n] = nil
+			}
+			continue
+		}
+
 		theirs, err := c.Network.At(n).Sum(ctx, partitions)
-		if fault.Is(err, fault.NotImplemented) || err == nil && theirs.Refs > 0 && !theirs.Same(mine) {
+		if fault.Is(err, fault.NotImplemented) || err == nil && !c.agreed.record(with, mine, theirs) {
 			differ = append(differ, n)
 		}
 		done[n] = cmp.Or(done[n], err)

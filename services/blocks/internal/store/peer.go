@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -24,6 +25,8 @@ type Peer struct {
 	reader     *Reader
 	resync     *ResyncQueue
 	scanner    *Scanner
+
+	detailed atomic.Int64 // see DetailedComparisons
 
 	// cachedDigests holds the digests of all partitions, indexed by the ring's number of partition bits.
 	cachedDigests [layout.MaxBits + 1]kv.Seen[[]blockapi.Digest]
@@ -49,8 +52,12 @@ func (pr *Peer) List(ctx context.Context, l blockapi.Listing) (p blockapi.Page, 
 	return p, err
 }
 
+// DetailedComparisons counts the calls of Digests, each of which follows a difference between replicas.
+func (pr *Peer) DetailedComparisons() int64 { return pr.detailed.Load() }
+
 // Digests implements blockapi.Peer.
 func (pr *Peer) Digests(_ context.Context, p layout.Partition, span blockapi.Span, known blockapi.Digest) (d blockapi.Digests, err error) {
+	pr.detailed.Add(1)
 	err = pr.index.View(func(r kv.Reader) error {
 		d.All, d.Leaves, err = index.Digests(r, span)
 		return err

@@ -148,6 +148,8 @@ type peer struct {
 	differing int            // partitions that differed in it
 	rest      Rest           // what it did not get to
 	recheck   bool           // the next round comes early, for rows that were in transit
+	turns     int            // how often it has been due
+	held      metaapi.Digest // of this node's rows in the shared partitions, when it was last due
 }
 
 // CompareAnew has the worker compare all that this node holds with every other
@@ -210,10 +212,14 @@ func (w *Worker) pass(ctx context.Context, ring *layout.Ring) (next time.Time) {
 	w.Work.Busy()
 	next = simtime.Now().Add(w.Interval)
 	well, differing := true, 0
-	for _, n := range inOrder(shared) {
+	for i, n := range inOrder(shared) {
 		p := w.peers[n]
 		if !simtime.Now().Before(p.due) && ctx.Err() == nil {
-			w.meet(ctx, ring, n, shared[n])
+			if w.maySkip(ctx, p, i, shared[n]) {
+				p.due = simtime.Now().Add(w.Interval)
+			} else {
+				w.meet(ctx, ring, n, shared[n])
+			}
 		}
 		well = well && p.well
 		differing += p.differing
