@@ -89,7 +89,7 @@ UNIT   := $(UNITS),-p=4,-parallel=4
 DEPLOY := tests/observability:./... tests/kubernetes:./... deploy/images:./...
 # The consistency tests run alone: their clusters under load would starve any test beside them.
 SYSTEM := tests:./consistency/...,-parallel=4 \
-	tests:./e2e/...,./geo,./drills/...,./features,./install,./upgrade,./copies,./lifetime,./stores,./harness/...,-p=2,-parallel=4
+	tests:./e2e/...,./geo,./drills/...,./features,./install,./upgrade,./copies,./lifetime,./scale,./stores,./harness/...,-p=2,-parallel=4
 # The system tests of make test: S3 and K2V with Go clients, killed nodes, and stored data of releases.
 CORE_FILES := $(addprefix tests/,e2e/sdk_test.go e2e/k2vclient_test.go e2e/cluster_test.go e2e/durability_test.go upgrade/stored_test.go)
 CORE        = ^($(shell grep -ho '^func Test[A-Za-z0-9_]*' $(CORE_FILES) | cut -c6- | paste -sd'|' -))$$

@@ -47,6 +47,7 @@ func sections() []section {
 		diskSection("hard disk maintenance", 2, maintenanceRows(), oneProcess),
 		refillSection("hard disk refill", 3),
 		{"scaling", reportScaling},
+		{manyNodesSection, reportManyNodes},
 		{"encryption", reportEncryption},
 		{"webhook", reportWebhook},
 		refillSection("refill", 0),

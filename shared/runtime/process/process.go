@@ -35,6 +35,8 @@ type Config struct {
 	Zone      string `env:"HANGAR_ZONE" desc:"Zone of this node. It is the default for its layout role, and requests prefer nodes in the same zone"`
 	// Ready, unless nil, is called whenever the service has begun to serve.
 	Ready func(nodeapi.Node, *telemetry.Health) `env:"-"`
+	// TCPOnly disables the Unix socket for direct connections, as if all peers were on other machines.
+	TCPOnly bool `env:"-"`
 }
 
 // NATS says how to reach the message broker.
@@ -87,6 +89,7 @@ type Process struct {
 
 	metrics  *Metrics
 	id       Identity
+	tcpOnly  bool
 	ready    func(nodeapi.Node, *telemetry.Health) // may be nil
 	appeared func() error                          // ends that it is said to start; nil once it serves
 	// bootWait ends the start of the systemd unit if Announce does not come in time.
@@ -178,7 +181,7 @@ func Start(g *lifecycle.Group, c Config, id Identity) (*Process, error) {
 	}
 	WarnOfDates(t.Health, now, id.DataDir)
 	metrics := NewMetrics(t.Registry)
-	p := &Process{Telemetry: t, Now: now, metrics: metrics, id: id, ready: c.Ready}
+	p := &Process{Telemetry: t, Now: now, metrics: metrics, id: id, ready: c.Ready, tcpOnly: c.TCPOnly}
 	p.bootWait = sdnotify.ReadyAfter(maxBootWait, "not serving yet: recovering, or waiting for the cluster")
 	t.Health.Register("nats", func(context.Context) error { return errors.New("cannot reach NATS yet; still trying") })
 	conn, err := p.Connect(g, c.NATS)
@@ -238,6 +241,7 @@ func (p *Process) Open(ctx context.Context, i rpc.Inlet, setting string) error {
 	if i.Listen == "off" {
 		return nil
 	}
+	i.Afar = i.Afar || p.tcpOnly
 	err := p.Conn.Open(ctx, i)
 	if err != nil && i.Listen == "" {
 		p.Telemetry.Logger.WarnContext(ctx, "all requests come over NATS", "error", err)

@@ -1,0 +1,210 @@
+package scale
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// Object sizes.
+const (
+	inline     = 4 << 10
+	oneBlock   = 128 << 10
+	fourBlocks = 4 << 20
+)
+
+// samples is the number of measurements of each request.
+const samples = 9
+
+// sample measures requests one by one, on the first n keys with a prefix.
+func (c *cluster) sample(prefix string, n int, request func(key string)) (costs []cost) {
+	for i := range n {
+		seen := c.measure(func() { request(fmt.Sprint(prefix, i)) })
+		costs = append(costs, seen.delivered())
+	}
+	return costs
+}
+
+func (r *report) measureRequests(c *cluster) {
+	r.addBounded("PUT 4 KiB", c.sample("inline/", samples, func(key string) { c.putObject(key, inline) })...)
+	r.addBounded("PUT 128 KiB", c.sample("block/", samples, func(key string) { c.putObject(key, oneBlock) })...)
+	r.addBounded("GET 4 KiB", c.sample("inline/", samples, c.getObject)...)
+	r.addBounded("GET 128 KiB", c.sample("block/", samples, c.getObject)...)
+	r.addBounded("HEAD", c.sample("block/", samples, c.headObject)...)
+	r.addBounded("DELETE 4 KiB, without deferred work", c.sample("inline/", samples, c.deleteObject)...)
+}
+
+func (r *report) measureDeletes(c *cluster) {
+	if harness.IsLong() {
+		c.awaitCollection()
+		r.addBounded("DELETE 128 KiB, with deferred work", c.sample("stored/", 5, c.deleteAndCollect)...)
+	}
+
+	// Block nodes that check one row at the same time must retry, so on a busy machine only the
+	// hints have a steady cost.
+	var hints []cost
+	for i := range samples {
+		seen := c.measure(func() { c.deleteAndAwaitHints(fmt.Sprint("block/", i)) })
+		hints = append(hints, seen.only(kindHint).delivered())
+	}
+	fewest := ranked(hints, 0)
+	if fewest.messages != replicationFactor {
+		c.t.Errorf("a DELETE sends hints to %v block nodes, want only the %d replicas", fewest.messages, replicationFactor)
+	}
+	r.add("DELETE 128 KiB: only the hints to block nodes", "%v", fewest)
+
+	c.eventually("the hints free the blocks on all replicas", func() error {
+		sum, err := c.holdings("*")
+		want := c.liveBlocks() * replicationFactor
+		return errors.Join(err, require.That(sum.blocks <= want, "the nodes hold %d blocks, want %d", sum.blocks, want))
+	})
+}
+
+func (c *cluster) deleteAndAwaitHints(key string) {
+	c.deleteObject(key)
+	require.Until(c.t, "the replicas get a hint", func() bool { return c.read().only(kindHint).delivered().messages >= replicationFactor })
+}
+
+// deleteAndCollect deletes an object, and waits until the block nodes have checked the deletion and
+// the metadata nodes have dropped the tombstone.
+func (c *cluster) deleteAndCollect(key string) {
+	c.deleteAndAwaitHints(key)
+	require.Until(c.t, "the deferred work of a DELETE is done", func() bool {
+		forgotten := c.read().only("meta.forget").delivered().messages >= 2*(replicationFactor-1)
+		return c.sendersOf("blocks") >= replicationFactor && forgotten
+	}, require.Within(patient))
+	c.t.Logf("DELETE %s: %v", key, c.read().filter(servesClients))
+}
+
+// measureBatches measures the work that shares messages in a small cluster, where all blocks and rows
+// are on the same nodes.
+func (r *report) measureBatches(c *cluster) {
+	const burst = 100
+	for i := range burst {
+		c.putObject(fmt.Sprint("burst/", i), oneBlock)
+	}
+	c.awaitCollection()
+
+	r.add("LIST 100 keys", "%v", ranked(c.sample("", 3, func(string) { c.listPage("burst/", burst) }), 1))
+	r.add("PUT 4 MiB", "%v", ranked(c.sample("large/", 3, func(key string) { c.putObject(key, fourBlocks) }), 1))
+	r.add("DELETE 4 MiB, with deferred work", "%v", ranked(c.sample("large/", 3, c.deleteAndCollect), 1))
+
+	seen := c.measure(func() {
+		for i := range burst {
+			c.deleteObject(fmt.Sprint("burst/", i))
+		}
+		c.awaitCollection()
+	})
+	c.t.Logf("burst: %v", seen)
+	r.add("DELETE 128 KiB in a burst of 100, with deferred work", "%v", seen.delivered().per(burst))
+	r.add("direct connections of the gateway", "%d", c.connections("gateway"))
+	r.add("direct connections that a storage node has opened", "%.1f", float64(c.connections("meta")+c.connections("blocks"))/float64(2*c.size))
+}
+
+// awaitCollection waits until no deletion has deferred work left.
+func (c *cluster) awaitCollection() {
+	c.eventually("garbage and tombstones are collected", func() error {
+		sum, err := c.holdings("*")
+		return errors.Join(err, require.That(sum.garbage == 0 && sum.blocks <= c.liveBlocks()*replicationFactor, "the nodes hold %+v", sum))
+	})
+}
+
+// measureIdle counts the messages that the storage nodes send and receive without clients.
+func (r *report) measureIdle(c *cluster) {
+	time.Sleep(repairInterval + 10*time.Second) // each node compares its last changes with all its peers
+	c.reset()
+	began := time.Now()
+	time.Sleep(repairInterval)
+
+	seen := c.read().filter(func(f flow) bool { return f.service == "meta" || f.service == "blocks" })
+	nodeMinutes := float64(2*c.size) * time.Since(began).Minutes()
+	c.t.Logf("idle: %v", seen)
+
+	// The admin service polls each node about once a minute, and samples statistics every five, so
+	// the window has an arbitrary number of these. measureStatus has the cost of one poll.
+	seen = seen.filter(func(f flow) bool { return f.kind != kindStatus && !f.ofAdmin() })
+	comparisons := seen.only("meta.digests", "blocks.digests").total()
+	others := seen.without("meta.digests", "blocks.digests").total()
+	r.addBounded("idle node per minute, sent and received", others.plus(comparisons.per(10)).per(nodeMinutes))
+}
+
+// measureGrowth adds a node of each service, and compares the traffic with the data that they receive.
+func (r *report) measureGrowth(c *cluster) {
+	c.reset()
+	added := c.grow(1)
+	seen := c.read()
+	c.t.Logf("growth: %v", seen)
+
+	var rows, blockBytes int64
+	for _, n := range added {
+		held := require.Value(c.holdings(n.ID.String()))(c.t)
+		rows += held.rows
+		blockBytes += held.blockBytes
+	}
+
+	fetched := seen.only(kindDirect, "blocks.get").filter(func(f flow) bool { return f.service == "blocks" }).delivered().bytes
+	if fetched > tolerance*float64(blockBytes) {
+		c.t.Errorf("block nodes fetched %.0f bytes, want at most %v times the %d on the new node", fetched, tolerance, blockBytes)
+	}
+	r.add("one more node: block bytes sent ÷ bytes that it stores", "%.2f", fetched/float64(blockBytes))
+	c.t.Logf("the new metadata node has %d rows", rows)
+}
+
+// measureStatus makes the calls behind `hangar status` and the console's overview.
+func (r *report) measureStatus(c *cluster) {
+	const maxBytesPerNode = 4 << 10
+	c.reset()
+	c.awaitAllUp()
+
+	for _, operation := range []string{"GetClusterStatus", "GetClusterHealth", "GetClusterLayout", "GetClusterStatistics", "GetClusterHistory"} {
+		var response json.RawMessage
+		began := time.Now()
+		require.NoError(c.t, c.get(operation, &response))
+		r.add("`"+operation+"`", "%d ms; %.0f kB", time.Since(began).Milliseconds(), float64(len(response))/1000)
+		if limit := maxBytesPerNode * (2*c.size + 10); len(response) > limit {
+			c.t.Errorf("%s returns %d bytes, want at most %d", operation, len(response), limit)
+		}
+	}
+
+	var replies cost
+	c.eventually("the admin service polls the nodes", func() error {
+		err := c.get("GetClusterHealth", nil)
+		replies = c.read().only(kindStatus).filter(func(f flow) bool { return f.sent && (f.service == "meta" || f.service == "blocks") }).total()
+		return errors.Join(err, require.That(replies.messages >= float64(2*c.size), "%v nodes have replied", replies.messages))
+	})
+	r.add("a node's reply to a status poll", "%v", replies.per(replies.messages))
+}
+
+// holdings are the contents of storage nodes. Garbage counts tombstones and queued block owners.
+type holdings struct{ blocks, blockBytes, rows, garbage int64 }
+
+// holdings sums up the statistics of a node, or of all for "*".
+func (c *cluster) holdings(node string) (sum holdings, err error) {
+	var nodes struct{ Success map[string]nodeapi.Statistics }
+	if err := c.get("GetNodeStatistics?node="+node, &nodes); err != nil {
+		return sum, err
+	}
+
+	answered := 0
+	for _, s := range nodes.Success {
+		if s.Blocks != nil {
+			answered++
+			sum.blocks += s.Blocks.Blocks
+			sum.blockBytes += s.Blocks.LiveBytes
+			sum.garbage += s.Blocks.UnverifiedOwners
+		}
+		if s.Rows != nil {
+			answered++
+			sum.rows += s.Rows.Rows
+			for _, table := range s.Rows.Tables {
+				sum.garbage += table.Vacant
+			}
+		}
+	}
+	return sum, require.That(answered == 2*c.size || node != "*" && answered == 1, "%d nodes have sent statistics", answered)
+}
