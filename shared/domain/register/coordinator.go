@@ -225,6 +225,10 @@ type Coordinator struct {
 	rereads   int
 	allBodies bool // the near member's body was not enough
 	result    Result
+
+	// ignored are the members whose replies the next round drops: see narrow.
+	ignored  Set
+	narrowed bool
 }
 
 // NewGet returns a linearizable read.
@@ -245,7 +249,7 @@ func NewUpdate(clock *Clock, t Timing, decide func(Row) (*Value, error)) *Coordi
 }
 
 // NewRecommit returns a copy: the row, whatever it is, is written again at a
-// new ballot, to a quorum of every set of the epoch.
+// new ballot, to a quorum of every set of the epoch. Full replicas of the old set are excused: see copied.
 func NewRecommit(clock *Clock, t Timing) *Coordinator {
 	return &Coordinator{without: lifted, intent: recommit, clock: clock, timing: t}
 }
@@ -260,6 +264,9 @@ func (c *Coordinator) Start(cfg Config) Effect { return c.Resume(cfg) }
 func (c *Coordinator) Resume(cfg Config) Effect {
 	if c.phase != unbegun && c.phase != pausing {
 		return Effect{}
+	}
+	if cfg.Epoch != c.cfg.Epoch {
+		c.ignored = 0 // the members have other numbers now
 	}
 	c.cfg = cfg
 	if len(cfg.Sets) == 0 {
@@ -403,7 +410,8 @@ func (c *Coordinator) send(p phase, ask int) Effect {
 	c.phase, c.ask = p, ask
 	c.round++
 	c.req.Epoch = c.cfg.Epoch
-	c.heard, c.idle, c.refusing, c.hurried, c.replacing = 0, 0, 0, false, nil
+	c.heard, c.idle, c.refusing, c.hurried, c.replacing = c.ignored, 0, 0, false, nil
+	c.ignored = 0
 	if c.cfg.Members <= len(c.space) {
 		c.replies = c.space[:c.cfg.Members]
 		clear(c.replies)
@@ -564,7 +572,7 @@ func (c *Coordinator) lost() Effect {
 	if c.firstApply() && c.declined().Len() == c.cfg.Members {
 		c.sent, c.applies, c.traces = false, 0, traces{} // no member took the only Apply there was
 	}
-	if c.cfg.blocked(c.refusing) {
+	if c.cfg.blocked(c.refusing) && !c.narrow() {
 		if c.sent {
 			return c.finish(Indeterminate, Row{})
 		}

@@ -145,6 +145,10 @@ func mixes() []mix {
 			m.copies, m.sole, m.layout, m.layoutFast, m.forget, m.tail, m.crash = true, true, true, true, true, true, true
 			m.wildClocks, m.think, m.del = true, 10_000, 15
 		}),
+		with("full", func(m *mix) {
+			m.layout, m.layoutFast, m.copies, m.forget, m.tail = true, true, true, true, true
+			m.full = 0.35
+		}),
 		with("return", func(m *mix) {
 			m.forget, m.layout, m.layoutFast, m.wildClocks, m.del = true, true, true, true, 30
 			m.loss, m.dup, m.ops = 0.04, 0.04, 12

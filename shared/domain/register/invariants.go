@@ -110,7 +110,7 @@ func (c *Coordinator) checkSend() {
 
 // checkBase checks the row from which a result or a new value is about to be derived.
 func (c *Coordinator) checkBase(base Row) {
-	c.assert(c.cfg.quorum(c.holdersOf(base.Tag)), "a decision is based on a committed value")
+	c.assert(c.enough(c.holdersOf(base.Tag)), "a decision is based on a committed value")
 }
 
 // checkFinish checks a result against the replies of the last round.

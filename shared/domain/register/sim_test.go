@@ -44,7 +44,8 @@ type sim struct {
 type mix struct {
 	name                string
 	loss, dup, reject   float64
-	tail                bool // some messages take very long
+	full                float64 // the chance that a replica refuses a value
+	tail                bool    // some messages take very long
 	wildClocks          bool
 	crash, bounce       bool // of replicas; bounce: short and often
 	gatewayCrash        bool
@@ -446,6 +447,9 @@ func (o *operation) send(e Effect) {
 		failure := Silent // the same for every copy of the message
 		if !s.quiet && s.chance(s.mix.reject) {
 			failure = []Failure{Absent, Refusing}[s.rng.IntN(2)]
+		}
+		if !s.quiet && q.Kind.Writes() && s.chance(s.mix.full) {
+			failure = Refusing
 		}
 		handled := false
 		s.send(g, r, func() {

@@ -210,13 +210,19 @@ func (l *Log) Read(ctx context.Context, rk []byte, at segment.Location, n int) (
 	return l.bodyIn(ctx, data, rk, at, n)
 }
 
-// Examine is Read from the disk, whatever memory holds.
+// Examine checks a body on the disk, whatever memory holds.
 func (l *Log) Examine(ctx context.Context, rk []byte, at segment.Location, n int) error {
-	data, err := l.load(ctx, at)
-	if err == nil {
-		_, err = l.bodyIn(ctx, data, rk, at, n)
-	}
+	_, err := l.ReadUncached(ctx, rk, at, n)
 	return err
+}
+
+// ReadUncached is Read without the cache of recent bodies.
+func (l *Log) ReadUncached(ctx context.Context, rk []byte, at segment.Location, n int) ([]byte, error) {
+	data, err := l.load(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	return l.bodyIn(ctx, data, rk, at, n)
 }
 
 // load reads the record at a place.
@@ -258,6 +264,12 @@ func (l *Log) reportOnce(at segment.Location, err error) {
 	if known, _ := l.reported.ContainsOrAdd(at, struct{}{}); !known {
 		l.opts.OnReadError(err)
 	}
+}
+
+// Parse returns the body in a record of the log, or false for a record of the journal.
+func Parse(name object.Hash, data []byte) (Body, bool) {
+	rk, body, err := split(data)
+	return Body{Row: rk, Data: body}, err == nil && recordOf(rk, data).Hash == name
 }
 
 // split takes the data of a record apart.

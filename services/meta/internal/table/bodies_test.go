@@ -421,6 +421,31 @@ func TestFullDiskTakesWriteBacks(t *testing.T) {
 	n.verify(t)
 }
 
+func TestFullDiskRetagsABodyInPlace(t *testing.T) {
+	var free atomic.Int64
+	free.Store(1 << 40)
+	n := startWith(t, openStore(t, t.TempDir()), segment.Options{
+		ReserveBytes: 1 << 20,
+		FreeBytes:    func(string) (int64, error) { return free.Load(), nil },
+	})
+	carry := func(under register.Tag, v *register.Value) {
+		row := register.Row{Tag: under, Op: tag(1), Value: v}
+		require.Value(n.Handle(t.Context(), objectKey("a"), register.Request{Kind: register.Apply, Row: row, Carried: true}))(t)
+
+		got := require.Value(n.Handle(t.Context(), objectKey("a"), register.Request{Kind: register.Read}))(t).Row
+		if got.Tag != under || string(got.Value.Body) != string(v.Body) {
+			t.Fatalf("got %d bytes under %v, want the %d carried ones under %v", len(got.Value.Body), got.Tag, len(v.Body), under)
+		}
+	}
+
+	large := &register.Value{Head: []byte("h"), Body: make([]byte, 100_000)} // more than the reserve lends
+	carry(tag(1), large)
+	free.Store(1<<20 - 1)
+	carry(tag(2), large)
+	carry(tag(3), value("h", bodyOf("a", 1))) // one operation can propose several values
+	n.verify(t)
+}
+
 // TestSyncFails: a row whose body could not be made durable may or may not have
 // been written. Nothing more is, until the store is opened again.
 func TestSyncFails(t *testing.T) {

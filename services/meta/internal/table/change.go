@@ -24,12 +24,14 @@ type change struct {
 	q     register.Request
 	// place of the body that q brings, zero when it was not stored.
 	place segment.Location
+	// storedAs, unless zero, is a tag under which this replica stores the value of q.
+	storedAs register.Tag
 }
 
 // apart reports whether the body that a request brings is to be stored apart
 // before the request is run: a large one, unless it is already known that the row
 // will not be taken. New values of any size are refused when the log has no room.
-func (t *Table) apart(c *change) (bool, error) {
+func (t *Table) apart(ctx context.Context, c *change) (bool, error) {
 	v := c.q.Row.Value
 	switch {
 	case !c.q.Kind.Writes() || v == nil:
@@ -37,7 +39,7 @@ func (t *Table) apart(c *change) (bool, error) {
 	case len(v.Body) > bodies.MaxBytes:
 		return false, fault.New(fault.Invalid, "body of %d bytes is larger than %d", len(v.Body), bodies.MaxBytes)
 	case c.q.Carried && t.bodies.RoomFor(len(v.Body)) != nil:
-		return t.apartInReserve(c)
+		return t.apartInReserve(ctx, c)
 	case len(v.Body) <= record.MaxInlineBody:
 		return false, t.checkRoom(c)
 	case isNew(c.q.Row.Tag):
@@ -51,10 +53,16 @@ func (t *Table) apart(c *change) (bool, error) {
 	return true, t.checkRoom(c)
 }
 
-// apartInReserve is apart for a write-back to a full disk. A row that is here already needs no space.
-func (t *Table) apartInReserve(c *change) (bool, error) {
+// apartInReserve is apart for a write-back to a full disk. A value that is here already needs no space,
+// even if a layout change gives it a new tag.
+func (t *Table) apartInReserve(ctx context.Context, c *change) (bool, error) {
 	if taken, err := t.taken(c); !taken || err != nil {
 		return false, err
+	}
+
+	c.storedAs = t.tagOfSameValue(ctx, c)
+	if !c.storedAs.IsZero() {
+		return false, t.bodies.WritableUrgently() // for the journal record, which compaction frees again
 	}
 
 	v := c.q.Row.Value
@@ -63,6 +71,31 @@ func (t *Table) apartInReserve(c *change) (bool, error) {
 		return large, nil
 	}
 	return large, t.checkRoom(c)
+}
+
+// tagOfSameValue returns the tag of the stored row if its body is intact and equals that of a request.
+// Otherwise it returns zero, and the body is written again.
+func (t *Table) tagOfSameValue(ctx context.Context, c *change) register.Tag {
+	var row *record.Row
+	var body []byte
+	err := t.store.View(func(r kv.Reader) (err error) {
+		row, err = load(r, c.row)
+		if err == nil && row.Value != nil {
+			body = slices.Clone(row.Value.Body)
+		}
+		return err
+	})
+	if err != nil || row.Value == nil || row.Op != c.q.Row.Op {
+		return register.Tag{}
+	}
+
+	if row.BodyApart() {
+		body, err = t.bodies.ReadUncached(ctx, c.row, row.Place, row.BodyBytes)
+	}
+	if err != nil || !slices.Equal(body, c.q.Row.Value.Body) {
+		return register.Tag{}
+	}
+	return row.Tag
 }
 
 // keepBodies stores the bodies of requests, all or none, and sets their places.
@@ -138,8 +171,11 @@ func (t *Table) change(tx *ledger, c change) (reply register.Reply, held *record
 		if row.Value != nil {
 			row.BodyBytes = len(row.Value.Body)
 		}
-		if row.BodyApart() && c.place == (segment.Location{}) {
-			return reply, nil, fault.New(fault.Unavailable, "the row's tombstone was collected meanwhile: try again")
+		if !c.storedAs.IsZero() && c.storedAs == before.Tag {
+			row.Place = before.Place
+		}
+		if row.BodyApart() && row.Place == (segment.Location{}) {
+			return reply, nil, fault.New(fault.Unavailable, "the row has changed meanwhile: try again")
 		}
 		if row.Change, err = numbered(tx.Tx, c.key.Table); err != nil {
 			return reply, nil, err

@@ -93,7 +93,7 @@ func (b *batch) write(ctx context.Context) {
 			b.replies[i].Err = err
 			continue
 		}
-		apart, err := b.t.apart(&b.changes[i])
+		apart, err := b.t.apart(ctx, &b.changes[i])
 		switch {
 		case err != nil:
 			b.replies[i].Err = err

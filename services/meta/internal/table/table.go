@@ -247,7 +247,7 @@ func (t *Table) write(ctx context.Context, c change) (reply register.Reply, held
 	if err := t.mayPromise(ctx, &c.q); err != nil {
 		return reply, nil, err
 	}
-	apart, err := t.apart(&c)
+	apart, err := t.apart(ctx, &c)
 	if err != nil {
 		return reply, nil, err
 	}
