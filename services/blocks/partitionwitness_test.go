@@ -82,7 +82,7 @@ func TestEveryBlockStaysOnTwoDisks(t *testing.T) {
 	}
 }
 
-// TestFullDiskHoldsUpNoChange replaces a dead disk and adds one, while a disk takes no block.
+// TestFullDiskHoldsUpNoChange replaces a dead disk, adds one and drains one, while a disk takes no block.
 func TestFullDiskHoldsUpNoChange(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 5, 1)
@@ -107,4 +107,5 @@ func TestFullDiskHoldsUpNoChange(t *testing.T) {
 	c.stop(c.ids[1])
 	change([]object.NodeID{full, c.ids[2], c.ids[3]}, c.ids[1])
 	change([]object.NodeID{full, c.ids[2], c.ids[3], c.ids[4]})
+	change([]object.NodeID{full, c.ids[3], c.ids[4]}) // the full disk gains partitions
 }

@@ -23,15 +23,33 @@ func seekCost(d blockapi.Digest) float64 { return float64(d.Blocks*(2<<20) + d.B
 // Filling one partition after the other costs the source a seek per block, and scatters each object.
 // This is only a head start: fill still decides whether a partition is complete.
 func (m *Mover) bulkCopy(ctx context.Context, ring *layout.Ring, partitions []layout.Partition) {
-	bySource := make(map[object.NodeID]blockapi.Partitions)
+	var untried []layout.Partition
+	m.mu.Lock()
+	for _, p := range partitions {
+		if !m.copied[p] {
+			untried = append(untried, p)
+		}
+		m.copied[p] = true
+	}
+	m.mu.Unlock()
+
+	var g errgroup.Group
+	g.SetLimit(bulkSources)
+	for n, wanted := range m.bySource(ring, untried) {
+		g.Go(func() error { return m.bulkCopyFrom(ctx, ring, n, wanted) })
+	}
+
+	if err := g.Wait(); err != nil && ctx.Err() == nil {
+		m.Log.InfoContext(ctx, "cannot copy blocks in disk order: continuing by partition", "error", err)
+	}
+}
+
+// bySource chooses one source for each partition.
+func (m *Mover) bySource(ring *layout.Ring, partitions []layout.Partition) map[object.NodeID]blockapi.Partitions {
+	chosen := make(map[object.NodeID]blockapi.Partitions)
 	for _, p := range partitions {
 		nodes := m.keepers(ring, p)
-		m.mu.Lock()
-		tried := m.copied[p]
-		m.copied[p] = true
-		m.mu.Unlock()
-
-		if tried || len(nodes) == 0 || ring.Bits < blockapi.LeastSetBits {
+		if len(nodes) == 0 || ring.Bits < blockapi.LeastSetBits {
 			continue
 		}
 		if final := ring.Sets(p)[len(ring.Sets(p))-1]; slices.ContainsFunc(nodes, final.Has) { // a leaving node may be dead
@@ -40,21 +58,12 @@ func (m *Mover) bulkCopy(ctx context.Context, ring *layout.Ring, partitions []la
 
 		// Always the same choice, so that few disks are scanned.
 		n := slices.MinFunc(nodes, func(a, b object.NodeID) int { return slices.Compare(a[:], b[:]) })
-		if bySource[n] == nil {
-			bySource[n] = blockapi.NoPartitions(ring.Bits)
+		if chosen[n] == nil {
+			chosen[n] = blockapi.NoPartitions(ring.Bits)
 		}
-		bySource[n].Add(p)
+		chosen[n].Add(p)
 	}
-
-	var g errgroup.Group
-	g.SetLimit(bulkSources)
-	for n, wanted := range bySource {
-		g.Go(func() error { return m.bulkCopyFrom(ctx, ring, n, wanted) })
-	}
-
-	if err := g.Wait(); err != nil && ctx.Err() == nil {
-		m.Log.InfoContext(ctx, "cannot copy blocks in disk order: continuing by partition", "error", err)
-	}
+	return chosen
 }
 
 // keepers returns the sources of a partition without its witness.

@@ -260,6 +260,7 @@ func (m *Mover) Pass(ctx context.Context) error {
 			needed = append(needed, p)
 		}
 	}
+	m.reserveInflow(ctx, ring)
 	m.bulkCopy(ctx, ring, needed)
 	var mu sync.Mutex
 	var errs []error
@@ -292,6 +293,7 @@ func (m *Mover) Pass(ctx context.Context) error {
 		unfilled = fault.Wrap(fault.Unavailable, errs[0], "%d partitions are still to be filled", len(errs))
 	}
 	if ring.Joint() {
+		m.reserveInflow(ctx, ring)
 		return unfilled
 	}
 	return errors.Join(unfilled, m.release(ctx, ring)) // filling may need that space
@@ -447,11 +449,16 @@ func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e block
 	if err != nil {
 		return err
 	}
+	if !held && m.postpone(ctx, from, e) {
+		return nil
+	}
 	if !held && len(lacking) == 0 { // a missing block keeps its references
 		lacking = e.Owners[:min(1, len(e.Owners))]
 	}
 	err = bring(ctx, m.Deps, from, e.Hash, lacking, take)
 	switch {
+	case err == nil && !held:
+		m.Store.Writer.Inflow.Received(e.StoredBytes)
 	case fault.Is(err, fault.Corrupt):
 		return m.Store.Resync.Want(ctx, []index.Wanted{{Hash: e.Hash, From: n}})
 	case fault.Is(err, fault.NotFound):

@@ -19,6 +19,7 @@ import (
 // a majority of the next replica set, unless that set is smaller.
 
 // takeWhileFull stores a page that node n has listed on the witness, or else in this node's reserve.
+// If that is used up too, the witness of a partition also stands in for a new keeper.
 func (m *Mover) takeWhileFull(ctx context.Context, from origin, n object.NodeID, p layout.Partition, page blockapi.Page) error {
 	if witness, ok := m.standIn(from.epoch, p); ok {
 		if err := m.copyToWitness(ctx, from, witness, page); !fault.Is(err, fault.StorageFull) {
@@ -28,12 +29,41 @@ func (m *Mover) takeWhileFull(ctx context.Context, from origin, n object.NodeID,
 
 	for _, e := range page.Entries {
 		for owner := range slices.Chunk(e.Owners, 1) { // with several owners, bring would use Writer.Take
-			if err := m.bring(ctx, from, n, blockapi.Entry{Hash: e.Hash, Owners: owner}, m.Store.Writer.TakeInReserve); err != nil {
+			e.Owners = owner
+			err := m.bring(ctx, from, n, e, m.Store.Writer.TakeInReserve)
+			if fault.Is(err, fault.StorageFull) && m.Ring().NextLastIsWitness && m.leaveToOthers(ctx, from, e) {
+				continue
+			}
+			if err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// leaveToOthers stores a block on the other members of its next replica set, and reports whether they
+// are a majority and all have it. The block is then as safe as an upload that this node has missed.
+func (m *Mover) leaveToOthers(ctx context.Context, from origin, e blockapi.Entry) bool {
+	ring := m.Ring()
+	if !ring.Joint() || ring.Epoch != from.epoch {
+		return false
+	}
+
+	next := ring.Sets(layout.OfHash(e.Hash, ring.Bits))[1]
+	rest := slices.DeleteFunc(slices.Clone(next), func(n object.NodeID) bool { return n == m.Self })
+	if len(rest) < next.Majority() {
+		return false
+	}
+
+	for _, n := range rest {
+		for _, owner := range e.Owners {
+			if m.Network.CopyTo(ctx, from.epoch, n, from.nodes, owner, e.Hash) != nil {
+				return false // the caller stores the block itself, or reports its own full disk
+			}
+		}
+	}
+	return true
 }
 
 // standIn returns the witness that may take the blocks of p for which this node has no space.

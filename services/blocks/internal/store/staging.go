@@ -113,7 +113,7 @@ func (s *Stager) Stage(ctx context.Context, epoch uint64, owner blockapi.Owner, 
 		defer u.mu.Unlock()
 		return s.duplicates.add(ctx, owner, b.Hash)
 	}
-	if done, err := s.writer.deduplicate(ctx, epoch, b, refer); done || err != nil {
+	if done, err := s.writer.deduplicate(ctx, epoch, owner, b, refer); done || err != nil {
 		return err
 	}
 	u := s.lockUpload(owner)

@@ -22,6 +22,8 @@ type Writer struct {
 	fence  *Fence
 	reader *Reader
 	resync *ResyncQueue
+
+	Inflow Inflow
 }
 
 // Put stores a block durably for an owner, or references an intact copy that is stored already.
@@ -30,19 +32,22 @@ func (w *Writer) Put(ctx context.Context, epoch uint64, owner blockapi.Owner, b 
 		missing, err := w.refer(ctx, w.fence.fenced(epoch), owner, []object.Hash{b.Hash})
 		return len(missing) == 0, err
 	}
-	if done, err := w.deduplicate(ctx, epoch, b, refer); done || err != nil {
+	if done, err := w.deduplicate(ctx, epoch, owner, b, refer); done || err != nil {
 		return err
 	}
 	return w.write(ctx, w.fence.fenced(epoch), owner, b)
 }
 
 // deduplicate validates a put, and completes it with a reference if an intact copy is stored.
-func (w *Writer) deduplicate(ctx context.Context, epoch uint64, b blockapi.Block, refer func() (held bool, err error)) (done bool, err error) {
+func (w *Writer) deduplicate(ctx context.Context, epoch uint64, owner blockapi.Owner, b blockapi.Block, refer func() (held bool, err error)) (done bool, err error) {
 	if err := w.fence.check(epoch); err != nil { // before the work
 		w.counters.OldEpochs.Add(1)
 		return false, err
 	}
 	if err := w.codec.Verify(b); err != nil {
+		return false, err
+	}
+	if err := w.Inflow.admit(w.log, owner, b); err != nil {
 		return false, err
 	}
 	if err := w.writable(); err != nil {
