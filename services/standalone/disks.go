@@ -68,6 +68,7 @@ func (c *Config) memoryLimit() int64 {
 func (s *server) startDisks(adm *admin.Service, rows metaapi.Rows) error {
 	s.t.Registry.MustRegister(&s.diskMetrics)
 	s.t.Health.Warn("disks", s.c.disks.Warnings)
+	s.t.Health.Warn("split", s.c.disks.SplitWarnings)
 	s.t.Health.Warn("system disk", s.c.systemDiskWarnings)
 	return s.c.disks.Start(disks.Runtime{
 		Group: s.g, Admin: adm, Log: s.t.Logger, Jobs: s.t.Jobs, Zone: s.c.Zone, Publish: s.member.SetNodes,

@@ -22,4 +22,6 @@ type DiskUpdateState struct {
 	Offline []string `json:"offline,omitempty"`
 	// NoSpace is set if the change waits because its data does not fit.
 	NoSpace bool `json:"noSpace,omitempty"`
+	// Preparing describes work that the server does before the layout can change.
+	Preparing string `json:"preparing,omitempty"`
 }

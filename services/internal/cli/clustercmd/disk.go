@@ -84,6 +84,7 @@ the server completes the change on its own.`,
 func updateDisks(c *command.CLI, cmd *cobra.Command, change adminv2.DiskUpdate) error {
 	err := makeAbsolute(&change)
 
+	announced := c.JSON()
 	const maxBlocked = 10 * time.Second // a new server first has to raise its feature level
 	for unblocked := time.Now(); err == nil; change = (adminv2.DiskUpdate{}) {
 		var state adminv2.DiskUpdateState
@@ -96,6 +97,13 @@ func updateDisks(c *command.CLI, cmd *cobra.Command, change adminv2.DiskUpdate) 
 					p.Line(terminal.Warn("Warning"), ": ", warning)
 				}
 			})
+		case state.Preparing != "":
+			if !announced {
+				cmd.PrintErrln("Waiting:", state.Preparing)
+			}
+			announced = true
+			err = patience.Sleep(cmd.Context(), time.Second)
+			unblocked = time.Now()
 		case state.Waiting == "":
 			_, err = awaitLayout(c, cmd, 0)
 			if errors.Is(err, errSuperseded) { // the server has begun the next change

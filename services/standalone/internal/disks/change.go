@@ -70,6 +70,7 @@ func (s *Set) Plan(zone string) admin.DiskPlan {
 // so a change continues after a restart.
 func (s *Set) maintain(ctx context.Context) error {
 	err := s.runtime.Jobs.Repeat(ctx, "disk-changes", work.Schedule{Period: checkInterval}, func(ctx context.Context) error {
+		s.watchOtherSide()
 		s.changing.Lock()
 		_, err := s.reconcile(ctx)
 		s.changing.Unlock()
@@ -141,7 +142,10 @@ func (s *Set) Update(ctx context.Context, c adminv2.DiskUpdate) (state adminv2.D
 		}
 	}
 
-	if state.Done, err = s.reconcile(ctx); err != nil {
+	state.Done, err = s.reconcile(ctx)
+	if errors.Is(err, errTrimming) {
+		state.Preparing = err.Error()
+	} else if err != nil {
 		state.Waiting = control.Reason(err)
 		state.NoSpace = errors.As(err, new(noSpace))
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"math/bits"
 	"os"
 	"path/filepath"
 	"slices"
@@ -38,7 +39,12 @@ func readManifest(dir string) *manifest {
 		return &m
 	}
 
-	// Release 1.1 writes no checksum, but the marker has a second copy of the store's id.
+	// Only release 1.1 writes no checksum, so a format that is one bit off is not that of a newer release.
+	if bits.OnesCount(uint(m.Format^format)) == 1 {
+		return nil
+	}
+
+	// The marker has a second copy of the store's id.
 	var id marker
 	if m.Format == format && readJSON(dir, markerFile, &id) == nil && id.Store != m.Store {
 		return nil

@@ -55,6 +55,9 @@ type Set struct {
 	stamps  map[string]stamp // the server's files at that time
 	runtime Runtime
 	pending error // why the layout does not match the manifest
+
+	trims   map[string]*trim        // by the id of the disk
+	watched map[string]*watchedPath // see watchOtherSide
 }
 
 // Open finds the disks of a store in any order, or creates a store on them.
@@ -63,7 +66,7 @@ func Open(o Options) (_ *Set, err error) {
 		return nil, err
 	}
 
-	s := &Set{o: o}
+	s := &Set{o: o, trims: map[string]*trim{}, watched: map[string]*watchedPath{}}
 	s.published.Store(new([]object.NodeID))
 	listed := inspect(o.Paths...)
 	all := slices.Clone(listed)

@@ -16,11 +16,16 @@ import (
 // noSpace explains a change that does not fit, with the next step.
 type noSpace struct{ error }
 
-// adviseOnSpace turns an admin.NoSpaceError into a noSpace, and returns other errors unchanged.
+// adviseOnSpace turns an admin.NoSpaceError into a noSpace, or into errTrimming while the server
+// frees the space itself. It returns other errors unchanged.
 func (s *Set) adviseOnSpace(err error) error {
 	full, ok := errors.AsType[*admin.NoSpaceError](err)
 	if !ok {
 		return err
+	}
+
+	if s.trimming(full) {
+		return fmt.Errorf("%s: %w", full.Disk, errTrimming)
 	}
 
 	var outdated []string
@@ -33,7 +38,7 @@ func (s *Set) adviseOnSpace(err error) error {
 
 	advice := "Delete objects, add a disk, or undo the change with hangar disk add, remove or copies"
 	if full.Disk != "" && bounded(list) == nil && len(outdated) > 0 {
-		advice = "The disk still holds its former data. Check the other disks with hangar repair scrub start --wait. " +
+		advice = "The disk still holds former data, which the other disks may lack. Check them with hangar repair scrub start --wait. " +
 			"If hangar object lost then lists nothing and you miss no object, delete " + strings.Join(outdated, " ")
 		if locked(s, func() bool { return len(s.m.GivenUp) > 0 }) {
 			advice = "The disk's former data may be the only copy of objects that were given up. Move it to other storage: " + strings.Join(outdated, " ")

@@ -2,8 +2,10 @@ package disks
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -61,6 +63,59 @@ func (s *Set) splitError(one, other string) error {
 	return fmt.Errorf("the store is split: %s and %s have each run without the other, so each may have objects that the other lacks. Nothing was changed. "+
 		"To merge them, start one side alone (hangar server --data EMPTY-DIR --disks %s), run hangar backup, then start the other side alone and run hangar restore. %s",
 		one, other, shell.Path(one), manual)
+}
+
+// splitCheckInterval is the time between two reads of a watched path.
+const splitCheckInterval = 5 * time.Second
+
+// watchedPath is a path at which the other side may appear. Set.mu guards it.
+type watchedPath struct {
+	manifest *manifest
+	read     time.Time
+	reading  bool
+}
+
+// watchOtherSide reads the manifests at listed and former paths that are not in use. It does not wait,
+// because a removed disk may hang.
+func (s *Set) watchOtherSide() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, path := range slices.Concat(s.o.Paths, s.m.Removed) {
+		if s.m.at(path) != nil {
+			delete(s.watched, path)
+			continue
+		}
+		if s.watched[path] == nil {
+			s.watched[path] = new(watchedPath)
+		}
+
+		if w := s.watched[path]; !w.reading && time.Since(w.read) >= splitCheckInterval {
+			w.reading = true
+			go s.readWatched(path, w)
+		}
+	}
+}
+
+func (s *Set) readWatched(path string, w *watchedPath) {
+	m := readManifest(path)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	*w = watchedPath{manifest: m, read: time.Now()}
+}
+
+// SplitWarnings names the mounted disks of the other side of a split store.
+func (s *Set) SplitWarnings() (all []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, path := range slices.Sorted(maps.Keys(s.watched)) {
+		if s.m.splitFrom(s.watched[path].manifest) {
+			all = append(all, fmt.Sprintf("the store is split: %s has run without this server's disks, and may have the only copy of objects", path))
+		}
+	}
+	return all
 }
 
 // releaseOtherSide refuses a new disk that belongs to the other side of a split store. With giveUp, it

@@ -2,6 +2,7 @@ package disks
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -31,6 +32,22 @@ func TestNoFlippedBitChangesAManifest(t *testing.T) {
 	s := require.Value(open(Options{}, "a,b,c"))(t)
 	if readManifest("a") == nil || len(s.Warnings()) > 0 {
 		t.Errorf("got the warnings %q, want none and a repaired manifest", s.Warnings())
+	}
+}
+
+func TestFlippedFormatWithoutChecksumIsRepaired(t *testing.T) {
+	inTempDir(t)
+	require.Value(open(Options{}, "a,b,c"))(t)
+
+	for bit := range 8 {
+		text := require.Value(json.Marshal(readManifest("a")))(t) // as release 1.1 writes it
+		text[len(`{"format":`)] ^= 1 << bit
+		require.NoError(t, os.WriteFile("a/disks.json", text, 0o600))
+
+		s := require.Value(open(Options{}, "a,b,c"))(t)
+		if readManifest("a") == nil || len(s.Warnings()) > 0 {
+			t.Fatalf("bit %d: got the warnings %q, want none and a repaired manifest", bit, s.Warnings())
+		}
 	}
 }
 

@@ -22,8 +22,10 @@ const statisticsTimeout = 3 * time.Second
 // NoSpaceError refuses a layout change whose data does not fit.
 type NoSpaceError struct {
 	// Disk is the path of the full disk on a server with --disks, and otherwise empty.
-	Disk  string
-	cause error
+	Disk string
+	// LackingBytes is the space that has to be freed there.
+	LackingBytes int64
+	cause        error
 }
 
 func (e *NoSpaceError) Error() string { return e.cause.Error() }
@@ -39,6 +41,9 @@ type usage struct {
 	// tight counts an eighth of each reserve as free. Block nodes use up to a quarter to finish a change,
 	// and the size of the rows includes dead ones, which are not copied.
 	tight bool
+	// mirrored is set if the next quorum of a row needs all its replicas. A metadata node must then store
+	// every row, and lends only about a fortieth of its reserve for that.
+	mirrored bool
 }
 
 func (o *Ops) measure(ctx context.Context) usage {
@@ -65,7 +70,11 @@ func (u usage) free(id object.NodeID) (bytes int64, known bool) {
 	n := u.nodes[id]
 	bytes = n.WritableBytes()
 	if u.tight && bytes > 0 {
-		bytes += (n.AvailableBytes - bytes) / 8
+		divisor := int64(8)
+		if u.mirrored && n.Service == ops.ServiceMeta {
+			divisor = 40
+		}
+		bytes += (n.AvailableBytes - bytes) / divisor
 	}
 	return bytes + max(u.dead[id]-u.held[id]/100, 0), n.Up && n.TotalBytes > 0
 }
@@ -109,7 +118,7 @@ func (u usage) checkFit(current, next *catalog.Layout) error {
 			if free, known := u.free(id); known && in.bytes > free {
 				n := u.nodes[id]
 				name := cmp.Or(n.DiskPath, fmt.Sprint("the disk of node ", id))
-				return &NoSpaceError{n.DiskPath, fault.New(fault.Invalid, "not enough space: %s on %s has %s free above its reserve, but would receive %s",
+				return &NoSpaceError{n.DiskPath, in.bytes - free, fault.New(fault.Invalid, "not enough space: %s on %s has %s free above its reserve, but would receive %s",
 					name, n.Hostname, bytesText(free), bytesText(in.bytes))}
 			}
 		}
@@ -158,6 +167,7 @@ func (o *Ops) placeWithin(u usage, current *catalog.Layout, changes *catalog.Sta
 
 	limited, err := o.place(current, changes, u.partitionLimits(current, &p.Layout))
 	u.tight = true
+	u.mirrored = len(p.Layout.Meta.Next) > 0 && len(p.Layout.Meta.Next[0]) < 3
 	switch {
 	case err == nil && u.checkFit(current, &limited.Layout) == nil:
 		return limited, nil

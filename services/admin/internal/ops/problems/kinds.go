@@ -56,6 +56,7 @@ var kinds = map[string]kind{
 	"disk-errors":       {severity: warning, sources: []string{diskerrors.Source}, nextStep: "Check the disk's cable and SMART data, and replace the disk unless you find another cause. To clear the counts, use: hangar worker set disk-errors 0"},
 	"disk-space":        {severity: warning, nextStep: "Add capacity or delete objects. See docs/operations/disks.md."},
 	"node-not-starting": {severity: warning, nextStep: "Follow the steps in the node's log."},
+	"split-mirror":      {severity: warning, sources: []string{"split"}, nextStep: "Keep that disk, and merge its objects before the next restart. See \"A split mirror\" in docs/operations/several-disks.md."},
 	"system-disk":       {severity: warning, sources: []string{"system disk"}, nextStep: "Free space on that disk. Deleting objects does not help, because they are on the other disks."},
 	"block-storage":     {severity: warning, sources: []string{"blocks"}, nextStep: "Check the data directories with: hangar node statistics"},
 	"corruption":        {severity: warning, sources: []string{"meta", "blocks index"}, nextStep: "Check the disk's SMART data. See docs/operations/recovery.md."},
