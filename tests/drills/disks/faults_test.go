@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -44,6 +45,53 @@ var faults = []struct {
 	{"hung", func(_ *machine, d *drills.Disk, outage func()) { d.Hang(outage) }},
 }
 
+// survive runs a fault under load. Only a mirror may fail requests.
+func (m *machine) survive(fault func(*machine, *drills.Disk, func()), d *drills.Disk, mirror bool) {
+	m.underLoad(mirror, func() {
+		fault(m, d, func() {
+			if mirror {
+				m.awaitStatus("hangar disk remove")
+				return
+			}
+			m.awaitStatus("hangar disk replace")
+			m.awaitRounds()
+		})
+		m.awaitRounds()
+	})
+	m.awaitRedundant()
+	m.check()
+}
+
+// TestAgedArraySurvivesEachFault applies all faults to one array that has had a disk replaced. Before
+// each, less than a tenth of every disk is writable, and remounting has emptied the page cache.
+func TestAgedArraySurvivesEachFault(t *testing.T) {
+	harness.Long(t)
+	for n := 2; n <= 4; n++ {
+		t.Run(fmt.Sprint(n, " disks"), func(t *testing.T) {
+			t.Parallel()
+			disks, paths := drills.NewDisks(t, n)
+			m := start(t, setting(paths))
+			for i := range 1000 {
+				require.NoError(t, m.facts.Put(t.Context(), m.client(), fmt.Sprint("old-", i), random(40*i)))
+			}
+			m.swap(disks[n-1])
+
+			for f, fault := range faults {
+				t.Log("the next fault is:", fault.name)
+				m.Stop()
+				for _, d := range disks {
+					d.LeaveFree(128 + 190)
+					d.Unmount()
+					d.Mount()
+				}
+				m.Restart()
+				m.awaitRedundant()
+				m.survive(fault.run, disks[f%n], n == 2)
+			}
+		})
+	}
+}
+
 // TestDiskFaults applies each fault to each disk in its long form. The short form spreads the faults
 // over the disks and the machines.
 func TestDiskFaults(t *testing.T) {
@@ -59,17 +107,7 @@ func TestDiskFaults(t *testing.T) {
 					disks, paths := drills.NewDisks(t, n)
 					m := start(t, setting(paths))
 					for _, d := range harness.Size(disks[f%n:f%n+1], disks) {
-						m.underLoad(n == 2, func() {
-							fault.run(m, d, func() {
-								m.awaitStatus(map[bool]string{true: "hangar disk remove", false: "hangar disk replace"}[n == 2])
-								if n > 2 {
-									m.awaitRounds()
-								}
-							})
-							m.awaitRounds()
-						})
-						m.awaitRedundant()
-						m.check()
+						m.survive(fault.run, d, n == 2)
 					}
 				})
 			}

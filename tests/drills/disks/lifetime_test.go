@@ -112,6 +112,22 @@ func TestSingleServerBecomesRedundant(t *testing.T) {
 	}
 }
 
+func TestCopiesRiseDuringAConversion(t *testing.T) {
+	harness.Long(t)
+	paths := directories(t, 3)
+	m := start(t)
+	m.write()
+	m.Stop()
+
+	m.Env = append(m.Env, setting(paths), "HANGAR_DISK_COPIES=1")
+	m.Restart()
+	m.awaitLayoutChange()
+	if out := m.hangar("disk", "copies", "2"); !strings.Contains(out, "The change is complete.") {
+		t.Errorf("got %q, want a complete change", out)
+	}
+	m.checkWithoutEach(paths)
+}
+
 func TestAddDrainAndThreeCopies(t *testing.T) {
 	t.Parallel()
 	paths := directories(t, 5)

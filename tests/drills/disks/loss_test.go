@@ -259,11 +259,7 @@ func TestSecondDiskDiesDuringARebuild(t *testing.T) {
 	m.awaitRedundant()
 	m.restartWithout(paths[0])
 	m.AdminCall("POST", "/v2/UpdateDisks", map[string]string{"remove": paths[0], "add": paths[0]}, new(any))
-	require.Until(t, "the rebuild has begun", func() bool {
-		var l struct{ Version int }
-		m.AdminCall("GET", "/v2/GetClusterLayout", nil, &l)
-		return l.Version > 1
-	})
+	m.awaitLayoutChange()
 
 	m.restartWithout(paths[1])
 	m.hangar("disk", "replace", "--give-up", paths[1])

@@ -166,6 +166,16 @@ func (m *machine) awaitStatus(text string) {
 	}, require.Within(2*time.Minute))
 }
 
+// awaitLayoutChange waits until the first layout change has begun.
+func (m *machine) awaitLayoutChange() {
+	m.t.Helper()
+	require.Until(m.t, "the layout change has begun", func() bool {
+		var l struct{ Version int }
+		m.AdminCall("GET", "/v2/GetClusterLayout", nil, &l)
+		return l.Version > 1
+	})
+}
+
 // awaitRedundant waits until the server says that another disk may fail.
 func (m *machine) awaitRedundant() {
 	m.t.Helper()

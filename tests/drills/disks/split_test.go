@@ -27,6 +27,7 @@ func TestSplitMirrorKeepsBothSides(t *testing.T) {
 		plug()
 	}
 
+	m.awaitStatus("the store is split: " + paths[1])
 	m.refuses("may have the only copy", "disk", "add", paths[1])
 	m.Stop()
 	m.refusesToStart("have each run without the other")
