@@ -67,6 +67,7 @@ type file struct {
 	holes   atomic.Int64
 	observe func(fsync time.Duration)
 	vitals  *vitals
+	syncs   *syncHistory
 	readers readAhead
 
 	mu sync.Mutex
@@ -76,9 +77,8 @@ type file struct {
 	durable  int64
 	flushing chan struct{}
 	failed   error
-	// shared reports that a second caller waited for the last fsync, and lastSync is that fsync's
-	// duration. Guarded by mu.
-	shared   bool
+	// group is for the next fsync, and lastSync is the duration of the last one. Guarded by mu.
+	group    syncGroup
 	lastSync time.Duration
 }
 
@@ -153,12 +153,14 @@ func (s *file) release() error {
 func (s *file) sync(end int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.durable < end {
+		s.group.join()
+	}
 	for s.durable < end {
 		if s.failed != nil {
 			return fault.Wrap(fault.StorageFull, s.failed, "sync %s", s.path)
 		}
 		if running := s.flushing; running != nil {
-			s.shared = true
 			s.mu.Unlock()
 			<-running
 			s.mu.Lock()
@@ -173,13 +175,9 @@ func (s *file) sync(end int64) error {
 // slow disk, flush first waits briefly for more records, which would otherwise need a sync of their own.
 func (s *file) flush() {
 	done := make(chan struct{})
-	var delay time.Duration
-	if s.shared && s.lastSync >= seekTime {
-		delay = min(s.lastSync/4, 2*seekTime)
-	}
-	s.flushing, s.shared = done, false
+	s.flushing = done
+	writers := s.gather()
 	s.mu.Unlock()
-	time.Sleep(delay)
 	upTo, start := s.written.Load(), time.Now()
 	s.vitals.begin(start)
 	err := s.f.Sync()
@@ -190,8 +188,10 @@ func (s *file) flush() {
 	if err != nil {
 		s.failed = err
 	} else {
+		s.syncs.record(upTo-s.durable, took)
 		s.durable = upTo
 	}
+	s.group.expected = writers + s.group.arrived
 	s.flushing, s.lastSync = nil, took
 	close(done)
 }

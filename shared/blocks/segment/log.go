@@ -46,6 +46,10 @@ type Options struct {
 	// logs of small records that are synced often. No more than 1 MiB; 0 means
 	// none. Without room for the zeros it does without.
 	ZeroAhead int64
+	// SlowSync is the duration from which a sync counts as slow: see Log.Slow. While syncs are slow and
+	// small, zeros are written ahead in lane 0. 0 means that no disk is slow, and a negative value that
+	// every disk is. It is not for Ordered logs.
+	SlowSync time.Duration
 	// OnSync learns how long each fsync took.
 	OnSync func(time.Duration)
 	// OnWriteError, unless nil, is called for each failed write or sync of records. It must not wait.
@@ -99,8 +103,9 @@ type Log struct {
 	dir   string
 	opts  Options
 	space *freespace.Gauge
-	// vitals is shared with the files.
+	// vitals and syncs are shared with the files.
 	vitals vitals
+	syncs  syncHistory
 	// bytes is what all files take, diskBytes the size of their file system.
 	bytes     atomic.Int64
 	diskBytes int64
@@ -137,6 +142,7 @@ func Open(dir string, opts Options, durable map[ID]int64) (*Log, error) {
 		dir: dir, opts: opts.withDefaults(), space: freespace.New(dir, opts.FreeBytes),
 		next: opts.First + 1, files: make(map[ID]*file),
 	}
+	l.syncs.threshold = opts.SlowSync
 	l.prefetchesLeft.Store(firstReads)
 	if opts.OnWriteError != nil {
 		l.vitals.report = func(err error) { opts.OnWriteError(dir, err) }
@@ -374,6 +380,7 @@ func (l *Log) appendAll(lane Lane, all []blockapi.Block, records []Entry, reserv
 	err = s.write(records, all)
 	if err == nil {
 		l.pad(s, end)
+		l.preallocate(s, end)
 		l.writeBehind(s, end)
 	}
 	l.vitals.end(time.Now(), err)
@@ -450,6 +457,7 @@ func (l *Log) current(lane Lane, n int64) (*file, error) {
 // holds appending.
 func (l *Log) end(s *file, broken error) error {
 	if !l.opts.Ordered {
+		l.trimPreallocated(s)
 		return nil
 	}
 	err := broken
@@ -523,7 +531,7 @@ func (l *Log) create(id ID) (*file, error) {
 
 // newFile wraps a durable file of the given size, of which held bytes are allocated on disk.
 func (l *Log) newFile(id ID, path string, f File, size, held int64) *file {
-	s := &file{id: id, path: path, f: f, padded: l.opts.ZeroAhead > 0, observe: l.opts.OnSync, vitals: &l.vitals}
+	s := &file{id: id, path: path, f: f, padded: l.opts.ZeroAhead > 0, observe: l.opts.OnSync, vitals: &l.vitals, syncs: &l.syncs}
 	s.durable = size
 	s.written.Store(size)
 	s.holes.Store(max(size-held, 0))
@@ -715,6 +723,7 @@ func (l *Log) Close() error {
 	defer l.mu.Unlock()
 	var errs []error
 	for _, s := range l.files {
+		l.trimPreallocated(s)
 		errs = append(errs, s.release())
 	}
 	clear(l.files)
