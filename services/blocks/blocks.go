@@ -23,6 +23,7 @@ import (
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -231,12 +232,14 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 	}
 	st, err = store.Open(s.cfg.Dir, idx, store.Options{
 		Damaged:     idx.damaged,
+		RedoRecords: func() bool { return s.deps.Control.View().Cluster.Level >= feature.ProtectedHistory },
 		Errors:      s.errors,
 		Node:        s.node,
 		Directories: s.dirs,
 		Segments: segment.Options{
 			SegmentBytes: s.cfg.SegmentMiB << 20,
 			ReserveBytes: s.cfg.ReserveMiB << 20,
+			SlowSync:     slowSync[s.cfg.SlowDisk],
 			OnSync:       m.observeSync,
 			OnWriteError: func(segments string, err error) { s.errors.WriteFailed(filepath.Dir(segments), err) },
 			Log:          s.log,

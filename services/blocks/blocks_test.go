@@ -119,6 +119,7 @@ func config1(t testing.TB, dir string) blocks.Config {
 		t.Fatal(err)
 	}
 	c.Dir, c.ReserveMiB = dir, 64
+	c.SlowDisk = "off" // tests corrupt the last block by its distance from the end of the file
 	return c
 }
 

@@ -31,6 +31,8 @@ type Config struct {
 	GCSweep     time.Duration `env:"HANGAR_BLOCKS_GC_SWEEP" envDefault:"24h" desc:"How often a node checks for all blocks that their object still exists"`
 	DeadShare   float64       `env:"HANGAR_BLOCKS_COMPACT_SHARE" envDefault:"0.5" desc:"A segment file is compacted when this fraction of it belongs to deleted objects"`
 
+	SlowDisk string `env:"HANGAR_BLOCKS_SLOW_DISK" envDefault:"auto" desc:"Whether uploads save cache flushes, at the cost of writing small blocks twice. auto: while syncs take 4 ms or more, as on hard disks; on: always; off: never, which spares SD cards"`
+
 	RepairInterval    time.Duration `env:"HANGAR_BLOCKS_REPAIR_INTERVAL" envDefault:"10m" desc:"How often a node compares its blocks with the other replicas and fetches the missing ones. It also does so when it starts, after a layout change, and after it has missed writes"`
 	RepairConcurrency int           `env:"HANGAR_BLOCKS_REPAIR_CONCURRENCY" envDefault:"4" desc:"How many blocks are fetched at once to repair or fill this node"`
 
@@ -45,6 +47,9 @@ func (c *Config) indexReserve() int64 { return min(c.ReserveMiB/4, 6*c.MemTableM
 // defaultGrace is how long blocks are kept where it is not known who may need them.
 const defaultGrace = 10 * time.Minute
 
+// slowSync maps Config.SlowDisk to segment.Options.SlowSync. 4 ms is half a rotation at 7,200 rpm.
+var slowSync = map[string]time.Duration{"auto": 4 * time.Millisecond, "on": -1, "off": 0, "": 0}
+
 // maxConcurrency bounds how many blocks are fetched at once.
 const maxConcurrency = 64
 
@@ -52,6 +57,9 @@ const maxConcurrency = 64
 func (c *Config) Validate() error {
 	if _, err := volume.Parse(c.DataDirs); err != nil {
 		return fmt.Errorf("HANGAR_BLOCKS_DATA_DIRS: %w", err)
+	}
+	if _, known := slowSync[c.SlowDisk]; !known {
+		return errors.New("HANGAR_BLOCKS_SLOW_DISK must be auto, on or off")
 	}
 	switch {
 	case c.SegmentMiB < 16 || c.SegmentMiB > 64<<10:

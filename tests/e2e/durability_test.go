@@ -30,7 +30,14 @@ func noRetry(o *s3.Options) { o.RetryMaxAttempts = 1 }
 // absent.
 func TestKillDuringWrites(t *testing.T) {
 	t.Parallel()
-	s := harness.Start(t)
+	for _, slow := range []string{"off", "on"} {
+		t.Run("slow disk "+slow, func(t *testing.T) {
+			killDuringWrites(t, harness.Start(t, "HANGAR_BLOCKS_SLOW_DISK="+slow))
+		})
+	}
+}
+
+func killDuringWrites(t *testing.T, s *harness.Server) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))

@@ -347,6 +347,7 @@ func (c *Committer) gather(first *update, r Reader, batch *Batch) ([]*update, []
 	for _, op := range tx.group {
 		batch.Add(op)
 	}
+	batch.replayable = !tx.unlogged
 	before := tx.before
 	tx.begin(nil)
 	return group, before
@@ -375,10 +376,14 @@ type Tx struct {
 	own   []Op          // of this update, oldest first
 
 	before, ownBefore []func() error // likewise
+
+	ownLogged int  // the number of replayable changes in own
+	unlogged  bool // group has a change that is not replayable
 }
 
 // begin makes t that of a new group, which reads from base.
 func (t *Tx) begin(base Reader) {
+	t.unlogged = false
 	clear(t.group)
 	clear(t.own[:cap(t.own)])
 	t.base, t.bytes, t.own, t.before, t.ownBefore = base, 0, t.own[:0], nil, nil
@@ -550,6 +555,7 @@ func (t *Tx) Before(f func() error) { t.ownBefore = append(t.ownBefore, f) }
 // run runs the next of u's updates and keeps what it wrote, unless it fails.
 func (t *Tx) run(u *update, limit int) error {
 	t.own, t.ownBefore = t.own[:0], t.ownBefore[:0]
+	t.ownLogged = 0
 	err := u.apply(u.ran, t)
 	if err == nil {
 		err = t.check(limit)
@@ -577,6 +583,7 @@ func (t *Tx) check(limit int) error {
 
 // keep makes the update's writes part of the group.
 func (t *Tx) keep() {
+	t.unlogged = t.unlogged || len(t.own) > t.ownLogged
 	for _, op := range t.own {
 		t.group[string(op.Key)] = op
 		t.bytes += opBytes(op)

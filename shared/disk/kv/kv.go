@@ -114,6 +114,8 @@ const opOverhead = 128
 type Batch struct {
 	ops   []Op
 	bytes int
+	// replayable is set by the Committer; see Replayable.
+	replayable bool
 	// watched has the store note the steps of the commit.
 	watched bool
 	steps   []Step
@@ -164,5 +166,6 @@ func (b *Batch) Bytes() int { return b.bytes }
 // Reset empties the batch and keeps its memory.
 func (b *Batch) Reset() {
 	clear(b.ops)
+	b.replayable = false
 	b.ops, b.bytes, b.steps, b.watched = b.ops[:0], 0, nil, false
 }

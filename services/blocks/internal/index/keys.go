@@ -195,6 +195,8 @@ type Usage struct {
 	LiveBytes, LiveBlocks int64
 	// End of the last record that the index ever remembered.
 	End int64
+	// HasRedo means that redo records may follow End. It is stored in an optional last byte.
+	HasRedo bool
 }
 
 const usageValueBytes = 1 + 8 + 8 + 8
@@ -203,7 +205,11 @@ func (u Usage) encode() []byte {
 	v := append(make([]byte, 0, usageValueBytes), formatVersion)
 	v = binary.BigEndian.AppendUint64(v, uint64(u.LiveBytes))
 	v = binary.BigEndian.AppendUint64(v, uint64(u.LiveBlocks))
-	return binary.BigEndian.AppendUint64(v, uint64(u.End))
+	v = binary.BigEndian.AppendUint64(v, uint64(u.End))
+	if u.HasRedo {
+		v = append(v, 1)
+	}
+	return v
 }
 
 func decodeUsage(v []byte) (u Usage, err error) {
@@ -214,5 +220,6 @@ func decodeUsage(v []byte) (u Usage, err error) {
 		LiveBytes:  int64(binary.BigEndian.Uint64(v[1:])),
 		LiveBlocks: int64(binary.BigEndian.Uint64(v[9:])),
 		End:        int64(binary.BigEndian.Uint64(v[17:])),
+		HasRedo:    len(v) > usageValueBytes && v[usageValueBytes] == 1,
 	}, nil
 }

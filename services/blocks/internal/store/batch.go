@@ -67,6 +67,7 @@ func (b *batch) flush(ctx context.Context) (err error) {
 
 	b.records, b.bytes = nil, 0
 	_, syncing := span.Start(ctx, "segment.sync")
+	redo := w.logRedo(b.lane, records...)
 	for i := 0; i < len(records) && err == nil; i++ {
 		err = w.log.Sync(records[i].Location)
 		if err != nil && w.log.Len() > 1 {
@@ -76,7 +77,7 @@ func (b *batch) flush(ctx context.Context) (err error) {
 
 	syncing.End(err)
 	if err == nil { // one request's timeout must not discard the blocks of earlier requests
-		err = w.indexRecords(context.WithoutCancel(ctx), w.committer.Update, records...)
+		err = w.indexRecords(context.WithoutCancel(ctx), w.committer.Update, redo, records...)
 	}
 
 	for _, p := range records {
@@ -96,7 +97,7 @@ func (w *Writer) relocate(ctx context.Context, p *pending, cause error) error {
 	}
 
 	b := blockapi.Block{Hash: p.Hash, PlainBytes: p.PlainBytes, Encoding: p.Encoding, Data: buf}
-	at, err := w.durably(ctx, b, volume.Placement{Version: p.owner.Version})
+	at, err := w.durably(ctx, b, volume.Placement{Version: p.owner.Version}, w.log.Sync)
 	if err != nil {
 		return err
 	}
@@ -106,28 +107,43 @@ func (w *Writer) relocate(ctx context.Context, p *pending, cause error) error {
 	return nil
 }
 
-// indexRecords adds durable records to the index in one commit. If a record replaces a missing
-// block, the failed repair of that block is retried at once, which takes it off the list of errors.
-func (w *Writer) indexRecords(ctx context.Context, commit commit, records ...pending) error {
-	repaired := false
+// indexRecords adds durable records to the index in one commit. With a redo record, the commit needs
+// no sync unless it replaces a copy, whose space may be freed at once.
+func (w *Writer) indexRecords(ctx context.Context, commit commit, redo segment.Location, records ...pending) error {
+	var replaced []index.Block
 	err := commit(ctx, func(tx *kv.Tx) error {
-		for _, p := range records {
-			old, err := index.PutBlock(tx, w.touch(p.owner), p.Hash, index.Block{Location: p.Location, Encoding: p.Encoding, PlainBytes: p.PlainBytes})
-			if err == nil && old.Missing() {
-				repaired = true
-				err = index.Expedite(tx, p.Hash, w.now())
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
+		return tx.Replayable(func() (logged bool, err error) {
+			replaced, err = w.putBlocks(tx, redo, records)
+			return redo != noRedo && len(replaced) == 0 && w.wouldReplay(redo), err
+		})
 	})
 
-	if repaired {
+	if slices.ContainsFunc(replaced, index.Block.Missing) {
 		w.resync.wakeUp()
 	}
 	return err
+}
+
+// putBlocks indexes records, and returns the copies that they replace. The failed repair of a missing
+// copy becomes due at once, which takes it off the list of errors.
+func (w *Writer) putBlocks(tx *kv.Tx, redo segment.Location, records []pending) (replaced []index.Block, err error) {
+	for _, p := range records {
+		old, err := index.PutBlock(tx, w.touch(p.owner), p.Hash, index.Block{Location: p.Location, Encoding: p.Encoding, PlainBytes: p.PlainBytes})
+		if err == nil && old.Missing() {
+			err = index.Expedite(tx, p.Hash, w.now())
+		}
+		if err != nil {
+			return nil, err
+		}
+		if old != (index.Block{}) && (old.Location != p.Location || old.Missing()) {
+			replaced = append(replaced, old)
+		}
+	}
+
+	if redo == noRedo {
+		return replaced, nil
+	}
+	return replaced, index.MarkApplied(tx, redo)
 }
 
 // TakeFunc stores a verified block from another node, like Writer.Take.

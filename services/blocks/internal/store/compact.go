@@ -196,6 +196,7 @@ func (c *Compactor) give(ctx context.Context, id segment.ID) error {
 	var dead []segment.Location
 	var counted index.Usage
 	var lives int64
+	replayFrom := c.buffer.DurableUsage(id).End
 	err := c.index.View(func(r kv.Reader) (err error) {
 		if counted, err = index.SegmentUsage(r, id); err != nil {
 			return err
@@ -208,6 +209,7 @@ func (c *Compactor) give(ctx context.Context, id segment.ID) error {
 			case found && known.Location == e.Location:
 				lives += e.RecordBytes()
 			case known.Missing(): // possibly the last intact copy, which a rewrite recovers
+			case e.Offset > replayFrom && e.End() <= counted.End: // a replay would take the hole for the torn end
 			default:
 				dead = append(dead, e.Location)
 			}

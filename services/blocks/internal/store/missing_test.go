@@ -24,7 +24,9 @@ func (w *world) missing(t testing.TB) []object.Hash {
 	return hashes
 }
 
-func (w *world) isDistrusted() bool { return len(w.index.(*badgerkv.Store).Damage()) > 0 }
+func (w *world) isDistrusted() bool {
+	return len(w.index.(bufferedIndex).Index.(*badgerkv.Store).Damage()) > 0
+}
 
 // withSilentCorruption returns a store whose only block is corrupt, and has not been read since.
 func withSilentCorruption(t *testing.T) (*simulation, simObject) {

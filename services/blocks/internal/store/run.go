@@ -75,7 +75,8 @@ func (s *Store) Run(ctx context.Context) error {
 
 // keepClock saves the age of the node now and then. Errors are logged: the next
 // time tries again. While nothing else is written there are no owners whose time
-// runs, and a clock that goes back does not matter.
+// runs, and a clock that goes back does not matter. Its commit also flushes
+// the index's buffer.
 func (s *Store) keepClock(ctx context.Context) error {
 	updates := &s.committer.Stats().Updates
 	var saved int64

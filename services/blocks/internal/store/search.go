@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -101,6 +102,30 @@ type relocation struct {
 }
 
 func (f *segmentScanner) visit(e segment.Entry) error {
+	if index.IsRedo(e) {
+		return f.visitRedo(e.Location)
+	}
+	return f.visitBlock(e, index.MayBeLost(e.Hash, f.lost.Key))
+}
+
+// visitRedo restores the blocks of a redo record that Open may not have replayed, because the index
+// had lost the segment's usage.
+func (f *segmentScanner) visitRedo(at segment.Location) error {
+	if f.lost.RolledBack || !index.UsageMayBeLost(at.Segment, f.lost.Key) {
+		return nil
+	}
+
+	redo, err := readRedo(at, f.rebuilder.log.Read)
+	if fault.Is(err, fault.Corrupt) {
+		return nil // torn, or punched out
+	}
+	for _, e := range redo.Blocks {
+		err = errors.Join(err, f.visitBlock(e, true))
+	}
+	return err
+}
+
+func (f *segmentScanner) visitBlock(e segment.Entry, mayBeLost bool) error {
 	rb := f.rebuilder
 	known, found, err := rb.find(e.Hash)
 	if err != nil {
@@ -120,7 +145,7 @@ func (f *segmentScanner) visit(e segment.Entry) error {
 		if !rb.readable(known.Location) && rb.readable(e.Location) {
 			f.found = append(f.found, relocation{e, known.Location})
 		}
-	case !index.MayBeLost(e.Hash, f.lost.Key): // the entry was not lost, so the record is dead
+	case !mayBeLost: // the entry was not lost, so the record is dead
 	case rb.log.Whole(e.Location):
 		f.found = append(f.found, relocation{Entry: e})
 	default:

@@ -37,8 +37,8 @@ type simDisk struct {
 	halted    bool
 	inodes    []*simInode
 	dirs      map[string]*simDir // the segment directories
-	// The numbers of file syncs and index commits.
-	syncs, commits int
+	// The numbers of file syncs, of syncs that lengthened their file, and of index commits.
+	syncs, extensions, commits int
 }
 
 // simDir is the durable state of a directory: whether its parent lists it, and its own entries.
@@ -51,6 +51,8 @@ type simInode struct {
 	pin     *os.File // keeps the inode number from being reused
 	durable []byte
 	dirty   []simWrite
+	// dropped means that a failed sync has left data in the page cache that never reaches the disk.
+	dropped bool
 }
 
 // simWrite is a write that is not durable yet. Without data, it truncates the file.
@@ -94,6 +96,14 @@ func (d *simDisk) failAfter(operations int, fault error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.countdown, d.fault, d.halted = operations, fault, false
+}
+
+// whileHalted runs do with every change to the disk failing.
+func (d *simDisk) whileHalted(do func()) {
+	was := d.halted
+	d.halted = true
+	do()
+	d.halted = was
 }
 
 // step returns the fault of the next operation. The caller holds mu.
@@ -233,13 +243,36 @@ func (d *simDisk) openFile(path string, create bool) (segment.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &simFile{f, d, d.inode(path)}, nil
+	inode := d.inode(path)
+	return &simFile{f, d, inode, inode.dropped}, nil
 }
 
 type simFile struct {
 	*os.File
 	disk  *simDisk
 	inode *simInode
+	stale bool // an earlier process left dropped data
+}
+
+func (*simFile) Prefetch(int64, int64)       {}
+func (*simFile) StartWriteback(int64, int64) {}
+
+// Evict makes a range of a stale file show the content of the disk.
+func (f *simFile) Evict(offset, length int64) {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	if !f.stale {
+		return
+	}
+
+	size, err := f.Seek(0, io.SeekEnd)
+	f.disk.report(err)
+	content := slices.Clone(f.inode.durable)
+	for _, w := range append(slices.Clone(f.inode.dirty), simWrite{offset: size}) {
+		content = w.apply(content)
+	}
+	_, err = f.File.WriteAt(content[min(offset, size):min(offset+length, size)], offset)
+	f.disk.report(err)
 }
 
 // ReadAt fails only with EIO: neither a full disk nor a halt shows in a read.
@@ -299,10 +332,15 @@ func (f *simFile) Sync() error {
 	}
 
 	f.disk.syncs++
+	f.inode.dropped = f.inode.dropped || err != nil
+	size := len(f.inode.durable)
 	for _, w := range f.inode.dirty {
 		if err == nil {
 			f.inode.durable = w.apply(f.inode.durable)
 		}
+	}
+	if len(f.inode.durable) > size {
+		f.disk.extensions++
 	}
 	f.inode.dirty = nil
 	return err
@@ -314,9 +352,17 @@ type simIndex struct {
 	memkv.Store
 	disk       *simDisk
 	distrusted bool
+	rebuilds   int   // calls of Distrust
+	full       error // returned by Writable and Commit
 }
 
+func (x *simIndex) Writable() error { return x.full }
+
 func (x *simIndex) Commit(b *kv.Batch) error {
+	if x.full != nil {
+		return x.full
+	}
+
 	d := x.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -344,5 +390,6 @@ func (x *simIndex) Shrink() error { return nil }
 
 func (x *simIndex) Distrust(string) error {
 	x.distrusted = true
+	x.rebuilds++
 	return nil
 }

@@ -39,15 +39,41 @@ func TestSimulation(t *testing.T) {
 			continue
 		}
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			s := newSimulation(t, seed)
-			for range 80 {
-				s.step()
-			}
-			s.returnDisk()
-			s.reboot(true)
-			s.check()
+			newSimulation(t, seed).run()
 		})
 	}
+}
+
+// TestSimulationOfASlowDisk is TestSimulation with redo records and preallocation.
+func TestSimulationOfASlowDisk(t *testing.T) {
+	for seed := range uint64(1000) {
+		if testing.Short() && seed >= 16 {
+			break
+		}
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			newSimulation(t, seed, slowMainDirectory).run()
+		})
+	}
+}
+
+// slowMainDirectory makes a the main directory, and at first the only one that takes blocks.
+func slowMainDirectory(s *simulation) {
+	s.dir = s.path(0)
+	s.opts.RedoRecords = func() bool { return true }
+	s.opts.Segments.SlowSync = -1
+	s.opts.Segments.SegmentBytes = 120_000
+	require.NoError(s.t, s.open()) // a new directory cannot be drained
+	s.close()
+	s.use = [3]string{"", "=ro", "=ro"}
+}
+
+func (s *simulation) run() {
+	for range 80 {
+		s.step()
+	}
+	s.returnDisk()
+	s.reboot(true)
+	s.check()
 }
 
 type simObject struct {
@@ -61,6 +87,9 @@ func (o simObject) hashes() (all []object.Hash) {
 	}
 	return all
 }
+
+// unlisted is the use of a directory that is not configured.
+const unlisted = "-"
 
 // simulation is a store on a simDisk, and a model of its content.
 type simulation struct {
@@ -81,7 +110,7 @@ type simulation struct {
 	corrupted, absent map[object.Hash]bool
 }
 
-func newSimulation(t *testing.T, seed uint64) *simulation {
+func newSimulation(t *testing.T, seed uint64, options ...func(*simulation)) *simulation {
 	s := &simulation{
 		world: &world{dir: t.TempDir(), verdicts: make(map[blockapi.Owner]blockapi.Verdict), close: func() {}},
 		t:     t, rnd: rand.New(rand.NewPCG(seed, 2)), disks: t.TempDir(), disk: newSimDisk(t, seed), freeBytes: 1 << 40,
@@ -104,6 +133,9 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 		require.NoError(s.t, os.Mkdir(s.path(i), 0o700))
 	}
 	s.pass(time.Hour)
+	for _, apply := range options {
+		apply(s)
+	}
 	require.NoError(s.t, s.open())
 	t.Cleanup(func() { s.close() })
 	return s
@@ -115,10 +147,17 @@ func (s *simulation) path(disk int) string { return filepath.Join(s.disks, strin
 func (s *simulation) open() error {
 	var config []string
 	for i, use := range s.use {
+		if use == unlisted {
+			continue
+		}
 		if use == "" {
 			use = "=10GB"
 		}
-		config = append(config, s.path(i)+use)
+		name := s.path(i)
+		if name == s.dir {
+			name = volume.Main
+		}
+		config = append(config, name+use)
 		s.disk.mount(volume.SegmentsOf(s.path(i)))
 	}
 
@@ -135,7 +174,8 @@ func (s *simulation) open() error {
 	go func() { done <- st.committer.Run(ctx) }()
 	s.Store, s.close = st, sync.OnceFunc(func() {
 		cancel()
-		require.NoError(s.t, errors.Join(<-done, st.Close()))
+		require.NoError(s.t, <-done)
+		s.disk.whileHalted(func() { require.NoError(s.t, st.log.Close()) }) // a crash tidies nothing
 	})
 	if !s.idx.distrusted {
 		return nil
@@ -405,6 +445,7 @@ func (s *simulation) randomBlock() object.Hash {
 func (s *simulation) corrupt() {
 	h := s.randomBlock()
 	if path, at := s.locate(h); path != "" {
+		require.NoError(s.t, s.buffer.Flush()) // a replay cannot tell corruption from a torn write
 		s.disk.flipBit(path, at.Offset+s.rnd.Int64N(at.StoredBytes))
 		s.corrupted[h] = true
 		delete(s.absent, h) // the store may have recovered an absent block from an older copy
@@ -466,7 +507,7 @@ func (s *simulation) misplaceFile() {
 // removeOpenFiles deletes a directory of segments under the running store, which restores it.
 func (s *simulation) removeOpenFiles() {
 	dir := volume.SegmentsOf(s.path(0))
-	if runtime.GOOS == "windows" || s.directory(s.t, "a").UsedBytes == 0 { // Windows keeps a directory with open files
+	if runtime.GOOS == "windows" || len(s.disk.list(dir)) == 0 { // Windows keeps a directory with open files
 		return
 	}
 	require.NoError(s.t, os.RemoveAll(dir))

@@ -17,11 +17,14 @@ import (
 type storage struct {
 	opts      Options
 	index     Index
+	buffer    *index.Buffer // a part of index
 	committer *kv.Committer
 	log       *volume.Set
 	codec     *blockcodec.Codec
 	now       func() time.Duration
 	counters  Counters
+	// sizesAtOpen has the lengths of the segment files that earlier processes wrote.
+	sizesAtOpen map[segment.ID]int64
 }
 
 // writable returns an error if the segment files or the index refuse writes.

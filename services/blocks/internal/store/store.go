@@ -4,11 +4,13 @@
 // Write order of a Put: record appended → fsync → index and reference in one
 // synced commit → nil. A crash before the commit leaves bytes that nothing
 // remembers; the compaction takes them. Nothing is ever remembered that was
-// not durable before.
+// not durable before. On a slow disk, a redo record replaces the commit's sync:
+// see redo.go.
 package store
 
 import (
 	"context"
+	"errors"
 	"hash/maphash"
 	"log/slog"
 	"sync/atomic"
@@ -52,6 +54,8 @@ type Options struct {
 	// Damaged reports whether the index has lost something that is not found again:
 	// nothing is deleted then. Nil: never.
 	Damaged func() bool
+	// RedoRecords reports whether the feature level allows redo records. Nil: never.
+	RedoRecords func() bool
 	// Errors, unless nil, counts the blocks that cannot be read.
 	Errors *diskerrors.Counter
 	// Verifier decides whether an owner lives.
@@ -91,6 +95,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Damaged == nil {
 		o.Damaged = func() bool { return false }
+	}
+	if o.RedoRecords == nil {
+		o.RedoRecords = func() bool { return false }
 	}
 	if o.Buffers == nil {
 		o.Buffers = &blockcodec.Buffers{}
@@ -196,7 +203,12 @@ func Open(dir string, idx Index, opts Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := newStore(&storage{opts: opts, index: idx, committer: kv.NewCommitterFor(idx, index.MaxChangeBytes), codec: codec, now: opts.Clock})
+	buffer, err := index.NewBuffer(idx)
+	if err != nil {
+		return nil, err
+	}
+	idx = bufferedIndex{idx, buffer}
+	s := newStore(&storage{opts: opts, index: idx, buffer: buffer, committer: kv.NewCommitterFor(idx, index.MaxChangeBytes), codec: codec, now: opts.Clock})
 	if err := claim(idx, volume.SegmentsOf(dir)); err != nil {
 		return nil, err
 	}
@@ -220,7 +232,13 @@ func Open(dir string, idx Index, opts Options) (*Store, error) {
 	// A last segment that was missing and has returned must be closed, so that compaction recovers its blocks.
 	opts.Segments.Uncut = opts.Damaged() || s.Inventory.gaps.Load()
 	s.log, err = volume.Open(dirs, opts.Segments, durable)
-	return s, err
+	if err != nil {
+		return nil, err
+	}
+	if err := s.replay(); err != nil {
+		return nil, errors.Join(err, s.log.Close())
+	}
+	return s, nil
 }
 
 // load restores the clock and the in-memory state of the parts from the index.
@@ -270,7 +288,12 @@ func claim(idx kv.Store, segments string) error {
 }
 
 // Close closes the files. Run has ended and no request is in progress.
-func (s *Store) Close() error { return s.log.Close() }
+func (s *Store) Close() (err error) {
+	if s.index.Writable() == nil { // otherwise the next start replays the buffer
+		err = s.buffer.Flush()
+	}
+	return errors.Join(err, s.log.Close())
+}
 
 // Writable is nil when a Put would be let in, else the error it would get.
 func (s *Store) Writable() error { return s.writable() }

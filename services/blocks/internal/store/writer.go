@@ -67,18 +67,22 @@ func (w *Writer) deduplicate(ctx context.Context, epoch uint64, owner blockapi.O
 
 // write stores a block, in place of any older copy.
 func (w *Writer) write(ctx context.Context, commit commit, owner blockapi.Owner, b blockapi.Block) error {
-	at, err := w.durably(ctx, b, volume.Placement{Version: owner.Version})
+	var redo segment.Location
+	at, err := w.durably(ctx, b, volume.Placement{Version: owner.Version}, func(at segment.Location) error {
+		redo = w.logRedo(0, newPending(owner, b, at))
+		return w.log.Sync(at)
+	})
 	if err != nil {
 		return err
 	}
 	defer w.log.Settle(at)
-	return w.indexRecords(ctx, commit, newPending(owner, b, at))
+	return w.indexRecords(ctx, commit, redo, newPending(owner, b, at))
 }
 
-// durably writes a block's record and makes it durable. The caller settles it.
+// durably writes a block's record and makes it durable with sync. The caller settles it.
 // Where a directory turns out not to sync, the next one is tried: what may lie
 // in the first is remembered by nobody.
-func (w *Writer) durably(ctx context.Context, b blockapi.Block, p volume.Placement) (segment.Location, error) {
+func (w *Writer) durably(ctx context.Context, b blockapi.Block, p volume.Placement, sync func(segment.Location) error) (segment.Location, error) {
 	var failed error
 	for range w.log.Len() {
 		at, err := w.append(ctx, b, p)
@@ -90,7 +94,7 @@ func (w *Writer) durably(ctx context.Context, b blockapi.Block, p volume.Placeme
 		}
 
 		_, syncing := span.Start(ctx, "segment.sync")
-		err = w.log.Sync(at)
+		err = sync(at)
 		syncing.End(err)
 		if err == nil {
 			return at, nil
@@ -176,12 +180,12 @@ func (w *Writer) Take(ctx context.Context, owner blockapi.Owner, b blockapi.Bloc
 
 // TakeInReserve is Take for the last blocks of a layout change, which may use a part of the reserve.
 func (w *Writer) TakeInReserve(ctx context.Context, owner blockapi.Owner, b blockapi.Block) error {
-	at, err := w.durably(ctx, b, volume.Placement{Version: owner.Version, InReserve: true})
+	at, err := w.durably(ctx, b, volume.Placement{Version: owner.Version, InReserve: true}, w.log.Sync)
 	if err != nil {
 		return err
 	}
 	defer w.log.Settle(at)
-	return w.indexRecords(ctx, w.committer.Update, newPending(owner, b, at))
+	return w.indexRecords(ctx, w.committer.Update, noRedo, newPending(owner, b, at))
 }
 
 // RepairHeader rewrites a block that fails verification although its content matches its hash,

@@ -1,0 +1,310 @@
+package store
+
+import (
+	"context"
+	"os"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/volume"
+	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+	"hangar.example/hangar.git/shared/blocks/segment"
+	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/fault"
+)
+
+// withRedoRecords returns a store whose next uploads need no index commit.
+func withRedoRecords(t *testing.T, seed uint64, options ...func(*simulation)) *simulation {
+	s := newSimulation(t, seed, append([]func(*simulation){slowMainDirectory}, options...)...)
+	s.uploadOne()
+	s.disk.syncs, s.disk.extensions, s.disk.commits = 0, 0, 0
+	return s
+}
+
+func largeSegments(s *simulation) { s.opts.Segments.SegmentBytes = 16 << 20 }
+
+func (s *simulation) uploadOne() { require.NoError(s.t, s.upload(s.newBlocks(1, 1000))) }
+
+// checkAfterPowerLoss also checks the references, and that they came back without a rebuild.
+func (s *simulation) checkAfterPowerLoss() {
+	s.t.Helper()
+	s.stop(true)
+	rebuilds := s.idx.rebuilds
+	require.NoError(s.t, s.open())
+	if s.idx.rebuilds > rebuilds {
+		s.t.Fatal("the index was rebuilt, want only a replay")
+	}
+
+	s.idx.full = nil
+	s.check()
+	for _, o := range s.objects {
+		if missing := require.Value(s.Stager.Commit(s.t.Context(), s.Epoch(), o.owner, o.hashes()))(s.t); len(missing) > 0 {
+			s.t.Fatalf("unreferenced blocks: got %v, want none", missing)
+		}
+	}
+}
+
+// appendBlock appends the only block of a new object.
+func (s *simulation) appendBlock(lane segment.Lane) (simObject, pending) {
+	o := simObject{blocktest.Owner(), s.newBlocks(1, 20_000)}
+	at := require.Value(s.log.Append(o.blocks[0], volume.Placement{Lane: lane}))(s.t)
+	s.log.Settle(at)
+	return o, newPending(o.owner, o.blocks[0], at)
+}
+
+func TestUploadToASlowDiskTakesOneSync(t *testing.T) {
+	const uploads = 250
+	s := withRedoRecords(t, 0, largeSegments)
+	for range uploads / 2 {
+		s.uploadOne()
+		s.uploadInterleaved(1, 2)
+	}
+
+	if d := s.disk; d.syncs != uploads || d.extensions != 0 || d.commits != 2 {
+		t.Errorf("got %d syncs, %d of them of a longer file, and %d commits; want %d, 0, and 2 for one full buffer", d.syncs, d.extensions, d.commits, uploads)
+	}
+	s.checkAfterPowerLoss()
+}
+
+func TestConcurrentUploadsSurvivePowerLoss(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	var wg sync.WaitGroup
+	for range 8 {
+		o := simObject{blocktest.Owner(), s.newBlocks(20, 1000)}
+		s.acknowledge(o)
+		wg.Go(func() {
+			for _, b := range o.blocks {
+				s.disk.report(s.Put(t.Context(), epoch, o.owner, b))
+			}
+		})
+	}
+	wg.Wait()
+	s.checkAfterPowerLoss()
+}
+
+// An older release must find every block in the index, also after a crash.
+func TestNoRedoRecordsBelowTheirFeatureLevel(t *testing.T) {
+	s := withRedoRecords(t, 0, func(s *simulation) { s.opts.RedoRecords = nil })
+	s.uploadOne()
+	if u := require.Value(s.Usage())(t); s.disk.commits != 1 || u.DeadBytes != 0 {
+		t.Errorf("got %d commits and %d bytes beside the blocks, want 1 and 0", s.disk.commits, u.DeadBytes)
+	}
+}
+
+func TestCloseFlushesTheIndexAndFreesTheZeros(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	s.uploadOne()
+	path, at := s.locate(s.randomBlock())
+	require.NoError(t, s.Close())
+
+	size := require.Value(os.Stat(path))(t).Size()
+	if u := require.Value(index.NewBuffer(s.idx))(t).DurableUsage(at.Segment); u.LiveBlocks != 2 || u.End != size {
+		t.Errorf("the index has %d blocks up to offset %d, want 2 up to the file's end at %d", u.LiveBlocks, u.End, size)
+	}
+}
+
+func TestRedoRecordBehindTheIndexedEndIsCommitted(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	o, block := s.appendBlock(0)
+	redo := s.Writer.logRedo(0, block)
+	s.uploadOne() // overtakes it
+	require.NoError(t, s.saveClock(t.Context()))
+
+	require.NoError(t, s.Writer.indexRecords(t.Context(), s.committer.Update, redo, block))
+	s.acknowledge(o)
+	s.checkAfterPowerLoss()
+}
+
+func TestFirstRedoRecordOfASegmentIsCommitted(t *testing.T) {
+	allowed := false
+	s := withRedoRecords(t, 0, func(s *simulation) { s.opts.RedoRecords = func() bool { return allowed } })
+	allowed = true
+	s.uploadOne()
+	s.checkAfterPowerLoss()
+}
+
+func TestEpochOfALoggedUploadIsDurable(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	require.NoError(t, s.Put(t.Context(), epoch+1, blocktest.Owner(), s.newBlocks(1, 1000)[0]))
+	s.checkAfterPowerLoss()
+	if got := s.Epoch(); got != epoch+1 {
+		t.Errorf("epoch: got %d, want %d", got, epoch+1)
+	}
+}
+
+func TestReplacementOfACopyIsCommitted(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	require.NoError(t, s.Writer.Take(t.Context(), blocktest.Owner(), s.objects[0].blocks[0]))
+	if s.disk.commits != 1 {
+		t.Errorf("got %d commits, want 1 before the old copy can be freed", s.disk.commits)
+	}
+}
+
+func TestReplayDoesNotReviveDeletedBlocks(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	s.uploadOne()
+	require.NoError(t, s.delete())
+	require.NoError(t, s.delete())
+	s.checkAfterPowerLoss()
+	if u := require.Value(s.Usage())(t); u.Blocks != 0 {
+		t.Errorf("got %d blocks, want none", u.Blocks)
+	}
+}
+
+func TestLostFileWithOnlyNewBlocksIsNoticed(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	require.NoError(t, s.delete())
+	s.uploadOne()
+	s.misplaceFile()
+}
+
+func TestReplayNeedsNoFreeSpace(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	s.uploadOne()
+	for i := 1; i < len(s.use); i++ {
+		s.use[i] = unlisted // each start records the listed directories in the index
+	}
+	s.reboot(false)
+	s.uploadOne()
+	s.uploadOne()
+
+	s.idx.full = fault.New(fault.StorageFull, "no space")
+	s.checkAfterPowerLoss()
+}
+
+// A gateway may repeat its commit after the node has restarted. If that succeeds, the blocks must be
+// durable, although the first sync has failed or never ran.
+func TestReplayIndexesOnlyDurableBlocks(t *testing.T) {
+	for seed := range uint64(18) {
+		s := withRedoRecords(t, seed)
+		s.appendBlock(1) // Open itself checks and syncs only the last file
+		o, block := s.appendBlock(0)
+		s.disk.failAfter(1, []error{errHalted, errHalted, syscall.EIO}[seed%3]) // the sync
+		s.Writer.logRedo(0, block)
+
+		s.stop(seed%3 == 0)
+		s.disk.failAfter(0, nil)
+		require.NoError(t, s.open())
+		if missing := require.Value(s.Stager.Commit(t.Context(), epoch, o.owner, o.hashes()))(t); len(missing) == 0 {
+			s.acknowledge(o)
+		}
+		s.checkAfterPowerLoss()
+	}
+}
+
+func TestUploadAfterTheGapOfAFailedSyncIsCommitted(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	_, block := s.appendBlock(0)
+	s.disk.failAfter(0, syscall.EIO)
+	if err := s.log.Sync(block.Location); err == nil {
+		t.Fatal("the sync succeeded, want EIO")
+	}
+
+	s.stop(false)
+	require.NoError(t, s.open())
+	s.uploadOne()
+	s.checkAfterPowerLoss()
+}
+
+func TestNoHoleIsPunchedBeforeANeededRedoRecord(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	_, dead := s.appendBlock(0)
+	s.uploadOne()
+	require.NoError(t, s.Compactor.give(t.Context(), dead.Segment))
+
+	s.stop(false)
+	require.NoError(t, s.open())
+	s.check()
+}
+
+func TestReadErrorAtStartupLosesNoUpload(t *testing.T) {
+	rebuilds := 0
+	for operation := range 24 {
+		s := withRedoRecords(t, 0)
+		s.uploadOne()
+		s.stop(true)
+
+		s.disk.failAfter(operation, syscall.EIO)
+		err := s.open()
+		s.disk.failAfter(0, nil)
+		if err != nil {
+			s.reboot(true)
+		}
+		s.mustRead(s.objects[1].blocks[0])
+		rebuilds += s.idx.rebuilds
+	}
+	if rebuilds == 0 {
+		t.Error("no error hit the replay, want at least one")
+	}
+}
+
+func TestRebuildFindsUploadsAfterTheStartOfTheReplayIsLost(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	s.uploadOne()
+	s.stop(true)
+
+	const usageOfFirstSegment = "s\x00\x00\x00\x00\x00\x00\x00\x01"
+	var b kv.Batch
+	b.Delete([]byte(usageOfFirstSegment))
+	require.NoError(t, s.idx.Commit(&b))
+	require.NoError(t, s.open())
+
+	lost := Lost{Key: func(key []byte) bool { return string(key) == usageOfFirstSegment }}
+	require.NoError(t, s.Rebuilder.Search(t.Context(), lost, func(context.Context, time.Duration) error { return nil }))
+	s.mustRead(s.objects[1].blocks[0])
+}
+
+func TestReplaySkipsTornBlocks(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	s.appendBlock(1) // Open itself checks only the last file
+	_, block := s.appendBlock(0)
+	s.Writer.logRedo(0, block)
+	path, _ := s.locate(s.randomBlock())
+	s.disk.flipBit(path, block.Offset)
+
+	s.checkAfterPowerLoss()
+	if u := require.Value(s.Usage())(t); u.Blocks != 1 {
+		t.Errorf("got %d blocks, want only the acknowledged one", u.Blocks)
+	}
+}
+
+func TestReplayKeepsAnIndexedCopy(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	block := s.objects[0].blocks[0]
+	_, want := s.locate(block.Hash)
+	again := require.Value(s.log.Append(block, volume.Placement{}))(t)
+	s.Writer.logRedo(0, newPending(blocktest.Owner(), block, again))
+
+	s.checkAfterPowerLoss()
+	if _, got := s.locate(block.Hash); got != want {
+		t.Errorf("location: got %v, want %v", got, want)
+	}
+}
+
+func TestRedoRecordNeedsOneOwnerAndOneSegment(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	_, first := s.appendBlock(0)
+	_, otherOwner := s.appendBlock(0)
+	_, otherSegment := s.appendBlock(1)
+	otherSegment.owner = first.owner
+
+	for i, records := range [][]pending{{first, otherOwner}, {first, otherSegment}, {otherSegment}} {
+		if got := s.Writer.logRedo(0, records...); got != noRedo {
+			t.Errorf("case %d: got a redo record at %v, want none", i, got)
+		}
+	}
+}
+
+func TestRedoRecordIsSyncedAlthoughItsBlocksAreDurable(t *testing.T) {
+	s := withRedoRecords(t, 0)
+	_, block := s.appendBlock(0)
+	require.NoError(t, s.log.Sync(block.Location)) // as by a concurrent upload
+	s.Writer.logRedo(0, block)
+	if s.disk.syncs != 2 {
+		t.Errorf("got %d syncs, want 2", s.disk.syncs)
+	}
+}
