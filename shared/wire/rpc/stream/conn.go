@@ -68,6 +68,8 @@ type Conn struct {
 	serverSide bool
 	// sameUser is true if the peer is a local process of the same user, so that files may be passed.
 	sameUser bool
+	// passesDescriptors is true if SendFile sends the file itself instead of its content.
+	passesDescriptors bool
 	// Until is the time at which the Invitation expires and the listener closes the connection.
 	Until time.Time
 	// Patient is true if the peer starts a request's timeout when the last byte has arrived. Older
@@ -132,9 +134,17 @@ func (c *Conn) Silent() (time.Duration, bool) {
 	return 0, false
 }
 
+// localBuffer is the send buffer size, large enough to write a whole block at once. TCP tunes its
+// buffers itself, but a Unix socket stays at 208 KiB, which would wake both processes five times
+// per block.
+const localBuffer = 1 << 20
+
 func newConn(c net.Conn, until time.Time) *Conn {
 	ctx, abort := context.WithCancel(context.Background())
 	raw, batch := unwrap(c)
+	if u, ok := c.(*net.UnixConn); ok {
+		_ = u.SetWriteBuffer(localBuffer) // best effort; the kernel may cap the size
+	}
 	return &Conn{Conn: c, raw: raw, batch: batch, in: bufio.NewReaderSize(c, 8<<10), Until: until, sameUser: sameUser(c), aborted: ctx.Done(), abort: abort}
 }
 
@@ -231,9 +241,9 @@ func (c *Conn) Receive() (f Frame, payload int, err error) {
 	return f, int(bulk), nil
 }
 
-// FromFile reports whether the payload of the current frame is in a file that was passed by a local
-// process of the same user.
-func (c *Conn) FromFile() bool { return c.sameUser && c.files.expected() }
+// FromFile reports whether the payload of the current frame comes from a local process of the same
+// user: in a file or, on a socket that takes no descriptors, in its place.
+func (c *Conn) FromFile() bool { return c.sameUser && (c.files == nil || c.files.expected()) }
 
 // ReceivePayload fills p with the payload of the current frame.
 func (c *Conn) ReceivePayload(p []byte) error {

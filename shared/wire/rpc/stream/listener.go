@@ -76,7 +76,8 @@ func Listen(ctx context.Context, addr string, announce []string, encrypt, local 
 }
 
 // ListenOn is like Listen, but accepts connections from ln, which is responsible for encryption.
-// Callers need a dial function (a Way) that understands the announced addresses.
+// Callers need a dial function (a Way) that understands the announced addresses. If ln is a Unix
+// socket, files are sent through it, so that a hung disk cannot block the caller.
 func ListenOn(ctx context.Context, ln net.Listener, announce []string, local bool) *Listener {
 	l := newListener(ln, announce)
 	l.start(ctx, local)
@@ -130,8 +131,13 @@ func reachableAddrs(at *net.TCPAddr) (addrs []string, err error) {
 // Invite issues an Invitation that is valid for a limited time. The callback serves each connection
 // that is made with the Invitation, and the connection is closed when the callback returns.
 func (l *Listener) Invite(serve func(*Conn)) (Invitation, error) {
+	return l.InviteFor(invitationLifetime, serve)
+}
+
+// InviteFor is like Invite, with the given lifetime.
+func (l *Listener) InviteFor(lifetime time.Duration, serve func(*Conn)) (Invitation, error) {
 	now := time.Now()
-	v := Invitation{Addrs: l.addrs, ID: random(idBytes), Secret: random(secretBytes), Encrypted: l.tls != nil, Patient: true, Lasts: invitationLifetime}
+	v := Invitation{Addrs: l.addrs, ID: random(idBytes), Secret: random(secretBytes), Encrypted: l.tls != nil, Patient: true, Lasts: lifetime}
 	if l.local != nil {
 		v.Local = l.local.Addr().String()
 	}
@@ -141,7 +147,7 @@ func (l *Listener) Invite(serve func(*Conn)) (Invitation, error) {
 		return Invitation{}, errors.New("the listener is closed")
 	}
 	maps.DeleteFunc(l.invitees, func(_ string, g *invitee) bool { return now.After(g.until) })
-	l.invitees[string(v.ID)] = &invitee{secret: v.Secret, until: now.Add(invitationLifetime), serve: serve}
+	l.invitees[string(v.ID)] = &invitee{secret: v.Secret, until: now.Add(lifetime), serve: serve}
 	return v, nil
 }
 
@@ -173,7 +179,7 @@ func (l *Listener) accept(from net.Listener) {
 
 		l.running.Go(func() {
 			defer l.release(c)
-			l.serve(c)
+			l.serve(c, from == l.local)
 		})
 	}
 }
@@ -202,7 +208,7 @@ func (l *Listener) release(c net.Conn) {
 	delete(l.open, c)
 }
 
-func (l *Listener) serve(c net.Conn) {
+func (l *Listener) serve(c net.Conn, passesDescriptors bool) {
 	conf := l.tls
 	if _, local := c.(*net.UnixConn); local {
 		conf = nil
@@ -222,6 +228,7 @@ func (l *Listener) serve(c net.Conn) {
 	if g := l.find(id); g != nil {
 		s := newConn(greeted, g.until)
 		s.serverSide = true
+		s.passesDescriptors = passesDescriptors
 		g.serve(s)
 	}
 }

@@ -35,18 +35,12 @@ func dialLocally(ctx context.Context, v Invitation) (net.Conn, error) {
 	return dial(ctx, v, way, v.Local)
 }
 
-// localBuffer is the send buffer size, large enough to write a whole block at once. TCP tunes its
-// buffers itself, but a Unix socket stays at 208 KiB, which would wake both processes five times
-// per block.
-const localBuffer = 1 << 20
-
 // newLocal is like newConn, for the caller's end of a Unix socket.
 func newLocal(c net.Conn, until time.Time) *Conn {
 	u, ok := c.(*net.UnixConn)
 	if !ok {
 		return newConn(c, until)
 	}
-	_ = u.SetWriteBuffer(localBuffer) // best effort; the kernel may cap the size
 	from := &fileReceiver{UnixConn: u, fd: -1}
 	s := newConn(c, until)
 	s.files = from
@@ -83,6 +77,9 @@ func (c *Conn) SendFile(f Frame, from *os.File, offset, size int64) error {
 	if !ok {
 		return errors.New("files are passed within a machine only")
 	}
+	if !c.passesDescriptors {
+		return c.sendContent(u, f, from, offset, int(size))
+	}
 
 	f.Trace = binary.BigEndian.AppendUint64(nil, uint64(offset))
 	b, err := c.encodeHeader(f, int(size), 1)
@@ -93,6 +90,38 @@ func (c *Conn) SendFile(f Frame, from *os.File, offset, size int64) error {
 	n, _, err := u.WriteMsgUnix(b, syscall.UnixRights(int(from.Fd())), nil)
 	if err == nil && n < len(b) {
 		_, err = u.Write(b[n:])
+	}
+	return err
+}
+
+// sendContent sends an ordinary frame with sendfile. The socket refers to the page cache, so the
+// receiver's read is the only copy, as with a descriptor. But only the sender waits for the disk.
+func (c *Conn) sendContent(u *net.UnixConn, f Frame, from *os.File, offset int64, size int) error {
+	header, err := c.encodeHeader(f, size, 0)
+	if err != nil {
+		return err
+	}
+	if _, err := u.Write(header); err != nil {
+		return err
+	}
+
+	raw, err := u.SyscallConn()
+	if err != nil {
+		return err
+	}
+	err = raw.Write(func(socket uintptr) (done bool) {
+		for size > 0 {
+			n, err := syscall.Sendfile(int(socket), int(from.Fd()), &offset, size)
+			if n <= 0 {
+				return !errors.Is(err, syscall.EAGAIN)
+			}
+			size -= n
+		}
+		return true
+	})
+
+	if err == nil && size > 0 { // the file system lacks sendfile, or a read will report the error
+		_, err = io.CopyN(u, io.NewSectionReader(from, offset, int64(size)), int64(size))
 	}
 	return err
 }
