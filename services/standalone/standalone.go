@@ -1,7 +1,8 @@
 // Package standalone is all of Hangar in one process: the four services and
 // the message broker between them, on one data directory. The services are
 // the very ones that run as processes of their own; here they find each other
-// in the process instead of over sockets.
+// in the process instead of over sockets. With several disks, the storage nodes
+// of each disk run in a child process.
 package standalone
 
 import (
@@ -15,7 +16,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"hangar.example/hangar.git/internal/sdnotify"
@@ -27,6 +28,7 @@ import (
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/services/standalone/internal/birth"
+	"hangar.example/hangar.git/services/standalone/internal/bridge"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
@@ -121,6 +123,9 @@ func Run(ctx context.Context, c Config) (ended error) {
 	defer func() { ended = shared.Explain(c.Dir, ended) }()
 	if err := c.openDisks(); err != nil {
 		return err
+	}
+	if c.disks != nil {
+		defer c.disks.Close()
 	}
 	c.linkDataDir()
 	process.LimitMemory(ctx, c.memoryLimit())
@@ -288,9 +293,12 @@ type server struct {
 	// privateS3 is the URL at which setup reaches the S3 API.
 	privateS3 string
 	// buffers is the memory that block client and block service share.
-	buffers     *blockcodec.Buffers
-	diskMetrics disks.Metrics
-	blockNodes  sync.Map // the latest *blocks.Service, by directory
+	buffers *blockcodec.Buffers
+	// blockNode is the block node of this process, if it has one.
+	blockNode atomic.Pointer[blocks.Service]
+	// network leads to NATS and to the nodes of other processes. In the main process it is hub.
+	network bridge.Network
+	hub     *bridge.Hub
 
 	// storageStarted is closed once the storage nodes of this machine have started.
 	storageStarted chan struct{}
@@ -351,7 +359,7 @@ func (s *server) ready(before datadir.Access, made admin.Bootstrapped, notice st
 // connOptions describe a service's own connection, which answers as the given node.
 func (s *server) connOptions(name string, node object.NodeID) rpc.Options {
 	return rpc.Options{
-		InProcess: s.member, Dial: s.member.Dial, Token: s.c.NATSToken, Name: "hangar " + name,
+		InProcess: s.network, Dial: s.network.Dial, Buffers: s.buffers, Token: s.c.NATSToken, Name: "hangar " + name,
 		Node: node, Lane: s.lane, Tracer: s.t.Tracers, ObserveContext: s.metrics.ObserveContext, Logger: s.t.Logger,
 	}
 }

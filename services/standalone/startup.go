@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/sdnotify"
+	"hangar.example/hangar.git/services/standalone/internal/bridge"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -44,6 +45,8 @@ func (s *server) startMember(ctx context.Context) (err error) {
 	if s.member, err = membership.Open(o); err != nil {
 		return err
 	}
+	s.hub = &bridge.Hub{Network: s.member, Log: s.t.Logger}
+	s.network = s.hub
 	if err := s.listenEarly(ctx); err != nil {
 		return err
 	}

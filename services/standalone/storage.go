@@ -25,8 +25,10 @@ type storageNode struct {
 	t     *telemetry.Instance
 	conn  *rpc.Conn
 	clock *process.ClockGuard
-	name  string // under which other machines connect
-	disk  string // empty unless the server has several disks
+	inlet rpc.Inlet // at which other processes connect
+	// These two are set in the process of a disk.
+	disk      string
+	serverPID int
 }
 
 // firstLayout sets the roles with which this machine founds or joins a cluster.
@@ -56,14 +58,14 @@ func (s *server) storage(n conns, adm *admin.Service, rows metaapi.Rows) (err er
 	s.member.Expose()
 	var failing func() error
 	if s.c.disks != nil {
-		err = s.startDisks(adm, rows)
+		err = s.startDisks(adm)
 	}
 	if n.meta != nil && s.member.Runs(membership.Meta) {
-		failing, err = s.startMeta(storageNode{g: s.g, t: s.t, conn: n.meta, clock: s.clock, name: "rows"}, s.c.Meta, s.member.Refill)
+		failing, err = s.startMeta(storageNode{g: s.g, t: s.t, conn: n.meta, clock: s.clock, inlet: s.member.Inlet("rows")}, s.c.Meta, s.member.Refill)
 		s.failing = append(s.failing, failing)
 	}
 	if err == nil && n.blocks != nil && s.member.Runs(membership.Blocks) {
-		failing, err = s.startBlocks(storageNode{g: s.g, t: s.t, conn: n.blocks, clock: s.clock, name: "blocks"}, s.c.Blocks, rows)
+		failing, err = s.startBlocks(storageNode{g: s.g, t: s.t, conn: n.blocks, clock: s.clock, inlet: s.member.Inlet("blocks")}, s.c.Blocks, rows)
 		s.failing = append(s.failing, failing)
 	}
 
@@ -96,8 +98,8 @@ func (s *server) startMeta(n storageNode, c meta.Config, refill func(context.Con
 // startBlocks starts a block node.
 func (s *server) startBlocks(n storageNode, c blocks.Config, rows metaapi.Rows) (failing func() error, err error) {
 	b, err := blocks.New(c, blocks.Deps{
-		Server: n.conn, Caller: n.conn, Control: s.mirror, Rows: rows, Verifier: versions.NewVerifier(rows, s.clock.Confirmed),
-		Purger: versions.Store{Rows: rows, Now: s.clock.Now, Confirm: s.clock.Confirm}.Purger(),
+		Server: n.conn, Caller: n.conn, Control: s.mirror, Rows: rows, Verifier: versions.NewVerifier(rows, n.clock.Confirmed),
+		Purger: versions.Store{Rows: rows, Now: n.clock.Now, Confirm: n.clock.Confirm}.Purger(),
 		Census: versions.NewCensus(rows, func() []object.BucketID { return s.mirror.View().BucketIDs() }), Telemetry: n.t, Buffers: s.buffers,
 	})
 	if err != nil {
@@ -107,16 +109,14 @@ func (s *server) startBlocks(n storageNode, c blocks.Config, rows metaapi.Rows) 
 	id := identity("blocks", s.c, n.conn, c.Dir)
 	id.Failing, id.Disks = b.Failing, b.Disks
 	err = s.serveNode(n, "blocks", id, b.Run, b.Ready())
-	s.blockNodes.Store(c.Dir, b)
-	for _, peer := range s.blockNodes.Range {
-		peer.(*blocks.Service).Resync()
-	}
+	s.blockNode.Store(b)
+	b.Resync()
 	return b.Failing, err
 }
 
 // serveNode runs a storage node, and announces it once it is ready.
 func (s *server) serveNode(n storageNode, name string, id process.Identity, run func(context.Context) error, ready <-chan struct{}) error {
-	if err := s.member.ExposeNode(n.g.Context(), n.conn, n.name); err != nil {
+	if err := n.conn.Open(n.g.Context(), n.inlet); err != nil {
 		return err
 	}
 	if err := process.Serve(n.g, name, run, ready); err != nil {
@@ -125,6 +125,7 @@ func (s *server) serveNode(n storageNode, name string, id process.Identity, run 
 	id.Log, id.Clock, id.Node.DiskPath = n.t.Logger, n.clock, n.disk
 	if n.t != s.t {
 		id.Health = n.t.Health
+		id.Node.PID = n.serverPID // the admin service groups the nodes of a server by it
 	}
 	return s.register(n.g, n.conn, id)
 }

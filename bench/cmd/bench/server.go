@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -249,7 +250,22 @@ func startOnFourDisks(ctx context.Context, s *side, o options) error {
 			return err
 		}
 	}
-	return s.startServer(ctx, o, nil, "--disks", strings.Join(drives, ","))
+	if err := s.startServer(ctx, o, nil, "--disks", strings.Join(drives, ",")); err != nil {
+		return err
+	}
+	return s.addChildren(s.members[len(s.members)-1])
+}
+
+// addChildren makes the child processes of a member count toward CPU time and memory.
+func (s *side) addChildren(parent member) error {
+	entries, err := os.ReadDir("/proc")
+	for _, e := range entries {
+		pid, err := strconv.Atoi(e.Name())
+		if err == nil && procField("/proc/"+e.Name()+"/status", "PPid") == strconv.Itoa(parent.pid) {
+			s.members = append(s.members, member{parent.name + "-disk", pid})
+		}
+	}
+	return err
 }
 
 func (s *side) startServer(ctx context.Context, o options, settings []string, flag, value string) error {

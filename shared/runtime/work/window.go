@@ -44,6 +44,9 @@ func (w Window) String() string {
 	return time.Date(1, 1, 1, w.hour, w.minute, 0, 0, time.UTC).Format(windowLayout)
 }
 
+// MarshalText implements encoding.TextMarshaler.
+func (w Window) MarshalText() ([]byte, error) { return []byte(w.String()), nil }
+
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (w *Window) UnmarshalText(text []byte) (err error) {
 	*w, err = ParseWindow(string(text))

@@ -117,6 +117,7 @@ func (s *Set) reconcile(ctx context.Context) (done bool, err error) {
 
 // drop takes a disk out of the manifest, and stops its nodes. The caller holds mu.
 func (s *Set) drop(d *disk) {
+	d.closed = true
 	d.stop()
 	s.m.Disks = slices.DeleteFunc(s.m.Disks, func(other *disk) bool { return other == d })
 	s.m.Retired = append(s.m.Retired, d.nodes()...)
@@ -278,7 +279,7 @@ func (s *Set) prepare(path string, replaced *disk, giveUpSplit bool) (*disk, err
 		}
 	}
 
-	dir := inspect(path)[0]
+	dir := s.o.inspect(path)[0]
 	var online []string
 	s.mu.Lock()
 	member := s.m.find(func(d *disk) bool {

@@ -2,6 +2,7 @@ package disks
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -151,34 +152,14 @@ func (s *Set) save() (online []*disk, err error) {
 		return nil, err
 	}
 	s.saved, s.stamps = text, stamps
+	s.savedGeneration = s.m.Generation
 	return slices.DeleteFunc(slices.Clone(s.m.Disks), func(d *disk) bool { return !d.online() }), nil
 }
 
-// update checks that a disk is still at its path, and brings its copy up to date. The manifest is
-// written last, so the files are never older than its generation.
+// update checks that a disk is still at its path, and brings its copy up to date.
 func (s *Set) update(d *disk) error {
-	return bounded(func() error {
-		d.copying.Lock()
-		defer d.copying.Unlock()
-
-		text := locked(s, func() []byte { return s.saved })
-		if err := s.checkMarker(d); err != nil || d.Path == s.Dir || bytes.Equal(text, d.manifest) {
-			return err
-		}
-		if d.manifest == nil {
-			d.copied = map[string]stamp{}
-		}
-
-		err := copyFiles(s.Dir, d.Path, d.copied)
-		d.manifest = nil
-		if err == nil {
-			err = atomicfile.Write(filepath.Join(d.Path, manifestFile), text)
-		}
-		if err == nil {
-			d.manifest = text
-		}
-		return err
-	})
+	_, err := call(context.Background(), s, d, updateDrive, "")
+	return err
 }
 
 // chooseDir sets and creates the data directory, which must not fail together with one of the disks.
@@ -229,12 +210,9 @@ func (s *Set) adoptFiles(origin string) error {
 
 // removeMovedFiles deletes the former control states of a converted server. Old secrets would
 // otherwise outlive a key rotation.
-func (s *Set) removeMovedFiles(d *disk) (err error) {
-	if !d.Origin || d.Path == s.Dir {
-		return nil
-	}
-	for _, name := range slices.Concat(matching(d.Path, "nats", "nats-[0-9]*"), control.OlderCopies(filepath.Join(d.Path, process.ControlCopy))) {
-		err = errors.Join(err, os.RemoveAll(filepath.Join(d.Path, filepath.Base(name))))
+func removeMovedFiles(path string) (err error) {
+	for _, name := range slices.Concat(matching(path, "nats", "nats-[0-9]*"), control.OlderCopies(filepath.Join(path, process.ControlCopy))) {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(path, filepath.Base(name))))
 	}
 	return err
 }

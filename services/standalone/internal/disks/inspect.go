@@ -1,9 +1,11 @@
 package disks
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +14,7 @@ import (
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
+	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/runtime/process"
@@ -27,41 +30,56 @@ type directory struct {
 	err          error
 }
 
+// contents is the part of a directory that readDirectory finds.
+type contents struct {
+	Marker       marker
+	Manifest     *manifest
+	Used, Locked bool
+}
+
+const inspectPath subprocess.Method[string, contents] = "inspect"
+
+// inspect reads directories that are not on the disks, in this process.
+func inspect(paths ...string) []directory { return new(Options).inspect(paths...) }
+
 // inspect reads all paths at once, and writes nothing.
-func inspect(paths ...string) []directory {
+func (o *Options) inspect(paths ...string) []directory {
+	p := o.spawn("(inspecting)", slog.Default)
+	defer func() { _ = p.Stop(0) }() // it has only read
+
+	ctx, cancel := context.WithTimeoutCause(context.Background(), hungAfter, errHung)
+	defer cancel()
+
 	all := make([]directory, len(paths))
 	var reading sync.WaitGroup
 	for i, path := range paths {
 		reading.Go(func() {
-			var d directory
-			all[i].err = bounded(func() (err error) { d, err = readDirectory(path); return err })
-			if all[i].err == nil {
-				all[i] = d
-			}
-			all[i].path = path
+			c, err := inspectPath.Call(ctx, p, path)
+			all[i] = directory{path: path, marker: c.Marker, manifest: c.Manifest, used: c.Used, locked: c.Locked, err: err}
 		})
 	}
 	reading.Wait()
 	return all
 }
 
-func readDirectory(path string) (d directory, err error) {
-	if err := readJSON(path, markerFile, &d.marker); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return d, err
+func readDirectory(path string) (c contents, err error) {
+	if err := readJSON(path, markerFile, &c.Marker); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return c, err
 	}
-	d.manifest = readManifest(path) // if it is corrupt, the other disks have a copy
+	c.Manifest = readManifest(path) // if it is corrupt, the other disks have a copy
 	_, err = recovery.Find(path)
-	d.used = err == nil
+	c.Used = err == nil
 	if lock, err := os.OpenFile(filepath.Join(path, "lock"), os.O_RDWR, 0); err == nil {
-		d.locked = errors.Is(osfile.TryLock(lock), osfile.ErrLocked)
+		c.Locked = errors.Is(osfile.TryLock(lock), osfile.ErrLocked)
 		lock.Close()
 	}
-	return d, nil
+	return c, nil
 }
 
 // Readable returns the paths that neither hang nor fail.
 func Readable(paths []string) (readable []string) {
-	for _, d := range inspect(paths...) {
+	o := Options{Isolated: len(paths) > 1}
+	for _, d := range o.inspect(paths...) {
 		if d.err == nil {
 			readable = append(readable, d.path)
 		}

@@ -1,5 +1,5 @@
 // Package disks runs a server on several disks, any one of which may fail. It finds the disks,
-// copies the server's own files to each, restarts the storage nodes of a disk that has returned, and
+// copies the server's own files to each, supervises the child process of each disk, and
 // tells the admin service which nodes belong in the layout. See docs/adr/0064.
 package disks
 
@@ -133,6 +133,9 @@ func (m *manifest) assignMeta() {
 	}
 }
 
+// hungAfter leaves a sleeping disk time to spin up.
+const hungAfter = 2 * diskprobe.Stall
+
 var errHung = errors.New("the disk does not respond")
 
 // bounded runs disk I/O, and abandons it if the disk hangs.
@@ -142,7 +145,7 @@ func bounded(io func() error) error {
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(2 * diskprobe.Stall): // a sleeping disk has to spin up
+	case <-time.After(hungAfter):
 		return errHung
 	}
 }

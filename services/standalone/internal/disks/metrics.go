@@ -2,6 +2,8 @@ package disks
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -9,65 +11,83 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"google.golang.org/protobuf/proto"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 )
 
-// collectTimeout is how long a scrape waits for the nodes of a hung disk.
+// collectTimeout is how long a scrape waits for the process of a hung disk.
 const collectTimeout = 3 * time.Second
 
-// Metrics collects the metrics of the running storage nodes, with the label "disk".
-type Metrics struct{ nodes sync.Map }
+// gatherMetrics returns metric families as protocol buffers, because JSON has no NaN.
+const gatherMetrics subprocess.Method[subprocess.None, [][]byte] = "metrics"
 
-// Add includes a node's metrics until g stops.
-func (m *Metrics) Add(g *lifecycle.Group, path string, node *prometheus.Registry) {
-	m.nodes.Store(node, prometheus.WrapCollectorWith(prometheus.Labels{"disk": path}, node))
-	g.Defer("metrics", func(context.Context) error { m.nodes.Delete(node); return nil })
+// ServeMetrics offers the metrics of a disk's process to the server.
+func ServeMetrics(c *subprocess.Child, from prometheus.Gatherer) {
+	gatherMetrics.Handle(c, func(subprocess.None) (encoded [][]byte, _ error) {
+		families, _ := from.Gather() // a failing disk must not hide its other metrics
+		for _, family := range families {
+			b, err := proto.Marshal(family)
+			if err != nil {
+				return nil, err
+			}
+			encoded = append(encoded, b)
+		}
+		return encoded, nil
+	})
 }
 
-// sample is a snapshot of a metric's value. The registry would call a gauge's function without a
-// timeout.
-type sample struct {
-	prometheus.Metric
-	value dto.Metric
-	err   error
-}
+// Metrics collects the metrics of the disks' processes, with the label "disk".
+type Metrics struct{ processes sync.Map }
 
-func (s *sample) Write(to *dto.Metric) error { proto.Merge(to, &s.value); return s.err }
+// Add includes the metrics of a process until it ends.
+func (m *Metrics) Add(path string, p *subprocess.Process) {
+	m.processes.Store(path, p)
+	context.AfterFunc(p.Context(), func() { m.processes.CompareAndDelete(path, p) })
+}
 
 // Describe implements prometheus.Collector.
 func (*Metrics) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
 func (m *Metrics) Collect(to chan<- prometheus.Metric) {
+	ctx, cancel := context.WithTimeout(context.Background(), collectTimeout)
+	defer cancel()
+
 	var collecting sync.WaitGroup
-	all := make(chan prometheus.Metric)
-	timeout := time.After(collectTimeout)
-	for _, node := range m.nodes.Range {
-		unread := make(chan prometheus.Metric)
-		go func() { node.(prometheus.Collector).Collect(unread); close(unread) }()
+	for path, p := range m.processes.Range {
 		collecting.Go(func() {
-			for metric := range unread {
-				s := &sample{Metric: metric}
-				s.err = metric.Write(&s.value)
-				all <- s
+			families, _ := gatherMetrics.Call(ctx, p.(*subprocess.Process), subprocess.None{}) // its supervisor reports a failed process
+			for _, encoded := range families {
+				collectFamily(to, path.(string), encoded)
 			}
 		})
 	}
+	collecting.Wait()
+}
 
-	go func() { collecting.Wait(); close(all) }()
-	for {
-		select {
-		case metric, more := <-all:
-			if !more {
-				return
-			}
-			to <- metric
-		case <-timeout:
-			go func() {
-				for range all { // lets the late collectors finish
-				}
-			}()
-			return
-		}
+func collectFamily(to chan<- prometheus.Metric, path string, encoded []byte) {
+	var family dto.MetricFamily
+	if err := proto.Unmarshal(encoded, &family); err != nil {
+		to <- prometheus.NewInvalidMetric(prometheus.NewInvalidDesc(err), err)
+		return
 	}
+
+	desc := prometheus.NewDesc(family.GetName(), family.GetHelp(), nil, nil)
+	for _, value := range family.GetMetric() {
+		value.Label = append(value.Label, &dto.LabelPair{Name: new("disk"), Value: &path})
+		slices.SortFunc(value.Label, func(a, b *dto.LabelPair) int { return strings.Compare(a.GetName(), b.GetName()) })
+		to <- sample{desc, value}
+	}
+}
+
+// sample is a metric that another process has gathered.
+type sample struct {
+	desc  *prometheus.Desc
+	value *dto.Metric
+}
+
+func (s sample) Desc() *prometheus.Desc { return s.desc }
+
+func (s sample) Write(to *dto.Metric) error {
+	proto.Merge(to, s.value)
+	return nil
 }

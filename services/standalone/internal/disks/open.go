@@ -2,6 +2,7 @@ package disks
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -34,6 +36,8 @@ type Options struct {
 	MustExist bool
 	// Check refuses a directory that must not become a disk.
 	Check func(dir string) error
+	// Isolated gives each disk a child process, which must call Serve. Start needs it.
+	Isolated bool
 }
 
 // Set is the disks of one server. It is safe for concurrent use.
@@ -58,17 +62,26 @@ type Set struct {
 
 	trims   map[string]*trim        // by the id of the disk
 	watched map[string]*watchedPath // see watchOtherSide
+	watcher *subprocess.Process     // reads those paths; may be nil
+
+	savedGeneration uint64 // of saved; guarded by mu
 }
 
-// Open finds the disks of a store in any order, or creates a store on them.
+// Open finds the disks of a store in any order, or creates a store on them. Close must follow.
 func Open(o Options) (_ *Set, err error) {
 	if err := o.resolve(); err != nil {
 		return nil, err
 	}
 
 	s := &Set{o: o, trims: map[string]*trim{}, watched: map[string]*watchedPath{}}
+	defer func() {
+		if err != nil {
+			s.Close()
+		}
+	}()
+
 	s.published.Store(new([]object.NodeID))
-	listed := inspect(o.Paths...)
+	listed := o.inspect(o.Paths...)
 	all := slices.Clone(listed)
 	if o.Origin != "" && !slices.Contains(o.Paths, o.Origin) {
 		all = append(all, inspect(o.Origin)...)
@@ -103,7 +116,7 @@ func Open(o Options) (_ *Set, err error) {
 	for _, d := range s.m.Disks {
 		// The first layout needs the node ids. A later disk gets them from its supervisor, and fails alone.
 		if d.online() && len(d.nodes()) == 0 && first {
-			err = errors.Join(err, s.identify(d))
+			err = errors.Join(err, s.identify(context.Background(), d))
 		}
 	}
 	return s, cmp.Or(err, s.Sync())
@@ -264,7 +277,7 @@ func (s *Set) load(store string, all []directory) error {
 	}
 	for _, d := range byAge(all, store)[0].manifest.Disks {
 		if d.Unlisted && !slices.ContainsFunc(all, func(dir directory) bool { return dir.path == d.Path }) {
-			all = append(all, inspect(d.Path)...)
+			all = append(all, s.o.inspect(d.Path)...)
 		}
 	}
 

@@ -1,7 +1,6 @@
 package disks
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -10,7 +9,6 @@ import (
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/disk/freespace"
 )
 
 // noSpace explains a change that does not fit, with the next step.
@@ -57,23 +55,4 @@ func (d *Disk) recordSize(size int64) {
 		d.Outgrown = append(d.Outgrown, d.Size)
 	}
 	d.Size = size
-}
-
-// measure records the size of a disk that serves.
-func (s *Set) measure(d *disk) error {
-	return bounded(func() error {
-		size, err := freespace.Size(d.Path)
-
-		d.copying.Lock()
-		err = cmp.Or(s.checkMarker(d), err) // a bare mount point has the size of another file system
-		d.copying.Unlock()
-		if err != nil {
-			return err
-		}
-
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		d.recordSize(size)
-		return nil
-	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
@@ -68,6 +69,8 @@ func (s *Set) splitError(one, other string) error {
 // splitCheckInterval is the time between two reads of a watched path.
 const splitCheckInterval = 5 * time.Second
 
+const watchPath subprocess.Method[string, *manifest] = "read manifest"
+
 // watchedPath is a path at which the other side may appear. Set.mu guards it.
 type watchedPath struct {
 	manifest *manifest
@@ -92,13 +95,16 @@ func (s *Set) watchOtherSide() {
 
 		if w := s.watched[path]; !w.reading && time.Since(w.read) >= splitCheckInterval {
 			w.reading = true
-			go s.readWatched(path, w)
+			if s.watcher == nil || s.watcher.Context().Err() != nil {
+				s.watcher = s.o.spawn("(unused paths)", s.log)
+			}
+			go s.readWatched(s.watcher, path, w)
 		}
 	}
 }
 
-func (s *Set) readWatched(path string, w *watchedPath) {
-	m := readManifest(path)
+func (s *Set) readWatched(p *subprocess.Process, path string, w *watchedPath) {
+	m, _ := watchPath.Call(p.Context(), p, path) // if the process has ended, the next read starts another
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

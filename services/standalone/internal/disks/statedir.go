@@ -50,7 +50,7 @@ func (o *Options) rememberedStore() string {
 			if m == nil || m.Format != format || name != stateName(m.Store, o.Paths) {
 				continue
 			}
-			if m.find(func(d *disk) bool { return inspect(d.Path)[0].marker == marker{m.Store, d.ID} }) != nil {
+			if m.find(func(d *disk) bool { return o.inspect(d.Path)[0].marker == marker{m.Store, d.ID} }) != nil {
 				return m.Store
 			}
 		}

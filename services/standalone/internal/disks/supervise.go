@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -16,15 +15,11 @@ import (
 
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/blocks"
-	"hangar.example/hangar.git/services/internal/datadir"
-	"hangar.example/hangar.git/services/meta"
+	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
-	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
-	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -41,6 +36,9 @@ var ErrOutdated = errors.New("its metadata has to be refilled")
 
 var errAbsent = errors.New("the disk is not mounted, or was wiped")
 
+// errGone is the absence of a disk that its process has opened.
+var errGone = errors.New("the disk is not mounted, or was wiped while in use")
+
 // Runtime holds the dependencies that the running server provides to a Set.
 type Runtime struct {
 	Group *lifecycle.Group
@@ -48,24 +46,22 @@ type Runtime struct {
 	Log   *slog.Logger
 	Zone  string
 	Jobs  *work.Set
-	// StartNode starts a storage node in g. The result tells why the node cannot write.
-	StartNode func(g *lifecycle.Group, d Disk, service string, node object.NodeID) (failing func() error, err error)
+	// Configure prepares the process of a disk for its nodes.
+	Configure func(ctx context.Context, p *subprocess.Process, d Disk) error
+	// StartNode starts a storage node in that process.
+	StartNode func(ctx context.Context, p *subprocess.Process, service string, node object.NodeID) error
 	// Publish announces the machine's nodes to the other machines.
 	Publish func(...object.NodeID) error
 }
 
-// disk is a Disk with its state. ID and Path never change after Open; Set.mu guards the other fields,
-// except for those below copying.
+// disk is a Disk with its state. ID and Path never change after Open; Set.mu guards the other fields.
 type disk struct {
 	Disk
 	failure error // why the disk is offline
 	serving bool
 	stop    context.CancelFunc
-
-	copying  sync.Mutex
-	marker   fs.FileInfo      // of the disk that the nodes have opened
-	manifest []byte           // the disk's copy; nil if unknown
-	copied   map[string]stamp // the versions of the server's files on the disk
+	process *subprocess.Process // see processOf
+	closed  bool                // no further process may start
 }
 
 func (d *disk) online() bool { return d.failure == nil }
@@ -117,45 +113,91 @@ func (s *Set) launch(d *disk) {
 	s.running.Go(func() { s.supervise(ctx, d) })
 }
 
-// stopAll stops the nodes of all disks.
+// stopAll stops the nodes of all disks. It fails if a process is left behind in the kernel.
 func (s *Set) stopAll() error {
 	s.mu.Lock()
 	for _, d := range s.m.Disks {
 		d.stop()
 	}
 	s.mu.Unlock()
+
 	err := bounded(func() error { s.running.Wait(); return nil })
+	if s.count(func(d *disk) bool { return d.process != nil && d.process.Context().Err() != nil }) > 0 {
+		err = errHung
+	}
 	return fault.Wrap(fault.Unavailable, err, "a disk was not closed")
 }
 
-// supervise runs the nodes of a disk, and starts them again after a failure.
+// supervise runs the process of a disk, and starts another one after a failure.
 func (s *Set) supervise(ctx context.Context, d *disk) {
-	retry := patience.NewBackoff(checkInterval, 30*time.Second)
+	const maxPause = 30 * time.Second
+	defer s.stopProcess(d, failureGrace) // one that has no nodes yet
+
+	retry := patience.NewBackoff(checkInterval, maxPause)
 	for {
-		release := s.occupy(d.Path)
-		err := lifecycle.Run(ctx, func(g *lifecycle.Group) error { return s.serve(g, d) })
-		release()
+		began := time.Now()
+		err := s.runProcess(ctx, d)
+		s.awaitExit(ctx, d)
 		if ctx.Err() != nil {
 			return
 		}
 
-		s.setState(d, err)
-		if errors.Is(err, errAbsent) {
-			retry.Reset()
+		if errors.Is(err, errAbsent) || errors.Is(err, errGone) {
+			s.setState(d, errAbsent)
+			s.awaitDisk(ctx, d)
+			if ctx.Err() == nil {
+				continue
+			}
 		}
 
 		node := locked(s, func() object.NodeID { return d.Meta })
 		if errors.Is(err, ErrOutdated) && s.dispensable(ctx, node) {
-			if err = setAside(d.Path, catalog.ServiceMeta); err == nil {
+			if _, err = call(ctx, s, d, clearDrive, catalog.ServiceMeta); err == nil {
 				continue
 			}
 			s.setState(d, err)
 		}
 
+		if time.Since(began) > maxPause {
+			retry.Reset()
+		}
 		if patience.Sleep(ctx, retry.Next()) != nil {
 			return
 		}
 	}
+}
+
+// awaitDisk returns when a disk is no longer absent, or ctx ends.
+func (s *Set) awaitDisk(ctx context.Context, d *disk) {
+	retry := patience.Retry{Delay: checkInterval, If: func(err error) bool { return errors.Is(err, errAbsent) }}
+	_ = retry.Do(ctx, func() error { // the next start reports any other error
+		_, err := call(ctx, s, d, measureDrive, "")
+		return err
+	})
+}
+
+// runProcess serves a disk until it fails or ctx ends, and then ends its process.
+func (s *Set) runProcess(ctx context.Context, d *disk) error {
+	defer s.occupy(d.Path)()
+
+	_, err := call(ctx, s, d, attachDrive, "")
+	if err == nil && d.Path != s.Dir {
+		var lock *os.File
+		if lock, err = lockDisk(d.Path); err == nil {
+			defer lock.Close()
+		}
+	}
+	if err == nil {
+		err = s.serve(ctx, d)
+	}
+
+	if ctx.Err() != nil {
+		s.stopProcess(d, shutdownGrace)
+		return ctx.Err()
+	}
+	s.setState(d, err)
+	s.stopProcess(d, failureGrace)
+	return err
 }
 
 // occupy waits until no node runs at a path. A node that is still stopping deletes files by name, even
@@ -178,66 +220,50 @@ func (s *Set) setState(d *disk, failure error) {
 	d.failure, d.serving = failure, failure == nil
 }
 
-// serve starts the nodes of a disk in g, and stops g when the disk fails.
-func (s *Set) serve(g *lifecycle.Group, d *disk) error {
-	d.copying.Lock()
-	d.manifest, d.marker = nil, nil // the disk may have returned with other content
-	err := s.checkMarker(d)
-	d.copying.Unlock()
+// serve starts the nodes of a disk, and returns when the disk is absent, hangs or fails, or when its
+// process ends.
+func (s *Set) serve(ctx context.Context, d *disk) error {
+	p, err := s.processOf(d)
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	context.AfterFunc(p.Context(), func() { cancel(context.Cause(p.Context())) })
 
-	if d.Path != s.Dir {
-		lock, err := datadir.Lock(d.Path, datadir.Server)
-		if err != nil {
-			return err
-		}
-		g.Defer("lock", func(context.Context) error { return lock.Close() })
+	if err := s.runtime.Configure(ctx, p, locked(s, func() Disk { return d.Disk })); err != nil {
+		return err
 	}
-
-	nodes := map[string]func() error{}
-	if err := cmp.Or(s.removeMovedFiles(d), s.startNodes(g, d, nodes)); err != nil {
+	running := map[string]bool{}
+	if err := s.startNodes(ctx, d, p, running); err != nil {
 		return err
 	}
 
 	s.setState(d, nil)
-	g.Go("check", func(ctx context.Context) error {
-		probed := new(time.Time)
-		return s.runtime.Jobs.Repeat(ctx, "disk-check", work.Schedule{Period: checkInterval}, func(ctx context.Context) error {
-			if err := s.check(g, d, nodes, probed); err != nil {
-				s.setState(d, err) // now, because the nodes of a hung disk do not stop
-				return work.Fatal(err)
-			}
-			return nil
-		})
+	err = s.runtime.Jobs.Repeat(ctx, "disk-check", work.Schedule{Period: checkInterval}, func(ctx context.Context) error {
+		err := s.measure(ctx, d, checkDrive)
+		if err == nil {
+			err = s.startNodes(ctx, d, p, running)
+		}
+		if err != nil {
+			return work.Fatal(err)
+		}
+		return nil
 	})
-	return nil
+	return cmp.Or(context.Cause(ctx), err)
 }
 
-// check returns an error if a disk is absent, hangs or fails. A full disk stays online. Nodes report
-// both alike, so a write decides.
-func (s *Set) check(g *lifecycle.Group, d *disk, nodes map[string]func() error, probed *time.Time) error {
-	err := s.measure(d)
-	if err == nil {
-		err = s.update(d)
-	}
-	if err == nil {
-		err = bounded(func() error {
-			for _, failing := range nodes {
-				if failing() != nil && time.Since(*probed) > diskprobe.Every {
-					*probed = time.Now()
-					return atomicfile.Write(filepath.Join(d.Path, catalog.ServiceBlocks, ".check"), []byte{0})
-				}
-			}
-			return nil
-		})
-	}
-
-	if failed(err) {
+// measure records the size of a disk, which the given method returns.
+func (s *Set) measure(ctx context.Context, d *disk, m subprocess.Method[driveRequest, int64]) error {
+	size, err := call(ctx, s, d, m, "")
+	if err != nil {
 		return err
 	}
-	return s.startNodes(g, d, nodes)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	d.recordSize(size)
+	return nil
 }
 
 // failed reports whether an error means more than a full disk.
@@ -246,64 +272,39 @@ func failed(err error) bool {
 }
 
 // startNodes starts a disk's metadata and block nodes, unless they are already running.
-func (s *Set) startNodes(g *lifecycle.Group, d *disk, running map[string]func() error) (err error) {
-	if running[catalog.ServiceMeta] != nil || len(running) > 0 && !locked(s, func() bool { return d.HasMeta }) {
+func (s *Set) startNodes(ctx context.Context, d *disk, p *subprocess.Process, running map[string]bool) error {
+	if running[catalog.ServiceMeta] || len(running) > 0 && !locked(s, func() bool { return d.HasMeta }) {
 		return nil
 	}
-	if err := s.identify(d); err != nil {
+	if err := s.identify(ctx, d); err != nil {
 		return err
 	}
 
-	entry := locked(s, func() Disk { return d.Disk })
-	for _, r := range entry.roles("") {
-		if running[r.Service] != nil {
+	for _, r := range locked(s, func() []catalog.Role { return d.roles("") }) {
+		if running[r.Service] {
 			continue
 		}
-		failing, err := s.runtime.StartNode(g, entry, r.Service, r.Node)
-		if err != nil {
+		if err := s.runtime.StartNode(ctx, p, r.Service, r.Node); err != nil {
 			return err
 		}
-		running[r.Service] = failing
+		running[r.Service] = true
 	}
 	return nil
 }
 
-// checkMarker verifies that the disk is at its path. Nothing is written there otherwise. The caller
-// holds d.copying.
-func (s *Set) checkMarker(d *disk) error {
-	var found marker
-	info, err := os.Stat(filepath.Join(d.Path, markerFile))
-	if err == nil && d.marker == nil {
-		err = readJSON(d.Path, markerFile, &found)
-		if found == (marker{s.m.Store, d.ID}) {
-			d.marker = info
-		}
-	}
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(info, d.marker) {
-		return errAbsent
-	}
-	return err
-}
-
 // identify records the size and the node ids of a disk, and creates the nodes that it lacks.
-func (s *Set) identify(d *disk) error {
-	size, err := freespace.Size(d.Path)
-	if err != nil {
+func (s *Set) identify(ctx context.Context, d *disk) (err error) {
+	if err := s.measure(ctx, d, measureDrive); err != nil {
 		return err
 	}
-	if locked(s, func() bool { d.recordSize(size); return d.HasMeta }) {
-		err = s.identifyNode(d.Path, catalog.ServiceMeta, meta.Identify, &d.Meta)
+	if locked(s, func() bool { return d.HasMeta }) {
+		err = s.identifyNode(ctx, d, catalog.ServiceMeta, &d.Meta)
 	}
-	return cmp.Or(err, s.identifyNode(d.Path, catalog.ServiceBlocks, blocks.Identify, &d.Blocks))
+	return cmp.Or(err, s.identifyNode(ctx, d, catalog.ServiceBlocks, &d.Blocks))
 }
 
-func (s *Set) identifyNode(path, service string, open func(dir string) (object.NodeID, error), known *object.NodeID) error {
-	dir := filepath.Join(path, service)
-	if err := shared.ForgetMount(dir); err != nil { // the marker has identified the disk
-		return err
-	}
-
-	node, err := open(dir)
+func (s *Set) identifyNode(ctx context.Context, d *disk, service string, known *object.NodeID) error {
+	node, err := call(ctx, s, d, identifyDrive, service)
 	if err != nil {
 		return err
 	}
@@ -313,12 +314,12 @@ func (s *Set) identifyNode(path, service string, open func(dir string) (object.N
 	case node == before:
 		return nil
 	case locked(s, func() bool { return slices.Contains(s.m.Retired, node) }): // an old copy of the disk
-		if err := setAside(path, service); err != nil {
+		if _, err := call(ctx, s, d, clearDrive, service); err != nil {
 			return err
 		}
-		return s.identifyNode(path, service, open, known)
-	case !before.IsZero() && !s.dispensable(s.runtime.Group.Context(), before):
-		return fmt.Errorf("%s has lost its data, and the online disks do not have all of it", dir)
+		return s.identifyNode(ctx, d, service, known)
+	case !before.IsZero() && !s.dispensable(ctx, before):
+		return fmt.Errorf("%s has lost its data, and the online disks do not have all of it", filepath.Join(d.Path, service))
 	}
 
 	s.mu.Lock()

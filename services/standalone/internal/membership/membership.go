@@ -197,9 +197,9 @@ func (m *Member) Attach(l Local) { m.local = l }
 // Expose lets other machines connect to this machine's NATS server.
 func (m *Member) Expose() { m.host.AcceptClients() }
 
-// ExposeNode lets other machines connect to a storage node, under a name that is unique on this machine.
-func (m *Member) ExposeNode(ctx context.Context, conn *rpc.Conn, name string) error {
-	return conn.Open(ctx, rpc.Inlet{On: m.net.Listen(name), Announce: net.JoinHostPort(m.net.Self().String(), name), Afar: true})
+// Inlet lets other machines connect to a storage node, under a name that is unique on this machine.
+func (m *Member) Inlet(name string) rpc.Inlet {
+	return rpc.Inlet{On: m.net.Listen(name), Announce: net.JoinHostPort(m.net.Self().String(), name), Afar: true}
 }
 
 // MarkServing records that the storage nodes are serving. Joining machines are admitted only after

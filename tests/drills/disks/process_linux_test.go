@@ -1,0 +1,99 @@
+package disks
+
+import (
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/drills"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// processesOf finds the processes of a disk by their whole command line, which thus has no secret.
+func processesOf(t *testing.T, path string) (pids []int) {
+	for _, entry := range require.Value(os.ReadDir("/proc"))(t) {
+		line, err := os.ReadFile(filepath.Join("/proc", entry.Name(), "cmdline"))
+		if err == nil && string(line) == "hangar-disk\x00--child=hangar-disk\x00"+path+"\x00" {
+			pids = append(pids, require.Value(strconv.Atoi(entry.Name()))(t))
+		}
+	}
+	return pids
+}
+
+func signalDisk(t *testing.T, path string, signal syscall.Signal) {
+	t.Helper()
+	pids := processesOf(t, path)
+	require.NoError(t, require.That(len(pids) == 1, "processes of %s: got %v, want one", path, pids))
+	require.NoError(t, syscall.Kill(pids[0], signal))
+}
+
+func TestDiskProcessesAreSupervised(t *testing.T) {
+	t.Parallel()
+	paths := directories(t, 3)
+	m := start(t, setting(paths))
+	m.writeBlocks(4)
+
+	signalDisk(t, paths[0], syscall.SIGTERM) // only the server decides when a disk stops
+	signalDisk(t, paths[1], syscall.SIGKILL)
+	m.check()
+	require.Until(t, "the disk is restarted", func() bool { return strings.Contains(m.Output(), "a disk is online again") })
+	if got := strings.Count(m.Output(), "a disk is offline"); got != 1 {
+		t.Errorf("offline disks: got %d, want 1\n%s", got, m.Output())
+	}
+
+	m.writeBlocks(4)
+	signalDisk(t, paths[2], syscall.SIGSTOP)
+	m.Kill()
+	for _, path := range paths {
+		require.Until(t, "the disk's process ends with the server", func() bool { return len(processesOf(t, path)) == 0 })
+	}
+	m.Restart()
+	m.check()
+}
+
+// The device of one disk hangs, with tables and blocks that are not cached. Its process is then stuck in
+// the kernel, where SIGKILL does not end it.
+func TestHungDeviceWithAColdCache(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	disks, paths := drills.NewDisks(t, 3)
+	platter := disks[0]
+	hung := platter.NewInnerDisk()
+	paths[0] = hung.Path
+
+	m := start(t, setting(paths))
+	m.writeBlocks(50)
+	for range 2000 {
+		require.NoError(t, m.facts.Put(t.Context(), m.client(), strings.Repeat(rand.Text(), 30), random(400)))
+	}
+	m.Stop()
+	hung.Unmount()
+	hung.Mount()
+	m.Restart()
+	m.awaitRedundant()
+
+	platter.Hang(func() {
+		for i, key := range slices.Collect(maps.Keys(m.facts.Objects))[:500] {
+			require.NoError(t, m.facts.Put(t.Context(), m.client(), key, fmt.Sprint(i)))
+		}
+		m.write()
+		m.check()
+		m.awaitStatus("hangar disk replace")
+
+		m.Kill()
+		m.Restart()
+		m.write()
+		m.awaitStatus("hangar disk replace")
+	})
+
+	m.awaitRedundant()
+	m.check()
+}
