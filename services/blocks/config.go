@@ -17,7 +17,7 @@ type Config struct {
 	// Dir is the data directory. Whoever makes the Config sets it.
 	Dir string
 	// Disks is the number of disks of a server with --disks, and 0 otherwise. Their nodes share the
-	// cache size, and must survive each other's disk failures.
+	// cache size.
 	Disks int
 
 	DataDirs string `env:"HANGAR_BLOCKS_DATA_DIRS" desc:"Directories for blocks, one per disk, with optional capacities: /mnt/a=2TB,/mnt/b,/mnt/old=ro (drain it), /mnt/dead=lost (its disk has failed); main=500GB is the node's own directory, which holds the index and stores blocks only if it is listed. Empty: only the node's own directory"`

@@ -12,7 +12,7 @@ type Config struct {
 	// Dir is the data directory. Whoever makes the Config sets it.
 	Dir string
 	// Disks is the number of disks of a server with --disks, and 0 otherwise. Their nodes share the
-	// cache size, and must survive each other's disk failures.
+	// cache size.
 	Disks int
 
 	Sync        bool          `env:"HANGAR_META_SYNC" envDefault:"true" desc:"Sync every write of metadata to the disk before it is acknowledged. false is faster, but loses the last writes if the power fails"`

@@ -358,7 +358,6 @@ func (s *Service) open(g *lifecycle.Group) (*badgerkv.Store, *journal.Store, err
 	base, err := badgerkv.Open(s.rows, badgerkv.Options{
 		MemTableBytes: process.Staggered(s.node, s.cfg.MemTableMiB<<20),
 		CacheBytes:    s.cfg.CacheMiB << 20 / int64(s.cfg.cacheDivisor()),
-		Isolated:      s.cfg.Disks > 0,
 		ReserveBytes:  s.cfg.rowsReserve(),
 		NoSync:        true, // the journal syncs, if anything does
 		Log:           s.log,

@@ -41,8 +41,7 @@ type Options struct {
 	// since the last Sync, in any order, a crash of the process does not. The caller
 	// brings them back: a damaged log of commits is cut, too, and newer ones dropped.
 	NoSync bool
-	// Isolated is for a process with stores on several disks. On Linux, a commit to a failed or hung
-	// disk then affects no other store. Memtables are flushed at a third of MemTableBytes.
+	// Isolated has no effect. A store that must fail alone needs a process of its own.
 	Isolated bool
 	// ReserveBytes is the free space below which commits are refused. 0 means
 	// 256 MiB.
@@ -90,8 +89,6 @@ type Store struct {
 	opt   Options
 	space *freespace.Gauge
 	lock  *os.File // of the directory
-	// isolator is nil unless the store is isolated; guarded by committing.
-	isolator *isolator
 	// db is nil once it could not be opened again.
 	db atomic.Pointer[badger.DB]
 	// failed is the first error of a commit whose outcome is unknown. After a

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"reflect"
 	"slices"
 
 	"github.com/dgraph-io/badger/v4"
@@ -48,10 +47,10 @@ func (s *Store) rotateMemtable() (log string, version uint64, err error) {
 		return "", 0, err
 	}
 
-	memtable := private(reflect.ValueOf(s.db.Load()), "mt")
-	log = fileOf(memtable, "wal").Fd.Name()
-	version = private(memtable, "maxVersion").Uint()
-	private(memtable, "opt", "MemTableSize").SetInt(0)
+	db := s.db.Load()
+	log = memtableLog(db).Fd.Name()
+	version = memtableField(db, "maxVersion").Uint()
+	memtableField(db, "opt", "MemTableSize").SetInt(0)
 	return log, version, s.commitLocked(&noop)
 }
 

@@ -1,7 +1,6 @@
 package badgerkv
 
 import (
-	"fmt"
 	"os"
 	"runtime"
 	"slices"
@@ -12,9 +11,9 @@ import (
 	"hangar.example/hangar.git/shared/disk/kv"
 )
 
-func openForFlush(t *testing.T, dir string, isolated bool) *Store {
+func openForFlush(t *testing.T, dir string) *Store {
 	t.Helper()
-	s := require.Value(Open(dir, Options{MemTableBytes: 4 << 20, ReserveBytes: 1, NoSync: true, Isolated: isolated}))(t)
+	s := require.Value(Open(dir, Options{MemTableBytes: 4 << 20, ReserveBytes: 1, NoSync: true}))(t)
 	t.Cleanup(func() { require.NoError(t, s.Close()) })
 	return s
 }
@@ -33,28 +32,24 @@ func flushMemtable(t *testing.T, s *Store) {
 }
 
 func TestFlushMakesMemtableLogsUnnecessary(t *testing.T) {
-	for _, isolated := range []bool{false, true} {
-		t.Run(fmt.Sprint("isolated=", isolated), func(t *testing.T) {
-			s := openForFlush(t, t.TempDir(), isolated)
-			commitKey(t, s, "key")
+	s := openForFlush(t, t.TempDir())
+	commitKey(t, s, "key")
 
-			crashed := t.TempDir()
-			require.NoError(t, s.View(func(r kv.Reader) error {
-				it := r.Iterate(nil) // pins the old log, which must not hold up the flush
-				defer it.Close()
-				flushMemtable(t, s)
-				return os.CopyFS(crashed, os.DirFS(s.dir))
-			}))
-			for _, log := range require.Value(filesWithSuffix(crashed, memSuffix))(t) {
-				require.NoError(t, os.Remove(log))
-			}
-
-			require.NoError(t, openForFlush(t, crashed, false).View(func(r kv.Reader) error {
-				value, _, err := r.Get([]byte("key"))
-				return require.That(string(value) == "value", "without the logs: got %q, %v, want the committed value", value, err)
-			}))
-		})
+	crashed := t.TempDir()
+	require.NoError(t, s.View(func(r kv.Reader) error {
+		it := r.Iterate(nil) // pins the old log, which must not hold up the flush
+		defer it.Close()
+		flushMemtable(t, s)
+		return os.CopyFS(crashed, os.DirFS(s.dir))
+	}))
+	for _, log := range require.Value(filesWithSuffix(crashed, memSuffix))(t) {
+		require.NoError(t, os.Remove(log))
 	}
+
+	require.NoError(t, openForFlush(t, crashed).View(func(r kv.Reader) error {
+		value, _, err := r.Get([]byte("key"))
+		return require.That(string(value) == "value", "without the logs: got %q, %v, want the committed value", value, err)
+	}))
 }
 
 func TestMemtableLogsHaveNoReadAhead(t *testing.T) {
@@ -62,7 +57,7 @@ func TestMemtableLogsHaveNoReadAhead(t *testing.T) {
 		t.Skip("reads /proc")
 	}
 
-	s := openForFlush(t, t.TempDir(), false)
+	s := openForFlush(t, t.TempDir())
 	for range 2 {
 		commitKey(t, s, "key")
 		log := slices.Max(require.Value(filesWithSuffix(s.dir, memSuffix))(t))
@@ -77,7 +72,7 @@ func TestMemtableLogsHaveNoReadAhead(t *testing.T) {
 }
 
 func TestIterateChangedReadsNoOldTables(t *testing.T) {
-	s := openForFlush(t, t.TempDir(), false)
+	s := openForFlush(t, t.TempDir())
 	commitKey(t, s, "a")
 	commitKey(t, s, "b")
 	flushMemtable(t, s)

@@ -226,10 +226,6 @@ func (s *Store) rewrite(keys [][]byte, lost damages) error {
 			}
 			return err
 		})
-		if err == nil {
-			err = s.isolator.persist()
-		}
-
 		if err != nil {
 			return err
 		}

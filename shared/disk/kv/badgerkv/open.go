@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -45,9 +44,6 @@ func Open(dir string, opt Options) (*Store, error) {
 	s := &Store{
 		dir: dir, opt: opt, space: freespace.New(dir, opt.FreeBytes),
 		scanRequests: make(chan struct{}, 1), stop: make(chan struct{}), stopped: make(chan struct{}),
-	}
-	if opt.Isolated && runtime.GOOS == "linux" {
-		s.isolator = &isolator{logger: logger{opt.Log}, store: s}
 	}
 
 	err := s.room(opt.openBytes())
@@ -151,9 +147,6 @@ func (s *Store) openBadger() error {
 	// Return free memory to the OS first. Go has to zero memory that it reuses, and zeroing would
 	// make the whole empty memtable resident at once.
 	debug.FreeOSMemory()
-	if s.isolator != nil {
-		bo.Logger = s.isolator
-	}
 
 	db, err := badger.Open(bo)
 	if err != nil {
@@ -161,12 +154,6 @@ func (s *Store) openBadger() error {
 	}
 
 	stopSizePolling(db)
-	if s.opt.Isolated {
-		shrinkMemtables(db, s.opt.MemTableBytes/3)
-	}
-	if s.isolator != nil {
-		s.isolator.err = s.isolator.writeLog(db)
-	}
 	if err := s.finishOpen(db, lost); err != nil {
 		return errors.Join(err, db.Close())
 	}
@@ -202,7 +189,7 @@ func (s *Store) closeBadger() error {
 	}
 
 	tables, unreadable := s.tables()
-	if err := s.isolator.close(db); err != nil {
+	if err := db.Close(); err != nil {
 		return fault.Wrap(fault.Internal, err, "close %s", s.dir)
 	}
 	if unreadable != nil {

@@ -1,17 +1,13 @@
 package badgerkv
 
-import (
-	"reflect"
-
-	"github.com/dgraph-io/ristretto/v2/z"
-)
+import "github.com/dgraph-io/ristretto/v2/z"
 
 // disableLogReadAhead turns off read-ahead for the mapping of a new memtable's log. With read-ahead,
 // Linux backs a sequentially written mapping with ever larger folios, up to megabytes. A write
 // through a mapping dirties its whole folio, so each sync would write that much to the device. The
 // caller holds committing.
 func (s *Store) disableLogReadAhead() {
-	log := fileOf(reflect.ValueOf(s.db.Load()), "mt", "wal")
+	log := memtableLog(s.db.Load())
 	if log == s.advisedLog {
 		return
 	}

@@ -1,22 +1,27 @@
 package badgerkv
 
 import (
+	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
-// TestStopSizePolling fails if a new version of Badger has moved the private field that stopSizePolling
-// uses.
+func sizePollers() int {
+	stacks := make([]byte, 4<<20)
+	return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "(*DB).updateSize(")
+}
+
+// TestStopSizePolling fails if the private field that stopSizePolling uses no longer ends the polling.
 func TestStopSizePolling(t *testing.T) {
-	db, err := badger.Open(badger.DefaultOptions(t.TempDir()).WithLogger(nil))
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := require.Value(badger.Open(badger.DefaultOptions(t.TempDir()).WithLogger(nil)))(t)
+	require.Until(t, "Badger polls its size", func() bool { return sizePollers() > 0 })
 	if !stopSizePolling(db) {
 		t.Error("Badger lists its directory every minute")
 	}
-	if err := db.Close(); err != nil {
-		t.Error(err)
-	}
+	require.Until(t, "the polling has ended", func() bool { return sizePollers() == 0 })
+	require.NoError(t, db.Close())
 }

@@ -125,8 +125,8 @@ func drain(bo badger.Options) error {
 // persistCommit completes a commit that Badger alone does not make durable. The caller holds
 // committing.
 func (s *Store) persistCommit() error {
-	if err := s.isolator.persist(); err != nil || msyncIsDurable || s.opt.NoSync {
-		return err
+	if msyncIsDurable || s.opt.NoSync {
+		return nil
 	}
 	return s.syncFiles()
 }
