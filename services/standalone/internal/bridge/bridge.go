@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
+	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/wire/rpc/stream"
 )
@@ -64,7 +64,7 @@ func (h *Hub) Admit(ctx context.Context, mirror *control.Mirror) (t Ticket, err 
 func (h *Hub) serveNATS(ctx context.Context, c *stream.Conn) error {
 	server, err := h.InProcessConn()
 	if err == nil {
-		machines.Splice(ctx, c, server)
+		membership.Splice(ctx, c, server)
 	}
 	return err
 }
@@ -91,7 +91,7 @@ func (h *Hub) serveDial(ctx context.Context, c *stream.Conn) error {
 	if err := c.Send(stream.Frame{}); err != nil {
 		return err
 	}
-	machines.Splice(ctx, c, remote)
+	membership.Splice(ctx, c, remote)
 	return nil
 }
 
@@ -118,7 +118,7 @@ func (h *Hub) Route(ctx context.Context, addr, socket string, remote net.Listene
 func relay(ctx context.Context, c net.Conn, socket string) {
 	defer c.Close() // tells the caller if the node is unreachable
 	if node, err := dialSocket(ctx, socket); err == nil {
-		machines.Splice(ctx, c, node)
+		membership.Splice(ctx, c, node)
 	}
 }
 

@@ -202,6 +202,9 @@ func (m *Member) Inlet(name string) rpc.Inlet {
 	return rpc.Inlet{On: m.net.Listen(name), Announce: net.JoinHostPort(m.net.Self().String(), name), Afar: true}
 }
 
+// Splice copies between two connections until one of them or ctx ends, and closes both.
+func Splice(ctx context.Context, a, b net.Conn) { machines.Splice(ctx, a, b) }
+
 // MarkServing records that the storage nodes are serving. Joining machines are admitted only after
 // this call.
 func (m *Member) MarkServing() { close(m.serving) }
