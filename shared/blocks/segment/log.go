@@ -617,6 +617,9 @@ func (l *Log) Open(loc Location) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	if f, ok := s.f.(cachedFile); ok && loc.StoredBytes <= prefetchFrom {
+		f.Prefetch(loc.Offset, loc.StoredBytes) // sendfile reads in pieces, and would start the kernel's read-ahead
+	}
 	s.prefetch(loc)
 	f, err := os.Open(s.path)
 	l.vitals.read.Add(loc.StoredBytes)
