@@ -219,7 +219,6 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 	idx.Store, err = badgerkv.Open(filepath.Join(s.cfg.Dir, indexDir), badgerkv.Options{
 		MemTableBytes: process.Staggered(s.node, s.cfg.MemTableMiB<<20),
 		CacheBytes:    s.cfg.CacheMiB << 20 / int64(min(max(s.cfg.Disks, 1), 16)),
-		Isolated:      s.cfg.Disks > 0,
 		ReserveBytes:  s.cfg.indexReserve(),
 		Log:           s.log,
 	})
