@@ -56,7 +56,15 @@ func (s *store) pointInTime(m moment, args ...string) (unknown []string) {
 	failed := ledger.Outcome{Status: ledger.Failed, Reason: "failed"}
 	erased := ledger.Outcome{Status: ledger.Failed, Reason: "missing, because a client has permanently deleted all versions"}
 	unknown = append(result.Outcomes.Of(noHistory).Names(), result.Outcomes.Of(erased).Names()...)
-	if result.Outcomes.Of(failed).Count > 0 || (err == nil) != (len(unknown) == 0 && result.IncompleteBefore.IsZero()) {
+	var retagged []string
+	for _, group := range result.Outcomes {
+		if strings.HasSuffix(group.Reason, "tags set after that time") {
+			retagged = append(retagged, group.Names()...)
+		}
+	}
+
+	exact := len(unknown)+len(retagged) == 0 && result.IncompleteBefore.IsZero()
+	if result.Outcomes.Of(failed).Count > 0 || (err == nil) != exact {
 		failf("command: %v ends with %v\n%s", args, err, out)
 	}
 	for _, key := range unknown {

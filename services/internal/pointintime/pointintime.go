@@ -49,7 +49,7 @@ const ActiveWindow = time.Minute
 
 // Added returns the versions and bytes that a rewind adds to a bucket's quota usage.
 func Added(r ledger.Report) (versions, bytes int64) {
-	for _, o := range []ledger.Outcome{Reverted, Undeleted, Deleted} {
+	for _, o := range []ledger.Outcome{Reverted, Undeleted, Deleted, ContentOnly} {
 		versions += r.Of(o).Count
 		bytes += r.Of(o).Bytes
 	}
@@ -73,4 +73,8 @@ var (
 	Lost      = ledger.Outcome{Status: ledger.Failed, Reason: "skipped, because the earlier version is lost or corrupt"}
 	ClientKey = ledger.Outcome{Status: ledger.Failed, Reason: "not cloned, because only the client has the encryption key (SSE-C)"}
 	Failed    = ledger.Outcome{Status: ledger.Failed, Reason: "failed"}
+
+	// Tags have no history, so a rewind can only report that they were set later.
+	Retagged    = ledger.Outcome{Status: ledger.Failed, Reason: "with the same content, but tags set after that time"}
+	ContentOnly = ledger.Outcome{Status: ledger.Failed, Reason: "brought back, but with tags set after that time"}
 )

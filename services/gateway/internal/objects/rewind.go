@@ -23,8 +23,18 @@ const maxRewindSkew = 48 * time.Hour
 // blocks.
 func (p pointInTime) rewind(ctx context.Context, at Location) (_ ledger.Outcome, size int64, _ error) {
 	state, outcome, err := p.plan(ctx, at)
-	if err != nil || outcome.Status != ledger.Done || outcome == pointintime.Unchanged {
+	if err != nil || outcome.Status != ledger.Done {
 		return outcome, 0, err
+	}
+
+	retagged := p.Undoes == 0 && isObject(state.Then) && taggedAfter(state.Then, p.At)
+	switch {
+	case outcome == pointintime.Unchanged && retagged:
+		return pointintime.Retagged, 0, nil
+	case outcome == pointintime.Unchanged:
+		return outcome, 0, nil
+	case retagged:
+		outcome = pointintime.ContentOnly
 	}
 
 	if isObject(state.Then) {
@@ -90,6 +100,12 @@ func outcomeOf(state versions.State, keep bool) ledger.Outcome {
 // the last 8 bytes of a content id: see record.NextContentID.
 func sameObject(a, b *record.ObjectHead) bool {
 	return bytes.Equal(a.Version[8:], b.Version[8:]) && a.Tags == b.Tags && a.Readers == b.Readers
+}
+
+// taggedAfter reports whether the tags of a version were set after time t, and not together with its
+// content.
+func taggedAfter(h *record.ObjectHead, t time.Time) bool {
+	return h.Changed.Tags > max(uint64(max(t.UnixMicro(), 0)), h.WrittenMicros())
 }
 
 // commit makes state.Then current again. Errors: errVersionChanged.

@@ -64,6 +64,29 @@ func TestRewindReportsErasedAndUndeletedObjects(t *testing.T) {
 	w.run(pointintime.Request{At: deleted}, outcomeCounts{pointintime.Unknown: 1})
 }
 
+func TestRewindReportsLaterTags(t *testing.T) {
+	w := newTimeline(t, versioned(t, new(Enabled)))
+	tag := func(key string) {
+		require.Value(w.Alter(t.Context(), w.at(key), Alteration{Tags: &[]Tag{{Key: "k"}}}))(t)
+	}
+	for _, key := range []string{"before", "after", "overwritten"} {
+		w.store(t, key, "first")
+	}
+	tag("before")
+
+	good := w.moment()
+	tag("after")
+	tag("overwritten")
+	w.store(t, "overwritten", "second")
+
+	for _, dryRun := range []bool{true, false} {
+		w.run(pointintime.Request{At: good, DryRun: dryRun}, outcomeCounts{pointintime.Unchanged: 1, pointintime.Retagged: 1, pointintime.ContentOnly: 1})
+	}
+	w.wants(t, "overwritten", []byte("first"))
+	w.run(pointintime.Request{At: good}, outcomeCounts{pointintime.Unchanged: 1, pointintime.Retagged: 2})
+	w.run(pointintime.Request{At: w.moment()}, outcomeCounts{pointintime.Unchanged: 3})
+}
+
 func TestRewindNeverMakesLostVersionCurrent(t *testing.T) {
 	w := newTimeline(t, versioned(t, new(Enabled)))
 	w.store(t, "k", large)
