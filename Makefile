@@ -325,6 +325,7 @@ PEERS             := $(CURDIR)/.tools/peers
 MINIO_VERSION     := v0.0.0-20260212201848-7aac2a2c5b7c
 SEAWEEDFS_VERSION := v0.0.0-20261109003541-7506e5f91cd6
 GARAGE_VERSION    := 2.5.0
+WARP_VERSION      := v1.3.1
 peer = mkdir -p $(PEERS) && module=$(1)@$(2) && export GOWORK=off && $(GO) mod download $$module && \
 	cd "$$($(GO) list -m -f '{{.Dir}}' $$module)" && $(GO) build -ldflags '-s -w' -o $@ ./$(3)
 
@@ -336,13 +337,17 @@ $(PEERS)/weed:
 	$(SAY) "Building SeaweedFS (once; some minutes)"
 	@$(call peer,github.com/seaweedfs/seaweedfs,$(SEAWEEDFS_VERSION),weed)
 
+$(PEERS)/warp:
+	$(SAY) "Building MinIO's benchmark tool warp (once; a minute)"
+	@$(call peer,github.com/minio/warp,$(WARP_VERSION),)
+
 $(PEERS)/garage:
 	$(SAY) "Building Garage $(GARAGE_VERSION) (once; a quarter of an hour)"
 	@command -v cargo >/dev/null || { echo 'Garage is built with cargo: install Rust (https://rustup.rs).'; exit 1; }
 	@cargo install garage --version $(GARAGE_VERSION) --locked --root $(PEERS)/cargo
 	@mv $(PEERS)/cargo/bin/garage $@ && rm -r $(PEERS)/cargo
 
-peers: $(PEERS)/minio $(PEERS)/weed $(PEERS)/garage
+peers: $(PEERS)/minio $(PEERS)/weed $(PEERS)/garage $(PEERS)/warp
 
 bench-peers: build peers ## speed beside Garage, MinIO and SeaweedFS, which it builds first (needs Rust); ARGS=-faults: while a node is down
 	@$(GO) run ./bench/cmd/bench -bin $(BIN) -peers $(PEERS) $(ARGS)

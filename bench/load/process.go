@@ -8,9 +8,6 @@ import (
 	"time"
 )
 
-// clockTick is what /proc counts CPU time in: 100 per second on Linux.
-const clockTick = time.Second / 100
-
 // sum adds up what is measured of several processes.
 func sum[N int64 | time.Duration](pids []int, of func(pid int) (N, error)) (all N, err error) {
 	for _, pid := range pids {
@@ -25,28 +22,6 @@ func sum[N int64 | time.Duration](pids []int, of func(pid int) (N, error)) (all 
 
 // CPU is the CPU time that processes have used, user and system.
 func CPU(pids ...int) (time.Duration, error) { return sum(pids, cpu) }
-
-func cpu(pid int) (time.Duration, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0, err
-	}
-	// The command name, in parentheses, may contain spaces.
-	fields := strings.Fields(string(b[strings.LastIndexByte(string(b), ')')+1:]))
-	const user, system = 11, 12 // fields 14 and 15 of proc(5), counted after the name
-	if len(fields) <= system {
-		return 0, fmt.Errorf("/proc/%d/stat: %q", pid, b)
-	}
-	u, err := strconv.ParseInt(fields[user], 10, 64)
-	if err != nil {
-		return 0, err
-	}
-	s, err := strconv.ParseInt(fields[system], 10, 64)
-	if err != nil {
-		return 0, err
-	}
-	return time.Duration(u+s) * clockTick, nil
-}
 
 // PeakMemory is the largest resident size of each of some processes since
 // ResetPeak, added up, in bytes.
@@ -85,4 +60,20 @@ func ResetPeak(pids ...int) error {
 		}
 	}
 	return nil
+}
+
+// Children returns the ids of the child processes of a process.
+func Children(parent int) (pids []int, _ error) {
+	entries, err := os.ReadDir("/proc")
+	for _, entry := range entries {
+		pid, err := strconv.Atoi(entry.Name())
+		if err != nil {
+			continue
+		}
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // the process may have exited
+		if strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", parent)) {
+			pids = append(pids, pid)
+		}
+	}
+	return pids, err
 }

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,7 @@ type Result struct {
 	Elapsed           time.Duration
 	P50, P99, Longest time.Duration
 	CPU               time.Duration
+	ClientCPU         time.Duration // of the load generator
 	Peak              int64
 	ops               []op
 	asked             time.Duration // how long clients began operations
@@ -82,6 +84,9 @@ func (r Result) ItemsPerSecond() float64 { return float64(r.Items) / r.Elapsed.S
 // CPUPerOp is what an operation cost the server.
 func (r Result) CPUPerOp() time.Duration { return r.CPU / time.Duration(max(1, r.Ops)) }
 
+// ClientCPUPerOp is the load generator's CPU time per operation.
+func (r Result) ClientCPUPerOp() time.Duration { return r.ClientCPU / time.Duration(max(1, r.Ops)) }
+
 // CPUPerMiB is the server's CPU time per MiB of payload, or 0 if there was no payload.
 func (r Result) CPUPerMiB() time.Duration {
 	if r.Bytes == 0 {
@@ -134,10 +139,19 @@ func watch(pids []int, load func() []op) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	ownBefore, err := CPU(os.Getpid())
+	if err != nil {
+		return Result{}, err
+	}
 	begin := time.Now()
 	ops := load()
+	ownAfter, err := CPU(os.Getpid())
+	if err != nil {
+		return Result{}, err
+	}
 	r := tally(ops, time.Since(begin))
 	r.ops = ops
+	r.ClientCPU = ownAfter - ownBefore
 	after, err := CPU(pids...)
 	r.CPU = after - cpu
 	return r, err

@@ -36,7 +36,7 @@ func main() {
 	flag.StringVar(&o.write, "write", "", "with -report, -peers, -faults or -idle: write the tables into this page, too")
 	flag.DurationVar(&o.long, "for", 0, "measure memory instead, under a mixed load of this length")
 	flag.DurationVar(&o.steady, "steady", 0, "measure how long single small writes take instead, under an even load of this length")
-	flag.DurationVar(&o.idle, "idle", 0, "measure the memory of idle processes instead, after a rest of this length")
+	flag.DurationVar(&o.idle, "idle", 0, "measure the CPU use and memory of idle processes instead, after a rest of this length")
 	flag.IntVar(&o.slow, "slow", 0, "measure the memory of processes instead, while this many slow clients upload and download")
 	flag.IntVar(&o.visitors, "visitors", 0, "measure small reads instead, beside this many slow streams and a quarter as many paused ones, and beside as many slow uploads as paused streams")
 	faults := flag.Bool("faults", false, "measure three nodes instead of which one is killed, paused or slowed down")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,9 @@ const (
 func sections() []section {
 	return []section{
 		{"setup", reportSetup},
+		{warpSection, reportWarp},
+		{warpStatSection, reportWarpStat},
+		{releaseSection, reportRelease},
 		{oneProcessSection, reportOneProcess},
 		{separateSection, reportReplicated},
 		diskSection("hard disk", 1, requestRows(), oneProcess, "MinIO"),
@@ -54,7 +58,7 @@ func sections() []section {
 		{"scale", reportScale},
 		{"baseline", reportBaseline},
 		{idleSection, func(ctx context.Context, o options) error {
-			o.servers = oneProcessServers + "|" + replicatedServers
+			o.servers = cmp.Or(o.servers, oneProcessServers+"|"+replicatedServers)
 			return runIdle(ctx, o)
 		}},
 		{faultsSection, func(ctx context.Context, o options) error {

@@ -50,6 +50,8 @@ const (
 	fourDisks   = "Hangar, 4 disks"
 	oneCopy     = "Hangar, 1 copy"
 	threeCopies = "Hangar, 3 copies"
+	// otherVersion is the hangar binary in o.peers.
+	otherVersion = "Hangar, other version"
 
 	// listed is the number of keys in the listing workload: two pages. The slowest store would take
 	// too long to write more.
@@ -72,7 +74,7 @@ func servers() []server {
 		{name: "MinIO", durability: "1 copy, synced", baseline: oneProcess, program: "minio", start: startMinIO(1, 1)},
 		{name: "SeaweedFS", durability: "1 copy, not synced", baseline: oneProcess, program: "weed", start: startSeaweedFS(false)},
 		{name: "SeaweedFS, fsync", durability: "1 copy, synced", baseline: oneProcess, writesOnly: true, program: "weed", start: startSeaweedFS(true)},
-		{name: "Hangar, other version", durability: "1 copy, synced", baseline: oneProcess, program: "hangar", start: func(ctx context.Context, s *side, o options) error {
+		{name: otherVersion, durability: "1 copy, synced", baseline: oneProcess, program: "hangar", start: func(ctx context.Context, s *side, o options) error {
 			o.bin = o.peers
 			return s.startOne(ctx, o, s.dataDir())
 		}},
@@ -275,7 +277,8 @@ admin_token = %[10]q
 				return err
 			}
 
-			if err := s.run(ctx, name, peerEnv(s), filepath.Join(o.peers, "garage"), "-c", config, "server"); err != nil {
+			// By default Garage logs every request, which the other stores do not.
+			if err := s.run(ctx, name, peerEnv(s, "RUST_LOG=warn"), filepath.Join(o.peers, "garage"), "-c", config, "server"); err != nil {
 				return err
 			}
 		}

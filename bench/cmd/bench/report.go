@@ -96,6 +96,7 @@ func (c *comparison) publishPeers(section string) error {
 	var b strings.Builder
 	b.WriteString(c.o.turnsCaption() + c.summary("ratio to the best peer"))
 	c.whereAhead(&b, c.servers)
+	b.WriteString("\nCPU time per operation, of the server + of the load generator:\n\n" + c.cpuTable())
 	return c.o.publish(section, b.String())
 }
 

@@ -3,160 +3,172 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"sync/atomic"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
 	"time"
-
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"hangar.example/hangar.git/bench/load"
 )
 
-// The workloads in this file have the defaults of MinIO's benchmark tool warp, and use its client
-// library, minio-go. Unlike load.Client, minio-go signs every chunk of an upload over plain HTTP.
-const (
-	warpClients = 20
-	warpSize    = 10 * mib
-	// warpMix is a cycle of 45 % GET, 30 % stat, 15 % PUT and 10 % DELETE.
-	warpMix = "GSGPGSGDGSGPSGSGPSGD"
-	// warpPrefixKeys is the length of one listing: warp's 10,000 objects divided among its clients.
-	warpPrefixKeys = 500
-	warpPageKeys   = 100
+const warpSection, warpStatSection = "warp", "warp stat"
 
-	warpPut, warpGet, warpMixed, warpList = "put 10MiB", "get 10MiB", "mixed 10MiB", "list 500 keys"
-)
+// warpRun is one command of MinIO's benchmark tool warp.
+type warpRun struct {
+	workload // only its name and its clients are set
+	args     string
+}
 
-// warpWorkloads returns the four workloads. A server writes at most the given number of copies of
-// each byte, and the turns end early if they would fill more than o.space.
-func warpWorkloads(ctx context.Context, o options, copies int64) []workload {
-	w := &warp{ctx: ctx, bodies: newBodies(warpClients, warpSize), stock: stock{"warp/get", o.stock, warpSize}, prefixes: max(o.listed/warpPrefixKeys, 1)}
-	uploads := max(int64(o.space)<<30/(copies*warpSize)-int64(o.stock), 3)
-	mixedUploads := uploads / 3
-	return []workload{
-		{name: warpList, clients: warpClients, limit: 1 << 30, prepare: w.fillPrefixes, work: withSDK(w.list)},
-		{name: warpGet, clients: warpClients, limit: 1 << 30, prepare: w.fillStock, work: withSDK(w.get)},
-		{name: warpMixed, clients: warpClients, limit: mixedUploads * 100 / 15, prepare: w.fillStock, work: withSDK(w.mixed)},
-		{name: warpPut, clients: warpClients, limit: uploads - mixedUploads, work: withSDK(w.put)},
+func warpRuns(o options) []warpRun {
+	run := func(name string, clients int, args ...any) warpRun {
+		return warpRun{workload{name: name, clients: clients}, fmt.Sprintln(args...)}
+	}
+	return []warpRun{
+		run("stat 1KiB", 16, "stat --obj.size 1KiB --objects 1000"),
+		run("get 4KiB", 16, "get --obj.size 4KiB --objects 1000"),
+		run("put 4KiB", 16, "put --obj.size 4KiB"),
+		run(warpList, warpClients, "list --objects", warpClients*warpPrefixKeys),
+		run(warpGet, warpClients, "get --objects", o.stock),
+		run(warpMixed, warpClients, "mixed --objects", max(o.stock, 5*warpClients)), // its deletions must not exhaust them
+		run(warpPut, warpClients, "put"),
 	}
 }
 
-// warp holds the data that the workloads share.
-type warp struct {
-	ctx      context.Context
-	bodies   *bodies
-	stock    stock
-	prefixes int
-	stocked  *load.Client // the client of the last server that received the stock
-	uploads  atomic.Int64
+// reportWarp compares the stores with a load generator that is not Hangar's.
+func reportWarp(ctx context.Context, o options) error {
+	all, err := chosen(o, oneProcessServers)
+	if err != nil {
+		return err
+	}
+	return publishWarp(ctx, o, warpSection, all, warpRuns(o))
 }
 
-// withSDK gives work a minio-go client for the server and credentials of a load.Client.
-func withSDK(work func(*minio.Client) load.Work) func(*load.Client) load.Work {
-	return func(cl *load.Client) load.Work {
-		sdk, err := minio.New(cl.Host, &minio.Options{
-			Creds: credentials.NewStaticV4(cl.KeyID, cl.Secret, ""), Region: region,
-			MaxRetries: 1, // a retry would hide an error
-			Transport:  &http.Transport{MaxIdleConnsPerHost: warpClients, IdleConnTimeout: 5 * time.Second, DisableCompression: true},
-		})
-		if err != nil {
-			return func(int, int) (int64, int64, error) { return 0, 0, err }
+// reportWarpStat shows the share of storage in a HEAD request, by adding a server that has none.
+func reportWarpStat(ctx context.Context, o options) error {
+	all, err := chosen(o, "^(Hangar|Garage)$")
+	if err != nil {
+		return err
+	}
+	return publishWarp(ctx, o, warpStatSection, append(all, floorServer("baseline", 0)), warpRuns(o)[:1])
+}
+
+func publishWarp(ctx context.Context, o options, section string, all []server, runs []warpRun) error {
+	if _, err := os.Stat(filepath.Join(o.peers, "warp")); err != nil {
+		return fmt.Errorf("%w: run `make peers`, or copy warp into the directory of -peers", err)
+	}
+
+	c := &comparison{o: o, servers: all}
+	for _, w := range runs {
+		if !o.runs(w.workload) {
+			continue
 		}
-		return work(sdk)
-	}
-}
-
-func (w *warp) fillStock(cl *load.Client) error {
-	if w.stocked == cl {
-		return nil
-	}
-	w.stocked = cl
-	return w.stock.fillCache(cl)
-}
-
-func (w *warp) prefix(n int) string { return fmt.Sprint("warp/list/", n%w.prefixes) }
-
-func (w *warp) fillPrefixes(cl *load.Client) error {
-	for n := range w.prefixes {
-		if err := fill(w.prefix(n), warpPrefixKeys, kib)(cl); err != nil {
+		results, err := w.compare(ctx, o, all)
+		if err != nil {
 			return err
 		}
+		c.add(w.workload, results)
 	}
-	return nil
+
+	return o.publish(section, o.turnsCaption()+c.summary("ratio to the best other")+
+		"\nCPU time per operation, of the server + of warp:\n\n"+c.cpuTable())
 }
 
-// upload writes an object under a new key for client c.
-func (w *warp) upload(sdk *minio.Client, c int) (key string, err error) {
-	key = fmt.Sprintf("warp/put/%d/%d", c, w.uploads.Add(1))
-	_, err = sdk.PutObject(w.ctx, bucket, key, bytes.NewReader(w.bodies.next(c)), warpSize, minio.PutObjectOptions{})
-	return key, err
-}
+// compare returns the median turn of each server. Every turn gets a new instance.
+func (w warpRun) compare(ctx context.Context, o options, all []server) (map[string]load.Result, error) {
+	turns := map[string][]load.Result{}
+	for _, v := range slices.Repeat(all, o.rounds) {
+		err := v.with(ctx, o, func(s *side) error {
+			if err := calm(ctx, o.dir, []*side{s}); err != nil {
+				return err
+			}
+			r, err := w.run(ctx, o, s)
+			if err != nil {
+				return err
+			}
 
-func (w *warp) put(sdk *minio.Client) load.Work {
-	return func(c, _ int) (int64, int64, error) {
-		_, err := w.upload(sdk, c)
-		return warpSize, 0, err
-	}
-}
-
-func (w *warp) get(sdk *minio.Client) load.Work {
-	return func(c, i int) (int64, int64, error) {
-		object, err := sdk.GetObject(w.ctx, bucket, w.stock.key(c, i), minio.GetObjectOptions{})
+			fmt.Fprintf(os.Stderr, "%s: %s: %s, %s\n", v.name, w.name, w.cell(r), cpuCell(r))
+			turns[v.name] = append(turns[v.name], r)
+			return nil
+		})
 		if err != nil {
-			return 0, 0, err
+			return nil, fmt.Errorf("%s: warp %s: %w", v.name, w.name, err)
 		}
-		n, err := io.Copy(io.Discard, object)
-		if err == nil && n != warpSize {
-			err = fmt.Errorf("read %d of %d bytes", n, warpSize)
-		}
-		return n, 0, errors.Join(err, object.Close())
 	}
+
+	medians := map[string]load.Result{}
+	for name, results := range turns {
+		medians[name] = median(results)
+	}
+	return medians, nil
 }
 
-// mixed has all clients share one cycle of warpMix, so that a slow server gets the same mix as a
-// fast one. It deletes the objects that it uploaded, and uploads another if there is none.
-func (w *warp) mixed(sdk *minio.Client) load.Work {
-	var next atomic.Int64
-	get := w.get(sdk)
-	deletable := make(chan string, 10*warpClients)
-	return func(c, i int) (int64, int64, error) {
-		switch warpMix[int(next.Add(1))%len(warpMix)] {
-		case 'G':
-			return get(c, i)
-		case 'S':
-			_, err := sdk.StatObject(w.ctx, bucket, w.stock.key(c, i), minio.StatObjectOptions{})
-			return 0, 0, err
-		case 'D':
-			select {
-			case key := <-deletable:
-				return 0, 0, sdk.RemoveObject(w.ctx, bucket, key, minio.RemoveObjectOptions{})
-			default:
-			}
-		}
-
-		key, err := w.upload(sdk, c)
-		select {
-		case deletable <- key:
-		default: // enough are waiting
-		}
-		return warpSize, 0, err
+// run measures one turn. Throughput and CPU time exclude the uploads that prepare it.
+func (w warpRun) run(ctx context.Context, o options, s *side) (load.Result, error) {
+	args := append(strings.Fields(w.args), "--host", s.client.Host, "--region", region, "--bucket", bucket, "--noclear", "--json",
+		"--concurrent", fmt.Sprint(w.clients), "--duration", o.turn.String())
+	var output bytes.Buffer
+	cmd := exec.CommandContext(ctx, filepath.Join(o.peers, "warp"), args...)
+	cmd.Env = peerEnv(s, "WARP_ACCESS_KEY="+keyID, "WARP_SECRET_KEY="+secret)
+	cmd.Dir = s.dir // for the file with its results
+	cmd.Stdout = &output
+	cmd.Stderr = os.Stderr
+	if err := cmd.Start(); err != nil {
+		return load.Result{}, err
 	}
+
+	stopServerRecording := recordCPU(s.pids()...)
+	stopClientRecording := recordCPU(cmd.Process.Pid)
+	err := cmd.Wait()
+	serverCPU := stopServerRecording()
+	clientCPU := stopClientRecording()
+	if err != nil {
+		return load.Result{}, fmt.Errorf("%w: %.500s", err, &output)
+	}
+
+	r, began, err := parseWarpReport(output.Bytes())
+	if err != nil {
+		return r, err
+	}
+	r.CPU = serverCPU.during(began, r.Elapsed)
+	r.ClientCPU = clientCPU.during(began, r.Elapsed)
+	r.Peak, err = load.PeakMemory(s.pids()...)
+	return r, err
 }
 
-func (w *warp) list(sdk *minio.Client) load.Work {
-	return func(c, _ int) (_, keys int64, err error) {
-		for object := range sdk.ListObjectsIter(w.ctx, bucket, minio.ListObjectsOptions{Prefix: w.prefix(c) + "/", Recursive: true, MaxKeys: warpPageKeys}) {
-			if object.Err != nil {
-				return 0, 0, object.Err
-			}
-			keys++
-		}
-		if keys != warpPrefixKeys {
-			err = fmt.Errorf("listed %d of %d keys", keys, warpPrefixKeys)
-		}
-		return 0, keys, err
+// parseWarpReport reads the totals of `warp --json`. They include failed requests, so a report with
+// errors is refused.
+func parseWarpReport(output []byte) (r load.Result, began time.Time, err error) {
+	var report struct {
+		Total struct {
+			Requests    int64     `json:"total_requests"`
+			Objects     int64     `json:"total_objects"`
+			Bytes       int64     `json:"total_bytes"`
+			Errors      int64     `json:"total_errors"`
+			FirstErrors []string  `json:"first_errors"`
+			Start       time.Time `json:"start_time"`
+			End         time.Time `json:"end_time"`
+		} `json:"total"`
 	}
+	if err := json.Unmarshal(output, &report); err != nil {
+		return r, began, fmt.Errorf("%w in the output %.500q", err, output)
+	}
+
+	total := report.Total
+	if total.Errors > 0 {
+		return r, began, fmt.Errorf("%d requests failed: %s", total.Errors, strings.Join(total.FirstErrors, "; "))
+	}
+	if total.Requests == 0 {
+		return r, began, errors.New("the report has no requests: use the version of warp that `make peers` builds")
+	}
+
+	r = load.Result{Ops: total.Requests, Bytes: total.Bytes, Elapsed: total.End.Sub(total.Start)}
+	if total.Objects > total.Requests { // a listing
+		r.Items = total.Objects
+	}
+	return r, total.Start, nil
 }
