@@ -76,6 +76,11 @@ func (s *file) prefetch(at Location) bool {
 	if !ok || at.StoredBytes <= prefetchFrom {
 		return false
 	}
+
+	// A prefetch is a series of requests. If two series interleave, the disk seeks between all of them.
+	s.readers.mu.Lock()
+	defer s.readers.mu.Unlock()
+
 	from, to := s.readers.plan(at.Offset-recordHeader, at.End())
 	if to = min(to, s.written.Load()); from < to {
 		f.Prefetch(from, to-from)
@@ -83,7 +88,7 @@ func (s *file) prefetch(at Location) bool {
 	return to > at.End()
 }
 
-// readAhead tracks the sequential readers of a file. It does no I/O, and is safe for concurrent use.
+// readAhead tracks the sequential readers of a file.
 type readAhead struct {
 	mu   sync.Mutex
 	runs [trackedReaders]run // most recently used first; guarded by mu
@@ -94,11 +99,8 @@ type readAhead struct {
 type run struct{ start, end, consumed, requested int64 }
 
 // plan returns the range to prefetch for a read of the given range. The result includes the read
-// itself: asking for cached pages is cheap, and they may have been evicted.
+// itself: asking for cached pages is cheap, and they may have been evicted. The caller holds mu.
 func (a *readAhead) plan(from, to int64) (int64, int64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-
 	r, slot := run{start: from, end: to}, len(a.runs)-1
 	for i, old := range a.runs {
 		if old.consumed > 0 && from > old.end-reorderBytes && to < old.end+reorderBytes {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -132,6 +131,7 @@ type reader struct {
 	started     chan struct{} // closed once the last background fetch has begun
 	width       int           // target length of window: see adapt
 	slow        bool          // the next block is requested without read-ahead
+	diskBound   bool          // the last block was delayed as by a hard disk
 	current     *fetch        // the block that the caller is reading
 	rest        []byte        // the unread bytes of current
 	err         error         // returned by all further reads
@@ -154,16 +154,17 @@ type position struct {
 
 // fetch is a requested block. plain and err are valid once arrived is done.
 type fetch struct {
-	from     position // of the reader before this request
-	hash     object.Hash
-	place    clientkey.Place
-	plain    []byte
-	lo, hi   int64 // the wanted byte range of the block
-	size     int64 // of the whole block
-	err      error
-	inline   bool // plain comes from a manifest row, and holds no token
-	arrived  sync.WaitGroup
-	inFlight atomic.Bool
+	from      position // of the reader before this request
+	requested time.Time
+	hash      object.Hash
+	place     clientkey.Place
+	plain     []byte
+	lo, hi    int64 // the wanted byte range of the block
+	size      int64 // of the whole block
+	err       error
+	inline    bool // plain comes from a manifest row, and holds no token
+	arrived   sync.WaitGroup
+	inFlight  atomic.Bool
 }
 
 // Read implements io.Reader.
@@ -288,7 +289,9 @@ func (r *reader) advance() error {
 	}
 	f := r.window[0]
 	r.window = r.window[1:]
+	began := time.Now()
 	f.arrived.Wait()
+	r.diskBound = time.Since(began) >= diskWait && time.Since(f.requested) < congestedFetch
 	r.current = f
 	if f.err == nil && int64(len(f.plain)) != f.size {
 		f.err = fault.New(fault.Corrupt, "block %s has %d bytes, its list says %d", f.hash, len(f.plain), f.size)
@@ -298,24 +301,6 @@ func (r *reader) advance() error {
 	}
 	r.rest = f.plain[f.lo:f.hi]
 	return nil
-}
-
-// minWidth is the smallest window with read-ahead: the block being read and the next one.
-const minWidth = 2
-
-// adapt widens the window while the client waits for blocks, and narrows it while blocks wait for
-// the client. A slow client gets no read-ahead.
-func (r *reader) adapt() {
-	switch {
-	case r.slow:
-		r.width, r.slow = 1, false
-	case len(r.window) == 0:
-		r.width = max(r.width, min(minWidth, r.p.cfg.ReadWindow))
-	case r.window[0].inFlight.Load():
-		r.width = r.p.cfg.ReadWindow
-	case r.width > minWidth && !slices.ContainsFunc(r.window, func(f *fetch) bool { return f.inFlight.Load() }):
-		r.width--
-	}
 }
 
 // requestNext requests the next block, and reports whether it did. If the window is not empty, it
@@ -365,6 +350,7 @@ func (r *reader) requestNext() (bool, error) {
 // send fetches a block: synchronously if it is the only one left, and otherwise in the background.
 func (r *reader) send(f *fetch) {
 	alone := len(r.window) == 0 && r.unrequested == 0
+	f.requested = time.Now()
 	r.window = append(r.window, f)
 	switch {
 	case f.inline:

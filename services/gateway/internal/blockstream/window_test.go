@@ -141,3 +141,55 @@ func TestReadAheadFollowsTheSlowerSide(t *testing.T) {
 		}
 	})
 }
+
+// delayedBlocks is a block store whose reads take a fixed time.
+type delayedBlocks struct {
+	blockapi.Store
+	delay time.Duration
+}
+
+func (d delayedBlocks) Get(ctx context.Context, hash object.Hash) ([]byte, error) {
+	time.Sleep(d.delay)
+	return d.Store.Get(ctx, hash)
+}
+
+func TestOnlyHardDisksGetAWideWindow(t *testing.T) {
+	const blocks = 200
+	for _, c := range []struct {
+		name                string
+		delay               time.Duration
+		others, least, most int64 // in blocks
+	}{
+		{"SSD", time.Millisecond, 0, 2, 4},
+		{"hard disks", 15 * time.Millisecond, 0, 12, 16},
+		{"hard disks beside other downloads", 15 * time.Millisecond, 16, 2, 4},
+		{"slow link", time.Second, 0, 2, 4},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPipeline()
+			src := p.put(t, blocks)
+			p.blocks = delayedBlocks{p.blocks, c.delay}
+			for range c.others {
+				p.reads.try(t.Context())
+			}
+
+			r, err := p.Open(t.Context(), src, 0, blocks*testBlock)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer r.Close()
+
+			var widest int64
+			for range blocks {
+				if _, err := io.CopyN(io.Discard, r, testBlock); err != nil {
+					t.Fatal(err)
+				}
+				synctest.Wait()
+				widest = max(widest, p.reads.pool.Used()-c.others)
+			}
+			if widest < c.least || widest > c.most {
+				t.Errorf("%s: the window reached %d blocks, want %d to %d", c.name, widest, c.least, c.most)
+			}
+		})
+	}
+}
