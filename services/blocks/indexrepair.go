@@ -13,7 +13,7 @@ import (
 
 // indexCheckInterval is the interval between checks for a damaged index. While a repair keeps
 // failing, the delay grows up to indexRepairMaxDelay.
-const indexCheckInterval, indexRepairMaxDelay = 250 * time.Millisecond, time.Minute
+const indexCheckInterval, indexRepairMaxDelay = time.Second, time.Minute
 
 // startIndexRepair starts the worker that recovers lost index entries from the segment files, the
 // metadata and other nodes. The worker runs until the lifecycle group stops.

@@ -7,11 +7,12 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
-// listIndexPoll is the interval between checks for maintenance work on the listing index. While
-// maintenance fails, the interval grows to listIndexMaxBackoff.
-const listIndexPoll, listIndexMaxBackoff = 100 * time.Millisecond, time.Minute
+// listIndexPause is the shortest time between two runs of the listing index's maintenance. While
+// maintenance fails, the pause grows to listIndexMaxBackoff.
+const listIndexPause, listIndexMaxBackoff = 100 * time.Millisecond, time.Minute
 
 // listIndexWorker builds and compacts the listing index: see package listindex.
 type listIndexWorker struct {
@@ -32,8 +33,26 @@ func (s *Service) newListIndexWorker(n node) (*listIndexWorker, error) {
 }
 
 func (r *listIndexWorker) run(ctx context.Context) error {
-	when := work.Schedule{Period: listIndexPoll, Prompt: true, Retry: 2 * listIndexPoll, MaxRetry: listIndexMaxBackoff}
+	when := work.Schedule{
+		Period: listIndexMaxBackoff, Poll: listIndexPause, Prompt: true, Wait: r.wait,
+		Retry: 2 * listIndexPause, MaxRetry: listIndexMaxBackoff,
+	}
 	return r.work.Repeat(ctx, when, r.work.Reporting(r.maintain))
+}
+
+// wait spends a pause, and then sleeps until there is work, or until the job's period has passed.
+func (r *listIndexWorker) wait(ctx context.Context, pause time.Duration) {
+	patience.Doze(ctx, pause, nil)
+	if r.pending {
+		return
+	}
+
+	select {
+	case <-r.rows.ListIndexDue():
+		r.pending = true
+	case <-time.After(listIndexMaxBackoff - pause):
+	case <-ctx.Done():
+	}
 }
 
 // maintain does all pending maintenance of the listing index. The first call also records this

@@ -116,6 +116,9 @@ func (s Schedule) wait(ctx context.Context, ended time.Time, took time.Duration,
 	case s.Pause != nil:
 		pause = s.Pause(took)
 	}
+	if failures == 0 {
+		pause = coalesce(time.Now(), pause, cmp.Or(s.Poll, s.Period))
+	}
 
 	ctx, cancel := simtime.Interrupt(ctx, ended.Add(pause))
 	defer cancel()
@@ -125,4 +128,24 @@ func (s Schedule) wait(ctx context.Context, ended time.Time, took time.Duration,
 		return
 	}
 	patience.Doze(ctx, pause, s.Wake)
+}
+
+// Waking an idle process costs more than most checks do, so frequent jobs wake together.
+const (
+	// coalesceGrid is the distance between the moments at which they wake.
+	coalesceGrid = time.Second
+	// maxCoalesced is the longest period of such a job.
+	maxCoalesced = 5 * time.Second
+)
+
+// coalesce shortens a pause by up to a tenth, toward the grid. A job reaches the grid within ten runs,
+// and then keeps its period. It never runs later than it would have.
+func coalesce(now time.Time, pause, period time.Duration) time.Duration {
+	grid := min(period, coalesceGrid)
+	if pause <= 0 || period < coalesceGrid/2 || period > maxCoalesced || period%grid != 0 {
+		return pause
+	}
+
+	end := now.Add(pause)
+	return pause - min(end.Sub(end.Truncate(grid)), pause/10)
 }

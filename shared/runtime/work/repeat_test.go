@@ -82,3 +82,26 @@ func TestTaskKeepsItsLastCompletionAcrossARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestFrequentJobsWakeTogetherAndNeverLate(t *testing.T) {
+	const takes = time.Millisecond
+	for _, period := range []time.Duration{500 * time.Millisecond, time.Second, 5 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(937 * time.Millisecond)
+			ctx, cancel := context.WithTimeout(t.Context(), 20*period)
+			defer cancel()
+
+			last := time.Now()
+			err := open(t, work.Options{}).Repeat(ctx, "job", work.Schedule{Period: period}, func(ctx context.Context) error {
+				if interval := time.Since(last); interval < period*9/10 || interval > period+takes {
+					t.Errorf("got a run after %v, want %v or up to a tenth less", interval, period)
+				}
+				last = time.Now()
+				return patience.Sleep(ctx, takes)
+			})
+			if want := last.Truncate(min(period, time.Second)); err != nil || !last.Equal(want) {
+				t.Errorf("period %v: got the last run at %v and the error %v, want %v", period, last, err, want)
+			}
+		})
+	}
+}
