@@ -83,6 +83,11 @@ func (a Algorithm) Header() string { return known[a].header }
 
 // FromHeader finds the algorithm whose values the header called name carries.
 func FromHeader(name string) (Algorithm, bool) {
+	const prefix = "x-amz-checksum-" // spares the other headers of every request the search
+	if len(name) < len(prefix) || !strings.EqualFold(name[:len(prefix)], prefix) {
+		return "", false
+	}
+
 	for _, a := range Algorithms {
 		if strings.EqualFold(a.Header(), name) {
 			return a, true
