@@ -61,19 +61,3 @@ func ResetPeak(pids ...int) error {
 	}
 	return nil
 }
-
-// Children returns the ids of the child processes of a process.
-func Children(parent int) (pids []int, _ error) {
-	entries, err := os.ReadDir("/proc")
-	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue
-		}
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // the process may have exited
-		if strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", parent)) {
-			pids = append(pids, pid)
-		}
-	}
-	return pids, err
-}

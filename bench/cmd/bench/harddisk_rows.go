@@ -38,6 +38,7 @@ var (
 	diskManySmall  = stock{"many-small", 400, 128 * kib}
 	diskMedium     = stock{"medium", 24, 4 * mib}
 	diskLarge      = stock{"large", 4, 64 * mib}
+	diskRepeated   = stock{"repeated", 2, 64 * mib}
 	diskConcurrent = stock{"concurrent", 8, 64 * mib}
 	diskMultipart  = stock{"multipart", 1, 256 * mib}
 )
@@ -55,6 +56,7 @@ func requestRows() []diskRow {
 		putRow("PUT 128 KiB, 16 clients", diskManySmall, 16),
 		putRow("PUT 4 MiB", diskMedium, 1),
 		putRow("PUT 64 MiB", diskLarge, 1),
+		{"PUT 64 MiB that is stored already", diskRepeated, diskRepeated.count, 1, (*diskRun).putAgain},
 		putRow("PUT 64 MiB, 8 clients", diskConcurrent, 8),
 		{"PUT 256 MiB, multipart by the aws cli", diskMultipart, 1, 1, (*diskRun).awsCopy},
 		{"GET 4 KiB", diskManyTiny, 80, 1, (*diskRun).get},
@@ -103,6 +105,17 @@ func (d *diskRun) put(row diskRow) (load.Work, error) {
 		_, err := d.client.Do(http.MethodPut, fmt.Sprintf("%s/%08d", row.objects.prefix, i), "", b.next(c), true)
 		return int64(row.objects.size), 0, err
 	}, nil
+}
+
+// putAgain uploads the content of an existing object under new keys.
+func (d *diskRun) putAgain(row diskRow) (load.Work, error) {
+	body := newBodies(1, row.objects.size).next(0)
+	work := func(_, i int) (int64, int64, error) {
+		_, err := d.client.Do(http.MethodPut, fmt.Sprintf("%s/%08d", row.objects.prefix, i), "", body, true)
+		return int64(len(body)), 0, err
+	}
+	_, _, err := work(0, row.count)
+	return work, err
 }
 
 // get reads each object at most once, and not in the order of the uploads.
