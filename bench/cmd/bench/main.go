@@ -103,7 +103,7 @@ func exit(err error) {
 // reportFlags defines the flag -report and its settings.
 func (o *options) reportFlags() (report *bool) {
 	flag.StringVar(&o.sections, "sections", "", "with -report: measure only sections whose name matches this expression")
-	flag.IntVar(&o.space, "space", 16, "with -report: GiB that warp's workloads may write to the disk in a round; turns end early at this limit")
+	flag.IntVar(&o.space, "space", 16, "with -report: GiB that put and mixed may write to the disk in a round, except under warp itself; turns end early at this limit")
 	flag.IntVar(&o.stock, "stock", 32, "with -report: objects of 10 MiB that get and mixed read")
 	flag.IntVar(&o.listed, "listed", 2000, "with -report: objects that list reads, 500 per prefix")
 	flag.IntVar(&o.refill, "refill", 3000, "with -report: MiB of large objects on the replaced disk, and a quarter as much of small ones; needs four times the space")
