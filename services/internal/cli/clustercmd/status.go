@@ -106,8 +106,12 @@ func awaitControlHosts(c *command.CLI, cmd *cobra.Command) (*adminv2.Overview, e
 	}
 }
 
+// maxNodesWithTransports is the largest cluster for which the status lists the direct connections.
+const maxNodesWithTransports = 24
+
 // printTransports prints whether each process reaches the storage nodes directly or over NATS.
-// Nodes of one service that a process reaches in the same way share a line.
+// Nodes of one service that a process reaches in the same way share a line. For a large cluster, it
+// prints only the fallbacks to NATS.
 func printTransports(p *terminal.Page, nodes []adminv2.NodeStatus) {
 	type transport struct{ payload, why string }
 	payloads := map[adminv2.NodeID]string{}
@@ -122,6 +126,9 @@ func printTransports(p *terminal.Page, nodes []adminv2.NodeStatus) {
 
 		to, order := map[transport][]string{}, []transport{}
 		for _, w := range n.Ways {
+			if w.Why == "" && len(nodes) > maxNodesWithTransports {
+				continue
+			}
 			t := transport{cmp.Or(payloads[w.To], "Requests"), w.Why}
 			if to[t] == nil {
 				order = append(order, t)

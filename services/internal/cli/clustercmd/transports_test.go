@@ -22,3 +22,12 @@ func TestTransportsNameTheirPayload(t *testing.T) {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
+
+func TestLargeClusterListsOnlyFallbacks(t *testing.T) {
+	gateway := adminv2.NodeStatus{ID: "g", Service: "gateway", IsUp: true, Ways: []adminv2.Way{{To: "b1"}, {To: "b2", Why: "timeout"}}}
+	page := terminal.NewPage(io.Discard, false, time.Now())
+	printTransports(page, append(make([]adminv2.NodeStatus, maxNodesWithTransports), gateway))
+	if got, want := page.String(), "Requests travel over NATS from gateway g to b2: timeout\n"; got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
