@@ -31,7 +31,9 @@ import (
 
 const (
 	replicationFactor = 3
-	memoryLimit       = 8 << 30
+	memoryLimit       = 7 << 30
+	// startedAtOnce keeps starting nodes within their timeouts, although they share the CPUs.
+	startedAtOnce = 20
 	// patient bounds the steps in which all nodes take part.
 	patient = 5 * time.Minute
 )
@@ -85,6 +87,7 @@ func startCluster(t *testing.T, size int, env ...string) *cluster {
 
 	c.adminURL = "http://" + c.start("admin")[0].AdminAddr
 	c.grow(size)
+	c.awaitHoldings() // until then, nodes are busy with the layout
 	c.createBucket()
 	c.s3 = harness.SDK("http://" + c.start("gateway")[0].S3Addr)
 	return c
@@ -153,7 +156,10 @@ func (c *cluster) configure(service string, ready chan<- nodeapi.Node) func() er
 
 // grow adds n nodes of each storage service, and waits for the end of the layout change.
 func (c *cluster) grow(n int) (added []nodeapi.Node) {
-	added = c.start(slices.Repeat([]string{"meta", "blocks"}, n)...)
+	for services := range slices.Chunk(slices.Repeat([]string{"meta", "blocks"}, n), startedAtOnce) {
+		added = append(added, c.start(services...)...)
+	}
+	c.t.Logf("%d nodes have started", len(added))
 	c.size += n
 	c.awaitAllUp()
 

@@ -16,15 +16,17 @@ import (
 )
 
 var (
-	sizesFlag = flag.String("sizes", harness.Size("3,10", "3,10,30,100"), "nodes of each storage service; the first size is the baseline")
-	tableFlag = flag.String("table", "", "write the results to this file, as a Markdown table")
+	sizesFlag      = flag.String("sizes", harness.Size("3,10", "3,10,30,100"), "nodes of each storage service; the first size is the baseline")
+	partsFlag      = flag.String("parts", harness.Size("requests,hints,status", "requests,deletes,hints,batches,idle,growth,status"), "measurements, in order")
+	repairInterval = flag.Duration("interval", time.Minute, "repair interval of the nodes, and duration of the idle measurement")
+	tableFlag      = flag.String("table", "", "write the results to this file, as a Markdown table")
 )
 
 const (
 	// tolerance is the factor by which a cost may exceed that of the smallest cluster.
 	tolerance = 1.2
-	// repairInterval is a tenth of the default.
-	repairInterval = time.Minute
+	// defaultRepairInterval is the interval to which the traffic of comparisons is scaled.
+	defaultRepairInterval = 10 * time.Minute
 )
 
 // TestCostsDoNotGrowWithTheCluster measures the same work on clusters of several sizes.
@@ -63,14 +65,21 @@ func (r *report) measure(t *testing.T, size int) {
 		c.putObject(fmt.Sprint("stored/", i), oneBlock)
 	}
 
-	r.measureRequests(c)
-	r.measureDeletes(c)
-	if harness.IsLong() {
-		r.measureBatches(c)
-		r.measureIdle(c)
-		r.measureGrowth(c)
+	parts := map[string]func(*cluster){
+		"requests": r.measureRequests, "deletes": r.measureDeletes, "hints": r.measureHints, "batches": r.measureBatches,
+		"idle": r.measureIdle, "growth": r.measureGrowth, "status": r.measureStatus,
 	}
-	r.measureStatus(c)
+	for name := range strings.SplitSeq(*partsFlag, ",") {
+		if parts[name] == nil {
+			t.Fatalf("-parts: there is no part %q", name)
+		}
+
+		before := len(r.rows)
+		parts[name](c)
+		for _, row := range r.rows[before:] {
+			t.Logf("%s: %s", row.name, row.text)
+		}
+	}
 }
 
 // report holds the results for one cluster.

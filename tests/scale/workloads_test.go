@@ -8,7 +8,6 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
-	"hangar.example/hangar.git/tests/harness"
 )
 
 // Object sizes.
@@ -40,16 +39,18 @@ func (r *report) measureRequests(c *cluster) {
 }
 
 func (r *report) measureDeletes(c *cluster) {
-	if harness.IsLong() {
-		c.awaitCollection()
-		r.addBounded("DELETE 128 KiB, with deferred work", c.sample("stored/", 5, c.deleteAndCollect)...)
-	}
+	c.awaitCollection()
+	r.addBounded("DELETE 128 KiB, with deferred work", c.sample("stored/", 5, c.deleteAndCollect)...)
+}
 
-	// Block nodes that check one row at the same time must retry, so on a busy machine only the
-	// hints have a steady cost.
+// measureHints checks the part of a DELETE's deferred work that has a steady cost on a busy machine.
+// The rest varies, because block nodes that check one row at the same time must retry.
+func (r *report) measureHints(c *cluster) {
 	var hints []cost
 	for i := range samples {
-		seen := c.measure(func() { c.deleteAndAwaitHints(fmt.Sprint("block/", i)) })
+		key := fmt.Sprint("hinted/", i)
+		c.putObject(key, oneBlock)
+		seen := c.measure(func() { c.deleteAndAwaitHints(key) })
 		hints = append(hints, seen.only(kindHint).delivered())
 	}
 	fewest := ranked(hints, 0)
@@ -59,9 +60,8 @@ func (r *report) measureDeletes(c *cluster) {
 	r.add("DELETE 128 KiB: only the hints to block nodes", "%v", fewest)
 
 	c.eventually("the hints free the blocks on all replicas", func() error {
-		sum, err := c.holdings("*")
-		want := c.liveBlocks() * replicationFactor
-		return errors.Join(err, require.That(sum.blocks <= want, "the nodes hold %d blocks, want %d", sum.blocks, want))
+		blocks, _ := c.leftovers()
+		return require.That(blocks == 0, "%d blocks are left", blocks)
 	})
 }
 
@@ -109,17 +109,17 @@ func (r *report) measureBatches(c *cluster) {
 // awaitCollection waits until no deletion has deferred work left.
 func (c *cluster) awaitCollection() {
 	c.eventually("garbage and tombstones are collected", func() error {
-		sum, err := c.holdings("*")
-		return errors.Join(err, require.That(sum.garbage == 0 && sum.blocks <= c.liveBlocks()*replicationFactor, "the nodes hold %+v", sum))
+		blocks, garbage := c.leftovers()
+		return require.That(blocks+garbage == 0, "%d blocks and %d tombstones or owners are left", blocks, garbage)
 	})
 }
 
 // measureIdle counts the messages that the storage nodes send and receive without clients.
 func (r *report) measureIdle(c *cluster) {
-	time.Sleep(repairInterval + 10*time.Second) // each node compares its last changes with all its peers
+	time.Sleep(*repairInterval * 7 / 6) // each node compares its last changes with all its peers
 	c.reset()
 	began := time.Now()
-	time.Sleep(repairInterval)
+	time.Sleep(*repairInterval)
 
 	seen := c.read().filter(func(f flow) bool { return f.service == "meta" || f.service == "blocks" })
 	nodeMinutes := float64(2*c.size) * time.Since(began).Minutes()
@@ -128,31 +128,34 @@ func (r *report) measureIdle(c *cluster) {
 	// The admin service polls each node about once a minute, and samples statistics every five, so
 	// the window has an arbitrary number of these. measureStatus has the cost of one poll.
 	seen = seen.filter(func(f flow) bool { return f.kind != kindStatus && !f.ofAdmin() })
-	comparisons := seen.only("meta.digests", "blocks.digests").total()
+	comparisons := seen.only("meta.digests", "blocks.digests").total().per(float64(defaultRepairInterval) / float64(*repairInterval))
 	others := seen.without("meta.digests", "blocks.digests").total()
-	r.addBounded("idle node per minute, sent and received", others.plus(comparisons.per(10)).per(nodeMinutes))
+	r.addBounded("idle node per minute, sent and received", others.plus(comparisons).per(nodeMinutes))
 }
 
-// measureGrowth adds a node of each service, and compares the traffic with the data that they receive.
+// measureGrowth adds a node of each service, and compares the traffic with the data that has changed
+// its node. That includes moves to old nodes with spare room. Package layout bounds the moves.
 func (r *report) measureGrowth(c *cluster) {
+	before := c.awaitHoldings()
 	c.reset()
-	added := c.grow(1)
+	c.grow(1)
 	seen := c.read()
 	c.t.Logf("growth: %v", seen)
 
 	var rows, blockBytes int64
-	for _, n := range added {
-		held := require.Value(c.holdings(n.ID.String()))(c.t)
-		rows += held.rows
-		blockBytes += held.blockBytes
+	for node, after := range c.awaitHoldings() {
+		rows += max(0, after.rows-before[node].rows)
+		blockBytes += max(0, after.blockBytes-before[node].blockBytes)
 	}
 
 	fetched := seen.only(kindDirect, "blocks.get").filter(func(f flow) bool { return f.service == "blocks" }).delivered().bytes
 	if fetched > tolerance*float64(blockBytes) {
-		c.t.Errorf("block nodes fetched %.0f bytes, want at most %v times the %d on the new node", fetched, tolerance, blockBytes)
+		c.t.Errorf("block nodes fetched %.0f bytes, want at most %v times the %d that have moved", fetched, tolerance, blockBytes)
 	}
-	r.add("one more node: block bytes sent ÷ bytes that it stores", "%.2f", fetched/float64(blockBytes))
-	c.t.Logf("the new metadata node has %d rows", rows)
+	r.add("one more node: block bytes sent ÷ bytes moved", "%.2f", fetched/float64(blockBytes))
+
+	copying := seen.only(kindDirect, "meta.row").filter(func(f flow) bool { return f.service == "meta" }).delivered()
+	r.add("one more node: traffic per moved row", "%v", copying.per(float64(rows)))
 }
 
 // measureStatus makes the calls behind `hangar status` and the console's overview.
@@ -183,28 +186,36 @@ func (r *report) measureStatus(c *cluster) {
 // holdings are the contents of storage nodes. Garbage counts tombstones and queued block owners.
 type holdings struct{ blocks, blockBytes, rows, garbage int64 }
 
-// holdings sums up the statistics of a node, or of all for "*".
-func (c *cluster) holdings(node string) (sum holdings, err error) {
-	var nodes struct{ Success map[string]nodeapi.Statistics }
-	if err := c.get("GetNodeStatistics?node="+node, &nodes); err != nil {
-		return sum, err
-	}
+// awaitHoldings returns the contents of each storage node, once none is too busy to answer.
+func (c *cluster) awaitHoldings() map[string]holdings {
+	held := map[string]holdings{}
+	c.eventually("all storage nodes send statistics", func() error {
+		var nodes struct{ Success map[string]nodeapi.Statistics }
+		err := c.get("GetNodeStatistics?node=*", &nodes)
 
-	answered := 0
-	for _, s := range nodes.Success {
-		if s.Blocks != nil {
-			answered++
-			sum.blocks += s.Blocks.Blocks
-			sum.blockBytes += s.Blocks.LiveBytes
-			sum.garbage += s.Blocks.UnverifiedOwners
-		}
-		if s.Rows != nil {
-			answered++
-			sum.rows += s.Rows.Rows
-			for _, table := range s.Rows.Tables {
-				sum.garbage += table.Vacant
+		clear(held)
+		for id, s := range nodes.Success {
+			switch {
+			case s.Blocks != nil:
+				held[id] = holdings{blocks: s.Blocks.Blocks, blockBytes: s.Blocks.LiveBytes, garbage: s.Blocks.UnverifiedOwners}
+			case s.Rows != nil:
+				h := holdings{rows: s.Rows.Rows}
+				for _, table := range s.Rows.Tables {
+					h.garbage += table.Vacant
+				}
+				held[id] = h
 			}
 		}
+		return errors.Join(err, require.That(len(held) == 2*c.size, "%d nodes have answered", len(held)))
+	})
+	return held
+}
+
+// leftovers counts the replicas of deleted blocks, and the garbage of all nodes.
+func (c *cluster) leftovers() (blocks, garbage int64) {
+	for _, h := range c.awaitHoldings() {
+		blocks += h.blocks
+		garbage += h.garbage
 	}
-	return sum, require.That(answered == 2*c.size || node != "*" && answered == 1, "%d nodes have sent statistics", answered)
+	return max(0, blocks-c.liveBlocks()*replicationFactor), garbage
 }
