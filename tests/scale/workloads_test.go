@@ -46,10 +46,14 @@ func (r *report) measureDeletes(c *cluster) {
 // measureHints checks the part of a DELETE's deferred work that has a steady cost on a busy machine.
 // The rest varies, because block nodes that check one row at the same time must retry.
 func (r *report) measureHints(c *cluster) {
+	for i := range samples {
+		c.putObject(fmt.Sprint("hinted/", i), oneBlock)
+	}
+	c.awaitReplicas() // a hint that overtakes the slowest write has no effect
+
 	var hints []cost
 	for i := range samples {
 		key := fmt.Sprint("hinted/", i)
-		c.putObject(key, oneBlock)
 		seen := c.measure(func() { c.deleteAndAwaitHints(key) })
 		hints = append(hints, seen.only(kindHint).delivered())
 	}
@@ -59,9 +63,14 @@ func (r *report) measureHints(c *cluster) {
 	}
 	r.add("DELETE 128 KiB: only the hints to block nodes", "%v", fewest)
 
-	c.eventually("the hints free the blocks on all replicas", func() error {
+	c.awaitReplicas()
+}
+
+// awaitReplicas waits until the nodes hold all replicas of the existing blocks, and no others.
+func (c *cluster) awaitReplicas() {
+	c.eventually("the block nodes hold exactly the live blocks", func() error {
 		blocks, _ := c.leftovers()
-		return require.That(blocks == 0, "%d blocks are left", blocks)
+		return require.That(blocks == 0, "the difference is %+d replicas", blocks)
 	})
 }
 
@@ -110,7 +119,7 @@ func (r *report) measureBatches(c *cluster) {
 func (c *cluster) awaitCollection() {
 	c.eventually("garbage and tombstones are collected", func() error {
 		blocks, garbage := c.leftovers()
-		return require.That(blocks+garbage == 0, "%d blocks and %d tombstones or owners are left", blocks, garbage)
+		return require.That(blocks == 0 && garbage == 0, "%d blocks and %d tombstones or owners are left", blocks, garbage)
 	})
 }
 
@@ -211,11 +220,12 @@ func (c *cluster) awaitHoldings() map[string]holdings {
 	return held
 }
 
-// leftovers counts the replicas of deleted blocks, and the garbage of all nodes.
+// leftovers counts the surplus of block replicas, which is negative while some are missing, and
+// the garbage of all nodes.
 func (c *cluster) leftovers() (blocks, garbage int64) {
 	for _, h := range c.awaitHoldings() {
 		blocks += h.blocks
 		garbage += h.garbage
 	}
-	return max(0, blocks-c.liveBlocks()*replicationFactor), garbage
+	return blocks - c.liveBlocks()*replicationFactor, garbage
 }
