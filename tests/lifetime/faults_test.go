@@ -22,12 +22,7 @@ func (w *world) fillDisks() {
 	require.NoError(w.t, w.write(probe, c))
 
 	w.duringOutage(func() {
-		for _, d := range w.disks {
-			size := fmt.Sprint(w.diskSpace(d, "avail") - left)
-			w.record("fallocate -l %s %s/filler", size, d.Path)
-			w.execute("fallocate", "-l", size, d.Path+"/filler")
-		}
-
+		w.addFillers(left)
 		w.await("uploads are refused", func() error {
 			c.seed++
 			err := w.write(probe, c)
@@ -39,12 +34,24 @@ func (w *world) fillDisks() {
 			w.checkListing()
 			w.checkContent(sample)
 		})
-
-		for _, d := range w.disks {
-			w.record("rm %s/filler", d.Path)
-			require.NoError(w.t, os.Remove(d.Path+"/filler"))
-		}
+		w.removeFillers()
 	})
+}
+
+// addFillers leaves the given number of bytes free on each disk.
+func (w *world) addFillers(left int64) {
+	for _, d := range w.disks {
+		size := fmt.Sprint(w.diskSpace(d, "avail") - left)
+		w.record("fallocate -l %s %s/filler", size, d.Path)
+		w.execute("fallocate", "-l", size, d.Path+"/filler")
+	}
+}
+
+func (w *world) removeFillers() {
+	for _, d := range w.disks {
+		w.record("rm %s/filler", d.Path)
+		require.NoError(w.t, os.Remove(d.Path+"/filler"))
+	}
 }
 
 // rot corrupts one replica of an object that nobody reads, and leaves it to the monthly scrub.
@@ -123,10 +130,7 @@ func (w *world) loseDisk() {
 	}
 
 	d := w.disks[i]
-	w.record("umount --lazy %s", d.Path)
-	d.Unmount()
-	w.damagedDisk = true
-	w.missedDeletions = true
+	w.unmount(d)
 	advice := w.awaitAdvice()
 	w.awaitReport("health reports the fault", func(r report) bool { return r.Status == "degraded" && !r.mayFail() })
 	w.exerciseClients()
@@ -137,17 +141,32 @@ func (w *world) loseDisk() {
 		return
 	}
 
-	w.record("mount %s", d.Path)
-	d.Mount()
+	w.mount(d)
 	if w.topology == threeMachines {
 		w.start(w.servers[i])
 	}
 }
 
-func (w *world) replaceDisk(i int, advice string) {
-	d := w.disks[i]
+func (w *world) unmount(d *drills.Disk) {
+	w.record("umount --lazy %s", d.Path)
+	d.Unmount()
+	w.damagedDisk = true
+	w.missedDeletions = true
+}
+
+func (w *world) mount(d *drills.Disk) {
+	w.record("mount %s", d.Path)
+	d.Mount()
+}
+
+func (w *world) mountNew(d *drills.Disk) {
 	w.record("mount NEW-DISK %s", d.Path)
 	d.MountNew()
+}
+
+func (w *world) replaceDisk(i int, advice string) {
+	d := w.disks[i]
+	w.mountNew(d)
 	if w.topology == threeMachines {
 		w.runAdvice(advice, "--yes")
 		w.servers[i] = w.join(d)

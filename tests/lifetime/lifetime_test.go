@@ -129,7 +129,7 @@ func (w *world) playRound(operation func(*world)) {
 
 // drawOperations returns all operations in random order. The short form divides them among the topologies.
 func drawOperations(rng *rand.Rand, shape topology) []func(*world) {
-	all := harness.Size(slices.Clone(operations[shape]), slices.Concat(operations[:]...))
+	all := harness.Size(slices.Clone(operations[shape]), append(slices.Concat(operations[:]...), longOperations[shape]...))
 	rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all
 }

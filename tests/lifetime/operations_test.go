@@ -25,6 +25,13 @@ var operations = [...][]func(*world){
 	threeMachines: {(*world).restart},
 }
 
+// longOperations are played only in the long form, and only by their topology.
+var longOperations = [...][]func(*world){
+	singleServer:  {(*world).backUpUnattended},
+	threeDisks:    {(*world).backUpUnattended, (*world).hangDisk, (*world).rotDisk, (*world).growFullArray, (*world).giveUpTwoDisks, (*world).recoverOnOneDisk, (*world).splitMirror},
+	threeMachines: {(*world).backUpUnattended},
+}
+
 const projectFiles = 12
 
 func projectFile(bucket string, i int) name { return name{bucket, fmt.Sprint(projectPrefix, i)} }
@@ -122,13 +129,16 @@ func (w *world) restoreObjects() {
 func (w *world) restoreElsewhere() {
 	w.editProject(plainBucket)
 	w.backUp()
+	w.restoreOnSpare(w.backupDir, w.backedUp)
+}
 
+func (w *world) restoreOnSpare(backupDir string, want map[name]content) {
 	spare := w.newServer(w.t.TempDir())
 	w.start(spare)
-	w.hangarOn(spare, "restore", w.backupDir)
+	w.hangarOn(spare, "restore", backupDir)
 
 	restored := connect(spare)
-	for n, c := range w.backedUp {
+	for n, c := range want {
 		require.Value(w.read(restored, n, nil, c))(w.t)
 	}
 	w.stop(spare)

@@ -54,8 +54,10 @@ func (w *world) delete(n name, _ content) (identity, error) {
 	return identify(out.VersionId, nil), nil
 }
 
-func (w *world) put(n name, c content) (identity, error) {
-	out, err := w.s3.PutObject(w.t.Context(), &s3.PutObjectInput{
+func (w *world) put(n name, c content) (identity, error) { return w.putOn(w.s3, n, c) }
+
+func (w *world) putOn(to *s3.Client, n name, c content) (identity, error) {
+	out, err := to.PutObject(w.t.Context(), &s3.PutObjectInput{
 		Bucket: &n.bucket, Key: &n.key, Body: bytes.NewReader(c.bytes()),
 		Metadata: map[string]string{"note": strings.Repeat("n", int(c.seed%1000))},
 	})

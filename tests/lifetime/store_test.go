@@ -146,6 +146,17 @@ func (w *world) hangarOn(s *harness.Server, args ...string) string {
 	return w.execute(s.Binary, append([]string{"--data", s.Dir}, args...)...)
 }
 
+// hangarFails runs a command that must fail with the given text, and returns its standard output.
+func (w *world) hangarFails(text string, args ...string) string {
+	w.t.Helper()
+	w.record("hangar %s # fails", strings.Join(args, " "))
+	out, err := harness.TryCommand(w.t, w.env, w.binary, append([]string{"--data", w.servers[0].Dir}, args...)...)
+	if err == nil || !strings.Contains(err.Error(), text) {
+		w.t.Fatalf("expected hangar %q to fail with %q, got: %v\n%s", args, text, err, out)
+	}
+	return out
+}
+
 // execute runs a program that must succeed, and leaves it out of the story.
 func (w *world) execute(program string, args ...string) string {
 	w.t.Helper()
