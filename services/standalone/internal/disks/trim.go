@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin"
+	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -159,8 +160,8 @@ func trimSegments(dir string, duplicate duplicateFunc) error {
 func trimSegment(log *segment.Log, id segment.ID, duplicate duplicateFunc) error {
 	keep := false
 	err := log.Scan(id, func(e segment.Entry) error {
-		if !log.Whole(e.Location) {
-			return nil // it was freed before
+		if blocks.IsRedo(e) || !log.Whole(e.Location) {
+			return nil // it has no content, or was freed before
 		}
 
 		if found, err := duplicate(log, e); !found || err != nil {
