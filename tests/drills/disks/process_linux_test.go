@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
@@ -57,6 +58,13 @@ func TestDiskProcessesAreSupervised(t *testing.T) {
 	}
 	m.Restart()
 	m.check()
+
+	unplug(t, paths[0])
+	m.awaitStatus("was wiped. If it is lost")
+	m.Stop()
+	if code := require.Value(m.Process.Wait(time.Minute))(t); code != 0 {
+		t.Errorf("exit code with an absent disk: got %d, want 0\n%s", code, m.Output())
+	}
 }
 
 // The device of one disk hangs, with tables and blocks that are not cached. Its process is then stuck in

@@ -96,12 +96,10 @@ func (s *Set) awaitExit(ctx context.Context, d *disk) {
 	case <-ctx.Done():
 	}
 
-	select {
-	case <-p.Exited():
+	if !p.Stuck() {
 		s.mu.Lock()
 		d.process = nil
 		s.mu.Unlock()
-	default:
 	}
 }
 

@@ -122,7 +122,7 @@ func (s *Set) stopAll() error {
 	s.mu.Unlock()
 
 	err := bounded(func() error { s.running.Wait(); return nil })
-	if s.count(func(d *disk) bool { return d.process != nil && d.process.Context().Err() != nil }) > 0 {
+	if s.count(func(d *disk) bool { return d.process != nil && d.process.Stuck() }) > 0 {
 		err = errHung
 	}
 	return fault.Wrap(fault.Unavailable, err, "a disk was not closed")

@@ -175,6 +175,16 @@ func (p *Process) Context() context.Context { return p.ctx }
 // Exited is closed once the process is gone. That can be long after it was killed.
 func (p *Process) Exited() <-chan struct{} { return p.exited }
 
+// Stuck reports whether the process was killed, and has not exited yet.
+func (p *Process) Stuck() bool {
+	select {
+	case <-p.exited:
+		return false
+	default:
+		return errors.Is(context.Cause(p.ctx), ErrKilled)
+	}
+}
+
 // Stop asks the process to end, and kills it after the grace period. It returns nil for a clean end.
 func (p *Process) Stop(grace time.Duration) error {
 	if p.ctx.Err() == nil {
