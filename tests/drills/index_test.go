@@ -1,6 +1,7 @@
 package drills
 
 import (
+	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -84,14 +85,15 @@ func TestLostIndexInACluster(t *testing.T) {
 	f.hold("everything is mended")
 }
 
-// bytesIn returns the total size of the files in a folder.
+// bytesIn returns the total size of the segment files in a folder, without the zeros that are
+// preallocated while the disk is slow.
 func bytesIn(t *testing.T, folder string) (n int64) {
 	t.Helper()
 	files, err := os.ReadDir(folder)
 	require.NoError(t, err)
 	for _, file := range files {
-		if info, err := file.Info(); err == nil { // the file may have just been removed
-			n += info.Size()
+		if data, err := os.ReadFile(filepath.Join(folder, file.Name())); err == nil { // the file may have just been removed
+			n += int64(len(bytes.TrimRight(data, "\x00")))
 		}
 	}
 	return n
