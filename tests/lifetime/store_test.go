@@ -100,11 +100,20 @@ func (w *world) newServer(dir string, env ...string) *harness.Server {
 	return s
 }
 
+// diskMode returns the setting that keeps a busy machine from turning on preallocation, which writes
+// 4 MiB at a moment that the seed does not determine. The previous release refuses the setting.
+func (w *world) diskMode(s *harness.Server) []string {
+	if s.Binary != w.currentBinary() {
+		return nil
+	}
+	return []string{"HANGAR_BLOCKS_SLOW_DISK=off"}
+}
+
 func (w *world) start(servers ...*harness.Server) {
 	w.missedDeletions = w.missedDeletions || len(w.servers) > 1
 	for _, s := range servers {
 		w.record("%s server --data %s &", s.Binary, s.Dir)
-		s.Launch(nil, "server")
+		s.Launch(w.diskMode(s), "server")
 	}
 	for _, s := range servers {
 		s.Process.AwaitReady(require.Within(timeout))
@@ -125,7 +134,7 @@ func (w *world) join(d *drills.Disk) *harness.Server {
 	s := w.newServer(filepath.Join(d.Path, "data"))
 	invitation := strings.Fields(w.hangar("invite"))
 	w.record("hangar join INVITATION --data %s &", s.Dir)
-	s.Launch(nil, invitation[1:3]...).AwaitReady(require.Within(timeout))
+	s.Launch(w.diskMode(s), invitation[1:3]...).AwaitReady(require.Within(timeout))
 	return s
 }
 
