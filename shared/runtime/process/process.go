@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -352,7 +351,7 @@ func Announce(conn *rpc.Conn, m *control.Mirror, id Identity) (stop func() error
 	leave, err := nodeapi.Register(conn.NATS(), id.Node, func() nodeapi.Status {
 		s := id.status()
 		tell(s)
-		s.Known, s.Ways = known(m), reportedWays(id.Node.Service, conn.Ways())
+		s.Known, s.Ways = known(m), conn.Ways()
 		if id.Age != nil {
 			s.Age = id.Age()
 		}
@@ -363,19 +362,6 @@ func Announce(conn *rpc.Conn, m *control.Mirror, id Identity) (stop func() error
 		return nil, err
 	}
 	return func() error { err := leave(); stopBarrier(); return err }, nil
-}
-
-// maxStorageWays bounds the transports in the status of a storage node. Each may reach all others, so
-// complete lists would make the cluster's status grow with the square of its size.
-const maxStorageWays = 8
-
-// reportedWays selects the transports for a node's status. Fallbacks to NATS have priority.
-func reportedWays(service string, all []rpc.Way) []rpc.Way {
-	if len(all) <= maxStorageWays || !slices.Contains(catalog.StorageServices, service) {
-		return all
-	}
-	slices.SortStableFunc(all, func(a, b rpc.Way) int { return cmp.Compare(b.Why, a.Why) })
-	return all[:maxStorageWays]
 }
 
 // teller logs when the node ceases to take writes and when it takes them again. It
