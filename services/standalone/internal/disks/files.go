@@ -119,7 +119,7 @@ func (s *Set) Sync() error {
 	}
 
 	stored := 0
-	for err = errAbsent; stored <= cap(results)/2 && len(online) > 0; online = online[1:] {
+	for err = errors.New("all disks are offline"); stored <= cap(results)/2 && len(online) > 0; online = online[1:] {
 		if err = <-results; err == nil {
 			stored++
 		}
