@@ -28,7 +28,7 @@ func reportRelease(ctx context.Context, o options) error {
 		fmt.Fprintf(os.Stderr, "running %s…\n", w.name)
 		err := pair[0].with(ctx, o, func(current *side) error {
 			return pair[1].with(ctx, o, func(previous *side) error {
-				row, err := w.comparePair(ctx, o, [2]*side{current, previous})
+				row, err := w.comparePair(o, [2]*side{current, previous})
 				rows = append(rows, row)
 				return err
 			})
@@ -42,7 +42,7 @@ func reportRelease(ctx context.Context, o options) error {
 
 // comparePair returns the table row of a workload. A machine's speed drifts by more than two releases
 // differ, so the ratios are medians over adjacent turns, whose order alternates.
-func (w workload) comparePair(ctx context.Context, o options, sides [2]*side) ([]string, error) {
+func (w workload) comparePair(o options, sides [2]*side) ([]string, error) {
 	if err := w.prepareAll(sides[:]); err != nil {
 		return nil, err
 	}
