@@ -171,7 +171,7 @@ func (o *agePeers) session() ageSession {
 }
 
 // ask sends this node's age counter to the targets and records their counters. It returns the nodes
-// that answered, and those of them that reported a lower counter than this node remembers.
+// that answered, and the nodes that reported a lower counter than this node remembers.
 func (o *agePeers) ask(ctx context.Context, targets ...rpc.Target) (heard, old []object.NodeID) {
 	head, err := json.Marshal(o.ages.memory.Question())
 	if err != nil {

@@ -30,7 +30,7 @@ type ageRotation struct {
 	confirmed map[object.NodeID]bool
 }
 
-// ageSession is the state of a node whose change calls for an exchange with all peers.
+// ageSession is part of a node's state. After any change to it, the node asks all peers.
 type ageSession struct {
 	reconnects uint64
 	hasRunAge  bool

@@ -97,7 +97,7 @@ func (c *Coordinator) readsOne() bool { return c.intent == get && (c.cfg.ReadOne
 // enough reports whether good is enough to have written: a quorum, unless the
 // layout lets a blind write do with less. That goes for every Apply of a blind
 // write's own operation, also when it is carried to a ballot, and for nothing
-// else: what others rest on (a base, a read's row) takes a quorum. For a copy, see copied.
+// else: a base, or the row that a read returns, needs a quorum. For a copy, see copied.
 func (c *Coordinator) enough(good Set) bool {
 	if c.intent == put && c.cfg.WriteOne {
 		return c.cfg.one(good)

@@ -9,7 +9,7 @@ import (
 )
 
 // maySkip reports whether a due round with the peer at the given index can be left out. A node with
-// many peers compares only in rotation with those that had the same rows last time, as long as its own
+// many peers compares only in rotation with peers that had the same rows last time, as long as its own
 // rows stay the same. If the peer's rows change instead, the peer finds the difference, and repairs
 // it in its second round at the latest.
 func (w *Worker) maySkip(ctx context.Context, p *peer, index int, shared []layout.Partition) bool {

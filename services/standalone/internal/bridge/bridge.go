@@ -95,7 +95,7 @@ func (h *Hub) serveDial(ctx context.Context, c *stream.Conn) error {
 	return nil
 }
 
-// Route leads connections for a node's address to its socket until ctx ends. Those of other machines
+// Route forwards connections for a node's address to its socket until ctx ends. Remote connections
 // come from the listener. The node authenticates its callers itself.
 func (h *Hub) Route(ctx context.Context, addr, socket string, remote net.Listener) {
 	h.sockets.Store(addr, socket)
