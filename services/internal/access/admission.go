@@ -251,9 +251,6 @@ func (a *Admission) Current(ctx context.Context, atLeast catalog.Revision) (cata
 		revision, changed = v.AsOf()
 	}
 
-	if a.key != nil && a.key.Token != nil {
-		changed = revision // changes of admin tokens do not count as changes of access
-	}
 	held := a.held.Load()
 	if changed <= held && held <= revision && !a.expired() {
 		return revision, nil // nothing that it rests on has changed since
@@ -370,8 +367,6 @@ func (s Source) Newer(ctx context.Context, v Directory) (Directory, error) {
 
 	newest := s.View()
 	revision, _ := newest.AsOf()
-	// Any change of the control state counts: a new admin token adds an access key, but does not
-	// raise the revision number that tracks permissions.
 	if known, _ := v.AsOf(); known == revision {
 		return nil, nil
 	}

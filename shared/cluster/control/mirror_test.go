@@ -309,6 +309,10 @@ func TestAccessRevision(t *testing.T) {
 	raised("a removed alias", rev, err)
 	rev, err = s.Deny(ctx(t), bucket.ID, k.ID, catalog.AllPermissions)
 	raised("a permission taken away", rev, err)
+	_, token, rev, err := s.CreateToken(ctx(t), catalog.Token{Name: "files", Scope: []string{"*"}})
+	raised("a new admin token", rev, err)
+	rev, err = s.DeleteToken(ctx(t), token.ID)
+	raised("a deleted admin token", rev, err)
 	held, err := s.TryLease(ctx(t), &catalog.Candidate{Holder: "h"})
 	if !held {
 		t.Fatal("no lease")

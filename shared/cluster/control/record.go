@@ -58,11 +58,11 @@ func keyOfAlias(name string) string             { return prefixName + name }
 func keyOfToken(id string) string               { return prefixTok + id }
 func kindAndName(key string) (kind, nam string) { k, n, _ := strings.Cut(key, "."); return k, n }
 
-// decidesAccess reports whether a record is of those by which requests are let
-// in. The stream keeps the last message of each key, delete markers included,
-// hence always the newest of these changes.
+// decidesAccess reports whether a record affects the authorization of S3 and K2V requests. Admin tokens
+// do, because the console signs requests with keys derived from them. The stream keeps the last message
+// of each record, including delete markers, so it always has the newest such change.
 func decidesAccess(key string) bool {
-	return strings.HasPrefix(key, prefixKey) || strings.HasPrefix(key, prefixBkt) || strings.HasPrefix(key, prefixName)
+	return strings.HasPrefix(key, prefixKey) || strings.HasPrefix(key, prefixBkt) || strings.HasPrefix(key, prefixName) || strings.HasPrefix(key, prefixTok)
 }
 
 func encodeRecord(v any) ([]byte, error) {

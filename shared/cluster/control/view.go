@@ -20,7 +20,7 @@ import (
 type View struct {
 	Revision catalog.Revision
 	// Access is the revision of the last change or deletion of a record that affects authorization:
-	// an access key, a bucket or an alias. Access is never greater than Revision.
+	// an access key, an admin token, a bucket or an alias. Access is never greater than Revision.
 	Access catalog.Revision
 	// Cluster is zero before the cluster was created.
 	Cluster catalog.Cluster
