@@ -186,6 +186,8 @@ func (f *follower) send(ctx context.Context, out *gob.Encoder) error {
 		select {
 		case <-f.mirror.doubt:
 			r = followerRequest{Poll: true}
+		case <-f.mirror.pollNow:
+			r = followerRequest{Poll: true}
 		case <-f.mirror.poke:
 			r = followerRequest{Want: f.mirror.wanted.Swap(0)}
 		case <-ctx.Done():

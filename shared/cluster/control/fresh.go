@@ -28,7 +28,18 @@ type pollResult struct {
 // Concurrent callers share one request to the stream's leader. Once the control state has been
 // unreachable for unreachableAfter, Fresh fails at once. Errors: Unavailable.
 func (m *Mirror) Fresh(ctx context.Context) error {
-	since := time.Now()
+	return m.awaitPoll(ctx, time.Now(), m.doubt)
+}
+
+// FreshAt is Fresh for the changes that were complete at the given time, such as the arrival of a
+// request. Repeated calls for one time cost nothing. Its polls are not limited by minPollGap, so it is
+// only for authenticated clients.
+func (m *Mirror) FreshAt(ctx context.Context, at time.Time) error {
+	return m.awaitPoll(ctx, at, m.pollNow)
+}
+
+// awaitPoll signals trigger until a poll that began after since has succeeded.
+func (m *Mirror) awaitPoll(ctx context.Context, since time.Time, trigger chan struct{}) error {
 	for {
 		last := m.lastResult.Load()
 		if m.Current().After(since) {
@@ -38,7 +49,7 @@ func (m *Mirror) Fresh(ctx context.Context) error {
 			return fault.Wrap(fault.Unavailable, last.err, "cannot check the control state for changes at the moment")
 		}
 
-		patience.Wake(m.doubt)
+		patience.Wake(trigger)
 		select {
 		case <-last.next:
 		case <-ctx.Done():

@@ -68,6 +68,7 @@ type Mirror struct {
 
 	mistrust   atomic.Pointer[error] // see Doubt
 	doubt      chan struct{}         // asks for a look; see Fresh
+	pollNow    chan struct{}         // asks for a poll without minPollGap; see FreshAt
 	polls      pollSchedule          // of the goroutine of Run
 	lastResult atomic.Pointer[pollResult]
 	lostKey    atomic.Pointer[string] // see VerifyLeader
@@ -94,6 +95,7 @@ type Mirror struct {
 func NewMirror(nc *nats.Conn, o MirrorOptions) (*Mirror, error) {
 	o.Log = cmp.Or(o.Log, slog.Default())
 	m := &Mirror{nc: nc, log: o.Log, borrow: o.Borrow, replicate: o.Replicate, poke: make(chan struct{}, 1), doubt: make(chan struct{}, 1), synced: make(chan struct{})}
+	m.pollNow = make(chan struct{}, 1)
 	m.lastResult.Store(&pollResult{next: make(chan struct{})})
 	m.view.Store(emptyView())
 	m.guest.Store(o.Guest)
@@ -282,6 +284,8 @@ func (m *Mirror) await(ctx context.Context) (more bool, err error) {
 			return true, nil
 		case <-m.doubt:
 			return false, waitPollGap(ctx, m.polls.lastPoll)
+		case <-m.pollNow:
+			return false, nil
 		case <-look.C:
 			if m.polls.due(time.Now(), m.nc.Stats().Reconnects) {
 				return false, nil

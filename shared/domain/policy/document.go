@@ -65,6 +65,9 @@ type principals struct {
 // String returns the document as it was set, without insignificant white space.
 func (d *Document) String() string { return d.text }
 
+// HasDeny reports whether any statement has the effect Deny. d may be nil.
+func (d *Document) HasDeny() bool { return d.has(func(s statement) bool { return s.deny }) }
+
 // Principals returns the sorted ids of the access keys that the policy names.
 func (d *Document) Principals() (ids []string) {
 	for _, s := range d.statements {
