@@ -19,6 +19,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/httpapi"
 	"hangar.example/hangar.git/services/admin/internal/minioapi"
 	"hangar.example/hangar.git/services/admin/internal/notify"
@@ -174,7 +175,7 @@ type Bootstrapped = setup.Bootstrapped
 type Service struct {
 	cfg   Config
 	deps  Deps
-	fleet *fleet
+	fleet *fleet.Monitor
 	store *control.Store
 	drive *coordinator.Driver
 	ops   *controlplane.Plane
@@ -214,10 +215,10 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 			return nil, err
 		}
 	}
-	s := &Service{cfg: cfg, deps: deps, store: store, fleet: newFleet(deps.Conn, deps.Mirror), ready: make(chan struct{})}
-	deps.Warn("clocks", s.fleet.clockSkewWarnings)
-	deps.Warn("nats", s.fleet.lameServers)
-	deps.Warn("workers", s.fleet.missingGatewayWorkers)
+	s := &Service{cfg: cfg, deps: deps, store: store, fleet: fleet.New(deps.Conn, deps.Mirror), ready: make(chan struct{})}
+	deps.Warn("clocks", s.fleet.ClockSkewWarnings)
+	deps.Warn("nats", s.fleet.NATSWarnings)
+	deps.Warn("workers", s.fleet.MissingGatewayWorkers)
 	s.drive = coordinator.New(coordinator.Options{
 		Store: store, Mirror: deps.Mirror, Caller: deps.Conn, Node: deps.Conn.Node(), Log: deps.Log, Jobs: deps.Jobs,
 	})
@@ -229,7 +230,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 		return nil, err
 	}
 	if deps.Machines == nil {
-		deps.Machines = joinServers{s.fleet}
+		deps.Machines = joinServers{s.fleet, deps.Conn, deps.Mirror}
 	}
 	cluster := &ops.Cluster{Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now, Clock: deps.Clock, Jobs: deps.Jobs, MaxLevel: cfg.MaxLevel}
 	s.ops = controlplane.New(cluster, controlplane.Options{
@@ -288,7 +289,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
 		// Whoever asks for health first gets an answer that means something.
-		if _, err := s.fleet.list(ctx, nodeapi.Quiet); err != nil {
+		if _, err := s.fleet.Confirm(ctx, nodeapi.Quiet); err != nil {
 			s.deps.Log.WarnContext(ctx, "cannot list the nodes yet", "error", err)
 		}
 		g.Go("presence", func(ctx context.Context) error { return s.fleet.Run(ctx, s.deps.Jobs) })

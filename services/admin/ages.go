@@ -88,7 +88,7 @@ func (s *Service) storeAges(ctx context.Context, last map[object.NodeID]nodeapi.
 		return nil
 	}
 
-	nodes := s.fleet.Nodes()
+	nodes := s.fleet.Cached()
 	keepHighestAges(last, nodes, s.deps.Conn.Node())
 	highest := map[object.NodeID]nodeapi.Age{}
 	for _, n := range nodes {

@@ -74,7 +74,7 @@ func (s *Service) startAuditJobs(g *lifecycle.Group) {
 	k := &auditor.Pruner{
 		Auditor: s.auditor, Days: map[audit.Log]int{audit.Changes: int(c.Days), audit.Requests: int(c.RequestDays)}, Bytes: max(int64(c.Bytes), minAuditBytes),
 		Window: s.cfg.Window, Jobs: s.deps.Jobs, Stored: s.ops.Reports.Stored, Requests: func() (sum int64) {
-			for _, n := range s.ops.Nodes() {
+			for _, n := range s.ops.Fleet.Cached() {
 				if n.Traffic != nil {
 					sum += n.Traffic.Requests
 				}

@@ -27,6 +27,7 @@ type store struct {
 	mirror  *control.Mirror
 	id      object.NodeID
 	leave   func()
+	crash   func()
 
 	mu      sync.Mutex
 	epoch   uint64
@@ -84,7 +85,7 @@ func (s *store) set(change func(*store)) {
 func (s *site) storage(service string) *store {
 	s.t.Helper()
 	conn, mirror := s.join(service, nil)
-	n := &store{service: service, mirror: mirror, id: conn.Node()}
+	n := &store{service: service, mirror: mirror, id: conn.Node(), crash: conn.Close}
 	stop, err := nodeapi.ServeTransfers(conn, service, n.id, n)
 	if err != nil {
 		s.t.Fatal(err)
@@ -345,6 +346,20 @@ func TestSkippingTheDead(t *testing.T) {
 	}
 	s.want(200, "POST", "/v2/AbortClusterLayoutChange", m{"version": 3})
 	s.until("at rest", atRest)
+}
+
+func TestSkippingANodeThatHasJustDied(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	_, blocks := fleetOf(s)
+	s.change(2, add(blocks[3]), remove(blocks[0]))
+	s.want(200, "GET", "/v2/GetClusterHealth", nil) // puts the node into the cached view
+
+	blocks[3].crash()
+	skipped := s.want(200, "POST", "/v2/ClusterLayoutSkipDeadNodes", m{"version": 2}).json["ackUpdated"]
+	if want := []any{blocks[3].id.Long()}; !reflect.DeepEqual(skipped, want) {
+		t.Errorf("skipped nodes: got %v, want %v", skipped, want)
+	}
 }
 
 func TestConsistencyIsSetAtOnce(t *testing.T) {

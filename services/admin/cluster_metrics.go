@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops/problems"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
@@ -57,7 +58,7 @@ func (m clusterMetrics) Collect(to chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
-	m.ops.Look(context.Background()) // which ends
+	m.ops.Fleet.Refresh(context.Background(), fleet.Recent) // which ends
 	is := map[bool]float64{true: 1}
 	h := m.ops.Problems.Health()
 	counts := map[string]float64{adminv2.SeverityCritical: 0, adminv2.SeverityError: 0, adminv2.SeverityWarning: 0}
@@ -79,7 +80,7 @@ func (m clusterMetrics) Collect(to chan<- prometheus.Metric) {
 	gauge(descAllOK, float64(h.PartitionsAllOK))
 	gauge(descFactor, float64(m.ops.View().Copies()))
 	to <- prometheus.MustNewConstMetric(descLate, prometheus.CounterValue, float64(m.ops.Late()))
-	for _, n := range m.ops.Nodes() {
+	for _, n := range m.ops.Fleet.Cached() {
 		labels := []string{n.ID.String(), n.Service, n.Zone}
 		gauge(descNodeInfo, 1, append(labels, n.Hostname)...)
 		gauge(descNodeUp, is[n.Up], labels...)

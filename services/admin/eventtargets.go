@@ -44,7 +44,7 @@ func (u *unknownTargets) find() map[string][]notify.Route {
 		return nil
 	}
 	known := u.s.Targets()
-	for _, n := range u.s.fleet.Nodes() {
+	for _, n := range u.s.fleet.Cached() {
 		if n.Up {
 			known = append(known, n.Targets...)
 		}

@@ -7,10 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // joinServerTimeout bounds a request to one NATS server.
@@ -18,7 +21,11 @@ const joinServerTimeout = 5 * time.Second
 
 // joinServers implements Machines for a cluster of separate processes. In such a cluster, the NATS
 // servers admit joining machines and store the list of joined machines: see docs/adr/0047.
-type joinServers struct{ fleet *fleet }
+type joinServers struct {
+	fleet  *fleet.Monitor
+	conn   *rpc.Conn
+	mirror *control.Mirror
+}
 
 var _ Machines = joinServers{}
 
@@ -31,11 +38,9 @@ type joinServer struct {
 
 // all returns the NATS servers through which machines can join, sorted by name.
 func (d joinServers) all() (all []joinServer) {
-	d.fleet.mu.Lock()
-	defer d.fleet.mu.Unlock()
-	for _, s := range d.fleet.servers {
-		if s.node.Door != nil {
-			all = append(all, joinServer{nodeapi.Remote{Caller: d.fleet.conn, Service: nodeapi.ServiceNATS, Node: s.node.ID}, *s.node.Door, s.up(time.Now())})
+	for _, s := range d.fleet.NATSServers() {
+		if s.Door != nil {
+			all = append(all, joinServer{nodeapi.Remote{Caller: d.conn, Service: nodeapi.ServiceNATS, Node: s.ID}, *s.Door, s.Up})
 		}
 	}
 	slices.SortFunc(all, func(a, b joinServer) int { return cmp.Compare(a.Name, b.Name) })
@@ -59,11 +64,11 @@ func (o joinServer) call(ctx context.Context, request func(context.Context) erro
 // Invite implements Machines. The first live NATS server issues the invitation, because the load
 // balancer in deploy/compose forwards to that server.
 func (d joinServers) Invite(ctx context.Context, addrs []string) (line string, err error) {
-	if err := d.fleet.Refresh(ctx, nodeapi.Window); err != nil {
+	if _, err := d.fleet.Confirm(ctx, nodeapi.Window); err != nil {
 		return "", err
 	}
 
-	order := nodeapi.InviteOrder{Cluster: d.fleet.mirror.View().Cluster.ID, Addrs: addrs}
+	order := nodeapi.InviteOrder{Cluster: d.mirror.View().Cluster.ID, Addrs: addrs}
 	err = fault.New(fault.Precondition, "machines join through hangar nats, and no such server of this version runs, or all have HANGAR_CLUSTER_ADDR=off")
 	for _, o := range d.all() {
 		err = o.call(ctx, func(ctx context.Context) (err error) {
@@ -71,7 +76,8 @@ func (d joinServers) Invite(ctx context.Context, addrs []string) (line string, e
 			return err
 		})
 		if err == nil { // the join endpoints are open now, and List queries only servers with an open endpoint
-			return line, d.fleet.Refresh(ctx, nodeapi.Window)
+			_, err = d.fleet.Confirm(ctx, nodeapi.Window)
+			return line, err
 		}
 		if !fault.Is(err, fault.Unavailable) {
 			break

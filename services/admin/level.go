@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"time"
 
 	"hangar.example/hangar.git/shared/runtime/work"
 )
@@ -12,7 +13,7 @@ import (
 // prefix. maintainLevel also records the ids of the root keys with which gateways encrypt objects.
 func (s *Service) maintainLevel(ctx context.Context) error {
 	migrated := false
-	return s.deps.Jobs.Repeat(ctx, "feature-level", work.Schedule{Period: pollInterval}, func(ctx context.Context) error {
+	return s.deps.Jobs.Repeat(ctx, "feature-level", work.Schedule{Period: time.Second}, func(ctx context.Context) error {
 		if s.deps.Mirror.Doubt() != nil || s.deps.Mirror.View().Cluster.ID == "" {
 			return work.ErrNotDue
 		}

@@ -132,7 +132,7 @@ func after(waited, patience time.Duration, v verdict) verdict {
 // takeSurvey asks all processes which control state they have seen.
 func (s *Service) takeSurvey(ctx context.Context) (f survey, err error) {
 	f.self = s.deps.Conn.Node()
-	if f.others, err = nodeapi.WhoKnows(ctx, s.deps.Conn.NATS(), "", s.fleet.silence()); err != nil {
+	if f.others, err = nodeapi.WhoKnows(ctx, s.deps.Conn.NATS(), "", s.fleet.Silence()); err != nil {
 		return f, err
 	}
 	if f.hasCluster, err = s.store.Born(ctx); err != nil {

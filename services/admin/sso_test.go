@@ -21,6 +21,8 @@ import (
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/internal/openid"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 const consoleOrigin = "https://hangar.test"
@@ -55,6 +57,10 @@ func startLenientProvider(t *testing.T) *httptest.Server {
 // ssoAdmin starts another admin process with single sign-on, and returns its URL.
 func (s *site) ssoAdmin(issuer, policyClaim string) string {
 	conn, mirror := s.join("admin", nil)
+	return s.ssoAdminOn(conn, mirror, issuer, policyClaim)
+}
+
+func (s *site) ssoAdminOn(conn *rpc.Conn, mirror *control.Mirror, issuer, policyClaim string) string {
 	service := require.Value(admin.New(s.ctx(), admin.Config{
 		Addr: "127.0.0.1:0", Token: token,
 		OIDC:        openid.Config{Issuer: issuer, ClientID: "hangar", KeyClaim: "policy", Options: openid.Options{PolicyClaim: policyClaim}},

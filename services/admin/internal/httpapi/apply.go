@@ -76,7 +76,7 @@ func markApplied(c call, in adminv2.AppliedChange) (done adminv2.Done, _ error) 
 	if in.File == "" || (in.BucketID == "") == (in.AccessKeyID == "") {
 		return done, invalid("specify file, and either bucketId or accessKeyId")
 	}
-	if err := c.s.ops.Machines.CheckControl(c.ctx); err != nil {
+	if err := c.s.ops.Machines.CheckControl(c.ctx, c.Context().Time()); err != nil {
 		return done, err
 	}
 	if in.AccessKeyID != "" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
+	"errors"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
@@ -38,55 +39,69 @@ func equalToken(given string, want [32]byte) bool {
 	return given != "" && subtle.ConstantTimeCompare(sum[:], want[:]) == 1
 }
 
-// admit lets in whoever holds the configured token, or a token of the control
-// state that has the operation in its scope and has not expired. It returns the
-// latter. While it cannot know whether that was revoked it opens nothing but
-// metrics, which tell why. A token that it does not know, or not with that scope, may
-// have been changed meanwhile.
-func (s *Server) admit(ctx context.Context, c *fiber.Ctx, operation string) (*catalog.Token, error) {
+// catchUp waits until the control state has every change that was complete when the request arrived.
+// It must precede the check of any revocable credential, because a revocation cannot wait for a process
+// that is disconnected. plausible says that the cached state accepts the credential. Other requests share
+// a rate-limited poll, so that strangers cannot load the control state's leader.
+func (s *Server) catchUp(c *fiber.Ctx, plausible bool) error {
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
+
+	var err error
+	if plausible {
+		err = s.ops.Mirror.FreshAt(ctx, c.Context().Time())
+	} else {
+		err = s.ops.Mirror.Fresh(ctx)
+	}
+	if err != nil {
+		return cutOff // the mirror logs the cause
+	}
+	return nil
+}
+
+// admit authorizes an operation. It returns the caller's stored token, or nil for the configured token.
+// While the control state is unreachable, a stored token opens only the metrics, which show the outage.
+func (s *Server) admit(c *fiber.Ctx, operation string) (*catalog.Token, error) {
 	secret := bearer(c)
 	if secret == "" {
-		return s.admitSession(ctx, c, operation)
+		return s.admitSession(c, operation)
 	}
 	if equalToken(secret, s.adminToken) {
 		return nil, nil
 	}
-	late := operation != scopeMetrics && s.ops.CutOff(ctx)
-	t := s.ops.View().Authenticate(secret, s.ops.Now())
-	if !allows(t, operation) {
-		if err := s.ops.Fresh(ctx); err != nil && t == nil {
-			return nil, cutOff
-		}
-		t = s.ops.View().Authenticate(secret, s.ops.Now())
-	}
+
+	lookUp := func() *catalog.Token { return s.ops.View().Authenticate(secret, s.ops.Now()) }
+	unconfirmed := s.catchUp(c, lookUp() != nil)
+	t := lookUp()
 	switch {
+	case unconfirmed != nil && t == nil:
+		return nil, unconfirmed
 	case !allows(t, operation):
 		s.auditRefusal(c, operation, t)
 		return nil, accessDenied
-	case late:
-		return nil, cutOff
+	case unconfirmed != nil && operation != scopeMetrics:
+		return nil, unconfirmed
 	}
 	return t, nil
 }
 
-// admitSession lets in who is signed in at the console.
-func (s *Server) admitSession(ctx context.Context, c *fiber.Ctx, operation string) (*catalog.Token, error) {
-	session, ok := s.session(c)
+// admitSession is admit for a console session.
+func (s *Server) admitSession(c *fiber.Ctx, operation string) (*catalog.Token, error) {
+	session, err := s.session(c)
 	switch {
-	case !ok && operation == ownToken:
+	case errors.Is(err, cutOff):
+		return nil, err
+	case err != nil && operation == ownToken:
 		return nil, invalid("send the token to inspect: Authorization: Bearer TOKEN")
-	case !ok || session.Kind == console.ByKey:
+	case err != nil || session.Kind == console.ByKey:
 		return nil, accessDenied
 	case session.Kind == console.ByConfigured:
 		return nil, nil
 	}
-	late := s.ops.CutOff(ctx)
+
 	t := s.ops.View().Token(session.ID)
-	switch {
-	case t == nil || t.Expired(s.ops.Now()) || !allows(t, operation):
+	if !allows(t, operation) {
 		return nil, accessDenied
-	case late:
-		return nil, cutOff
 	}
 	return t, nil
 }
@@ -95,7 +110,7 @@ func (s *Server) guardMetrics(c *fiber.Ctx) error {
 	if s.metricsToken == nil || equalToken(bearer(c), *s.metricsToken) {
 		return c.Next()
 	}
-	if _, err := s.admit(c.UserContext(), c, scopeMetrics); err != nil {
+	if _, err := s.admit(c, scopeMetrics); err != nil {
 		return err
 	}
 	return c.Next()

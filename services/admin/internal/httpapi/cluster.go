@@ -34,7 +34,7 @@ func getClusterStatus(c call) (adminv2.ClusterStatus, error) {
 	}
 	v, status := c.s.ops.View(), adminv2.ClusterStatus{Nodes: []adminv2.NodeStatus{}, Problems: h.Problems, Disks: h.Disks, SharedStorage: h.SharedStorage, Warnings: h.Findings(false)}
 	heard := map[object.NodeID]bool{}
-	for _, n := range c.s.ops.Nodes() {
+	for _, n := range c.s.ops.Fleet.Cached() {
 		heard[n.ID] = true
 		status.Nodes = append(status.Nodes, c.s.describe(n, v))
 	}

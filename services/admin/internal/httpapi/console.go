@@ -165,7 +165,7 @@ func (s *Server) s3Endpoint(c *fiber.Ctx) string {
 	}
 
 	port := "3900"
-	for _, n := range s.ops.Nodes() {
+	for _, n := range s.ops.Fleet.Cached() {
 		if _, p, err := net.SplitHostPort(n.Addr); err == nil && n.Service == ops.ServiceGateway {
 			port = p
 		}
@@ -198,7 +198,7 @@ func (s *Server) sharedS3(c *fiber.Ctx) string {
 		return ""
 	}
 
-	for _, n := range s.ops.Nodes() {
+	for _, n := range s.ops.Fleet.Cached() {
 		if host, port, err := net.SplitHostPort(n.Addr); err == nil && n.Service == ops.ServiceGateway && !loopback(host) {
 			if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
 				if containerID.MatchString(n.Hostname) {
@@ -264,16 +264,38 @@ func (s *Server) secretOf(session console.Session) string {
 	return ""
 }
 
-// session returns the console session of a request, if the request comes from the console's own
-// pages.
-func (s *Server) session(c *fiber.Ctx) (console.Session, bool) {
+// session returns the console session of a request from the console's own pages, checked against the
+// current control state. Errors: sessionEnded, cutOff.
+func (s *Server) session(c *fiber.Ctx) (console.Session, error) {
 	if c.Get(consoleHeader) == "" {
-		return console.Session{}, false
+		return console.Session{}, sessionEnded
 	}
-	return s.cookieSession(c)
+	return s.confirmedSession(c)
 }
 
-func (s *Server) cookieSession(c *fiber.Ctx) (console.Session, bool) {
+// confirmedSession is cachedSession after catchUp. A session of the configured token does not depend on
+// the control state, and so works during an outage.
+func (s *Server) confirmedSession(c *fiber.Ctx) (console.Session, error) {
+	if c.Cookies(cookieName(c)) == "" {
+		return console.Session{}, sessionEnded
+	}
+	session, plausible := s.cachedSession(c)
+	if plausible && session.Kind == console.ByConfigured {
+		return session, nil
+	}
+	if err := s.catchUp(c, plausible); err != nil {
+		return console.Session{}, err
+	}
+
+	session, ok := s.cachedSession(c)
+	if !ok {
+		return console.Session{}, sessionEnded
+	}
+	return session, nil
+}
+
+// cachedSession checks the session cookie against the cached control state, which may lack a revocation.
+func (s *Server) cachedSession(c *fiber.Ctx) (console.Session, bool) {
 	session, ok := console.Open(c.Cookies(cookieName(c)), s.ops.Now(), s.secretOf)
 	return session, ok && session.Kind != console.ByTicket
 }
@@ -328,6 +350,12 @@ func (s *Server) login(c *fiber.Ctx) error {
 	}
 
 	kind, id, err := s.checkCredentials(&in)
+	if kind != console.ByConfigured {
+		if err := s.catchUp(c, err == nil); err != nil {
+			return err
+		}
+		kind, id, err = s.checkCredentials(&in)
+	}
 	s.auditSignIn(c, kind, id, err == nil)
 	if err != nil {
 		return err
@@ -420,9 +448,9 @@ func foldersOf(v *control.View, k *catalog.Key) map[string][]string {
 }
 
 func (s *Server) me(c *fiber.Ctx) error {
-	session, ok := s.session(c)
-	if !ok {
-		return accessDenied
+	session, err := s.session(c)
+	if err != nil {
+		return err
 	}
 
 	v := s.ops.View()
@@ -457,8 +485,10 @@ func (s *Server) me(c *fiber.Ctx) error {
 
 // createConsoleLink requires a token with all permissions.
 func createConsoleLink(c call, _ nothing) (adminv2.ConsoleLink, error) {
-	session, _ := c.s.session(c.Ctx)
+	session, err := c.s.session(c.Ctx)
 	switch {
+	case err != nil && bearer(c.Ctx) == "":
+		return adminv2.ConsoleLink{}, err
 	case session.Person != "": // the link's session would neither name the person nor end with the person's access
 		return adminv2.ConsoleLink{}, accessDenied
 	case c.token == nil:

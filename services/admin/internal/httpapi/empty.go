@@ -33,7 +33,11 @@ func (c call) fileCredentials() (console.Credentials, error) {
 	if c.token != nil {
 		session = console.Session{Kind: console.ByToken, ID: c.token.ID}
 	}
-	if own, ok := c.s.session(c.Ctx); ok && bearer(c.Ctx) == "" {
+	if bearer(c.Ctx) == "" {
+		own, err := c.s.session(c.Ctx)
+		if err != nil {
+			return console.Credentials{}, err
+		}
 		session = own
 	}
 

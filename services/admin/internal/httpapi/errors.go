@@ -24,7 +24,7 @@ func (e *apiError) Error() string { return e.code + ": " + e.msg }
 var accessDenied = &apiError{http.StatusForbidden, "AccessDenied", "a valid bearer token for this operation is needed"}
 
 var cutOff = &apiError{http.StatusServiceUnavailable, "ServiceUnavailable",
-	"this admin server is disconnected from NATS and cannot tell whether the token was revoked: use another server, or the token of its configuration"}
+	"this admin server is disconnected from NATS and cannot tell whether the token or key was revoked: use another server, or the token of its configuration"}
 
 func invalid(msg string) error {
 	return &apiError{http.StatusBadRequest, "InvalidRequest", msg}

@@ -14,6 +14,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"hangar.example/hangar.git/services/admin/internal/console"
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/forward"
@@ -34,9 +35,9 @@ const expectAbove = 64 << 10
 // the browser's request influences which host is contacted.
 func (s *Server) forwardS3(c *fiber.Ctx) error {
 	c.Response().Header.Del(fiber.HeaderAccessControlAllowOrigin)
-	session, ok := s.fileSession(c)
-	if !ok {
-		return sessionEnded
+	session, err := s.fileSession(c)
+	if err != nil {
+		return err
 	}
 
 	body := newRequestBody(c)
@@ -90,12 +91,25 @@ func (s *Server) forwardS3(c *fiber.Ctx) error {
 // images, media and downloads cannot send the console's header. The session cookie alone is not
 // enough, because browsers also send the cookie for pages on other ports of this host, such as
 // bucket websites.
-func (s *Server) fileSession(c *fiber.Ctx) (console.Session, bool) {
-	if c.Get(consoleHeader) != "" || c.Method() != http.MethodGet {
-		return s.session(c)
+//
+// The session of an access key needs no catchUp, because the gateway enforces its revocation as for any
+// S3 client. Its transfers therefore continue while the control state is unavailable.
+func (s *Server) fileSession(c *fiber.Ctx) (session console.Session, err error) {
+	session, ok := s.cachedSession(c)
+	if !ok || session.Kind != console.ByKey || session.Person != "" {
+		if session, err = s.confirmedSession(c); err != nil {
+			return console.Session{}, err
+		}
 	}
-	session, ok := s.cookieSession(c)
-	return session, ok && subtle.ConstantTimeCompare([]byte(c.Query("token")), []byte(session.URLToken(s.secretOf(session)))) == 1
+	if c.Get(consoleHeader) != "" {
+		return session, nil
+	}
+
+	want := session.URLToken(s.secretOf(session))
+	if c.Method() != http.MethodGet || subtle.ConstantTimeCompare([]byte(c.Query("token")), []byte(want)) != 1 {
+		return console.Session{}, sessionEnded
+	}
+	return session, nil
 }
 
 // s3Request builds the signed request for the gateway.
@@ -154,7 +168,7 @@ func (s *Server) sendToGateway(ctx context.Context, r *http.Request, client forw
 	r.Header.Set(fiber.HeaderXForwardedFor, client.Addr.String()) // gateways wait longer for a proxy to read
 	resp, err := conn.Do(r, client)
 	if err != nil {
-		s.ops.Look(ctx) // a gateway that has restarted has a new secret, which the next request needs
+		s.ops.Fleet.Refresh(ctx, fleet.Recent) // a gateway that has restarted has a new secret, which the next request needs
 		return nil, fault.New(fault.Indeterminate, "the request to the gateway failed, try again: %v", err)
 	}
 	return resp, nil

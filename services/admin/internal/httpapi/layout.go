@@ -32,7 +32,7 @@ func presentLayout(c call) adminv2.ClusterLayout {
 // describeLayout writes a layout with the roles that nodes have without being given one.
 func (s *Server) describeLayout(l *catalog.Layout, staged *catalog.StagedLayout) adminv2.ClusterLayout {
 	out := wire.DescribeLayout(l, staged)
-	for _, n := range s.ops.Nodes() {
+	for _, n := range s.ops.Fleet.Cached() {
 		role := wire.DescribeNode(n, s.ops.Now()).Role
 		if role != nil && !slices.ContainsFunc(out.Roles, func(r adminv2.LayoutRole) bool { return r.ID == role.ID }) {
 			out.Roles = append(out.Roles, adminv2.LayoutRole{AssignedRole: *role})

@@ -207,7 +207,7 @@ func connectClusterNodes(c call, in []string) ([]adminv2.Connected, error) {
 		why := ""
 		if parsed, err := object.ParseNodeID(id); err != nil {
 			why = err.Error()
-		} else if !slices.ContainsFunc(c.s.ops.Nodes(), func(n ops.Node) bool { return n.ID == parsed && n.Up }) {
+		} else if !slices.ContainsFunc(c.s.ops.Fleet.Cached(), func(n ops.Node) bool { return n.ID == parsed && n.Up }) {
 			why = "the node is unknown; it joins automatically once it is started with the address of this cluster's NATS server"
 		}
 		out = append(out, adminv2.Connected{Success: why == "", Error: wire.NilIfZero(why)})

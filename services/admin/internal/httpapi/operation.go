@@ -16,6 +16,7 @@ import (
 
 	"hangar.example/hangar.git/internal/jsonerr"
 	"hangar.example/hangar.git/services/admin/internal/auditor"
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -83,7 +84,7 @@ func slow(o operation) operation {
 func newest(o operation) operation {
 	serve := o.serve
 	o.serve = func(c call) (any, error) {
-		late := c.s.ops.Fresh(c.ctx)
+		late := c.s.ops.Mirror.FreshAt(c.ctx, c.Context().Time())
 		answer, err := serve(c)
 		if late != nil && fault.Is(err, fault.NotFound) {
 			return nil, late
@@ -174,7 +175,7 @@ func (s *Server) run(c *fiber.Ctx, o operation) error {
 	var token *catalog.Token
 	if !o.Open {
 		var err error
-		if token, err = s.admit(ctx, c, o.Name); err != nil {
+		if token, err = s.admit(c, o.Name); err != nil {
 			return err
 		}
 		defer connlimit.Protect(c.Context().Conn())()
@@ -183,11 +184,11 @@ func (s *Server) run(c *fiber.Ctx, o operation) error {
 		return err
 	}
 	if o.changesControl() {
-		if err := s.ops.Machines.CheckControl(ctx); err != nil {
+		if err := s.ops.Machines.CheckControl(ctx, c.Context().Time()); err != nil {
 			return err
 		}
 	}
-	s.ops.Look(ctx)
+	s.ops.Fleet.Refresh(ctx, fleet.Recent)
 	ctx, entry := s.beginEntry(ctx, c, &o, token)
 	answer, err := o.serve(call{Ctx: c, ctx: ctx, s: s, token: token, maxBody: o.maxBody, op: &o, entry: entry})
 	if endEntry(ctx, entry, err); err != nil {

@@ -25,9 +25,9 @@ type bucketPermissions struct {
 
 // permissions serves /console/permissions?bucket=.
 func (s *Server) permissions(c *fiber.Ctx) error {
-	session, ok := s.session(c)
-	if !ok {
-		return sessionEnded
+	session, err := s.session(c)
+	if err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()

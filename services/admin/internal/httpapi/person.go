@@ -46,9 +46,9 @@ func (s *Server) setPersonCookie(c *fiber.Ctx, session console.Session) error {
 
 // switchRole changes the role of a single sign-on session, without extending the session.
 func (s *Server) switchRole(c *fiber.Ctx) error {
-	session, ok := s.session(c)
-	if !ok {
-		return sessionEnded
+	session, err := s.session(c)
+	if err != nil {
+		return err
 	}
 	var role sso.Role
 	if err := readJSON(c, &role); err != nil {
@@ -65,7 +65,10 @@ func (s *Server) switchRole(c *fiber.Ctx) error {
 
 // namePerson adds the person of the request's session, if there is one, to an audit entry.
 func (s *Server) namePerson(c *fiber.Ctx, actor *audit.Actor) {
-	session, ok := s.session(c)
+	if c.Get(consoleHeader) == "" {
+		return
+	}
+	session, ok := s.cachedSession(c)
 	if p := s.ops.View().Key(session.Person).Person(); ok && p != nil {
 		actor.Subject = p.Subject
 		actor.Person = p.Name
@@ -107,9 +110,9 @@ func earliest(first time.Time, others ...*time.Time) time.Time {
 
 // issueCredentials gives a person temporary credentials for S3 clients.
 func (s *Server) issueCredentials(c *fiber.Ctx) error {
-	session, ok := s.session(c)
-	if !ok {
-		return sessionEnded
+	session, err := s.session(c)
+	if err != nil {
+		return err
 	}
 	// An administrator's file requests must pass through the console, where they are always audited.
 	if session.Person == "" || session.Kind != console.ByKey {

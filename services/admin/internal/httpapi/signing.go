@@ -22,9 +22,9 @@ var noFileScope = &apiError{http.StatusForbidden, "AccessDenied", "this admin to
 
 // sign makes presigned URLs for the public address of S3.
 func (s *Server) sign(c *fiber.Ctx) error {
-	session, ok := s.session(c)
-	if !ok {
-		return accessDenied
+	session, err := s.session(c)
+	if err != nil {
+		return err
 	}
 
 	var requests []console.S3Request
@@ -97,10 +97,7 @@ func (s *Server) beginConsoleEntry(ctx context.Context, c *fiber.Ctx, e audit.En
 // configured admin token, signingKey creates the stored token with catalog.FileTokenID if that
 // token is missing.
 func (s *Server) signingKey(ctx context.Context, c *fiber.Ctx, session console.Session) (*catalog.Key, error) {
-	switch {
-	case session.Kind == console.ByToken && s.ops.CutOff(ctx):
-		return nil, cutOff
-	case session.Kind == console.ByConfigured && s.ops.View().Token(catalog.FileTokenID) == nil:
+	if session.Kind == console.ByConfigured && s.ops.View().Token(catalog.FileTokenID) == nil {
 		ctx, entry := s.beginConsoleEntry(ctx, c, audit.Entry{Operation: "CreateAdminToken", Actor: audit.Actor{Name: catalog.ConfiguredTokenName}})
 		err := s.ops.EnsureFileToken(ctx)
 		endEntry(ctx, entry, err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops/problems"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
@@ -52,7 +53,7 @@ func (s *Server) servesDomain(v *control.View, domain string) bool {
 // health serves /health. It needs no token, because load balancers poll it, but only a token that
 // allows GetClusterHealth reveals the names of buckets and targets.
 func (s *Server) health(c *fiber.Ctx) error {
-	s.ops.Look(c.UserContext())
+	s.ops.Fleet.Refresh(c.UserContext(), fleet.Recent)
 	c.Set(fiber.HeaderContentType, "text/plain; charset=utf-8")
 	c.Set(fiber.HeaderCacheControl, "no-store")
 	if s.checks != nil {
@@ -71,7 +72,7 @@ func (s *Server) health(c *fiber.Ctx) error {
 	}
 	public := true
 	if bearer(c) != "" {
-		_, err := s.admit(c.UserContext(), c, "GetClusterHealth")
+		_, err := s.admit(c, "GetClusterHealth")
 		public = err != nil
 	}
 	return c.SendString(strings.Join(append([]string{headline}, h.Findings(public)...), "\n") + "\n")

@@ -14,14 +14,27 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// Manager changes users, groups and policies. All fields are required. Safe for concurrent use.
+// Manager changes users, groups and policies. All exported fields are required. Safe for concurrent use.
 type Manager struct {
 	*ops.Cluster
 	Keys *keys.Ops
+
+	revokesNothing bool // see creating
+}
+
+// creating returns a Manager for changes that only add records, and so need no survey of the processes.
+func (m *Manager) creating() *Manager {
+	creator := *m
+	creator.revokesNothing = true
+	return &creator
 }
 
 // done returns the error of a failed write, or else waits for the write to propagate.
 func (m *Manager) done(ctx context.Context, rev catalog.Revision, err error) error {
-	_, err = m.Done(ctx, rev, err)
+	wait := m.Done
+	if m.revokesNothing {
+		wait = m.Propagate
+	}
+	_, err = wait(ctx, rev, err)
 	return err
 }

@@ -49,7 +49,7 @@ func (m *Manager) ImportUsers(ctx context.Context, in adminv2.UserImport) (admin
 		return adminv2.UsersImported{}, err
 	}
 
-	run := &userImport{Manager: m, root: in.RootUser, present: map[importItem]bool{}}
+	run := &userImport{Manager: m.creating(), root: in.RootUser, present: map[importItem]bool{}}
 	for name := range builtin {
 		if _, redefined := in.Policies[name]; !redefined {
 			run.present[importItem{itemPolicy, name}] = m.Mirror.View().Policy(name) == nil

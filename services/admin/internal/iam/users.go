@@ -37,7 +37,7 @@ func (m *Manager) SetUser(ctx context.Context, id, secret string, disabled bool)
 	k := catalog.Key{ID: id, Secret: secret, Created: m.Now().UTC()}
 	k.Disable(disabled, m.Now())
 	_, rev, err := m.CreateKey(ctx, v, k)
-	return m.done(ctx, rev, err)
+	return m.creating().done(ctx, rev, err)
 }
 
 // CreateKey stores an access key whose id the caller has chosen. The id must not be the name of
@@ -160,7 +160,7 @@ func (m *Manager) CreateServiceAccount(ctx context.Context, parent, id string, c
 	if err == nil {
 		err = m.deleteIfOrphaned(ctx, made)
 	}
-	return made, m.done(ctx, rev, err)
+	return made, m.creating().done(ctx, rev, err)
 }
 
 // deleteIfOrphaned removes a new service account whose parent user was deleted concurrently. The

@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -50,11 +49,12 @@ func (m *Manager) checkRetirable(ctx context.Context, root sealkey.ID) error {
 	if _, err := m.Store.ChangeKeyring(ctx, (*sealkey.Draft).Tend); err != nil {
 		return err
 	}
-	if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
+	alive, err := m.Fleet.Confirm(ctx, nodeapi.Window)
+	if err != nil {
 		return err
 	}
 	others := slices.DeleteFunc(m.Mirror.View().Seals().Roots(), func(id sealkey.ID) bool { return id == root })
-	for _, p := range ops.Live(m.Fleet) {
+	for _, p := range alive.Nodes() {
 		if hasAnyKey(p, root) && !hasAnyKey(p, others...) {
 			return fault.New(fault.Conflict, "%s has no other root key than %s: add a key with hangar seal key new, and start all gateways and admin processes with both keys first", describe(p), root)
 		}
@@ -78,7 +78,7 @@ func (m *Manager) Steer(ctx context.Context, in adminv2.SealingChange) (catalog.
 		}
 	}
 
-	if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
+	if _, err := m.Fleet.Confirm(ctx, nodeapi.Window); err != nil {
 		return 0, err
 	}
 	return m.Store.ChangeBacklog(ctx, func(b *catalog.Backlog) bool {
@@ -97,7 +97,7 @@ func (m *Manager) Steer(ctx context.Context, in adminv2.SealingChange) (catalog.
 // Status returns the state of encryption at rest: the keys, the processes that lack them, and the
 // progress on existing data.
 func (m *Manager) Status(ctx context.Context) (out adminv2.SealStatus, err error) {
-	if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
+	if _, err := m.Fleet.Confirm(ctx, nodeapi.Window); err != nil {
 		return out, err
 	}
 

@@ -74,7 +74,7 @@ func (m *Manager) reconcile(ctx context.Context) error {
 		if m.blockedBy(v) != "" {
 			return nil
 		}
-		if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil || m.blockedBy(v) != "" {
+		if _, err := m.Fleet.Confirm(ctx, nodeapi.Window); err != nil || m.blockedBy(v) != "" {
 			return err
 		}
 		if _, err := m.createKeyring(ctx); err != nil {

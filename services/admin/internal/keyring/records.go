@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -61,12 +60,13 @@ func (m *Manager) resolveRefused(ctx context.Context, accept bool, name string) 
 // reset creates new keys after all root keys were lost. The old signatures can no longer be
 // verified, so all records are signed again without verification.
 func (m *Manager) reset(ctx context.Context) (catalog.Revision, error) {
-	if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
+	alive, err := m.Fleet.Confirm(ctx, nodeapi.Window)
+	if err != nil {
 		return 0, err
 	}
 
 	ring := m.Mirror.View().Seals()
-	for _, p := range ops.Live(m.Fleet) {
+	for _, p := range alive.Nodes() {
 		if hasAnyKey(p, ring.Roots()...) && !ring.Has(ring.Stored().Secrets) {
 			return 0, fault.New(fault.Conflict, "the root key is not lost: %s has it. Copy the key from there", describe(p))
 		}

@@ -68,7 +68,7 @@ func (m *Manager) driveReencryption(ctx context.Context, v *control.View) error 
 		return nil
 	}
 
-	if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
+	if _, err := m.Fleet.Confirm(ctx, nodeapi.Window); err != nil {
 		return err
 	}
 	assignee, err := m.assignee(ctx, v)
@@ -115,7 +115,7 @@ func (m *Manager) assignee(ctx context.Context, v *control.View) (object.NodeID,
 func (m *Manager) awaitApplied(ctx context.Context, rev catalog.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
-	return m.Fleet.Barrier(ctx, rev, false)
+	return m.Enforce(ctx, rev)
 }
 
 // progress returns the furthest progress of the current encryption pass, whether saved or reported

@@ -44,7 +44,7 @@ func (f *Finder) locate(ctx context.Context, owner blockapi.Owner, hashes []obje
 		}
 	}
 
-	up := f.NodesUp()
+	up := f.Fleet.Cached().Up()
 	for node, wanted := range byNode {
 		wanted = slices.DeleteFunc(wanted, func(h object.Hash) bool { return found[h].stored })
 		var states []nodeapi.BlockState

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -21,26 +22,36 @@ var errReadOnly = errors.New("nothing to write")
 func (f *Finder) Delete(ctx context.Context, at versions.Location, versionID, uploadID string) (deleted bool, err error) {
 	name, isVersion := record.ParseVersionName(versionID)
 	upload, err := object.ParseVersionID(uploadID)
-	switch isUpload := err == nil; {
+	isUpload := err == nil
+	switch {
 	case isVersion == isUpload || at.Key == "" || len(at.Key) > object.MaxKeyBytes:
 		return false, fault.New(fault.Invalid, "specify a key, and either a version id or an upload id")
 	case !f.reachesStorage():
 		return false, fault.New(fault.NotImplemented, "this admin service has no connection to the storage services")
-	case !f.allMetadataUp(ctx):
-		return false, fault.New(fault.Conflict, "a metadata node is down, and may have an intact copy: bring it back, or remove it from the layout")
-	case isUpload:
+	}
+	if err := f.checkMetadataUp(ctx); err != nil {
+		return false, err
+	}
+
+	if isUpload {
 		return f.strict().deleteParts(ctx, at, upload)
 	}
 	return f.strict().deleteVersion(ctx, at, name)
 }
 
-// allMetadataUp reports whether every metadata node of the layout is up. A read fails as Corrupt once a
+// checkMetadataUp fails unless every metadata node of the layout is up. A read fails as Corrupt once a
 // majority is corrupt, whatever the other replicas have.
-func (f *Finder) allMetadataUp(ctx context.Context) bool {
-	f.Look(ctx)
-	up := f.NodesUp()
+func (f *Finder) checkMetadataUp(ctx context.Context) error {
+	alive, err := f.Fleet.Confirm(ctx, nodeapi.Quiet)
+	if err != nil {
+		return err
+	}
+
 	l := f.View().Layout
-	return l != nil && !slices.ContainsFunc(l.Meta.Nodes, func(n object.NodeID) bool { return !up[n] })
+	if l == nil || slices.ContainsFunc(l.Meta.Nodes, func(n object.NodeID) bool { return !alive.Up(n) }) {
+		return fault.New(fault.Conflict, "a metadata node is down, and may have an intact copy: bring it back, or remove it from the layout")
+	}
+	return nil
 }
 
 func (c checker) deleteVersion(ctx context.Context, at versions.Location, name record.VersionName) (deleted bool, err error) {

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -41,7 +42,7 @@ func (f *Finder) List(ctx context.Context, only, after string) (out adminv2.Lost
 	l := f.View().Layout
 	encoded, scanning := strings.CutPrefix(after, scanCursor)
 	if after == "" {
-		f.Look(ctx)
+		f.Fleet.Refresh(ctx, fleet.Recent)
 	}
 
 	switch {
@@ -121,7 +122,7 @@ func (c checker) listReported(ctx context.Context, l *catalog.Layout, after stri
 }
 
 func (f *Finder) listOrphaned(ctx context.Context, l *catalog.Layout, after string) (adminv2.LostObjects, error) {
-	up := f.NodesUp()
+	up := f.Fleet.Cached().Up()
 	isUp := func(n object.NodeID) bool { return up[n] }
 	nodes := slices.DeleteFunc(slices.Clone(l.Blocks.Nodes), func(n object.NodeID) bool { return !up[n] })
 	if len(nodes) == 0 {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -56,7 +57,7 @@ const (
 // info describes the cluster. It reports the backend type Erasure, because mc shows drives only for
 // that type. The response lists no erasure sets, so mc omits the table of erasure sets.
 func info(c *call) (any, error) {
-	c.Ops.Look(c.ctx)
+	c.Ops.Fleet.Refresh(c.ctx, fleet.Recent)
 	ctx, cancel := context.WithTimeout(c.ctx, countTimeout)
 	defer cancel()
 
@@ -116,7 +117,7 @@ func backendOf(servers []server) backend {
 // servers groups the cluster's processes by host, and describes each host as a MinIO server.
 func (c *call) servers() []server {
 	on := map[string]*server{}
-	for _, n := range c.Ops.Nodes() {
+	for _, n := range c.Ops.Fleet.Cached() {
 		s := on[n.Hostname]
 		if s == nil {
 			s = &server{State: offline, Endpoint: n.Hostname, Drives: []drive{}}
@@ -160,7 +161,7 @@ func drives(n ops.Node) (all []drive) {
 }
 
 func storage(c *call) (any, error) {
-	c.Ops.Look(c.ctx)
+	c.Ops.Fleet.Refresh(c.ctx, fleet.Recent)
 	all := []drive{}
 	for _, s := range c.servers() {
 		all = append(all, s.Drives...)

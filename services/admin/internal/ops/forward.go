@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/shared/cluster/forward"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -20,7 +21,7 @@ func (o *Cluster) UseGateway(e forward.Endpoint) { o.ownGateway.Store(&e) }
 func (o *Cluster) DialGateway(ctx context.Context) (*forward.Conn, error) {
 	conn, err := o.dialKnownGateway(ctx)
 	if err != nil { // the list of nodes may be a minute old
-		o.Fleet.Look(ctx)
+		o.Fleet.Refresh(ctx, fleet.Recent)
 		conn, err = o.dialKnownGateway(ctx)
 	}
 	return conn, err
@@ -46,7 +47,7 @@ func (o *Cluster) gatewayEndpoints() (all []forward.Endpoint) {
 		return []forward.Endpoint{*own}
 	}
 
-	nodes := o.Nodes()
+	nodes := o.Fleet.Cached()
 	zone := ""
 	if i := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == o.Self }); i >= 0 {
 		zone = nodes[i].Zone

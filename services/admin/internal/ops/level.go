@@ -24,7 +24,7 @@ func (o *Cluster) Laggards(l feature.Level) (names []string) {
 		roles[r.Node] = r.Service
 	}
 
-	for _, n := range o.Fleet.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		heard[n.ID] = true
 		if n.Level < l && (n.Up || roles[n.ID] != "") {
 			names = append(names, fmt.Sprintf("%s node %s on %s (%s)", n.Service, n.ID, n.Hostname, n.Version))
@@ -44,7 +44,7 @@ func (o *Cluster) Laggards(l feature.Level) (names []string) {
 // be undone, so the lowest setting of any running process or storage node of the layout counts.
 func (o *Cluster) LevelLimit() feature.Level {
 	limit := min(feature.Newest, cmp.Or(o.MaxLevel, feature.Newest))
-	for _, n := range o.Fleet.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		if n.MaxLevel > 0 && (n.Up || HasRole(o.Roles(), n.ID)) {
 			limit = min(limit, n.MaxLevel)
 		}
@@ -58,7 +58,7 @@ func (o *Cluster) RaiseLevel(ctx context.Context) error {
 	if o.View().Cluster.Level >= o.LevelLimit() {
 		return nil
 	}
-	if err := o.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
+	if _, err := o.Fleet.Confirm(ctx, nodeapi.Window); err != nil {
 		return err
 	}
 
@@ -88,7 +88,7 @@ func (o *Cluster) KeepSeals(ctx context.Context) error {
 	known := o.View().Cluster
 	var ids []string
 	ring := o.View().Seals()
-	for _, n := range o.Fleet.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		if n.Service != "gateway" || len(n.Seals) == 0 || slices.Contains(known.Seals, n.Seals[0]) {
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -25,8 +26,8 @@ const (
 	// ServiceMeta and ServiceBlocks store data; the other services do not.
 	ServiceMeta    = catalog.ServiceMeta
 	ServiceBlocks  = catalog.ServiceBlocks
-	ServiceGateway = "gateway"
-	ServiceAdmin   = "admin"
+	ServiceGateway = fleet.ServiceGateway
+	ServiceAdmin   = fleet.ServiceAdmin
 
 	// AskAtOnce bounds how many nodes are asked at the same time.
 	AskAtOnce = 16
@@ -117,7 +118,7 @@ func (o *Cluster) Housed(n Node) Node {
 	if n.TotalBytes > 0 || n.Service != ServiceGateway && n.Service != ServiceAdmin {
 		return n
 	}
-	for _, other := range o.Fleet.Nodes() {
+	for _, other := range o.Fleet.Cached() {
 		near := other.Up && other.TotalBytes > 0 && other.Hostname == n.Hostname
 		if near && (n.TotalBytes == 0 || other.PID == n.PID) {
 			n.AvailableBytes, n.TotalBytes, n.FileSystem = other.AvailableBytes, other.TotalBytes, other.FileSystem
@@ -129,7 +130,7 @@ func (o *Cluster) Housed(n Node) Node {
 // Live returns the gateways and admin processes that are up, with the fields that leases and the
 // keyring need.
 func Live(f Fleet) (all []nodeapi.Node) {
-	for _, n := range f.Nodes() {
+	for _, n := range f.Cached() {
 		if n.Up && (n.Service == ServiceGateway || n.Service == ServiceAdmin) {
 			all = append(all, n.Node)
 		}
@@ -139,7 +140,7 @@ func Live(f Fleet) (all []nodeapi.Node) {
 
 // known lists the nodes heard of and those that only have a role.
 func (o *Cluster) known() []Node {
-	nodes := o.Fleet.Nodes()
+	nodes := o.Fleet.Cached()
 	for _, r := range o.Roles() {
 		if !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == r.Node }) {
 			nodes = append(nodes, Node{Node: nodeapi.Node{ID: r.Node, Service: r.Service, Zone: r.Zone}})
@@ -261,15 +262,4 @@ func (a *Answers[T]) leaveOut() {
 	if a.lacking() < len(a.Success)+len(a.Failed) {
 		maps.DeleteFunc(a.Failed, func(_ object.NodeID, err error) bool { return fault.Is(err, fault.NotImplemented) })
 	}
-}
-
-// NodesUp says which nodes are heard of.
-func (o *Cluster) NodesUp() map[object.NodeID]bool {
-	up := map[object.NodeID]bool{}
-	for _, n := range o.Fleet.Nodes() {
-		if n.Up {
-			up[n.ID] = true
-		}
-	}
-	return up
 }

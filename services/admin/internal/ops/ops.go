@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/forward"
-	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -23,46 +23,19 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
-const (
-	// BarrierTimeout is how long a change waits for the other processes.
-	BarrierTimeout = 2 * time.Second
-	cutOffAfter    = 10 * time.Second
-)
+// Node is an entry of the cached view of the processes.
+type Node = fleet.Node
 
-// Node is the latest announcement of a process. Its Addr is the address for clients, if it has one.
-type Node struct {
-	nodeapi.Node
-	Up       bool
-	LastSeen time.Time
-	// AvailableBytes, TotalBytes and FileSystem are those of Disk, or zero if it is unknown.
-	AvailableBytes, TotalBytes int64
-	FileSystem                 string
-	// Twin describes another process that claims the same node id; empty if there is none.
-	Twin string
-}
-
-// Fleet knows the processes of the cluster. Safe for concurrent use.
+// Fleet tracks the processes of the cluster. fleet.Monitor implements it, and documents the methods.
 type Fleet interface {
-	// Nodes lists the processes heard of, this one included. While nobody looks, that may be
-	// a minute old.
-	Nodes() []Node
-	// Look returns once Nodes is as of a moment ago.
-	Look(ctx context.Context)
-	// Survey lists the processes until each one has either answered or counts as down. That takes
-	// some seconds after a crash.
-	Survey(ctx context.Context) error
-	// Refresh asks anew who is there, until nobody has answered for as long as silence.
-	Refresh(ctx context.Context, silence time.Duration) error
-	// Barrier returns nil once every live process has applied rev, an error if
-	// ctx ended first. With certain set, processes that fell silent a moment ago
-	// count as live. If rev is a change of access then, after nil, nothing takes
-	// effect any more that an older state allows, whoever was not heard of: of
-	// each row, too few replicas are left that would do it.
-	Barrier(ctx context.Context, rev catalog.Revision, certain bool) error
-	// Answering returns nil once every process answers that was heard of of late:
-	// a certain barrier that follows is a short one. Whoever hangs is waited for
-	// until it counts as gone.
-	Answering(ctx context.Context) error
+	// The cached view, for display and for changes that revoke nothing.
+	Cached() fleet.Cached
+	Refresh(ctx context.Context, maxAge time.Duration)
+	Propagate(ctx context.Context, rev catalog.Revision) error
+
+	// The confirmed view, for giving up data and for revocations.
+	Confirm(ctx context.Context, silence time.Duration) (fleet.Confirmed, error)
+	Barrier(ctx context.Context, rev catalog.Revision, alive fleet.Confirmed) error
 }
 
 // Driver carries layout changes out; see coordinator.Driver. Safe for
@@ -101,10 +74,6 @@ type Cluster struct {
 	ownGateway atomic.Pointer[forward.Endpoint]
 }
 
-// Late counts the changes that some process had not applied within
-// BarrierTimeout.
-func (o *Cluster) Late() int64 { return o.late.Load() }
-
 // View is the newest control state this process knows.
 func (o *Cluster) View() *control.View { return o.Mirror.View() }
 
@@ -112,50 +81,6 @@ func (o *Cluster) View() *control.View { return o.Mirror.View() }
 // is told from then on is not called missing because this process is behind. Errors:
 // Unavailable.
 func (o *Cluster) Fresh(ctx context.Context) error { return o.Mirror.Fresh(ctx) }
-
-// CutOff reports whether changes of the control state may have passed this process
-// by for longer than a restart of NATS takes. What View shows afterwards is as new.
-func (o *Cluster) CutOff(ctx context.Context) bool {
-	return time.Since(o.Mirror.Current()) > cutOffAfter && o.Mirror.Fresh(ctx) != nil
-}
-
-// Look has Nodes, Health and what else tells of processes be as of a moment ago.
-func (o *Cluster) Look(ctx context.Context) { o.Fleet.Look(ctx) }
-
-// Nodes lists the processes heard of.
-func (o *Cluster) Nodes() []Node { return o.Fleet.Nodes() }
-
-// Receipt says what became of a change that is durable.
-type Receipt struct {
-	Revision catalog.Revision
-	// Everywhere says that the barrier was passed: see Fleet. Otherwise its time
-	// ran out, and it will be passed a little later.
-	Everywhere bool
-}
-
-// Settle waits until this process shows a change and, for a limited time,
-// until all others do.
-func (o *Cluster) Settle(ctx context.Context, rev catalog.Revision) (Receipt, error) {
-	if err := o.Mirror.WaitRevision(ctx, rev); err != nil {
-		return Receipt{}, fault.Wrap(fault.Indeterminate, err, "the change was made but is not visible yet")
-	}
-	wait, cancel := context.WithTimeout(ctx, BarrierTimeout)
-	defer cancel()
-	err := o.Fleet.Barrier(wait, rev, false)
-	if err != nil {
-		o.late.Add(1)
-		o.Log.WarnContext(ctx, "a change is not applied everywhere yet", "revision", rev, "error", err)
-	}
-	return Receipt{Revision: rev, Everywhere: err == nil}, nil
-}
-
-// Done settles a change that was made, or passes its error on.
-func (o *Cluster) Done(ctx context.Context, rev catalog.Revision, err error) (Receipt, error) {
-	if err != nil {
-		return Receipt{}, err
-	}
-	return o.Settle(ctx, rev)
-}
 
 // Machine is one `hangar server` process that has joined a cluster. The cluster consists either of
 // other `hangar server` processes or of separate service processes.
@@ -207,12 +132,4 @@ func NeedRows(rows metaapi.Rows) error {
 		return fault.New(fault.Unavailable, "no metadata service")
 	}
 	return nil
-}
-
-// WritableBytes returns the free space of a storage node above its reserve.
-func (n Node) WritableBytes() int64 {
-	if n.Disk == nil {
-		return n.AvailableBytes
-	}
-	return max(n.AvailableBytes-n.ReserveBytes, 0)
 }

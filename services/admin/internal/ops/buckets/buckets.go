@@ -89,7 +89,7 @@ func (o *Ops) CreateBucket(ctx context.Context, name string, local *adminv2.NewB
 	if err == nil && local != nil {
 		rev, err = o.Store.AddLocalAlias(ctx, b.ID, local.AccessKeyID, local.Alias)
 	}
-	receipt, err := o.Done(ctx, rev, err)
+	receipt, err := o.Propagate(ctx, rev, err)
 	return b, receipt, err
 }
 
@@ -153,7 +153,7 @@ func (o *Ops) Allow(ctx context.Context, id object.BucketID, keyID string, p cat
 		}
 	}
 	rev, err := o.Store.AllowKeys(ctx, id, keyIDs, p)
-	return o.Done(ctx, rev, err)
+	return o.Propagate(ctx, rev, err)
 }
 
 // Deny revokes permissions on a bucket from one or more keys.
@@ -169,10 +169,10 @@ func (o *Ops) AddAlias(ctx context.Context, id object.BucketID, keyID, name stri
 	}
 	if keyID == "" {
 		rev, err := o.Store.AddAlias(ctx, id, name)
-		return o.Done(ctx, rev, err)
+		return o.Propagate(ctx, rev, err)
 	}
 	rev, err := o.Store.AddLocalAlias(ctx, id, keyID, name)
-	return o.Done(ctx, rev, err)
+	return o.Propagate(ctx, rev, err)
 }
 
 // RemoveAlias takes a name from a bucket: global when keyID is empty. The last one
@@ -218,7 +218,8 @@ func (o *Ops) DeleteBucket(ctx context.Context, id object.BucketID) (ops.Receipt
 	wait, cancel := context.WithTimeout(ctx, shutOutTimeout)
 	defer cancel()
 
-	if err := o.Fleet.Answering(wait); err != nil {
+	// Waiting for a hung process now keeps the time short in which the bucket refuses writes.
+	if err := o.Enforce(wait, o.View().Access); err != nil {
 		return ops.Receipt{}, fault.Wrap(fault.Unavailable, err, notConfirmed)
 	}
 	mark, err := o.Store.MarkDeleting(ctx, id, o.Now())
@@ -236,7 +237,7 @@ func (o *Ops) DeleteBucket(ctx context.Context, id object.BucketID) (ops.Receipt
 		return ops.Receipt{}, errors.Join(err, o.unmark(ctx, id, mark))
 	}
 
-	receipt, err := o.Settle(ctx, rev)
+	receipt, err := o.Propagate(ctx, rev, nil) // the bucket is empty, and all processes refuse writes to it
 	if err != nil {
 		return ops.Receipt{}, err
 	}
@@ -269,7 +270,7 @@ const notConfirmed = "not every process confirmed that the bucket no longer acce
 func (o *Ops) shutOutAndLook(ctx context.Context, id object.BucketID, mark catalog.Revision) error {
 	wait, cancel := context.WithTimeout(ctx, shutOutTimeout)
 	defer cancel()
-	if err := o.Fleet.Barrier(wait, mark, true); err != nil {
+	if err := o.Enforce(wait, mark); err != nil {
 		return fault.Wrap(fault.Unavailable, err, notConfirmed)
 	}
 	return o.look(ctx, id)
@@ -316,7 +317,7 @@ func (o *Ops) unmark(ctx context.Context, id object.BucketID, mark control.Mark)
 	if err != nil {
 		return err // Sweep tries again
 	}
-	_, err = o.Settle(ctx, rev)
+	_, err = o.Propagate(ctx, rev, nil)
 	return err
 }
 

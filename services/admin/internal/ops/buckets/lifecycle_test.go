@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -159,7 +160,7 @@ type company struct {
 	nodes []ops.Node
 }
 
-func (c company) Nodes() []ops.Node { return c.nodes }
+func (c company) Cached() fleet.Cached { return c.nodes }
 
 func TestLifecycleIsTheWorkOfOneAdmin(t *testing.T) {
 	b := newBench(t)

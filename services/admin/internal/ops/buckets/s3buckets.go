@@ -51,7 +51,7 @@ func (s S3Buckets) Create(ctx context.Context, keyID, name string, settings ...s
 	}
 
 	b, rev, err := s.Store.CreateBucket(ctx, in)
-	if _, err := s.Done(ctx, rev, err); err != nil {
+	if _, err := s.Propagate(ctx, rev, err); err != nil {
 		return object.BucketID{}, err
 	}
 	return b.ID, nil
@@ -152,18 +152,5 @@ func actionsOf(settings []setting.Change) (actions []string) {
 func (s S3Buckets) awaitPropagation(ctx context.Context, rev catalog.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, propagationTimeout)
 	defer cancel()
-
-	for {
-		try, stop := context.WithTimeout(ctx, time.Second) // short attempts repeat requests that were lost with a connection
-		err := s.Fleet.Barrier(try, rev, false)
-		if err == nil {
-			stop()
-			return nil
-		}
-		<-try.Done()
-		stop()
-		if ctx.Err() != nil {
-			return fault.Wrap(fault.Indeterminate, err, "the setting is saved, but may not have taken effect everywhere yet")
-		}
-	}
+	return fault.Wrap(fault.Indeterminate, s.Enforce(ctx, rev), "the setting is saved, but may not have taken effect everywhere yet")
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/inspect"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -68,7 +69,7 @@ func TestRestoreObjects(t *testing.T) {
 // unconfirmingFleet is a Fleet in which one process never confirms a change.
 type unconfirmingFleet struct{ ops.Fleet }
 
-func (unconfirmingFleet) Barrier(context.Context, catalog.Revision, bool) error {
+func (unconfirmingFleet) Barrier(context.Context, catalog.Revision, fleet.Confirmed) error {
 	return errors.New("no answer")
 }
 

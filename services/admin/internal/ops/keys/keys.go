@@ -63,6 +63,17 @@ func (c KeyChange) apply(k *catalog.Key, now time.Time) error {
 	return nil
 }
 
+// revokes reports whether the change may end some access that k has now. Imports and hangar apply update
+// each key that they create, and should not wait for a survey every time.
+func (c KeyChange) revokes(k *catalog.Key, now time.Time) bool {
+	disables := c.Disabled != nil && *c.Disabled
+	expires := c.Expiration != nil && !c.Expiration.After(now)
+	forbidsBuckets := c.AllowCreateBucket != nil && !*c.AllowCreateBucket
+	// A first policy adds to the permissions of a plain key, but limits a service account.
+	restricts := c.Policy != nil && (k.Policy != nil || k.Account != nil || k.Parent != "" || (*c.Policy).HasDeny())
+	return disables || expires || forbidsBuckets || restricts
+}
+
 // mayHavePolicies refuses a policy that processes of an earlier version would not heed.
 func (o *Ops) mayHavePolicies(c KeyChange) error {
 	if c.Policy == nil || *c.Policy == nil {
@@ -81,7 +92,7 @@ func (o *Ops) CreateKey(ctx context.Context, c KeyChange) (*catalog.Key, ops.Rec
 		return nil, ops.Receipt{}, err
 	}
 	made, rev, err := o.Store.CreateKey(ctx, k)
-	receipt, err := o.Done(ctx, rev, err)
+	receipt, err := o.Propagate(ctx, rev, err)
 	return made, receipt, err
 }
 
@@ -110,7 +121,7 @@ func (o *Ops) ImportKey(ctx context.Context, id, secret, name string, unlessDele
 	if err == nil && unlessDeleted {
 		err = o.Store.NoteDefaults(ctx, id, "")
 	}
-	receipt, err := o.Done(ctx, rev, err)
+	receipt, err := o.Propagate(ctx, rev, err)
 	return made, receipt, err
 }
 
@@ -124,8 +135,16 @@ func (o *Ops) UpdateKey(ctx context.Context, id string, c KeyChange) (ops.Receip
 	if err := o.mayHavePolicies(c); err != nil {
 		return ops.Receipt{}, err
 	}
-	_, rev, err := o.Store.UpdateKey(ctx, id, func(k *catalog.Key) error { return c.apply(k, o.Now()) })
-	return o.Done(ctx, rev, err)
+
+	revokes := false
+	_, rev, err := o.Store.UpdateKey(ctx, id, func(k *catalog.Key) error {
+		revokes = c.revokes(k, o.Now())
+		return c.apply(k, o.Now())
+	})
+	if revokes {
+		return o.Done(ctx, rev, err)
+	}
+	return o.Propagate(ctx, rev, err)
 }
 
 // DeleteKey removes a key and its rights.

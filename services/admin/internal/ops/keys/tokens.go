@@ -60,7 +60,7 @@ func (o *Ops) CreateToken(ctx context.Context, caller *catalog.Token, c adminv2.
 		return "", nil, r, err
 	}
 	secret, t, rev, err := o.Store.CreateToken(ctx, next)
-	r, err = o.Done(ctx, rev, err)
+	r, err = o.Propagate(ctx, rev, err)
 	return secret, t, r, err
 }
 

@@ -17,11 +17,11 @@ func (o *Ops) SetLine(ctx context.Context, zone string, l allowance.Line) (ops.R
 		return ops.Receipt{}, fault.New(fault.NotFound, "there is no zone %q: see hangar status", zone)
 	}
 	rev, err := o.Store.SetLine(ctx, zone, l)
-	return o.Done(ctx, rev, err)
+	return o.Propagate(ctx, rev, err)
 }
 
 // isZone reports whether a role of the layout or a known process is in the zone.
 func (o *Ops) isZone(zone string) bool {
 	return slices.ContainsFunc(o.Roles(), func(r catalog.Role) bool { return r.Zone == zone }) ||
-		slices.ContainsFunc(o.Nodes(), func(n ops.Node) bool { return n.Zone == zone })
+		slices.ContainsFunc(o.Fleet.Cached(), func(n ops.Node) bool { return n.Zone == zone })
 }

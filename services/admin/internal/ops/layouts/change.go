@@ -34,7 +34,7 @@ func (o *Ops) Abort(ctx context.Context, version uint64) (ops.Receipt, error) {
 		o.Driver.Counts().Aborted.Add(1)
 	}
 	o.RecordHistory(ctx, l)
-	return o.Settle(ctx, rev)
+	return o.Propagate(ctx, rev, nil)
 }
 
 // SkipDead declares the nodes dead that a change under way waits for and that
@@ -48,17 +48,17 @@ func (o *Ops) SkipDead(ctx context.Context, version uint64) (out adminv2.Skipped
 	case l == nil || l.Change == nil:
 		return out, r, fault.New(fault.Conflict, "no layout change is under way")
 	}
-	if err := o.Fleet.Refresh(ctx, nodeapi.Quiet); err != nil { // who was not heard of yet is not dead
+	alive, err := o.Fleet.Confirm(ctx, nodeapi.Window)
+	if err != nil {
 		return out, r, err
 	}
 	var dead, receivers []object.NodeID // receivers are the dead nodes that were to take over blocks
-	up := o.NodesUp()
 	for _, s := range catalog.StorageServices {
 		if !l.Ring(s).Joint() {
 			continue
 		}
 		for _, n := range l.Ring(s).Nodes {
-			if !up[n] && !slices.Contains(l.Change.Skip, n) {
+			if !alive.Up(n) && !slices.Contains(l.Change.Skip, n) {
 				dead = append(dead, n)
 			}
 		}
@@ -74,7 +74,7 @@ func (o *Ops) SkipDead(ctx context.Context, version uint64) (out adminv2.Skipped
 		return fault.Wrap(fault.Conflict, coordinator.Risk(&l.Blocks, l.Change.Skip),
 			"skipping these nodes is not safe: bring them back, or abort the change")
 	})
-	r, err = o.Done(ctx, rev, err)
+	r, err = o.Propagate(ctx, rev, err)
 	return adminv2.SkippedNodes{AckUpdated: adminv2.Nodes(dead), SyncUpdated: adminv2.Nodes(receivers)}, r, err
 }
 
@@ -132,7 +132,7 @@ func (o *Ops) SkipLost(ctx context.Context, nodes []object.NodeID) error {
 	_, rev, err := o.Store.SkipNodes(ctx, l.Version, nodes, func(l *catalog.Layout) error {
 		return fault.Wrap(fault.Conflict, coordinator.Risk(&l.Blocks, l.Change.Skip), "cannot abandon the machine's data")
 	})
-	_, err = o.Done(ctx, rev, err)
+	_, err = o.Propagate(ctx, rev, err)
 	return err
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -126,9 +127,7 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 		return false, err
 	}
 
-	if err := o.Fleet.Refresh(ctx, nodeapi.Quiet); err != nil { // a new disk has only just started
-		return false, err
-	}
+	o.Fleet.Refresh(ctx, 0) // a new disk has only just started
 	next, err := o.placeWithin(o.measure(ctx), l, p.changes(l))
 	if err != nil {
 		return false, err
@@ -146,12 +145,12 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 // Uploads would still be refused, so the change is not complete for the operator.
 func (o *Ops) freeingSpace(ctx context.Context, p DiskPlan, l *catalog.Layout) bool {
 	own := p.Nodes()
-	freeing := slices.ContainsFunc(o.Fleet.Nodes(), func(n ops.Node) bool {
+	freeing := slices.ContainsFunc(o.Fleet.Cached(), func(n ops.Node) bool {
 		nearlyFull := n.WritableBytes() < min(n.TotalBytes/10, 1<<30)
 		return n.Up && n.Service == ops.ServiceBlocks && n.Disk != nil && nearlyFull && n.ReleasedEpoch < l.Blocks.Epoch && slices.Contains(own, n.ID)
 	})
 	if freeing {
-		o.Fleet.Look(ctx) // for the next call: an idle server lists its nodes rarely
+		o.Fleet.Refresh(ctx, fleet.Recent) // for the next call: an idle server lists its nodes rarely
 	}
 	return freeing
 }
@@ -180,21 +179,25 @@ func (o *Ops) unblock(ctx context.Context, l *catalog.Layout, lost []object.Node
 
 // Dispensable reports whether other nodes that are up have every write that the given nodes have
 // acknowledged: in each of their replica sets, the rest is too small to form a quorum. The offline
-// nodes count as down, although the list of processes may not show that yet.
+// nodes count as down, even if their processes still answer.
 func (o *Ops) Dispensable(ctx context.Context, offline []object.NodeID, nodes ...object.NodeID) bool {
 	l := o.View().Layout
 	if l == nil {
 		return true
 	}
 
-	o.Fleet.Look(ctx)
-	up := o.NodesUp()
+	alive, err := o.Fleet.Confirm(ctx, nodeapi.Quiet)
+	if err != nil {
+		o.Log.WarnContext(ctx, "cannot check which nodes are up, so no disk counts as dispensable", "error", err)
+		return false
+	}
+
 	absent := slices.Concat(offline, nodes)
 	for _, service := range catalog.StorageServices {
 		ring := l.Ring(service)
 		for p := range ring.Assign {
 			set := ring.Sets(layout.Partition(p))[0]
-			rest := slices.DeleteFunc(slices.Clone(set), func(n object.NodeID) bool { return up[n] && !slices.Contains(absent, n) })
+			rest := slices.DeleteFunc(slices.Clone(set), func(n object.NodeID) bool { return alive.Up(n) && !slices.Contains(absent, n) })
 			if slices.ContainsFunc(nodes, set.Has) && len(rest) >= set.Majority() {
 				return false
 			}

@@ -48,11 +48,11 @@ type usage struct {
 
 func (o *Ops) measure(ctx context.Context) usage {
 	u := usage{nodes: map[object.NodeID]ops.Node{}, held: map[object.NodeID]int64{}, dead: map[object.NodeID]int64{}}
-	for _, n := range o.Fleet.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		u.nodes[n.ID] = n
 	}
 
-	up := slices.DeleteFunc(slices.Clone(o.Nodes()), func(n ops.Node) bool { return !n.Up })
+	up := slices.DeleteFunc(slices.Clone(o.Fleet.Cached()), func(n ops.Node) bool { return !n.Up })
 	answers := ops.AskEach(ctx, o.Cluster, up, ops.Question{Services: ops.StorageServices, Timeout: statisticsTimeout},
 		func(ctx context.Context, r nodeapi.Remote) (nodeapi.Statistics, error) { return r.Statistics(ctx) })
 	for id, s := range answers.Success {

@@ -117,7 +117,7 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (ops.
 		}
 		return nil
 	})
-	return o.Done(ctx, rev, err)
+	return o.Propagate(ctx, rev, err)
 }
 
 // unstage forgets what is staged for a node.
@@ -193,7 +193,7 @@ func (o *Ops) serviceOf(l *catalog.Layout, node object.NodeID) string {
 			return r.Service
 		}
 	}
-	for _, n := range o.Fleet.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		if n.ID == node {
 			return n.Service
 		}
@@ -272,7 +272,7 @@ func (o *Ops) CompleteRole(current *catalog.Layout, c *catalog.RoleChange) error
 // Revert drops the staged changes.
 func (o *Ops) Revert(ctx context.Context) (ops.Receipt, error) {
 	rev, err := o.Store.RevertLayout(ctx)
-	return o.Done(ctx, rev, err)
+	return o.Propagate(ctx, rev, err)
 }
 
 // Preview computes what applying the staged changes would lead to. bandwidth, unless 0, is
@@ -298,7 +298,7 @@ func (o *Ops) Apply(ctx context.Context, version uint64) (LayoutPlan, ops.Receip
 		o.RecordHistory(ctx, &p.Layout)
 		o.skipRemoved(ctx)
 	}
-	receipt, err := o.Done(ctx, rev, err)
+	receipt, err := o.Propagate(ctx, rev, err)
 	return p, receipt, err
 }
 

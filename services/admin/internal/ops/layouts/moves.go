@@ -65,7 +65,7 @@ func (o *Ops) moves(service string, ring *layout.Ring) (moves []Move) {
 	}
 	held, _ := PartitionUse(&layout.Ring{Nodes: ring.Nodes, Assign: ring.Assign, LastIsWitness: ring.LastIsWitness}, nil)
 	used := map[object.NodeID]int64{}
-	for _, n := range o.Fleet.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		if n.Service == service && n.TotalBytes > 0 {
 			used[n.ID] = n.TotalBytes - n.AvailableBytes
 		}

@@ -5,9 +5,11 @@ import (
 	"context"
 	"slices"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -18,7 +20,8 @@ import (
 // Errors: Conflict if all partitions have a quorum or other nodes are down; Invalid if the data does not
 // fit.
 func (o *Ops) Recover(ctx context.Context, giveUp []adminv2.NodeID) (out adminv2.Recovery, err error) {
-	if err := o.Fleet.Survey(ctx); err != nil { // a node that has just died is no survivor
+	alive, err := o.Fleet.Confirm(ctx, nodeapi.Window)
+	if err != nil {
 		return out, err
 	}
 	l, expect, err := o.Store.Layout(ctx)
@@ -30,8 +33,8 @@ func (o *Ops) Recover(ctx context.Context, giveUp []adminv2.NodeID) (out adminv2
 		return out, err
 	}
 
-	out, lost := assess(l, o.NodesUp())
-	next, err := o.planRecovery(ctx, l, staged, lost)
+	out, lost := assess(l, alive)
+	next, err := o.planRecovery(ctx, l, staged, lost, alive)
 	if err != nil {
 		out.Obstacle = err.Error()
 	} else {
@@ -54,7 +57,7 @@ func (o *Ops) Recover(ctx context.Context, giveUp []adminv2.NodeID) (out adminv2
 }
 
 // assess describes the effect of losing the nodes of a layout that are not up.
-func assess(l *catalog.Layout, up map[object.NodeID]bool) (r adminv2.Recovery, lost []object.NodeID) {
+func assess(l *catalog.Layout, alive fleet.Confirmed) (r adminv2.Recovery, lost []object.NodeID) {
 	roles := l.Roles
 	if l.Change != nil {
 		roles = slices.Concat(roles, l.Change.RolesBefore)
@@ -63,7 +66,7 @@ func assess(l *catalog.Layout, up map[object.NodeID]bool) (r adminv2.Recovery, l
 	r.Down = []adminv2.DownNode{}
 	for _, role := range roles {
 		used := ops.HasRole(l.Roles, role.Node) || slices.Contains(l.Ring(role.Service).Nodes, role.Node)
-		if used && !up[role.Node] && !slices.Contains(lost, role.Node) {
+		if used && !alive.Up(role.Node) && !slices.Contains(lost, role.Node) {
 			lost = append(lost, role.Node)
 			r.Down = append(r.Down, adminv2.DownNode{ID: adminv2.Node(role.Node), Service: role.Service, Zone: role.Zone, Disk: role.Disk})
 		}
@@ -78,7 +81,7 @@ func assess(l *catalog.Layout, up map[object.NodeID]bool) (r adminv2.Recovery, l
 
 // planRecovery returns the layout that rebuilds l without the lost nodes. It replaces a running change
 // in the same step, because an abort would make the new replicas drop the rows that they have received.
-func (o *Ops) planRecovery(ctx context.Context, l *catalog.Layout, staged *catalog.StagedLayout, lost []object.NodeID) (*catalog.Layout, error) {
+func (o *Ops) planRecovery(ctx context.Context, l *catalog.Layout, staged *catalog.StagedLayout, lost []object.NodeID, alive fleet.Confirmed) (*catalog.Layout, error) {
 	base := *l
 	if l.Change != nil {
 		if err := base.Abort(l.Version); err != nil {
@@ -87,7 +90,7 @@ func (o *Ops) planRecovery(ctx context.Context, l *catalog.Layout, staged *catal
 		base.Version = l.Version
 	}
 
-	to, err := o.placeSurvivors(l, &base, staged, lost)
+	to, err := o.placeSurvivors(l, &base, staged, lost, alive)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +134,7 @@ func withSourceRoles(l *catalog.Layout, roles, candidates []catalog.Role) []cata
 
 // placeSurvivors assigns the partitions to the remaining and staged nodes of l, close to the rings of
 // base. It lowers a replication factor that exceeds the number of nodes.
-func (o *Ops) placeSurvivors(l, base *catalog.Layout, staged *catalog.StagedLayout, lost []object.NodeID) (to catalog.Placement, err error) {
+func (o *Ops) placeSurvivors(l, base *catalog.Layout, staged *catalog.StagedLayout, lost []object.NodeID, alive fleet.Confirmed) (to catalog.Placement, err error) {
 	if staged, err = o.arrived(l, staged); err != nil {
 		return to, err
 	}
@@ -139,10 +142,9 @@ func (o *Ops) placeSurvivors(l, base *catalog.Layout, staged *catalog.StagedLayo
 	to = merge(l, staged)
 	to.Bits = o.View().Cluster.PartitionBits
 	to.Roles = slices.DeleteFunc(to.Roles, func(r catalog.Role) bool { return slices.Contains(lost, r.Node) })
-	up := o.NodesUp()
 	nodes := map[string]int{}
 	for _, r := range to.Roles {
-		if !up[r.Node] {
+		if !alive.Up(r.Node) {
 			return to, fault.New(fault.Conflict, "%s is down too: bring it back, or give it up as well", cmp.Or(r.Disk, "node "+r.Node.String()))
 		}
 		if !r.Witness {
@@ -198,14 +200,17 @@ func inRings(l *catalog.Layout, n object.NodeID) bool {
 
 // recoverDisks starts the recovery for a server's given-up disks, together with its other changes.
 func (o *Ops) recoverDisks(ctx context.Context, p DiskPlan) error {
-	o.Fleet.Look(ctx)
+	alive, err := o.Fleet.Confirm(ctx, nodeapi.Window)
+	if err != nil {
+		return err
+	}
 	l, expect, err := o.Store.Layout(ctx)
 	if err != nil || !p.awaitsRecovery(l) {
 		return err
 	}
 
 	lost := slices.DeleteFunc(slices.Clone(p.Lost), func(n object.NodeID) bool { return !inRings(l, n) })
-	next, err := o.planRecovery(ctx, l, p.changes(l), lost)
+	next, err := o.planRecovery(ctx, l, p.changes(l), lost, alive)
 	if err != nil {
 		return err
 	}

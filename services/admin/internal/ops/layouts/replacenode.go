@@ -20,11 +20,11 @@ func (o *Ops) TakePlaces(ctx context.Context) error {
 		return nil
 	}
 
-	up := o.NodesUp()
+	up := o.Fleet.Cached().Up()
 	role := func(n object.NodeID) bool {
 		return slices.ContainsFunc(l.Roles, func(r catalog.Role) bool { return r.Node == n && r.Service == ops.ServiceMeta })
 	}
-	for _, n := range o.Fleet.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		for _, old := range n.Replaces {
 			if n.Service == ops.ServiceMeta && n.Up && !role(n.ID) && role(old) && !up[old] {
 				return o.replaceNode(ctx, old, n.ID)
@@ -34,7 +34,12 @@ func (o *Ops) TakePlaces(ctx context.Context) error {
 	return nil
 }
 
+// replaceNode gives up the rows of the old node, unless a survey finds that it is back.
 func (o *Ops) replaceNode(ctx context.Context, old, by object.NodeID) error {
+	alive, err := o.Fleet.Confirm(ctx, nodeapi.Window)
+	if err != nil || alive.Up(old) {
+		return err
+	}
 	l, expect, err := o.Store.Layout(ctx)
 	if err != nil || l == nil {
 		return err

@@ -170,7 +170,7 @@ func (o *Ops) WitnessWarnings(l *catalog.Layout) (warnings []string) {
 	zones := ops.Zones(l.Roles)
 	said := map[string]bool{}
 	witness, has := l.Blocks.FinalWitness()
-	for _, n := range o.Fleet.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		disk := cmp.Or(n.FileSystem, n.ID.String())
 		if !has || !n.Up || zones[n.ID] != zones[witness] || said[disk] || n.AvailableBytes >= reserveBytes+min(n.TotalBytes/lowSpaceShare, lowSpaceBytes) {
 			continue

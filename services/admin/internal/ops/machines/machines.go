@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -58,7 +59,7 @@ type MachineUse struct {
 // returns only the machine with that name, zone or id prefix. Errors: NotFound; Invalid if the
 // search term is ambiguous.
 func (o *Ops) List(ctx context.Context, word string) ([]MachineUse, error) {
-	o.Fleet.Look(ctx)
+	o.Fleet.Refresh(ctx, fleet.Recent)
 	listed, err := o.Members.List(ctx)
 	if err != nil {
 		return nil, err
@@ -86,7 +87,7 @@ func (o *Ops) List(ctx context.Context, word string) ([]MachineUse, error) {
 // up without asking NATS, which may have gone down with a machine.
 func (o *Ops) nodesUp(all []ops.Machine) map[object.NodeID]bool {
 	if !o.Joined() {
-		return o.NodesUp()
+		return o.Fleet.Cached().Up()
 	}
 	up := map[object.NodeID]bool{}
 	for _, m := range all {

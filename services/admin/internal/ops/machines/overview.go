@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
@@ -46,13 +47,13 @@ func (o *Ops) Overview(ctx context.Context) (*Overview, error) {
 		return nil, err
 	}
 	v := o.View()
-	return assessment{machines: all, nodes: o.Fleet.Nodes(), layout: v.Layout, staged: v.Staged}.overview(), nil
+	return assessment{machines: all, nodes: o.Fleet.Cached(), layout: v.Layout, staged: v.Staged}.overview(), nil
 }
 
 // CheckControl refuses a control state change at once while the machines that host the control
 // state are offline. The error includes advice for the operator. Errors: Unavailable.
-func (o *Ops) CheckControl(ctx context.Context) error {
-	if !o.Joined() || o.Mirror.Fresh(ctx) == nil {
+func (o *Ops) CheckControl(ctx context.Context, requested time.Time) error {
+	if !o.Joined() || o.Mirror.FreshAt(ctx, requested) == nil {
 		return nil
 	}
 	v, err := o.Overview(ctx)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/notify"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -36,7 +37,7 @@ func (o *Ops) Sends(ctx context.Context, targets ...setting.Target) bool {
 	l := lease.Events(names)
 	// Listing the processes costs traffic, and is needless while no other process can hold the lease.
 	if slices.ContainsFunc(l.Candidates(ops.Live(o.Fleet)), func(id object.NodeID) bool { return id != o.Self }) {
-		o.Fleet.Look(ctx)
+		o.Fleet.Refresh(ctx, fleet.Recent)
 	}
 	return l.Holder(o.Self, ops.Live(o.Fleet)) == o.Self
 }
@@ -46,8 +47,8 @@ func (o *Ops) Targets(ctx context.Context) (all []string) {
 	if o.Notify != nil {
 		all = o.Notify.Known()
 	}
-	o.Fleet.Look(ctx)
-	for _, n := range o.Fleet.Nodes() {
+	o.Fleet.Refresh(ctx, fleet.Recent)
+	for _, n := range o.Fleet.Cached() {
 		if n.Up {
 			all = append(all, n.Targets...)
 		}
@@ -144,7 +145,7 @@ func (o *Ops) EventRoutes(ctx context.Context) (adminv2.EventRoutes, error) {
 
 // problem returns the warning that the sending process reports for a route, or "".
 func (o *Ops) problem(r notify.Route) string {
-	for _, n := range o.Fleet.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		for _, w := range n.Warnings {
 			if rest, ok := strings.CutPrefix(w, r.About()); ok && n.Up {
 				rest, _ = telemetry.CutTopic(rest)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -57,16 +58,18 @@ func New(t testing.TB) (*ops.Cluster, *rpc.Conn) {
 // alone is the fleet of one process.
 type alone struct{ mirror *control.Mirror }
 
-func (alone) Nodes() []ops.Node { return nil }
+func (alone) Cached() fleet.Cached { return nil }
 
-func (alone) Look(context.Context) {}
+func (alone) Refresh(context.Context, time.Duration) {}
 
-func (alone) Survey(context.Context) error { return nil }
+func (a alone) Propagate(ctx context.Context, rev catalog.Revision) error {
+	return a.mirror.WaitRevision(ctx, rev)
+}
 
-func (alone) Refresh(context.Context, time.Duration) error { return nil }
+func (alone) Confirm(context.Context, time.Duration) (fleet.Confirmed, error) {
+	return fleet.Confirmed{}, nil
+}
 
-func (alone) Answering(context.Context) error { return nil }
-
-func (a alone) Barrier(ctx context.Context, rev catalog.Revision, _ bool) error {
+func (a alone) Barrier(ctx context.Context, rev catalog.Revision, _ fleet.Confirmed) error {
 	return a.mirror.WaitRevision(ctx, rev)
 }

@@ -67,7 +67,7 @@ type Health struct {
 func (o *Ops) Health() Health {
 	h := Health{ClusterHealth: adminv2.ClusterHealth{Problems: []adminv2.Problem{}}}
 	v := o.View()
-	nodes := o.Nodes()
+	nodes := o.Fleet.Cached()
 	out := o.Outages.Now()
 	joined := o.overview.Load()
 	control := o.Mirror.Warnings()
@@ -321,7 +321,7 @@ func (o *Ops) unmounted(l *catalog.Layout) (reasons []string) {
 	}
 
 	nodes, hasRole := map[object.NodeID]ops.Node{}, make(map[object.NodeID]bool, len(l.Roles))
-	for _, n := range o.Fleet.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		nodes[n.ID] = n
 	}
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/simtime"
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/machines"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -17,9 +18,11 @@ import (
 // watchInterval is the interval at which Watch updates the list from cached information.
 const watchInterval = 5 * time.Second
 
-// Examine probes other zones and machines, reads the backup status, and returns the resulting
-// Health. For a cluster of joined machines, it also returns their Overview.
+// Examine asks all processes for their status, probes other zones and machines, and reads the backup
+// status. The resulting Health thus has the findings of every command that returned before the call.
+// For a cluster of joined machines, Examine also returns their Overview.
 func (o *Ops) Examine(ctx context.Context) (_ Health, v *machines.Overview, err error) {
+	o.Fleet.Refresh(ctx, 0)
 	_ = o.Outages.Look(ctx) // Health reads the result
 	if o.Machines.Joined() {
 		if v, err = o.Machines.Overview(ctx); err != nil {
@@ -65,9 +68,9 @@ func (o *Ops) SendsAlerts(ctx context.Context, destination string) bool {
 	if !o.Connected() {
 		return true
 	}
-	o.Look(ctx)
+	o.Fleet.Refresh(ctx, fleet.Recent)
 	var reachable []nodeapi.Node
-	for _, n := range o.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		if n.Up && !partitioned(o.Outages.Now(), n) {
 			reachable = append(reachable, n.Node)
 		}

@@ -115,7 +115,7 @@ func (r *Recorder) sampleTraffic() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	for _, n := range r.ops.Nodes() {
+	for _, n := range r.ops.Fleet.Cached() {
 		if n.Service != ops.ServiceGateway || n.Traffic == nil || !n.Up {
 			continue
 		}
@@ -182,7 +182,7 @@ func (r *Recorder) sampleStorage(ctx context.Context) {
 
 func (r *Recorder) recordStorage(stats map[object.NodeID]nodeapi.Statistics, now time.Time) {
 	zones := ops.Zones(r.ops.Roles())
-	for _, n := range r.ops.Nodes() {
+	for _, n := range r.ops.Fleet.Cached() {
 		s := stats[n.ID]
 		if b := s.Blocks; b != nil && n.Service == ops.ServiceBlocks {
 			r.Set(placeOf(n, zones), history.Used, b.LiveBytes+b.DeadBytes, now)
@@ -201,7 +201,7 @@ func (r *Recorder) recordStorage(stats map[object.NodeID]nodeapi.Statistics, now
 // mergePeerHistory merges the statistics of each other admin process, once per process. Processes
 // of earlier versions of Hangar have no statistics.
 func (r *Recorder) mergePeerHistory(ctx context.Context) {
-	for _, n := range r.ops.Nodes() {
+	for _, n := range r.ops.Fleet.Cached() {
 		if n.Service != ops.ServiceAdmin || !n.Up || r.asked[n.ID] || r.ops.Caller == nil {
 			continue
 		}
@@ -253,7 +253,7 @@ func (r *Recorder) Rates() map[string]Rate {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	all := map[string]Rate{}
-	for _, n := range r.ops.Nodes() {
+	for _, n := range r.ops.Fleet.Cached() {
 		if s, ok := r.seen[n.ID]; ok {
 			all[placeOf(n, nil).ID] = s.rate
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/history"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -21,7 +22,7 @@ type fakeFleet struct {
 	nodes []ops.Node
 }
 
-func (c *fakeFleet) Nodes() []ops.Node { return c.nodes }
+func (c *fakeFleet) Cached() fleet.Cached { return c.nodes }
 
 // directRPC passes requests directly to the registered handlers.
 type directRPC struct {

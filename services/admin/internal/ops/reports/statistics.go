@@ -43,7 +43,7 @@ func (o *Ops) Statistics(ctx context.Context) Statistics {
 		return s
 	}
 	free := map[object.NodeID]ops.Node{}
-	for _, n := range o.Fleet.Nodes() {
+	for _, n := range o.Fleet.Cached() {
 		if n.Up && n.TotalBytes > 0 {
 			free[n.ID] = n
 		}

@@ -31,7 +31,7 @@ func (o *Ops) ApplySnapshot(ctx context.Context) (s ApplySnapshot, err error) {
 		return s, err
 	}
 	s.EventTargets = o.Notifications.Targets(ctx)
-	s.HasRootKey = s.View.Seals().Seals() || slices.ContainsFunc(o.Fleet.Nodes(), func(n ops.Node) bool { return len(n.Seals) > 0 })
+	s.HasRootKey = s.View.Seals().Seals() || slices.ContainsFunc(o.Fleet.Cached(), func(n ops.Node) bool { return len(n.Seals) > 0 })
 	s.DefaultKeys, err = o.Store.DefaultKeys(ctx)
 	return s, err
 }
@@ -89,7 +89,7 @@ func (o *Ops) CreateChosenKey(ctx context.Context, id, secret string) (ops.Recei
 		return ops.Receipt{}, fault.Wrap(fault.AlreadyExists, catalog.ErrKeyExists, "%s", id)
 	}
 	_, rev, err := o.IAM.CreateKey(ctx, v, catalog.Key{ID: id, Secret: secret, Name: id, Created: o.Now().UTC()})
-	return o.Done(ctx, rev, err)
+	return o.Propagate(ctx, rev, err)
 }
 
 // SetSecret replaces the secret of an access key, and revokes the key's earlier secrets at once.

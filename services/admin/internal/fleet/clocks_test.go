@@ -1,4 +1,4 @@
-package admin
+package fleet
 
 import (
 	"slices"
@@ -22,7 +22,7 @@ func TestClockSkewWarnings(t *testing.T) {
 		{"one behind, and the admin with it", []time.Duration{0, time.Hour, time.Hour}, []string{"the clock of a is 1h0m0s behind that of most processes: synchronize it with NTP"}},
 		{"nobody says", nil, nil},
 	} {
-		f := newFleet(nil, nil)
+		f := New(nil, nil)
 		for i, ahead := range c.ahead {
 			id := object.NodeID{byte(i + 1)}
 			n := nodeapi.Node{ID: id, Hostname: string(rune('a' + i))}
@@ -30,7 +30,7 @@ func TestClockSkewWarnings(t *testing.T) {
 			f.seen[nodeKey{"meta", id}] = sighting{node: n, at: now, ahead: ahead}
 		}
 		f.seen[nodeKey{"meta", object.NodeID{99}}] = sighting{node: nodeapi.Node{Hostname: "old"}, at: now}
-		if got := f.clockSkewWarnings(); !slices.Equal(got, c.want) {
+		if got := f.ClockSkewWarnings(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package admin
+package fleet
 
 import (
 	"testing"
@@ -24,11 +24,11 @@ func TestWarningWhileAllGatewaysServeRequestsOnly(t *testing.T) {
 		"requests only":          {[]sighting{requestsOnly, {node: nodeapi.Node{Service: "admin"}}}, true},
 		"the other one has died": {[]sighting{requestsOnly, down}, true},
 	} {
-		f := newFleet(nil, nil)
+		f := New(nil, nil)
 		for i, s := range c.seen {
 			f.seen[nodeKey{s.node.Service, object.NodeID{byte(i)}}] = s
 		}
-		if got := f.missingGatewayWorkers(); len(got) > 0 != c.warn {
+		if got := f.MissingGatewayWorkers(); len(got) > 0 != c.warn {
 			t.Errorf("%s: warnings %q", name, got)
 		}
 	}

@@ -1,10 +1,9 @@
-package admin
+package fleet
 
 import (
 	"maps"
 	"time"
 
-	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -15,10 +14,10 @@ const (
 	// in every zone answers each listing.
 	pollInterval    = time.Second
 	maxPollInterval = time.Minute
-	// recent is the maximum age at which a listing of the live processes is reused.
-	recent = 3 * pollInterval
-	// upFor is how long a node counts as up after its last answer, and how long a control state
-	// change waits for an unresponsive node.
+	// Recent is the usual maximum age of the cached view while clients use it.
+	Recent = 3 * pollInterval
+	// upFor is how long a node counts as up after its last answer, and how long Confirm waits
+	// for an unresponsive node.
 	upFor = 5 * time.Second
 	// minSilence is how long a node must have been unresponsive to count as down. The time since a
 	// node's last answer proves nothing by itself, because the nodes may be polled only once a
@@ -31,8 +30,9 @@ const (
 // sighting is the last status received from a process.
 type sighting struct {
 	node nodeapi.Node
-	at   time.Time
-	twin *nodeapi.Node // another process that claims the same node id; nil if none
+	// asked and at are the start and the end of the listing that the process answered.
+	asked, at time.Time
+	twin      *nodeapi.Node // another process that claims the same node id; nil if none
 	// ahead is how far the node's clock is ahead of this process's clock, minus the time that listing
 	// the nodes took.
 	ahead time.Duration
@@ -53,8 +53,8 @@ func (s sighting) maybeUp(now time.Time) bool {
 // missed records that the process did not answer the node listing that began at the given time.
 func (s sighting) missed(asked time.Time) sighting {
 	switch {
-	case !s.silent.IsZero() || s.at.After(asked):
-	case asked.Sub(s.at) < recent:
+	case !s.silent.IsZero() || !s.asked.Before(asked):
+	case asked.Sub(s.at) < Recent:
 		s.silent = s.at
 	default:
 		s.silent = asked
@@ -74,7 +74,7 @@ func nextPollInterval(last time.Duration, changed bool) time.Duration {
 // markStopped records that a gateway has reported a clean shutdown. The shutdown notice is stored
 // apart from the gateway's last status, because a node listing in progress may still create or
 // replace that status. The notice is kept longer than the status.
-func (f *fleet) markStopped(id object.NodeID) {
+func (f *Monitor) markStopped(id object.NodeID) {
 	now := time.Now()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -85,7 +85,7 @@ func (f *fleet) markStopped(id object.NodeID) {
 // retired reports whether s describes a gateway that was stopped on purpose and no longer answers.
 // A shutdown notice alone never hides a running process, and does not shorten the wait for
 // processes to confirm a control state change. The caller holds f.mu.
-func (f *fleet) retired(s sighting, now time.Time) bool {
+func (f *Monitor) retired(s sighting, now time.Time) bool {
 	_, stopped := f.stopped[s.node.ID]
-	return stopped && s.node.Service == ops.ServiceGateway && !s.up(now)
+	return stopped && s.node.Service == ServiceGateway && !s.up(now)
 }

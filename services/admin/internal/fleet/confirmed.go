@@ -1,0 +1,40 @@
+package fleet
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// Confirmed holds the processes that have answered during one call of Confirm. Use it for one
+// decision, and do not store it.
+type Confirmed struct {
+	nodes []nodeapi.Node
+	up    map[object.NodeID]bool
+}
+
+// Nodes returns the processes that have answered.
+func (c Confirmed) Nodes() []nodeapi.Node { return slices.Clone(c.nodes) }
+
+// Up reports whether a node has answered.
+func (c Confirmed) Up(id object.NodeID) bool { return c.up[id] }
+
+// Confirm surveys the processes, and also updates the cached view. It waits until each known process
+// has answered or has been silent for five seconds. An unknown or returning process must answer within
+// the given silence after the others. Pass nodeapi.Window if overlooking such a process would do
+// permanent harm, and otherwise nodeapi.Quiet. Errors: Unavailable.
+func (f *Monitor) Confirm(ctx context.Context, silence time.Duration) (Confirmed, error) {
+	nodes, err := f.survey(ctx, silence, sighting.maybeUp)
+	if err != nil {
+		return Confirmed{}, err
+	}
+
+	c := Confirmed{nodes: nodes, up: map[object.NodeID]bool{}}
+	for _, n := range nodes {
+		c.up[n.ID] = true
+	}
+	return c, nil
+}
