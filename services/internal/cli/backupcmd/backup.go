@@ -22,7 +22,7 @@ func Commands(c *command.CLI) []*cobra.Command {
 }
 
 // releaseLevels holds the feature level of each release that --for-release accepts.
-var releaseLevels = map[string]feature.Level{"0.3": feature.Replicas, "1.0": feature.MinIO, "1.1": feature.Rewind}
+var releaseLevels = map[string]feature.Level{"0.3": feature.Replicas, "1.0": feature.MinIO, "1.1": feature.Rewind, "1.2": feature.ProtectedHistory}
 
 // backupFlags holds the flags of hangar backup.
 type backupFlags struct {
@@ -61,7 +61,7 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 
 			o.Level = releaseLevels[o.release]
 			if o.Level == 0 && o.release != "" {
-				return command.UsageError(errors.New("--for-release must be 0.3, 1.0 or 1.1"))
+				return command.UsageError(errors.New("--for-release must be 0.3, 1.0, 1.1 or 1.2"))
 			}
 
 			if o.retire {
@@ -93,7 +93,7 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 	f.IntSliceVar(&o.forget, "forget", nil, "only delete the backups with these numbers, permanently")
 	f.BoolVar(&o.retire, "retire", false, "only stop monitoring DEST, which gets no more backups; deletes no files")
 	f.BoolVar(&o.CurrentOnly, "current-only", false, "leave out noncurrent versions and delete markers")
-	f.StringVar(&o.release, "for-release", "", "for a rollback: leave out data that release 0.3, 1.0 or 1.1 would refuse")
+	f.StringVar(&o.release, "for-release", "", "for a rollback: leave out data that release 0.3, 1.0, 1.1 or 1.2 would refuse")
 	f.String(backupKeyFlag, "", "encrypt the backups with the key in this file")
 	cmd.MarkFlagsMutuallyExclusive("verify", "verify-only", "prune-only", "forget", "retire")
 	return cmd
