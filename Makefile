@@ -168,7 +168,8 @@ consistency: runner build ## linearizability under faults (long form), then make
 # The commits of the releases after 0.1, which tests/upgrade itself names. Release 0.2 has no
 # event notifications. Add each new release to RELEASES.
 RELEASE_0_2 := 5c23a196f0a91b792b44027fff00d8fd11378abc
-RELEASES    := aa9e205f1dc763af9fa425a487de9960dd96565a 78a1c6f2f1812e1bd8e1a2fa607e73f0a8b59d16 3e6f5fdf40fd32b406d99b3484ad267b1ca2b709
+RELEASES    := aa9e205f1dc763af9fa425a487de9960dd96565a 78a1c6f2f1812e1bd8e1a2fa607e73f0a8b59d16 3e6f5fdf40fd32b406d99b3484ad267b1ca2b709 \
+	2e5954fbbf7e09c4ecef947ab828bd37bc0c1fa8
 upgrades: export HANGAR_TEST_REQUIRE_RELEASED := yes
 upgrades: export HANGAR_LONG := 1
 upgrades: runner build ## rolling upgrades under load from every release

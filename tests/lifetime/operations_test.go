@@ -171,7 +171,7 @@ func (w *world) powerOff() {
 	})
 }
 
-// upgrade replaces the previous release, one server at a time. That release cannot skip time.
+// upgrade replaces the previous release, one server at a time.
 func (w *world) upgrade() {
 	w.binary = w.currentBinary()
 	for _, s := range w.servers {

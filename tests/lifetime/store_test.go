@@ -19,7 +19,7 @@ import (
 )
 
 // previousRelease is a directory in .tools, which tests/released.sh fills.
-const previousRelease = "3e6f5fd"
+const previousRelease = "2e5954f"
 
 // diskSize leaves about 350 MiB above the default reserve.
 const diskSize = "1400M"
@@ -92,6 +92,9 @@ func (w *world) install(shape topology, previous bool) {
 func (w *world) newServer(dir string, env ...string) *harness.Server {
 	addr := harness.FreeAddr(w.t)
 	own := []string{"HANGAR_CLUSTER_ADDR=" + addr, "HANGAR_CLUSTER_ANNOUNCE=" + addr, "XDG_STATE_HOME=" + w.t.TempDir()}
+	// A busy machine would turn on preallocation, which writes 4 MiB at a moment that the seed does not
+	// determine.
+	own = append(own, "HANGAR_BLOCKS_SLOW_DISK=off")
 	s := harness.NewServer(w.t, dir, slices.Concat(w.env, own, env)...)
 	s.Binary = w.binary
 
@@ -100,20 +103,11 @@ func (w *world) newServer(dir string, env ...string) *harness.Server {
 	return s
 }
 
-// diskMode returns the setting that keeps a busy machine from turning on preallocation, which writes
-// 4 MiB at a moment that the seed does not determine. The previous release refuses the setting.
-func (w *world) diskMode(s *harness.Server) []string {
-	if s.Binary != w.currentBinary() {
-		return nil
-	}
-	return []string{"HANGAR_BLOCKS_SLOW_DISK=off"}
-}
-
 func (w *world) start(servers ...*harness.Server) {
 	w.missedDeletions = w.missedDeletions || len(w.servers) > 1
 	for _, s := range servers {
 		w.record("%s server --data %s &", s.Binary, s.Dir)
-		s.Launch(w.diskMode(s), "server")
+		s.Launch(nil, "server")
 	}
 	for _, s := range servers {
 		s.Process.AwaitReady(require.Within(timeout))
@@ -134,7 +128,7 @@ func (w *world) join(d *drills.Disk) *harness.Server {
 	s := w.newServer(filepath.Join(d.Path, "data"))
 	invitation := strings.Fields(w.hangar("invite"))
 	w.record("hangar join INVITATION --data %s &", s.Dir)
-	s.Launch(w.diskMode(s), invitation[1:3]...).AwaitReady(require.Within(timeout))
+	s.Launch(nil, invitation[1:3]...).AwaitReady(require.Within(timeout))
 	return s
 }
 

@@ -66,7 +66,7 @@ func (s *backedUpStore) expectRestore(binary string, want map[string]string, fla
 func TestBackupsAtAHeldLevelSuitTheOldRelease(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
-	for commit, level := range map[string]string{"78a1c6f": "17", "3e6f5fd": "18"} {
+	for commit, level := range map[string]string{"78a1c6f": "17", release11: "18", previous: "19"} {
 		t.Run(commit, func(t *testing.T) {
 			old := filepath.Join(released(t, commit), "hangar")
 			s := newBackedUpStore(t, old)
@@ -86,7 +86,7 @@ func TestOldReleasesDoNotPruneNewBackups(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
 	// Release 1.1 reports the backups that it cannot read.
-	for commit, mayFail := range map[string]bool{"78a1c6f": false, "3e6f5fd": true} {
+	for commit, mayFail := range map[string]bool{"78a1c6f": false, release11: true} {
 		t.Run(commit, func(t *testing.T) {
 			old := filepath.Join(released(t, commit), "hangar")
 			current := harness.Bin(t, "hangar")

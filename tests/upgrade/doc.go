@@ -1,7 +1,7 @@
 // Package upgrade checks that the data and the jobs of earlier releases keep working, and that old
 // and new processes can run side by side.
 //
-// testdata holds the data directories of killed servers of the first and the previous release, with
+// testdata holds the data directories of killed servers of releases 0.1, 1.1 and 1.2, with
 // their API responses. All other tests run binaries that tests/released.sh builds from the Git history.
 //
 // testdata/jobs holds operators' scripts. Each line is one of:

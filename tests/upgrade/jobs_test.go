@@ -16,7 +16,7 @@ import (
 )
 
 // comparedReleases maps each release whose jobs must keep working to its commit.
-var comparedReleases = map[string]string{"1.0": "78a1c6f", "1.1": previous}
+var comparedReleases = map[string]string{"1.0": "78a1c6f", "1.1": release11, "1.2": previous}
 
 // intendedDifferences gives the reason for each RELEASE/JOB that ends differently with this build.
 var intendedDifferences = map[string]string{

@@ -24,9 +24,10 @@ import (
 
 // The commits that the tests upgrade from.
 const (
-	first = "b78d760"
+	first     = "b78d760"
+	release11 = "3e6f5fd"
 	// previous is the newest release. tests/released.sh must build it.
-	previous = "3e6f5fd"
+	previous = "2e5954f"
 )
 
 // released returns the directory with the binaries of a commit.

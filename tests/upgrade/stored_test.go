@@ -37,11 +37,11 @@ type said struct {
 	Load map[string]int `json:"load"`
 }
 
-// TestReleasedDataOpens checks that a data directory left by a killed server of the first or the
-// previous release opens with all its data, on the first start and again on the second.
+// TestReleasedDataOpens checks that a data directory left by a killed server of an earlier
+// release opens with all its data, on the first start and again on the second.
 func TestReleasedDataOpens(t *testing.T) {
 	t.Parallel()
-	for _, commit := range []string{first, previous} {
+	for _, commit := range []string{first, release11, previous} {
 		t.Run(commit, func(t *testing.T) { openFixture(t, commit) })
 	}
 }
