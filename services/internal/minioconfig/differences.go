@@ -17,7 +17,7 @@ var Differences = []Difference{
 	{"Objects", "A folder in which every object is deleted disappears from listings, also in a versioned bucket."},
 	{"Objects", "Bucket names follow AWS's rules, which reserve prefixes such as `xn--` and suffixes such as `-s3alias`."},
 	{"Objects", "Every new object has a checksum, CRC64NVME unless the client chooses another, as on AWS. `mc stat` shows it."},
-	{"Objects", "The header `x-minio-force-delete` is ignored: a bucket must be empty to be deleted, and `mc rm --purge` deletes like `mc rm`. `mc rb --force` works."},
+	{"Objects", "The header `x-minio-force-delete` (`mc rm --purge`) is [refused](minio-settings.md#forced-deletes) where it would erase a folder, the versions of an object, or a bucket with objects. `mc rm --versions` and `mc rb --force` work."},
 	{"Objects", "In listings with `metadata=true` and in events, metadata is only what the client sent: there are no entries for tags, Object Lock or encryption. Such listings read each object, so they are slower than plain ones, and fail if the key of an object that is encrypted at rest is missing."},
 	{"Objects", "MinIO's extensions of versioning (`--excluded-prefixes`, `--exclude-folders`) and of lifecycle rules (`--expire-all-object-versions`) are refused."},
 	{"Objects", "In an unsigned link, `response-*` parameters can only force a download. The others are ignored, so that a link cannot turn an upload into a web page."},

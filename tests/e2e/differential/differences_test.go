@@ -54,7 +54,7 @@ var differences = []difference{
 			return fmt.Sprint(s.send(root, call("GET", "/shared", "list-type=2&prefix=emp&delimiter=/", "")).elements("CommonPrefixes"))
 		}},
 	{"Bucket names follow AWS's rules, which reserve prefixes", statusOf(root, call("PUT", "/xn--bucket", "", ""))},
-	{"The header `x-minio-force-delete` is ignored: a bucket must",
+	{"The header `x-minio-force-delete` (`mc rm --purge`) is",
 		statusOf(root, call("PUT", "/forced", "", ""), call("PUT", "/forced/x", "", "x"), call("DELETE", "/forced", "", "", "X-Minio-Force-Delete", "true"))},
 	{"MinIO's extensions of versioning (`--excluded-prefixes`, `--exclude-folders`) and of",
 		statusOf(root, call("PUT", probeBucket, "versioning=", strings.Replace(enableVersioning, "</Status>", "</Status><ExcludeFolders>true</ExcludeFolders>", 1)))},

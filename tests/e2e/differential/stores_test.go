@@ -80,6 +80,7 @@ func TestSameAnswersAsMinIO(t *testing.T) {
 	t.Run("mirror", p.testMirror)
 	t.Run("watchers", p[1].testWatchers)
 	t.Run("leniency", p.testLeniency)
+	t.Run("forced deletes", p.testForcedDeletes)
 	t.Run("differences", p.testDifferences)
 }
 

@@ -246,6 +246,10 @@ func (s *store) Delete(_ context.Context, at objects.Location, _ objects.WriteCo
 	return objects.Deleted{}, nil
 }
 
+func (s *store) ForceDelete(context.Context, objects.Location, objects.WriteConditions) (objects.Deleted, error) {
+	return objects.Deleted{}, fault.New(fault.NotImplemented, "the baseline has no forced deletes")
+}
+
 // DeleteVersions deletes an object once, whatever versions are named.
 func (s *store) DeleteVersions(ctx context.Context, versions []objects.Location, _ bool) []objects.Deleted {
 	_, _ = s.Delete(ctx, versions[0], objects.WriteConditions{}) // which does not fail

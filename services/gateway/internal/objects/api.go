@@ -32,6 +32,10 @@ type Store interface {
 	// Delete removes an object; one that does not exist is no error. In a bucket with
 	// versions it adds a delete marker, unless at names a version: that goes for good.
 	Delete(ctx context.Context, at Location, cond WriteConditions) (Deleted, error)
+	// ForceDelete is like Delete, but fails without a change if a version of the object, or the
+	// contents of a folder of that name, would remain. Concurrent writes may remain. Errors:
+	// ErrVersionsRemain, ErrFolderRemains, ErrObjectRemains.
+	ForceDelete(ctx context.Context, at Location, cond WriteConditions) (Deleted, error)
 	// DeleteVersions removes versions of one object for good, in one change, and says
 	// what became of each. With bypass a retention in governance mode does not count.
 	DeleteVersions(ctx context.Context, versions []Location, bypass bool) []Deleted

@@ -36,6 +36,13 @@ var (
 	ErrBadDigest = errors.New("checksum of the whole does not match")
 )
 
+// The errors of ForceDelete name the data that MinIO would erase and Delete would keep.
+var (
+	ErrVersionsRemain = errors.New("versions of the object would remain")
+	ErrFolderRemains  = errors.New("the contents of the folder would remain")
+	ErrObjectRemains  = errors.New("an object with the folder's name would remain")
+)
+
 // Refusal is one of the errors above with the things that it is about. Only the fields that
 // belong to Err are set.
 type Refusal struct {

@@ -113,6 +113,7 @@ func (s *Service) Session(by Caller) *Session {
 		committer: &n.committer, replicas: &n.replicaReceiver, uploadCache: &s.uploadCache,
 	}
 	n.lister = lister{storage: &n.storage, describer: &s.describer}
+	n.forceDeleter = forceDeleter{settings: &s.settings, deleter: &n.deleter, lister: &n.lister}
 	n.reencrypter = reencrypter{
 		storage: &n.storage, fence: &s.fence, sealer: &s.sealer, collector: &s.collector,
 		streamer: &n.streamer,

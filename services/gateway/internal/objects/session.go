@@ -41,6 +41,7 @@ type Session struct {
 	uploader
 	completer
 	lister
+	forceDeleter
 	reencrypter
 	rewinder
 }

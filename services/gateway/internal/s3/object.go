@@ -269,11 +269,16 @@ func (a *API) remove(c *call) (done objects.Deleted, err error) {
 		return done, err
 	case replica != nil && !cond.IsZero():
 		return done, fail(invalidRequest, "A replicated deletion takes no conditions.")
+	case replica != nil && c.forcesDelete():
+		return done, fail(invalidRequest, "A replicated deletion cannot be forced. Send it without %s.", hdrForceDelete)
 	case replica != nil:
 		return a.deleteReplica(c, replica)
 	}
 	if cond.Bypass, err = c.bypass(); err != nil {
 		return done, err
+	}
+	if c.forcesDelete() {
+		return c.store().ForceDelete(c.ctx, c.location(), cond)
 	}
 	return c.store().Delete(c.ctx, c.location(), cond)
 }
