@@ -112,3 +112,15 @@ func TestOldReleasesDoNotPruneNewBackups(t *testing.T) {
 		})
 	}
 }
+
+func TestPreviousReleaseRestoresABackupMadeForIt(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	old := filepath.Join(released(t, previous), "hangar")
+	s := newBackedUpStore(t, harness.Bin(t, "hangar"))
+	s.put("f", 100_000)
+
+	s.location = t.TempDir()
+	s.Hangar("backup", s.location, "--new", "--for-release", "1.2")
+	s.expectRestore(old, s.objects)
+}

@@ -20,7 +20,7 @@ import (
 func TestRollbackThroughBackup(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
-	for release, commit := range map[string]string{"0.3": "aa9e205", "1.0": "78a1c6f", "1.2": previous} {
+	for release, commit := range map[string]string{"0.3": "aa9e205", "1.0": "78a1c6f"} {
 		t.Run(release, func(t *testing.T) {
 			ctx := harness.Context(t)
 			dir := released(t, commit)
