@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"time"
@@ -36,13 +37,14 @@ func (c commands) ControlExport(ctx context.Context, at cli.ControlAt, file stri
 	})
 }
 
-// ControlRestore rebuilds the control state from the newest of files, and says
-// which that was. Without any it takes the copies in the directory.
-func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []string, force bool) (string, error) {
+// ControlRestore rebuilds the control state from the newest of the files, or of the data
+// directory's copies if there are no files. It returns a description of the copy that it has used.
+func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []string, force bool, out io.Writer) (string, error) {
 	if err := disks.CheckDataDir(at.Dir); err != nil {
 		return "", err
 	}
-	if len(files) == 0 {
+	named := len(files) > 0
+	if !named {
 		if at.Dir == "" {
 			return "", errors.New("specify the copies to restore: every process with a data directory keeps one, " + process.ControlCopy)
 		}
@@ -59,9 +61,7 @@ func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []
 		return "", err
 	}
 	if at.Dir != "" && membership.HostedElsewhere(at.Dir) {
-		ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
-		defer cancel()
-		return file, membership.TakeOver(ctx, at.Dir, file, force)
+		return takeOver(ctx, at.Dir, membership.Restore{File: file, Named: named, Force: force}, out)
 	}
 	f, err := os.Open(file)
 	if err != nil {
@@ -81,6 +81,21 @@ func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []
 		}
 		return err
 	})
+}
+
+// takeOver restores the control state on a joined machine, with the server's network settings.
+func takeOver(ctx context.Context, dir string, r membership.Restore, out io.Writer) (string, error) {
+	var network struct {
+		Listen string   `env:"HANGAR_CLUSTER_ADDR"`
+		Peers  []string `env:"HANGAR_CLUSTER_PEERS"`
+	}
+	if err := config.Parse(&network, config.Select(os.Environ(), network)); err != nil {
+		return "", err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
+	defer cancel()
+	return membership.TakeOver(ctx, membership.Options{Dir: dir, Listen: network.Listen, Peers: network.Peers, Out: out}, r)
 }
 
 // restoreTimeout bounds a restore: with hundreds of thousands of buckets it takes more

@@ -86,6 +86,14 @@ func (c *Copy) Members() (nodes []object.NodeID) {
 	return nodes
 }
 
+// Layout returns the layout in the export, or nil. The caller must not modify it.
+func (c *Copy) Layout() *catalog.Layout { return c.state.layout }
+
+// Precedes reports whether the other export is a newer successor of c: see Mirror.Precedes.
+func (c *Copy) Precedes(other *Copy) bool {
+	return other.Revision > c.Revision && other.state.continues(c.state) == nil
+}
+
 // Newest returns the export file with the highest revision. It skips files that do not exist, and
 // fails if none exists. An unreadable file is an error, because it may be the newest. Exports of
 // different clusters are refused with Invalid.

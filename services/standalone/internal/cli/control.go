@@ -17,10 +17,10 @@ func controlCommand(c *command.CLI, s Servers) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "control", GroupID: "cluster", Short: "Back up and rebuild the control state (layout, keys, buckets)",
 		Long: `The control state is stored in NATS. Every process with a data directory also keeps
-a copy in DIR/control.export, which is equivalent to an export. If NATS has lost its
-data, stop the cluster's other processes, start NATS empty, and restore the newest
-copy. If NATS has a user for this purpose (control), set HANGAR_NATS_USER and
-HANGAR_NATS_PASSWORD_FILE.`,
+a copy in DIR/control.export, which is equivalent to an export. If separate NATS
+servers have lost their data, stop the cluster's other processes, start NATS empty, and
+restore the newest copy. If NATS has a user for this purpose (control), set
+HANGAR_NATS_USER and HANGAR_NATS_PASSWORD_FILE.`,
 		Example: "  hangar control export --nats nats://10.0.0.1:4222 backup.control",
 	}
 	cmd.PersistentFlags().StringVar(&at.NATS, "nats", "", "NATS servers (default from HANGAR_NATS_URL); or --data for the directory of a stopped server")
@@ -43,7 +43,13 @@ HANGAR_NATS_PASSWORD_FILE.`,
 		Short: "Rebuild the control state from a copy", Args: cobra.ArbitraryArgs,
 		Long: `Rebuild the control state from the file with the highest revision. Files that do not
 exist are skipped. With --data and no file, the copies in that directory are used;
-its NATS directory may be missing.`,
+its NATS directory may be missing.
+
+On a joined machine, stop only that machine and keep the others running. Machines that
+answer stay members. Hosts of the control state that do not answer are locked out,
+unless they have data that the answering machines lack. Without a file, the command
+uses the newest copy of the answering machines, and refuses if a majority of the
+hosts is left.`,
 		Example: "  hangar --data /var/lib/hangar control restore\n  hangar control restore --nats nats://10.0.0.1:4222 backup.control\n  hangar --data /var/lib/hangar control restore backup.control --force",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if force {
@@ -52,11 +58,11 @@ its NATS directory may be missing.`,
 				}
 			}
 			at.Dir = c.Dir()
-			file, err := s.ControlRestore(cmd.Context(), at, args, force)
+			source, err := s.ControlRestore(cmd.Context(), at, args, force, cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "The control state is restored from %s.\n", file)
+			fmt.Fprintf(cmd.OutOrStdout(), "The control state is restored from %s.\n", source)
 			return nil
 		},
 	}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"strings"
@@ -42,7 +43,7 @@ type Servers interface {
 	// ControlExport and ControlRestore back up and rebuild the control state, the
 	// latter from the newest of files, whose name it returns.
 	ControlExport(ctx context.Context, at ControlAt, file string) error
-	ControlRestore(ctx context.Context, at ControlAt, files []string, force bool) (file string, err error)
+	ControlRestore(ctx context.Context, at ControlAt, files []string, force bool, out io.Writer) (source string, err error)
 	// MetaRestore makes the directory of a metadata node from a snapshot, and
 	// returns the node's id. lastCopy: no other node holds newer rows.
 	MetaRestore(from, to string, lastCopy bool) (node string, err error)

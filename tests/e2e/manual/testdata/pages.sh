@@ -555,9 +555,7 @@ page:operations/erasing() {
 
 	# The second machine locks the first one out.
 	machine attic
-	stop
-	hangar --data "$data" control restore --force --yes
-	hangar server --data "$data"
+	hangar machine remove "$(hangar --json machine list | json '*[m["id"] for m in j["machines"] if not m["here"]]')" --lost --yes
 	machine home
 	await grep -q 'removed from its cluster' ~/home.log
 	stop

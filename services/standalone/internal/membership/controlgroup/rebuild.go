@@ -146,7 +146,7 @@ func (c *replicaCheck) rebuild(ctx context.Context, group machines.Group) error 
 		return nil
 	}
 	return c.replaceGroup(ctx, group, func(store *control.Store) error {
-		export, err := c.newerExport(ctx)
+		export, err := NewerExport(ctx, c.net, c.net.Survey(ctx), c.mirror.Precedes)
 		switch {
 		case err != nil:
 		case export != nil:
@@ -158,28 +158,28 @@ func (c *replicaCheck) rebuild(ctx context.Context, group machines.Group) error 
 	})
 }
 
-// newerExport returns the newest copy of the control state on another machine that is a later
-// revision of this machine's copy. The result is nil if no machine has such a copy.
-func (c *replicaCheck) newerExport(ctx context.Context) (newest []byte, err error) {
+// NewerExport fetches the copies of the control state from the other machines of a survey. It returns
+// the newest one that isSuccessor accepts, or nil.
+func NewerExport(ctx context.Context, n *machines.Network, up machines.Survey, isSuccessor func(*control.Copy) bool) (newest []byte, err error) {
 	var revision uint64
-	for id := range c.net.Survey(ctx) {
-		if id == c.net.Self() {
+	for id := range up {
+		if id == n.Self() {
 			continue
 		}
-		export, err := c.fetchExport(ctx, id)
+		export, err := fetchExport(ctx, n, id)
 		if err != nil {
 			return nil, fmt.Errorf("copy of the control state on machine %s: %w", id, err)
 		}
 		// Skip a machine that has lost its copy of the control state or has a corrupt copy.
-		if other, err := control.DecodeCopy(bytes.NewReader(export)); err == nil && other.Revision > revision && c.mirror.Precedes(other) {
+		if other, err := control.DecodeCopy(bytes.NewReader(export)); err == nil && other.Revision > revision && isSuccessor(other) {
 			newest, revision = export, other.Revision
 		}
 	}
 	return newest, nil
 }
 
-func (h *Host) fetchExport(ctx context.Context, from machines.ID) ([]byte, error) {
-	conn, err := h.net.Dial(ctx, from, exportService)
+func fetchExport(ctx context.Context, n *machines.Network, from machines.ID) ([]byte, error) {
+	conn, err := n.Dial(ctx, from, exportService)
 	if err != nil {
 		return nil, err
 	}

@@ -75,7 +75,8 @@ type Network struct {
 	cloned     chan struct{} // closed by markCloned: see ErrClone
 	markCloned func()
 
-	initial *state // holds the key of a machine that belongs to no cluster yet
+	initial  *state // holds the key of a machine that belongs to no cluster yet
+	readOnly bool   // changes stay in memory: see OpenStopped
 
 	mu              sync.Mutex
 	state           *state                                     // the content of File, or nil; replaced but never modified; guarded by mu
@@ -241,8 +242,10 @@ func (n *Network) update(do func(*state) error) error {
 	if err := do(next); err != nil {
 		return err
 	}
-	if err := next.write(n.o.Dir); err != nil {
-		return err
+	if !n.readOnly {
+		if err := next.write(n.o.Dir); err != nil {
+			return err
+		}
 	}
 
 	n.state = next
@@ -472,6 +475,10 @@ func (n *Network) SetNodes(nodes []string) error {
 }
 
 func (n *Network) publishSelf() error {
+	if n.readOnly {
+		return nil
+	}
+
 	addrs := n.addrs()
 	n.mu.Lock()
 	nodes := n.nodes

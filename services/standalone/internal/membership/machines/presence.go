@@ -41,6 +41,12 @@ type Presence struct {
 // Survey holds the machines that are up, including the local machine.
 type Survey map[ID]Presence
 
+// Has reports whether a machine is up.
+func (s Survey) Has(id ID) bool {
+	_, up := s[id]
+	return up
+}
+
 // pendingPing is a ping that awaits its answer.
 type pendingPing struct {
 	answer chan []Presence

@@ -1,0 +1,110 @@
+package joined
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// The drills in this file lose two of four machines, and run hangar control restore on a survivor.
+// With three replicas, the two survivors have every object only together.
+
+// newStoreOfFour returns a store whose first three machines host the control state. The settings
+// apply to the second machine.
+func newStoreOfFour(t *testing.T, env ...string) (s *store, attic, barn, cellar, den *machine) {
+	t.Helper()
+	s = newStore(t, "attic")
+	attic = s.machines[0]
+	s.write(attic)
+	barn = s.join("barn", env...)
+	cellar = s.join("cellar")
+	s.setCopies(3)
+	attic.says("Any one machine may fail")
+	den = s.join("den")
+	s.setCopies(3)
+	s.awaitHealthy()
+	return s, attic, barn, cellar, den
+}
+
+// restoreControl restores the control state on a stopped machine, and expects the given output.
+func (m *machine) restoreControl(words string) {
+	m.t.Helper()
+	if out := m.Hangar("control", "restore", "--force", "--yes"); !strings.Contains(out, words) {
+		m.t.Fatalf("hangar control restore on %s does not print %q:\n%s", m.name, words, out)
+	}
+}
+
+// recoverInPlace gives up the two lost machines, and checks the store on both survivors.
+func (s *store) recoverInPlace(at, other *machine) {
+	s.t.Helper()
+	require.Until(s.t, "only the four nodes of the lost machines are down", func() bool {
+		var preview struct{ Down []any }
+		return at.decode(&preview, "layout", "recover", "--dry-run") == nil && len(preview.Down) == 4
+	}, require.Within(timeout))
+	at.Hangar("layout", "recover", "--yes")
+	s.verify("the recovery", at, other)
+	s.write(other)
+	s.verify("a further change", at, other)
+}
+
+func TestRestoreIsRefusedWithAMajorityOfHosts(t *testing.T) {
+	t.Parallel()
+	s, attic, barn, cellar, den := newStoreOfFour(t, closedPort)
+	cellar.Kill()
+	den.Kill()
+	attic.Stop()
+
+	list := filepath.Join(attic.Dir, "machine.json")
+	before := require.Value(os.ReadFile(list))(t)
+	attic.refuses("need no restore", "control", "restore", "--force", "--yes")
+	if after := require.Value(os.ReadFile(list))(t); !bytes.Equal(before, after) {
+		t.Error("the refused command has changed the machine list")
+	}
+
+	attic.start()
+	s.recoverInPlace(attic, barn)
+}
+
+// The restoring machine has missed the revocation of a key, and cannot dial the last host.
+func TestRestoreKeepsAHostBehindNAT(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	s, attic, barn, cellar, den := newStoreOfFour(t, closedPort)
+	den.Stop()
+	attic.Hangar("key", "delete", s.keys[len(s.keys)-1].AccessKeyID, "--yes")
+	var k key
+	require.NoError(t, attic.decode(&k, "key", "create", "replacement"))
+	attic.Hangar("bucket", "allow", harness.Bucket, k.AccessKeyID, "--read")
+	s.keys = append(s.keys, k)
+	s.awaitExport(barn)
+	attic.powerOff()
+	cellar.powerOff()
+
+	den.restoreControl("Locked out: attic, cellar.")
+	den.start()
+	s.recoverInPlace(den, barn)
+
+	attic.launch("server")
+	attic.awaitRefusal("was removed from its cluster")
+}
+
+func TestRestoreKeepsAStoppedHostWithNeededData(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	s, attic, barn, cellar, den := newStoreOfFour(t)
+	cellar.powerOff()
+	den.powerOff()
+	barn.Stop()
+	attic.Stop()
+
+	attic.restoreControl("not locked out: barn, cellar, den.")
+	attic.start()
+	barn.start()
+	s.recoverInPlace(attic, barn)
+	attic.Hangar("machine", "remove", "cellar", "--lost", "--yes")
+}
