@@ -11,7 +11,7 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// The drills in this file lose two of four machines, and run hangar control restore on a survivor.
+// Most drills in this file lose two of four machines, and run hangar control restore on a survivor.
 // With three replicas, the two survivors have every object only together.
 
 // newStoreOfFour returns a store whose first three machines host the control state. The settings
@@ -54,6 +54,7 @@ func (s *store) recoverInPlace(at, other *machine) {
 
 func TestRestoreIsRefusedWithAMajorityOfHosts(t *testing.T) {
 	t.Parallel()
+	harness.Long(t)
 	s, attic, barn, cellar, den := newStoreOfFour(t, closedPort)
 	cellar.Kill()
 	den.Kill()
@@ -90,7 +91,10 @@ func TestRestoreKeepsAHostBehindNAT(t *testing.T) {
 	s.recoverInPlace(den, barn)
 
 	attic.launch("server")
-	attic.awaitRefusal("was removed from its cluster")
+	require.Until(t, "the lost host exits", attic.Process.Exited, require.Within(timeout))
+	if !strings.Contains(attic.Output(), "was removed from its cluster") {
+		t.Errorf("the lost host is not locked out:\n%s", attic.Output())
+	}
 }
 
 func TestRestoreKeepsAStoppedHostWithNeededData(t *testing.T) {
@@ -107,4 +111,19 @@ func TestRestoreKeepsAStoppedHostWithNeededData(t *testing.T) {
 	barn.start()
 	s.recoverInPlace(attic, barn)
 	attic.Hangar("machine", "remove", "cellar", "--lost", "--yes")
+}
+
+func TestRestoreKeepsARunningHost(t *testing.T) {
+	t.Parallel()
+	s := newStore(t, "attic", "barn")
+	attic, barn := s.machines[0], s.machines[1]
+	s.write(attic)
+	s.awaitExport(barn)
+	barn.Stop()
+
+	barn.refuses("need no restore", "control", "restore", "--force", "--yes")
+	barn.Hangar("control", "restore", filepath.Join(barn.Dir, "control.export"), "--force", "--yes")
+	barn.start()
+	s.write(attic)
+	s.verify("the restore of a named copy")
 }
