@@ -32,6 +32,9 @@ type Ops struct {
 	BackupStatus func(context.Context) (adminv2.BackupStatus, error)
 	// Connected reports whether this process is connected to NATS.
 	Connected func() bool
+	// UngrantedHolders returns the people who hold each ungranted built-in policy; nil without single
+	// sign-on.
+	UngrantedHolders func() map[string][]*catalog.Key
 
 	starts startTimes
 	// backups and overview cache the answers that need a request; nil before the first one.
@@ -93,6 +96,7 @@ func (o *Ops) Health() Health {
 	h.KnownNodes = len(byID)
 	h.checkStorage(v.Layout, byID, joined)
 	o.checkGateways(&h, nodes)
+	o.checkPeople(&h)
 	h.checkBackups(o.backups.Load(), o.Now())
 	for _, w := range o.Layouts.WitnessWarnings(v.Layout) {
 		h.add("disk-space", "witness", "%s", w)
