@@ -104,7 +104,7 @@ func (c *Config) Validate() error {
 		return err
 	}
 	_, err := alerts.New(c.Alerts)
-	return cmp.Or(err, c.OIDC.Validate(), c.OIDCConsole.Validate(), c.ACME.Validate(), c.certificate(nil).Validate())
+	return cmp.Or(err, c.OIDC.Validate(), c.OIDCConsole.Validate(), sso.ValidateGrants(c.OIDCConsole.BuiltinPolicies), c.ACME.Validate(), c.certificate(nil).Validate())
 }
 
 func (c *Config) certificate(log *slog.Logger) certificate.Files {
@@ -313,6 +313,9 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Go("places", s.trackAges)
 		g.Go("feature level", s.maintainLevel)
 		g.Go("keyring", s.ops.Seals.Run)
+		if s.sso != nil {
+			g.Go("single sign-on", s.sso.Run)
+		}
 		if s.notify != nil {
 			g.Go("events", s.notify.Run)
 			g.Defer("targets of events", func(context.Context) error { s.notify.Close(); return nil })

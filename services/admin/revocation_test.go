@@ -56,7 +56,7 @@ func TestRevocationHoldsOnAnUnlistedProcess(t *testing.T) {
 	mirror := require.Value(control.NewMirror(conn.NATS(), control.MirrorOptions{Log: quiet}))(t)
 	s.run(mirror.Run)
 	issuer := startLenientProvider(t).URL
-	unlisted := s.ssoAdminOn(conn, mirror, issuer, "policy")
+	unlisted := "http://" + s.startAdminOn(conn, mirror, ssoConfig(issuer, "policy"), nil).Addr().String()
 
 	stored := s.want(200, "POST", "/v2/CreateAdminToken", m{}).json
 	key := s.want(200, "POST", "/v2/CreateKey", m{}).json

@@ -56,16 +56,26 @@ func startLenientProvider(t *testing.T) *httptest.Server {
 
 // ssoAdmin starts another admin process with single sign-on, and returns its URL.
 func (s *site) ssoAdmin(issuer, policyClaim string) string {
-	conn, mirror := s.join("admin", nil)
-	return s.ssoAdminOn(conn, mirror, issuer, policyClaim)
+	service := s.startAdmin(ssoConfig(issuer, policyClaim), nil)
+	return "http://" + service.Addr().String()
 }
 
-func (s *site) ssoAdminOn(conn *rpc.Conn, mirror *control.Mirror, issuer, policyClaim string) string {
-	service := require.Value(admin.New(s.ctx(), admin.Config{
+func ssoConfig(issuer, policyClaim string) admin.Config {
+	return admin.Config{
 		Addr: "127.0.0.1:0", Token: token,
 		OIDC:        openid.Config{Issuer: issuer, ClientID: "hangar", KeyClaim: "policy", Options: openid.Options{PolicyClaim: policyClaim}},
 		OIDCConsole: openid.ConsoleConfig{GroupsClaim: "groups", Admins: []string{"ops=viewers", "lost=missing"}},
-	}, admin.Deps{Conn: conn, Mirror: mirror, Rows: s.rows, Log: quiet}))(s.t)
+	}
+}
+
+// startAdmin starts another admin process, and waits until it is ready.
+func (s *site) startAdmin(cfg admin.Config, minioSettings map[string]string) *admin.Service {
+	conn, mirror := s.join("admin", nil)
+	return s.startAdminOn(conn, mirror, cfg, minioSettings)
+}
+
+func (s *site) startAdminOn(conn *rpc.Conn, mirror *control.Mirror, cfg admin.Config, minioSettings map[string]string) *admin.Service {
+	service := require.Value(admin.New(s.ctx(), cfg, admin.Deps{Conn: conn, Mirror: mirror, Rows: s.rows, Log: quiet, MinIOSettings: minioSettings}))(s.t)
 
 	s.run(service.Run)
 	select {
@@ -73,7 +83,7 @@ func (s *site) ssoAdminOn(conn *rpc.Conn, mirror *control.Mirror, issuer, policy
 	case <-s.ctx().Done():
 		s.t.Fatal("the admin process did not become ready")
 	}
-	return "http://" + service.Addr().String()
+	return service
 }
 
 // visitor is a browser behind a load balancer. It starts a sign-in at one admin process, and sends

@@ -53,14 +53,16 @@ func (c *Config) Validate() error {
 // MinIO uses the same path.
 const CallbackPath = "/oauth_callback"
 
-// ConsoleConfig holds the settings of the console's sign-in, which only admin processes need.
+// ConsoleConfig holds the settings that only admin processes need, mostly for the console's sign-in.
 type ConsoleConfig struct {
 	ClientSecret string   `env:"HANGAR_OIDC_CLIENT_SECRET" file:"true" desc:"Client secret for the console's sign-in; empty for a public client"`
 	DisplayName  string   `env:"HANGAR_OIDC_DISPLAY_NAME" desc:"Name of the provider on the console's sign-in button; empty: its host name"`
 	Scopes       []string `env:"HANGAR_OIDC_SCOPES" desc:"Scopes that the console requests besides openid, comma separated; empty: profile, email and, if that claim is used, groups, as far as the provider offers them"`
 	RedirectURL  string   `env:"HANGAR_OIDC_REDIRECT_URL" desc:"The only redirect URI of the console, such as https://hangar.example.org/oauth_callback; empty: it follows from the address in the browser"`
-	GroupsClaim  string   `env:"HANGAR_OIDC_GROUPS_CLAIM" envDefault:"groups" desc:"Claim in the tokens that contains the groups for HANGAR_OIDC_ADMINS"`
+	GroupsClaim  string   `env:"HANGAR_OIDC_GROUPS_CLAIM" envDefault:"groups" desc:"Claim in the tokens that contains the groups, for HANGAR_OIDC_ADMINS and HANGAR_OIDC_BUILTIN_POLICIES"`
 	Admins       []string `env:"HANGAR_OIDC_ADMINS" desc:"Groups whose members get the scope of an admin token in the console, each as GROUP=TOKEN with the token's name or id, comma separated"`
+
+	BuiltinPolicies []string `env:"HANGAR_OIDC_BUILTIN_POLICIES" desc:"Built-in policies, such as readonly, that HANGAR_OIDC_POLICY_CLAIM may give, comma separated, or none. People lose the others. Empty: a groups claim gives them to nobody new, except in hangar minio server, and another claim gives all"`
 }
 
 // AdminGroup gives the members of a group the scope of the admin token with the given name or id.

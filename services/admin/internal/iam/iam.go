@@ -14,10 +14,13 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// Manager changes users, groups and policies. All exported fields are required. Safe for concurrent use.
+// Manager changes users, groups and policies. Safe for concurrent use.
 type Manager struct {
 	*ops.Cluster
 	Keys *keys.Ops
+	// Ungranted lists the built-in policies that an identity provider's claim does not give. It may be
+	// empty, and must not change after the first use.
+	Ungranted []string
 
 	revokesNothing bool // see creating
 }

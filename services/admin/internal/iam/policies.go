@@ -314,6 +314,9 @@ func (m *Manager) DeletePolicy(ctx context.Context, name string) error {
 	} else if v.Policy(name) == nil {
 		return fault.New(fault.Conflict, "the policy %s is built in", name)
 	}
+	if err := m.checkFallback(v, name); err != nil {
+		return err
+	}
 
 	ids := (&resolver{policies: builtin, groups: v.Groups()}).usersOf(v, name) // these users fall back to the built-in policy of the same name
 	rev, err := m.Store.DeletePolicy(ctx, name)

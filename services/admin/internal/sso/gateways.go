@@ -56,7 +56,7 @@ func (m management) enroll(ctx context.Context, body []byte) error {
 
 	record, err := m.service.Enroll(ctx, user)
 	if err == nil && len(record.Person().Policies) == 0 {
-		return fault.New(fault.Denied, "The web identity token names no existing policy, and no access key that matches RoleArn.")
+		return fault.New(fault.Denied, "The web identity token gives no policy, and names no access key that matches RoleArn.")
 	}
 	return err
 }

@@ -7,6 +7,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+	"sync/atomic"
 
 	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/services/admin/internal/iam"
@@ -21,6 +23,8 @@ import (
 type Service struct {
 	openid.Flow
 	IAM *iam.Manager
+
+	holders atomic.Pointer[holderCache]
 }
 
 // Role is an access key or an admin token that a person may act as.
@@ -47,6 +51,10 @@ func (s *Service) Enroll(ctx context.Context, user *openid.Identity) (*catalog.K
 	}
 
 	reason := user.ExplainNoAccess()
+	if withheld := s.withheld(v, user); len(withheld) > 0 {
+		reason = fmt.Sprintf("The claim %q names built-in policies that the operator has not granted in HANGAR_OIDC_BUILTIN_POLICIES: %s. They would apply to the whole store.",
+			s.Provider.Options.PolicyClaim, strings.Join(withheld, ", "))
+	}
 	if len(p.AdminGroups) > 0 {
 		reason = unusableToken(p.AdminGroups[0]) + "."
 	} else if len(s.Admins) > 0 {
@@ -82,8 +90,9 @@ func (s *Service) describe(v *control.View, user *openid.Identity) catalog.Perso
 
 	claims := []string{"sub", "preferred_username", "email"}
 	policies := s.IAM.NamedPolicies()
+	withheld := s.withheld(v, user)
 	for _, name := range user.PolicyNames() {
-		if named := policies[name]; named != nil {
+		if named := policies[name]; named != nil && !slices.Contains(withheld, name) {
 			p.Policies = append(p.Policies, name)
 			claims = append(claims, policy.ClaimNames(named.Text)...)
 		}

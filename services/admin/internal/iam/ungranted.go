@@ -1,0 +1,98 @@
+package iam
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/fault"
+)
+
+// BuiltinNames returns the sorted names of the built-in policies.
+func BuiltinNames() []string { return slices.Sorted(maps.Keys(builtin)) }
+
+// IsUngranted reports whether name is a built-in policy that a claim does not give. A stored policy
+// with that name is the operator's own, and needs no grant.
+func (m *Manager) IsUngranted(v *control.View, name string) bool {
+	return slices.Contains(m.Ungranted, name) && v.Policy(name) == nil
+}
+
+// UngrantedOf returns the ungranted policies that an earlier sign-in has attached to k, which may be
+// nil.
+func (m *Manager) UngrantedOf(v *control.View, k *catalog.Key) (names []string) {
+	for _, name := range m.Ungranted {
+		if attachedBySignIn(k, name) && m.IsUngranted(v, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// attachedBySignIn reports whether a sign-in has attached a policy to k, and no administrator has
+// detached it since.
+func attachedBySignIn(k *catalog.Key, name string) bool {
+	return k.Person() != nil && slices.Contains(k.Person().Policies, name) && slices.Contains(k.Account.Policies, name)
+}
+
+// WithdrawUngranted detaches the ungranted policies from the people with the given key ids, which
+// also affects their sessions and temporary credentials. It continues after a failure.
+func (m *Manager) WithdrawUngranted(ctx context.Context, ids []string) error {
+	v, err := m.Store.Sync(ctx, m.Mirror)
+	if err != nil {
+		return err
+	}
+
+	r := newResolver(v)
+	var failures []error
+	var last catalog.Revision
+	for _, id := range ids {
+		var names []string
+		k, rev, err := m.Store.UpdateKey(ctx, id, func(k *catalog.Key) error {
+			names = m.UngrantedOf(v, k)
+			if len(names) == 0 {
+				return catalog.ErrUnchanged
+			}
+
+			p := *k.Person()
+			p.Policies = without(p.Policies, names)
+			k.ChangeAccount(func(a *catalog.Account) {
+				a.Person = &p
+				a.Policies = without(a.Policies, names)
+			})
+			return r.applyTo(k)
+		})
+
+		switch {
+		case errors.Is(err, catalog.ErrNoSuchKey): // deleted concurrently
+		case err != nil:
+			failures = append(failures, fmt.Errorf("%s: %w", id, err))
+		case len(names) > 0:
+			last = rev
+			m.Log.InfoContext(ctx, "withdrew built-in policies from a person", "key", id, "name", k.Name, "policies", names)
+		}
+	}
+	return errors.Join(errors.Join(failures...), m.recompute(ctx, ids, last))
+}
+
+// checkFallback refuses to delete a stored policy if people would get the ungranted built-in policy
+// of the same name in its place.
+func (m *Manager) checkFallback(v *control.View, name string) error {
+	if !slices.Contains(m.Ungranted, name) {
+		return nil
+	}
+
+	var ids []string
+	for _, k := range v.Keys() {
+		if attachedBySignIn(k, name) {
+			ids = append(ids, k.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	return fault.Wrap(fault.Conflict, ErrPolicyInUse, "%s would get the built-in policy %s, which applies to all buckets: detach the policy from them first, or set it to {}", ids, name)
+}
