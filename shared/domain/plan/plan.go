@@ -243,19 +243,16 @@ func (c *Cluster) zones() map[object.NodeID]string {
 func Tolerated(ring *layout.Ring, zones map[object.NodeID]string) (away, lost Tolerance) {
 	away = Tolerance{layout.MaxReplicationFactor, layout.MaxReplicationFactor}
 	lost = away
-	for p, set := range ring.Assign {
-		members, keepers, others := map[string]int{}, map[string]int{}, -1
-		for _, n := range set {
-			node := ring.Nodes[n]
-			members[zones[node]]++
-			if node != ring.WitnessOf(layout.Partition(p)) {
-				keepers[zones[node]]++
-				others++
-			}
+	up := layout.AllUpExcept()
+	for p := range layout.Partition(len(ring.Assign)) {
+		sets := ring.Sets(p)
+		witness := ring.WitnessOf(p)
+		for _, set := range sets {
+			away = away.Least(toleranceOf(set, set.Margin(witness, up).Quorum, zones))
 		}
-		minority := (len(set) - 1) / 2
-		away = away.Least(Tolerance{minority, harmless(members, minority)})
-		lost = lost.Least(Tolerance{others, harmless(keepers, others)})
+
+		full := slices.DeleteFunc(sets[0], func(n object.NodeID) bool { return n == witness })
+		lost = lost.Least(toleranceOf(full, ring.PartitionMargin(p, up).Copies, zones))
 	}
 	return away, lost
 }
@@ -265,17 +262,23 @@ func (t Tolerance) Least(other Tolerance) Tolerance {
 	return Tolerance{min(t.Nodes, other.Nodes), min(t.Zones, other.Zones)}
 }
 
-// harmless returns how many zones can fail without losing more than the given number of replicas.
-// The zones with the most replicas are assumed to fail first.
-func harmless(copies map[string]int, most int) (zones int) {
-	for _, n := range slices.Backward(slices.Sorted(maps.Values(copies))) {
-		most -= n
-		if most < 0 {
+// toleranceOf converts the number of a set's members that may fail to a Tolerance. The zones with the
+// most members are assumed to fail first.
+func toleranceOf(set layout.ReplicaSet, margin int, zones map[object.NodeID]string) Tolerance {
+	members := map[string]int{}
+	for _, node := range set {
+		members[zones[node]]++
+	}
+
+	t := Tolerance{Nodes: margin}
+	for _, n := range slices.Backward(slices.Sorted(maps.Values(members))) {
+		margin -= n
+		if margin < 0 {
 			break
 		}
-		zones++
+		t.Zones++
 	}
-	return zones
+	return t
 }
 
 const year = 365 * 24 * time.Hour

@@ -293,18 +293,9 @@ func weight(p layout.Partition, n object.NodeID) uint64 {
 // of them held it before, and meet every majority of then.
 func Risk(ring *layout.Ring, skip []object.NodeID) error {
 	unsafe := 0
-	skipped := func(set layout.ReplicaSet) (n int) {
-		for _, node := range set {
-			if slices.Contains(skip, node) {
-				n++
-			}
-		}
-		return n
-	}
-	for i := range ring.Next {
-		sets := ring.Sets(layout.Partition(i))
-		old, next := sets[0], sets[len(sets)-1]
-		if len(next)-skipped(next) < next.Majority() || skipped(old) >= old.Majority() {
+	up := layout.AllUpExcept(skip...)
+	for p := range layout.Partition(len(ring.Next)) {
+		if !ring.FinalMargin(p, up).HasQuorum() || !ring.PartitionMargin(p, up).HasAllWrites() {
 			unsafe++
 		}
 	}

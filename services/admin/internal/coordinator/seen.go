@@ -111,27 +111,12 @@ func (s *Seen) moved() (p nodeapi.Progress) {
 // settled reports whether a majority of every partition of a ring at rest has
 // adopted its epoch.
 func (s *Seen) settled(ring *layout.Ring) bool {
-	for p := range ring.Assign {
-		if quorum, _ := Reach(ring, layout.Partition(p), s.adopted); !quorum {
-			return false
-		}
-	}
-	return true
+	return layout.MarginOf(layout.OnlyUp(s.adopted), ring).HasQuorum()
 }
 
 // Reach reports whether a majority, and whether all, of a partition's replicas are up. During a
 // layout change, this must hold for both of its replica sets.
 func Reach(r *layout.Ring, p layout.Partition, up map[object.NodeID]bool) (quorum, all bool) {
-	quorum, all = true, true
-	for _, set := range r.Sets(p) {
-		n := 0
-		for _, node := range set {
-			if up[node] {
-				n++
-			}
-		}
-		quorum = quorum && n >= set.Majority()
-		all = all && n == len(set)
-	}
-	return quorum, all
+	m := r.PartitionMargin(p, layout.OnlyUp(up))
+	return m.HasQuorum(), m.AllUp
 }

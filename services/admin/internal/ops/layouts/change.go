@@ -139,16 +139,17 @@ func (o *Ops) SkipLost(ctx context.Context, nodes []object.NodeID) error {
 // waitsForever reports whether the layout change of one service cannot finish without the given
 // nodes.
 func waitsForever(ring *layout.Ring, nodes []object.NodeID) bool {
-	for p := range ring.Next {
-		sets := ring.Sets(layout.Partition(p))
-		for i, set := range sets {
-			left := slices.DeleteFunc(slices.Clone(set), func(n object.NodeID) bool { return slices.Contains(nodes, n) })
-			if i == 0 && len(left) < len(set) { // a witness has no full copy of the data, so it cannot be the source of a transfer
-				left = slices.DeleteFunc(left, func(n object.NodeID) bool { return n == ring.WitnessOf(layout.Partition(p)) })
-			}
-			if len(left) < set.Majority() || i > 0 && len(left) < len(set) {
-				return true
-			}
+	up := layout.AllUpExcept(nodes...)
+	for p := range layout.Partition(len(ring.Next)) {
+		if !ring.FinalMargin(p, up).AllUp {
+			return true
+		}
+
+		// A witness has no full copy of the data, so it cannot replace a lost source of a transfer.
+		sources := ring.Sets(p)[0]
+		witness := ring.WitnessOf(p)
+		if slices.ContainsFunc(nodes, sources.Has) && !sources.Margin(witness, up.Except(witness)).HasQuorum() {
+			return true
 		}
 	}
 	return false

@@ -195,10 +195,9 @@ func (o *Ops) Dispensable(ctx context.Context, offline []object.NodeID, nodes ..
 	absent := slices.Concat(offline, nodes)
 	for _, service := range catalog.StorageServices {
 		ring := l.Ring(service)
-		for p := range ring.Assign {
-			set := ring.Sets(layout.Partition(p))[0]
-			rest := slices.DeleteFunc(slices.Clone(set), func(n object.NodeID) bool { return alive.Up(n) && !slices.Contains(absent, n) })
-			if slices.ContainsFunc(nodes, set.Has) && len(rest) >= set.Majority() {
+		for p := range layout.Partition(len(ring.Assign)) {
+			margin := ring.PartitionMargin(p, layout.Liveness(alive.Up).Except(absent...))
+			if slices.ContainsFunc(nodes, ring.Sets(p)[0].Has) && !margin.HasAllWrites() {
 				return false
 			}
 		}

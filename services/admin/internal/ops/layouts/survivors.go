@@ -15,23 +15,18 @@ func survivors(set layout.ReplicaSet, lost []object.NodeID) layout.ReplicaSet {
 
 // survival classifies the partitions of a ring, and reports whether all of them have a quorum.
 func survival(ring *layout.Ring, lost []object.NodeID) (s adminv2.Survival, quorum bool) {
-	quorum = true
+	up := layout.AllUpExcept(lost...)
 	for p := range layout.Partition(len(ring.Assign)) {
-		sets := ring.Sets(p)
-		for _, set := range sets {
-			quorum = quorum && len(survivors(set, lost)) >= set.Majority()
-		}
-
-		switch left := survivors(sets[0], lost); {
-		case len(sets[0])-len(left) < sets[0].Majority():
+		switch m := ring.PartitionMargin(p, up); {
+		case m.HasAllWrites():
 			s.Complete++
-		case len(left) == 0 || len(left) == 1 && left[0] == ring.WitnessOf(p):
-			s.Lost++
-		default:
+		case m.HasCopy():
 			s.Uncertain++
+		default:
+			s.Lost++
 		}
 	}
-	return s, quorum
+	return s, layout.MarginOf(up, ring).HasQuorum()
 }
 
 // forceQuorums rewrites the old assignment of a joint ring, so that the change can finish without the

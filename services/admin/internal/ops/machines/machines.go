@@ -130,9 +130,7 @@ func countPartitions(l *catalog.Layout, nodes []object.NodeID, up map[object.Nod
 				continue
 			}
 			h.Partitions++
-			if !slices.ContainsFunc(before, func(n object.NodeID) bool {
-				return up[n] && n != ring.WitnessOf(layout.Partition(p)) && !slices.Contains(nodes, n)
-			}) {
+			if !ring.PartitionMargin(layout.Partition(p), layout.OnlyUp(up).Except(nodes...)).HasCopy() {
 				h.Alone++
 			}
 		}

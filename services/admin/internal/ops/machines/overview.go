@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -157,15 +156,7 @@ func (a assessment) hasQuorums(without string) bool {
 		}
 	}
 
-	for _, service := range catalog.StorageServices {
-		ring := a.layout.Ring(service)
-		for p := range ring.Assign {
-			if quorum, _ := coordinator.Reach(ring, layout.Partition(p), up); !quorum {
-				return false
-			}
-		}
-	}
-	return true
+	return layout.MarginOf(layout.OnlyUp(up), &a.layout.Meta, &a.layout.Blocks).HasQuorum()
 }
 
 // pending returns a message while the control state is still being replicated to three machines.

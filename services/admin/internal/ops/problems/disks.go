@@ -168,19 +168,11 @@ func addErrors(d *adminv2.DiskStatus, roles []catalog.Role, nodes map[object.Nod
 }
 
 // margins reports whether, after the loss of one more node, every acknowledged write would still
-// have a replica, and whether every partition would still have a quorum.
+// have a replica, and whether every partition would still have a quorum. A layout change can finish
+// at any moment, so both must also hold for its result.
 func margins(l *catalog.Layout, writable map[object.NodeID]bool) (redundant, spare bool) {
-	redundant, spare = true, true
-	for _, service := range catalog.StorageServices {
-		for p := range l.Ring(service).Assign {
-			for _, set := range l.Ring(service).Sets(layout.Partition(p)) {
-				members, majority := len(set), set.Majority()
-				down := len(slices.DeleteFunc(set, func(n object.NodeID) bool { return writable[n] }))
-				redundant, spare = redundant && down+1 < majority, spare && members-down > majority
-			}
-		}
-	}
-	return redundant, spare
+	m := layout.MarginOf(layout.OnlyUp(writable), &l.Meta, &l.Blocks, l.Meta.Final(), l.Blocks.Final())
+	return m.Writes > 0, m.Quorum > 0
 }
 
 // checkOfflineDisks returns the nodes of the running servers' offline disks. A disk that its server has
