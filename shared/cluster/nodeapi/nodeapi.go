@@ -107,6 +107,11 @@ type Status struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// WarningSources names the source of each of Warnings: see telemetry.Health.Warn.
 	WarningSources []string `json:"warningSources,omitempty"`
+	// OfflineNodes are the storage nodes of the disks that this server has taken offline.
+	OfflineNodes []object.NodeID `json:"offlineNodes,omitempty"`
+	// FailingRoutes describes the failing event deliveries of an admin process, by route id. It is nil
+	// up to release 1.2.
+	FailingRoutes map[string]string `json:"failingRoutes,omitzero"`
 	// Ways are how blocks travel from here to the nodes that keep them.
 	Ways []rpc.Way `json:"ways,omitempty"`
 	// Traffic is what a gateway has served since it started; nil: it does not say.

@@ -136,6 +136,9 @@ type Identity struct {
 	Endpoint func() []byte
 	// Buffers is where memory for blocks on their way comes from: see rpc.Options.
 	Buffers rpc.Buffers
+	// OfflineNodes and FailingRoutes, unless nil, return the fields of nodeapi.Status with these names.
+	OfflineNodes  func() []object.NodeID
+	FailingRoutes func() map[string]string
 }
 
 // Observe makes the telemetry of a process, which belongs to g, and serves it at
@@ -412,6 +415,12 @@ func (id Identity) status() (s nodeapi.Status) {
 		s.Warnings = id.Warnings()
 	} else if id.Health != nil {
 		s.Warnings, s.WarningSources = id.Health.WarningsWithSources()
+	}
+	if id.OfflineNodes != nil {
+		s.OfflineNodes = id.OfflineNodes()
+	}
+	if id.FailingRoutes != nil {
+		s.FailingRoutes = id.FailingRoutes()
 	}
 	if id.Sealing != nil {
 		s.Sealing = id.Sealing()

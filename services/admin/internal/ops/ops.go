@@ -91,10 +91,12 @@ type Machine struct {
 	Here, Up bool
 	// Control is true if the machine hosts a replica of the control state.
 	Control bool
-	// The next four fields are set only by an implementation of Peers. ControlReady is true if the
+	// The next five fields are set only by an implementation of Peers. ControlReady is true if the
 	// machine's replica of the control state is up to date and in use. Starting is true if the
 	// machine is online, but its storage nodes do not serve yet.
 	ControlReady, Starting bool
+	// Joining is true if the machine has been admitted, but has never connected.
+	Joining bool
 	// Revision is the newest revision of the control state that the machine has seen; 0 if unknown.
 	Revision catalog.Revision
 	// Dependents are the ids of machines that reach some other machine only through this machine.
