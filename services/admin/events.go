@@ -42,6 +42,14 @@ func (s *Service) Targets() []string {
 	return s.notify.Known()
 }
 
+// FailingRoutes describes the event deliveries of this process that fail, for nodeapi.Status.
+func (s *Service) FailingRoutes() map[string]string {
+	if s.notify == nil {
+		return map[string]string{}
+	}
+	return s.notify.FailingRoutes()
+}
+
 // SendEvents wakes the event sender for a bucket, if this process has a sender. It does not block.
 func (s *Service) SendEvents(b object.BucketID) {
 	if s.notify != nil {

@@ -128,6 +128,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 			return err
 		}
 		id.Node.AdminAddr, id.Node.Targets, id.Node.Alerts = s.Addr().String(), s.Targets(), s.Alerts()
+		id.FailingRoutes = s.FailingRoutes
 		return p.Announce(g, id)
 	})
 }

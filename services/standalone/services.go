@@ -162,6 +162,10 @@ func (s *server) management(n conns, adm *admin.Service) error {
 	id := identity("admin", s.c, n.admin, "")
 	id.Node.AdminAddr, id.Node.Targets, id.Node.Seals = s.c.Admin.Addr, adm.Targets(), s.seals
 	id.Node.Alerts = adm.Alerts()
+	id.FailingRoutes = adm.FailingRoutes
+	if s.c.disks != nil {
+		id.OfflineNodes = s.c.disks.OfflineNodes
+	}
 	if err := s.register(s.g, n.admin, id); err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@ type ClusterHealth struct {
 	Warnings []string      `json:"warnings"`
 	Problems []Problem     `json:"problems" jsonschema:"the current problems, most severe first"`
 	Disks    *DiskOverview `json:"disks,omitempty" jsonschema:"only with hangar server --disks"`
+	Advice   []string      `json:"advice,omitzero" jsonschema:"for joined machines, the warnings that belong to no problem"`
 	// SharedStorage is not among the problems, so that health checks of a cluster on one disk pass.
 	SharedStorage string `json:"sharedStorage,omitempty" jsonschema:"a warning if replicas of the same data are on one physical device"`
 }

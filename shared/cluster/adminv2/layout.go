@@ -103,6 +103,7 @@ type ClusterLayout struct {
 	StagedRoleChanges []StagedRole      `json:"stagedRoleChanges"`
 	StagedParameters  *LayoutParameters `json:"stagedParameters"`
 	Change            *ChangeJSON       `json:"change"` // extends Garage's API; null if no layout change is running
+	Safety            *Safety           `json:"safety,omitempty" jsonschema:"an extension: the fault tolerance with all nodes up, once any running change has finished"`
 }
 
 // LayoutUpdate is the body of UpdateClusterLayout.

@@ -26,6 +26,7 @@ type Machine struct {
 	Partitions int    `json:"partitions" jsonschema:"number of metadata and block partitions that it stores"`
 	OnlyCopies int    `json:"onlyCopies" jsonschema:"number of these partitions with no replica on another running machine"`
 	Starting   bool   `json:"starting,omitempty" jsonschema:"it is up, but its storage nodes do not serve yet"`
+	Joining    bool   `json:"joining,omitempty" jsonschema:"it has been admitted, but has not connected yet"`
 	Relay      string `json:"relay,omitempty" jsonschema:"set if other machines reach each other only through this one: says which, and which port to forward"`
 }
 
@@ -33,6 +34,7 @@ type Machine struct {
 type Overview struct {
 	Machines []Machine `json:"machines"`
 	Serves   bool      `json:"serves" jsonschema:"enough machines are up for all requests"`
+	MayFail  bool      `json:"mayFail" jsonschema:"any one machine may fail now without an outage"`
 	Summary  string    `json:"summary" jsonschema:"which machines may fail now, or why the cluster is unavailable"`
 	Advice   []string  `json:"advice" jsonschema:"next steps"`
 	Pending  string    `json:"pending,omitempty" jsonschema:"automatic work in progress that will improve the fault tolerance"`

@@ -113,11 +113,3 @@ func MarginOf(up Liveness, rings ...*Ring) Margin {
 	}
 	return m
 }
-
-// Final returns the ring that a layout change leads to, or r if none is running.
-func (r *Ring) Final() *Ring {
-	if r.Joint() {
-		return r.End(false)
-	}
-	return r
-}

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/services/admin/internal/notify/target"
+	"hangar.example/hangar.git/services/admin/internal/ops/problems"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/work"
@@ -218,7 +219,7 @@ func (s *Sender) report(ctx context.Context, d *destination, from Source, state 
 	interval := min(s.delay/4, maxCheckInterval)
 	due := func() (changes, bool) {
 		t.observe(slices.DeleteFunc(from.Problems(), func(p adminv2.Problem) bool {
-			return p.Name == "alert-delivery" && d.lastError() != nil // it would be outdated on arrival
+			return problems.AlertDelivery.Matches(p) && d.lastError() != nil // it would be outdated on arrival
 		}), time.Now())
 		return t.due(time.Now())
 	}

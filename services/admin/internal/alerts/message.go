@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 
 	"hangar.example/hangar.git/services/admin/internal/notify/target"
+	"hangar.example/hangar.git/services/admin/internal/ops/problems"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
@@ -62,7 +63,7 @@ func describe(c changes) payload {
 	}
 
 	p := payload{Began: section("Problem", c.began, true, true), Ended: section("Resolved", c.ended, true, false), Open: section("Still open", c.open, false, true)}
-	if len(p.Ended) > 0 && slices.ContainsFunc(slices.Concat(p.Began, p.Open), func(p adminv2.Problem) bool { return p.Name == nodeDown }) {
+	if len(p.Ended) > 0 && slices.ContainsFunc(slices.Concat(p.Began, p.Open), problems.NodeDown.Matches) {
 		text.WriteString("Machines that are down cannot be checked, so a resolved problem may return with them.\n\n")
 	}
 

@@ -7,11 +7,11 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"hangar.example/hangar.git/services/admin/internal/ops/problems"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 const (
-	nodeDown = "node-down"
 	// flapMemory is how long an ended problem is remembered, to recognize its return.
 	flapMemory = 24 * time.Hour
 	// maxFlapDoublings limits the wait before the end of a recurring problem is reported.
@@ -79,7 +79,7 @@ func (t *tracker) observe(current []adminv2.Problem, now time.Time) {
 	}
 
 	for _, i := range t.incidents {
-		if i.reported > 0 && slices.ContainsFunc(current, func(p adminv2.Problem) bool { return p.Name == nodeDown && p.Subject == i.Subject }) {
+		if i.reported > 0 && slices.ContainsFunc(current, func(p adminv2.Problem) bool { return problems.NodeDown.Matches(p) && p.Subject == i.Subject }) {
 			i.lastSeen = now // a node that is down reports no problems, but still has them
 		}
 		i.present = present[i]

@@ -24,6 +24,13 @@ import (
 func getClusterHealth(c call) (adminv2.ClusterHealth, error) {
 	h, overview, err := c.s.ops.Problems.Examine(c.ctx)
 	h.Warnings = append(h.Warnings, overview.Warnings()...)
+	switch {
+	case overview == nil:
+	case overview.Serves:
+		h.Advice = wire.NonNil(overview.Warnings())
+	default: // the summary is the message of problems.MachinesOffline
+		h.Advice = wire.NonNil(overview.Advice)
+	}
 	return h.ClusterHealth, err
 }
 

@@ -26,6 +26,7 @@ func presentLayout(c call) adminv2.ClusterLayout {
 	out := c.s.describeLayout(v.Layout, v.Staged)
 	out.Parameters.Consistency, out.Parameters.Copies = cmp.Or(v.Cluster.Consistency, catalog.Consistent), v.Copies()
 	out.Change = describeChange(c)
+	out.Safety = layouts.FinalSafety(v.Layout)
 	return out
 }
 

@@ -257,11 +257,30 @@ func (s *Sender) Counts() map[setting.Target]Count {
 // Warnings returns one message for each pair of event source and target for which deliveries are
 // failing.
 func (s *Sender) Warnings() (all []string) {
+	failures := s.failures()
+	for _, r := range slices.SortedFunc(maps.Keys(failures), compare) {
+		all = append(all, r.About()+" "+failures[r])
+	}
+	return all
+}
+
+// FailingRoutes describes the failing deliveries by Route.ID.
+func (s *Sender) FailingRoutes() map[string]string {
+	byID := map[string]string{}
+	for r, text := range s.failures() {
+		byID[r.ID()] = text
+	}
+	return byID
+}
+
+// failures says for each failing route since when and why it fails.
+func (s *Sender) failures() map[Route]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, r := range slices.SortedFunc(maps.Keys(s.routes), compare) {
-		if c := s.routes[r]; c.problem != "" {
-			all = append(all, fmt.Sprintf("%s since %s (%d queued): %s", r.About(), c.since.UTC().Format(time.RFC3339), c.waiting, c.problem))
+	all := map[Route]string{}
+	for r, c := range s.routes {
+		if c.problem != "" {
+			all[r] = fmt.Sprintf("since %s (%d queued): %s", c.since.UTC().Format(time.RFC3339), c.waiting, c.problem)
 		}
 	}
 	return all

@@ -36,6 +36,9 @@ func (r Route) Queue(rows metaapi.Rows) *outbox.Queue {
 	return events.Queue(rows, r.Bucket, r.Target)
 }
 
+// ID identifies the route among processes.
+func (r Route) ID() string { return fmt.Sprintf("%s/%s", r.Bucket, r.Target) }
+
 // About returns the first part of the warning that deliveries on the route are failing.
 func (r Route) About() string {
 	if l, ok := audit.LogAt(r.Bucket); ok {

@@ -137,10 +137,13 @@ func printStatus(p *terminal.Page, s adminv2.ClusterStatus) {
 	}
 }
 
-// printFailing says why nodes take no writes, unless the list of problems does.
+// printFailing says why nodes take no writes, unless the list of problems does. That list covers the
+// nodes of the layout.
 func printFailing(p *terminal.Page, s adminv2.ClusterStatus) {
 	for _, n := range s.Nodes {
-		if !listed(s.Problems, n.Failing) && n.IsUp && n.Failing != "" {
+		inLayout := n.Role != nil || n.Duty != adminv2.DutyNone
+		listed := inLayout && s.Problems != nil
+		if !listed && n.IsUp && n.Failing != "" {
 			p.Line(terminal.Bad(n.Service+" node "+command.ShortID(n.ID)+" refuses writes"), ": ", n.Failing)
 		}
 	}

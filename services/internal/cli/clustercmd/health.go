@@ -89,11 +89,33 @@ func printHealth(p *terminal.Page, h adminv2.ClusterHealth) {
 	}
 	p.Table(t)
 	printProblems(p, h.Problems, slices.Concat(h.Reasons, h.Warnings))
+	for _, advice := range adviceOf(h) {
+		p.Line(terminal.Warn("Advice: " + advice))
+	}
 }
 
-// printProblems prints the problems, and then the notes that are not part of one: advice for joined
-// machines, and the findings of a server before 1.1.
-func printProblems(p *terminal.Page, problems []adminv2.Problem, notes []string) {
+// adviceOf returns the advice for joined machines. Releases 1.1 and 1.2 send it only among the warnings,
+// which otherwise repeat the findings of the problems.
+func adviceOf(h adminv2.ClusterHealth) []string {
+	if h.Advice != nil || h.Problems == nil {
+		return h.Advice
+	}
+
+	var findings []string
+	for _, problem := range h.Problems {
+		findings = append(findings, strings.Split(problem.Message, "\n")...)
+	}
+	return slices.DeleteFunc(slices.Clone(h.Warnings), func(w string) bool { return slices.Contains(findings, w) })
+}
+
+// printProblems prints the problems, or the plain warnings of a server before 1.1, which sends none.
+func printProblems(p *terminal.Page, problems []adminv2.Problem, warnings []string) {
+	if problems == nil {
+		for _, warning := range warnings {
+			p.Line(terminal.Warn("Warning: " + warning))
+		}
+	}
+
 	for i, problem := range problems {
 		label := terminal.Warn("Warning")
 		switch problem.Severity {
@@ -112,19 +134,4 @@ func printProblems(p *terminal.Page, problems []adminv2.Problem, notes []string)
 			p.Line("  Next step: ", problem.NextStep)
 		}
 	}
-
-	label := "Advice: "
-	if problems == nil {
-		label = "Warning: "
-	}
-
-	for _, note := range notes {
-		if !listed(problems, note) {
-			p.Line(terminal.Warn(label + note))
-		}
-	}
-}
-
-func listed(problems []adminv2.Problem, finding string) bool {
-	return slices.ContainsFunc(problems, func(p adminv2.Problem) bool { return strings.Contains(p.Message, finding) })
 }

@@ -51,3 +51,15 @@ func (s *Set) marginWithout(missing func(*disk) bool) layout.Margin {
 	}
 	return layout.MarginOf(func(n object.NodeID) bool { return !down[n] }, &l.Meta, &l.Blocks)
 }
+
+// OfflineNodes returns the storage nodes of the offline disks.
+func (s *Set) OfflineNodes() (nodes []object.NodeID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range s.m.Disks {
+		if !d.online() {
+			nodes = append(nodes, d.nodes()...)
+		}
+	}
+	return nodes
+}

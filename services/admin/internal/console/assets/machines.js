@@ -16,7 +16,7 @@ const label = (m) => m.zone && m.zone !== m.name ? `${m.name} (${m.zone})` : m.n
 // tolerance says which machines may fail now. Only joined servers have an overview.
 function tolerance(overview, machines) {
   if (overview) {
-    const tone = !overview.serves ? 'bad' : overview.summary === 'Any one machine may fail.' ? 'good' : 'warn';
+    const tone = !overview.serves ? 'bad' : overview.mayFail ? 'good' : 'warn';
     const more = [overview.pending, ...overview.advice].filter(Boolean);
     return el('div', { class: 'banner ' + tone }, icon(tone), el('div', {}, el('p', {}, el('strong', {}, overview.summary)), more.length > 0 && el('ul', {}, more.map((t) => el('li', {}, t)))));
   }

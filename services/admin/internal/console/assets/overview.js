@@ -9,10 +9,10 @@ import { diskCard, safer, sharedCard } from './safety.js';
 const states = { healthy: ['good', 'Healthy'], degraded: ['warn', 'Degraded: all requests are served, but the cluster needs attention'], unavailable: ['bad', 'Unavailable: some requests fail'] };
 
 // advice lists the problems, followed by the advice for joined machines.
-function advice({ problems = [], reasons, warnings }) {
+function advice({ problems = [], advice: forMachines = [] }) {
   return [
     ...problems.map((p) => [el('strong', {}, p.name), ` (${p.severity}, began ${ago(p.since)})`, p.message.split('\n').map((line) => el('div', { class: 'wrap' }, line)), el('div', { class: 'small' }, 'Next step: ' + p.nextStep)]),
-    ...[...reasons, ...warnings].filter((text) => !problems.some((p) => p.message.includes(text)))];
+    ...forMachines];
 }
 
 function headline(health) {

@@ -6,16 +6,16 @@ import { link, may } from './app.js';
 const command = (text) => el('code', {}, text);
 
 // words are the headline and the advice for a layout; none where a zone may be away already.
-function words({ roles, parameters }) {
+function words({ roles, safety }) {
   const keepers = roles.filter((r) => r.service === 'blocks' && r.capacity > 0 && !r.witness);
-  if (keepers.length === 0 || keepers.some((r) => r.disk)) return null;
+  if (!safety || keepers.length === 0 || keepers.some((r) => r.disk)) return null;
   if (keepers.length === 1) {
     return ['One copy on one machine: a dead disk loses data.', 'A second machine would keep a second copy, and with a third, any one machine could be offline. ', may('ListMachines') ? [el('a', { href: link('machines') }, 'Invite a machine'), '.'] : [command('hangar invite'), ' prints the command to run there.']];
   }
-  if (parameters.copies === 1) {
+  if (safety.mayBeLost.nodes === 0) {
     return ['One copy of everything: a dead disk loses data.', 'More machines make the store larger, not safer. For more copies, choose Options on the Layout page.'];
   }
-  if (parameters.copies === 2 && !roles.some((r) => r.witness)) {
+  if (safety.mayBeAway.nodes === 0) {
     return ['Two copies: a dead disk loses nothing, but requests fail while a machine is offline.', 'A witness, a small third machine with 10 GB, would let any one machine be offline: ', command('hangar join LINE --witness'), '.'];
   }
   return null;

@@ -137,6 +137,15 @@ func partitionSizer(ring *layout.Ring, held map[object.NodeID]int64) func(layout
 	}
 }
 
+// FinalSafety returns the fault tolerance of a layout once any running change has finished, or nil
+// unless the layout has both metadata and block nodes.
+func FinalSafety(l *catalog.Layout) *adminv2.Safety {
+	if l == nil || l.Meta.Epoch == 0 || l.Blocks.Epoch == 0 {
+		return nil
+	}
+	return new(safety(l.Settled()))
+}
+
 // safety returns the combined fault tolerance of a layout's metadata and blocks.
 func safety(l *catalog.Layout) (s adminv2.Safety) {
 	zones := ops.Zones(l.Roles)

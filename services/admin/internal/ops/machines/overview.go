@@ -25,15 +25,12 @@ const controlHosts = 3
 type Overview struct {
 	adminv2.Overview
 	hasControl bool
-	// fragile is true if the store does not serve, or would stop with the failure of a single
-	// machine.
-	fragile bool
 }
 
 // Warnings returns the summary and the advice as warnings. It returns nil while the cluster
 // tolerates the failure of any one machine.
 func (v *Overview) Warnings() []string {
-	if v == nil || !v.fragile {
+	if v == nil || v.MayFail {
 		return nil
 	}
 	return append([]string{v.Summary}, v.Advice...)
@@ -88,16 +85,18 @@ type assessment struct {
 }
 
 func (a assessment) overview() *Overview {
-	v := &Overview{Overview: adminv2.Overview{Serves: hasControl(a.machines, "") && a.hasQuorums(""), Pending: a.pending()}, hasControl: hasControl(a.machines, "")}
+	up := a.nodesUp()
+	writable := up.Except(a.unwritableNodes()...)
+	v := &Overview{Overview: adminv2.Overview{Serves: hasControl(a.machines, "") && a.hasQuorums(up), Pending: a.pending()}, hasControl: hasControl(a.machines, "")}
 	for _, m := range a.machines {
 		v.Machines = append(v.Machines, m.Describe())
 	}
 
 	offline := a.filter(func(m MachineUse) bool { return !m.Up })
 	critical := a.filter(func(m MachineUse) bool {
-		return m.Up && (m.Relay != "" || !hasControl(a.machines, m.ID) || !a.hasQuorums(m.ID) || m.Control && v.Pending != "")
+		return m.Up && (m.Relay != "" || !hasControl(a.machines, m.ID) || !a.hasQuorums(writable.Except(m.Nodes...)) || m.Control && v.Pending != "")
 	})
-	v.fragile = !v.Serves || len(critical) > 0
+	v.MayFail = v.Serves && len(critical) == 0
 
 	switch {
 	case !v.Serves:
@@ -142,21 +141,35 @@ func hasControl(all []MachineUse, without string) bool {
 	return 2*up > hosts
 }
 
-// hasQuorums reports whether every partition has a quorum, not counting the machine with the given
-// id.
-func (a assessment) hasQuorums(without string) bool {
-	if a.layout == nil {
-		return false
-	}
-
+// nodesUp counts the storage nodes of the machines that have finished starting as up.
+func (a assessment) nodesUp() layout.Liveness {
 	up := map[object.NodeID]bool{}
 	for _, m := range a.machines {
 		for _, n := range m.Nodes {
-			up[n] = m.Up && !m.Starting && m.ID != without
+			up[n] = m.Up && !m.Starting
 		}
 	}
+	return layout.OnlyUp(up)
+}
 
-	return layout.MarginOf(layout.OnlyUp(up), &a.layout.Meta, &a.layout.Blocks).HasQuorum()
+// unwritableNodes returns the nodes that cannot be part of a write quorum although their machine may be
+// up, because their disk is full, failing or offline.
+func (a assessment) unwritableNodes() (ids []object.NodeID) {
+	for _, n := range a.nodes {
+		if !n.Up {
+			continue
+		}
+		ids = append(ids, n.OfflineNodes...)
+		if n.Failing != "" {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+// hasQuorums reports whether every partition has a quorum.
+func (a assessment) hasQuorums(up layout.Liveness) bool {
+	return a.layout != nil && layout.MarginOf(up, &a.layout.Meta, &a.layout.Blocks).HasQuorum()
 }
 
 // pending returns a message while the control state is still being replicated to three machines.

@@ -66,6 +66,12 @@ func TestOverview(t *testing.T) {
 		}, "Any one machine"},
 		{"a disk of two is empty", two, func(a *assessment) { emptyDisk(a) }, []string{"The cluster is unavailable", "mount it", "recovery.md"}, "layout remove"},
 		{"a node is about to be refilled", three, func(a *assessment) { emptyDisk(a, object.NodeID{2}) }, []string{"The cluster is unavailable without"}, "empty"},
+		{"a node refuses writes", three, func(a *assessment) {
+			a.nodes = []ops.Node{{Up: true, Node: nodeapi.Node{ID: object.NodeID{2}, Status: nodeapi.Status{Failing: "full"}}}}
+		}, []string{"unavailable without attic or parents"}, "Any one machine"},
+		{"a disk is offline", three, func(a *assessment) {
+			a.nodes = []ops.Node{{Up: true, Node: nodeapi.Node{Status: nodeapi.Status{OfflineNodes: []object.NodeID{{2}}}}}}
+		}, []string{"unavailable without attic or parents"}, "Any one machine"},
 		{"a machine has joined", three, func(a *assessment) { newcomer(a, "cellar") }, []string{"Nothing is stored on cellar", "hangar layout apply"}, "--lost"},
 		{"a wiped machine has joined again", three, func(a *assessment) {
 			a.machines[1].Up = false
@@ -75,6 +81,9 @@ func TestOverview(t *testing.T) {
 		a := joinedMachines(c.names...)
 		c.change(&a)
 		v := a.overview()
+		if want := v.Summary == "Any one machine may fail."; v.MayFail != want {
+			t.Errorf("%s: got MayFail %v with the summary %q", c.what, v.MayFail, v.Summary)
+		}
 		said := v.Summary + " " + v.Pending + " " + strings.Join(v.Advice, " ")
 		for _, want := range c.want {
 			if !strings.Contains(said, want) || strings.Contains(said, c.unwanted) {

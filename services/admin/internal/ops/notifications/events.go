@@ -146,11 +146,23 @@ func (o *Ops) EventRoutes(ctx context.Context) (adminv2.EventRoutes, error) {
 // problem returns the warning that the sending process reports for a route, or "".
 func (o *Ops) problem(r notify.Route) string {
 	for _, n := range o.Fleet.Cached() {
-		for _, w := range n.Warnings {
-			if rest, ok := strings.CutPrefix(w, r.About()); ok && n.Up {
-				rest, _ = telemetry.CutTopic(rest)
-				return strings.TrimSpace(rest)
-			}
+		text := n.FailingRoutes[r.ID()]
+		if n.FailingRoutes == nil {
+			text = legacyProblem(n.Warnings, r)
+		}
+		if n.Up && text != "" {
+			return text
+		}
+	}
+	return ""
+}
+
+// legacyProblem finds a route in the warnings of release 1.2 or earlier, which announces only text.
+func legacyProblem(warnings []string, r notify.Route) string {
+	for _, w := range warnings {
+		if rest, ok := strings.CutPrefix(w, r.About()); ok {
+			rest, _ = telemetry.CutTopic(rest)
+			return strings.TrimSpace(rest)
 		}
 	}
 	return ""

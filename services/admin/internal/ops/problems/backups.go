@@ -47,13 +47,13 @@ func (h *Health) checkBackups(s *adminv2.BackupStatus, now time.Time) {
 		}
 
 		if d.Running != nil && now.Sub(d.Running.Ended) > maxBackupSilence {
-			h.add("backup-stalled", d.ID, "the backup to %s hangs or was killed: it has not advanced since %s", d.Location, d.Running.Ended.Format(time.RFC3339)).Since = d.Running.Ended.Add(maxBackupSilence)
+			h.add(BackupStalled, d.ID, "the backup to %s hangs or was killed: it has not advanced since %s", d.Location, d.Running.Ended.Format(time.RFC3339)).Since = d.Running.Ended.Add(maxBackupSilence)
 		}
 		if d.Damaged > 0 && now.Sub(d.DamageFound) < damageMemory {
-			h.add("backup-damaged", d.ID, "%d of the files in %s were found corrupt or missing, the latest on %s", d.Damaged, d.Location, d.DamageFound.Format(time.DateOnly)).Since = d.DamageFound
+			h.add(BackupDamaged, d.ID, "%d of the files in %s were found corrupt or missing, the latest on %s", d.Damaged, d.Location, d.DamageFound.Format(time.DateOnly)).Since = d.DamageFound
 		}
 		if d.LastComplete != nil && d.LastComplete.Warning != "" {
-			h.add("backup-unsafe", d.ID, "the backups in %s are at risk: %s", d.Location, d.LastComplete.Warning)
+			h.add(BackupUnsafe, d.ID, "the backups in %s are at risk: %s", d.Location, d.LastComplete.Warning)
 		}
 		h.checkLastBackup(d, s.Due, now)
 	}
@@ -66,12 +66,12 @@ func (h *Health) checkLastBackup(d adminv2.BackupDestination, due, now time.Time
 	switch last := d.Last; {
 	case last == nil:
 	case last.Result == adminv2.BackupFailed:
-		h.add("backup-failed", d.ID, "the last backup to %s failed: %s", d.Location, last.Error).Since = last.Ended
+		h.add(BackupFailed, d.ID, "the last backup to %s failed: %s", d.Location, last.Error).Since = last.Ended
 	case last.Result == adminv2.BackupPartial:
-		h.add("backup-failed", d.ID, "the last backup to %s is incomplete: %s", d.Location, last.Error).Since = last.Ended
+		h.add(BackupFailed, d.ID, "the last backup to %s is incomplete: %s", d.Location, last.Error).Since = last.Ended
 	case scheduled && d.Running == nil && due.After(last.Ended) && now.Sub(due) > maxBackupDelay:
-		h.add("backup-overdue", d.ID, "no process with HANGAR_BACKUP_TO has run the backup to %s that was due on %s", d.Location, due.Format(time.DateOnly)).Since = due.Add(maxBackupDelay)
+		h.add(BackupOverdue, d.ID, "no process with HANGAR_BACKUP_TO has run the backup to %s that was due on %s", d.Location, due.Format(time.DateOnly)).Since = due.Add(maxBackupDelay)
 	case now.Sub(last.Ended) > maxBackupAge:
-		h.add("backup-overdue", d.ID, "the last backup to %s was on %s", d.Location, last.Ended.Format(time.DateOnly)).Since = last.Ended.Add(maxBackupAge)
+		h.add(BackupOverdue, d.ID, "the last backup to %s was on %s", d.Location, last.Ended.Format(time.DateOnly)).Since = last.Ended.Add(maxBackupAge)
 	}
 }

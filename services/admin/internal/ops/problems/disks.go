@@ -171,7 +171,8 @@ func addErrors(d *adminv2.DiskStatus, roles []catalog.Role, nodes map[object.Nod
 // have a replica, and whether every partition would still have a quorum. A layout change can finish
 // at any moment, so both must also hold for its result.
 func margins(l *catalog.Layout, writable map[object.NodeID]bool) (redundant, spare bool) {
-	m := layout.MarginOf(layout.OnlyUp(writable), &l.Meta, &l.Blocks, l.Meta.Final(), l.Blocks.Final())
+	final := l.Settled()
+	m := layout.MarginOf(layout.OnlyUp(writable), &l.Meta, &l.Blocks, &final.Meta, &final.Blocks)
 	return m.Writes > 0, m.Quorum > 0
 }
 
@@ -181,20 +182,19 @@ func (h *Health) checkOfflineDisks(l *catalog.Layout, nodes map[object.NodeID]op
 	offline := map[object.NodeID]bool{}
 	for _, r := range diskRoles(l) {
 		n := nodes[r.Node]
-		report := n.Hostname + ": " + r.Disk + ": "
-		if slices.ContainsFunc(h.Problems, func(p adminv2.Problem) bool { return p.Name == "disk-offline" && strings.Contains(p.Message, report) }) {
+		if slices.Contains(h.offlineNodes, r.Node) { // the server's warning is already listed
 			n.Up = false
 			nodes[r.Node], offline[r.Node] = n, true
 		} else if !n.Up && slices.ContainsFunc(l.Roles, func(o catalog.Role) bool { return o.Zone == r.Zone && nodes[o.Node].Up }) {
 			offline[r.Node] = true
-			h.add("disk-offline", "", "%s is offline", r.Disk)
+			h.add(DiskOffline, "", "%s is offline", r.Disk)
 		}
 	}
 
 	for i := 0; l.Change != nil && i < len(l.Change.RolesBefore); i++ {
 		if r := l.Change.RolesBefore[i]; r.Disk != "" && !offline[r.Node] && !nodes[r.Node].Up && slices.Contains(l.Change.Skip, r.Node) {
 			offline[r.Node] = true
-			h.add("disk-offline", r.Disk, "the data of the lost disk %s is being rebuilt", r.Disk).NextStep = "Wait for the copy to finish."
+			h.add(DiskOffline, r.Disk, "the data of the lost disk %s is being rebuilt", r.Disk).NextStep = "Wait for the copy to finish."
 		}
 	}
 	return offline

@@ -69,10 +69,30 @@ func TestADiskMayFailOnlyWhileAllOthersAreInSync(t *testing.T) {
 	}
 }
 
+func serverWithOfflineDisk(warning string, nodes ...object.NodeID) ops.Node {
+	status := nodeapi.Status{Warnings: []string{warning}, WarningSources: []string{"disks"}, OfflineNodes: nodes}
+	return ops.Node{Up: true, Node: nodeapi.Node{Service: "admin", Hostname: "backup-nas", Status: status}}
+}
+
+func TestOfflineDiskIsNotConfusedWithTheSamePathOnAnotherHost(t *testing.T) {
+	l, nodes := healthyDisks(3)
+	for id, n := range nodes {
+		n.Hostname = "nas"
+		nodes[id] = n
+	}
+
+	var h Health
+	h.checkProcess(serverWithOfflineDisk("/mnt/1: the disk does not respond", object.NodeID{'x'}), 0, nil)
+	h.checkStorage(l, nodes, nil)
+	if got := h.Disks.Disks[1].State; got != "ok" {
+		t.Errorf("/mnt/1 on nas: got the state %s, want ok", got)
+	}
+}
+
 func TestADiskThatItsServerHasStoppedIsOneProblem(t *testing.T) {
 	l, nodes := healthyDisks(3)
 	var h Health
-	h.add("disk-offline", "", "admin on box: /mnt/1: the disk does not respond")
+	h.checkProcess(serverWithOfflineDisk("any wording", object.NodeID{'b', 1}, object.NodeID{'m', 1}), 0, nil)
 	h.checkStorage(l, nodes, nil)
 	if len(h.Problems) != 1 || h.Disks.MayFail || h.Disks.Disks[1].State != "offline" {
 		t.Errorf("got %+v and %+v", h.Problems, h.Disks)

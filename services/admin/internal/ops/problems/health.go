@@ -63,6 +63,9 @@ type Health struct {
 	adminv2.ClusterHealth
 	// PartitionsReadable counts the partitions with a quorum of nodes that answer reads.
 	PartitionsReadable int
+
+	// offlineNodes are the nodes of the disks that running servers report as offline.
+	offlineNodes []object.NodeID
 }
 
 // Health computes the list of problems from cached information. It sends no requests, so it works
@@ -75,13 +78,13 @@ func (o *Ops) Health() Health {
 	joined := o.overview.Load()
 	control := o.Mirror.Warnings()
 	for _, w := range control {
-		h.add("control-unavailable", "", "%s", w)
+		h.add(ControlUnavailable, "", "%s", w)
 	}
 
 	byID := map[object.NodeID]ops.Node{}
 	for _, n := range nodes {
 		if n.Refuses != "" {
-			h.add("node-not-starting", n.Service+" on "+n.Hostname, "a %s node on %s refuses to start: %s", n.Service, n.Hostname, n.Refuses)
+			h.add(NodeRefusingToStart, n.Service+" on "+n.Hostname, "a %s node on %s refuses to start: %s", n.Service, n.Hostname, n.Refuses)
 		}
 		n.Up = n.Up && !partitioned(out, n)
 		if n.Up {
@@ -99,27 +102,27 @@ func (o *Ops) Health() Health {
 	o.checkPeople(&h)
 	h.checkBackups(o.backups.Load(), o.Now())
 	for _, w := range o.Layouts.WitnessWarnings(v.Layout) {
-		h.add("disk-space", "witness", "%s", w)
+		h.add(DiskSpace, "witness", "%s", w)
 	}
 
 	// Joined machines know whether a machine is offline, removed or wiped. Other clusters infer it.
 	switch {
 	case o.Machines.Joined():
 		if joined != nil && !joined.Serves {
-			h.add("machines-offline", "", "%s", joined.Summary)
+			h.add(MachinesOffline, "", "%s", joined.Summary)
 		}
 	case !o.Connected():
-		h.add("nats-unreachable", "", "this admin process is not connected to NATS, so the state of other nodes is unknown")
+		h.add(NATSUnreachable, "", "this admin process is not connected to NATS, so the state of other nodes is unknown")
 		fallthrough
 	default:
 		if out != nil {
-			h.add("zone-unreachable", "", "%s", out.Report())
+			h.add(ZoneUnreachable, "", "%s", out.Report())
 		}
 	}
 
 	if joined == nil || !slices.ContainsFunc(joined.Machines, func(m adminv2.Machine) bool { return !m.Up }) {
 		for _, w := range o.unmounted(v.Layout) {
-			h.add("disk-unmounted", "", "%s", w)
+			h.add(DiskUnmounted, "", "%s", w)
 		}
 	}
 
@@ -142,14 +145,15 @@ func subjectOf(n ops.Node) string {
 // checkProcess adds the problems of a running process, except for the warnings in skip.
 func (h *Health) checkProcess(n ops.Node, level feature.Level, skip []string) {
 	if n.Twin != "" {
-		h.add("node-duplicate", subjectOf(n), "%s node %s is running twice, as process %d on %s in %s and as %s: stop the one that uses the copied directory",
+		h.add(NodeDuplicate, subjectOf(n), "%s node %s is running twice, as process %d on %s in %s and as %s: stop the one that uses the copied directory",
 			n.Service, n.ID, n.PID, n.Hostname, n.Dir, n.Twin)
 	}
 	if n.Level < level {
-		h.add("node-outdated", subjectOf(n), "%s node %s on %s (%s) is too old for feature level %d of the cluster, and may corrupt data: upgrade it, or stop it",
+		h.add(NodeOutdated, subjectOf(n), "%s node %s on %s (%s) is too old for feature level %d of the cluster, and may corrupt data: upgrade it, or stop it",
 			n.Service, n.ID, n.Hostname, n.Version, level)
 	}
 
+	h.offlineNodes = append(h.offlineNodes, n.OfflineNodes...)
 	for i, w := range n.Warnings {
 		_, source := telemetry.CutTopic(w) // releases before 1.1 announce no sources
 		if i < len(n.WarningSources) {
@@ -176,7 +180,7 @@ const (
 // checkStorage checks the nodes of the layout, and the quorums that they form.
 func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Node, joined *adminv2.Overview) {
 	if l == nil {
-		h.add("no-layout", "", "no layout has been applied yet")
+		h.add(NoLayout, "", "no layout has been applied yet")
 		return
 	}
 
@@ -219,18 +223,18 @@ func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Nod
 func (h *Health) checkStorageNode(n ops.Node, l *catalog.Layout, joined *adminv2.Overview) {
 	switch {
 	case !n.Up:
-		h.add("node-down", subjectOf(n), "%s node %s %s", n.Service, n.ID, describeDown(n, l, joined))
+		h.add(NodeDown, subjectOf(n), "%s node %s %s", n.Service, n.ID, describeDown(n, l, joined))
 		return
 	case n.Failing != "":
-		h.add("node-unwritable", subjectOf(n), "%s node %s refuses writes: %s", n.Service, n.ID, n.Failing)
+		h.add(NodeUnwritable, subjectOf(n), "%s node %s refuses writes: %s", n.Service, n.ID, n.Failing)
 	}
 
 	if n.AvailableBytes < min(n.TotalBytes/lowSpaceShare, lowSpaceBytes) {
-		h.add("disk-space", subjectOf(n), "the %s node on %s has less than %d %% of its disk space left", n.Service, n.Hostname, 100/lowSpaceShare)
+		h.add(DiskSpace, subjectOf(n), "the %s node on %s has less than %d %% of its disk space left", n.Service, n.Hostname, 100/lowSpaceShare)
 	}
 	for _, d := range n.Directories {
 		if d.State == "failing" {
-			h.add("disk-failing", subjectOf(n), "the disk at %s on %s has failed", d.Path, n.Hostname)
+			h.add(DiskFailing, subjectOf(n), "the disk at %s on %s has failed", d.Path, n.Hostname)
 		}
 	}
 }
@@ -261,7 +265,7 @@ func describeDown(n ops.Node, l *catalog.Layout, joined *adminv2.Overview) strin
 
 func (h *Health) checkQuorums(l *catalog.Layout, readable, writable map[object.NodeID]bool) {
 	if l.Meta.Epoch == 0 || l.Blocks.Epoch == 0 {
-		h.add("no-layout", "", "the layout needs both metadata and block nodes")
+		h.add(NoLayout, "", "the layout needs both metadata and block nodes")
 		return
 	}
 
@@ -287,10 +291,10 @@ func (h *Health) checkQuorums(l *catalog.Layout, readable, writable map[object.N
 
 	h.Readable = h.Partitions > 0 && h.PartitionsReadable == h.Partitions
 	if n := h.Partitions - h.PartitionsReadable; n > 0 {
-		h.add("no-quorum", "", "%d of %d partitions have no quorum", n, h.Partitions)
+		h.add(NoQuorum, "", "%d of %d partitions have no quorum", n, h.Partitions)
 	}
 	if n := h.PartitionsReadable - h.PartitionsQuorum; n > 0 {
-		h.add("read-only", "", "%d of %d partitions are read-only", n, h.Partitions)
+		h.add(ReadOnly, "", "%d of %d partitions are read-only", n, h.Partitions)
 	}
 }
 
@@ -311,9 +315,9 @@ func (o *Ops) checkGateways(h *Health, nodes []ops.Node) {
 	}
 
 	if running {
-		h.add("no-root-key", "", "no gateway has a root key of this cluster, so every client is refused: add the key to HANGAR_SEAL_KEY")
+		h.add(NoRootKey, "", "no gateway has a root key of this cluster, so every client is refused: add the key to HANGAR_SEAL_KEY")
 	} else if o.hadGateway.Load() {
-		h.add("no-gateway", "", "no gateway is running, so clients cannot connect")
+		h.add(NoGateway, "", "no gateway is running, so clients cannot connect")
 	}
 }
 

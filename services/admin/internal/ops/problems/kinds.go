@@ -13,6 +13,41 @@ const (
 	warning  = adminv2.SeverityWarning
 )
 
+// Name identifies a kind of problem. Code tells problems apart by name and subject, never by message.
+type Name string
+
+// The problems that the admin service refers to. The others reach it as warnings of processes.
+const (
+	AlertDelivery       Name = "alert-delivery"
+	BackupDamaged       Name = "backup-damaged"
+	BackupFailed        Name = "backup-failed"
+	BackupOverdue       Name = "backup-overdue"
+	BackupStalled       Name = "backup-stalled"
+	BackupUnsafe        Name = "backup-unsafe"
+	ControlUnavailable  Name = "control-unavailable"
+	DiskFailing         Name = "disk-failing"
+	DiskOffline         Name = "disk-offline"
+	DiskSpace           Name = "disk-space"
+	DiskUnmounted       Name = "disk-unmounted"
+	MachinesOffline     Name = "machines-offline"
+	NATSUnreachable     Name = "nats-unreachable"
+	NoGateway           Name = "no-gateway"
+	NoLayout            Name = "no-layout"
+	NoQuorum            Name = "no-quorum"
+	NoRootKey           Name = "no-root-key"
+	NodeDown            Name = "node-down"
+	NodeDuplicate       Name = "node-duplicate"
+	NodeRefusingToStart Name = "node-not-starting"
+	NodeOutdated        Name = "node-outdated"
+	NodeUnwritable      Name = "node-unwritable"
+	Other               Name = "other"
+	ReadOnly            Name = "read-only"
+	ZoneUnreachable     Name = "zone-unreachable"
+)
+
+// Matches reports whether p is a problem of this kind.
+func (n Name) Matches(p adminv2.Problem) bool { return Name(p.Name) == n }
+
 // kind holds the properties that all problems of one name share.
 type kind struct {
 	severity, nextStep string
@@ -26,36 +61,36 @@ type kind struct {
 
 // kinds lists all problems. Their names are a public interface, documented in
 // docs/operations/alerts.md.
-var kinds = map[string]kind{
-	"no-layout":           {severity: critical, nextStep: "Assign roles to the nodes, and run: hangar layout apply"},
-	"no-quorum":           {severity: critical, nextStep: "Bring back the nodes that are down. They may hold the only copies, so remove one only if hangar status advises it. If they are permanently lost, see docs/operations/recovery.md."},
-	"read-only":           {severity: critical, nextStep: "Free space on the nodes that refuse writes, or repair their disks. See docs/operations/disks.md."},
-	"machines-offline":    {severity: critical, nextStep: "Check the power and network of those machines, then run: hangar status"},
-	"nats-unreachable":    {severity: critical, nextStep: "Check the NATS servers and the network."},
-	"no-gateway":          {severity: critical, nextStep: "Read the gateway's log, and start it again."},
-	"no-root-key":         {severity: critical, nextStep: "Restart the gateways with the root key. See docs/encryption.md."},
+var kinds = map[Name]kind{
+	NoLayout:              {severity: critical, nextStep: "Assign roles to the nodes, and run: hangar layout apply"},
+	NoQuorum:              {severity: critical, nextStep: "Bring back the nodes that are down. They may hold the only copies, so remove one only if hangar status advises it. If they are permanently lost, see docs/operations/recovery.md."},
+	ReadOnly:              {severity: critical, nextStep: "Free space on the nodes that refuse writes, or repair their disks. See docs/operations/disks.md."},
+	MachinesOffline:       {severity: critical, nextStep: "Check the power and network of those machines, then run: hangar status"},
+	NATSUnreachable:       {severity: critical, nextStep: "Check the NATS servers and the network."},
+	NoGateway:             {severity: critical, nextStep: "Read the gateway's log, and start it again."},
+	NoRootKey:             {severity: critical, nextStep: "Restart the gateways with the root key. See docs/encryption.md."},
 	"lost-data":           {severity: critical, sources: []string{"lost-data", "lost-objects"}, nextStep: "Keep all disks, including failed ones. See docs/operations/lost-data.md."},
 	"certificate-expired": {severity: critical, sources: []string{"certificate-expired"}, nextStep: "Renew the certificate. See docs/operations/https.md."},
 	"takeover":            {severity: critical, sources: []string{"takeover"}, nextStep: "Wait for the copy to finish. The server's log shows its progress."},
 
-	"node-down":           {severity: degraded, nextStep: "Start the node, or check its machine and network. It catches up automatically."},
-	"node-unwritable":     {severity: degraded, nextStep: "Free space if the disk is full, and otherwise read the node's log. See docs/operations/disks.md."},
-	"node-duplicate":      {severity: degraded, nextStep: "Stop the process that runs on the copied directory."},
-	"node-outdated":       {severity: degraded, nextStep: "Upgrade the process. See docs/operations/upgrade.md."},
-	"disk-failing":        {severity: degraded, nextStep: "Check the disk's mount, cable and SMART data. See docs/operations/disks.md."},
-	"disk-offline":        {severity: degraded, sources: []string{"disks"}, clusterWide: true, nextStep: "Check the disk's mount, cable and SMART data. A disk that returns catches up automatically."},
-	"disk-unmounted":      {severity: degraded, nextStep: "Check the mounts of that machine before you change the layout."},
-	"zone-unreachable":    {severity: degraded, nextStep: "Check the link between the zones."},
-	"control-unavailable": {severity: degraded, nextStep: "Check the hosts of the control state. See docs/operations/recovery.md."},
+	NodeDown:           {severity: degraded, nextStep: "Start the node, or check its machine and network. It catches up automatically."},
+	NodeUnwritable:     {severity: degraded, nextStep: "Free space if the disk is full, and otherwise read the node's log. See docs/operations/disks.md."},
+	NodeDuplicate:      {severity: degraded, nextStep: "Stop the process that runs on the copied directory."},
+	NodeOutdated:       {severity: degraded, nextStep: "Upgrade the process. See docs/operations/upgrade.md."},
+	DiskFailing:        {severity: degraded, nextStep: "Check the disk's mount, cable and SMART data. See docs/operations/disks.md."},
+	DiskOffline:        {severity: degraded, sources: []string{"disks"}, clusterWide: true, nextStep: "Check the disk's mount, cable and SMART data. A disk that returns catches up automatically."},
+	DiskUnmounted:      {severity: degraded, nextStep: "Check the mounts of that machine before you change the layout."},
+	ZoneUnreachable:    {severity: degraded, nextStep: "Check the link between the zones."},
+	ControlUnavailable: {severity: degraded, nextStep: "Check the hosts of the control state. See docs/operations/recovery.md."},
 
-	"backup-failed":     {severity: warning, private: true, nextStep: "Fix the cause, and run the backup again. For a destination that is no longer used, add --retire. See docs/operations/backup.md."},
-	"backup-overdue":    {severity: warning, private: true, nextStep: "Run a backup, and check its schedule. For a destination that is no longer used, add --retire. See docs/operations/backup.md."},
-	"backup-stalled":    {severity: warning, private: true, nextStep: "Check the destination's disk or mount, then restart the backup or its server."},
-	"backup-damaged":    {severity: warning, private: true, nextStep: "Check the destination's disk, and run hangar backup DEST --verify until it finds no damage. If it keeps finding some, back up to a new disk."},
-	"backup-unsafe":     {severity: warning, private: true, nextStep: "Correct the backup's settings. After a move, run: hangar backup OLD-DEST --retire"},
+	BackupFailed:        {severity: warning, private: true, nextStep: "Fix the cause, and run the backup again. For a destination that is no longer used, add --retire. See docs/operations/backup.md."},
+	BackupOverdue:       {severity: warning, private: true, nextStep: "Run a backup, and check its schedule. For a destination that is no longer used, add --retire. See docs/operations/backup.md."},
+	BackupStalled:       {severity: warning, private: true, nextStep: "Check the destination's disk or mount, then restart the backup or its server."},
+	BackupDamaged:       {severity: warning, private: true, nextStep: "Check the destination's disk, and run hangar backup DEST --verify until it finds no damage. If it keeps finding some, back up to a new disk."},
+	BackupUnsafe:        {severity: warning, private: true, nextStep: "Correct the backup's settings. After a move, run: hangar backup OLD-DEST --retire"},
 	"disk-errors":       {severity: warning, sources: []string{diskerrors.Source}, nextStep: "Check the disk's cable and SMART data, and replace the disk unless you find another cause. To clear the counts, use: hangar worker set disk-errors 0"},
-	"disk-space":        {severity: warning, nextStep: "Add capacity or delete objects. See docs/operations/disks.md."},
-	"node-not-starting": {severity: warning, nextStep: "Follow the steps in the node's log."},
+	DiskSpace:           {severity: warning, nextStep: "Add capacity or delete objects. See docs/operations/disks.md."},
+	NodeRefusingToStart: {severity: warning, nextStep: "Follow the steps in the node's log."},
 	"split-mirror":      {severity: warning, sources: []string{"split"}, nextStep: "Keep that disk, and merge its objects before the next restart. See \"A split mirror\" in docs/operations/several-disks.md."},
 	"system-disk":       {severity: warning, sources: []string{"system disk"}, nextStep: "Free space on that disk. Deleting objects does not help, because they are on the other disks."},
 	"block-storage":     {severity: warning, sources: []string{"blocks"}, nextStep: "Check the data directories with: hangar node statistics"},
@@ -79,16 +114,16 @@ var kinds = map[string]kind{
 	"minio-settings":    {severity: warning, sources: []string{"minio-settings"}, private: true, nextStep: "Change the setting, or accept its loss with HANGAR_MINIO_IGNORE, and restart. See docs/operations/minio-settings.md."},
 	"old-uploads":       {severity: warning, sources: []string{"uploads"}, clusterWide: true, private: true, nextStep: "If no client will resume them, run: hangar bucket cleanup-incomplete-uploads BUCKET --older-than 7d"},
 	"apply-file":        {severity: warning, sources: []string{"apply"}, nextStep: "Read the server's log, and correct the file."},
-	"alert-delivery":    {severity: warning, sources: []string{"alerts"}, nextStep: "Check the destination, then run: hangar alert test"},
-	"other":             {severity: warning, nextStep: "Read the log of that process."},
+	AlertDelivery:       {severity: warning, sources: []string{"alerts"}, nextStep: "Check the destination, then run: hangar alert test"},
+	Other:               {severity: warning, nextStep: "Read the log of that process."},
 }
 
 // nameOfSource returns the problem that a warning of a process belongs to.
-func nameOfSource(source string) string {
+func nameOfSource(source string) Name {
 	for name, k := range kinds {
 		if slices.Contains(k.sources, source) {
 			return name
 		}
 	}
-	return "other"
+	return Other
 }

@@ -14,10 +14,10 @@ import (
 
 // add records a finding. Findings with the same name and subject form one problem. The result is
 // valid until the next call.
-func (h *Health) add(name, subject, format string, args ...any) *adminv2.Problem {
+func (h *Health) add(name Name, subject, format string, args ...any) *adminv2.Problem {
 	finding := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", " ")
 	for i := range h.Problems {
-		if p := &h.Problems[i]; p.Name == name && p.Subject == subject {
+		if p := &h.Problems[i]; name.Matches(*p) && p.Subject == subject {
 			if !slices.Contains(strings.Split(p.Message, "\n"), finding) {
 				p.Message += "\n" + finding
 			}
@@ -25,7 +25,7 @@ func (h *Health) add(name, subject, format string, args ...any) *adminv2.Problem
 		}
 	}
 	k := kinds[name]
-	h.Problems = append(h.Problems, adminv2.Problem{Name: name, Subject: subject, Severity: k.severity, Message: finding, NextStep: k.nextStep})
+	h.Problems = append(h.Problems, adminv2.Problem{Name: string(name), Subject: subject, Severity: k.severity, Message: finding, NextStep: k.nextStep})
 	return &h.Problems[len(h.Problems)-1]
 }
 
@@ -56,7 +56,7 @@ func (h *Health) summarize() {
 func (h *Health) Findings(public bool) []string {
 	all := []string{}
 	for _, p := range h.Problems {
-		if public && kinds[p.Name].private {
+		if public && kinds[Name(p.Name)].private {
 			p.Message = p.Name + ": hangar health shows the details"
 		}
 		all = append(all, strings.Split(p.Message, "\n")...)

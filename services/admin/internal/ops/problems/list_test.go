@@ -72,7 +72,7 @@ func TestManualListsEveryProblem(t *testing.T) {
 	}
 
 	for name, k := range kinds {
-		if row := "| `" + name + "` | " + k.severity + " |"; !strings.Contains(string(manual), row) {
+		if row := "| `" + string(name) + "` | " + k.severity + " |"; !strings.Contains(string(manual), row) {
 			t.Errorf("alerts.md lacks the row %s", row)
 		}
 		for _, page := range regexp.MustCompile(`docs/\S+\.md`).FindAllString(k.nextStep, -1) {
