@@ -44,6 +44,8 @@ func machineListCommand(c *command.CLI) *cobra.Command {
 
 func machineState(m adminv2.Machine) terminal.Cell {
 	switch {
+	case m.Joining:
+		return terminal.Warn("joining")
 	case m.Up && m.Starting:
 		return terminal.Warn("starting")
 	case m.Here:

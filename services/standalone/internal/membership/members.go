@@ -41,15 +41,18 @@ func (p peers) Invite(ctx context.Context, addrs []string) (string, error) {
 
 // List implements admin.Machines.
 func (p peers) List(ctx context.Context) (all []admin.Machine, _ error) {
+	// The list is read first. A machine that connects during the survey then still counts as joining.
+	listed := p.net.AllMachines()
 	up := p.net.Survey(ctx)
 	group := p.host.Group()
 	current := p.host.CurrentReplicas(ctx, p.local.Admin, group, up)
-	for _, m := range p.net.AllMachines() {
+	for _, m := range listed {
 		presence, isUp := up[m.ID]
 		x := admin.Machine{
 			ID: m.ID.String(), Name: m.Name, Zone: cmp.Or(m.Zone, p.o.Zone), Addrs: m.Addrs, Nodes: m.NodeIDs(),
 			Here: m.ID == p.net.Self(), Up: isUp && !m.Removed, Starting: presence.Starting, Revision: presence.Revision, Control: group.Has(m.ID) && !m.Removed, Removed: m.Removed,
 		}
+		x.Joining = !x.Up && !x.Control && m.Unpublished()
 		x.ControlReady = x.Control && x.Up && (presence.Legacy || presence.HostedEdition == group.Edition) && slices.Contains(current, x.ID)
 		for _, id := range up.Dependents(m.ID) {
 			x.Dependents = append(x.Dependents, id.String())

@@ -55,6 +55,7 @@ func (m *Member) Start(g *lifecycle.Group) (s Startup, err error) {
 	if err := m.net.Start(ctx); err != nil {
 		return s, err
 	}
+	m.net.AwaitLinks(ctx)
 	m.o.Zone = m.o.zone(m.net)
 	s.Zone = m.o.Zone
 	var ready bool

@@ -35,7 +35,7 @@ function duties(m) {
 }
 
 function card(m, draw) {
-  const [tone, state] = !m.up ? ['bad', 'offline'] : m.starting ? ['warn', 'starting'] : ['good', 'up'];
+  const [tone, state] = m.joining ? ['warn', 'joining'] : !m.up ? ['bad', 'offline'] : m.starting ? ['warn', 'starting'] : ['good', 'up'];
   return el('section', { class: 'card', 'aria-label': 'Machine ' + label(m) },
     el('div', { class: 'row' }, el('h2', { class: 'wrap' }, m.name), el('span', { class: 'end tag ' + tone }, state)),
     el('p', { class: 'dim small wrap' }, [m.zone && 'Zone ' + m.zone, 'id ' + m.id.slice(0, 8), m.here && 'serves this console'].filter(Boolean).join(' · ')),

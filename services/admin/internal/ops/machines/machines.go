@@ -146,7 +146,7 @@ func (m MachineUse) Describe() adminv2.Machine {
 	}
 	return adminv2.Machine{
 		ID: m.ID, Name: m.Name, Zone: m.Zone, Addresses: append([]string{}, m.Addrs...), Here: m.Here, Up: m.Up, Control: m.Control, Nodes: nodes,
-		Needed: m.Needed, Witness: m.Witness, Partitions: m.Partitions, OnlyCopies: m.Alone, Starting: m.Starting, Relay: m.Relay,
+		Needed: m.Needed, Witness: m.Witness, Partitions: m.Partitions, OnlyCopies: m.Alone, Starting: m.Starting, Joining: m.Joining, Relay: m.Relay,
 	}
 }
 

@@ -92,7 +92,7 @@ func (a assessment) overview() *Overview {
 		v.Machines = append(v.Machines, m.Describe())
 	}
 
-	offline := a.filter(func(m MachineUse) bool { return !m.Up })
+	offline := a.filter(func(m MachineUse) bool { return !m.Up && !m.Joining })
 	critical := a.filter(func(m MachineUse) bool {
 		return m.Up && (m.Relay != "" || !hasControl(a.machines, m.ID) || !a.hasQuorums(writable.Except(m.Nodes...)) || m.Control && v.Pending != "")
 	})
@@ -112,6 +112,9 @@ func (a assessment) overview() *Overview {
 	for _, m := range a.machines {
 		if m.Relay != "" {
 			v.Advice = append(v.Advice, m.Relay+".")
+		}
+		if m.Joining {
+			v.Advice = append(v.Advice, a.label(m)+" is joining, and has not connected yet. If hangar join has stopped there, run it again.")
 		}
 	}
 

@@ -72,6 +72,9 @@ func TestOverview(t *testing.T) {
 		{"a disk is offline", three, func(a *assessment) {
 			a.nodes = []ops.Node{{Up: true, Node: nodeapi.Node{Status: nodeapi.Status{OfflineNodes: []object.NodeID{{2}}}}}}
 		}, []string{"unavailable without attic or parents"}, "Any one machine"},
+		{"a machine is joining", three, func(a *assessment) {
+			a.machines = append(a.machines, MachineUse{Machine: ops.Machine{ID: "09", Name: "cellar", Joining: true}})
+		}, []string{"Any one machine may fail.", "cellar is joining"}, "--lost"},
 		{"a machine has joined", three, func(a *assessment) { newcomer(a, "cellar") }, []string{"Nothing is stored on cellar", "hangar layout apply"}, "--lost"},
 		{"a wiped machine has joined again", three, func(a *assessment) {
 			a.machines[1].Up = false

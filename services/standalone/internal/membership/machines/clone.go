@@ -49,6 +49,7 @@ func (n *Network) Introduce(ctx context.Context) (answered []ID, err error) {
 				cancel()
 			case failed == nil:
 				answered = append(answered, m.ID)
+				n.expectLink(m.ID)
 				time.AfterFunc(introGrace, cancel)
 			}
 		})

@@ -42,7 +42,9 @@ const firstRedial, longestRedial = time.Second, 20 * time.Second
 // maintainLink does not dial while a link that the other machine has dialed is open.
 func (n *Network) maintainLink(ctx context.Context, id ID) {
 	redial := patience.NewBackoff(firstRedial, longestRedial)
-	n.staggerDial(ctx, id)
+	if !n.expectsLink(id) {
+		n.staggerDial(ctx, id)
+	}
 	for ctx.Err() == nil {
 		n.mu.Lock()
 		m := n.state.member(id)
@@ -134,6 +136,7 @@ func (n *Network) serveLink(ctx context.Context, id ID, runID string, c *tls.Con
 			continue // sendUpdates announces the removal to the machine, and closes the connection
 		}
 		if len(msg.Machines) > 0 {
+			n.confirmLink(id) // each end sends its list as soon as it uses the link
 			if err := n.applyUpdate(id, msg); err != nil {
 				n.o.Log.WarnContext(ctx, "cannot record another machine's update of the machine list", "error", err)
 			}

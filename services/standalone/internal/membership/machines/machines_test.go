@@ -97,6 +97,13 @@ func start(t *testing.T, o Options) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return run(t, n)
+}
+
+// run is start for a machine that is already open.
+func run(t *testing.T, n *Network) *site {
+	t.Helper()
+	var err error
 	if _, joined := n.Cluster(); joined {
 		err = n.Start(t.Context())
 	} else {
@@ -119,7 +126,7 @@ func start(t *testing.T, o Options) *site {
 		done <- err
 	}()
 
-	s := &site{Network: n, dir: o.Dir, ended: ended}
+	s := &site{Network: n, dir: n.o.Dir, ended: ended}
 	s.stop = sync.OnceFunc(func() {
 		cancel()
 		if err := <-done; err != nil && !errors.Is(err, ErrRemoved) {

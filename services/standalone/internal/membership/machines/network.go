@@ -86,6 +86,7 @@ type Network struct {
 	listener        net.Listener                               // set before the channel `listening` is closed
 	handlers        map[string]func(context.Context, net.Conn) // guarded by mu
 	links           map[ID]*link                               // guarded by mu
+	expectedLinks   map[ID]chan struct{}                       // see expectLink; guarded by mu
 	dialBacks       map[string]chan<- *tls.Conn                // awaited dial-backs by token; guarded by mu
 	lastAddr        map[ID]string                              // the address at which a machine last answered; guarded by mu
 	unauthenticated chan struct{}                              // semaphore for inbound connections that are not authenticated yet
@@ -131,7 +132,7 @@ func newNetwork(o Options, s *state) (n *Network, err error) {
 		o: o, state: s, listening: make(chan struct{}), changed: make(chan struct{}), handlers: map[string]func(context.Context, net.Conn){},
 		links: map[ID]*link{}, dialBacks: map[string]chan<- *tls.Conn{}, lastAddr: map[ID]string{}, unauthenticated: make(chan struct{}, maxUnauthenticated),
 		conns: map[ID][]weak.Pointer[tls.Conn]{}, relayed: map[ID][]weak.Pointer[tls.Conn]{},
-		runID: rand.Text(), retry: make(chan struct{}), cloned: make(chan struct{}),
+		runID: rand.Text(), retry: make(chan struct{}), cloned: make(chan struct{}), expectedLinks: map[ID]chan struct{}{},
 	}
 
 	n.markCloned = sync.OnceFunc(func() { close(n.cloned) })

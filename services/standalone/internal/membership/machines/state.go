@@ -51,6 +51,10 @@ func (m *Machine) NodeIDs() (ids []object.NodeID) {
 	return ids
 }
 
+// Unpublished reports whether the entry is still the one that the inviter wrote at the admission. The
+// machine replaces it over its first link.
+func (m *Machine) Unpublished() bool { return m.Edition == 1 }
+
 // markRemoved turns the entry into a tombstone, unless it is a tombstone already.
 func (m *Machine) markRemoved() {
 	if !m.Removed {
