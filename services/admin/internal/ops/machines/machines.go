@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -60,13 +61,32 @@ type MachineUse struct {
 // search term is ambiguous.
 func (o *Ops) List(ctx context.Context, word string) ([]MachineUse, error) {
 	o.Fleet.Refresh(ctx, fleet.Recent)
+	return o.list(ctx, word, layout.OnlyUp(o.Fleet.Cached().Up()))
+}
+
+// listConfirmed is List for a command that may give up data.
+func (o *Ops) listConfirmed(ctx context.Context, word string) ([]MachineUse, error) {
+	if o.Joined() {
+		return o.List(ctx, word) // Peers.List is a survey itself
+	}
+	alive, err := o.Fleet.Confirm(ctx, nodeapi.Window)
+	if err != nil {
+		return nil, err
+	}
+	return o.list(ctx, word, alive.Up)
+}
+
+func (o *Ops) list(ctx context.Context, word string, up layout.Liveness) ([]MachineUse, error) {
 	listed, err := o.Members.List(ctx)
 	if err != nil {
 		return nil, err
 	}
 
+	if o.Joined() {
+		up = nodesOfPeers(listed)
+	}
+
 	var all, removed []MachineUse
-	up := o.nodesUp(listed)
 	for _, m := range listed {
 		if m.Removed {
 			removed = append(removed, o.machineUse(m, listed, up))
@@ -83,22 +103,19 @@ func (o *Ops) List(ctx context.Context, word string) ([]MachineUse, error) {
 	return []MachineUse{m}, err
 }
 
-// nodesUp returns the storage nodes that are up. An implementation of Peers knows which nodes are
+// nodesOfPeers returns the storage nodes that are up. An implementation of Peers knows which nodes are
 // up without asking NATS, which may have gone down with a machine.
-func (o *Ops) nodesUp(all []ops.Machine) map[object.NodeID]bool {
-	if !o.Joined() {
-		return o.Fleet.Cached().Up()
-	}
+func nodesOfPeers(all []ops.Machine) layout.Liveness {
 	up := map[object.NodeID]bool{}
 	for _, m := range all {
 		for _, n := range m.Nodes {
 			up[n] = m.Up && !m.Starting
 		}
 	}
-	return up
+	return layout.OnlyUp(up)
 }
 
-func (o *Ops) machineUse(m ops.Machine, all []ops.Machine, up map[object.NodeID]bool) MachineUse {
+func (o *Ops) machineUse(m ops.Machine, all []ops.Machine, up layout.Liveness) MachineUse {
 	u := MachineUse{Machine: m, Held: countPartitions(o.View().Layout, m.Nodes, up), Relay: relayWarning(m, all)}
 	if l := o.View().Layout; l != nil {
 		u.Zone = cmp.Or(layouts.ZoneOf(l, m.Nodes), m.Zone)
@@ -116,7 +133,7 @@ func (o *Ops) machineUse(m ops.Machine, all []ops.Machine, up map[object.NodeID]
 
 // countPartitions counts the partitions of which the given nodes have a replica, and how many of
 // these partitions have no full replica on another online node.
-func countPartitions(l *catalog.Layout, nodes []object.NodeID, up map[object.NodeID]bool) (h Held) {
+func countPartitions(l *catalog.Layout, nodes []object.NodeID, up layout.Liveness) (h Held) {
 	if l == nil {
 		return h
 	}
@@ -130,7 +147,7 @@ func countPartitions(l *catalog.Layout, nodes []object.NodeID, up map[object.Nod
 				continue
 			}
 			h.Partitions++
-			if !ring.PartitionMargin(layout.Partition(p), layout.OnlyUp(up).Except(nodes...)).HasCopy() {
+			if !ring.PartitionMargin(layout.Partition(p), up.Except(nodes...)).HasCopy() {
 				h.Alone++
 			}
 		}
@@ -158,7 +175,7 @@ func (o *Ops) RemoveMachine(ctx context.Context, r adminv2.MachineRemoval) (out 
 		return out, fault.New(fault.Invalid, "specify a machine")
 	}
 
-	all, err := o.List(ctx, r.Machine)
+	all, err := o.listConfirmed(ctx, r.Machine)
 	if err != nil {
 		return out, err
 	}
