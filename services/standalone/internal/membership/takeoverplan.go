@@ -48,13 +48,9 @@ func replicatedOn(l *catalog.Layout, nodes, online []object.NodeID) bool {
 	}
 	for _, service := range catalog.StorageServices {
 		ring := l.Ring(service)
-		for i := range ring.Assign {
-			p := layout.Partition(i)
-			sets := ring.Sets(p)
-			stored := slices.ContainsFunc(nodes, slices.Concat(sets...).Has)
-			// The new replicas of a layout change may be incomplete, so only the first set counts.
-			covered := slices.ContainsFunc(sets[0], func(n object.NodeID) bool { return n != ring.WitnessOf(p) && slices.Contains(online, n) })
-			if stored && !covered {
+		for p := range layout.Partition(len(ring.Assign)) {
+			stored := slices.ContainsFunc(nodes, slices.Concat(ring.Sets(p)...).Has)
+			if stored && !ring.PartitionMargin(p, layout.ReplicaSet(online).Has).HasCopy() {
 				return false
 			}
 		}

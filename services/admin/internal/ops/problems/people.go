@@ -19,6 +19,6 @@ func (o *Ops) checkPeople(h *Health) {
 			names = append(names, strconv.Quote(k.Name)) // people choose their own names
 		}
 		slices.Sort(names)
-		h.add("ungranted-policy", policy, "these people hold the built-in policy %s only because their group at the identity provider has that name: %s", policy, strings.Join(names, ", "))
+		h.add(UngrantedPolicy, policy, "these people hold the built-in policy %s only because their group at the identity provider has that name: %s", policy, strings.Join(names, ", "))
 	}
 }
