@@ -45,12 +45,17 @@ func trimAll(names []string) (trimmed []string) {
 // decided reports whether the operator has chosen the built-in policies that the claim gives.
 func (s *Service) decided() bool { return len(s.BuiltinPolicies) > 0 }
 
+// isGroupsClaim reports whether a claim contains the provider's groups. Providers may nest that claim
+// or put it in a namespace, as in cognito:groups.
+func (s *Service) isGroupsClaim(claim string) bool {
+	name := claim[strings.LastIndexAny(claim, ".:/")+1:]
+	return strings.EqualFold(name, "groups") || claim == s.GroupsClaim && claim != "policy"
+}
+
 // Ungranted returns the built-in policies that the policy claim does not give. asMinIO is true in
 // `hangar minio server`, where every claim has MinIO's meaning by default.
 func (s *Service) Ungranted(asMinIO bool) []string {
-	claim := s.Provider.Options.PolicyClaim
-	dedicated := claim == "policy" || claim != "groups" && claim != s.GroupsClaim
-	if !s.decided() && (asMinIO || dedicated) {
+	if !s.decided() && (asMinIO || !s.isGroupsClaim(s.Provider.Options.PolicyClaim)) {
 		return nil
 	}
 

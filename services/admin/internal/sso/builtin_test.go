@@ -17,6 +17,11 @@ func TestUngranted(t *testing.T) {
 	}{
 		"groups":                     {claim: "groups", groupsClaim: "teams", want: all},
 		"configured groups claim":    {claim: "teams", groupsClaim: "teams", want: all},
+		"nested groups":              {claim: "user.groups", groupsClaim: "groups", want: all},
+		"groups with a prefix":       {claim: "cognito:groups", groupsClaim: "groups", want: all},
+		"groups under a URL":         {claim: "https://example.org/groups", groupsClaim: "groups", want: all},
+		"capitalized groups":         {claim: "Groups", groupsClaim: "groups", want: all},
+		"dedicated claim in groups":  {claim: "groups.hangar", groupsClaim: "groups"},
 		"dedicated claim":            {claim: "hangar", groupsClaim: "groups"},
 		"policy also names admins":   {claim: "policy", groupsClaim: "policy"},
 		"MinIO":                      {claim: "groups", asMinIO: true},
