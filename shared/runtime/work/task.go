@@ -153,6 +153,13 @@ func (t *Task) Cursor() []byte { return t.now().Cursor }
 // Running reports whether a run is under way, paused or not.
 func (t *Task) Running() bool { return t.now().Running }
 
+// hasOrderedRun reports whether a run that an operator has started is neither finished nor paused.
+func (t *Task) hasOrderedRun() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.ordered && t.kept.PausedUntil.IsZero()
+}
+
 // nextRun is when a run begins by itself, zero while one is under way.
 func (t *Task) nextRun() time.Time {
 	k := t.now()

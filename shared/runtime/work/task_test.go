@@ -350,3 +350,24 @@ func TestPostponeDelaysOnlyScheduledRuns(t *testing.T) {
 		})
 	}
 }
+
+func TestStartedTaskIsBusyBeforeItsFirstStep(t *testing.T) {
+	c := newCounting(t, filepath.Join(t.TempDir(), "work.json"), 1, work.TaskOptions{})
+	for _, step := range []struct {
+		name  string
+		order func() error
+		want  nodeapi.WorkerState
+	}{
+		{"Start", c.Start, nodeapi.Busy},
+		{"Pause", c.Pause, nodeapi.Idle},
+		{"Resume", c.Resume, nodeapi.Busy},
+		{"Cancel", c.Cancel, nodeapi.Idle},
+	} {
+		if err := step.order(); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Status().State; got != step.want {
+			t.Errorf("state after %s: got %v, want %v", step.name, got, step.want)
+		}
+	}
+}

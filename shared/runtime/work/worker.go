@@ -185,8 +185,10 @@ func (w *Worker) Status() nodeapi.Worker {
 	if w.opts.Notes != nil {
 		s.Notes = w.opts.Notes()
 	}
+	ordered := false
 	if w.opts.task != nil {
 		s.NextRun = w.opts.task.nextRun()
+		ordered = w.opts.task.hasOrderedRun()
 	}
 	job := w.jobStatus()
 	s.Period, s.LastProgress, s.LastCompleted = job.Period, job.LastProgress, job.LastCompleted
@@ -194,6 +196,9 @@ func (w *Worker) Status() nodeapi.Worker {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s.State, s.Progress = w.now(), w.progress
+	if ordered && s.State == nodeapi.Idle && s.ConsecutiveErrors == 0 {
+		s.State = nodeapi.Busy // before the first step, a client would mistake Idle for the end of the run
+	}
 	if s.State == nodeapi.Throttled {
 		s.Rest = w.rest
 	}
