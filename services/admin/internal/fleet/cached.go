@@ -105,8 +105,14 @@ func (f *Monitor) NATSServers() (servers []Node) {
 
 // Refresh updates the cached view if it is older than maxAge. With 0, the view then shows every change
 // of status that preceded the call. Just after a crash, Refresh waits until the process counts as
-// down. If NATS is unreachable, the view stays as it is, because display must work during an outage.
+// down. It returns no error, because display must work during an outage.
 func (f *Monitor) Refresh(ctx context.Context, maxAge time.Duration) {
+	if maxAge == 0 {
+		// This survey is not shared. After a crash it takes five seconds, and would delay every probe.
+		f.refresh(ctx)
+		return
+	}
+
 	oldest := time.Now().Add(-maxAge)
 	if f.listedSince(oldest) && !f.anyUnresponsive() {
 		return
@@ -121,8 +127,12 @@ func (f *Monitor) Refresh(ctx context.Context, maxAge time.Duration) {
 	}
 
 	if !f.listedSince(oldest) {
-		_, _ = f.survey(ctx, nodeapi.Quiet, sighting.up) // health reports an unreachable NATS itself
+		f.refresh(ctx)
 	}
+}
+
+func (f *Monitor) refresh(ctx context.Context) {
+	_, _ = f.survey(ctx, nodeapi.Quiet, sighting.up) // health reports an unreachable NATS itself
 }
 
 func (f *Monitor) listedSince(t time.Time) bool {

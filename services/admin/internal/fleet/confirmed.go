@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -27,7 +28,7 @@ func (c Confirmed) Up(id object.NodeID) bool { return c.up[id] }
 // the given silence after the others. Pass nodeapi.Window if overlooking such a process would do
 // permanent harm, and otherwise nodeapi.Quiet. Errors: Unavailable.
 func (f *Monitor) Confirm(ctx context.Context, silence time.Duration) (Confirmed, error) {
-	nodes, err := f.survey(ctx, silence, sighting.maybeUp)
+	nodes, err := f.connectedSurvey(ctx, silence)
 	if err != nil {
 		return Confirmed{}, err
 	}
@@ -37,4 +38,22 @@ func (f *Monitor) Confirm(ctx context.Context, silence time.Duration) (Confirmed
 		c.up[n.ID] = true
 	}
 	return c, nil
+}
+
+// connectedSurvey returns a survey during which this process stayed connected to NATS. A listing
+// succeeds without a connection too, and then all processes look dead.
+func (f *Monitor) connectedSurvey(ctx context.Context, silence time.Duration) ([]nodeapi.Node, error) {
+	nc := f.conn.NATS()
+	for {
+		reconnects := nc.Stats().Reconnects
+		nodes, err := f.survey(ctx, silence, sighting.maybeUp)
+		switch {
+		case err != nil:
+			return nil, err
+		case !nc.IsConnected():
+			return nil, fault.New(fault.Unavailable, "this admin process is not connected to NATS, and cannot tell which nodes are up: try again, or use another one")
+		case nc.Stats().Reconnects == reconnects:
+			return nodes, nil
+		}
+	}
 }

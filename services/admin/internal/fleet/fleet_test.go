@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -142,5 +143,34 @@ func TestRefreshShowsAStatusThatChangedDuringALongListing(t *testing.T) {
 		check("after Refresh")
 		require.NoError(t, <-background)
 		check("after the end of the earlier listing")
+	})
+}
+
+func TestDisconnectedMonitorConfirmsNothing(t *testing.T) {
+	onCluster(t, func(t *testing.T, c cluster) {
+		c.confirm()
+		c.server.Shutdown()
+		if alive, err := c.Confirm(t.Context(), nodeapi.Quiet); err == nil {
+			t.Errorf("got a confirmed view of %d processes, want an error", len(alive.Nodes()))
+		}
+	})
+}
+
+func TestStatusAfterACrashDoesNotDelayProbes(t *testing.T) {
+	onCluster(t, func(t *testing.T, c cluster) {
+		_, crash := c.start(nil, nil)
+		c.Refresh(t.Context(), 0)
+		require.NoError(t, crash())
+
+		var status sync.WaitGroup
+		defer status.Wait()
+		status.Go(func() { c.Refresh(t.Context(), 0) })
+		<-c.missed
+
+		began := time.Now()
+		c.Refresh(t.Context(), Recent)
+		if took := time.Since(began); took > 0 {
+			t.Errorf("a probe waited %v for a view that was recent", took)
+		}
 	})
 }
