@@ -42,7 +42,7 @@ func (o *Ops) reclaimNames(ctx context.Context, in adminapi.ControlRecords) (rep
 		if err == nil && free {
 			var rev catalog.Revision
 			rev, err = o.Store.AddAlias(ctx, want.Bucket, name)
-			_, err = o.Done(ctx, rev, err)
+			_, err = o.Propagate(ctx, rev, err)
 		}
 
 		if err != nil {
