@@ -116,6 +116,8 @@ type Service struct {
 	ages     *ageTracker
 	// meter keeps what the node does by itself to what other uses of the lines leave.
 	meter *allowance.Meter
+
+	unrepaired unrepairedRows
 }
 
 // Age is how far the node's rows have come: see ageTracker.
@@ -255,7 +257,7 @@ func (s *Service) Run(ctx context.Context) error {
 		// Before the first request, so that none finds the health unknown.
 		s.deps.Telemetry.Health.Register("meta", func(context.Context) error { return s.check() })
 		s.deps.Telemetry.Health.Warn("absence", func() []string { return costOfAbsence(old.Retained()) })
-		s.deps.Telemetry.Health.Warn("meta", corruption.warnings)
+		s.deps.Telemetry.Health.Warn("meta", func() []string { return append(corruption.warnings(), s.unrepaired.warnings()...) })
 		s.deps.Telemetry.Health.Warn("metadata size", n.base.AddressSpaceWarnings)
 		metrics := newMetrics(s.deps.Telemetry.Registry, n.rows, n.writer, n.large, old, repair)
 		metrics.held(n.rows)

@@ -41,6 +41,7 @@ type tables struct {
 
 	// Of the runs since the start.
 	looked, unreadable, damaged, mended, corrected, ruined atomic.Int64
+	unrepaired                                             *unrepairedRows
 }
 
 func (r *tables) notes() []string {
@@ -62,6 +63,7 @@ func (r *tables) step(ctx context.Context, cursor []byte) (work.Step, error) {
 	}
 	switch phase {
 	case verifyStore:
+		r.unrepaired.beginRun()
 		err := r.store.Verify(ctx, r.task.Rest)
 		if lost := r.store.Damage(); err == nil && len(lost) > 0 {
 			err = fault.New(fault.Corrupt, "%s, and it has not been restored", lost[0])
@@ -104,6 +106,9 @@ func (r *tables) examine(ctx context.Context, at []byte) (work.Step, error) {
 		limited, cancel := context.WithTimeout(ctx, mendTimeout)
 		err := r.mend(limited, key)
 		cancel()
+		if fault.Is(err, fault.Corrupt) {
+			r.unrepaired.add()
+		}
 		if err != nil {
 			r.log.ErrorContext(ctx, "cannot repair a row with a corrupt body", "table", key.Table, "bucket", key.Bucket, "error", err)
 			continue
@@ -111,6 +116,7 @@ func (r *tables) examine(ctx context.Context, at []byte) (work.Step, error) {
 		r.mended.Add(1)
 	}
 	if found.End {
+		r.unrepaired.endRun()
 		return work.Step{Cursor: []byte{recountDigests}, Progress: "recomputing digests"}, nil
 	}
 	return work.Step{
@@ -138,7 +144,7 @@ func (s *Service) tidying(n node, first, last metaapi.Table) func(context.Contex
 // repairTasks makes the repairs, which begin by themselves now and then and when
 // operators order them.
 func (s *Service) repairTasks(n node, compare *antientropy.Worker) (map[nodeapi.RepairKind]*work.Task, error) {
-	all := &tables{store: n.base, rows: n.rows, mend: n.client.Recommit, compare: compare, log: s.log}
+	all := &tables{store: n.base, rows: n.rows, mend: n.client.Recommit, compare: compare, log: s.log, unrepaired: &s.unrepaired}
 	var counters *work.Task
 	tasks := map[nodeapi.RepairKind]*work.Task{}
 	for _, r := range []struct {
