@@ -81,9 +81,16 @@ type disks struct {
 	dirs []nodeapi.Directory // guarded by mu; never changed, only replaced
 }
 
-// Disks is the room for blocks in all data directories that take them, and how
-// each directory fares, both up to two seconds old; none while the store is not
-// open.
+// expire makes the next call of Disks measure the directories again.
+func (d *disks) expire() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.at = time.Time{}
+}
+
+// Disks returns the space of all writable data directories, and the state of each directory. Both may
+// be two seconds old, whereas the error counts and the resync backlog are current. The list is empty
+// while the store is closed.
 func (s *Service) Disks() (nodeapi.Disk, []nodeapi.Directory) {
 	d := &s.disks
 	d.mu.Lock()
@@ -93,7 +100,22 @@ func (s *Service) Disks() (nodeapi.Disk, []nodeapi.Directory) {
 		d.at = time.Now()
 	}
 	d.all.Errors = s.errors.Sum()
+	s.addBacklog(&d.all)
 	return d.all, d.dirs
+}
+
+// addBacklog records how far the node is behind the other disks of its server. It reads only memory.
+func (s *Service) addBacklog(d *nodeapi.Disk) {
+	s.opened.RLock()
+	defer s.opened.RUnlock()
+	r := s.repair.Load()
+	if s.store == nil || r == nil || s.cfg.Disks == 0 {
+		return
+	}
+
+	d.PendingBlocks = s.store.Resync.Wanted() + r.mover.Witnessed.Load()
+	d.Unfilled, d.FillPercent = r.mover.Unfilled()
+	d.Uncompared = !r.comparer.Current.Load() || s.store.Damaged()
 }
 
 // openErrorCounter forgets the errors of directories that are drained, lost or no longer listed.
@@ -119,10 +141,7 @@ func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 		return all, nil // the index cannot be read: requests say so
 	}
 	if r := s.repair.Load(); r != nil && s.cfg.Disks > 0 {
-		all.PendingBlocks = s.store.Resync.Wanted() + r.mover.Witnessed.Load()
-		all.Unfilled, all.FillPercent = r.mover.Unfilled()
 		all.ReleasedEpoch = r.mover.Released.Load()
-		all.Uncompared = !r.comparer.Current.Load() || s.store.Damaged()
 	}
 	disks := make(map[string]*nodeapi.Disk)
 	for _, d := range list {

@@ -63,6 +63,22 @@ func TestBlockIsLostOnlyIfNoReplicaHasIt(t *testing.T) {
 	c.awaitLossReported(a, false)
 }
 
+func TestScrubEndsWithItsFindingsInHealth(t *testing.T) {
+	t.Parallel()
+	for _, copies := range []int{1, 2} {
+		c := newCluster(t, copies, copies)
+		c.put(blocktest.Owner(), blocktest.Random(5000))
+		for _, other := range c.ids[1:] {
+			c.damage(other)
+		}
+
+		c.corruptLastBlock(c.ids[0])
+		if got := fmt.Sprint(c.nodes[c.ids[0]].telemetry.Health.Warnings()); !strings.Contains(got, "data is lost") {
+			t.Errorf("warnings with %d copies: got %s, want lost data", copies, got)
+		}
+	}
+}
+
 func TestLostListPagesThroughAllLiveOwners(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 1)

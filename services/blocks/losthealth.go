@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -23,6 +25,8 @@ const (
 	lossCheckRest                           = 20
 	// maxCountedReferences ends a count early, because health needs no exact figure.
 	maxCountedReferences = 1000
+	// refreshTimeout bounds a refresh, and resyncWait its wait for resync, whose queue may take hours.
+	refreshTimeout, resyncWait = 10 * time.Second, 5 * time.Second
 	// noLossAccepted is the default of the variable accept-loss.
 	noLossAccepted = "none"
 )
@@ -32,8 +36,9 @@ type lossMonitor struct {
 	*operator
 
 	mu       sync.Mutex
-	warnings []string // guarded by mu
-	accepted string   // guarded by mu: the fingerprint of the loss that an operator has accepted
+	warnings []string  // guarded by mu
+	counted  time.Time // guarded by mu: the start of the count that produced warnings
+	accepted string    // guarded by mu: the fingerprint of the loss that an operator has accepted
 }
 
 // startLossMonitor serves the list of lost data, and keeps the health warning about it current.
@@ -48,13 +53,14 @@ func (s *Service) startLossMonitor(g *lifecycle.Group, o *operator) error {
 		return err
 	}
 
-	stop, err := nodeapi.ServeLossInspector(s.deps.Server, service, s.node, o)
+	stop, err := nodeapi.ServeLossInspector(s.deps.Server, service, s.node, m)
 	if err != nil {
 		return err
 	}
 
 	g.Defer("lost data endpoint", func(context.Context) error { stop(); return nil })
 	s.deps.Telemetry.Health.Warn("lost-data", m.current)
+	o.repair.tasks.Publish = m.refresh
 	when := work.Schedule{Period: maxLossCheckInterval, Prompt: true, Pause: func(took time.Duration) time.Duration {
 		return min(max(lossCheckInterval, lossCheckRest*took), maxLossCheckInterval)
 	}}
@@ -68,8 +74,55 @@ func (m *lossMonitor) current() []string {
 	return m.warnings
 }
 
-// update counts the lost versions. If that fails before it finds one, the last result stays.
+// LostBlocks refreshes the node's health before the first page, so that the two agree.
+func (m *lossMonitor) LostBlocks(ctx context.Context, cursor []byte) (nodeapi.LostPage, error) {
+	if len(cursor) == 0 {
+		m.refresh(ctx)
+	}
+	return m.operator.LostBlocks(ctx, cursor)
+}
+
+// refresh makes the node's health show the corruption found so far. If it cannot, for example because
+// a replica is down, the periodic count reports the error and tries again.
+func (m *lossMonitor) refresh(ctx context.Context) {
+	if m.gate.enter() != nil {
+		return // the node is stopping
+	}
+	defer m.gate.leave()
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+
+	resyncErr := m.awaitResync(ctx)
+	countErr := m.update(ctx)
+	if err := errors.Join(resyncErr, countErr); err != nil {
+		m.service.log.InfoContext(ctx, "the count of lost data is not complete yet", "error", err)
+	}
+	m.service.disks.expire()
+}
+
+var errUntried = errors.New("resync has not tried to fetch all missing blocks")
+
+// awaitResync waits for the first attempt to replace the missing blocks, before which none counts as lost.
+func (m *lossMonitor) awaitResync(ctx context.Context) error {
+	missing, err := m.store.Inventory.Missing(object.Hash{}, maxCountedReferences)
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+
+	poll := patience.Retry{Delay: 5 * time.Millisecond, MaxDelay: 200 * time.Millisecond, Within: resyncWait}
+	return poll.Do(ctx, func() error {
+		untried, err := m.store.Resync.Untried(missing)
+		if untried {
+			return errUntried
+		}
+		return err
+	})
+}
+
+// update counts the lost versions. If that fails before it finds one, the last result stays. Of
+// concurrent counts, the one that began last wins.
 func (m *lossMonitor) update(ctx context.Context) error {
+	began := time.Now()
 	versions, complete, err := m.count(ctx)
 	if err != nil && versions == 0 {
 		return err
@@ -87,7 +140,10 @@ func (m *lossMonitor) update(ctx context.Context) error {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.warnings = warnings
+	if !began.Before(m.counted) {
+		m.warnings = warnings
+		m.counted = began
+	}
 	return err
 }
 
@@ -102,7 +158,7 @@ func (m *lossMonitor) count(ctx context.Context) (versions int, complete bool, e
 	seen := map[object.VersionID]bool{}
 	var page nodeapi.LostPage
 	for references := 0; references < maxCountedReferences; references += len(page.References) {
-		page, err = m.LostBlocks(ctx, page.Next)
+		page, err = m.operator.LostBlocks(ctx, page.Next)
 		for _, r := range page.References {
 			seen[r.Content] = true
 		}

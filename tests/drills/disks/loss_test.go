@@ -133,6 +133,7 @@ func TestOnlyCopyIsGivenUp(t *testing.T) {
 	unplug(t, dead)
 	m.refuses("no online disk has", "disk", "replace", dead)
 	m.hangar("disk", "replace", "--give-up", dead)
+	m.wantProblem("data is lost")
 
 	m.Kill()
 	m.Restart()
@@ -274,10 +275,17 @@ func TestCorruptInlineObjectIsLost(t *testing.T) {
 	}
 
 	m.Restart()
+	m.hangar("repair", "tables", "--wait")
+	m.wantProblem("corrupt rows")
 	m.wantLost(m.forgetUnreadable())
-	m.awaitLossInHealth(true)
+	m.wantProblem("data is lost")
 	require.NoError(t, m.facts.Delete(t.Context(), m.client(), "inline"))
 	m.awaitLossInHealth(false)
+
+	m.hangar("repair", "tables", "--wait")
+	if out := m.hangar("health"); strings.Contains(out, "corrupt rows") {
+		t.Errorf("health still reports the deleted row:\n%s", out)
+	}
 }
 
 func TestRecoveryCountsDisksThatHaveJustFailed(t *testing.T) {

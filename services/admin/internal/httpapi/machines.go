@@ -40,7 +40,11 @@ func updateDisks(c call, in adminv2.DiskUpdate) (none adminv2.DiskUpdateState, _
 		return none, accessDenied
 	}
 	if update := c.s.ops.Machines.UpdateDisks; update != nil {
-		return update(c.ctx, in)
+		state, err := update(c.ctx, in)
+		if err == nil && state.Done {
+			c.s.ops.Loss.RefreshReports(c.ctx) // the copy may have found corrupt blocks
+		}
+		return state, err
 	}
 	if in != (adminv2.DiskUpdate{}) {
 		return none, fault.New(fault.Invalid, "this server has one data directory: start it with --disks first")

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/services/admin/internal/fleet"
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -64,6 +65,24 @@ func (f *Finder) List(ctx context.Context, only, after string) (out adminv2.Lost
 		out.Objects = []adminv2.LostObject{}
 	}
 	return out, err
+}
+
+// RefreshReports makes the block nodes update their health warnings about lost data, which they do
+// before the first page of a listing. A node that fails keeps counting in the background.
+func (f *Finder) RefreshReports(ctx context.Context) {
+	l := f.View().Layout
+	if l == nil {
+		return
+	}
+
+	nodes := slices.DeleteFunc(f.Fleet.Cached(), func(n fleet.Node) bool {
+		return !n.Up || n.Service != ops.ServiceBlocks || !ops.HasRole(l.Roles, n.ID)
+	})
+	answers := ops.AskEach(ctx, f.Cluster, nodes, ops.Question{Services: ops.StorageServices, Timeout: nodePageTimeout},
+		func(ctx context.Context, r nodeapi.Remote) (nodeapi.LostPage, error) { return r.LostBlocks(ctx, nil) })
+	for node, err := range answers.Failed {
+		f.Log.WarnContext(ctx, "cannot check a node for lost data", "node", node, "error", err)
+	}
 }
 
 // nodePage is a page of one block node. Its list has the cursor and the errors, but no objects yet.
@@ -167,6 +186,9 @@ func (c checker) listScanned(ctx context.Context, cursor string) (out adminv2.Lo
 
 	if slices.ContainsFunc(out.Objects, func(o adminv2.LostObject) bool { return o.Node == "" }) {
 		c.alertMonitors(ctx)
+		if !c.rescue { // otherwise a node that is down may still have the data
+			c.confirmLoss()
+		}
 	}
 	if at.Done {
 		return out, nil

@@ -4,6 +4,8 @@
 package loss
 
 import (
+	"sync/atomic"
+
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -20,6 +22,9 @@ type Finder struct {
 	// They and Blocks are nil if the process cannot reach the storage services.
 	Rows, SurvivingRows metaapi.Rows
 	Blocks              blockapi.Store
+
+	// confirmed is the value of Layout.LossSuspected when a scan last found a lost version.
+	confirmed atomic.Uint64
 }
 
 func (f *Finder) reachesStorage() bool { return f.Rows != nil && f.Blocks != nil }

@@ -32,7 +32,6 @@ type Monitor struct {
 	at        position
 	suspicion uint64
 
-	found    atomic.Bool // the scan has stopped at a lost version
 	accepted atomic.Pointer[string]
 }
 
@@ -49,11 +48,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 
 	return m.Jobs.Repeat(ctx, "loss-check", when, func(ctx context.Context) error {
 		changed = m.Mirror.Changed()
-		if !m.suspected() {
-			m.found.Store(false)
-			return nil
-		}
-		if m.isAccepted() {
+		if !m.suspected() || m.isAccepted() {
 			return nil
 		}
 		return m.advance(ctx)
@@ -80,7 +75,7 @@ func (m *Monitor) advance(ctx context.Context) error {
 
 		for _, it := range items {
 			if fault.Is(it.err, fault.Corrupt) {
-				m.found.Store(true)
+				m.confirmLoss()
 				return nil
 			}
 			if it.err != nil {
@@ -91,7 +86,6 @@ func (m *Monitor) advance(ctx context.Context) error {
 		m.at = next
 	}
 
-	m.found.Store(false)
 	return m.updateLayout(ctx, func(l *catalog.Layout) { l.LossCleared = max(l.LossCleared, min(m.suspicion, l.LossSuspected)) })
 }
 
@@ -104,6 +98,11 @@ func (f *Finder) alertMonitors(ctx context.Context) {
 		f.Log.WarnContext(ctx, "cannot record that objects are lost, so health may not report them", "error", err)
 	}
 }
+
+// confirmLoss makes health report the suspected loss as certain, until a Monitor clears it.
+func (f *Finder) confirmLoss() { f.confirmed.Store(f.View().Layout.LossSuspected) }
+
+func (f *Finder) lossConfirmed() bool { return f.confirmed.Load() > f.View().Layout.LossCleared }
 
 func (f *Finder) updateLayout(ctx context.Context, change func(*catalog.Layout)) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
@@ -124,7 +123,7 @@ func (f *Finder) updateLayout(ctx context.Context, change func(*catalog.Layout))
 
 // Lost returns the health warning about a confirmed loss.
 func (m *Monitor) Lost() []string {
-	if !m.suspected() || m.isAccepted() || !m.found.Load() {
+	if !m.suspected() || m.isAccepted() || !m.lossConfirmed() {
 		return nil
 	}
 	return []string{"data is lost: no replica has the content of some object versions. List them with hangar object lost, then restore a backup or upload them again"}
@@ -132,7 +131,7 @@ func (m *Monitor) Lost() []string {
 
 // Unchecked returns the health warning about a suspected loss.
 func (m *Monitor) Unchecked() []string {
-	if !m.suspected() || m.isAccepted() || m.found.Load() {
+	if !m.suspected() || m.isAccepted() || m.lossConfirmed() {
 		return nil
 	}
 	return []string{"objects may have been lost, and the check of all versions has not finished"}

@@ -45,6 +45,9 @@ const (
 
 // Tasks are those of one node. Safe for concurrent use.
 type Tasks struct {
+	// Publish, unless nil, updates the node's health before a run counts as done. Set it before Start.
+	Publish func(context.Context)
+
 	store   *store.Store
 	pass    *store.ScrubPass // only scrub uses it
 	compare func()
@@ -79,8 +82,10 @@ func New(set *work.Set, st *store.Store, compare func(), others func(blockapi.Le
 		nodeapi.RepairScrub, nodeapi.RepairBlocks, nodeapi.RepairBlockRefs, nodeapi.RepairBlockCounts, nodeapi.RepairClearResyncQueue,
 		nodeapi.RepairRebalance,
 	} {
+		o := options[kind]
+		o.Step = t.publishing(o.Step)
 		var err error
-		if t.tasks[kind], err = set.Task(options[kind]); err != nil {
+		if t.tasks[kind], err = set.Task(o); err != nil {
 			return nil, err
 		}
 	}
@@ -89,6 +94,19 @@ func New(set *work.Set, st *store.Store, compare func(), others func(blockapi.Le
 		set.Variable(work.Variable{Name: "scrub-corruptions-detected", Get: found}),
 		set.Variable(work.Variable{Name: "scrub-corruptions_detected", Get: found}), // as Garage spells it
 	)
+}
+
+type stepFunc = func(ctx context.Context, cursor []byte) (work.Step, error)
+
+// publishing makes Publish a part of the last step of a run.
+func (t *Tasks) publishing(step stepFunc) stepFunc {
+	return func(ctx context.Context, cursor []byte) (work.Step, error) {
+		next, err := step(ctx, cursor)
+		if err == nil && next.Done && t.Publish != nil {
+			t.Publish(ctx)
+		}
+		return next, err
+	}
 }
 
 // Start runs the tasks as parts of g.

@@ -257,3 +257,21 @@ func (q *ResyncQueue) ResyncFailed(h object.Hash) (failed bool, err error) {
 	})
 	return failed, err
 }
+
+// Untried reports whether any of the blocks is queued, and waits for its first attempt.
+func (q *ResyncQueue) Untried(hashes []object.Hash) (untried bool, err error) {
+	err = q.index.View(func(r kv.Reader) error {
+		for _, h := range hashes {
+			w, queued, err := index.FindWanted(r, h)
+			if err != nil {
+				return err
+			}
+			if queued && w.Tries == 0 {
+				untried = true
+				break
+			}
+		}
+		return nil
+	})
+	return untried, err
+}

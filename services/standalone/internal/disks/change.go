@@ -72,19 +72,22 @@ func (s *Set) maintain(ctx context.Context) error {
 	err := s.runtime.Jobs.Repeat(ctx, "disk-changes", work.Schedule{Period: checkInterval}, func(ctx context.Context) error {
 		s.watchOtherSide()
 		s.changing.Lock()
+		defer s.changing.Unlock()
 		_, err := s.reconcile(ctx)
-		s.changing.Unlock()
-		s.mu.Lock()
-		s.pending = err
-		s.mu.Unlock()
 		return err
 	})
 	return errors.Join(err, s.stopAll())
 }
 
 // reconcile takes the next step towards the layout that the manifest describes, and reports whether
-// that layout is in place. The caller holds changing.
+// that layout is in place. Warnings shows its error until the next call. The caller holds changing.
 func (s *Set) reconcile(ctx context.Context) (done bool, err error) {
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.pending = err
+	}()
+
 	s.dropGivenUp()
 	unready := func(d *disk) bool { return d.starting() || d.online() && d.HasMeta && d.Meta.IsZero() }
 	if _, err := s.save(); err != nil || s.count(unready) > 0 {
