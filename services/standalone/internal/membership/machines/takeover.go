@@ -17,6 +17,11 @@ import (
 // machine behind NAT cannot be dialed, so a shorter silence does not show that it is down.
 const RedialWindow = longestRedial + dialTimeout
 
+// takeoverLead is the number of editions by which a takeover advances the control group. Silent hosts
+// may stay members, and may know editions that this machine has missed. Their group must still lose the
+// merge, or their return would undo every change since the takeover. Other changes advance by one.
+const takeoverLead = 1000
+
 // HostNames returns the names of the hosts of the control state, according to a data directory.
 func HostNames(dir string) []string {
 	s, err := readState(dir)
@@ -103,7 +108,7 @@ func (n *Network) TakeOver(ctx context.Context, lockOut []Machine, fill func(Gro
 	}
 
 	s := n.snapshot().clone()
-	s.Control = Group{Edition: s.Control.Edition + 1, Hosts: []ID{n.self}}
+	s.Control = Group{Edition: s.Control.Edition + takeoverLead, Hosts: []ID{n.self}}
 	if err := fill(s.Control); err != nil {
 		return err
 	}

@@ -27,11 +27,26 @@ func TestStoppedMachineLearnsWithoutWriting(t *testing.T) {
 
 	require.NoError(t, n.TakeOver(t.Context(), nil, func(Group) error { return nil }))
 	s := require.Value(readState(stopped.Dir))(t)
-	if s.Control.Edition != 8 {
-		t.Errorf("edition of the control group: got %d, want 8", s.Control.Edition)
+	if s.Control.Edition != 1007 {
+		t.Errorf("edition of the control group: got %d, want 1007", s.Control.Edition)
 	}
 	if s.member(a.Self()) == nil {
 		t.Error("the previous host was removed")
+	}
+}
+
+func TestTakeoverSupersedesMissedGroupChanges(t *testing.T) {
+	a := start(t, options(t.TempDir(), "a"))
+	stopped := options(t.TempDir(), "b")
+	require.NoError(t, join(t, stopped, a.invite(t)))
+	missed := Group{Edition: 4, Hosts: []ID{a.Self()}}
+
+	n := require.Value(OpenStopped(stopped))(t)
+	require.NoError(t, n.TakeOver(t.Context(), nil, func(Group) error { return nil }))
+	s := require.Value(readState(stopped.Dir))(t)
+	s.merge(nil, missed)
+	if !s.Control.Has(n.Self()) {
+		t.Errorf("the returning host has undone the takeover: the control group is %+v", s.Control)
 	}
 }
 
