@@ -16,6 +16,9 @@ import (
 type takeoverPlan struct {
 	lockOut []machines.Machine
 	offline []machines.Machine // these stay members
+	// oldMajority lists the offline hosts if they are a majority of the replaced control group. They
+	// serve their own control state until they reach a machine that knows of the takeover.
+	oldMajority []machines.Machine
 }
 
 // planTakeover locks out the silent hosts of the control group, which could otherwise continue with
@@ -37,6 +40,11 @@ func planTakeover(all []machines.Machine, group machines.Group, up machines.Surv
 		default:
 			p.offline = append(p.offline, m)
 		}
+	}
+
+	spared := slices.DeleteFunc(slices.Clone(p.offline), func(m machines.Machine) bool { return !group.Has(m.ID) })
+	if 2*len(spared) > len(group.Hosts) {
+		p.oldMajority = spared
 	}
 	return p
 }
@@ -64,7 +72,10 @@ func (p takeoverPlan) print(out io.Writer) {
 		fmt.Fprintf(out, "Locked out: %s. Keep their disks until the store is healthy.\n", joinNames(p.lockOut))
 	}
 	if len(p.offline) > 0 {
-		fmt.Fprintf(out, "Offline, and not locked out: %s. They may have the only replica of some data, so start any that still work. If one is lost or stolen, see docs/guide/recovery.md.\n", joinNames(p.offline))
+		fmt.Fprintf(out, "Offline, and not locked out: %s. They may have the only replica of some data, so start any that still work, after this machine. If one is lost or stolen, see docs/guide/recovery.md.\n", joinNames(p.offline))
+	}
+	if len(p.oldMajority) > 0 {
+		fmt.Fprintf(out, "Warning: start %s only while this machine is running and reachable. Otherwise the old buckets, keys and layout stay in use there, and changes to them are discarded later, including revocations.\n", joinNames(p.oldMajority))
 	}
 	fmt.Fprintln(out, "Next, start this machine and run: hangar status")
 }

@@ -25,14 +25,15 @@ func TestTakeoverLocksOutOnlySilentReplicatedHosts(t *testing.T) {
 		name                 string
 		ring                 layout.Ring
 		up, lockOut, offline string
+		oldMajority          string
 	}{
-		{"all answer", threeOfFour, "abcd", "", ""},
-		{"two hosts are silent", threeOfFour, "ad", "b, c", ""},
-		{"a host and another machine are silent", threeOfFour, "ab", "c", "d"},
-		{"all replicas of a partition are silent", threeOfFour, "d", "", "a, b, c"},
-		{"one silent host stores nothing", layout.Ring{Assign: [][]uint16{{a}, {b}}}, "ad", "c", "b"},
-		{"only the witness answers", layout.Ring{Assign: [][]uint16{{a, b, c}}, Witness: nodes[c]}, "cd", "", "a, b"},
-		{"only a new replica answers", layout.Ring{Assign: [][]uint16{{a}}, Next: [][]uint16{{b, d}}}, "d", "c", "a, b"},
+		{"all answer", threeOfFour, "abcd", "", "", ""},
+		{"two hosts are silent", threeOfFour, "ad", "b, c", "", ""},
+		{"a host and another machine are silent", threeOfFour, "ab", "c", "d", ""},
+		{"all replicas of a partition are silent", threeOfFour, "d", "", "a, b, c", "a, b, c"},
+		{"one silent host stores nothing", layout.Ring{Assign: [][]uint16{{a}, {b}}}, "ad", "c", "b", ""},
+		{"only the witness answers", layout.Ring{Assign: [][]uint16{{a, b, c}}, Witness: nodes[c]}, "cd", "", "a, b", "a, b"},
+		{"only a new replica answers", layout.Ring{Assign: [][]uint16{{a}}, Next: [][]uint16{{b, d}}}, "d", "c", "a, b", "a, b"},
 	} {
 		up := machines.Survey{}
 		for _, m := range all {
@@ -48,6 +49,9 @@ func TestTakeoverLocksOutOnlySilentReplicatedHosts(t *testing.T) {
 		}
 		if got := joinNames(plan.offline); got != test.offline {
 			t.Errorf("%s: offline members: got %q, want %q", test.name, got, test.offline)
+		}
+		if got := joinNames(plan.oldMajority); got != test.oldMajority {
+			t.Errorf("%s: majority of the old group: got %q, want %q", test.name, got, test.oldMajority)
 		}
 	}
 }
