@@ -38,6 +38,20 @@ func (s *Store) Restore(ctx context.Context, r io.Reader, force bool) (catalog.R
 	return s.replace(ctx, c.state.live(), c.Revision)
 }
 
+// missedGenerations is the number of unseen restores that Supersede allows for.
+const missedGenerations = 1000
+
+// Supersede is a forced Restore for a caller that cannot reach every copy of the control state. An
+// unreachable copy may belong to a later generation than the export. Supersede skips generations, so
+// that such a copy does not count as newer and replace the restored state when it returns.
+func (s *Store) Supersede(ctx context.Context, r io.Reader) (catalog.Revision, error) {
+	c, err := DecodeCopy(r)
+	if err != nil {
+		return 0, err
+	}
+	return s.replace(ctx, c.state.live(), c.Revision+missedGenerations<<generationBits)
+}
+
 // replaceable returns nil if replacing the stream with the export c loses no data. It creates
 // a missing stream.
 func (s *Store) replaceable(ctx context.Context, c *Copy) error {

@@ -1,7 +1,10 @@
 package control
 
 import (
+	"bytes"
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -62,5 +65,29 @@ func TestStartupSurvivesALostRequest(t *testing.T) {
 			dropNextRequest(t, b, s)
 			call(t, s, m)
 		})
+	}
+}
+
+func TestSupersedeIsNewerThanMissedRestores(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	s := b.store()
+	if _, _, err := s.CreateCluster(ctx(t), catalog.Cluster{ID: "test", Region: "test", ReplicationFactor: 1, PartitionBits: 4}); err != nil {
+		t.Fatal(err)
+	}
+	m := b.mirror(MirrorOptions{})
+	require.Value(s.Sync(ctx(t), m))(t)
+	file := filepath.Join(t.TempDir(), "export")
+	require.NoError(t, m.Export(file))
+	export := require.Value(os.ReadFile(file))(t)
+
+	var missed catalog.Revision
+	for range 3 {
+		missed = require.Value(s.Restore(ctx(t), bytes.NewReader(export), true))(t)
+	}
+
+	got := require.Value(startBroker(t).store().Supersede(ctx(t), bytes.NewReader(export)))(t)
+	if generation(got) <= generation(missed) {
+		t.Errorf("generation: got %d, want more than %d", generation(got), generation(missed))
 	}
 }

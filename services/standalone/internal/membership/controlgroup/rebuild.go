@@ -265,6 +265,6 @@ func Restore(ctx context.Context, dir string, group machines.Group, from io.Read
 		return err
 	}
 	defer end()
-	_, err = store.Restore(ctx, from, true)
+	_, err = store.Supersede(ctx, from)
 	return err
 }
