@@ -146,7 +146,8 @@ func (q *ResyncQueue) Settle(ctx context.Context, w index.Wanted) error {
 func (q *ResyncQueue) Postpone(ctx context.Context, w index.Wanted, wait time.Duration, why error) error {
 	to, now := w, time.Now()
 	to.Due, to.LastFailed, to.Error = q.now()+wait, now, why.Error()
-	if to.Tries++; to.Tries == 1 {
+	to.Tries++
+	if to.Tries == 1 {
 		to.FirstFailed = now
 	}
 	replaced := false
