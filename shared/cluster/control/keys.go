@@ -71,21 +71,29 @@ func valueOf[T any](p *T) (v T) {
 // CreateKey stores a key that does not exist yet. An empty ID or Secret is
 // generated. Use ImportKey for an id that may have existed before.
 func (s *Store) CreateKey(ctx context.Context, k catalog.Key) (*catalog.Key, catalog.Revision, error) {
-	k.ID = cmp.Or(k.ID, catalog.NewKeyID())
+	generated := k.ID == ""
+	if generated {
+		k.ID = catalog.NewKeyID()
+	}
 	k.Secret = cmp.Or(k.Secret, catalog.NewSecret())
 	if err := catalog.ValidKeyID(k.ID); err != nil {
 		return nil, 0, err
 	}
-	return s.createKey(ctx, k)
+	return s.createKey(ctx, k, generated)
 }
 
-func (s *Store) createKey(ctx context.Context, k catalog.Key) (*catalog.Key, catalog.Revision, error) {
+func (s *Store) createKey(ctx context.Context, k catalog.Key, generatedID bool) (*catalog.Key, catalog.Revision, error) {
 	if k.Created.IsZero() {
 		k.Created = time.Now().UTC()
 	}
 	if err := validKey(&k); err != nil {
 		return nil, 0, err
 	}
+	if generatedID { // a random id has no earlier revision to read, which saves a round trip to the leader
+		rev, err := s.put(ctx, keyOfKey(k.ID), &k, 0)
+		return &k, rev, err
+	}
+
 	rev, err := create(ctx, s, keyOfKey(k.ID), &k)
 	if fault.Is(err, fault.AlreadyExists) {
 		return nil, 0, fault.Wrap(fault.AlreadyExists, catalog.ErrKeyExists, "%s", k.ID)
@@ -123,7 +131,7 @@ func (s *Store) CreateOwner(ctx context.Context, v *View, k catalog.Key) (*catal
 	if err := s.stripKey(ctx, v, k.ID); err != nil {
 		return nil, 0, err
 	}
-	return s.createKey(ctx, k)
+	return s.createKey(ctx, k, false)
 }
 
 // UpdateKey applies change to a key. The id, secret, creation time and aliases
