@@ -260,15 +260,7 @@ func (s *Set) checkRemoval(ctx context.Context, d *disk, c adminv2.DiskUpdate) (
 
 // dispensable reports whether the online disks and other machines have all data of the given nodes.
 func (s *Set) dispensable(ctx context.Context, nodes ...object.NodeID) bool {
-	var offline []object.NodeID
-	s.mu.Lock()
-	for _, d := range s.m.Disks {
-		if !d.online() {
-			offline = append(offline, d.nodes()...)
-		}
-	}
-	s.mu.Unlock()
-	return s.runtime.Admin.Dispensable(ctx, offline, nodes...)
+	return s.runtime.Admin.Dispensable(ctx, s.OfflineNodes(), nodes...)
 }
 
 // prepare checks a directory and makes it a disk of the store, perhaps in place of another one.
