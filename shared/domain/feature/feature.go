@@ -70,9 +70,12 @@ const (
 	BlockPrefixes = ProtectedHistory
 	// AgeRotation is the level from which metadata nodes exchange age counters with a few peers at a time.
 	AgeRotation = ProtectedHistory
+	// Choices is the level from which the control state records choices that older processes infer
+	// or would drop.
+	Choices Level = 20
 
 	// Newest is the highest level that this build of Hangar supports.
-	Newest = ProtectedHistory
+	Newest = Choices
 )
 
 // Outgrown returns an error if this build of Hangar is too old for a cluster at level l.
