@@ -11,7 +11,7 @@ if ! cmp -s requirements.txt "$python/made-from"; then
 	cp requirements.txt "$python/made-from"
 fi
 if ! cmp -s package-lock.json node_modules/made-from; then
-	echo "Installing ESLint and TypeScript into .ci/linters"
+	echo "Installing ESLint, Prettier and TypeScript into .ci/linters"
 	npm ci --silent
 	cp package-lock.json node_modules/made-from
 fi

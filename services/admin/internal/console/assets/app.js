@@ -1,5 +1,7 @@
 // The frame around the pages: who is signed in, where to go, and what is shown.
 import { Failure, el, fill, own, note } from './lib.js';
+import { link } from './route.js';
+import { may, me, setUser } from './user.js';
 import { icon } from './chart.js';
 import { providerCard, personMenu, restorePage } from './sso.js';
 
@@ -10,13 +12,8 @@ const pages = [
   ['work', 'Background work', 'ListWorkers'], ['tokens', 'Admin tokens', 'ListAdminTokens'], ['plan', 'Planner', 'PlanCluster'],
 ];
 
-export let me; // who is signed in
 let leave; // what the page wants done when another one comes
 let turn = 0; // counts pages, so that a slow one does not replace its successor
-
-export const may = (operation) => me.kind !== 'key' && (me.scope.includes('*') || me.scope.includes(operation));
-export const go = (...parts) => { location.hash = '#/' + parts.map(encodeURIComponent).join('/'); };
-export const link = (...parts) => '#/' + parts.map(encodeURIComponent).join('/');
 
 const allowed = () => pages.filter(([p, , operation]) => me.kind === 'key' ? p === 'buckets' : may(operation));
 
@@ -111,7 +108,7 @@ async function signIn() {
 }
 
 async function begin() {
-  me = await own('me');
+  setUser(await own('me'));
   if (me.person) restorePage();
   frame();
 }

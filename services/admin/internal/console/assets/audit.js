@@ -1,6 +1,6 @@
 // The audit log: changes to the cluster, and the S3 requests that gateways record.
 import { el, fill, get, table, dialog, attempt } from './lib.js';
-import { may } from './app.js';
+import { may } from './user.js';
 
 const hour = 36e5;
 const spans = [['Last hour', hour], ['Last 24 hours', 24 * hour], ['Last 7 days', 7 * 24 * hour], ['Last 30 days', 30 * 24 * hour], ['Last 365 days', 365 * 24 * hour]];

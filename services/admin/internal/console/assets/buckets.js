@@ -1,6 +1,7 @@
 // Buckets: the list, and the settings of one bucket. objects.js shows its files.
 import { el, fill, get, post, s3, bytes, count, ago, form, confirm, change, attempt, table, tile, copy, named, note, size, plural } from './lib.js';
-import { go, link, may } from './app.js';
+import { go, link } from './route.js';
+import { may } from './user.js';
 import { icon } from './chart.js';
 import { replication } from './replication.js';
 import encryptionPage, { bucketEncryption } from './encryption.js';

@@ -1,7 +1,8 @@
 // @ts-check
 // Deleting a bucket, together with its files.
 import { el, get, post, bytes, plural, form, confirm, dialog, note, named } from './lib.js';
-import { go, may } from './app.js';
+import { go } from './route.js';
+import { may } from './user.js';
 import { runJob } from './job.js';
 
 const maxNames = 10;

@@ -1,6 +1,6 @@
 // Encryption at rest: the state of the cluster, and the default of a bucket.
 import { el, fill, redraw, get, post, bytes, count, plural, ago, form, table, note, named } from './lib.js';
-import { may } from './app.js';
+import { may } from './user.js';
 import { icon } from './chart.js';
 
 const refreshMs = 5000;

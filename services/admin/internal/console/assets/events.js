@@ -1,6 +1,6 @@
 // Event notifications: the targets and their backlogs, and the notifications of a bucket.
 import { el, fill, redraw, get, post, count, ago, form, confirm, table, attempt, note, named } from './lib.js';
-import { may } from './app.js';
+import { may } from './user.js';
 
 const noTargets = 'No targets are defined. The operator sets them in HANGAR_EVENT_TARGETS.';
 

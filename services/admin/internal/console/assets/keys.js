@@ -1,6 +1,7 @@
 // Access keys, and what they may do.
 import { el, fill, get, post, ago, form, confirm, snippets, attempt, copy, note, named } from './lib.js';
-import { go, link, may, me } from './app.js';
+import { go, link } from './route.js';
+import { may, me } from './user.js';
 import { icon } from './chart.js';
 import { browse, bucketPage } from './list.js';
 import { policyFolder } from './settings.js';

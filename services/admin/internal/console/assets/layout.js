@@ -1,6 +1,6 @@
 // Which nodes hold data, and where they stand. Changes are staged, looked at, applied.
 import { el, fill, redraw, get, post, bytes, count, plural, span, sized, form, confirm, change as changed, attempt, note, table } from './lib.js';
-import { may } from './app.js';
+import { may } from './user.js';
 import { icon, disk } from './chart.js';
 import { safer, witnessDuty } from './safety.js';
 

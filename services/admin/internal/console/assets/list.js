@@ -1,7 +1,8 @@
 // Lists that may be long: searched, sorted, and shown a page at a time. What costs something
 // to know of a row is asked for as it is shown.
 import { el, fill, redraw, count, table, attempt, get, own, s3, xml, textOf } from './lib.js';
-import { link, may, me } from './app.js';
+import { link } from './route.js';
+import { may, me } from './user.js';
 
 // The scope of an admin token gives access to files by these names. Gateways enforce it.
 export const mayReadFiles = () => me.kind === 'key' || may('ReadObjects') || may('GetKeyInfo');

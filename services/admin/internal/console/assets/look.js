@@ -1,6 +1,6 @@
 // One file: its preview, its details, and the actions on it.
 import { el, fill, s3, s3URL, xml, textOf, bytes, ago, form, confirm, change, dialog, attempt, note, named } from './lib.js';
-import { me } from './app.js';
+import { me } from './user.js';
 import { transfer } from './move.js';
 import { share } from './share.js';
 import { history } from './versions.js';

@@ -1,6 +1,6 @@
 // The list of object versions that no replica can read.
 import { el, fill, get, table, bytes, count } from './lib.js';
-import { may } from './app.js';
+import { may } from './user.js';
 
 const maxRows = 200;
 const maxPages = 200;

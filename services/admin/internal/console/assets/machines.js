@@ -1,6 +1,7 @@
 // The machines of the cluster: which may fail now, invitations and removals.
 import { el, fill, redraw, get, post, plural, named, form, confirm, dialog, copy, attempt, note } from './lib.js';
-import { link, may } from './app.js';
+import { link } from './route.js';
+import { may } from './user.js';
 import { icon } from './chart.js';
 import { effects } from './layout.js';
 

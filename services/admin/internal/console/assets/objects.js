@@ -1,6 +1,7 @@
 // The file browser of a bucket: folders, uploads, and actions on several files.
 import { el, fill, get, s3, bytes, count, plural, ago, form, confirm, attempt } from './lib.js';
-import { go, link, may } from './app.js';
+import { go, link } from './route.js';
+import { may } from './user.js';
 import { icon } from './chart.js';
 import { upload, dropped } from './upload.js';
 import { pack } from './zip.js';

@@ -1,6 +1,7 @@
 // Is everything well, and if not, what to do; what the cluster does now and did in the last day.
 import { el, fill, redraw, get, bytes, count, plural, ago, span, tile } from './lib.js';
-import { link, may } from './app.js';
+import { link } from './route.js';
+import { may } from './user.js';
 import { icon, disk, spark, chart } from './chart.js';
 import { lastBackup } from './backup.js';
 import { lostPanel } from './lost.js';

@@ -1,6 +1,6 @@
 // How much would a cluster hold, and what would it survive?
 import { el, fill, get, post, onLabel as bytes, count, plural, span, tile } from './lib.js';
-import { may } from './app.js';
+import { may } from './user.js';
 import { bar, icon } from './chart.js';
 
 const units = { '': 1e12, kb: 1e3, mb: 1e6, gb: 1e9, tb: 1e12, pb: 1e15, gib: 2 ** 30, tib: 2 ** 40, g: 1e9, t: 1e12 };

@@ -1,6 +1,6 @@
 // Replication of a bucket: its targets, how far each is behind, and what cannot be copied.
 import { el, fill, get, post, bytes, count, ago, span, plural, form, confirm, attempt, table, named, note } from './lib.js';
-import { may } from './app.js';
+import { may } from './user.js';
 
 const refreshMs = 3000;
 const tones = { blocked: 'tag bad', incomplete: 'tag warn', ahead: 'tag warn', off: 'tag warn' };

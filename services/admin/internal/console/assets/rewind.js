@@ -1,6 +1,6 @@
 // Point-in-time restore: previews the rewind of a bucket, asks, and runs it page by page.
 import { el, fill, get, post, bytes, count, plural, form, confirm, dialog, named, table, attempt } from './lib.js';
-import { may } from './app.js';
+import { may } from './user.js';
 import { dateTime } from './versions.js';
 
 const maxNames = 10;

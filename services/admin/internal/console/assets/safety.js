@@ -1,7 +1,8 @@
 // What the copies of a layout protect from, and the next step that would protect from more.
 import { el, bytes, plural, table } from './lib.js';
 import { bar, full } from './chart.js';
-import { link, may } from './app.js';
+import { link } from './route.js';
+import { may } from './user.js';
 
 const command = (text) => el('code', {}, text);
 

@@ -1,6 +1,6 @@
 // Sharing a file by a presigned URL.
 import { el, fill, own, ago, dialog, copy, named } from './lib.js';
-import { me } from './app.js';
+import { me } from './user.js';
 
 const lifetimes = [['3600', 'an hour'], ['86400', 'a day'], ['604800', 'a week']];
 

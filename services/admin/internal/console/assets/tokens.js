@@ -1,6 +1,6 @@
 // Admin tokens: who may use the Admin API, and for what.
 import { el, fill, get, post, ago, form, confirm, dialog, attempt, copy, table, named } from './lib.js';
-import { may } from './app.js';
+import { may } from './user.js';
 
 // scopes are what people ask for; any list of operations will do.
 const watch = 'GetClusterHealth GetClusterStatus GetClusterStatistics GetClusterHistory GetClusterLayout ListBuckets ListBucketsInfo GetBucketInfo ListKeys ListKeysInfo ListWorkers ListBlockErrors PlanCluster Metrics';

@@ -1,6 +1,6 @@
 // Old versions and deleted files of a versioned bucket, and how to restore them.
 import { el, fill, s3, s3Result, s3URL, xml, textOf, bytes, plural, note, dialog, attempt, named } from './lib.js';
-import { me } from './app.js';
+import { me } from './user.js';
 
 const pageSize = 500;
 const parallelRestores = 4;

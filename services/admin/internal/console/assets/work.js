@@ -1,6 +1,6 @@
 // What nodes do in the background, what went wrong, and repairs by order.
 import { el, fill, redraw, get, post, bytes, count, ago, form, confirm, dialog, attempt, table, note, named } from './lib.js';
-import { may } from './app.js';
+import { may } from './user.js';
 import { icon } from './chart.js';
 
 const repairs = [['scrub', 'Scrub: verify all blocks, and repair corrupt ones'], ['tables', 'Compare metadata with the other replicas'], ['blocks', 'Find missing and surplus blocks'], ['counters', 'Recount the objects of all buckets'],

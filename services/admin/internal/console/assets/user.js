@@ -1,0 +1,34 @@
+// @ts-check
+// The signed-in user.
+
+/**
+ * Identity is the answer of the console's route "me".
+ * @typedef {object} Identity
+ * @property {"admin" | "token" | "key"} kind
+ * @property {string} name
+ * @property {string[]} scope
+ * @property {string} s3
+ * @property {string} sharedS3
+ * @property {string} region
+ * @property {string} urlToken
+ * @property {string} [expiration]
+ * @property {string} [person]
+ * @property {string} [role]
+ * @property {{ kind: string, id: string, name: string }[]} [roles]
+ * @property {boolean} [createBucket]
+ * @property {Record<string, string[]>} [folders]
+ */
+
+/** @type {Identity} */
+export let me;
+
+/** @param {Identity} identity */
+export function setUser(identity) {
+  me = identity;
+}
+
+/**
+ * may reports whether the user may call an operation of the Admin API.
+ * @param {string} operation
+ */
+export const may = (operation) => me.kind !== "key" && (me.scope.includes("*") || me.scope.includes(operation));
