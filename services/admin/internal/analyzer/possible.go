@@ -54,3 +54,29 @@ func actionsAt(all []PrefixActions, key string) []string {
 	}
 	return nil
 }
+
+// ObjectAccess is an upper bound of the access to one object key.
+type ObjectAccess struct {
+	Read   bool `json:"read"`
+	Write  bool `json:"write"`
+	Delete bool `json:"delete"`
+	// ReadLock is set if HeadObject shows the object's retention and legal hold to the caller.
+	ReadLock bool `json:"readLock"`
+	// Public is set if the bucket's settings let anonymous clients read the object.
+	Public bool `json:"public"`
+}
+
+// PossibleAccess is like PossibleActions for a single object key, and so also follows patterns such
+// as *.jpg.
+func PossibleAccess(s access.Simulation, b *catalog.Bucket, key string) ObjectAccess {
+	possible := func(s access.Simulation, name string, need access.Need) bool {
+		return s.Possible(b, access.Action{Name: name, Need: need}, key, unknownFacts(s, name))
+	}
+	return ObjectAccess{
+		Read:     possible(s, "s3:GetObject", access.Read),
+		Write:    possible(s, "s3:PutObject", access.Write),
+		Delete:   possible(s, "s3:DeleteObject", access.Write),
+		ReadLock: possible(s, "s3:GetObjectRetention", access.Read) && possible(s, "s3:GetObjectLegalHold", access.Read),
+		Public:   possible(access.Simulation{View: s.View}, "s3:GetObject", access.Read),
+	}
+}

@@ -109,6 +109,7 @@ func (s *Server) console() {
 	s.app.Get(consolePath+"me", s.me)
 	s.app.Post(consolePath+"sign", s.sign)
 	s.app.Get(consolePath+"permissions", s.permissions)
+	s.app.Post(consolePath+"preflight", s.preflight)
 	s.app.All(consolePath+"s3", s.forwardS3)
 
 	// Admin processes of release 1.1 drop If-Match and If-None-Match, but refuse this path.
@@ -409,6 +410,8 @@ type identity struct {
 	Name  string       `json:"name"`
 	Scope []string     `json:"scope"`
 	S3    string       `json:"s3"`
+	// Account is the same for all sessions of one person, key or token.
+	Account string `json:"account"`
 	// SharedS3 is the S3 address for other machines; empty if none is known.
 	SharedS3 string `json:"sharedS3"`
 	Region   string `json:"region"`
@@ -455,6 +458,7 @@ func (s *Server) me(c *fiber.Ctx) error {
 
 	v := s.ops.View()
 	me := identity{Kind: session.Kind, Name: "administrator", Scope: []string{"*"}, S3: s.s3Endpoint(c), SharedS3: s.sharedS3(c), Region: v.Cluster.Region}
+	me.Account = cmp.Or(session.Person, string(session.Kind)+" "+session.ID)
 	me.URLToken = session.URLToken(s.secretOf(session))
 	switch session.Kind {
 	case console.ByToken:

@@ -23,21 +23,27 @@ type bucketPermissions struct {
 	WritesSomewhere bool `json:"writesSomewhere"`
 }
 
-// permissions serves /console/permissions?bucket=.
-func (s *Server) permissions(c *fiber.Ctx) error {
+// simulateSession returns the caller as which the session's S3 requests are authorized.
+func (s *Server) simulateSession(ctx context.Context, c *fiber.Ctx) (*control.View, access.Simulation, error) {
 	session, err := s.session(c)
 	if err != nil {
-		return err
+		return nil, access.Simulation{}, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
 	k, err := s.signingKey(ctx, c, session)
 	if err != nil {
-		return err
+		return nil, access.Simulation{}, err
 	}
 
 	v := s.ops.View()
 	caller, err := access.Simulate(v, k.ID, s.ops.Now())
+	return v, caller, err
+}
+
+// permissions serves /console/permissions?bucket=.
+func (s *Server) permissions(c *fiber.Ctx) error {
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
+	v, caller, err := s.simulateSession(ctx, c)
 	if err != nil {
 		return err
 	}
