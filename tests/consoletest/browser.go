@@ -150,6 +150,21 @@ func (b *Browser) CheckLayout(name string) {
 	b.resize(desktopWidth, desktopHeight, name+"-desktop")
 }
 
+// CheckOnPhoneScreen fails the test if a phone must scroll to show one of the buttons.
+func (b *Browser) CheckOnPhoneScreen(names ...string) {
+	b.t.Helper()
+	b.resize(phoneWidth, phoneHeight, "buttons-phone")
+	for _, name := range names {
+		shown := b.Eval(`const e = await find('a, button', args[0]);
+			const { x, y, width, height } = e.getBoundingClientRect();
+			return document.elementFromPoint(x + width / 2, y + height / 2) === e;`, name)
+		if shown != "true" {
+			b.t.Errorf("%s is off a phone's screen", name)
+		}
+	}
+	b.resize(desktopWidth, desktopHeight, "buttons-desktop")
+}
+
 func (b *Browser) resize(width, height int64, screenshot string) {
 	b.t.Helper()
 	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(width, height)))

@@ -117,7 +117,7 @@ func (b *Browser) previews() {
 
 	// The Content-Security-Policy allows scripts from the console's origin, so an object must not be
 	// loadable as a script.
-	loaded := b.Eval(`const [{ s3URL }, { me }] = [await import('/console/lib.js'), await import('/console/app.js')];
+	loaded := b.Eval(`const [{ s3URL }, { me }] = [await import('/console/lib.js'), await import('/console/user.js')];
 		const src = s3URL({ bucket: 'first-click', key: 'trip/code.js' }, { token: me.urlToken, preview: 'text/javascript' });
 		const script = await new Promise((done) => document.head.append(Object.assign(document.createElement('script'), { src, onload: () => done('ran'), onerror: () => done('refused') })));
 		return [await (await fetch(src)).text(), script, localStorage.getItem('ran')].join(' ');`)

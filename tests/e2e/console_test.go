@@ -91,7 +91,7 @@ func TestConsole(t *testing.T) {
 	// A multipart upload from the browser to a gateway.
 	if got := p.script(`const { upload } = await import('/console/upload.js');
 		await upload('` + bucket + `', 'in/', [{ file: new File([new Uint8Array(17 << 20)], 'large'), path: 'a folder/large' }, { file: new File(['small'], 'small'), path: 'small' }]);
-		return document.querySelector('[role=status]').innerText`); got != `"2 of 2 uploaded."` {
+		return document.querySelector('.transfers .complete .dim').innerText.trim()`); got != `"2 of 2 uploaded."` {
 		t.Errorf("uploads gave %s", got)
 	}
 
@@ -174,7 +174,7 @@ func TestConsoleResumesUploads(t *testing.T) {
 	t.Parallel()
 	s := sharedServer(t)
 	bucket, c, key := newBucket(t, s), harness.SDK(s.S3), "film"
-	const part = 16 << 20 // the part size in upload.js
+	const part = 16 << 20 // the part size in putfile.js
 	begun, err := c.CreateMultipartUpload(t.Context(), &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &key, ChecksumAlgorithm: types.ChecksumAlgorithmCrc32})
 	require.NoError(t, err)
 
@@ -186,7 +186,7 @@ func TestConsoleResumesUploads(t *testing.T) {
 	if got := p.script(`const { upload } = await import('/console/upload.js');
 		const file = new File([new Uint8Array(` + strconv.Itoa(part+5) + `).fill(98)], 'film', { lastModified: 7 });
 		localStorage.setItem('hangar-upload ` + bucket + `/film', JSON.stringify({ id: '` + *begun.UploadId + `', size: file.size, modified: 7 }));
-		return upload('` + bucket + `', '', [{ file, path: 'film' }])`); got != "true" {
+		return upload('` + bucket + `', '', [{ file, path: 'film' }]).then((result) => result.done === 1)`); got != "true" {
 		t.Errorf("the upload gave %s", got)
 	}
 

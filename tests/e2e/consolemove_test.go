@@ -66,7 +66,7 @@ func (b fileBrowser) expectFiles(want map[string]string) {
 		}
 		return require.That(maps.Equal(got, want), "got %q", got)
 	})
-	b.Eval(`await until(() => !document.querySelector('.uploads'));`)
+	b.Eval(`await until(() => !document.querySelector('.transfers .running'));`)
 }
 
 // transfer selects an entry, and submits the form of an action with one changed field.
@@ -130,7 +130,8 @@ func TestConsoleMovesFiles(t *testing.T) {
 		putTexts(t, b.server, b.bucket, map[string]string{"x": files["x"]})
 		b.Eval(`release();`)
 		b.Shows("changed meanwhile")
-		b.Press("Done")
+		b.Eval(`await until(() => document.querySelector('.transfers .incomplete'));`)
+		b.Press("Dismiss")
 		b.expectFiles(files)
 	}
 

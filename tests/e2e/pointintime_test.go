@@ -109,7 +109,7 @@ func TestConsoleUndo(t *testing.T) {
 	b.Press(harness.Bucket)
 	b.Press("Deleted files")
 	b.Press("Restore all")
-	b.Shows("510 files restored")
+	b.Shows("510 of 510 restored")
 	wantFiles(510)
 
 	b.Visit("Buckets")

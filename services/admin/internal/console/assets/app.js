@@ -1,5 +1,6 @@
 // The frame around the pages: who is signed in, where to go, and what is shown.
 import { Failure, el, fill, own, note } from './lib.js';
+import { transferList } from './transferlist.js';
 import { link } from './route.js';
 import { may, me, setUser } from './user.js';
 import { icon } from './chart.js';
@@ -72,7 +73,7 @@ function frame() {
     el('div', { class: 'who' }, 'Signed in as ' + (me.person || me.name), me.person && personMenu(me), el('button', { class: 'plain', onclick: signOut }, 'Sign out')));
   fill(document.body,
     el('a', { class: 'skip', href: '#main', onclick: (e) => { e.preventDefault(); document.querySelector('main h1')?.focus(); } }, 'Skip to content'),
-    el('div', { class: 'shell' }, nav, el('main', { id: 'main' })));
+    el('div', { class: 'shell' }, nav, el('main', { id: 'main' }), transferList()));
   window.onhashchange = show;
   show();
 }

@@ -64,7 +64,7 @@ export async function copyInParts(source, target, conditions, report, size) {
     const body = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`;
     await s3Result({ method: 'POST', ...target, query: { uploadId }, conditional: true }, { body, headers: conditions });
   } catch (e) {
-    await s3({ method: 'DELETE', ...target, query: { uploadId } }).catch(() => { e.message += ' An incomplete multipart upload remains.'; });
+    await s3({ method: 'DELETE', ...target, query: { uploadId } }).catch(() => { throw new Error(e.message + ' An incomplete multipart upload remains.'); });
     throw e;
   }
 }

@@ -1,45 +1,77 @@
 // @ts-check
 // Deleting a bucket, together with its files.
-import { el, get, post, bytes, plural, form, confirm, dialog, note, named } from './lib.js';
-import { go } from './route.js';
-import { may } from './user.js';
-import { runJob } from './job.js';
+import { el, get, post, bytes, count, plural, form, confirm, note, named } from "./lib.js";
+import { go } from "./route.js";
+import { startTransfer } from "./transferlist.js";
+import { may } from "./user.js";
+
+/**
+ * @typedef {object} BucketInfo
+ * @property {string} id
+ * @property {number} objects
+ * @property {number} bytes
+ * @property {number} noncurrentVersions
+ * @property {number} noncurrentBytes
+ * @property {{ objectLock?: object, versioning?: string }} settings
+ */
 
 const maxNames = 10;
 
-// empty deletes all versions page by page, and returns the counts and some versions that remain.
-async function empty(bucket, signal, show) {
-  const result = { deleted: 0, kept: 0, examples: [] };
+/**
+ * empty deletes all versions page by page. It throws at the end if some remain.
+ * @param {BucketInfo} bucket
+ * @param {AbortSignal} signal
+ * @param {import("./transfer.js").Report} report
+ */
+async function empty(bucket, signal, report) {
+  /** @type {{ name: string, detail: string }[]} */
+  let examples = [];
+  let deleted = 0;
+  let kept = 0;
+  /** @type {unknown} */
   let after;
   do {
-    if (signal.aborted) throw new Error(`Stopped after ${plural(result.deleted, 'version')}. The bucket and its other files remain.`);
-    const page = await post('EmptyBucket', { bucketId: bucket.id, after });
-    for (const group of page.outcomes || []) {
-      result[group.status === 'failed' ? 'kept' : 'deleted'] += group.count;
-      if (group.status === 'failed') result.examples = result.examples.concat(group.items).slice(0, maxNames);
+    if (signal.aborted) throw new Error(`Canceled after ${plural(deleted, "version")}. The other files remain.`);
+    const page = await post("EmptyBucket", { bucketId: bucket.id, after });
+    for (const group of page.outcomes ?? []) {
+      if (group.status === "failed") {
+        kept += group.count;
+        examples = examples.concat(group.items).slice(0, maxNames);
+      } else {
+        deleted += group.count;
+      }
     }
-
-    show(`${plural(result.deleted, 'version')} deleted`, 'Keep this page open.', result.deleted / (bucket.objects + bucket.noncurrentVersions));
+    report(0, `${count(deleted)} of ${plural(bucket.objects + bucket.noncurrentVersions, "version")} deleted`);
     after = page.next;
   } while (after);
-  return result;
+
+  if (kept === 0) return;
+  const names = examples.map(({ name, detail }) => `${name} (${detail})`).join(", ");
+  throw new Error(`${plural(deleted, "version")} deleted. ${count(kept)} could not be deleted, including ${names}.`);
 }
 
-function confirmEmptying(bucket, name) {
+/**
+ * @param {BucketInfo} bucket
+ * @param {string} name
+ */
+async function confirmEmptying(bucket, name) {
+  /** @param {string} text */
   const reads = (text) => {
-    if (text.trim() !== name) throw new Error('This is not the name of the bucket.');
+    if (text.trim() !== name) throw new Error("This is not the name of the bucket.");
     return text;
   };
-  return form('Delete the bucket and all its files?', [['name', 'Name of the bucket', { required: true, autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false', reads }, 'Type it to confirm.']],
-    'Empty and delete', undefined, el('ul', {},
-      el('li', {}, named(name), ` is deleted permanently, with its ${plural(bucket.objects, 'file')} and all old versions (${bytes(bucket.bytes + bucket.noncurrentBytes)}).`),
-      bucket.settings.objectLock && el('li', {}, 'Versions under retention or a legal hold are kept, and the bucket then stays. All other versions are deleted.')));
+  const input = { required: true, autocomplete: "off", autocapitalize: "off", spellcheck: "false", reads };
+  const fields = [["name", "Name of the bucket", input, "Type it to confirm."]];
+  const content = `${plural(bucket.objects, "file")} and all old versions (${bytes(bucket.bytes + bucket.noncurrentBytes)})`;
+  const locks = "Versions under retention or a legal hold are kept, and the bucket then stays. All others are deleted.";
+  const effects = el(
+    "ul",
+    {},
+    el("li", {}, named(name), ` is deleted permanently, with its ${content}.`),
+    bucket.settings.objectLock && el("li", {}, locks),
+  );
+  return Boolean(await form("Delete the bucket and all its files?", fields, "Empty and delete", undefined, effects));
 }
-
-const showKept = ({ deleted, kept, examples }) => dialog('The bucket was not deleted', (close) => [
-  el('p', {}, `${plural(deleted, 'version')} deleted. ${plural(kept, 'version')} could not be deleted, including:`),
-  el('ul', {}, examples.map((item) => el('li', {}, named(item.name), ': ', item.detail))),
-  el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
 
 /**
  * deleteBucket asks once, and then empties and deletes a bucket.
@@ -48,18 +80,30 @@ const showKept = ({ deleted, kept, examples }) => dialog('The bucket was not del
  */
 export async function deleteBucket(id, name) {
   const page = location.hash;
-  const bucket = await get('GetBucketInfo', { id });
+  /** @type {BucketInfo} */
+  const bucket = await get("GetBucketInfo", { id });
+  const remove = async () => {
+    await post("DeleteBucket", undefined, { id });
+    note(["Bucket ", named(name), " deleted."]);
+    if (location.hash === page) go("buckets");
+  };
 
-  if (may('EmptyBucket') && (bucket.objects > 0 || bucket.settings.versioning)) {
-    if (!await confirmEmptying(bucket, name)) return;
-    const result = await runJob('Emptying ' + name, (signal, show) => empty(bucket, signal, show));
-    if (result.kept > 0) {
-      await showKept(result);
-      return;
-    }
-  } else if (!await confirm('Delete the bucket?', [[named(name), ' has to be empty.'], 'Aliases and settings of the bucket are deleted too.'], 'Delete', true)) return;
+  if (!may("EmptyBucket") || (bucket.objects === 0 && !bucket.settings.versioning)) {
+    const lines = [[named(name), " has to be empty."], "Aliases and settings of the bucket are deleted too."];
+    if (await confirm("Delete the bucket?", lines, "Delete", true)) await remove();
+    return;
+  }
 
-  await post('DeleteBucket', undefined, { id });
-  note(['Bucket ', named(name), ' deleted.']);
-  if (location.hash === page) go('buckets');
+  if (!(await confirmEmptying(bucket, name))) return;
+  await startTransfer({
+    title: `Delete the bucket ${name}`,
+    verb: "deleted",
+    list: async () => [{ key: name, size: 0 }],
+    async process(_, signal, report) {
+      await empty(bucket, signal, report);
+      await remove();
+      return true;
+    },
+    confirmRetry: async () => confirmEmptying(await get("GetBucketInfo", { id }), name),
+  });
 }

@@ -22,6 +22,7 @@ export class FileTable {
   view = { search: '', sort: '', descending: false };
   selected = new Map();
   shown = new Map(); // table rows by key
+  entries = new WeakMap(); // by table row
   requests = new AbortController();
   token = '';
   timer = 0;
@@ -33,7 +34,7 @@ export class FileTable {
   toolbar = el('div', { class: 'row' });
   status = el('p', { class: 'dim small', hidden: true });
   nothing = el('div', { class: 'empty', hidden: true });
-  more = el('button', { hidden: true, onclick: () => attempt(() => this.scan ? this.moreResults() : this.nextPage()) }, 'Show more');
+  more = el('button', { hidden: true, onclick: () => attempt(() => this.showMore()) }, 'Show more');
   selectAll = el('input', { type: 'checkbox', 'aria-label': 'Select all that are shown', onchange: () => this.selectShown() });
   heads = columns.map(({ sort, title, style }) => el('th', { scope: 'col', class: style },
     el('button', { class: 'plain sorts', onclick: () => this.sortBy(sort, this.view.sort === sort ? !this.view.descending : sort !== 'name') }, title)));
@@ -185,7 +186,28 @@ export class FileTable {
     const row = el('tr', {}, el('td', { class: 'pick' }, el('input', { type: 'checkbox', 'aria-label': 'Select ' + entry.key.slice(this.prefix.length), onchange: select })),
       el('td', { class: 'name' }, name), el('td', { class: 'number' }, size), el('td', { class: 'optional number dim' }, modified), el('td', { class: 'optional does' }, buttons));
     this.shown.set(entry.key, row);
+    this.entries.set(row, entry);
     return row;
+  }
+
+  /**
+   * neighbor returns the file before or after a file, if any. It loads more rows when it needs them.
+   * @param {string} key
+   * @param {-1 | 1} step
+   * @returns {Promise<Entry | undefined>}
+   */
+  async neighbor(key, step) {
+    for (;;) {
+      const files = [...this.rows.children].map((row) => this.entries.get(row)).filter((entry) => !entry.folder);
+      const index = files.findIndex((entry) => entry.key === key);
+      if (index < 0) return undefined;
+      if (index + step < files.length || this.more.hidden) return files[index + step];
+      await this.showMore();
+    }
+  }
+
+  showMore() {
+    return this.scan ? this.moreResults() : this.nextPage();
   }
 
   // selectShown sends events that do not bubble, so that the toolbar is drawn only once.

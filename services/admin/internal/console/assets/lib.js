@@ -70,6 +70,7 @@ async function send(path, options) {
     // Under the page's own referrer policy, some browsers would send "Origin: null".
     return await fetch(path, { ...options, referrerPolicy: 'same-origin', headers: { [consoleHeader]: '1', ...options?.headers } });
   } catch {
+    options?.signal?.throwIfAborted();
     throw new Failure('The admin service cannot be reached.', 0);
   }
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// Object listings. A folder may hold millions of objects, so callers keep only a page at a time.
+// Object listings, a page at a time.
 import { s3, xml, textOf } from './lib.js';
 
 /** @typedef {{ key: string, folder: boolean, size: number, modified: string, etag?: string }} Entry */

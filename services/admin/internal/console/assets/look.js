@@ -31,8 +31,7 @@ function servedType(kind, stored) {
 }
 
 function preview(bucket, o, kind, type) {
-  // The focus must not start in a frame, where Escape would not reach this page.
-  const box = el('div', { class: 'preview', ...kind.shows === 'iframe' && { tabindex: -1, autofocus: true } });
+  const box = el('div', { class: 'preview' });
   const name = nameOf(o.key);
   const src = fileURL(bucket, o.key, servedType(kind, type));
   const sorry = () => fill(box, el('p', { class: 'empty' }, 'This browser cannot show the file. Choose Download.'));
@@ -124,8 +123,43 @@ export function actions(folder, o) {
 // HEAD has no error body, so the status has to explain a failure.
 const unreadable = { 400: 'The file cannot be read here. It may be encrypted with a customer-provided key (SSE-C).', 403: 'You have no permission to read this file.', 404: 'The file no longer exists.' };
 
-// look opens the dialog of one file.
-export async function look(folder, o, lockable) {
+// look opens the dialog of a file, in which the user can step through the files of the table.
+export async function look(folder, first, lockable) {
+  const title = el('span', {});
+  const body = el('div', {});
+  const buttons = el('div', { class: 'row pinned' });
+  const steps = [['Previous', -1, 'ArrowLeft'], ['Next', 1, 'ArrowRight']].map(([text, step, key]) => ({ step, key, button: el('button', { 'aria-keyshortcuts': key }, text) }));
+  let close;
+  let wanted;
+
+  const show = async (o) => {
+    wanted = o;
+    const [view, ...neighbors] = await Promise.all([fileView(folder, o, lockable, () => close()), ...steps.map(({ step }) => attempt(() => folder.neighbor(o.key, step)))]);
+    if (wanted !== o) return;
+
+    fill(title, nameOf(o.key));
+    fill(body, view.body);
+    fill(buttons, view.buttons);
+    for (const [i, { button }] of steps.entries()) {
+      button.ariaDisabled = !neighbors[i]; // a disabled button would lose the focus
+      button.onclick = () => {
+        button.focus();
+        if (neighbors[i]) show(neighbors[i]);
+      };
+    }
+  };
+  // Players and text have their own use for the arrow keys.
+  const onkeydown = (e) => e.altKey || e.metaKey || e.target.matches('audio, video, pre') || steps.find(({ key }) => key === e.key)?.button.click();
+
+  await show(first);
+  await dialog(title, (closeDialog) => {
+    close = closeDialog;
+    return el('div', { onkeydown, tabindex: -1 }, el('div', { class: 'row steps' }, steps.map(({ button }) => button)), body, buttons);
+  }, true);
+}
+
+// fileView returns the preview and details of a file, and the buttons for it.
+async function fileView(folder, o, lockable, close) {
   const { bucket, can, reload: again } = folder;
   const name = nameOf(o.key);
   const head = await s3({ method: 'HEAD', bucket, key: o.key, query: { 'x-amz-checksum-mode': 'ENABLED' } }).catch((failure) => ({ failure }));
@@ -140,10 +174,10 @@ export async function look(folder, o, lockable) {
       lock && ['Object Lock', [locked(lock), changer('Change Object Lock', ['PutObjectRetention', 'PutObjectLegalHold'], () => editLock(bucket, o.key, lock))]]].filter(Boolean).map(([title, value]) => [el('dt', {}, title), el('dd', {}, value)]));
   };
   await learn();
-  await dialog(name, (close) => [head.failure ? el('p', { class: 'warn' }, unreadable[head.failure.status] || head.failure.message) : preview(bucket, o, kind, type), facts,
-    el('div', { class: 'row' }, can.on('GetObject', o.key) && [el('a', { class: 'button first', href: fileURL(bucket, o.key), download: true }, 'Download'), el('button', { onclick: () => share(bucket, o.key) }, 'Share')],
+  return { body: [head.failure ? el('p', { class: 'warn' }, unreadable[head.failure.status] || head.failure.message) : preview(bucket, o, kind, type), facts],
+    buttons: [can.on('GetObject', o.key) && [el('a', { class: 'button first', href: fileURL(bucket, o.key), download: true }, 'Download'), el('button', { onclick: () => share(bucket, o.key) }, 'Share')],
       mayRename(can, o.key) && el('button', { onclick: () => { close(); rename(folder, o); } }, 'Rename'),
       can.on('ListBucketVersions', '') && el('button', { onclick: () => { close(); history(folder, o.key); } }, 'Versions'),
       can.on('DeleteObject', o.key) && el('button', { class: 'danger', onclick: async () => { if (await remove(bucket, o.key)) { close(); again(); } } }, 'Delete'),
-      el('button', { class: 'end', onclick: () => close() }, 'Close'))], true);
+      el('button', { class: 'end', onclick: () => close() }, 'Close')] };
 }

@@ -1,44 +1,19 @@
 // The file browser of a bucket: folders, uploads, and actions on several files.
-import { el, fill, get, s3, bytes, count, plural, ago, form, confirm, attempt } from './lib.js';
+import { el, fill, get, bytes, ago, form, attempt } from './lib.js';
 import { go, link } from './route.js';
 import { may } from './user.js';
 import { icon } from './chart.js';
-import { upload, dropped } from './upload.js';
-import { pack } from './zip.js';
+import { upload, dropped, createFolder } from './upload.js';
+import { downloadZip } from './zip.js';
 import { deleted } from './versions.js';
 import { rewind } from './rewind.js';
 import { look, locks, kindOf, actions } from './look.js';
 import { FileTable } from './filetable.js';
-import { filesOf } from './listing.js';
+import { deleteFiles } from './deletefiles.js';
+import { folderKey } from './selection.js';
 import { transfer } from './move.js';
 import { permissionsOf } from './permissions.js';
 import { folderSize } from './search.js';
-
-const mostAtOnce = 20000; // files that are deleted, or packed, by one order
-const deletesAtOnce = 4;
-
-// allFiles returns the selected files, including those in selected folders.
-async function allFiles(bucket, selection) {
-  const files = [];
-  for await (const page of filesOf(bucket, selection)) {
-    files.push(...page);
-    if (files.length > mostAtOnce) throw new Error(`More than ${count(mostAtOnce)} files are selected. Use aws s3 with --recursive.`);
-  }
-  return files;
-}
-
-async function removeAll(bucket, files) {
-  const left = [...files];
-  const worker = async () => { while (left.length) await s3({ method: 'DELETE', bucket, key: left.pop().key }); };
-  await Promise.all(Array.from({ length: deletesAtOnce }, worker));
-}
-
-async function remove({ bucket, reload }, selection) {
-  const files = await allFiles(bucket, selection);
-  if (!await confirm(`Delete ${plural(files.length, 'file')}?`, files.slice(0, 10).map((o) => o.key).concat(files.length > 10 ? `and ${count(files.length - 10)} more, ${bytes(files.reduce((n, o) => n + o.size, 0))} in all` : []), 'Delete', true)) return;
-  await attempt(() => removeAll(bucket, files), `${plural(files.length, 'file')} deleted.`);
-  await reload();
-}
 
 // selectionActions returns the buttons for the selected entries.
 function selectionActions(folder, selection) {
@@ -48,13 +23,23 @@ function selectionActions(folder, selection) {
   const allowed = (action) => selection.every((entry) => can[entry.folder ? 'below' : 'on'](action, entry.key));
   const button = (text, run, style) => el('button', { class: style, onclick: () => attempt(run) }, text);
   const transferButton = (action) => button(action, () => transfer(action, folder, selection));
-  const archive = async () => pack((await allFiles(bucket, selection)).map((o) => ({ ...o, name: o.key.slice(prefix.length) })), bucket);
 
   const copies = allowed('GetObject') && can.writesSomewhere;
   const moves = copies && allowed('DeleteObject');
-  return [allowed('GetObject') && button('Download as ZIP', archive),
+  return [allowed('GetObject') && button('Download as ZIP', () => downloadZip(folder, selection)),
     moves && selection.length === 1 && allowed('PutObject') && transferButton('Rename'), moves && transferButton('Move'), copies && transferButton('Copy'),
-    allowed('DeleteObject') && button('Delete', () => remove(folder, selection), 'danger')];
+    allowed('DeleteObject') && button('Delete', () => deleteFiles(folder, selection), 'danger')];
+}
+
+// newFolder asks for a name, and then creates and opens the folder.
+async function newFolder(id, { bucket, prefix }) {
+  const created = await form('New folder', [['name', 'Name', { required: true }]], 'Create', async ({ name }) => {
+    const key = prefix + folderKey(name.trim());
+    if (key === prefix) throw new Error('Type a name for the folder.');
+    await createFolder(bucket, key);
+    return key;
+  });
+  if (created) go('buckets', id, 'files', created);
 }
 
 // acceptDrops passes files that are dropped on the page to send, until the signal is aborted.
@@ -72,7 +57,7 @@ function acceptDrops(area, send, signal) {
     if (!hasFiles(e)) return;
     e.preventDefault();
     area.classList.remove('over');
-    send(await dropped(e.dataTransfer));
+    await attempt(async () => send(await dropped(e.dataTransfer)));
   }, { signal });
 }
 
@@ -92,8 +77,8 @@ export default async function objects(place, id, prefix, me) {
     await table.reload();
     if (document.activeElement === document.body) place.querySelector('h1').focus({ preventScroll: true }); // the focused row is gone
   };
-  const folder = { bucket, prefix, can, reload };
-  const send = (files) => attempt(async () => { if (files.length && await upload(bucket, prefix, files)) await reload(); });
+  const folder = { bucket, prefix, can, reload, neighbor: (key, step) => table.neighbor(key, step) };
+  const send = (files) => files.length > 0 && upload(bucket, prefix, files, reload);
   const choose = (directory) => { const i = el('input', { type: 'file', multiple: true, webkitdirectory: directory, onchange: () => send([...i.files].map((f) => ({ file: f, path: f.webkitRelativePath || f.name }))) }); i.click(); };
 
   const cells = (o) => {
@@ -110,10 +95,7 @@ export default async function objects(place, id, prefix, me) {
   const crumb = (at, name) => !folders || folders.some((f) => at.startsWith(f)) ? el('a', { href: link('buckets', id, 'files', ...at ? [at] : []) }, name) : name;
   fill(place, el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets'), ' / ', crumb('', bucket),
     parts.map((p, i) => [' / ', crumb(parts.slice(0, i + 1).join('/') + '/', p || '(no name)')])),
-  el('div', { class: 'head' }, el('h1', {}, parts.at(-1) || bucket), el('span', { class: 'end row' }, me.kind !== 'key' && !prefix && el('a', { class: 'button', href: link('buckets', id) }, 'Settings'), can.below('PutObject', prefix) && el('button', { onclick: async () => {
-    const v = await form('New folder', [['name', 'Name', { required: true }, 'A folder exists as long as it holds a file.']], 'Open');
-    if (v) go('buckets', id, 'files', prefix + v.name.replace(/\/+$/, '') + '/');
-  } }, 'New folder'), can.on('ListBucketVersions', '') && mayUndelete && el('button', { onclick: () => deleted(bucket, prefix, reload) }, 'Deleted files'),
+  el('div', { class: 'head' }, el('h1', {}, parts.at(-1) || bucket), el('span', { class: 'end row' }, me.kind !== 'key' && !prefix && el('a', { class: 'button', href: link('buckets', id) }, 'Settings'), can.below('PutObject', prefix) && el('button', { onclick: () => newFolder(id, folder) }, 'New folder'), can.on('ListBucketVersions', '') && mayUndelete && el('button', { onclick: () => deleted(bucket, prefix, reload) }, 'Deleted files'),
   may('RewindBucket') && el('button', { onclick: () => rewind(id, bucket, prefix, reload) }, 'Rewind'), writes && [el('button', { onclick: () => choose(true) }, 'Upload a folder'), el('button', { class: 'first', onclick: () => choose(false) }, 'Upload files')])), area);
 
   const listeners = new AbortController();

@@ -5,6 +5,7 @@
  * Identity is the answer of the console's route "me".
  * @typedef {object} Identity
  * @property {"admin" | "token" | "key"} kind
+ * @property {string} account
  * @property {string} name
  * @property {string[]} scope
  * @property {string} s3

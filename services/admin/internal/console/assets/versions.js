@@ -1,9 +1,9 @@
 // Old versions and deleted files of a versioned bucket, and how to restore them.
-import { el, fill, s3, s3Result, s3URL, xml, textOf, bytes, plural, note, dialog, attempt, named } from './lib.js';
+import { el, fill, s3, s3Result, s3URL, xml, textOf, bytes, plural, dialog, attempt, named } from './lib.js';
+import { startTransfer } from './transferlist.js';
 import { me } from './user.js';
 
 const pageSize = 500;
-const parallelRestores = 4;
 
 // dateTime is exact to the second, so that a time for a rewind can be chosen from it.
 export const dateTime = (time) => new Date(time).toLocaleString('en', { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' });
@@ -76,31 +76,30 @@ async function undelete(bucket, file) {
   }
 }
 
-// undeleteAll restores every deleted file under a prefix, and returns their number. Closing the
-// dialog that shows the status stops it.
-async function undeleteAll(bucket, prefix, status) {
-  const batch = [];
-  let restored = 0;
-  const flush = async () => {
-    if (!status.isConnected) throw new Error('the dialog was closed.');
-    restored += (await Promise.all(batch.splice(0).map((file) => undelete(bucket, file)))).length;
-    fill(status, `Restoring: ${plural(restored, 'file')}.`);
-  };
-  await listDeleted(bucket, prefix, (file) => batch.push(file) < parallelRestores || flush());
-  await flush();
-  return restored;
-}
+// undeleteAll restores every deleted file under a prefix.
+const undeleteAll = (bucket, prefix, refresh) => startTransfer({
+  title: `Restore the deleted files in ${bucket}/${prefix}`,
+  verb: 'restored',
+  refresh,
+  async list(signal, show) {
+    const files = [];
+    await listDeleted(bucket, prefix, (file) => {
+      signal.throwIfAborted();
+      files.push(file);
+      show(`Counting: ${plural(files.length, 'file')}`);
+    });
+    return files;
+  },
+  process: (file) => undelete(bucket, file).then(() => true),
+});
 
 // deleted shows the deleted files under a prefix that can be restored.
 export async function deleted(bucket, prefix, again) {
   const gone = [];
   if (!await attempt(() => listDeleted(bucket, prefix, (file) => gone.push(file) < pageSize).then(() => true))) return;
-  const status = el('p', { class: 'dim', role: 'status' });
-  const restoreAll = async (button, close) => {
-    button.disabled = true;
-    await undeleteAll(bucket, prefix, status).then((n) => note(`${plural(n, 'file')} restored.`), (e) => note('Not all files were restored: ' + e.message, true));
+  const restoreAll = (close) => {
     close();
-    again();
+    undeleteAll(bucket, prefix, again);
   };
   const back = async (file, row) => {
     const done = await attempt(() => undelete(bucket, file).then(() => true), [named(file.key), ' restored.']);
@@ -117,6 +116,6 @@ export async function deleted(bucket, prefix, again) {
       return fill(row, el('td', { class: 'name' }, v.key.slice(prefix.length)), el('td', {}, dateTime(v.modified)),
         el('td', {}, el('button', { class: 'plain', onclick: () => back(v, row) }, 'Restore')));
     })))),
-    fill(status, gone.length === 0 ? 'No deleted file can be restored here. Buckets keep deleted files once Versioning is on.' : gone.length === pageSize ? `The first ${pageSize} deleted files are shown. Restore all also restores the others.` : ''),
-    el('div', { class: 'row' }, gone.length > 1 && el('button', { onclick: (e) => restoreAll(e.target, close) }, 'Restore all'), el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
+    el('p', { class: 'dim' }, gone.length === 0 ? 'No deleted file can be restored here. Buckets keep deleted files once Versioning is on.' : gone.length === pageSize ? `The first ${pageSize} deleted files are shown. Restore all also restores the others.` : ''),
+    el('div', { class: 'row' }, gone.length > 1 && el('button', { onclick: () => restoreAll(close) }, 'Restore all'), el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
 }

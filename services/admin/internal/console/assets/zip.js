@@ -1,46 +1,63 @@
-// Several objects as one archive, stored as they are. The browser puts it together.
-import { el, s3, bytes, note, plural } from './lib.js';
-import { crc32 } from './crc.js';
-import { archiveNames } from './text.js';
+// @ts-check
+// Downloads several files as one ZIP archive, which the browser puts together.
+import { el, s3, bytes, plural } from "./lib.js";
+import { crc32 } from "./crc.js";
+import { allFiles, describe } from "./selection.js";
+import { archiveNames } from "./text.js";
+import { startTransfer } from "./transferlist.js";
+import { archiveOf } from "./zipformat.js";
 
-const most = 2 * 1024 ** 3; // it is held by the browser, and sizes in the archive have 32 bits
+const maxBytes = 2 * 1024 ** 3; // the browser holds the whole archive
+const maxFiles = 20000;
+const downloadStartTime = 60000; // milliseconds
 
-function header(signature, fields, name) {
-  const b = new DataView(new ArrayBuffer(fields.reduce((n, [size]) => n + size, 4)));
-  b.setUint32(0, signature, true);
-  let at = 4;
-  for (const [size, value] of fields) {
-    if (size === 2) b.setUint16(at, value, true); else b.setUint32(at, value, true);
-    at += size;
-  }
-  return name ? [b.buffer, name] : [b.buffer];
+/**
+ * @param {Blob} archive
+ * @param {string} name
+ */
+function save(archive, name) {
+  const url = URL.createObjectURL(archive);
+  el("a", { href: url, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(url), downloadStartTime);
 }
 
-export async function pack(selected, bucket) {
-  const objects = selected.filter((o) => o.name || o.size > 0); // without the marker of the folder itself
-  const names = archiveNames(objects.map((o) => o.name));
-  const size = objects.reduce((n, o) => n + o.size, 0);
-  if (size > most) throw new Error(`ZIP downloads are limited to ${bytes(most)}; the selected files have ${bytes(size)}. For more, use aws s3 cp --recursive.`);
-  const parts = [];
-  const directory = [];
-  let offset = 0;
-  for (const [i, o] of objects.entries()) {
-    note(`${o.name} (${i + 1} of ${objects.length})`);
-    const r = await s3({ method: 'GET', bucket, key: o.key }).catch((e) => { throw new Error(`${o.name}: ${e.message}`); });
-    const body = new Uint8Array(await r.arrayBuffer());
-    const crc = crc32(body);
-    const name = new TextEncoder().encode(names[i]);
-    const common = [[2, 20], [2, 0x800], [2, 0], [2, 0], [2, 33], [4, crc], [4, body.length], [4, body.length], [2, name.length], [2, 0]];
-    const local = header(0x04034b50, common, name);
-    directory.push(...header(0x02014b50, [[2, 20], ...common, [2, 0], [2, 0], [2, 0], [4, 0], [4, offset]], name));
-    parts.push(...local, new Blob([body]));
-    offset += local.reduce((n, p) => n + p.byteLength, 0) + body.length;
-  }
-  const length = directory.reduce((n, p) => n + p.byteLength, 0);
-  const end = header(0x06054b50, [[2, 0], [2, 0], [2, objects.length], [2, objects.length], [4, length], [4, offset], [2, 0]]);
-  const url = URL.createObjectURL(new Blob([...parts, ...directory, ...end], { type: 'application/zip' }));
-  el('a', { href: url, download: bucket + '.zip' }).click();
-  const renamed = objects.filter((o, i) => o.name !== names[i]).length;
-  if (renamed > 0) note(`${plural(renamed, 'file')} with an unsafe path got another name in the archive.`, true);
-  setTimeout(() => URL.revokeObjectURL(url), 60000);
+/**
+ * downloadZip saves the archive only when it has every file.
+ * @param {import("./selection.js").Folder} folder
+ * @param {import("./listing.js").Entry[]} selection
+ */
+export function downloadZip({ bucket, prefix }, selection) {
+  /** @type {import("./zipformat.js").Member[]} */
+  const members = [];
+  let renamed = 0;
+
+  return startTransfer({
+    title: `Download ${describe(selection)} as ZIP`,
+    verb: "packed",
+    async list(signal, show) {
+      const listed = await allFiles(bucket, selection, { signal, show, limit: maxFiles });
+      const files = listed.filter((file) => file.key !== prefix || file.size > 0); // without the folder's own marker
+      const size = files.reduce((sum, file) => sum + file.size, 0);
+      if (size > maxBytes) {
+        throw new Error(
+          `The files have ${bytes(size)}, and the limit is ${bytes(maxBytes)}. Use aws s3 cp --recursive.`,
+        );
+      }
+
+      const names = archiveNames(files.map((file) => file.key.slice(prefix.length)));
+      renamed = files.filter((file, i) => file.key !== prefix + names[i]).length;
+      return files.map((file, index) => ({ ...file, index, name: names[index] }));
+    },
+    /** @param {import("./listing.js").Entry & { index: number, name: string }} file */
+    async process({ key, index, name, modified }, signal) {
+      const response = await s3({ method: "GET", bucket, key }, { signal });
+      const content = new Uint8Array(await response.arrayBuffer());
+      members[index] = { name, modified: new Date(modified), content: new Blob([content]), crc: crc32(content) };
+      return true;
+    },
+    complete() {
+      save(archiveOf(members), bucket + ".zip");
+      return renamed > 0 ? `${plural(renamed, "file")} with an unsafe path got another name in the archive.` : "";
+    },
+  });
 }
