@@ -18,12 +18,12 @@ var (
 	gmtZone = regexp.MustCompile(` GMT(?:([+-])(\d\d?)(:\d\d)?)?$`)
 )
 
-// Moment parses a time, or a date, which means midnight. Input without a time zone is interpreted
-// in the given location. Zone abbreviations are ambiguous, so only UTC, GMT and the abbreviations of
-// that location are accepted.
+// Moment parses a time in a form of ISO 8601, or in one that Hangar prints. A date means midnight.
+// Input without a time zone is interpreted in the given location. Zone abbreviations are ambiguous,
+// so only UTC, GMT and the abbreviations of that location are accepted.
 func Moment(text string, local *time.Location) (time.Time, error) {
 	plain := withNumericZone(strings.TrimSpace(text))
-	if t, err := time.ParseInLocation(time.DateOnly, plain, local); err == nil {
+	if t, ok := parseISO(plain, local); ok {
 		return t, nil
 	}
 

@@ -13,7 +13,6 @@ import (
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
-	"hangar.example/hangar.git/shared/domain/quantity"
 	"hangar.example/hangar.git/shared/rows/audit"
 )
 
@@ -39,13 +38,9 @@ func (f queryFlags) query(local *time.Location) (url.Values, error) {
 		if !q.Has(name) {
 			continue
 		}
-		at, err := quantity.Moment(q.Get(name), local)
-		if ago, notSpan := quantity.Span(q.Get(name)); notSpan == nil {
-			at = time.Now().Add(-ago)
-			err = nil
-		}
+		at, err := terminal.ParsePastTime(q.Get(name), time.Now(), local)
 		if err != nil {
-			return nil, command.UsageError(fmt.Errorf("--%s: %w, or a time span such as 12h", name, err))
+			return nil, command.UsageError(fmt.Errorf("--%s: %w", name, err))
 		}
 		q.Set(name, at.UTC().Format(time.RFC3339Nano))
 	}
