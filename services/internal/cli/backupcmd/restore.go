@@ -11,7 +11,6 @@ import (
 	"hangar.example/hangar.git/services/internal/backup"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
-	"hangar.example/hangar.git/shared/domain/quantity"
 )
 
 func restoreCommand(c *command.CLI) *cobra.Command {
@@ -85,12 +84,9 @@ func parseAsOf(s string, now time.Time) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
 	}
-	if d, err := terminal.ParseDuration(s); err == nil {
-		return now.Add(-d), nil
-	}
-	t, err := quantity.Moment(s, time.Local)
+	t, err := terminal.ParsePastTime(s, now, time.Local)
 	if err != nil {
-		return t, fmt.Errorf("--as-of: %w, or how long ago, such as 2d", err)
+		return t, fmt.Errorf("--as-of: %w", err)
 	}
 	return t, nil
 }
