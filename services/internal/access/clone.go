@@ -23,7 +23,7 @@ func decideBySources(v Directory, b *catalog.Bucket, k *catalog.Key, limit *poli
 			if verdict == policy.Denied || judge(limit, &r) == policy.Denied {
 				return refusal{cause: sourceDenies}
 			}
-			if i == 0 && verdict != policy.Allowed && matchesOnlyByName(v, b, k, ask, act, &r) {
+			if i == 0 && b.LimitsOlderKeys() && verdict != policy.Allowed && isUngrantedOlderKey(v, b, k, ask, act, &r) {
 				return refusal{cause: sourceNotGranted}
 			}
 		}
@@ -31,9 +31,9 @@ func decideBySources(v Directory, b *catalog.Bucket, k *catalog.Key, limit *poli
 	})
 }
 
-// matchesOnlyByName reports whether a key from before the clone has no permission on the source, and
-// nothing on the clone grants it access either. Its policy then merely matches the clone's name.
-func matchesOnlyByName(v Directory, b *catalog.Bucket, k *catalog.Key, ask *Ask, act *Act, r *policy.Request) bool {
+// isUngrantedOlderKey reports whether a key from before the clone has no permission on the source,
+// and no permission, ACL or bucket policy of the clone grants it access either.
+func isUngrantedOlderKey(v Directory, b *catalog.Bucket, k *catalog.Key, ask *Ask, act *Act, r *policy.Request) bool {
 	if k == nil || k.Created.After(b.Created) {
 		return false
 	}

@@ -56,12 +56,17 @@ func TestCloneInheritsDenials(t *testing.T) {
 
 	for _, c := range []struct {
 		key            catalog.Key
+		denialsOnly    bool
 		menu, contract bool
 	}{
-		{catalog.Key{ID: "granted"}, true, true},
-		{catalog.Key{ID: "denied by its policy", Policy: allowExcept(t, "*", "s3:*", "office/legal/*")}, true, false},
-		{catalog.Key{ID: "matches the name", Policy: allowExcept(t, "test*", "s3:*", "other")}, false, false},
+		{catalog.Key{ID: "granted"}, false, true, true},
+		{catalog.Key{ID: "denied by its policy", Policy: allowExcept(t, "*", "s3:*", "office/legal/*")}, false, true, false},
+		{catalog.Key{ID: "matches the name", Policy: allowExcept(t, "test*", "s3:*", "other")}, false, false, false},
+		{catalog.Key{ID: "names a new clone", Policy: allowExcept(t, "test*", "s3:*", "other")}, true, true, true},
+		{catalog.Key{ID: "names a new clone, and is denied", Policy: allowExcept(t, "test*", "s3:*", "office/legal/*")}, true, true, false},
+		{catalog.Key{ID: "unrelated"}, true, false, false},
 	} {
+		clone.Sources[0].DenialsOnly = c.denialsOnly
 		for key, want := range map[string]bool{"menu": c.menu, "legal/contract": c.contract, "payroll/may": false} {
 			_, err := Bucket(directory{bucket: clone}, &c.key, nil, &Ask{Bucket: "test", Need: Read, Action: "s3:GetObject", Key: key})
 			if (err == nil) != want {

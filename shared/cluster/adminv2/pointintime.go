@@ -36,6 +36,8 @@ type CloneInfo struct {
 	At            time.Time `json:"at,omitzero" jsonschema:"the requested time of an unfinished clone"`
 	Unfinished    bool      `json:"unfinished,omitempty"`
 	SourceDenials bool      `json:"sourceDenials,omitempty" jsonschema:"reads that the source denies are denied in the clone too"`
+
+	LimitsOlderKeys bool `json:"limitsOlderKeys,omitempty" jsonschema:"the clone was made at feature level 19: an older key that cannot read the source needs a permission or a bucket policy"`
 }
 
 // Clone is the body of CloneBucket.
@@ -63,4 +65,6 @@ type PointInTimePage struct {
 	RecentWrites  int64    `json:"recentWrites,omitempty" jsonschema:"the objects that clients have changed in the last minute"`
 	ActiveKeys    []string `json:"activeKeys,omitempty" jsonschema:"on the last page of a dry run: the keys that may write to the bucket and were used in the last minute"`
 	SourceDenials bool     `json:"sourceDenials,omitempty" jsonschema:"when a clone is finished: reads that the source denies are denied in the clone too"`
+
+	Readers []PrincipalAccess `json:"readers,omitzero" jsonschema:"when a clone is finished: everyone who can read or list it"`
 }

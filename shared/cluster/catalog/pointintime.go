@@ -29,13 +29,23 @@ type CloneSource struct {
 	Names []string `json:"names,omitempty"`
 	// Policy is the bucket policy, of which only the Deny statements count.
 	Policy *policy.Document `json:"policy,omitempty"`
+	// DenialsOnly is set in clones from the level feature.Choices on. See Bucket.LimitsOlderKeys.
+	DenialsOnly bool `json:"denialsOnly,omitempty"`
 }
 
+// LimitsOlderKeys reports whether b is a clone from feature level 19. A key that is older than such a
+// clone can read it through its own policy only if it can also read the source. These clones keep
+// that rule, so that an upgrade gives them no new reader.
+func (b *Bucket) LimitsOlderKeys() bool { return len(b.Sources) > 0 && !b.Sources[0].DenialsOnly }
+
 func (b *Bucket) sourcesLevel() feature.Level {
-	if len(b.Sources) > 0 {
+	switch {
+	case len(b.Sources) == 0:
+		return feature.Released
+	case b.LimitsOlderKeys():
 		return feature.ProtectedHistory
 	}
-	return feature.Released
+	return feature.Choices
 }
 
 // maxHistoryPrefixes bounds Bucket.PrefixHistoryFrom.

@@ -60,6 +60,11 @@ func DowngradeBucket(r Record, level feature.Level) (_ Record, removed []string,
 		b.Sources = nil
 		b.MergeHistoryPrefixes()
 	}
+	if level < feature.Choices {
+		for i := range b.Sources {
+			b.Sources[i].DenialsOnly = false // the rule of level 19 admits no further reader
+		}
+	}
 
 	r.Value, err = encodeRecord(b)
 	return r, removed, err

@@ -1,6 +1,7 @@
 package analyzer
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -62,4 +63,14 @@ func (a *Analyzer) ActiveWriters(b *catalog.Bucket, since time.Time, lastUse fun
 		}
 	}
 	return names
+}
+
+// Readers lists the principals that may read or list objects of b.
+func (a *Analyzer) Readers(ctx context.Context, b *catalog.Bucket) ([]adminv2.PrincipalAccess, error) {
+	reads := func(g adminv2.AccessGrant) bool {
+		return slices.Contains(g.Permissions, "read") || slices.Contains(g.Permissions, "list")
+	}
+
+	all, err := a.Bucket(ctx, b, slices.Concat(a.Keys(), a.Tokens())...)
+	return slices.DeleteFunc(all.Principals, func(p adminv2.PrincipalAccess) bool { return !slices.ContainsFunc(p.Grants, reads) }), err
 }

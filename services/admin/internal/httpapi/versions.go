@@ -75,7 +75,14 @@ func cloneBucket(c call, in adminv2.Clone) (out adminv2.PointInTimePage, err err
 	if err != nil {
 		return out, err
 	}
-	return c.s.ops.Buckets.Clone(c.ctx, id, in)
+
+	out, err = c.s.ops.Buckets.Clone(c.ctx, id, in)
+	if clone := c.s.ops.View().Alias(in.Name); err == nil && clone != nil && in.Finish {
+		a := c.analyzer()
+		a.Brief = true
+		out.Readers, err = a.Readers(c.ctx, clone)
+	}
+	return out, err
 }
 
 func inspectObject(c call) (out adminv2.InspectedObject, err error) {

@@ -55,9 +55,9 @@ func DescribeBucket(v *control.View, b *catalog.Bucket) adminv2.BucketInfo {
 func DescribeClone(v *control.View, b *catalog.Bucket) *adminv2.CloneInfo {
 	switch {
 	case b.Cloning != nil:
-		return &adminv2.CloneInfo{Source: v.BucketLabel(b.Cloning.Source), At: b.Cloning.At, Unfinished: true, SourceDenials: len(b.Sources) > 0}
+		return &adminv2.CloneInfo{Source: v.BucketLabel(b.Cloning.Source), At: b.Cloning.At, Unfinished: true, SourceDenials: len(b.Sources) > 0, LimitsOlderKeys: b.LimitsOlderKeys()}
 	case len(b.Sources) > 0:
-		return &adminv2.CloneInfo{Source: v.BucketLabel(b.Sources[0].ID), SourceDenials: true}
+		return &adminv2.CloneInfo{Source: v.BucketLabel(b.Sources[0].ID), SourceDenials: true, LimitsOlderKeys: b.LimitsOlderKeys()}
 	}
 	return nil
 }

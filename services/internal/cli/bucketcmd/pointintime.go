@@ -3,8 +3,6 @@ package bucketcmd
 import (
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,7 +16,6 @@ import (
 	"hangar.example/hangar.git/services/internal/cli/terminal"
 	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/domain/quantity"
 )
 
 // pastTime is a flag that takes a time, or a duration before now.
@@ -28,28 +25,11 @@ func (pastTime) Type() string   { return "time" }
 func (pastTime) String() string { return "" }
 
 func (f pastTime) Set(text string) (err error) {
-	if ago, err := parseAge(text); err == nil {
-		*f.to = simtime.Now().Add(-ago)
-		return nil
+	*f.to, err = terminal.ParsePastTime(text, simtime.Now(), time.Local)
+	if err == nil && f.to.Unix() <= 0 {
+		return errors.New("want a time after 1970-01-01")
 	}
-	if *f.to, err = quantity.Moment(text, time.Local); err != nil || f.to.Unix() <= 0 {
-		return errors.New(`want a time such as "2027-01-31 12:00" or 2027-01-31T12:00:00Z, or a duration before now such as 2h`)
-	}
-	return nil
-}
-
-// parseAge parses a duration, or an age as terminal.Page.Since prints it.
-func parseAge(text string) (time.Duration, error) {
-	if text == "now" {
-		return 0, nil
-	}
-
-	text = strings.TrimSuffix(text, " ago")
-	if number, ok := strings.CutSuffix(strings.TrimSuffix(text, "s"), " month"); ok {
-		months, err := strconv.ParseUint(number, 10, 8)
-		return time.Duration(months) * 30 * 24 * time.Hour, err
-	}
-	return quantity.Span(text)
+	return err
 }
 
 func exactTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
@@ -63,7 +43,7 @@ func bucketClone(c *command.CLI) *cobra.Command {
 were at an earlier time. The buckets share blocks on disk, but are independent.
 Old versions, locks, ACLs, permissions and K2V items are not copied, and of the
 settings only default encryption is. Reads that BUCKET denies are denied in the clone
-too. Repeat the command to resume it.`,
+too. The command lists who can read the clone. Repeat it to resume an unfinished one.`,
 		Example: "  hangar bucket clone photos test\n  hangar bucket clone photos yesterday --at 1d",
 		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			in.BucketID, in.Name = b.ID, args[1]
@@ -78,6 +58,7 @@ too. Repeat the command to resume it.`,
 				var last adminv2.PointInTimePage
 				last, err = request("")
 				result.SourceDenials = last.SourceDenials
+				result.Readers = last.Readers
 				next = "Grant access with: hangar bucket allow " + shell.Quote(in.Name) + " KEY --read --write"
 			}
 
@@ -94,12 +75,25 @@ too. Repeat the command to resume it.`,
 				if in.Finish && !result.SourceDenials {
 					p.Line(terminal.Warn("Below feature level 19, a clone does not inherit denials."), " Check its access with: hangar bucket info ", shell.Quote(in.Name))
 				}
+				printReaders(p, in.Name, result.Readers)
 				p.Line(next)
 			})
 		}),
 	}
 	cmd.Flags().Var(pastTime{&in.At}, "at", "a time (local unless it has a zone), or a duration before now such as 2h; needs versioning")
 	return cmd
+}
+
+// printReaders lists the readers of a clone. The list is nil if the clone is unfinished, or if the
+// server is too old to send it.
+func printReaders(p *terminal.Page, name string, readers []adminv2.PrincipalAccess) {
+	switch {
+	case len(readers) > 0:
+		p.Line(terminal.Strong("Readers of " + name + ":"))
+		p.Table(command.AccessTable(readers))
+	case readers != nil:
+		p.Line("No key can read ", name, " yet.")
+	}
 }
 
 // allPages requests every page of a rewind or a clone, shows progress, and sums up the outcomes.
@@ -155,6 +149,9 @@ func printResult(c *command.CLI, cmd *cobra.Command, result adminv2.PointInTimeP
 
 // cloneText describes the origin of a clone.
 func cloneText(b adminv2.BucketInfo) any {
+	if !b.Clone.Unfinished && b.Clone.LimitsOlderKeys {
+		return b.Clone.Source + ", whose denials of reads apply here too; older keys that cannot read it need hangar bucket allow"
+	}
 	if !b.Clone.Unfinished {
 		return b.Clone.Source + ", whose denials of reads apply here too"
 	}

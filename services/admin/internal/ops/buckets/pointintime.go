@@ -23,7 +23,7 @@ const maxCloneDepth = 16
 // Clone clones one page of a bucket, and creates the clone unless it resumes an unfinished one.
 // Errors: those of Rewind, and AlreadyExists.
 func (o *Ops) Clone(ctx context.Context, id object.BucketID, in adminv2.Clone) (none adminv2.PointInTimePage, _ error) {
-	r := pointintime.Request{Bucket: id, At: in.At, Started: o.Now().UTC(), After: in.After}
+	r := pointintime.Request{Bucket: id, At: in.At, Started: o.DataTime().UTC(), After: in.After}
 	source, err := o.pointInTimeSource(ctx, r)
 	if err = cmp.Or(err, catalog.ValidBucketName(in.Name), o.Fresh(ctx)); err != nil {
 		return none, err
@@ -63,7 +63,9 @@ func (o *Ops) createClone(ctx context.Context, source *catalog.Bucket, name stri
 	in := control.NewBucket{Name: name, Keys: o.ownedToo(nil), Settings: o.DefaultSettings(), Cloning: &cloning}
 	in.Settings.Encryption = source.Encryption
 	if v := o.View(); v.Cluster.Level >= feature.ProtectedHistory {
-		in.Sources = append([]catalog.CloneSource{{ID: source.ID, Names: v.GlobalAliases(source.ID), Policy: source.Policy}}, source.Sources...)
+		nearest := catalog.CloneSource{ID: source.ID, Names: v.GlobalAliases(source.ID), Policy: source.Policy}
+		nearest.DenialsOnly = v.Cluster.Level >= feature.Choices
+		in.Sources = append([]catalog.CloneSource{nearest}, source.Sources...)
 	}
 	if len(in.Sources) > maxCloneDepth {
 		return nil, fault.New(fault.Invalid, "the source already inherits the denials of %d buckets: review its access, then run hangar bucket set --drop-source-denials on it", maxCloneDepth)
@@ -86,7 +88,7 @@ func (o *Ops) DropSourceDenials(ctx context.Context, id object.BucketID) (ops.Re
 // pointInTimeSource validates a request, and returns the bucket that it reads.
 func (o *Ops) pointInTimeSource(ctx context.Context, r pointintime.Request) (*catalog.Bucket, error) {
 	b, _, err := o.Store.Bucket(ctx, r.Bucket)
-	switch now := o.Now(); {
+	switch now := o.DataTime(); {
 	case err != nil:
 		return nil, err
 	case max(len(r.Prefix), len(r.After)) > object.MaxKeyBytes:
@@ -114,7 +116,7 @@ func (o *Ops) runPage(ctx context.Context, b *catalog.Bucket, r pointintime.Requ
 		out.RecentWrites = page.RecentWrites
 		out.AddedVersions, out.AddedBytes = pointintime.Added(page.Outcomes)
 	}
-	if start := b.HistoryStart(r.Prefix, o.Now()); !r.At.IsZero() && r.At.Before(start) {
+	if start := b.HistoryStart(r.Prefix, o.DataTime()); !r.At.IsZero() && r.At.Before(start) {
 		out.IncompleteBefore = start
 	}
 	return out, err

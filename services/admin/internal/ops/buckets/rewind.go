@@ -30,7 +30,7 @@ func (o *Ops) Rewind(ctx context.Context, id object.BucketID, in adminv2.Rewind)
 		return o.runPage(ctx, b, r)
 	}
 
-	if err := o.records(id).BeginPage(ctx, r, o.Now()); err != nil {
+	if err := o.records(id).BeginPage(ctx, r, o.DataTime()); err != nil {
 		return none, err
 	}
 	out, err := o.runPage(ctx, b, r)
@@ -38,7 +38,7 @@ func (o *Ops) Rewind(ctx context.Context, id object.BucketID, in adminv2.Rewind)
 		return none, err
 	}
 	page := pointintime.Page{Outcomes: out.Outcomes, Next: out.Next}
-	return out, o.records(id).EndPage(ctx, r, o.Now(), page, out.IncompleteBefore.IsZero())
+	return out, o.records(id).EndPage(ctx, r, o.DataTime(), page, out.IncompleteBefore.IsZero())
 }
 
 func validateRewind(in adminv2.Rewind) error {
@@ -55,7 +55,7 @@ func validateRewind(in adminv2.Rewind) error {
 // rewindRequest completes a request from the record of the rewind that it resumes or undoes.
 func (o *Ops) rewindRequest(ctx context.Context, id object.BucketID, in adminv2.Rewind) (pointintime.Request, error) {
 	r := pointintime.Request{
-		Bucket: id, At: in.To, Started: cmp.Or(in.Started, o.Now().UTC()), Prefix: in.Prefix, After: in.After, DryRun: in.DryRun, Quick: in.Quick,
+		Bucket: id, At: in.To, Started: cmp.Or(in.Started, o.DataTime().UTC()), Prefix: in.Prefix, After: in.After, DryRun: in.DryRun, Quick: in.Quick,
 	}
 
 	if jobID := cmp.Or(in.Resume, in.Undo); jobID != "" {
