@@ -1,116 +1,97 @@
 package pointintime
 
 import (
-	"cmp"
 	"context"
-	"hash/crc32"
-	"slices"
-	"strconv"
+	"encoding/json"
+	"fmt"
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
 const (
-	// erasureShards is the number of rows per bucket, so that concurrent deletions rarely conflict. It
-	// is part of the stored format.
-	erasureShards    = 64
-	erasuresPerShard = 8
+	// erasureSub begins the RowKey.Sub of every erasure, and is part of the stored format.
+	erasureSub = "erased "
+	// afterErasures sorts after all erasures of an object.
+	afterErasures = erasureSub + "~"
 )
 
-// Erasure keeps the gaps of an object that has lost all its versions, and with them its row. Without
-// it, a rewind could not know that the object ever existed.
+// Erasure records a permanent deletion that the object's row cannot describe: the object has lost
+// all its versions, and with them its row, or it has lost a delete marker. Each erasure is an
+// immutable row, which is kept for as long as the bucket's history reaches back to it.
 type Erasure struct {
-	Key string `json:"key"`
-	// IsPrefix is set if the erasure stands for several objects, whose keys begin with Key.
-	IsPrefix bool       `json:"isPrefix,omitempty"`
-	Gap      record.Gap `json:"gap"`
+	Gap record.Gap `json:"gap"`
+	// Marker is set if a delete marker was the latest version from Gap.Oldest until Gap.Deleted, so
+	// that the object did not exist.
+	Marker bool `json:"marker,omitempty"`
 }
 
-// Matches reports whether the erasure may stand for the object with the given key.
-func (e Erasure) Matches(key string) bool {
-	return key == e.Key || e.IsPrefix && strings.HasPrefix(key, e.Key)
+// IsErasure reports whether a row holds an Erasure. The row has the bucket and the key of its object.
+func IsErasure(key metaapi.RowKey) bool {
+	return key.Table == metaapi.Logs && strings.HasPrefix(key.Sub, erasureSub)
 }
 
-func (r Records) erasureRow(shard int) metaapi.RowKey { return r.row("erased " + strconv.Itoa(shard)) }
-
-func (r Records) erasureRows() (all []metaapi.RowKey) {
-	for shard := range erasureShards {
-		all = append(all, r.erasureRow(shard))
-	}
-	return all
+// DecodeErasure decodes the head of an erasure's row. Errors: Corrupt.
+func DecodeErasure(head []byte) (Erasure, error) {
+	var e Erasure
+	err := json.Unmarshal(head, &e)
+	return e, fault.Wrap(fault.Corrupt, err, "the record of an erased object")
 }
 
-// AddErasure records that an object has lost all its versions.
-func (r Records) AddErasure(ctx context.Context, key string, gap record.Gap) error {
-	shard := int(crc32.ChecksumIEEE([]byte(key)) % erasureShards)
-	return updateList(ctx, r.Rows, r.erasureRow(shard), func(all []Erasure) []Erasure {
-		all = append(all, Erasure{Key: key, Gap: gap})
-		if len(all) > erasuresPerShard {
-			return mergeClosest(all)
-		}
-		return all
-	})
-}
-
-// mergeClosest merges two erasures. The result casts doubt on all keys with their common prefix, and
-// on all times between their gaps, so the choice keeps both small.
-func mergeClosest(all []Erasure) []Erasure {
-	slices.SortStableFunc(all, func(a, b Erasure) int { return cmp.Compare(a.Gap.Deleted, b.Gap.Deleted) })
-
-	i, j, prefix := closestPair(all, func(older, newer Erasure) bool { return newer.Gap.Oldest <= older.Gap.Deleted })
-	if prefix == "" { // most rewinds go to a recent time, so the newer half stays precise
-		i, j, prefix = closestPair(all[:len(all)/2+1], func(_, _ Erasure) bool { return true })
+// AddErasure stores an erasure. It is idempotent, and needs the level feature.Choices.
+func (r Records) AddErasure(ctx context.Context, key string, e Erasure) error {
+	head, err := json.Marshal(e)
+	if err != nil {
+		return err
 	}
 
-	a, b := all[i], all[j]
-	all[i] = Erasure{Key: prefix, IsPrefix: a.IsPrefix || b.IsPrefix || a.Key != b.Key, Gap: a.Gap.Union(b.Gap)}
-	return slices.Delete(all, j, j+1)
+	sub := fmt.Sprintf("%s%d %d %t", erasureSub, e.Gap.Deleted, e.Gap.Newest, e.Marker)
+	row := metaapi.RowKey{Table: metaapi.Logs, Bucket: r.Bucket, Key: key, Sub: sub}
+	_, err = r.Rows.Put(ctx, row, &metaapi.Value{Head: head})
+	return err
 }
 
-// closestPair returns the eligible pair with the longest common prefix, or the first two erasures if
-// no such pair has one.
-func closestPair(all []Erasure, eligible func(older, newer Erasure) bool) (first, second int, prefix string) {
-	second = 1
-	for j, newer := range all {
-		for i, older := range all[:j] {
-			if common := commonPrefix(older.Key, newer.Key); len(common) > len(prefix) && eligible(older, newer) {
-				first, second = i, j
-				prefix = common
-			}
-		}
+// ErasurePage holds the erasures of a range of keys that concern one point in time.
+type ErasurePage struct {
+	ByKey map[string][]Erasure
+	// Last is the last key of the range, or empty if the range has no end.
+	Last string
+}
+
+// Erasures reads the erasures that concern time t, for the next keys after the given one. A page
+// examines about metaapi.MaxScanLimit rows, but never ends within the rows of one key.
+func (r Records) Erasures(ctx context.Context, prefix, after string, t time.Time) (ErasurePage, error) {
+	out := ErasurePage{ByKey: map[string][]Erasure{}}
+	rows := metaapi.Range{Table: metaapi.Logs, Bucket: r.Bucket, Prefix: prefix, Limit: metaapi.MaxScanLimit}
+	if after != "" {
+		rows.FromKey, rows.FromSub = after, afterErasures
 	}
-	return first, second, prefix
-}
 
-func compareKeys(a, b Erasure) int { return strings.Compare(a.Key, b.Key) }
-
-func commonPrefix(a, b string) string {
-	n := 0
-	for n < min(len(a), len(b)) && a[n] == b[n] {
-		n++
-	}
-	return strings.ToValidUTF8(a[:n], "") // n may be within a character
-}
-
-// Erasures returns the erased objects under a prefix that may have existed at time t, sorted by key.
-func (r Records) Erasures(ctx context.Context, prefix string, t time.Time) ([]Erasure, error) {
-	var found []Erasure
-	for _, got := range r.Rows.GetMany(ctx, r.erasureRows()) {
-		all, err := decodeList[Erasure](got.Row, got.Err)
+	for {
+		page, err := r.Rows.Scan(ctx, rows)
 		if err != nil {
-			return nil, err
+			return out, err
 		}
 
-		for _, e := range all {
-			if e.Gap.Hides(uint64(t.UnixMicro()), nil) && (strings.HasPrefix(e.Key, prefix) || e.Matches(prefix)) {
-				found = append(found, e)
+		for _, row := range page.Entries {
+			e, err := DecodeErasure(row.Head)
+			if err != nil {
+				return out, err
 			}
+			if e.Gap.Hides(uint64(t.UnixMicro()), nil) {
+				out.ByKey[row.Key] = append(out.ByKey[row.Key], e)
+			}
+			rows.FromKey, rows.FromSub = row.Key, row.Sub
 		}
-	}
+		if !page.More {
+			return out, nil
+		}
 
-	slices.SortFunc(found, compareKeys)
-	return found, nil
+		out.Last = rows.FromKey
+		rows.Key = out.Last
+		rows.FromExcluded = true
+	}
 }

@@ -10,8 +10,8 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
-// Records stores the rewinds and the erased objects of a bucket, in a fixed number of rows that each
-// hold a bounded JSON list. Backups do not include them. Errors: Corrupt, and those of Rows.
+// Records stores the rewinds and the erased objects of a bucket. Backups do not include them.
+// Errors: Corrupt, and those of Rows.
 type Records struct {
 	Rows   metaapi.Rows
 	Bucket object.BucketID
@@ -21,14 +21,15 @@ var recordsBucket = metaapi.LogBucket("history")
 
 // IsRecord reports whether a row belongs to Records.
 func IsRecord(key metaapi.RowKey) bool {
-	return key.Table == metaapi.Logs && key.Bucket == recordsBucket
+	return key.Table == metaapi.Logs && key.Bucket == recordsBucket || IsErasure(key)
 }
 
 func (r Records) row(name string) metaapi.RowKey {
 	return metaapi.RowKey{Table: metaapi.Logs, Bucket: recordsBucket, Key: r.Bucket.String() + " " + name}
 }
 
-// Delete removes the records of a deleted bucket.
+// Delete removes the records of a deleted bucket. Its erasures can be many, and are left to the
+// versions repair.
 func (r Records) Delete(ctx context.Context) error {
 	var errs []error
 	keys := append(r.erasureRows(), r.row(jobsRow))

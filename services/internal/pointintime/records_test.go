@@ -14,15 +14,15 @@ import (
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
-func TestErasuresStayBoundedAndWithinTheirFolder(t *testing.T) {
+func TestMergedErasuresStayBoundedAndWithinTheirFolder(t *testing.T) {
 	r := Records{Rows: metatest.NewRows(), Bucket: object.NewBucketID()}
-	require.NoError(t, r.AddErasure(t.Context(), "docs/old", record.Gap{Oldest: 1, Newest: 1, Deleted: 2}))
+	require.NoError(t, r.AddMergedErasure(t.Context(), "docs/old", record.Gap{Oldest: 1, Newest: 1, Deleted: 2}))
 	const purged = 1500
 	for i := range purged {
-		require.NoError(t, r.AddErasure(t.Context(), "tmp/"+strconv.Itoa(i), record.Gap{Oldest: 1, Newest: 1, Deleted: 9}))
+		require.NoError(t, r.AddMergedErasure(t.Context(), "tmp/"+strconv.Itoa(i), record.Gap{Oldest: 1, Newest: 1, Deleted: 9}))
 	}
-	under := func(prefix string) []Erasure {
-		found, err := r.Erasures(t.Context(), prefix, time.UnixMicro(5))
+	under := func(prefix string) []MergedErasure {
+		found, err := r.MergedErasures(t.Context(), prefix, time.UnixMicro(5))
 		require.NoError(t, err)
 		return found
 	}
@@ -33,7 +33,7 @@ func TestErasuresStayBoundedAndWithinTheirFolder(t *testing.T) {
 	}
 	for i := range purged {
 		key := "tmp/" + strconv.Itoa(i)
-		if !slices.ContainsFunc(all, func(e Erasure) bool { return e.Matches(key) }) {
+		if !slices.ContainsFunc(all, func(e MergedErasure) bool { return e.Matches(key) }) {
 			t.Fatalf("want an erasure that covers %s", key)
 		}
 	}
@@ -44,7 +44,7 @@ func TestErasuresStayBoundedAndWithinTheirFolder(t *testing.T) {
 	}
 }
 
-func TestErasuresCastNoDoubtOnTheTimeBetweenThem(t *testing.T) {
+func TestMergedErasuresCastNoDoubtOnTheTimeBetweenThem(t *testing.T) {
 	for name, c := range map[string]struct {
 		folder          string
 		lifetime, later uint64
@@ -57,13 +57,13 @@ func TestErasuresCastNoDoubtOnTheTimeBetweenThem(t *testing.T) {
 			for i := range count {
 				written := from + 2*i
 				key := fmt.Sprintf("%s%.4x", c.folder, sha256.Sum256(fmt.Append(nil, written)))
-				require.NoError(t, r.AddErasure(t.Context(), key, record.Gap{Oldest: written, Newest: written, Deleted: written + c.lifetime}))
+				require.NoError(t, r.AddMergedErasure(t.Context(), key, record.Gap{Oldest: written, Newest: written, Deleted: written + c.lifetime}))
 			}
 		}
 		erase(1, 1000)
 		erase(20_000, c.later)
 
-		found, err := r.Erasures(t.Context(), "", time.UnixMicro(10_000))
+		found, err := r.MergedErasures(t.Context(), "", time.UnixMicro(10_000))
 		require.NoError(t, err)
 		if len(found) > 0 {
 			t.Errorf("%s: got %d erasures for a time without objects, want none", name, len(found))

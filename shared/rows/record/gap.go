@@ -9,7 +9,7 @@ import (
 // Gap stands for permanently deleted versions of an object. Without it, an object whose older
 // version has expired would look like a new object. All times are Unix microseconds.
 type Gap struct {
-	// Oldest and Newest bound the times at which the versions were written.
+	// Oldest is the lowest HistoryMicros of the versions, and Newest the highest WrittenMicros.
 	Oldest, Newest uint64
 	// Deleted is the time of the last deletion.
 	Deleted uint64

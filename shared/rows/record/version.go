@@ -33,7 +33,7 @@ type Attributes struct {
 	// Changed records when the tags and locks were last changed.
 	Changed Stamps
 	// Arrived is when this store received the version by replication, import or restore, in
-	// microseconds since 1970. Arrived is 0 for any other version.
+	// microseconds since 1970. Another version has it only if its Serial was ahead of the clock.
 	Arrived uint64
 	// ByArrival is set if a rewind counts the version from its arrival, not from its original time.
 	ByArrival bool

@@ -39,6 +39,7 @@ func (s Store) asOf(ctx context.Context, at Location, t time.Time, byArrival boo
 		}
 
 		state.Latest = c.Latest()
+		now := s.Now()
 		state.Then, err = c.newest(func(h *record.ObjectHead) bool {
 			if byArrival && h.ByArrival && h.Arrived > micros {
 				return false
@@ -46,9 +47,10 @@ func (s Store) asOf(ctx context.Context, at Location, t time.Time, byArrival boo
 
 			// A time that the user has copied from a listing selects that version, although the
 			// version was committed a moment later.
-			listed := h.Modified.Equal(t) && h.WrittenMicros() < micros+uint64(time.Second.Microseconds())
-			existed := listed || h.WrittenMicros() <= micros
-			state.Null = state.Null || !existed && !h.Named
+			written := h.OriginMicros(now)
+			listed := h.Modified.Equal(t) && written < micros+uint64(time.Second.Microseconds())
+			existed := listed || written <= micros
+			state.Null = state.Null || !existed && !h.Named && !h.ByArrival // a replica overwrites nothing
 			return existed
 		})
 
@@ -85,7 +87,7 @@ func (s Store) BeforeRewind(ctx context.Context, at Location, rewind uint32, not
 		})
 
 		// A rewind never adds the first version of an object.
-		state.Gap = added != nil && (state.Then == nil || c.hasGap(added.Serial, state.Then))
+		state.Gap = added != nil && (state.Then == nil || c.hasGap(added.ArrivalMicros(s.Now()), state.Then))
 		return state, err
 	})
 	return added, state, err
@@ -107,7 +109,7 @@ func (c *Change) Erased() (all record.Gap, erased bool, _ error) {
 
 	for _, g := range c.object.Gaps {
 		if before.Marker && g.Newest <= before.Serial { // the object was deleted anyway from then on
-			g.Deleted = min(g.Deleted, before.Serial)
+			g.Deleted = min(g.Deleted, before.HistoryMicros(c.s.Now()))
 		}
 		if g.Oldest >= g.Deleted {
 			continue

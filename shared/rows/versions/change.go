@@ -128,9 +128,13 @@ func indexOf(all []record.ObjectHead, n record.VersionName) int {
 // version. If head.Apart is set, the caller must already have stored the content with
 // Store.ContentRow. Errors: ErrLocked.
 func (c *Change) Put(head record.ObjectHead, content []byte) error {
-	head.Serial = uint64(max(c.s.Now().UnixMicro(), 1))
+	now := uint64(max(c.s.Now().UnixMicro(), 1))
+	head.Serial = now
 	if newest := c.Latest(); newest != nil {
 		head.Serial = max(head.Serial, newest.Serial+1)
+	}
+	if head.Serial > now && head.Named && c.s.Gaps != nil && c.s.Gaps() {
+		head.Arrived = now // the serial orders this version, but does not date it
 	}
 	if !head.Named {
 		if _, err := c.Remove(record.VersionName{}, false); err != nil && !errors.Is(err, ErrNoSuchVersion) {
@@ -222,8 +226,8 @@ func (c *Change) Remove(n record.VersionName, bypass bool) (record.ObjectHead, e
 
 	c.removed = append(c.removed, gone)
 	if c.s.Gaps != nil && c.s.Gaps() {
-		written := gone.WrittenMicros()
-		c.object.AddGap(record.Gap{Oldest: written, Newest: written, Deleted: uint64(c.s.Now().UnixMicro())})
+		now := c.s.Now()
+		c.object.AddGap(record.Gap{Oldest: gone.HistoryMicros(now), Newest: gone.WrittenMicros(), Deleted: uint64(now.UnixMicro())})
 	}
 	if gone.Apart || gone.Named && !gone.Marker {
 		c.released = append(c.released, gone.Version)

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -147,7 +148,11 @@ func (o *Objects) undelete(ctx context.Context, at versions.Location) (bool, err
 	store := o.versions()
 	store.Gaps = func() bool { return o.Mirror.View().Cluster.Level >= feature.Rewind }
 	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: copies.Notes(teller.Notes())}.Bind(store.Rows)
+
+	var last *versions.Change
+	began := store.Now()
 	out, err := store.Update(ctx, at, copies.Deciding(teller.Deciding(func(c *versions.Change) error {
+		last = c
 		if c.Latest() == nil || !c.Latest().Marker {
 			return errNotDeleted
 		}
@@ -169,6 +174,13 @@ func (o *Objects) undelete(ctx context.Context, at versions.Location) (bool, err
 	}
 	if err := o.versions().Tidy(ctx, out); err != nil {
 		o.Log.WarnContext(ctx, "cannot remove the rows of delete markers; the versions repair will remove them", "error", err)
+	}
+
+	if o.Mirror.View().Cluster.Level >= feature.Choices {
+		records := pointintime.Records{Rows: o.Rows, Bucket: at.Bucket}
+		if err := records.RecordRemovals(ctx, at.Key, last, began); err != nil {
+			o.Log.WarnContext(ctx, "cannot record an undeletion; a rewind will report the object's history as incomplete", "error", err)
+		}
 	}
 	return true, nil
 }

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -54,8 +55,8 @@ func (s *alterer) Alter(ctx context.Context, at Location, to Alteration) (Info, 
 		}
 		head = *found
 		return c.Alter(head.Name(), func(a *record.Attributes) error {
-			err := to.apply(a, tags, c.RetentionTime(a.Retention))
 			s.stampChanges(at, a, to)
+			err := to.apply(a, tags, c.RetentionTime(a.Retention))
 			head.Attributes = *a
 			return err
 		})
@@ -120,13 +121,14 @@ func mayRetain(have, want Retention, now time.Time, bypass bool) bool {
 }
 
 // stampChanges records when each altered attribute changed, so that replicating stores can tell
-// which value is newer.
+// which value is newer. It precedes the alteration. Tags that stay the same keep their timestamp,
+// because a rewind reports every later one.
 func (s *alterer) stampChanges(at Location, a *record.Attributes, to Alteration) {
 	if !s.versioning(at.Bucket).Visible() || s.cfg.Replicas != nil && s.cfg.Replicas() != nil {
 		return
 	}
 	now := uint64(s.cfg.Now().UnixMicro())
-	if to.Tags != nil {
+	if to.Tags != nil && !s.hasTags(at, a, *to.Tags) {
 		a.Changed.Tags = max(now, a.Changed.Tags+1)
 	}
 	if to.Retention != nil {
@@ -135,4 +137,12 @@ func (s *alterer) stampChanges(at Location, a *record.Attributes, to Alteration)
 	if to.Hold != nil {
 		a.Changed.Hold = max(now, a.Changed.Hold+1)
 	}
+}
+
+// hasTags reports whether a version has exactly the given tags, in any order. Tags that cannot be
+// decrypted count as different, so that they can be replaced.
+func (s *alterer) hasTags(at Location, a *record.Attributes, want []Tag) bool {
+	have, err := s.sealer.openTags(at.Bucket, a.Tags)
+	dropped := func(t Tag) bool { return !slices.Contains(want, t) }
+	return err == nil && len(have) == len(want) && !slices.ContainsFunc(have, dropped)
 }

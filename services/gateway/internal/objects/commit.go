@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -189,6 +190,7 @@ func (s *committer) change(ctx context.Context, at Location, decide func(*versio
 	store.Rows = teller.rows()
 
 	var last *versions.Change
+	began := s.cfg.Now()
 	out, err := store.Update(ctx, at.object(), teller.Deciding(func(c *versions.Change) error {
 		last = c
 		if err := s.checker.authorizeChange(ctx, at, c); err != nil {
@@ -202,7 +204,7 @@ func (s *committer) change(ctx context.Context, at Location, decide func(*versio
 	clean, done := cleanupContext(ctx)
 	defer done()
 	s.logCleanup(ctx, "cannot remove the rows of a deleted version; the versions repair will remove them", s.internal.versions.Tidy(clean, out))
-	s.logCleanup(ctx, "cannot record that an object has lost all versions; a rewind will not report it", s.recordErasure(clean, at, last))
+	s.logCleanup(ctx, "cannot record that an object has lost all versions; a rewind will not report it", s.recordErasure(clean, at, last, began))
 	for i := range out.Removed {
 		s.collector.released(at, &out.Removed[i], out.Settled != nil)
 	}
@@ -211,13 +213,23 @@ func (s *committer) change(ctx context.Context, at Location, decide func(*versio
 	})
 }
 
-// recordErasure saves the gaps of an object if a committed change has removed its last version.
-func (s *committer) recordErasure(ctx context.Context, at Location, c *versions.Change) error {
+// recordErasure saves the facts that a rewind needs about the versions that a committed change has
+// removed.
+func (s *committer) recordErasure(ctx context.Context, at Location, c *versions.Change, began time.Time) error {
+	if len(c.Removed()) == 0 || s.versioning(at.Bucket) != Enabled || s.cfg.Erasures == nil || !s.cfg.Erasures() {
+		return nil
+	}
+
+	records := pointintime.Records{Rows: &s.internal.rows, Bucket: at.Bucket}
+	if s.cfg.ExactErasures != nil && s.cfg.ExactErasures() {
+		return records.RecordRemovals(ctx, at.Key, c, began)
+	}
+
 	gap, erased, err := c.Erased()
-	if !erased || s.versioning(at.Bucket) != Enabled || s.cfg.Erasures == nil || !s.cfg.Erasures() {
+	if !erased {
 		return err
 	}
-	return pointintime.Records{Rows: &s.internal.rows, Bucket: at.Bucket}.AddErasure(ctx, at.Key, gap)
+	return records.AddMergedErasure(ctx, at.Key, gap)
 }
 
 // putVersion makes the given head and body the latest version of an object, if the preconditions

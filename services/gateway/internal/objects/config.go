@@ -85,7 +85,8 @@ type Config struct {
 	// Identities and Gaps are as in versions.Store.
 	Identities, Gaps func() bool
 	// Erasures reports whether objects that lose all their versions are recorded; nil means never.
-	Erasures func() bool
+	// ExactErasures reports whether each of them gets a record of its own.
+	Erasures, ExactErasures func() bool
 	// BlockPrefixes reports whether new rows get record.ObjectHead.Prefixes; nil means never.
 	BlockPrefixes func() bool
 	// Encryption says whether content may be encrypted with keys of clients yet; nil means

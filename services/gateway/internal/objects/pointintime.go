@@ -27,18 +27,16 @@ type pointInTime struct {
 	*rewinder
 	pointintime.Request
 	historyStart func(key string, now time.Time) time.Time
-	// erasures are the erased objects that may have existed at the requested time.
-	erasures []pointintime.Erasure
+	// erasures and merged describe the permanent deletions that concern the requested time.
+	erasures pointintime.ErasurePage
+	merged   []pointintime.MergedErasure
 	// readUntil is when the page stops reading content to verify it.
 	readUntil time.Time
 }
 
-// appearedAt returns when a version appeared in this store.
-func appearedAt(h *record.ObjectHead) time.Time {
-	if h.ByArrival {
-		return time.UnixMicro(int64(h.Arrived))
-	}
-	return time.UnixMicro(int64(max(h.Serial, h.Arrived)))
+// arrival returns when a version was committed in this store.
+func (p pointInTime) arrival(h *record.ObjectHead) time.Time {
+	return time.UnixMicro(int64(h.ArrivalMicros(p.cfg.Now())))
 }
 
 // asOf reads an object's state at time t. It also reports a gap if the object was erased since, or
@@ -48,28 +46,47 @@ func (p pointInTime) asOf(ctx context.Context, at Location, t time.Time) (versio
 	if err != nil {
 		return state, err
 	}
-	p.addGaps(&state, at.Key, t)
-	if then := state.Then; then == nil || !then.ByArrival || !appearedAt(then).After(t) {
+	p.addRemovals(&state, at.Key, t)
+	if then := state.Then; then == nil || !then.ByArrival || !p.arrival(then).After(t) {
 		return state, nil
 	}
 
 	// The version was imported later. It counts only where the bucket's own state of that time is
 	// unknown, as after a migration, or if the import has brought a deleted version back.
 	own, err := p.versions.AsOfArrival(ctx, at.object(), t)
-	p.addGaps(&own, at.Key, t)
+	p.addRemovals(&own, at.Key, t)
 	if own.Gap {
 		return state, err
 	}
 	return own, err
 }
 
-func (p pointInTime) addGaps(state *versions.State, key string, t time.Time) {
-	discarded := state.Then == nil && (state.Null || t.Before(p.historyStart(key, p.cfg.Now())))
-	erased := slices.ContainsFunc(p.erasures, func(e pointintime.Erasure) bool {
+// addRemovals completes a state with the removed versions that the object's row does not show.
+func (p pointInTime) addRemovals(state *versions.State, key string, t time.Time) {
+	hides := func(g record.Gap) bool { return g.Hides(uint64(t.UnixMicro()), state.Then) }
+	for _, e := range p.erasures.ByKey[key] {
+		if e.Marker && hides(e.Gap) { // the object did not exist, whichever other versions are gone
+			*state = versions.State{Latest: state.Latest}
+			return
+		}
+		state.Gap = state.Gap || hides(e.Gap)
+	}
+
+	seemsNew := state.Latest != nil && state.Then == nil
+	discarded := seemsNew && (state.Null || t.Before(p.historyStart(key, p.cfg.Now())))
+	merged := slices.ContainsFunc(p.merged, func(e pointintime.MergedErasure) bool {
 		// The times of a prefix are too coarse to doubt a version that exists.
-		return e.Matches(key) && e.Gap.Hides(uint64(t.UnixMicro()), state.Then) && (!e.IsPrefix || state.Then == nil)
+		return e.Matches(key) && hides(e.Gap) && (!e.IsPrefix || seemsNew)
 	})
-	state.Gap = state.Gap || discarded || erased
+	state.Gap = state.Gap || discarded || merged
+}
+
+// outcomeWithoutRow returns the outcome for an object that has no versions.
+func outcomeWithoutRow(state versions.State) ledger.Outcome {
+	if state.Gap {
+		return pointintime.Erased
+	}
+	return ledger.Outcome{}
 }
 
 // isObject reports whether h is a version with content.
@@ -84,9 +101,11 @@ func (p pointInTime) clone(ctx context.Context, at Location) (none ledger.Outcom
 
 	if p.versioning(at.Bucket).Visible() {
 		switch state, err := p.asOf(ctx, at, t); {
-		case err != nil || state.Latest == nil:
+		case err != nil:
 			return none, err
-		case current && (state.Gap || int64(state.Latest.WrittenMicros()) > p.cfg.Now().UnixMicro()):
+		case state.Latest == nil:
+			return outcomeWithoutRow(state), nil
+		case current && (state.Gap || p.arrival(state.Latest).After(p.cfg.Now())):
 			// The state at the start is gone, or a wrong clock has dated the object: take it as it is.
 		case state.Gap:
 			return pointintime.Unknown, nil

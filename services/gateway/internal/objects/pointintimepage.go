@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -37,43 +38,83 @@ func (s *rewinder) PointInTime(ctx context.Context, r pointintime.Request, histo
 	if !r.DryRun && !r.Quick {
 		p.readUntil = time.Now().Add(pointintime.Timeout / 2)
 	}
-	if !r.At.IsZero() && r.Undoes == 0 {
-		p.erasures, err = pointintime.Records{Rows: &s.rows, Bucket: r.Bucket}.Erasures(ctx, r.Prefix, r.At)
-		if err != nil {
-			return out, err
-		}
+	if err := p.readErasures(ctx); err != nil {
+		return out, err
 	}
+
+	keys, last := p.pageKeys(page)
+	out.Next = last
 
 	var outcomes ledger.Ledger
 	var workers errgroup.Group
 	workers.SetLimit(pointInTimeWorkers)
 	began := time.Now()
-	for i, e := range page.Entries {
+	for i, key := range keys {
 		if i > 0 && time.Since(began) > pointInTimeSlice {
-			page.More = true
+			out.Next = keys[i-1]
 			break
 		}
-
-		out.Next = e.Key
-		if p.writtenRecently(e.Head) {
-			out.RecentWrites++
-		}
 		workers.Go(func() error {
-			p.process(ctx, Location{Bucket: r.Bucket, Key: e.Key}, &outcomes)
+			p.process(ctx, Location{Bucket: r.Bucket, Key: key}, &outcomes)
 			return nil
 		})
 	}
-
 	err = workers.Wait()
-	if err == nil && !page.More {
-		out.Next = ""
-		err = p.reportErased(ctx, &outcomes)
+
+	for _, e := range page.Entries {
+		if upTo(e.Key, out.Next) && p.writtenRecently(e.Head) {
+			out.RecentWrites++
+		}
+	}
+	if out.Next == "" {
+		p.reportMergedPrefixes(&outcomes)
 	}
 
 	out.Outcomes = outcomes.Report()
-	out.NoMatch = r.Prefix != "" && r.After == "" && len(page.Entries)+len(out.Outcomes) == 0
+	out.NoMatch = r.Prefix != "" && r.After == "" && out.Next == "" && len(page.Entries)+len(out.Outcomes) == 0
 	return out, err
 }
+
+// readErasures loads the erasures of the page, if the request is for an earlier time.
+func (p *pointInTime) readErasures(ctx context.Context) (err error) {
+	if p.At.IsZero() || p.Undoes != 0 {
+		return nil
+	}
+
+	records := pointintime.Records{Rows: &p.rows, Bucket: p.Bucket}
+	p.erasures, err = records.Erasures(ctx, p.Prefix, p.After, p.At)
+	if err != nil {
+		return err
+	}
+	p.merged, err = records.MergedErasures(ctx, p.Prefix, p.At)
+	return err
+}
+
+// pageKeys returns the sorted keys of the listed and the erased objects, as far as both are known.
+// last is the end of that range, or empty for the end of the bucket.
+func (p pointInTime) pageKeys(listed metaapi.Page) (keys []string, last string) {
+	for _, e := range listed.Entries {
+		keys = append(keys, e.Key)
+	}
+	last = p.erasures.Last
+	if listed.More && upTo(keys[len(keys)-1], last) {
+		last = keys[len(keys)-1]
+	}
+
+	keys = slices.AppendSeq(keys, maps.Keys(p.erasures.ByKey))
+	for _, e := range p.merged {
+		if !e.IsPrefix && e.Key > p.After {
+			keys = append(keys, e.Key)
+		}
+	}
+
+	keys = slices.DeleteFunc(keys, func(key string) bool { return !upTo(key, last) })
+	slices.Sort(keys)
+	return slices.Compact(keys), last
+}
+
+// upTo reports whether a key is within a range that ends with last. An empty last means no end.
+func upTo(key, last string) bool { return last == "" || key <= last }
 
 // process rewinds or clones one object, and records the outcome.
 func (p pointInTime) process(ctx context.Context, at Location, outcomes *ledger.Ledger) {
@@ -98,31 +139,16 @@ func (p pointInTime) process(ctx context.Context, at Location, outcomes *ledger.
 // process reports a head that cannot be decoded.
 func (p pointInTime) writtenRecently(head []byte) bool {
 	h, err := record.DecodeObjectHead(head)
-	return err == nil && h.Rewind == 0 && p.cfg.Now().Sub(appearedAt(&h)) < pointintime.ActiveWindow
+	return err == nil && h.Rewind == 0 && p.cfg.Now().Sub(p.arrival(&h)) < pointintime.ActiveWindow
 }
 
-// reportErased records the erased objects that no page has seen, because they have no row.
-func (p pointInTime) reportErased(ctx context.Context, outcomes *ledger.Ledger) error {
-	keys := make([]metaapi.RowKey, 0, len(p.erasures))
-	prefixes := map[string]bool{}
-	for _, e := range p.erasures {
-		if !e.IsPrefix {
-			keys = append(keys, record.ObjectKey(p.Bucket, e.Key))
-		} else if !prefixes[e.Key] {
-			prefixes[e.Key] = true
+// reportMergedPrefixes records the erased objects of which only a prefix is known.
+func (p pointInTime) reportMergedPrefixes(outcomes *ledger.Ledger) {
+	reported := map[string]bool{}
+	for _, e := range p.merged {
+		if e.IsPrefix && !reported[e.Key] {
+			reported[e.Key] = true
 			outcomes.Record(pointintime.Erased, ledger.Item{Name: e.Key + "*", Detail: "an unknown number of objects"})
 		}
 	}
-
-	for some := range slices.Chunk(slices.Compact(keys), pointInTimeWorkers) {
-		for i, got := range p.rows.GetMany(ctx, some) {
-			if got.Err != nil {
-				return got.Err
-			}
-			if got.Value == nil {
-				outcomes.Record(pointintime.Erased, ledger.Item{Name: some[i].Key})
-			}
-		}
-	}
-	return nil
 }

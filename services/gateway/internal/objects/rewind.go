@@ -27,7 +27,7 @@ func (p pointInTime) rewind(ctx context.Context, at Location) (_ ledger.Outcome,
 		return outcome, 0, err
 	}
 
-	retagged := p.Undoes == 0 && isObject(state.Then) && taggedAfter(state.Then, p.At)
+	retagged := p.Undoes == 0 && isObject(state.Then) && p.taggedAfter(state.Then, p.At)
 	switch {
 	case outcome == pointintime.Unchanged && retagged:
 		return pointintime.Retagged, 0, nil
@@ -59,10 +59,13 @@ func (p pointInTime) rewind(ctx context.Context, at Location) (_ ledger.Outcome,
 func (p pointInTime) plan(ctx context.Context, at Location) (_ versions.State, none ledger.Outcome, _ error) {
 	if p.Undoes == 0 {
 		state, err := p.asOf(ctx, at, p.At)
-		if err != nil || state.Latest == nil {
+		if err != nil {
 			return state, none, err
 		}
-		return state, outcomeOf(state, appearedAt(state.Latest).After(p.Started)), nil
+		if state.Latest == nil {
+			return state, outcomeWithoutRow(state), nil
+		}
+		return state, outcomeOf(state, p.arrival(state.Latest).After(p.Started)), nil
 	}
 
 	added, state, err := p.versions.BeforeRewind(ctx, at.object(), uint32(p.Undoes), p.At.Add(-maxRewindSkew))
@@ -104,8 +107,8 @@ func sameObject(a, b *record.ObjectHead) bool {
 
 // taggedAfter reports whether the tags of a version were set after time t, and not together with its
 // content.
-func taggedAfter(h *record.ObjectHead, t time.Time) bool {
-	return h.Changed.Tags > max(uint64(max(t.UnixMicro(), 0)), h.WrittenMicros())
+func (p pointInTime) taggedAfter(h *record.ObjectHead, t time.Time) bool {
+	return h.Changed.Tags > max(uint64(max(t.UnixMicro(), 0)), h.OriginMicros(p.cfg.Now()))
 }
 
 // commit makes state.Then current again. Errors: errVersionChanged.

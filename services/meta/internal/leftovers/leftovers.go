@@ -14,8 +14,10 @@ import (
 	"context"
 	"time"
 
+	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -41,6 +43,8 @@ type Tidier struct {
 	// HasBucket reports whether a bucket exists, or is being deleted.
 	HasBucket func(object.BucketID) bool
 	Now       func() time.Time
+	// Bucket returns the record of a bucket, or nil.
+	Bucket func(object.BucketID) *catalog.Bucket
 
 	versions versions.Leftovers
 }
@@ -97,6 +101,8 @@ func (t *Tidier) judge(ctx context.Context, row table.LiveRow) (removed bool, er
 		left, err = t.manifest(ctx, row)
 	case metaapi.Versions:
 		return t.versions.Clear(ctx, key, row.Head)
+	case metaapi.Logs:
+		left, err = t.erasure(row)
 	}
 	if err != nil || !left {
 		return false, err
@@ -148,4 +154,22 @@ func (t *Tidier) manifest(ctx context.Context, row table.LiveRow) (left bool, er
 		Bucket: row.Key.Bucket, Key: head.Key, Version: head.Version, Manifest: id, Part: int32(head.Part),
 	})
 	return verdict == blockapi.Dead, err
+}
+
+// erasure reports whether a row is the record of an erased object that no rewind needs any more,
+// because the bucket's history begins later or the bucket is gone.
+func (t *Tidier) erasure(row table.LiveRow) (left bool, err error) {
+	if !pointintime.IsErasure(row.Key) {
+		return false, nil
+	}
+	e, err := pointintime.DecodeErasure(row.Head)
+	if err != nil {
+		return false, err
+	}
+
+	start := t.Now()
+	if b := t.Bucket(row.Key.Bucket); b != nil {
+		start = b.HistoryStart(row.Key.Key, start)
+	}
+	return start.Sub(time.UnixMicro(int64(e.Gap.Deleted))) > age, nil
 }
