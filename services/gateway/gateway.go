@@ -267,6 +267,8 @@ func (g *Gateway) Run(ctx context.Context) error {
 		Gaps: g.reached(feature.Rewind),
 		// An older admin process would not delete these records with their bucket.
 		Erasures: g.reached(feature.ProtectedHistory),
+		// An older gateway would rewind without reading these records.
+		ExactErasures: g.reached(feature.Choices),
 		// An older process cannot read block prefixes.
 		BlockPrefixes: g.storesBlockPrefixes,
 		// An older event sender does not read the outbox that several targets share.

@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/antientropy"
 	"hangar.example/hangar.git/services/meta/internal/leftovers"
 	"hangar.example/hangar.git/services/meta/internal/table"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -129,6 +130,7 @@ func (r *tables) examine(ctx context.Context, at []byte) (work.Step, error) {
 func (s *Service) tidying(n node, first, last metaapi.Table) func(context.Context, []byte) (work.Step, error) {
 	t := &leftovers.Tidier{
 		Self: s.node, Table: n.rows, Ring: s.ring, Rows: n.client, Now: s.confirmedTime,
+		Bucket: func(b object.BucketID) *catalog.Bucket { return s.deps.Control.View().Bucket(b) },
 		HasBucket: func(b object.BucketID) bool {
 			v := s.deps.Control.View()
 			return v.Bucket(b) != nil || v.WasDeleted(b)
@@ -160,7 +162,7 @@ func (s *Service) repairTasks(n node, compare *antientropy.Worker) (map[nodeapi.
 			return work.Step{Progress: fmt.Sprintf("%d counters corrected", wrong), Done: true}, err
 		}, &counters},
 		{nodeapi.RepairMultipartUploads, "uploads", nil, s.tidying(n, metaapi.Uploads, metaapi.Parts), nil},
-		{nodeapi.RepairVersions, "versions", nil, s.tidying(n, metaapi.Manifests, metaapi.Versions), nil},
+		{nodeapi.RepairVersions, "versions", nil, s.tidying(n, metaapi.Manifests, metaapi.Logs), nil},
 	} {
 		task, err := n.set.Task(work.TaskOptions{
 			WorkerOptions: work.WorkerOptions{Name: "repair-" + r.name, Tranquility: restful, Notes: r.notes},
