@@ -29,6 +29,12 @@ var intendedDifferences = map[string]string{
 	"1.1/undelete-prefix":      "1.1 restored nothing",
 	"1.1/backup-append-only":   "1.1 was refused by the lock of its previous run",
 	"1.1/import-with-warnings": "1.1 failed although all data was copied",
+
+	"1.1/clone-denials-1.1":     "1.1 let a key read in the clone what the source denies",
+	"1.1/rewind-import-1.1":     "1.1 kept versions that were imported later",
+	"1.1/rewind-incomplete-1.1": "1.1 reported success although the earlier state was not restored",
+	"1.2/clone-own-key-1.1":     "1.2 refused reads that the key's policy allows and no policy denies",
+	"1.2/rewind-same-state-1.1": "1.2 failed although the bucket was as it had been",
 }
 
 // TestJobsKeepTheirEffects runs each script of testdata/jobs with an earlier release and with this
