@@ -10,6 +10,7 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // hangDisk freezes one disk while the page cache is cold. No request may fail.
@@ -44,9 +45,9 @@ func (w *world) rotDisk() {
 	var pieces [][]byte
 	for len(pieces) < corruptBlocks {
 		c := drawContent(rng, 40_000, 60_000)
-		require.NoError(w.t, w.write(name{plainBucket, fmt.Sprint("cold/", c.seed)}, c))
+		require.NoError(w.t, w.write(name{plainBucket, fmt.Sprint("cold/", c.Seed)}, c))
 
-		piece := c.bytes()[1000:1064]
+		piece := c.Bytes()[1000:1064]
 		if intact := w.replicas(piece); len(intact) == 2 && slices.Contains(intact, dir) {
 			drills.CorruptContent(w.t, dir, string(piece))
 			pieces = append(pieces, piece)
@@ -122,7 +123,7 @@ func (w *world) splitMirror() {
 			w.hangarFails("may have the only copy", "disk", "add", other.Path)
 			w.hangar("restore", backupDir, "--bucket", plainBucket)
 			require.Value(w.read(w.s3, n, nil, c))(w.t)
-			w.update(n, func(o *object) { o.doubts = append(o.doubts, c) })
+			w.allow(n, c)
 		})
 
 		w.hangar("disk", "add", "--give-up", other.Path)
@@ -135,13 +136,13 @@ func (w *world) splitMirror() {
 }
 
 // runOtherHalf starts one half of a mirror on another computer, stores an object there, and backs it up.
-func (w *world) runOtherHalf(half, missing *drills.Disk) (n name, c content, backupDir string) {
+func (w *world) runOtherHalf(half, missing *drills.Disk) (n name, c bucketmodel.Seeded, backupDir string) {
 	s := w.newServer(w.t.TempDir(), "HANGAR_DISKS="+half.Path+","+missing.Path)
 	w.start(s)
 	w.hangarOn(s, "disk", "remove", "--yes", missing.Path)
 
 	c = drawContent(w.rng, 1000, 100_000)
-	n = name{plainBucket, fmt.Sprint("other-half/", c.seed)}
+	n = name{plainBucket, fmt.Sprint("other-half/", c.Seed)}
 	require.Value(w.putOn(connect(s), n, c))(w.t)
 
 	backupDir = w.t.TempDir()

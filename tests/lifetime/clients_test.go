@@ -66,7 +66,7 @@ type client struct {
 }
 
 func (w *world) createBuckets() {
-	w.objects = map[name]*object{}
+	w.resetModel()
 	for _, bucket := range []string{plainBucket, historyBucket} {
 		w.record("aws s3 mb s3://%s", bucket)
 		require.Value(w.s3.CreateBucket(w.t.Context(), &s3.CreateBucketInput{Bucket: &bucket}))(w.t)

@@ -107,7 +107,7 @@ func (w *world) checkBackgroundCost() {
 func (w *world) uploadDaily() {
 	for range dailyUploads {
 		c := drawContent(w.rng, uploadSize, uploadSize)
-		require.NoError(w.t, w.write(name{plainBucket, fmt.Sprint(archivePrefix, c.seed)}, c))
+		require.NoError(w.t, w.write(name{plainBucket, fmt.Sprint(archivePrefix, c.Seed)}, c))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // fillDisks lets another program take space until uploads are refused, but not deletions.
@@ -24,7 +25,7 @@ func (w *world) fillDisks() {
 	w.duringOutage(func() {
 		w.addFillers(left)
 		w.await("uploads are refused", func() error {
-			c.seed++
+			c.Seed++
 			err := w.write(probe, c)
 			return require.That(err != nil && strings.Contains(err.Error(), "InsufficientStorage"), "got %v", err)
 		})
@@ -57,10 +58,10 @@ func (w *world) removeFillers() {
 // rot corrupts one replica of an object that nobody reads, and leaves it to the monthly scrub.
 func (w *world) rot() {
 	c := drawContent(w.rng, 100_000, 2<<20)
-	n := name{plainBucket, fmt.Sprint("cold/", c.seed)}
+	n := name{plainBucket, fmt.Sprint("cold/", c.Seed)}
 	require.NoError(w.t, w.write(n, c))
 
-	piece := c.bytes()[1000:1064]
+	piece := c.Bytes()[1000:1064]
 	var intact []string
 	replicated := func() error {
 		intact = w.replicas(piece)
@@ -80,7 +81,7 @@ func (w *world) rot() {
 
 	w.awaitReport("health reports the loss", func(r report) bool { return r.has("lost-data") })
 	lost := w.hangar("object", "lost")
-	if _, err := w.read(w.s3, n, nil, c); err == nil || errors.Is(err, drills.ErrWrong) || !strings.Contains(lost, n.key) {
+	if _, err := w.read(w.s3, n, nil, c); err == nil || errors.Is(err, bucketmodel.ErrWrong) || !strings.Contains(lost, n.key) {
 		w.t.Fatalf("expected %v to be unreadable and listed as lost, got: %v\n%s", n, err, lost)
 	}
 
@@ -89,7 +90,7 @@ func (w *world) rot() {
 		require.NoError(w.t, w.write(n, c))
 	} else {
 		w.runAdvice(lost, "--yes")
-		w.recordWrite(n, version{content: deletion}, nil)
+		w.buckets[n.bucket].Record(bucketmodel.Version{Key: n.key, Content: deletion})
 	}
 }
 

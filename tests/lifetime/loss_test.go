@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/drills"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // giveUpTwoDisks replaces two dead disks at once.
@@ -89,19 +90,17 @@ func (w *world) checkLostList() (uploads bool) {
 	}
 
 	unreadable := map[string]bool{}
-	for n, o := range w.objects {
-		for _, v := range o.versions {
-			if v.content == deletion {
-				continue
-			}
+	for n, v := range w.versions {
+		if v.Content == deletion {
+			continue
+		}
 
-			_, err := w.read(w.s3, n, &v.id, v.content)
-			if errors.Is(err, drills.ErrWrong) {
-				w.t.Fatalf("expected the right content or an error, got: %v", err)
-			}
-			if err != nil {
-				unreadable[fmt.Sprint(n, v.id)] = true
-			}
+		_, err := w.read(w.s3, n, &v.ID, v.Content)
+		if errors.Is(err, bucketmodel.ErrWrong) {
+			w.t.Fatalf("expected the right content or an error, got: %v", err)
+		}
+		if err != nil {
+			unreadable[fmt.Sprint(n, v.ID)] = true
 		}
 	}
 

@@ -1,11 +1,11 @@
 package lifetime
 
 import (
-	"encoding/binary"
 	"math/rand/v2"
 	"strings"
-	"sync"
 	"time"
+
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 const (
@@ -21,109 +21,65 @@ const (
 
 type name struct{ bucket, key string }
 
-// content stands for incompressible bytes that begin with their seed. The zero value is a deletion.
-type content struct {
-	seed uint64
-	size int
-}
+type content = bucketmodel.Content
 
+var deletion = bucketmodel.Deletion
+
+// seedSize is the smallest size at which different seeds give different content.
 const seedSize = 8
 
-var deletion content
-
-func drawContent(rng *rand.Rand, least, most int) content {
-	return content{rng.Uint64(), max(seedSize, least+rng.IntN(most-least+1))}
-}
-
-func (c content) bytes() []byte {
-	source := rand.NewPCG(c.seed, uint64(c.size))
-	b := binary.LittleEndian.AppendUint64(make([]byte, 0, c.size+seedSize), c.seed)
-	for len(b) < c.size {
-		b = binary.LittleEndian.AppendUint64(b, source.Uint64())
-	}
-	return b[:c.size]
-}
-
-// identity distinguishes the versions of a key. Without versioning, id is "null".
-type identity struct{ id, etag string }
-
-type version struct {
-	identity
-	content
-	// written and superseded are no later than the store's own times.
-	written, superseded time.Time
-}
-
-type object struct {
-	versions []version // oldest first
-	// doubts are writes that may have taken effect without an acknowledgement.
-	doubts []content
-}
-
-func (o *object) current() content {
-	if len(o.versions) == 0 {
-		return deletion
-	}
-	return o.versions[len(o.versions)-1].content
+func drawContent(rng *rand.Rand, least, most int) bucketmodel.Seeded {
+	return bucketmodel.Seeded{Seed: rng.Uint64(), Size: max(seedSize, least+rng.IntN(most-least+1))}
 }
 
 // model is the state that the store has acknowledged. Each key has one writer.
 type model struct {
-	mu      sync.Mutex
-	objects map[name]*object // guarded by mu, unless the clients are paused
+	buckets map[string]*bucketmodel.Bucket
 	queue   queue
 
 	history, logLifetime time.Duration
 	rulesChanged         time.Time
 }
 
-// update changes the model of one key.
-func (m *model) update(n name, change func(*object)) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	if m.objects[n] == nil {
-		m.objects[n] = &object{}
+// resetModel makes the model expect empty buckets.
+func (w *world) resetModel() {
+	w.buckets = map[string]*bucketmodel.Bucket{}
+	for _, bucket := range []string{plainBucket, historyBucket} {
+		w.buckets[bucket] = &bucketmodel.Bucket{
+			Name: bucket, Versioned: bucket == historyBucket,
+			Expired: func(v bucketmodel.Version) bool { return w.expired(bucket, v, w.now()) },
+		}
 	}
-	change(m.objects[n])
 }
 
-// recordWrite records a write or a deletion with its result.
-func (m *model) recordWrite(n name, v version, err error) {
-	m.update(n, func(o *object) {
-		switch {
-		case err != nil:
-			o.doubts = append(o.doubts, v.content)
-		case n.bucket == historyBucket:
-			if len(o.versions) > 0 {
-				o.versions[len(o.versions)-1].superseded = v.written
+// allow records a write that may have taken effect without an acknowledgement.
+func (m *model) allow(n name, c content) { m.buckets[n.bucket].Allow(n.key, c) }
+
+// versions iterates over the versions and delete markers of all buckets.
+func (m *model) versions(yield func(name, bucketmodel.Version) bool) {
+	for _, b := range m.buckets {
+		for _, v := range b.Versions() {
+			if !yield(name{b.Name, v.Key}, v) {
+				return
 			}
-			o.versions = append(o.versions, v)
-		case v.content == deletion:
-			*o = object{}
-		default:
-			*o = object{versions: []version{v}}
 		}
-	})
+	}
 }
 
 // expired reports whether the rules allow the removal of a version at the given time.
-func (m *model) expired(n name, v version, at time.Time) bool {
-	if n.bucket == historyBucket {
-		return !v.superseded.IsZero() && at.Sub(v.superseded) >= m.history
+func (m *model) expired(bucket string, v bucketmodel.Version, at time.Time) bool {
+	if bucket == historyBucket {
+		return !v.Superseded.IsZero() && at.Sub(v.Superseded) >= m.history
 	}
-	return strings.HasPrefix(n.key, logPrefix) && at.Sub(v.written) >= m.logLifetime
+	return strings.HasPrefix(v.Key, logPrefix) && at.Sub(v.Written) >= m.logLifetime
 }
 
 // snapshot returns the current objects below a prefix.
 func (m *model) snapshot(bucket, prefix string) map[name]content {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
 	all := map[name]content{}
-	for n, o := range m.objects {
-		if n.bucket == bucket && strings.HasPrefix(n.key, prefix) && o.current() != deletion {
-			all[n] = o.current()
+	for key, c := range m.buckets[bucket].Current() {
+		if strings.HasPrefix(key, prefix) {
+			all[name{bucket, key}] = c
 		}
 	}
 	return all
@@ -131,13 +87,10 @@ func (m *model) snapshot(bucket, prefix string) map[name]content {
 
 // live returns the number and the total size of all versions.
 func (m *model) live() (versions, bytes int64) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	for _, o := range m.objects {
-		for _, v := range o.versions {
-			versions++
-			bytes += int64(v.size)
+	for _, v := range m.versions {
+		versions++
+		if v.Content != deletion {
+			bytes += int64(v.Content.Len())
 		}
 	}
 	return versions, bytes

@@ -71,7 +71,7 @@ func (w *world) expectProject(bucket string, want map[name]content) {
 	w.t.Helper()
 	for i := range projectFiles {
 		n := projectFile(bucket, i)
-		w.update(n, func(o *object) { o.doubts = append(o.doubts, want[n]) })
+		w.allow(n, want[n])
 	}
 
 	w.paused(w.checkListing)
@@ -194,10 +194,8 @@ func (w *world) upgrade() {
 // deleteEverything deletes all versions. The clients have stopped.
 func (w *world) deleteEverything() {
 	buckets := map[string][]types.ObjectIdentifier{}
-	for n, o := range w.objects {
-		for _, v := range o.versions {
-			buckets[n.bucket] = append(buckets[n.bucket], types.ObjectIdentifier{Key: &n.key, VersionId: &v.id})
-		}
+	for n, v := range w.versions {
+		buckets[n.bucket] = append(buckets[n.bucket], types.ObjectIdentifier{Key: &n.key, VersionId: &v.ID})
 	}
 
 	for bucket, versions := range buckets {
@@ -207,6 +205,6 @@ func (w *world) deleteEverything() {
 		}
 	}
 
-	clear(w.objects)
+	w.resetModel()
 	w.checkListing()
 }

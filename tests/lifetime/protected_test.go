@@ -29,7 +29,7 @@ func (w *world) purgeProtectedHistory() {
 	writer := w.createWriter(file.bucket)
 	w.record("rclone purge writer:%s", file.bucket)
 	require.Value(writer.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &file.bucket, Key: &file.key}))(w.t)
-	_, err := writer.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &file.bucket, Key: &file.key, VersionId: &written.id})
+	_, err := writer.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &file.bucket, Key: &file.key, VersionId: &written.ID})
 	if err == nil || !strings.Contains(err.Error(), "AccessDenied") {
 		w.t.Fatalf("deleting a protected version: got %v, want AccessDenied", err)
 	}
