@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -116,11 +115,10 @@ func TestRollbackOfAllMetadataNodesNeedsConfirmation(t *testing.T) {
 	}
 
 	c.devCluster = startDev(c.t, c.Dir)
-	delete(c.Objects, "since-100") // lost, as the operator has accepted
-	for i := range 10 {            // the rollback undoes these deletions
+	c.Forget("since-100") // lost, as the operator has accepted
+	for i := range 10 {   // the rollback undoes these deletions
 		key := fmt.Sprintf("object-100-%d", i)
-		c.Objects[key] = strings.Repeat("x", 100*i)
-		c.Deleted = slices.DeleteFunc(c.Deleted, func(k string) bool { return k == key })
+		c.Restored(key, strings.Repeat("x", 100*i))
 	}
 	c.hold("the operator has taken old rows for the newest")
 }

@@ -2,57 +2,67 @@ package drills
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"slices"
-	"strings"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/aws/smithy-go"
 
 	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
-// ErrWrong marks an answer that contradicts an acknowledged change, as opposed to a failed request.
-var ErrWrong = errors.New("wrong answer")
-
-// Facts records the changes that a store has acknowledged. The objects are in harness.Bucket. The
-// zero value is ready for use.
+// Facts records the buckets that a store has acknowledged, and the objects in harness.Bucket. A failed
+// write must have no effect, unless it is repeated. The zero value is ready for use.
 type Facts struct {
-	Objects map[string]string
-	Deleted []string
 	Buckets []string
+	model   *bucketmodel.Bucket
+}
+
+func (f *Facts) bucket() *bucketmodel.Bucket {
+	if f.model == nil {
+		f.model = &bucketmodel.Bucket{Name: harness.Bucket}
+	}
+	return f.model
 }
 
 // Put stores an object.
 func (f *Facts) Put(ctx context.Context, c *s3.Client, key, body string) error {
-	if _, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: aws.String(harness.Bucket), Key: &key, Body: strings.NewReader(body)}); err != nil {
-		return err
-	}
-	if f.Objects == nil {
-		f.Objects = map[string]string{}
-	}
-	f.Objects[key] = body
-	return nil
+	return f.record(f.bucket().Via(c).Put(ctx, key, bucketmodel.Text(body)))
 }
 
 // Delete deletes an object.
 func (f *Facts) Delete(ctx context.Context, c *s3.Client, key string) error {
-	if _, err := c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(harness.Bucket), Key: &key}); err != nil {
-		return err
+	return f.record(f.bucket().Via(c).Delete(ctx, key))
+}
+
+func (f *Facts) record(v bucketmodel.Version, err error) error {
+	if err == nil {
+		f.bucket().Record(v)
 	}
-	delete(f.Objects, key)
-	f.Deleted = append(f.Deleted, key)
-	return nil
+	return err
+}
+
+// Restored records an object that has returned without a client's request.
+func (f *Facts) Restored(key, body string) {
+	f.bucket().Record(bucketmodel.Version{Key: key, Content: bucketmodel.Text(body)})
+}
+
+// Forget gives up an object. It is no longer read, and must not be listed.
+func (f *Facts) Forget(key string) { f.bucket().Forget(key) }
+
+// Objects returns a new map with the content of each object.
+func (f *Facts) Objects() map[string]string {
+	all := map[string]string{}
+	for key, content := range f.bucket().Current() {
+		all[key] = string(content.(bucketmodel.Text))
+	}
+	return all
 }
 
 // CreateBucket creates a bucket. The call may be repeated after an error.
 func (f *Facts) CreateBucket(ctx context.Context, c *s3.Client, name string) error {
-	if _, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &name}); err != nil && ErrorCode(err) != "BucketAlreadyOwnedByYou" {
+	if _, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &name}); err != nil && bucketmodel.ErrorCode(err) != "BucketAlreadyOwnedByYou" {
 		return err
 	}
 	f.Buckets = append(f.Buckets, name)
@@ -65,20 +75,10 @@ func (f *Facts) Check(ctx context.Context, c *s3.Client) error {
 	if err := f.CheckObjects(ctx, c); err != nil {
 		return err
 	}
-
-	list, err := c.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: aws.String(harness.Bucket)})
-	if err != nil {
+	if err := f.bucket().CheckListing(ctx, c); err != nil {
 		return err
 	}
 
-	var listed []string
-	for _, o := range list.Contents {
-		listed = append(listed, *o.Key)
-	}
-
-	if want := slices.Sorted(maps.Keys(f.Objects)); !slices.Equal(listed, want) {
-		return fmt.Errorf("%w: the listing is %q, want %q", ErrWrong, listed, want)
-	}
 	buckets, err := c.ListBuckets(ctx, &s3.ListBucketsInput{})
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (f *Facts) Check(ctx context.Context, c *s3.Client) error {
 
 	for _, name := range f.Buckets {
 		if !slices.ContainsFunc(buckets.Buckets, func(b types.Bucket) bool { return *b.Name == name }) {
-			return fmt.Errorf("%w: bucket %s is gone", ErrWrong, name)
+			return fmt.Errorf("%w: bucket %s is gone", bucketmodel.ErrWrong, name)
 		}
 	}
 	return nil
@@ -94,45 +94,23 @@ func (f *Facts) Check(ctx context.Context, c *s3.Client) error {
 
 // CheckObjects reads every object that was stored or deleted, and returns the first error.
 func (f *Facts) CheckObjects(ctx context.Context, c *s3.Client) error {
-	for key, body := range f.Objects {
-		if err := Expect(ctx, c, key, body, ""); err != nil {
-			return err
-		}
-	}
-	for _, key := range f.Deleted {
-		if err := Expect(ctx, c, key, "", "NoSuchKey"); err != nil {
-			return err
-		}
-	}
-	return nil
+	return f.bucket().CheckObjects(ctx, c)
 }
 
 // Expect reads an object, and compares the answer with a body or with an S3 error code.
 func Expect(ctx context.Context, c *s3.Client, key, body, code string) error {
 	got, err := Get(ctx, c, key)
-	if err != nil && !slices.Contains([]string{"NoSuchKey", "NoSuchBucket", "InvalidAccessKeyId", "AccessDenied"}, ErrorCode(err)) {
-		return fmt.Errorf("%s: %w", key, err)
+	if err != nil && bucketmodel.ErrorCode(err) != "NoSuchKey" && !bucketmodel.Denied(err) {
+		return err
 	}
-	if got != body || ErrorCode(err) != code {
-		return fmt.Errorf("%w: %s has %d bytes and error %q, want %d bytes and error %q", ErrWrong, key, len(got), ErrorCode(err), len(body), code)
+	if got != body || bucketmodel.ErrorCode(err) != code {
+		return fmt.Errorf("%w: %s has %d bytes and error %q, want %d bytes and error %q", bucketmodel.ErrWrong, key, len(got), bucketmodel.ErrorCode(err), len(body), code)
 	}
 	return nil
 }
 
 // Get reads an object.
 func Get(ctx context.Context, c *s3.Client, key string) (string, error) {
-	out, err := c.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String(harness.Bucket), Key: &key})
-	if err != nil {
-		return "", err
-	}
-	b, err := io.ReadAll(out.Body)
-	return string(b), errors.Join(err, out.Body.Close())
-}
-
-// ErrorCode returns the S3 error code in err, or "" if err has no such code.
-func ErrorCode(err error) string {
-	if api, ok := errors.AsType[smithy.APIError](err); ok {
-		return api.ErrorCode()
-	}
-	return ""
+	body, _, err := bucketmodel.Client{S3: c, Bucket: harness.Bucket}.Get(ctx, key, nil)
+	return string(body), err
 }

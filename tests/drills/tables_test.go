@@ -22,6 +22,7 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // smallObjects is the number of objects in the drills with corrupt tables.
@@ -196,7 +197,7 @@ func TestDamagedTableOfTheOnlyCopy(t *testing.T) {
 		t.Errorf("%d objects are listed after %d of %d were given up: %v", n, refused, smallObjects, err)
 	}
 	for i := range largeObjects {
-		if got, err := Get(t.Context(), c, fmt.Sprintf("large/%d", i)); err != nil && ErrorCode(err) != "NoSuchKey" || err == nil && got != largeContent(i) {
+		if got, err := Get(t.Context(), c, fmt.Sprintf("large/%d", i)); err != nil && bucketmodel.ErrorCode(err) != "NoSuchKey" || err == nil && got != largeContent(i) {
 			t.Errorf("large object %d: %d bytes, %v", i, len(got), err)
 		}
 	}

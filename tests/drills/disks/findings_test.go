@@ -28,7 +28,7 @@ func TestHealthShowsTheFindingsOfAScrubAtOnce(t *testing.T) {
 			}
 			m.writeBlocks(2)
 			for _, path := range paths {
-				drills.CorruptContent(t, filepath.Join(path, "blocks/segments"), m.facts.Objects["photo-001"][:64])
+				drills.CorruptContent(t, filepath.Join(path, "blocks/segments"), m.facts.Objects()["photo-001"][:64])
 			}
 
 			m.hangar("repair", "scrub", "start", "--wait")
@@ -42,7 +42,7 @@ func TestHealthShowsTheResultOfAReplacementAtOnce(t *testing.T) {
 	paths := directories(t, 2)
 	m := start(t, setting(paths))
 	m.writeBlocks(2)
-	drills.CorruptContent(t, filepath.Join(paths[0], "blocks/segments"), m.facts.Objects["photo-001"][:64])
+	drills.CorruptContent(t, filepath.Join(paths[0], "blocks/segments"), m.facts.Objects()["photo-001"][:64])
 	unplug(t, paths[1])
 
 	m.hangar("disk", "replace", paths[1])

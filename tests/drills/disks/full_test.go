@@ -151,7 +151,7 @@ func TestFullMirrorTakesItsDiskBack(t *testing.T) {
 	for _, size := range []int{1 << 20, 30_000} {
 		t.Run(fmt.Sprint("objects of ", size), func(t *testing.T) {
 			m, paths := startHalfMirror(t, size)
-			deleted := m.facts.Objects["0"]
+			deleted := m.facts.Objects()["0"]
 			require.NoError(t, m.facts.Delete(t.Context(), m.client(), "0"))
 			if size == 1<<20 { // the block may not have been collected yet
 				drills.CorruptContent(t, filepath.Join(paths[0], "blocks/segments"), deleted[1000:1064])
@@ -171,7 +171,7 @@ func TestFullMirrorTakesItsDiskBack(t *testing.T) {
 func TestReturnedDiskWithoutSpaceNamesItsFormerData(t *testing.T) {
 	harness.Long(t)
 	m, paths := startHalfMirror(t, 30_000)
-	for key := range m.facts.Objects { // the returned disk has the only copy of the old content
+	for key := range m.facts.Objects() { // the returned disk has the only copy of the old content
 		require.NoError(t, m.facts.Put(t.Context(), m.client(), key, random(30_000)))
 	}
 	m.refuses("The disk still holds former data", "disk", "add", paths[1])

@@ -73,7 +73,7 @@ func TestMirrorContinuesOnOneDisk(t *testing.T) {
 	m.awaitStatus("hangar disk remove --yes '" + paths[0] + "'")
 	m.hangar("disk", "remove", "--yes", paths[0])
 	m.refuses("is the last disk", "disk", "remove", "--yes", paths[1])
-	for key := range m.facts.Objects {
+	for key := range m.facts.Objects() {
 		require.NoError(t, m.facts.Delete(t.Context(), m.client(), key))
 	}
 	m.write()

@@ -32,14 +32,14 @@ func (m *machine) writeBlocks(n int) {
 // forgetUnreadable removes the objects that cannot be read from the facts, and returns their sorted keys.
 func (m *machine) forgetUnreadable() (keys []string) {
 	m.t.Helper()
-	for _, key := range slices.Sorted(maps.Keys(m.facts.Objects)) {
+	for _, key := range slices.Sorted(maps.Keys(m.facts.Objects())) {
 		if _, err := drills.Get(m.t.Context(), m.client(), key); err != nil {
 			keys = append(keys, key)
-			delete(m.facts.Objects, key)
+			m.facts.Forget(key)
 		}
 	}
-	if len(keys) == 0 || len(m.facts.Objects) == 0 {
-		m.t.Fatalf("%d objects are unreadable and %d readable, want some of each", len(keys), len(m.facts.Objects))
+	if len(keys) == 0 || len(m.facts.Objects()) == 0 {
+		m.t.Fatalf("%d objects are unreadable and %d readable, want some of each", len(keys), len(m.facts.Objects()))
 	}
 	return keys
 }
@@ -127,7 +127,7 @@ func TestOnlyCopyIsGivenUp(t *testing.T) {
 	t.Parallel()
 	m, paths := startArray(t, 3, "HANGAR_DISK_COPIES=1")
 	m.writeBlocks(48)
-	block := m.facts.Objects["photo-000"]
+	block := m.facts.Objects()["photo-000"]
 	sharers := m.share(block)
 	dead := holders(t, paths, block)[0]
 	unplug(t, dead)
@@ -145,7 +145,7 @@ func TestOnlyCopyIsGivenUp(t *testing.T) {
 		Deleted bool
 	}
 	m.AdminCall("GET", "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &intact)
-	key := slices.Collect(maps.Keys(m.facts.Objects))[0]
+	key := slices.Collect(maps.Keys(m.facts.Objects()))[0]
 	m.AdminCall("POST", "/v2/DeleteLostObject", map[string]string{"bucketId": intact.ID, "key": key, "versionId": "null"}, &intact)
 	m.refuses("legal hold", "object", "lost", "--delete", "--yes")
 	m.wantLost([]string{"versioned"})
@@ -179,7 +179,7 @@ func TestTwoOfFourDisksAreRescuedAndRecovered(t *testing.T) {
 	m.awaitRedundant()
 	complete, rescued := filepath.Join(t.TempDir(), "complete"), filepath.Join(t.TempDir(), "rescued")
 	m.hangar("backup", complete, "--new")
-	all := maps.Clone(m.facts.Objects)
+	all := m.facts.Objects()
 	var dead []string
 	for _, block := range all {
 		if dead = holders(t, paths, block); len(dead) == 2 { // a witness may have a third copy
@@ -201,7 +201,9 @@ func TestTwoOfFourDisksAreRescuedAndRecovered(t *testing.T) {
 	m.wantLost(lost)
 	m.awaitLossInHealth(true)
 	m.hangar("restore", complete)
-	m.facts.Objects = all
+	for key, body := range all {
+		m.facts.Restored(key, body)
+	}
 	m.write()
 	m.check()
 	m.awaitLossInHealth(false)
@@ -230,7 +232,7 @@ func TestObjectsWithoutMetadataAreNamed(t *testing.T) {
 	m, paths := startArray(t, 5)
 	m.writeBlocks(100)
 	m.awaitRedundant()
-	all := maps.Clone(m.facts.Objects)
+	all := m.facts.Objects()
 	m.restartWithout(paths[:3]...)
 	out, err := m.try("layout", "recover", "--yes")
 	report := fmt.Sprint(out, err)

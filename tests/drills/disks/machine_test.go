@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // machine is a server, and the changes that it has acknowledged.
@@ -67,7 +68,7 @@ func (m *machine) round() error {
 			return err
 		}
 		if n%3 > 0 {
-			delete(m.facts.Objects, key)
+			m.facts.Forget(key)
 			if err := m.facts.Delete(ctx, c, key); err != nil {
 				return err
 			}
@@ -98,7 +99,7 @@ func (m *machine) underLoad(mayFail bool, drill func()) {
 		defer close(stopped)
 		pace := time.Tick(100 * time.Millisecond)
 		for {
-			if err := m.round(); err != nil && (!mayFail || errors.Is(err, drills.ErrWrong)) {
+			if err := m.round(); err != nil && (!mayFail || errors.Is(err, bucketmodel.ErrWrong)) {
 				m.t.Errorf("under load: %v", err)
 			}
 			select {

@@ -89,7 +89,7 @@ func TestHungDeviceWithAColdCache(t *testing.T) {
 	m.awaitRedundant()
 
 	platter.Hang(func() {
-		for i, key := range slices.Collect(maps.Keys(m.facts.Objects))[:500] {
+		for i, key := range slices.Collect(maps.Keys(m.facts.Objects()))[:500] {
 			require.NoError(t, m.facts.Put(t.Context(), m.client(), key, fmt.Sprint(i)))
 		}
 		m.write()

@@ -107,9 +107,7 @@ func TestTwoOldSnapshots(t *testing.T) {
 	s.awaitHealthy()
 
 	// The last deletion came after the accepted snapshot, so the deleted object may have reappeared.
-	last := s.Deleted[len(s.Deleted)-1]
-	s.put(newer, last, "again")
-	s.Deleted = s.Deleted[:len(s.Deleted)-1]
+	s.put(newer, s.lastDeleted(), "again")
 	s.verify("the owner has chosen")
 }
 

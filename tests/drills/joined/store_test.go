@@ -20,6 +20,7 @@ import (
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/netns"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // store is a cluster of joined machines, with its acknowledged changes.
@@ -123,7 +124,7 @@ func (m *machine) s3(what string, do func(context.Context, *s3.Client) error) {
 		ctx, cancel := context.WithTimeout(m.t.Context(), attemptTimeout)
 		defer cancel()
 		err := do(ctx, m.client())
-		if errors.Is(err, drills.ErrWrong) {
+		if errors.Is(err, bucketmodel.ErrWrong) {
 			m.t.Fatalf("%s: %v", what, err)
 		}
 		return err
@@ -144,7 +145,7 @@ func (s *store) write(at *machine) {
 		s.put(at, fmt.Sprintf("%d/%d", s.rounds, size), strings.Repeat(fmt.Sprintf("%04d ", s.rounds), size))
 	}
 
-	if old := fmt.Sprintf("%d/10", s.rounds-1); s.rounds > 1 {
+	if old := s.lastDeleted(); s.rounds > 1 {
 		at.s3("DELETE "+old, func(ctx context.Context, c *s3.Client) error { return s.Delete(ctx, c, old) })
 	}
 	bucket := fmt.Sprintf("round-%d", s.rounds)
@@ -158,6 +159,9 @@ func (s *store) write(at *machine) {
 	at.Hangar("bucket", "allow", harness.Bucket, k.AccessKeyID, "--read")
 	s.keys = append(s.keys, k)
 }
+
+// lastDeleted returns the key that the latest call of write deletes.
+func (s *store) lastDeleted() string { return fmt.Sprintf("%d/10", s.rounds-1) }
 
 // verify checks the given machines against the acknowledged changes. If no machine is given, all
 // machines are checked.
@@ -178,7 +182,7 @@ func (s *store) checkKeys(ctx context.Context, c *s3.Client) error {
 	for i, k := range s.keys {
 		body, code := "", "InvalidAccessKeyId"
 		if i == len(s.keys)-1 {
-			body, code = s.Objects[object], ""
+			body, code = s.Objects()[object], ""
 		}
 		with := s3.New(c.Options(), func(o *s3.Options) {
 			o.Credentials = credentials.NewStaticCredentialsProvider(k.AccessKeyID, k.SecretAccessKey, "")
