@@ -1,10 +1,8 @@
 package copies
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // The model is a list of versions for each store. Client operations update the model exactly.
@@ -21,24 +21,21 @@ import (
 // bucketName is the name of the bucket in every store.
 const bucketName = "photos"
 
-const null = "null"
+const null = bucketmodel.Null
 
 // version is a version or a delete marker in one store.
 type version struct {
-	key, id string
+	// Optional is set if the deletion of the version may be replicated before the next check.
+	bucketmodel.Version
 	// The field `write` is the sequence number of the client write that made the content, or 0 for a
 	// delete marker. The number is stored in the object's metadata. The field `tag` is the sequence
 	// number of the last tag change.
 	write, tag     int
 	retained, held bool
-	latest         bool
-	// A version with the flag `optional` may be gone by the next check, because its deletion may be
-	// replicated.
-	optional bool
 }
 
 func (v version) String() string {
-	return fmt.Sprintf("{%s %s write %d tag %d retained %v held %v latest %v}", v.key, v.id, v.write, v.tag, v.retained, v.held, v.latest)
+	return fmt.Sprintf("{%s %s write %d tag %d retained %v held %v latest %v}", v.Key, v.ID, v.write, v.tag, v.retained, v.held, v.Latest)
 }
 
 func (v version) marker() bool { return v.write == 0 }
@@ -46,10 +43,10 @@ func (v version) marker() bool { return v.write == 0 }
 // The method `is` reports whether v and w are the same version. A null version matches any id,
 // because replication assigns an id to a null version when a newer null version arrives.
 func (v version) is(w version) bool {
-	return v.key == w.key && v.write == w.write && (v.id == w.id || v.id == null || w.id == null)
+	return v.Key == w.Key && v.write == w.write && (v.ID == w.ID || v.ID == null || w.ID == null)
 }
 
-func (v version) hasContentOf(w version) bool { return v.key == w.key && v.write == w.write }
+func (v version) hasContentOf(w version) bool { return v.Key == w.Key && v.write == w.write }
 
 // store is a server and the model of its bucket.
 type store struct {
@@ -71,11 +68,16 @@ type store struct {
 }
 
 func (s *store) current(key string) (v version, ok bool) {
-	i := slices.IndexFunc(s.versions, func(v version) bool { return v.key == key && v.latest && !v.marker() })
+	i := slices.IndexFunc(s.versions, func(v version) bool { return v.Key == key && v.Latest && !v.marker() })
 	if i < 0 {
 		return v, false
 	}
 	return s.versions[i], true
+}
+
+// bucket returns a client for the store's bucket, which uploads objects with the given metadata.
+func (s *store) bucket(metadata map[string]string) bucketmodel.Client {
+	return bucketmodel.Client{S3: s.Client, Bucket: bucketName, Metadata: metadata}
 }
 
 // link is a replication from one store to another.
@@ -103,7 +105,7 @@ type world struct {
 	backup *backup
 	// contents maps version.write to the content. clock is the last sequence number of a write or tag
 	// change.
-	contents map[int][]byte
+	contents map[int]bucketmodel.Content
 	clock    int
 	// disk is the number of the first store's current block disk. The flag `imported` means that the
 	// third store is an import target. The flag `chained` means that the third store is the end of a
@@ -129,8 +131,8 @@ func (w *world) linked(from, to int) bool {
 func (w *world) mayLose(key string, which func(*store, version) bool) {
 	for _, l := range w.links {
 		for i, v := range l.to.versions {
-			if v.key == key && which(l.to, v) {
-				l.to.versions[i].optional = true
+			if v.Key == key && which(l.to, v) {
+				l.to.versions[i].Optional = true
 			}
 		}
 	}
@@ -142,7 +144,7 @@ func (w *world) remove(s *store, which func(version) bool) {
 	for _, gone := range slices.Clone(s.versions) {
 		if which(gone) {
 			s.deleted = append(s.deleted, gone)
-			w.mayLose(gone.key, func(t *store, v version) bool {
+			w.mayLose(gone.Key, func(t *store, v version) bool {
 				return t.kind == unversioned && (deletes || s.kind != unversioned) || v.hasContentOf(gone) && (deletes || gone.marker())
 			})
 		}
@@ -152,19 +154,16 @@ func (w *world) remove(s *store, which func(version) bool) {
 
 // add puts a client's write into a store's model.
 func (w *world) add(s *store, v version) {
-	if v.id == "" {
-		v.id = null
-	}
 	if w.linked(0, 1) && s == w.stores[0] && w.stores[1].kind == unversioned {
 		// An unversioned target keeps one object per key, and a client's write or deletion replaces it.
-		s.lost = slices.DeleteFunc(s.lost, func(lost version) bool { return lost.key == v.key })
+		s.lost = slices.DeleteFunc(s.lost, func(lost version) bool { return lost.Key == v.Key })
 	}
-	if v.id == null {
-		w.remove(s, func(old version) bool { return old.key == v.key && old.id == null })
+	if v.ID == null {
+		w.remove(s, func(old version) bool { return old.Key == v.Key && old.ID == null })
 	}
 
 	if v.marker() {
-		w.mayLose(v.key, func(t *store, _ version) bool { return t.kind == unversioned })
+		w.mayLose(v.Key, func(t *store, _ version) bool { return t.kind == unversioned })
 	}
 	if !v.marker() || s.kind != unversioned {
 		s.versions = append(s.versions, v)
@@ -174,14 +173,15 @@ func (w *world) add(s *store, v version) {
 // observe reads every version of a store, and reports each version that is unreadable or has the
 // wrong content.
 func (w *world) observe(s *store) (seen []version, problems []error) {
-	list := value(s.ListObjectVersions(w.ctx, &s3.ListObjectVersionsInput{Bucket: aws.String(bucketName)}))
-	for _, m := range list.DeleteMarkers {
-		seen = append(seen, version{key: *m.Key, id: *m.VersionId, latest: *m.IsLatest})
-	}
-	for _, listed := range list.Versions {
-		v := version{key: *listed.Key, id: *listed.VersionId, latest: *listed.IsLatest}
+	for _, listed := range value(s.bucket(nil).List(w.ctx)) {
+		v := version{Version: listed}
+		if v.ETag == "" { // a delete marker
+			seen = append(seen, v)
+			continue
+		}
+
 		if err := attempt(func() { w.read(s, &v) }); err != nil {
-			problems = append(problems, fmt.Errorf("unreadable: %s has %s %s: %w", s.name, v.key, v.id, err))
+			problems = append(problems, fmt.Errorf("unreadable: %s has %s %s: %w", s.name, v.Key, v.ID, err))
 			continue
 		}
 		seen = append(seen, v)
@@ -190,15 +190,15 @@ func (w *world) observe(s *store) (seen []version, problems []error) {
 }
 
 func (w *world) read(s *store, v *version) {
-	out := value(s.GetObject(w.ctx, &s3.GetObjectInput{Bucket: aws.String(bucketName), Key: &v.key, VersionId: &v.id}))
-	defer out.Body.Close()
+	body, out, err := s.bucket(nil).Get(w.ctx, v.Key, &v.ID)
+	must(err)
 	v.write = value(strconv.Atoi(out.Metadata["write"]))
-	if content := value(io.ReadAll(out.Body)); !bytes.Equal(content, w.contents[v.write]) {
-		failf("%d bytes that are not the content of write %d", len(content), v.write)
-	}
+	v.Content = w.contents[v.write]
+	must(v.CheckFound(body))
+
 	v.retained, v.held = out.ObjectLockMode == types.ObjectLockModeCompliance, out.ObjectLockLegalHoldStatus == types.ObjectLockLegalHoldStatusOn
 	if aws.ToInt32(out.TagCount) > 0 {
-		tags := value(s.GetObjectTagging(w.ctx, &s3.GetObjectTaggingInput{Bucket: aws.String(bucketName), Key: &v.key, VersionId: &v.id}))
+		tags := value(s.GetObjectTagging(w.ctx, &s3.GetObjectTaggingInput{Bucket: aws.String(bucketName), Key: &v.Key, VersionId: &v.ID}))
 		v.tag = value(strconv.Atoi(*tags.TagSet[0].Value))
 	}
 }
@@ -247,8 +247,8 @@ func (w *world) check() {
 		problems = slices.Concat(problems, unreadable, s.differences(seen, receives))
 		s.versions, s.receives = seen, false
 		s.lost = slices.DeleteFunc(s.lost, func(v version) bool {
-			now, exists := s.current(v.key)
-			return slices.ContainsFunc(seen, v.hasContentOf) || v.id == null && exists && now.write > v.write
+			now, exists := s.current(v.Key)
+			return slices.ContainsFunc(seen, v.hasContentOf) || v.ID == null && exists && now.write > v.write
 		})
 	}
 
@@ -263,16 +263,16 @@ func (w *world) check() {
 // differences returns an error for each contradiction between a store's versions and its model.
 func (s *store) differences(seen []version, receives bool) (problems []error) {
 	for _, v := range s.versions {
-		i := slices.IndexFunc(seen, func(w version) bool { return v.is(w) && v.id == w.id })
+		i := slices.IndexFunc(seen, func(w version) bool { return v.is(w) && v.ID == w.ID })
 		if i < 0 {
 			i = slices.IndexFunc(seen, v.is)
 		}
-		replaced := receives && v.id == null && (v.marker() || s.kind != versioned && s.kind != locked &&
-			slices.ContainsFunc(seen, func(w version) bool { return w.key == v.key && w.id == null && w.write > v.write }))
+		replaced := receives && v.ID == null && (v.marker() || s.kind != versioned && s.kind != locked &&
+			slices.ContainsFunc(seen, func(w version) bool { return w.Key == v.Key && w.ID == null && w.write > v.write }))
 		switch {
-		case i < 0 && !v.optional && !replaced:
+		case i < 0 && !v.Optional && !replaced:
 			problems = append(problems, fmt.Errorf("lost: %s lacks %v, and has %v", s.name, v, seen))
-		case i >= 0 && !v.optional && (seen[i].tag < v.tag || v.retained && !seen[i].retained || v.held && !seen[i].held):
+		case i >= 0 && !v.Optional && (seen[i].tag < v.tag || v.retained && !seen[i].retained || v.held && !seen[i].held):
 			problems = append(problems, fmt.Errorf("rolled back: %s had %v, and has %v", s.name, v, seen[i]))
 		}
 	}
@@ -310,7 +310,7 @@ func (l link) untruths(status *targetStatus) (problems []error) {
 		}
 		for _, v := range l.from.lost {
 			// In an unversioned bucket, only current objects count.
-			counts := func(w version) bool { return v.hasContentOf(w) && (w.latest || l.from.kind != unversioned) }
+			counts := func(w version) bool { return v.hasContentOf(w) && (w.Latest || l.from.kind != unversioned) }
 			if slices.ContainsFunc(l.to.versions, counts) {
 				report("only the target has %v", v)
 			}
@@ -323,8 +323,8 @@ func (l link) untruths(status *targetStatus) (problems []error) {
 // locks on that version.
 func (l link) isNew(w version) bool {
 	return !slices.ContainsFunc(l.from.versions, func(v version) bool {
-		return v.hasContentOf(w) && v.tag == w.tag && v.retained == w.retained && v.held == w.held && (!w.marker() || v.id == w.id)
-	}) || w.latest && !slices.ContainsFunc(l.from.versions, func(v version) bool { return v.latest && v.hasContentOf(w) })
+		return v.hasContentOf(w) && v.tag == w.tag && v.retained == w.retained && v.held == w.held && (!w.marker() || v.ID == w.ID)
+	}) || w.Latest && !slices.ContainsFunc(l.from.versions, func(v version) bool { return v.Latest && v.hasContentOf(w) })
 }
 
 // hasCopy reports whether the target has the copy of a version that the replication mode promises.
@@ -332,13 +332,13 @@ func (l link) hasCopy(v version, mode string) bool {
 	same := func(w version) bool {
 		return v.hasContentOf(w) && v.tag == w.tag && v.retained == w.retained && v.held == w.held
 	}
-	now, exists := l.to.current(v.key)
+	now, exists := l.to.current(v.Key)
 	switch {
 	case mode == "replicas":
 		return slices.ContainsFunc(l.to.deleted, v.is) || slices.ContainsFunc(l.to.versions, func(w version) bool { return v.is(w) && same(w) })
 	case v.marker():
-		return !v.latest || !exists || mode == "latest" && !l.deletes
-	case v.latest:
+		return !v.Latest || !exists || mode == "latest" && !l.deletes
+	case v.Latest:
 		return exists && same(now)
 	}
 	return mode == "latest" || slices.ContainsFunc(l.to.versions, same)

@@ -1,8 +1,7 @@
 package copies
 
 import (
-	"bytes"
-	"math/rand/v2"
+	"cmp"
 	"os"
 	"slices"
 	"strconv"
@@ -12,6 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // operation is a kind of step in a sequence. The step's number selects the object, the store and
@@ -101,7 +102,7 @@ func keyFor(n int) string { return "k" + strconv.Itoa(n%3) }
 func (s *store) choose(n int, markers bool) *version {
 	var all []*version
 	for i, v := range s.versions {
-		if !v.optional && (markers || !v.marker()) {
+		if !v.Optional && (markers || !v.marker()) {
 			all = append(all, &s.versions[i])
 		}
 	}
@@ -113,10 +114,13 @@ func (s *store) choose(n int, markers bool) *version {
 }
 
 // newContent returns the content of a new write, and metadata with the write's sequence number.
-func (w *world) newContent(size int) ([]byte, map[string]string) {
+func (w *world) newContent(size int) (bucketmodel.Content, map[string]string) {
+	if w.contents == nil {
+		w.contents = map[int]bucketmodel.Content{}
+	}
+
 	w.clock++
-	content := make([]byte, size)
-	value(rand.NewChaCha8([32]byte{byte(w.clock)}).Read(content))
+	content := bucketmodel.Seeded{Seed: uint64(w.clock), Size: size}
 	w.contents[w.clock] = content
 	return content, map[string]string{"write": strconv.Itoa(w.clock)}
 }
@@ -128,8 +132,8 @@ func (w *world) put(n int) { w.write(w.writer(n), keyFor(n), sizeFor(n)) }
 
 func (w *world) write(s *store, key string, size int) {
 	content, metadata := w.newContent(size)
-	out := value(s.PutObject(w.ctx, &s3.PutObjectInput{Bucket: aws.String(bucketName), Key: &key, Body: bytes.NewReader(content), Metadata: metadata}))
-	w.add(s, version{key: key, id: aws.ToString(out.VersionId), write: w.clock})
+	written := value(s.bucket(metadata).Put(w.ctx, key, content))
+	w.add(s, version{Version: written, write: w.clock})
 }
 
 // bulk writes more large objects than replication sends at once, so that some objects have to wait.
@@ -147,18 +151,8 @@ func (w *world) multipart(n int) {
 	}
 
 	content, metadata := w.newContent(size)
-	upload := value(s.CreateMultipartUpload(w.ctx, &s3.CreateMultipartUploadInput{Bucket: aws.String(bucketName), Key: &key, Metadata: metadata}))
-	var parts []types.CompletedPart
-	for part := range slices.Chunk(content, partBytes) {
-		number := aws.Int32(int32(len(parts) + 1))
-		out := value(s.UploadPart(w.ctx, &s3.UploadPartInput{Bucket: upload.Bucket, Key: &key, UploadId: upload.UploadId, PartNumber: number, Body: bytes.NewReader(part)}))
-		parts = append(parts, types.CompletedPart{ETag: out.ETag, PartNumber: number})
-	}
-
-	out := value(s.CompleteMultipartUpload(w.ctx, &s3.CompleteMultipartUploadInput{
-		Bucket: upload.Bucket, Key: &key, UploadId: upload.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts},
-	}))
-	w.add(s, version{key: key, id: aws.ToString(out.VersionId), write: w.clock})
+	written := value(s.bucket(metadata).PutMultipart(w.ctx, key, content))
+	w.add(s, version{Version: written, write: w.clock})
 }
 
 func (w *world) copy(n int) {
@@ -170,10 +164,11 @@ func (w *world) copy(n int) {
 	_, metadata := w.newContent(0)
 	w.contents[w.clock] = w.contents[from.write]
 	out := value(s.CopyObject(w.ctx, &s3.CopyObjectInput{
-		Bucket: aws.String(bucketName), Key: &key, CopySource: aws.String(bucketName + "/" + from.key + "?versionId=" + from.id),
+		Bucket: aws.String(bucketName), Key: &key, CopySource: aws.String(bucketName + "/" + from.Key + "?versionId=" + from.ID),
 		Metadata: metadata, MetadataDirective: types.MetadataDirectiveReplace, TaggingDirective: types.TaggingDirectiveReplace,
 	}))
-	w.add(s, version{key: key, id: aws.ToString(out.VersionId), write: w.clock})
+	written := bucketmodel.Version{Key: key, ID: cmp.Or(aws.ToString(out.VersionId), null), Content: from.Content}
+	w.add(s, version{Version: written, write: w.clock})
 }
 
 func (w *world) tag(n int) {
@@ -182,7 +177,7 @@ func (w *world) tag(n int) {
 		w.clock++
 		v.tag = w.clock
 		tags := &types.Tagging{TagSet: []types.Tag{{Key: aws.String("change"), Value: aws.String(strconv.Itoa(v.tag))}}}
-		value(s.PutObjectTagging(w.ctx, &s3.PutObjectTaggingInput{Bucket: aws.String(bucketName), Key: &v.key, VersionId: &v.id, Tagging: tags}))
+		value(s.PutObjectTagging(w.ctx, &s3.PutObjectTaggingInput{Bucket: aws.String(bucketName), Key: &v.Key, VersionId: &v.ID, Tagging: tags}))
 	}
 }
 
@@ -193,18 +188,18 @@ func (w *world) lock(n int) {
 	case n%2 == 0:
 		v.retained = true
 		retention := &types.ObjectLockRetention{Mode: types.ObjectLockRetentionModeCompliance, RetainUntilDate: aws.Time(time.Now().AddDate(0, 1, 0))}
-		value(s.PutObjectRetention(w.ctx, &s3.PutObjectRetentionInput{Bucket: aws.String(bucketName), Key: &v.key, VersionId: &v.id, Retention: retention}))
+		value(s.PutObjectRetention(w.ctx, &s3.PutObjectRetentionInput{Bucket: aws.String(bucketName), Key: &v.Key, VersionId: &v.ID, Retention: retention}))
 	default:
 		v.held = true
 		hold := &types.ObjectLockLegalHold{Status: types.ObjectLockLegalHoldStatusOn}
-		value(s.PutObjectLegalHold(w.ctx, &s3.PutObjectLegalHoldInput{Bucket: aws.String(bucketName), Key: &v.key, VersionId: &v.id, LegalHold: hold}))
+		value(s.PutObjectLegalHold(w.ctx, &s3.PutObjectLegalHoldInput{Bucket: aws.String(bucketName), Key: &v.Key, VersionId: &v.ID, LegalHold: hold}))
 	}
 }
 
 func (w *world) delete(n int) {
 	s, key := w.writer(n), keyFor(n)
-	out := value(s.DeleteObject(w.ctx, &s3.DeleteObjectInput{Bucket: aws.String(bucketName), Key: &key}))
-	w.add(s, version{key: key, id: aws.ToString(out.VersionId)})
+	marker := value(s.bucket(nil).Delete(w.ctx, key))
+	w.add(s, version{Version: marker})
 }
 
 func (w *world) deleteVersion(n int) {
@@ -215,7 +210,7 @@ func (w *world) deleteVersion(n int) {
 	}
 
 	v := *chosen
-	_, err := s.DeleteObject(w.ctx, &s3.DeleteObjectInput{Bucket: aws.String(bucketName), Key: &v.key, VersionId: &v.id})
+	_, err := s.DeleteObject(w.ctx, &s3.DeleteObjectInput{Bucket: aws.String(bucketName), Key: &v.Key, VersionId: &v.ID})
 	if v.retained || v.held {
 		if err == nil {
 			failf("lock: %v was deleted", v)
@@ -223,7 +218,7 @@ func (w *world) deleteVersion(n int) {
 		return
 	}
 	must(err)
-	w.remove(s, func(other version) bool { return other.key == v.key && other.id == v.id })
+	w.remove(s, func(other version) bool { return other.Key == v.Key && other.ID == v.ID })
 }
 
 // versioning enables or suspends versioning at the first store.
@@ -249,17 +244,17 @@ func (w *world) lifecycle(n int) {
 	value(s.PutBucketLifecycleConfiguration(w.ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: aws.String(bucketName), LifecycleConfiguration: rules}))
 	if noncurrent {
 		s.restart("HANGAR_TEST_CLOCK_OFFSET=49h")
-		w.remove(s, func(v version) bool { return v.key == key && !v.latest && !v.retained && !v.held })
+		w.remove(s, func(v version) bool { return v.Key == key && !v.Latest && !v.retained && !v.held })
 	} else {
 		w.mayLose(key, func(t *store, v version) bool { return t.kind == unversioned || v.marker() })
-		w.remove(s, func(v version) bool { return v.key == key && v.id == null && s.kind == unversioned })
+		w.remove(s, func(v version) bool { return v.Key == key && v.ID == null && s.kind == unversioned })
 		for i, v := range s.versions { // a rule also removes expired delete markers, and a null marker replaces a null version
-			s.versions[i].optional = v.key == key && (v.marker() || v.id == null && s.kind == suspended)
-			if v.key == key && v.marker() {
+			s.versions[i].Optional = v.Key == key && (v.marker() || v.ID == null && s.kind == suspended)
+			if v.Key == key && v.marker() {
 				s.deleted = append(s.deleted, v)
 			}
 		}
-		w.mayLose(key, func(_ *store, v version) bool { return v.id == null })
+		w.mayLose(key, func(_ *store, v version) bool { return v.ID == null })
 		s.receives = s.kind != unversioned
 	}
 
@@ -291,7 +286,7 @@ func (w *world) restore(n int) {
 			v := &t.versions[i]
 			// A restore removes newer delete markers. --overwrite writes a new version with the backup's
 			// tags.
-			v.optional = v.marker() || t.kind == unversioned && s.kind != unversioned
+			v.Optional = v.marker() || t.kind == unversioned && s.kind != unversioned
 			if overwrite {
 				v.tag = 0
 			}
@@ -299,14 +294,14 @@ func (w *world) restore(n int) {
 	}
 
 	for _, v := range w.backup.versions {
-		_, exists := s.current(v.key)
+		_, exists := s.current(v.Key)
 		if s.kind == unversioned && exists && !overwrite {
 			continue
 		}
 		if s.kind == unversioned {
-			s.versions = slices.DeleteFunc(s.versions, func(old version) bool { return old.key == v.key })
+			s.versions = slices.DeleteFunc(s.versions, func(old version) bool { return old.Key == v.Key })
 		}
-		v.optional = v.marker() && v.id == null
+		v.Optional = v.marker() && v.ID == null
 		s.versions = append(s.versions, v)
 	}
 
@@ -314,7 +309,7 @@ func (w *world) restore(n int) {
 	w.checked = false
 	w.check()
 	for _, v := range w.backup.versions {
-		if now, _ := s.current(v.key); overwrite && v.latest && !v.marker() && now.write != v.write && !w.linked(1, 0) {
+		if now, _ := s.current(v.Key); overwrite && v.Latest && !v.marker() && now.write != v.write && !w.linked(1, 0) {
 			failf("restore: after --overwrite the current version is %v, not %v", now, v)
 		}
 	}
@@ -344,7 +339,7 @@ func (w *world) newStore(int) {
 	// removes that marker.
 	for _, t := range w.stores {
 		for i := 0; t != nil && w.linked(1, 0) && i < len(t.versions); i++ {
-			t.versions[i].optional = t.versions[i].optional || t.versions[i].marker()
+			t.versions[i].Optional = t.versions[i].Optional || t.versions[i].marker()
 		}
 	}
 
@@ -377,7 +372,7 @@ func (w *world) importBucket(int) {
 
 	to.hangar("import", from.s3URL, bucketName, "--accept-missing") // replication rules are not imported
 	for _, v := range from.versions {
-		if v.id != null && !slices.ContainsFunc(to.versions, v.is) {
+		if v.ID != null && !slices.ContainsFunc(to.versions, v.is) {
 			to.versions = append(to.versions, v)
 		}
 	}
@@ -385,7 +380,7 @@ func (w *world) importBucket(int) {
 	to.receives, w.checked = true, false
 	w.check()
 	for _, v := range from.versions {
-		now, _ := to.current(v.key)
+		now, _ := to.current(v.Key)
 		if !v.marker() && !slices.ContainsFunc(to.versions, v.hasContentOf) && now.write < v.write {
 			failf("import: %s lacks %v, and has %v", to.name, v, to.versions)
 		}
@@ -412,7 +407,7 @@ func (w *world) link(from, to int, deletes bool, flags ...string) {
 		if l.from.kind == unversioned || l.to.kind == unversioned {
 			l.to.versions[i].tag = 0
 		}
-		l.to.versions[i].optional = v.optional || deletes && l.to.kind == unversioned
+		l.to.versions[i].Optional = v.Optional || deletes && l.to.kind == unversioned
 	}
 }
 

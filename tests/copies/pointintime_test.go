@@ -1,19 +1,16 @@
 package copies
 
 import (
-	"bytes"
 	"encoding/json"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-
 	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // moment is the model of the first store at an earlier time.
@@ -36,8 +33,8 @@ func (w *world) mark(int) {
 func currentWrites(all []version) map[string]int {
 	writes := map[string]int{}
 	for _, v := range all {
-		if v.latest && !v.marker() {
-			writes[v.key] = v.write
+		if v.Latest && !v.marker() {
+			writes[v.Key] = v.write
 		}
 	}
 	return writes
@@ -68,13 +65,13 @@ func (s *store) pointInTime(m moment, args ...string) (unknown []string) {
 		failf("command: %v ends with %v\n%s", args, err, out)
 	}
 	for _, key := range unknown {
-		if result.IncompleteBefore.IsZero() && !slices.ContainsFunc(s.deleted, func(v version) bool { return v.key == key }) {
+		if result.IncompleteBefore.IsZero() && !slices.ContainsFunc(s.deleted, func(v version) bool { return v.Key == key }) {
 			failf("history: %s is reported as incomplete, but has lost no version", key)
 		}
 	}
 	for _, v := range m.versions {
-		if v.latest && !slices.ContainsFunc(s.versions, v.is) {
-			unknown = append(unknown, v.key)
+		if v.Latest && !slices.ContainsFunc(s.versions, v.is) {
+			unknown = append(unknown, v.Key)
 		}
 	}
 	return unknown
@@ -103,7 +100,7 @@ func (w *world) rewind(n int) {
 	w.check() // fails if the rewind has removed a version
 	got := currentWrites(s.versions)
 	for _, v := range s.versions {
-		if got[v.key] != want[v.key] && !slices.Contains(unknown, v.key) {
+		if got[v.Key] != want[v.Key] && !slices.Contains(unknown, v.Key) {
 			failf("rewind: the current writes are %v, want %v", got, want)
 		}
 	}
@@ -134,10 +131,10 @@ type clone struct {
 
 func (w *world) checkClones() {
 	for _, c := range w.clones {
-		s := w.store(0)
-		for _, o := range value(s.ListObjectsV2(w.ctx, &s3.ListObjectsV2Input{Bucket: &c.name})).Contents {
-			if c.writes[*o.Key] == 0 {
-				failf("clone: %s has the surplus object %s", c.name, *o.Key)
+		bucket := bucketmodel.Client{S3: w.store(0).Client, Bucket: c.name}
+		for _, key := range value(bucket.Keys(w.ctx)) {
+			if c.writes[key] == 0 {
+				failf("clone: %s has the surplus object %s", c.name, key)
 			}
 		}
 
@@ -145,11 +142,8 @@ func (w *world) checkClones() {
 			if write < 0 {
 				continue
 			}
-			out := value(s.GetObject(w.ctx, &s3.GetObjectInput{Bucket: &c.name, Key: &key}))
-			content := value(io.ReadAll(out.Body))
-			must(out.Body.Close())
-			if !bytes.Equal(content, w.contents[write]) {
-				failf("clone: %s/%s is not the content of write %d", c.name, key, write)
+			if _, err := bucket.Read(w.ctx, key, nil, w.contents[write]); err != nil {
+				failf("clone: %w", err)
 			}
 		}
 	}

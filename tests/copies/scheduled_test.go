@@ -34,7 +34,7 @@ func (s *server) awaitScheduled(written int, result string) {
 func TestScheduledBackups(t *testing.T) {
 	t.Parallel()
 	err := inLab(t, func(l *lab) {
-		w := &world{lab: l, contents: map[int][]byte{}}
+		w := &world{lab: l}
 		w.put(3)
 		s := w.store(0)
 		disk, key := s.path("usb"), s.path("backup.key")

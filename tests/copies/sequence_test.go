@@ -75,7 +75,7 @@ func draw(seed uint64) sequence {
 // into a new store and fetching any newer versions from the replication target.
 func (s sequence) run(t *testing.T) error {
 	return inLab(t, func(l *lab) {
-		w := &world{lab: l, kinds: setups[s[0].n], contents: map[int][]byte{}}
+		w := &world{lab: l, kinds: setups[s[0].n]}
 		for _, st := range slices.Concat(s[1:], sequence{{"new-store", 0}, {"fetch", 0}}) {
 			i := slices.IndexFunc(operations, func(op operation) bool { return op.name == st.name })
 			if i < 0 {

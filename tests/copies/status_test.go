@@ -83,7 +83,7 @@ func TestBucketsOfOneNameAreToldApart(t *testing.T) {
 // version.
 func TestARenamedNullVersionIsPassedOn(t *testing.T) {
 	scenario(t, func(l *lab) {
-		w := &world{lab: l, kinds: setups[3], contents: map[int][]byte{}}
+		w := &world{lab: l, kinds: setups[3]}
 		w.versioning(0)
 		w.chain(0)
 		w.check()
