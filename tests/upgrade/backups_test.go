@@ -2,29 +2,26 @@ package upgrade
 
 import (
 	"crypto/rand"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-
 	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/tests/features"
 	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // backedUpStore is a server with a model of its objects and one backup location.
 type backedUpStore struct {
 	*joinedMachine
-	objects  map[string]string
+	objects  *bucketmodel.Bucket
 	location string
 }
 
 // newBackedUpStore starts a server and makes backup 1, whose row files are too large to be merged.
 func newBackedUpStore(t *testing.T, binary string) *backedUpStore {
-	s := &backedUpStore{newJoinedMachine(t), map[string]string{}, t.TempDir()}
+	s := &backedUpStore{newJoinedMachine(t), &bucketmodel.Bucket{Name: harness.Bucket}, t.TempDir()}
 	s.restart(binary, harness.DefaultKeyEnv()...)
 	for _, key := range strings.Split("abcdefghijkl", "") {
 		s.put(key, 8000)
@@ -34,9 +31,8 @@ func newBackedUpStore(t *testing.T, binary string) *backedUpStore {
 }
 
 func (s *backedUpStore) put(key string, size int) {
-	s.objects[key] = rand.Text() + strings.Repeat(".", size)
-	in := &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: &key, Body: strings.NewReader(s.objects[key])}
-	require.Value(harness.SDK(s.S3).PutObject(s.t.Context(), in))(s.t)
+	content := bucketmodel.Text(rand.Text() + strings.Repeat(".", size))
+	require.Value(s.objects.Write(s.t.Context(), harness.SDK(s.S3), key, content))(s.t)
 }
 
 // pruneFirstBackup makes backups with the shortest retention until backup 1 has expired.
@@ -51,16 +47,14 @@ func (s *backedUpStore) pruneFirstBackup(mayFail bool) {
 }
 
 // expectRestore restores the location into a new server of a release.
-func (s *backedUpStore) expectRestore(binary string, want map[string]string, flags ...string) {
+func (s *backedUpStore) expectRestore(binary string, want *bucketmodel.Bucket, flags ...string) {
 	s.t.Helper()
 	spare := newJoinedMachine(s.t)
 	spare.restart(binary)
 	defer spare.Stop()
 
 	spare.Hangar(append([]string{"restore", s.location}, flags...)...)
-	for key, content := range want {
-		require.NoError(s.t, features.CheckObject(s.t.Context(), harness.SDK(spare.S3), harness.Bucket, key, []byte(content)))
-	}
+	require.NoError(s.t, want.CheckObjects(s.t.Context(), harness.SDK(spare.S3)))
 }
 
 func TestBackupsAtAHeldLevelSuitTheOldRelease(t *testing.T) {
@@ -91,14 +85,14 @@ func TestOldReleasesDoNotPruneNewBackups(t *testing.T) {
 			old := filepath.Join(released(t, commit), "hangar")
 			current := harness.Bin(t, "hangar")
 			s := newBackedUpStore(t, old)
-			first := maps.Clone(s.objects)
+			first := s.objects.Clone()
 
 			s.restart(current)
 			for range 6 {
 				s.put("f", 100_000)
 				s.Hangar("backup", s.location)
 			}
-			seventh := maps.Clone(s.objects)
+			seventh := s.objects.Clone()
 			s.expectRestore(current, first, "--backup", "1")
 
 			s.put("f", 100_000)

@@ -31,6 +31,13 @@ func contentOf(value string) []byte {
 	return b
 }
 
+// valueContent is a value as the content of a version. The empty value has no bytes.
+type valueContent string
+
+func (v valueContent) Bytes() []byte { return contentOf(string(v)) }
+
+func (v valueContent) Len() int { return len(v.Bytes()) }
+
 func etagOf(value string) string {
 	sum := md5.Sum(contentOf(value))
 	return `"` + hex.EncodeToString(sum[:]) + `"`

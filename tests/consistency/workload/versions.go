@@ -12,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/consistency/check"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // versions collects the object versions that were acknowledged to a workload. The zero value is
@@ -23,11 +24,8 @@ type versions struct {
 
 // version is an acknowledged object version. Only the client that wrote a version may change it.
 type version struct {
-	key, id, value string
-	// The flag `deleted` means that a deletion was acknowledged. The flag `doubtful` means that a
-	// deletion may have taken effect.
-	deleted, doubtful bool
-	tag, hold         attribute
+	bucketmodel.Version
+	tag, hold attribute
 }
 
 // attribute holds the possible values of a version's tag or legal hold: the last acknowledged
@@ -62,7 +60,7 @@ func (v *versions) note(o check.Op, a answer) *version {
 	if o.Verdict != check.Done || o.Value == "" || id == "" {
 		return nil
 	}
-	made := &version{key: o.Key, id: id, value: o.Value, hold: attribute{sure: lifted}}
+	made := &version{Version: bucketmodel.Version{Key: o.Key, ID: id, Content: valueContent(o.Value)}, hold: attribute{sure: lifted}}
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.all = append(v.all, made)
@@ -95,10 +93,10 @@ func (l *Load) ofVersion(ctx context.Context, rng *rand.Rand, v *version, r requ
 		return check.Refused, a
 	case a.status/100 == 2:
 		return check.Done, a
-	case a.status == http.StatusNotFound && v.doubtful, a.status == http.StatusForbidden && a.code == "RequestTimeTooSkewed":
+	case a.status == http.StatusNotFound && v.Optional, a.status == http.StatusForbidden && a.code == "RequestTimeTooSkewed":
 		return check.Refused, a
 	case a.status != 0 && a.status/100 != 5 && a.status != http.StatusConflict && a.code != "RequestTimeout" && r.method != http.MethodDelete:
-		l.History.Violation("%s of %s of version %s of %s was answered %d %s", r.method, r.query, v.id, v.key, a.status, a.code)
+		l.History.Violation("%s of %s of version %s of %s was answered %d %s", r.method, r.query, v.ID, v.Key, a.status, a.code)
 	}
 	return check.Maybe, a
 }
@@ -113,7 +111,7 @@ func (l *Load) tag(ctx context.Context, rng *rand.Rand, v *version) {
 		return
 	}
 	if got, err := tagIn(a); err != nil || !v.tag.may(got) {
-		l.History.Violation("version %s of %s has the tag %q, not %+v: %v", v.id, v.key, got, v.tag, err)
+		l.History.Violation("version %s of %s has the tag %q, not %+v: %v", v.ID, v.Key, got, v.tag, err)
 	}
 }
 
@@ -138,21 +136,22 @@ func (l *Load) discard(ctx context.Context, rng *rand.Rand, v *version) {
 	refused := a.status == http.StatusForbidden && a.code == "AccessDenied"
 	switch {
 	case refused && !v.hold.may(held):
-		l.History.Violation("version %s of %s is not locked, and its deletion was refused", v.id, v.key)
+		l.History.Violation("version %s of %s is not locked, and its deletion was refused", v.ID, v.Key)
 	case done == check.Done && !v.hold.may(lifted):
-		l.History.Violation("version %s of %s was locked, and deleted", v.id, v.key)
+		l.History.Violation("version %s of %s was locked, and deleted", v.ID, v.Key)
 	case refused:
 		return
 	}
-	v.deleted, v.doubtful = v.deleted || done == check.Done, v.doubtful || done != check.Refused
+	v.Deleted = v.Deleted || done == check.Done
+	v.Optional = v.Optional || done != check.Refused
 }
 
 // about returns a request for a version, or for the version's subresource if a subresource is
 // named.
 func (v *version) about(method, what, body string) request {
-	r := request{method: method, key: v.key, query: query("versionId", v.id), body: []byte(body)}
+	r := request{method: method, key: v.Key, query: query("versionId", v.ID), body: []byte(body)}
 	if what != "" {
-		r.query = query(what, "", "versionId", v.id)
+		r.query = query(what, "", "versionId", v.ID)
 	}
 	return r
 }
@@ -180,19 +179,19 @@ func (w *Registers) Finish(ctx context.Context) (checked int) {
 
 func (w *Registers) check(ctx context.Context, v *version, via *Client) {
 	a := w.insist(ctx, via, v.about(http.MethodGet, "", ""))
-	switch {
-	case a.status == http.StatusOK && v.deleted:
-		w.History.Violation("version %s of %s was deleted and is back", v.id, v.key)
-	case a.status == http.StatusOK:
-		if got, err := valueIn(a.body); err != nil || got != v.value {
-			w.History.Violation("version %s of %s is %q, not %s: %v", v.id, v.key, got, v.value, err)
-		}
+	var err error
+	switch a.status {
+	case http.StatusOK:
+		err = v.CheckFound(a.body)
 		w.checkAttributes(ctx, v, via, a)
-	case a.status == http.StatusNotFound && !v.doubtful:
-		w.History.Violation("version %s of %s, %s, was acknowledged and is lost: %s", v.id, v.key, v.value, a.code)
-	case a.status == http.StatusNotFound:
+	case http.StatusNotFound:
+		err = v.CheckMissing()
 	default:
-		w.History.Violation("version %s of %s cannot be read: %d %s", v.id, v.key, a.status, a.code)
+		err = fmt.Errorf("%v cannot be read: %d %s", v, a.status, a.code)
+	}
+
+	if err != nil {
+		w.History.Violation("%v", err)
 	}
 }
 
@@ -204,11 +203,11 @@ func (w *Registers) checkAttributes(ctx context.Context, v *version, via *Client
 		hold = lifted
 	}
 	if !v.hold.may(hold) {
-		w.History.Violation("the legal hold of version %s of %s is %s, not %+v", v.id, v.key, hold, v.hold)
+		w.History.Violation("the legal hold of version %s of %s is %s, not %+v", v.ID, v.Key, hold, v.hold)
 	}
 	if tags := w.insist(ctx, via, v.about(http.MethodGet, "tagging", "")); tags.status == http.StatusOK {
 		if got, err := tagIn(tags); err != nil || !v.tag.may(got) {
-			w.History.Violation("version %s of %s has the tag %q in the end, not %+v: %v", v.id, v.key, got, v.tag, err)
+			w.History.Violation("version %s of %s has the tag %q in the end, not %+v: %v", v.ID, v.Key, got, v.tag, err)
 		}
 	}
 }
