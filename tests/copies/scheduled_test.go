@@ -44,7 +44,7 @@ func TestScheduledBackups(t *testing.T) {
 		cmd := exec.Command(s.bin, "autobackup", "--data", s.path("data"))
 		cmd.Env = s.environ(settings...)
 		separate := l.newServer("autobackup")
-		separate.process = value(harness.Launch(cmd, (*exec.Cmd).Start))
+		separate.process = value(harness.Launch(s.t, cmd, (*exec.Cmd).Start))
 		s.awaitScheduled(1, adminv2.BackupComplete)
 		separate.signal(syscall.SIGTERM)
 

@@ -66,6 +66,7 @@ func await(what string, check func() error) {
 
 // lab starts the servers of one run in one temporary folder.
 type lab struct {
+	t        *testing.T
 	ctx      context.Context
 	bin, dir string
 	servers  []*server
@@ -73,10 +74,7 @@ type lab struct {
 
 // inLab runs f, and afterwards removes the servers that f started and their data.
 func inLab(t *testing.T, f func(*lab)) error {
-	l := &lab{ctx: t.Context(), bin: filepath.Join(os.Getenv("HANGAR_TEST_BIN"), "hangar"), dir: t.TempDir()}
-	if os.Getenv("HANGAR_TEST_BIN") == "" {
-		l.bin = harness.Bin(t, "hangar")
-	}
+	l := &lab{t: t, ctx: t.Context(), bin: harness.Bin(t, "hangar"), dir: t.TempDir()}
 	defer func() {
 		for _, s := range l.servers {
 			s.signal(syscall.SIGKILL)
@@ -125,7 +123,7 @@ func (s *server) launch(env ...string) {
 		"HANGAR_S3_ADDR=" + strings.TrimPrefix(s.s3URL, "http://"), "HANGAR_ADMIN_ADDR=" + strings.TrimPrefix(s.adminURL, "http://"),
 		"HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=", "HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey,
 	}, s.env, env)...)
-	s.process = value(harness.Launch(cmd, (*exec.Cmd).Start))
+	s.process = value(harness.Launch(s.t, cmd, (*exec.Cmd).Start))
 }
 
 func (s *server) start(env ...string) {

@@ -69,7 +69,7 @@ func TryCommand(t testing.TB, env []string, name string, args ...string) (string
 	cmd.Env = append(Environ(), env...)
 	var out, errs strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &errs
-	if err := cmd.Run(); err != nil {
+	if err := runChecked(t, cmd, (*exec.Cmd).Run); err != nil {
 		return out.String(), &CommandError{Err: err, Stderr: errs.String()}
 	}
 	return out.String(), nil

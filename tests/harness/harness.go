@@ -5,6 +5,7 @@ package harness
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -41,10 +42,10 @@ const (
 	lastWords = time.Second
 )
 
-// Bin is the path of a built binary.
+// Bin returns the path of a binary in bin/, or in the directory HANGAR_TEST_BIN.
 func Bin(t testing.TB, name string) string {
 	t.Helper()
-	path := filepath.Join(Root(t), "bin", name)
+	path := filepath.Join(cmp.Or(os.Getenv("HANGAR_TEST_BIN"), filepath.Join(Root(t), "bin")), name)
 	if _, err := os.Stat(path); err != nil {
 		t.Fatalf("%v: run `make build` first", err)
 	}
@@ -154,11 +155,10 @@ func RunWith(t testing.TB, called string, cmd *exec.Cmd, start func(*exec.Cmd) e
 // runLogged is RunWith for a caller that ends the process itself.
 func runLogged(t testing.TB, called string, cmd *exec.Cmd, start func(*exec.Cmd) error) *Process {
 	t.Helper()
-	p, err := Launch(cmd, start)
+	p, err := Launch(t, cmd, start)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.t = t
 	t.Cleanup(func() {
 		if t.Failed() {
 			out := p.Output()
@@ -168,10 +168,15 @@ func runLogged(t testing.TB, called string, cmd *exec.Cmd, start func(*exec.Cmd)
 	return p
 }
 
-// Launch is RunWith for those who cannot fail a test. Of the result only those
-// methods may be used that need no test: PID, Done, Exited, Ready, Wait and Output.
-func Launch(cmd *exec.Cmd, start func(*exec.Cmd) error) (*Process, error) {
-	p := &Process{cmd: cmd, done: make(chan struct{})}
+// Launch is RunWith for a caller that handles a failed start, and ends the process before the test ends.
+// A broken invariant or a data race in the process or its children fails the test when the process ends.
+func Launch(t testing.TB, cmd *exec.Cmd, start func(*exec.Cmd) error) (*Process, error) {
+	reports, err := collectReports(cmd)
+	if err != nil {
+		return nil, err
+	}
+
+	p := &Process{t: t, cmd: cmd, done: make(chan struct{})}
 	// Die with the test, also when the test is killed.
 	child.EndWithParent(p.cmd)
 	r, w, err := os.Pipe()
@@ -194,10 +199,13 @@ func Launch(cmd *exec.Cmd, start func(*exec.Cmd) error) (*Process, error) {
 		case <-printed:
 		case <-time.After(lastWords):
 		}
+		reports.check(t, p.Output())
 		close(p.done)
 	}()
 	if err := <-started; err != nil {
 		r.Close()
+		close(printed)
+		<-p.done
 		return nil, err
 	}
 	go func() {

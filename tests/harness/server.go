@@ -168,7 +168,7 @@ func (s *Server) Exec(stdout, stderr io.Writer, args ...string) error {
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Env = s.inherited
 	cmd.Stdout, cmd.Stderr = stdout, stderr
-	return s.host.Run(cmd)
+	return runChecked(s.t, cmd, s.host.Run)
 }
 
 // PID returns the id of the newest process.

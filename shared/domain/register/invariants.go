@@ -1,15 +1,14 @@
 package register
 
 import (
-	"fmt"
 	"slices"
-	"testing"
+
+	"hangar.example/hangar.git/internal/invariant"
 )
 
-// checkInvariants is true in every test binary, including those of the packages that store and
-// transport rows. A broken invariant panics at the step that breaks it, whereas a linearizability
-// checker notices only if a client happens to observe the result. Servers skip the checks.
-var checkInvariants = testing.Testing()
+// checkInvariants is true in tests and in the servers that they start. A broken invariant panics at the
+// step that breaks it, whereas a linearizability checker notices only if a client observes the result.
+var checkInvariants = invariant.Enabled()
 
 // transition is the effect of one request on a replica's row.
 type transition struct {
@@ -27,7 +26,7 @@ func handleChecked(st *State, low Tag, q *Request) (Reply, Change, Tag) {
 	t.after = *st
 
 	if broken := t.brokenInvariant(); broken != "" && lifted == 0 {
-		panic(fmt.Sprintf("register: broken invariant: %s (request kind %d, tag %v before, %v after)", broken, q.Kind, t.before.Tag, t.after.Tag))
+		invariant.Broken("register: %s (request kind %d, tag %v before, %v after)", broken, q.Kind, t.before.Tag, t.after.Tag)
 	}
 	return t.reply, t.change, t.lowAfter
 }
@@ -88,9 +87,9 @@ func (t *transition) brokenByForget() string {
 // show that the linearizability checker finds the fault without help.
 func (c *Coordinator) checksInvariants() bool { return checkInvariants && c.without == 0 }
 
-func (c *Coordinator) assert(holds bool, invariant string) {
+func (c *Coordinator) assert(holds bool, claim string) {
 	if !holds {
-		panic(fmt.Sprintf("register: broken invariant: %s (round %d, ballot %v)", invariant, c.round, c.ballot))
+		invariant.Broken("register: %s (round %d, ballot %v)", claim, c.round, c.ballot)
 	}
 }
 

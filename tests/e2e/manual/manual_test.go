@@ -183,14 +183,14 @@ func read(t *testing.T, recipe string, typed []string) (out string, ok bool) {
 		"http_proxy="+elsewhere.URL, "https_proxy="+elsewhere.URL, "no_proxy=127.0.0.1,localhost",
 		"CHECKOUT="+harness.Root(t), "ADDRESSES="+strings.Join(addresses, " "), "WEBHOOK="+webhook.URL,
 		"HANGAR_ADMIN_TOKEN="+harness.AdminToken, "LONG="+os.Getenv("HANGAR_LONG"))
-	p, err := harness.Launch(cmd, (*exec.Cmd).Start)
+	p, err := harness.Launch(t, cmd, (*exec.Cmd).Start)
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	status, err := p.Wait(10 * time.Minute)
 	if err != nil {
-		_ = cmd.Process.Kill() // the servers end with their shell
+		p.Kill() // the servers end with their shell
 		return fmt.Sprintln(p.Output(), err), false
 	}
 

@@ -68,6 +68,7 @@ type Options struct {
 
 // Fleet is a cluster.
 type Fleet struct {
+	t       testing.TB
 	o       Options
 	brokers []broker // fixed before the first process starts
 	clients map[string]*http.Client
@@ -96,7 +97,7 @@ const stopTimeout = 30 * time.Second
 // New returns a fleet without processes. All end with the test.
 func New(t testing.TB, o Options) *Fleet {
 	t.Helper()
-	f := &Fleet{o: o, clients: map[string]*http.Client{}}
+	f := &Fleet{t: t, o: o, clients: map[string]*http.Client{}}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(f.Logs())
@@ -169,7 +170,7 @@ func (f *Fleet) Start(name string) error {
 	}
 	cmd := exec.Command(m.bin, m.args...)
 	cmd.Env = append(slices.Clone(m.env), "PATH="+os.Getenv("PATH"))
-	if m.p, err = harness.Launch(cmd, starter(m.Host)); err != nil {
+	if m.p, err = harness.Launch(f.t, cmd, starter(m.Host)); err != nil {
 		return fmt.Errorf("start %s: %w", name, err)
 	}
 	return nil

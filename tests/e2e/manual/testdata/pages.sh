@@ -688,7 +688,7 @@ invitation() { grep -o 'hangar1-[^ ]*'; }
 # storage_node SERVICE: starts a node with only the variables that the page sets.
 storage_node() {
 	background "$1" env -i PATH="$PATH" HOME="$HOME" HANGAR_NATS_URL="$HANGAR_NATS_URL" HANGAR_DATA_DIR="$HANGAR_DATA_DIR" \
-		HANGAR_ZONE="$HANGAR_ZONE" HANGAR_OPS_ADDR="$HANGAR_OPS_ADDR" "$1"
+		HANGAR_ZONE="$HANGAR_ZONE" HANGAR_OPS_ADDR="$HANGAR_OPS_ADDR" HANGAR_TEST_INVARIANTS="$HANGAR_TEST_INVARIANTS" "$1"
 }
 
 unassigned() { hangar --json status | json "*[n['id'] for n in j['nodes'] if n['service'] == '$1' and not n['role']]" | grep .; }
