@@ -36,6 +36,13 @@ type failure struct {
 	output string
 }
 
+// suiteTime is the cost of one run of a suite. The CPU time includes the compiler, the linker and every
+// process whose parent has waited for it, but no containers.
+type suiteTime struct {
+	name      string
+	wall, cpu time.Duration
+}
+
 // A report collects the events of all suites and rounds.
 type report struct {
 	out          io.Writer
@@ -51,6 +58,7 @@ type report struct {
 	passed   int
 	runs     map[testID]int
 	seconds  map[testID]float64 // duration of each top-level test
+	times    []suiteTime
 	failures []failure
 	skips    map[string][]testID // by reason
 }

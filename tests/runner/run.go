@@ -30,6 +30,15 @@ type suite struct {
 	outside  bool // the module is not part of go.work
 }
 
+func (s suite) String() string {
+	const most = 3
+	name := s.dir + ":" + strings.Join(s.patterns[:min(most, len(s.patterns))], ",")
+	if len(s.patterns) > most {
+		name += fmt.Sprintf(" and %d more", len(s.patterns)-most)
+	}
+	return name
+}
+
 func parseSuite(arg string) (suite, error) {
 	dir, list, ok := strings.Cut(arg, ":")
 	if !ok {
@@ -133,11 +142,16 @@ func (s suite) run(ctx context.Context, flags []string, r *report) error {
 		return err
 	}
 
+	began := time.Now()
 	r.suite = s
 	failures := len(r.failures)
 	readErr := follow(pipe, r)
 	if err := errors.Join(readErr, cmd.Wait()); err != nil && len(r.failures) == failures {
 		r.fail(testID{pkg: s.dir}, "go test: "+err.Error()+"\n")
+	}
+
+	if state := cmd.ProcessState; state != nil {
+		r.times = append(r.times, suiteTime{s.String(), time.Since(began), state.UserTime() + state.SystemTime()})
 	}
 	return nil
 }

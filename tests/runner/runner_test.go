@@ -65,7 +65,7 @@ func TestBad(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 
-	wantText(t, out, "1 passed, 3 failed, 1 skipped\n", "got 1, want 2",
+	wantText(t, out, "1 passed, 3 failed, 1 skipped\n", "got 1, want 2", "CPU  suite\n", "s  .:./...\n",
 		"  set HANGAR_LONG=1\n      sample.TestLong\n", "may not skip here: rclone is not installed")
 	if strings.Contains(out, "quiet") {
 		t.Errorf("the log of a passed test is shown:\n%s", out)

@@ -15,6 +15,7 @@ import (
 func (r *report) summarize(o options) bool {
 	r.printSlowest(o.slowest)
 	skipped := r.printSkips()
+	r.printTimes()
 	r.printFailures(o.rounds > 0)
 	r.printf("\nFinished in %s.\n", time.Since(r.began).Round(time.Second))
 	if r.passed == 0 && len(r.failures) == 0 {
@@ -32,6 +33,13 @@ func (r *report) printSlowest(n int) {
 	ids := slices.SortedFunc(maps.Keys(r.seconds), func(a, b testID) int { return cmp.Compare(r.seconds[b], r.seconds[a]) })
 	for _, id := range ids[:min(n, len(ids))] {
 		r.printf("  %6.1fs  %s\n", r.seconds[id], id)
+	}
+}
+
+func (r *report) printTimes() {
+	r.printf("\n%9s %9s  %s\n", "wall", "CPU", "suite")
+	for _, t := range r.times {
+		r.printf("%8.1fs %8.1fs  %s\n", t.wall.Seconds(), t.cpu.Seconds(), t.name)
 	}
 }
 
