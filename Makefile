@@ -15,10 +15,13 @@ GOVULNCHECK_VERSION := v1.10.0
 # One way to compile for binaries, tests and lint, so that each package is compiled
 # once. The race detector needs the other one.
 export CGO_ENABLED := 0
-export GOFLAGS := $(GOFLAGS) -trimpath
+# The compiler needs less CPU time if it collects its garbage less often. Its output is the same.
+export GOFLAGS := '-toolexec=env GOGC=400' $(GOFLAGS) -trimpath
 # Tests find there what tests/clients.sh fetched.
 export PATH := $(TOOLS):$(PATH)
 SAY      = @printf '\033[1m==> %s\033[0m\n'
+SERVERS  := ./services/standalone/cmd/hangar ./services/gateway/cmd/gateway ./services/meta/cmd/meta \
+	./services/blocks/cmd/blocks ./services/admin/cmd/admin
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -nE 's/^([a-z][a-z0-9-]*):.*/\1/p' Makefile)
@@ -30,9 +33,7 @@ help: ## list the targets
 build: ## build all binaries into bin/ (static)
 	$(SAY) "Building bin/ (the first time takes a few minutes)"
 	@mkdir -p $(BIN)
-	@$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/ \
-		./services/standalone/cmd/hangar ./services/gateway/cmd/gateway ./services/meta/cmd/meta \
-		./services/blocks/cmd/blocks ./services/admin/cmd/admin ./services/gateway/cmd/floor
+	@$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/ $(SERVERS) ./services/gateway/cmd/floor
 
 run: ## build bin/hangar, start it on ./data, print how to use it
 	$(SAY) "Building bin/hangar (the first time takes a few minutes)"
@@ -67,9 +68,7 @@ down: ## stop the cluster of containers; its data stays
 compose-images: build
 	$(SAY) "Binaries for the images"
 	@mkdir -p $(IMAGES)/data
-	@GOOS=linux GOARCH=$(DOCKER_ARCH) $(GO) build -ldflags '$(LDFLAGS)' -o $(IMAGES)/bin/ \
-		./services/standalone/cmd/hangar ./services/gateway/cmd/gateway ./services/meta/cmd/meta \
-		./services/blocks/cmd/blocks ./services/admin/cmd/admin
+	@GOOS=linux GOARCH=$(DOCKER_ARCH) $(GO) build -ldflags '$(LDFLAGS)' -o $(IMAGES)/bin/ $(SERVERS)
 
 ##@ Test
 # The runner (tests/runner) shows progress and ends with one summary. It takes suites as
@@ -83,13 +82,20 @@ QUICK   = $(TEST) -scratch=$(SCRATCH)
 # Go's test cache does not know which binaries a test starts. make vet does the vetting.
 FRESH  := -- -vet=off -count=1
 
+comma    := ,
+commas    = $(subst $() ,$(comma),$(strip $(1)))
+# SEEDS, or a random range of SEED_COUNT seeds.
+seed_range = $(or $(SEEDS),$(HANGAR_TEST_SEEDS),$(shell first=$$((RANDOM * 32768 + RANDOM)); echo $$first-$$((first + $(SEED_COUNT) - 1))))
+
+PRODUCT := ./... ./client/... ./bench/...
 # Most tests wait much of the time, so more of them run at once than there are cores.
-UNITS  := .:./...,./client/...,./bench/...,./tests/tidy,./tests/runner,./tests/internal/...,./tests/compatibility
-UNIT   := $(UNITS),-p=4,-parallel=4
+UNIT   := .:$(call commas,$(PRODUCT)),./tests/tidy,./tests/runner,./tests/internal/...,./tests/compatibility,-p=4,-parallel=4
+SIMULATION := tests:./simulation/...
 DEPLOY := tests/observability:./... tests/kubernetes:./... deploy/images:./...
+SYSTEM_PACKAGES := e2e geo drills features install upgrade copies lifetime scale stores harness
 # The consistency tests run alone: their clusters under load would starve any test beside them.
-SYSTEM := tests:./consistency/...,-parallel=4 \
-	tests:./e2e/...,./geo,./drills/...,./features,./install,./upgrade,./copies,./lifetime,./scale,./stores,./harness/...,-p=2,-parallel=4
+SYSTEM := tests:./consistency/...,-parallel=4 tests:$(call commas,$(SYSTEM_PACKAGES:%=./%/...)),-p=2,-parallel=4
+FAULTS := tests:./consistency/...,./drills/...,./upgrade,./copies
 # The system tests of make test: S3 and K2V with Go clients, killed nodes, and stored data of releases.
 CORE_FILES := $(addprefix tests/,e2e/sdk_test.go e2e/k2vclient_test.go e2e/cluster_test.go e2e/durability_test.go upgrade/stored_test.go)
 CORE        = ^($(shell grep -ho '^func Test[A-Za-z0-9_]*' $(CORE_FILES) | cut -c6- | paste -sd'|' -))$$
@@ -107,7 +113,7 @@ unit: runner ## the quick loop: unit tests; unchanged packages are not run again
 	@$(QUICK) $(UNIT) -- -vet=off -short
 
 ifeq ($(HOST_OS),Linux)
-test: build runner ## unit and simulation tests, then real processes with Go clients; needs only Go, make and git
+test: build runner ## unit tests, then real processes with Go clients; needs only Go, make and git
 	@$(QUICK) $(UNIT) 'tests:./e2e,./upgrade,-p=1,-parallel=2,-run=$(CORE)' $(FRESH) -short -timeout=20m
 else
 test: runner
@@ -115,35 +121,62 @@ test: runner
 	@echo 'Skipped on $(HOST_OS): the tests with real processes, which need Linux.'
 endif
 
-test-full: test-tools ## the suites that make test leaves out: foreign clients, the browser, faults, drills and upgrades
-	@$(QUICK) $(WITH_PROGRAMS) $(DEPLOY) $(SYSTEM) $(FRESH) -short -timeout=20m '-skip=$(CORE)'
+test-full: test-tools ## the suites that make test leaves out: the simulated cluster, foreign clients, the browser, faults, drills and upgrades
+	@$(QUICK) $(WITH_PROGRAMS) $(SIMULATION) $(DEPLOY) $(SYSTEM) $(FRESH) -short -timeout=20m '-skip=$(CORE)'
 
+ALL_SUITES = SYSTEM_PACKAGES='$(SYSTEM_PACKAGES)' FUZZ_TARGETS='$(ALL_FUZZ_TARGETS)' PEERS='$(PEERS)' exec tests/all.sh
 test-all: export HANGAR_TEST_ALL_CLIENTS := yes
-test-all: test-tools peers ## make test and test-full in their long form with all clients, then compose-test; takes hours, needs root and Docker
-	@HANGAR_LONG=1 $(TEST) $(UNIT) $(DEPLOY) $(SYSTEM) $(FRESH) -timeout=4h
-	@$(MAKE) --no-print-directory compose-test
+test-all: ## every long suite that has not passed on this source tree, one at a time; takes many hours, and resumes after Ctrl-C; ONLY=PATTERN selects suites
+	@$(ALL_SUITES) run '$(value ONLY)'
+
+test-status: ## list which long suites have passed on this source tree, and which this machine cannot run
+	@$(ALL_SUITES) status '$(value ONLY)'
 
 ROUNDS ?= 5
 COUNT  ?= 1
 LOAD   ?= 1
 SUITES ?= UNIT SYSTEM
-test-long: test-tools ## the long forms with fresh seeds, without Docker or further clients; SUITES=SYSTEM for one half
-	@HANGAR_LONG=1 $(TEST) $(foreach s,$(SUITES),$($(s))) $(FRESH) -timeout=4h
+test-long: test-tools ## the long forms with fresh seeds, without Docker or further clients; SUITES=SYSTEM for one half, PACKAGE=geo for one directory of tests/
+	@HANGAR_LONG=1 $(TEST) $(if $(PACKAGE),$(call commas,tests:./$(PACKAGE)/... -p=2 -parallel=4),$(foreach s,$(SUITES),$($(s)))) $(FRESH) -timeout=4h
 
 stress: test-tools ## repeat tests in shuffled order under CPU load, and print failure rates; ROUNDS=20 COUNT=5 SUITES=UNIT LOAD=2 RUN=TestName
 	@$(QUICK) -rounds $(ROUNDS) -load $(LOAD) $(foreach s,$(SUITES),$($(s))) $(FRESH) -count=$(COUNT) -short -timeout=40m $(if $(RUN),'-run=$(RUN)')
 
-# With the race detector the tests are bound by CPU time, so fewer run at once.
+# Race reports need no DWARF, which takes a tenth of the compiler's time.
+RACE := -race -gcflags=all=-dwarf=false
+# These packages run one test at a time, on the disk. The storage engines need a real file system for
+# some tests, and the admin service computes large layouts within a request's timeout.
+RACE_SERIAL   := ./shared/disk/... ./shared/blocks/segment/... ./services/blocks/internal/store ./services/meta/internal/journal \
+	./services/meta/internal/table ./services/gateway/internal/floor ./internal/blockdev ./internal/pagecache ./services/admin
+directories    = $(patsubst $(CURDIR)/%,./%,$(shell $(GO) list -e -f '{{.Dir}}' $(1)))
+RACE_PARALLEL  = $(filter-out $(call directories,$(RACE_SERIAL)),$(call directories,$(PRODUCT)))
 race: runner ## unit tests with the race detector
 	$(SAY) "Unit tests with the race detector"
-	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) $(UNITS) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m
+	@export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0; failed=0; \
+		$(TEST) .:$(call commas,$(RACE_SERIAL)) $(FRESH) $(RACE) -short -p=2 -parallel=1 -timeout=20m || failed=1; \
+		$(QUICK) .:$(call commas,$(RACE_PARALLEL)) $(FRESH) $(RACE) -short -p=2 -parallel=2 -timeout=20m || failed=1; \
+		exit $$failed
+
+# The harness reports the races of the processes that it starts. Other commands write to report.PID.
+RACE_BIN := $(abspath $(BIN)/race)
+race-faults: runner released ## the short fault tests against servers built with the race detector; RUN=PATTERN selects tests
+	$(SAY) "Binaries with the race detector"
+	@mkdir -p $(RACE_BIN) && rm -f $(RACE_BIN)/report.*
+	@CGO_ENABLED=1 $(GO) build $(RACE) -ldflags '$(LDFLAGS)' -o $(RACE_BIN)/ $(SERVERS)
+	@export HANGAR_TEST_BIN=$(RACE_BIN) GORACE='atexit_sleep_ms=0 log_path=$(RACE_BIN)/report'; failed=0; \
+		$(QUICK) $(FAULTS),./geo,./lifetime $(FRESH) -short -p=1 -parallel=1 -timeout=2h $(if $(RUN),'-run=$(RUN)') || failed=1; \
+		! cat $(RACE_BIN)/report.* 2>/dev/null && exit $$failed
 
 FUZZTIME ?= 1m
+# Each has the form FILE:NAME.
+ALL_FUZZ_TARGETS = $(sort $(subst :func ,:,$(shell grep -roE --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' client internal services shared)))
+FUZZ_TARGETS     = $(shell printf '%s\n' $(ALL_FUZZ_TARGETS) | grep -E '$(or $(RUN),.)')
 fuzz: ## run every fuzz target for FUZZTIME; RUN=PATTERN selects targets by file or name
-	@failed=; while IFS=': ' read -r file _ name; do \
-		echo "$$name in $$(dirname $$file)"; \
-		$(GO) test -vet=off ./$$(dirname $$file) -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) || failed+=" $$file:$$name"; \
-	done < <(grep -roE --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' client internal services shared | grep -E '$(or $(RUN),.)' | sort); \
+	@failed=; for target in $(FUZZ_TARGETS); do \
+		dir=$${target%/*} name=$${target#*:}; \
+		echo "$$name in $$dir"; \
+		$(GO) test -vet=off ./$$dir -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) || failed+=" $$target"; \
+	done; \
 	[ -z "$$failed" ] || { echo "Failed:$$failed"; exit 1; }
 
 ##@ Test one area
@@ -151,14 +184,18 @@ e2e: runner build clients ## real processes and real clients, also in zones that
 	@$(TEST) tests:./e2e/...,./geo $(FRESH) -parallel=3 -timeout=20m
 
 faults: runner build released ## consistency, durability, disaster drills and upgrades in their short form
-	@$(TEST) tests:./consistency/...,./drills/...,./upgrade,./copies $(FRESH) -timeout=20m
+	@$(TEST) $(FAULTS) $(FRESH) -timeout=20m
 
 drills: runner build ## disasters: lost folders, old backups, corrupt files (long form)
 	@HANGAR_LONG=1 $(TEST) tests:./drills/... $(FRESH) -timeout=1h
 
+simulation: SEED_COUNT ?= 500
+simulation: runner ## the whole cluster under faults in simulated time, with 500 fresh seeds or SEEDS=1-500
+	@export HANGAR_LONG=1 HANGAR_TEST_SEEDS=$(seed_range); echo "Seeds $$HANGAR_TEST_SEEDS"; $(QUICK) $(SIMULATION) $(FRESH) -timeout=8h
+
+lifetime: SEED_COUNT ?= 30
 lifetime: runner build released ## years of one store in accelerated time, with 30 fresh seeds or SEEDS=1-30; needs root
-	@first=$$((RANDOM * 32768 + RANDOM)); HANGAR_LONG=1 HANGAR_TEST_SEEDS=$(or $(SEEDS),$$first-$$((first + 29))) \
-		$(QUICK) tests:./lifetime $(FRESH) -parallel=3 -timeout=4h
+	@HANGAR_LONG=1 HANGAR_TEST_SEEDS=$(seed_range) $(QUICK) tests:./lifetime $(FRESH) -parallel=3 -timeout=4h
 
 consistency: runner build ## linearizability under faults (long form), then make upgrades; HANGAR_SEED=… and HANGAR_LENGTH=… repeat a run
 	@HANGAR_LONG=1 $(TEST) tests:./consistency $(FRESH) -timeout=2h \
@@ -187,9 +224,7 @@ MUTANTS := $(CURDIR)/$(BIN)/mutations
 consistency-bites: runner ## check that the consistency tests fail when a rule of the protocol is switched off
 	$(SAY) "Binaries with a rule switched off"
 	@mkdir -p $(MUTANTS)
-	@$(GO) build -tags mutations -ldflags '$(LDFLAGS)' -o $(MUTANTS)/ \
-		./services/standalone/cmd/hangar ./services/gateway/cmd/gateway ./services/meta/cmd/meta \
-		./services/blocks/cmd/blocks ./services/admin/cmd/admin
+	@$(GO) build -tags mutations -ldflags '$(LDFLAGS)' -o $(MUTANTS)/ $(SERVERS)
 	@HANGAR_MUTANTS=$(MUTANTS) $(TEST) tests:./consistency $(FRESH) -timeout=1h '-run=TestBites|TestFenceBites|TestBehindBites'
 
 CLIENTS := AWSCLI|MC|Boto3|Rclone|Restic|Duplicity|S3cmd|MinioGo|Python|Java|Page|Uppy|Proxies|MinIOReplicates|ImportBesideReplication|OpenTofu|Ansible
@@ -322,7 +357,7 @@ bench-cluster: build ## speed of separate processes beside one, with one copy an
 
 # Other stores, each as its own authors pinned what it needs: the modules are built
 # where they lie, with their go.mod.
-PEERS             := $(CURDIR)/.tools/peers
+PEERS             ?= $(CURDIR)/.tools/peers
 MINIO_VERSION     := v0.0.0-20260212201848-7aac2a2c5b7c
 SEAWEEDFS_VERSION := v0.0.0-20261109003541-7506e5f91cd6
 GARAGE_VERSION    := 2.5.0

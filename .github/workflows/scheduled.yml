@@ -17,6 +17,8 @@ jobs:
           - test-long SUITES=UNIT
           - test-long SUITES=SYSTEM
           - consistency-bites
+          - race-faults
+          - simulation
           - lifetime
           - upgrades
           - clients-test
