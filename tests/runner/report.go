@@ -37,7 +37,7 @@ type failure struct {
 }
 
 // suiteTime is the cost of one run of a suite. The CPU time includes the compiler, the linker and every
-// process whose parent has waited for it, but no containers.
+// child process that was waited for, but no containers.
 type suiteTime struct {
 	name      string
 	wall, cpu time.Duration

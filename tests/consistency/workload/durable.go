@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -33,9 +34,7 @@ func (c *Client) PutVersion(ctx context.Context, o Object) (Object, error) {
 	if err == nil && a.status != http.StatusOK {
 		return o, fmt.Errorf("%s: answered %d %s", o.Key, a.status, a.note())
 	}
-	if o.ID = a.header.Get("x-amz-version-id"); o.ID == "" {
-		o.ID = bucketmodel.Null
-	}
+	o.ID = cmp.Or(a.header.Get("x-amz-version-id"), bucketmodel.Null)
 	return o, err
 }
 
