@@ -186,6 +186,9 @@ func Key(v Directory, id string, now time.Time) (*catalog.Key, error) {
 	if k == nil || k.Expired(now) {
 		return nil, WithReason(fault.Wrap(fault.NotFound, ErrNoSuchKey, "access key %q", id), unusableKey(id, k))
 	}
+	if k.HolderLostAccess(v.Key, now) {
+		return nil, WithReason(fault.Wrap(fault.NotFound, ErrNoSuchKey, "access key %q", id), "the access key "+id+" ended with the access of the person who created it")
+	}
 	return k, nil
 }
 

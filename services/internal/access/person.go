@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -13,12 +14,17 @@ type PersonRef struct {
 	KeyID string `json:"key"`
 	// Generation is that of the record, or 0 if there was none when the credentials were issued.
 	Generation int64 `json:"generation,omitempty"`
+	// Link is the id of the catalog.ShareLink that the credentials sign, if any.
+	Link string `json:"link,omitempty"`
 }
 
 // RefTo returns the reference to the record of a person.
-func RefTo(person *catalog.Key) PersonRef { return PersonRef{person.ID, person.Generation()} }
+func RefTo(person *catalog.Key) PersonRef {
+	return PersonRef{KeyID: person.ID, Generation: person.Generation()}
+}
 
-// Check fails if the record was disabled, deleted or given a new secret. Errors: those of Key.
+// Check fails if the record was disabled, deleted or given a new secret, or if the share link was
+// revoked. Errors: those of Key.
 func (p PersonRef) Check(v Directory, now time.Time) error {
 	if p.KeyID == "" || p.Generation == 0 && v.Key(p.KeyID) == nil {
 		return nil
@@ -28,8 +34,13 @@ func (p PersonRef) Check(v Directory, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if p.Generation != 0 && p.Generation != k.Generation() {
+
+	firstGeneration := k.Generation() - k.Rotations
+	if cmp.Or(p.Generation, firstGeneration) != k.Generation() {
 		return WithReason(fault.Wrap(fault.NotFound, ErrNoSuchKey, "the session has ended"), "the sessions of "+k.Name+" were revoked")
+	}
+	if p.Link != "" && k.Person().Link(p.Link, now) == nil {
+		return WithReason(fault.Wrap(fault.NotFound, ErrNoSuchKey, "the share link has ended"), "a share link of "+k.Name+" was revoked, or has expired")
 	}
 	return nil
 }

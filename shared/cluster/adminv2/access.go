@@ -30,6 +30,7 @@ type AccessRule struct {
 	Mechanism string          `json:"mechanism" jsonschema:"such as bucket permission, key policy, attached policy, bucket policy, bucket ACL, object ACL or website"`
 	Name      string          `json:"name" jsonschema:"the mechanism with its policy and statement, for display"`
 	Statement json.RawMessage `json:"statement,omitempty"`
+	Groups    []string        `json:"groups,omitempty" jsonschema:"the identity provider's groups whose grants generated the statement"`
 }
 
 // BucketAccess lists who can access a bucket.

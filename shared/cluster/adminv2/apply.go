@@ -31,6 +31,7 @@ type ApplyState struct {
 	Keys         []ApplyKey    `json:"keys"`
 	EventTargets []string      `json:"eventTargets,omitempty" jsonschema:"the configured targets of event notifications, as KIND:NAME"`
 	HasRootKey   bool          `json:"hasRootKey" jsonschema:"whether objects can be encrypted at rest"`
+	Grants       []GroupGrant  `json:"grants,omitempty"`
 }
 
 // ApplyBucket is a bucket in an ApplyState.

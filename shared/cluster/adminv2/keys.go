@@ -14,6 +14,7 @@ type KeyItem struct {
 	Expired    bool       `json:"expired"`
 	Disabled   bool       `json:"disabled,omitempty" jsonschema:"an extension: the key is disabled, and counts as expired until it is enabled"`
 	LastUse    *KeyUse    `json:"lastUse,omitempty" jsonschema:"with the parameter access"`
+	PersonID   string     `json:"personId,omitempty" jsonschema:"an extension: the person that the key stands for, or who created it"`
 }
 
 // KeyPerm holds the global permissions of an access key.

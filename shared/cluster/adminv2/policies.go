@@ -6,4 +6,5 @@ import "encoding/json"
 type NamedPolicy struct {
 	Name     string          `json:"name"`
 	Document json.RawMessage `json:"document" jsonschema:"an IAM policy with MinIO's semantics"`
+	Builtin  bool            `json:"builtin,omitempty" jsonschema:"in responses: the policy is predefined"`
 }

@@ -35,6 +35,8 @@ type Account struct {
 	Description string `json:"description,omitempty"`
 	// Person is set if the key stands for an OpenID Connect user.
 	Person *Person `json:"person,omitempty"`
+	// Holder is set for a service account that such a user has created.
+	Holder *Holder `json:"holder,omitempty"`
 }
 
 // Administrates reports whether the key may change users, policies and quotas.
@@ -83,6 +85,10 @@ func (k *Key) SetExpiration(at *time.Time, now time.Time) { k.setState(k.Disable
 func (k *Key) Disable(disabled bool, now time.Time) { k.setState(disabled, k.Expires(now), now) }
 
 func (k *Key) setState(disabled bool, expires *time.Time, now time.Time) {
+	if k.Person() != nil && (disabled || k.Expired(now)) { // enabling a person must revive nothing
+		k.EndPersonCredentials()
+	}
+
 	if disabled {
 		a := k.account()
 		a.Disabled = true
@@ -122,6 +128,10 @@ type Group struct {
 	Policies []string  `json:"policies,omitempty"`
 	Disabled bool      `json:"disabled,omitempty"`
 	Updated  time.Time `json:"updated"`
+	// ProviderGroup, if set, is a group at the OpenID Connect provider whose people are members too.
+	ProviderGroup string `json:"providerGroup,omitempty"`
+	// Grants stand for generated policies, which apply like attached ones.
+	Grants []Grant `json:"grants,omitempty"`
 }
 
 // Errors for missing policies and groups. They are wrapped in a *fault.Error.

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"slices"
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/policy"
@@ -26,6 +27,94 @@ type Person struct {
 	Keys []string `json:"keys,omitempty"`
 	// AdminGroups are the person's groups that have the scope of an admin token.
 	AdminGroups []string `json:"adminGroups,omitempty"`
+	// Groups are the person's groups at the provider: see Group.ProviderGroup.
+	Groups []string `json:"groups,omitempty"`
+	// Folders are the person's current and former names, each of which is a folder under FolderAccess.
+	Folders []string `json:"folders,omitempty"`
+	// Contested are the names in the token that belong to another person, and so grant nothing.
+	Contested []string `json:"contested,omitempty"`
+
+	// Epoch is part of the signature of console sessions. Incrementing it ends all of them.
+	Epoch int64 `json:"epoch,omitempty"`
+	// SignedOut identifies the console sessions that were signed out, by their expiry in Unix seconds.
+	SignedOut []int64 `json:"signedOut,omitempty"`
+	// Links are the share links that were not revoked.
+	Links []ShareLink `json:"links,omitempty"`
+}
+
+// ShareLink is the record of a person's presigned URL, which works only while the record exists.
+type ShareLink struct {
+	ID string `json:"id"`
+	// Role is the id of the access key whose rights the link uses or, with Admin, of the admin token.
+	Role    string    `json:"role"`
+	Admin   bool      `json:"admin,omitempty"`
+	Bucket  string    `json:"bucket"`
+	Key     string    `json:"key"`
+	Expires time.Time `json:"expires"`
+}
+
+// Link returns the unexpired share link with the given id, or nil. p may be nil.
+func (p *Person) Link(id string, now time.Time) *ShareLink {
+	if p == nil {
+		return nil
+	}
+	i := slices.IndexFunc(p.Links, func(l ShareLink) bool { return l.ID == id && now.Before(l.Expires) })
+	if i < 0 {
+		return nil
+	}
+	return &p.Links[i]
+}
+
+// Holder ties a service account to the person who created it.
+type Holder struct {
+	// KeyID and Generation are those of the person's record.
+	KeyID      string `json:"key"`
+	Generation int64  `json:"generation"`
+}
+
+// Holder returns the person who created the key for their own use, or nil.
+func (k *Key) Holder() *Holder {
+	if k.Account == nil {
+		return nil
+	}
+	return k.Account.Holder
+}
+
+// HolderLostAccess reports whether k is the own key of a person who has since been disabled or
+// deleted, or may no longer act as its parent. lookup returns a key by its id.
+func (k *Key) HolderLostAccess(lookup func(id string) *Key, now time.Time) bool {
+	h := k.Holder()
+	if h == nil {
+		return false
+	}
+	record := lookup(h.KeyID)
+	if record.Person() == nil || record.Expired(now) || record.Generation() != h.Generation {
+		return true
+	}
+	return k.Parent != record.ID && !slices.Contains(record.Person().Keys, k.Parent)
+}
+
+// EndPersonCredentials permanently ends the sessions, temporary credentials, own keys and share links
+// of the person that k stands for. All of them depend on the generation of its secret.
+func (k *Key) EndPersonCredentials() {
+	k.Secret = NewSecret()
+	k.Former = nil
+}
+
+// PersonName records who owns a user name or an email address. It outlives the owner's key, as the
+// files under that name do.
+type PersonName struct {
+	Name string `json:"name"`
+	// Owners are key ids. There are none after a release, and several only if people shared the name
+	// before names were recorded.
+	Owners []string `json:"owners"`
+}
+
+// PeopleSettings are the operator's choices for all people.
+type PeopleSettings struct {
+	// LifetimeSeconds is the longest life of own keys and share links. With 0, they expire with the
+	// console session that created them.
+	LifetimeSeconds int64 `json:"lifetimeSeconds,omitempty"`
 }
 
 // Person returns the OpenID Connect user that the key stands for, or nil. k may be nil.

@@ -124,6 +124,8 @@ type Key struct {
 // ReadableFrom is the feature level that a reader of the record must know.
 func (k Key) ReadableFrom() feature.Level {
 	switch {
+	case k.Holder() != nil:
+		return feature.Choices // older readers would let the key outlast its holder's access
 	case k.ID != "" && !PlainName(k.ID), k.Policy.MinIO():
 		return feature.MinIO
 	case k.Parent != "":

@@ -147,6 +147,9 @@ func (s *Store) UpdateKey(ctx context.Context, id string, change func(*catalog.K
 		}
 		if k.Secret != secret {
 			k.Rotations++
+			if p := k.Person(); p != nil {
+				p.Links = nil // their signatures have become invalid
+			}
 		}
 		return validKey(k)
 	})
@@ -232,7 +235,7 @@ func (s *Store) stripKey(ctx context.Context, v *View, id string) error {
 // UsableKey returns an access key that is valid at now, and the key whose rights it has: itself,
 // or the parent of a service account. Both are nil if either is missing, disabled or expired.
 func (v *View) UsableKey(id string, now time.Time) (k, principal *catalog.Key) {
-	if k = v.Key(id); k == nil || k.Expired(now) {
+	if k = v.Key(id); k == nil || k.Expired(now) || k.HolderLostAccess(v.Key, now) {
 		return nil, nil
 	}
 	if k.Parent == "" {

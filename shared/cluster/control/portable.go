@@ -23,10 +23,10 @@ type Record struct {
 
 // portable lists the kinds of records that can be imported into another cluster. Adopt writes the
 // kinds in the listed order, so that a record is written after the records that it refers to.
-var portable = []string{keyKeyring, "token", "policy", "key", "group", "bucket", "alias"}
+var portable = []string{keyKeyring, "token", "policy", "people", "key", "group", "bucket", "alias"}
 
 // Portable returns the records that another cluster can import with Adopt: buckets, aliases, access
-// keys, policies, groups, admin tokens and the keyring.
+// keys, policies, groups, people's names and settings, admin tokens and the keyring.
 func (m *Mirror) Portable() ([]Record, error) {
 	v := m.View()
 	if v.records == nil {

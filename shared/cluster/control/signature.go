@@ -21,7 +21,7 @@ import (
 
 // signedKinds are the kinds of records that need a signature, because they determine who has
 // permissions and where data is sent.
-var signedKinds = []string{"key", "bucket", "alias", "token", "policy", "group"}
+var signedKinds = []string{"key", "bucket", "alias", "token", "policy", "group", "people"}
 
 func isSigned(key string) bool {
 	kind, _ := kindAndName(key)
