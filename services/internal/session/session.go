@@ -139,8 +139,13 @@ func (t *Token) Verify(parentSecret string) (keyID, secret string, ok bool) {
 	return keyID, secret, true
 }
 
-// Expired reports whether the session has ended.
-func (t *Token) Expired(now time.Time) bool { return !now.Before(t.Expires) }
+// maxRemaining is the life of the longest share link, and a day for clock skew.
+const maxRemaining = 8 * 24 * time.Hour
+
+// Expired reports whether the session has ended, or was issued by a clock that was far ahead.
+func (t *Token) Expired(now time.Time) bool {
+	return !now.Before(t.Expires) || t.Expires.Sub(now) > maxRemaining
+}
 
 // Origin returns the secret of the parent access key that signed the token, or false if none of the
 // key's valid secrets signed it.

@@ -51,3 +51,13 @@ func TestTokens(t *testing.T) {
 		}
 	}
 }
+
+func TestTokenFromAClockThatWasAheadIsExpired(t *testing.T) {
+	now := time.Now()
+	for days, want := range map[int]bool{7: false, 3650: true} {
+		token := Token{Grant: Grant{Expires: now.AddDate(0, 0, days)}}
+		if got := token.Expired(now); got != want {
+			t.Errorf("a token that ends in %d days: got expired = %t, want %t", days, got, want)
+		}
+	}
+}

@@ -33,11 +33,12 @@ func TestSessions(t *testing.T) {
 	}
 
 	for name, change := range map[string]func() (string, time.Time){
-		"ended":          func() (string, time.Time) { return text, now.Add(2 * time.Hour) },
-		"another kind":   func() (string, time.Time) { return "admin" + strings.TrimPrefix(text, "key"), now },
-		"nothing":        func() (string, time.Time) { return "", now },
-		"another secret": func() (string, time.Time) { secrets["GK.1"] = "new"; return text, now },
-		"deleted":        func() (string, time.Time) { delete(secrets, "GK.1"); return text, now },
+		"ended":           func() (string, time.Time) { return text, now.Add(2 * time.Hour) },
+		"clock was ahead": func() (string, time.Time) { return text, now.AddDate(-10, 0, 0) },
+		"another kind":    func() (string, time.Time) { return "admin" + strings.TrimPrefix(text, "key"), now },
+		"nothing":         func() (string, time.Time) { return "", now },
+		"another secret":  func() (string, time.Time) { secrets["GK.1"] = "new"; return text, now },
+		"deleted":         func() (string, time.Time) { delete(secrets, "GK.1"); return text, now },
 	} {
 		if name == "deleted" {
 			secrets["GK.1"] = "s"

@@ -88,6 +88,10 @@ func Open(text string, now time.Time, secretOf func(Session) string) (s Session,
 		s.Person = string(person)
 	}
 
+	if s.Expires.Sub(now) > SessionLifetime+24*time.Hour { // issued by a clock that was far ahead
+		return s, false
+	}
+
 	secret := secretOf(s)
 	return s, secret != "" && now.Before(s.Expires) && hmac.Equal([]byte(s.Encode(secret)), []byte(text))
 }
