@@ -79,6 +79,7 @@ func TestEveryOperationAnswersAsDocumented(t *testing.T) {
 	walkBackupSchedule(do)
 	walkAccess(t, do)
 	walkPolicies(do)
+	walkPeople(s, do)
 	walkPointInTime(t, s, do)
 	walkLogs(do)
 

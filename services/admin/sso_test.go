@@ -165,6 +165,7 @@ func TestSSORefusals(t *testing.T) {
 		"check the clocks":              {claims: claims{"exp": 1}},
 		"no subject":                    {claims: claims{"sub": ""}},
 		"<img> has no access":           {claims: claims{"policy": nil, "preferred_username": "<img>"}},
+		"HANGAR_OIDC_USERINFO=true":     {claims: claims{"policy": nil}},
 		"No policy matches":             {claims: claims{"policy": "unknown"}},
 		"No group of administrators":    {claims: claims{"policy": nil, "groups": "guests,ops"}},
 		"missing, expired or ambiguous": {claims: claims{"policy": nil, "groups": "lost"}},

@@ -59,7 +59,7 @@ type ConsoleConfig struct {
 	DisplayName  string   `env:"HANGAR_OIDC_DISPLAY_NAME" desc:"Name of the provider on the console's sign-in button; empty: its host name"`
 	Scopes       []string `env:"HANGAR_OIDC_SCOPES" desc:"Scopes that the console requests besides openid, comma separated; empty: profile, email and, if that claim is used, groups, as far as the provider offers them"`
 	RedirectURL  string   `env:"HANGAR_OIDC_REDIRECT_URL" desc:"The only redirect URI of the console, such as https://hangar.example.org/oauth_callback; empty: it follows from the address in the browser"`
-	GroupsClaim  string   `env:"HANGAR_OIDC_GROUPS_CLAIM" envDefault:"groups" desc:"Claim in the tokens that contains the groups, for HANGAR_OIDC_ADMINS and HANGAR_OIDC_BUILTIN_POLICIES"`
+	GroupsClaim  string   `env:"HANGAR_OIDC_GROUPS_CLAIM" envDefault:"groups" desc:"Claim in the tokens that contains the groups, for hangar people grant, HANGAR_OIDC_ADMINS and HANGAR_OIDC_BUILTIN_POLICIES"`
 	Admins       []string `env:"HANGAR_OIDC_ADMINS" desc:"Groups whose members get the scope of an admin token in the console, each as GROUP=TOKEN with the token's name or id, comma separated"`
 
 	BuiltinPolicies []string `env:"HANGAR_OIDC_BUILTIN_POLICIES" desc:"Built-in policies, such as readonly, that HANGAR_OIDC_POLICY_CLAIM may give, comma separated, or none. People lose the others. Empty: a groups claim gives them to nobody new, except in hangar minio server, and another claim gives all"`

@@ -26,6 +26,7 @@ type discovery struct {
 	oidc.ProviderConfig
 	Scopes      []string `json:"scopes_supported"`
 	AuthMethods []string `json:"token_endpoint_auth_methods_supported"`
+	SignOutURL  string   `json:"end_session_endpoint"`
 }
 
 func discover(ctx context.Context, c *Config) (d discovery, err error) {

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
@@ -21,7 +22,18 @@ type Flow struct {
 }
 
 // Attempt holds the values that tie the steps of one sign-in together.
-type Attempt struct{ State, Nonce, Verifier, RedirectURL string }
+type Attempt struct {
+	State, Nonce, Verifier, RedirectURL string
+	// NeedsGroups is set if groups have access that the settings do not show.
+	NeedsGroups bool
+	// Reauthenticate makes the provider ask for an account, even if the browser has a session there.
+	Reauthenticate bool
+	// SignedOut is the time of a sign-out in this browser, if any. An earlier authentication is refused.
+	SignedOut time.Time
+}
+
+// maxClockSkew is how far the provider's clock may be behind.
+const maxClockSkew = time.Minute
 
 // Name returns the provider's name for display.
 func (f *Flow) Name() string {
@@ -42,7 +54,30 @@ func (f *Flow) Start(ctx context.Context, a Attempt) (string, error) {
 	if !isWebURL(keys.AuthURL) {
 		return "", invalid("The identity provider has no sign-in page (authorization_endpoint).", "the authorization endpoint is %.200q", keys.AuthURL)
 	}
-	return f.client(&keys.discovery, a).AuthCodeURL(a.State, oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier)), nil
+
+	options := []oauth2.AuthCodeOption{oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier)}
+	if a.Reauthenticate {
+		prompt := "login"
+		if keys.IssuerURL == "https://"+google { // Google does not offer login
+			prompt = "select_account"
+		}
+		options = append(options, oauth2.SetAuthURLParam("prompt", prompt))
+	}
+	return f.client(&keys.discovery, a).AuthCodeURL(a.State, options...), nil
+}
+
+// SignOutURL returns the provider's sign-out page, or "" if none is known. It does not contact the
+// provider, which may be down.
+func (f *Flow) SignOutURL() string {
+	keys := f.Provider.cached.Load()
+	if keys == nil || !isWebURL(keys.SignOutURL) {
+		return ""
+	}
+	separator := "?"
+	if strings.Contains(keys.SignOutURL, "?") {
+		separator = "&"
+	}
+	return keys.SignOutURL + separator + "client_id=" + url.QueryEscape(f.Provider.ClientID)
 }
 
 // Finish checks the query parameters of the provider's callback, and redeems its code.
@@ -77,6 +112,10 @@ func (f *Flow) Finish(ctx context.Context, a Attempt, callback map[string]string
 	if party, ok := user.claims["azp"]; ok && party != f.Provider.ClientID {
 		return nil, invalid("The ID token was issued to another client (azp) than HANGAR_OIDC_CLIENT_ID.", "the token's authorized party is %.200q", party)
 	}
+	if seconds, _ := user.claims["auth_time"].(float64); seconds > 0 && time.Unix(int64(seconds), 0).Add(maxClockSkew).Before(a.SignedOut) {
+		return nil, invalid("The provider reused a session from before the last sign-out in this browser. Sign out at the provider, and start again.",
+			"the token's auth_time precedes the sign-out at %s", a.SignedOut.UTC().Format(time.RFC3339))
+	}
 	return user, nil
 }
 
@@ -104,17 +143,17 @@ func (f *Flow) client(d *discovery, a Attempt) *oauth2.Config {
 	if f.ClientSecret == "" || len(d.AuthMethods) > 0 && !slices.Contains(d.AuthMethods, "client_secret_basic") {
 		endpoint.AuthStyle = oauth2.AuthStyleInParams
 	}
-	return &oauth2.Config{ClientID: f.Provider.ClientID, ClientSecret: f.ClientSecret, Endpoint: endpoint, RedirectURL: a.RedirectURL, Scopes: f.scopes(d.Scopes)}
+	return &oauth2.Config{ClientID: f.Provider.ClientID, ClientSecret: f.ClientSecret, Endpoint: endpoint, RedirectURL: a.RedirectURL, Scopes: f.scopes(d.Scopes, a.NeedsGroups)}
 }
 
 // scopes returns the scopes to request. Providers refuse a request for a scope that they lack.
-func (f *Flow) scopes(offered []string) []string {
+func (f *Flow) scopes(offered []string, needsGroups bool) []string {
 	all := strings.Fields(strings.Join(f.Scopes, " "))
 	if len(all) == 0 {
 		all = slices.DeleteFunc([]string{"profile", "email"}, func(scope string) bool { return len(offered) > 0 && !slices.Contains(offered, scope) })
 
 		const groups = "groups"
-		used := f.Provider.KeyClaim == groups || f.Provider.Options.PolicyClaim == groups || len(f.Admins) > 0 && f.GroupsClaim == groups
+		used := f.Provider.KeyClaim == groups || f.Provider.Options.PolicyClaim == groups || (needsGroups || len(f.Admins) > 0) && f.GroupsClaim == groups
 		if used && slices.Contains(offered, groups) {
 			all = append(all, groups)
 		}

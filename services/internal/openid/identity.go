@@ -42,6 +42,37 @@ func (id *Identity) Name() string {
 	return fmt.Sprintf(shorten, id.Subject)
 }
 
+// NameClaims are the claims whose values belong to one person: see catalog.PersonName.
+var NameClaims = []string{"preferred_username", "email"}
+
+// Names returns the display name and the values of NameClaims, sorted.
+func (id *Identity) Names() []string {
+	all := []string{id.Name()}
+	for _, claim := range NameClaims {
+		all = append(all, id.Values(claim)...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// WithoutNames returns the identity without the NameClaims that have a contested value.
+func (id *Identity) WithoutNames(contested func(name string) bool) *Identity {
+	reduced := *id
+	reduced.claims = maps.Clone(id.claims)
+	for _, claim := range NameClaims {
+		values := id.Values(claim)
+		if claim == id.config.KeyClaim || claim == id.config.Options.PolicyClaim { // it is read as a list
+			for _, name := range names(id.claims[claim]) {
+				values = append(values, strings.TrimSpace(name))
+			}
+		}
+		if slices.ContainsFunc(values, contested) {
+			delete(reduced.claims, claim)
+		}
+	}
+	return &reduced
+}
+
 // claim returns a claim, which may be nested, as in realm_access.roles.
 func (id *Identity) claim(name string) any {
 	if value, ok := id.claims[name]; ok {
@@ -132,7 +163,11 @@ func (id *Identity) ExplainNoAccess() string {
 	}
 
 	present := strings.Join(slices.Sorted(maps.Keys(id.claims)), ", ")
-	return fmt.Sprintf("%s The token has these claims: %.400s.", strings.Join(reasons, " "), present)
+	reasons = append(reasons, fmt.Sprintf("The token has these claims: %.400s.", present))
+	if !id.config.Options.UserInfo {
+		reasons = append(reasons, "If the provider sends a missing claim only from its UserInfo endpoint, as Authelia does, set HANGAR_OIDC_USERINFO=true.")
+	}
+	return strings.Join(reasons, " ")
 }
 
 // ExplainClaim says that a claim, which the given setting selects, names no item of the given kind.

@@ -88,6 +88,9 @@ func (p *Provider) verifySignature(ctx context.Context, token string) (id *oidc.
 	return nil, nil, &Error{Invalid, message, err}
 }
 
+// google is Google's issuer, as some of its tokens have it: without the scheme.
+const google = "accounts.google.com"
+
 // maxSubjectBytes is the limit in OpenID Connect Core, section 2.
 const maxSubjectBytes = 255
 
@@ -99,7 +102,6 @@ func (p *Provider) Verify(ctx context.Context, tokens Tokens) (*Identity, error)
 		return nil, err
 	}
 
-	const google = "accounts.google.com" // omits the scheme from the issuer of some tokens
 	switch {
 	case id.Issuer != keys.IssuerURL && (id.Issuer != google || keys.IssuerURL != "https://"+google):
 		return nil, invalid("The token's issuer (iss) differs from HANGAR_OIDC_ISSUER.", "the token's issuer is %.200q, not %q", id.Issuer, keys.IssuerURL)

@@ -29,7 +29,14 @@ type Analyzer struct {
 	Keys     func() []Caller
 	policies func() map[string]*catalog.NamedPolicy
 	// origins caches the results of originsOf.
-	origins map[keyRule]string
+	origins map[keyRule]origin
+}
+
+// origin is the source of a statement in a merged policy.
+type origin struct {
+	name string
+	// groups are the provider's groups whose grants generated the statement.
+	groups []string
 }
 
 type keyRule struct {
@@ -39,7 +46,7 @@ type keyRule struct {
 
 // New returns an Analyzer. The callback returns the policies that can be attached to keys.
 func New(v *control.View, now time.Time, policies func() map[string]*catalog.NamedPolicy) *Analyzer {
-	a := &Analyzer{view: v, now: now, policies: sync.OnceValue(policies), origins: map[keyRule]string{}}
+	a := &Analyzer{view: v, now: now, policies: sync.OnceValue(policies), origins: map[keyRule]origin{}}
 	a.Keys = sync.OnceValue(func() (all []Caller) {
 		for _, k := range v.Keys() {
 			all = append(all, a.Key(k))
@@ -190,17 +197,18 @@ func (a *Analyzer) describe(r access.Rule, k *catalog.Key) adminv2.AccessRule {
 	}
 	if r.Mechanism == access.AttachedPolicy {
 		id := keyRule{k.ID, r}
-		if a.origins[id] == "" {
-			a.origins[id] = cmp.Or(a.originsOf(r, k), out.Name)
+		if _, known := a.origins[id]; !known {
+			a.origins[id] = a.originsOf(r, k)
 		}
-		out.Name = a.origins[id]
+		out.Name = cmp.Or(a.origins[id].name, out.Name)
+		out.Groups = a.origins[id].groups
 	}
 	return out
 }
 
-// originsOf traces a statement of the merged policy of k back to the attached policies.
-func (a *Analyzer) originsOf(r access.Rule, k *catalog.Key) string {
-	var origins []string
+// originsOf traces a statement of the merged policy of k back to the attached policies and grants.
+func (a *Analyzer) originsOf(r access.Rule, k *catalog.Key) origin {
+	var origins, groups []string
 	search := func(names []string, via string) {
 		for _, name := range names {
 			p := a.policies()[name]
@@ -222,11 +230,20 @@ func (a *Analyzer) originsOf(r access.Rule, k *catalog.Key) string {
 
 	search(k.Account.Policies, "")
 	for _, name := range k.Account.Groups {
-		if g := a.view.Group(name); g != nil {
-			search(g.Policies, fmt.Sprintf(" of the group %q", name))
+		g := a.view.Group(name)
+		if g == nil {
+			continue
+		}
+
+		search(g.Policies, fmt.Sprintf(" of the group %q", name))
+		if d, err := policy.OfMinIO(g.GrantPolicies(k)...); err == nil {
+			if _, ok := r.Statement.In(d); ok {
+				origins = append(origins, fmt.Sprintf("grant to the group %q", g.ProviderGroup))
+				groups = append(groups, g.ProviderGroup)
+			}
 		}
 	}
-	return strings.Join(origins, "; ")
+	return origin{strings.Join(origins, "; "), groups}
 }
 
 func appendNew(list []string, more ...string) []string {

@@ -27,7 +27,7 @@ const (
 var (
 	// publicKinds are the kinds of control state records whose values appear in audit entries. For
 	// other kinds of records only the field names appear, so a new kind cannot leak a secret.
-	publicKinds = []string{"cluster", "layout", "layout-staged", "defaults", "lines", "key", "bucket", "alias", "token", "policy", "group"}
+	publicKinds = []string{"cluster", "layout", "layout-staged", "defaults", "lines", "key", "bucket", "alias", "token", "policy", "group", "people"}
 	// internalFields are the bookkeeping records and fields that audit entries omit.
 	internalFields = []string{
 		"leader", "ages", "markers", "layout-history", "layout.meta", "layout.blocks", "layout.metaLows", "layout.metaLowsEpoch", "layout.change",

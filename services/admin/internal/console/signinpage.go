@@ -20,7 +20,7 @@ func SignInFailure(message string) string {
 <div class="card">
 <h2>You are not signed in</h2>
 <p class="wrap" role="alert">%s</p>
-<a class="button first" href="console/">Back to the sign-in page</a>
+<a class="button first" href="console/">Try again, or use another account</a>
 </div>
 </main>
 </html>

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/admin/internal/analyzer"
-	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -42,13 +41,7 @@ func checkAccess(c call, in adminv2.AccessCheck) (adminv2.AccessDecision, error)
 		return c.analyzer().Check(c.ctx, c.s.ops.Reports.Rows, in)
 	}
 
-	var keys []*catalog.Key
-	for _, role := range c.s.sso.Roles(v, record.ID) {
-		if k := keyOfSession(v, console.Session{Kind: role.Kind, ID: role.ID}); k != nil {
-			keys = append(keys, k)
-		}
-	}
-	return c.analyzer().CheckPerson(c.ctx, c.s.ops.Reports.Rows, in, record, keys)
+	return c.analyzer().CheckPerson(c.ctx, c.s.ops.Reports.Rows, in, record, c.s.roleKeys(v, record))
 }
 
 func listBucketAccess(c call) (none adminv2.BucketAccess, _ error) {

@@ -4,6 +4,7 @@ import (
 	"crypto/subtle"
 	"slices"
 
+	"hangar.example/hangar.git/services/admin/internal/iam"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -50,6 +51,7 @@ func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyStat
 	}
 
 	out := adminv2.ApplyState{Buckets: []adminv2.ApplyBucket{}, Keys: []adminv2.ApplyKey{}, EventTargets: s.EventTargets, HasRootKey: s.HasRootKey}
+	out.Grants = iam.Grants(s.View)
 	for _, k := range s.View.Keys() {
 		out.Keys = append(out.Keys, adminv2.ApplyKey{
 			Info: wire.DescribeKey(s.View, k, c.s.ops.Now(), false), Secret: given.match("", k.ID, k.Secret), Applied: k.Applied,

@@ -106,6 +106,7 @@ func (s *Server) console() {
 	s.app.Get(openid.CallbackPath, s.finishSSO)
 	s.app.Post(consolePath+"role", s.switchRole)
 	s.app.Post(consolePath+"credentials", s.issueCredentials)
+	s.ownRoutes()
 	s.app.Get(consolePath+"me", s.me)
 	s.app.Post(consolePath+"sign", s.sign)
 	s.app.Get(consolePath+"permissions", s.permissions)
@@ -399,11 +400,6 @@ func readJSON(c *fiber.Ctx, v any) error {
 	return nil
 }
 
-func (s *Server) logout(c *fiber.Ctx) error {
-	s.setCookie(c, "", time.Unix(0, 0))
-	return c.SendStatus(http.StatusNoContent)
-}
-
 // identity describes the signed-in user to the console's pages.
 type identity struct {
 	Kind  console.Kind `json:"kind"`
@@ -423,6 +419,8 @@ type identity struct {
 	Person string     `json:"person,omitempty"`
 	Role   string     `json:"role,omitempty"`
 	Roles  []sso.Role `json:"roles,omitempty"`
+	// Contested are the person's names that belong to another account.
+	Contested []string `json:"contested,omitempty"`
 	// CreateBucket is true if the access key may create buckets.
 	CreateBucket bool `json:"createBucket,omitempty"`
 	// Folders maps a bucket name to the object key prefixes that the access key may use. The map has
@@ -479,6 +477,7 @@ func (s *Server) me(c *fiber.Ctx) error {
 
 	if p := v.Key(session.Person).Person(); p != nil {
 		me.Person = p.Name
+		me.Contested = p.Contested
 		me.Role = session.ID
 		me.Roles = s.sso.Roles(v, session.Person)
 		me.Expiration = new(earliest(session.Expires, me.Expiration))

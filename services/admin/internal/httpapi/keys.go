@@ -20,7 +20,7 @@ func listKeys(c call) ([]adminv2.KeyItem, error) {
 	now, items := c.s.ops.Now(), []adminv2.KeyItem{}
 	keys, err := page(c, c.s.ops.View().Keys(), keyID)
 	for _, k := range keys {
-		items = append(items, adminv2.KeyItem{ID: k.ID, Name: k.Name, Created: k.Created, Expiration: k.Expires(now), Expired: k.Expired(now), Disabled: k.Disabled()})
+		items = append(items, adminv2.KeyItem{ID: k.ID, Name: k.Name, Created: k.Created, Expiration: k.Expires(now), Expired: k.Expired(now), Disabled: k.Disabled(), PersonID: personOfKey(k)})
 	}
 	return items, err
 }

@@ -24,7 +24,8 @@ var sessionEnded = &apiError{http.StatusForbidden, "AccessDenied", "the session 
 func (s *Server) personSecret(session console.Session) string {
 	v := s.ops.View()
 	hasRole := slices.ContainsFunc(s.sso.Roles(v, session.Person), func(r sso.Role) bool { return r.Kind == session.Kind && r.ID == session.ID })
-	if !hasRole {
+	record := v.Key(session.Person)
+	if !hasRole || isSignedOut(record, session.Expires) {
 		return ""
 	}
 
@@ -32,7 +33,11 @@ func (s *Server) personSecret(session console.Session) string {
 	if roleSecret == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s %d %s", roleSecret, v.Key(session.Person).Generation(), s.sessionKey())
+	secret := fmt.Sprintf("%s %d %s", roleSecret, record.Generation(), s.sessionKey())
+	if epoch := record.Person().Epoch; epoch > 0 {
+		secret += fmt.Sprint(" ", epoch)
+	}
+	return secret
 }
 
 func (s *Server) setPersonCookie(c *fiber.Ctx, session console.Session) error {
@@ -82,18 +87,25 @@ func (s *Server) credentialsOf(session console.Session, k *catalog.Key) (console
 	if session.Person == "" {
 		return console.Credentials{AccessKeyID: k.ID, SecretAccessKey: k.Secret}, nil
 	}
-	v := s.ops.View()
-	record := v.Key(session.Person)
+	record := s.ops.View().Key(session.Person)
 	if record.Person() == nil {
 		return console.Credentials{}, sessionEnded
 	}
-	if err := v.CheckSecret(k.Secret); err != nil {
+	return s.personCredentials(record, k, session.Expires, "")
+}
+
+// personCredentials issues temporary credentials for a person who acts as k. With a linkID, they also
+// end with that share link.
+func (s *Server) personCredentials(record, k *catalog.Key, expires time.Time, linkID string) (console.Credentials, error) {
+	if err := s.ops.View().CheckSecret(k.Secret); err != nil {
 		return console.Credentials{}, err
 	}
 
+	ref := access.RefTo(record)
+	ref.Link = linkID
 	made, err := sts.Issue(sts.Grant{
-		Parent: k.ID, Generation: k.Generation(), Name: "console", Expires: earliest(session.Expires, k.Expiration, record.Expiration),
-		User: sts.User{Subject: record.Person().Subject, Person: record.Person().Name}, Record: access.RefTo(record),
+		Parent: k.ID, Generation: k.Generation(), Name: "console", Expires: earliest(expires, k.Expiration, record.Expiration),
+		User: sts.User{Subject: record.Person().Subject, Person: record.Person().Name}, Record: ref,
 	}, k.Secret)
 	return console.Credentials{AccessKeyID: made.KeyID, SecretAccessKey: made.Secret, SessionToken: made.Token, CanExpire: true, Expires: made.Expires}, err
 }

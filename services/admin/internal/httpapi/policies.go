@@ -10,7 +10,7 @@ import (
 func listPolicies(c call) (list []adminv2.NamedPolicy, _ error) {
 	all := c.s.ops.IAM.NamedPolicies()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		list = append(list, adminv2.NamedPolicy{Name: name, Document: all[name].Text})
+		list = append(list, adminv2.NamedPolicy{Name: name, Document: all[name].Text, Builtin: c.s.ops.View().Policy(name) == nil})
 	}
 	return list, nil
 }

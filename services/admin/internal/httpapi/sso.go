@@ -29,13 +29,17 @@ const (
 var errNoProvider = invalid("This admin process has no identity provider: set HANGAR_OIDC_ISSUER and HANGAR_OIDC_CLIENT_ID on all of them.")
 
 // describeProvider tells the sign-in page the name of the provider, which is empty if there is none.
+// After a sign-out or a refusal, it adds the provider's own sign-out page.
 func (s *Server) describeProvider(c *fiber.Ctx) error {
-	name := ""
+	out := fiber.Map{"name": ""}
 	if s.sso != nil {
-		name = s.sso.Name()
+		out["name"] = s.sso.Name()
+		if _, found := lastSignOut(c); found {
+			out["signOutUrl"] = s.sso.SignOutURL()
+		}
 	}
 	c.Set(fiber.HeaderCacheControl, "no-store")
-	return c.JSON(fiber.Map{"name": name})
+	return c.JSON(out)
 }
 
 // startSSO returns the URL of the provider's sign-in page. The attempt is stored only in a signed
@@ -60,12 +64,12 @@ func (s *Server) startSSO(c *fiber.Ctx) error {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	pending := console.Session{Kind: console.Pending, ID: rand.Text() + " " + redirectURL, Expires: s.ops.Now().Add(attemptLifetime)}
-	location, err := s.sso.Start(ctx, s.attemptOf(pending))
+	location, err := s.sso.Start(ctx, s.attemptOf(c, pending))
 	if err != nil {
 		return signInError(err)
 	}
 
-	s.setAttemptCookie(c, pending.Encode(s.sessionKey()), pending.Expires)
+	s.setProviderCookie(c, attemptSuffix, pending.Encode(s.sessionKey()), pending.Expires)
 	c.Set(fiber.HeaderCacheControl, "no-store")
 	return c.JSON(fiber.Map{"location": location})
 }
@@ -89,16 +93,19 @@ func (s *Server) checkRedirectURL(c *fiber.Ctx, proposed string) (string, error)
 }
 
 // attemptOf derives the secrets of an attempt, so that they never reach the cookie.
-func (s *Server) attemptOf(pending console.Session) openid.Attempt {
+func (s *Server) attemptOf(c *fiber.Ctx, pending console.Session) openid.Attempt {
 	state, redirectURL, _ := strings.Cut(pending.ID, " ")
 	key := s.sessionKey()
-	return openid.Attempt{State: state, Nonce: pending.Derive(key, "nonce"), Verifier: pending.Derive(key, "verifier"), RedirectURL: redirectURL}
+	a := openid.Attempt{State: state, Nonce: pending.Derive(key, "nonce"), Verifier: pending.Derive(key, "verifier"), RedirectURL: redirectURL}
+	a.NeedsGroups = s.ops.View().HasProviderGroups()
+	a.SignedOut, a.Reauthenticate = lastSignOut(c)
+	return a
 }
 
-// setAttemptCookie uses SameSite=Lax, because the browser returns from the provider's site.
-func (s *Server) setAttemptCookie(c *fiber.Ctx, value string, expires time.Time) {
+// setProviderCookie uses SameSite=Lax, because the browser returns from the provider's site.
+func (s *Server) setProviderCookie(c *fiber.Ctx, suffix, value string, expires time.Time) {
 	c.Cookie(&fiber.Cookie{
-		Name: cookieName(c) + attemptSuffix, Value: value, Path: "/", Expires: expires, HTTPOnly: true, SameSite: fiber.CookieSameSiteLaxMode, Secure: s.browser(c).Secure,
+		Name: cookieName(c) + suffix, Value: value, Path: "/", Expires: expires, HTTPOnly: true, SameSite: fiber.CookieSameSiteLaxMode, Secure: s.browser(c).Secure,
 	})
 }
 
@@ -119,7 +126,12 @@ func (s *Server) finishSSO(c *fiber.Ctx) error {
 	c.Set(fiber.HeaderCacheControl, "no-store")
 	if err == nil {
 		s.auditor.Attempt(entry)
+		s.setProviderCookie(c, signedOutSuffix, "", time.Unix(0, 0))
 		return c.Redirect("."+consolePath, http.StatusSeeOther)
+	}
+
+	if _, found := lastSignOut(c); !found { // the provider would present the refused account again
+		s.askForAccount(c, 0)
 	}
 
 	failure := signInError(err)
@@ -149,13 +161,13 @@ func (s *Server) redeemCode(ctx context.Context, c *fiber.Ctx) (*openid.Identity
 		return nil, fault.New(fault.Denied, "The sign-in has expired, or began at an admin process with another HANGAR_ADMIN_TOKEN. Start again.")
 	}
 
-	attempt := s.attemptOf(pending)
+	attempt := s.attemptOf(c, pending)
 	user, err := s.sso.Finish(ctx, attempt, c.Queries())
 	if err != nil {
 		return nil, err
 	}
 
-	s.setAttemptCookie(c, "", time.Unix(0, 0))
+	s.setProviderCookie(c, attemptSuffix, "", time.Unix(0, 0))
 	// Other admin processes rely on the provider, which redeems a code only once.
 	if !s.tickets.markUsed(attempt.State, pending.Expires, s.ops.Now()) {
 		return nil, fault.New(fault.Denied, "This sign-in is already finished (replayed state). Start again.")
@@ -181,7 +193,7 @@ func (s *Server) startPersonSession(ctx context.Context, c *fiber.Ctx, user *ope
 	} else {
 		actor.Key = role.ID
 	}
-	return s.setPersonCookie(c, console.Session{Kind: role.Kind, ID: role.ID, Person: record.ID, Expires: s.ops.Now().Add(console.SessionLifetime)})
+	return s.setPersonCookie(c, console.Session{Kind: role.Kind, ID: role.ID, Person: record.ID, Expires: s.newSessionExpiry(record)})
 }
 
 // signInError returns the error that the person sees.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 )
@@ -50,13 +51,24 @@ func (m *Manager) UpdateGroup(ctx context.Context, name string, create bool, cha
 
 		r := newResolver(v)
 		r.groups[name] = g
-		affected = append(before, g.Members...)
+		affected = append(before, MembersOf(v, g)...)
 		return r.check(v, affected)
 	})
 	if err != nil {
 		return err
 	}
-	return m.recompute(ctx, affected, rev)
+	return m.recomputeWithPeople(ctx, affected, rev)
+}
+
+// MembersOf returns the sorted key ids of a group's members, including people from the provider.
+func MembersOf(v *control.View, g *catalog.Group) []string {
+	ids := slices.Clone(g.Members)
+	for _, k := range v.People() {
+		if g.Includes(k) {
+			ids = append(ids, k.ID)
+		}
+	}
+	return sortedSet(ids)
 }
 
 // DeleteGroup removes a group that has no members. Errors: NotFound, NotEmpty.
@@ -67,6 +79,9 @@ func (m *Manager) DeleteGroup(ctx context.Context, name string) error {
 	}
 	if g := v.Group(name); g != nil && len(g.Members) > 0 {
 		return fault.Wrap(fault.NotEmpty, ErrGroupNotEmpty, "remove the members of %s first", name)
+	}
+	if g := v.Group(name); g != nil && g.ProviderGroup != "" && g.InEffect() {
+		return fault.Wrap(fault.NotEmpty, ErrGroupNotEmpty, "the identity provider decides the members of %s: disable the group first", name)
 	}
 
 	var former []string // former members whose policies a crashed admin process did not recompute

@@ -4,6 +4,7 @@ import (
 	"context"
 	"reflect"
 	"slices"
+	"time"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -18,13 +19,18 @@ func (m *Manager) SetPerson(ctx context.Context, v *control.View, id string, p c
 		return nil, err
 	}
 
+	// A key that ended with a role must not return with it.
+	if err := m.DeleteEndedKeys(ctx, v, heldKeys(v, id, p.Keys), m.Now()); err != nil {
+		return nil, err
+	}
+
 	r := newResolver(v)
 	changed := false
 	update := func(k *catalog.Key) error {
 		if k.Expired(m.Now()) {
 			return fault.New(fault.Denied, "An administrator has disabled the account of %s.", p.Name)
 		}
-		if err := applyPerson(k, p); err != nil {
+		if err := r.applyPerson(k, p); err != nil {
 			return err
 		}
 		changed = true
@@ -54,7 +60,7 @@ func (m *Manager) SetPerson(ctx context.Context, v *control.View, id string, p c
 
 // applyPerson stores the result of a sign-in in a key. Policies that an administrator has attached
 // stay attached.
-func applyPerson(k *catalog.Key, p catalog.Person) error {
+func (r *resolver) applyPerson(k *catalog.Key, p catalog.Person) error {
 	if err := CheckUser(k); err != nil {
 		return err
 	}
@@ -69,7 +75,7 @@ func applyPerson(k *catalog.Key, p catalog.Person) error {
 
 	outdated := p.Issued.Before(former.Issued)
 	former.Issued = p.Issued
-	same := reflect.DeepEqual(former, p)
+	same := reflect.DeepEqual(former, withCredentialsOf(former, p))
 	switch {
 	case same && (outdated || len(without(p.Policies, k.Account.Policies)) == 0):
 		return catalog.ErrUnchanged
@@ -77,12 +83,72 @@ func applyPerson(k *catalog.Key, p catalog.Person) error {
 		return fault.New(fault.Denied, "A newer token of %s has other claims. Sign in again.", p.Name)
 	}
 
+	r.replacePerson(k, former, p)
+	return nil
+}
+
+// withCredentialsOf returns p with the fields of former that do not come from a token.
+func withCredentialsOf(former, p catalog.Person) catalog.Person {
+	p.Epoch = former.Epoch
+	p.SignedOut = former.SignedOut
+	p.Links = former.Links
+	return p
+}
+
+// replacePerson stores new claims in k. If a role is lost, the person's console sessions and the share
+// links of that role end permanently.
+func (r *resolver) replacePerson(k *catalog.Key, former, p catalog.Person) {
+	p = withCredentialsOf(former, p)
+	lostAdmin := len(without(former.AdminGroups, p.AdminGroups)) > 0
+	lostKeys := without(former.Keys, p.Keys)
+	if (lostAdmin || len(lostKeys) > 0) && r.level >= feature.Choices { // older processes sign sessions without the epoch
+		p.Epoch++
+	}
+	p.Links = slices.DeleteFunc(slices.Clone(p.Links), func(l catalog.ShareLink) bool {
+		return l.Admin && lostAdmin || slices.Contains(lostKeys, l.Role)
+	})
+
 	k.Name = catalog.PersonPrefix + p.Name
 	k.ChangeAccount(func(a *catalog.Account) {
 		a.Person = &p
 		a.Policies = sortedSet(append(without(a.Policies, former.Policies), p.Policies...))
 	})
-	return nil
+}
+
+// updatePerson applies change to the record of a person. Errors: NotFound.
+func (m *Manager) updatePerson(ctx context.Context, id string, change func(*catalog.Key, *catalog.Person) error) error {
+	_, rev, err := m.Store.UpdateKey(ctx, id, func(k *catalog.Key) error {
+		if k.Person() == nil {
+			return catalog.NoSuchKey(id)
+		}
+		return change(k, k.Person())
+	})
+	return m.done(ctx, rev, err)
+}
+
+// EndCredentials permanently ends all sessions, credentials and share links of a person.
+func (m *Manager) EndCredentials(ctx context.Context, id string) error {
+	return m.updatePerson(ctx, id, func(k *catalog.Key, _ *catalog.Person) error {
+		k.EndPersonCredentials()
+		return nil
+	})
+}
+
+// maxSignedOut bounds catalog.Person.SignedOut. One more sign-out ends all sessions of the person.
+const maxSignedOut = 100
+
+// SignOut ends the console session of a person that would expire at the given time.
+func (m *Manager) SignOut(ctx context.Context, id string, expires time.Time) error {
+	// Admin processes catch up before they accept a session, so this needs no survey.
+	return m.creating().updatePerson(ctx, id, func(_ *catalog.Key, p *catalog.Person) error {
+		p.SignedOut = slices.DeleteFunc(p.SignedOut, func(end int64) bool { return end < m.Now().Unix() })
+		p.SignedOut = append(p.SignedOut, expires.Unix())
+		if len(p.SignedOut) > maxSignedOut {
+			p.SignedOut = nil
+			p.Epoch++
+		}
+		return nil
+	})
 }
 
 func without(names, removed []string) []string {

@@ -49,13 +49,14 @@ func builtinPolicy(statements string) *catalog.NamedPolicy {
 // change of a policy or group is first applied to a resolver, so that the change is validated
 // before it is stored.
 type resolver struct {
-	policies map[string]*catalog.NamedPolicy
-	groups   map[string]*catalog.Group
-	level    feature.Level
+	policies   map[string]*catalog.NamedPolicy
+	groups     map[string]*catalog.Group
+	level      feature.Level
+	personName func(name string) *catalog.PersonName
 }
 
 func newResolver(v *control.View) resolver {
-	r := resolver{maps.Clone(builtin), v.Groups(), v.Cluster.Level}
+	r := resolver{maps.Clone(builtin), v.Groups(), v.Cluster.Level, v.PersonName}
 	maps.Copy(r.policies, v.Policies())
 	return r
 }
@@ -106,10 +107,14 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 		return err
 	}
 
+	r.dropLostNames(k)
+
 	names := r.policyNames(k)
+	groups := r.groupsOf(k)
+	governed := len(names)+len(groups) > 0
 	joined := k.Account != nil && k.Account.Joined
 	switch {
-	case len(names) == 0 && !joined:
+	case !governed && !joined:
 		return nil
 	case k.Policy != nil && !joined:
 		return fault.New(fault.Conflict, "the access key %s has a policy that was set with hangar key policy: remove that policy first (hangar key policy %s --remove)", k.ID, shell.Quote(k.ID))
@@ -127,9 +132,12 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 		}
 		all = append(all, text)
 	}
+	for _, name := range groups {
+		all = append(all, r.groups[name].GrantPolicies(k)...)
+	}
 
 	k.Policy = nil
-	if len(all) > 0 {
+	if governed {
 		d, err := joinPolicies(r.level, all...)
 		if err != nil {
 			return fault.New(fault.Invalid, "the policies %s of %s cannot be combined: %s", names, k.ID, err)
@@ -138,18 +146,19 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 	}
 
 	k.ChangeAccount(func(a *catalog.Account) {
-		a.Joined, a.Administrator = len(names) > 0, slices.Contains(names, ConsoleAdmin)
+		a.Joined = governed
+		a.Administrator = slices.Contains(names, ConsoleAdmin)
 		if r.level >= feature.MinIO { // older processes would not update the list
-			a.Groups = r.groupsOf(k)
+			a.Groups = groups
 		}
 	})
 	return nil
 }
 
-// groupsOf returns the names of the key's enabled groups that have policies.
+// groupsOf returns the names of the key's enabled groups that have policies or grants.
 func (r *resolver) groupsOf(k *catalog.Key) (names []string) {
 	for name, g := range r.groups {
-		if !g.Disabled && len(g.Policies) > 0 && slices.Contains(g.Members, k.ID) {
+		if g.InEffect() && g.Includes(k) {
 			names = append(names, name)
 		}
 	}
@@ -178,7 +187,7 @@ func (r *resolver) isCurrent(k *catalog.Key) (bool, error) {
 	err := r.applyTo(&want)
 	same := (k.Policy == nil) == (want.Policy == nil) && (k.Policy == nil || k.Policy.String() == want.Policy.String()) && k.Policy.MinIO() == want.Policy.MinIO()
 	if a, b := k.Account, want.Account; a != b {
-		same = same && a != nil && a.Administrator == b.Administrator && a.Joined == b.Joined && slices.Equal(a.Groups, b.Groups)
+		same = same && a != nil && a.Administrator == b.Administrator && a.Joined == b.Joined && slices.Equal(a.Groups, b.Groups) && a.Person == b.Person
 	}
 	return same, err
 }
@@ -246,12 +255,34 @@ func (m *Manager) recompute(ctx context.Context, ids []string, rev catalog.Revis
 	}
 }
 
+// recomputeWithPeople is recompute for the given keys and for the people whose policy is outdated. It
+// selects them after the change, because a concurrent sign-in may have added a member or a user.
+func (m *Manager) recomputeWithPeople(ctx context.Context, ids []string, rev catalog.Revision) error {
+	v, err := m.Store.Sync(ctx, m.Mirror)
+	if err != nil {
+		return fault.Wrap(fault.Indeterminate, err, partlyApplied)
+	}
+
+	r := newResolver(v)
+	for _, k := range v.People() {
+		// An error in the policies of an unrelated person must not block the change.
+		if current, err := r.isCurrent(k); err == nil && !current {
+			ids = append(ids, k.ID)
+		}
+	}
+	return m.recompute(ctx, sortedSet(ids), rev)
+}
+
 // RecomputeAll recomputes every user's policy. Recomputing completes changes that a crashed admin
 // process left unfinished, and replaces policies that were translated before the cluster reached
-// the feature level feature.MinIO.
+// the feature level feature.MinIO. It first records the names of people from before feature.Choices.
 func (m *Manager) RecomputeAll(ctx context.Context) error {
 	v := m.Mirror.View()
-	if len(v.Groups()) == 0 && len(v.Policies()) == 0 && len(v.Owners()) == 0 {
+	if err := m.recordExistingNames(ctx, v); err != nil {
+		return err
+	}
+
+	if len(v.People()) == 0 && len(v.Groups()) == 0 && len(v.Policies()) == 0 && len(v.Owners()) == 0 {
 		return nil
 	}
 	var ids []string
@@ -295,7 +326,7 @@ func (m *Manager) SetPolicy(ctx context.Context, name string, text json.RawMessa
 	if err != nil {
 		return err
 	}
-	return m.recompute(ctx, ids, rev)
+	return m.recomputeWithPeople(ctx, ids, rev)
 }
 
 // DeletePolicy removes a named policy. Errors: NotFound; Conflict if the policy is attached or

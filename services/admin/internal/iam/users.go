@@ -102,6 +102,8 @@ type ServiceAccount struct {
 	// Limit is a policy that restricts the service account's permissions. If Limit points to nil, the
 	// account has all permissions of its parent user.
 	Limit **policy.Document
+
+	holder *catalog.Holder // see CreateOwnKey
 }
 
 func (c ServiceAccount) apply(k *catalog.Key, now time.Time) {
@@ -115,6 +117,9 @@ func (c ServiceAccount) apply(k *catalog.Key, now time.Time) {
 	}
 	if c.Description != nil {
 		k.ChangeAccount(func(a *catalog.Account) { a.Description = *c.Description })
+	}
+	if c.holder != nil {
+		k.ChangeAccount(func(a *catalog.Account) { a.Holder = c.holder })
 	}
 
 	if c.Limit != nil {

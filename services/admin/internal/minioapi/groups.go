@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/iam"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
@@ -25,7 +26,7 @@ func groupInfo(c *call) (any, error) {
 		Members   []string  `json:"members"`
 		Policy    string    `json:"policy"`
 		UpdatedAt time.Time `json:"updatedAt,omitzero"`
-	}{name, statusText(!g.Disabled), append([]string{}, g.Members...), strings.Join(g.Policies, ","), g.Updated}, nil
+	}{name, statusText(!g.Disabled), append([]string{}, iam.MembersOf(c.view, g)...), strings.Join(g.Policies, ","), g.Updated}, nil
 }
 
 // updateGroup adds or removes members. As in MinIO, a removal without members deletes the group.

@@ -41,7 +41,7 @@ func (m management) Manage(ctx context.Context, c adminapi.ManagementCall) (admi
 
 // enroll verifies the token again, so that a gateway cannot make anyone an administrator.
 func (m management) enroll(ctx context.Context, body []byte) error {
-	if m.service == nil || !m.service.Provider.GrantsPolicies() {
+	if m.service == nil || !m.service.Provider.GrantsPolicies() && !m.service.IAM.View().HasProviderGroups() {
 		return fault.New(fault.Denied, "The admin service lacks the HANGAR_OIDC_ settings of the gateway: set them on all gateways and admin processes.")
 	}
 
@@ -55,7 +55,7 @@ func (m management) enroll(ctx context.Context, body []byte) error {
 	}
 
 	record, err := m.service.Enroll(ctx, user)
-	if err == nil && len(record.Person().Policies) == 0 {
+	if err == nil && !hasOwnAccess(m.service.IAM.View(), record.Person()) {
 		return fault.New(fault.Denied, "The web identity token gives no policy, and names no access key that matches RoleArn.")
 	}
 	return err

@@ -16,7 +16,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 // Service signs people in. It is safe for concurrent use.
@@ -45,64 +44,65 @@ func (s *Service) Enroll(ctx context.Context, user *openid.Identity) (*catalog.K
 		return nil, err
 	}
 
-	p := s.describe(v, user)
-	if len(s.roles(v, user.KeyID(), &p)) > 0 {
-		return s.IAM.SetPerson(ctx, v, user.KeyID(), p)
+	id := user.KeyID()
+	if p := s.describe(v, user); len(s.roles(v, id, &p)) == 0 {
+		return nil, s.explainRefusal(v, user, &p)
 	}
-
-	reason := user.ExplainNoAccess()
-	if withheld := s.withheld(v, user); len(withheld) > 0 {
-		reason = fmt.Sprintf("The claim %q names built-in policies that the operator has not granted in HANGAR_OIDC_BUILTIN_POLICIES: %s. They would apply to the whole store.",
-			s.Provider.Options.PolicyClaim, strings.Join(withheld, ", "))
-	}
-	if len(p.AdminGroups) > 0 {
-		reason = unusableToken(p.AdminGroups[0]) + "."
-	} else if len(s.Admins) > 0 {
-		reason += " " + user.ExplainClaim(s.GroupsClaim, "HANGAR_OIDC_GROUPS_CLAIM", "group of administrators")
-	}
-	return nil, fault.New(fault.Denied, "%s has no access to this store. Ask its operator for access, and pass on these details: %s", p.Name, reason)
-}
-
-// SignIn is Enroll for the console, whose tokens are new and have all claims. If they grant nothing,
-// the person also loses the roles from earlier sign-ins.
-func (s *Service) SignIn(ctx context.Context, user *openid.Identity) (*catalog.Key, error) {
-	record, err := s.Enroll(ctx, user)
-	v := s.IAM.View()
-	if fault.Is(err, fault.Denied) && v.Key(user.KeyID()) != nil {
-		if _, err := s.IAM.SetPerson(ctx, v, user.KeyID(), s.describe(v, user)); err != nil {
+	if record := v.Key(id); record == nil || !record.Expired(s.IAM.Now()) { // a disabled person reserves nothing
+		v, err = s.IAM.ReserveNames(ctx, v, id, user.Names())
+		if err != nil {
 			return nil, err
 		}
 	}
-	return record, err
+	return s.IAM.SetPerson(ctx, v, id, s.describe(v, user))
 }
 
-// describe keeps the parts of a token that matter for access.
-func (s *Service) describe(v *control.View, user *openid.Identity) catalog.Person {
-	p := catalog.Person{Issuer: user.Issuer, Subject: user.Subject, Name: user.Name(), Issued: user.Issued.UTC(), Claims: map[string][]string{}}
-	for _, k := range user.Keys(v.Keys(), s.IAM.Now()) {
-		p.Keys = append(p.Keys, k.ID)
+// explainRefusal returns the error for a user whose claims, which p describes, grant nothing.
+func (s *Service) explainRefusal(v *control.View, user *openid.Identity, p *catalog.Person) error {
+	var reasons []string
+	if len(p.Contested) > 0 {
+		reasons = append(reasons, fmt.Sprintf("The name %.200q belongs to another account.", p.Contested[0]))
 	}
-	for _, g := range s.AdminGroups() {
-		if slices.Contains(user.Values(s.GroupsClaim), g.Group) {
-			p.AdminGroups = append(p.AdminGroups, g.Group)
-		}
+	if len(p.AdminGroups) > 0 {
+		reasons = append(reasons, unusableToken(p.AdminGroups[0])+".")
+	} else {
+		reasons = append(reasons, user.ExplainClaim(s.GroupsClaim, "HANGAR_OIDC_GROUPS_CLAIM", "group of administrators or group with access"))
+	}
+	if withheld := s.withheld(v, user); len(withheld) > 0 {
+		reasons = append(reasons, fmt.Sprintf("The claim %q names built-in policies that the operator has not granted in HANGAR_OIDC_BUILTIN_POLICIES: %s. They would apply to the whole store.",
+			s.Provider.Options.PolicyClaim, strings.Join(withheld, ", ")))
+	} else {
+		reasons = append(reasons, user.ExplainNoAccess())
+	}
+	return fault.New(fault.Denied, "%s has no access to this store. Ask its operator for access, and pass on these details: %s", user.Name(), strings.Join(reasons, " "))
+}
+
+// SignIn is Enroll for the console, whose tokens are new and have all claims. If they grant nothing,
+// the person also loses the roles and credentials from earlier sign-ins.
+func (s *Service) SignIn(ctx context.Context, user *openid.Identity) (*catalog.Key, error) {
+	record, refusal := s.Enroll(ctx, user)
+	v := s.IAM.View()
+	id := user.KeyID()
+	if !fault.Is(refusal, fault.Denied) || v.Key(id) == nil {
+		return record, refusal
 	}
 
-	claims := []string{"sub", "preferred_username", "email"}
-	policies := s.IAM.NamedPolicies()
-	withheld := s.withheld(v, user)
-	for _, name := range user.PolicyNames() {
-		if named := policies[name]; named != nil && !slices.Contains(withheld, name) {
-			p.Policies = append(p.Policies, name)
-			claims = append(claims, policy.ClaimNames(named.Text)...)
-		}
+	p := s.describe(v, user)
+	if len(s.roles(v, id, &p)) > 0 {
+		return nil, refusal
 	}
-	for _, claim := range claims {
-		if values := user.Values(claim); len(values) > 0 {
-			p.Claims[claim] = slices.Sorted(slices.Values(values))
-		}
+	if former := v.Key(id).Person(); former != nil { // a refused sign-in has reserved no new name
+		p.Name = former.Name
+		p.Folders = former.Folders
+		p.Claims = former.Claims
 	}
-	return p
+	if _, err := s.IAM.SetPerson(ctx, v, id, p); err != nil {
+		return nil, err
+	}
+	if err := s.IAM.EndCredentials(ctx, id); err != nil {
+		return nil, err
+	}
+	return nil, refusal
 }
 
 // Roles returns the current roles of the person with the given record, the default role first. s may
@@ -130,10 +130,35 @@ func (s *Service) roles(v *control.View, recordID string, p *catalog.Person) (ro
 			roles = append(roles, Role{console.ByKey, k.ID, cmp.Or(k.Name, k.ID)})
 		}
 	}
-	if len(p.Policies) > 0 {
+	if hasOwnAccess(v, p) {
 		roles = append(roles, Role{console.ByKey, recordID, p.Name})
 	}
 	return roles
+}
+
+// hasOwnAccess reports whether the claims give policies to the person's own record.
+func hasOwnAccess(v *control.View, p *catalog.Person) bool {
+	return len(p.Policies) > 0 || len(iam.ProviderGroups(v, p.Groups)) > 0
+}
+
+// AdminReasons says why the person with the given record is an administrator, if so. s may be nil.
+func (s *Service) AdminReasons(v *control.View, record *catalog.Key) (reasons []string) {
+	if record.Administrates() {
+		reasons = append(reasons, "the policy "+iam.ConsoleAdmin+" is attached")
+	}
+	if s == nil {
+		return reasons
+	}
+
+	for _, g := range s.AdminGroups() {
+		if !slices.Contains(record.Person().AdminGroups, g.Group) {
+			continue
+		}
+		if t := s.findToken(v, g.Token); t != nil {
+			reasons = append(reasons, fmt.Sprintf("the group %q has the scope of the admin token %q", g.Group, cmp.Or(t.Name, t.ID)))
+		}
+	}
+	return reasons
 }
 
 // findToken returns the only unexpired admin token with the given id or name, or nil.

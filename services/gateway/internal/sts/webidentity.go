@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
@@ -34,6 +35,13 @@ func identityError(err error) error {
 	return access.WithReason(&webapi.Error{Code: identityCodes[e.Failure], Detail: e.Message, Cause: e.Cause}, e.Error())
 }
 
+// peopleDirectory is the part of a control.View that maps claims to access.
+type peopleDirectory interface {
+	Keys() []*catalog.Key
+	PersonName(name string) *catalog.PersonName
+	HasProviderGroups() bool
+}
+
 func (s *Service) assumeWithWebIdentity(ctx context.Context, r *httpd.Request, form url.Values, about *webapi.About) (any, error) {
 	if s.Provider == nil {
 		return nil, webapi.Fail(accessDenied, "No identity provider is configured: see HANGAR_OIDC_ISSUER.")
@@ -50,8 +58,12 @@ func (s *Service) assumeWithWebIdentity(ctx context.Context, r *httpd.Request, f
 	}
 	about.User = session.User{Subject: user.Subject, Person: user.Name()}
 
-	k, err := s.namedKey(user, form.Get("RoleArn"))
-	if err != nil && len(user.PolicyNames()) > 0 {
+	v, ok := s.View().(peopleDirectory)
+	if !ok {
+		return nil, errors.New("the control state lists no keys")
+	}
+	k, err := s.namedKey(v, user, form.Get("RoleArn"))
+	if err != nil && (len(user.PolicyNames()) > 0 || v.HasProviderGroups()) {
 		k, err = s.ownKey(ctx, user, tokens)
 	}
 	if err != nil {
@@ -79,12 +91,14 @@ func (s *Service) assumeWithWebIdentity(ctx context.Context, r *httpd.Request, f
 
 // namedKey selects one of the access keys that the user's claim names: the one in the role ARN, or
 // the first if the ARN names no role.
-func (s *Service) namedKey(user *openid.Identity, role string) (*catalog.Key, error) {
-	all, ok := s.View().(interface{ Keys() []*catalog.Key })
-	if !ok {
-		return nil, errors.New("the control state lists no keys")
-	}
-	named := user.Keys(all.Keys(), s.Now())
+func (s *Service) namedKey(v peopleDirectory, user *openid.Identity, role string) (*catalog.Key, error) {
+	id := user.KeyID()
+	user = user.WithoutNames(func(name string) bool {
+		n := v.PersonName(name)
+		return n != nil && len(n.Owners) > 0 && !slices.Contains(n.Owners, id)
+	})
+
+	named := user.Keys(v.Keys(), s.Now())
 	if len(named) == 0 {
 		return nil, webapi.Fail(accessDenied, "The web identity token grants no access. %s", user.ExplainNoAccess())
 	}

@@ -1,0 +1,165 @@
+package iam
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hangar.example/hangar.git/services/internal/openid"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
+)
+
+// Policies give folders by user name or email address, which people can change and providers reuse.
+// A name therefore belongs to the first person who signed in with it, and grants nothing to others.
+
+// maxNames bounds the records that one person can create by changing names at the provider.
+const maxNames = 100
+
+// NamesInUse returns the names on which the access of a person may depend.
+func NamesInUse(p *catalog.Person) []string {
+	names := slices.Clone(p.Folders)
+	for _, claim := range openid.NameClaims {
+		names = append(names, p.Claims[claim]...)
+	}
+	return sortedSet(names)
+}
+
+// NameOwners returns the key ids of the owners of a name. A name without a record, as before
+// feature.Choices, belongs to the people who use it.
+func NameOwners(v *control.View, name string) []string {
+	if n := v.PersonName(name); n != nil {
+		return n.Owners
+	}
+	return usersByName(v)[strings.ToLower(name)]
+}
+
+// usersByName maps each name in use, in lower case, to the key ids of its users.
+func usersByName(v *control.View) map[string][]string {
+	users := map[string][]string{}
+	for _, k := range v.People() {
+		for _, name := range NamesInUse(k.Person()) {
+			name = strings.ToLower(name)
+			users[name] = sortedSet(append(users[name], k.ID))
+		}
+	}
+	return users
+}
+
+// IsContested reports whether a name belongs to another person than the one with the given key id.
+func IsContested(v *control.View, name, id string) bool {
+	owners := NameOwners(v, name)
+	return len(owners) > 0 && !slices.Contains(owners, id)
+}
+
+// DistinctName is the display name of a person whose name belongs to somebody else.
+func DistinctName(name, id string) string { return fmt.Sprintf("%s (%s)", name, id[len(id)-6:]) }
+
+// ReserveNames gives a person those of the names that have no owner, and returns a view with the
+// outcome. Of concurrent sign-ins with one name, the first write wins. v must be fresh.
+func (m *Manager) ReserveNames(ctx context.Context, v *control.View, id string, names []string) (*control.View, error) {
+	free := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return len(NameOwners(v, name)) > 0 })
+	if len(free) == 0 || v.Cluster.Level < feature.Choices {
+		return v, nil
+	}
+	if len(v.NamesOf(id))+len(free) > maxNames {
+		return nil, fault.New(fault.Denied, "An account can have at most %d names. Use an earlier one, or ask the operator to release some.", maxNames)
+	}
+
+	for _, name := range free {
+		_, err := m.Store.UpdatePersonName(ctx, name, func(n *catalog.PersonName) error {
+			if len(n.Owners) > 0 {
+				return catalog.ErrUnchanged
+			}
+			*n = catalog.PersonName{Name: name, Owners: []string{id}}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return m.Store.Sync(ctx, m.Mirror)
+}
+
+// recordExistingNames creates the missing records of names in use. Nothing tells which of several users
+// had a name first, so all of them keep it until the operator reassigns it.
+func (m *Manager) recordExistingNames(ctx context.Context, v *control.View) error {
+	if v.Cluster.Level < feature.Choices {
+		return nil
+	}
+
+	for name, users := range usersByName(v) {
+		if v.PersonName(name) != nil {
+			continue
+		}
+		_, err := m.Store.UpdatePersonName(ctx, name, func(n *catalog.PersonName) error {
+			if n.Name != "" {
+				return catalog.ErrUnchanged
+			}
+			*n = catalog.PersonName{Name: name, Owners: users}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ReassignName makes the person with the given key id the only owner of a name. An empty id releases
+// the name. Former owners lose it at once, and the new owner can use it from the next sign-in.
+func (m *Manager) ReassignName(ctx context.Context, name, id string) error {
+	if err := m.Require(ctx, feature.Choices, "Reassigning a name"); err != nil {
+		return err
+	}
+	v, err := m.Store.Sync(ctx, m.Mirror)
+	if err != nil {
+		return err
+	}
+
+	users := usersByName(v)[strings.ToLower(name)]
+	if v.PersonName(name) == nil && len(users) == 0 {
+		return fault.New(fault.Invalid, "nobody has signed in with the name %.200q", name)
+	}
+	owners := []string{}
+	if id != "" {
+		if v.Key(id).Person() == nil {
+			return catalog.NoSuchKey(id)
+		}
+		owners = append(owners, id)
+	}
+
+	rev, err := m.Store.UpdatePersonName(ctx, name, func(n *catalog.PersonName) error {
+		*n = catalog.PersonName{Name: name, Owners: owners}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return m.recomputeWithPeople(ctx, users, rev)
+}
+
+// dropLostNames removes the names that were reassigned from the record of a person. Any role may come
+// from a claim with such a name, so the person then has none until the next sign-in.
+func (r *resolver) dropLostNames(k *catalog.Key) {
+	isLost := func(name string) bool {
+		n := r.personName(name)
+		return n != nil && !slices.Contains(n.Owners, k.ID)
+	}
+	if k.Person() == nil || !slices.ContainsFunc(NamesInUse(k.Person()), isLost) {
+		return
+	}
+
+	p := *k.Person()
+	p.Folders = slices.DeleteFunc(slices.Clone(p.Folders), isLost)
+	if slices.ContainsFunc(NamesInUse(&p), isLost) {
+		p = catalog.Person{Issuer: p.Issuer, Subject: p.Subject, Name: p.Name, Issued: p.Issued, Folders: p.Folders}
+	}
+	if isLost(p.Name) {
+		p.Name = DistinctName(p.Name, k.ID)
+	}
+	r.replacePerson(k, *k.Person(), p)
+}
