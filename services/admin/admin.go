@@ -315,6 +315,7 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Go("keyring", s.ops.Seals.Run)
 		if s.sso != nil {
 			g.Go("single sign-on", s.sso.Run)
+			g.Go("ended credentials", s.sso.CleanUp)
 		}
 		if s.notify != nil {
 			g.Go("events", s.notify.Run)

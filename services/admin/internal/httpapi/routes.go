@@ -149,7 +149,7 @@ func operations() []operation {
 		read("ExportBlock", tagBackup, "Reads a block.", exportBlock, ofHash),
 		unaudited(large(write("ImportBlock", tagBackup, "Stores a block for an object whose row will follow within minutes.", importBlock, ownerParams...))),
 		unaudited(write("ReferenceBlocks", tagBackup, "Adds an object's reference to blocks, if all of them exist.", referenceBlocks)),
-	}, sealOperations(), eventOperations(), auditOperations(), replicationOperations(), backupStatusOperations(), applyOperations(), accessOperations()))
+	}, sealOperations(), eventOperations(), auditOperations(), replicationOperations(), backupStatusOperations(), applyOperations(), accessOperations(), peopleOperations()))
 }
 
 // Methods returns the HTTP method of each operation, by name.
