@@ -174,6 +174,9 @@ func keyDelete(c *command.CLI) *cobra.Command {
 		Use: "delete KEY", Short: "Delete a key; clients using it are refused at once", Args: cobra.ExactArgs(1),
 		Example: "  hangar key delete phone\n  hangar key delete GK0123456789abcdef01234567 --yes",
 		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, args []string) error {
+			if err := warnOfDeletedPerson(cmd, id); err != nil {
+				return err
+			}
 			if err := c.Confirm(cmd, fmt.Sprintf("Delete the key %s, so that clients using it are refused?", args[0])); err != nil {
 				return err
 			}
