@@ -95,6 +95,7 @@ func (e *exporter) addBucket(name string, stored *adminv2.ApplyBucket) error {
 		return err
 	}
 
+	e.omitDisabledGroups(stored.Info.ID, b)
 	maps.DeleteFunc(b.Permissions, func(id string, _ []applyfile.Permission) bool { return e.file.Keys[id] == nil })
 	maps.DeleteFunc(b.LocalAliases, func(id string, _ []string) bool { return e.file.Keys[id] == nil })
 	if b.Logging != nil && e.keys[b.Logging.Key] == nil {

@@ -57,7 +57,7 @@ func (b *bucketPlan) planPermissions() error {
 		}
 		b.add(batch.phase, b.call(change(batch.request).Request), batch.changes...)
 	}
-	return nil
+	return b.planGroups()
 }
 
 // permissionBatch changes the permissions of several keys at once, because each request rewrites the

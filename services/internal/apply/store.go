@@ -116,7 +116,7 @@ func (s *store) describeBucket(b *adminv2.ApplyBucket, name, logBucket string) (
 	out := &applyfile.Bucket{
 		Aliases:     slices.DeleteFunc(slices.Clone(b.Info.GlobalAliases), func(alias string) bool { return alias == name }),
 		Permissions: map[string][]applyfile.Permission{}, LocalAliases: map[string][]string{},
-		Settings: b.Info.Settings, Replication: map[string]*applyfile.Target{},
+		Settings: b.Info.Settings, Replication: map[string]*applyfile.Target{}, Groups: s.groupsOf(b.Info.ID),
 	}
 
 	for _, k := range b.Info.Keys {

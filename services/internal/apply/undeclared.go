@@ -28,7 +28,7 @@ func (p *planner) noticeUndeclaredAccess(ctx context.Context) {
 
 		for _, who := range list.Principals {
 			for _, g := range who.Grants {
-				if !p.declaresGrant(name, who, access.Mechanism(g.Rule.Mechanism)) {
+				if !p.declaresGrant(name, who, access.Mechanism(g.Rule.Mechanism)) && !p.declaresGroups(name, g.Rule) {
 					p.notice("bucket %s: access that the file does not declare: %s: %s, by %s", list.Name, cmp.Or(who.ID, who.Name), g.Summary, g.Rule.Name)
 				}
 			}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
@@ -51,10 +52,11 @@ type Folder struct {
 
 // Bucket declares a bucket.
 type Bucket struct {
-	Aliases      []string                `json:"aliases" desc:"Additional global aliases"`
-	Permissions  map[string][]Permission `json:"permissions" desc:"Permissions by access key id"`
-	LocalAliases map[string][]string     `json:"localAliases" desc:"Local aliases, by access key id"`
-	History      string                  `json:"history" desc:"How long overwritten and deleted objects are kept, such as 30d, or forever. Enables versioning, and adds a lifecycle rule"`
+	Aliases      []string                       `json:"aliases" desc:"Additional global aliases"`
+	Permissions  map[string][]Permission        `json:"permissions" desc:"Permissions by access key id"`
+	Groups       map[string]catalog.GrantAccess `json:"groups" desc:"Access by group of the identity provider: read, write (which includes read), or folder for a folder per person"`
+	LocalAliases map[string][]string            `json:"localAliases" desc:"Local aliases, by access key id"`
+	History      string                         `json:"history" desc:"How long overwritten and deleted objects are kept, such as 30d, or forever. Enables versioning, and adds a lifecycle rule"`
 	// HistoryDays is the parsed History, or 0 for forever.
 	HistoryDays int32 `json:"-"`
 	setting.Settings

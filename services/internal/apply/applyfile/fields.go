@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
@@ -37,6 +38,9 @@ var enums = map[reflect.Type][]string{
 	reflect.TypeFor[Permission]():         {string(Read), string(Write), string(Owner)},
 	reflect.TypeFor[setting.Versioning](): {string(setting.Enabled), string(setting.Suspended)},
 	reflect.TypeFor[setting.LockMode]():   {string(setting.Governance), string(setting.Compliance)},
+	reflect.TypeFor[catalog.GrantAccess](): {
+		string(catalog.ReadAccess), string(catalog.WriteAccess), string(catalog.FolderAccess),
+	},
 	reflect.TypeFor[setting.Ownership](): {
 		string(setting.OwnerEnforced), string(setting.OwnerPreferred), string(setting.ObjectWriter), string(setting.OwnerRemoved),
 	},
