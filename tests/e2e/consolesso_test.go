@@ -85,11 +85,17 @@ func startSSOSite(t *testing.T, secret string, env ...string) *ssoSite {
 // signIn signs out, opens a page of the console, and signs in with the given claims.
 func (s *ssoSite) signIn(page string, claims map[string]any) {
 	s.t.Helper()
+	s.signInAs("test-user@127.0.0.1", page, claims)
+}
+
+// signInAs is signIn for one of the provider's accounts.
+func (s *ssoSite) signInAs(account, page string, claims map[string]any) {
+	s.t.Helper()
 	s.users.claims.Store(&claims)
 	s.browser.Eval(`await fetch(args[0] + 'logout', { method: 'POST' });`, s.console)
 	s.browser.Load(s.console+page, ".sign-in")
 	s.browser.Leave(`(await find('button', 'Sign in with 127.0.0.1')).click();`, "#password")
-	s.browser.Leave(`username.value = 'test-user@127.0.0.1'; password.value = 'verysecure'; password.form.submit();`, "main h1")
+	s.browser.Leave(`username.value = '`+account+`'; password.value = 'verysecure'; password.form.submit();`, "main h1")
 }
 
 func (s *ssoSite) client(id, secret, token string) *s3.Client {
@@ -180,9 +186,9 @@ func TestConsoleSingleSignOn(t *testing.T) {
 	s.expectOutput(0, "user "+ann+" (id1)", "access", "denials")
 
 	// A group makes an administrator, who returns to the page from which the sign-in began.
-	s.signIn("#/keys", map[string]any{"preferred_username": ann, "policy": "team", "groups": []string{"ops"}})
+	s.signIn("#/people", map[string]any{"preferred_username": ann, "policy": "team", "groups": []string{"ops"}})
 	s.expectUpload("AccessDenied", ann+"/notes.txt", own...)
-	b.Shows("oidc:" + ann)
+	b.Shows("Access of groups", "administrator")
 	b.CheckPage("sso-administrator")
 	b.Eval(`const { s3, post } = await import(args[0] + 'lib.js');
 		await post('CreateBucket', { globalAlias: 'made' }); await s3({ method: 'PUT', bucket: 'made', key: 'x' });`, s.console)
@@ -217,19 +223,10 @@ func TestConsoleSignsInAsAPublicClientWithUserInfo(t *testing.T) {
 
 	b.Press("x")
 	b.Press("Share")
-	b.Shows("The link expires in 12 hours")
+	b.Shows("The link expires in 11 hours")
 	b.CheckPage("sso-share")
 	link := b.Eval(`return top().querySelector('pre').innerText;`)
-	expectStatus := func(want int) {
-		t.Helper()
-		resp := require.Value(http.Get(link))(t)
-		defer resp.Body.Close()
-		if resp.StatusCode != want {
-			t.Errorf("the person's share link: got %s, want %d", resp.Status, want)
-		}
-	}
-
-	expectStatus(http.StatusOK)
+	s.expectDownload(http.StatusOK, link)
 	hangarOn(t, s.Server, 0, "key", "delete", "oidc:ann", "--yes")
-	expectStatus(http.StatusBadRequest)
+	s.expectDownload(http.StatusBadRequest, link)
 }

@@ -4,10 +4,10 @@ import { transferList } from './transferlist.js';
 import { link } from './route.js';
 import { may, me, setUser } from './user.js';
 import { icon } from './chart.js';
-import { providerCard, personMenu, restorePage } from './sso.js';
+import { providerCard, personMenu, restorePage, nameConflict } from './sso.js';
 
 const pages = [
-  ['overview', 'Overview', 'GetClusterHealth'], ['buckets', 'Buckets', 'ListBuckets'], ['keys', 'Keys', 'ListKeys'], ['machines', 'Machines', 'ListMachines'],
+  ['overview', 'Overview', 'GetClusterHealth'], ['buckets', 'Buckets', 'ListBuckets'], ['keys', 'Keys', 'ListKeys'], ['people', 'People', 'ListPeople'], ['machines', 'Machines', 'ListMachines'],
   ['layout', 'Layout', 'GetClusterLayout'], ['usage', 'Usage', 'GetUsage'], ['events', 'Events', 'ListEventRoutes'], ['encryption', 'Encryption', 'GetSealStatus'],
   ['audit', 'Audit log', 'ListAuditEntries'],
   ['work', 'Background work', 'ListWorkers'], ['tokens', 'Admin tokens', 'ListAdminTokens'], ['plan', 'Planner', 'PlanCluster'],
@@ -16,7 +16,7 @@ const pages = [
 let leave; // what the page wants done when another one comes
 let turn = 0; // counts pages, so that a slow one does not replace its successor
 
-const allowed = () => pages.filter(([p, , operation]) => me.kind === 'key' ? p === 'buckets' : may(operation));
+const allowed = () => pages.filter(([p, , operation]) => me.kind === 'key' ? p === 'buckets' : may(operation)).concat(me.person ? [['credentials', 'My keys and links']] : []);
 
 // address is the page that was asked for, in parts.
 function address() {
@@ -41,7 +41,7 @@ async function show() {
     else a.removeAttribute('aria-current');
   }
   const place = el('div', {}, el('p', { class: 'dim' }, 'Loading…'));
-  fill(main, place);
+  fill(main, name === 'buckets' && !parts[1] && nameConflict(me), place);
   if (!name) {
     fill(place, el('h1', {}, 'No accessible pages'), el('p', {}, 'The scope of this admin token has none of the operations that the pages need, such as GetClusterHealth or ListBuckets.'));
     return;
@@ -79,7 +79,12 @@ function frame() {
 }
 
 async function signOut() {
-  await own('logout', {}).catch(() => null);
+  try {
+    await own('logout', {});
+  } catch (e) {
+    note('Signing out failed. Try again. ' + e.message, true);
+    return;
+  }
   location.hash = '';
   signIn();
 }

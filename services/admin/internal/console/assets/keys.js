@@ -22,7 +22,7 @@ const usable = (k) => k.access || [];
 const access = (b) => (b.principals[0].grants || []).map((g) => g.summary).join('; ') || 'none';
 
 async function list(place) {
-  const all = await get('ListKeys', { access: true });
+  const all = (await get('ListKeys', { access: true })).filter((k) => !k.personId || !may('ListPeople')); // the People page has the others
   const infos = new Map();
   const told = may('ListKeysInfo');
   const learn = async (some) => {
@@ -130,6 +130,7 @@ async function one(place, id) {
     if (k.disabled || await confirm('Disable the key?', [['Clients that use ', named(name), ' or its service accounts are refused until you enable it.'], await stillPublic()], 'Disable', true)) await update({ disabled: !k.disabled });
   };
   const end = async () => { if (await remove(id, name)) go('keys'); };
+  const isPerson = /^oidc-[0-9a-f]{32}$/.test(id); // a deleted person could sign in again
   const creates = k.permissions.createBucket;
   const columns = [{ title: 'Bucket', class: 'name', cell: (b) => el('a', { href: bucketPage(b.bucketId) }, b.name), by: (b) => b.name }, { title: 'Access', class: 'name', cell: (b) => b.principals.map(grantLines) }];
   fill(place, el('p', { class: 'path' }, el('a', { href: link('keys') }, 'Keys')), el('div', { class: 'head' }, el('h1', {}, name), disabledTag(k)),
@@ -138,6 +139,6 @@ async function one(place, id) {
       el('dt', {}, 'May create buckets'), el('dd', {}, creates ? 'yes' : k.createsByPolicy ? 'as far as its attached policies or its parent key allow' : 'no'), el('dt', {}, 'Created'), el('dd', {}, ago(k.created))),
     k.policy && el('details', {}, el('summary', {}, 'Policy'), el('pre', { tabindex: 0 }, JSON.stringify(k.policy, null, 2))),
     el('div', { class: 'row' }, may('UpdateKey') && [el('button', { onclick: rename }, 'Rename'), el('button', { onclick: expire }, 'Set expiry'), el('button', { onclick: () => attempt(toggle) }, k.disabled ? 'Enable' : 'Disable'), el('button', { onclick: () => attempt(() => update(creates ? { deny: { createBucket: true } } : { allow: { createBucket: true } })) }, creates ? 'Forbid creating buckets' : 'Allow creating buckets')],
-      may('RenewKey') && el('button', { onclick: renew }, 'Rotate the secret'), k.oldSecretExpiration && may('EndOldSecret') && el('button', { onclick: endOldSecret }, 'Revoke the old secret'), may('DeleteKey') && el('button', { class: 'danger end', onclick: end }, 'Delete key'))),
+      may('RenewKey') && el('button', { onclick: renew }, 'Rotate the secret'), k.oldSecretExpiration && may('EndOldSecret') && el('button', { onclick: endOldSecret }, 'Revoke the old secret'), may('DeleteKey') && !isPerson && el('button', { class: 'danger end', onclick: end }, 'Delete key'))),
     el('section', { class: 'card' }, el('h2', {}, 'Access'), usable(k).length ? browse('buckets of ' + id, usable(k), { columns, first: 0, found: (b) => [b.bucketId, b.name], none: 'No matching bucket.' }) : el('p', { class: 'dim' }, k.expired ? 'None while the key is disabled or expired.' : 'No bucket yet. Grant access in the settings of a bucket.')));
 }

@@ -1,41 +1,149 @@
-// Sharing a file by a presigned URL.
-import { el, fill, own, ago, dialog, copy, named } from './lib.js';
-import { me } from './user.js';
+// @ts-check
+// The dialog that shares a file by a presigned URL.
+import { el, fill, own, ago, dialog, copy, named, attempt } from "./lib.js";
+import { day, week, durations, durationText } from "./lifetime.js";
+import { me } from "./user.js";
 
-const lifetimes = [['3600', 'an hour'], ['86400', 'a day'], ['604800', 'a week']];
+/**
+ * A Signer makes the URLs of one dialog.
+ * @typedef {object} Signer
+ * @property {number} maxSeconds
+ * @property {(seconds: number, endpoint: string) => Promise<string>} sign
+ * @property {unknown[]} endsIf completes the sentence "or earlier if"
+ * @property {string} revocation says how to revoke the link
+ */
 
-// dependence says which credential signs the link, and how to revoke the link.
-function dependence() {
-  const single = 'To revoke the link, delete the file';
-  if (me.person) return [['you lose access. It lasts at most 12 hours from your sign-in.'], `${single}. Signing out does not revoke it.`];
-  if (me.kind === 'key') return [['the signing key, ', named(me.name), ', is deleted or loses access.'], `${single}, or have the operator delete the key. That ends all links of the key.`];
-  if (me.kind === 'token') return [['your admin token, ', named(me.name), ', is revoked or loses access.'], `${single}, or revoke the token on the Admin tokens page. That ends all links of the token, and your session.`];
-  return [['the token ', named('file access of HANGAR_ADMIN_TOKEN'), ' is revoked.'], `${single}, or revoke that token on the Admin tokens page. That ends all links shared with the configured admin token; you stay signed in.`];
+// signingCredential describes how a link ends that depends only on the credential of the session.
+function signingCredential() {
+  const single = "To revoke the link, delete the file";
+  if (me.person) return { endsIf: ["you lose access."], revocation: `${single}. Signing out does not revoke it.` };
+  if (me.kind === "key") {
+    return {
+      endsIf: ["the signing key, ", named(me.name), ", is deleted or loses access."],
+      revocation: `${single}, or have the operator delete the key. That ends all links of the key.`,
+    };
+  }
+  if (me.kind === "token") {
+    return {
+      endsIf: ["your admin token, ", named(me.name), ", is revoked or loses access."],
+      revocation: `${single}, or revoke the token on the Admin tokens page. That ends all links of the token, and your session.`,
+    };
+  }
+  return {
+    endsIf: ["the token ", named("file access of HANGAR_ADMIN_TOKEN"), " is revoked."],
+    revocation: `${single}, or revoke that token on the Admin tokens page. That ends all links shared with the configured admin token; you stay signed in.`,
+  };
 }
 
-// share shows a link by which anyone can download a file, at the public address of S3.
-export async function share(bucket, key) {
-  const lasts = el('select', {}, lifetimes.map(([v, t]) => el('option', { value: v, selected: v === '86400' }, t)));
-  const endpoint = el('input', { value: me.sharedS3 || me.s3, spellcheck: 'false', autocapitalize: 'off', inputmode: 'url' });
-  const shown = el('pre', { tabindex: 0 });
-  const says = el('div', { class: 'dim', 'aria-live': 'polite' });
-  let made = '';
-  const draw = async () => {
-    try {
-      [made] = await own('sign', [{ method: 'GET', bucket, key, seconds: Number(lasts.value), endpoint: endpoint.value.trim() }]);
-      const expires = Math.min(Date.now() + 1000 * lasts.value, me.expiration ? Date.parse(me.expiration) : Infinity);
-      const [earlier, revoke] = dependence();
-      fill(shown, made);
-      fill(says, el('p', {}, 'Anyone with this link can download the file. The link expires ', ago(expires), ', or earlier if ', earlier), el('p', {}, revoke));
-    } catch (e) {
-      made = '';
-      fill(shown);
-      fill(says, el('p', { class: 'bad' }, e.message));
-    }
+/**
+ * sessionSigner makes links of which the server keeps no record.
+ * @param {string} bucket
+ * @param {string} key
+ * @returns {Signer}
+ */
+function sessionSigner(bucket, key) {
+  return {
+    ...signingCredential(),
+    maxSeconds: me.expiration ? (Date.parse(me.expiration) - Date.now()) / 1000 : week,
+    async sign(seconds, endpoint) {
+      const [url] = await own("sign", [{ method: "GET", bucket, key, seconds, endpoint }]);
+      return url;
+    },
   };
-  for (const i of [lasts, endpoint]) i.addEventListener('change', draw);
-  await draw();
-  await dialog('Share a link', (close) => [shown, says, el('label', {}, 'Valid for', lasts),
-    el('label', {}, 'S3 endpoint', endpoint, el('span', { class: 'hint' }, me.sharedS3 ? 'The address at which the recipient reaches S3.' : 'This is a loopback address, which only works on the server itself. For other machines, serve S3 on a public address and enter it here.')),
-    el('div', { class: 'row' }, copy(() => made, 'Copy the link'), el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
+}
+
+/**
+ * personSigner creates one revocable link, and changes that link afterwards.
+ * @param {string} bucket
+ * @param {string} key
+ * @param {number} maxSeconds
+ * @returns {Signer}
+ */
+function personSigner(bucket, key, maxSeconds) {
+  let id = "";
+  return {
+    maxSeconds,
+    endsIf: ["you lose access."],
+    revocation: "You can revoke it under My keys and links. Signing out does not revoke it.",
+    async sign(seconds, endpoint) {
+      const link = await (id
+        ? own("own/link/sign", { id, seconds, endpoint })
+        : own("own/link", { bucket, key, seconds, endpoint }));
+      id = link.id;
+      return link.url;
+    },
+  };
+}
+
+/** @param {Signer} signer */
+async function showDialog(signer) {
+  const offered = durations(Math.floor(Math.min(signer.maxSeconds, week)));
+  const preset = Math.max(...offered.filter((seconds) => seconds <= day));
+  const duration = el(
+    "select",
+    {},
+    offered.map((seconds) => el("option", { value: seconds, selected: seconds === preset }, durationText(seconds))),
+  );
+  const endpoint = el("input", {
+    value: me.sharedS3 || me.s3,
+    spellcheck: "false",
+    autocapitalize: "off",
+    inputmode: "url",
+  });
+  const url = el("pre", { tabindex: 0, class: "share-url" });
+  const explanation = el("div", { class: "dim", "aria-live": "polite" });
+
+  async function sign() {
+    const seconds = Number(duration.value);
+    try {
+      fill(url, await signer.sign(seconds, endpoint.value.trim()));
+      const expiry = `The link expires ${ago(Date.now() + 1000 * seconds)}, or earlier if `;
+      fill(
+        explanation,
+        el("p", {}, "Anyone with this link can download the file. ", expiry, signer.endsIf),
+        el("p", {}, signer.revocation),
+      );
+    } catch (error) {
+      fill(url);
+      fill(explanation, el("p", { class: "bad" }, /** @type {Error} */ (error).message));
+    }
+  }
+
+  // Requests run in order, so that the server ends up with the last choice.
+  let signing = sign();
+  for (const input of [duration, endpoint]) {
+    input.addEventListener("change", () => {
+      signing = signing.then(sign);
+    });
+  }
+  await signing;
+
+  const limitHint = me.person ? "The operator sets the longest duration." : "A link cannot outlast your key or token.";
+  const endpointHint = me.sharedS3
+    ? "The address at which the recipient reaches S3."
+    : "This is a loopback address, which only works on the server itself. For other machines, serve S3 on a public address and enter it here.";
+  await dialog("Share a link", (/** @type {() => void} */ close) => [
+    url,
+    explanation,
+    el("label", {}, "Valid for", duration, signer.maxSeconds < week && el("span", { class: "hint" }, limitHint)),
+    el("label", {}, "S3 endpoint", endpoint, el("span", { class: "hint" }, endpointHint)),
+    el(
+      "div",
+      { class: "row" },
+      copy(() => url.textContent, "Copy the link"),
+      el("button", { class: "first", onclick: () => close() }, "Done"),
+    ),
+  ]);
+}
+
+/**
+ * share shows a link by which anyone can download a file, at the public address of S3.
+ * @param {string} bucket
+ * @param {string} key
+ */
+export function share(bucket, key) {
+  return attempt(async () => {
+    const limits = me.person && (await own("own"));
+    await showDialog(limits?.available ? personSigner(bucket, key, limits.maxSeconds) : sessionSigner(bucket, key));
+  });
 }

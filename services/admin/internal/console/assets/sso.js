@@ -8,7 +8,7 @@ const returnKey = 'hangar-return';
 
 // providerCard returns the card with the sign-in button, or false if there is no provider.
 export async function providerCard() {
-  const { name } = await own('sso');
+  const { name, signOutUrl } = await own('sso');
   const failure = el('p', { class: 'bad wrap', role: 'alert' });
   const redirectUrl = new URL('../oauth_callback', location.href).href;
 
@@ -25,6 +25,7 @@ export async function providerCard() {
 
   return Boolean(name) && el('section', { class: 'card', 'aria-label': 'Single sign-on' }, failure,
     el('button', { class: 'first wrap', onclick: start }, 'Sign in with ', name),
+    Boolean(signOutUrl) && el('p', { class: 'setup small wrap' }, 'On a shared computer, also ', el('a', { href: signOutUrl }, 'sign out at ', name), '.'),
     el('details', { class: 'setup dim small' }, el('summary', {}, 'Does the provider refuse the sign-in?'),
       el('p', { class: 'wrap' }, 'It must have a client with the id in HANGAR_OIDC_CLIENT_ID, and allow the redirect URI ', el('b', {}, redirectUrl))));
 }
@@ -43,6 +44,10 @@ async function showCredentials(me) {
     ['rclone', shell`rclone config create hangar s3 provider=Other no_check_bucket=true endpoint=${me.s3} region=${me.region} access_key_id=${id} secret_access_key=${secret} session_token=${token}`],
   ], `They have your permissions and expire ${ago(expiration)}, at ${new Date(expiration).toLocaleString()}. Sign in again to get new ones.`);
 }
+
+// nameConflict tells a person why a folder is missing, or returns undefined.
+export const nameConflict = (me) => me.contested && el('div', { class: 'banner warn' }, el('div', { class: 'wrap' },
+  'Another account signed in as ', el('b', {}, me.contested.join(', ')), ' before you, so you get no folder of that name. The operator can reassign it; then sign in again.'));
 
 function roleTitle(role, me) {
   if (role.kind === 'token') return 'Administrator: ' + role.name;

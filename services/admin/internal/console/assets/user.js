@@ -16,6 +16,7 @@
  * @property {string} [person]
  * @property {string} [role]
  * @property {{ kind: string, id: string, name: string }[]} [roles]
+ * @property {string[]} [contested]
  * @property {boolean} [createBucket]
  * @property {Record<string, string[]>} [folders]
  */
