@@ -12,7 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/feature"
 )
 
-// ProviderGroups returns the records of those of the provider's groups that give access.
+// ProviderGroups returns the records of the named groups, if they give access.
 func ProviderGroups(v *control.View, names []string) (groups []*catalog.Group) {
 	for _, name := range names {
 		if g := v.Group(catalog.PersonPrefix + name); g != nil && g.ProviderGroup == name && g.InEffect() {

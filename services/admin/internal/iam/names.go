@@ -58,7 +58,7 @@ func IsContested(v *control.View, name, id string) bool {
 // DistinctName is the display name of a person whose name belongs to somebody else.
 func DistinctName(name, id string) string { return fmt.Sprintf("%s (%s)", name, id[len(id)-6:]) }
 
-// ReserveNames gives a person those of the names that have no owner, and returns a view with the
+// ReserveNames gives a person each name that has no owner, and returns a view with the
 // outcome. Of concurrent sign-ins with one name, the first write wins. v must be fresh.
 func (m *Manager) ReserveNames(ctx context.Context, v *control.View, id string, names []string) (*control.View, error) {
 	free := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return len(NameOwners(v, name)) > 0 })

@@ -11,20 +11,31 @@ import { me } from "./user.js";
  * @typedef {{ id: string, bucket: string, key: string, expires: string }} ShareLink
  */
 
+// Without a final slash, rclone first looks for a file with the folder's name, which is refused.
+function folderExample() {
+  const [path] = Object.entries(me.folders ?? {}).map(([bucket, [prefix]]) => `hangar:${bucket}/${prefix}`);
+  return path ? shell`\nrclone ls ${path}` : "";
+}
+
 /** @param {{ accessKeyId: string, secretAccessKey: string, expires: string }} key */
 function showSecret({ accessKeyId: id, secretAccessKey: secret, expires }) {
   const configurations = [
     ["Any S3 client", `Endpoint    ${me.s3}\nRegion      ${me.region}\nAccess key  ${id}\nSecret key  ${secret}`],
     [
       "rclone",
-      shell`rclone config create hangar s3 provider=Other no_check_bucket=true endpoint=${me.s3} region=${me.region} access_key_id=${id} secret_access_key=${secret}`,
+      shell`rclone config create hangar s3 provider=Other no_check_bucket=true endpoint=${me.s3} region=${me.region} access_key_id=${id} secret_access_key=${secret}` +
+        folderExample(),
     ],
     [
       "aws command line",
       shell`export AWS_ENDPOINT_URL=${me.s3} AWS_DEFAULT_REGION=${me.region}\nexport AWS_ACCESS_KEY_ID=${id} AWS_SECRET_ACCESS_KEY=${secret}`,
     ],
   ];
-  return snippets("Copy the secret key: it is shown only once", configurations, `It expires on ${dateText(expires)}.`);
+  const hints = [
+    `It expires on ${dateText(expires)}.`,
+    me.folders && " In rclone, end the path of your folder with a slash.",
+  ];
+  return snippets("Copy the secret key: it is shown only once", configurations, hints);
 }
 
 /** @param {() => Promise<void>} refresh */
