@@ -59,7 +59,8 @@ func (s *server) applyAtStart(ctx context.Context, adm *admin.Service) error {
 	}
 
 	api := s.ownAPI(adm)
-	if _, err := s.applyWhenAvailable(ctx, api, apply.SkipReplication); err != nil {
+	local, err := s.applyWhenAvailable(ctx, api, apply.SkipReplication)
+	if err != nil {
 		return err
 	}
 
@@ -69,6 +70,11 @@ func (s *server) applyAtStart(ctx context.Context, adm *admin.Service) error {
 		return err
 	}
 
+	for _, failure := range local.Failures {
+		if !slices.Contains(result.Failures, failure) {
+			result.Failures = append(result.Failures, failure)
+		}
+	}
 	s.c.Notices = append(s.c.Notices, s.c.Apply.notices(result)...)
 	if result.TargetsFailed {
 		s.t.Health.Warn("apply", func() []string {

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"hangar.example/hangar.git/services/internal/adminclient"
@@ -157,6 +158,10 @@ func (r *run) round(ctx context.Context) (done bool, _ error) {
 		return false, err
 	}
 
+	if len(p.disputed) > 0 {
+		return false, r.refusePruning(p.disputed)
+	}
+
 	steps := slices.DeleteFunc(p.steps, func(s step) bool { return r.failed[s.id()] || !r.options.Scope.includes(s.phase) })
 	if r.options.DryRun || len(steps) == 0 {
 		for _, s := range steps {
@@ -188,6 +193,21 @@ func (r *run) round(ctx context.Context) (done bool, _ error) {
 		}
 	}
 	return false, nil
+}
+
+// refusePruning fails a run that cannot tell which entries belong to its file. The run has recorded
+// nothing yet, so a repetition fails too. A starting server applies the file without pruning instead.
+func (r *run) refusePruning(disputed []string) error {
+	reason := fmt.Sprintf("this file has no name field, so it is unclear whether these entries have left it or belong to another file: %.2000s. "+
+		"Give each file a top-level name. To prune the entries, first apply the earlier version once under the same name, or remove them by hand",
+		strings.Join(disputed, ", "))
+	if !r.options.SkipMissing {
+		return errors.New("nothing was changed: " + reason)
+	}
+
+	r.options.Prune = false
+	r.result.Failures = append(r.result.Failures, "nothing was pruned: "+reason)
+	return nil
 }
 
 // errSkipped means that a step or a reference turned out to be unnecessary or impossible, and is left out.

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -65,16 +66,16 @@ func identify(f *applyfile.File, s *store, prune bool) (identity, error) {
 	}
 
 	id := identity{owner: ownerOf(filepath.Base(path), origin)}
-	owners := pathOwners(f, s)
+	owners := pathOwners(s)
 	if _, known := owners[id.owner]; !known {
-		id.findEarlierVersions(filepath.Dir(path), owners)
+		id.findEarlierVersions(f, filepath.Dir(path), owners)
 	}
 	if !prune {
 		return identity{owner: id.owner}, nil
 	}
 
 	// The entries of release 1.0 belong to this file, unless the store has another unnamed file.
-	maps.DeleteFunc(owners, func(owner string, _ relation) bool { return id.includes(owner) })
+	maps.DeleteFunc(owners, func(owner string, _ *footprint) bool { return id.includes(owner) })
 	if len(owners) == 0 {
 		id.replaced = append(id.replaced, sharedOwner)
 	}
@@ -86,74 +87,102 @@ func (id *identity) includes(owner string) bool {
 	return owner == id.owner || slices.Contains(id.replaced, owner)
 }
 
-// relation compares the entries of an owner with a file.
-type relation struct {
-	// overlaps is true if the owner has an entry on a bucket or key that the file declares.
-	overlaps bool
-	// bothHaveBuckets is true if the owner has an entry on any bucket, and the file declares one.
-	bothHaveBuckets bool
+// footprint lists the keys and buckets on which an owner has entries. A bucket is the list of its names.
+type footprint struct {
+	keys    []string
+	buckets [][]string
 }
 
-// pathOwners returns the owners that a path identifies, and their relation to f.
-func pathOwners(f *applyfile.File, s *store) map[string]relation {
-	owners := map[string]relation{}
-	visit := func(applied map[string]string, found relation) {
-		for _, owner := range applied {
-			if baseOf(owner) == "" {
-				continue
+// pathOwners returns the owners that a path identifies.
+func pathOwners(s *store) map[string]*footprint {
+	owners := map[string]*footprint{}
+	ownersOf := func(applied map[string]string) (found []*footprint) {
+		for _, owner := range slices.Compact(slices.Sorted(maps.Values(applied))) {
+			if baseOf(owner) != "" {
+				owners[owner] = cmp.Or(owners[owner], &footprint{})
+				found = append(found, owners[owner])
 			}
-			r := owners[owner]
-			r.overlaps = r.overlaps || found.overlaps
-			r.bothHaveBuckets = r.bothHaveBuckets || found.bothHaveBuckets
-			owners[owner] = r
 		}
+		return found
 	}
 
 	for id, k := range s.keys {
-		visit(k.Applied, relation{overlaps: f.Keys[id] != nil})
+		for _, p := range ownersOf(k.Applied) {
+			p.keys = append(p.keys, id)
+		}
 	}
-	for name, b := range s.buckets {
-		visit(b.Applied, relation{overlaps: f.Buckets[name] != nil, bothHaveBuckets: len(f.Buckets) > 0})
+	for _, b := range s.Buckets {
+		for _, p := range ownersOf(b.Applied) {
+			p.buckets = append(p.buckets, b.Info.GlobalAliases)
+		}
 	}
 	return owners
 }
 
-// findEarlierVersions classifies the result of pathOwners for a file at a new path in dir.
-func (id *identity) findEarlierVersions(dir string, owners map[string]relation) {
+// declaredIn counts the keys and buckets of the footprint that f declares.
+func (p *footprint) declaredIn(f *applyfile.File) (keys, buckets int) {
+	for _, id := range p.keys {
+		if f.Keys[id] != nil {
+			keys++
+		}
+	}
+	for _, names := range p.buckets {
+		if slices.ContainsFunc(names, func(name string) bool { return f.Buckets[name] != nil }) {
+			buckets++
+		}
+	}
+	return keys, buckets
+}
+
+// isContinuedBy reports whether f has all buckets of the footprint and some of its keys, and either
+// adds nothing or drops nothing. A shared bucket or key alone is common among unrelated files.
+func (p *footprint) isContinuedBy(f *applyfile.File) bool {
+	keys, buckets := p.declaredIn(f)
+	addsNothing := keys == len(f.Keys) && buckets == len(f.Buckets)
+	dropsNothing := keys == len(p.keys)
+	switch {
+	case buckets < len(p.buckets):
+		return false
+	case keys == 0:
+		return addsNothing && dropsNothing
+	}
+	return addsNothing || dropsNothing
+}
+
+// findEarlierVersions classifies the result of pathOwners for a file at a new path in dir. File names
+// only select the candidates, and never suffice to prune.
+func (id *identity) findEarlierVersions(f *applyfile.File, dir string, owners map[string]*footprint) {
 	base := baseOf(id.owner)
-	var continued, disjoint []string
-	for owner, r := range applyfile.Sorted(owners) {
+	var continued []string
+	for owner, p := range applyfile.Sorted(owners) {
 		other := baseOf(owner)
 		temporary := temporaryName.MatchString(base) && temporaryName.MatchString(other) ||
 			base == other && temporaryName.MatchString(filepath.Base(dir))
 		variable := base != other && variableName.MatchString(base) && variableName.MatchString(other)
 		deleted := base != applyfile.Stdin && wasDeletedFrom(dir, owner)
+		moved := temporary || base == other || deleted || variable && dir == filepath.Clean(os.TempDir())
+		keys, buckets := p.declaredIn(f)
+		overlaps := keys+buckets > 0
 
 		switch {
-		case r.overlaps && temporary:
+		case moved && p.isContinuedBy(f):
 			continued = append(continued, owner)
-			id.replaced = append(id.replaced, owner)
-		case r.overlaps && base == other:
-			continued = append(continued, owner)
-		case r.overlaps && (deleted || variable && dir == filepath.Clean(os.TempDir())):
-			id.replaced = append(id.replaced, owner)
-		case !r.overlaps && r.bothHaveBuckets:
+		case !overlaps && len(p.buckets) > 0 && len(f.Buckets) > 0:
 			// Another application: a new version may replace all keys, but buckets hold data.
-		case temporary:
-			disjoint = append(disjoint, owner)
-		case variable && (r.overlaps || deleted):
+		case temporary, variable && deleted, overlaps && (moved || variable):
 			id.ambiguous = append(id.ambiguous, owner)
 		}
 	}
 
-	switch {
-	case len(continued) == 1:
+	if len(continued) != 1 {
+		id.ambiguous = append(id.ambiguous, continued...)
+		return
+	}
+	id.ambiguous = nil
+	if other := baseOf(continued[0]); other == base || temporaryName.MatchString(other) {
 		id.owner = continued[0] // no record changes, so such runs can overlap
-	case len(continued)+len(id.replaced) > 0:
-	case len(disjoint) == 1:
-		id.replaced = disjoint
-	default:
-		id.ambiguous = append(id.ambiguous, disjoint...)
+	} else {
+		id.replaced = continued
 	}
 }
 

@@ -124,8 +124,7 @@ func isAllow(statement any) bool {
 	return false
 }
 
-// reportKept explains why pruning keeps an undeclared part that may once have been in the file. Access
-// that the operator may believe to be revoked fails the run.
+// reportKept explains why pruning keeps an undeclared part that may once have been in the file.
 func (r *resource) reportKept(part string) {
 	if !r.options.Prune {
 		return
@@ -144,8 +143,8 @@ func (r *resource) reportKept(part string) {
 		if !whole && r.file.Has(r.path) {
 			r.notice("%s is kept, because the file did not create it: remove it by hand if it is obsolete", label)
 		}
-	case access && slices.Contains(r.ambiguous, owner):
-		r.failures = append(r.failures, fmt.Sprintf("%s was not pruned, because %s declared it, which may be another file: %s", label, baseOf(owner), advice))
+	case slices.Contains(r.ambiguous, owner) && (access || r.applied[part] != ""):
+		r.disputed = append(r.disputed, fmt.Sprintf("%s (from %s)", label, baseOf(owner)))
 	case !isUnnamed(r.owner):
 	case owner == sharedOwner && (whole || access):
 		r.notice("%s is kept, because Hangar 1.0 did not record which of the store's files created it: %s", label, advice)

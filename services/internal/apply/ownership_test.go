@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/services/internal/apply"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
@@ -49,37 +50,64 @@ func TestPruneRecognizesEarlierVersionsOfUnnamedFiles(t *testing.T) {
 		return path
 	}
 
-	const shared = "\nbuckets: {shared: {}}"
+	const (
+		shared   = "\nbuckets: {shared: {}}"
+		reduced  = "keys: {app: {}}" + shared
+		replaced = "keys: {new: {}}" + shared
+		disjoint = "keys: {new: {}}"
+	)
 	for _, c := range []struct {
-		first, second, common string
-		revoked, fails        bool
+		first, second, text string
+		revoked, fails      bool
 	}{
-		{first: "stdin", second: "stdin", revoked: true},
-		{first: "tmp.Ab3dEf9hIj", second: "tmp.kLmn0pQrsT", revoked: true},
-		{first: existing("tmpab_cdefg.yaml"), second: existing("tmphijklmno.yaml"), common: shared, revoked: true},
-		{first: "tmp.Ab3dEf9hIj/hangar.yaml", second: "tmp.kLmn0pQrsT/hangar.yaml", revoked: true},
-		{first: "a/hangar.yaml", second: "b/hangar.yaml", common: shared, revoked: true},
-		{first: "deleted.yaml", second: "renamed.yaml", common: shared, revoked: true},
-		{first: "a/hangar.yaml", second: "b/hangar.yaml"},
-		{first: "loki.yaml", second: "nextcloud.yaml"},
-		{first: "loki.yaml", second: "stdin", common: shared},
-		{first: existing("app1.yaml"), second: existing("app2.yaml")},
-		{first: existing("loki.yaml"), second: existing("nextcloud.yaml"), common: shared},
-		{first: existing("run-17.yaml"), second: existing("run-18.yaml"), common: shared, fails: true},
+		{first: "stdin", second: "stdin", text: reduced, revoked: true},
+		{first: "stdin", second: "stdin", text: "keys: {app: {}, old: {}, new: {}}" + shared},
+		{first: "stdin", second: "stdin", text: disjoint, fails: true},
+		{first: "stdin", second: "stdin", text: replaced, fails: true},
+		{first: "stdin", second: "stdin", text: shared, fails: true},
+		{first: "stdin", second: "stdin", text: "keys: {app: {}}", fails: true},
+		{first: "stdin", second: "stdin", text: "keys: {app: {}, new: {}}" + shared, fails: true},
+		{first: "tmp.Ab3dEf9hIj", second: "tmp.kLmn0pQrsT", text: reduced, revoked: true},
+		{first: "tmp.Ab3dEf9hIj/hangar.yaml", second: "tmp.kLmn0pQrsT/hangar.yaml", text: disjoint, fails: true},
+		{first: "a/hangar.yaml", second: "b/hangar.yaml", text: reduced, revoked: true},
+		{first: "a/hangar.yaml", second: "b/hangar.yaml", text: replaced, fails: true},
+		{first: "a/hangar.yaml", second: "b/hangar.yaml", text: disjoint},
+		{first: "deleted.yaml", second: "renamed.yaml", text: reduced, revoked: true},
+		{first: "deleted.yaml", second: "renamed.yaml", text: replaced, fails: true},
+		{first: "loki.yaml", second: "nextcloud.yaml", text: disjoint},
+		{first: "loki.yaml", second: "stdin", text: replaced},
+		{first: existing("app1.yaml"), second: existing("app2.yaml"), text: disjoint},
+		{first: existing("loki.yaml"), second: existing("nextcloud.yaml"), text: reduced},
+		{first: existing("run-17.yaml"), second: existing("run-18.yaml"), text: reduced, fails: true},
 	} {
 		s.path = c.first
-		s.apply("keys: {old: {}}"+c.common, prune)
+		s.apply("keys: {app: {}, old: {}}"+shared, prune)
+		before := s.records()
 		s.path = c.second
-		result, err := s.try("keys: {new: {}}"+c.common, prune)
-		require.NoError(t, err)
+		_, err := s.try(c.text, prune)
 
 		revoked := !strings.Contains(s.export(), "old:")
-		if revoked != c.revoked || (len(result.Failures) > 0) != c.fails {
-			t.Errorf("revoked: %t, failures: %q, want %+v", revoked, result.Failures, c)
+		if revoked != c.revoked || (err != nil) != c.fails {
+			t.Errorf("revoked: %t, error: %v, want %+v", revoked, err, c)
+		}
+		if err != nil && (s.records() != before || !strings.Contains(err.Error(), "key old (from")) {
+			t.Errorf("%+v: got %v, want an unchanged store and an error that names the key", c, err)
 		}
 
-		s.apply("name: reset\nkeys: {old: {}, new: {}}"+shared, plain)
+		s.apply("name: reset\nkeys: {app: {}, old: {}, new: {}}"+shared, plain)
 		s.apply("name: reset\nkeys: {}", prune)
+	}
+}
+
+func TestStartAppliesAnAmbiguousFileWithoutPruning(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.path = "stdin"
+	s.apply("keys: {old: {}}", prune)
+
+	result := require.Value(s.try("keys: {new: {}}", apply.Options{Prune: true, SkipMissing: true}))(t)
+	if len(result.Failures) != 1 || len(result.Changes) != 1 || result.Changes[0].Action != apply.Add {
+		t.Errorf("got %+v, want one failure and the new key", result)
 	}
 }
 
@@ -87,11 +115,11 @@ func TestKnownPipelinesPruneOnlyTheirOwnKeys(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	s.path = "stdin"
-	s.apply("keys: {aaa: {}}\nbuckets: {aaa: {}}", plain)
+	s.apply("keys: {aaa: {}, app: {}}\nbuckets: {aaa: {}}", plain)
 	s.apply("keys: {bbb: {}}\nbuckets: {bbb: {}}", plain)
 
 	const want = "- key aaa\nkey bbb is kept"
-	if out := s.apply("buckets: {aaa: {}}", prune); !strings.HasPrefix(out, want) {
+	if out := s.apply("keys: {app: {}}\nbuckets: {aaa: {}}", prune); !strings.HasPrefix(out, want) {
 		t.Errorf("got %q, want the prefix %q", out, want)
 	}
 }
@@ -182,15 +210,15 @@ func TestUnnamedFilesPruneOnlyTheirOwnKeys(t *testing.T) {
 		{"stdin", "ddd"}, {"stdin", "eee"}, {"tmp.Ab3dEf9hIj", "fff"},
 	} {
 		s.path = run[0]
-		result, err := s.try("keys: {"+run[1]+": {}}\nbuckets: {"+run[1]+": {}}", prune)
-		if err != nil || len(result.Failures) > 0 || len(result.Changes) != 2 {
-			t.Fatalf("%v: got %+v, %v, want only a new key and a new bucket", run, result, err)
+		result, err := s.try("keys: {"+run[1]+": {}, app-"+run[1]+": {}}\nbuckets: {"+run[1]+": {}}", prune)
+		if err != nil || len(result.Failures) > 0 || len(result.Changes) != 3 {
+			t.Fatalf("%v: got %+v, %v, want only two new keys and a new bucket", run, result, err)
 		}
 	}
 
 	for path, name := range map[string]string{"stdin": "ddd", "moved/hangar.yaml": "bbb"} {
 		s.path = path
-		out := s.apply("buckets: {"+name+": {}}", prune)
+		out := s.apply("keys: {app-"+name+": {}}\nbuckets: {"+name+": {}}", prune)
 		if !strings.HasPrefix(out, "- key "+name) || strings.Contains(out, "\n- ") || !strings.Contains(out, "key eee is kept") {
 			t.Errorf("%s: got %q, want only key %s removed, and a notice of key eee", path, out, name)
 		}

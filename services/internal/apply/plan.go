@@ -48,6 +48,8 @@ type planner struct {
 	steps    []step
 	notices  []string
 	failures []string
+	// disputed lists the parts that the file would prune if identity.ambiguous were its earlier versions.
+	disputed []string
 	// declared maps each existing bucket to its name in the file.
 	declared map[adminv2.BucketID]string
 	// named maps each global bucket name in the file to the bucket, or to nil if the bucket does not
