@@ -21,6 +21,7 @@ import (
 var adminCommands = []mcCommand{
 	{"admin info", 1, showJSON(adminCall{command: "info"}, "")},
 	{"admin config set", 2, setConfig},
+	{"admin service restart", 1, restartService},
 	{"admin user add", 1, addUser},
 	{"admin user info", 2, showUser},
 	{"admin user ls|list", 1, listUsers},
@@ -102,6 +103,11 @@ func removeNamed(command, parameter string) func(*mcCall) error {
 func setConfig(c *mcCall) error {
 	call := adminCall{method: http.MethodPut, command: "set-config-kv", body: []byte(strings.Join(c.args[1:], " ")), encrypt: true}
 	return c.change(call, "The server has accepted the settings.")
+}
+
+func restartService(c *mcCall) error {
+	call := adminCall{method: http.MethodPost, command: "service", query: url.Values{"action": {"restart"}}}
+	return c.change(call, "The server's configuration is in effect.")
 }
 
 // addUser reads the name and the password from standard input, unless they are arguments.

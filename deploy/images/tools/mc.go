@@ -89,6 +89,7 @@ func mc(ctx context.Context, args []string, out io.Writer) error {
 
 	// These flags are accepted and ignored.
 	f.BoolP("quiet", "q", false, "")
+	f.BoolP("wait", "w", false, "")
 	f.BoolP("exit", "x", false, "")
 	f.IntP("count", "c", 0, "")
 	f.String("path", "", "")

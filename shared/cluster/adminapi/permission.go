@@ -33,6 +33,7 @@ var permissions = map[string]permission{
 	"storageinfo":   anyOf("StorageInfo"),
 	"datausageinfo": anyOf("DataUsageInfo"),
 	"trace":         anyOf("ServerTrace"),
+	"service":       anyOf("ServiceRestart"),
 
 	"add-user":        orOwn("CreateUser"),
 	"list-users":      anyOf("ListUsers"),

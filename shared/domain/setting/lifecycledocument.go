@@ -33,6 +33,8 @@ type ruleDocument struct {
 	// Transitions are parsed only to be rejected, because Hangar has only one storage class.
 	Transitions           []transition `xml:"Transition"`
 	NoncurrentTransitions []transition `xml:"NoncurrentVersionTransition"`
+	// MarkerExpiration is an extension of MinIO, which is parsed only to be refused by name.
+	MarkerExpiration *expirationDocument `xml:"DelMarkerExpiration"`
 }
 
 type filterDocument struct {
@@ -57,6 +59,8 @@ type expirationDocument struct {
 	Date    *time.Time `xml:"Date"`
 	Days    *int32     `xml:"Days"`
 	Markers *bool      `xml:"ExpiredObjectDeleteMarker"`
+	// AllVersions is an extension of MinIO, which is parsed only to be refused by name.
+	AllVersions bool `xml:"ExpiredObjectAllVersions,omitempty"`
 }
 
 type noncurrentDocument struct {
@@ -118,6 +122,10 @@ func (d *ruleDocument) rule() (r LifecycleRule, err error) {
 		return r, malformed("A lifecycle rule must have one Status, Enabled or Disabled.")
 	case len(d.Transitions)+len(d.NoncurrentTransitions) > 0:
 		return r, fault.New(fault.NotImplemented, "Objects cannot move to another storage class by a lifecycle rule: there is only one.")
+	case d.Expiration != nil && d.Expiration.AllVersions:
+		return r, fault.New(fault.NotImplemented, "ExpiredObjectAllVersions (--expire-all-object-versions) is not implemented. NoncurrentVersionExpiration deletes old versions by their own age.")
+	case d.MarkerExpiration != nil:
+		return r, fault.New(fault.NotImplemented, "DelMarkerExpiration is not implemented. NoncurrentVersionExpiration deletes old versions by their own age.")
 	}
 
 	r = LifecycleRule{ID: d.ID, Enabled: d.Status == "Enabled"}

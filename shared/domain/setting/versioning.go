@@ -23,6 +23,13 @@ var ErrNoStatus = errors.New("no versioning status")
 type versioningDocument struct {
 	Status    *Versioning `xml:"Status"`
 	MFADelete MFADelete   `xml:"MfaDelete,omitempty"`
+	// These extensions of MinIO are parsed only to be refused by name.
+	ExcludedPrefixes []excludedPrefix `xml:"ExcludedPrefixes"`
+	ExcludeFolders   bool             `xml:"ExcludeFolders,omitempty"`
+}
+
+type excludedPrefix struct {
+	Prefix string `xml:"Prefix"`
 }
 
 var versioning = &definition[Versioning, versioningDocument]{
@@ -51,6 +58,8 @@ var versioning = &definition[Versioning, versioningDocument]{
 		switch {
 		case d.MFADelete != "" && d.MFADelete != mfaDisabled:
 			return "", fault.New(fault.NotImplemented, "MFA delete is not implemented: use object lock.")
+		case len(d.ExcludedPrefixes) > 0 || d.ExcludeFolders:
+			return "", fault.New(fault.NotImplemented, "ExcludedPrefixes and ExcludeFolders are not implemented: versioning covers the whole bucket.")
 		case d.Status == nil:
 			return "", fault.Wrap(fault.Invalid, ErrNoStatus, "")
 		case *d.Status != Enabled && *d.Status != Suspended:

@@ -22,6 +22,8 @@ type API struct {
 	Ops *controlplane.Plane
 	// Settings are the settings of MinIO that are in effect.
 	Settings minioconfig.Values
+	// CheckConfig returns an error if a restart would change the configuration. It may be nil.
+	CheckConfig func() error
 }
 
 var _ adminapi.Management = API{}
@@ -78,6 +80,7 @@ var operations = map[string]operation{
 	"PUT set-config-kv":    setConfig,
 	"GET get-config-kv":    getConfig,
 	"DELETE del-config-kv": resetConfig,
+	"POST service":         restartService,
 
 	"PUT set-bucket-quota": onBucket(setQuota),
 	"GET get-bucket-quota": onBucket(getQuota),

@@ -28,7 +28,7 @@ const (
 	prefix = "/minio/admin/"
 	// kmsPrefix is the path prefix of `mc admin kms`.
 	kmsPrefix = "/minio/kms/v1/"
-	// version is the API version that all recent clients use.
+	// version is the API version of MinIO's last open release.
 	version      = "v3/"
 	maxBodyBytes = 128 << 10
 )
@@ -82,8 +82,12 @@ func Asked(r *httpd.Request) bool {
 	return strings.HasPrefix(r.RawPath, prefix) || strings.HasPrefix(r.RawPath, kmsPrefix)
 }
 
+// errVersion gets the status 426, as in MinIO. Clients of version 4 then repeat the call with version 3.
+var errVersion = errors.New("unsupported version of the admin API")
+
 var table = webapi.Table{
 	Sentinels: []webapi.Sentinel{
+		{Err: errVersion, Code: webapi.NewCode("XMinioAdminVersionMismatch", http.StatusUpgradeRequired, "Only version 3 of MinIO's admin API is supported.")},
 		{Err: sigv4.ErrInvalidAccessKeyID, Code: webapi.NewCode("InvalidAccessKeyId", http.StatusForbidden, "The Access Key Id you provided does not exist in our records.")},
 		{Err: access.ErrNoSuchKey, Code: webapi.NewCode("InvalidAccessKeyId", http.StatusForbidden, "The Access Key Id you provided does not exist in our records.")},
 		{Err: sigv4.ErrSignatureDoesNotMatch, Code: webapi.NewCode("SignatureDoesNotMatch", http.StatusForbidden, "The request signature we calculated does not match the signature you provided. Check your key and signing method.")},
@@ -138,7 +142,7 @@ func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, err
 
 	command, ok := strings.CutPrefix(strings.TrimPrefix(r.RawPath, prefix), version)
 	if !ok {
-		return nil, fault.New(fault.NotImplemented, "only version 3 of MinIO's admin API is supported: use a newer client")
+		return nil, errVersion
 	}
 
 	headers := make(sigv4.Headers, len(r.Headers))

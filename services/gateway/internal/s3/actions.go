@@ -31,7 +31,8 @@ var actions = map[string]string{
 	// Bucket configurations that Hangar does not implement need the same actions as the bucket
 	// policy.
 	"GetBucketConfiguration": "GetBucketPolicy", "DeleteBucketConfiguration": "PutBucketPolicy", "Unknown": "ListBucket",
-	"HeadObject": "GetObject", "CopyObject": putAction, "PostObject": putAction, "DeleteObjects": "DeleteObject",
+	"ListObjectAnnotations": "GetObject", // it reveals only that the object exists
+	"HeadObject":            "GetObject", "CopyObject": putAction, "PostObject": putAction, "DeleteObjects": "DeleteObject",
 	"CreateMultipartUpload": putAction, "UploadPart": putAction, "UploadPartCopy": putAction, "CompleteMultipartUpload": putAction,
 }
 

@@ -129,6 +129,9 @@ func (a *API) admitToBucket(x *exchange) (err error) {
 	if c.route.refusal != nil {
 		return c.route.refusal
 	}
+	if err := c.refuseZIPAccess(); err != nil {
+		return err
+	}
 
 	c.allowStaleReads()
 	if c.at.scope() == onObject {

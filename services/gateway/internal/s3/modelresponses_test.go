@@ -26,6 +26,7 @@ var absentMembers = map[string]string{
 	`\.ReplicationStatus$`:              "this gateway has no replication target",
 	`^(Get|Head)\w+\.DeleteMarker$`:     "it comes with an error, for which the SDK has no output",
 	`\.Owner\.DisplayName$`:             "AWS no longer sends it",
+	`^\w+ObjectAnnotations?\.`:          "no object has annotations",
 	`EventHold`:                         "there are no event holds",
 	`\.MissingMeta$`:                    "all metadata fits into headers",
 	`\.BucketLocation|^PutObject\.Size`: "S3 has it for directory buckets only",

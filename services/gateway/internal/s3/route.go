@@ -116,6 +116,7 @@ var routes = map[selector]*route{
 	{onObject, put, "retention", false}:  {op: "PutObjectRetention", need: access.Write, serve: (*API).putRetention, params: versionParam},
 	{onObject, get, "legal-hold", false}: {op: "GetObjectLegalHold", staleOK: true, need: access.Read, serve: (*API).getLegalHold, params: versionParam},
 	{onObject, put, "legal-hold", false}: {op: "PutObjectLegalHold", need: access.Lift, serve: (*API).putLegalHold, params: versionParam},
+	{onObject, get, "annotation", false}: {op: "ListObjectAnnotations", staleOK: true, objectACL: true, need: access.Read, serve: (*API).readAnnotations, params: []string{"versionId", "annotationName"}},
 
 	{onObject, post, "uploads", false}:  {op: "CreateMultipartUpload", encrypted: true, need: access.Write, serve: (*API).createUpload, params: versionParam},
 	{onObject, put, "uploadId", false}:  {op: "UploadPart", encrypted: true, need: access.Write, serve: (*API).uploadPart, params: []string{"partNumber"}},
@@ -167,6 +168,8 @@ var subresources = map[string]bool{
 	"restore": true, "retention": true, "select": true, "select-type": true, "session": true, "tagging": true,
 	"torrent": true, "uploadId": true, "uploads": true, "versionId": true, "versioning": true, "versions": true,
 	"website": true,
+	// These exist only in MinIO.
+	"lambdaArn": true, "replication-check": true, "replication-reset-status": true,
 }
 
 // likeSubresource reports whether a parameter is written as S3 writes sub-resources,

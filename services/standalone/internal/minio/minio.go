@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -46,6 +47,8 @@ type Start struct {
 
 	// args and given are the arguments of Read.
 	args, given []string
+	// vars holds the variables of the environment and of MINIO_CONFIG_ENV_FILE.
+	vars map[string]string
 	// origins maps each of Hangar's variables to the MinIO flag or variable that it came from.
 	origins map[string]string
 }
@@ -53,7 +56,6 @@ type Start struct {
 // reader builds a Start.
 type reader struct {
 	Start
-	vars  map[string]string
 	flags map[string]string
 	// understood holds the recognized variables of targets and providers.
 	understood map[string]bool
@@ -62,7 +64,7 @@ type reader struct {
 }
 
 func newReader(environ []string) (*reader, error) {
-	r := &reader{Start: Start{Environ: slices.Clone(environ), origins: map[string]string{}}, vars: map[string]string{}, flags: map[string]string{}, understood: map[string]bool{}, inherited: map[string]bool{}}
+	r := &reader{Start: Start{Environ: slices.Clone(environ), origins: map[string]string{}, vars: map[string]string{}}, flags: map[string]string{}, understood: map[string]bool{}, inherited: map[string]bool{}}
 	for _, e := range environ {
 		if name, value, _ := strings.Cut(e, "="); !injected.MatchString(e) {
 			r.vars[name] = value
@@ -78,6 +80,26 @@ func Read(args, environ []string) (*Start, error) { return read(args, environ, S
 // With returns the configuration that results if MinIO's stored settings are added. As in MinIO,
 // variables take precedence.
 func (s *Start) With(stored Stored) (*Start, error) { return read(s.args, s.given, stored) }
+
+// CheckUnchanged repeats the Read that returned s. It returns an error with advice if the result
+// differs, for example because MINIO_CONFIG_ENV_FILE or a password file was edited.
+func (s *Start) CheckUnchanged() error {
+	now, err := Read(s.args, s.given)
+	if err != nil {
+		return fmt.Errorf("its configuration is no longer valid: %w", err)
+	}
+
+	if !slices.Equal(now.stableEnviron(), s.stableEnviron()) || !maps.Equal(now.vars, s.vars) {
+		return errors.New("its configuration files have changed: restart the process with systemctl or docker")
+	}
+	return nil
+}
+
+// stableEnviron returns Environ in sorted order, without the token that each Read generates.
+func (s *Start) stableEnviron() []string {
+	isRandom := func(e string) bool { return strings.HasPrefix(e, "HANGAR_METRICS_TOKEN=") }
+	return slices.DeleteFunc(slices.Sorted(slices.Values(s.Environ)), isRandom)
+}
 
 func read(args, environ []string, stored Stored) (*Start, error) {
 	r, err := newReader(environ)
