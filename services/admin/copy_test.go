@@ -111,6 +111,8 @@ var settingsOf = map[string][2]string{
 	"encryption":       {`{"algorithm":"AES256"}`, "null"},
 	"acceleration":     {`"Suspended"`, "null"},
 	"protectedHistory": {`{"days":30}`, "null"},
+	"denyScope":        {`"except-root"`, "null"},
+	"leadingSlash":     {`"keep"`, `"drop"`},
 	"mfaDelete":        {`"Disabled"`, "null"},
 	"logging":          {`{"bucket":"logs","key":"GKwriter00"}`, "null"},
 	"notifications":    {`[{"id":"a","arn":"arn:hangar:sqs::away:webhook","events":["s3:ObjectCreated:*"]}]`, "null"},

@@ -1,6 +1,8 @@
 package access
 
 import (
+	"cmp"
+
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -54,6 +56,7 @@ func (ask *Ask) applyPolicies(why refusal, b *catalog.Bucket, k *catalog.Key, li
 	}
 
 	if d := b.Policy; d != nil {
+		setDenyScope(r, b.DenyScope, k, limit)
 		if restricted(b) && d.Public() {
 			if why = ask.applyPolicy(why, d, BucketPolicy, r, policyBlocked); why.explicit() || k == nil {
 				return why
@@ -119,7 +122,10 @@ func (ask *Ask) applyPolicy(why refusal, d *policy.Document, m Mechanism, r *pol
 
 	switch verdict, denying := d.Explain(r, collect); {
 	case verdict == policy.Denied:
-		return refusal{cause: explicitDeny, rule: Rule{m, denying}}
+		why = refusal{cause: explicitDeny, rule: Rule{m, denying}}
+		if scope := d.DenyScopeOf(denying); m == BucketPolicy && scope != "" {
+			why.scope = cmp.Or(r.DenyScope, scope)
+		}
 	case verdict == policy.Allowed && void == "":
 		for _, s := range allowing {
 			*ask.allowedBy = append(*ask.allowedBy, Rule{m, s})

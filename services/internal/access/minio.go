@@ -1,6 +1,8 @@
 package access
 
 import (
+	"errors"
+
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
@@ -9,6 +11,13 @@ import (
 // UserOfMinIO reports whether the access key k, which may be nil, is the root user or has MinIO
 // policies attached. Where MinIO and AWS respond differently, a MinIO user gets MinIO's response.
 func UserOfMinIO(k *catalog.Key) bool { return k != nil && (k.IsOwner() || k.Policy.MinIO()) }
+
+// setDenyScope prepares a request for a bucket policy. Service accounts and temporary credentials of
+// the root user count as the root user unless a policy limits them: they could delete the bucket policy.
+func setDenyScope(r *policy.Request, scope policy.DenyScope, k *catalog.Key, limit *policy.Document) {
+	r.DenyScope = scope
+	r.Root = k != nil && k.IsOwner() && limit == nil
+}
 
 // MinIO reports whether a MinIO policy applies to the caller: either an attached policy, or the
 // session policy of a service account or of temporary credentials.
@@ -61,4 +70,11 @@ func (a *Admission) AlwaysDenies(bucket, key, action string, need Need) bool {
 	ask := Ask{Bucket: bucket, Key: key, Action: action, Need: need, Facts: facts, Listed: need == Read}
 	_, err := Bucket(a.view, a.key, a.who.Limit, &ask)
 	return fault.Is(err, fault.Denied) && !conditional
+}
+
+// ExplicitlyDenies reports whether a Deny statement refuses a request. It gives no permission.
+func (a *Admission) ExplicitlyDenies(ask Ask) bool {
+	_, err := Bucket(a.view, a.key, a.who.Limit, &ask)
+	denial, ok := errors.AsType[*Denial](err)
+	return ok && denial.Rule != Rule{}
 }

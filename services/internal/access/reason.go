@@ -58,8 +58,9 @@ const (
 // refusal is the reason why an action is denied. The action is allowed if cause is empty.
 type refusal struct {
 	action, cause string
-	rule          Rule  // set for explicitDeny
-	err           error // set for lookupFailed
+	rule          Rule             // set for explicitDeny
+	scope         policy.DenyScope // set if the rule is a Deny for "*"
+	err           error            // set for lookupFailed
 }
 
 func (r refusal) refused() bool  { return r.cause != "" }
@@ -81,7 +82,11 @@ func (r refusal) asError(k *catalog.Key) error {
 	if r.cause == historyProtected { // the caller has the permission, and would look for a mistake in it
 		err = fault.New(fault.Denied, "Access Denied: %s", r.cause)
 	}
-	return &Denial{error: err, Cause: r.action + " is denied for " + who + ": " + r.cause, Rule: r.rule}
+	cause := r.cause
+	if r.scope != "" {
+		cause += " for * (" + r.scope.Description() + ")"
+	}
+	return &Denial{error: err, Cause: r.action + " is denied for " + who + ": " + cause, Rule: r.rule}
 }
 
 // Denial is an error with a reason for operators. The reason is not part of the error's text, so

@@ -13,8 +13,8 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
-// permanentSettings cannot be removed from a bucket, and are never pruned.
-var permanentSettings = []string{"versioning", "objectLock"}
+// permanentSettings are never pruned. They cannot be removed, or define how keys and policies are read.
+var permanentSettings = []string{"versioning", "objectLock", "denyScope", "leadingSlash"}
 
 // planSettings plans the bucket's settings as one update, which the store makes atomically.
 func (b *bucketPlan) planSettings() error {

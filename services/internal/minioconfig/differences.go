@@ -25,7 +25,7 @@ var Differences = []Difference{
 	{"Objects", "As on AWS, aborting an unknown multipart upload is 404. XML with unknown, missing or conflicting elements, an unknown `LocationConstraint`, and `max-keys` above 2,147,483,647 are 400."},
 	{"Objects", "S3 Select, tiering, batch jobs and the ZIP extension are not implemented ([S3 compatibility](../s3-compatibility.md))."},
 
-	{"Policies", "Bucket policies that are set in Hangar, unlike [imported ones](#permissions), mean what they mean on AWS, unless they have a [Deny for `*`](minio-settings.md#requests). They apply to users as well as to anonymous requests, versions need their own actions, and a missing object is 403 for a client that may not list. They read back as they were written."},
+	{"Policies", "Bucket policies that are set in Hangar, unlike [imported ones](#permissions), mean what they mean on AWS, except that a [Deny for `*`](minio-settings.md#a-deny-for-everybody) has a scope. They apply to users as well as to anonymous requests, versions need their own actions, and a missing object is 403 for a client that may not list. They read back as they were written."},
 	{"Policies", "A bucket policy with an unknown element, or with an action that AWS does not have for buckets, is refused. MinIO ignores a misspelled `Condition`."},
 	{"Policies", "A `Deny` always holds, also of an action that MinIO does not check, such as `s3:PutObjectTagging` for an upload with tags, or `s3:ListBucketVersions` beside `s3:ListBucket`."},
 	{"Policies", "Only statements that name `admin:` actions grant admin commands. `\"Action\": \"*\"` and `NotAction` allow S3 alone."},

@@ -13,9 +13,9 @@ const minioRequests, lenient, ignoreACLs = "HANGAR_S3_MINIO_REQUESTS", "HANGAR_S
 // Requests lists MinIO's request normalizations.
 var Requests = []Request{
 	{minioRequests, "a key such as `/uploads//a.png`",
-		"means `uploads/a.png`, as in MinIO, and policies judge that name. A prefix in a listing is literal. Some keys [keep their slash](#keys-with-a-leading-slash)"},
+		"means `uploads/a.png`, as in MinIO, and policies judge that name. A prefix in a listing is literal. A bucket can [keep the slash](#keys-with-a-leading-slash)"},
 	{minioRequests, "a bucket policy with a Deny for `*`",
-		"applies only to anonymous requests, as in MinIO, with [exceptions](#a-deny-for-everybody)"},
+		"applies to everyone but the root user, unless the bucket has [another scope](#a-deny-for-everybody), such as MinIO's"},
 	{minioRequests, "a posted file without a `Content-Type` field",
 		"keeps the type of its part. HTML, SVG, XML and scripts do not, because the signed policy does not cover that type"},
 	{minioRequests, "a signature without `x-amz-content-sha256`, as from `curl --aws-sigv4` on Debian 12",

@@ -28,3 +28,8 @@ type Buckets interface {
 	// ask again).
 	Set(ctx context.Context, keyID string, bucket object.BucketID, settings ...setting.Change) error
 }
+
+// DecideLeadingSlash is the name of a change without a value. Passed alone to Buckets.Set, it makes the
+// admin service record the bucket's setting.LeadingSlash if that is unset. It needs no access key,
+// because the caller can neither choose nor replace the value.
+const DecideLeadingSlash = "decideLeadingSlash"

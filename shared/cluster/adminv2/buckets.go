@@ -59,6 +59,8 @@ type BucketInfo struct {
 	// Settings extends Garage's API with all settings of the bucket, in the form that UpdateBucket
 	// accepts.
 	Settings setting.Settings `json:"settings"`
+	// DenyScope extends Garage's API. It is also present if only the bucket policy implies it.
+	DenyScope string `json:"denyScope,omitempty" jsonschema:"the callers to which a Deny for * applies: everyone, except-root or anonymous"`
 
 	Clone          *CloneInfo `json:"clone,omitempty" jsonschema:"an extension: present for a clone"`
 	HistoryErasers []string   `json:"historyErasers,omitzero" jsonschema:"with the parameter access, for a versioned bucket: who can delete unlocked versions permanently, apart from admin tokens"`

@@ -29,6 +29,10 @@ type Request struct {
 	MinIOAction string
 	// Principal is the id of the access key, or empty for an anonymous request.
 	Principal string
+	// Root is true if the caller is the root user.
+	Root bool
+	// DenyScope is the scope that is recorded for the bucket, if any. Only bucket policies use it.
+	DenyScope DenyScope
 	// Buckets lists all names of the bucket, so that an alias cannot evade a Deny. The list is empty
 	// if the request has no bucket. Bucket policies ignore the list.
 	Buckets []string
@@ -120,7 +124,7 @@ func (d *Document) Explain(r *Request, allowing *[]Statement) (Verdict, Statemen
 		if (s.minio || s.anonymous) && !s.deny && r.MinIOAction == "s3:ListenBucketNotification" {
 			named = s.actions.has(other) // in MinIO, permission to list is not enough
 		}
-		if verdict == Allowed && !s.deny && allowing == nil || !named || !s.applies(r, resources) {
+		if verdict == Allowed && !s.deny && allowing == nil || !named || d.exempts(s, r) || !s.applies(r, resources) {
 			continue
 		}
 		if s.deny {
@@ -173,7 +177,7 @@ func (r *Request) isID(name string) bool {
 }
 
 func (s *statement) applies(r *Request, resources []matchText) bool {
-	return s.principals.include(r.Principal) && (!s.anonymous || r.Principal == "") && s.covers(r, resources) && s.conditionsHold(r)
+	return s.principals.include(r.Principal) && s.covers(r, resources) && s.conditionsHold(r)
 }
 
 func (s *statement) conditionsHold(r *Request) bool {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -57,18 +56,11 @@ func FromMinIOBucket(text []byte, bucket string) (d *Document, dropped []string,
 	return d, dropped, err
 }
 
-// AsInMinIO returns the bucket policy to store when a client of MinIO replaces the previous policy,
-// which may be nil. A policy with a Deny for "*" gets the meaning that a takeover gives it, and
-// concerns only anonymous requests.
-//
-// It keeps AWS's meaning if it cannot have been written for MinIO, or if the previous policy denies
-// something to everybody: editing that policy must not open the bucket. So does a policy that names
-// users, whom the Deny may be meant to limit, unless it replaces a Deny with MinIO's meaning.
+// AsInMinIO converts a bucket policy with a Deny for "*" as a takeover does, so that it concerns only
+// anonymous requests. It returns d if the conversion would lift a Deny for named users, or a Deny for
+// everyone in the previous policy, which may be nil.
 func (d *Document) AsInMinIO(previous *Document) (*Document, error) {
-	switch {
-	case !d.has(deniesEverybody), d.has(deniesNamedUsers), refusedByMinIO.MatchString(d.text), previous.has(deniesEverybody):
-		return d, nil
-	case d.has(namesUsers) && !previous.has(deniesAnonymous):
+	if !d.has(deniesEverybody) || d.has(deniesNamedUsers) || previous.has(deniesEverybody) {
 		return d, nil
 	}
 
@@ -78,9 +70,6 @@ func (d *Document) AsInMinIO(previous *Document) (*Document, error) {
 	}
 	return cmp.Or(converted, d), err
 }
-
-// refusedByMinIO matches the version, actions and condition keys that only Hangar and AWS accept.
-var refusedByMinIO = regexp.MustCompile(`(?i)"(2008-10-17|k2v:[\w*?]+|s3:\w+Acl|aws:(Principal|Source)(Arn|Account|OrgId))"`)
 
 // has reports whether any statement matches. d may be nil.
 func (d *Document) has(match func(statement) bool) bool {
@@ -93,10 +82,10 @@ func deniesAnonymous(s statement) bool { return s.deny && s.anonymous }
 
 func deniesNamedUsers(s statement) bool { return s.deny && (!s.principals.all || s.principals.except) }
 
-// namesUsers reports whether a statement tells users apart, by its principal or by a condition.
-func namesUsers(s statement) bool {
-	onUser := func(c condition) bool { return c.key.name == "aws:username" || c.key.name == "aws:userid" }
-	return !s.principals.all || s.principals.except || slices.ContainsFunc(s.conditions, onUser)
+// NamesSlashKeys reports whether the policy names keys of the bucket that begin with a slash. d may
+// be nil.
+func (d *Document) NamesSlashKeys(bucket string) bool {
+	return d != nil && strings.Contains(d.text, ":::"+bucket+"//")
 }
 
 // Written is like String, but undoes AsInMinIO.

@@ -64,27 +64,3 @@ func TestStoredDenyKeepsItsMeaning(t *testing.T) {
 		}
 	}
 }
-
-func TestDenyThatIsMeantForUsersBindsThem(t *testing.T) {
-	const (
-		read = `"Action":"s3:GetObject","Resource":"arn:aws:s3:::b/*"`
-		deny = `{"Effect":"Deny","Principal":"*",` + read
-	)
-	for statements, afterTakeover := range map[string]Verdict{
-		deny + `,"Condition":{"StringNotEquals":{"aws:PrincipalArn":"boss"}}}`: Denied,
-		deny + `,"Condition":{"StringNotEquals":{"aws:username":"boss"}}}`:     Silent,
-		deny + `},{"Effect":"Allow","Principal":{"AWS":"user"},` + read + `}`:  Silent,
-		deny + `},{"Effect":"Deny","Principal":{"AWS":"user"},` + read + `}`:   Denied,
-	} {
-		text := []byte(`{"Statement":[` + statements + `]}`)
-		imported, _, err := FromMinIOBucket(text, "b")
-		require.NoError(t, err)
-
-		for previous, want := range map[*Document]Verdict{nil: Denied, imported: afterTakeover} {
-			d := require.Value(require.Value(ForBucket(text, "b"))(t).AsInMinIO(previous))(t)
-			if got := d.Judge(&Request{Action: "s3:GetObject", Principal: "user", Key: "x"}); got != want {
-				t.Errorf("%s, after a takeover %t: got %v, want %v", text, previous != nil, got, want)
-			}
-		}
-	}
-}

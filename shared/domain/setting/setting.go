@@ -42,10 +42,12 @@ type Settings struct {
 	Acceleration      Acceleration       `json:"acceleration,omitempty"`
 	MFADelete         MFADelete          `json:"mfaDelete,omitempty"`
 	ProtectedHistory  *ProtectedHistory  `json:"protectedHistory,omitempty"`
+	DenyScope         policy.DenyScope   `json:"denyScope,omitempty"`
+	LeadingSlash      LeadingSlash       `json:"leadingSlash,omitempty"`
 }
 
 // kinds lists all bucket settings. Each setting comes after the settings that it depends on.
-var kinds = []Kind{maxBytes, maxObjects, website, lifecycle, cors, versioning, objectLock, tags, publicAccessBlock, bucketPolicy, ownership, acl, location, encryption, staleReads, notifications, logging, replication, acceleration, mfaDelete, protectedHistory}
+var kinds = []Kind{maxBytes, maxObjects, website, lifecycle, cors, versioning, objectLock, tags, publicAccessBlock, bucketPolicy, ownership, acl, location, encryption, staleReads, notifications, logging, replication, acceleration, mfaDelete, protectedHistory, denyScope, leadingSlash}
 
 // The following errors each select an S3 error code. Each is wrapped in a *fault.Error of kind
 // Invalid; test with errors.Is. An Invalid error that wraps none of these errors becomes

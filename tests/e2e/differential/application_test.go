@@ -90,6 +90,8 @@ func (p pair) testExtras(t *testing.T) {
 			"<NewerNoncurrentVersions>3</NewerNoncurrentVersions></NoncurrentVersionExpiration></Rule></LifecycleConfiguration>"))
 	p.same(t, "a listing after DeleteObjects", func(s *store) string { return s.describeListing(s.send(root, call("GET", "/extras", "", ""))) })
 
+	p.same(t, "version 4 of the admin API", statusOf(root, call("GET", "/minio/admin/v4/list-users", "", "")))
+
 	elements := regexp.MustCompile(`</?\w+>`)
 	for _, file := range []string{"system.xml", "capacity.xml"} {
 		p.same(t, "Veeam's "+file, func(s *store) string {
@@ -131,6 +133,7 @@ func testSettingsTable(t *testing.T, minio, hangar *volume) {
 	}
 
 	hangar.runMC("admin config reset root scanner")
+	hangar.runMC("admin service restart root --wait")
 	if out := hangar.runMC("admin config get root site"); !bytes.Contains(out, []byte(`{"key":"region","value":"`+region+`"}`)) {
 		t.Errorf("mc admin config get: %s, want the region %s", out, region)
 	}
@@ -155,6 +158,7 @@ func testStoredSlashKeys(t *testing.T, v *volume) {
 	v.expect(200, root, call("PUT", "/mixed", "", ""), call("PUT", "/mixed//literal/1", "", ""), call("PUT", "/mixed//both/1", "", ""), call("PUT", "/mixed/both/0", "", ""))
 
 	v.serveHangar()
+	v.hangar("bucket", "set", "extras", "--leading-slash", "fallback")
 	testNewSlashKeys(t, v)
 	v.expect(200, root, call("GET", "/extras//big", upload, ""), call("PUT", "/extras/copy", "", "", "X-Amz-Copy-Source", "extras//old"))
 	v.expect(204, root, call("DELETE", "/extras//old", "", ""))
@@ -163,13 +167,14 @@ func testStoredSlashKeys(t *testing.T, v *volume) {
 			t.Errorf("%s has %q, want %q", path, got, want)
 		}
 	}
+	v.hangar("bucket", "set", "extras", "--leading-slash", "drop")
 }
 
 // testNewSlashKeys checks that new objects appear in the folders where their application lists them.
 func testNewSlashKeys(t *testing.T, v *volume) {
 	v.expect(200, root, call("PUT", "/mixed//literal/2", "", ""), call("PUT", "/mixed//both/2", "", ""), call("PUT", "/mixed//new/1", "", ""), call("PUT", "/mixed//bo", "", ""))
-	v.expect(204, root, call("DELETE", "/mixed//both/0", "", ""))
-	const want = "/bo /both/1 /literal/1 /literal/2 /new/1 both/2"
+	v.expect(409, root, call("DELETE", "/mixed//both/0", "", ""))
+	const want = "/bo /both/1 /both/2 /literal/1 /literal/2 /new/1 both/0"
 	if got := strings.Join(v.send(root, call("GET", "/mixed", "", "")).elements("Key"), " "); got != want {
 		t.Errorf("the bucket has %s, want %s", got, want)
 	}

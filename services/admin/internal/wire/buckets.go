@@ -20,7 +20,7 @@ func DescribeBucket(v *control.View, b *catalog.Bucket) adminv2.BucketInfo {
 	info := adminv2.BucketInfo{
 		ID: adminv2.Bucket(b.ID), Created: b.Created, GlobalAliases: NonNil(v.GlobalAliases(b.ID)), Keys: []adminv2.BucketInfoKey{},
 		Quotas: adminv2.BucketQuotas{MaxSize: b.MaxBytes, MaxObjects: b.MaxObjects}, Settings: b.Settings, Public: analyzer.Public(v, b),
-		Clone: DescribeClone(v, b),
+		Clone: DescribeClone(v, b), DenyScope: string(b.EffectiveDenyScope()),
 	}
 	if w := b.Website; w != nil {
 		info.WebsiteAccess, info.WebsiteConfig = true, &adminv2.WebsiteConfig{IndexDocument: w.IndexDocument, ErrorDocument: NilIfZero(w.ErrorDocument), RoutingRules: describeRouting(w.Rules)}

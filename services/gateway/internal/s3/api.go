@@ -23,6 +23,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/replication"
 )
@@ -60,6 +61,9 @@ type Options struct {
 	Lenient bool
 	// MinIO gives MinIO's users its behaviour where that conflicts with AWS's: see expectsMinIO.
 	MinIO bool
+	// DenyScope is recorded with the first Deny for "*" that a user of MinIO sets on a bucket. The
+	// default is policy.DenyExceptRoot.
+	DenyScope policy.DenyScope
 	// Space is needed with MinIO. It returns nil if the free space is unknown.
 	Space func(context.Context, *catalog.Bucket) (*Space, error)
 	// CORSOrigins are those whose pages may use buckets without CORS rules.

@@ -36,6 +36,8 @@ type deleteEntry struct {
 	ETag             string `xml:"ETag"`
 	Size             string `xml:"Size"`
 	LastModifiedTime string `xml:"LastModifiedTime"`
+	// Ambiguous is set by resolveDeletions.
+	Ambiguous bool `xml:"-"`
 }
 
 // parse reads a document, strictly: without a misspelled VersionId an entry would be
@@ -249,6 +251,8 @@ func (o *deleteEntry) conditions() (cond objects.WriteConditions, err error) {
 
 func (o *deleteEntry) check() error {
 	switch {
+	case o.Ambiguous:
+		return fail(ambiguousKey, "")
 	case o.Key == "":
 		return fail(malformedXML, "")
 	case len(o.Key) > object.MaxKeyBytes:

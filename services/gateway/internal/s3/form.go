@@ -128,7 +128,7 @@ func (a *API) admitForm(x *exchange, form *htmlform.Form) error {
 	if x.headers, err = x.formHeaders(fields); err != nil {
 		return err
 	}
-	if x.at.key, err = x.caller.keysIn(x.at.bucket, x.route.need).storedKey(fields["key"], "", ""); err != nil {
+	if x.at.key, err = x.caller.storedKey(x.caller.useOf(fields["key"], "", "")); err != nil {
 		return err
 	}
 	if _, named := fields["content-type"]; a.MinIO && !named && isPassiveType(form.FileType) {

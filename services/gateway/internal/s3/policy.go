@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"io"
 	"net/http"
 
@@ -41,13 +42,17 @@ func (a *API) putPolicy(c *call) (*httpd.Response, error) {
 	}
 
 	doc, err := policy.ForBucket(text, c.at.bucket)
+	var scope []setting.Change
 	if err == nil && c.expectsMinIO() {
-		doc, err = doc.AsInMinIO(c.bucket.Policy)
+		doc, scope, err = c.withDenyScope(doc)
 	}
 	if err != nil {
 		return nil, fail(malformedPolicy, "%s", err)
 	}
 
+	if c.api.MinIO && c.bucket.LeadingSlash == setting.SlashDrop && doc.HasDeny() && doc.NamesSlashKeys(c.at.bucket) {
+		return nil, fail(malformedPolicy, "The policy would not protect keys with a leading slash, because this bucket stores them without it. Remove that slash from the resources.")
+	}
 	for _, id := range doc.Principals() {
 		if c.view.Key(id) == nil {
 			return nil, fail(malformedPolicy, "Invalid principal in policy: there is no access key %q", id)
@@ -63,7 +68,27 @@ func (a *API) putPolicy(c *call) (*httpd.Response, error) {
 	if err := with.Apply(change); err != nil {
 		return nil, err
 	}
-	return a.applySettings(c, change, http.StatusNoContent)
+	return a.applySettings(c, change, http.StatusNoContent, scope...)
+}
+
+// withDenyScope returns the policy to store, and the change that records the scope of its Deny for "*"
+// if one is needed. A bucket keeps the scope that it has, whatever the new policy says.
+func (c *call) withDenyScope(doc *policy.Document) (_ *policy.Document, _ []setting.Change, err error) {
+	if doc.DenyScope() != policy.DenyEveryone { // it has no such Deny, or an import has converted it
+		return doc, nil, nil
+	}
+
+	current := c.bucket.EffectiveDenyScope()
+	scope := cmp.Or(current, c.api.DenyScope, policy.DenyExceptRoot)
+	if scope == policy.DenyAnonymous {
+		doc, err = doc.AsInMinIO(nil)
+	}
+	if err != nil || c.bucket.DenyScope != "" || doc.DenyScope() == current {
+		return doc, nil, err
+	}
+
+	change, err := setting.Of("denyScope", scope)
+	return doc, []setting.Change{change}, err
 }
 
 func (a *API) deletePolicy(c *call) (*httpd.Response, error) {

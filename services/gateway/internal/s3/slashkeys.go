@@ -2,6 +2,7 @@ package s3
 
 import (
 	"errors"
+	"net/http"
 	"net/url"
 	"path"
 	"slices"
@@ -9,12 +10,15 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/internal/access"
+	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"
+	"hangar.example/hangar.git/shared/domain/setting"
 )
 
-// MinIO stores the key "/a//b" as "a/b". With Options.MinIO, the functions in this file do the same.
+// MinIO stores the key "/a//b" as "a/b". The functions in this file apply a bucket's setting.LeadingSlash.
 // They run after authentication and before authorization, so policies judge the key that is used.
 
 // expectsMinIO reports whether the caller gets MinIO's behaviour where that conflicts with AWS's.
@@ -35,63 +39,150 @@ func withoutLeadingSlash(key string) string {
 	return cleaned
 }
 
-// keyResolver finds the keys that one request means in one bucket.
-type keyResolver struct {
-	*caller
-	bucketName string
-	// writes is set if the request may create an object or a delete marker.
-	writes bool
-	// prefixes caches the results of hasPrefix.
-	prefixes map[string]bool
+// keyUse is a request's use of one key.
+type keyUse struct {
+	target
+	version, uploadID string
+	// op and need come from the route. The source of a copy counts as GetObject.
+	op   string
+	need access.Need
 }
 
-// storedKey returns the key that a request means. A key keeps its slash if the object, version or
-// multipart upload exists under it, or if it is new and continuesSlashKeys says so. It also does if a
-// policy names keys with a slash, because the other key would escape that policy.
-func (r *keyResolver) storedKey(key, version, uploadID string) (string, error) {
-	cleaned := withoutLeadingSlash(key)
-	if cleaned == key || !r.expectsMinIO() || r.replicates() {
-		return key, nil
+// useOf returns the use that the request's own operation makes of a key.
+func (c *caller) useOf(key, version, uploadID string) keyUse {
+	return keyUse{target{c.at.bucket, key}, version, uploadID, c.route.op, c.route.need}
+}
+
+var ambiguousKey = code("AmbiguousKey", http.StatusConflict,
+	"Nothing was deleted: the key exists only without its leading slash, and that may be another object. To delete that object, omit the slash.")
+
+// storedKey returns the key that a request addresses.
+func (c *caller) storedKey(literal keyUse) (string, error) {
+	dropped := literal
+	dropped.key = withoutLeadingSlash(literal.key)
+	if dropped == literal || !c.expectsMinIO() || c.replicates() {
+		return literal.key, nil
 	}
 
-	b := r.view.Resolve(r.key, r.bucketName)
+	b := c.view.Resolve(c.key, literal.bucket)
+	if b == nil || b.LeadingSlash == "" {
+		var err error
+		b, err = c.decidedBucket(literal, dropped)
+		if err != nil {
+			return literal.key, err
+		}
+	}
+
 	switch {
-	case b == nil:
-		return cleaned, nil
-	case namesSlashKeys(b.Policy, r.bucketName), r.key != nil && namesSlashKeys(r.key.Policy, r.bucketName):
-		return key, nil
-	case r.isHidden(key, version != ""):
-		return cleaned, nil
+	case b == nil, b.LeadingSlash == setting.SlashDrop:
+		return dropped.key, nil
+	case b.LeadingSlash == setting.SlashKeep:
+		return literal.key, nil
+	}
+	return c.fallbackKey(b, literal, dropped)
+}
+
+// decidedBucket has the bucket's setting recorded before the first write, and returns the bucket, or
+// nil if it does not exist. Reads and denied requests record nothing.
+func (c *caller) decidedBucket(literal, dropped keyUse) (*catalog.Bucket, error) {
+	if literal.need != access.Write || c.alwaysDenies(literal) && c.alwaysDenies(dropped) {
+		return c.view.Resolve(c.key, literal.bucket), nil
 	}
 
-	literal, err := r.exists(objects.Location{Bucket: b.ID, Key: key, VersionID: version}, uploadID)
-	if err == nil && !literal && r.writes && version == "" && uploadID == "" {
-		literal, err = r.continuesSlashKeys(b.ID, cleaned)
+	b, err := c.newestBucket(literal.bucket)
+	if err != nil || b == nil || b.LeadingSlash != "" {
+		return b, err
 	}
-	if literal || err != nil {
-		return key, err
+
+	keyID := ""
+	if c.key != nil {
+		keyID = c.key.ID
 	}
-	return cleaned, nil
+	err = c.api.Buckets.Set(c.ctx, keyID, b.ID, setting.Change{Name: adminapi.DecideLeadingSlash})
+	if fault.Is(err, fault.Invalid) || fault.Is(err, fault.NotFound) { // an admin process of 1.2, or a deleted bucket
+		return b, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.newestBucket(literal.bucket)
+}
+
+// newestBucket updates the request's view of the control state, and looks up a bucket in it.
+func (c *caller) newestBucket(name string) (*catalog.Bucket, error) {
+	newer, err := c.api.Source().Newer(c.ctx, c.view)
+	if newer != nil {
+		c.view = newer
+	}
+	return c.view.Resolve(c.key, name), err
+}
+
+// fallbackKey implements setting.SlashFallback, and reads from a bucket without a setting. The object
+// without the slash may be unrelated, so a request replaces or deletes it only by its ETag or version id.
+func (c *caller) fallbackKey(b *catalog.Bucket, literal, dropped keyUse) (string, error) {
+	if c.isHidden(literal) {
+		return dropped.key, nil
+	}
+	if found, err := c.exists(b, literal); found || err != nil {
+		return literal.key, err
+	}
+	if c.explicitlyDenies(dropped) { // a slash must not lead past a Deny
+		return dropped.key, nil
+	}
+	if c.isHidden(dropped) {
+		return literal.key, nil
+	}
+
+	deletes := actionOf(literal.op, false) == "s3:DeleteObject" && (literal.version == "" || literal.version == "null")
+	conditional := c.header("If-Match") != "" || c.header("If-None-Match") != ""
+	switch {
+	case b.LeadingSlash == "", !deletes && !createsObject(literal.op):
+		return dropped.key, nil
+	case !deletes && !conditional:
+		return literal.key, nil
+	}
+
+	found, err := c.exists(b, dropped)
+	switch {
+	case err != nil, !found, c.alwaysDenies(dropped):
+		return literal.key, err
+	case deletes:
+		return literal.key, fail(ambiguousKey, "")
+	}
+	return dropped.key, nil
+}
+
+func (c *caller) alwaysDenies(u keyUse) bool {
+	return c.admission.AlwaysDenies(u.bucket, u.key, actionOf(u.op, u.version != ""), u.need)
+}
+
+func (c *caller) explicitlyDenies(u keyUse) bool {
+	facts := policy.AllJudged("") // conditions are evaluated only for the key that is used
+	if c.key != nil {
+		facts = policy.AllJudged(c.key.ID)
+	}
+	return c.admission.ExplicitlyDenies(access.Ask{Bucket: u.bucket, Key: u.key, Action: actionOf(u.op, u.version != ""), Need: u.need, Facts: facts})
 }
 
 // isHidden reports whether the caller may do nothing with a key, and so must not learn whether it
 // exists. All common actions count, so that a key means the same object in reads and writes.
-func (r *keyResolver) isHidden(key string, hasVersion bool) bool {
+func (c *caller) isHidden(u keyUse) bool {
 	denies := func(op string, need access.Need) bool {
-		return r.admission.AlwaysDenies(r.bucketName, key, actionOf(op, hasVersion), need)
+		return c.alwaysDenies(keyUse{target: u.target, version: u.version, op: op, need: need})
 	}
-	return denies("GetObject", access.Read) && denies(putAction, access.Write) && denies("DeleteObject", access.Write) && denies(r.route.op, r.route.need)
+	return denies("GetObject", access.Read) && denies(putAction, access.Write) && denies("DeleteObject", access.Write) && c.alwaysDenies(u)
 }
 
 // exists reports whether there is such a multipart upload or, without an id, an object or delete marker.
-func (r *keyResolver) exists(at objects.Location, uploadID string) (bool, error) {
+func (c *caller) exists(b *catalog.Bucket, u keyUse) (bool, error) {
 	var info objects.Info
-	store := r.api.Store.For(objects.Internal())
-	id, err := object.ParseVersionID(uploadID)
+	at := objects.Location{Bucket: b.ID, Key: u.key, VersionID: u.version}
+	store := c.api.Store.For(objects.Internal())
+	id, err := object.ParseVersionID(u.uploadID)
 	if err == nil {
-		_, err = store.Begun(r.ctx, at, id)
+		_, err = store.Begun(c.ctx, at, id)
 	} else {
-		info, err = store.Head(r.ctx, at)
+		info, err = store.Head(c.ctx, at)
 	}
 
 	switch {
@@ -105,67 +196,18 @@ func (r *keyResolver) exists(at objects.Location, uploadID string) (bool, error)
 	return err == nil, err
 }
 
-// continuesSlashKeys reports whether a new key keeps its slash. An application that has stored such
-// keys under release 1.1 may list "/uploads/", and must find its new objects there too. If "uploads/"
-// exists as well, the application came from MinIO, and expects its objects in that folder.
-func (r *keyResolver) continuesSlashKeys(bucket object.BucketID, cleaned string) (bool, error) {
-	found, err := r.hasPrefix(bucket, "/")
-	if !found {
-		return false, err
-	}
-
-	if folder, _, nested := strings.Cut(cleaned, "/"); nested {
-		found, err = r.hasPrefix(bucket, folder+"/")
-	} else {
-		found, err = r.exists(objects.Location{Bucket: bucket, Key: cleaned}, "")
-	}
-	return !found, err
-}
-
-// hasPrefix reports whether the key of any version or delete marker begins with the prefix.
-func (r *keyResolver) hasPrefix(bucket object.BucketID, prefix string) (bool, error) {
-	if found, known := r.prefixes[prefix]; known {
-		return found, nil
-	}
-
-	in := objects.ListVersionsInput{Bucket: bucket, Prefix: prefix, Limit: 1}
-	for {
-		page, err := r.api.Store.For(objects.Internal()).ListVersions(r.ctx, in)
-		if err != nil {
-			return false, err
-		}
-		if found := len(page.Versions) > 0; found || !page.More {
-			if r.prefixes == nil {
-				r.prefixes = map[string]bool{}
-			}
-			r.prefixes[prefix] = found
-			return found, nil
-		}
-		in.AfterKey = page.NextKey
-	}
-}
-
-// keysIn returns a resolver for the keys of a bucket that the request uses with the given permission.
-func (c *caller) keysIn(bucket string, need access.Need) *keyResolver {
-	return &keyResolver{caller: c, bucketName: bucket, writes: need == access.Write}
-}
-
-func namesSlashKeys(d *policy.Document, bucket string) bool {
-	return d != nil && strings.Contains(d.String(), ":::"+bucket+"//")
-}
-
 // resolveKeys applies storedKey to the request's object and to the source of a copy.
 func (c *caller) resolveKeys() (err error) {
 	if !c.expectsMinIO() {
 		return nil
 	}
-	c.at.key, err = c.keysIn(c.at.bucket, c.route.need).storedKey(c.at.key, c.query.get("versionId"), c.query.get("uploadId"))
+	c.at.key, err = c.storedKey(c.useOf(c.at.key, c.query.get("versionId"), c.query.get("uploadId")))
 	if err != nil || c.header(hdrCopySource) == "" {
 		return err
 	}
 
 	source, version, _ := copySource(c.header(hdrCopySource)) // the operation reports a malformed source
-	key, err := c.keysIn(source.bucket, access.Read).storedKey(source.key, version, "")
+	key, err := c.storedKey(keyUse{target: source, version: version, op: "GetObject", need: access.Read})
 	if err != nil || key == source.key {
 		return err
 	}
@@ -184,10 +226,10 @@ func (c *caller) resolveKeys() (err error) {
 
 // resolveDeletions applies storedKey to the entries of DeleteObjects.
 func (c *caller) resolveDeletions(entries []deleteEntry) (err error) {
-	keys := c.keysIn(c.at.bucket, access.Write)
 	for i, e := range entries {
-		entries[i].Key, err = keys.storedKey(e.Key, e.VersionID, "")
-		if err != nil {
+		entries[i].Key, err = c.storedKey(c.useOf(e.Key, e.VersionID, ""))
+		entries[i].Ambiguous = err != nil && describe(err).Name == ambiguousKey.Name
+		if err != nil && !entries[i].Ambiguous {
 			return err
 		}
 	}

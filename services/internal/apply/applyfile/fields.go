@@ -35,12 +35,14 @@ var (
 
 // enums lists the allowed values of each enumerated string type.
 var enums = map[reflect.Type][]string{
-	reflect.TypeFor[Permission]():         {string(Read), string(Write), string(Owner)},
-	reflect.TypeFor[setting.Versioning](): {string(setting.Enabled), string(setting.Suspended)},
-	reflect.TypeFor[setting.LockMode]():   {string(setting.Governance), string(setting.Compliance)},
 	reflect.TypeFor[catalog.GrantAccess](): {
 		string(catalog.ReadAccess), string(catalog.WriteAccess), string(catalog.FolderAccess),
 	},
+	reflect.TypeFor[Permission]():           {string(Read), string(Write), string(Owner)},
+	reflect.TypeFor[setting.Versioning]():   {string(setting.Enabled), string(setting.Suspended)},
+	reflect.TypeFor[setting.LockMode]():     {string(setting.Governance), string(setting.Compliance)},
+	reflect.TypeFor[policy.DenyScope]():     {string(policy.DenyEveryone), string(policy.DenyExceptRoot), string(policy.DenyAnonymous)},
+	reflect.TypeFor[setting.LeadingSlash](): {string(setting.SlashDrop), string(setting.SlashKeep), string(setting.SlashFallback)},
 	reflect.TypeFor[setting.Ownership](): {
 		string(setting.OwnerEnforced), string(setting.OwnerPreferred), string(setting.ObjectWriter), string(setting.OwnerRemoved),
 	},

@@ -3,6 +3,7 @@ package bucketcmd
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,6 +32,16 @@ var settingFlags = []settingFlag{
 	{"acls", "ownership", "on or off: let clients make single objects public (x-amz-acl: public-read)", onOff("acls", "ObjectWriter", "BucketOwnerEnforced")},
 	{"stale-reads", "staleReads", "on or off: let a partitioned site serve reads from its own, possibly stale, replicas", onOff("stale-reads", true, nil)},
 	{"tag", "tags", "a tag, such as team=maps (repeatable); none removes all tags", parseTags},
+	{"deny-scope", "denyScope", "the callers to which the policy's Deny for * applies: everyone (as on AWS), except-root, or anonymous (as in MinIO)", lastValue},
+	{"leading-slash", "leadingSlash", "for MinIO's clients: drop (/a means a), keep (they differ), or fallback (they differ, but a read of a missing /a returns a)", lastValue},
+}
+
+// lastValue passes a flag's value to the server, which validates it.
+func lastValue(typed []string) (any, error) {
+	if value := typed[len(typed)-1]; value != "" {
+		return value, nil
+	}
+	return nil, errors.New("a flag has an empty value: see hangar bucket set --help")
 }
 
 func parseVersioning(typed []string) (any, error) {
@@ -191,7 +202,10 @@ func printSettings(t *terminal.Table, all *setting.Settings) {
 
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		switch name {
-		case "maxBytes", "maxObjects", "website", "cors", "lifecycle", "protectedHistory":
+		case "maxBytes", "maxObjects", "website", "cors", "lifecycle", "protectedHistory", "denyScope":
+			continue
+		case "leadingSlash":
+			t.Row("Leading slash", string(all.LeadingSlash))
 			continue
 		case "tags":
 			for _, tag := range all.Tags {
@@ -212,5 +226,8 @@ func printSettings(t *terminal.Table, all *setting.Settings) {
 		if json.Compact(&value, settings[name]) == nil {
 			t.Row(strings.ToUpper(name[:1])+name[1:], strings.Trim(value.String(), `"`))
 		}
+	}
+	if scope := all.EffectiveDenyScope(); scope != "" {
+		t.Row("Deny for *", "applies to "+scope.Description())
 	}
 }

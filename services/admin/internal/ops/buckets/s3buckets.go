@@ -76,6 +76,10 @@ func (s S3Buckets) Delete(ctx context.Context, keyID string, id object.BucketID)
 
 // Set implements adminapi.Buckets.
 func (s S3Buckets) Set(ctx context.Context, keyID string, id object.BucketID, settings ...setting.Change) error {
+	if len(settings) == 1 && settings[0].Name == adminapi.DecideLeadingSlash {
+		return s.decideLeadingSlash(ctx, id)
+	}
+
 	k, err := s.Store.Key(ctx, keyID)
 	if err != nil {
 		return err
@@ -117,6 +121,7 @@ var settingActions = map[string][2]string{
 	"acl":               {"s3:PutBucketAcl", "s3:PutBucketAcl"},
 	"cors":              {"s3:PutBucketCORS", "s3:PutBucketCORS"},
 	"acceleration":      {"s3:PutAccelerateConfiguration", "s3:PutAccelerateConfiguration"},
+	"denyScope":         {"s3:PutBucketPolicy", ""},
 	"encryption":        {"s3:PutEncryptionConfiguration", "s3:PutEncryptionConfiguration"},
 	"mfaDelete":         {"s3:PutBucketVersioning", "s3:PutBucketVersioning"},
 	"notifications":     {"s3:PutBucketNotification", "s3:PutBucketNotification"},

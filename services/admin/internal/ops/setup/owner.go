@@ -7,6 +7,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -21,6 +22,8 @@ type Owner struct {
 	// Buckets are created with Settings, unless they exist or were deleted.
 	Buckets  []string
 	Settings []setting.Change
+	// KeepSlashes lists existing buckets that get setting.SlashKeep, unless they have a value.
+	KeepSlashes []object.BucketID
 }
 
 // Own creates or updates the root user's access key, and grants the key all permissions on all
@@ -57,6 +60,11 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *catalog.Key, err error) {
 
 	if err != nil {
 		return nil, err
+	}
+	for _, id := range in.KeepSlashes {
+		if _, err := o.Buckets.RecordLeadingSlash(ctx, id, setting.SlashKeep); err != nil && !fault.Is(err, fault.NotFound) {
+			return nil, err
+		}
 	}
 	for _, name := range in.Buckets {
 		if err := o.createBucketOnce(ctx, name, in.Settings); err != nil {

@@ -34,6 +34,8 @@ buckets:
       algorithm: AES256
     protectedHistory:
       days: 30
+    denyScope: except-root
+    leadingSlash: keep
   photos:
     aliases: [images]
     permissions:
