@@ -15,6 +15,7 @@ func decideBySources(v Directory, b *catalog.Bucket, k *catalog.Key, limit *poli
 		for i, source := range b.Sources {
 			r := sourceRequest(v, source, k, ask, act)
 			r.Facts = facts
+			setDenyScope(&r, source.DenyScope, k, limit)
 
 			verdict := judge(source.Policy, &r)
 			if k != nil {
@@ -41,6 +42,7 @@ func isUngrantedOlderKey(v Directory, b *catalog.Bucket, k *catalog.Key, ask *As
 		return false
 	}
 
+	r.DenyScope = b.DenyScope // r was prepared for the policy of the source
 	unrecorded := *ask
 	unrecorded.allowedBy = nil
 	return decideWithoutPolicies(v, b, k, &unrecorded, act).refused() && judge(b.Policy, r) != policy.Allowed

@@ -31,6 +31,8 @@ type CloneSource struct {
 	Policy *policy.Document `json:"policy,omitempty"`
 	// DenialsOnly is set in clones from the level feature.Choices on. See Bucket.LimitsOlderKeys.
 	DenialsOnly bool `json:"denialsOnly,omitempty"`
+	// DenyScope is the scope that was recorded for Policy, if any.
+	DenyScope policy.DenyScope `json:"denyScope,omitempty"`
 }
 
 // LimitsOlderKeys reports whether b is a clone from feature level 19. A key that is older than such a

@@ -62,8 +62,9 @@ func (o *Ops) createClone(ctx context.Context, source *catalog.Bucket, name stri
 	}
 	in := control.NewBucket{Name: name, Keys: o.ownedToo(nil), Settings: o.DefaultSettings(), Cloning: &cloning}
 	in.Settings.Encryption = source.Encryption
+	in.Settings.LeadingSlash = source.LeadingSlash
 	if v := o.View(); v.Cluster.Level >= feature.ProtectedHistory {
-		nearest := catalog.CloneSource{ID: source.ID, Names: v.GlobalAliases(source.ID), Policy: source.Policy}
+		nearest := catalog.CloneSource{ID: source.ID, Names: v.GlobalAliases(source.ID), Policy: source.Policy, DenyScope: source.DenyScope}
 		nearest.DenialsOnly = v.Cluster.Level >= feature.Choices
 		in.Sources = append([]catalog.CloneSource{nearest}, source.Sources...)
 	}
