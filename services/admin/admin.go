@@ -146,6 +146,8 @@ type Deps struct {
 	// MinIOSettings holds the settings for `mc admin config`, by the names of MinIO's variables. It is
 	// nil unless the server runs in MinIO's place.
 	MinIOSettings map[string]string
+	// CheckMinIOConfig, unless nil, returns an error if a restart would change these settings.
+	CheckMinIOConfig func() error
 	// Log defaults to slog.Default.
 	Log *slog.Logger
 	// Now is the wall clock; nil means time.Now.
@@ -269,7 +271,7 @@ func (s *Service) Buckets() adminapi.Buckets {
 
 // Management is the same for calls of MinIO's admin API.
 func (s *Service) Management() adminapi.Management {
-	return s.sso.Management(s.auditor.Management(minioapi.API{Ops: s.ops, Settings: s.deps.MinIOSettings}))
+	return s.sso.Management(s.auditor.Management(minioapi.API{Ops: s.ops, Settings: s.deps.MinIOSettings, CheckConfig: s.deps.CheckMinIOConfig}))
 }
 
 // ConsolePath is the path of a link that signs in at the console once.

@@ -40,6 +40,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -63,7 +64,8 @@ type Config struct {
 	IgnoreACLs     bool            `env:"HANGAR_S3_IGNORE_ACLS" envDefault:"false" desc:"Accept but ignore access control lists, such as public-read, in new buckets that S3 clients create, as MinIO does. HANGAR_S3_ACLS takes precedence"`
 	Lenient        bool            `env:"HANGAR_S3_LENIENT" envDefault:"false" desc:"Accept harmless mistakes that MinIO accepts and AWS refuses, such as an empty PUT without Content-Length, or policy elements in lower case"`
 	CORSOrigins    []string        `env:"HANGAR_S3_CORS_ORIGINS" desc:"Origins of web pages that may use buckets without CORS rules of their own, comma separated, such as https://app.example.org; * is any. Requests must still be signed or presigned"`
-	MinIORequests  bool            `env:"HANGAR_S3_MINIO_REQUESTS" envDefault:"false" desc:"Treat requests as MinIO does where AWS differs: drop the leading slash of keys, apply a new Deny for * only to anonymous requests, keep the type of posted files, accept signatures without x-amz-content-sha256, and serve Veeam's capacity files"`
+	MinIORequests  bool            `env:"HANGAR_S3_MINIO_REQUESTS" envDefault:"false" desc:"Treat requests as MinIO does where AWS differs: drop the leading slash of keys, apply HANGAR_S3_MINIO_DENY_SCOPE, keep the type of posted files, accept signatures without x-amz-content-sha256, and serve Veeam's capacity files"`
+	MinIODenyScope string          `env:"HANGAR_S3_MINIO_DENY_SCOPE" envDefault:"except-root" desc:"With HANGAR_S3_MINIO_REQUESTS, the callers to which a bucket's first Deny for * applies: except-root, anonymous (as in MinIO) or everyone (as on AWS). The bucket records it"`
 	MinIOHealth    bool            `env:"HANGAR_S3_MINIO_HEALTH" envDefault:"false" desc:"Serve /minio/health/live, /minio/health/ready and /minio/health/cluster on the S3 API without a signature, as MinIO does"`
 	MinIOMetrics   string          `env:"HANGAR_S3_MINIO_METRICS" desc:"Serve /minio/v2/metrics/cluster, /node and /bucket, and /minio/metrics/v3, on the S3 API, with MinIO's metric names. public: without authentication; jwt: with a token from mc admin prometheus generate; empty: disabled"`
 	MinIOAdmin     bool            `env:"HANGAR_S3_MINIO_ADMIN" envDefault:"false" desc:"Serve mc admin on the S3 API, as MinIO does, for the root user and users with the policy consoleAdmin. In a bucket named minio, keys that begin with admin/ become unreachable"`
@@ -122,6 +124,8 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_S3_STALL_TIMEOUT must be more than 0s")
 	case c.MinIOMetrics != "" && c.MinIOMetrics != metricsPublic && c.MinIOMetrics != metricsJWT:
 		return fmt.Errorf("HANGAR_S3_MINIO_METRICS must be %s, %s or empty", metricsPublic, metricsJWT)
+	case c.MinIODenyScope != "" && policy.DenyScope(c.MinIODenyScope).Description() == "":
+		return errors.New("HANGAR_S3_MINIO_DENY_SCOPE must be except-root, anonymous or everyone")
 	case c.BucketLogAfter < time.Second || c.BucketLogAfter > time.Hour:
 		return errors.New("HANGAR_BUCKET_LOG_AFTER must be between 1s and 1h")
 	case c.Grace < 0:
@@ -285,7 +289,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	options := s3.Options{
 		Options: g.apiOptions(seen), Store: store, Buckets: g.deps.Buckets, Owner: cluster.ID, RootDomain: g.cfg.RootDomain,
 		SignatureV2: g.cfg.SignatureV2, DisksEncrypted: g.cfg.Encrypted, ACLs: g.cfg.ACLs,
-		IgnoreACLs: g.cfg.IgnoreACLs, Lenient: g.cfg.Lenient, MinIO: g.cfg.MinIORequests, Space: g.space,
+		IgnoreACLs: g.cfg.IgnoreACLs, Lenient: g.cfg.Lenient, MinIO: g.cfg.MinIORequests, DenyScope: policy.DenyScope(g.cfg.MinIODenyScope), Space: g.space,
 		CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Replication: g.replicationStatus, Progress: copies.Progress, Unsealed: g.unsealed,
 	}
 	api := s3.New(options)

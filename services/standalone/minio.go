@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"os"
@@ -14,6 +15,7 @@ import (
 
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
 	"hangar.example/hangar.git/services/standalone/internal/takeover"
@@ -43,6 +45,7 @@ func (c commands) MinIO(ctx context.Context, args []string) error {
 		cfg.Version = c.version
 		cfg.Out = os.Stdout
 		cfg.Owned = true
+		cfg.checkMinIOConfig = start.CheckUnchanged
 		cfg.openIDGrant = start.OpenIDGrant()
 		job, err := cfg.onDrives(start)
 		if err != nil {
@@ -55,6 +58,24 @@ func (c commands) MinIO(ctx context.Context, args []string) error {
 		if err := Run(ctx, cfg); !errors.Is(err, takeover.ErrAgain) {
 			return start.Explain(err)
 		}
+	}
+}
+
+// announceAsMinIO prints the line for which test fixtures wait. Some read stdout, where older releases
+// of MinIO print it, and others stderr.
+func (s *server) announceAsMinIO(a datadir.Access) {
+	if !s.c.Owned {
+		return
+	}
+
+	line := "API: " + s.c.advertised(a).S3Endpoint
+	fmt.Fprintln(s.c.Out, line)
+	switch {
+	case isTerminal(os.Stderr):
+	case s.c.LogFormat == "json":
+		slog.New(slog.NewJSONHandler(os.Stderr, nil)).Info(line) // at every log level
+	default:
+		fmt.Fprintln(os.Stderr, line)
 	}
 }
 

@@ -199,6 +199,7 @@ func (s *server) admin(ctx context.Context, n conns, rows, loose *metaclient.Cli
 		Registry: s.t.Registry, Health: s.t.Health, Warn: s.t.Health.Warn, Log: s.t.Logger, Now: s.now, Clock: s.clock,
 		Machines: s.member.Peers(), Outages: rows.Outages(), Jobs: s.t.Jobs, MinIOSettings: s.c.minioSettings,
 	}
+	deps.CheckMinIOConfig = s.c.checkMinIOConfig
 	if s.c.disks != nil {
 		deps.UpdateDisks = s.c.disks.Update
 	}

@@ -106,6 +106,10 @@ type Config struct {
 	disabledRoot string `env:"-"`
 	// minioSettings are the settings of MinIO that are in effect.
 	minioSettings map[string]string `env:"-"`
+	// checkMinIOConfig is minio.Start.CheckUnchanged.
+	checkMinIOConfig func() error `env:"-"`
+	// literalKeys is the result of hasOnlyLiteralKeys, from before this start changed any file.
+	literalKeys bool `env:"-"`
 	// minioProblems describe the settings of MinIO that are not in effect.
 	minioProblems []string `env:"-"`
 	// origin, unless empty, is the store of hangar minio server that moves to Disks.
@@ -264,6 +268,7 @@ func (c *Config) recall() (datadir.Access, error) {
 	case err != nil:
 		return a, err
 	}
+	c.literalKeys = c.hasOnlyLiteralKeys(a)
 	c.admitMinIOOpenID(&a)
 	c.Admin.Token = cmp.Or(c.Admin.Token, a.AdminToken, catalog.NewSecret())
 	return a, c.Admin.Validate()
@@ -351,6 +356,7 @@ func (s *server) ready(before datadir.Access, made admin.Bootstrapped, notice st
 	if isTerminal(s.c.Out) { // a service has no terminal, nor has a container
 		away = append(away, shared.Lends(s.c.Dir))
 	}
+	s.announceAsMinIO(access)
 	s.announce(access, made.MadeCluster || made.MadeKey && s.c.AccessKey == "", slices.Concat(away, s.deleted(made), []string{notice}, s.c.Notices)...)
 	sdnotify.Ready("serving")
 	return nil

@@ -1,0 +1,43 @@
+package standalone
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/takeover"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// hasOnlyLiteralKeys reports whether the data directory has served as MinIO, but lacks both records
+// that a start of release 1.2 or later writes. Earlier releases never dropped a leading slash.
+func (c *Config) hasOnlyLiteralKeys(saved datadir.Access) bool {
+	_, err := os.Lstat(filepath.Join(c.Dir, "upload-expiry"))
+	return saved.Owners != "" && !saved.MinIOOpenID && errors.Is(err, fs.ErrNotExist)
+}
+
+// literalBuckets returns the buckets that keep leading slashes after an upgrade from 1.1 or earlier,
+// even if they are empty. The buckets of a takeover are excluded, because MinIO has dropped slashes there.
+func (s *server) literalBuckets() (ids []object.BucketID, _ error) {
+	v := s.mirror.View()
+	if !s.c.literalKeys || v.Cluster.Level > feature.Rewind {
+		return nil, nil
+	}
+	imported, err := takeover.Buckets(cmp.Or(s.c.takeoverDir, s.c.Dir))
+	if err != nil {
+		return nil, err
+	}
+
+	isImported := func(name string) bool { return slices.Contains(imported, name) }
+	for _, b := range v.Buckets() {
+		if !slices.ContainsFunc(v.GlobalAliases(b.ID), isImported) {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids, nil
+}
