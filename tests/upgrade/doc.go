@@ -8,10 +8,19 @@
 //
 //	COMMAND                      run by bash; hangar prints JSON, and plain is hangar without --json
 //	s3 KEY METHOD TARGET [BODY]  an S3 request for bucket/key?query; root is the store's first key
-//	new-store                    continue on an empty store; the AWS_ variables name the former one
+//	new-store [VARIABLE=VALUE]   continue on an empty store; the AWS_ variables name the former one
+//	new-minio [VARIABLE=VALUE]   the same with hangar minio server
+//	join                         continue on a second machine of a store from new-store
+//	swap                         continue on the former store or machine
+//	stop                         stop the server
+//	start [VARIABLE=VALUE]       restart the server with further settings, which may contain $PWD
 //	upgrade                      the lines above always run with the earlier release
 //	(empty, or the end)          compare keys, buckets, settings and object versions
 //
 // A line must succeed, or fail if it begins with "! ". If it begins with "~ ", its values vary between
 // runs, and only the fields and types of its JSON are compared.
+//
+// Commands can use the endpoints $S3 and $ADMIN, http (curl), and await, which repeats a command until
+// it succeeds. A job must end as with at least one release, unless its name begins with "changed-".
+// testdata/changes.md maps the changelog to these jobs.
 package upgrade

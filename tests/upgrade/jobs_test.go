@@ -20,6 +20,21 @@ var comparedReleases = map[string]string{"1.0": "78a1c6f", "1.1": release11, "1.
 
 // intendedDifferences gives the reason for each RELEASE/JOB that ends differently with this build.
 var intendedDifferences = map[string]string{
+	"1.2/apply-unrelated-1.1": "1.2 deleted the key of another piped file",
+	"1.2/minio-deny-1.1":      "1.2 applied the Deny to no user",
+	"1.2/minio-slashes-1.1":   "1.2 hid jobs from the listing, and destroyed another object",
+
+	"1.1/changed-backup-drill-1.1":    "1.1 let a restore drill displace the real backups",
+	"1.1/changed-backup-overdue-1.1":  "1.1 monitored only the latest destination",
+	"1.1/changed-clock-1.1":           "1.1 started a compliance lock at a doubtful date",
+	"1.1/changed-copies-1.1":          "1.1 lowered the replication factor at a restart",
+	"1.1/changed-output-1.1":          "1.1 had no process per disk, showed no zone, and listed all settings in its help",
+	"1.1/changed-split-mirror-1.1":    "1.1 dropped one side's objects",
+	"1.2/changed-apply-ambiguous-1.2": "1.2 pruned a key that may belong to another file",
+	"1.2/changed-forced-delete-1.2":   "1.2 reported success, and kept the data",
+	"1.2/changed-minio-requests-1.2":  "1.2 showed an archive as empty, and deleted an object that may be unrelated",
+	"1.2/changed-tokens-1.2":          "1.2 accepted a token that may have been revoked",
+
 	"1.0/apply-two-files":      "1.0 deleted the keys of another file",
 	"1.0/apply-export":         "1.0 kept access that had left the file",
 	"1.0/undelete-key":         "1.0 also exposed other deleted objects with the prefix",
@@ -80,7 +95,7 @@ func compareReleases(t *testing.T, name, script string) {
 		}
 	}
 
-	if matches == 0 {
+	if matches == 0 && !strings.HasPrefix(name, "changed-") {
 		t.Error("the job must end as with at least one release")
 	}
 	for _, r := range got {

@@ -55,9 +55,10 @@ func runJob(t *testing.T, script, before, after string) (results []result) {
 	j.other = j.server
 
 	for line := range strings.SplitSeq(script, "\n") {
-		var r result
-		switch command := strings.TrimLeft(line, "!~ "); {
-		case strings.HasPrefix(line, "#"):
+		command := strings.TrimLeft(line, "!~ ")
+		r, done := j.control(command)
+		switch {
+		case done, strings.HasPrefix(line, "#"):
 		case line == "":
 			line = "the state after " + results[len(results)-1].line
 			r = j.state()
@@ -66,9 +67,6 @@ func runJob(t *testing.T, script, before, after string) (results []result) {
 			j.server.Binary = after
 			j.server.Restart()
 			j.server.Process.AwaitReady()
-		case line == "new-store":
-			j.other = j.server
-			j.server = startRelease(t, j.other.Binary, t.TempDir(), "HANGAR_DEFAULT_BUCKET=")
 		case strings.HasPrefix(command, "s3 "):
 			words := append(strings.SplitN(command, " ", 5), "")
 			r = j.request(words[1], words[2], words[3], words[4])
@@ -89,11 +87,14 @@ var varying = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-][\d:]+)|127\.0\.
 
 // shell runs a command, and also returns its output without the varying values.
 func (j *job) shell(command string) (r result, output string) {
-	const functions = `plain() { "$BINARY" --data "$DATA" "$@"; }; hangar() { plain --json "$@"; }; `
+	const functions = `plain() { "$BINARY" --data "$DATA" "$@"; }; hangar() { plain --json "$@"; }
+		http() { curl --silent --show-error --fail --noproxy '*' "$@"; }
+		await() { until eval "$1"; do sleep 0.1; done; }; `
 	var stdout, stderr strings.Builder
 	cmd := exec.CommandContext(harness.Context(j.t), "bash", "-eo", "pipefail", "-c", functions+command)
 	cmd.Dir = j.dir
 	cmd.Env = append(harness.BareEnv(j.dir, j.other.S3), "BINARY="+j.server.Binary, "DATA="+j.server.Dir, "SECRET="+harness.SecretKey, "ROOT="+harness.AccessKey)
+	cmd.Env = append(cmd.Env, "S3="+j.server.S3, "ADMIN="+j.server.Admin)
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		j.t.Fatalf("%s did not start: %v", command, err)

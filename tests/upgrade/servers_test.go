@@ -1,0 +1,72 @@
+package upgrade
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// newServer prepares a server with the harness's credentials on a new directory.
+func newServer(t *testing.T, binary string) *harness.Server {
+	env := []string{"HANGAR_ADMIN_TOKEN=" + harness.AdminToken, "HANGAR_CLUSTER_ADDR=" + harness.FreeAddr(t), "XDG_STATE_HOME=" + t.TempDir()}
+	s := harness.NewServer(t, t.TempDir(), slices.Concat(harness.DefaultKeyEnv(), env, []string{"HANGAR_DEFAULT_BUCKET="})...)
+	s.Binary = binary
+	return s
+}
+
+// asMinIO is a Server.Wrapper that turns "server --data DIR" into "minio server DIR".
+var asMinIO = []string{"sh", "-c", `HOME="$3" exec "$0" minio server "$3"`}
+
+// control runs a line that starts or stops a server. It reports false for any other line.
+func (j *job) control(line string) (r result, ok bool) {
+	verb, rest, _ := strings.Cut(line, " ")
+	var env []string
+	for setting := range strings.FieldsSeq(rest) {
+		env = append(env, strings.ReplaceAll(setting, "$PWD", j.dir))
+	}
+
+	switch verb {
+	case "stop":
+		j.server.Stop()
+	case "start":
+		j.server.Stop()
+		r = j.launch(env, "server")
+	case "swap":
+		j.server, j.other = j.other, j.server
+	case "new-store", "new-minio":
+		j.other = j.server
+		j.server = newServer(j.t, j.other.Binary)
+		if verb == "new-minio" {
+			j.server.Wrapper = asMinIO
+		}
+		r = j.launch(env, "server")
+		j.server.Process.AwaitHealthy(j.server.Admin + "/health")
+	case "join":
+		invitation := harness.Command(j.t, nil, j.server.Binary, "invite", "--data", j.server.Dir)
+		j.other = j.server
+		j.server = newJoinedMachine(j.t).Server
+		j.server.Binary = j.other.Binary
+		r = j.launch(env, strings.Fields(invitation)[1:]...)
+	default:
+		return r, false
+	}
+	return r, true
+}
+
+// launch adds settings to the server, starts it, and waits until it is ready or has exited.
+func (j *job) launch(env []string, args ...string) result {
+	j.server.Env = append(j.server.Env, env...)
+	p := j.server.Launch(nil, args...)
+	require.Eventually(j.t, "the server starts or exits", func() error {
+		return require.That(p.Exited() || strings.Contains(p.Output(), "Ctrl-C stops it"), "output so far:\n%s", p.Output())
+	}, require.Within(2*time.Minute))
+
+	if !p.Exited() {
+		return result{}
+	}
+	return result{code: require.Value(p.Wait(time.Minute))(j.t), text: p.Output()}
+}
