@@ -26,4 +26,5 @@ type Problem struct {
 type AlertDelivery struct {
 	Destination string `json:"destination" jsonschema:"the scheme and host of the URL"`
 	Error       string `json:"error,omitempty" jsonschema:"absent if the destination accepted the message"`
+	Confirmed   bool   `json:"confirmed,omitempty" jsonschema:"whether the answer is the one that the service documents for a delivery"`
 }

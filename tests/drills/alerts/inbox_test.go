@@ -49,7 +49,10 @@ type inbox struct {
 func newInbox(t *testing.T) *inbox {
 	in := &inbox{t: t, titles: map[string][]string{}}
 	mux := http.NewServeMux()
-	mux.HandleFunc("POST /topic", func(_ http.ResponseWriter, r *http.Request) { in.add("ntfy", r.Header.Get("Title")) })
+	mux.HandleFunc("POST /topic", func(w http.ResponseWriter, r *http.Request) {
+		in.add("ntfy", r.Header.Get("Title"))
+		w.Write([]byte(`{"id":"a1","event":"message"}`))
+	})
 	mux.HandleFunc("GET /ping", func(http.ResponseWriter, *http.Request) { in.add("heartbeat", "") })
 	mux.HandleFunc("POST /hook", func(_ http.ResponseWriter, r *http.Request) {
 		var body struct{ Title string }

@@ -1,6 +1,6 @@
 // Package alerts notifies the operator when a problem begins and ends, and sends heartbeats. Sending
-// needs neither a quorum nor a writable disk: all state is in memory, and is saved only to avoid
-// repeating messages after a restart.
+// needs neither a quorum nor a writable disk: all state is in memory, and is saved so that a restart
+// neither repeats a message nor omits the end of a problem.
 package alerts
 
 import (
@@ -157,11 +157,19 @@ func (s *Sender) Test(ctx context.Context) ([]adminv2.AlertDelivery, error) {
 		return nil, fault.New(fault.NotFound, "no alert destination is configured: set HANGAR_ALERT_URL for the server, and restart it")
 	}
 
+	m, err := payload{Title: "Test message", Text: "This is a test. Alerts reach this destination.\n\n"}.message()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	defer cancel()
+
 	var wg sync.WaitGroup
 	for i, d := range s.all() {
 		wg.Go(func() {
-			results[i].Destination = d.name
-			if err := d.send(ctx, payload{Title: "Test message", Text: "This is a test. Alerts reach this destination.\n\n"}); err != nil {
+			confirmed, err := target.SendTest(ctx, d.target, m)
+			results[i] = adminv2.AlertDelivery{Destination: d.name, Confirmed: confirmed}
+			if err != nil {
 				results[i].Error = err.Error()
 			}
 		})
@@ -216,6 +224,7 @@ func (s *Sender) Run(ctx context.Context, from Source) error {
 func (s *Sender) report(ctx context.Context, d *destination, from Source, state *stateFile) error {
 	defer close(state.updates)
 	t := newTracker(s.delay, state.load(), time.Now())
+	state.save(t.saved()) // reserves the file's space
 	interval := min(s.delay/4, maxCheckInterval)
 	due := func() (changes, bool) {
 		t.observe(slices.DeleteFunc(from.Problems(), func(p adminv2.Problem) bool {
@@ -242,6 +251,8 @@ func (s *Sender) report(ctx context.Context, d *destination, from Source, state 
 
 		var err error
 		if sends = sends || slices.ContainsFunc(c.ended, func(i *incident) bool { return i.sentHere }); sends {
+			t.attempt(c)
+			state.save(t.saved())
 			err = d.send(ctx, describe(c))
 		}
 
@@ -252,7 +263,8 @@ func (s *Sender) report(ctx context.Context, d *destination, from Source, state 
 		}
 
 		backoff.Reset()
-		state.save(t.commit(c, sends, time.Now()))
+		t.commit(c, sends, time.Now())
+		state.save(t.saved())
 		return nil
 	})
 }

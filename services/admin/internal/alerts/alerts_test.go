@@ -181,6 +181,24 @@ func TestRestartRepeatsNothing(t *testing.T) {
 	})
 }
 
+// A restart passes the lease to a process that may never have seen the problem.
+func TestAnnouncedProblemIsResolvedAfterARestart(t *testing.T) {
+	for _, answerLost := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := t.TempDir()
+			p := start(t, dir)
+			p.rejected.Store(answerLost)
+			p.during(2*time.Minute, noQuorum)
+			p.stop()
+
+			p = start(t, dir)
+			p.standby.Store(true)
+			p.during(time.Hour)
+			p.want(t, "Resolved: no-quorum")
+		})
+	}
+}
+
 func TestInvalidSettingsRevealNoSecret(t *testing.T) {
 	for address, want := range map[string]string{
 		"secret":                                  "not a URL",

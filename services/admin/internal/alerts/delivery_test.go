@@ -77,3 +77,45 @@ func TestEachRecipientHasItsOwnState(t *testing.T) {
 		t.Errorf("got the states %v and the leases %v, want three states and the lease of the first", states, s.IDs())
 	}
 }
+
+func TestOnlyTheDocumentedAnswerConfirmsADelivery(t *testing.T) {
+	const mattermost = "/hooks/abcdefghijklmnopqrstuvwxyz"
+	for _, c := range []struct {
+		scheme, path string
+		status       int
+		body, want   string
+	}{
+		{"ntfy+", "/topic", 200, `{"id":"a1","event":"message"}`, "delivered"},
+		{"ntfy+", "/topic", 200, "", "failed"},
+		{"", "/message?token=t", 200, `{"id":25,"appid":5}`, "delivered"},
+		{"", "/message?token=t", 200, "{}", "failed"},
+		{"", "/notify/key", 200, "", "delivered"},
+		{"", "/notify/key", 204, "", "failed"},
+		{"", "/notify/key", 200, "<!DOCTYPE html>", "failed"},
+		{"", "/api/webhooks/1/token", 200, `{"id":"1"}`, "delivered"},
+		{"", "/services/T1/B1/token", 200, "ok", "delivered"},
+		{"", mattermost, 200, "ok", "delivered"},
+		{"", mattermost, 202, "", "failed"},
+		{"", "/hook", 204, "", "accepted"},
+		{"", "/hook", 200, "<html>Sign in", "failed"},
+	} {
+		receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			var body struct{ Priority int }
+			if err := json.NewDecoder(r.Body).Decode(&body); err != nil && c.scheme == "" {
+				t.Errorf("%s: %v", c.path, err)
+			}
+			if (body.Priority >= 4) != (r.URL.Path == "/message") || r.URL.Query().Has("wait") != strings.Contains(c.path, "webhooks") {
+				t.Errorf("%s has priority %d: want a priority only for Gotify, and wait only for Discord", r.URL, body.Priority)
+			}
+			w.WriteHeader(c.status)
+			io.WriteString(w, c.body)
+		}))
+		s := require.Value(New(Config{URL: c.scheme + receiver.URL + c.path, Delay: time.Minute}))(t)
+		result := require.Value(s.Test(t.Context()))(t)[0]
+		receiver.Close()
+
+		if result.Confirmed != (c.want == "delivered") || (result.Error != "") != (c.want == "failed") {
+			t.Errorf("%s answers %d %s: got %+v, want %s", c.path, c.status, c.body, result, c.want)
+		}
+	}
+}

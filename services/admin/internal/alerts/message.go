@@ -72,8 +72,16 @@ func describe(c changes) payload {
 	return p
 }
 
-// send names the sender in a message, and delivers it.
 func (d *destination) send(ctx context.Context, p payload) error {
+	m, err := p.message()
+	if err != nil {
+		return err
+	}
+	return d.deliver(ctx, m)
+}
+
+// message names the sender, and encodes the payload.
+func (p payload) message() (target.Message, error) {
 	p.Host, _ = os.Hostname() // an alert without the host name is still useful
 	p.Title = "[Hangar on " + p.Host + "] " + p.Title
 	p.Time = time.Now().UTC()
@@ -85,9 +93,9 @@ func (d *destination) send(ctx context.Context, p payload) error {
 	p.Content = target.Shorten(p.Title+"\n"+text, maxDiscordBytes)
 	body, err := json.Marshal(p)
 	if err != nil {
-		return err
+		return target.Message{}, err
 	}
 
 	urgent := slices.ContainsFunc(p.Began, func(p adminv2.Problem) bool { return p.Severity == adminv2.SeverityCritical })
-	return d.deliver(ctx, target.Message{Body: body, Title: p.Title, Text: text, Urgent: urgent})
+	return target.Message{Body: body, Title: p.Title, Text: text, Urgent: urgent}, nil
 }

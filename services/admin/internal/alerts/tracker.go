@@ -30,7 +30,7 @@ type incident struct {
 	lasted time.Duration
 	// reported is the number of findings in the last message; 0 if the problem is unreported.
 	reported int
-	// sentHere is true if this process sent that message.
+	// sentHere is true if this process has sent a message about the problem, or has tried to.
 	sentHere bool
 	// ends counts how often the problem has ended.
 	ends int
@@ -47,11 +47,13 @@ type tracker struct {
 }
 
 // newTracker starts with the problems that were reported before a restart.
-func newTracker(delay time.Duration, reported []adminv2.Problem, now time.Time) *tracker {
+func newTracker(delay time.Duration, reported []savedIncident, now time.Time) *tracker {
 	t := &tracker{delay: delay, limiter: rate.NewLimiter(rate.Every(messageSpacing*delay), messageBurst)}
 	for _, p := range reported {
-		i := &incident{Problem: p, lastSeen: now, lasted: delay}
-		i.reported = i.findings()
+		i := &incident{Problem: p.Problem, lastSeen: now, lasted: delay, sentHere: p.SentHere}
+		if !p.Unacknowledged {
+			i.reported = i.findings()
+		}
 		t.incidents = append(t.incidents, i)
 	}
 	return t
@@ -119,12 +121,21 @@ func (t *tracker) due(now time.Time) (c changes, ok bool) {
 	return c, urgent || ok && t.limiter.TokensAt(now) >= 1
 }
 
-// commit marks changes as reported, and returns the reported problems that have not ended.
-func (t *tracker) commit(c changes, sentHere bool, now time.Time) (reported []adminv2.Problem) {
+// attempt precedes the sending of changes. The message may arrive although this process never learns
+// of it, so its problems are owed an end from now on.
+func (t *tracker) attempt(c changes) {
+	for _, i := range c.began {
+		i.sentHere = true
+		i.lasted = max(i.lasted, t.delay)
+	}
+}
+
+// commit marks changes as reported.
+func (t *tracker) commit(c changes, sentHere bool, now time.Time) {
 	t.limiter.AllowN(now, 1)
 	for _, i := range c.began {
 		i.reported = i.findings()
-		i.sentHere = sentHere
+		i.sentHere = i.sentHere || sentHere
 	}
 
 	for _, i := range c.ended {
@@ -133,11 +144,14 @@ func (t *tracker) commit(c changes, sentHere bool, now time.Time) (reported []ad
 		i.sentHere = false
 		i.ends = i.ends + 1
 	}
+}
 
+// saved returns the problems whose end must be reported, even after a restart.
+func (t *tracker) saved() (all []savedIncident) {
 	for _, i := range t.incidents {
-		if i.reported > 0 {
-			reported = append(reported, i.Problem)
+		if i.reported > 0 || i.sentHere {
+			all = append(all, savedIncident{Problem: i.Problem, SentHere: i.sentHere, Unacknowledged: i.reported == 0})
 		}
 	}
-	return reported
+	return all
 }

@@ -32,7 +32,11 @@ hangar health lists the current problems.`,
 
 			err = c.Print(cmd, results, func(p *terminal.Page) {
 				for _, r := range results {
-					p.Line(r.Destination, ": ", cmp.Or(r.Error, "delivered"))
+					outcome := "accepted, without a confirmation: check that it has arrived"
+					if r.Confirmed {
+						outcome = "delivered"
+					}
+					p.Line(r.Destination, ": ", cmp.Or(r.Error, outcome))
 				}
 			})
 

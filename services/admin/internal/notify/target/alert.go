@@ -1,7 +1,9 @@
 package target
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"mime"
 	"net/http"
 	"strings"
@@ -45,7 +47,33 @@ func ParseHeartbeat(text string) (Target, error) {
 }
 
 func newAlertWebhook(a *address) (Target, error) {
-	return newHTTP(a, http.MethodPost, encodeJSON, a.checkWithReason)
+	s := serviceAt(a.Path)
+	encode := encodeJSON
+	switch {
+	case s == gotify:
+		encode = encodeGotify
+	case s == discord && !a.Query().Has("wait"): // otherwise Discord answers before it has saved the message
+		a.RawQuery = strings.TrimPrefix(a.RawQuery+"&wait=true", "&")
+	}
+	return newService(a, s, encode)
+}
+
+func newService(a *address, s *service, encode encoder) (Target, error) {
+	t, err := newHTTP(a, http.MethodPost, encode, a.checkWithReason)
+	if w, ok := t.(*webhook); ok {
+		w.service = s
+	}
+	return t, err
+}
+
+// encodeGotify adds a priority to the JSON object: Gotify's app makes a sound from 4 on, and shows a
+// pop-up from 8 on. Other services do not get the field, because Mattermost expects an object in it.
+func encodeGotify(m Message, h http.Header) []byte {
+	priority := 5
+	if m.Urgent {
+		priority = 8
+	}
+	return fmt.Appendf(nil, `{"priority":%d,%s`, priority, bytes.TrimPrefix(encodeJSON(m, h), []byte("{")))
 }
 
 func newHeartbeat(a *address) (Target, error) {
@@ -61,7 +89,7 @@ func newNtfy(a *address) (Target, error) {
 	if a.tls == nil {
 		a.Scheme = "http"
 	}
-	return newHTTP(a, http.MethodPost, encodeNtfy, a.checkWithReason)
+	return newService(a, ntfy, encodeNtfy)
 }
 
 // MaxChatBytes is below the size at which ntfy turns a message into an attachment, and Telegram

@@ -28,6 +28,8 @@ type webhook struct {
 	signingKey []byte
 	batch      int
 	client     *http.Client
+	// service is nil unless the receiver of alerts is a known one.
+	service *service
 }
 
 // encoder returns the request body for a message, and sets the headers that describe it.
@@ -86,11 +88,17 @@ func (w *webhook) sign(h http.Header, body []byte, now time.Time) {
 
 // Send implements Target.
 func (w *webhook) Send(ctx context.Context, m Message) error {
+	_, _, err := w.exchange(ctx, m)
+	return err
+}
+
+// exchange sends a message, and returns the checked response.
+func (w *webhook) exchange(ctx context.Context, m Message) (status int, answer []byte, err error) {
 	header := http.Header{}
 	body := w.encode(m, header)
 	r, err := http.NewRequestWithContext(ctx, w.method, w.address, bytes.NewReader(body))
 	if err != nil {
-		return errors.New("the address is not a URL")
+		return 0, nil, errors.New("the address is not a URL")
 	}
 
 	r.Header = header
@@ -107,14 +115,14 @@ func (w *webhook) Send(ctx context.Context, m Message) error {
 		err = about.Err // omit the URL, which may contain secrets
 	}
 	if err != nil {
-		return err
+		return 0, nil, err
 	}
 	defer resp.Body.Close()
 
 	// The status still counts if the body breaks off: the receiver has the message by then.
 	const most = 64 << 10
-	answer, _ := io.ReadAll(io.LimitReader(resp.Body, most))
-	return w.check(resp, answer)
+	answer, _ = io.ReadAll(io.LimitReader(resp.Body, most))
+	return resp.StatusCode, answer, w.check(resp, answer)
 }
 
 // Close implements Target.
