@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/internal/datadir"
 )
 
 // ControlAt says where control state lives: in the directory of a stopped
@@ -30,7 +31,8 @@ HANGAR_NATS_USER and HANGAR_NATS_PASSWORD_FILE.`,
 		Example: "  hangar control export --nats nats://10.0.0.1:4222 backup.control\n  hangar --data /var/lib/hangar control export backup.control",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			at.Dir = c.Dir()
-			if err := s.ControlExport(cmd.Context(), at, args[0]); err != nil {
+			export := func() error { return s.ControlExport(cmd.Context(), at, args[0]) }
+			if err := datadir.KeepOwner(at.Dir, export); err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "The control state is in %s. The file holds the secrets of all keys.\n", args[0])
@@ -58,7 +60,11 @@ hosts is left.`,
 				}
 			}
 			at.Dir = c.Dir()
-			source, err := s.ControlRestore(cmd.Context(), at, args, force, cmd.ErrOrStderr())
+			var source string
+			err := datadir.KeepOwner(at.Dir, func() (err error) {
+				source, err = s.ControlRestore(cmd.Context(), at, args, force, cmd.ErrOrStderr())
+				return err
+			})
 			if err != nil {
 				return err
 			}

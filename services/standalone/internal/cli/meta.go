@@ -8,6 +8,7 @@ import (
 
 	"hangar.example/hangar.git/services/internal/cli/clustercmd"
 	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/internal/datadir"
 )
 
 func metaCommand(c *command.CLI, s Servers) *cobra.Command {
@@ -39,7 +40,7 @@ that hangar restore can fill it from a backup.`,
 		Example: "  hangar meta restore --from /backup/20260102T150405.000Z --to /var/lib/hangar/meta",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if empty != "" && to != "" {
-				if err := s.MetaRestoreEmpty(empty, to); err != nil {
+				if err := datadir.KeepOwner(to, func() error { return s.MetaRestoreEmpty(empty, to) }); err != nil {
 					return err
 				}
 				fmt.Fprintf(cmd.OutOrStdout(), "%s is metadata node %s, with no objects: start it, then run hangar restore immediately.\n", to, empty)
@@ -48,7 +49,11 @@ that hangar restore can fill it from a backup.`,
 			if from == "" || to == "" {
 				return command.UsageError(errors.New("specify the snapshot and the destination: hangar meta restore --from SNAPSHOT --to DIR"))
 			}
-			node, err := s.MetaRestore(from, to, lastCopy)
+			var node string
+			err := datadir.KeepOwner(to, func() (err error) {
+				node, err = s.MetaRestore(from, to, lastCopy)
+				return err
+			})
 			if err != nil {
 				return err
 			}

@@ -294,6 +294,15 @@ func (m *maker) write(name string, content []byte) error {
 
 // own gives a file of a process to its user.
 func (m *maker) own(path string) error {
+	if folder := filepath.Dir(path); m.Owner < 0 && os.Geteuid() == 0 && folder != filepath.Clean(m.Dir) {
+		info, err := os.Stat(folder) // an earlier run has given it to the process's user
+		if err != nil {
+			return err
+		}
+		if uid, gid, _ := osfile.Owner(info); uid != 0 {
+			return os.Lchown(path, uid, gid)
+		}
+	}
 	if m.Owner < 0 || m.Owner == os.Getuid() {
 		return nil
 	}

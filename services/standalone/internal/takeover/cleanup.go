@@ -21,6 +21,7 @@ import (
 
 	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/internal/importer/diskstore"
 	"hangar.example/hangar.git/services/internal/importer/migrate"
 	"hangar.example/hangar.git/services/internal/importer/miniodisks"
@@ -287,7 +288,7 @@ func (c *Cleanup) Remove(ctx context.Context) (kept []string, err error) {
 	}
 
 	c.state.Phase, c.state.LastRun = phaseRemoving, c.lastRun
-	if err := c.state.write(c.store); err != nil {
+	if err := c.saveState(); err != nil {
 		return nil, err
 	}
 	if c.drives != nil {
@@ -304,7 +305,7 @@ func (c *Cleanup) Remove(ctx context.Context) (kept []string, err error) {
 		}
 	}
 	c.state.Phase = phaseRemoved
-	return kept, c.state.write(c.store)
+	return kept, c.saveState()
 }
 
 func (c *Cleanup) removeBuckets(ctx context.Context) (kept []string, err error) {
@@ -342,4 +343,9 @@ func removeEmptyFolders(dir string) error {
 		return nil
 	}
 	return err
+}
+
+// saveState writes the state file, which the server must be able to read after a cleanup by root.
+func (c *Cleanup) saveState() error {
+	return datadir.KeepOwner(c.store, func() error { return c.state.write(c.store) })
 }
