@@ -25,4 +25,17 @@ func walkBackupSchedule(do doing) {
 	change := m{"revision": do(200, "GetBackupSchedule", "", nil).json["revision"], "holder": "barn"}
 	do(200, "UpdateBackupSchedule", "", change)
 	do(409, "UpdateBackupSchedule", "", change)
+
+	declaration := m{"location": "/mnt/usb", "everySeconds": 86400}
+	do(200, "DeclareBackupDestination", "", declaration)
+	do(400, "DeclareBackupDestination", "", m{"location": "/mnt/usb", "everySeconds": 1})
+	do(404, "DeclareBackupDestination", "", m{"location": "/mnt/other", "everySeconds": 86400})
+
+	request := m{"id": do(200, "GetBackupStatus", "", nil).json["destinations"].([]any)[0].(m)["id"]}
+	do(404, "StartBackup", "", request)
+	settings := m{"location": "/mnt/usb", "everySeconds": 86400, "at": "03:00", "keepSeconds": 86400}
+	do(200, "PollBackups", "", m{"process": "a", "host": "barn", "destinations": []m{settings}})
+	do(200, "StartBackup", "", request)
+	do(409, "DeclareBackupDestination", "", declaration)
+	do(200, "GetBackupStatus", "", nil)
 }

@@ -54,7 +54,7 @@ func TestScheduledBackups(t *testing.T) {
 		settings = append(settings, "HANGAR_TEST_CLOCK_OFFSET=29h")
 		s.restart(settings[2])
 		await("an overdue backup", func() error {
-			if out, _ := s.try("status"); !strings.Contains(out, "no process with HANGAR_BACKUP_TO") {
+			if out, _ := s.try("status"); !strings.Contains(out, "has not run on") {
 				return errors.New(out)
 			}
 			return nil

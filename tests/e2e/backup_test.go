@@ -309,3 +309,18 @@ func undelete(ctx context.Context, t *testing.T, s *harness.Server, c *s3.Client
 	first["later"] = want["later"] // written after that backup, and not deleted by the restore
 	sameObjects(t, "the first backup", everything(ctx, t, c, harness.Bucket), first)
 }
+
+func TestBucketRestoreNamesTheItemsThatItLeavesOut(t *testing.T) {
+	t.Parallel()
+	s, disk := harness.Start(t), t.TempDir()
+	s.Hangar("k2v", "insert", harness.Bucket, "inbox", "mail", "good")
+	s.Hangar("backup", disk, "--new")
+	hangarOn(t, s, 0, "restore", disk, "--bucket", harness.Bucket, "--overwrite")
+
+	s.Hangar("k2v", "insert", harness.Bucket, "inbox", "mail", "ruined", "--replace")
+	for flag, exit := range map[string]int{"--overwrite": 6, "--overwrite=false": 0} {
+		if out := hangarOn(t, s, exit, "restore", disk, "--bucket", harness.Bucket, flag); !strings.Contains(out, "1 of the K2V items not restored") {
+			t.Errorf("%s: want the item to be reported, got:\n%s", flag, out)
+		}
+	}
+}

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -187,11 +186,6 @@ func TestConsoleShowsBackupsAndFreeSpace(t *testing.T) {
 	p.shows("The last backup failed")
 	p.shows("The last complete backup ended")
 	p.checkWidths("failed-backup")
-
-	old := time.Now().AddDate(0, 0, -9).Format(time.RFC3339)
-	if tone := p.script(`return (await import('/console/backup.js')).describe({ last: { result: 'complete', ended: '` + old + `' } })[0]`); tone != `"warn"` {
-		t.Errorf("a backup of nine days ago is shown as %s", tone)
-	}
 
 	// Other tests fill the same disk, so the figures of two pages cannot be compared for equality.
 	p.script(`location.hash = '#/layout'`)

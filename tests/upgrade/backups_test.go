@@ -2,12 +2,15 @@ package upgrade
 
 import (
 	"crypto/rand"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
@@ -117,4 +120,69 @@ func TestPreviousReleaseRestoresABackupMadeForIt(t *testing.T) {
 	s.location = t.TempDir()
 	s.Hangar("backup", s.location, "--new", "--for-release", "1.2")
 	s.expectRestore(old, s.objects)
+}
+
+func (s *backedUpStore) backupStatus() (status adminv2.BackupStatus) {
+	s.AdminCall(http.MethodGet, "/v2/GetBackupStatus", nil, &status)
+	return status
+}
+
+// TestRollBackLater follows the section of that name in docs/guide/upgrade.md.
+func TestRollBackLater(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	for release, commit := range map[string]string{"1.1": release11, "1.2": previous} {
+		t.Run(release, func(t *testing.T) {
+			old := filepath.Join(released(t, commit), "hangar")
+			s := newBackedUpStore(t, old)
+			settings := append(harness.DefaultKeyEnv(), "HANGAR_BACKUP_TO="+s.location)
+			s.Hangar("k2v", "insert", harness.Bucket, "p", "s", "before")
+
+			s.restart(harness.Bin(t, "hangar"), settings...)
+			s.awaitLevel(feature.Newest, 0)
+			s.put("f", 100_000)
+			require.Value(harness.SDK(s.S3).DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: new(harness.Bucket), Key: new("a")}))(t)
+			delete(s.objects, "a")
+			s.Hangar("k2v", "insert", harness.Bucket, "p", "s", "after", "--replace")
+			s.Hangar("backup", s.location)
+
+			carried := t.TempDir()
+			s.Hangar("backup", carried, "--new", "--for-release", release)
+			s.Stop()
+			for _, dir := range []string{s.Dir, s.location} {
+				require.NoError(t, os.Rename(dir, dir+".new"))
+			}
+			s.restart(old, settings...)
+			s.Hangar("restore", carried)
+			require.NoError(t, os.Mkdir(s.location, 0o700))
+
+			listed := require.Value(harness.SDK(s.S3).ListObjectsV2(t.Context(), &s3.ListObjectsV2Input{Bucket: new(harness.Bucket)}))(t)
+			item := s.Hangar("k2v", "get", harness.Bucket, "p", "s", "--raw")
+			if len(listed.Contents) != len(s.objects) || item != "after" {
+				t.Errorf("got %d objects and the item %q, want %d and its new value", len(listed.Contents), item, len(s.objects))
+			}
+
+			s.restart(old, settings...)
+			require.Until(t, "the daily backup is complete", func() bool { return s.backupStatus().LastComplete != nil })
+			s.Hangar("backup", s.location, "--prune-only")
+			s.Hangar("health", "--strict")
+			s.expectRestore(old, s.objects)
+		})
+	}
+}
+
+func TestWatchedDestinationsStayWatched(t *testing.T) {
+	t.Parallel()
+	s := newBackedUpStore(t, filepath.Join(released(t, previous), "hangar"))
+	s.Hangar("backup", s.location)
+	single := t.TempDir()
+	s.Hangar("backup", single, "--new")
+
+	s.restart(harness.Bin(t, "hangar"))
+	s.Hangar("backup", single)
+	for _, d := range s.backupStatus().Destinations {
+		if watched := !d.Deadline.IsZero(); watched != (d.Location == s.location) {
+			t.Errorf("%s has the deadline %v, want one only for %s", d.Location, d.Deadline, s.location)
+		}
+	}
 }

@@ -77,13 +77,13 @@ func (t *backupRun) loadVerification(ctx context.Context) error {
 // beginsCycle reports whether a new cycle of verification is due.
 func (t *backupRun) beginsCycle() bool {
 	budget := t.options.Budget
-	return budget != Budget{} && t.verified.Next == 0 && t.options.Now().Sub(t.verified.Began).Abs() >= budget.cycle()
+	return budget != Budget{} && t.verified.Next == 0 && t.now().Sub(t.verified.Began).Abs() >= budget.cycle()
 }
 
 // verifyWithinBudget continues the cycle of verification. A provider's download cap only pauses it.
 func (t *backupRun) verifyWithinBudget(ctx context.Context) error {
 	if t.beginsCycle() {
-		t.verified.Began = t.options.Now().UTC()
+		t.verified.Began = t.now().UTC()
 	} else if t.verified.Next == 0 {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (t *backupRun) verifyWithinBudget(ctx context.Context) error {
 	finished, err := t.verifyInOrder(ctx, names)
 	if finished && last {
 		t.verified.Next = 0
-		t.verified.Completed = t.options.Now().UTC()
+		t.verified.Completed = t.now().UTC()
 	} else if t.verified.Next == 0 {
 		t.verified.Next = 1 // the cycle has begun, although no file could be read
 	}

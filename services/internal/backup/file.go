@@ -86,6 +86,8 @@ type Backup struct {
 	// Confirmed is the time that the store's clocks had confirmed, or the zero time if they were in doubt.
 	// It is nil in the backups of releases up to 1.1.
 	Confirmed *time.Time `json:"confirmed,omitempty"`
+	// DateInDoubt means that the store's clock had made a jump that nobody had confirmed.
+	DateInDoubt bool `json:"dateInDoubt,omitempty"`
 	// Damage says why the index cannot be read. It is never stored.
 	Damage string `json:"damage,omitempty"`
 	// Objects counts current objects, and Versions counts noncurrent versions and delete markers.

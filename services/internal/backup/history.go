@@ -9,6 +9,7 @@ import (
 	"unique"
 
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/internal/simtime"
 )
 
 // history holds the indexes of a repository, without their control state.
@@ -132,6 +133,8 @@ func (h *history) choose(p Repository, o RestoreOptions, cluster string, log *le
 			return nil, fmt.Errorf("%s in %s cannot be read: %w; see --list for others", x, p, x.err)
 		case x.err != nil:
 			log.Record(newerUnread, failure(x.String(), x.err))
+		case !o.AsOf.IsZero() && h.misdated(x, simtime.Now()):
+			log.Record(newerMisdated, ledger.Item{Name: x.String()})
 		case i > 0 && x.precedesRollback(candidates): // a lower number is newer
 		case !x.regular() && x.Cluster == cluster && i > 0:
 			log.Record(newerPartial, ledger.Item{Name: x.String()})
@@ -146,7 +149,7 @@ func (h *history) choose(p Repository, o RestoreOptions, cluster string, log *le
 	case o.Number != 0:
 		return nil, fmt.Errorf("%s holds no backup %d: see --list", p, o.Number)
 	}
-	return nil, fmt.Errorf("%s holds no backup from before %s: see --list", p, o.AsOf.Format(time.DateTime))
+	return nil, fmt.Errorf("%s holds no backup from before %s with a reliable date: see --list, and choose one with --backup NUMBER", p, o.AsOf.Format(time.DateTime))
 }
 
 // All returns summaries of the backups in a repository, oldest first, including the damaged ones.

@@ -73,6 +73,14 @@ func enclosingDataDir(dir string) string {
 	}
 }
 
+// explainOwner adds the remedy to an error that a directory or a file of another user has caused.
+func explainOwner(dir string, err error) error {
+	if dir == "" || os.Geteuid() <= 0 || !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	return fmt.Errorf("%w; the directory must exist, and belong to the server's user: as root, run chown -R %d:%d %s", err, os.Geteuid(), os.Getegid(), quoted(dir))
+}
+
 // explainSandbox adds the remedy to an error that the sandbox of the systemd unit may have caused.
 func explainSandbox(dir string, err error) error {
 	below := func(parents ...string) bool {

@@ -24,7 +24,7 @@ func (t *backupRun) predecessor(ctx context.Context, store adminapi.ControlRecor
 	if err != nil {
 		return nil, err
 	}
-	if source != nil && !t.options.Scheduled {
+	if source != nil && (!t.options.Scheduled || t.options.TakeOver) {
 		if source.legacy() {
 			t.log.Record(inherited, ledger.Item{Name: source.String(), Detail: fmt.Sprint("once you know that all its data was restored, delete it with --forget ", source.Number)})
 		}
@@ -38,7 +38,7 @@ func (t *backupRun) predecessor(ctx context.Context, store adminapi.ControlRecor
 	location := quoted(t.repository.String())
 	advice := "restore them with hangar restore " + location + ", choose another location, or pass --new to keep the backups of both stores there"
 	if source != nil {
-		advice = "this store was restored from them. If it replaces that store permanently, run hangar backup " + location + " once, as the server's user and with its --keep and --key-file. In a drill, unset HANGAR_BACKUP_TO"
+		advice = "this store was restored from them. If it replaces that store permanently, run hangar backup " + location + " once on the server. In a drill, remove the destination from the settings"
 	} else if slices.ContainsFunc(t.backups, func(x *index) bool { return x.Cluster == store.Cluster }) {
 		advice = "it has taken them over from this store. If it was a drill, find its backups with hangar restore " + location + " --list, and delete them with --forget. Or pass --new to keep the backups of both stores there"
 	}

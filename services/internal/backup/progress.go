@@ -60,10 +60,13 @@ func (c *counters) count(rows ...adminapi.Row) error {
 	return nil
 }
 
-// describeRow returns the name under which a report lists an object or a noncurrent version.
+// describeRow returns the name under which a report lists an object, a noncurrent version or a K2V item.
 func describeRow(r *adminapi.Row) string {
 	if len(r.Sub) == 0 {
 		return string(r.Key)
+	}
+	if metaapi.Table(r.Table) == metaapi.Items {
+		return string(r.Key) + " (sort key " + string(r.Sub) + ")"
 	}
 	return string(r.Key) + " (version " + string(r.Sub) + ")"
 }

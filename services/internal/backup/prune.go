@@ -70,12 +70,10 @@ func backdated(began []time.Time, i int, now time.Time) bool {
 // expired returns the backups of a lineage to prune. The newest backup that lacks no object is kept.
 func (s *session) expired(lineage int, keep time.Duration, confirmed time.Time) (drop []*index) {
 	var regular []*index
-	var began []time.Time
 	var lastComplete *index
 	for _, x := range s.backups {
 		if x.regular() && x.Lineage == lineage {
 			regular = append(regular, x)
-			began = append(began, x.Began)
 			if len(x.Unreadable) == 0 {
 				lastComplete = x
 			}
@@ -83,7 +81,7 @@ func (s *session) expired(lineage int, keep time.Duration, confirmed time.Time) 
 	}
 
 	newest := 0
-	for _, i := range expiredBackups(began, keep, confirmed) {
+	for _, i := range expiredBackups(startTimes(regular), keep, confirmed) {
 		if regular[i] != lastComplete && !regular[i].endsLegacyStore(regular[i+1]) {
 			drop = append(drop, regular[i])
 			newest = max(newest, regular[i].Number)

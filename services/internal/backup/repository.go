@@ -118,7 +118,11 @@ func (f *folder) Write(_ context.Context, name string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if _, err := file.Write(data); err != nil {
+	err = f.keepOwner(filepath.Join(filepath.Dir(name), filepath.Base(file.Name())))
+	if err == nil {
+		_, err = file.Write(data)
+	}
+	if err != nil {
 		file.Discard()
 		return err
 	}
@@ -230,6 +234,10 @@ func (f *folder) Sync(context.Context) error {
 func (f *folder) Lock() (release func(), err error) {
 	file, err := os.OpenFile(f.path("lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
+		return nil, err
+	}
+	if err := f.keepOwner("lock"); err != nil {
+		file.Close()
 		return nil, err
 	}
 

@@ -65,6 +65,8 @@ type Restored struct {
 	Deleted []string
 	// Set lists the buckets and access keys with settings that still differ from the backup.
 	Set []Differing
+	// OtherStore means that another cluster made the backup.
+	OtherStore bool `json:"-"`
 }
 
 // Differing names a bucket or an access key, and the fields in which it differs from the backup. If
@@ -126,7 +128,9 @@ func Restore(ctx context.Context, from Repository, to Store, o RestoreOptions) (
 	stop := report(reportEvery, o.Progress, r.progress)
 	err = r.run(ctx)
 	stop()
-	return r.result(), err
+	out = r.result()
+	out.OtherStore = r.backup.Cluster != store.Cluster
+	return out, err
 }
 
 func (r *restoreRun) run(ctx context.Context) error {
@@ -289,7 +293,7 @@ func (r *restoreRun) result() Restored {
 		Backup: r.backup.Summary(), Progress: r.progress(), Ledger: l, Written: r.written.Load(), Mended: l.Of(rowRepaired).Count,
 		Unversioned: l.Of(rowUnversioned).Count, Deleted: append([]string{}, r.deleted...), Set: r.differing,
 	}
-	out.Kept, out.KeptCount = keys(rowChanged, rowNotReplaced, rowUnreadable)
+	out.Kept, out.KeptCount = keys(rowChanged, itemChanged, rowNotReplaced, rowUnreadable)
 	out.Unreadable, _ = keys(rowUnreadable)
 	out.Spoiled, _ = keys(rowDamaged)
 	for _, item := range l.Of(keyMissing).Items {

@@ -81,17 +81,42 @@ func (r *restoreRun) file(ctx context.Context, bucket object.BucketID, versioned
 	if err := r.restoreVersions(ctx, objects); err != nil {
 		return err
 	}
+	if r.options.Bucket != "" {
+		return r.compareItems(ctx, items)
+	}
 	return r.write(ctx, items...)
 }
 
-// wanted reports whether a row is selected for the restore. K2V items are restored only with the
-// whole store, because the causality tokens of clients rely on an item never reverting to an older
-// state.
+// wanted reports whether a row is selected for the restore. A prefix selects only objects.
 func (r *restoreRun) wanted(row *adminapi.Row) bool {
-	if r.options.Bucket == "" {
+	if r.options.Prefix == "" {
 		return true
 	}
 	return metaapi.Table(row.Table) == metaapi.Objects && strings.HasPrefix(string(row.Key), r.options.Prefix)
+}
+
+// compareItems records the K2V items that differ from the backup. They are restored only with the whole
+// store, because the causality tokens of clients rely on an item never reverting to an older state.
+func (r *restoreRun) compareItems(ctx context.Context, items []*pendingRow) error {
+	var names []adminapi.RowName
+	for _, item := range items {
+		names = append(names, item.RowName)
+	}
+	current, err := r.to.rows(ctx, names)
+	if err != nil {
+		return err
+	}
+
+	outcome := itemLeftOut
+	if r.options.Overwrite {
+		outcome = itemNotReplaced
+	}
+	for i, item := range items {
+		if current[i] == nil || string(current[i].Head) != string(item.Head) {
+			r.log.Record(outcome, ledger.Item{Name: r.names.row(&item.Row)})
+		}
+	}
+	return nil
 }
 
 // restoreVersions restores the rows of object versions, in the given order.
@@ -206,6 +231,8 @@ func (r *restoreRun) recordOutcome(ctx context.Context, row *pendingRow, answer 
 		outcome = rowUnversioned
 	case !readable:
 		outcome = rowUnreadable
+	case answer == adminapi.RowKept && metaapi.Table(row.Table) == metaapi.Items:
+		outcome = itemChanged
 	case answer == adminapi.RowKept && !r.options.Overwrite:
 		outcome = rowChanged
 	case row.match.MissingKey != "":

@@ -28,6 +28,11 @@ func (s Store) Record(ctx context.Context, r adminv2.BackupReport) error {
 	return err
 }
 
+// Status returns the store's records of all destinations.
+func (s Store) Status(ctx context.Context) (adminv2.BackupStatus, error) {
+	return call(ctx, s, adminclient.GetBackupStatus)
+}
+
 func (t *backupRun) newReport(result string) adminv2.BackupReport {
 	return adminv2.BackupReport{
 		Result: result, Destination: t.repository.String(),

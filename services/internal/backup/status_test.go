@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -60,7 +61,11 @@ func TestEachDestinationHasItsOwnProblems(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	s := startWith(t, model{"photos/a": large("a")})
-	unplugged := directory(t)
+	wantFailure(t, take(ctx, s.Store, directory(t), nightly), "holds no backups")
+	s.expectBackupProblems(t) // a mistyped destination
+
+	unplugged := s.firstBackup(t)
+	require.NoError(t, os.RemoveAll(unplugged.String()))
 	wantFailure(t, take(ctx, s.Store, unplugged, nightly), "holds no backups")
 	p := s.firstBackup(t)
 	s.expectBackupProblems(t, "backup-failed")
@@ -89,7 +94,7 @@ func TestFullStoreIsBackedUp(t *testing.T) {
 	p := directory(t)
 	r := autobackup.Runner{
 		Config: autobackup.Config{To: p.String(), Keep: time.Hour}, Self: "test", API: s.API,
-		Window: require.Value(work.ParseWindow("03:00"))(t), Log: slog.New(slog.DiscardHandler), Now: time.Now,
+		Window: require.Value(work.ParseWindow("03:00"))(t), Log: slog.New(slog.DiscardHandler),
 	}
 
 	ctx, stop := context.WithCancel(t.Context())

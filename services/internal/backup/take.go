@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"hangar.example/hangar.git/internal/ledger"
-	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -35,10 +34,10 @@ type Options struct {
 	Verify Share
 	// Budget limits the files that are read back after the backup. The next run continues behind them.
 	Budget Budget
-	// Scheduled marks a run of HANGAR_BACKUP_TO. It neither creates a directory nor takes over the backups
-	// of another store.
-	Scheduled bool
-	// Now is the clock that dates the backup; nil means the current time.
+	// Scheduled marks a run by a process that is configured with the destination. It creates a directory
+	// only with New, and continues the backups that the store was restored from only with TakeOver.
+	Scheduled, TakeOver bool
+	// Now is the clock that dates the backup; nil means the store's.
 	Now func() time.Time
 	// CurrentOnly leaves out noncurrent versions and delete markers.
 	CurrentOnly bool
@@ -66,6 +65,8 @@ type backupRun struct {
 	from    Store
 	options Options
 	names   *bucketNames
+	// now dates the backup. newBackup sets it.
+	now func() time.Time
 	// last is the backup that this one continues, or nil, and previous holds its row files.
 	last     *index
 	previous map[object.BucketID][]RowFile
@@ -96,9 +97,6 @@ type backupRun struct {
 // in the store. An error means that no backup was written; all other failures are in Taken.Ledger.
 func Take(ctx context.Context, from Store, to Repository, o Options) (out Taken, err error) {
 	o.CurrentOnly = o.CurrentOnly || o.Level != 0 && o.Level < feature.Identities
-	if o.Now == nil {
-		o.Now = simtime.Now
-	}
 	t := &backupRun{session: newSession(to), from: from, options: o, slots: semaphore.NewWeighted(parallelBlocks)}
 	t.pages = t.readPage
 	t.writesSummaries = true
@@ -119,7 +117,7 @@ func Take(ctx context.Context, from Store, to Repository, o Options) (out Taken,
 	} else if isFull(err) {
 		err = fmt.Errorf("%w; to free space, pass a shorter --keep, or delete backups with --forget NUMBER", err)
 	} else if o.Scheduled {
-		err = explainSandbox(directoryOf(to), err)
+		err = explainSandbox(directoryOf(to), explainOwner(directoryOf(to), err))
 	}
 
 	if err := from.Record(ctx, t.finalReport(err)); err != nil {
@@ -143,13 +141,15 @@ func (t *backupRun) readPage(ctx context.Context, l *list, page int) (*adminapi.
 
 // start runs the backup under the repository's lock.
 func (t *backupRun) start(ctx context.Context) error {
-	if t.options.Scheduled {
+	if t.options.Scheduled && !t.options.New {
 		// A new directory could end up on the disk below a mount point.
 		if dir := directoryOf(t.repository); dir != "" {
 			if _, err := os.Stat(dir); err != nil {
-				return fmt.Errorf("%w: mount the disk of HANGAR_BACKUP_TO; before the first backup, create the directory on it", err)
+				return fmt.Errorf("%w: mount the backup disk; before the first backup, create the directory on it", err)
 			}
 		}
+	}
+	if t.options.Scheduled && !t.options.TakeOver {
 		if err := t.refuseBeforeLocking(ctx); err != nil {
 			return err
 		}
@@ -230,7 +230,7 @@ func (t *backupRun) matchesCheckpoint() bool {
 
 // newBackup begins the index of the next backup, unless the repository is not one for this store.
 func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
-	b := &Backup{Number: 1, Began: t.options.Now().UTC()}
+	b := &Backup{Number: 1}
 	if len(t.backups) > 0 {
 		b.Number = t.backups[len(t.backups)-1].Number + 1
 	}
@@ -238,6 +238,9 @@ func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
 	if err != nil {
 		return nil, err
 	}
+	t.followStoreClock(store)
+	b.Began = t.now().UTC()
+	b.DateInDoubt = store.TimeInDoubt
 	b.Cluster, b.Region, b.Control = store.Cluster, store.Region, store.Records
 	t.storeLevel = store.FeatureLevel
 	b.noteRestores(store.Restores)
@@ -387,7 +390,7 @@ func (t *backupRun) finishIndex(ctx context.Context, b *Backup) error {
 
 	b.noteRestores(now.Restores)
 	lost := t.attempt.Report().Of(rowLost)
-	b.Ended = t.options.Now().UTC()
+	b.Ended = t.now().UTC()
 	b.Unreadable = lost.Names()
 	b.Omitted = lost.Count
 	b.Objects = t.objects.Load()

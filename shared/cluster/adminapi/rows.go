@@ -56,6 +56,10 @@ type (
 		// ConfirmedTime also accompanies the last page. It is the time by which backups may be pruned, or
 		// the zero time while the cluster's clocks are in doubt. Releases before 1.2 omit it.
 		ConfirmedTime *time.Time `json:"confirmedTime,omitempty"`
+		// Time, on the last page, is the guarded time that dates a backup. TimeInDoubt means that the clock
+		// has made a jump that nobody has confirmed. Releases before 1.3 omit both.
+		Time        time.Time `json:"time,omitzero"`
+		TimeInDoubt bool      `json:"timeInDoubt,omitempty"`
 		// FeatureLevel is the cluster's feature level, on the last page. Releases before 1.2 omit it.
 		FeatureLevel feature.Level `json:"featureLevel,omitempty"`
 	}

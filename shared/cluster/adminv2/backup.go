@@ -28,7 +28,7 @@ type BackupReport struct {
 type BackupDetails struct {
 	Location       string    `json:"location,omitempty" jsonschema:"the absolute path, or the s3:// URL with its server; the default is destination"`
 	Owner          string    `json:"owner,omitempty" jsonschema:"the cluster that the destination belongs to"`
-	Scheduled      bool      `json:"scheduled,omitempty" jsonschema:"whether HANGAR_BACKUP_TO started the run"`
+	Scheduled      bool      `json:"scheduled,omitempty" jsonschema:"whether a process that is configured with the destination made the run"`
 	Steps          int64     `json:"steps,omitempty" jsonschema:"a number that grows while a running backup advances; 0 at its start"`
 	Damaged        int64     `json:"damaged,omitempty" jsonschema:"files that the run found corrupt, unreadable or missing"`
 	VerifiedAll    bool      `json:"verifiedAll,omitempty" jsonschema:"whether the run has read every file back"`
@@ -50,6 +50,20 @@ type BackupDestination struct {
 	Running      *BackupRun `json:"running,omitempty" jsonschema:"the latest progress of a run that has not ended"`
 	Damaged      int64      `json:"damaged,omitempty" jsonschema:"damaged files found since the last verification of all files that found none"`
 	DamageFound  time.Time  `json:"damageFound,omitzero" jsonschema:"when the latest of them was found"`
+	Worked       bool       `json:"worked,omitempty" jsonschema:"whether a backup was ever written"`
+
+	// The fields below are not stored in the record.
+	Plan     *BackupPlan `json:"plan,omitempty" jsonschema:"absent unless the destination is configured or declared"`
+	Deadline time.Time   `json:"deadline,omitzero" jsonschema:"when the destination becomes overdue; absent if it cannot"`
+	InUse    bool        `json:"inUse,omitempty" jsonschema:"whether more backups are expected, or the last one is recent"`
+}
+
+// Runners returns the processes that are configured with the destination.
+func (d BackupDestination) Runners() []BackupRunner {
+	if d.Plan == nil {
+		return nil
+	}
+	return d.Plan.Runners
 }
 
 // BackupRun is a report with the time at which the cluster received it.
@@ -66,8 +80,8 @@ type BackupStatus struct {
 	Destinations []BackupDestination `json:"destinations,omitempty" jsonschema:"one record per destination, most recently used first"`
 }
 
-// BackupSchedule is the state that the processes with HANGAR_BACKUP_TO share. It contains no
-// instructions: each process takes the destination from its own settings.
+// BackupSchedule is the state that processes of releases 1.1 and 1.2 with HANGAR_BACKUP_TO share. It
+// contains no instructions: each process takes the destination from its own settings.
 type BackupSchedule struct {
 	Revision uint64    `json:"revision" jsonschema:"UpdateBackupSchedule fails with 409 unless this is the stored revision"`
 	Next     time.Time `json:"next,omitzero" jsonschema:"when the next backup is due; absent if none is scheduled"`

@@ -168,6 +168,7 @@ func TestLostQuorum(t *testing.T) {
 	record := func(result string) {
 		require.NoError(t, harness.AdminCall(admin, http.MethodPost, "/v2/RecordBackup", adminv2.BackupReport{Result: result, Destination: "disk"}, nil))
 	}
+	record(adminv2.BackupComplete)
 	record(adminv2.BackupFailed)
 	in.awaitOnce("Problem: [^;]*backup-failed")
 

@@ -1,5 +1,6 @@
 // Package backups is the server side of hangar backup and hangar restore. It exports and imports
-// rows and blocks in their stored form, and keeps a record of each destination.
+// rows and blocks in their stored form, keeps a record of each destination, and schedules the
+// backups of the configured ones.
 package backups
 
 import (
@@ -37,8 +38,13 @@ type Service struct {
 	Now   func() time.Time
 	// Confirm is as in versions.Store.
 	Confirm func(context.Context) (time.Time, error)
+	// Certain is Now, but fails while the clock is in doubt. If it is nil, Now is trusted.
+	Certain func() (time.Time, error)
+	// Requested has a capacity of 1, and wakes this process's runner after a request. It may be nil.
+	Requested chan struct{}
 
 	unsaved unsavedRuns
+	plans   unsavedPlans
 }
 
 // document is a metadata row that holds a T as JSON. A missing row stands for the zero T.

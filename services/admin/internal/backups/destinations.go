@@ -12,16 +12,31 @@ import (
 )
 
 const (
-	// maxDestinations bounds BackupStatus.Destinations.
+	// maxDestinations bounds the plans, and the records that have none.
 	maxDestinations = 32
 	// maxUnsavedRuns bounds the reports that wait in memory.
 	maxUnsavedRuns = 1024
 )
 
+// destinationID returns an id that metrics can show, because it does not reveal the location.
+func destinationID(location string) string {
+	sum := sha256.Sum256([]byte(location))
+	return hex.EncodeToString(sum[:4])
+}
+
+// hasWorked also recognizes the records of release 1.2, which lack the field Worked.
+func hasWorked(d adminv2.BackupDestination) bool {
+	return d.Worked || d.LastComplete != nil || d.Last != nil && d.Last.Result == adminv2.BackupPartial
+}
+
+// indexOf returns the index of a location's record, or -1.
+func indexOf(s *adminv2.BackupStatus, location string) int {
+	return slices.IndexFunc(s.Destinations, func(d adminv2.BackupDestination) bool { return d.Location == location })
+}
+
 // findDestination returns the index of the record that a report belongs to, or -1.
 func findDestination(s *adminv2.BackupStatus, r adminv2.BackupReport) int {
-	location := cmp.Or(r.Location, r.Destination)
-	if i := slices.IndexFunc(s.Destinations, func(d adminv2.BackupDestination) bool { return d.Location == location }); i >= 0 {
+	if i := indexOf(s, cmp.Or(r.Location, r.Destination)); i >= 0 {
 		return i
 	}
 
@@ -45,9 +60,6 @@ func apply(s *adminv2.BackupStatus, run *adminv2.BackupRun) {
 			s.Destinations[i].Scheduled = false
 		}
 	}
-	if len(s.Destinations) >= maxDestinations {
-		s.Destinations = evict(s.Destinations)
-	}
 	s.Destinations = slices.Insert(s.Destinations, 0, d)
 
 	if run.Result != adminv2.BackupRunning {
@@ -60,8 +72,7 @@ func apply(s *adminv2.BackupStatus, run *adminv2.BackupRun) {
 
 func updateDestination(d *adminv2.BackupDestination, run *adminv2.BackupRun) {
 	d.Location = cmp.Or(run.Location, d.Location, run.Destination)
-	sum := sha256.Sum256([]byte(d.Location))
-	d.ID = cmp.Or(d.ID, hex.EncodeToString(sum[:4])) // metrics show it, and must not show the location
+	d.ID = cmp.Or(d.ID, destinationID(d.Location))
 	d.Owner = cmp.Or(run.Owner, d.Owner)
 	d.Scheduled = d.Scheduled || run.Scheduled
 	d.Updated = run.Ended
@@ -73,6 +84,7 @@ func updateDestination(d *adminv2.BackupDestination, run *adminv2.BackupRun) {
 		return
 	}
 
+	d.Worked = hasWorked(*d) || run.Result != adminv2.BackupFailed
 	d.Runs++
 	d.Running = nil
 	d.Last = run
@@ -88,33 +100,47 @@ func updateDestination(d *adminv2.BackupDestination, run *adminv2.BackupRun) {
 	}
 }
 
-// evict removes the oldest record with a single run, or else the oldest record.
-func evict(all []adminv2.BackupDestination) []adminv2.BackupDestination {
-	for i, d := range slices.Backward(all) {
-		if d.Runs <= 1 && !d.Scheduled {
-			return slices.Delete(all, i, i+1)
+// evict removes the oldest records beyond the limit, except those of watched destinations and of the
+// newest backup.
+func evict(s *adminv2.BackupStatus, all plans) {
+	unwatched := 0
+	s.Destinations = slices.DeleteFunc(s.Destinations, func(d adminv2.BackupDestination) bool {
+		if all.ByLocation[d.Location].watched() || hasNewestBackup(s, d) {
+			return false
 		}
-	}
-	return all[:len(all)-1]
+		unwatched++
+		return unwatched > maxDestinations
+	})
 }
 
-// retire deletes the record that a report names by its location or its id. Errors: NotFound.
-func retire(s *adminv2.BackupStatus, r adminv2.BackupReport) error {
-	i := slices.IndexFunc(s.Destinations, func(d adminv2.BackupDestination) bool { return d.ID == r.Destination || d.Location == r.Destination })
+func hasNewestBackup(s *adminv2.BackupStatus, d adminv2.BackupDestination) bool {
+	return d.LastComplete != nil && s.LastComplete != nil && d.LastComplete.Ended.Equal(s.LastComplete.Ended)
+}
+
+// findRetired returns the location that a report names, also by an id or a name. Errors: NotFound.
+func findRetired(s *adminv2.BackupStatus, r adminv2.BackupReport) (string, error) {
+	i := slices.IndexFunc(s.Destinations, func(d adminv2.BackupDestination) bool {
+		named := slices.ContainsFunc(d.Runners(), func(runner adminv2.BackupRunner) bool { return runner.Name == r.Destination })
+		return named || d.ID == r.Destination || d.Location == r.Destination
+	})
 	if i < 0 {
 		i = findDestination(s, r)
 	}
 	if i < 0 {
-		return fault.New(fault.NotFound, "no backup to %q is recorded: give a location or an id from hangar json-api GetBackupStatus", cmp.Or(r.Location, r.Destination))
+		return "", fault.New(fault.NotFound, "no backup to %q is recorded: give a location or an id from hangar status", cmp.Or(r.Location, r.Destination))
 	}
-	s.Destinations = slices.Delete(s.Destinations, i, i+1)
+	return s.Destinations[i].Location, nil
+}
+
+// remove deletes the record of a location.
+func remove(s *adminv2.BackupStatus, location string) {
+	s.Destinations = slices.DeleteFunc(s.Destinations, func(d adminv2.BackupDestination) bool { return d.Location == location })
 
 	s.Last, s.LastComplete = nil, nil
 	for _, d := range s.Destinations {
 		s.Last = later(s.Last, d.Last)
 		s.LastComplete = later(s.LastComplete, d.LastComplete)
 	}
-	return nil
 }
 
 func later(a, b *adminv2.BackupRun) *adminv2.BackupRun {

@@ -36,28 +36,69 @@ func (s *Service) Record(ctx context.Context, r adminv2.BackupReport) error {
 		}
 	}
 
+	if r.Result == adminv2.BackupRetired {
+		return s.retire(ctx, r)
+	}
+
 	run := &adminv2.BackupRun{BackupReport: r, Ended: s.Now().UTC()}
-	earlier := s.unsaved.list()
-	err := statusDocument.update(ctx, s.Rows, func(status *adminv2.BackupStatus) error {
-		catchUp(status, earlier)
-		if r.Result == adminv2.BackupRetired {
-			return retire(status, r)
-		}
-		apply(status, run)
+	var all plans
+	err := s.changePlans(ctx, func(current plans) error { // stores the inherited plans before the first run
+		all = current
 		return nil
 	})
-
 	if err == nil {
-		s.unsaved.remove(earlier)
-	} else if r.Result != adminv2.BackupRetired {
+		err = s.changeStatus(ctx, func(status *adminv2.BackupStatus) {
+			apply(status, run)
+			evict(status, all)
+		})
+	}
+	if err != nil {
 		s.unsaved.add(run)
 	}
 	return err
 }
 
-// Status returns the records that Record has made.
+// changeStatus saves the unsaved reports, and a change.
+func (s *Service) changeStatus(ctx context.Context, change func(*adminv2.BackupStatus)) error {
+	earlier := s.unsaved.list()
+	err := statusDocument.update(ctx, s.Rows, func(status *adminv2.BackupStatus) error {
+		catchUp(status, earlier)
+		change(status)
+		return nil
+	})
+	if err == nil {
+		s.unsaved.remove(earlier)
+	}
+	return err
+}
+
+// retire deletes the record and the plan of a destination. A process that is still configured with it
+// registers it again, and must not take an empty mount point for a new destination then.
+func (s *Service) retire(ctx context.Context, r adminv2.BackupReport) error {
+	status, err := s.Status(ctx)
+	if err != nil {
+		return err
+	}
+	location, err := findRetired(&status, r)
+	if err != nil {
+		return err
+	}
+
+	if err := s.changePlans(ctx, func(all plans) error {
+		if p := all.ByLocation[location]; p != nil {
+			*p = plan{Initialized: p.Initialized}
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	return s.changeStatus(ctx, func(status *adminv2.BackupStatus) { remove(status, location) })
+}
+
+// Status returns the record, the plan and the deadline of each destination.
 func (s *Service) Status(ctx context.Context) (adminv2.BackupStatus, error) {
-	if err := s.needBackupStatus(); err != nil {
+	all, _, err := s.loadPlans(ctx) // first, so that the record of an ended job is there
+	if err != nil {
 		return adminv2.BackupStatus{}, err
 	}
 	status, err := statusDocument.decode(s.Rows.Get(ctx, statusDocument.row()))
@@ -67,10 +108,8 @@ func (s *Service) Status(ctx context.Context) (adminv2.BackupStatus, error) {
 	catchUp(&status, s.unsaved.list())
 
 	schedule, err := s.Schedule(ctx)
-	status.Due = schedule.Next
-	if schedule.Renewed.After(status.Due) {
-		status.Due = schedule.Renewed
-	}
+	status.Due = latest(schedule.Next, schedule.Renewed)
+	addPlans(&status, all, s.Now())
 	return status, err
 }
 

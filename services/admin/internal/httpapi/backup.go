@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -15,6 +16,9 @@ import (
 
 // backupStatusOperations record and show the outcome of backups.
 func backupStatusOperations() []operation {
+	poll := unaudited(write("PollBackups", tagBackup, "Reports the backup destinations of a process, and returns the backups that it must begin. The scope UpdateBackupSchedule includes it. An extension.", pollBackups))
+	poll.skipsSurvey = true
+
 	return []operation{
 		write("RecordBackup", tagBackup, "Updates the record of a backup destination; hangar backup calls it during and after each run. An extension.",
 			func(c call, in adminv2.BackupReport) (nothing, error) {
@@ -23,13 +27,32 @@ func backupStatusOperations() []operation {
 			}),
 		read("GetBackupStatus", tagBackup, "The record of each backup destination, the latest backup, and the latest complete one. An extension.",
 			func(c call) (adminv2.BackupStatus, error) { return c.s.ops.Backups.Status(c.ctx) }),
-		read("GetBackupSchedule", tagBackup, "When the next scheduled backup is due, and which process runs it. An extension.",
+		write("StartBackup", tagBackup, "Requests a backup to a configured destination. GetBackupStatus shows the job in the destination's plan. An extension.",
+			func(c call, in adminv2.BackupRequest) (adminv2.BackupJob, error) {
+				return c.s.ops.Backups.Start(c.ctx, in)
+			}),
+		write("DeclareBackupDestination", tagBackup, "Declares that a destination of hangar backup gets regular backups, so that it can become overdue. An extension.",
+			func(c call, in adminv2.BackupDeclaration) (nothing, error) {
+				defer c.s.ops.Problems.RefreshBackups(c.ctx)
+				return nothing{}, c.s.ops.Backups.Declare(c.ctx, in)
+			}),
+		poll,
+		read("GetBackupSchedule", tagBackup, "When the next backup to HANGAR_BACKUP_TO is due, and which process runs it. An extension.",
 			func(c call) (adminv2.BackupSchedule, error) { return c.s.ops.Backups.Schedule(c.ctx) }),
 		write("UpdateBackupSchedule", tagBackup, "Replaces the backup schedule by compare-and-set; processes with HANGAR_BACKUP_TO call it. An extension.",
 			func(c call, in adminv2.BackupSchedule) (adminv2.BackupSchedule, error) {
 				return c.s.ops.Backups.UpdateSchedule(c.ctx, in)
 			}),
 	}
+}
+
+func pollBackups(c call, in adminv2.BackupPoll) ([]adminv2.BackupOrder, error) {
+	orders, err := c.s.ops.Backups.Poll(c.ctx, in)
+	ended := slices.ContainsFunc(in.Destinations, func(a adminv2.BackupActivity) bool { return a.Ended })
+	if err == nil && (ended || !c.s.ops.Problems.HasBackupStatus()) {
+		c.s.ops.Problems.RefreshBackups(c.ctx)
+	}
+	return wire.NonNil(orders), err
 }
 
 var afterRecord = openapi.Parameter{Name: "after", Summary: "Returns one page of the records whose keys sort after this one; begin with a hyphen."}
@@ -44,6 +67,9 @@ func exportControlRecords(c call, _ nothing) (out adminapi.ControlRecords, err e
 			out.Restores, err = c.s.ops.Backups.Restores(c.ctx)
 			out.ConfirmedTime = new(pruningTime(c))
 			out.FeatureLevel = cluster.Level
+			now, certain := c.s.ops.Backups.Time()
+			out.Time = now
+			out.TimeInDoubt = !certain
 		}
 	}
 	out.Records = wire.NonNil(out.Records)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/internal/backup/autobackup"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/shared/runtime/config"
@@ -19,11 +18,10 @@ import (
 func autobackupCommand(c *command.CLI) *cobra.Command {
 	var optional bool
 	cmd := &cobra.Command{
-		Use: "autobackup", GroupID: "run", Short: "Run the daily backups of a cluster of separate processes", Args: cobra.NoArgs,
-		Long: `Back up daily, prune and verify, as hangar server does with HANGAR_BACKUP_TO. Run one
-such process beside a cluster of separate services. It reads HANGAR_BACKUP_TO,
-HANGAR_BACKUP_KEEP, HANGAR_BACKUP_VERIFY, HANGAR_BACKUP_KEY_FILE and
-HANGAR_MAINTENANCE_WINDOW.`,
+		Use: "autobackup", GroupID: "run", Short: "Run the scheduled backups of a cluster of separate processes", Args: cobra.NoArgs,
+		Long: `Back up, prune and verify on schedule, as hangar server does. Run one such process
+beside a cluster of separate services. It reads HANGAR_BACKUP_DESTINATIONS_FILE,
+HANGAR_BACKUP_TO, the other HANGAR_BACKUP_ settings and HANGAR_MAINTENANCE_WINDOW.`,
 		Example: "  hangar autobackup --endpoint https://admin.example.org:3903",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var settings struct {
@@ -38,14 +36,14 @@ HANGAR_MAINTENANCE_WINDOW.`,
 			if err := config.Parse(&settings, environ); err != nil {
 				return command.UsageError(err)
 			}
-			if settings.Backup.To == "" && optional {
+			if !settings.Backup.IsSet() && optional {
 				cmd.PrintErrln("No backups are made, because HANGAR_BACKUP_TO is not set.")
 				<-cmd.Context().Done()
 				return nil
 			}
 
-			if settings.Backup.To == "" {
-				return command.UsageError(errors.New("set HANGAR_BACKUP_TO to a directory or to s3://BUCKET/FOLDER"))
+			if !settings.Backup.IsSet() {
+				return command.UsageError(errors.New("set HANGAR_BACKUP_TO to a directory or to s3://BUCKET/FOLDER, or set HANGAR_BACKUP_DESTINATIONS_FILE"))
 			}
 			api, err := c.API()
 			if err = errors.Join(err, settings.Backup.Validate()); err != nil {
@@ -53,10 +51,10 @@ HANGAR_MAINTENANCE_WINDOW.`,
 			}
 
 			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
-			r := autobackup.Runner{Config: settings.Backup, Self: "hangar autobackup", API: api, Window: settings.Window, Log: log, Now: simtime.Now}
+			r := autobackup.Runner{Config: settings.Backup, API: api, Window: settings.Window, Log: log}
 			return r.Run(cmd.Context())
 		},
 	}
-	cmd.Flags().BoolVar(&optional, "optional", false, "stay idle instead of failing if HANGAR_BACKUP_TO is not set")
+	cmd.Flags().BoolVar(&optional, "optional", false, "stay idle instead of failing if no destination is set")
 	return cmd
 }

@@ -25,6 +25,8 @@ type job struct {
 	cmd        *cobra.Command
 	repository backup.Repository
 	waits      rate.Sometimes // concurrent requests wait for the same reason
+	// nextSteps, unless nil, prints the last lines of the result.
+	nextSteps func(*terminal.Page)
 
 	mu       sync.Mutex
 	progress *terminal.Progress // guarded by mu
@@ -40,9 +42,15 @@ func newJob(c *command.CLI, cmd *cobra.Command, location string) (*job, error) {
 	if err != nil {
 		return nil, command.UsageError(err)
 	}
-	j := &job{cli: c, cmd: cmd, repository: repository, waits: rate.Sometimes{Interval: 10 * time.Second}, progress: terminal.NewProgress(cmd.ErrOrStderr())}
+	j := newDisplay(c, cmd)
+	j.repository = repository
 	backup.OnWait(repository, j.showWait)
 	return j, nil
+}
+
+// newDisplay returns a job without a repository, which shows the work of a server.
+func newDisplay(c *command.CLI, cmd *cobra.Command) *job {
+	return &job{cli: c, cmd: cmd, waits: rate.Sometimes{Interval: 10 * time.Second}, progress: terminal.NewProgress(cmd.ErrOrStderr())}
 }
 
 func (j *job) store() (backup.Store, error) {
@@ -84,7 +92,13 @@ func (j *job) finish(result any, r ledger.Report, err error, summary func(*termi
 	if err := errors.Join(err, j.progress.Clear()); err != nil {
 		return err
 	}
-	if err := j.cli.Print(j.cmd, result, func(p *terminal.Page) { summary(p); p.Ledger(r) }); err != nil || r.Err() == nil {
+	if err := j.cli.Print(j.cmd, result, func(p *terminal.Page) {
+		summary(p)
+		p.Ledger(r)
+		if j.nextSteps != nil {
+			j.nextSteps(p)
+		}
+	}); err != nil || r.Err() == nil {
 		return err
 	}
 	return command.PartialError(fmt.Errorf("%s: see above", terminal.Plural(r.Count(ledger.Failed), "failure")))

@@ -30,7 +30,7 @@ example after the loss of a disk.
 
 With --bucket, only the objects of that bucket are restored, even if the bucket
 itself was deleted. Objects that have changed since the backup are kept unless you
-pass --overwrite.
+pass --overwrite. K2V items that differ from the backup are listed, but not restored.
 
 Versions are restored with their ids, times and order. Newer versions are kept:
 --overwrite adds the backup's content on top of them. A deleted object is restored
@@ -98,6 +98,9 @@ func (j *job) restore(o backup.RestoreOptions) error {
 	}
 	o.Progress = j.showProgress
 	r, err := backup.Restore(j.cmd.Context(), j.repository, store, o)
+	if r.OtherStore && o.Bucket == "" {
+		j.nextSteps = j.printResumption
+	}
 	return j.finish(r, r.Ledger, err, func(p *terminal.Page) {
 		p.Line("Restored from backup ", r.Backup.Number, " of ", r.Backup.Began.Local().Format(time.DateTime), ": ",
 			objectsAndVersions(r.Progress), " checked, ", terminal.Plural(r.Written, "row"), " written, ", terminal.Bytes(r.Copied), " copied")

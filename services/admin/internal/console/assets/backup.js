@@ -1,44 +1,133 @@
-// The state of each backup destination, as hangar backup has reported it.
-import { el, get, bytes, plural, ago } from './lib.js';
-import { icon } from './chart.js';
+// @ts-check
+// The overview's line for each backup destination. The server decides its state.
+import { el, get, post, attempt, redraw, bytes, plural, ago } from "./lib.js";
+import { icon } from "./chart.js";
+import { may } from "./user.js";
 
-const staleAfter = 8 * 24 * 3600 * 1000; // as for the problem backup-overdue
+/**
+ * @typedef {object} Summary
+ * @property {string} id
+ * @property {string} [name]
+ * @property {string} location
+ * @property {string} state
+ * @property {boolean} [active]
+ * @property {string[]} [hosts]
+ * @property {string} [next]
+ *
+ * @typedef {{ result: string, ended: string, objects?: number, bytes?: number, error?: string }} Run
+ * @typedef {{ id: string, last?: Run, lastComplete?: Run }} Destination
+ * @typedef {{ name: string, subject?: string, message: string }} Problem
+ * @typedef {{ backups?: Summary[], problems?: Problem[] }} Health
+ */
 
-const when = (run) => el('time', { datetime: run.ended, title: new Date(run.ended).toLocaleString() }, ago(run.ended));
-const contents = (run) => [`${plural(run.objects || 0, 'object')}, ${bytes(run.bytes || 0)}, in `, el('code', {}, run.destination), '.'];
+/** @param {Run} run */
+const when = (run) => el("time", { datetime: run.ended, title: new Date(run.ended).toLocaleString() }, ago(run.ended));
 
-// describe returns the tone, the headline and the details for the last runs of a destination.
-export function describe({ last, lastComplete }) {
-  if (!last) {
-    return ['warn', 'No backup has been recorded.', ['Replicas do not protect against deletion or the loss of all machines. Set ', el('code', {}, 'HANGAR_BACKUP_TO'), ' for daily backups, or run ', el('code', {}, 'hangar backup DEST --new'), '.']];
-  }
-  if (last.result !== 'complete') {
-    const failed = last.result === 'failed';
-    return [failed ? 'bad' : 'warn', [failed ? 'The last backup failed ' : 'The last backup was incomplete ', when(last), '.'],
-      [el('code', {}, last.destination), `: ${last.error || 'no reason was reported'}. `, lastComplete ? ['The last complete backup ended ', when(lastComplete), '.'] : 'No complete backup has been recorded.']];
-  }
-  if (Date.now() - new Date(last.ended) > staleAfter) {
-    return ['warn', ['The last backup is more than a week old: it ended ', when(last), '.'], [contents(last), ' Check the job that runs ', el('code', {}, 'hangar backup'), '.']];
-  }
-  return ['good', ['The last backup completed ', when(last), '.'], contents(last)];
+/**
+ * @param {string} tone
+ * @param {unknown} headline
+ * @param {unknown} details
+ * @param {unknown} [action]
+ */
+function banner(tone, headline, details, action) {
+  const text = [el("p", {}, el("strong", {}, headline)), el("p", { class: "small wrap" }, details)];
+  return el("div", { class: "banner backup " + tone }, icon(tone), el("div", {}, text), action);
 }
 
-// describeAll returns a description for each destination that has a problem or a recent backup.
-function describeAll(status, problems) {
-  const all = (status.destinations || []).flatMap((d) => {
-    const own = problems.filter((p) => p.subject === d.id);
-    const [tone, headline, details] = d.last ? describe(d) : ['warn', 'The first backup has not ended yet.', el('code', {}, d.location)];
-    if (!own.length) return Date.now() - Date.parse(d.updated) > staleAfter ? [] : [[tone, headline, details]];
-    const others = own.filter((p) => p.name !== 'backup-failed').map((p) => ` Warning: ${p.message}.`);
-    return [[tone === 'good' ? 'warn' : tone, headline, [details, others]]];
-  });
-  return all.length ? all : [describe(status)];
+/**
+ * lastRun returns the headline and the details of a destination's last run.
+ * @param {Summary} summary
+ * @param {Partial<Destination>} destination
+ */
+function lastRun(summary, { last, lastComplete }) {
+  const location = el("code", {}, summary.location);
+  if (!last) return ["The first backup has not ended yet.", [location, "."]];
+  if (last.result === "complete") {
+    const contents = `${plural(last.objects || 0, "object")}, ${bytes(last.bytes || 0)}, in `;
+    return [
+      ["The last backup completed ", when(last), "."],
+      [contents, location, "."],
+    ];
+  }
+
+  const outcome = last.result === "failed" ? "The last backup failed " : "The last backup was incomplete ";
+  const earlier = lastComplete
+    ? ["The last complete backup ended ", when(lastComplete), "."]
+    : "No complete backup has been recorded.";
+  return [
+    [outcome, when(last), "."],
+    [location, `: ${last.error || "no reason was reported"}. `, earlier],
+  ];
 }
 
-// lastBackup returns the banners for the overview. An unreadable status is shown as unknown, never as good.
-export async function lastBackup() {
-  const all = await Promise.all([get('GetBackupStatus'), get('GetClusterHealth')])
-    .then(([status, health]) => describeAll(status, health.problems || []), (e) => [['warn', 'The state of backups is unknown.', e.message]]);
-  return el('section', { 'aria-label': 'Last backup' }, all.map(([tone, headline, details]) => el('div', { class: 'banner ' + tone }, icon(tone),
-    el('div', {}, el('p', {}, el('strong', {}, headline)), el('p', { class: 'small wrap' }, details)))));
+/** @param {Summary} summary */
+function toneOf({ state }) {
+  if (state === "failed") return "bad";
+  return state === "ok" || state === "running" ? "good" : "warn";
+}
+
+/**
+ * @param {Summary} summary
+ * @param {Partial<Destination>} destination
+ * @param {Problem[]} problems
+ * @param {(id: string) => void} start
+ */
+function line(summary, destination, problems, start) {
+  const [headline, details] = lastRun(summary, destination);
+  const notes = problems
+    .filter((p) => p.subject === summary.id && p.name !== "backup-failed")
+    .map((p) => ` Warning: ${p.message}.`);
+  if (summary.active) notes.push(" A backup is in progress.");
+  if (summary.next) notes.push(` Next: ${new Date(summary.next).toLocaleString()}, by ${summary.hosts?.join(" or ")}.`);
+
+  const label = `Back up now to ${summary.name || summary.location}`;
+  const properties = {
+    type: "button",
+    "aria-label": label,
+    disabled: summary.active,
+    onclick: () => start(summary.id),
+  };
+  const button = summary.hosts && may("StartBackup") && el("button", properties, "Back up now");
+  const tone = destination.last ? toneOf(summary) : "warn";
+  return banner(tone, [summary.name && `${summary.name}: `, headline], [details, notes], button);
+}
+
+const advice = () =>
+  banner("warn", "No backup has been recorded.", [
+    "Replicas do not protect against deletion or the loss of all machines. Set ",
+    el("code", {}, "HANGAR_BACKUP_TO"),
+    " for daily backups, or run ",
+    el("code", {}, "hangar backup DEST --new"),
+    ".",
+  ]);
+
+/** backupPanel returns the overview's section, and the function that updates it from the cluster's health. */
+export function backupPanel() {
+  const place = el("section", { "aria-label": "Backups" });
+  let loading = false;
+
+  /** @param {string} id */
+  const start = (id) =>
+    attempt(async () => {
+      await post("StartBackup", { id });
+      await follow(await get("GetClusterHealth"));
+    }, "The backup was requested.");
+
+  /** @param {Health} health */
+  async function follow({ backups = [], problems = [] }) {
+    if (loading || !may("GetBackupStatus")) return;
+    loading = true;
+    try {
+      /** @type {{ destinations?: Destination[], lastComplete?: Run }} */
+      const { destinations = [], lastComplete } = await get("GetBackupStatus");
+      const lines = backups.map((s) => line(s, destinations.find((d) => d.id === s.id) || {}, problems, start));
+      redraw(place, lines.length || lastComplete ? lines : advice());
+    } catch (error) {
+      redraw(place, banner("warn", "The state of backups is unknown.", /** @type {Error} */ (error).message));
+    } finally {
+      loading = false;
+    }
+  }
+
+  return { place, follow };
 }

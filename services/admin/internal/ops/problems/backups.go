@@ -1,17 +1,17 @@
 package problems
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 const (
-	// maxBackupAge allows for weekly backups that take up to a day.
-	maxBackupAge = 8 * 24 * time.Hour
-	// maxBackupDelay leaves another machine the time to take over a scheduled backup.
-	maxBackupDelay = 3 * time.Hour
 	// maxBackupSilence exceeds a run's heartbeat interval plus the outage that it waits for.
 	maxBackupSilence = 30 * time.Minute
 	// damageMemory is how long damage stays a problem if no more is found.
@@ -20,58 +20,125 @@ const (
 	backupReadTimeout = 2 * time.Second
 )
 
+// backupCache holds the backup status whose read began last. Destinations report at the same time, and
+// a slow read must not bring an ended problem back.
+type backupCache struct {
+	mu     sync.Mutex // guards the fields below
+	status *adminv2.BackupStatus
+	began  time.Time
+}
+
+func (c *backupCache) load() *adminv2.BackupStatus {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.status
+}
+
+func (c *backupCache) store(status *adminv2.BackupStatus, began time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !began.Before(c.began) {
+		c.status = status
+		c.began = began
+	}
+}
+
+// HasBackupStatus reports whether the backup status was read since the start.
+func (o *Ops) HasBackupStatus() bool { return o.backups.load() != nil }
+
 // RefreshBackups reads the backup status. If that fails, the last known status stays in effect, so
 // that an outage does not end a backup problem.
 func (o *Ops) RefreshBackups(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, backupReadTimeout)
 	defer cancel()
+	began := time.Now()
 	status, err := o.BackupStatus(ctx)
 	if err != nil {
 		o.Log.DebugContext(ctx, "cannot read the backup status", "error", err)
 		return
 	}
-	o.backups.Store(&status)
+	o.backups.store(&status, began)
 }
 
-// checkBackups reports the problems of each destination. A store that was never backed up has none.
+// checkBackups reports the problems of each destination, and sums it up. A destination that nobody has
+// configured and that has never worked, such as a mistyped one, has no problems.
 func (h *Health) checkBackups(s *adminv2.BackupStatus, now time.Time) {
 	if s == nil {
 		return
 	}
 
 	for _, d := range s.Destinations {
-		// A single run, such as a copy before an upgrade, does not promise further backups.
-		superseded := s.LastComplete != nil && s.LastComplete.Ended.After(d.Updated)
-		if d.Runs <= 1 && !d.Scheduled && superseded && now.Sub(d.Updated) > maxBackupAge {
+		if d.Plan == nil && !d.Worked {
 			continue
 		}
-
-		if d.Running != nil && now.Sub(d.Running.Ended) > maxBackupSilence {
-			h.add(BackupStalled, d.ID, "the backup to %s hangs or was killed: it has not advanced since %s", d.Location, d.Running.Ended.Format(time.RFC3339)).Since = d.Running.Ended.Add(maxBackupSilence)
+		known := len(h.Problems)
+		h.checkLastBackup(d, now)
+		h.checkDestination(d, now)
+		if own := h.Problems[known:]; d.InUse || len(own) > 0 {
+			h.Backups = append(h.Backups, summarizeBackups(d, own, now))
 		}
-		if d.Damaged > 0 && now.Sub(d.DamageFound) < damageMemory {
-			h.add(BackupDamaged, d.ID, "%d of the files in %s were found corrupt or missing, the latest on %s", d.Damaged, d.Location, d.DamageFound.Format(time.DateOnly)).Since = d.DamageFound
-		}
-		if d.LastComplete != nil && d.LastComplete.Warning != "" {
-			h.add(BackupUnsafe, d.ID, "the backups in %s are at risk: %s", d.Location, d.LastComplete.Warning)
-		}
-		h.checkLastBackup(d, s.Due, now)
 	}
+	slices.SortFunc(h.Backups, func(a, b adminv2.BackupSummary) int { return strings.Compare(a.Location, b.Location) })
 }
 
 // checkLastBackup reports a failed or overdue backup.
-func (h *Health) checkLastBackup(d adminv2.BackupDestination, due, now time.Time) {
-	// Release 1.1 reports neither a location nor whether a run was scheduled.
-	scheduled := d.Scheduled || d.Last != nil && d.Last.Location == ""
-	switch last := d.Last; {
-	case last == nil:
+func (h *Health) checkLastBackup(d adminv2.BackupDestination, now time.Time) {
+	switch last := cmp.Or(d.Last, &adminv2.BackupRun{}); {
 	case last.Result == adminv2.BackupFailed:
 		h.add(BackupFailed, d.ID, "the last backup to %s failed: %s", d.Location, last.Error).Since = last.Ended
 	case last.Result == adminv2.BackupPartial:
 		h.add(BackupFailed, d.ID, "the last backup to %s is incomplete: %s", d.Location, last.Error).Since = last.Ended
-	case scheduled && d.Running == nil && due.After(last.Ended) && now.Sub(due) > maxBackupDelay:
-		h.add(BackupOverdue, d.ID, "no process with HANGAR_BACKUP_TO has run the backup to %s that was due on %s", d.Location, due.Format(time.DateOnly)).Since = due.Add(maxBackupDelay)
-	case now.Sub(last.Ended) > maxBackupAge:
-		h.add(BackupOverdue, d.ID, "the last backup to %s was on %s", d.Location, last.Ended.Format(time.DateOnly)).Since = last.Ended.Add(maxBackupAge)
+	case d.Deadline.IsZero() || now.Before(d.Deadline):
+	case len(d.Runners()) > 0:
+		h.add(BackupOverdue, d.ID, "the backup to %s that was due on %s has not run on %s", d.Location, d.Plan.Next.Format(time.DateOnly), strings.Join(backupHosts(d), " or ")).Since = d.Deadline
+	default:
+		h.add(BackupOverdue, d.ID, "the last backup to %s was on %s", d.Location, last.Ended.Format(time.DateOnly)).Since = d.Deadline
 	}
+}
+
+// checkDestination reports a stalled run, damaged files and unsafe settings.
+func (h *Health) checkDestination(d adminv2.BackupDestination, now time.Time) {
+	if d.Running != nil && now.Sub(d.Running.Ended) > maxBackupSilence {
+		h.add(BackupStalled, d.ID, "the backup to %s hangs or was killed: it has not advanced since %s", d.Location, d.Running.Ended.Format(time.RFC3339)).Since = d.Running.Ended.Add(maxBackupSilence)
+	}
+	if d.Damaged > 0 && now.Sub(d.DamageFound) < damageMemory {
+		h.add(BackupDamaged, d.ID, "%d of the files in %s were found corrupt or missing, the latest on %s", d.Damaged, d.Location, d.DamageFound.Format(time.DateOnly)).Since = d.DamageFound
+	}
+	if d.InUse && d.LastComplete != nil && d.LastComplete.Warning != "" {
+		h.add(BackupUnsafe, d.ID, "the backups in %s are at risk: %s", d.Location, d.LastComplete.Warning)
+	}
+}
+
+func backupHosts(d adminv2.BackupDestination) (hosts []string) {
+	for _, r := range d.Runners() {
+		hosts = append(hosts, r.Host)
+	}
+	return hosts
+}
+
+func summarizeBackups(d adminv2.BackupDestination, problems []adminv2.Problem, now time.Time) adminv2.BackupSummary {
+	s := adminv2.BackupSummary{ID: d.ID, Location: d.Location, Hosts: backupHosts(d), Active: d.Running != nil}
+	if d.LastComplete != nil {
+		s.LastComplete = d.LastComplete.Ended
+	}
+	if len(d.Runners()) > 0 {
+		s.Name = d.Runners()[0].Name
+		queued := slices.ContainsFunc(d.Plan.Jobs, func(j adminv2.BackupJob) bool { return j.State == adminv2.BackupJobQueued })
+		s.Active = queued || d.Plan.Holder != ""
+		if d.Plan.Next.After(now) {
+			s.Next = d.Plan.Next
+		}
+	}
+
+	switch {
+	case len(problems) > 0:
+		s.State = strings.TrimPrefix(problems[0].Name, "backup-")
+	case d.Running != nil:
+		s.State = adminv2.BackupRunning
+	case d.LastComplete == nil:
+		s.State = adminv2.BackupWaiting
+	default:
+		s.State = adminv2.BackupOK
+	}
+	return s
 }

@@ -1,0 +1,56 @@
+package backup
+
+import (
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/internal/simtime"
+	"hangar.example/hangar.git/shared/cluster/adminapi"
+)
+
+// maxClockSkew is the difference between the clocks of two backups that does not count as an error.
+const maxClockSkew = time.Minute
+
+// followStoreClock makes the store's guarded clock date the run. Releases up to 1.2 do not report it.
+func (t *backupRun) followStoreClock(store adminapi.ControlRecords) {
+	if store.TimeInDoubt {
+		t.log.Record(dateInDoubt, ledger.Item{Name: "see hangar health"})
+	}
+
+	switch {
+	case t.options.Now != nil:
+		t.now = t.options.Now
+	case store.Time.IsZero():
+		t.now = simtime.Now
+	default:
+		received := simtime.Now()
+		t.now = func() time.Time { return store.Time.Add(simtime.Since(received)) }
+	}
+}
+
+// misdated reports whether a backup may be newer than its date: the store doubted its clock, or an
+// earlier backup has a later date that has passed.
+func (h *history) misdated(x *index, now time.Time) bool {
+	return x.DateInDoubt || x.err == nil && slices.ContainsFunc(h.backups, func(earlier *index) bool {
+		renumbered := x.hidden() && earlier.legacy() // see precedesRollback
+		precedes := earlier.Number < x.Number && earlier.Lineage == x.Lineage && !renumbered
+		return precedes && !earlier.DateInDoubt && earlier.Began.Sub(x.Began) > maxClockSkew && earlier.Began.Before(now)
+	})
+}
+
+// startTimes returns the dates by which backups age. A doubtful date is at most that of the next
+// backup with a certain one, so that a clock which was years ahead does not keep a backup for years.
+func startTimes(backups []*index) []time.Time {
+	began := make([]time.Time, len(backups))
+	var limit time.Time
+	for i, x := range slices.Backward(backups) {
+		began[i] = x.Began
+		if !x.DateInDoubt {
+			limit = x.Began
+		} else if !limit.IsZero() && x.Began.After(limit) {
+			began[i] = limit
+		}
+	}
+	return began
+}

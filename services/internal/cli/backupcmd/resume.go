@@ -1,0 +1,35 @@
+package backupcmd
+
+import (
+	"cmp"
+
+	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/internal/cli/terminal"
+)
+
+// printResumption says how a store that was restored from another one continues that store's backups.
+func (j *job) printResumption(p *terminal.Page) {
+	var names []string
+	// Without the status, which the token may not permit, the general advice applies.
+	if status, err := command.Fetch(j.cli, j.cmd, adminclient.GetBackupStatus); err == nil {
+		for _, d := range status.Destinations {
+			if len(d.Runners()) > 0 {
+				names = append(names, cmp.Or(d.Runners()[0].Name, d.ID)+"    # "+d.Location)
+			}
+		}
+	}
+
+	p.Line()
+	p.Line("This store does not continue the old store's backups by itself, because this may be a drill.")
+	if len(names) == 0 {
+		p.Line("If it replaces the old store, give the server the same HANGAR_BACKUP_TO or")
+		p.Line("HANGAR_BACKUP_DESTINATIONS_FILE, restart it, and resume the backups of each destination with:")
+		names = []string{"DEST"}
+	} else {
+		p.Line("If it replaces the old store, resume the backups with:")
+	}
+	for _, name := range names {
+		p.Line("  hangar backup ", name)
+	}
+}
