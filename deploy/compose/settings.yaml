@@ -200,6 +200,8 @@ services:
 
   backup:
     environment:
+      HANGAR_BACKUP_DESTINATIONS:
+      HANGAR_BACKUP_DESTINATIONS_FILE:
       HANGAR_BACKUP_KEEP:
       HANGAR_BACKUP_KEY_FILE:
       HANGAR_BACKUP_TO:

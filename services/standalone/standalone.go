@@ -157,8 +157,8 @@ func Run(ctx context.Context, c Config) (ended error) {
 	}
 	notice = strings.TrimSpace(https + "\n\n" + notice)
 	if membership.IsGuest(c.Dir) {
-		if c.Backup.To != "" {
-			return errors.New("HANGAR_BACKUP_TO: this machine has no Admin API: run hangar autobackup against another machine")
+		if c.Backup.IsSet() {
+			return errors.New("HANGAR_BACKUP_TO, HANGAR_BACKUP_DESTINATIONS: this machine has no Admin API: run hangar autobackup against another machine")
 		}
 		if c.Apply.File != "" {
 			return errors.New("HANGAR_APPLY_FILE: this machine has no Admin API: run hangar apply against another machine")

@@ -25,6 +25,8 @@ type ClusterHealth struct {
 	Advice   []string      `json:"advice,omitzero" jsonschema:"for joined machines, the warnings that belong to no problem"`
 	// SharedStorage is not among the problems, so that health checks of a cluster on one disk pass.
 	SharedStorage string `json:"sharedStorage,omitempty" jsonschema:"a warning if replicas of the same data are on one physical device"`
+	// Backups extends Garage's API.
+	Backups []BackupSummary `json:"backups,omitempty" jsonschema:"the backup destinations that are in use or have a problem"`
 }
 
 // ClusterStatus is the answer of GetClusterStatus.
@@ -48,6 +50,8 @@ type ClusterStatus struct {
 	Disks    *DiskOverview `json:"disks,omitempty" jsonschema:"only with hangar server --disks"`
 	// SharedStorage is not among the problems, so that health checks of a cluster on one disk pass.
 	SharedStorage string `json:"sharedStorage,omitempty" jsonschema:"a warning if replicas of the same data are on one physical device"`
+	// Backups extends Garage's API.
+	Backups []BackupSummary `json:"backups,omitempty" jsonschema:"the backup destinations that are in use or have a problem"`
 }
 
 // NodeStatus is a node and its role.

@@ -79,7 +79,10 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p.Objects = &inspect.Objects{Cluster: c, Rows: o.Rows}
 	p.Backups = &backups.Service{
 		Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks, View: c.View, MissingKey: p.Seals.Missing, Pages: versions.NewPageCache(),
-		Now: c.DataTime, Confirm: c.ConfirmedTime, OnlyOnDownNodes: p.Loss.OnlyOnDownNodes,
+		Now: c.DataTime, Confirm: c.ConfirmedTime, OnlyOnDownNodes: p.Loss.OnlyOnDownNodes, Requested: make(chan struct{}, 1),
+	}
+	if c.Clock != nil {
+		p.Backups.Certain = c.Clock.Certain
 	}
 	p.Problems = &problems.Ops{Cluster: c, Outages: o.Outages, Layouts: p.Layouts, Machines: p.Machines, BackupStatus: p.Backups.Status, Connected: o.Connected}
 	return p

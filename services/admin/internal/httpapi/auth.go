@@ -22,6 +22,9 @@ const (
 
 // allows reports whether a token, which may be nil, opens an operation.
 func allows(t *catalog.Token, operation string) bool {
+	if operation == "PollBackups" && allows(t, "UpdateBackupSchedule") { // a token of hangar autobackup from release 1.2
+		return true
+	}
 	return t != nil && (operation == ownToken || t.Allows(operation))
 }
 

@@ -40,6 +40,7 @@ func getClusterStatus(c call) (adminv2.ClusterStatus, error) {
 		return adminv2.ClusterStatus{}, err
 	}
 	v, status := c.s.ops.View(), adminv2.ClusterStatus{Nodes: []adminv2.NodeStatus{}, Problems: h.Problems, Disks: h.Disks, SharedStorage: h.SharedStorage, Warnings: h.Findings(false)}
+	status.Backups = h.Backups
 	heard := map[object.NodeID]bool{}
 	for _, n := range c.s.ops.Fleet.Cached() {
 		heard[n.ID] = true

@@ -35,6 +35,8 @@ type operation struct {
 	// audited gives each request an audit entry, and auditsBody adds the request body to it.
 	audited, auditsBody bool
 	serve               func(call) (any, error)
+	// skipsSurvey marks a periodic request, which must not make an idle cluster list its processes.
+	skipsSurvey bool
 }
 
 // nothing is a body that is not there.
@@ -188,7 +190,9 @@ func (s *Server) run(c *fiber.Ctx, o operation) error {
 			return err
 		}
 	}
-	s.ops.Fleet.Refresh(ctx, fleet.Recent)
+	if !o.skipsSurvey {
+		s.ops.Fleet.Refresh(ctx, fleet.Recent)
+	}
 	ctx, entry := s.beginEntry(ctx, c, &o, token)
 	answer, err := o.serve(call{Ctx: c, ctx: ctx, s: s, token: token, maxBody: o.maxBody, op: &o, entry: entry})
 	if endEntry(ctx, entry, err); err != nil {

@@ -89,6 +89,7 @@ which machines may fail without an outage. A multi-disk server gets one row per 
 			default:
 				printStatus(p, s)
 			}
+			printBackups(p, s.Backups)
 		}),
 	}
 	cmd.Flags().BoolVar(&verbose, "verbose", false, "show every node, with process ids and connections")

@@ -103,14 +103,27 @@ page:guide/backup() {
 	machine other
 	start my-backups
 	fill https://s3.example.org "http://$HANGAR_S3_ADDR"
-	fill ID=… "ID=$AWS_ACCESS_KEY_ID"
-	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
+	fill ACCESS-KEY "$AWS_ACCESS_KEY_ID"
+	fill SECRET-KEY "$AWS_SECRET_ACCESS_KEY"
 	machine drill
 	fill 127.0.0.1:4900 "$HANGAR_S3_ADDR"
 	fill 127.0.0.1:4903 "$HANGAR_ADMIN_ADDR"
 	machine home
 	start photos
 	s3 PUT photos/hello.txt 'Hello, Hangar'
+	# The service and its user are this test's server and user.
+	mkdir -p ~/home/etc/hangar
+	fill '-o hangar' ''
+	fill '-g hangar' ''
+	fill 'chown hangar' "chown $UID"
+	systemctl() {
+		stop
+		HANGAR_BACKUP_DESTINATIONS_FILE=$(cut -d= -f2 ~/home/etc/hangar/hangar.env) start
+		hangar backup offsite
+	}
+	after status
+	prints 'hangar backup usb'
+	fill "$HOME/drill/etc" "$HOME/home/etc"
 	before 'server --data ./drill'
 	stop
 	terminal drill

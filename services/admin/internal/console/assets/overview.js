@@ -3,7 +3,7 @@ import { el, fill, redraw, get, bytes, count, plural, ago, span, tile } from './
 import { link } from './route.js';
 import { may } from './user.js';
 import { icon, disk, spark, chart } from './chart.js';
-import { lastBackup } from './backup.js';
+import { backupPanel } from './backup.js';
 import { lostPanel } from './lost.js';
 import { diskCard, safer, sharedCard } from './safety.js';
 
@@ -117,7 +117,7 @@ function tiles(s, h) {
 export default async function overview(place) {
   const head = el('div', {});
   const lost = lostPanel();
-  const backup = el('div', {});
+  const backup = backupPanel();
   const figures = el('div', {});
   const buckets = el('div', {});
   const course = el('div', {});
@@ -150,15 +150,15 @@ export default async function overview(place) {
     const [health, status, layout] = await Promise.all([get('GetClusterHealth'), may('GetClusterStatus') ? get('GetClusterStatus') : { nodes: [] }, may('GetClusterLayout') && get('GetClusterLayout')]);
     redraw(head, banner(health), health.disks ? diskCard(health.disks) : layout && safer(layout), sharedCard(health));
     lost.follow(health);
+    backup.follow(health);
     if (status.nodes.length) redraw(body, el('h2', {}, 'Nodes'), zones(status, new Map((h?.places || []).filter((p) => p.requestsPerSecond !== null).map((p) => [p.id, p]))));
   };
   const measure = async () => {
-    if (may('GetBackupStatus')) lastBackup().then((banner) => redraw(backup, banner));
     if (!may('GetClusterStatistics')) return;
     s = await get('GetClusterStatistics');
     redraw(figures, tiles(s, scope.zone || scope.place ? null : h));
   };
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Overview'), may('GetClusterHistory') && el('span', { class: 'end row' }, period, pick)), head, lost.place, backup, figures, buckets, course, body);
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Overview'), may('GetClusterHistory') && el('span', { class: 'end row' }, period, pick)), head, lost.place, backup.place, figures, buckets, course, body);
   await Promise.all([draw(), learn().catch(() => null)]);
   draw().catch(() => null); // with what is known of gateways now
   measure().catch(() => null);

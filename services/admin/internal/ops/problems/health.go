@@ -38,7 +38,7 @@ type Ops struct {
 
 	starts startTimes
 	// backups and overview cache the answers that need a request; nil before the first one.
-	backups    atomic.Pointer[adminv2.BackupStatus]
+	backups    backupCache
 	overview   atomic.Pointer[adminv2.Overview]
 	hadGateway atomic.Bool
 }
@@ -100,7 +100,7 @@ func (o *Ops) Health() Health {
 	h.checkStorage(v.Layout, byID, joined)
 	o.checkGateways(&h, nodes)
 	o.checkPeople(&h)
-	h.checkBackups(o.backups.Load(), o.Now())
+	h.checkBackups(o.backups.load(), o.DataTime())
 	for _, w := range o.Layouts.WitnessWarnings(v.Layout) {
 		h.add(DiskSpace, "witness", "%s", w)
 	}

@@ -84,7 +84,7 @@ var kinds = map[Name]kind{
 	ZoneUnreachable:    {severity: degraded, nextStep: "Check the link between the zones."},
 	ControlUnavailable: {severity: degraded, nextStep: "Check the hosts of the control state. See docs/operations/recovery.md."},
 
-	BackupFailed:        {severity: warning, private: true, nextStep: "Fix the cause, and run the backup again. For a destination that is no longer used, add --retire. See docs/operations/backup.md."},
+	BackupFailed:        {severity: warning, private: true, nextStep: "Fix the cause. The server retries a scheduled backup; to back up now, run: hangar backup DEST. For a destination that is no longer used, add --retire. See docs/operations/backup.md."},
 	BackupOverdue:       {severity: warning, private: true, nextStep: "Run a backup, and check its schedule. For a destination that is no longer used, add --retire. See docs/operations/backup.md."},
 	BackupStalled:       {severity: warning, private: true, nextStep: "Check the destination's disk or mount, then restart the backup or its server."},
 	BackupDamaged:       {severity: warning, private: true, nextStep: "Check the destination's disk, and run hangar backup DEST --verify until it finds no damage. If it keeps finding some, back up to a new disk."},
