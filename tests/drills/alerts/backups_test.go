@@ -96,11 +96,11 @@ func TestYearWithTwoDestinations(t *testing.T) {
 
 	// Each simulated day begins shortly after the scheduled time.
 	start := time.Now().UTC()
-	settings := []string{simtime.Variable + "=" + skipFile, "TZ=UTC", fmt.Sprintf(`HANGAR_BACKUP_DESTINATIONS=
+	settings := []string{"TZ=UTC", fmt.Sprintf(`HANGAR_BACKUP_DESTINATIONS=
 usb: {to: %q, at: %[2]q, keep: 30d}
 offsite: {to: %q, at: %[2]q, every: 7d, keyFile: %[4]q, endpoint: %q, accessKey: %q, secretKey: %q}`,
 		usb, start.Add(-time.Minute).Format("15:04"), offsite, key, provider.S3, harness.AccessKey, harness.SecretKey)}
-	s := harness.Start(t, append(settings, "HANGAR_ALERT_URL="+webhook.URL, "HANGAR_ALERT_DELAY=2s")...)
+	s := harness.Start(t, append(settings, simtime.Variable+"="+skipFile, "HANGAR_ALERT_URL="+webhook.URL, "HANGAR_ALERT_DELAY=2s")...)
 
 	objects := map[string]string{}
 	for today := range days + 1 {
