@@ -141,8 +141,7 @@ func TestRollBackLater(t *testing.T) {
 			s.restart(harness.Bin(t, "hangar"), settings...)
 			s.awaitLevel(feature.Newest, 0)
 			s.put("f", 100_000)
-			require.Value(harness.SDK(s.S3).DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: new(harness.Bucket), Key: new("a")}))(t)
-			delete(s.objects, "a")
+			require.Value(s.objects.Write(t.Context(), harness.SDK(s.S3), "a", bucketmodel.Deletion))(t)
 			s.Hangar("k2v", "insert", harness.Bucket, "p", "s", "after", "--replace")
 			s.Hangar("backup", s.location)
 
@@ -156,10 +155,9 @@ func TestRollBackLater(t *testing.T) {
 			s.Hangar("restore", carried)
 			require.NoError(t, os.Mkdir(s.location, 0o700))
 
-			listed := require.Value(harness.SDK(s.S3).ListObjectsV2(t.Context(), &s3.ListObjectsV2Input{Bucket: new(harness.Bucket)}))(t)
-			item := s.Hangar("k2v", "get", harness.Bucket, "p", "s", "--raw")
-			if len(listed.Contents) != len(s.objects) || item != "after" {
-				t.Errorf("got %d objects and the item %q, want %d and its new value", len(listed.Contents), item, len(s.objects))
+			require.NoError(t, s.objects.CheckObjects(t.Context(), harness.SDK(s.S3)))
+			if item := s.Hangar("k2v", "get", harness.Bucket, "p", "s", "--raw"); item != "after" {
+				t.Errorf("got the item %q, want its new value", item)
 			}
 
 			s.restart(old, settings...)

@@ -16,14 +16,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
-	"hangar.example/hangar.git/tests/features"
 	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // backupAlerts is a webhook that collects the alerts about backups. Other problems, such as disk space,
@@ -102,13 +100,11 @@ offsite: {to: %q, at: %[2]q, every: 7d, keyFile: %[4]q, endpoint: %q, accessKey:
 		usb, start.Add(-time.Minute).Format("15:04"), offsite, key, provider.S3, harness.AccessKey, harness.SecretKey)}
 	s := harness.Start(t, append(settings, simtime.Variable+"="+skipFile, "HANGAR_ALERT_URL="+webhook.URL, "HANGAR_ALERT_DELAY=2s")...)
 
-	objects := map[string]string{}
+	objects := &bucketmodel.Bucket{Name: harness.Bucket}
 	for today := range days + 1 {
 		elapsed := time.Duration(today) * day
-		name := fmt.Sprint("file", today%10)
-		objects[name] = fmt.Sprint("day ", today, strings.Repeat(".", today%2*40_000))
-		in := &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: &name, Body: strings.NewReader(objects[name])}
-		require.Value(harness.SDK(s.S3).PutObject(t.Context(), in))(t)
+		content := bucketmodel.Text(fmt.Sprint("day ", today, strings.Repeat(".", today%2*40_000)))
+		require.Value(objects.Write(t.Context(), harness.SDK(s.S3), fmt.Sprint("file", today%10), content))(t)
 
 		switch today {
 		case unplugged:
@@ -145,9 +141,7 @@ offsite: {to: %q, at: %[2]q, every: 7d, keyFile: %[4]q, endpoint: %q, accessKey:
 		spare := harness.Start(t, settings...)
 		awaitBackup(t, spare, name, adminv2.BackupFailed, start) // the backups belong to the old store
 		out := harness.Command(t, credentials, harness.Bin(t, "hangar"), append([]string{"--data", spare.Dir, "restore"}, source...)...)
-		for key, content := range objects {
-			require.NoError(t, features.CheckObject(t.Context(), harness.SDK(spare.S3), harness.Bucket, key, []byte(content)))
-		}
+		require.NoError(t, objects.CheckObjects(t.Context(), harness.SDK(spare.S3)))
 
 		if !strings.Contains(out, "  hangar backup "+name) {
 			t.Errorf("want the restore to say how backups resume, got:\n%s", out)
