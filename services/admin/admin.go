@@ -143,6 +143,8 @@ type Deps struct {
 	Machines Machines
 	// UpdateDisks changes the disks of this server; nil if it has one data directory.
 	UpdateDisks func(context.Context, adminv2.DiskUpdate) (adminv2.DiskUpdateState, error)
+	// Disks is set together with UpdateDisks.
+	Disks RecoveryDisks
 	// MinIOSettings holds the settings for `mc admin config`, by the names of MinIO's variables. It is
 	// nil unless the server runs in MinIO's place.
 	MinIOSettings map[string]string
@@ -240,6 +242,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 		Connected: deps.Conn.NATS().IsConnected,
 	})
 	s.ops.Machines.UpdateDisks = deps.UpdateDisks
+	s.ops.Recovery.Disks = deps.Disks
 	s.ops.Buckets.UploadExpiry = s.uploadExpiry()
 	deps.Warn("uploads", s.ops.Buckets.AbandonedUploads)
 	s.auditor = s.newAuditor()

@@ -21,6 +21,8 @@ const (
 	agesInterval     = 10 * time.Minute
 	agesPollInterval = time.Second
 	finalAgesTimeout = 2 * time.Second // for the last write, at shutdown
+	// nodeStartTime is how long nodes that start together with this process may take to appear.
+	nodeStartTime = 30 * time.Second
 )
 
 // trackAges stores the logical clocks (nodeapi.Age) of metadata nodes in the control state. If a
@@ -28,6 +30,7 @@ const (
 func (s *Service) trackAges(ctx context.Context) error {
 	stored, last := map[object.NodeID]time.Time{}, simtime.Now() // start time of each node whose logical clock is stored
 	highest := map[object.NodeID]nodeapi.Age{}
+	began := time.Now()
 	ended := s.deps.Jobs.Repeat(ctx, "node-ages", work.Schedule{Period: agesPollInterval}, func(ctx context.Context) error {
 		if simtime.Since(last) > agesInterval {
 			last = simtime.Now()
@@ -42,7 +45,7 @@ func (s *Service) trackAges(ctx context.Context) error {
 		if err != nil {
 			clear(stored)
 		}
-		return errors.Join(err, s.ops.Layouts.TakePlaces(ctx))
+		return errors.Join(err, s.ops.Layouts.RecordBehind(ctx, time.Since(began) < nodeStartTime), s.ops.Layouts.TakePlaces(ctx))
 	})
 
 	// The other processes may be shutting down too, and then no process would record their logical

@@ -15,6 +15,7 @@ func (s *Service) watchLoss(g *lifecycle.Group, set *work.Set) error {
 
 	s.deps.Warn("lost-objects", m.Lost)
 	s.deps.Warn("loss-check", m.Unchecked)
+	s.deps.Warn("recovery", s.ops.Recovery.Warnings)
 	g.Go("lost objects", m.Run)
 	return nil
 }

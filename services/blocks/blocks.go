@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/services/internal/diskerrors"
+	"hangar.example/hangar.git/services/internal/salvage"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
@@ -84,6 +85,10 @@ type Deps struct {
 	// Buffers may be shared with a block client in the same process; nil is a
 	// pool of its own.
 	Buffers *blockcodec.Buffers
+	// ServerDir is the disk or data directory of the hangar server that runs the node, if any.
+	// OpenFormerRows reads the former metadata nodes there.
+	ServerDir      string
+	OpenFormerRows func(dir string) (salvage.Rows, error)
 }
 
 // Service is a node of the block service.
@@ -124,6 +129,9 @@ func New(cfg Config, deps Deps) (*Service, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if deps.Verifier != nil && deps.Rows != nil {
+		deps.Verifier = lossVerifier{deps.Verifier, deps.Rows, deps.Control}
 	}
 	return &Service{
 		cfg: cfg, dirs: dirs, deps: deps, node: node, ready: make(chan struct{}),
@@ -208,7 +216,7 @@ func (s *Service) serve(g *lifecycle.Group, requests *gate) (*blockrpc.Endpoint,
 		return nil, err
 	}
 	g.Defer("transfer endpoint", func(context.Context) error { stopTransfers(); return nil })
-	return endpoint, nil
+	return endpoint, s.serveSources(g)
 }
 
 // open opens index and segments. The index comes first: it locks the directory.

@@ -118,6 +118,7 @@ type Service struct {
 	meter *allowance.Meter
 
 	unrepaired unrepairedRows
+	compared   atomic.Pointer[atomic.Int64] // see nodeapi.Disk.ComparedAt; nil before Run
 }
 
 // Age is how far the node's rows have come: see ageTracker.
@@ -149,6 +150,9 @@ func New(cfg Config, deps Deps) (*Service, error) {
 		return nil, err
 	}
 	if err := data(cfg.Dir, node).Check(deps.Control.View()); err != nil {
+		return nil, err
+	}
+	if err := checkGivenUp(deps.Control.View().Layout, node); err != nil {
 		return nil, err
 	}
 	if deps.Clock != nil {
@@ -187,6 +191,9 @@ func (s *Service) Ready() <-chan struct{} { return s.ready }
 func (s *Service) DescribeDisk(d *nodeapi.Disk) {
 	d.ReserveBytes = min(d.FreeBytes, s.cfg.ReserveMiB<<20)
 	d.Errors = s.errors.Sum()
+	if at := s.compared.Load(); at != nil {
+		d.ComparedAt = at.Load()
+	}
 }
 
 // node is what a running service consists of.
@@ -229,6 +236,7 @@ func (s *Service) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		s.compared.Store(&repair.Stats().LastSuccess)
 		corruption, err := s.newCorruptionRepairer(n, repair)
 		if err != nil {
 			return err
@@ -333,6 +341,9 @@ func (s *Service) serve(g *lifecycle.Group, members *membership.Members, copier 
 		return nil, err
 	}
 	g.Defer("peers", func(context.Context) error { stopPeer(); return nil })
+	if err := s.serveSources(g); err != nil {
+		return nil, err
+	}
 	return server, s.serveTransfers(g, members, copier)
 }
 
@@ -407,8 +418,16 @@ func (s *Service) ring() *layout.Ring { return process.Rings{Mirror: s.deps.Cont
 // follow fences off older layouts, settles which partitions this node may serve
 // in the newest, and only then is to be asked for them.
 func (s *Service) follow(ctx context.Context, server *metarpc.Server, n *node) error {
-	return process.FollowLayout(ctx, s.log, s.deps.Control.Changed, s.ready, func(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+
+	var givenUp error
+	err := process.FollowLayout(ctx, s.log, s.deps.Control.Changed, s.ready, func(ctx context.Context) error {
 		l := s.deps.Control.View().Layout
+		if givenUp = checkGivenUp(l, s.node); givenUp != nil {
+			stop()
+			return givenUp
+		}
 		if err := n.members.Follow(ctx, l); err != nil || l == nil {
 			return err
 		}
@@ -419,6 +438,7 @@ func (s *Service) follow(ctx context.Context, server *metarpc.Server, n *node) e
 		s.followed.Store(l.Meta.Epoch)
 		return nil
 	})
+	return cmp.Or(givenUp, err)
 }
 
 // check reports why requests would fail at present.

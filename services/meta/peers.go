@@ -39,7 +39,7 @@ type marks interface {
 func (s *Service) collector(set *work.Set, rows *table.Table, members *membership.Members) (*collector.Collector, error) {
 	w, err := set.Worker(work.WorkerOptions{Name: "marker-collection", Tranquility: restful})
 	return &collector.Collector{
-		Table: rows, Self: s.node, Ring: s.ring, Grace: s.cfg.Grace, Now: s.deps.Now, Work: w,
+		Table: rows, Self: s.node, Ring: s.collectorRing, Grace: s.cfg.Grace, Now: s.deps.Now, Work: w,
 		Peer: func(n object.NodeID) metaapi.Peer {
 			if n == s.node {
 				return members

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"hangar.example/hangar.git/services/internal/salvage"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/datadir"
@@ -36,8 +37,16 @@ func NeedsRefill(err error) bool {
 // PrepareRefill moves the rows of the stopped node in dir aside, once the other nodes are known to
 // hold every write that the stopped node acknowledged. At the next start the directory becomes a
 // new node, which replaces the old node in the layout and votes once it has received the rows.
-// Errors: ErrTooFewCopies, ErrOthersOffline.
+// A node that was given up does not wait for the others. Errors: ErrTooFewCopies, ErrOthersOffline.
 func PrepareRefill(ctx context.Context, dir string, conn *rpc.Conn, m *control.Mirror, log *slog.Logger, why error) error {
+	if errors.Is(why, ErrGivenUp) {
+		aside, err := datadir.SetAside(dir, conn.Node(), rowsDir, bodiesDir, incarnationFile)
+		if err == nil {
+			log.WarnContext(ctx, "this node was given up, and restarts empty. To merge its former rows, run: hangar recover", "kept", aside)
+		}
+		return err
+	}
+
 	log.WarnContext(ctx, "this node refuses to serve its outdated rows; it restarts empty if other nodes hold them all", "why", why)
 	wait, cancel := context.WithTimeout(ctx, refillTimeout)
 	defer cancel()
@@ -52,6 +61,7 @@ func PrepareRefill(ctx context.Context, dir string, conn *rpc.Conn, m *control.M
 	aside, err := datadir.SetAside(dir, conn.Node(), rowsDir, bodiesDir, incarnationFile)
 	if err == nil {
 		log.WarnContext(ctx, "this node restarts empty, and the others refill it: keep its former rows until the layout change has finished and hangar health reports no problem", "kept", aside)
+		err = salvage.WriteState(aside, salvage.Outdated)
 	}
 	return err
 }

@@ -43,6 +43,9 @@ func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []
 	if err := disks.CheckDataDir(at.Dir); err != nil {
 		return "", err
 	}
+	if len(at.Disks) > 0 {
+		return disks.RestoreDataDir(at.Dir, at.Disks)
+	}
 	named := len(files) > 0
 	if !named {
 		if at.Dir == "" {
@@ -61,7 +64,7 @@ func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []
 		return "", err
 	}
 	if at.Dir != "" && membership.HostedElsewhere(at.Dir) {
-		return takeOver(ctx, at.Dir, membership.Restore{File: file, Named: named, Force: force}, out)
+		return takeOver(ctx, at.Dir, membership.Restore{File: file, Named: named, Force: force, KeepMembers: at.KeepMembers}, out)
 	}
 	f, err := os.Open(file)
 	if err != nil {
@@ -76,7 +79,7 @@ func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []
 			return err
 		}
 		_, err = store.Restore(ctx, f, force)
-		if fault.Is(err, fault.AlreadyExists) {
+		if fault.Is(err, fault.AlreadyExists) && !at.KeepMembers {
 			return fmt.Errorf("%w: pass --force --yes to proceed", err)
 		}
 		return err

@@ -60,6 +60,7 @@ func (s *server) startDisks(adm *admin.Service) error {
 	s.t.Registry.MustRegister(&n.metrics)
 	s.t.Health.Warn("disks", s.c.disks.Warnings)
 	s.t.Health.Warn("split", s.c.disks.SplitWarnings)
+	s.t.Health.Warn("returned disks", s.c.disks.ReturnWarnings)
 	s.t.Health.Warn("system disk", s.c.systemDiskWarnings)
 
 	err := s.c.disks.Start(disks.Runtime{

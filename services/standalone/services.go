@@ -202,6 +202,7 @@ func (s *server) admin(ctx context.Context, n conns, rows, loose *metaclient.Cli
 	deps.CheckMinIOConfig = s.c.checkMinIOConfig
 	if s.c.disks != nil {
 		deps.UpdateDisks = s.c.disks.Update
+		deps.Disks = s.c.disks
 	}
 	return admin.New(ctx, s.c.Admin, deps)
 }

@@ -3,6 +3,7 @@ package standalone
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
@@ -101,6 +102,7 @@ func (s *server) startBlocks(n storageNode, c blocks.Config, rows metaapi.Rows) 
 		Server: n.conn, Caller: n.conn, Control: s.mirror, Rows: rows, Verifier: versions.NewVerifier(rows, n.clock.Confirmed),
 		Purger: versions.Store{Rows: rows, Now: n.clock.Now, Confirm: n.clock.Confirm}.Purger(),
 		Census: versions.NewCensus(rows, func() []object.BucketID { return s.mirror.View().BucketIDs() }), Telemetry: n.t, Buffers: s.buffers,
+		ServerDir: filepath.Dir(c.Dir), OpenFormerRows: meta.OpenFormerRows,
 	})
 	if err != nil {
 		return nil, err

@@ -13,6 +13,8 @@ type Recovery struct {
 	Down     []DownNode `json:"down"`
 	Metadata Survival   `json:"metadata"`
 	Blocks   Survival   `json:"blocks"`
+	// Behind has a sentence for each survivor that is known to have missed writes.
+	Behind []string `json:"behind,omitempty"`
 	// Obstacle says why the remaining nodes cannot take the data.
 	Obstacle string `json:"obstacle,omitempty"`
 	// Version is the layout version that rebuilds the data, once the recovery has started.

@@ -248,6 +248,9 @@ type Layout struct {
 	// is its value when a check of all object versions last found none that is lost.
 	LossSuspected uint64 `json:"lossSuspected,omitempty"`
 	LossCleared   uint64 `json:"lossCleared,omitempty"`
+	// Loss and Vacancies are left by a recovery, and are otherwise nil.
+	Loss      *Loss      `json:"loss,omitempty"`
+	Vacancies *Vacancies `json:"vacancies,omitempty"`
 }
 
 // Change is a layout change under way: at least one ring is joint.
@@ -323,6 +326,8 @@ var ErrUnchanged = errors.New("unchanged")
 // node id. A node whose data is younger holds an old copy of it.
 type Ages struct {
 	Nodes map[string]nodeapi.Age `json:"nodes"`
+	// Behind has the time since which a metadata node may have missed writes, until it has caught up.
+	Behind map[string]time.Time `json:"behind,omitempty"`
 }
 
 // Lines are the limits of background work, by zone. Processes of earlier versions do not look

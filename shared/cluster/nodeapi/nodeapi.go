@@ -173,6 +173,9 @@ type Disk struct {
 	// Uncompared is set while the node may lack further blocks: it has started or missed writes, and
 	// has not compared itself with all other replicas since.
 	Uncompared bool `json:"uncompared,omitempty"`
+	// ComparedAt is when a metadata node last finished comparing its rows with all other replicas, in
+	// Unix seconds. It is 0 after a start.
+	ComparedAt int64 `json:"comparedAt,omitempty"`
 	// ReserveBytes is the part of FreeBytes that the node does not fill; 0: unknown.
 	ReserveBytes int64 `json:"reserveBytes,omitempty"`
 	// ReleasedEpoch is the last epoch in which a block node has freed the space of its former partitions.

@@ -53,6 +53,9 @@ type Value = register.Value
 // Row is the state of a row as read at a quorum.
 type Row struct {
 	Tag register.Tag
+	// Op is the operation that wrote the value or the tombstone. Unlike Tag, it stays when the row is
+	// repaired or moved.
+	Op register.Tag
 	// Value is nil when the row does not exist (or was deleted).
 	Value *Value
 	// Blind says, to who decides an Update, that the row was last written whatever was

@@ -21,6 +21,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops/remotes"
 	"hangar.example/hangar.git/services/admin/internal/ops/reports"
 	"hangar.example/hangar.git/services/admin/internal/ops/setup"
+	"hangar.example/hangar.git/services/admin/internal/recovery"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/versions"
@@ -60,6 +61,7 @@ type Plane struct {
 	Backups       *backups.Service
 	Objects       *inspect.Objects
 	Loss          *loss.Finder
+	Recovery      *recovery.Ops
 }
 
 // New builds the use cases of a cluster.
@@ -76,6 +78,7 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p.Machines = &machines.Ops{Cluster: c, Members: o.Machines, Layouts: p.Layouts}
 	p.Setup = &setup.Ops{Cluster: c, Buckets: p.Buckets, Layouts: p.Layouts, Notifications: p.Notifications, Remotes: p.Remotes, IAM: p.IAM}
 	p.Loss = &loss.Finder{Cluster: c, Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks}
+	p.Recovery = &recovery.Ops{Cluster: c, Layouts: p.Layouts, Machines: p.Machines, Keys: p.Keys, Loss: p.Loss, MissingKey: p.Seals.Missing}
 	p.Objects = &inspect.Objects{Cluster: c, Rows: o.Rows}
 	p.Backups = &backups.Service{
 		Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks, View: c.View, MissingKey: p.Seals.Missing, Pages: versions.NewPageCache(),

@@ -93,7 +93,7 @@ func (c checker) checkBlocks(ctx context.Context, owner blockapi.Owner, hashes r
 	for some := range slices.Chunk(hashes.List(), nodeapi.MaxBlockStates) {
 		found := c.locate(ctx, owner, some)
 		for _, h := range some {
-			if found[h].stored {
+			if found[h].stored && !c.readAll {
 				continue
 			}
 
@@ -104,7 +104,9 @@ func (c checker) checkBlocks(ctx context.Context, owner blockapi.Owner, hashes r
 					return err
 				}
 			case fault.Is(err, fault.NotFound), fault.Is(err, fault.Corrupt), c.rescue && fault.Is(err, fault.Unavailable) && c.OnlyOnDownNodes(ctx, h):
-				return fault.Wrap(fault.Corrupt, lostBlockError{h, found[h].missingAt}, "the content is lost")
+				if restored, err := c.restoreBlock(ctx, owner, h); !restored {
+					return cmp.Or(err, fault.Wrap(fault.Corrupt, lostBlockError{h, found[h].missingAt}, "the content is lost"))
+				}
 			default:
 				return err
 			}

@@ -67,7 +67,11 @@ func (c checker) checkBody(ctx context.Context, at versions.Location, v *version
 
 func (c checker) checkManifest(ctx context.Context, owner blockapi.Owner, m record.Manifest) error {
 	for number := range m.Pages() {
-		row, err := c.store.Rows.Get(ctx, record.ManifestKey(owner.Bucket, m.ID, number))
+		key := record.ManifestKey(owner.Bucket, m.ID, number)
+		row, err := c.store.Rows.Get(ctx, key)
+		if err == nil && row.Value == nil {
+			row.Value, err = c.restoreManifestPage(ctx, key)
+		}
 		if err != nil {
 			return err
 		}

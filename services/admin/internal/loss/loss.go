@@ -1,6 +1,7 @@
 // Package loss finds the object versions whose content no replica can read. Block nodes report the
 // blocks that they know to be missing. A lost disk takes its index with it, so the complete list comes
-// from the metadata: it follows each version to its inline content, manifests and blocks.
+// from the metadata: it follows each version to its inline content, manifests and blocks. Content
+// that a former node still has is restored instead of listed.
 package loss
 
 import (
@@ -25,6 +26,8 @@ type Finder struct {
 
 	// confirmed is the value of Layout.LossSuspected when a scan last found a lost version.
 	confirmed atomic.Uint64
+	sources   sourceList
+	progress  atomic.Int64
 }
 
 func (f *Finder) reachesStorage() bool { return f.Rows != nil && f.Blocks != nil }
@@ -39,6 +42,8 @@ type checker struct {
 	store versions.Store
 	// rescue is set if nodes that are down count as lost.
 	rescue bool
+	// readAll is set to read each block, instead of trusting the indexes.
+	readAll bool
 }
 
 // strict returns a checker that needs a metadata quorum, and the answer of every block replica.

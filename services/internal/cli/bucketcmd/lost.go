@@ -104,7 +104,7 @@ func PrintLost(p *terminal.Page, all adminv2.LostObjects, deleting bool) {
 	p.List(t, "No object is known to be lost.")
 	if len(all.Objects) > 0 && !deleting {
 		p.Line()
-		p.Line("Restore a backup, upload them again, or reconnect a disk that is still in the layout. To give them up: hangar object lost --delete")
+		p.Line("Restore a backup, upload them again, or attach a disk that has them and run hangar recover. To give them up: hangar object lost --delete")
 	}
 }
 

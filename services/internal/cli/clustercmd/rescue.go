@@ -24,21 +24,23 @@ Writes that only the lost nodes had are missing, and objects that were deleted j
 before the loss may reappear. If the lost nodes return, undo this with hangar layout
 config --consistency consistent.`,
 		Example: "  hangar layout rescue\n  hangar backup /mnt/usb --new",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			h, err := command.Fetch(c, cmd, adminclient.GetClusterHealth)
-			if err != nil {
-				return err
-			}
-			if h.Readable {
-				return errors.New("nothing to rescue: all data has a read quorum. If a node is permanently lost, see hangar layout remove")
-			}
-			if err := c.Confirm(cmd, "Treat the nodes that are down as permanently lost, and read from single replicas?"); err != nil {
-				return err
-			}
-			return rescueLayout(c, cmd)
-		},
+		RunE:    func(cmd *cobra.Command, _ []string) error { return askAndRescue(c, cmd) },
 	}
 	return c.Dangerous(cmd)
+}
+
+func askAndRescue(c *command.CLI, cmd *cobra.Command) error {
+	h, err := command.Fetch(c, cmd, adminclient.GetClusterHealth)
+	if err != nil {
+		return err
+	}
+	if h.Readable {
+		return errors.New("nothing to rescue: all data has a read quorum. If a node is permanently lost, see hangar layout remove")
+	}
+	if err := c.Confirm(cmd, "Treat the nodes that are down as permanently lost, and read from single replicas?"); err != nil {
+		return err
+	}
+	return rescueLayout(c, cmd)
 }
 
 func rescueLayout(c *command.CLI, cmd *cobra.Command) error {
@@ -60,6 +62,6 @@ func rescueLayout(c *command.CLI, cmd *cobra.Command) error {
 		p.Line("  hangar backup /mnt/usb --new       # here")
 		p.Line("  hangar restore /mnt/usb            # there")
 		p.Line()
-		p.Line("Or, after the backup, rebuild this store in place: hangar layout recover")
+		p.Line("Or, after the backup, rebuild this store in place: hangar recover")
 	})
 }

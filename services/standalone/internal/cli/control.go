@@ -11,7 +11,13 @@ import (
 
 // ControlAt says where control state lives: in the directory of a stopped
 // server, or on running NATS servers.
-type ControlAt struct{ Dir, NATS string }
+type ControlAt struct {
+	Dir, NATS string
+	// KeepMembers makes a restore on a joined machine lock nobody out.
+	KeepMembers bool
+	// Disks are the remaining disks of a server that has lost Dir.
+	Disks []string
+}
 
 func controlCommand(c *command.CLI, s Servers) *cobra.Command {
 	var at ControlAt

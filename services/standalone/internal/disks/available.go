@@ -12,19 +12,15 @@ func (s *Set) Available() bool {
 	return s.marginWithout(func(d *disk) bool { return !d.serving }).HasQuorum()
 }
 
-// offlineAdvice returns the advice for an offline disk, to be followed by its path. The caller
-// holds mu.
+// offlineAdvice returns the advice for an offline disk. The caller holds mu.
 func (s *Set) offlineAdvice() string {
 	switch m := s.marginWithout(func(d *disk) bool { return !d.online() }); {
 	case !m.HasAllWrites():
-		return "Requests fail, and offline disks may hold the only copy of some data. If this disk is lost, mount a new one there, and see --give-up in docs/guide/recovery.md before you run: hangar disk replace "
+		return "Requests fail, and offline disks may hold the only copy of some data. Reconnect or replace them if you can, and run: hangar recover"
 	case !m.HasQuorum():
-		if s.m.count(func(d *disk) bool { return d.online() && !d.Leaving }) == 0 { // the last disk cannot be removed
-			return "Requests fail until this disk is back. If it is lost, mount a new disk there and run: hangar disk replace "
-		}
-		return "Requests fail until this disk is back. To continue without it, run: hangar disk remove --yes "
+		return "Requests fail until this disk is back. To continue without it, run: hangar recover"
 	default:
-		return "If it is lost, mount a new disk there and run: hangar disk replace "
+		return "If it is lost, mount a new disk there and run: hangar recover"
 	}
 }
 

@@ -27,11 +27,11 @@ func TestAdviceWithTheFirstDiskOffline(t *testing.T) {
 		advice       string
 	}{
 		"three replicas":                 {all, nil, true, "mount a new disk"},
-		"a mirror":                       {mirror, nil, false, "hangar disk remove"},
+		"a mirror":                       {mirror, nil, false, "continue without it"},
 		"one copy":                       {[][]uint16{{0}}, nil, false, "only copy"},
 		"a conversion from that disk":    {[][]uint16{{0}}, all, false, "only copy"},
 		"a conversion from another disk": {[][]uint16{{1}}, all, true, "mount a new disk"},
-		"a conversion to a mirror":       {[][]uint16{{1}}, mirror, false, "hangar disk remove"},
+		"a conversion to a mirror":       {[][]uint16{{1}}, mirror, false, "continue without it"},
 	} {
 		ring := layout.Ring{Epoch: 1, Nodes: nodes, Assign: c.assign, Next: c.next}
 		s.runtime.Layout = func() *catalog.Layout { return &catalog.Layout{Meta: ring, Blocks: ring} }
@@ -41,14 +41,6 @@ func TestAdviceWithTheFirstDiskOffline(t *testing.T) {
 		if got := s.Warnings(); len(got) != 1 || !strings.Contains(got[0], c.advice) {
 			t.Errorf("%s: got %q, want one warning with %q", name, got, c.advice)
 		}
-	}
-
-	ring := layout.Ring{Epoch: 1, Nodes: nodes, Assign: mirror}
-	s.runtime.Layout = func() *catalog.Layout { return &catalog.Layout{Meta: ring, Blocks: ring} }
-	s.m.Disks = s.m.Disks[:2]
-	s.m.Disks[1].Leaving = true
-	if got := s.Warnings(); len(got) != 1 || !strings.Contains(got[0], "hangar disk replace") {
-		t.Errorf("while the other disk is drained: got %q, want a replacement", got)
 	}
 }
 

@@ -70,7 +70,7 @@ func (s *Set) Plan(zone string) admin.DiskPlan {
 // so a change continues after a restart.
 func (s *Set) maintain(ctx context.Context) error {
 	err := s.runtime.Jobs.Repeat(ctx, "disk-changes", work.Schedule{Period: checkInterval}, func(ctx context.Context) error {
-		s.watchOtherSide()
+		s.watchUnusedPaths()
 		s.changing.Lock()
 		defer s.changing.Unlock()
 		_, err := s.reconcile(ctx)
@@ -86,6 +86,7 @@ func (s *Set) reconcile(ctx context.Context) (done bool, err error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.pending = err
+		s.inPlace = done
 	}()
 
 	s.dropGivenUp()
@@ -147,7 +148,7 @@ func (s *Set) Update(ctx context.Context, c adminv2.DiskUpdate) (state adminv2.D
 	}
 
 	state.Done, err = s.reconcile(ctx)
-	if errors.Is(err, errTrimming) {
+	if errors.Is(err, errMakingRoom) {
 		state.Preparing = err.Error()
 	} else if err != nil {
 		state.Waiting = control.Reason(err)
@@ -176,15 +177,8 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 		return fmt.Errorf("%d copies are not possible: there can be 1 to 3, and each needs a disk", c.Copies)
 	}
 
-	for _, path := range []*string{&c.Add, &c.Remove} {
-		if *path == "" {
-			continue
-		}
-		*path = filepath.Clean(*path)
-		if !strings.HasPrefix(filepath.Base(*path), s.o.Folder) {
-			*path = filepath.Join(*path, s.o.Folder)
-		}
-	}
+	c.Add = s.diskPath(c.Add)
+	c.Remove = s.diskPath(c.Remove)
 
 	var old, added *disk
 	var lost, lastCopy bool
@@ -198,7 +192,12 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 	}
 
 	if offline := locked(s, func() *disk { return s.m.find(func(d *disk) bool { return !d.online() }) }); offline != nil && !lost {
-		return fmt.Errorf("%s is offline: bring it back, or first use hangar disk replace or remove on it", offline.Path)
+		return fmt.Errorf("%s is offline: bring it back, or first run: hangar recover", offline.Path)
+	}
+	if c.Add == "" {
+		if err := s.checkSpace(ctx, old, c.Copies); err != nil {
+			return err
+		}
 	}
 	if c.Add != "" && (old != nil || !s.keep(c.Add)) {
 		if added, err = s.prepare(c.Add, old, c.GiveUp && old == nil); err != nil {
@@ -227,6 +226,18 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 	return nil
 }
 
+// diskPath returns the directory that a command means by a path, or "" for none.
+func (s *Set) diskPath(path string) string {
+	if path == "" {
+		return ""
+	}
+	path = filepath.Clean(path)
+	if strings.HasPrefix(filepath.Base(path), s.o.Folder) {
+		return path
+	}
+	return filepath.Join(path, s.o.Folder)
+}
+
 // keep reports whether an online disk is at the path already, and cancels its removal.
 func (s *Set) keep(path string) bool {
 	s.mu.Lock()
@@ -253,7 +264,7 @@ func (s *Set) checkRemoval(ctx context.Context, d *disk, c adminv2.DiskUpdate) (
 	case c.GiveUp && c.Add != "":
 		lastCopy = true
 	default:
-		err = fmt.Errorf("%s may have data that no online disk has: bring it or the other disks back. If that is impossible, use hangar disk replace --give-up: see docs/guide/recovery.md", d.Path)
+		err = fmt.Errorf("%s may have data that no online disk has: bring it or the other disks back. If that is impossible, run: hangar recover", d.Path)
 	}
 	return lost, lastCopy, err
 }
@@ -265,9 +276,6 @@ func (s *Set) dispensable(ctx context.Context, nodes ...object.NodeID) bool {
 
 // prepare checks a directory and makes it a disk of the store, perhaps in place of another one.
 func (s *Set) prepare(path string, replaced *disk, giveUpSplit bool) (*disk, error) {
-	if !filepath.IsAbs(path) || shared.Within(s.Dir, path) {
-		return nil, fmt.Errorf("%s is not an absolute path outside the data directory", path)
-	}
 	if d := locked(s, func() *disk { return s.m.at(path) }); d == nil || d == replaced {
 		if err := bounded(func() error { s.occupy(path)(); return nil }); err != nil {
 			return nil, fmt.Errorf("the former disk at %s still hangs: mount the new one at another path, or restart the server", path)
@@ -275,6 +283,23 @@ func (s *Set) prepare(path string, replaced *disk, giveUpSplit bool) (*disk, err
 	}
 
 	dir := s.o.inspect(path)[0]
+	err := s.checkNew(dir, replaced)
+	if err == nil && (dir.used || dir.manifest != nil) {
+		err = s.keepFormerData(dir, giveUpSplit)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.mark(path)
+}
+
+// checkNew refuses a directory that cannot become a disk of the store.
+func (s *Set) checkNew(dir directory, replaced *disk) error {
+	path := dir.path
+	if !filepath.IsAbs(path) || shared.Within(s.Dir, path) {
+		return fmt.Errorf("%s is not an absolute path outside the data directory", path)
+	}
+
 	var online []string
 	s.mu.Lock()
 	member := s.m.find(func(d *disk) bool {
@@ -289,25 +314,16 @@ func (s *Set) prepare(path string, replaced *disk, giveUpSplit bool) (*disk, err
 
 	switch {
 	case dir.err != nil:
-		return nil, fmt.Errorf("%s: %w", path, dir.err)
+		return fmt.Errorf("%s: %w", path, dir.err)
 	case member != nil:
-		return nil, fmt.Errorf("%s is already a disk of this server. If it has failed, use hangar disk replace", member.Path)
+		return fmt.Errorf("%s is already a disk of this server. If it has failed, use hangar disk replace", member.Path)
 	case len(online) >= maxDisks:
-		return nil, fmt.Errorf("a server has at most %d disks", maxDisks)
+		return fmt.Errorf("a server has at most %d disks", maxDisks)
 	case dir.locked || dir.used && dir.marker.Store != s.m.Store && (dir.manifest == nil || dir.manifest.Store != s.m.Store):
-		return nil, fmt.Errorf("%s is in use, or has files of another store: name an empty directory", path)
+		return fmt.Errorf("%s is in use, or has files of another store: name an empty directory", path)
 	}
 
-	err := cmp.Or(checkMountPointExists(path, online), checkMounted(path, online), checkNotSystemDisk(path, s.o.Dir, online), s.o.Check(path))
-	if err == nil && locked(s, func() bool { return s.m.splitFrom(dir.manifest) }) {
-		err = releaseOtherSide(dir, giveUpSplit)
-	} else if err == nil && dir.used {
-		err = setAside(path, catalog.StorageServices...)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return s.mark(path)
+	return cmp.Or(checkMountPointExists(path, online), checkMounted(path, online), checkNotSystemDisk(path, s.o.Dir, online), s.o.Check(path))
 }
 
 // mark gives a directory a new identity as a disk of the store.

@@ -76,7 +76,7 @@ func Serve(c *subprocess.Child, failing func() bool) {
 	handle(c, d, checkDrive, d.check)
 	handle(c, d, measureDrive, d.measure)
 	handle(c, d, identifyDrive, identify)
-	handle(c, d, clearDrive, noResult(func(r driveRequest) error { return setAside(r.Path, r.Service) }))
+	handle(c, d, clearDrive, noResult(func(r driveRequest) error { return setAsideOutdated(r.Path, r.Service) }))
 }
 
 // handle runs a method only while the disk is at its path. Nothing is written there otherwise.
@@ -107,6 +107,9 @@ func (d *drive) checkMarker(r driveRequest) error {
 	if err == nil && d.marker == nil {
 		err = readJSON(r.Path, markerFile, &found)
 		if found == r.Marker {
+			if own := readManifest(r.Path); own != nil && own.gaveUp(readManifest(r.DataDir)) {
+				return errRanElsewhere
+			}
 			d.marker = info
 		}
 	}

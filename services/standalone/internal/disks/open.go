@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
@@ -59,10 +60,11 @@ type Set struct {
 	stamps  map[string]stamp // the server's files at that time
 	runtime Runtime
 	pending error // why the layout does not match the manifest
+	inPlace bool  // whether it matched at the last check
 
-	trims   map[string]*trim        // by the id of the disk
-	watched map[string]*watchedPath // see watchOtherSide
-	watcher *subprocess.Process     // reads those paths; may be nil
+	discards map[string]time.Time    // by the id of the disk: see makingRoom
+	watched  map[string]*watchedPath // see watchUnusedPaths
+	watcher  *subprocess.Process     // reads those paths; may be nil
 
 	savedGeneration uint64 // of saved; guarded by mu
 }
@@ -73,7 +75,7 @@ func Open(o Options) (_ *Set, err error) {
 		return nil, err
 	}
 
-	s := &Set{o: o, trims: map[string]*trim{}, watched: map[string]*watchedPath{}}
+	s := &Set{o: o, discards: map[string]time.Time{}, watched: map[string]*watchedPath{}}
 	defer func() {
 		if err != nil {
 			s.Close()
@@ -296,7 +298,10 @@ func (s *Set) load(store string, all []directory) error {
 		s.locate(all)
 		// A minority of the disks may have missed changes of keys and buckets.
 		if found := s.m.count((*disk).online); found == 0 || 2*found < len(s.m.Disks) && source.path != s.Dir {
-			tooFew := fmt.Errorf("only %d of the store's %d disks are there: mount the others. If they are lost, see docs/operations/several-disks.md", found, len(s.m.Disks))
+			if found == 0 {
+				return errors.Join(fmt.Errorf("only 0 of the store's %d disks are there: mount them", len(s.m.Disks)), readErrors(all))
+			}
+			tooFew := fmt.Errorf("only %d of the store's %d disks are there: mount the others. If they are lost, run: hangar --data %s recover %s", found, len(s.m.Disks), shell.Path(s.Dir), strings.Join(quoteEach(s.m.pathsIn(all, new(manifest))), " "))
 			return errors.Join(tooFew, readErrors(all))
 		}
 		if corrupt != nil {
@@ -351,7 +356,9 @@ func (s *Set) addListed(listed []directory) {
 		if s.m.at(dir.path) != nil {
 			continue
 		}
-		if dir.used || slices.Contains(s.m.Removed, dir.path) || s.m.count((*disk).online) < len(s.m.Disks) {
+		if s.m.gaveUp(dir.manifest) && s.wantsBack(dir) {
+			s.Notices = append(s.Notices, dir.path+" has returned, and may have the only copy of objects. To get them back, run: hangar recover")
+		} else if dir.used || slices.Contains(s.m.Removed, dir.path) || s.m.count((*disk).online) < len(s.m.Disks) {
 			s.Notices = append(s.Notices, fmt.Sprintf("%s is listed, but not in use. To use it, run: hangar disk add %s", dir.path, shell.Path(dir.path)))
 		} else if d, err := s.prepare(dir.path, nil, false); err != nil {
 			s.Notices = append(s.Notices, fmt.Sprintf("Disk %s was not added: %v", dir.path, err))

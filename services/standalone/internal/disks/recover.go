@@ -1,6 +1,10 @@
 package disks
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
 	"slices"
 
 	"hangar.example/hangar.git/shared/domain/object"
@@ -36,4 +40,35 @@ func (s *Set) offlinePaths() (paths []string) {
 		}
 	}
 	return paths
+}
+
+// RestoreDataDir fills a lost data directory from the newest intact copy on some disks, and returns that
+// disk. A server does this on its own unless most disks are missing, which may have newer keys.
+func RestoreDataDir(dir string, paths []string) (source string, err error) {
+	all := inspect(slices.Concat([]string{dir}, paths)...)
+	store, err := storeOf(all)
+	if err != nil {
+		return "", err
+	}
+	if all[0].used && all[0].manifest == nil {
+		return "", fmt.Errorf("%s has the files of another server: name an empty directory with --data", dir)
+	}
+	s := &Set{Dir: dir, m: manifest{Store: store}}
+	if err := cmp.Or(CheckDataDir(dir), s.checkNotSplit(all)); err != nil {
+		return "", err
+	}
+
+	err = errors.New("none of the paths is a disk of a store")
+	for _, from := range byAge(all, store) {
+		if err = from.verify(); err != nil {
+			continue
+		}
+		if err := cmp.Or(os.MkdirAll(dir, 0o700), s.restoreFiles(from.path)); err != nil {
+			return "", err
+		}
+		s.m = *from.manifest
+		_, err = s.save()
+		return from.path, err
+	}
+	return "", err
 }

@@ -13,12 +13,10 @@ import (
 	"syscall"
 	"time"
 
-	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
 	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -35,6 +33,8 @@ const checkInterval = time.Second
 var ErrOutdated = errors.New("its metadata has to be refilled")
 
 var errAbsent = errors.New("the disk is not mounted, or was wiped")
+
+var errNodeLost = errors.New("has lost its data, and the online disks do not have all of it")
 
 // errGone is the absence of a disk that its process has opened.
 var errGone = errors.New("the disk is not mounted, or was wiped while in use")
@@ -353,7 +353,7 @@ func (s *Set) identifyNode(ctx context.Context, d *disk, service string, known *
 		}
 		return s.identifyNode(ctx, d, service, known)
 	case !before.IsZero() && !s.dispensable(ctx, before):
-		return fmt.Errorf("%s has lost its data, and the online disks do not have all of it", filepath.Join(d.Path, service))
+		return fmt.Errorf("%s %w", filepath.Join(d.Path, service), errNodeLost)
 	}
 
 	s.mu.Lock()
@@ -366,20 +366,6 @@ func (s *Set) identifyNode(ctx context.Context, d *disk, service string, known *
 	return nil
 }
 
-// setAside moves the named entries of a disk into a new directory there. Only operators delete it.
-func setAside(path string, names ...string) error { return moveInto(path, "before-", names) }
-
-// moveInto is setAside for a directory whose name has the given prefix.
-func moveInto(path, prefix string, names []string) error {
-	aside, err := os.MkdirTemp(path, prefix)
-	for _, name := range names {
-		if err == nil && exists(path, name) {
-			err = os.Rename(filepath.Join(path, name), filepath.Join(aside, name))
-		}
-	}
-	return cmp.Or(err, atomicfile.Sync(aside), atomicfile.Sync(path))
-}
-
 // Warnings names each offline disk with the next step, and a layout change that cannot begin.
 func (s *Set) Warnings() (all []string) {
 	s.mu.Lock()
@@ -389,7 +375,7 @@ func (s *Set) Warnings() (all []string) {
 		if d.online() {
 			continue
 		}
-		all = append(all, fmt.Sprintf("%s: %s. %s%s", d.Path, control.Reason(d.failure), s.offlineAdvice(), shell.Path(d.Path)))
+		all = append(all, fmt.Sprintf("%s: %s. %s", d.Path, control.Reason(d.failure), s.offlineAdvice()))
 	}
 
 	if s.pending != nil {

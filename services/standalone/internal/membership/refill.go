@@ -20,7 +20,9 @@ func (m *Member) Refill(ctx context.Context, why error) error {
 	if !meta.NeedsRefill(why) {
 		return why
 	}
-	if l := m.local.Mirror.View().Layout; l == nil || len(l.Meta.Nodes) < 2 || l.Meta.Copies() < 2 {
+	l := m.local.Mirror.View().Layout
+	alone := l == nil || len(l.Meta.Nodes) < 2 || l.Meta.Copies() < 2
+	if alone && !errors.Is(why, meta.ErrGivenUp) {
 		return meta.WithOverride(m.local.Meta.Dir, why)
 	}
 
@@ -30,7 +32,7 @@ func (m *Member) Refill(ctx context.Context, why error) error {
 		return fmt.Errorf("%s. The other copy is newer. To keep it, run on another machine: hangar machine remove %.8s --lost. Then this machine can join again with an empty directory. %s",
 			control.Reason(why), m.net.Self(), allRestored)
 	case errors.Is(err, meta.ErrOthersOffline):
-		return fmt.Errorf("%s. The other machines must refill this one, but too few of them respond: start them, then restart this one. %s", control.Reason(why), allRestored)
+		return fmt.Errorf("%s. The other machines must refill this one, but too few of them respond: start them, then restart this one. If they are lost, first run hangar recover on a machine that works. %s", control.Reason(why), allRestored)
 	default:
 		return cmp.Or(err, ErrRestart)
 	}

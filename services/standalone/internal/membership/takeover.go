@@ -28,6 +28,8 @@ type Restore struct {
 	Named bool
 	// Force confirms that lost hosts of the control state may be locked out.
 	Force bool
+	// KeepMembers locks no host out, so that each can return with its data.
+	KeepMembers bool
 }
 
 // TakeOver makes a stopped machine the only host of the control state, and describes the copy that
@@ -101,7 +103,7 @@ func (t takeover) run(ctx context.Context) (source string, err error) {
 	}
 
 	cluster, _ := t.net.Cluster()
-	plan := planTakeover(t.net.Machines(), cluster.Control, t.up, state.Layout())
+	plan := planTakeover(t.net.Machines(), cluster.Control, t.up, state.Layout(), t.KeepMembers)
 	err = t.net.TakeOver(ctx, plan.lockOut, func(group machines.Group) error {
 		return controlgroup.Restore(ctx, t.o.Dir, group, bytes.NewReader(export))
 	})

@@ -24,7 +24,7 @@ type takeoverPlan struct {
 // planTakeover locks out the silent hosts of the control group, which could otherwise continue with
 // their own control state. A silent machine may only be stopped, so a host stays a member if it has
 // data that the answering machines lack. `hangar machine remove --lost` has the same condition.
-func planTakeover(all []machines.Machine, group machines.Group, up machines.Survey, l *catalog.Layout) (p takeoverPlan) {
+func planTakeover(all []machines.Machine, group machines.Group, up machines.Survey, l *catalog.Layout, keepAll bool) (p takeoverPlan) {
 	var online []object.NodeID
 	for _, m := range all {
 		if up.Has(m.ID) {
@@ -35,7 +35,7 @@ func planTakeover(all []machines.Machine, group machines.Group, up machines.Surv
 	for _, m := range all {
 		switch {
 		case up.Has(m.ID):
-		case group.Has(m.ID) && replicatedOn(l, m.NodeIDs(), online):
+		case !keepAll && group.Has(m.ID) && replicatedOn(l, m.NodeIDs(), online):
 			p.lockOut = append(p.lockOut, m)
 		default:
 			p.offline = append(p.offline, m)

@@ -43,7 +43,7 @@ func TestTakeoverLocksOutOnlySilentReplicatedHosts(t *testing.T) {
 		}
 		test.ring.Nodes = nodes
 
-		plan := planTakeover(all, group, up, &catalog.Layout{Blocks: test.ring})
+		plan := planTakeover(all, group, up, &catalog.Layout{Blocks: test.ring}, false)
 		if got := joinNames(plan.lockOut); got != test.lockOut {
 			t.Errorf("%s: locked out: got %q, want %q", test.name, got, test.lockOut)
 		}

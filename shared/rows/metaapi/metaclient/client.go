@@ -117,7 +117,7 @@ func (c *Client) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, erro
 		got := c.getStale(ctx, []metaapi.RowKey{key}, out)[0]
 		return got.Row, got.Err
 	}
-	return metaapi.Row{Tag: res.Row.Tag, Value: res.Row.Value}, err
+	return metaapi.Row{Tag: res.Row.Tag, Op: res.Row.Op, Value: res.Row.Value}, err
 }
 
 // Put implements metaapi.Rows.
@@ -135,7 +135,7 @@ func (c *Client) Update(ctx context.Context, key metaapi.RowKey, decide metaapi.
 // update is the coordinator of a conditional write.
 func (c *Client) update(decide metaapi.Update) *register.Coordinator {
 	return register.NewUpdate(c.clock, c.timing, func(r register.Row) (*metaapi.Value, error) {
-		return decide(metaapi.Row{Tag: r.Tag, Value: r.Value, Blind: r.Tag == r.Op})
+		return decide(metaapi.Row{Tag: r.Tag, Op: r.Op, Value: r.Value, Blind: r.Tag == r.Op})
 	})
 }
 

@@ -33,7 +33,7 @@ func (c *Client) GetMany(ctx context.Context, keys []metaapi.RowKey) []metaapi.G
 	got := make([]metaapi.Got, len(ops))
 	for i, o := range ops {
 		row := o.result.Row
-		got[i] = metaapi.Got{Row: metaapi.Row{Tag: row.Tag, Value: row.Value}, Err: o.failed}
+		got[i] = metaapi.Got{Row: metaapi.Row{Tag: row.Tag, Op: row.Op, Value: row.Value}, Err: o.failed}
 	}
 	return c.pardonMany(ctx, keys, got)
 }

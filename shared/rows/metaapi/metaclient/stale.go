@@ -54,7 +54,7 @@ func (c *Client) getStale(ctx context.Context, keys []metaapi.RowKey, out *outag
 	c.runMany(ctx, ops)
 	for i, o := range ops {
 		row := o.result.Row
-		got[at[i]] = metaapi.Got{Row: metaapi.Row{Tag: row.Tag, Value: row.Value}, Err: o.failed}
+		got[at[i]] = metaapi.Got{Row: metaapi.Row{Tag: row.Tag, Op: row.Op, Value: row.Value}, Err: o.failed}
 		if o.failed == nil {
 			metaapi.StaleOf(ctx).Note(out.Since(), false)
 		}

@@ -100,7 +100,7 @@ func (r *Rows) write(key metaapi.RowKey, value *metaapi.Value) metaapi.Written {
 	v := *value
 	v.Head = append([]byte(nil), v.Head...)
 	v.Body = append([]byte(nil), v.Body...)
-	r.rows[key] = metaapi.Row{Tag: w.Tag, Value: &v}
+	r.rows[key] = metaapi.Row{Tag: w.Tag, Op: w.Tag, Value: &v}
 	return w
 }
 

@@ -3,6 +3,7 @@ package layouts
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/fleet"
@@ -139,6 +140,26 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 	}
 	o.RecordHistory(ctx, &next.Layout)
 	return false, o.Mirror.WaitRevision(ctx, rev)
+}
+
+// CheckSpace returns a NoSpaceError if the data of a plan would not fit, and otherwise nil. During a
+// layout change, it assumes the result of that change.
+func (o *Ops) CheckSpace(ctx context.Context, p DiskPlan) *NoSpaceError {
+	l := o.View().Layout
+	if l == nil {
+		return nil
+	}
+	l = l.Settled()
+	l.Change = nil
+	changes := p.changes(l)
+	if changes == nil {
+		return nil
+	}
+
+	o.Fleet.Refresh(ctx, 0)
+	_, err := o.placeWithin(o.measure(ctx), l, changes)
+	full, _ := errors.AsType[*NoSpaceError](err)
+	return full
 }
 
 // freeingSpace reports whether a nearly full disk has yet to drop the blocks that it has handed over.

@@ -293,6 +293,7 @@ func (o *Ops) Apply(ctx context.Context, version uint64) (LayoutPlan, ops.Receip
 		return p, ops.Receipt{}, fault.New(fault.Invalid, "version %d was requested, but the next version is %d", version, p.Layout.Version)
 	}
 
+	p.Layout.Vacancies = nil // the operator has chosen the roles
 	rev, err := o.Store.ApplyLayout(ctx, p.Layout, expect, staged)
 	if err == nil {
 		o.RecordHistory(ctx, &p.Layout)

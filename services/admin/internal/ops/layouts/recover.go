@@ -34,6 +34,7 @@ func (o *Ops) Recover(ctx context.Context, giveUp []adminv2.NodeID) (out adminv2
 	}
 
 	out, lost := assess(l, alive)
+	_, out.Behind = o.lossOf(l, lost, alive)
 	next, err := o.planRecovery(ctx, l, staged, lost, alive)
 	if err != nil {
 		out.Obstacle = err.Error()
@@ -117,6 +118,9 @@ func (o *Ops) planRecovery(ctx context.Context, l *catalog.Layout, staged *catal
 	}
 	next.GivenUp = slices.Concat(survivors(l.GivenUp, lost), lost)
 	next.LossSuspected++
+	if known, behind := o.lossOf(l, lost, alive); len(behind) > 0 || known != nil && l.Loss != nil {
+		next.Loss = known
+	}
 	return next, nil
 }
 
@@ -233,7 +237,7 @@ func (o *Ops) AbortUnlessRecovering(ctx context.Context, version uint64) (ops.Re
 
 	beingGivenUp := func(n object.NodeID) bool { return slices.Contains(l.GivenUp, n) && inRings(l, n) }
 	if l != nil && l.Change != nil && slices.ContainsFunc(l.Change.Skip, beingGivenUp) {
-		return ops.Receipt{}, fault.New(fault.Conflict, "a recovery cannot be aborted. If another node is lost, use hangar layout skip-dead-nodes, or hangar layout recover again")
+		return ops.Receipt{}, fault.New(fault.Conflict, "a recovery cannot be aborted. If another node is lost, run: hangar recover")
 	}
 	return o.Abort(ctx, version)
 }

@@ -18,7 +18,7 @@ func survival(ring *layout.Ring, lost []object.NodeID) (s adminv2.Survival, quor
 	up := layout.AllUpExcept(lost...)
 	for p := range layout.Partition(len(ring.Assign)) {
 		switch m := ring.PartitionMargin(p, up); {
-		case m.HasAllWrites():
+		case m.HasAllWrites() && m.HasCopy():
 			s.Complete++
 		case m.HasCopy():
 			s.Uncertain++

@@ -36,6 +36,9 @@ func (v *Overview) Warnings() []string {
 	return append([]string{v.Summary}, v.Advice...)
 }
 
+// HasControl reports whether most hosts of the control state are up.
+func (v *Overview) HasControl() bool { return v.hasControl }
+
 // Overview assesses which machines may fail, and what the operator should do next.
 func (o *Ops) Overview(ctx context.Context) (*Overview, error) {
 	all, err := o.List(ctx, "")
@@ -120,7 +123,7 @@ func (a assessment) overview() *Overview {
 
 	v.Advice = append(v.Advice, a.offlineAdvice(offline, v.Serves)...)
 	if !slices.ContainsFunc(offline, func(m MachineUse) bool { return m.Needed || m.Control }) {
-		v.Advice = slices.Concat(v.Advice, a.emptyDiskAdvice(v.Serves), a.layoutAdvice())
+		v.Advice = slices.Concat(v.Advice, a.emptyDiskAdvice(), a.layoutAdvice())
 	}
 	return v
 }
@@ -194,7 +197,7 @@ func (a assessment) outage(offline []MachineUse) string {
 	if starting := a.filter(func(m MachineUse) bool { return m.Starting }); len(starting) > 0 {
 		return fmt.Sprintf("The cluster is not available yet: it is waiting for %s to start.", a.list(starting, "and"))
 	}
-	return "The cluster is unavailable: these machines have too few replicas of its data. See docs/operations/recovery.md."
+	return "The cluster is unavailable: these machines have too few replicas of its data. Run: hangar recover"
 }
 
 // offlineAdvice suggests removing an offline machine only if the removal loses no data and leaves a
@@ -202,13 +205,15 @@ func (a assessment) outage(offline []MachineUse) string {
 func (a assessment) offlineAdvice(offline []MachineUse, serves bool) (advice []string) {
 	needed := slices.DeleteFunc(slices.Clone(offline), func(m MachineUse) bool { return !m.Needed && !m.Control })
 	if !serves && len(needed) > 1 {
-		return []string{"Switch them on, or check their network. If they are gone permanently, see docs/operations/recovery.md."}
+		return []string{"Switch them on, or check their network. If they are gone permanently, run: hangar recover"}
 	}
 
 	for _, m := range offline {
 		switch name := a.label(m); {
+		case a.layout.OpenLoss() != nil:
+			advice = append(advice, name+" is offline, and may have writes that the others lack. If it still works, start it and run: hangar recover")
 		case m.Alone > 0:
-			advice = append(advice, fmt.Sprintf("%s is offline and has data that no running machine has: bring it back. If it is gone permanently, see docs/operations/recovery.md.", name))
+			advice = append(advice, fmt.Sprintf("%s is offline and has data that no running machine has: bring it back. If it is gone permanently, run: hangar recover", name))
 		case len(a.filter(func(o MachineUse) bool { return o.Up && o.Name == m.Name })) == 1 && len(a.filter(func(o MachineUse) bool { return o.Name == m.Name })) == 2:
 			advice = append(advice, fmt.Sprintf("%s is offline, and another machine is called %s too. If it was wiped and has joined again, run: hangar machine remove %s --lost", name, m.Name, shell.Quote(name)))
 		default:
@@ -219,25 +224,19 @@ func (a assessment) offlineAdvice(offline []MachineUse, serves bool) (advice []s
 }
 
 // emptyDiskAdvice returns advice for machines that run a new, empty node instead of a node in the
-// layout. It suggests replacing the old node only while the other replicas serve requests, because
-// these replicas then have all the data.
-func (a assessment) emptyDiskAdvice(serves bool) (advice []string) {
+// layout.
+func (a assessment) emptyDiskAdvice() (advice []string) {
 	if a.layout == nil || a.layout.Change != nil {
 		return nil
 	}
 
 	for _, r := range a.layout.Roles {
-		m, empty, found := a.emptyNode(r)
+		m, found := a.emptyNode(r)
 		if !found {
 			continue
 		}
-		next := "see docs/operations/recovery.md."
-		if serves && a.layout.Blocks.Witness.IsZero() {
-			next = fmt.Sprintf("run: hangar layout assign %.16s --zone %s --capacity %d && hangar layout remove %.16s && hangar layout apply --wait",
-				empty, shell.Quote(r.Zone), r.CapacityBytes, r.Node)
-		}
-		advice = append(advice, fmt.Sprintf("%s has started with an empty directory %s. If its disk is not mounted, stop Hangar there and mount it. If the disk is lost, %s",
-			a.label(m), r.Service, next))
+		advice = append(advice, fmt.Sprintf("%s has started with an empty directory %s. If its disk is not mounted, stop Hangar there and mount it. If the disk is lost, run: hangar recover",
+			a.label(m), r.Service))
 	}
 	return advice
 }
@@ -245,19 +244,19 @@ func (a assessment) emptyDiskAdvice(serves bool) (advice []string) {
 // emptyNode finds an unassigned node that may have replaced the node of the role r. The unassigned
 // node must run in the same zone, and the role's own node must be on no machine. Nodes with a
 // staged role and nodes that take over a role automatically do not count.
-func (a assessment) emptyNode(r catalog.Role) (_ MachineUse, _ object.NodeID, found bool) {
+func (a assessment) emptyNode(r catalog.Role) (_ MachineUse, found bool) {
 	if slices.ContainsFunc(a.machines, func(m MachineUse) bool { return slices.Contains(m.Nodes, r.Node) }) {
-		return MachineUse{}, object.NodeID{}, false
+		return MachineUse{}, false
 	}
 	for _, n := range a.nodes {
 		assigned := ops.HasRole(a.layout.Roles, n.ID) ||
 			a.staged != nil && slices.ContainsFunc(a.staged.Changes, func(c catalog.RoleChange) bool { return c.Node == n.ID })
 		i := slices.IndexFunc(a.machines, func(m MachineUse) bool { return m.Up && m.Zone == r.Zone && slices.Contains(m.Nodes, n.ID) })
 		if i >= 0 && n.Service == r.Service && !assigned && len(n.Replaces) == 0 {
-			return a.machines[i], n.ID, true
+			return a.machines[i], true
 		}
 	}
-	return MachineUse{}, object.NodeID{}, false
+	return MachineUse{}, false
 }
 
 // layoutAdvice says how to give a new machine its data, and how to replace a removed machine.

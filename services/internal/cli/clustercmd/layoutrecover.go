@@ -24,9 +24,9 @@ allows. The command shows what survives, asks, rebuilds from the surviving repli
 and lists the lost objects. It exits with 6 if there are any. Staged changes, such
 as the roles of new nodes, are applied with it.
 
-This cannot be undone. Writes that only the lost nodes had are missing, and objects
-that were deleted just before the loss may reappear. Keep the lost nodes switched
-off. To read and back up the data without this step, use hangar layout rescue.`,
+Writes that only the lost nodes had are missing, and objects that were deleted just
+before the loss may reappear. This is one step of hangar recover, which also merges
+the data of nodes that return.`,
 		Example: "  hangar layout recover --dry-run\n  hangar layout recover",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return recoverLayout(c, cmd, dryRun) },
 	}
@@ -88,7 +88,9 @@ func reportRecovery(c *command.CLI, cmd *cobra.Command, r adminv2.Recovery) erro
 
 	err = c.Print(cmd, lost, func(p *terminal.Page) {
 		p.Line("The store is rebuilt.")
-		bucketcmd.PrintLost(p, lost, false)
+		if len(lost.Objects) > 0 || len(r.Behind) == 0 {
+			bucketcmd.PrintLost(p, lost, false)
+		}
 	})
 	switch {
 	case err != nil:
@@ -99,6 +101,8 @@ func reportRecovery(c *command.CLI, cmd *cobra.Command, r adminv2.Recovery) erro
 		return command.PartialError(fmt.Errorf("the objects of %d metadata partitions are gone, and not in this list: restore a backup", r.Metadata.Lost))
 	case len(lost.Objects) > 0:
 		return command.PartialError(errors.New("some objects are lost"))
+	case len(r.Behind) > 0:
+		return command.PartialError(errors.New(strings.Join(r.Behind, " ") + " If a disk or machine returns, run: hangar recover"))
 	}
 	return nil
 }
@@ -126,6 +130,9 @@ func showSurvival(c *command.CLI, cmd *cobra.Command) (adminv2.Recovery, error) 
 
 	if r.Metadata.Uncertain > 0 {
 		p.Line("Writes and deletions that had reached only these nodes are undone, and cannot be listed.")
+	}
+	for _, text := range r.Behind {
+		p.Line(terminal.Warn("Warning"), ": ", text)
 	}
 	if r.Blocks.Uncertain+r.Blocks.Lost > 0 {
 		p.Line("Objects that have lost blocks are listed after the rebuild.")

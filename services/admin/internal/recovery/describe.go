@@ -1,0 +1,99 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+)
+
+// name describes a node by its disk or machine.
+func (s survey) name(r catalog.Role) string {
+	for _, m := range s.machines {
+		if slices.Contains(m.Nodes, r.Node.Long()) {
+			return cmp.Or(r.Disk, "the storage") + " of machine " + m.Name
+		}
+	}
+	return fmt.Sprintf("%s node %.16s in zone %s", r.Service, r.Node, r.Zone)
+}
+
+func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+func (s survey) downNames() (names []string) {
+	if s.onlyOwnDisks() {
+		return s.disks.Offline
+	}
+	for i, n := range s.Down {
+		if slices.Contains(s.Awaited, s.Lost[i]) {
+			names = append(names, s.name(catalog.Role{Node: s.Lost[i], Service: n.Service, Zone: n.Zone, Disk: n.Disk}))
+		}
+	}
+	return distinct(names)
+}
+
+func (s survey) addedNames() (names []string) {
+	for _, r := range s.Added {
+		names = append(names, s.name(r))
+	}
+	if s.onlyOwnDisks() {
+		for _, path := range s.disks.New {
+			names = append(names, "the empty disk at "+path)
+		}
+		for _, path := range s.disks.Returned {
+			names = append(names, "the returned disk at "+path+", and keep its former data for a merge")
+		}
+	}
+	return distinct(names)
+}
+
+func (s survey) actions(down, added []string) (all []string) {
+	for _, name := range down {
+		all = append(all, "Continue without "+name+".")
+	}
+	for _, name := range added {
+		all = append(all, "Add "+name+".")
+	}
+	if s.Staged && !s.onlyOwnDisks() {
+		all = append(all, "Apply the staged layout changes.")
+	}
+
+	if s.onlyOwnDisks() && (len(added) > 0 || s.Err != nil) {
+		return append(all, "Rebuild the replicas.")
+	}
+	return append(all, fmt.Sprintf("Rebuild with a replication factor of %d for blocks and %d for metadata.", s.Blocks.Copies, s.Metadata.Copies))
+}
+
+// risks says which objects depend on the nodes that are down. Hashes spread objects evenly, so a share
+// of the partitions is a share of the objects.
+func (s survey) risks() (all []string) {
+	add := func(partitions int, of adminv2.Survival, format string) {
+		if total := of.Complete + of.Uncertain + of.Lost; partitions > 0 {
+			all = append(all, fmt.Sprintf(format, max(1, 100*partitions/total)))
+		}
+	}
+	add(s.Metadata.Lost, s.Metadata, "%d %% of the objects have no metadata left, and vanish until a disk or machine returns.")
+	add(s.Metadata.Uncertain, s.Metadata, "For %d %% of the objects, the survivors may have missed the latest writes and deletions.")
+	add(s.Blocks.Lost+s.Blocks.Uncertain, s.Blocks, "Up to %d %% of the blocks may be missing. Their objects are listed after the rebuild.")
+	if len(all) == 0 && len(s.Awaited) > 0 {
+		return []string{"The other disks and machines have received every acknowledged write."}
+	}
+	return append(all, s.Behind...)
+}
+
+// nodeProblems lists the faults of running storage nodes that a rebuild does not end.
+func (s survey) nodeProblems() (all []string) {
+	for _, n := range s.nodes {
+		if n.Failing != "" && ops.HasRole(s.Current.Roles, n.ID) {
+			all = append(all, fmt.Sprintf("%s on %s refuses writes: %s", n.Dir, n.Hostname, n.Failing))
+		}
+		for i, source := range n.WarningSources {
+			if source == ops.ServiceMeta && i < len(n.Warnings) {
+				all = append(all, fmt.Sprintf("%s: %s", cmp.Or(n.DiskPath, n.Hostname), n.Warnings[i]))
+			}
+		}
+	}
+	return distinct(all)
+}

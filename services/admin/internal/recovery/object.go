@@ -1,0 +1,205 @@
+package recovery
+
+import (
+	"context"
+	"slices"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/rows/versions"
+)
+
+// objectChange is the difference between an object in the store and its merged state.
+type objectChange struct {
+	add []versions.Saved
+	// alter has versions with the tags, locks and ACL that they are to get.
+	alter, remove []record.ObjectHead
+}
+
+// mergeObject writes the content of missed versions first, and then the object's row in one
+// compare-and-set. After a crash in between, the content is garbage or is used by the next attempt.
+func (r *rowMerge) mergeObject(ctx context.Context) error {
+	bucket := r.View().Bucket(r.key.Bucket)
+	versioned := bucket == nil || bucket.Versioning != setting.Unversioned
+	overwrites := !versioned && len(r.store.versions) > 0
+
+	var change objectChange
+	var seen history
+	for _, c := range r.copies {
+		hasTwin := slices.ContainsFunc(r.copies, func(other *sourceRow) bool { return other.op == c.op && !other.unreadable })
+		if c.unreadable && !hasTwin && c.op != r.store.op && !r.settled(c.source) {
+			r.reportVersion(adminv2.MergeUnreadable, nil)
+		}
+
+		for i, v := range c.versions {
+			if r.store.find(&v) != nil || seen.find(&v) != nil {
+				continue
+			}
+			seen.versions = append(seen.versions, v)
+			if !r.wanted(&v, c, overwrites) {
+				continue
+			}
+			if !versioned && (i > 0 || v.Marker || len(change.add) > 0) { // it needs versioning
+				r.reportVersion(adminv2.MergeDoubtful, &v)
+				continue
+			}
+
+			switch saved, err := r.fetch(ctx, &v); {
+			case fault.Is(err, fault.Corrupt):
+				r.reportVersion(adminv2.MergeUnreadable, &v)
+			case err != nil:
+				return err
+			default:
+				change.add = append(change.add, saved)
+			}
+		}
+	}
+	r.repeatChanges(&change, overwrites)
+
+	if r.Apply && len(change.add)+len(change.alter)+len(change.remove) > 0 {
+		if err := r.write(ctx, change); err != nil {
+			return err
+		}
+	}
+	for _, v := range change.add {
+		r.reportVersion(restoreAction(overwrites), &v.ObjectHead)
+	}
+	for _, v := range change.alter {
+		r.reportVersion(adminv2.MergeRestore, &v)
+	}
+	for _, v := range change.remove {
+		r.reportVersion(adminv2.MergeDelete, &v)
+	}
+	return nil
+}
+
+// repeatChanges adds the deletions and the changes of attributes that the store has missed.
+func (r *rowMerge) repeatChanges(change *objectChange, overwrites bool) {
+	newest := r.copies[0]
+	if r.settled(newest.source) {
+		return
+	}
+
+	for _, v := range r.store.versions {
+		later := newest.find(&v)
+		switch {
+		case later != nil:
+			if newest.succeeds(&r.store) && later.Own() != v.Own() {
+				change.alter = append(change.alter, *later)
+			}
+		case overwrites && len(newest.versions)+len(change.add) > 0: // it stays unless its successor is restored
+		case newest.deletes(&v, &r.store) && !versions.Locked(&v, r.DataTime()):
+			change.remove = append(change.remove, v)
+		case !newest.op.IsZero() && newest.judge(&v, &r.store) != missed:
+			r.reportVersion(adminv2.MergeKeep, &v)
+		}
+	}
+}
+
+// fetch reads a version from a source that has it intact. Unless this is a preview, it also brings the
+// content into the store. Errors: Corrupt.
+func (r *rowMerge) fetch(ctx context.Context, v *record.ObjectHead) (saved versions.Saved, err error) {
+	for _, c := range r.copies {
+		own := c.find(v)
+		if own == nil {
+			continue
+		}
+		match, err := versions.Store{Rows: sourceRows{source: c.source}, Now: r.Now}.Export(ctx, r.location(), own.Name())
+		if fault.Is(err, fault.Corrupt) || err == nil && (match.Lost || match.Found == nil) {
+			continue
+		}
+		if err != nil {
+			return saved, err
+		}
+
+		saved.Content = match.Found.Content
+		saved.ObjectHead, err = record.DecodeObjectHead(match.Found.Portable())
+		if err != nil || v.Marker {
+			return saved, err
+		}
+		if r.MissingKey(sealkey.ID(saved.Seal)) != "" {
+			continue
+		}
+		if r.Apply {
+			err = r.Loss.RestoreContent(ctx, r.location(), match.Found)
+		}
+		return saved, err
+	}
+	return saved, fault.New(fault.Corrupt, "no source has a readable copy of the version")
+}
+
+func (r *rowMerge) write(ctx context.Context, change objectChange) error {
+	if err := r.ensureBucket(ctx, r.key.Bucket); err != nil {
+		return err
+	}
+	view := r.View()
+	bucket := view.Bucket(r.key.Bucket)
+	if bucket == nil {
+		return errChanged
+	}
+
+	versioned := bucket.Versioning != setting.Unversioned
+	rules := versions.RestoreRules{
+		Versioned: versioned, Enabled: bucket.Versioning == setting.Enabled, Overwrite: !versioned,
+		MayShare: func() error { return errChanged }, // only a row with a new history would ask
+		SameTags: func(a, b record.Tags) bool { return a == b },
+	}
+	for i := range change.add {
+		change.add[i].Current = !versioned // with versioning, that would remove later delete markers
+	}
+	var remotes replication.Teller
+	if versioned {
+		remotes = replication.Tell(ctx, nil, bucket.RemotesOf(r.key.Key), r.location(), r.DataTime)
+	}
+
+	store := versions.Store{
+		Rows: r.Loss.Rows, Now: r.DataTime, Confirm: r.ConfirmedTime,
+		Identities: func() bool { return view.Cluster.Level >= feature.Identities },
+		Gaps:       func() bool { return versioned && view.Cluster.Level >= feature.Rewind },
+	}
+	done, err := store.Update(remotes.Context(ctx), r.location(), remotes.Deciding(func(c *versions.Change) error {
+		if c.Row.Op != r.store.op {
+			return errChanged
+		}
+		return change.applyTo(c, rules)
+	}))
+	if err != nil {
+		return err
+	}
+
+	for _, h := range done.Removed {
+		if h.Blocks {
+			r.Loss.Blocks.Release(ctx, blockapi.Released{Bucket: r.key.Bucket, Key: r.key.Key, Version: h.Version})
+		}
+	}
+	return store.Tidy(ctx, done)
+}
+
+func (change objectChange) applyTo(c *versions.Change, rules versions.RestoreRules) error {
+	for _, v := range change.alter {
+		err := c.Alter(v.Name(), func(a *record.Attributes) error {
+			*a = v.Attributes
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, v := range change.remove {
+		if _, err := c.Remove(v.Name(), false); err != nil {
+			return err
+		}
+	}
+
+	results, _, err := c.Restore(change.add, rules)
+	if slices.Contains(results, versions.Superseded) {
+		return errChanged
+	}
+	return err
+}

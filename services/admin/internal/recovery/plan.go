@@ -1,0 +1,154 @@
+package recovery
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
+	"hangar.example/hangar.git/services/internal/salvage"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// survey is the state of the cluster from which one step is planned.
+type survey struct {
+	layouts.Rebuild
+	disks    DiskSurvey
+	nodes    []nodeapi.Node
+	machines []adminv2.Machine
+}
+
+// Plan surveys the cluster, and returns the next step. It changes nothing.
+func (o *Ops) Plan(ctx context.Context, q adminv2.RecoveryRequest) (adminv2.RecoveryPlan, error) {
+	p, _, err := o.plan(ctx, q)
+	return p, err
+}
+
+// StartRebuild starts the rebuild that q.ID names. Errors: Conflict if a new survey leads to another plan.
+func (o *Ops) StartRebuild(ctx context.Context, q adminv2.RecoveryRequest) (adminv2.RecoveryPlan, error) {
+	p, s, err := o.plan(ctx, q)
+	switch {
+	case err != nil:
+		return p, err
+	case p.Step != adminv2.StepRebuild || p.ID != q.ID:
+		return p, fault.New(fault.Conflict, "disks or machines have come or gone since the plan, and nothing was changed: run hangar recover again")
+	case !s.onlyOwnDisks():
+		return p, o.Layouts.StartRebuild(ctx, s.Rebuild)
+	}
+
+	if s.Loss != nil { // first, so that no tombstone is collected without these disks
+		if err := o.Layouts.SetLoss(ctx, s.Current.Version, s.Loss); err != nil {
+			return p, err
+		}
+	}
+	return p, o.Disks.Recover(ctx, s.disks)
+}
+
+func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.RecoveryPlan, s survey, err error) {
+	if o.Machines.Joined() {
+		overview, err := o.Machines.Overview(ctx)
+		if err != nil {
+			return p, s, err
+		}
+		if !overview.HasControl() {
+			return adminv2.RecoveryPlan{Step: adminv2.StepControl, Findings: []string{overview.Summary}}, s, nil
+		}
+		s.machines = overview.Machines
+	}
+
+	alive, err := o.Fleet.Confirm(ctx, nodeapi.Window)
+	if err != nil {
+		return p, s, err
+	}
+	s.nodes = alive.Nodes()
+
+	if o.Disks != nil {
+		s.disks, err = o.Disks.Survey(q.Disks)
+	} else if len(q.Disks) > 0 {
+		err = fault.New(fault.Invalid, "this server has no --disks. To read an old data directory, link it as before-NAME into the directory of a running server or node")
+	}
+	if err != nil {
+		return p, s, err
+	}
+	if s.Rebuild, err = o.Layouts.PlanRebuild(ctx, alive, s.disks.Nodes); err != nil {
+		return p, s, err
+	}
+
+	p = s.nextStep()
+	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), o.Warnings())
+	if p.Step == "" && !s.Needed && s.Current.Change == nil {
+		err = o.planMerge(ctx, &p)
+	}
+	return p, s, err
+}
+
+func (o *Ops) planMerge(ctx context.Context, p *adminv2.RecoveryPlan) error {
+	sources, err := o.Loss.Sources(ctx)
+	for _, source := range sources {
+		switch source.State {
+		case salvage.Unmerged:
+			p.Findings = append(p.Findings, fmt.Sprintf("%s has former data.", source))
+		case salvage.Merged, salvage.Outdated:
+			p.Findings = append(p.Findings, fmt.Sprintf("%s is %s. Delete it once the store is whole.", source, source.State))
+		}
+	}
+	if len(sources) > 0 || o.View().Layout.OpenLoss() != nil {
+		p.Step = adminv2.StepMerge
+	}
+	return err
+}
+
+// onlyOwnDisks reports whether the server's list of disks is all that has to change.
+func (s survey) onlyOwnDisks() bool {
+	foreign := slices.ContainsFunc(s.Awaited, func(n object.NodeID) bool { return !slices.Contains(s.disks.Nodes, n) })
+	return len(s.disks.Nodes) > 0 && !foreign && len(s.Added) == 0
+}
+
+// nextStep chooses the least destructive step that changes the layout. It does no I/O.
+func (s survey) nextStep() (p adminv2.RecoveryPlan) {
+	down, added := s.downNames(), s.addedNames()
+	changing := s.Current.Change != nil || s.disks.Changing
+	starting := s.disks.Starting || slices.ContainsFunc(s.machines, func(m adminv2.Machine) bool { return m.Up && m.Starting })
+	fewerCopies := s.Err != nil || s.Metadata.Copies < s.Current.Meta.Copies() || s.Blocks.Copies < s.Current.Blocks.Copies()
+	impossible := s.Err != nil
+	if s.onlyOwnDisks() { // the server starts further nodes, which s.Err does not count
+		impossible = len(added) == 0 && errors.As(s.Err, new(*layouts.NoSpaceError))
+	}
+
+	p.Findings = slices.Clone(s.disks.Notes)
+	if s.disks.Obstacle != "" {
+		p.Unresolved = []string{s.disks.Obstacle}
+	}
+
+	switch {
+	case starting, len(down) == 0 && s.Current.Change != nil:
+		p.Step = adminv2.StepWait
+	case len(down)+len(added) == 0:
+		if changing || len(s.Awaited) > 0 && s.disks.Obstacle == "" { // the server has yet to notice a failure
+			p.Step = adminv2.StepWait
+		}
+	case impossible:
+		p.Unresolved = append(p.Unresolved, control.Reason(s.Err)+". Add a disk or machine, or free space, and run hangar recover again")
+	case !s.Needed && !changing && len(added) == 0 && fewerCopies:
+		p.Unresolved = append(p.Unresolved, "the store works without "+strings.Join(down, ", ")+
+			", but has no place for the missing replicas. Reconnect or replace the disk or machine, and run hangar recover again")
+	default:
+		p.Step = adminv2.StepRebuild
+		p.Findings = append(p.Findings, s.risks()...)
+		p.Actions = s.actions(down, added)
+		p.LosesNames = s.Metadata.Lost > 0
+		p.ID = fingerprint(p.Actions, s.Lost, s.Metadata, s.Blocks)
+	}
+	return p
+}
+
+func fingerprint(parts ...any) string {
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, parts...)))
+}

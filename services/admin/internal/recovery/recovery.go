@@ -1,0 +1,69 @@
+// Package recovery is the server side of hangar recover. It surveys the cluster, names the next step,
+// and carries it out. It keeps no state between calls, so a recovery continues after any interruption.
+// See docs/adr/0066.
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"hangar.example/hangar.git/services/admin/internal/loss"
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/keys"
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
+	"hangar.example/hangar.git/services/admin/internal/ops/machines"
+	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// Ops holds the dependencies of a recovery. It is safe for concurrent use.
+type Ops struct {
+	*ops.Cluster
+	Layouts  *layouts.Ops
+	Machines *machines.Ops
+	Keys     *keys.Ops
+	Loss     *loss.Finder
+	// MissingKey returns "" if the cluster can decrypt data with the given key.
+	MissingKey func(sealkey.ID) string
+	// Disks is nil unless this process is a server with several disks.
+	Disks Disks
+}
+
+// Disks are the disks of the server that this process belongs to.
+type Disks interface {
+	// Survey examines the known paths and the named ones, and changes nothing. Errors: Invalid if a
+	// named path cannot be used.
+	Survey(named []string) (DiskSurvey, error)
+	// Recover durably removes the offline disks of a survey, and adds its new and returned ones. The
+	// server then changes the layout on its own. Errors: Conflict if an offline disk has come back.
+	Recover(context.Context, DiskSurvey) error
+}
+
+// DiskSurvey describes the disks of a server by their paths.
+type DiskSurvey struct {
+	// Nodes are the present and former storage nodes of the server.
+	Nodes []object.NodeID
+	// New disks are empty, and Returned disks have former data of this store.
+	Offline, New, Returned []string
+	// Notes explain why disks are offline, or cannot be added.
+	Notes []string
+	// Starting is set while a disk starts, and Changing while the layout is being adapted to the disks.
+	Starting, Changing bool
+	// Obstacle says why the layout cannot be adapted.
+	Obstacle string
+}
+
+// Warnings describes a loss that is neither repaired nor accepted.
+func (o *Ops) Warnings() []string {
+	open := o.View().Layout.OpenLoss()
+	if open == nil {
+		return nil
+	}
+
+	text := fmt.Sprintf("writes may be missing: disks or machines were given up at %s", open.At.Format(time.RFC3339))
+	if !open.BehindSince.IsZero() {
+		text += fmt.Sprintf(", when a survivor had been behind since %s", open.BehindSince.Format(time.RFC3339))
+	}
+	return []string{text + ". Attach any that still work, and run hangar recover. If none does, add --accept-loss"}
+}

@@ -1,0 +1,217 @@
+package recovery
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/services/internal/salvage"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/register"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/versions"
+)
+
+// errChanged aborts a write whose decision rests on an outdated row.
+var errChanged = errors.New("a client has changed the row during the merge")
+
+// rowMerge is the merge of one object or K2V item.
+type rowMerge struct {
+	*merge
+	key    metaapi.RowKey
+	store  history
+	copies []*sourceRow // newest first
+}
+
+// sourceRow is a source's state of the row.
+type sourceRow struct {
+	history
+	source salvage.Source
+	row    salvage.Row
+}
+
+// sourceRows lets versions.Store read from a source. Reading needs only Get.
+type sourceRows struct {
+	metaapi.Rows
+	source salvage.Source
+}
+
+func (s sourceRows) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error) {
+	row, err := s.source.Get(ctx, key)
+	if row.BodyLost {
+		err = fault.New(fault.Corrupt, "%s has a corrupt row", s.source)
+	}
+	return metaapi.Row{Tag: row.Op, Op: row.Op, Value: row.Value}, err
+}
+
+func (m *merge) mergeRow(ctx context.Context, key metaapi.RowKey, stored metaapi.Got, lows func() ([]int64, error)) error {
+	r := rowMerge{merge: m, key: key}
+	err := stored.Err
+	if err == nil {
+		err = r.load(ctx, stored.Row, lows)
+	}
+	if err == nil && key.Table == metaapi.Items {
+		err = r.mergeItem(ctx, stored.Value)
+	} else if err == nil {
+		err = r.mergeObject(ctx)
+	}
+
+	switch {
+	case errors.Is(err, errChanged), errors.Is(err, versions.ErrLocked):
+		r.reportVersion(adminv2.MergeDoubtful, nil)
+	case fault.Is(err, fault.Corrupt):
+		r.reportVersion(adminv2.MergeUnreadable, nil)
+	default:
+		return err
+	}
+	return nil
+}
+
+func (r *rowMerge) location() versions.Location {
+	return versions.Location{Bucket: r.key.Bucket, Key: r.key.Key}
+}
+
+// load reads the row's history in the store and in every source.
+func (r *rowMerge) load(ctx context.Context, stored metaapi.Row, lows func() ([]int64, error)) error {
+	marks, err := lows()
+	if err != nil {
+		return err
+	}
+	beforeLoss := func(op register.Tag) bool { return r.layout.Loss != nil && op.Time < r.layout.Loss.At.UnixMicro() }
+	unconditional := func(op register.Tag) bool { return op.Seq == 1 } // which garbage collection never is
+
+	r.store = history{
+		op: stored.Op, low: marks[layout.OfRow(r.key.Bucket, r.key.Key, r.layout.Meta.Bits)],
+		beforeLoss: beforeLoss(stored.Op), exact: unconditional(stored.Op),
+	}
+	if err := r.readVersions(ctx, &r.store, r.Loss.Rows, stored.Value); err != nil {
+		return err
+	}
+
+	for _, source := range r.readable {
+		row, err := source.Get(ctx, r.key)
+		if err != nil {
+			return err
+		}
+		c := &sourceRow{source: source, row: row}
+		c.history = history{op: row.Op, low: row.Low.Time, beforeLoss: r.inLoss(source) && !source.Split && beforeLoss(row.Op), exact: unconditional(row.Op)}
+
+		err = r.readVersions(ctx, &c.history, sourceRows{source: source}, row.Value)
+		c.unreadable = fault.Is(err, fault.Corrupt)
+		if err != nil && !c.unreadable {
+			return err
+		}
+		r.store.exact = r.store.exact || c.beforeLoss && row.Value != nil // see the block service's lossVerifier
+		r.copies = append(r.copies, c)
+	}
+	slices.SortStableFunc(r.copies, func(a, b *sourceRow) int { return b.op.Compare(a.op) })
+	return nil
+}
+
+func (r *rowMerge) readVersions(ctx context.Context, h *history, rows metaapi.Rows, value *metaapi.Value) error {
+	switch {
+	case value == nil:
+		return nil
+	case r.key.Table == metaapi.Items: // an item is judged like an object without versioning
+		h.versions = []record.ObjectHead{{Modified: time.UnixMicro(h.op.Time)}}
+		return nil
+	case !metaapi.HasPast(value.Head):
+		head, err := record.DecodeObjectHead(value.Head)
+		if err == nil {
+			h.versions = []record.ObjectHead{head}
+		}
+		return err
+	}
+
+	decoded, err := record.DecodeObject(value)
+	if err != nil {
+		return err
+	}
+	const unlimited = 1 << 30
+	h.gaps = decoded.Gaps
+	h.versions, _, err = versions.Store{Rows: rows, Now: r.Now}.List(ctx, r.location(), nil, unlimited)
+	return err
+}
+
+// verdict combines the evidence of the store and all sources about a version that the store lacks.
+func (r *rowMerge) verdict(v *record.ObjectHead, from *sourceRow) verdict {
+	result := r.store.judge(v, &from.history)
+	for _, c := range r.copies {
+		result = max(result, c.judge(v, &from.history))
+	}
+
+	settled := r.settled(from.source)
+	if settled && result == doubtful && r.layout.Loss == nil {
+		return obsolete // the store had the version, and has lost nothing since
+	}
+	return max(result, doubtIf(settled || r.at.Incomplete || r.View().Bucket(r.key.Bucket) == nil))
+}
+
+// wanted reports whether a version is to be restored. It lists a doubtful one that is not. A doubtful
+// version never overwrites the store's, unless it is a later state of the same register.
+func (r *rowMerge) wanted(v *record.ObjectHead, from *sourceRow, overwrites bool) bool {
+	result := r.verdict(v, from)
+	if result == doubtful && (!r.Revive || overwrites && !from.succeeds(&r.store)) {
+		r.reportVersion(adminv2.MergeDoubtful, v)
+		return false
+	}
+	return result != obsolete
+}
+
+func (r *rowMerge) reportVersion(action string, v *record.ObjectHead) {
+	item := adminv2.MergeItem{Action: action, Bucket: r.View().BucketLabel(r.key.Bucket), Key: r.key.Key, SortKey: r.key.Sub}
+	if v != nil && v.Named {
+		item.VersionID = v.Name().String()
+	}
+	r.report(item)
+}
+
+// mergeItem takes over the newest state of a K2V item.
+func (r *rowMerge) mergeItem(ctx context.Context, stored *metaapi.Value) error {
+	newest := r.copies[0]
+	for _, c := range r.copies {
+		if c.op == newest.op && newest.row.BodyLost {
+			newest = c
+		}
+	}
+
+	value := newest.row.Value
+	if value == nil || stored != nil && (newest.op == r.store.op || bytes.Equal(stored.Body, value.Body)) {
+		return nil
+	}
+	if !r.wanted(&newest.versions[0], newest, stored != nil) {
+		return nil
+	}
+	if newest.row.BodyLost {
+		return fault.New(fault.Corrupt, "the item is corrupt")
+	}
+
+	if r.Apply {
+		if err := r.ensureBucket(ctx, r.key.Bucket); err != nil {
+			return err
+		}
+		_, err := r.Loss.Rows.Update(ctx, r.key, func(current metaapi.Row) (*metaapi.Value, error) {
+			if current.Op != r.store.op {
+				return nil, errChanged
+			}
+			return value, nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	r.reportVersion(restoreAction(stored != nil), nil)
+	return nil
+}
+
+func restoreAction(overwrites bool) string {
+	if overwrites {
+		return adminv2.MergeReplace
+	}
+	return adminv2.MergeRestore
+}

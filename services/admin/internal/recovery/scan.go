@@ -1,0 +1,154 @@
+package recovery
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/internal/salvage"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/register"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+)
+
+// rowConcurrency is the number of rows that are merged at the same time.
+const rowConcurrency = 8
+
+// compareRows merges the next rows in which a source differs from the store.
+func (m *merge) compareRows(ctx context.Context) error {
+	entries, next, err := m.scan(ctx)
+	if err != nil {
+		return err
+	}
+
+	var names []metaapi.RowKey
+	byKey := map[metaapi.RowKey][]salvage.Entry{}
+	for _, e := range entries {
+		key := e.Key.Row()
+		if byKey[key] == nil {
+			names = append(names, key)
+		}
+		byKey[key] = append(byKey[key], e)
+	}
+
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(rowConcurrency)
+	// The low marks are read after the rows, so they cover any tombstone that the rows no longer show.
+	lows := sync.OnceValues(func() ([]int64, error) { return m.lowMarks(ctx) })
+	for i, stored := range m.Loss.Rows.GetMany(ctx, names) {
+		differs := func(e salvage.Entry) bool { return e.Op != stored.Op && (e.Live || stored.Value != nil) }
+		if stored.Err != nil || slices.ContainsFunc(byKey[names[i]], differs) {
+			g.Go(func() error { return m.mergeRow(ctx, names[i], stored, lows) })
+		}
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+
+	m.page.Compared = len(names)
+	m.at.After = next
+	return nil
+}
+
+// scan returns the entries of all sources from the cursor up to the end of the shortest page.
+func (m *merge) scan(ctx context.Context) (entries []salvage.Entry, next salvage.Key, err error) {
+	var ends []salvage.Key
+	var intact []salvage.Source
+	for _, source := range m.sources {
+		if !source.HasRows {
+			continue
+		}
+		page, err := source.Scan(ctx, m.at.After)
+		if fault.Is(err, fault.Corrupt) {
+			if m.Cursor == "" && !m.settled(source) {
+				m.report(adminv2.MergeItem{Action: adminv2.MergeUnreadable, Key: err.Error()})
+			}
+			m.at.Skipped = m.at.Skipped || !m.settled(source)
+			continue
+		}
+		if err != nil {
+			return nil, next, err
+		}
+
+		m.readable = append(m.readable, source)
+		entries = append(entries, page.Entries...)
+		if !page.Damaged {
+			intact = append(intact, source)
+		}
+		if len(page.Entries) == salvage.PageRows {
+			ends = append(ends, page.Entries[salvage.PageRows-1].Key)
+		}
+	}
+	m.at.Incomplete = m.at.Incomplete || !coversLoss(m.layout, intact)
+
+	if len(ends) > 0 {
+		next = slices.MinFunc(ends, salvage.Key.Compare)
+		entries = slices.DeleteFunc(entries, func(e salvage.Entry) bool { return e.Key.Compare(next) > 0 })
+	} else if m.at.After.Table == metaapi.Objects {
+		next.Table = metaapi.Items
+	}
+	return entries, next, nil
+}
+
+// coversLoss reports whether every quorum from before the loss has a member in the store or among the
+// sources. Only then is each acknowledged write and deletion known.
+func coversLoss(l *catalog.Layout, intact []salvage.Source) bool {
+	if l.Loss == nil {
+		return true
+	}
+
+	missing := maps.Clone(l.Loss.Nodes)
+	for _, id := range l.Meta.Nodes { // it came back before the rebuild began
+		if !slices.Contains(l.GivenUp, id) {
+			delete(missing, id.String())
+		}
+	}
+	for _, source := range intact {
+		if id := source.Node.String(); !source.Age.Before(missing[id]) {
+			delete(missing, id)
+		}
+	}
+	return len(missing) <= l.Loss.Tolerated
+}
+
+// lowMarks returns the time of each partition's low mark in the store. A tombstone was on all replicas
+// before any collected it, so a majority has either the tombstone or the mark.
+func (m *merge) lowMarks(ctx context.Context) ([]int64, error) {
+	ring := &m.layout.Meta
+	up := m.Fleet.Cached().Up()
+	lows := make([]int64, len(ring.Assign))
+	answers := make([]int, len(ring.Assign))
+	for _, node := range ring.Nodes {
+		if !up[node] {
+			continue
+		}
+		adopted, err := nodeapi.AskAdopt(ctx, m.Caller, ops.ServiceMeta, node, ring.Epoch)
+		if err != nil {
+			return nil, err
+		}
+		for p, mark := range adopted.Marks {
+			var low register.Tag
+			if int(p) >= len(lows) || json.Unmarshal(mark, &low) != nil {
+				return nil, fault.New(fault.Conflict, "node %s follows another layout: run hangar recover again", node)
+			}
+			lows[p] = max(lows[p], low.Time)
+			answers[p]++
+		}
+	}
+
+	for p, n := range answers {
+		if n < ring.Sets(layout.Partition(p))[0].Majority() {
+			return nil, fault.New(fault.Unavailable, "too few metadata nodes answer: run hangar recover again")
+		}
+	}
+	return lows, nil
+}

@@ -1,0 +1,90 @@
+package clustercmd
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/internal/cli/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+)
+
+// merge previews the merge of returned data, asks if it would change objects or keys, and carries it out.
+func (r *recoveryRun) merge() error {
+	order := adminv2.MergeOrder{Revive: r.revive, AcceptLoss: r.acceptLoss}
+	counts, err := r.mergePass(order, "Found", func(string) bool { return true })
+	if err != nil || r.dryRun {
+		return err
+	}
+
+	if counts[adminv2.MergeRestore]+counts[adminv2.MergeReplace]+counts[adminv2.MergeDelete]+counts[adminv2.MergeRevoke] > 0 {
+		if err := r.c.Confirm(r.cmd, "Merge these changes into the store?"); err != nil {
+			return err
+		}
+	}
+
+	// Only the merge itself finds out that blocks are missing.
+	order.Apply = true
+	r.result.Merged, err = r.mergePass(order, "Merged", func(action string) bool { return action == adminv2.MergeUnreadable })
+	return err
+}
+
+// mergePass requests all pages of a merge, prints the items with selected actions, and counts all.
+func (r *recoveryRun) mergePass(order adminv2.MergeOrder, title string, selected func(action string) bool) (map[string]int, error) {
+	progress := terminal.NewProgress(r.cmd.ErrOrStderr())
+	counts := map[string]int{}
+	compared := 0
+	for more := true; more; more = order.Cursor != "" {
+		page, err := command.Fetch(r.c, r.cmd, adminclient.MergeRecoverySources(order))
+		if err := errors.Join(err, progress.Clear()); err != nil {
+			return nil, err
+		}
+		order.Cursor = page.Next
+		compared += page.Compared
+
+		p := command.Warnings(r.cmd)
+		for _, item := range page.Items {
+			counts[item.Action]++
+			if selected(item.Action) {
+				p.Line("  ", strings.TrimSpace(fmt.Sprintf("%-10s  %s  %s  %s", item.Action, item.Bucket, item.Key, item.VersionID+item.SortKey)))
+			}
+		}
+		err = p.Flush()
+		if err == nil && progress.Live() && page.Next != "" {
+			err = progress.Show(fmt.Sprintf("Compared %d objects\n", compared))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	var summary []string
+	for _, action := range slices.Sorted(maps.Keys(counts)) {
+		summary = append(summary, fmt.Sprint(action, " ", counts[action]))
+	}
+	if len(summary) > 0 {
+		r.cmd.PrintErrf("%s: %s\n", title, strings.Join(summary, ", "))
+	}
+	return counts, nil
+}
+
+// leftOut describes the versions that the recovery has not got back.
+func (r *recoveryRun) leftOut() (all []string) {
+	add := func(count int, text string) {
+		if count > 0 {
+			all = append(all, terminal.Plural(int64(count), "version")+text)
+		}
+	}
+
+	advice := "To restore them, run hangar recover --revive"
+	if r.revive {
+		advice = "To restore them beside the current objects, enable versioning and run hangar recover --revive"
+	}
+	add(r.result.Merged[adminv2.MergeDoubtful], " may have been deleted or overwritten on purpose. "+advice+". To leave them, use --accept-loss")
+	add(r.result.Merged[adminv2.MergeUnreadable]+len(r.result.Lost), " cannot be read from any attached disk or machine. Attach any others, and run hangar recover. If there are none, add --accept-loss")
+	return all
+}

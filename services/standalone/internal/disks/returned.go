@@ -1,0 +1,137 @@
+package disks
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/internal/salvage"
+	"hangar.example/hangar.git/services/standalone/internal/subprocess"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/disk/atomicfile"
+)
+
+// returnCheckInterval is the time between two reads of a watched path.
+const returnCheckInterval = 5 * time.Second
+
+const watchPath subprocess.Method[string, *manifest] = "read manifest"
+
+// watchedPath is a path at which a former disk may appear. Set.mu guards it.
+type watchedPath struct {
+	manifest *manifest
+	read     time.Time
+	reading  bool
+}
+
+// watchUnusedPaths reads the manifests at listed and former paths that are not in use. It does not wait,
+// because a removed disk may hang.
+func (s *Set) watchUnusedPaths() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, path := range slices.Concat(s.o.Paths, s.m.Removed) {
+		if s.m.at(path) != nil {
+			delete(s.watched, path)
+			continue
+		}
+		if s.watched[path] == nil {
+			s.watched[path] = new(watchedPath)
+		}
+
+		if w := s.watched[path]; !w.reading && time.Since(w.read) >= returnCheckInterval {
+			w.reading = true
+			if s.watcher == nil || s.watcher.Context().Err() != nil {
+				s.watcher = s.o.spawn("(unused paths)", s.log)
+			}
+			go s.readWatched(s.watcher, path, w)
+		}
+	}
+}
+
+func (s *Set) readWatched(p *subprocess.Process, path string, w *watchedPath) {
+	m, _ := watchPath.Call(p.Context(), p, path) // if the process has ended, the next read starts another
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	*w = watchedPath{manifest: m, read: time.Now()}
+}
+
+// SplitWarnings names the mounted, unused disks that have run elsewhere.
+func (s *Set) SplitWarnings() []string {
+	return s.warnOfReturned(s.m.splitFrom, "the store is split: %s has run without this server's disks, and may have the only copy of objects")
+}
+
+// ReturnWarnings names the mounted, unused disks from before a recovery.
+func (s *Set) ReturnWarnings() []string {
+	undrained := func(m *manifest) bool { return s.m.gaveUp(m) && m.count(func(d *disk) bool { return d.Leaving }) == 0 }
+	return s.warnOfReturned(undrained, "%s has returned, and may have the only copy of objects")
+}
+
+func (s *Set) warnOfReturned(match func(*manifest) bool, format string) (all []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, path := range slices.Sorted(maps.Keys(s.watched)) {
+		if s.m.at(path) == nil && match(s.watched[path].manifest) {
+			all = append(all, fmt.Sprintf(format, path))
+		}
+	}
+	return all
+}
+
+// keepFormerData moves the nodes of a returned disk to a subdirectory, where a recovery reads them. A
+// disk that has run elsewhere is refused unless acceptSplit is set.
+func (s *Set) keepFormerData(dir directory, acceptSplit bool) error {
+	split := locked(s, func() bool { return s.m.splitFrom(dir.manifest) || dir.manifest != nil && dir.manifest.gaveUp(&s.m) })
+	if !split {
+		outdated := locked(s, func() bool { return s.m.follows(dir.manifest) && !s.m.gaveUp(dir.manifest) })
+		if outdated {
+			return setAsideOutdated(dir.path, catalog.StorageServices...)
+		}
+		return setAside(dir.path, catalog.StorageServices...)
+	}
+
+	if !acceptSplit {
+		return fmt.Errorf("%s has run without this server's disks, and may have the only copy of objects. To merge them, run: hangar recover %s", dir.path, shell.Path(dir.path))
+	}
+	// Its control state is kept too. The manifest goes last, so that an interrupted move is recognized again.
+	names := slices.Concat(catalog.StorageServices, matching(dir.path, serverFiles...), []string{markerFile, manifestFile})
+	for i, name := range names {
+		names[i], _, _ = strings.Cut(name, "/")
+	}
+	_, err := moveInto(dir.path, "split-", names)
+	return err
+}
+
+// setAside moves the named entries of a disk into a new directory there.
+func setAside(path string, names ...string) error {
+	_, err := moveInto(path, "before-", names)
+	return err
+}
+
+// setAsideOutdated is setAside for nodes whose acknowledged writes the store has.
+func setAsideOutdated(path string, services ...string) error {
+	aside, err := moveInto(path, "before-", services)
+	for _, service := range services {
+		if err == nil && exists(aside, service) {
+			err = salvage.WriteState(filepath.Join(aside, service), salvage.Outdated)
+		}
+	}
+	return err
+}
+
+func moveInto(path, prefix string, names []string) (aside string, err error) {
+	aside, err = os.MkdirTemp(path, prefix)
+	for _, name := range names {
+		if err == nil && exists(path, name) {
+			err = os.Rename(filepath.Join(path, name), filepath.Join(aside, name))
+		}
+	}
+	return aside, cmp.Or(err, atomicfile.Sync(aside), atomicfile.Sync(path))
+}

@@ -1,0 +1,80 @@
+package adminv2
+
+// The values of RecoveryPlan.Step. It is empty if no step is left.
+const (
+	// StepControl means that the control state has to be restored first, on a stopped machine.
+	StepControl = "control"
+	// StepWait means that nodes are starting or data is being copied.
+	StepWait = "wait"
+	// StepRebuild is carried out by ApplyRecovery.
+	StepRebuild = "rebuild"
+	// StepMerge is carried out by MergeRecoverySources. It is the last step.
+	StepMerge = "merge"
+)
+
+// RecoveryRequest asks for the next step of a recovery, or carries it out.
+type RecoveryRequest struct {
+	// Disks are absolute paths of new or returned disks that the answering server does not know.
+	Disks []string `json:"disks,omitempty"`
+	// ID is that of the plan to carry out.
+	ID string `json:"id,omitempty"`
+}
+
+// RecoveryPlan is the result of a survey, and the next step.
+type RecoveryPlan struct {
+	Step string `json:"step"`
+	// ID changes whenever the step would do something else.
+	ID       string   `json:"id,omitempty"`
+	Findings []string `json:"findings,omitempty"`
+	Actions  []string `json:"actions,omitempty"`
+	// Unresolved lists the reasons why the store is not known to be whole, each with advice.
+	Unresolved []string `json:"unresolved,omitempty"`
+	// LosesNames is set if the step gives up all metadata replicas of some objects.
+	LosesNames bool `json:"losesNames,omitempty"`
+}
+
+// MergeOrder compares a page of the data of former nodes with the store.
+type MergeOrder struct {
+	// Apply changes the store. Without it, the result is a preview.
+	Apply bool `json:"apply,omitempty"`
+	// Revive also restores the doubtful versions.
+	Revive bool `json:"revive,omitempty"`
+	// AcceptLoss ends the recovery although versions are doubtful or unreadable, or nodes are missing.
+	AcceptLoss bool `json:"acceptLoss,omitempty"`
+	// Cursor is MergePage.Next of the previous page.
+	Cursor string `json:"cursor,omitempty"`
+}
+
+// MergePage lists the differences in one page. It may be empty although others follow.
+type MergePage struct {
+	Compared int         `json:"compared"`
+	Items    []MergeItem `json:"items,omitempty"`
+	Next     string      `json:"next,omitempty"`
+}
+
+// The values of MergeItem.Action.
+const (
+	// MergeRestore adds a version that the store has missed, or updates its tags and locks.
+	MergeRestore = "restore"
+	// MergeReplace overwrites an object without versioning with a later write.
+	MergeReplace = "replace"
+	// MergeDelete repeats a deletion that the store has missed.
+	MergeDelete = "delete"
+	// MergeRevoke deletes the access key in MergeItem.Key, which was deleted elsewhere.
+	MergeRevoke = "revoke"
+	// MergeKeep leaves an object in the store that may have been deleted elsewhere.
+	MergeKeep = "keep"
+	// MergeDoubtful skips a version that may have been deleted or overwritten.
+	MergeDoubtful = "doubtful"
+	// MergeUnreadable skips a version that has no intact copy.
+	MergeUnreadable = "unreadable"
+)
+
+// MergeItem is an object version, K2V item or access key in which a former node differs from the store.
+type MergeItem struct {
+	Action    string `json:"action"`
+	Bucket    string `json:"bucket,omitempty"`
+	Key       string `json:"key"`
+	VersionID string `json:"versionId,omitempty"`
+	SortKey   string `json:"sortKey,omitempty"`
+}

@@ -1,0 +1,37 @@
+package catalog
+
+import (
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+)
+
+// Loss records that metadata nodes were given up although they may have had the only copy of
+// acknowledged writes. While it exists, tombstones and the blocks of unknown objects are kept, so that
+// the rows of a returning node can be told from deleted ones. See docs/adr/0066.
+type Loss struct {
+	// At is when the first of the nodes was given up.
+	At time.Time `json:"at"`
+	// Nodes has the last known age of each, by id.
+	Nodes map[string]nodeapi.Age `json:"nodes"`
+	// Tolerated is the number of these nodes that are too few to have formed a quorum.
+	Tolerated int `json:"tolerated"`
+	// BehindSince is the earliest time since which a surviving node is known to have missed writes.
+	BehindSince time.Time `json:"behindSince,omitzero"`
+}
+
+// Vacancies are the roles that a recovery has removed, and the replication factors before it. A later
+// recovery gives the roles to new or returning nodes.
+type Vacancies struct {
+	Roles      []Role `json:"roles"`
+	Copies     int    `json:"copies"`
+	MetaCopies int    `json:"metaCopies"`
+}
+
+// OpenLoss returns the layout's Loss, or nil. The layout may be nil.
+func (l *Layout) OpenLoss() *Loss {
+	if l == nil {
+		return nil
+	}
+	return l.Loss
+}
