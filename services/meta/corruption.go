@@ -3,6 +3,7 @@ package meta
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -27,6 +29,9 @@ const (
 	// time.
 	giveUpVariable = "give-up-lost-rows"
 	giveUpNothing  = "no"
+	// unrestorableVariable is read-only. It holds the value that giveUpVariable needs for the repair to
+	// go on, or giveUpNothing.
+	unrestorableVariable = "unrestorable-rows"
 )
 
 // corruptionRepairer restores the rows of corrupt Badger table files from the other replicas. Until
@@ -38,15 +43,23 @@ const (
 type corruptionRepairer struct {
 	store      *badgerkv.Store
 	rows       *table.Table
-	restore    func(ctx context.Context, from, to []byte) error
+	restore    func(ctx context.Context, from, to []byte, acceptLoss bool) error
 	checkpoint func() error // keeps a journal replay from bringing removed rows back
 	work       *work.Worker
 	givenUp    atomic.Pointer[time.Time] // never nil
+	// unrestorable is set while the repair waits for the operator to accept a loss.
+	unrestorable atomic.Bool
+	// A layout change or an accepted loss ends the pause between two attempts.
+	controlChanged func() <-chan struct{}
+	lossAccepted   chan struct{}
 }
 
-// newCorruptionRepairer registers the repair worker and the setting named by giveUpVariable.
+// newCorruptionRepairer registers the repair worker and its variables.
 func (s *Service) newCorruptionRepairer(n node, repair *antientropy.Worker) (*corruptionRepairer, error) {
-	m := &corruptionRepairer{store: n.base, rows: n.rows, restore: repair.Restore, checkpoint: n.store.Checkpoint}
+	m := &corruptionRepairer{
+		store: n.base, rows: n.rows, restore: repair.Restore, checkpoint: n.store.Checkpoint,
+		controlChanged: s.deps.Control.Changed, lossAccepted: make(chan struct{}, 1),
+	}
 	var err error
 	m.work, err = n.set.Worker(work.WorkerOptions{Name: "mend", Notes: m.notes})
 	if err != nil {
@@ -58,7 +71,28 @@ func (s *Service) newCorruptionRepairer(n node, repair *antientropy.Worker) (*co
 		}
 	}
 	m.givenUp.Store(new(time.Time))
-	return m, n.set.Variable(work.Variable{Name: giveUpVariable, Get: m.getGiveUp, Set: m.setGiveUp})
+	return m, errors.Join(
+		n.set.Variable(work.Variable{Name: giveUpVariable, Get: m.getGiveUp, Set: m.setGiveUp}),
+		n.set.Variable(work.Variable{Name: unrestorableVariable, Get: m.getUnrestorable}),
+	)
+}
+
+func (m *corruptionRepairer) getUnrestorable() string {
+	if !m.unrestorable.Load() {
+		return giveUpNothing
+	}
+	return m.giveUpValue()
+}
+
+// giveUpValue returns the value of giveUpVariable that covers all known corruption.
+func (m *corruptionRepairer) giveUpValue() string {
+	var last time.Time
+	for _, d := range m.store.Damage() {
+		if d.Found.After(last) {
+			last = d.Found
+		}
+	}
+	return last.Add(time.Second).UTC().Format(time.RFC3339)
 }
 
 // getGiveUp returns the time up to which the operator has accepted the loss of rows.
@@ -80,12 +114,33 @@ func (m *corruptionRepairer) setGiveUp(value string) error {
 		}
 	}
 	m.givenUp.Store(&until)
+	patience.Wake(m.lossAccepted)
 	return nil
 }
 
 // run repairs corruption until ctx ends.
 func (m *corruptionRepairer) run(ctx context.Context) error {
-	return m.work.Patiently(ctx, corruptionPoll, corruptionMaxBackoff, m.repair)
+	when := work.Schedule{Period: corruptionPoll, Retry: 2 * corruptionPoll, MaxRetry: corruptionMaxBackoff}
+	when.Pause = func(time.Duration) time.Duration {
+		if m.unrestorable.Load() {
+			return corruptionMaxBackoff
+		}
+		return corruptionPoll
+	}
+
+	changed := m.controlChanged()
+	when.Wait = func(ctx context.Context, pause time.Duration) {
+		ctx, cancel := context.WithTimeout(ctx, pause)
+		defer cancel()
+
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case <-m.lossAccepted:
+		}
+		changed = m.controlChanged()
+	}
+	return m.work.Repeat(ctx, when, m.work.Reporting(m.repair))
 }
 
 // notes lists the lost key ranges for the worker's status.
@@ -99,25 +154,22 @@ func (m *corruptionRepairer) notes() (all []string) {
 // warnings returns the health warning that tells the operator which files are corrupt and how to
 // recover.
 func (m *corruptionRepairer) warnings() []string {
-	var (
-		files []string
-		last  time.Time
-	)
+	var files []string
 	for _, d := range m.store.Damage() {
 		if !slices.Contains(files, d.File) {
 			files = append(files, d.File)
 		}
-		if d.Found.After(last) {
-			last = d.Found
-		}
 	}
-
 	if len(files) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("rows cannot be read: %s was damaged. They are restored from other nodes, if any has them; "+
-		"otherwise restore a snapshot or a backup, or accept the loss: hangar worker set %s %s",
-		strings.Join(files, ", "), giveUpVariable, last.Add(time.Second).UTC().Format(time.RFC3339))}
+
+	next := "They are being restored from the other replicas. If one of those is down, bring it back or replace it"
+	if m.unrestorable.Load() {
+		next = fmt.Sprintf("Too few replicas are left to be sure of their latest writes. Restore a snapshot or a backup, "+
+			"or continue with the rows that other nodes have and accept the loss of the rest: hangar worker set %s %s", giveUpVariable, m.giveUpValue())
+	}
+	return []string{fmt.Sprintf("rows cannot be read: %s was damaged. %s", strings.Join(files, ", "), next)}
 }
 
 // repair restores the lost rows from other replicas. No key range is marked as repaired until all
@@ -128,17 +180,14 @@ func (m *corruptionRepairer) repair(ctx context.Context) error {
 		return nil
 	}
 
-	for _, d := range lost {
-		if !overlapsPrefix(&d, record.RowPrefix()) {
-			continue
-		}
-		switch err := m.restore(ctx, d.From, d.To); {
-		case fault.Is(err, fault.NotFound) && !d.Found.After(*m.givenUp.Load()):
-		case fault.Is(err, fault.NotFound):
-			return nil // no other replica exists; the health warning tells the operator how to recover
-		case err != nil:
-			return fmt.Errorf("restoring the rows of a corrupt table file: %w", err)
-		}
+	err := m.restoreRanges(ctx, lost)
+	unrestorable := errors.Is(err, antientropy.ErrUnrestorable)
+	m.unrestorable.Store(unrestorable)
+	if unrestorable {
+		return nil // the health warning asks the operator
+	}
+	if err != nil {
+		return fmt.Errorf("restoring the rows of a corrupt table file: %w", err)
 	}
 
 	m.rows.Uncounted(true)
@@ -168,6 +217,20 @@ func (m *corruptionRepairer) repair(ctx context.Context) error {
 	m.rows.Uncounted(false)
 	m.rows.InvalidateListIndex() // all rows are readable now, so the rebuild can succeed
 	return m.rows.Total(ctx, m.work.Rest)
+}
+
+func (m *corruptionRepairer) restoreRanges(ctx context.Context, lost []badgerkv.Damage) error {
+	for _, d := range lost {
+		if !overlapsPrefix(&d, record.RowPrefix()) {
+			continue
+		}
+
+		acceptLoss := !d.Found.After(*m.givenUp.Load())
+		if err := m.restore(ctx, d.From, d.To, acceptLoss); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // overlapsPrefix reports whether the lost key range may include keys with a one-byte prefix.

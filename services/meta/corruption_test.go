@@ -2,6 +2,7 @@ package meta_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
@@ -145,4 +147,58 @@ func TestSingleReplicaRefusesReadsOfLostRows(t *testing.T) {
 	if _, err := rows.Put(t.Context(), key("k00750x"), &metaapi.Value{Head: []byte("new"), Count: 1}); err != nil {
 		t.Errorf("a new row: %v", err)
 	}
+}
+
+// The copy to the new node needs the lost rows, so their repair must not wait for the layout change.
+func TestRebuildEndsWithOneDeadAndOneCorruptNode(t *testing.T) {
+	t.Parallel()
+	const n, corrupt, dead = 600, 0, 1
+	f := newFleet(t, 4, 3)
+	rows := f.client()
+	require.NoError(t, f.runs[dead].stop()) // first, so that the intact node misses no write
+	want := fillRows(t, rows, n)
+
+	require.NoError(t, f.runs[corrupt].stop())
+	damage(t, settings(t, f.dirs[corrupt]), 0.8)
+	f.start(corrupt)
+
+	operator := nodeapi.Remote{Caller: f.conn, Service: "meta", Node: f.nodes[corrupt]}
+	f.begin(f.even(0, 2, 3))
+	f.takeLows()
+	f.eventually("the node asks to accept a loss", func(ctx context.Context) error {
+		variables, err := operator.Variables(ctx)
+		value := variables["unrestorable-rows"]
+		if err != nil || value == "no" {
+			return errors.Join(err, errors.New("it does not ask"))
+		}
+		return operator.SetVariable(ctx, "give-up-lost-rows", value)
+	})
+	f.copy(nil)
+	f.end(false)
+
+	each(t, n, func(ctx context.Context, k metaapi.RowKey, i int) error {
+		row, err := rows.Get(ctx, k)
+		return errors.Join(err, require.That(row.Value != nil && string(row.Value.Head) == want(i), "got %+v, want %q", row, want(i)))
+	})
+}
+
+func TestTwoNodesWithDifferentCorruptRowsRepairEachOther(t *testing.T) {
+	t.Parallel()
+	const n = 600
+	c := newTrio(t, time.Hour)
+	fillRows(t, c.rows, n)
+	c.await(t, n)
+	c.stop(t)
+
+	damage(t, c.configs[0], 0.7)
+	damage(t, c.configs[1], 0.85)
+	for i := range c.running {
+		c.start(t, i)
+	}
+	for _, node := range c.running {
+		require.Eventually(t, "the node is repaired", func() error {
+			return require.That(metric(t, node, "hangar_meta_lost_ranges") == 0, "%v", node.telemetry.Health.Warnings())
+		})
+	}
+	c.await(t, n)
 }

@@ -55,8 +55,8 @@ func (s *Service) repair(set *work.Set, rows *table.Table, members *membership.M
 	return &antientropy.Worker{
 		Self: s.node, Local: local{members, rows}, Ring: s.ring, Changed: s.deps.Control.Changed,
 		Remote: func(n object.NodeID) antientropy.Remote { return s.remote(n) },
-		Repair: client.Repair,
-		Refill: (&refiller{self: s.node, ring: s.ring, caller: s.deps.Caller, rows: members, repair: client.Repair}).refill,
+		Repair: client.Repair, Pending: members.Pending,
+		Refill: (&refiller{caller: s.deps.Caller, rows: members, repair: client.Repair}).refill,
 		Busy:   func() bool { return writer.Queued() > busyQueue || rows.Writable() != nil },
 		Await:  func(ctx context.Context, n object.NodeID) error { return s.meter.Await(ctx, n) },
 		Far:    s.isFar, Now: s.deps.Now, Interval: s.cfg.Repair, Work: w, Log: s.log,

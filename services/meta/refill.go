@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -20,8 +19,6 @@ import (
 // refiller restores rows that this node has lost. The replication protocol for rows cannot restore
 // lost rows by itself, because it treats a node that cannot report a row's state as offline.
 type refiller struct {
-	self   object.NodeID
-	ring   func() *layout.Ring
 	caller rpc.Caller
 	rows   *membership.Members
 	repair func(ctx context.Context, key metaapi.RowKey, from, with object.NodeID) (metaclient.Repaired, error)
@@ -31,16 +28,10 @@ type refiller struct {
 // row, an attempt repairs the outdated replicas instead of restoring the row.
 const refillTries = 3
 
-// refill stores a lost row once all responding replicas agree on the row's value. So many replicas
-// must respond that each write that this node helped to commit is on at least one of them.
-func (f *refiller) refill(ctx context.Context, key metaapi.RowKey) error {
-	ring := f.ring()
-	if ring == nil || ring.Joint() {
-		return fault.New(fault.Unavailable, "the layout is being changed")
-	}
-
+// refill stores a lost row once enough sources have answered, and all of them agree on its value.
+func (f *refiller) refill(ctx context.Context, key metaapi.RowKey, from *antientropy.Sources) error {
 	for range refillTries {
-		row, holder, lacking, err := f.ask(ctx, ring, key)
+		row, holder, lacking, err := f.ask(ctx, from, key)
 		if err != nil || row.Tag.IsZero() {
 			return err
 		}
@@ -50,7 +41,7 @@ func (f *refiller) refill(ctx context.Context, key metaapi.RowKey) error {
 			}
 			continue
 		}
-		_, err = f.rows.Handle(ctx, key, register.Request{Kind: register.Apply, Epoch: ring.Epoch, Row: row, Chosen: true})
+		_, err = f.rows.Handle(ctx, key, register.Request{Kind: register.Apply, Epoch: from.Ring.Epoch, Row: row, Chosen: true})
 		return err // a refusal is fine: the node has received a newer row meanwhile
 	}
 	return fault.New(fault.Unavailable, "the other nodes do not agree on a row yet")
@@ -58,26 +49,25 @@ func (f *refiller) refill(ctx context.Context, key metaapi.RowKey) error {
 
 // ask reads a row from the other replicas. It returns the newest value of the row, a replica that
 // has that value, and a replica that lacks that value, if there is one.
-func (f *refiller) ask(ctx context.Context, ring *layout.Ring, key metaapi.RowKey) (newest register.Row, holder, lacking object.NodeID, err error) {
+func (f *refiller) ask(ctx context.Context, from *antientropy.Sources, key metaapi.RowKey) (newest register.Row, holder, lacking object.NodeID, err error) {
+	ring := from.Ring
 	p := layout.OfRow(key.Bucket, key.Key, ring.Bits)
-	set := ring.Sets(p)[0]
-	target := rpc.Target{Subject: metarpc.RowSubject(ring.Name(p))}
-	for _, n := range set {
-		if n != f.self {
-			target.Nodes = append(target.Nodes, n)
-		}
-	}
+	target := rpc.Target{Subject: metarpc.RowSubject(ring.Name(p)), Nodes: from.Online(p)}
 
 	q := metarpc.Asked{Key: &key, Request: register.Request{Kind: register.Read, Epoch: ring.Epoch}}
 	q.BodyFrom.All = true
 	heard := 0
+	results := map[object.NodeID]error{}
 	gatherErr := f.caller.Gather(ctx, target, q.Message(), func(a rpc.Answer) bool {
 		var reply register.Reply
 		if a.Err == nil {
 			a.Err = metarpc.DecodeRow(a.Message, &reply)
 		}
-		if a.Err != nil || reply.Code != register.Held {
-			err = cmp.Or(a.Err, err)
+		if a.Err == nil && reply.Code != register.Held {
+			a.Err = errors.New("it has a newer layout or control state")
+		}
+		results[a.From] = a.Err
+		if a.Err != nil {
 			return false
 		}
 
@@ -93,9 +83,8 @@ func (f *refiller) ask(ctx context.Context, ring *layout.Ring, key metaapi.RowKe
 		return false
 	})
 
-	if heard >= antientropy.RestoreQuorum(len(set)) {
-		return newest, holder, lacking, nil
+	if err := from.Check(p, results); err != nil {
+		return newest, holder, lacking, fault.Wrap(fault.Unavailable, errors.Join(err, gatherErr), "reading a lost row")
 	}
-	err = cmp.Or(err, gatherErr, errors.New("the others have a newer layout or control state"))
-	return newest, holder, lacking, fault.Wrap(fault.Unavailable, err, "only %d of the other replicas answered a read of a lost row", heard)
+	return newest, holder, lacking, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"hangar.example/hangar.git/services/meta/internal/antientropy"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -40,8 +41,8 @@ func TestRefillNeedsAQuorumOfAnswers(t *testing.T) {
 		if err := server.Follow(ring); err != nil {
 			t.Fatal(err)
 		}
-		f := refiller{self: self, ring: func() *layout.Ring { return ring }, caller: conn}
-		err = f.refill(t.Context(), metaapi.RowKey{Table: metaapi.Objects, Bucket: object.BucketID{1}, Key: "lost"})
+		f := refiller{caller: conn}
+		err = f.refill(t.Context(), metaapi.RowKey{Table: metaapi.Objects, Bucket: object.BucketID{1}, Key: "lost"}, &antientropy.Sources{Ring: ring, Self: self})
 		if code == register.Held && err != nil || code != register.Held && !fault.Is(err, fault.Unavailable) {
 			t.Errorf("code %d: %v", code, err)
 		}

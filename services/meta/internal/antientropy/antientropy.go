@@ -88,7 +88,9 @@ type Worker struct {
 	// Repair repairs one row that the node from has and the node with lacks.
 	Repair func(ctx context.Context, key metaapi.RowKey, from, with object.NodeID) (metaclient.Repaired, error)
 	// Refill brings a row to this node, which has lost it, from the other members.
-	Refill func(ctx context.Context, key metaapi.RowKey) error
+	Refill func(ctx context.Context, key metaapi.RowKey, from *Sources) error
+	// Pending reports whether this node has yet to serve a partition that it has gained.
+	Pending func(epoch uint64, p layout.Partition) bool
 	// Ring returns the ring in force, nil when there is none; Changed a channel
 	// that is closed when it next changes.
 	Ring    func() *layout.Ring
@@ -474,10 +476,10 @@ func (w *Worker) mendRow(ctx context.Context, n object.NodeID, row *Row) error {
 	if err := w.await(ctx, n); err != nil {
 		return err
 	}
-	if row.Lost {
+	if row.Lost != nil {
 		ctx, cancel := context.WithTimeout(ctx, mendTimeout)
 		defer cancel()
-		return w.Refill(ctx, row.Key)
+		return w.Refill(ctx, row.Key, row.Lost)
 	}
 	from, with := w.Self, n
 	if row.Theirs {

@@ -52,8 +52,8 @@ type Row struct {
 	Key metaapi.RowKey
 	// Theirs says that the other node has the newer.
 	Theirs bool
-	// Lost says that this node cannot tell what it had.
-	Lost bool
+	// Lost, unless nil, means that this node has lost the row, and says where to restore it from.
+	Lost *Sources
 	// Tag and Size are those of the newer copy.
 	Tag  register.Tag
 	Size int64

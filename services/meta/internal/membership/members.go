@@ -307,5 +307,11 @@ func (m *Members) Counts() (served, pending, dropping int) {
 	return s.served, s.pending, s.stale
 }
 
+// Pending reports whether the node is at the given epoch, and does not serve partition p in it.
+func (m *Members) Pending(epoch uint64, p layout.Partition) bool {
+	s := m.state.Load()
+	return s.epoch == epoch && !s.serves(p)
+}
+
 // Dropped is how many rows were dropped since the start.
 func (m *Members) Dropped() int64 { return m.dropped.Load() }

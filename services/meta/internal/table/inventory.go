@@ -5,6 +5,7 @@ import (
 
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
@@ -91,6 +92,9 @@ func inventory(ctx context.Context, r kv.Reader, q *metaapi.InventoryRequest, re
 		if looks == inventoryLooks {
 			return nil
 		}
+	}
+	if fault.Is(it.Err(), fault.Corrupt) && len(reply.Next) > 0 {
+		return nil // the next page fails, but a node that restores an earlier range does not need it
 	}
 	reply.Done = it.Err() == nil
 	return it.Err()
