@@ -166,8 +166,8 @@ func (m *corruptionRepairer) warnings() []string {
 
 	next := "They are being restored from the other replicas. If one of those is down, bring it back or replace it"
 	if m.unrestorable.Load() {
-		next = fmt.Sprintf("Too few replicas are left to be sure of their latest writes. Restore a snapshot or a backup, "+
-			"or continue with the rows that other nodes have and accept the loss of the rest: hangar worker set %s %s", giveUpVariable, m.giveUpValue())
+		next = "Too few replicas are left to be sure of their latest writes. To continue with the rows of the others, run: hangar recover. " +
+			"Without other replicas, restore a snapshot or a backup, or add --accept-loss"
 	}
 	return []string{fmt.Sprintf("rows cannot be read: %s was damaged. %s", strings.Join(files, ", "), next)}
 }

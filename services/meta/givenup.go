@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -18,7 +19,8 @@ var ErrGivenUp = errors.New("a recovery has given this node up")
 
 // checkGivenUp returns ErrGivenUp, of the kind Precondition, unless the node has had a role again.
 func checkGivenUp(l *catalog.Layout, node object.NodeID) error {
-	if l == nil || !slices.Contains(l.GivenUp, node) {
+	_, inLoss := cmp.Or(l.OpenLoss(), new(catalog.Loss)).Nodes[node.String()]
+	if l == nil || !inLoss && !slices.Contains(l.GivenUp, node) {
 		return nil
 	}
 

@@ -29,6 +29,8 @@ type RecoveryPlan struct {
 	Actions  []string `json:"actions,omitempty"`
 	// Unresolved lists the reasons why the store is not known to be whole, each with advice.
 	Unresolved []string `json:"unresolved,omitempty"`
+	// GivesUpRows is set if the step replaces corrupt metadata, instead of changing the layout.
+	GivesUpRows bool `json:"givesUpRows,omitempty"`
 	// LosesNames is set if the step gives up all metadata replicas of some objects.
 	LosesNames bool `json:"losesNames,omitempty"`
 }

@@ -52,10 +52,10 @@ func (m *machine) survive(fault func(*machine, *drills.Disk, func()), d *drills.
 	m.underLoad(mirror, func() {
 		fault(m, d, func() {
 			if mirror {
-				m.awaitStatus("hangar disk remove")
+				m.awaitStatus("and " + recoverAdvice)
 				return
 			}
-			m.awaitStatus("hangar disk replace")
+			m.awaitStatus("and " + recoverAdvice)
 			m.awaitRounds()
 		})
 		m.awaitRounds()

@@ -151,19 +151,13 @@ func TestFullMirrorTakesItsDiskBack(t *testing.T) {
 	for _, size := range []int{1 << 20, 30_000} {
 		t.Run(fmt.Sprint("objects of ", size), func(t *testing.T) {
 			m, paths := startHalfMirror(t, size)
-			deleted := m.facts.Objects()["0"]
-			require.NoError(t, m.facts.Delete(t.Context(), m.client(), "0"))
-			if size == 1<<20 { // the block may not have been collected yet
-				drills.CorruptContent(t, filepath.Join(paths[0], "blocks/segments"), deleted[1000:1064])
+			m.delete("0")
+			if size == 1<<20 { // the returned disk has the only intact copy
+				drills.CorruptContent(t, filepath.Join(paths[0], "blocks/segments"), m.facts.Objects()["1"][1000:1064])
 			}
 
 			m.hangar("disk", "add", paths[1])
 			m.check()
-
-			hasDeleted := func(file string) bool { return strings.Contains(string(require.Value(os.ReadFile(file))(t)), deleted) }
-			if !slices.ContainsFunc(drills.Glob(t, paths[1], "before-*/*/*/*.seg"), hasDeleted) {
-				t.Error("before-* has lost content, want it kept because the other disk has no intact copy")
-			}
 		})
 	}
 }
@@ -171,10 +165,9 @@ func TestFullMirrorTakesItsDiskBack(t *testing.T) {
 func TestReturnedDiskWithoutSpaceNamesItsFormerData(t *testing.T) {
 	harness.Long(t)
 	m, paths := startHalfMirror(t, 30_000)
-	for key := range m.facts.Objects() { // the returned disk has the only copy of the old content
-		require.NoError(t, m.facts.Put(t.Context(), m.client(), key, random(30_000)))
-	}
+	require.NoError(t, os.Remove(filepath.Join(paths[1], "disks.json"))) // the disk may have run elsewhere
 	m.refuses("The disk still holds former data", "disk", "add", paths[1])
+	m.followAdvice("is merged")
 
 	require.NoError(t, os.RemoveAll(drills.Glob(t, paths[1], "before-*")[0]))
 	require.NoError(t, os.Remove(filepath.Join(paths[1], "filler")))

@@ -70,7 +70,7 @@ func TestMirrorContinuesOnOneDisk(t *testing.T) {
 	m.Kill()
 	plug := unplug(t, paths[0])
 	m.RestartFailing()
-	m.awaitStatus("hangar disk remove --yes '" + paths[0] + "'")
+	m.awaitStatus(paths[0] + ": the disk is not mounted")
 	m.hangar("disk", "remove", "--yes", paths[0])
 	m.refuses("is the last disk", "disk", "remove", "--yes", paths[1])
 	for key := range m.facts.Objects() {
@@ -154,7 +154,7 @@ func TestAddDrainAndThreeCopies(t *testing.T) {
 
 	unplug(t, paths[1])
 	unplug(t, paths[2])
-	m.awaitStatus("hangar disk replace '" + paths[2])
+	m.awaitStatus(paths[2] + ": the disk is not mounted")
 	m.refuses("no online disk has", "disk", "replace", paths[1])
 }
 

@@ -79,7 +79,7 @@ func (m *machine) restartWithout(paths ...string) {
 		unplug(m.t, path)
 	}
 	m.RestartFailing()
-	m.awaitStatus("hangar disk replace '" + paths[len(paths)-1])
+	m.awaitStatus(paths[len(paths)-1] + ": the disk is not mounted")
 }
 
 // holders returns the disks that store a block.

@@ -94,12 +94,12 @@ func TestHungDeviceWithAColdCache(t *testing.T) {
 		}
 		m.write()
 		m.check()
-		m.awaitStatus("hangar disk replace")
+		m.awaitStatus("and " + recoverAdvice)
 
 		m.Kill()
 		m.Restart()
 		m.write()
-		m.awaitStatus("hangar disk replace")
+		m.awaitStatus("and " + recoverAdvice)
 	})
 
 	m.awaitRedundant()

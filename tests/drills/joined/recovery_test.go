@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -15,8 +14,6 @@ import (
 
 // The disasters in this file need an operator, who follows hangar status or
 // docs/operations/recovery.md.
-
-var replaceNode = regexp.MustCompile(`If the disk is lost, run: (.*)`)
 
 // TestDiskIsReplaced: a machine starts without one of its storage folders.
 func TestDiskIsReplaced(t *testing.T) {
@@ -30,19 +27,12 @@ func TestDiskIsReplaced(t *testing.T) {
 			s.write(parents)
 			s.lose(parents, folder)
 			s.verify("the folder is missing")
-			status := attic.says("If the disk is lost")
+			status := attic.says("If the disk is lost, run: hangar recover")
 			if strings.Contains(status, "Any one machine may fail") {
 				t.Errorf("hangar status:\n%s", status)
 			}
 
-			for command := range strings.SplitSeq(replaceNode.FindStringSubmatch(status)[1], "&&") {
-				args := strings.Fields(command)[1:]
-				if args[1] == "apply" {
-					args = append(args, "--yes")
-				}
-				attic.Hangar(args...)
-			}
-
+			attic.Hangar("recover", "--yes")
 			s.awaitHealthy()
 			attic.says("Any one machine may fail")
 			attic.powerOff()
@@ -122,7 +112,7 @@ func TestTwoOfThreeAreLost(t *testing.T) {
 	s.awaitExport(survivor)
 	s.machines[0].powerOff()
 	s.machines[1].powerOff()
-	survivor.says("see docs/operations/recovery.md")
+	survivor.says("run: hangar recover")
 	survivor.Stop()
 	survivor.Hangar("control", "restore", "--force", "--yes")
 	survivor.start()

@@ -23,6 +23,7 @@ type survey struct {
 	disks    DiskSurvey
 	nodes    []nodeapi.Node
 	machines []adminv2.Machine
+	stuck    []stuckRepair
 }
 
 // Plan surveys the cluster, and returns the next step. It changes nothing.
@@ -39,6 +40,8 @@ func (o *Ops) StartRebuild(ctx context.Context, q adminv2.RecoveryRequest) (admi
 		return p, err
 	case p.Step != adminv2.StepRebuild || p.ID != q.ID:
 		return p, fault.New(fault.Conflict, "disks or machines have come or gone since the plan, and nothing was changed: run hangar recover again")
+	case p.GivesUpRows:
+		return p, o.giveUpRows(ctx, s)
 	case !s.onlyOwnDisks():
 		return p, o.Layouts.StartRebuild(ctx, s.Rebuild)
 	}
@@ -78,6 +81,9 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 		return p, s, err
 	}
 	if s.Rebuild, err = o.Layouts.PlanRebuild(ctx, alive, s.disks.Nodes); err != nil {
+		return p, s, err
+	}
+	if s.stuck, err = o.stuckRepairs(ctx, s); err != nil {
 		return p, s, err
 	}
 
@@ -128,6 +134,8 @@ func (s survey) nextStep() (p adminv2.RecoveryPlan) {
 	}
 
 	switch {
+	case !starting && len(down) == 0 && len(s.stuck) > 0:
+		s.planGiveUpRows(&p)
 	case starting, len(down) == 0 && s.Current.Change != nil:
 		p.Step = adminv2.StepWait
 	case len(down)+len(added) == 0:
@@ -136,7 +144,7 @@ func (s survey) nextStep() (p adminv2.RecoveryPlan) {
 		}
 	case impossible:
 		p.Unresolved = append(p.Unresolved, control.Reason(s.Err)+". Add a disk or machine, or free space, and run hangar recover again")
-	case !s.Needed && !changing && len(added) == 0 && fewerCopies:
+	case !s.Needed && !changing && len(added) == 0 && fewerCopies && !slices.ContainsFunc(s.nodes, reportsCorruption):
 		p.Unresolved = append(p.Unresolved, "the store works without "+strings.Join(down, ", ")+
 			", but has no place for the missing replicas. Reconnect or replace the disk or machine, and run hangar recover again")
 	default:

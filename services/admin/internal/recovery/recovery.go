@@ -61,9 +61,9 @@ func (o *Ops) Warnings() []string {
 		return nil
 	}
 
-	text := fmt.Sprintf("writes may be missing: disks or machines were given up at %s", open.At.Format(time.RFC3339))
+	text := fmt.Sprintf("writes may be missing: replicas were given up at %s", open.At.Format(time.RFC3339))
 	if !open.BehindSince.IsZero() {
 		text += fmt.Sprintf(", when a survivor had been behind since %s", open.BehindSince.Format(time.RFC3339))
 	}
-	return []string{text + ". Attach any that still work, and run hangar recover. If none does, add --accept-loss"}
+	return []string{text + ". Attach every disk and machine that still works, and run hangar recover. If none is left, add --accept-loss"}
 }

@@ -40,7 +40,7 @@ func recoverLayout(c *command.CLI, cmd *cobra.Command, dryRun bool) error {
 	case err != nil:
 		return err
 	case !r.Needed:
-		return errors.New("nothing to recover: every partition has a quorum. For a permanent loss, see hangar disk replace, machine remove or layout remove")
+		return recoverCorruptRows(c, cmd, dryRun)
 	case r.Obstacle != "":
 		return fmt.Errorf("%s. Stage the roles of new nodes first, or use hangar disk replace --give-up with new disks", r.Obstacle)
 	}
@@ -64,6 +64,30 @@ func recoverLayout(c *command.CLI, cmd *cobra.Command, dryRun bool) error {
 		return err
 	}
 	return reportRecovery(c, cmd, r)
+}
+
+// recoverCorruptRows lets a layout change continue whose rows have lost their quorum to corruption.
+func recoverCorruptRows(c *command.CLI, cmd *cobra.Command, dryRun bool) error {
+	var plan adminv2.RecoveryPlan
+	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
+	if err == nil && l.Change != nil {
+		plan, err = command.Fetch(c, cmd, adminclient.PlanRecovery(adminv2.RecoveryRequest{}))
+	}
+	if err != nil || !plan.GivesUpRows { // older servers and restricted tokens get no plan
+		return errors.New("nothing to recover: every partition has a quorum. For any other failure, run: hangar recover")
+	}
+
+	run := recoveryRun{c: c, cmd: cmd}
+	if err := run.show(plan); err != nil || dryRun {
+		return err
+	}
+	if err := run.rebuild(plan); err != nil {
+		return err
+	}
+	if err := awaitRecovery(c, cmd, l.Version); err != nil {
+		return err
+	}
+	return command.PartialError(errors.New("the store is rebuilt, but writes may be missing. Next, run: hangar recover"))
 }
 
 // awaitRecovery waits for the rebuild. A server with several disks may follow it with a change of its own.

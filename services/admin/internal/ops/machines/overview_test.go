@@ -60,11 +60,11 @@ func TestOverview(t *testing.T) {
 			[]string{"cluster is unavailable: it is waiting for attic.", "hangar machine remove attic --lost"}, "may fail"},
 		{"an only copy is offline", two, func(a *assessment) { a.machines[0].Up, a.machines[0].Alone = false, 1 }, []string{"bring it back"}, "--lost"},
 		{"two of three are offline", three, func(a *assessment) { a.machines[0].Up, a.machines[1].Up = false, false },
-			[]string{"waiting for attic and office", "recovery.md"}, "--lost"},
+			[]string{"waiting for attic and office", "hangar recover"}, "--lost"},
 		{"a disk of three is empty", three, func(a *assessment) { emptyDisk(a) }, []string{
-			"office has started with an empty directory meta", "assign 0900000000000000 --zone office --capacity 5000 && hangar layout remove 0200000000000000",
+			"office has started with an empty directory meta", "hangar recover",
 		}, "Any one machine"},
-		{"a disk of two is empty", two, func(a *assessment) { emptyDisk(a) }, []string{"The cluster is unavailable", "mount it", "recovery.md"}, "layout remove"},
+		{"a disk of two is empty", two, func(a *assessment) { emptyDisk(a) }, []string{"The cluster is unavailable", "mount it", "hangar recover"}, "layout remove"},
 		{"a node is about to be refilled", three, func(a *assessment) { emptyDisk(a, object.NodeID{2}) }, []string{"The cluster is unavailable without"}, "empty"},
 		{"a node refuses writes", three, func(a *assessment) {
 			a.nodes = []ops.Node{{Up: true, Node: nodeapi.Node{ID: object.NodeID{2}, Status: nodeapi.Status{Failing: "full"}}}}

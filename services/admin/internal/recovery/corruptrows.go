@@ -1,0 +1,104 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// The worker variables of a metadata node that has lost rows to corruption. Its repair continues once
+// the second has the value of the first.
+const (
+	unrestorableVariable = "unrestorable-rows"
+	giveUpVariable       = "give-up-lost-rows"
+)
+
+// stuckRepair is a metadata node that has too few replicas left to restore its corrupt rows for certain.
+type stuckRepair struct {
+	node nodeapi.Node
+	// value is for giveUpVariable, and accepted is set if the variable has it already.
+	value    string
+	accepted bool
+}
+
+func reportsCorruption(n nodeapi.Node) bool {
+	return slices.Contains(n.WarningSources, ops.ServiceMeta)
+}
+
+func (o *Ops) metadataNode(id object.NodeID) nodeapi.Remote {
+	return nodeapi.Remote{Caller: o.Caller, Service: ops.ServiceMeta, Node: id}
+}
+
+// stuckRepairs asks the metadata nodes, if any process reports corruption. Without replicas there is
+// nothing to continue with, and a snapshot may be the better way.
+func (o *Ops) stuckRepairs(ctx context.Context, s survey) (all []stuckRepair, err error) {
+	if len(s.Current.Meta.Nodes) < 2 || s.Current.Change == nil && s.Current.Meta.Copies() < 2 || !slices.ContainsFunc(s.nodes, reportsCorruption) {
+		return nil, nil
+	}
+
+	for _, n := range s.nodes {
+		if n.Service != ops.ServiceMeta {
+			continue
+		}
+		variables, err := o.metadataNode(n.ID).Variables(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if value := variables[unrestorableVariable]; value != "" && value != "no" {
+			all = append(all, stuckRepair{n, value, variables[giveUpVariable] == value})
+		}
+	}
+	return all, nil
+}
+
+func (s survey) planGiveUpRows(p *adminv2.RecoveryPlan) {
+	p.Step = adminv2.StepWait
+	for _, r := range s.stuck {
+		if !r.accepted {
+			p.Actions = append(p.Actions, fmt.Sprintf("Replace the corrupt metadata in %s on %s with that of the remaining replicas.", r.node.Dir, r.node.Hostname))
+		}
+	}
+	if len(p.Actions) == 0 {
+		return
+	}
+
+	p.Step = adminv2.StepRebuild
+	p.GivesUpRows = true
+	p.Actions = distinct(p.Actions)
+	p.Findings = append(p.Findings, "Some metadata is corrupt or lost on most replicas. The others may have missed its latest writes and deletions.")
+	p.ID = fingerprint(p.Actions, s.Lost)
+}
+
+// giveUpRows records the loss, and lets the stuck repairs continue. Only the return of all nodes that are
+// down can make up for one corrupt replica, and nothing for several.
+func (o *Ops) giveUpRows(ctx context.Context, s survey) error {
+	next := *cmp.Or(s.Current.Loss, &catalog.Loss{At: o.Now().UTC(), Nodes: map[string]nodeapi.Age{}})
+	next.Nodes = maps.Clone(next.Nodes)
+	for _, id := range s.Lost {
+		if slices.Contains(s.Current.Meta.Nodes, id) {
+			next.Nodes[id.String()] = max(next.Nodes[id.String()], o.View().Age(id))
+		}
+	}
+	next.Tolerated = min(next.Tolerated, 0)
+	if len(next.Nodes) == 0 || len(s.stuck) > 1 {
+		next.Tolerated = -1
+	}
+
+	if err := o.Layouts.SetLoss(ctx, s.Current.Version, &next); err != nil {
+		return err
+	}
+	for _, r := range s.stuck {
+		if err := o.metadataNode(r.node.ID).SetVariable(ctx, giveUpVariable, r.value); err != nil {
+			return err
+		}
+	}
+	return nil
+}

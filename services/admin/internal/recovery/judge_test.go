@@ -1,0 +1,105 @@
+package recovery
+
+import (
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/services/internal/salvage"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/register"
+	"hangar.example/hangar.git/shared/rows/record"
+)
+
+func null(micros int64) record.ObjectHead { return record.ObjectHead{Modified: time.UnixMicro(micros)} }
+
+func named(micros int64) record.ObjectHead {
+	h := null(micros)
+	h.Named = true
+	h.Serial = uint64(micros)
+	return h
+}
+
+// row returns a row that was written at a time. Without versions it is a tombstone.
+func row(micros int64, all ...record.ObjectHead) history {
+	return history{op: register.Tag{Time: micros}, versions: all}
+}
+
+func beforeLoss(h history, low int64) history {
+	h.beforeLoss = true
+	h.low = low
+	return h
+}
+
+func exact(h history) history {
+	h.exact = true
+	return h
+}
+
+func withGap(h history, oldest, newest uint64) history {
+	h.gaps = []record.Gap{{Oldest: oldest, Newest: newest}}
+	return h
+}
+
+func TestWhyTheStoreLacksAVersion(t *testing.T) {
+	plain, versioned := row(50, null(50)), row(50, named(50), named(10))
+	for name, c := range map[string]struct {
+		source, store history
+		want          verdict
+	}{
+		"no tombstone was collected since the write":    {plain, history{low: 40}, missed},
+		"its tombstone may have been collected":         {plain, history{low: 60}, doubtful},
+		"the source saw every collection":               {beforeLoss(plain, 60), history{low: 60}, missed},
+		"the source was rolled back past a collection":  {beforeLoss(plain, 55), history{low: 60}, doubtful},
+		"the source collected on its own":               {history{op: plain.op, versions: plain.versions, low: 70}, history{low: 60}, doubtful},
+		"it is dated in the future":                     {row(50, null(900)), history{low: 60}, doubtful},
+		"it was deleted":                                {plain, exact(row(60)), obsolete},
+		"garbage collection wrote the tombstone":        {plain, row(60), doubtful},
+		"it was written after a deletion":               {plain, exact(row(40)), missed},
+		"the source only rewrote it after a deletion":   {row(70, null(50)), exact(row(60)), doubtful},
+		"it was overwritten":                            {plain, row(60, null(60)), obsolete},
+		"the store missed the overwrite":                {plain, row(40, null(40)), missed},
+		"an older object was restored over it":          {plain, row(60, null(40)), doubtful},
+		"the version was deleted":                       {versioned, withGap(row(60, named(10)), 50, 50), obsolete},
+		"merged gaps surround it":                       {versioned, withGap(row(60, named(10)), 20, 55), doubtful},
+		"both sides added versions":                     {versioned, row(60, named(60), named(10)), missed},
+		"the object may have been erased and recreated": {versioned, row(60, named(60)), doubtful},
+		"a later state of the register lacks it":        {beforeLoss(versioned, 0), beforeLoss(row(60, named(10)), 0), obsolete},
+		"a later state is unreadable":                   {plain, history{op: register.Tag{Time: 60}, exact: true, unreadable: true}, doubtful},
+	} {
+		if got := c.store.judge(&c.source.versions[0], &c.source); got != c.want {
+			t.Errorf("%s: got verdict %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyProvenDeletionsAreRepeated(t *testing.T) {
+	plain, versioned := row(50, null(50)), row(50, named(50))
+	for name, c := range map[string]struct {
+		source, store history
+		want          bool
+	}{
+		"the source never had the object":       {beforeLoss(history{}, 90), beforeLoss(plain, 0), false},
+		"the survivor missed the deletion":      {beforeLoss(row(60), 0), beforeLoss(versioned, 0), true},
+		"the deletion is older":                 {exact(row(40)), plain, false},
+		"a client deleted it elsewhere":         {exact(row(60)), plain, true},
+		"garbage collection ran elsewhere":      {row(60), plain, false},
+		"other versions were deleted elsewhere": {exact(row(60)), versioned, false},
+	} {
+		if got := c.source.deletes(&c.store.versions[0], &c.store); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestRolledBackSourceDoesNotCoverALoss(t *testing.T) {
+	a, b := object.NodeID{1}, object.NodeID{2}
+	age := nodeapi.Age(0).Grown(5)
+	l := &catalog.Layout{Loss: &catalog.Loss{Nodes: map[string]nodeapi.Age{a.String(): age, b.String(): age}, Tolerated: 1}}
+	for info, want := range map[salvage.Info]bool{{Node: a, Age: age}: true, {Node: a, Age: 1}: false, {Age: age}: false} {
+		if got := coversLoss(l, []salvage.Source{{Info: info}}); got != want {
+			t.Errorf("node %s of age %d: got %t, want %t", info.Node, info.Age, got, want)
+		}
+	}
+}
