@@ -46,6 +46,7 @@ func TestSplitMirrorKeepsBothSides(t *testing.T) {
 	m.hangar("disk", "add", "--give-up", paths[1])
 	m.followAdvice("1 version may have been deleted") // its bucket is unknown here
 	m.hangar("recover", "--yes", "--revive")
+	m.hangar("bucket", "allow", "side-0", harness.AccessKey, "--read")
 	require.Value(m.client().HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: new("side-0"), Key: new("side-0")}))(t)
 	if list := m.hangar("key", "list"); strings.Contains(list, "revoked") {
 		t.Errorf("the key that the other side has deleted is still there:\n%s", list)

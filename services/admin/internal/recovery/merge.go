@@ -140,7 +140,7 @@ func (m *merge) finish(ctx context.Context) error {
 	if m.layout.Loss == nil {
 		return nil
 	}
-	return m.Layouts.SetLoss(ctx, m.layout.Version, nil)
+	return layoutWrite.Do(ctx, func() error { return m.Layouts.SetLoss(ctx, m.layout.Version, nil) })
 }
 
 // inLoss reports whether a source is one of the nodes of the recorded loss.

@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // survey is the state of the cluster from which one step is planned.
@@ -34,6 +35,13 @@ func (o *Ops) Plan(ctx context.Context, q adminv2.RecoveryRequest) (adminv2.Reco
 
 // StartRebuild starts the rebuild that q.ID names. Errors: Conflict if a new survey leads to another plan.
 func (o *Ops) StartRebuild(ctx context.Context, q adminv2.RecoveryRequest) (adminv2.RecoveryPlan, error) {
+	return patience.RetryValue(ctx, layoutWrite, func() (adminv2.RecoveryPlan, error) { return o.startRebuild(ctx, q) })
+}
+
+// layoutWrite repeats a compare-and-set of the layout, which the check for lost objects also writes.
+var layoutWrite = patience.Retry{Attempts: 3, If: func(err error) bool { return fault.Is(err, fault.Conflict) }}
+
+func (o *Ops) startRebuild(ctx context.Context, q adminv2.RecoveryRequest) (adminv2.RecoveryPlan, error) {
 	p, s, err := o.plan(ctx, q)
 	switch {
 	case err != nil:

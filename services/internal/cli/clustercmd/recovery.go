@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +32,7 @@ type recoveryRun struct {
 	dryRun, revive, acceptLoss, readOnly bool
 
 	result recoveryResult
+	shown  []string // the findings of the previous plan
 }
 
 // recoveryResult is the output of hangar recover.
@@ -186,8 +188,11 @@ func (r *recoveryRun) nextPlan() (plan adminv2.RecoveryPlan, err error) {
 func (r *recoveryRun) show(plan adminv2.RecoveryPlan) (err error) {
 	p := command.Warnings(r.cmd)
 	for _, finding := range plan.Findings {
-		p.Line(finding)
+		if len(plan.Actions) > 0 || !slices.Contains(r.shown, finding) {
+			p.Line(finding)
+		}
 	}
+	r.shown = plan.Findings
 	if plan.LosesNames {
 		err = showOrphans(r.c, r.cmd, p)
 	}

@@ -80,7 +80,7 @@ func (r *recoveryRun) leftOut() (all []string) {
 		}
 	}
 
-	advice := "To restore them, run hangar recover --revive"
+	advice := "First attach every disk and machine that still works. To restore them regardless, run hangar recover --revive"
 	if r.revive {
 		advice = "To restore them beside the current objects, enable versioning and run hangar recover --revive"
 	}

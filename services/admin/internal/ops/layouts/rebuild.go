@@ -47,7 +47,7 @@ func (o *Ops) PlanRebuild(ctx context.Context, alive fleet.Confirmed, managed []
 		return r, err
 	}
 	r.stagedRevision = revision
-	r.Staged = staged != nil
+	r.Staged = staged != nil && (len(staged.Changes)+len(staged.Bystanders)+staged.Copies+staged.MetaCopies > 0 || staged.PartitionBits > 0 || staged.ZoneRedundancy != nil)
 
 	r.Recovery, r.Lost = assess(l, alive)
 	r.Loss, r.Behind = o.lossOf(l, r.Lost, alive)
