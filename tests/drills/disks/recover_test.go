@@ -84,6 +84,7 @@ func TestStaleSurvivorGetsItsMissedWritesBack(t *testing.T) {
 	m.reboot(disks[0].Unmount)
 	m.put(50_000, "missed", "photo-000", "deleted later", "overwritten later")
 	m.put(2000, "inline")
+	m.hangar("k2v", "insert", harness.Bucket, "mail", "inbox", "missed item")
 	m.delete("photo-001")
 	m.share(random(50_000))
 	require.Value(m.client().DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: new("zoo"), Key: new("versioned")}))(t)
@@ -103,6 +104,9 @@ func TestStaleSurvivorGetsItsMissedWritesBack(t *testing.T) {
 	disks[2].Mount()
 	m.followAdvice("")
 	require.NoError(t, m.facts.Check(t.Context(), m.client()))
+	if got := m.hangar("k2v", "get", harness.Bucket, "mail", "inbox"); !strings.Contains(got, "missed item") {
+		t.Errorf("K2V item: got %q, want the missed one", got)
+	}
 	if got := m.zooHistory(); !slices.Equal(got, history) {
 		t.Errorf("versions: got %q, want %q", got, history)
 	}
