@@ -60,12 +60,14 @@ func (f *Finder) listSources(ctx context.Context, maxAge time.Duration) ([]salva
 			return err
 		})
 	}
-	err := g.Wait()
+	if err := g.Wait(); err != nil {
+		return slices.Concat(found...), err
+	}
 
 	cache.all = slices.Concat(found...)
 	cache.hosts = hosts
 	cache.fetched = time.Now()
-	return cache.all, err
+	return cache.all, nil
 }
 
 // Progress grows while content is being fetched from sources.

@@ -87,7 +87,7 @@ func (s survey) risks() (all []string) {
 func (s survey) nodeProblems() (all []string) {
 	for _, n := range s.nodes {
 		if n.Failing != "" && ops.HasRole(s.Current.Roles, n.ID) {
-			all = append(all, fmt.Sprintf("%s on %s refuses writes: %s", n.Dir, n.Hostname, n.Failing))
+			all = append(all, fmt.Sprintf("%s on %s refuses writes: %s. Free space there, or stop the node if its disk has failed, and run hangar recover again", n.Dir, n.Hostname, n.Failing))
 		}
 		for i, source := range n.WarningSources {
 			if source == ops.ServiceMeta && i < len(n.Warnings) {

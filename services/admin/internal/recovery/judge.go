@@ -109,9 +109,9 @@ func (h *history) judgeByVersions(v *record.ObjectHead, source *history) verdict
 	}
 
 	if v.Named {
-		// The gaps are complete only if the row has existed ever since.
+		// The gaps are complete only if the row has existed ever since, and no older release has changed it.
 		older := slices.ContainsFunc(h.versions, func(own record.ObjectHead) bool { return own.Named && own.WrittenMicros() < written })
-		return doubtIf(!older)
+		return doubtIf(!older || !source.beforeLoss)
 	}
 
 	overwritten := slices.ContainsFunc(h.versions, func(own record.ObjectHead) bool { return !own.Named && own.WrittenMicros() > written })

@@ -63,7 +63,8 @@ func (o *Ops) PlanRebuild(ctx context.Context, alive fleet.Confirmed, managed []
 	changes := *cmp.Or(staged, new(catalog.StagedLayout))
 	r.Added = fillVacancies(&vacant, &changes, unused)
 
-	if r.next, r.Err = o.planRecovery(ctx, l, &changes, r.Lost, alive); r.Err == nil {
+	r.next, r.Err = o.planRecovery(ctx, l, &changes, r.Lost, alive)
+	if r.Err == nil {
 		r.finish(vacant, o.View().Cluster.Level)
 	}
 	return r, nil
@@ -81,13 +82,6 @@ func (r *Rebuild) finish(vacant catalog.Vacancies, level feature.Level) {
 	r.next.Vacancies = nil
 	if len(vacant.Roles) > 0 {
 		r.next.Vacancies = &vacant
-	}
-
-	// If no row is at risk, a returning metadata node has nothing to merge.
-	for i, n := range r.Down {
-		if r.Loss == nil && n.Service == ops.ServiceMeta && n.Disk == "" && !slices.Contains(r.Current.GivenUp, r.Lost[i]) {
-			r.next.GivenUp = survivors(r.next.GivenUp, r.Lost[i:i+1])
-		}
 	}
 }
 
