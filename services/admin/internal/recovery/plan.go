@@ -72,6 +72,9 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 		if !overview.HasControl() {
 			return adminv2.RecoveryPlan{Step: adminv2.StepControl, Findings: []string{overview.Summary}}, s, nil
 		}
+		if overview.Pending != "" { // the move ends with a change of NATS servers, which would interrupt a step
+			return adminv2.RecoveryPlan{Step: adminv2.StepWait, Findings: []string{overview.Pending}}, s, nil
+		}
 		s.machines = overview.Machines
 	}
 

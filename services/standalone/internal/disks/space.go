@@ -28,7 +28,7 @@ var errMakingRoom = errors.New("the store is being verified, so that the disk's 
 // checkSpace refuses the removal of a disk, or a number of copies, whose data would not fit.
 func (s *Set) checkSpace(ctx context.Context, removed *disk, copies int) error {
 	plan := s.Plan(s.runtime.Zone)
-	if removed == nil && copies <= plan.Copies {
+	if s.runtime.Admin == nil || removed == nil && copies <= plan.Copies { // Admin is nil before Start
 		return nil
 	}
 	plan.Copies = cmp.Or(copies, plan.Copies)
