@@ -24,7 +24,7 @@ async function lostObjects() {
   const version = (o) => o.uploadId ? 'unfinished upload' : `${o.versionId} (${o.isLatest ? 'current' : 'noncurrent'})`;
   const rows = [...found.keys()].sort().map((id) => found.get(id)).map((o) => [o.bucket, o.key, version(o), bytes(o.size)]);
   return el('section', { class: 'card', 'aria-label': 'Lost objects' }, el('h2', {}, 'Lost objects'),
-    el('p', {}, 'No replica can read these versions. Restore a backup, upload them again, or reconnect a disk that is still in the layout. To give them up, run ', el('code', {}, 'hangar object lost --delete'), '.'),
+    el('p', {}, 'No replica can read these versions. Restore a backup, upload them again, or attach a disk that has them and run hangar recover. To give them up, run ', el('code', {}, 'hangar object lost --delete'), '.'),
     table([['Bucket', 'name'], ['Key', 'name'], ['Version', 'name'], ['Size', 'number']], rows),
     Boolean(after) && el('p', { class: 'warn' }, `These are the first ${count(found.size)}. `, el('code', {}, 'hangar object lost'), ' lists all.'),
     errors.map((e) => el('p', { class: 'warn' }, 'The list may be incomplete: ' + e)));
