@@ -9,6 +9,7 @@ import (
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/clustercmd"
 	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 )
 
@@ -48,7 +49,11 @@ func recoverCommand(c *command.CLI, s Servers) *cobra.Command {
 			return true, err
 		}
 
-		source, err := s.ControlRestore(cmd.Context(), at, files, joined && len(files) == 0, cmd.ErrOrStderr())
+		var source string
+		err := datadir.KeepOwner(at.Dir, func() (err error) {
+			source, err = s.ControlRestore(cmd.Context(), at, files, joined && len(files) == 0, cmd.ErrOrStderr())
+			return err
+		})
 		if err != nil {
 			return true, err
 		}
