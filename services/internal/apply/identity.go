@@ -23,6 +23,8 @@ var (
 	// temporaryName matches standard input, /dev/fd/N, and the default names of mktemp and of
 	// Python's tempfile module.
 	temporaryName = regexp.MustCompile(`^(` + applyfile.Stdin + `|\d+|tmp\.?\w{8,}(\.\w+)?)$`)
+	// pipePath matches the paths that all piped files share.
+	pipePath = regexp.MustCompile(`^(` + applyfile.Stdin + `|/dev/stdin|/(dev|proc/self)/fd/\d+)$`)
 	// variableName matches a name that may contain a process id, a time or random characters.
 	variableName = regexp.MustCompile(`.[0-9A-Z]`)
 )
@@ -60,13 +62,13 @@ func identify(f *applyfile.File, s *store, prune bool) (identity, error) {
 	if err != nil {
 		return identity{}, err
 	}
-	origin := path
-	if f.Source() == applyfile.Stdin {
-		origin = fmt.Sprint(slices.Sorted(maps.Keys(f.Keys)), slices.Sorted(maps.Keys(f.Buckets)))
-	}
 
-	id := identity{owner: ownerOf(filepath.Base(path), origin)}
 	owners := pathOwners(s)
+	id := identity{owner: ownerOf(filepath.Base(path), path)}
+	piped := pipePath.MatchString(f.Source())
+	if piped {
+		id.owner = pipedOwner(f, owners)
+	}
 	if _, known := owners[id.owner]; !known {
 		id.findEarlierVersions(f, filepath.Dir(path), owners)
 	}
@@ -74,12 +76,25 @@ func identify(f *applyfile.File, s *store, prune bool) (identity, error) {
 		return identity{owner: id.owner}, nil
 	}
 
-	// The entries of release 1.0 belong to this file, unless the store has another unnamed file.
+	// The entries of release 1.0 belong to this file, unless the store has another unnamed file. For a
+	// piped file they are ambiguous.
 	maps.DeleteFunc(owners, func(owner string, _ *footprint) bool { return id.includes(owner) })
-	if len(owners) == 0 {
+	if len(owners) == 0 && piped {
+		id.ambiguous = append(id.ambiguous, sharedOwner)
+	} else if len(owners) == 0 {
 		id.replaced = append(id.replaced, sharedOwner)
 	}
 	return id, nil
+}
+
+// pipedOwner identifies a piped file by the names of its keys and buckets.
+func pipedOwner(f *applyfile.File, owners map[string]*footprint) string {
+	names := fmt.Sprint(slices.Sorted(maps.Keys(f.Keys)), slices.Sorted(maps.Keys(f.Buckets)))
+	owner := ownerOf(applyfile.Stdin, names)
+	if p := owners[owner]; p != nil && !p.isWithin(f) { // releases up to 1.2 gave similar files one owner
+		return ownerOf(applyfile.Stdin, names+" only")
+	}
+	return owner
 }
 
 // includes reports whether owner is the file, or one of its earlier versions.
@@ -134,19 +149,16 @@ func (p *footprint) declaredIn(f *applyfile.File) (keys, buckets int) {
 	return keys, buckets
 }
 
-// isContinuedBy reports whether f has all buckets of the footprint and some of its keys, and either
-// adds nothing or drops nothing. A shared bucket or key alone is common among unrelated files.
-func (p *footprint) isContinuedBy(f *applyfile.File) bool {
+// isWithin reports whether f declares all keys and buckets of the footprint.
+func (p *footprint) isWithin(f *applyfile.File) bool {
 	keys, buckets := p.declaredIn(f)
-	addsNothing := keys == len(f.Keys) && buckets == len(f.Buckets)
-	dropsNothing := keys == len(p.keys)
-	switch {
-	case buckets < len(p.buckets):
-		return false
-	case keys == 0:
-		return addsNothing && dropsNothing
-	}
-	return addsNothing || dropsNothing
+	return keys == len(p.keys) && buckets == len(p.buckets)
+}
+
+// matches reports whether f declares exactly the keys and buckets of the footprint. A file that lacks
+// one of them may be a new version, or another file that shares the rest.
+func (p *footprint) matches(f *applyfile.File) bool {
+	return p.isWithin(f) && len(f.Keys) == len(p.keys) && len(f.Buckets) == len(p.buckets)
 }
 
 // findEarlierVersions classifies the result of pathOwners for a file at a new path in dir. File names
@@ -165,7 +177,7 @@ func (id *identity) findEarlierVersions(f *applyfile.File, dir string, owners ma
 		overlaps := keys+buckets > 0
 
 		switch {
-		case moved && p.isContinuedBy(f):
+		case moved && p.matches(f):
 			continued = append(continued, owner)
 		case !overlaps && len(p.buckets) > 0 && len(f.Buckets) > 0:
 			// Another application: a new version may replace all keys, but buckets hold data.

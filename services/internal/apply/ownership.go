@@ -144,7 +144,7 @@ func (r *resource) reportKept(part string) {
 			r.notice("%s is kept, because the file did not create it: remove it by hand if it is obsolete", label)
 		}
 	case slices.Contains(r.ambiguous, owner) && (access || r.applied[part] != ""):
-		r.disputed = append(r.disputed, fmt.Sprintf("%s (from %s)", label, baseOf(owner)))
+		r.disputed = append(r.disputed, fmt.Sprintf("%s (from %s)", label, cmp.Or(baseOf(owner), "Hangar 1.0")))
 	case !isUnnamed(r.owner):
 	case owner == sharedOwner && (whole || access):
 		r.notice("%s is kept, because Hangar 1.0 did not record which of the store's files created it: %s", label, advice)

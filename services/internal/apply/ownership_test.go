@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -60,19 +61,22 @@ func TestPruneRecognizesEarlierVersionsOfUnnamedFiles(t *testing.T) {
 		first, second, text string
 		revoked, fails      bool
 	}{
-		{first: "stdin", second: "stdin", text: reduced, revoked: true},
+		{first: "stdin", second: "stdin", text: reduced, fails: true},
 		{first: "stdin", second: "stdin", text: "keys: {app: {}, old: {}, new: {}}" + shared},
+		{first: "hangar.yaml", second: "hangar.yaml", text: reduced, revoked: true},
+		{first: "/dev/stdin", second: "/dev/stdin", text: disjoint, fails: true},
+		{first: "/dev/fd/63", second: "/dev/fd/63", text: disjoint, fails: true},
 		{first: "stdin", second: "stdin", text: disjoint, fails: true},
 		{first: "stdin", second: "stdin", text: replaced, fails: true},
 		{first: "stdin", second: "stdin", text: shared, fails: true},
 		{first: "stdin", second: "stdin", text: "keys: {app: {}}", fails: true},
 		{first: "stdin", second: "stdin", text: "keys: {app: {}, new: {}}" + shared, fails: true},
-		{first: "tmp.Ab3dEf9hIj", second: "tmp.kLmn0pQrsT", text: reduced, revoked: true},
+		{first: "tmp.Ab3dEf9hIj", second: "tmp.kLmn0pQrsT", text: reduced, fails: true},
 		{first: "tmp.Ab3dEf9hIj/hangar.yaml", second: "tmp.kLmn0pQrsT/hangar.yaml", text: disjoint, fails: true},
-		{first: "a/hangar.yaml", second: "b/hangar.yaml", text: reduced, revoked: true},
+		{first: "a/hangar.yaml", second: "b/hangar.yaml", text: reduced, fails: true},
 		{first: "a/hangar.yaml", second: "b/hangar.yaml", text: replaced, fails: true},
 		{first: "a/hangar.yaml", second: "b/hangar.yaml", text: disjoint},
-		{first: "deleted.yaml", second: "renamed.yaml", text: reduced, revoked: true},
+		{first: "deleted.yaml", second: "renamed.yaml", text: reduced, fails: true},
 		{first: "deleted.yaml", second: "renamed.yaml", text: replaced, fails: true},
 		{first: "loki.yaml", second: "nextcloud.yaml", text: disjoint},
 		{first: "loki.yaml", second: "stdin", text: replaced},
@@ -111,16 +115,16 @@ func TestStartAppliesAnAmbiguousFileWithoutPruning(t *testing.T) {
 	}
 }
 
-func TestKnownPipelinesPruneOnlyTheirOwnKeys(t *testing.T) {
+func TestKnownPipelinesPruneOnlyTheirOwnEntries(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	s.path = "stdin"
-	s.apply("keys: {aaa: {}, app: {}}\nbuckets: {aaa: {}}", plain)
-	s.apply("keys: {bbb: {}}\nbuckets: {bbb: {}}", plain)
+	s.apply("keys: {aaa: {}}\nbuckets: {aaa: {maxObjects: 1}}", plain)
+	s.apply("keys: {bbb: {}}\nbuckets: {bbb: {maxObjects: 1}}", plain)
 
-	const want = "- key aaa\nkey bbb is kept"
-	if out := s.apply("keys: {app: {}}\nbuckets: {aaa: {}}", prune); !strings.HasPrefix(out, want) {
-		t.Errorf("got %q, want the prefix %q", out, want)
+	out := s.apply("keys: {aaa: {}}\nbuckets: {aaa: {}}", prune)
+	if !strings.HasPrefix(out, "- bucket aaa: maxObjects") || strings.Contains(out, "\n- ") {
+		t.Errorf("got %q, want only the quota of aaa removed", out)
 	}
 }
 
@@ -210,17 +214,17 @@ func TestUnnamedFilesPruneOnlyTheirOwnKeys(t *testing.T) {
 		{"stdin", "ddd"}, {"stdin", "eee"}, {"tmp.Ab3dEf9hIj", "fff"},
 	} {
 		s.path = run[0]
-		result, err := s.try("keys: {"+run[1]+": {}, app-"+run[1]+": {}}\nbuckets: {"+run[1]+": {}}", prune)
-		if err != nil || len(result.Failures) > 0 || len(result.Changes) != 3 {
-			t.Fatalf("%v: got %+v, %v, want only two new keys and a new bucket", run, result, err)
+		result, err := s.try("keys: {"+run[1]+": {}}\nbuckets: {"+run[1]+": {maxObjects: 1}}", prune)
+		if err != nil || len(result.Failures) > 0 || len(result.Changes) < 2 || slices.ContainsFunc(result.Changes, func(c apply.Change) bool { return c.Action != apply.Add }) {
+			t.Fatalf("%v: got %+v, %v, want only a new key and a new bucket", run, result, err)
 		}
 	}
 
 	for path, name := range map[string]string{"stdin": "ddd", "moved/hangar.yaml": "bbb"} {
 		s.path = path
-		out := s.apply("keys: {app-"+name+": {}}\nbuckets: {"+name+": {}}", prune)
-		if !strings.HasPrefix(out, "- key "+name) || strings.Contains(out, "\n- ") || !strings.Contains(out, "key eee is kept") {
-			t.Errorf("%s: got %q, want only key %s removed, and a notice of key eee", path, out, name)
+		out := s.apply("keys: {"+name+": {}}\nbuckets: {"+name+": {}}", prune)
+		if !strings.HasPrefix(out, "- bucket "+name+": maxObjects") || strings.Contains(out, "\n- ") || !strings.Contains(out, "key eee is kept") {
+			t.Errorf("%s: got %q, want only the quota of %s removed, and a notice of key eee", path, out, name)
 		}
 	}
 }
