@@ -18,6 +18,12 @@ func (r Records) RecordRemovals(ctx context.Context, key string, c *versions.Cha
 		return err
 	}
 
+	for merged, parts := range c.Merges() {
+		if err := r.AddErasure(ctx, key, Erasure{Gap: merged, Parts: parts}); err != nil {
+			return err
+		}
+	}
+
 	for _, removed := range c.Removed() {
 		if !removed.Marker {
 			continue

@@ -29,13 +29,18 @@ func (g Gap) Hides(micros uint64, found *ObjectHead) bool {
 // maxGaps bounds History.Gaps, and is part of the stored format.
 const maxGaps = 4
 
-// AddGap records a gap. Beyond maxGaps it merges the two oldest, which can only widen them.
+// AddGap records a gap. Beyond maxGaps it merges the two oldest, which can only widen them. The
+// result differs from both, so that its value identifies the merge.
 func (h *History) AddGap(g Gap) {
 	h.Gaps = append(h.Gaps, g)
 	slices.SortFunc(h.Gaps, func(a, b Gap) int { return cmp.Compare(a.Oldest, b.Oldest) })
 	if len(h.Gaps) > maxGaps {
 		a, b := h.Gaps[0], h.Gaps[1]
-		h.Gaps = slices.Replace(h.Gaps, 0, 2, a.Union(b))
+		merged := a.Union(b)
+		if merged == a || merged == b {
+			merged.Deleted++
+		}
+		h.Gaps = slices.Replace(h.Gaps, 0, 2, merged)
 	}
 }
 

@@ -59,10 +59,6 @@ func (s Store) asOf(ctx context.Context, at Location, t time.Time, byArrival boo
 	})
 }
 
-func (c *Change) hasGap(micros uint64, found *record.ObjectHead) bool {
-	return slices.ContainsFunc(c.object.Gaps, func(g record.Gap) bool { return g.Hides(micros, found) })
-}
-
 // BeforeRewind returns the version that a rewind has added to an object, or nil, and the object's
 // state just before. The search ends at the versions from before notBefore.
 func (s Store) BeforeRewind(ctx context.Context, at Location, rewind uint32, notBefore time.Time) (added *record.ObjectHead, _ State, _ error) {

@@ -31,6 +31,7 @@ type Change struct {
 	replicated    bool
 
 	removed  []record.ObjectHead
+	merges   GapMerges
 	released []object.VersionID // content ids of removed versions: see releaseContent
 	unproven []unprovenContent  // see setApart
 	obsolete []metaapi.RowKey
@@ -227,7 +228,7 @@ func (c *Change) Remove(n record.VersionName, bypass bool) (record.ObjectHead, e
 	c.removed = append(c.removed, gone)
 	if c.s.Gaps != nil && c.s.Gaps() {
 		now := c.s.Now()
-		c.object.AddGap(record.Gap{Oldest: gone.HistoryMicros(now), Newest: gone.WrittenMicros(), Deleted: uint64(now.UnixMicro())})
+		c.addGap(record.Gap{Oldest: gone.HistoryMicros(now), Newest: gone.WrittenMicros(), Deleted: uint64(now.UnixMicro())})
 	}
 	if gone.Apart || gone.Named && !gone.Marker {
 		c.released = append(c.released, gone.Version)

@@ -31,6 +31,8 @@ type Store struct {
 	Pages *PageCache
 
 	prepared *preparedPages // nil outside UpdatePrepared
+	// Merges makes AsOf exact for an object with merged gaps. It may be nil or incomplete.
+	Merges GapMerges
 }
 
 // Location names an object.

@@ -42,7 +42,9 @@ func (p pointInTime) arrival(h *record.ObjectHead) time.Time {
 // asOf reads an object's state at time t. It also reports a gap if the object was erased since, or
 // if it has no version that old and the bucket's settings may have discarded one.
 func (p pointInTime) asOf(ctx context.Context, at Location, t time.Time) (versions.State, error) {
-	state, err := p.versions.AsOf(ctx, at.object(), t)
+	store := p.versions
+	store.Merges = p.erasures.Merges[at.Key]
+	state, err := store.AsOf(ctx, at.object(), t)
 	if err != nil {
 		return state, err
 	}
@@ -53,7 +55,7 @@ func (p pointInTime) asOf(ctx context.Context, at Location, t time.Time) (versio
 
 	// The version was imported later. It counts only where the bucket's own state of that time is
 	// unknown, as after a migration, or if the import has brought a deleted version back.
-	own, err := p.versions.AsOfArrival(ctx, at.object(), t)
+	own, err := store.AsOfArrival(ctx, at.object(), t)
 	p.addRemovals(&own, at.Key, t)
 	if own.Gap {
 		return state, err

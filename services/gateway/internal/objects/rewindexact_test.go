@@ -2,6 +2,7 @@ package objects
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -116,4 +117,34 @@ func TestRewindIgnoresIdenticalTags(t *testing.T) {
 	w.run(r, outcomeCounts{pointintime.Unchanged: 1})
 	tag(a, Tag{Key: "b", Value: "3"})
 	w.run(r, outcomeCounts{pointintime.Retagged: 1})
+}
+
+func TestRewindFindsTheVersionsBetweenManyDeletedOnes(t *testing.T) {
+	for seed := range uint64(10) {
+		w := newExactTimeline(t)
+		var ids []string
+		var times []time.Time
+		for range 20 {
+			ids = append(ids, w.store(t, "k", "earlier"))
+			times = append(times, w.moment())
+		}
+		w.store(t, "k", "latest")
+
+		order := rand.New(rand.NewPCG(seed, 0)).Perm(len(ids))
+		deleted, kept := order[:12], order[12:]
+		for _, i := range deleted {
+			w.deleteByID(t, "k", ids[i])
+		}
+		for _, i := range kept {
+			w.run(pointintime.Request{At: times[i], DryRun: true}, outcomeCounts{pointintime.Reverted: 1})
+		}
+		for _, i := range deleted {
+			w.run(pointintime.Request{At: times[i], DryRun: true}, outcomeCounts{pointintime.Unknown: 1})
+		}
+
+		// A deletion whose record is missing must still count.
+		w.storage.cfg.Erasures = nil
+		w.deleteByID(t, "k", ids[kept[0]])
+		w.run(pointintime.Request{At: times[kept[0]], DryRun: true}, outcomeCounts{pointintime.Unknown: 1})
+	}
 }
