@@ -169,6 +169,43 @@ func TestMinIOStoreBegunOn12(t *testing.T) {
 	a.checkScope("new", "anonymous")
 	a.server.Hangar("bucket", "set", "old", "--deny-scope", "except-root")
 	a.checkScope("old", "except-root")
+
+	r, _ := a.shell("plain backup older --new --for-release 1.2 >&2")
+	a.contains(r.text, "denyScope")
+
+	backup := t.TempDir()
+	a.server.Hangar("backup", backup, "--new")
+	a.server = startRelease(t, filepath.Join(released(t, previous), "hangar"), t.TempDir())
+	r, _ = a.shell("plain restore " + backup)
+	a.contains(r.text, "level 20")
+}
+
+func TestMinIOChoicesOutlastARollbackAndARestore(t *testing.T) {
+	t.Parallel()
+	a := startApplication(t, previous, "queue", "new")
+	backup := t.TempDir()
+	a.server.Hangar("backup", backup, "--new")
+
+	a.serve(thisBuild, "HANGAR_MAX_FEATURE_LEVEL=19")
+	a.server.Hangar("bucket", "set", "queue", "--leading-slash", "keep")
+	a.server.Hangar("restore", backup, "--overwrite")
+	a.denyDeletions("new")
+
+	a.serve(previous)
+	a.server.Hangar("bucket", "set", "queue", "--tag", "release=1.2")
+	a.denyDeletions("new")
+	a.expect(http.StatusForbidden, "user-key", "DELETE new/ledger")
+	a.do("DELETE new?policy")
+	a.denyDeletions("new") // release 1.2 stores this one with MinIO's meaning
+
+	a.serve(thisBuild)
+	a.server.Hangar("bucket", "set", "new", "--tag", "release=1.3")
+	a.checkScope("new", "except-root")
+	a.checkQueue()
+
+	a.do(`PUT queue?policy {"Statement":[{"Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::queue//inbox/*"}]}`)
+	r, _ := a.shell("plain bucket set queue --leading-slash drop")
+	a.contains(r.text, "would not protect")
 }
 
 func TestMinIOStoreBegunOn11AndContinuedOn12(t *testing.T) {

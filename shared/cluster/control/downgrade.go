@@ -10,6 +10,19 @@ import (
 
 // Level returns the feature level that a cluster needs to import the record.
 func (r Record) Level() feature.Level {
+	if !IsBucket(r.Key) {
+		return r.format()
+	}
+
+	// The import reports a record that cannot be decoded.
+	if b, err := DecodeBucket(r); err == nil && extendsDeny(b) {
+		return max(r.format(), feature.Choices)
+	}
+	return r.format()
+}
+
+// format returns the feature level that a process needs to read the record.
+func (r Record) format() feature.Level {
 	if e, ok := plainEnvelope(r.Value); ok {
 		return e.Format
 	}
@@ -49,7 +62,12 @@ func DowngradeBucket(r Record, level feature.Level) (_ Record, removed []string,
 	if err := b.Apply(changes...); err != nil {
 		return r, nil, err
 	}
-	if hadPolicy && b.Policy == nil { // its Deny statements no longer limit the keys
+	losesScope := level < feature.Choices && extendsDeny(b)
+	if losesScope {
+		b.DenyScope = ""
+		removed = append(removed, "denyScope")
+	}
+	if losesScope || hadPolicy && b.Policy == nil { // the Deny statements no longer limit the keys
 		b.Keys = nil
 		removed = append(removed, "permissions of keys")
 	}
@@ -63,9 +81,17 @@ func DowngradeBucket(r Record, level feature.Level) (_ Record, removed []string,
 	if level < feature.Choices {
 		for i := range b.Sources {
 			b.Sources[i].DenialsOnly = false // the rule of level 19 admits no further reader
+			b.Sources[i].DenyScope = ""
 		}
 	}
 
 	r.Value, err = encodeRecord(b)
 	return r, removed, err
+}
+
+// extendsDeny reports whether a Deny of the bucket, or of a clone's source, restricts users only
+// because of its recorded scope.
+func extendsDeny(b *catalog.Bucket) bool {
+	inSource := func(s catalog.CloneSource) bool { return s.DenyScope.Extends(s.Policy) }
+	return b.DenyScope.Extends(b.Policy) || slices.ContainsFunc(b.Sources, inSource)
 }

@@ -8,6 +8,7 @@ import (
 )
 
 // denyScope needs no feature level: an older process ignores it, and applies the Deny to everyone.
+// policy.DenyScope.Extends describes the one exception.
 var denyScope = &definition[policy.DenyScope, struct{}]{
 	about: About{Name: "denyScope", Title: "The scope of a Deny for *"},
 	field: func(s *Settings) *policy.DenyScope { return &s.DenyScope },

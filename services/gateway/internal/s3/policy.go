@@ -50,9 +50,6 @@ func (a *API) putPolicy(c *call) (*httpd.Response, error) {
 		return nil, fail(malformedPolicy, "%s", err)
 	}
 
-	if c.api.MinIO && c.bucket.LeadingSlash == setting.SlashDrop && doc.HasDeny() && doc.NamesSlashKeys(c.at.bucket) {
-		return nil, fail(malformedPolicy, "The policy would not protect keys with a leading slash, because this bucket stores them without it. Remove that slash from the resources.")
-	}
 	for _, id := range doc.Principals() {
 		if c.view.Key(id) == nil {
 			return nil, fail(malformedPolicy, "Invalid principal in policy: there is no access key %q", id)

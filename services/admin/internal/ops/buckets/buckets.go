@@ -18,7 +18,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/work"
@@ -366,15 +365,15 @@ func (o *Ops) Configure(ctx context.Context, id object.BucketID, settings []sett
 		if err := may(b); err != nil {
 			return err
 		}
+		before := b.Settings
 		err := b.ApplySettings(o.Now(), settings...)
 		if o.View().Cluster.Level < feature.ProtectedHistory {
 			b.MergeHistoryPrefixes()
 		}
-		if err == nil && b.Policy.DenyScope() == policy.DenyAnonymous && b.EffectiveDenyScope() != policy.DenyAnonymous {
-			// Older processes ignore the scope, and would still admit users.
-			return o.View().Cluster.Require(feature.Choices, "Extending a Deny of MinIO to users")
+		if err != nil {
+			return err
 		}
-		return err
+		return o.checkDenials(&before, &b.Settings)
 	}
 
 	if err := o.guard(ctx, id, change); err != nil {

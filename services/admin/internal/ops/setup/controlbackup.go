@@ -104,6 +104,10 @@ func (o *Ops) adoptSettings(ctx context.Context, k adminapi.KeptRecord, saved js
 		return left, err
 	}
 
+	if want.LeadingSlash == "" { // the backup predates the choice, on which newer objects depend
+		want.LeadingSlash = have.LeadingSlash
+	}
+
 	for _, kind := range setting.Kinds() {
 		name := kind.About().Name
 		change, err := setting.Of(name, kind.Value(&want.Settings))
