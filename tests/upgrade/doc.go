@@ -21,6 +21,10 @@
 // runs, and only the fields and types of its JSON are compared.
 //
 // Commands can use the endpoints $S3 and $ADMIN, http (curl), and await, which repeats a command until
-// it succeeds. A job must end as with at least one release, unless its name begins with "changed-".
+// it succeeds. Settings can use $WEBSITE and $MAIL, the addresses of a web server and a mail server.
+//
+// A job must end as with at least one release, or else mark exactly the lines that differ, with a
+// suffix such as "# differs from 1.1 1.2". On a line of its own, that mark applies to the state. A job
+// with the line "# long form" runs only with HANGAR_LONG.
 // testdata/changes.md maps the changelog to these jobs.
 package upgrade

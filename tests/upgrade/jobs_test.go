@@ -18,28 +18,17 @@ import (
 // comparedReleases maps each release whose jobs must keep working to its commit.
 var comparedReleases = map[string]string{"1.0": "78a1c6f", "1.1": release11, "1.2": previous}
 
-// intendedDifferences gives the reason for each RELEASE/JOB that ends differently with this build.
+// intendedDifferences gives the reason for each RELEASE/JOB that ends differently with this build,
+// unless the job marks the lines that differ.
 var intendedDifferences = map[string]string{
 	"1.2/apply-unrelated-1.1": "1.2 deleted the key of another piped file",
 	"1.2/minio-deny-1.1":      "1.2 applied the Deny to no user",
 	"1.2/minio-slashes-1.1":   "1.2 hid jobs from the listing, and destroyed another object",
 
-	"1.1/changed-backup-drill-1.1":    "1.1 let a restore drill displace the real backups",
-	"1.1/changed-backup-overdue-1.1":  "1.1 monitored only the latest destination",
-	"1.1/changed-clock-1.1":           "1.1 started a compliance lock at a doubtful date",
-	"1.1/changed-copies-1.1":          "1.1 lowered the replication factor at a restart",
-	"1.1/changed-output-1.1":          "1.1 had no process per disk, showed no zone, and listed all settings in its help",
-	"1.1/changed-split-mirror-1.1":    "1.1 dropped one side's objects",
-	"1.2/changed-apply-ambiguous-1.2": "1.2 pruned a key that may belong to another file",
-	"1.2/changed-forced-delete-1.2":   "1.2 reported success, and kept the data",
-	"1.2/changed-minio-requests-1.2":  "1.2 showed an archive as empty, and deleted an object that may be unrelated",
-	"1.2/changed-tokens-1.2":          "1.2 accepted a token that may have been revoked",
-
 	"1.0/apply-two-files":      "1.0 deleted the keys of another file",
 	"1.0/apply-export":         "1.0 kept access that had left the file",
 	"1.0/undelete-key":         "1.0 also exposed other deleted objects with the prefix",
 	"1.0/backup-mistakes":      "1.0 reported success for a restore of nothing, and let any store displace the backups",
-	"1.1/apply-pipeline":       "1.1 left a removed key working",
 	"1.1/apply-hand-made":      "1.1 removed protections that the file had not created",
 	"1.1/undelete-prefix":      "1.1 restored nothing",
 	"1.1/backup-append-only":   "1.1 was refused by the lock of its previous run",
@@ -62,6 +51,9 @@ func TestJobsKeepTheirEffects(t *testing.T) {
 		script := string(require.Value(os.ReadFile("testdata/jobs/" + file.Name()))(t))
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if strings.Contains(script, "\n# long form\n") {
+				harness.Long(t)
+			}
 			compareReleases(t, name, script)
 		})
 	}
@@ -84,7 +76,7 @@ func compareReleases(t *testing.T, name, script string) {
 			got = runJob(t, script, current, current)
 		}
 
-		differences := compareResults(got, runJob(t, script, old, old))
+		differences := compareResults(release, got, runJob(t, script, old, old))
 		switch reason := intendedDifferences[release+"/"+name]; {
 		case reason == "" && len(differences) > 0:
 			t.Errorf("this build differs from release %s:\n%s", release, strings.Join(differences, "\n"))
@@ -95,8 +87,8 @@ func compareReleases(t *testing.T, name, script string) {
 		}
 	}
 
-	if matches == 0 && !strings.HasPrefix(name, "changed-") {
-		t.Error("the job must end as with at least one release")
+	if matches == 0 {
+		t.Error("the job must end as with at least one release, or mark the lines that differ")
 	}
 	for _, r := range got {
 		if (r.code != 0) != strings.HasPrefix(r.line, "! ") {
@@ -105,12 +97,19 @@ func compareReleases(t *testing.T, name, script string) {
 	}
 }
 
-func compareResults(got, want []result) (differences []string) {
+// compareResults describes the lines that differ from a release without a mark, and the marked lines
+// that do not differ.
+func compareResults(release string, got, want []result) (differences []string) {
 	for i, old := range want {
+		err := compareJSON(got[i].value, old.value, strings.HasPrefix(old.line, "~ "))
 		if got[i].code != old.code {
-			differences = append(differences, fmt.Sprintf("%s: got the code %d, want %d\n%s%s", old.line, got[i].code, old.code, got[i].text, old.text))
-		} else if err := compareJSON(got[i].value, old.value, strings.HasPrefix(old.line, "~ ")); err != nil {
-			differences = append(differences, fmt.Sprintf("%s: %v", old.line, err))
+			err = fmt.Errorf("got the code %d, want %d\n%s%s", got[i].code, old.code, got[i].text, old.text)
+		}
+		if slices.Contains(old.differsFrom, release) {
+			err = require.That(err != nil, "the line is marked, but does not differ\n%s", old.text)
+		}
+		if err != nil {
+			differences = append(differences, fmt.Sprintf("line %d, %s: %v", i+1, old.line, err))
 		}
 	}
 	return differences

@@ -19,9 +19,13 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
+const differenceMark = "# differs from "
+
 // result is the outcome of one line of a script. The package comment describes the scripts.
 type result struct {
 	line string
+	// differsFrom lists the releases with which the line is meant to end differently.
+	differsFrom []string
 	// code is the exit code, or the HTTP status of a failed request.
 	code int
 	// value is the JSON output or the state of the store, without values that vary between runs.
@@ -54,7 +58,14 @@ func runJob(t *testing.T, script, before, after string) (results []result) {
 	j.server = startRelease(t, before, t.TempDir())
 	j.other = j.server
 
-	for line := range strings.SplitSeq(script, "\n") {
+	lines := strings.Split(strings.TrimSpace(script), "\n")
+	if !strings.HasPrefix(lines[len(lines)-1], differenceMark) {
+		lines = append(lines, "")
+	}
+
+	for _, marked := range lines {
+		line, releases, _ := strings.Cut(marked, differenceMark)
+		line = strings.TrimSpace(line)
 		command := strings.TrimLeft(line, "!~ ")
 		r, done := j.control(command)
 		switch {
@@ -74,6 +85,7 @@ func runJob(t *testing.T, script, before, after string) (results []result) {
 			r, _ = j.shell(command)
 		}
 		r.line = line
+		r.differsFrom = strings.Fields(releases)
 		results = append(results, r)
 	}
 

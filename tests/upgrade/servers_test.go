@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -23,12 +24,7 @@ var asMinIO = []string{"sh", "-c", `HOME="$3" exec "$0" minio server "$3"`}
 
 // control runs a line that starts or stops a server. It reports false for any other line.
 func (j *job) control(line string) (r result, ok bool) {
-	verb, rest, _ := strings.Cut(line, " ")
-	var env []string
-	for setting := range strings.FieldsSeq(rest) {
-		env = append(env, strings.ReplaceAll(setting, "$PWD", j.dir))
-	}
-
+	verb, env, _ := strings.Cut(line, " ")
 	switch verb {
 	case "stop":
 		j.server.Stop()
@@ -58,8 +54,10 @@ func (j *job) control(line string) (r result, ok bool) {
 }
 
 // launch adds settings to the server, starts it, and waits until it is ready or has exited.
-func (j *job) launch(env []string, args ...string) result {
-	j.server.Env = append(j.server.Env, env...)
+func (j *job) launch(settings string, args ...string) result {
+	for setting := range strings.FieldsSeq(settings) {
+		j.server.Env = append(j.server.Env, os.Expand(setting, j.variable))
+	}
 	p := j.server.Launch(nil, args...)
 	require.Eventually(j.t, "the server starts or exits", func() error {
 		return require.That(p.Exited() || strings.Contains(p.Output(), "Ctrl-C stops it"), "output so far:\n%s", p.Output())
