@@ -175,9 +175,11 @@ func TestMinIOStoreBegunOn12(t *testing.T) {
 
 	backup := t.TempDir()
 	a.server.Hangar("backup", backup, "--new")
-	a.server = startRelease(t, filepath.Join(released(t, previous), "hangar"), t.TempDir())
-	r, _ = a.shell("plain restore " + backup)
-	a.contains(r.text, "level 20")
+	for _, binary := range []string{a.server.Binary, filepath.Join(released(t, previous), "hangar")} {
+		a.server = startRelease(t, binary, t.TempDir(), "HANGAR_MAX_FEATURE_LEVEL=19")
+		r, _ = a.shell("plain restore " + backup)
+		a.contains(r.text, "level 20")
+	}
 }
 
 func TestMinIOChoicesOutlastARollbackAndARestore(t *testing.T) {

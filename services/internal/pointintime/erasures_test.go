@@ -46,3 +46,16 @@ func TestErasureFormat(t *testing.T) {
 		t.Errorf("got the row %v, want a history record with the head %s", row.Value, want)
 	}
 }
+
+func TestFormatOfMergedGaps(t *testing.T) {
+	r := Records{Rows: metatest.NewRows(), Bucket: object.NewBucketID()}
+	a, b := record.Gap{Oldest: 1, Newest: 1, Deleted: 3}, record.Gap{Oldest: 2, Newest: 2, Deleted: 4}
+	require.NoError(t, r.AddErasure(t.Context(), "k", Erasure{Gap: a.Union(b), Parts: []record.Gap{a, b}}))
+
+	const want = `{"gap":{"Oldest":1,"Newest":2,"Deleted":4},"parts":[{"Oldest":1,"Newest":1,"Deleted":3},{"Oldest":2,"Newest":2,"Deleted":4}]}`
+	key := metaapi.RowKey{Table: metaapi.Logs, Bucket: r.Bucket, Key: "k", Sub: "erased 4 2 false 1"}
+	row := require.Value(r.Rows.Get(t.Context(), key))(t)
+	if row.Value == nil || string(row.Value.Head) != want {
+		t.Errorf("got the row %v, want the head %s", row.Value, want)
+	}
+}

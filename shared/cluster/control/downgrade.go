@@ -1,6 +1,7 @@
 package control
 
 import (
+	"encoding/json"
 	"slices"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -10,23 +11,30 @@ import (
 
 // Level returns the feature level that a cluster needs to import the record.
 func (r Record) Level() feature.Level {
-	if !IsBucket(r.Key) {
-		return r.format()
-	}
-
-	// The import reports a record that cannot be decoded.
-	if b, err := DecodeBucket(r); err == nil && extendsDeny(b) {
-		return max(r.format(), feature.Choices)
-	}
-	return r.format()
-}
-
-// format returns the feature level that a process needs to read the record.
-func (r Record) format() feature.Level {
 	if e, ok := plainEnvelope(r.Value); ok {
 		return e.Format
 	}
 	return levelOf(r.Value)
+}
+
+// ForBackup raises the level of a bucket's record if an older release would restore it with a weaker
+// Deny. The stored record keeps its level, because an older process may have written it.
+func (r Record) ForBackup() (Record, error) {
+	if !IsBucket(r.Key) {
+		return r, nil
+	}
+	b, err := DecodeBucket(r)
+	if err != nil || !extendsDeny(b) {
+		return r, err
+	}
+
+	var e envelope
+	if err := json.Unmarshal(r.Value, &e); err != nil {
+		return r, err
+	}
+	e.Format = max(e.Format, feature.Choices)
+	r.Value, err = json.Marshal(e)
+	return r, err
 }
 
 // DowngradeBucket returns the record of a bucket without the settings that need more than the given

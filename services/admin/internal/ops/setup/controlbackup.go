@@ -21,7 +21,17 @@ func (o *Ops) PortableRecords(ctx context.Context) ([]control.Record, error) {
 	if err := o.Remotes.ForgetReconciledRestores(ctx); err != nil { // a backup must work while the control state is read-only
 		o.Log.WarnContext(ctx, "after a restore of this backup, deleted versions may be reported as newer data of a replication target", "error", err)
 	}
-	return o.Mirror.Portable()
+
+	records, err := o.Mirror.Portable()
+	if err != nil {
+		return nil, err
+	}
+	for i, r := range records {
+		if records[i], err = r.ForBackup(); err != nil {
+			return nil, err
+		}
+	}
+	return records, nil
 }
 
 // AdoptRecords imports the control records of a backup: see control.Store.Adopt. Existing buckets
@@ -29,8 +39,11 @@ func (o *Ops) PortableRecords(ctx context.Context) ([]control.Record, error) {
 // have caused the data loss.
 func (o *Ops) AdoptRecords(ctx context.Context, in adminapi.ControlRecords) (out adminapi.ImportedRecords, r ops.Receipt, err error) {
 	// An older gateway would not enforce the protection.
-	if slices.ContainsFunc(in.Records, func(r control.Record) bool { return control.IsBucket(r.Key) && r.Level() == feature.ProtectedHistory }) {
-		if err := o.Require(ctx, feature.ProtectedHistory, "Restoring a clone or a bucket with a protected history"); err != nil {
+	for _, level := range []feature.Level{feature.Choices, feature.ProtectedHistory} {
+		if !slices.ContainsFunc(in.Records, func(r control.Record) bool { return control.IsBucket(r.Key) && r.Level() == level }) {
+			continue
+		}
+		if err := o.Require(ctx, level, "Restoring a clone, a protected history or an extended Deny"); err != nil {
 			return out, r, err
 		}
 	}
