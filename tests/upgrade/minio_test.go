@@ -168,16 +168,22 @@ func TestMinIOStoreBegunOn12(t *testing.T) {
 	a.server.Hangar("bucket", "set", "new", "--deny-scope", "anonymous")
 	a.checkScope("new", "anonymous")
 	a.server.Hangar("bucket", "set", "old", "--deny-scope", "except-root")
+	a.checkOlderStoresRefuseTheScope()
 	a.checkScope("old", "except-root")
+}
 
+// checkOlderStoresRefuseTheScope expects that no backup silently loses the scope of an extended Deny.
+func (a application) checkOlderStoresRefuseTheScope() {
+	t := a.t
 	r, _ := a.shell("plain backup older --new --for-release 1.2 >&2")
 	a.contains(r.text, "denyScope")
 
 	backup := t.TempDir()
 	a.server.Hangar("backup", backup, "--new")
-	for _, binary := range []string{a.server.Binary, filepath.Join(released(t, previous), "hangar")} {
-		a.server = startRelease(t, binary, t.TempDir(), "HANGAR_MAX_FEATURE_LEVEL=19")
-		r, _ = a.shell("plain restore " + backup)
+	older := startApplication(t, previous)
+	for _, commit := range []string{previous, thisBuild} {
+		older.serve(commit, "HANGAR_MAX_FEATURE_LEVEL=19")
+		r, _ = older.shell("plain restore " + backup)
 		a.contains(r.text, "level 20")
 	}
 }
@@ -190,7 +196,7 @@ func TestMinIOChoicesOutlastARollbackAndARestore(t *testing.T) {
 
 	a.serve(thisBuild, "HANGAR_MAX_FEATURE_LEVEL=19")
 	a.server.Hangar("bucket", "set", "queue", "--leading-slash", "keep")
-	a.server.Hangar("restore", backup, "--overwrite")
+	a.server.Hangar("restore", backup, "--settings")
 	a.denyDeletions("new")
 
 	a.serve(previous)
