@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/freespace"
@@ -123,7 +124,7 @@ type Log struct {
 	giving sync.Once
 
 	// appending is held while a record is written; it guards active and next.
-	appending sync.Mutex
+	appending iolock.Mutex
 	active    [MovedLane + 1]*file // by lane; nil until the next Append begins a file
 	next      ID
 

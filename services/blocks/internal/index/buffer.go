@@ -5,9 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"sync"
 	"sync/atomic"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 )
@@ -27,7 +27,7 @@ type Buffer struct {
 	// flushes is incremented after ops was emptied, and before the next commit.
 	flushes atomic.Uint64
 
-	mu      sync.Mutex // serializes commits, and guards the rest
+	mu      iolock.Mutex // serializes commits, and guards the rest
 	bytes   int
 	durable map[segment.ID]Usage
 }

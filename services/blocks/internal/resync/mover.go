@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -49,7 +50,7 @@ type Mover struct {
 	wake     chan struct{}
 	work     *work.Worker
 
-	mu     sync.Mutex
+	mu     iolock.Mutex
 	epoch  uint64                     // guarded by mu: that what follows is of
 	began  time.Time                  // guarded by mu: when the mover learned of the epoch
 	filled map[layout.Partition]*fill // guarded by mu

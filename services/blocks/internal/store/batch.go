@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -152,7 +152,7 @@ type TakeFunc func(context.Context, blockapi.Owner, blockapi.Block) error
 // TakeMany runs fill, which may call take concurrently. The blocks share
 // syncs and commits, and are durable only when TakeMany returns nil.
 func (w *Writer) TakeMany(ctx context.Context, fill func(take TakeFunc) error) error {
-	var mu sync.Mutex
+	var mu iolock.Mutex
 	b := batch{writer: w}
 	var failed error // a failed flush also loses the blocks of earlier calls
 	err := fill(func(ctx context.Context, owner blockapi.Owner, block blockapi.Block) error {

@@ -6,12 +6,12 @@ import (
 	"log/slog"
 	"math"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -69,7 +69,7 @@ type Collector struct {
 
 	// checking serializes passes over the queue; it guards from, before which
 	// the queue is known to be empty.
-	checking sync.Mutex
+	checking iolock.Mutex
 	from     time.Duration
 }
 

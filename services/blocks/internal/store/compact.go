@@ -8,9 +8,9 @@ import (
 	"log/slog"
 	"math"
 	"slices"
-	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
@@ -37,7 +37,7 @@ type Compactor struct {
 	// compacting is held while a segment is rewritten; it guards stuck and given:
 	// what lives in the segments that cannot be emptied, and in those that gave
 	// back what was dead; and solid: the directories whose disks take nothing back.
-	compacting   sync.Mutex
+	compacting   iolock.Mutex
 	stuck, given map[segment.ID]int64
 	solid        map[volume.Slot]bool
 	// The compaction's own: when it last ended, and the index was last shrunk.

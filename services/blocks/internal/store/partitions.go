@@ -3,8 +3,8 @@ package store
 import (
 	"context"
 	"maps"
-	"sync"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -16,7 +16,7 @@ import (
 type Partitions struct {
 	*storage
 
-	mu   sync.Mutex
+	mu   iolock.Mutex
 	self object.NodeID                         // guarded by mu
 	ring *layout.Ring                          // guarded by mu; nil before the first
 	held map[layout.Partition]index.Membership // by name; guarded by mu; as the index

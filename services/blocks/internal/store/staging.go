@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -42,7 +43,7 @@ func newStager(st *storage, fence *Fence, inventory *Inventory, writer *Writer) 
 type upload struct {
 	lastUsed time.Duration // guarded by Stager.mu
 
-	mu sync.Mutex // guards the rest; taken before Stager.mu
+	mu iolock.Mutex // guards the rest; taken before Stager.mu
 	batch
 	closed bool
 }

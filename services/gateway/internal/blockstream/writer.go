@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -39,7 +40,7 @@ type Writer struct {
 	size  int64
 	pages int // manifest rows written so far
 
-	claimMu    sync.Mutex
+	claimMu    iolock.Mutex
 	renewed    time.Time   // last renewal of the claim, or the start of the writer; guarded by claimMu
 	claimed    bool        // a claim may exist; guarded by claimMu
 	claimTimer *time.Timer // renews the claim on the blocks while a slow link stalls the writer; guarded by claimMu

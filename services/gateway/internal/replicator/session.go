@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/remote"
@@ -29,12 +30,12 @@ type session struct {
 	mode replication.Mode
 
 	// saving is the lock that keeps an older replication state from being written over a newer state.
-	saving sync.Mutex
+	saving iolock.Mutex
 
-	savingTraits sync.Mutex
+	savingTraits iolock.Mutex
 	savedTraits  remote.Traits // guarded by savingTraits
 
-	probing  sync.Mutex
+	probing  iolock.Mutex
 	probedAt time.Time // guarded by probing
 
 	mu    sync.Mutex

@@ -25,12 +25,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -82,7 +82,7 @@ type Log struct {
 	// compacting serializes compactions; it guards stuck: what lives in the
 	// segments that could not be emptied, and noteBytes: about what the journal
 	// takes for a body that is moved.
-	compacting sync.Mutex
+	compacting iolock.Mutex
 	stuck      map[segment.ID]int64
 	noteBytes  int64
 	compacted  time.Time // the compaction's own: when it last ended

@@ -27,10 +27,10 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/segment"
@@ -88,7 +88,7 @@ type Store struct {
 	log  *segment.Log
 	opts Options
 
-	mu      sync.Mutex      // serializes commits, in journal and base; it guards the next four
+	mu      iolock.Mutex    // serializes commits, in journal and base; it guards the next four
 	applied record.Position // the last record, which base holds
 	record  []byte          // memory for encoding
 	batch   kv.Batch        // memory for what base gets
@@ -101,7 +101,7 @@ type Store struct {
 	changes atomic.Uint64
 
 	// checkpointing serializes checkpoints.
-	checkpointing sync.Mutex
+	checkpointing iolock.Mutex
 	// unsaved is how many bytes of records are after the last checkpoint.
 	unsaved atomic.Int64
 	// kept is the first segment that may hold records that are not in the tables of base.

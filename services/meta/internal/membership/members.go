@@ -23,10 +23,10 @@ import (
 	"encoding/json"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -55,7 +55,7 @@ type Members struct {
 
 	// mu serializes changes of what is remembered. It guards layout, the last
 	// that was followed, and holdings, which are on stable storage.
-	mu       sync.Mutex
+	mu       iolock.Mutex
 	layout   *catalog.Layout
 	holdings Holdings
 

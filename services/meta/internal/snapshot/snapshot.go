@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -81,7 +82,7 @@ type Maker struct {
 	About func() About
 	Now   func() time.Time
 
-	making sync.Mutex
+	making iolock.Mutex
 }
 
 // Make keeps one more snapshot, durable when it returns, and removes all but the

@@ -13,10 +13,10 @@ import (
 	"context"
 	"errors"
 	"hash/maphash"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/services/meta/internal/listindex"
 	"hangar.example/hangar.git/services/meta/internal/record"
@@ -55,18 +55,18 @@ type Table struct {
 	// promises are those that are not in the store; see promise.go.
 	promises  *register.Promises
 	seed      maphash.Seed // numbers the rows for them
-	extending sync.Mutex
+	extending iolock.Mutex
 
 	// using is read-held by every call that touches the store, so that Close
 	// can wait for them.
-	using  sync.RWMutex
+	using  iolock.RWMutex
 	closed bool // guarded by using
 
 	// listIndexOff makes listings read the rows instead of the listing index.
 	listIndexOff atomic.Bool
 
 	totals     totals
-	recounting sync.Mutex // serializes recounts
+	recounting iolock.Mutex // serializes recounts
 	// uncounted says that counters are not to be relied on.
 	uncounted atomic.Bool
 }

@@ -18,9 +18,9 @@ package transfer
 import (
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -58,7 +58,7 @@ type Worker struct {
 	o    Options
 	wake chan struct{} // room for one: there may be work
 
-	mu      sync.Mutex
+	mu      iolock.Mutex
 	copy    record.Copy        // guarded by mu; on stable storage but for Expected
 	waiting []layout.Partition // guarded by mu; ordered, not begun; ascending
 	last    string             // guarded by mu; what went wrong last
