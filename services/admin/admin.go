@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/services/admin/internal/alerts"
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
@@ -113,6 +114,9 @@ func (c *Config) certificate(log *slog.Logger) certificate.Files {
 
 // Deps is what an admin service stands on. The mirror must be running.
 type Deps struct {
+	// Host provides the network. The zero value is the real machine.
+	Host host.Host
+
 	Conn *rpc.Conn
 	// Control is a connection that may change the control state; nil: Conn may.
 	Control *rpc.Conn
@@ -237,6 +241,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 		deps.Machines = joinServers{s.fleet, deps.Conn, deps.Mirror}
 	}
 	cluster := &ops.Cluster{Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now, Clock: deps.Clock, Jobs: deps.Jobs, MaxLevel: cfg.MaxLevel}
+	cluster.Host = deps.Host
 	s.ops = controlplane.New(cluster, controlplane.Options{
 		Notify: s.notify, Driver: s.drive, Rows: deps.Rows, SurvivingRows: deps.LeftRows, ACLs: cfg.ACLs, Blocks: deps.Blocks, Outages: deps.Outages, Machines: deps.Machines,
 		Connected: deps.Conn.NATS().IsConnected,
@@ -358,7 +363,7 @@ func (s *Service) Run(ctx context.Context) error {
 // refused. It must not be called concurrently with Run, which closes the listener.
 func (s *Service) Listen(ctx context.Context) (_ net.Listener, err error) {
 	if s.deps.Listener == nil {
-		if s.deps.Listener, err = new(net.ListenConfig).Listen(ctx, "tcp", s.cfg.Addr); err != nil {
+		if s.deps.Listener, err = s.deps.Host.Listen(ctx, s.cfg.Addr); err != nil {
 			return nil, fmt.Errorf("HANGAR_ADMIN_ADDR: %w", err)
 		}
 	}

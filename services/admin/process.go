@@ -7,13 +7,10 @@ import (
 	"os"
 	"time"
 
-	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/domain/register"
-	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/wire/certificate"
@@ -89,7 +86,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 			return fmt.Errorf("HANGAR_DATA_DIR: %w", err)
 		}
 	}
-	id := process.Identity{Node: process.Describe("admin", version, c.Process.Zone, object.NewNodeID()), DataDir: c.DataDir}
+	id := process.Identity{Node: c.Process.Describe("admin", version, object.NewNodeID()), DataDir: c.DataDir}
 	id.Node.MaxLevel = c.Admin.MaxLevel
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
 		p, err := process.Start(g, c.Process, id)
@@ -102,33 +99,26 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		if id.Node.Seals, err = process.Unlock(ctx, g, p.Mirror, c.Admin.Seal, p.Telemetry.Logger); err != nil {
 			return err
 		}
-		rings := process.Rings{Mirror: p.Mirror}
-		clock := register.NewClock(register.NewNode(), p.Now)
 		writer, err := c.Control.connect(g, p, c.Process.NATS)
 		if err != nil {
 			return err
 		}
-		content, err := blockrpc.NewClient(p.Conn, rings.Blocks, blockrpc.Options{WriteOne: rings.WriteOne, Far: rings.Far(c.Process.Zone)})
+		r := p.Runtime()
+		clients, err := r.NewClients(g, process.ClientOptions{})
 		if err != nil {
 			return err
 		}
-		g.Defer("block client", func(context.Context) error { content.Close(); return nil })
-		rows := metaclient.New(p.Conn, rings, clock, metaclient.Options{Near: rings.Near(c.Process.Zone), Zones: p.Zones()})
-		s, err := c.open(ctx, p, Deps{
-			Conn: p.Conn, Control: writer, Dir: c.DataDir, Mirror: p.Mirror, Registry: p.Telemetry.Registry, Log: p.Telemetry.Logger, Now: p.Now, Clock: p.Clock,
-			Blocks: content, Warn: p.Telemetry.Health.Warn, Jobs: p.Telemetry.Jobs,
-			Rows:     rows,
-			Outages:  rows.Outages(),
-			LeftRows: metaclient.New(p.Conn, rings, clock, metaclient.Options{Near: rings.Near(c.Process.Zone), ReadOne: rings.ReadOne, Zones: p.Zones()}),
-		})
+		deps := Wire(r, clients, c.DataDir)
+		deps.Control = writer
+		s, err := c.open(ctx, p, deps)
 		if err != nil {
 			return err
 		}
 		if err := process.Serve(g, "admin", s.Run, s.Ready()); err != nil {
 			return err
 		}
-		id.Node.AdminAddr, id.Node.Targets, id.Node.Alerts = s.Addr().String(), s.Targets(), s.Alerts()
-		id.FailingRoutes = s.FailingRoutes
+		id.Node.AdminAddr = s.Addr().String()
+		s.Describe(&id)
 		return p.Announce(g, id)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/services/internal/diskerrors"
@@ -66,6 +67,9 @@ type Control interface {
 
 // Deps is what the service stands on.
 type Deps struct {
+	// Host provides the disk. The zero value is the real machine.
+	Host host.Host
+
 	// Server answers requests as the node that Identify returned.
 	Server rpc.Server
 	// Caller reaches the other nodes, as the same one.
@@ -136,7 +140,7 @@ func New(cfg Config, deps Deps) (*Service, error) {
 	return &Service{
 		cfg: cfg, dirs: dirs, deps: deps, node: node, ready: make(chan struct{}),
 		log:    deps.Telemetry.Logger.With("node", node.String()),
-		disk:   diskprobe.New(cfg.Dir, nil, deps.Telemetry.Logger),
+		disk:   diskprobe.New(cfg.Dir, diskprobe.On(deps.Host.Disk), deps.Telemetry.Logger),
 		errors: openErrorCounter(cfg.Dir, dirs, deps.Telemetry.Logger),
 	}, nil
 }
@@ -228,6 +232,7 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 		MemTableBytes: process.Staggered(s.node, s.cfg.MemTableMiB<<20),
 		CacheBytes:    s.cfg.CacheMiB << 20 / int64(min(max(s.cfg.Disks, 1), 16)),
 		ReserveBytes:  s.cfg.indexReserve(),
+		Disk:          s.deps.Host.Disk,
 		Log:           s.log,
 	})
 	if err != nil {
@@ -250,7 +255,7 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 			OnSync:       m.observeSync,
 			OnWriteError: func(segments string, err error) { s.errors.WriteFailed(filepath.Dir(segments), err) },
 			Log:          s.log,
-		},
+		}.On(s.deps.Host.Disk),
 		Grace:       cmp.Or(s.cfg.GCGrace, defaultGrace),
 		Settled:     cmp.Or(s.cfg.GCGrace, blockapi.ReadingTime),
 		SweepEvery:  s.cfg.GCSweep,

@@ -129,6 +129,20 @@ func openErrorCounter(main string, dirs []volume.Spec, log *slog.Logger) *disker
 	return diskerrors.Open(main, log, inUse...)
 }
 
+// measure describes the file system of a directory. Sizes that cannot be determined are zero.
+func (s *Service) measure(dir string) nodeapi.Disk {
+	if h := s.deps.Host; h.Disk != nil {
+		free, total := h.Disk.Space()
+		return nodeapi.Disk{FreeBytes: free, TotalBytes: total, FileSystem: h.Name}
+	}
+
+	on, err := process.Disk(dir)
+	if err != nil || on.FileSystem == "" {
+		on.FileSystem = dir
+	}
+	return on
+}
+
 // look finds out what Disks says.
 func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 	s.opened.RLock()
@@ -145,6 +159,8 @@ func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 	}
 	disks := make(map[string]*nodeapi.Disk)
 	for _, d := range list {
+		on := s.measure(d.Path)
+		d.FreeBytes, d.SizeBytes = on.FreeBytes, on.TotalBytes
 		dirs = append(dirs, nodeapi.Directory{
 			Number: int(d.Slot), Path: d.Path, State: string(d.State), Why: d.Why,
 			CapacityBytes: d.CapacityBytes, UsedBytes: d.UsedBytes, LiveBytes: d.LiveBytes, LiveBlocks: d.LiveBlocks,
@@ -158,10 +174,6 @@ func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 			free, size = max(min(free, d.CapacityBytes-d.UsedBytes), 0), min(size, d.CapacityBytes)
 		}
 		// Directories on one file system have no more room together than it has.
-		on, err := process.Disk(d.Path)
-		if err != nil || on.FileSystem == "" {
-			on.FileSystem = d.Path
-		}
 		sum := disks[on.FileSystem]
 		if sum == nil {
 			sum = &nodeapi.Disk{FileSystem: on.FileSystem}

@@ -6,10 +6,6 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/domain/register"
-	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
-	"hangar.example/hangar.git/shared/rows/versions"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -47,7 +43,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 	}
 	process.LimitMemory(ctx, mostMemory)
 	buffers := new(blockcodec.Buffers)
-	id := process.Identity{Node: process.Describe(service, version, c.Process.Zone, node), DataDir: c.DataDir, Guest: data(c.DataDir, node).Found(), Buffers: buffers}
+	id := process.Identity{Node: c.Process.Describe(service, version, node), DataDir: c.DataDir, Guest: data(c.DataDir, node).Found(), Buffers: buffers}
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
 		p, err := process.Start(g, c.Process, id)
 		if err != nil {
@@ -56,15 +52,8 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		if err := p.AwaitControl(ctx); err != nil {
 			return err
 		}
-		rings := process.Rings{Mirror: p.Mirror}
-		clock := register.NewClock(register.NewNode(), p.Now)
-		rows := metaclient.New(p.Conn, rings, clock, metaclient.Options{Near: rings.Near(c.Process.Zone)})
-		s, err := New(c.Blocks, Deps{
-			Server: p.Conn, Caller: p.Conn, Control: p.Mirror,
-			Verifier: versions.NewVerifier(rows, p.Clock.Confirmed), Purger: versions.Store{Rows: rows, Now: p.Clock.Now, Confirm: p.Clock.Confirm}.Purger(),
-			Census: versions.NewCensus(rows, func() []object.BucketID { return p.Mirror.View().BucketIDs() }),
-			Rows:   rows, Telemetry: p.Telemetry, Buffers: buffers,
-		})
+		r := p.Runtime()
+		s, err := New(c.Blocks, Wire(r, r.NewQuorumClient()))
 		if fault.Is(err, fault.Invalid) {
 			return p.Refuse(ctx, err)
 		}
@@ -78,8 +67,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		if err := process.Serve(g, "blocks", s.Run, s.Ready()); err != nil {
 			return err
 		}
-		id.Log = p.Telemetry.Logger
-		id.Failing, id.Disks = s.Failing, s.Disks
+		s.Describe(&id)
 		return p.Announce(g, id)
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/internal/tracequota"
 	"hangar.example/hangar.git/services/gateway/internal/changes"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
@@ -156,6 +157,9 @@ func (c *Config) certificate(log *slog.Logger) certificate.Files {
 
 // Deps is what a gateway stands on.
 type Deps struct {
+	// Host provides the network. The zero value is the real machine.
+	Host host.Host
+
 	Rows metaapi.ItemRows
 	// While is that of objects.Config.
 	While  func(context.Context, metaapi.RowKey) (context.Context, func())
@@ -463,7 +467,7 @@ func (g *Gateway) listen(ctx context.Context) (ln net.Listener, conf *tls.Config
 	if conf, err = g.cfg.certificate(log).Server(); err != nil {
 		return nil, nil, err
 	}
-	ln, err = new(net.ListenConfig).Listen(ctx, "tcp", g.cfg.S3Addr)
+	ln, err = g.deps.Host.Listen(ctx, g.cfg.S3Addr)
 	if err != nil {
 		return nil, nil, fmt.Errorf("HANGAR_S3_ADDR: %w", err)
 	}

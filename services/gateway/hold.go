@@ -88,7 +88,7 @@ func (g *Gateway) servePrivate(ctx context.Context, group *lifecycle.Group, api 
 		return nil
 	}
 
-	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	ln, err := g.deps.Host.Listen(ctx, "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("private S3 address: %w", err)
 	}

@@ -24,7 +24,7 @@ func (g *Gateway) manageCertificates(ctx context.Context, group *lifecycle.Group
 	var challenges net.Listener
 	if g.cfg.ACMEHTTPAddr != "" {
 		var err error
-		if challenges, err = new(net.ListenConfig).Listen(ctx, "tcp", g.cfg.ACMEHTTPAddr); err == nil {
+		if challenges, err = g.deps.Host.Listen(ctx, g.cfg.ACMEHTTPAddr); err == nil {
 			methods = []string{acmecert.HTTP01, acmecert.TLSALPN01}
 		} else {
 			t.Logger.WarnContext(ctx, "cannot listen on HANGAR_ACME_HTTP_ADDR, so certificates need port 443 of the domain to lead to HANGAR_S3_ADDR or HANGAR_WEB_ADDR", "error", err)

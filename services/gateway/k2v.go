@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"net"
 
 	"hangar.example/hangar.git/services/gateway/internal/changes"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
@@ -19,7 +18,7 @@ func (g *Gateway) serveK2V(ctx context.Context, group *lifecycle.Group, conf *tl
 	if g.cfg.K2VAddr == "" {
 		return nil
 	}
-	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", g.cfg.K2VAddr)
+	ln, err := g.deps.Host.Listen(ctx, g.cfg.K2VAddr)
 	if err != nil {
 		return fmt.Errorf("HANGAR_K2V_ADDR: %w", err)
 	}

@@ -6,13 +6,9 @@ import (
 	"strconv"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
-	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
-	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/domain/register"
-	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -38,9 +34,9 @@ const mostMemory = 208 << 20
 func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
 	process.LimitMemory(ctx, mostMemory)
 	buffers := new(blockcodec.Buffers)
-	id := process.Identity{Node: process.Describe("gateway", version, c.Process.Zone, object.NewNodeID()), Buffers: buffers}
+	id := process.Identity{Node: c.Process.Describe("gateway", version, object.NewNodeID()), Buffers: buffers}
 	host, hostErr := process.ComposeHost(ctx, net.DefaultResolver, c.ComposeService, id.Node.Hostname)
-	id.Node.Hostname, id.Node.RequestsOnly = host.Name, c.Gateway.RequestsOnly
+	id.Node.Hostname = host.Name
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
 		p, err := process.Start(g, c.Process, id)
 		if err != nil {
@@ -55,35 +51,13 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
 		if err := p.AwaitControl(ctx); err != nil {
 			return err
 		}
-		rings := process.Rings{Mirror: p.Mirror}
-		clock := register.NewClock(register.NewNode(), p.Now)
-		rows := metaclient.New(p.Conn, rings, clock, metaclient.Options{
-			Near: rings.Near(c.Process.Zone), ReadOne: rings.ReadOne, WriteOne: rings.WriteOne, Zones: p.Zones(),
-		})
-		blocks, err := blockrpc.NewClient(p.Conn, rings.Blocks, blockrpc.Options{
-			Buffers: buffers, WriteOne: rings.WriteOne, Together: rings.HintsTogether, Far: rings.Far(c.Process.Zone),
-			Away: rows.Away,
-		})
+		r := p.Runtime()
+		clients, err := r.NewClients(g, process.ClientOptions{})
 		if err != nil {
 			return err
 		}
-		g.Defer("block client", func(context.Context) error { blocks.Close(); return nil })
 		admin := adminapi.NewClient(adminapi.SealedCaller(p.Conn, p.Mirror.Seals))
-		gw, err := New(c.Gateway, Deps{
-			Rows:       rows,
-			While:      rows.While,
-			Blocks:     blocks,
-			Buckets:    admin,
-			Management: admin,
-			Bus:        p.Conn,
-			Conn:       p.Conn,
-			View:       p.Mirror.View,
-			Await:      p.Mirror.WaitRevision,
-			Fresh:      func(ctx context.Context) error { return rows.Outages().Explain(ctx, p.Mirror.Fresh) },
-			Telemetry:  p.Telemetry,
-			Now:        p.Now,
-			Clock:      p.Clock,
-		})
+		gw, err := New(c.Gateway, Wire(r, clients, admin, admin))
 		if err != nil {
 			return err
 		}
@@ -95,9 +69,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
 		if a := gw.K2VAddr(); a != nil {
 			id.Node.K2VAddr = reachable(a, host.DNSName)
 		}
-		id.Sealing = gw.SealBacklog(g, id.Node.ID)
-		id.Await = func(ctx context.Context, rev catalog.Revision) error { return gw.Await(ctx, p.Mirror, rev) }
-		id.Traffic = gw.Traffic
+		gw.Describe(g, r, &id)
 		id.Endpoint = func() []byte { return gw.Endpoint(p.Conn.NATS().LocalAddr()).Announcement(p.Mirror.Seals()) }
 		reportCleanStop(g, p.Conn)
 		if err := p.Announce(g, id); err != nil {

@@ -30,7 +30,7 @@ func (g *Gateway) serveSites(ctx context.Context, group *lifecycle.Group, conf *
 	}
 
 	t := g.deps.Telemetry
-	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", g.cfg.WebAddr)
+	ln, err := g.deps.Host.Listen(ctx, g.cfg.WebAddr)
 	if _, port, _ := net.SplitHostPort(g.cfg.WebAddr); neterr.IsAddrInUse(err) && port == UsualWebPort {
 		t.Logger.WarnContext(ctx, "websites are not served: another process uses the port. Set HANGAR_WEB_ADDR to another address, or to an empty value", "addr", g.cfg.WebAddr)
 		return nil

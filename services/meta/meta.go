@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/services/internal/diskerrors"
 	"hangar.example/hangar.git/services/meta/internal/admission"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
@@ -75,6 +76,9 @@ type Control interface {
 
 // Deps is what the service stands on.
 type Deps struct {
+	// Host provides the disk. The zero value is the real machine.
+	Host host.Host
+
 	// Server answers requests as the node that Identify returned.
 	Server rpc.Server
 	// Caller sends requests to other nodes, and to this one.
@@ -175,7 +179,7 @@ func New(cfg Config, deps Deps) (*Service, error) {
 		log:    deps.Telemetry.Logger.With("node", node.String()),
 		syncs:  newSyncs(),
 		errors: diskerrors.Open(cfg.Dir, deps.Telemetry.Logger),
-		disk:   diskprobe.New(cfg.Dir, nil, deps.Telemetry.Logger),
+		disk:   diskprobe.New(cfg.Dir, diskprobe.On(deps.Host.Disk), deps.Telemetry.Logger),
 	}
 	if deps.Others {
 		ages.peers = &agePeers{Service: s}
@@ -373,6 +377,7 @@ func (s *Service) open(g *lifecycle.Group) (*badgerkv.Store, *journal.Store, err
 		CacheBytes:    s.cfg.CacheMiB << 20 / int64(s.cfg.cacheDivisor()),
 		ReserveBytes:  s.cfg.rowsReserve(),
 		NoSync:        true, // the journal syncs, if anything does
+		Disk:          s.deps.Host.Disk,
 		Log:           s.log,
 	})
 	if err != nil {
@@ -398,7 +403,7 @@ func (s *Service) open(g *lifecycle.Group) (*badgerkv.Store, *journal.Store, err
 			OnSync:       func(d time.Duration) { s.syncs.Observe(d.Seconds()) },
 			OnWriteError: func(_ string, err error) { s.errors.WriteFailed(s.cfg.Dir, err) },
 			Log:          s.log,
-		},
+		}.On(s.deps.Host.Disk),
 		Restored: restored,
 		Log:      s.log,
 	})

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
@@ -49,7 +48,7 @@ func (c *ProcessConfig) run(ctx context.Context, version string) (ended error) {
 	if err != nil {
 		return err
 	}
-	id := process.Identity{Node: process.Describe("meta", version, c.Process.Zone, node), DataDir: c.DataDir}
+	id := process.Identity{Node: c.Process.Describe("meta", version, node), DataDir: c.DataDir}
 	id.Guest = data(c.DataDir, node).Found()
 	if id.Node.Replaces, err = datadir.Before(c.DataDir); err != nil {
 		return err
@@ -63,7 +62,7 @@ func (c *ProcessConfig) run(ctx context.Context, version string) (ended error) {
 		if err := p.AwaitControl(ctx); err != nil {
 			return err
 		}
-		s, err := New(c.Meta, Deps{Server: p.Conn, Caller: p.Conn, Control: p.Mirror, Fresh: p.Mirror.Fresh, Telemetry: p.Telemetry, Now: p.Now, Clock: p.Clock, Others: true})
+		s, err := New(c.Meta, Wire(p.Runtime()))
 		switch {
 		case fault.Is(err, fault.Precondition):
 			return c.refill(ctx, p, err)
@@ -84,10 +83,7 @@ func (c *ProcessConfig) run(ctx context.Context, version string) (ended error) {
 			return err
 		}
 		served = true
-		id.Log = p.Telemetry.Logger
-		id.Failing, id.Age = s.Failing, s.Age
-		id.DescribeDisk = s.DescribeDisk
-		id.Await = func(ctx context.Context, rev catalog.Revision) error { return s.Await(ctx, p.Mirror, rev) }
+		s.Describe(p.Runtime(), &id)
 		return p.Announce(g, id)
 	})
 	if anew || served && fault.Is(err, fault.Precondition) {

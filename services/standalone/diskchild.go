@@ -21,8 +21,6 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/register"
-	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/runtime/work"
@@ -134,43 +132,38 @@ func (d *diskChild) listen(subprocess.None) (addr string, err error) {
 // startNode starts a node with its own health checks, so that its failure is not the server's.
 func (d *diskChild) startNode(node diskNode) (err error) {
 	s := d.s
-	n := storageNode{
-		g: s.g, disk: d.settings.Path, serverPID: os.Getppid(),
-		inlet: rpc.Inlet{On: d.socket, Announce: node.Addr, Afar: true},
-		t:     &telemetry.Instance{Logger: s.t.Logger, Tracers: s.t.Tracers, Registry: prometheus.NewRegistry(), Health: telemetry.NewHealth(), Jobs: s.t.Jobs},
-	}
-	if n.conn, err = connect(s.g, s.connOptions(node.Service, node.ID)); err != nil {
+	conn, err := connect(s.g, s.connOptions(node.Service, node.ID))
+	if err != nil {
 		return err
 	}
+	n := storageNode{
+		Runtime: s.runtime(conn), g: s.g, disk: d.settings.Path, serverPID: os.Getppid(),
+		inlet: rpc.Inlet{On: d.socket, Announce: node.Addr, Afar: true},
+	}
+	n.Telemetry = &telemetry.Instance{Logger: s.t.Logger, Tracers: s.t.Tracers, Registry: prometheus.NewRegistry(), Health: telemetry.NewHealth(), Jobs: s.t.Jobs}
 	if node.InCluster { // a clone of the disk may be running elsewhere
-		if err := process.Alone(s.g.Context(), n.conn, process.Describe(node.Service, s.c.Version, s.c.Zone, node.ID), n.disk); err != nil {
+		if err := process.Alone(s.g.Context(), n.Conn, process.Describe(node.Service, s.c.Version, s.c.Zone, node.ID), n.disk); err != nil {
 			return err
 		}
 	}
 
-	n.clock = process.GuardClock(s.g, n.t, s.now, s.mirror, membership.Meta, n.conn)
+	n.Clock = process.GuardClock(s.g, n.Telemetry, s.now, s.mirror, membership.Meta, n.Conn)
 	var failing func() error
 	if node.Service == membership.Meta {
 		failing, err = s.startMeta(n, d.settings.Meta, markOutdated)
 	} else {
-		n.t.Health = s.t.Health // with the warnings of the process's jobs; metadata nodes report the clock
-		failing, err = s.startBlocks(n, d.settings.Blocks, d.rows(n.conn))
+		n.Telemetry.Health = s.t.Health // with the warnings of the process's jobs; metadata nodes report the clock
+		failing, err = s.startBlocks(n, d.settings.Blocks, n.NewQuorumClient())
 	}
 	if err != nil {
 		return err
 	}
 
-	d.addMetrics(n.t.Registry)
+	d.addMetrics(n.Telemetry.Registry)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.failing = append(d.failing, failing)
 	return nil
-}
-
-func (d *diskChild) rows(conn *rpc.Conn) *metaclient.Client {
-	rings := process.Rings{Mirror: d.s.mirror}
-	clock := register.NewClock(register.NewNode(), d.s.now)
-	return metaclient.New(conn, rings, clock, metaclient.Options{Near: rings.Near(d.s.c.Zone)})
 }
 
 func markOutdated(_ context.Context, err error) error {

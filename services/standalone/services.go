@@ -13,13 +13,8 @@ import (
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
-	"hangar.example/hangar.git/shared/blocks/blockapi"
-	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
-	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/domain/register"
-	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -82,45 +77,39 @@ func (s *server) connectServices() (n conns, err error) {
 	return n, err
 }
 
+// runtime returns the parts of this process for the service with the given connection.
+func (s *server) runtime(conn *rpc.Conn) process.Runtime {
+	return process.Runtime{Zone: s.c.Zone, Conn: conn, Mirror: s.mirror, Telemetry: s.t, Now: s.now, Clock: s.clock, Buffers: s.buffers}
+}
+
 // serve starts the services once the control state is followed.
 func (s *server) serve(ctx context.Context, n conns, before datadir.Access, ready func(admin.Bootstrapped) error) error {
-	clock := register.NewClock(register.NewNode(), s.now)
-	rings := process.Rings{Mirror: s.mirror}
-	near, self := s.c.disks.Has, s.c.disks.ID
+	o := process.ClientOptions{Near: s.c.disks.Has, StragglerBytes: 8 << 20} // each disk has its own copy of these bytes
+	self := s.c.disks.ID
 	if s.c.disks == nil {
-		near, self = func(node object.NodeID) bool { return node == n.meta.Node() }, n.meta.Node().String
+		o = process.ClientOptions{Near: func(node object.NodeID) bool { return node == n.meta.Node() }}
+		self = n.meta.Node().String
 	}
-	rows := metaclient.New(n.gateway, rings, clock, metaclient.Options{Near: near, Zones: s.zones(n.gateway)})
-	// Only the gateway trades consistency: what decides over bodies and buckets
-	// does not.
-	loose := metaclient.New(n.gateway, rings, clock, metaclient.Options{Near: near, ReadOne: rings.ReadOne, WriteOne: rings.WriteOne, Zones: s.zones(n.gateway)})
-	var inFlight int64
-	if s.c.disks != nil {
-		inFlight = 8 << 20 // each disk has its own copy of these bytes
-	}
-	content, err := blockrpc.NewClient(n.gateway, rings.Blocks, blockrpc.Options{
-		Buffers: s.buffers, WriteOne: rings.WriteOne, Together: rings.HintsTogether, Far: rings.Far(s.c.Zone), Away: loose.Away, StragglerBytes: inFlight,
-	})
+	clients, err := s.runtime(n.gateway).NewClients(s.g, o)
 	if err != nil {
 		return err
 	}
-	s.g.Defer("block client", func(context.Context) error { content.Close(); return nil })
 	s.g.Go("feature level", func(ctx context.Context) error { return process.FollowLevel(ctx, s.mirror) })
 	if err := s.member.AwaitCluster(ctx); err != nil {
 		return err
 	}
-	adm, err := s.admin(ctx, n, rows, loose, content)
+	adm, err := s.admin(ctx, n, clients)
 	if err != nil {
 		return err
 	}
 	storage := sync.OnceValue(func() error {
-		if err := s.storage(n, adm, rows); err != nil {
+		if err := s.storage(n, adm, clients.Quorum); err != nil {
 			return err
 		}
 		if err := s.listenBeforeS3(ctx, adm); err != nil {
 			return err
 		}
-		return s.gateway(n, loose, content, adm)
+		return s.gateway(n, clients, adm)
 	})
 	management := sync.OnceValue(func() error { return s.management(n, adm) })
 	ready = s.thenBackUp(ready, adm, self())
@@ -160,9 +149,9 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 func (s *server) management(n conns, adm *admin.Service) error {
 	s.consolePath = adm.ConsolePath
 	id := identity("admin", s.c, n.admin, "")
-	id.Node.AdminAddr, id.Node.Targets, id.Node.Seals = s.c.Admin.Addr, adm.Targets(), s.seals
-	id.Node.Alerts = adm.Alerts()
-	id.FailingRoutes = adm.FailingRoutes
+	id.Node.AdminAddr = s.c.Admin.Addr
+	id.Node.Seals = s.seals
+	adm.Describe(&id)
 	if s.c.disks != nil {
 		id.OfflineNodes = s.c.disks.OfflineNodes
 	}
@@ -187,18 +176,18 @@ func bound(configured string, chosen net.Addr) string {
 	return chosen.String()
 }
 
-// admin makes the admin service, without waiting for the control state. Backups read through loose,
-// so that they work after hangar layout rescue.
-func (s *server) admin(ctx context.Context, n conns, rows, loose *metaclient.Client, content blockapi.Store) (*admin.Service, error) {
+// admin makes the admin service, without waiting for the control state.
+func (s *server) admin(ctx context.Context, n conns, clients process.Clients) (*admin.Service, error) {
 	store, err := control.NewStore(n.admin.NATS(), s.mirror, s.member.ControlReplicas)
 	if err != nil {
 		return nil, err
 	}
-	deps := admin.Deps{
-		Conn: n.admin, Store: store, Listener: s.adminPort, Mirror: s.mirror, Rows: rows, LeftRows: loose, Blocks: content, Dir: s.c.Dir,
-		Registry: s.t.Registry, Health: s.t.Health, Warn: s.t.Health.Warn, Log: s.t.Logger, Now: s.now, Clock: s.clock,
-		Machines: s.member.Peers(), Outages: rows.Outages(), Jobs: s.t.Jobs, MinIOSettings: s.c.minioSettings,
-	}
+	deps := admin.Wire(s.runtime(n.admin), clients, s.c.Dir)
+	deps.Store = store
+	deps.Listener = s.adminPort
+	deps.Health = s.t.Health
+	deps.Machines = s.member.Peers()
+	deps.MinIOSettings = s.c.minioSettings
 	deps.CheckMinIOConfig = s.c.checkMinIOConfig
 	if s.c.disks != nil {
 		deps.UpdateDisks = s.c.disks.Update
@@ -229,15 +218,13 @@ func (s *server) complete(ctx context.Context, n conns, adm *admin.Service, befo
 	return made, err
 }
 
-func (s *server) gateway(n conns, rows *metaclient.Client, content blockapi.Store, adm *admin.Service) error {
+func (s *server) gateway(n conns, clients process.Clients, adm *admin.Service) error {
 	if !s.member.Runs(membership.Gateway) {
 		return nil
 	}
-	deps := gateway.Deps{
-		Rows: rows, While: rows.While, Blocks: content, View: s.mirror.View, Await: s.mirror.WaitRevision, Telemetry: s.t, Now: s.now, Clock: s.clock, Bus: n.gateway,
-		Conn: n.gateway, Fresh: func(ctx context.Context) error { return rows.Outages().Explain(ctx, s.mirror.Fresh) },
-	}
-	deps.Buckets, deps.Management, deps.Told = adm.Buckets(), adm.Management(), adm.SendEvents
+	r := s.runtime(n.gateway)
+	deps := gateway.Wire(r, clients, adm.Buckets(), adm.Management())
+	deps.Told = adm.SendEvents
 	if s.holdsClients() {
 		s.hold = make(chan struct{})
 		deps.Hold = s.hold
@@ -251,7 +238,7 @@ func (s *server) gateway(n conns, rows *metaclient.Client, content blockapi.Stor
 	}
 	adm.UseGateway(gw.Endpoint(""))
 	id := identity("gateway", s.c, n.gateway, "")
-	id.Node.S3Addr, id.Node.RequestsOnly = gw.Addr().String(), s.c.Gateway.RequestsOnly
+	id.Node.S3Addr = gw.Addr().String()
 	if a := gw.PrivateAddr(); a != nil {
 		s.privateS3 = "http://" + a.String()
 	}
@@ -260,9 +247,8 @@ func (s *server) gateway(n conns, rows *metaclient.Client, content blockapi.Stor
 		id.Node.K2VAddr = a.String()
 		s.c.Gateway.K2VAddr = bound(s.c.Gateway.K2VAddr, a)
 	}
-	id.Node.Seals, id.Sealing = s.seals, gw.SealBacklog(s.g, id.Node.ID)
-	id.Await = func(ctx context.Context, rev catalog.Revision) error { return gw.Await(ctx, s.mirror, rev) }
-	id.Traffic = gw.Traffic
+	id.Node.Seals = s.seals
+	gw.Describe(s.g, r, &id)
 	return s.register(s.g, n.gateway, id)
 }
 

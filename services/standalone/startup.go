@@ -15,11 +15,8 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
-	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/wire/patience"
-	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // Invited holds the arguments of `hangar join`.
@@ -70,11 +67,6 @@ func (s *server) listenEarly(ctx context.Context) (err error) {
 		return nil
 	})
 	return nil
-}
-
-// zones returns the settings with which a metadata client on conn detects unreachable zones.
-func (s *server) zones(conn *rpc.Conn) metaclient.Zones {
-	return metaclient.Zones{Home: s.c.Zone, Zone: process.Rings{Mirror: s.mirror}.Zone, Heard: conn.Heard, Unsettled: conn.Unsettled, ProbeUplink: conn.ProbeUplink}
 }
 
 // servePartitioned starts the services that can safely run on this machine's copy of the control

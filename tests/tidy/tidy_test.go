@@ -145,7 +145,7 @@ var layers = map[string][]string{
 	"shared/runtime/config":    {"fault", "quantity"},
 	"shared/runtime/telemetry": {"fault", "certificate", "connlimit", "work"},
 	"shared/runtime/work":      {"fault", "nodeapi", "lifecycle", "quantity", "atomicfile", "patience"},
-	"shared/runtime/process":   {"object", "certificate", "datadir", "fault", "feature", "layout", "rpc", "catalog", "control", "metaapi", "nodeapi", "telemetry", "config", "lifecycle", "freespace", "allowance", "patience", "sealkey", "osfile", "atomicfile", "work"},
+	"shared/runtime/process":   {"object", "certificate", "datadir", "fault", "feature", "layout", "rpc", "catalog", "control", "metaapi", "nodeapi", "telemetry", "config", "lifecycle", "freespace", "allowance", "patience", "sealkey", "osfile", "atomicfile", "work", "blockapi", "register"},
 	"shared/runtime/turnstile": {},
 }
 

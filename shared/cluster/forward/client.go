@@ -11,6 +11,8 @@ import (
 	"net/netip"
 	"os"
 	"time"
+
+	"hangar.example/hangar.git/internal/host"
 )
 
 const (
@@ -28,7 +30,10 @@ type Conn struct {
 }
 
 // Dial connects to the first address of e that accepts the connection.
-func (e Endpoint) Dial(ctx context.Context) (*Conn, error) {
+func (e Endpoint) Dial(ctx context.Context) (*Conn, error) { return e.DialFrom(ctx, host.Host{}) }
+
+// DialFrom is Dial over the network of the given host.
+func (e Endpoint) DialFrom(ctx context.Context, from host.Host) (*Conn, error) {
 	hostname, err := os.Hostname()
 	if err != nil {
 		return nil, err
@@ -40,15 +45,17 @@ func (e Endpoint) Dial(ctx context.Context) (*Conn, error) {
 			continue
 		}
 		var conn net.Conn
-		if conn, err = e.dial(ctx, addr); err == nil {
+		if conn, err = e.dial(ctx, from, addr); err == nil {
 			return &Conn{stallConn{conn}, e.Secret}, nil
 		}
 	}
 	return nil, err
 }
 
-func (e Endpoint) dial(ctx context.Context, addr string) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", addr)
+func (e Endpoint) dial(ctx context.Context, from host.Host, addr string) (net.Conn, error) {
+	connecting, stop := context.WithTimeout(ctx, dialTimeout)
+	defer stop()
+	conn, err := from.Dial(connecting, addr)
 	if err != nil || !e.TLS {
 		return conn, err
 	}

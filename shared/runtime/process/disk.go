@@ -42,6 +42,15 @@ func Disk(dir string) (d nodeapi.Disk, err error) {
 	return d, nil
 }
 
+// measureDisk measures the disk that holds the data directory.
+func (id Identity) measureDisk() (nodeapi.Disk, error) {
+	if id.disk == nil {
+		return Disk(id.DataDir)
+	}
+	free, total := id.disk.Space()
+	return nodeapi.Disk{FreeBytes: free, TotalBytes: total, FileSystem: id.Node.Hostname}, nil
+}
+
 // backings caches blockdev.Resolve by directory, because each status request measures every disk.
 var backings sync.Map
 

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -37,6 +38,15 @@ type Config struct {
 	Ready func(nodeapi.Node, *telemetry.Health) `env:"-"`
 	// TCPOnly disables the Unix socket for direct connections, as if all peers were on other machines.
 	TCPOnly bool `env:"-"`
+	// Host is the machine that the process runs on. The zero value is the real one.
+	Host host.Host `env:"-"`
+}
+
+// Describe returns the description of a node that runs with this configuration.
+func (c Config) Describe(service, version string, id object.NodeID) nodeapi.Node {
+	n := Describe(service, version, c.Zone, id)
+	n.Hostname = cmp.Or(c.Host.Name, n.Hostname)
+	return n
 }
 
 // NATS says how to reach the message broker.
@@ -89,6 +99,7 @@ type Process struct {
 
 	metrics  *Metrics
 	id       Identity
+	host     host.Host
 	tcpOnly  bool
 	ready    func(nodeapi.Node, *telemetry.Health) // may be nil
 	appeared func() error                          // ends that it is said to start; nil once it serves
@@ -139,6 +150,8 @@ type Identity struct {
 	// OfflineNodes and FailingRoutes, unless nil, return the fields of nodeapi.Status with these names.
 	OfflineNodes  func() []object.NodeID
 	FailingRoutes func() map[string]string
+
+	disk host.Disk // of DataDir; nil for the operating system's
 }
 
 // Observe makes the telemetry of a process, which belongs to g, and serves it at
@@ -174,6 +187,7 @@ const maxBootWait = 30 * time.Second
 // It returns once the mirror has caught up. Everything it starts belongs to g.
 func Start(g *lifecycle.Group, c Config, id Identity) (*Process, error) {
 	c.Telemetry.Hostname = id.Node.Hostname
+	c.Telemetry.Host = c.Host
 	t, err := Observe(g, c.Telemetry, id.Node.Service, id.Node.Version)
 	if err != nil {
 		return nil, err
@@ -184,7 +198,7 @@ func Start(g *lifecycle.Group, c Config, id Identity) (*Process, error) {
 	}
 	WarnOfDates(t.Health, now, id.DataDir)
 	metrics := NewMetrics(t.Registry)
-	p := &Process{Telemetry: t, Now: now, metrics: metrics, id: id, ready: c.Ready, tcpOnly: c.TCPOnly}
+	p := &Process{Telemetry: t, Now: now, metrics: metrics, id: id, ready: c.Ready, host: c.Host, tcpOnly: c.TCPOnly}
 	p.bootWait = sdnotify.ReadyAfter(maxBootWait, "not serving yet: recovering, or waiting for the cluster")
 	t.Health.Register("nats", func(context.Context) error { return errors.New("cannot reach NATS yet; still trying") })
 	conn, err := p.Connect(g, c.NATS)
@@ -228,6 +242,9 @@ func (p *Process) Connect(g *lifecycle.Group, n NATS) (*rpc.Conn, error) {
 	o := n.Options()
 	o.Name, o.Node, o.Buffers = "hangar "+p.id.Node.Service, p.id.Node.ID, p.id.Buffers
 	o.Tracer, o.ObserveContext, o.Logger = p.Telemetry.Tracers, p.metrics.ObserveContext, p.Telemetry.Logger
+	if p.host.Network != nil {
+		o.Dial = p.host.Dial
+	}
 	conn, err := Dial(g.Context(), o)
 	if err != nil {
 		return nil, err
@@ -243,6 +260,13 @@ func (p *Process) Connect(g *lifecycle.Group, n NATS) (*rpc.Conn, error) {
 func (p *Process) Open(ctx context.Context, i rpc.Inlet, setting string) error {
 	if i.Listen == "off" {
 		return nil
+	}
+	if p.host.Network != nil {
+		l, err := p.host.Listen(ctx, cmp.Or(i.Listen, ":0"))
+		if err != nil {
+			return fmt.Errorf("%s: %w", setting, err)
+		}
+		i = rpc.Inlet{On: l, Announce: cmp.Or(i.Announce, l.Addr().String()), Afar: true}
 	}
 	i.Afar = i.Afar || p.tcpOnly
 	err := p.Conn.Open(ctx, i)
@@ -302,6 +326,7 @@ func (p *Process) checkControl(ctx context.Context) error {
 func (p *Process) Announce(g *lifecycle.Group, id Identity) error {
 	id.Now, id.Clock = p.Now, p.Clock
 	id.Health = p.Telemetry.Health
+	id.disk = p.host.Disk
 	stop, err := Announce(p.Conn, p.Mirror, id)
 	if err != nil {
 		return err
@@ -391,7 +416,7 @@ func (id Identity) status() (s nodeapi.Status) {
 	}
 	s.ClockJumped = id.Clock != nil && id.Clock.Jumped()
 	if id.DataDir != "" {
-		disk, err := Disk(id.DataDir)
+		disk, err := id.measureDisk()
 		if err != nil {
 			s.Failing = err.Error()
 		} else {

@@ -70,11 +70,7 @@ func (r Rings) Zone(n object.NodeID) string {
 }
 
 // Zones has a metaclient notice when other zones do not answer.
-func (p *Process) Zones() metaclient.Zones {
-	return metaclient.Zones{
-		Home: p.id.Node.Zone, Zone: Rings{p.Mirror}.Zone, Heard: p.Conn.Heard, Unsettled: p.Conn.Unsettled, ProbeUplink: p.Conn.ProbeUplink,
-	}
-}
+func (p *Process) Zones() metaclient.Zones { return p.Runtime().zones() }
 
 // Far returns what reports whether a node stands in another zone than this one by the
 // layout in force. With no zone none does.

@@ -58,7 +58,7 @@ func (c Config) Listen(ctx context.Context, r prometheus.Registerer) (net.Listen
 	if err := files.Validate(); err != nil {
 		return nil, err
 	}
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", c.OpsAddr)
+	l, err := c.Host.Listen(ctx, c.OpsAddr)
 	if err != nil {
 		return nil, fmt.Errorf("HANGAR_OPS_ADDR: %w", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"go.opentelemetry.io/otel/trace"
 
+	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
@@ -27,6 +28,8 @@ type Config struct {
 	Pprof      bool       `env:"HANGAR_PPROF" envDefault:"false" desc:"Serve Go profiles at /debug/pprof/ on HANGAR_OPS_ADDR"`
 	// Hostname replaces the operating system's host name in traces, unless it is empty.
 	Hostname string `env:"-"`
+	// Host receives the log, and opens OpsAddr.
+	Host host.Host `env:"-" json:"-"`
 }
 
 // Instance is the telemetry of one process. Its fields are safe for concurrent
@@ -50,7 +53,7 @@ type Instance struct {
 // New makes the telemetry of service ("gateway", …), logging to standard error.
 // Shutdown must follow, to send the last spans.
 func New(ctx context.Context, c Config, service, version string) (*Instance, error) {
-	logger, err := newLogger(os.Stderr, c)
+	logger, err := newLogger(c.Host.Stderr(), c)
 	if err != nil {
 		return nil, err
 	}

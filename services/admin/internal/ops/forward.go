@@ -33,7 +33,7 @@ func (o *Cluster) dialKnownGateway(ctx context.Context) (conn *forward.Conn, err
 		return nil, fault.New(fault.Unavailable, "no gateway is available for the console: start one, or upgrade the gateways to the version of the admin service")
 	}
 	for _, e := range all[:min(len(all), maxGatewayAttempts)] {
-		if conn, err = e.Dial(ctx); err == nil {
+		if conn, err = e.DialFrom(ctx, o.Host); err == nil {
 			return conn, nil
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -63,6 +64,8 @@ type Cluster struct {
 	Log   *slog.Logger
 	// Jobs registers the periodic jobs. It may be nil.
 	Jobs *work.Set
+	// Host connects to the S3 ports of gateways.
+	Host host.Host
 	// MaxLevel is this process's limit for the feature level; 0 means none.
 	MaxLevel feature.Level
 	// RecomputePolicies runs when the feature level begins to allow attached policies.

@@ -5,6 +5,7 @@ package command
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"time"
 
@@ -16,6 +17,9 @@ import (
 
 // CLI holds the global flags, and reaches the Admin API that they select.
 type CLI struct {
+	// HTTP, unless nil, carries the requests to the Admin API.
+	HTTP *http.Client
+
 	given              adminclient.Given
 	json, yes, noColor bool
 }
@@ -48,6 +52,9 @@ func (c *CLI) API() (*adminclient.Client, error) {
 	access, err := adminclient.Find(c.given, os.Environ())
 	if err != nil {
 		return nil, err
+	}
+	if c.HTTP != nil {
+		return &adminclient.Client{Access: access, HTTP: c.HTTP}, nil
 	}
 	return access.Client()
 }

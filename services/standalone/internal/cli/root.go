@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"regexp"
 	"strings"
@@ -72,7 +73,10 @@ func Run(ctx context.Context, root *cobra.Command) error {
 }
 
 // New returns the root command, for Run.
-func New(version string, s Servers) *cobra.Command {
+func New(version string, s Servers) *cobra.Command { return NewWithClient(version, s, nil) }
+
+// NewWithClient is New with the HTTP client for the Admin API. If it is nil, the flags select one.
+func NewWithClient(version string, s Servers, client *http.Client) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "hangar",
 		Short:         "A self-hosted, S3-compatible object store",
@@ -94,6 +98,7 @@ Output to a terminal is coloured, unless NO_COLOR is set.
 		Example: "  hangar status\n  hangar bucket create photos\n  hangar key create phone\n  hangar bucket allow photos phone --read --write",
 	}
 	c := command.New(root)
+	c.HTTP = client
 	root.AddGroup(
 		&cobra.Group{ID: "run", Title: "Run:"},
 		&cobra.Group{ID: "use", Title: "Buckets, keys and items:"},

@@ -14,13 +14,14 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/ristretto/v2/z"
 
+	"hangar.example/hangar.git/internal/host"
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/osfile"
@@ -50,6 +51,8 @@ type Options struct {
 	// operating system is asked, though not for every commit (package
 	// freespace).
 	FreeBytes func(dir string) (int64, error)
+	// Disk, unless nil, syncs the logs and measures the free space in place of the operating system.
+	Disk host.Disk
 	// Log takes Badger's warnings and errors. Nil means none.
 	Log *slog.Logger
 }
@@ -58,6 +61,9 @@ func (o Options) withDefaults() Options {
 	o.MemTableBytes = cmp.Or(o.MemTableBytes, 16<<20)
 	o.CacheBytes = cmp.Or(o.CacheBytes, 32<<20)
 	o.ReserveBytes = cmp.Or(o.ReserveBytes, 256<<20)
+	if o.Disk != nil {
+		o.FreeBytes = host.FreeBytes(o.Disk)
+	}
 	if o.FreeBytes == nil && is32Bit {
 		o.FreeBytes = mappableFree(mappableBytes)
 	}
@@ -101,19 +107,19 @@ type Store struct {
 
 	// using is read-held by every use of db but those of containDamage, so that it can be
 	// replaced; closing breaks off walks meanwhile.
-	using   sync.RWMutex
+	using   iolock.RWMutex
 	closing atomic.Bool
 	// containments counts the scans that found a corrupt table. Each fails the reads in progress.
 	containments atomic.Int64
 	// committing serializes commits. Badger replaces its memtable only during a commit.
-	committing sync.Mutex
+	committing iolock.Mutex
 	// advisedLog is the last log whose read-ahead was turned off; guarded by committing.
 	advisedLog *z.MmapFile
 
 	// damage is what was lost, nil for nothing; stored under damaging.
 	damage     atomic.Pointer[damages]
-	damaging   sync.Mutex
-	containing sync.Mutex
+	damaging   iolock.Mutex
+	containing iolock.Mutex
 	damaged    map[uint64]bool // tables that are to be replaced; guarded by containing
 	// Channels of the monitor goroutine.
 	scanRequests  chan struct{} // room for one

@@ -42,16 +42,21 @@ func (s *Store) Sync() error {
 }
 
 func (s *Store) syncFiles() error {
+	syncPath := atomicfile.Sync
+	if s.opt.Disk != nil {
+		syncPath = s.opt.Disk.Sync
+	}
+
 	logs, err := filesWithSuffix(s.dir, memSuffix)
 	if err != nil {
 		return err
 	}
 	for _, path := range logs {
-		if err := atomicfile.Sync(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := syncPath(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	return atomicfile.Sync(s.dir)
+	return syncPath(s.dir)
 }
 
 // filesWithSuffix returns the paths of the files in dir whose names end in suffix, sorted.
@@ -125,7 +130,7 @@ func drain(bo badger.Options) error {
 // persistCommit completes a commit that Badger alone does not make durable. The caller holds
 // committing.
 func (s *Store) persistCommit() error {
-	if msyncIsDurable || s.opt.NoSync {
+	if s.opt.NoSync || msyncIsDurable && s.opt.Disk == nil {
 		return nil
 	}
 	return s.syncFiles()
