@@ -1,0 +1,68 @@
+package simcluster
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// inspectionInterval is real time. It only determines how soon a stopped clock is reported.
+const inspectionInterval = 5 * time.Second
+
+var (
+	// busy matches a goroutine of the bubble that will go on without the help of another one.
+	busy = regexp.MustCompile(`(?m)^goroutine \d+ \[(runn|syscall|preempted|IO wait|GC |garbage|wait for GC|semacquire|stopping|flushing|copystack).*synctest`)
+	// locking matches the stack of a goroutine that waits for a mutex.
+	locking = regexp.MustCompile(`goroutine \d+ \[sync\.(RW)?Mutex.*synctest.*\n(.+\n){1,14}`)
+)
+
+// watchdog ends a story that would never end. It judges by the states of the goroutines and by
+// simulated time, so the load of the machine does not matter.
+type watchdog struct {
+	evidence string
+	seconds  atomic.Int64 // of simulated time
+}
+
+// tick runs in the bubble.
+func (w *watchdog) tick(limit time.Duration) {
+	for range limit / time.Second {
+		time.Sleep(time.Second)
+		w.seconds.Add(1)
+	}
+	w.abort(fmt.Sprintf("the story has not ended after %v of simulated time (Options.Limit)", limit), allStacks())
+}
+
+// run runs outside the bubble.
+func (w *watchdog) run() {
+	var before int64
+	for range time.Tick(inspectionInterval) {
+		if now := w.seconds.Load(); now != before {
+			before = now
+			continue
+		}
+
+		stacks := allStacks()
+		waiters := locking.FindAllString(stacks, 3)
+		if len(waiters) > 0 && !busy.MatchString(stacks) {
+			w.abort("the simulated clock has stopped: a sync.Mutex is held across a wait, and should be an iolock.Mutex\n"+strings.Join(waiters, "\n"), stacks)
+		}
+	}
+}
+
+func (w *watchdog) abort(why, stacks string) {
+	fmt.Println(why)
+	if err := os.WriteFile(filepath.Join(w.evidence, "goroutines.txt"), []byte(stacks), 0o600); err != nil {
+		fmt.Println(err)
+	}
+	os.Exit(1)
+}
+
+func allStacks() string {
+	buf := make([]byte, 64<<20)
+	return string(buf[:runtime.Stack(buf, true)])
+}
