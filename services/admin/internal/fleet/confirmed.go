@@ -43,6 +43,10 @@ func (f *Monitor) Confirm(ctx context.Context, silence time.Duration) (Confirmed
 // connectedSurvey returns a survey during which this process stayed connected to NATS. A listing
 // succeeds without a connection too, and then all processes look dead.
 func (f *Monitor) connectedSurvey(ctx context.Context, silence time.Duration) ([]nodeapi.Node, error) {
+	if !surveys && f.sinceLastListing() < Recent {
+		return f.filter(func(s sighting) bool { return s.silent.IsZero() }), nil
+	}
+
 	nc := f.conn.NATS()
 	for {
 		reconnects := nc.Stats().Reconnects

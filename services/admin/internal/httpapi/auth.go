@@ -47,6 +47,10 @@ func equalToken(given string, want [32]byte) bool {
 // that is disconnected. plausible says that the cached state accepts the credential. Other requests share
 // a rate-limited poll, so that strangers cannot load the control state's leader.
 func (s *Server) catchUp(c *fiber.Ctx, plausible bool) error {
+	if plausible && !confirmsCredentials {
+		return nil
+	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 
