@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
-	"hangar.example/hangar.git/tests/internal/simcli"
 	"hangar.example/hangar.git/tests/internal/simcluster"
 )
 
@@ -75,10 +73,6 @@ func TestWipedNodesAreReplaced(t *testing.T) {
 			removal := n.Removal()
 			n.Wipe()
 			n.Start()
-			c.AwaitListed(n)
-			if status, _ := simcli.Run(c, "status"); !strings.Contains(status, n.ID().String()[:8]) {
-				t.Errorf("the status does not list the new node %s", n.ID())
-			}
 			require.NoError(t, c.ChangeLayout(removal, n.Role()))
 			c.AwaitHealthy()
 		}

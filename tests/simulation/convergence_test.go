@@ -1,0 +1,118 @@
+package simulation
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/tests/internal/simcluster"
+)
+
+const (
+	convergenceTimeout = 5 * time.Minute
+	convergencePoll    = 5 * time.Second
+	// operatorPatience is how long the operator watches a layout change after a node was lost.
+	operatorPatience = 30 * time.Second
+)
+
+// converges ends the story unless a check passes in time.
+func (g *game) converges(expected string, check func() error) {
+	if err := require.Poll(g.t.Context(), check, require.Within(convergenceTimeout), require.Every(convergencePoll)); err != nil {
+		g.violation("convergence", "expected that %s: %v", expected, err)
+		g.t.FailNow()
+	}
+	g.c.Logf("%s", expected)
+}
+
+// checkConvergence expects the cluster to repair itself. The operator only replaces lost nodes, and
+// starts the monthly verifications early if there was bit rot.
+func (g *game) checkConvergence() {
+	g.converges("all nodes serve", func() error {
+		for _, n := range g.c.Nodes() {
+			if !n.Serving() {
+				return fmt.Errorf("%s does not: %w", n, n.Err())
+			}
+		}
+		return nil
+	})
+
+	waiting := time.Now()
+	g.converges("the layout is stable and the cluster healthy", func() error {
+		if time.Since(waiting) > operatorPatience && (g.has(wipe) || g.has(rollBack) || g.has(corrupt)) {
+			waiting = time.Now()
+			if err := g.operator.unblock(); err != nil {
+				return err
+			}
+		}
+		if err := g.operator.step(); err != nil {
+			return err
+		}
+		h := g.c.Health()
+		return require.That(h.Status == "healthy" && !h.Changing, "it is %s: %+v", h.Status, h.Problems)
+	})
+
+	if g.has(corrupt) {
+		require.NoError(g.t, g.operator.repair(map[string]string{"scrub": "start"}))
+		require.NoError(g.t, g.operator.repair("tables"))
+	}
+
+	stable := time.Now()
+	for _, n := range g.members(slices.Concat(g.c.Meta, g.c.Blocks)) {
+		g.converges(n.Name+" agrees with its peers", func() error { return g.agrees(n, stable) })
+	}
+	g.compareHealth()
+}
+
+// members returns those of the nodes that have a role.
+func (g *game) members(nodes []*simcluster.Node) []*simcluster.Node {
+	var layout adminv2.ClusterLayout
+	require.NoError(g.t, g.c.Admin("GetClusterLayout", nil, &layout))
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *simcluster.Node) bool { return !hasRole(layout, n.ID().Long()) })
+}
+
+// agrees returns nil if a node has compared its data since the given time, and has nothing left to fetch.
+func (g *game) agrees(n *simcluster.Node, since time.Time) error {
+	var all adminv2.PerNode[adminv2.NodeStatistics]
+	if err := g.c.Admin("GetNodeStatistics?node="+n.ID().Long(), nil, &all); err != nil {
+		return err
+	}
+
+	switch s := all.Success[n.ID().Long()]; {
+	case s.Rows != nil:
+		return require.That(s.Rows.Comparing.LastSuccess > since.Unix() && s.Rows.Comparing.Differing == 0, "%+v", s.Rows.Comparing)
+	case s.Blocks != nil:
+		return require.That(s.Blocks.Wanted == 0, "%+v", *s.Blocks)
+	}
+	return fmt.Errorf("no statistics: %v", all.Error)
+}
+
+// checkReplication does not rely on the nodes' own reports. It reads all objects from as few nodes
+// as a complete replication allows: one replica of the blocks, and a bare majority of the rows.
+func (g *game) checkReplication() {
+	random := g.random(2)
+	some := func(nodes []*simcluster.Node, count int) []*simcluster.Node {
+		random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+		return nodes[:count]
+	}
+	copies := g.cluster.Copies
+	g.c.Kill(slices.Concat(some(g.members(g.c.Blocks), copies-1), some(g.members(g.c.Meta), copies/2))...)
+
+	if err := g.objects.model.CheckObjects(g.t.Context(), g.objects.gateways[1]); err != nil {
+		g.violation("convergence", "the remaining replicas are incomplete: %v", err)
+	}
+}
+
+// checkLog finds the panics that a server has caught.
+func (g *game) checkLog() {
+	log := require.Value(os.ReadFile(filepath.Join(g.c.Evidence, "cluster.log")))(g.t)
+	for line := range strings.Lines(string(log)) {
+		if strings.Contains(line, "panic") {
+			g.violation("an invariant", "%s", line)
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package simulation
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"hangar.example/hangar.git/tests/internal/simcluster"
+)
+
+// fixedSeeds are played unless HANGAR_TEST_SEEDS names others.
+var fixedSeeds = []uint64{1, 2, 3}
+
+func seeds(t *testing.T) (all []uint64) {
+	text := os.Getenv("HANGAR_TEST_SEEDS")
+	if text == "" {
+		return fixedSeeds
+	}
+
+	var first, last uint64
+	if _, err := fmt.Sscanf(text, "%d-%d", &first, &last); err != nil || last < first {
+		t.Fatalf("HANGAR_TEST_SEEDS is %q, want a range such as 1-500", text)
+	}
+	for seed := first; seed <= last; seed++ {
+		all = append(all, seed)
+	}
+	return all
+}
+
+func TestSeeds(t *testing.T) {
+	for _, seed := range seeds(t) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			t.Logf("to play this plan again: HANGAR_TEST_SEEDS=%d-%[1]d go test ./simulation -run TestSeeds -count=10", seed)
+			p := drawPlan(seed)
+			simcluster.Run(t, p.cluster, p.play)
+		})
+	}
+}
