@@ -65,8 +65,7 @@ func (n *Node) environ() []string {
 		fmt.Sprint("HANGAR_REPLICATION_FACTOR=", c.options.Copies),
 		"HANGAR_ZONE=" + n.Zone, "HANGAR_DATA_DIR=" + n.Dir, "HANGAR_SPOOL_DIR=" + n.Dir,
 		"HANGAR_ADMIN_TOKEN=" + harness.AdminToken,
-		// These two save CPU time.
-		"HANGAR_PARTITION_BITS=4", "HANGAR_META_CACHE_MIB=8",
+		"HANGAR_META_CACHE_MIB=8",
 	}, c.options.Env, n.Env)
 }
 

@@ -134,7 +134,9 @@ func (c *conn) send(data []byte) {
 	}
 
 	c.peer.inbox = append(c.peer.inbox, p)
-	if len(c.peer.inbox) == 1 {
+	if p.arrival.IsZero() {
+		c.peer.changed.Broadcast() // timers do not fire while a goroutine waits for a sync.Mutex
+	} else if len(c.peer.inbox) == 1 {
 		c.peer.setAlarm()
 	}
 }
