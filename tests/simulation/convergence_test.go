@@ -61,10 +61,7 @@ func (g *game) checkConvergence() {
 		require.NoError(g.t, g.operator.repair("tables"))
 	}
 
-	stable := time.Now()
-	for _, n := range g.members(slices.Concat(g.c.Meta, g.c.Blocks)) {
-		g.converges(n.Name+" agrees with its peers", func() error { return g.agrees(n, stable) })
-	}
+	g.awaitComparisons()
 	g.compareHealth()
 }
 
@@ -75,20 +72,38 @@ func (g *game) members(nodes []*simcluster.Node) []*simcluster.Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *simcluster.Node) bool { return !hasRole(layout, n.ID().Long()) })
 }
 
-// agrees returns nil if a node has compared its data since the given time, and has nothing left to fetch.
-func (g *game) agrees(n *simcluster.Node, since time.Time) error {
-	var all adminv2.PerNode[adminv2.NodeStatistics]
-	if err := g.c.Admin("GetNodeStatistics?node="+n.ID().Long(), nil, &all); err != nil {
-		return err
+// awaitComparisons waits until each node has compared its data again, and has nothing left to fetch.
+func (g *game) awaitComparisons() {
+	began := time.Now()
+	waiting := g.members(slices.Concat(g.c.Meta, g.c.Blocks))
+	before := map[*simcluster.Node]adminv2.NodeStatistics{}
+	for _, n := range waiting {
+		before[n] = g.statistics(n)
 	}
 
-	switch s := all.Success[n.ID().Long()]; {
-	case s.Rows != nil:
-		return require.That(s.Rows.Comparing.LastSuccess > since.Unix() && s.Rows.Comparing.Differing == 0, "%+v", s.Rows.Comparing)
-	case s.Blocks != nil:
-		return require.That(s.Blocks.Wanted == 0, "%+v", *s.Blocks)
+	g.converges("the replicas agree", func() error {
+		for ; len(waiting) > 0; waiting = waiting[1:] {
+			n := waiting[0]
+			s := g.statistics(n)
+			if rows := s.Rows; rows != nil && (rows.Comparing.LastSuccess < began.Unix() || rows.Comparing.Differing > 0) {
+				return fmt.Errorf("%s: %+v", n, rows.Comparing)
+			}
+			if blocks := s.Blocks; blocks != nil && (blocks.Comparing.Rounds == before[n].Blocks.Comparing.Rounds || blocks.Wanted > 0) {
+				return fmt.Errorf("%s: %+v", n, *blocks)
+			}
+		}
+		return nil
+	})
+}
+
+func (g *game) statistics(n *simcluster.Node) adminv2.NodeStatistics {
+	var all adminv2.PerNode[adminv2.NodeStatistics]
+	require.NoError(g.t, g.c.Admin("GetNodeStatistics?node="+n.ID().Long(), nil, &all))
+	s, answered := all.Success[n.ID().Long()]
+	if !answered {
+		g.t.Fatalf("expected statistics of %s in a healthy cluster, got %v", n, all.Error)
 	}
-	return fmt.Errorf("no statistics: %v", all.Error)
+	return s
 }
 
 // checkReplication does not rely on the nodes' own reports. It reads all objects from as few nodes

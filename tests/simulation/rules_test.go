@@ -24,7 +24,8 @@ type scenario struct {
 
 var scenarios = []scenario{
 	{"items", planned(contendedItems), "consistency", []string{"concurrent-values", "delete-batch", "reverse-start", "change-messages"}},
-	{"minority writes", planned(minorityWrites), "consistency", []string{"promise", "write-back", "committed-base", "fate"}},
+	{"conditional writes", planned(conditionalWrites), "consistency", []string{"promise"}},
+	{"minority writes", planned(minorityWrites), "consistency", []string{"write-back", "committed-base", "fate"}},
 	{"missed layout", planned(missedLayout), "durability", []string{"epoch-fence"}},
 	{"missed revocation", planned(missedRevocation), "revocation", []string{"access-fence", "stale-credentials"}},
 	{"new gateway", scripted(revokeAtNewGateway), "revocation", []string{"stale-survey"}},
@@ -53,14 +54,29 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
+func bursts(count int) (events []event) {
+	for i := range count {
+		events = append(events, event{kind: contend, at: time.Duration(i+1) * time.Second})
+	}
+	return events
+}
+
 func contendedItems(seed uint64) plan {
 	p := calmPlan(seed)
 	p.registers = 0
 	p.items = 6
-	for i := range time.Duration(6) {
-		p.events = append(p.events, event{kind: contend, at: (i + 1) * time.Second})
-	}
+	p.events = bursts(5)
 	return p
+}
+
+// conditionalWrites lets many gateways race, with messages that overtake each other.
+func conditionalWrites(seed uint64) plan {
+	d := newDice(seed)
+	d.cluster.Gateways = 5
+	d.registers = 8
+	jitter := event{kind: delay, length: 20 * time.Second, latency: time.Millisecond, nodes: d.shuffled(simcluster.Gateway), peers: d.shuffled(simcluster.Meta)}
+	d.events = append(bursts(16), jitter)
+	return d.plan
 }
 
 // minorityWrites leaves writes at one replica, where other requests find or overtake them.
@@ -121,13 +137,17 @@ func revokeAtNewGateway(t *testing.T, c *simcluster.Cluster) {
 
 // skipAfterReturn expects skip-dead-nodes to spare a node that has returned since the last listing.
 func skipAfterReturn(t *testing.T, c *simcluster.Cluster) {
-	joining := c.Add(simcluster.Blocks, "z0")
-	joining.Disk.Hang() // so the change cannot end
-	require.NoError(t, c.ChangeLayout(joining.Role()))
-	c.Blocks[1].Kill()
+	var changes []adminv2.RoleChange
+	for _, leaving := range c.Meta[:2] {
+		joining := c.Add(simcluster.Meta, leaving.Zone)
+		joining.Disk.Hang() // so the change cannot end
+		changes = append(changes, leaving.Removal(), joining.Role())
+	}
+	require.NoError(t, c.ChangeLayout(changes...))
+	c.Meta[2].Kill()
 	time.Sleep(time.Minute)
 	c.Health()
-	c.Blocks[1].Start()
+	c.Meta[2].Start()
 
 	var skipped adminv2.SkippedNodes
 	require.NoError(t, c.Admin("ClusterLayoutSkipDeadNodes", adminv2.AtVersion{Version: new(uint64(2))}, &skipped))

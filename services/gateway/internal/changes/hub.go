@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/patience"
@@ -50,7 +51,7 @@ type Hub struct {
 
 // shard is a slice of all partition keys, with a subject of its own.
 type shard struct {
-	mu       sync.Mutex
+	mu       iolock.Mutex
 	watchers int    // guarded by mu
 	stop     func() // ends the subscription; nil without one; guarded by mu
 }
