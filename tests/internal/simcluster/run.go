@@ -73,7 +73,7 @@ func Try(t *testing.T, o Options, story Story, environ ...string) Outcome {
 	// With GOMAXPROCS and GOMEMLIMIT set, the services do not tune the runtime that they share.
 	child.Env = append(os.Environ(), dirVariable+"="+dir, evidenceVariable+"="+evidence,
 		"XDG_STATE_HOME="+filepath.Join(dir, "state"), "TZ=UTC", "GOMAXPROCS=1", "GOMEMLIMIT=4GiB", "GORACE=halt_on_error=1")
-	child.Env = append(child.Env, "GOGC=150", "GODEBUG=madvdontneed=0") // fewer collections and page faults
+	child.Env = append(child.Env, "GOGC=150", "GODEBUG=madvdontneed=0,asyncpreemptoff=1") // fewer collections, page faults and signals
 	child.Env = append(child.Env, environ...)
 	require.Value(child.StdinPipe())(t) // see exitWithParent
 

@@ -15,8 +15,8 @@ import (
 const inspectionInterval = 5 * time.Second
 
 var (
-	// busy matches a goroutine of the bubble that will go on without the help of another one.
-	busy = regexp.MustCompile(`(?m)^goroutine \d+ \[(runn|syscall|preempted|IO wait|GC |garbage|wait for GC|semacquire|stopping|flushing|copystack).*synctest`)
+	// idle matches the stack of a goroutine that cannot go on by itself, or is no part of the story.
+	idle = regexp.MustCompile(`^goroutine \d+ \[(.*\(durable\)|sync\.|chan |select|sleep)|simcluster\.(allStacks|exitWithParent)`)
 	// locking matches the stack of a goroutine that waits for a mutex.
 	locking = regexp.MustCompile(`goroutine \d+ \[sync\.(RW)?Mutex.*synctest.*\n(.+\n){1,14}`)
 )
@@ -48,10 +48,21 @@ func (w *watchdog) run() {
 
 		stacks := allStacks()
 		waiters := locking.FindAllString(stacks, 3)
-		if len(waiters) > 0 && !busy.MatchString(stacks) {
+		if len(waiters) > 0 && allIdle(stacks) {
 			w.abort("the simulated clock has stopped: a sync.Mutex is held across a wait, and should be an iolock.Mutex\n"+strings.Join(waiters, "\n"), stacks)
 		}
 	}
+}
+
+// allIdle also counts goroutines outside the bubble, because a goroutine leaves the bubble while it
+// assists the garbage collector.
+func allIdle(stacks string) bool {
+	for stack := range strings.SplitSeq(stacks, "\n\n") {
+		if !idle.MatchString(stack) {
+			return false
+		}
+	}
+	return true
 }
 
 func (w *watchdog) abort(why, stacks string) {
