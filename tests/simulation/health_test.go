@@ -32,8 +32,8 @@ func (g *game) checkHealth() {
 	var traffic sync.WaitGroup
 	traffic.Go(func() { g.probe() }) // a node notices a broken disk only when it writes
 	time.Sleep(detectionTime)
-	traffic.Wait()
 	g.compareHealth()
+	traffic.Wait()
 }
 
 // compareHealth judges only if health is the same before and after the requests.

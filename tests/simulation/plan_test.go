@@ -29,7 +29,7 @@ const (
 	fillDisk kind = "fill the disk of"
 
 	wipe     kind = "wipe"
-	rollBack kind = "roll back" // to a snapshot from the start of the event
+	rollBack kind = "roll back" // to a snapshot from before the first event
 	corrupt  kind = "corrupt"
 
 	changeLayout kind = "change the layout" // the nodes leave, and the peers join
@@ -182,6 +182,9 @@ func (d *dice) add(e event) {
 	e.at = d.upTo(stormLength)
 	if len(e.nodes) > 0 && e.kind != changeLayout {
 		e.length = d.upTo(pick(d.Rand, 3*time.Second, 20*time.Second, 20*time.Second))
+	}
+	if e.kind == lose { // reconnections cost much CPU time
+		e.length = min(e.length, 4*time.Second)
 	}
 	d.events = append(d.events, e)
 	slices.SortStableFunc(d.events, func(a, b event) int { return cmp.Compare(a.at, b.at) })

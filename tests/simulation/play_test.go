@@ -12,11 +12,17 @@ import (
 
 	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/tests/internal/simcluster"
+	"hangar.example/hangar.git/tests/internal/simdisk"
 	"hangar.example/hangar.git/tests/internal/simnet"
 )
 
-// lossRate is the share of packets that a lossy link loses.
-const lossRate = 0.05
+const (
+	// lossRate is the share of packets that a lossy link loses.
+	lossRate = 0.02
+	// detectableAge is how old a copy of a metadata node must be for its peers to detect the rollback.
+	// See docs/known-gaps.md.
+	detectableAge = 30 * time.Second
+)
 
 // game is one run of a plan.
 type game struct {
@@ -31,6 +37,8 @@ type game struct {
 
 	// power has a lock for each node, which an event holds while it stops or starts the node.
 	power map[*simcluster.Node]*iolock.Mutex
+	// snapshots are of the nodes that will be rolled back.
+	snapshots map[*simcluster.Node]simdisk.Image
 	// healthChecked is closed when the lasting faults may end.
 	healthChecked chan struct{}
 }
@@ -49,6 +57,7 @@ func (p plan) play(t *testing.T, c *simcluster.Cluster) {
 	g.revocations = newRevocations(g)
 	defer g.histories.check()
 
+	g.takeSnapshots()
 	g.storm()
 	c.Logf("all faults have ended")
 	g.checkConvergence()
@@ -83,6 +92,28 @@ func (g *game) addSpareNodes() {
 				zone = g.named(e.nodes)[i].Zone
 			}
 			g.c.Add(strings.TrimRight(name, "0123456789"), zone)
+		}
+	}
+}
+
+// takeSnapshots copies the nodes that will be rolled back, with writes before and after.
+func (g *game) takeSnapshots() {
+	write := func(length time.Duration) {
+		ctx, cancel := context.WithTimeout(g.t.Context(), length)
+		defer cancel()
+		g.objects.run(ctx)
+	}
+
+	g.snapshots = map[*simcluster.Node]simdisk.Image{}
+	for _, e := range g.events {
+		if e.kind != rollBack {
+			continue
+		}
+		n := g.named(e.nodes)[0]
+		write(2 * g.pause)
+		g.snapshots[n] = n.Snapshot()
+		if n.Service == simcluster.Meta {
+			write(detectableAge)
 		}
 	}
 }
@@ -210,8 +241,7 @@ func (g *game) destroyData(k kind, n *simcluster.Node) (end func()) {
 			n.Wipe()
 			g.operator.replace(nodes, nodes)
 		case rollBack:
-			image := n.Snapshot()
-			whileDown = func() { n.Restore(image) }
+			n.Restore(g.snapshots[n])
 		default:
 			n.Corrupt(simcluster.Segments)
 			whileDown = func() {

@@ -8,8 +8,9 @@ import (
 	"hangar.example/hangar.git/tests/internal/simcluster"
 )
 
-// fixedSeeds are played unless HANGAR_TEST_SEEDS names others.
-var fixedSeeds = []uint64{1, 2, 3}
+// fixedSeeds are played unless HANGAR_TEST_SEEDS names others. In the last three, a node is wiped,
+// corrupt or rolled back amid other faults.
+var fixedSeeds = []uint64{1, 19, 18, 30, 49}
 
 func seeds(t *testing.T) (all []uint64) {
 	text := os.Getenv("HANGAR_TEST_SEEDS")
@@ -31,7 +32,7 @@ func TestSeeds(t *testing.T) {
 	for _, seed := range seeds(t) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			t.Logf("to play this plan again: HANGAR_TEST_SEEDS=%d-%[1]d go test ./simulation -run TestSeeds -count=10", seed)
+			t.Logf("to play this plan again: HANGAR_TEST_SEEDS=%d-%[1]d go test ./tests/simulation -run TestSeeds -count=10", seed)
 			p := drawPlan(seed)
 			simcluster.Run(t, p.cluster, p.play)
 		})
