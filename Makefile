@@ -220,6 +220,9 @@ upgrades: runner build ## rolling upgrades under load from every release
 durability: runner build ## ten thousand objects survive the loss of nodes, zones and disks
 	@HANGAR_LONG=1 $(TEST) tests:./consistency $(FRESH) -timeout=75m -run=TestDurability
 
+simulation-bites: runner ## check that the simulation fails when a rule is switched off
+	@$(QUICK) tests:./simulation $(FRESH) -tags=mutations -timeout=1h -run=TestMutations
+
 MUTANTS := $(CURDIR)/$(BIN)/mutations
 consistency-bites: runner ## check that the consistency tests fail when a rule of the protocol is switched off
 	$(SAY) "Binaries with a rule switched off"

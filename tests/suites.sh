@@ -27,6 +27,7 @@ for package in consistency ${SYSTEM_PACKAGES:?run make test-all}; do
 	esac
 done
 
+suite simulation-bites '' simulation-bites
 suite consistency-bites 'root netns' consistency-bites
 suite race-faults 'root netns loop-devices cc' race-faults
 suite traces '' trace-test

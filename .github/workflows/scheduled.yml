@@ -17,6 +17,7 @@ jobs:
           - test-long SUITES=UNIT
           - test-long SUITES=SYSTEM
           - consistency-bites
+          - simulation-bites
           - race-faults
           - simulation
           - lifetime
