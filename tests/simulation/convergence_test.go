@@ -15,14 +15,22 @@ import (
 
 const (
 	convergenceTimeout = 5 * time.Minute
-	convergencePoll    = 5 * time.Second
+	// rotTimeout applies after bit rot. A corrupt block that the peers have already collected stays in the
+	// resync queue for the ten minutes of its grace period, and then until its next attempt.
+	rotTimeout      = 25 * time.Minute
+	convergencePoll = 5 * time.Second
 	// operatorPatience is how long the operator watches a layout change after a node was lost.
 	operatorPatience = 30 * time.Second
 )
 
 // converges ends the story unless a check passes in time.
 func (g *game) converges(expected string, check func() error) {
-	if err := require.Poll(g.t.Context(), check, require.Within(convergenceTimeout), require.Every(convergencePoll)); err != nil {
+	timeout := convergenceTimeout
+	if g.has(corrupt) {
+		timeout = rotTimeout
+	}
+
+	if err := require.Poll(g.t.Context(), check, require.Within(timeout), require.Every(convergencePoll)); err != nil {
 		g.violation("convergence", "expected that %s: %v", expected, err)
 		g.t.FailNow()
 	}

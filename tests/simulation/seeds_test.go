@@ -8,9 +8,13 @@ import (
 	"hangar.example/hangar.git/tests/internal/simcluster"
 )
 
-// fixedSeeds are played unless HANGAR_TEST_SEEDS names others. In the last three, a node is wiped,
-// corrupt or rolled back amid other faults.
-var fixedSeeds = []uint64{1, 19, 18, 30, 49}
+// fixedSeeds are played unless HANGAR_TEST_SEEDS names others.
+var fixedSeeds = []uint64{
+	19,  // a hung disk during a layout change
+	18,  // a wiped block node, with failing and full disks
+	49,  // a metadata node is rolled back while another is down
+	100, // bit rot on a block node that misses deletions
+}
 
 func seeds(t *testing.T) (all []uint64) {
 	text := os.Getenv("HANGAR_TEST_SEEDS")

@@ -63,6 +63,9 @@ func (rd *Reader) splitIntact(ctx context.Context, all []object.Hash) (intact, o
 func (rd *Reader) recordUnreadable(ctx context.Context, h object.Hash, at segment.Location, cause error) {
 	ctx = context.WithoutCancel(ctx)
 	known, _, err := rd.find(h)
+	if !known.Missing() && !errors.Is(cause, segment.ErrGone) { // only once: the count of lost data reads it every second
+		rd.opts.Log.LogAttrs(ctx, slog.LevelError, "a stored block is corrupt", slog.String("block", h.String()), slog.Any("error", cause))
+	}
 	if err == nil && !known.Missing() {
 		if dir, open := rd.log.PathOf(at.Segment); open && !errors.Is(cause, segment.ErrGone) {
 			rd.opts.Errors.ReadFailed(dir, cause)

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"errors"
-	"log/slog"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/segment"
@@ -123,8 +122,6 @@ func (rd *Reader) reading(ctx context.Context, h object.Hash, read readFunc, che
 			}
 			if fault.Is(err, fault.Corrupt) {
 				rd.counters.CorruptReads.Add(1)
-				rd.opts.Log.LogAttrs(ctx, slog.LevelError, "a stored block is corrupt",
-					slog.String("block", h.String()), slog.Any("error", err))
 				rd.recordUnreadable(ctx, h, at, err)
 			}
 			return b, err
