@@ -1,7 +1,7 @@
 // Package iolock has the locks that are held across a disk sync, a request or a pause.
 //
-// They behave like those of package sync, but wait on channels. In a testing/synctest bubble, the
-// clock stands still while a goroutine waits for a sync.Mutex, so the holder's wait would never end.
+// They behave like the locks of package sync, but wait on channels. In a synctest bubble, the
+// clock stops while a goroutine waits for a sync.Mutex, so the holder's wait would never end.
 package iolock
 
 import (
