@@ -229,7 +229,10 @@ func (c *cluster) holds(id object.NodeID, h object.Hash, plain []byte) error {
 // TestANodeThatWasDownCatchesUp: what was written and referred to meanwhile
 // comes, what died meanwhile does not, and goes everywhere in the end.
 func TestANodeThatWasDownCatchesUp(t *testing.T) {
-	t.Parallel()
+	rpctest.OnFakeClock(t, testANodeThatWasDownCatchesUp)
+}
+
+func testANodeThatWasDownCatchesUp(t *testing.T) {
 	c := newCluster(t, 3, 3)
 	old := c.put(blocktest.Owner(), blocktest.Random(1000))
 	c.alike(1, c.ids...) // Put awaits only two replicas
@@ -399,16 +402,27 @@ func contains(nodes []object.NodeID, n object.NodeID) bool {
 	return layout.ReplicaSet(nodes).Has(n)
 }
 
-// load writes and reads until stop is called: every block that was acknowledged
-// must be readable at any time.
-func (c *cluster) load() (stop func() (acknowledged map[object.Hash][]byte)) {
+// awaitTick sleeps until the next tenth of a second. On a fake clock work takes no time, so it
+// overlaps only with work that begins at the same tick.
+func awaitTick() {
+	const tick = 100 * time.Millisecond
+	time.Sleep(time.Until(time.Now().Truncate(tick).Add(tick)))
+}
+
+// load writes and reads until stop is called. Every acknowledged block must be readable at any time.
+// The clients call pause between bursts of requests.
+func (c *cluster) load(pause func()) (stop func() (acknowledged map[object.Hash][]byte)) {
+	const burst = 4
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var mu sync.Mutex
 	written := make(map[object.Hash][]byte)
 	var wg sync.WaitGroup
 	for range 3 {
 		wg.Go(func() {
-			for ctx.Err() == nil {
+			for i := 1; ctx.Err() == nil; i++ {
+				if i%burst == 0 {
+					pause()
+				}
 				plain := blocktest.Random(3000)
 				h, err := c.Put(ctx, blocktest.Owner(), plain)
 				if err != nil {
@@ -424,7 +438,10 @@ func (c *cluster) load() (stop func() (acknowledged map[object.Hash][]byte)) {
 		})
 	}
 	wg.Go(func() {
-		for ctx.Err() == nil {
+		for i := 1; ctx.Err() == nil; i++ {
+			if i%burst == 0 {
+				pause()
+			}
 			mu.Lock()
 			var h object.Hash
 			var plain []byte
@@ -451,8 +468,9 @@ func (c *cluster) load() (stop func() (acknowledged map[object.Hash][]byte)) {
 // TestReplacementUnderLoad: a whole replica set is replaced while blocks are
 // written, read and collected, and nodes crash in between. Every acknowledged
 // block is readable all the time; the old nodes are empty in the end.
-func TestReplacementUnderLoad(t *testing.T) {
-	t.Parallel()
+func TestReplacementUnderLoad(t *testing.T) { rpctest.OnFakeClock(t, testReplacementUnderLoad) }
+
+func testReplacementUnderLoad(t *testing.T) {
 	c := newCluster(t, 6, 3)
 	old, fresh := c.ids[:3], c.ids[3:]
 	var doomed []blockapi.Owner
@@ -461,7 +479,7 @@ func TestReplacementUnderLoad(t *testing.T) {
 		c.put(o, blocktest.Random(1000))
 		doomed = append(doomed, o)
 	}
-	stop := c.load()
+	stop := c.load(awaitTick)
 	restarted := map[string]bool{}
 	again := func(step string, id object.NodeID) {
 		if !restarted[step] {
@@ -471,6 +489,7 @@ func TestReplacementUnderLoad(t *testing.T) {
 		}
 	}
 	c.change(nil, func(step string) {
+		awaitTick()
 		switch step {
 		case "joint":
 			again(step, fresh[0])

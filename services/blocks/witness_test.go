@@ -180,7 +180,7 @@ func TestWitnessPromotionAndDemotion(t *testing.T) {
 	t.Parallel()
 	c, a, b, witness, _ := witnessed(t)
 	before := written(t, c.Client, 20)
-	stop := c.load()
+	stop := c.load(func() {})
 	c.changeTo(assignment(a, b, witness))
 	c.mustHold(before, witness)
 	c.changeTo(assignment(a, b).WithWitness(witness))

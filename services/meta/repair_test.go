@@ -130,8 +130,9 @@ func each(t testing.TB, n int, f func(ctx context.Context, key metaapi.RowKey, i
 // TestNodeCatchesUp: a node that was away while many rows were written and
 // deleted holds the same as the others soon after its return, nothing that
 // was deleted comes back, and no marker is forgotten before it is there again.
-func TestNodeCatchesUp(t *testing.T) {
-	t.Parallel()
+func TestNodeCatchesUp(t *testing.T) { rpctest.OnFakeClock(t, testNodeCatchesUp) }
+
+func testNodeCatchesUp(t *testing.T) {
 	const n = 1200
 	c := newTrio(t, time.Second)
 	put := func(text string) func(context.Context, metaapi.RowKey, int) error {
@@ -159,6 +160,7 @@ func TestNodeCatchesUp(t *testing.T) {
 		k.Sub = "while it was away"
 		return put("sub")(ctx, k, i)
 	})
+	time.Sleep(2 * c.configs[0].Repair) // the tombstones are due for collection
 	states, err := metarpc.At(c.peers, c.nodes[0]).States(t.Context(), metaapi.StatesRequest{Epoch: 1, Keys: []metaapi.RowKey{key("k00000")}})
 	if err != nil || states.Rows[0].Tag.IsZero() {
 		t.Fatalf("a marker that one node lacks is forgotten: %+v, %v", states, err)
@@ -189,7 +191,10 @@ func TestNodeCatchesUp(t *testing.T) {
 // TestMarkersReachANodeThatReturns: where markers are kept, a node that returns gets
 // them too.
 func TestMarkersReachANodeThatReturns(t *testing.T) {
-	t.Parallel()
+	rpctest.OnFakeClock(t, testMarkersReachANodeThatReturns)
+}
+
+func testMarkersReachANodeThatReturns(t *testing.T) {
 	const n = 500
 	c := newTrio(t, time.Hour)
 	put := func(v *metaapi.Value) func(context.Context, metaapi.RowKey, int) error {
