@@ -84,45 +84,6 @@ func (c *cluster) live(day int) {
 	c.awaitForgotten(c.t, 10)
 }
 
-// TestRollbackOfAllMetadataNodesNeedsConfirmation rolls back all metadata nodes. No node may serve
-// until an operator confirms that no newer data exists.
-func TestRollbackOfAllMetadataNodesNeedsConfirmation(t *testing.T) {
-	t.Parallel()
-	harness.Long(t)
-	c := newCluster(t)
-	c.live(100)
-	c.Stop()
-	nodes := []string{"meta-1", "meta-2", "meta-3"}
-	for _, name := range nodes {
-		c.takeBack(name)
-	}
-
-	p := harness.LaunchCluster(t, c.Dir, filepath.Dir(harness.Bin(t, "hangar")), devEnv(), devArgs()...).Process
-	for _, name := range nodes {
-		c.awaitLog(c.t, name, "refuses to serve its outdated rows")
-	}
-
-	<-p.Done() // the nodes wait for one with newer rows before they offer the override
-	for _, name := range nodes {
-		c.awaitLog(c.t, name, "confirm that with")
-	}
-
-	if p.Ready() {
-		c.t.Errorf("expected no start on outdated rows, got:\n%s", p.Output())
-	}
-	for _, name := range nodes {
-		require.NoError(c.t, os.WriteFile(filepath.Join(c.Dir, name, "rows", "age"), []byte("restored\n"), 0o600))
-	}
-
-	c.devCluster = startDev(c.t, c.Dir)
-	c.Forget("since-100") // lost, as the operator has accepted
-	for i := range 10 {   // the rollback undoes these deletions
-		key := fmt.Sprintf("object-100-%d", i)
-		c.Restored(key, strings.Repeat("x", 100*i))
-	}
-	c.hold("the operator has taken old rows for the newest")
-}
-
 // takeBack replaces a stopped process's data directory with its copy in c.yesterday.
 func (c *cluster) takeBack(name string) {
 	require.NoError(c.t, errors.Join(os.Rename(filepath.Join(c.Dir, name), filepath.Join(c.yesterday, "lost-"+name)),

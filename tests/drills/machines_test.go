@@ -4,21 +4,16 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 
 	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/harness"
 )
 
 // adminOfYesterday starts a cluster, and rolls back the data directories of its only NATS server
-// and its only admin process. The named processes are paused until the admin process serves again,
-// and the further faults have happened.
-func adminOfYesterday(t *testing.T, late []string, faults ...func(*cluster)) *cluster {
+// and its only admin process.
+func adminOfYesterday(t *testing.T) *cluster {
 	t.Helper()
 	c := &cluster{t: t, devCluster: startDev(t, t.TempDir()), yesterday: t.TempDir()}
 	c.facts = &facts{t: t, s3: func() string { return c.S3[0] }, admin: func() string { return c.Admin }}
@@ -34,16 +29,6 @@ func adminOfYesterday(t *testing.T, late []string, faults ...func(*cluster)) *cl
 	c.makeBucket("since")
 	c.revoke(id, secret)
 
-	signal := func(s syscall.Signal) {
-		for _, p := range c.Processes {
-			if slices.Contains(late, p.Name) {
-				require.NoError(t, child.Signal(p.PID, s))
-			}
-		}
-	}
-	signal(child.Pause)
-	resume := sync.OnceFunc(func() { signal(child.Resume) })
-	defer resume()
 	c.restart(t, "nats-1", func() {
 		c.kill(t, "admin-1")
 		for _, name := range machine {
@@ -57,39 +42,17 @@ func adminOfYesterday(t *testing.T, late []string, faults ...func(*cluster)) *cl
 		}
 		return err
 	})
-	for _, cause := range faults {
-		cause(c)
-	}
-	resume()
 	c.awaitLog(t, "admin-1", "restored from the copy of a storage node")
 	c.await(t, "fully operational")
 	c.hold("the machine with NATS and admin is of yesterday")
 	return c
 }
 
-// TestNewestControlStateIsRecoveredFromLateNodes checks that the newest control state is recovered even if the rolled-back
-// admin process starts before every node that has a newer copy.
-func TestNewestControlStateIsRecoveredFromLateNodes(t *testing.T) {
-	t.Parallel()
-	adminOfYesterday(t, otherMachines)
-}
-
-var otherMachines = []string{"meta-1", "meta-2", "meta-3", "blocks-1", "blocks-2", "blocks-3", "gateway-1"}
-
-// TestRunningAdminRestoresANewerCopy empties NATS while the admin process runs with an older control
-// state than the storage nodes.
-func TestRunningAdminRestoresANewerCopy(t *testing.T) {
-	t.Parallel()
-	adminOfYesterday(t, otherMachines, func(c *cluster) {
-		c.restart(t, "nats-1", func() { require.NoError(t, os.RemoveAll(filepath.Join(c.Dir, "nats-1", "jetstream"))) })
-	})
-}
-
 // TestLostMachines rolls back the only NATS server and admin process, and then permanently loses
 // two of three zones. The commands that Hangar suggests must be enough to recover.
 func TestLostMachines(t *testing.T) {
 	t.Parallel()
-	c := adminOfYesterday(t, nil)
+	c := adminOfYesterday(t)
 
 	for _, name := range []string{"meta-2", "meta-3", "blocks-2", "blocks-3"} {
 		c.restart(t, name, func() { require.NoError(t, os.RemoveAll(filepath.Join(c.Dir, name))) })

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/tests/consistency/plan"
 	"hangar.example/hangar.git/tests/harness/fleet"
 )
@@ -171,50 +170,4 @@ func (n *Nemesis) Wipe(ctx context.Context, service, name string) error {
 		return err
 	}
 	return n.apply(ctx, fleet.Role{ID: old, Remove: true}, fleet.Role{ID: id, Zone: zone, Capacity: fleet.Capacity})
-}
-
-// deafness is longer than any process believes in a silent NATS server.
-const deafness = 18 * time.Second
-
-// LeaveBehind cuts a gateway off, replaces most metadata nodes while it hears
-// nothing, and lets it back: for a moment it acts by a layout whose majority
-// holds none of what was written meanwhile. The replaced nodes go on running,
-// as those do that nobody has switched off yet.
-func (n *Nemesis) LeaveBehind(ctx context.Context, gateway string) error {
-	ctx, cancel := context.WithTimeout(ctx, transition)
-	defer cancel()
-	old := n.Named(fleet.Meta)
-	if len(old) != fullService {
-		return fmt.Errorf("this needs %d metadata nodes, there are %d", fullService, len(old))
-	}
-	var roles []fleet.Role
-	for _, name := range old[1:] {
-		id, err := n.id(name)
-		if err != nil {
-			return err
-		}
-		zone := n.zone(name)
-		next, err := n.join(ctx, fleet.Meta, zone)
-		if err != nil {
-			return err
-		}
-		roles = append(roles, fleet.Role{ID: id, Remove: true}, fleet.Role{ID: next, Zone: zone, Capacity: fleet.Capacity})
-	}
-	net := n.Cluster.Network()
-	for _, m := range n.Cluster.Members() {
-		if m.Name != gateway {
-			net.Cut(m.Name, gateway)
-		}
-	}
-	defer net.Heal()
-	if err := n.apply(ctx, roles...); err != nil {
-		return err
-	}
-	// Long enough that the gateway gives its connection up, and follows the
-	// control state from a new one: on the old one it would hear of the change
-	// before anything else.
-	_ = patience.Sleep(ctx, deafness) // the next step looks at the context
-	net.Heal()
-	_ = patience.Sleep(ctx, 6*time.Second) // for what it does before it knows
-	return nil
 }

@@ -54,15 +54,6 @@ type Layout struct {
 // Changing reports whether data is still on its way to where the layout wants it.
 func (l Layout) Changing() bool { return len(l.Change) > 0 && string(l.Change) != "null" }
 
-// Skipped are the nodes that the change under way goes on without.
-func (l Layout) Skipped() []string {
-	var change struct{ SkippedNodes []string }
-	if l.Changing() && json.Unmarshal(l.Change, &change) != nil {
-		return nil
-	}
-	return change.SkippedNodes
-}
-
 // callTimeout bounds one call: an admin process may hang or be away.
 const callTimeout = 10 * time.Second
 
@@ -129,12 +120,6 @@ func (a Layouts) Apply(ctx context.Context, roles []Role) error {
 	}, require.Every(200*time.Millisecond))
 }
 
-// Split stages that there are to be 4,096 partitions.
-func (a Layouts) Split(ctx context.Context) error {
-	in := map[string]any{"parameters": map[string]any{"partitions": 4096}}
-	return a.call(ctx, http.MethodPost, "UpdateClusterLayout", in, nil)
-}
-
 // Copies stages another number of copies of everything.
 func (a Layouts) Copies(ctx context.Context, copies int) error {
 	in := map[string]any{"parameters": map[string]any{"copies": copies}}
@@ -152,15 +137,6 @@ func (a Layouts) Abort(ctx context.Context) error {
 		return nil // it has ended since Get
 	}
 	return err
-}
-
-// Skip declares the nodes dead that are down, for the change under way.
-func (a Layouts) Skip(ctx context.Context) error {
-	l, err := a.Get(ctx)
-	if err != nil {
-		return err
-	}
-	return a.call(ctx, http.MethodPost, "ClusterLayoutSkipDeadNodes", map[string]any{"version": l.Version}, nil)
 }
 
 // AwaitStable returns once no change is under way, or what is missing when ctx
