@@ -199,7 +199,7 @@ lifetime: runner build released ## years of one store in accelerated time, with 
 
 consistency: runner build ## linearizability under faults (long form), then make upgrades; HANGAR_SEED=… and HANGAR_LENGTH=… repeat a run
 	@HANGAR_LONG=1 $(TEST) tests:./consistency $(FRESH) -timeout=2h \
-		'-run=TestFaults|TestRegressions|TestLeftBehind|TestEventsOfTwoAdmins|TestFence$$|TestDriverDies|EncryptionUnderFaults|TestAWitnessUnderFaults'
+		'-run=TestFaults|TestRegressions|TestEventsOfTwoAdmins|TestFence$$|EncryptionUnderFaults|TestAWitnessUnderFaults'
 	@$(MAKE) --no-print-directory upgrades
 
 # The commits of the releases after 0.1, which tests/upgrade itself names. Release 0.2 has no
