@@ -154,9 +154,9 @@ func changing(l m, service string) m {
 	return nil
 }
 
-func TestChangeIsCarriedOut(t *testing.T) {
-	t.Parallel()
-	s := start(t)
+func TestChangeIsCarriedOut(t *testing.T) { onFakeClock(t, testChangeIsCarriedOut) }
+
+func testChangeIsCarriedOut(t *testing.T, s *site) {
 	meta, blocks := fleetOf(s)
 	for _, n := range append(meta, blocks...) {
 		n.set(func(n *store) { n.open = true })
@@ -196,9 +196,9 @@ func TestChangeIsCarriedOut(t *testing.T) {
 
 // TestMorePartitions: they are ordered, or come by themselves with many nodes, and a change
 // waits until metadata nodes have counted by them.
-func TestMorePartitions(t *testing.T) {
-	t.Parallel()
-	s := start(t)
+func TestMorePartitions(t *testing.T) { onFakeClock(t, testMorePartitions) }
+
+func testMorePartitions(t *testing.T, s *site) {
 	meta, blocks := fleetOf(s)
 	for _, n := range blocks {
 		n.set(func(n *store) { n.open = true })
@@ -257,9 +257,9 @@ func TestMorePartitions(t *testing.T) {
 	s.want(400, "POST", "/v2/UpdateClusterLayout", m{"parameters": m{"partitions": 256}})
 }
 
-func TestAChangeWaitsAndSaysForWhom(t *testing.T) {
-	t.Parallel()
-	s := start(t)
+func TestAChangeWaitsAndSaysForWhom(t *testing.T) { onFakeClock(t, testAChangeWaitsAndSaysForWhom) }
+
+func testAChangeWaitsAndSaysForWhom(t *testing.T, s *site) {
 	meta, blocks := fleetOf(s)
 	for _, n := range meta {
 		n.set(func(n *store) { n.open = true })
@@ -304,9 +304,9 @@ func TestAChangeWaitsAndSaysForWhom(t *testing.T) {
 
 // TestAnotherProcessGoesOn ends the admin process that drives, and another one
 // brings the change to its end.
-func TestAnotherProcessGoesOn(t *testing.T) {
-	t.Parallel()
-	s := start(t)
+func TestAnotherProcessGoesOn(t *testing.T) { onFakeClock(t, testAnotherProcessGoesOn) }
+
+func testAnotherProcessGoesOn(_ *testing.T, s *site) {
 	meta, blocks := fleetOf(s)
 	other := s.another()
 	s.change(2, add(meta[3]), add(blocks[3]))
@@ -322,9 +322,9 @@ func TestAnotherProcessGoesOn(t *testing.T) {
 }
 
 // TestSkippingTheDead lets a change end without a node that never came.
-func TestSkippingTheDead(t *testing.T) {
-	t.Parallel()
-	s := start(t)
+func TestSkippingTheDead(t *testing.T) { onFakeClock(t, testSkippingTheDead) }
+
+func testSkippingTheDead(t *testing.T, s *site) {
 	meta, blocks := fleetOf(s)
 	for _, n := range append(meta, blocks...) {
 		n.set(func(n *store) { n.open = true })
@@ -348,9 +348,9 @@ func TestSkippingTheDead(t *testing.T) {
 	s.until("at rest", atRest)
 }
 
-func TestSkippingANodeThatHasJustDied(t *testing.T) {
-	t.Parallel()
-	s := start(t)
+func TestSkippingANodeThatHasJustDied(t *testing.T) { onFakeClock(t, testSkippingANodeThatHasJustDied) }
+
+func testSkippingANodeThatHasJustDied(t *testing.T, s *site) {
 	_, blocks := fleetOf(s)
 	s.change(2, add(blocks[3]), remove(blocks[0]))
 	s.want(200, "GET", "/v2/GetClusterHealth", nil) // puts the node into the cached view
@@ -374,9 +374,9 @@ func TestConsistencyIsSetAtOnce(t *testing.T) {
 }
 
 // TestOtherCopies: their number is staged, looked at and applied as any change is.
-func TestOtherCopies(t *testing.T) {
-	t.Parallel()
-	s := start(t)
+func TestOtherCopies(t *testing.T) { onFakeClock(t, testOtherCopies) }
+
+func testOtherCopies(t *testing.T, s *site) {
 	meta, blocks := fleetOf(s)
 	for _, n := range append(meta, blocks...) {
 		n.set(func(n *store) { n.open = true })

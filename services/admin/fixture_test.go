@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/admin/internal/alerts"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -48,6 +49,9 @@ type site struct {
 	replica *replica
 	// machines are those of the cluster.
 	machines fellows
+	// The zero values use the real network.
+	host   host.Host
+	client http.Client
 }
 
 // fellows are machines that a test makes up.
@@ -96,17 +100,31 @@ func (r *replica) await(m *control.Mirror) func(context.Context, uint64) error {
 
 func start(t *testing.T) *site {
 	t.Helper()
+	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(hook.Close)
+	s := &site{t: t}
+	s.serve(admin.Config{EventTargets: "orders=" + hook.URL, Alerts: alerts.Config{URL: hook.URL, Delay: time.Hour}})
+	return s
+}
+
+// serve starts NATS and the admin service.
+func (s *site) serve(cfg admin.Config) {
+	t := s.t
+	t.Helper()
 	srv, err := natsd.Start(natsd.Options{Dir: t.TempDir(), Logger: quiet})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(srv.Shutdown)
-	s := &site{t: t, srv: srv, rows: metatest.NewRows(), token: token}
+	s.srv = srv
+	s.rows = metatest.NewRows()
+	s.token = token
 	conn, mirror := s.join("admin", nil)
-	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	t.Cleanup(hook.Close)
-	s.svc, err = admin.New(s.ctx(), admin.Config{Addr: "127.0.0.1:0", Token: token, MetricsToken: "metrics-token", EventTargets: "orders=" + hook.URL, Alerts: alerts.Config{URL: hook.URL, Delay: time.Hour}},
-		admin.Deps{Conn: conn, Mirror: mirror, Rows: s.rows, Blocks: blocktest.NewStore(), Log: quiet, Machines: &s.machines})
+	cfg.Addr = "127.0.0.1:0"
+	cfg.Token = token
+	cfg.MetricsToken = "metrics-token"
+	s.svc, err = admin.New(s.ctx(), cfg,
+		admin.Deps{Host: s.host, Conn: conn, Mirror: mirror, Rows: s.rows, Blocks: blocktest.NewStore(), Log: quiet, Machines: &s.machines})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +139,6 @@ func start(t *testing.T) *site {
 		t.Fatal("not ready")
 	}
 	s.url = "http://" + s.svc.Addr().String()
-	return s
 }
 
 func (s *site) ctx() context.Context {
@@ -149,7 +166,7 @@ func (s *site) run(part func(context.Context) error) (stop func()) {
 func (s *site) another() (url string) {
 	s.t.Helper()
 	conn, mirror := s.join("admin", nil)
-	svc, err := admin.New(s.ctx(), admin.Config{Addr: "127.0.0.1:0", Token: token}, admin.Deps{Conn: conn, Mirror: mirror, Rows: s.rows, Log: quiet})
+	svc, err := admin.New(s.ctx(), admin.Config{Addr: "127.0.0.1:0", Token: token}, admin.Deps{Host: s.host, Conn: conn, Mirror: mirror, Rows: s.rows, Log: quiet})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -270,7 +287,7 @@ func (s *site) send(method, path, body string) answer {
 	if s.agent != "" {
 		req.Header.Set("User-Agent", s.agent)
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := s.client.Do(req)
 	if err != nil {
 		s.t.Fatal(err)
 	}

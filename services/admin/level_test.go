@@ -17,9 +17,9 @@ import (
 // TestFeatureLevel checks that the feature level of a cluster created by an earlier version of
 // Hangar rises when the last process is upgraded. Until the level rises, the status lists the
 // outdated processes.
-func TestFeatureLevel(t *testing.T) {
-	t.Parallel()
-	s := start(t)
+func TestFeatureLevel(t *testing.T) { onFakeClock(t, testFeatureLevel) }
+
+func testFeatureLevel(t *testing.T, s *site) {
 	s.boot()
 	s.setBack()
 	for _, r := range s.mirrors[0].View().Layout.Roles {
@@ -57,9 +57,9 @@ func TestFeatureLevel(t *testing.T) {
 }
 
 // TestFeatureLevelIsHeld checks that the limit of one process holds the whole cluster back.
-func TestFeatureLevelIsHeld(t *testing.T) {
-	t.Parallel()
-	s := start(t)
+func TestFeatureLevelIsHeld(t *testing.T) { onFakeClock(t, testFeatureLevelIsHeld) }
+
+func testFeatureLevelIsHeld(t *testing.T, s *site) {
 	s.boot()
 	s.setBack()
 	held := process.Describe("admin", "v1", "a", object.NewNodeID())

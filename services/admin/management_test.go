@@ -22,7 +22,13 @@ type managedSite struct {
 
 func managed(t *testing.T) managedSite {
 	t.Helper()
-	s := start(t)
+	return start(t).withOwner()
+}
+
+// withOwner creates the cluster, with a root user and two buckets.
+func (s *site) withOwner() managedSite {
+	t := s.t
+	t.Helper()
 	s.boot()
 	gateway, _ := s.connect(object.NewNodeID())
 	if _, err := s.svc.Own(s.ctx(), admin.Owner{ID: "root", Secret: "password", Buckets: []string{"photos", "music"}}); err != nil {

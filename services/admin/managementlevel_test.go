@@ -12,8 +12,11 @@ import (
 // stored in a form that the older process can read. After the upgrade, the users' policies have
 // MinIO's semantics.
 func TestAttachedPoliciesDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	s := managed(t)
+	onFakeClock(t, testAttachedPoliciesDuringAnUpgrade)
+}
+
+func testAttachedPoliciesDuringAnUpgrade(t *testing.T, plain *site) {
+	s := plain.withOwner()
 	s.setBack()
 	old := object.NewNodeID()
 	leave := s.announce("gateway", old, feature.MinIO-1)

@@ -77,7 +77,8 @@ func AnswersAfterPauses(t *testing.T, begin func() (serve func(context.Context, 
 func OverPipes(t *testing.T, serve func(context.Context, net.Listener) error, do func(dial func() net.Conn, stop func())) {
 	t.Helper()
 	ctx, end := context.WithCancel(t.Context())
-	ln, served := &pipes{accepts: make(chan net.Conn), closed: make(chan struct{})}, make(chan error, 1)
+	ln := newPipes(1)
+	served := make(chan error, 1)
 	go func() { served <- serve(ctx, ln) }()
 	do(func() net.Conn {
 		client, server := net.Pipe()
@@ -139,6 +140,11 @@ func status(answers *bufio.Reader, sent string) (int, error) {
 type pipes struct {
 	accepts chan net.Conn
 	closed  chan struct{}
+	port    int
+}
+
+func newPipes(port int) *pipes {
+	return &pipes{accepts: make(chan net.Conn), closed: make(chan struct{}), port: port}
 }
 
 func (p *pipes) Accept() (net.Conn, error) {
@@ -162,4 +168,4 @@ func (p *pipes) Close() error {
 }
 
 // Addr implements net.Listener.
-func (p *pipes) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
+func (p *pipes) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: p.port} }
