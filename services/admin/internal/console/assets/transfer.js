@@ -78,7 +78,7 @@ export class Transfer {
 
   /**
    * @param {Job<T>} job
-   * @param {(error: unknown) => Promise<void>} checkFatal throws if an item's error should end the run
+   * @param {(error: unknown) => Promise<void>} checkFatal throws the cause of an error that should end the run
    */
   constructor(job, checkFatal) {
     this.job = job;
@@ -127,7 +127,12 @@ export class Transfer {
 
   async #list() {
     if (!this.#pending) {
-      this.#pending = new Set(await this.job.list(this.#stop.signal, (status) => (this.status = status)));
+      try {
+        this.#pending = new Set(await this.job.list(this.#stop.signal, (status) => (this.status = status)));
+      } catch (error) {
+        await this.checkFatal(error);
+        throw error;
+      }
       this.result.total = this.#pending.size;
     }
     return this.#pending;

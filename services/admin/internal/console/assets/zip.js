@@ -31,7 +31,8 @@ export function downloadZip({ bucket, prefix }, selection) {
   const members = [];
   let renamed = 0;
 
-  return startTransfer({
+  /** @type {import("./transfer.js").Job<import("./listing.js").Entry & { index: number, name: string }>} */
+  const job = {
     title: `Download ${describe(selection)} as ZIP`,
     verb: "packed",
     async list(signal, show) {
@@ -48,7 +49,6 @@ export function downloadZip({ bucket, prefix }, selection) {
       renamed = files.filter((file, i) => file.key !== prefix + names[i]).length;
       return files.map((file, index) => ({ ...file, index, name: names[index] }));
     },
-    /** @param {import("./listing.js").Entry & { index: number, name: string }} file */
     async process({ key, index, name, modified }, signal) {
       const response = await s3({ method: "GET", bucket, key }, { signal });
       const content = new Uint8Array(await response.arrayBuffer());
@@ -59,5 +59,6 @@ export function downloadZip({ bucket, prefix }, selection) {
       save(archiveOf(members), bucket + ".zip");
       return renamed > 0 ? `${plural(renamed, "file")} with an unsafe path got another name in the archive.` : "";
     },
-  });
+  };
+  return startTransfer(job);
 }

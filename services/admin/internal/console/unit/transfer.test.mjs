@@ -41,6 +41,12 @@ test("a retry gets past a long series of failures", async () => {
   assert.equal(transfer.result.done, 5);
 });
 
+test("a session that ended before the listing is named as the cause", async () => {
+  const transfer = transferOf(1, { list: async () => assert.fail("denied") }, async () => assert.fail("session ended"));
+  await transfer.run();
+  assert.equal(transfer.result.remark, "session ended");
+});
+
 test("a canceled item is no failure, and runs again", async () => {
   let canceled = false;
   const transfer = transferOf(10, {
