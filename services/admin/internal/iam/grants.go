@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // ProviderGroups returns the records of the named groups, if they give access.
@@ -55,6 +56,30 @@ func (m *Manager) SetGrant(ctx context.Context, group string, grant catalog.Gran
 		}
 		return nil
 	})
+}
+
+// MoveGrants transfers the grants for a bucket to its successor. A group that already has a grant for the
+// successor keeps that one.
+func (m *Manager) MoveGrants(ctx context.Context, from, to object.BucketID) error {
+	for name, g := range m.View().Groups() {
+		if grantIndex(g, from) < 0 {
+			continue
+		}
+		err := m.UpdateGroup(ctx, name, false, func(g *catalog.Group) error {
+			if i := grantIndex(g, from); i >= 0 && grantIndex(g, to) < 0 {
+				g.Grants[i].Bucket = to
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func grantIndex(g *catalog.Group, bucket object.BucketID) int {
+	return slices.IndexFunc(g.Grants, func(grant catalog.Grant) bool { return grant.Bucket == bucket })
 }
 
 // Grants lists the grants of all groups, ordered by group and bucket.

@@ -53,7 +53,8 @@ func (o *Ops) reclaimNames(ctx context.Context, in adminapi.ControlRecords) (rep
 }
 
 // removePlaceholder deletes a bucket if it is empty, and was created by an apply file or by
-// HANGAR_DEFAULT_BUCKET. The local aliases and folders that a file gave to keys move to the successor.
+// HANGAR_DEFAULT_BUCKET. The local aliases and folders that a file gave to keys move to the successor,
+// and so do the grants of groups.
 func (o *Ops) removePlaceholder(ctx context.Context, b *catalog.Bucket, name string, successor object.BucketID) (removed bool, err error) {
 	if isDefault, err := o.Store.IsDefaultBucket(ctx, name); err != nil || !isDefault && b.Applied["bucket"] == "" {
 		return false, err
@@ -88,5 +89,5 @@ func (o *Ops) removePlaceholder(ctx context.Context, b *catalog.Bucket, name str
 			return true, err
 		}
 	}
-	return true, nil
+	return true, o.IAM.MoveGrants(ctx, b.ID, successor)
 }
