@@ -29,12 +29,21 @@ func NamesInUse(p *catalog.Person) []string {
 }
 
 // NameOwners returns the key ids of the owners of a name. A name without a record, as before
-// feature.Choices, belongs to the people who use it.
+// feature.Choices, belongs to the people who use it, or else to the person with that subject, because
+// policies also name folders by ${jwt:sub}.
 func NameOwners(v *control.View, name string) []string {
 	if n := v.PersonName(name); n != nil {
 		return n.Owners
 	}
-	return usersByName(v)[strings.ToLower(name)]
+	if users := usersByName(v)[strings.ToLower(name)]; len(users) > 0 {
+		return users
+	}
+	for _, k := range v.People() {
+		if strings.EqualFold(k.Person().Subject, name) {
+			return []string{k.ID}
+		}
+	}
+	return nil
 }
 
 // usersByName maps each name in use, in lower case, to the key ids of its users.
@@ -61,6 +70,11 @@ func DistinctName(name, id string) string { return fmt.Sprintf("%s (%s)", name, 
 // ReserveNames gives a person each name that has no owner, and returns a view with the
 // outcome. Of concurrent sign-ins with one name, the first write wins. v must be fresh.
 func (m *Manager) ReserveNames(ctx context.Context, v *control.View, id string, names []string) (*control.View, error) {
+	// A restored backup may have people whose names have no record, and would be free after a rename.
+	if err := m.recordExistingNames(ctx, v); err != nil {
+		return nil, err
+	}
+
 	free := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return len(NameOwners(v, name)) > 0 })
 	if len(free) == 0 || v.Cluster.Level < feature.Choices {
 		return v, nil
@@ -121,7 +135,7 @@ func (m *Manager) ReassignName(ctx context.Context, name, id string) error {
 	}
 
 	users := usersByName(v)[strings.ToLower(name)]
-	if v.PersonName(name) == nil && len(users) == 0 {
+	if v.PersonName(name) == nil && len(NameOwners(v, name)) == 0 {
 		return fault.New(fault.Invalid, "nobody has signed in with the name %.200q", name)
 	}
 	owners := []string{}
