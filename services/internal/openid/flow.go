@@ -66,18 +66,19 @@ func (f *Flow) Start(ctx context.Context, a Attempt) (string, error) {
 	return f.client(&keys.discovery, a).AuthCodeURL(a.State, options...), nil
 }
 
-// SignOutURL returns the provider's sign-out page, or "" if none is known. It does not contact the
-// provider, which may be down.
-func (f *Flow) SignOutURL() string {
-	keys := f.Provider.cached.Load()
-	if keys == nil || !isWebURL(keys.SignOutURL) {
-		return ""
+// SignOutURL returns the provider's sign-out page, or "" if it has none. The URL has no return address,
+// because a provider refuses the whole request if that address is not registered.
+func (f *Flow) SignOutURL(ctx context.Context) (string, error) {
+	keys, err := f.Provider.keySet(ctx, minKeySetAge)
+	if err != nil || !isWebURL(keys.SignOutURL) {
+		return "", err
 	}
+
 	separator := "?"
 	if strings.Contains(keys.SignOutURL, "?") {
 		separator = "&"
 	}
-	return keys.SignOutURL + separator + "client_id=" + url.QueryEscape(f.Provider.ClientID)
+	return keys.SignOutURL + separator + "client_id=" + url.QueryEscape(f.Provider.ClientID), nil
 }
 
 // Finish checks the query parameters of the provider's callback, and redeems its code.

@@ -20,7 +20,10 @@ func SignInFailure(message string) string {
 <div class="card">
 <h2>You are not signed in</h2>
 <p class="wrap" role="alert">%s</p>
-<a class="button first" href="console/">Try again, or use another account</a>
+<div class="row">
+<a class="button first" href="console/">Try again</a>
+<a class="button" href="console/provider-logout">Sign out to use another account</a>
+</div>
 </div>
 </main>
 </html>

@@ -101,6 +101,7 @@ func (s *Server) console() {
 	s.app.Get(consolePath+"enter", s.redeemTicket)
 	s.app.Post(consolePath+"login", s.login)
 	s.app.Post(consolePath+"logout", s.logout)
+	s.app.Get(consolePath+"provider-logout", s.logoutAtProvider)
 	s.app.Get(consolePath+"sso", s.describeProvider)
 	s.app.Post(consolePath+"sso", s.startSSO)
 	s.app.Get(openid.CallbackPath, s.finishSSO)
@@ -431,6 +432,10 @@ type identity struct {
 // foldersOf returns the prefixes that an access key may use in the buckets that it cannot read in
 // full.
 func foldersOf(v *control.View, k *catalog.Key) map[string][]string {
+	if parent := v.Key(k.Parent); parent != nil && k.Holder() != nil { // a person's own key has the folders of its role
+		k = parent
+	}
+
 	parts := v.Parts(k)
 	folders := map[string][]string{}
 	if len(parts) == 0 {

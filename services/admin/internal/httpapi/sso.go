@@ -29,17 +29,13 @@ const (
 var errNoProvider = invalid("This admin process has no identity provider: set HANGAR_OIDC_ISSUER and HANGAR_OIDC_CLIENT_ID on all of them.")
 
 // describeProvider tells the sign-in page the name of the provider, which is empty if there is none.
-// After a sign-out or a refusal, it adds the provider's own sign-out page.
 func (s *Server) describeProvider(c *fiber.Ctx) error {
-	out := fiber.Map{"name": ""}
+	name := ""
 	if s.sso != nil {
-		out["name"] = s.sso.Name()
-		if _, found := lastSignOut(c); found {
-			out["signOutUrl"] = s.sso.SignOutURL()
-		}
+		name = s.sso.Name()
 	}
 	c.Set(fiber.HeaderCacheControl, "no-store")
-	return c.JSON(out)
+	return c.JSON(fiber.Map{"name": name})
 }
 
 // startSSO returns the URL of the provider's sign-in page. The attempt is stored only in a signed
@@ -98,7 +94,7 @@ func (s *Server) attemptOf(c *fiber.Ctx, pending console.Session) openid.Attempt
 	key := s.sessionKey()
 	a := openid.Attempt{State: state, Nonce: pending.Derive(key, "nonce"), Verifier: pending.Derive(key, "verifier"), RedirectURL: redirectURL}
 	a.NeedsGroups = s.ops.View().HasProviderGroups()
-	a.SignedOut, a.Reauthenticate = lastSignOut(c)
+	a.SignedOut, a.Reauthenticate = s.lastSignOut(c)
 	return a
 }
 
@@ -130,7 +126,7 @@ func (s *Server) finishSSO(c *fiber.Ctx) error {
 		return c.Redirect("."+consolePath, http.StatusSeeOther)
 	}
 
-	if _, found := lastSignOut(c); !found { // the provider would present the refused account again
+	if _, found := s.lastSignOut(c); !found { // the provider would present the refused account again
 		s.askForAccount(c, 0)
 	}
 

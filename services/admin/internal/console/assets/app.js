@@ -78,6 +78,15 @@ function frame() {
   show();
 }
 
+// A sign-out also clears the other tabs, which may show files or a secret key.
+const signOuts = new BroadcastChannel('hangar-sign-out ' + location.pathname);
+signOuts.onmessage = showSignedOut;
+
+function showSignedOut() {
+  history.replaceState(null, '', './');
+  return signIn();
+}
+
 async function signOut() {
   try {
     await own('logout', {});
@@ -85,14 +94,16 @@ async function signOut() {
     note('Signing out failed. Try again. ' + e.message, true);
     return;
   }
-  location.hash = '';
-  signIn();
+  signOuts.postMessage(null);
+  await showSignedOut(); // first, because the Back button restores the page as it was left
+  if (me.person) location.assign('./provider-logout');
 }
 
 async function signIn() {
   window.onhashchange = null;
   leave?.();
   leave = undefined;
+  for (const d of document.querySelectorAll('dialog')) d.dispatchEvent(new Event('cancel')); // a transfer may wait for an answer
   const provider = await providerCard().catch(() => false); // the other ways to sign in must still work
   const token = el('input', { type: 'password', autocomplete: 'current-password', name: 'token', required: true });
   const id = el('input', { autocomplete: 'username', name: 'id', spellcheck: 'false', autocapitalize: 'off', required: true });

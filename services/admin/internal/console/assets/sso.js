@@ -8,7 +8,7 @@ const returnKey = 'hangar-return';
 
 // providerCard returns the card with the sign-in button, or false if there is no provider.
 export async function providerCard() {
-  const { name, signOutUrl } = await own('sso');
+  const { name } = await own('sso');
   const failure = el('p', { class: 'bad wrap', role: 'alert' });
   const redirectUrl = new URL('../oauth_callback', location.href).href;
 
@@ -25,7 +25,6 @@ export async function providerCard() {
 
   return Boolean(name) && el('section', { class: 'card', 'aria-label': 'Single sign-on' }, failure,
     el('button', { class: 'first wrap', onclick: start }, 'Sign in with ', name),
-    Boolean(signOutUrl) && el('p', { class: 'setup small wrap' }, 'On a shared computer, also ', el('a', { href: signOutUrl }, 'sign out at ', name), '.'),
     el('details', { class: 'setup dim small' }, el('summary', {}, 'Does the provider refuse the sign-in?'),
       el('p', { class: 'wrap' }, 'It must have a client with the id in HANGAR_OIDC_CLIENT_ID, and allow the redirect URI ', el('b', {}, redirectUrl))));
 }
