@@ -133,6 +133,14 @@ func TestPeopleGrants(t *testing.T) {
 	}
 }
 
+func TestPeopleOwnKeyFindsTheFolder(t *testing.T) {
+	f := startFamily(t)
+	v := f.member("ann", nil)
+	key := v.own("key", `{"name":"phone","seconds":3600}`)
+	v.expect(http.StatusNoContent, "", f.address+"/console/login", string(require.Value(json.Marshal(key))(t)))
+	v.expect(http.StatusOK, `"folders":{"homes":["ann/"]}`, f.address+"/console/me", "")
+}
+
 func TestPeopleKeepTheirNames(t *testing.T) {
 	f := startFamily(t)
 	asCarl := claims{"preferred_username": "carl", "email": "Carl@example.org"}
@@ -200,6 +208,17 @@ func TestPeopleOfRelease12KeepTheirNames(t *testing.T) {
 	records := require.Value(f.mirror.Portable())(t)
 	if !slices.ContainsFunc(records, func(r control.Record) bool { return strings.HasPrefix(r.Key, "people.name.") }) {
 		t.Error("a backup lacks the record of the name")
+	}
+}
+
+func TestPeopleKeepUnrecordedFolders(t *testing.T) {
+	f := startFamily(t)
+	f.storeOldPerson(f.id("id-of-carl"), "carl")
+	f.member("id-of-carl", claims{"preferred_username": "charles"})
+
+	for _, name := range []string{"carl", "id-of-carl"} {
+		f.member("bob", claims{"preferred_username": name})
+		f.wantAccess(false, f.id("bob"), "read", name+"/x")
 	}
 }
 
@@ -282,6 +301,12 @@ func TestPeopleSignOut(t *testing.T) {
 	callback := v.callback(claims{"sub": "ann", "groups": "family", "auth_time": time.Now().Add(-time.Hour).Unix()}, nil)
 	v.cookies[marker] = signedOut
 	v.expect(http.StatusForbidden, "Sign out at the provider", callback, "")
+
+	// The server's clock was ahead at the sign-out.
+	signedOut.Value = strconv.FormatInt(time.Now().AddDate(10, 0, 0).Unix(), 10)
+	callback = v.callback(claims{"sub": "ann", "groups": "family", "auth_time": time.Now().Unix()}, nil)
+	v.cookies[marker] = signedOut
+	v.expect(http.StatusSeeOther, "", callback, "")
 
 	v.expect(http.StatusForbidden, "use another account", v.callback(nil, nil), "")
 	v.expect(http.StatusOK, "prompt=login", f.address+"/console/sso", begin)

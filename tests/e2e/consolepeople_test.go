@@ -105,9 +105,8 @@ func TestConsolePeople(t *testing.T) {
 	b.Press("Revoke")
 	b.Shows("No share links")
 	s.expectDownload(http.StatusBadRequest, link)
-	b.Press("Sign out")
-	b.Shows("sign out at 127.0.0.1")
-	b.CheckPage("people-signed-out")
+	b.Leave(`(await find('button', 'Sign out')).click();`, "body")
+	b.Shows("signed out successfully") // the provider's page
 	s.expectUpload("", ann+"/x", laptop)
 
 	// An administrator with the same name disables the first account, and reassigns the name.
@@ -154,4 +153,24 @@ func TestApplyGrantsToGroups(t *testing.T) {
 	apply("guests: read", "groups: guests: read parents: read")
 	hangarOn(t, s, 0, "people", "revoke", "parents", "homes")
 	apply("", "homes: {}")
+}
+
+// After a loss, the operator applies the file to a new store, and then restores the backup.
+func TestRestoreKeepsGrantsToGroups(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "store.yaml")
+	require.NoError(t, os.WriteFile(file, []byte("name: store\nbuckets: {homes: {groups: {family: folder}}}"), 0o600))
+	backup := t.TempDir()
+
+	lost := harness.Start(t)
+	hangarOn(t, lost, 0, "apply", file)
+	hangarOn(t, lost, 0, "people", "lifetime", "30d")
+	hangarOn(t, lost, 0, "backup", backup, "--new")
+
+	s := harness.Start(t)
+	hangarOn(t, s, 0, "apply", file)
+	hangarOn(t, s, 0, "restore", backup)
+	if got, want := hangarOn(t, s, 0, "people", "list"), hangarOn(t, lost, 0, "people", "list"); got != want {
+		t.Errorf("after the restore: got %s, want %s", got, want)
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/consoletest"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -63,7 +64,10 @@ func TestConsoleListsTransfers(t *testing.T) {
 	b.Press("Cancel")
 	b.Shows("0 of 1 packed, 1 remaining. Canceled.")
 
+	// Another tab signs out.
 	session("logout")
+	b.Eval(`new BroadcastChannel('hangar-sign-out /console/').postMessage(null);`)
+	b.Shows("Your files")
 	b.Load(b.server.Admin+"/console/", "[name=token]")
 	b.SignIn(b.server.Admin, harness.AdminToken)
 	b.Shows("3 of 3 uploaded.", "1 of 1 renamed.", "0 of 1 packed")
@@ -105,6 +109,26 @@ func TestConsoleChecksMoves(t *testing.T) {
 	b.Press("Move anyway")
 	b.Shows("2 of 3 moved, 1 failed.")
 	b.expectFiles(map[string]string{"b/a/held": "1", "a/kept.doc": "2", "b/a/public.jpg": "3", "b/c/x": "4"})
+}
+
+func TestConsoleChecksMovesOfKMSAndPublicObjects(t *testing.T) {
+	t.Parallel()
+	s := harness.Start(t, "HANGAR_SEAL_KEY="+newRootKey(t))
+	awaitSealed(t, s.Admin)
+	s.AdminCall("POST", "/v2/ChangeSealKey", anyJSON{"action": "create", "key": "payroll"}, nil)
+	b := fileBrowser{consoletest.Open(t), t, s, "office"}
+	c := harness.SDK(s.S3)
+	require.Value(c.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &b.bucket, ObjectOwnership: types.ObjectOwnershipObjectWriter}))(t)
+	require.Value(c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &b.bucket, Key: new("a/logo"), ACL: types.ObjectCannedACLPublicRead}))(t)
+	require.Value(c.PutObject(t.Context(), &s3.PutObjectInput{
+		Bucket: &b.bucket, Key: new("a/wages"), ServerSideEncryption: types.ServerSideEncryptionAwsKms, SSEKMSKeyId: new("payroll"),
+	}))(t)
+
+	b.SignIn(s.Admin, harness.AdminToken)
+	b.Visit("Buckets")
+	b.Press(b.bucket)
+	b.transfer("Rename", "a/", "Name", "b")
+	b.Shows("a/logo: Public access is not carried over", "a/wages: The KMS key payroll is replaced")
 }
 
 func TestConsoleFoldersPreviewsAndArchives(t *testing.T) {
