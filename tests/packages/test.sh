@@ -91,6 +91,7 @@ say 'Installed'
 install /root/hangar.deb
 cat "$work/said"
 inside systemd-analyze verify --man=no hangar.service || die 'the unit is wrong'
+inside systemctl show -p OOMPolicy hangar.service | grep -q '=continue' || die 'an OOM kill of a disk process would stop the server'
 inside systemd-analyze security --no-pager --threshold=20 hangar.service | tail -1
 inside bash -c 'man=/usr/share/man/man1/hangar.1.gz; [ -s "$man" ] || [ -s "${man%.gz}" ]' || die 'no manual page'
 
