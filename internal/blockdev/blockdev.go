@@ -1,6 +1,7 @@
 // Package blockdev resolves a path to the physical devices that store it: through bind mounts,
-// partitions, LVM, encryption, software RAID and Btrfs. It reads only /proc and /sys, so it also works
-// in an unprivileged container. A virtual disk or a loop device counts as a physical device.
+// partitions, NVMe namespaces, LVM, encryption, software RAID and Btrfs. It reads only /proc and /sys,
+// so it also works in an unprivileged container. A virtual disk or a loop device counts as a physical
+// device.
 package blockdev
 
 import (
@@ -93,12 +94,21 @@ func disks(devices ...string) []string {
 		if lower := list(filepath.Join(dir, "slaves")); len(lower) > 0 {
 			names = append(names, disks(lower...)...)
 		} else {
-			names = append(names, filepath.Base(dir))
+			names = append(names, driveName(filepath.Base(dir)))
 		}
 	}
 
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// driveName maps an NVMe namespace to its drive, as "nvme0n2" to "nvme0". Other disks keep their names.
+func driveName(disk string) string {
+	var drive, namespace int
+	if _, err := fmt.Sscanf(disk, "nvme%dn%d", &drive, &namespace); err != nil {
+		return disk
+	}
+	return fmt.Sprint("nvme", drive)
 }
 
 // read returns the content of a kernel attribute, or "" if there is no such attribute.

@@ -18,11 +18,13 @@ func TestMountsResolveToWholeDisks(t *testing.T) {
 	}
 	for name, content := range map[string]string{
 		"sda/sda1/partition": "1", "sda/sda2/partition": "2", "sdb/size": "8", "sdc/size": "8", "dm-0/dm/name": "vg-data",
+		"nvme0n1/size": "8", "nvme0n2/nvme0n2p1/partition": "1", "nvme10n1/size": "8",
 	} {
 		require.NoError(t, os.WriteFile(create("block/"+name), []byte(content+"\n"), 0o644))
 	}
 	for link, device := range map[string]string{
 		"dev/block/8:1": "sda/sda1", "dev/block/253:0": "dm-0",
+		"dev/block/259:0": "nvme0n1", "dev/block/259:2": "nvme0n2/nvme0n2p1", "dev/block/259:3": "nvme10n1",
 		"block/dm-0/slaves/md0": "md0", "block/md0/slaves/sda2": "sda/sda2", "block/md0/slaves/sdb": "sdb",
 		"fs/btrfs/uuid/devices/dm-0": "dm-0", "fs/btrfs/uuid/devices/sdc": "sdc",
 	} {
@@ -34,6 +36,9 @@ func TestMountsResolveToWholeDisks(t *testing.T) {
 		{"253:0 / /mnt rw - xfs /dev/mapper/vg-data rw", "", "sda sdb"},
 		{"0:40 /a /mnt rw - btrfs /dev/mapper/vg-data rw", "btrfs-0:40", "sda sdb sdc"},
 		{"0:40 /b /mnt rw - btrfs /dev/sdc rw", "btrfs-0:40", "sda sdb sdc"},
+		{"259:0 / /mnt rw - ext4 /dev/nvme0n1 rw", "", "nvme0"},
+		{"259:2 / /mnt rw - ext4 /dev/nvme0n2p1 rw", "", "nvme0"},
+		{"259:3 / /mnt rw - ext4 /dev/nvme10n1 rw", "", "nvme10"},
 		{"0:41 / /mnt rw - zfs tank/photos rw", "zfs-tank", ""},
 		{"0:42 / /mnt rw - nfs4 nas:/export rw", "", ""},
 	} {
