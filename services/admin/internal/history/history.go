@@ -88,7 +88,8 @@ type History struct {
 
 func stepNumber(at time.Time) int64 { return at.Unix() / int64(Step/time.Second) }
 
-func index(step int64) int { return int(step % int64(Steps)) }
+// index returns the slot of a step. On 1970-01-01, the steps of the last day are negative.
+func index(step int64) int { return (int(step%int64(Steps)) + Steps) % Steps }
 
 // Add adds n to a counter.
 func (h *History) Add(p Place, f Figure, n int64, at time.Time) {

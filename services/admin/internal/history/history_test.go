@@ -109,3 +109,14 @@ func TestMerge(t *testing.T) {
 		t.Error("an old record is taken")
 	}
 }
+
+func TestHistoryWorksOnTheFirstDayOf1970(t *testing.T) {
+	var h History
+	boot := time.Unix(30, 0)
+	h.Add(gateway, Requests, 7, boot)
+
+	day := h.Day(boot, func(Place) bool { return true })
+	if got := day.Figures[Requests][Steps-1]; got != 7 {
+		t.Errorf("requests: got %d, want 7", got)
+	}
+}
