@@ -97,6 +97,8 @@ type Status struct {
 	Clock time.Time `json:"clock,omitzero"`
 	// ClockJumped is set while the node has seen an unconfirmed jump of Clock.
 	ClockJumped bool `json:"clockJumped,omitempty"`
+	// ClockJump is the size of that jump. Releases before 1.3 do not report it.
+	ClockJump time.Duration `json:"clockJump,omitempty"`
 	// Directories are those of a node that may have several.
 	Directories []Directory `json:"directories,omitempty"`
 	// Age is how far the node's data has come; 0: it does not say.

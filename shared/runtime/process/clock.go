@@ -11,7 +11,6 @@ import (
 
 	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
-	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process/internal/clockguard"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -95,8 +94,10 @@ func GuardClock(g *lifecycle.Group, t *telemetry.Instance, wall func() time.Time
 	}
 	guard := clockguard.New(clockguard.Options{
 		Wall: wall, Voters: voters, Self: conn.Node(), Log: t.Logger, Jobs: t.Jobs,
-		Poll: func(ctx context.Context, receive func(object.NodeID, time.Time, bool) bool) error {
-			return nodeapi.Poll(ctx, conn.NATS(), asked, func(n nodeapi.Node) bool { return receive(n.ID, n.Clock, n.ClockJumped) })
+		Poll: func(ctx context.Context, receive func(clockguard.Reading) bool) error {
+			return nodeapi.Poll(ctx, conn.NATS(), asked, func(n nodeapi.Node) bool {
+				return receive(clockguard.Reading{Node: n.ID, Clock: n.Clock, Jumped: n.ClockJumped, Jump: n.ClockJump})
+			})
 		},
 	})
 	t.Health.Warn("clock", guard.Warnings)

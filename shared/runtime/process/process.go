@@ -414,7 +414,10 @@ func (id Identity) status() (s nodeapi.Status) {
 	if s.Clock = time.Now(); id.Now != nil {
 		s.Clock = id.Now()
 	}
-	s.ClockJumped = id.Clock != nil && id.Clock.Jumped()
+	if id.Clock != nil {
+		s.ClockJump = id.Clock.Jump()
+	}
+	s.ClockJumped = s.ClockJump != 0
 	if id.DataDir != "" {
 		disk, err := id.measureDisk()
 		if err != nil {

@@ -81,6 +81,8 @@ type Guard struct {
 	// it. A jump of 0 means that the clock is plausible.
 	trusted anchor
 	jump    time.Duration
+	// inherited is set if the jump is that of the voters, so that a restart would not clear it.
+	inherited bool
 	// downtime is the unused part of maxDowntime. It lapses one bootPeriod after steadySince.
 	downtime    time.Duration
 	steadySince time.Time
@@ -254,6 +256,9 @@ func (g *Guard) Settling() time.Duration {
 // Jumped reports whether the wall clock has made a jump that nobody has confirmed.
 func (g *Guard) Jumped() bool { return g.observe().jump != 0 }
 
+// Jump returns the size of the unconfirmed jump, or 0.
+func (g *Guard) Jump() time.Duration { return g.observe().jump }
+
 // CheckNotBehind returns ErrBehind if the clock has lost the date. Now is then too early by the
 // unknown downtime, and the retention dates of clients that share the clock are in the past.
 func (g *Guard) CheckNotBehind() error {
@@ -314,9 +319,11 @@ func (g *Guard) Warnings() []string {
 	}
 
 	resume := "confirm today's date: hangar worker set confirm-date YYYY-MM-DD"
-	if g.stateFile() == "" {
+	g.mu.Lock()
+	if g.file == "" && !g.inherited {
 		resume = "restart this process"
 	}
+	g.mu.Unlock()
 	return []string{fmt.Sprintf("the clock has jumped %s by %d days, so %s. Set the clock; if it is right, %s",
 		direction, o.jump.Abs().Round(day)/day, effect, resume)}
 }

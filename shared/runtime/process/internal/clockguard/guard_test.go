@@ -40,10 +40,10 @@ func withMachines(t *testing.T, n int, test func(*testing.T, []*machine)) {
 				Self: object.NewNodeID(), Log: slog.New(slog.DiscardHandler),
 				Wall:   func() time.Time { return time.Now().Add(m.offset) },
 				Voters: func() *layout.Ring { return ring },
-				Poll: func(_ context.Context, receive func(object.NodeID, time.Time, bool) bool) error {
+				Poll: func(_ context.Context, receive func(Reading) bool) error {
 					m.polled++
 					for _, peer := range all {
-						if peer.Guard != nil && receive(peer.opts.Self, peer.opts.Wall(), peer.Jumped()) {
+						if peer.Guard != nil && receive(Reading{peer.opts.Self, peer.opts.Wall(), peer.Jumped(), peer.Jump()}) {
 							break
 						}
 					}
@@ -226,7 +226,7 @@ func TestVoteThatOverlapsRestoreDoesNotApproveAJump(t *testing.T) {
 		m.Save()
 		m.offset, all[1].offset = decade, decade
 		var once sync.Once
-		opts.Poll = func(ctx context.Context, receive func(object.NodeID, time.Time, bool) bool) error {
+		opts.Poll = func(ctx context.Context, receive func(Reading) bool) error {
 			defer once.Do(func() { m.Restore(m.dir) })
 			return m.opts.Poll(ctx, receive)
 		}
@@ -318,4 +318,24 @@ func TestCorrectionToTheConfirmedTimeNeedsNoVote(t *testing.T) {
 			t.Errorf("data is dated %v, want %v", got, time.Now())
 		}
 	})
+}
+
+func TestGatewayThatBootsWithAWrongClockLearnsOfTheJump(t *testing.T) {
+	for _, offset := range []time.Duration{-5 * decade, -100 * day, decade} {
+		withMachines(t, 1, func(t *testing.T, all []*machine) {
+			node := all[0]
+			node.restart(0, offset)
+			opts := node.opts
+			opts.Self = object.NewNodeID()
+			gateway := &machine{Guard: New(opts), t: t}
+
+			gateway.wantPaused()
+			if got, want := gateway.Now(), node.Now(); !got.Equal(want) {
+				t.Errorf("offset %v: new data is dated %v, want %v", offset, got, want)
+			}
+
+			node.offset = 0
+			gateway.wantTrueTime()
+		})
+	}
 }

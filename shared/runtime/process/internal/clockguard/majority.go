@@ -24,12 +24,22 @@ var errChanged = fault.New(fault.Unavailable, "cannot confirm the time: the cloc
 
 // PollFunc asks the other nodes for their clocks. It passes each answer to receive, one at a time,
 // until receive returns true or a timeout of its own expires.
-type PollFunc func(ctx context.Context, receive func(node object.NodeID, clock time.Time, jumped bool) (done bool)) error
+type PollFunc func(ctx context.Context, receive func(Reading) (done bool)) error
+
+// Reading is the answer of one node to a poll.
+type Reading struct {
+	Node   object.NodeID
+	Clock  time.Time
+	Jumped bool
+	// Jump is the size of the jump, or 0 if the node does not report it.
+	Jump time.Duration
+}
 
 // vote is the clock of one node.
 type vote struct {
 	clock  anchor
 	jumped bool
+	jump   time.Duration
 }
 
 // tally returns the latest time that the clocks of a majority of the voters have reached, and the
@@ -70,9 +80,9 @@ func (g *Guard) poll(ctx context.Context) error {
 	before := g.observe()
 	own := anchorAt(before.wall)
 	votes := map[object.NodeID]vote{}
-	receive := func(node object.NodeID, clock time.Time, jumped bool) bool {
-		if slices.Contains(ring.Nodes, node) && !clock.IsZero() {
-			votes[node] = vote{anchorAt(clock), jumped}
+	receive := func(r Reading) bool {
+		if slices.Contains(ring.Nodes, r.Node) && !r.Clock.IsZero() {
+			votes[r.Node] = vote{anchorAt(r.Clock), r.Jumped, r.Jump}
 		}
 		agreeing := 0
 		for _, v := range votes {
@@ -82,7 +92,7 @@ func (g *Guard) poll(ctx context.Context) error {
 		}
 		return len(votes) == len(ring.Nodes) || agreeing > len(ring.Nodes)/2
 	}
-	if !receive(g.opts.Self, before.wall, before.jump != 0) {
+	if !receive(Reading{g.opts.Self, before.wall, before.jump != 0, before.jump}) {
 		if err := g.opts.Poll(ctx, receive); err != nil {
 			return err
 		}
@@ -97,6 +107,7 @@ func (g *Guard) poll(ctx context.Context) error {
 	}
 	if errors.Is(err, ErrPaused) {
 		g.majority = anchor{}
+		g.inheritJump(own, votes)
 	}
 	if err != nil {
 		return err
@@ -105,10 +116,30 @@ func (g *Guard) poll(ctx context.Context) error {
 	g.majority = anchorAt(t)
 	g.epoch = ring.Epoch
 	g.spread = spread
+	g.inherited = false
 	if g.jump != 0 && t.Sub(own.now()).Abs() <= maxSkew {
 		g.trusted, g.jump = own, 0 // the jump has corrected the clock
 	}
 	return nil
+}
+
+// inheritJump adopts the jump of the voters whose wrong clock this process shares. A process without a
+// state file, such as a gateway or the server of several disks, cannot detect a jump before its start
+// by itself. The caller holds mu.
+func (g *Guard) inheritJump(own anchor, votes map[object.NodeID]vote) {
+	var trusted time.Time
+	for _, v := range votes {
+		if v.jump != 0 && v.clock.now().Sub(own.now()).Abs() <= maxSkew {
+			trusted = later(trusted, v.clock.now().Add(-v.jump))
+		}
+	}
+	if g.file != "" || trusted.IsZero() {
+		return
+	}
+
+	g.trusted = anchorAt(trusted)
+	g.jump = own.now().Sub(trusted)
+	g.inherited = true
 }
 
 // Confirmed returns a time that has passed according to the last vote, or the zero time if there is
