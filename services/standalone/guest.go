@@ -55,7 +55,7 @@ func (c *Config) startGuest(g *lifecycle.Group, notice string) (err error) {
 		return err
 	}
 
-	c.renewLocalCertificate(g, s.t.Jobs, s.t.Logger)
+	c.renewLocalCertificate(g, s.t.Jobs, s.t.Logger, nil)
 	services := s.member.Services()
 	for i, service := range services {
 		if err := s.serve(service, i == len(services)-1); err != nil {

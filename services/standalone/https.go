@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
@@ -88,7 +89,7 @@ func (c *Config) useLocalCA() (notice string, err error) {
 	}
 
 	dir := filepath.Join(c.Dir, localCADir)
-	prints, err := secrets.MakeLocal(dir, c.localNames(), time.Now())
+	prints, err := secrets.MakeLocal(dir, c.localNames(), secrets.Date{Now: time.Now()})
 	if err != nil {
 		return "", err
 	}
@@ -120,18 +121,28 @@ func trustCommand(system, ca string) string {
 	return "sudo cp " + ca + " /usr/local/share/ca-certificates/hangar.crt && sudo update-ca-certificates"
 }
 
-// renewLocalCertificate checks daily whether the local certificate needs renewal. The services
-// reload a changed certificate file by themselves.
-func (c *Config) renewLocalCertificate(g *lifecycle.Group, jobs *work.Set, log *slog.Logger) {
+// renewLocalCertificate checks whether the local certificate needs renewal: daily, and within a minute
+// after the clock has been corrected. The services reload a changed certificate file by themselves.
+// Without a guard, the wall clock counts as certain.
+func (c *Config) renewLocalCertificate(g *lifecycle.Group, jobs *work.Set, log *slog.Logger, guard *process.ClockGuard) {
 	if c.localCA() == "" {
 		return
 	}
 
 	dir := filepath.Join(c.Dir, localCADir)
 	names := c.localNames()
+	when := work.Schedule{Period: 24 * time.Hour, Poll: time.Minute}
+	var checked secrets.Date
 	g.Go("local certificate", func(ctx context.Context) error {
-		return jobs.Repeat(ctx, "local-certificate", work.Schedule{Period: 24 * time.Hour}, func(ctx context.Context) error {
-			_, err := secrets.MakeLocal(dir, names, time.Now())
+		return jobs.Repeat(ctx, "local-certificate", when, func(ctx context.Context) error {
+			date := secrets.Date{Now: time.Now().Round(0), Certain: guard == nil || !guard.Jumped()}
+			elapsed := date.Now.Sub(checked.Now)
+			if date.Certain == checked.Certain && elapsed >= 0 && elapsed < when.Period {
+				return work.ErrNotDue
+			}
+
+			checked = date
+			_, err := secrets.MakeLocal(dir, names, date)
 			if err != nil {
 				log.WarnContext(ctx, "cannot renew the local certificate", "error", err)
 			}

@@ -49,6 +49,7 @@ func (s *server) services(ctx context.Context, before datadir.Access, ready func
 	}
 	process.WarnOfDates(s.t.Health, s.now, s.c.Dir, s.c.Meta.Dir, s.c.Blocks.Dir)
 	s.clock = process.GuardClock(s.g, s.t, s.now, s.mirror, "meta", cmp.Or(n.meta, n.admin))
+	s.c.renewLocalCertificate(s.g, s.t.Jobs, s.t.Logger, s.clock)
 	return s.serve(ctx, n, before, ready)
 }
 
@@ -105,6 +106,10 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 	storage := sync.OnceValue(func() error {
 		if err := s.storage(n, adm, clients.Quorum); err != nil {
 			return err
+		}
+		if s.c.disks != nil {
+			// Only the disks remember the date. Ask them before anything is dated; the guard retries a failure.
+			_, _ = s.clock.Confirm(ctx)
 		}
 		if err := s.listenBeforeS3(ctx, adm); err != nil {
 			return err

@@ -327,7 +327,6 @@ func (c *Config) start(g *lifecycle.Group, before datadir.Access, notice string)
 	if err != nil {
 		return err
 	}
-	c.renewLocalCertificate(g, t.Jobs, t.Logger)
 	s := &server{c: *c, g: g, t: t, metrics: process.NewMetrics(t.Registry), lane: rpc.NewLane(), buffers: new(blockcodec.Buffers)}
 	if s.now, err = process.Clock(t.Logger); err != nil {
 		return err

@@ -1,9 +1,11 @@
 package secrets
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"net"
 	"os"
@@ -27,24 +29,43 @@ const localRenewal = 60 * 24 * time.Hour
 // Fingerprints are the SHA-256 fingerprints of a local CA and of the server's certificate.
 type Fingerprints struct{ CA, Server string }
 
+// localCAName is the common name of a CA that MakeLocal has created.
+const localCAName = "Hangar local CA"
+
+// Date is the time by which certificates are judged.
+type Date struct {
+	Now time.Time
+	// Certain is false if the clock may be behind, as after a boot without a battery clock.
+	Certain bool
+}
+
+// outdates reports whether a certificate expires soon, or was issued by a clock that was ahead.
+func (d Date) outdates(cert *x509.Certificate) bool {
+	return cert.NotAfter.Sub(d.Now) < localRenewal || d.Certain && d.Now.Before(cert.NotBefore)
+}
+
 // MakeLocal ensures that dir has a CA, and a server certificate from that CA for the given names
 // and loopback. A new certificate also has the machine's host name and addresses. The certificate
 // is not replaced merely because the host name or an address has changed, since some clients pin
 // its fingerprint.
-func MakeLocal(dir string, names []string, now time.Time) (Fingerprints, error) {
+func MakeLocal(dir string, names []string, date Date) (Fingerprints, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return Fingerprints{}, err
 	}
 
 	m := &maker{Options: Options{Dir: dir}}
-	if err := m.authority("Hangar local CA"); err != nil {
+	err := m.authority(localCAName)
+	if err == nil && m.ca.cert.Subject.CommonName == localCAName && date.outdates(m.ca.cert) {
+		err = m.extendAuthority(date.Now)
+	}
+	if err != nil {
 		return Fingerprints{}, fmt.Errorf("the CA in %s: %w", dir, err)
 	}
 
 	names = slices.Concat(names, local)
 	file := filepath.Join(dir, LocalServerFile)
 	pair, err := tls.LoadX509KeyPair(file, file)
-	if err != nil || pair.Leaf.CheckSignatureFrom(m.ca.cert) != nil || pair.Leaf.NotAfter.Sub(now) < localRenewal || !covers(pair.Leaf, names) {
+	if err != nil || pair.Leaf.CheckSignatureFrom(m.ca.cert) != nil || date.outdates(pair.Leaf) || !covers(pair.Leaf, names) {
 		names = append(names, machineNames()...)
 		slices.Sort(names)
 		cert, key, err := m.ca.issue("Hangar server", slices.Compact(names))
@@ -59,6 +80,32 @@ func MakeLocal(dir string, names []string, now time.Time) (Fingerprints, error) 
 		}
 	}
 	return Fingerprints{CA: fingerprint(m.ca.cert), Server: fingerprint(pair.Leaf)}, nil
+}
+
+// extendAuthority widens the validity of the CA to include now. It keeps the key and the subject, so
+// clients that trust the earlier CA certificate accept the same server certificates.
+func (m *maker) extendAuthority(now time.Time) error {
+	fresh, err := template(localCAName, authorityYears)
+	if err != nil {
+		return err
+	}
+
+	c := *m.ca.cert
+	c.SerialNumber = fresh.SerialNumber
+	if now.Before(c.NotBefore) {
+		c.NotBefore = fresh.NotBefore
+	} else {
+		c.NotAfter = fresh.NotAfter
+	}
+
+	der, err := x509.CreateCertificate(rand.Reader, &c, &c, m.ca.key.Public(), m.ca.key)
+	if err != nil {
+		return err
+	}
+	if err := m.write(LocalCAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})); err != nil {
+		return err
+	}
+	return m.authority(localCAName)
 }
 
 func covers(cert *x509.Certificate, names []string) bool {

@@ -6,7 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 func TestLocalCertificateChangesOnlyWhenItMust(t *testing.T) {
@@ -14,7 +17,7 @@ func TestLocalCertificateChangesOnlyWhenItMust(t *testing.T) {
 	// ensure also verifies the certificate for loopback and the given host.
 	ensure := func(at time.Time, host string, names ...string) Fingerprints {
 		t.Helper()
-		prints, err := MakeLocal(dir, names, at)
+		prints, err := MakeLocal(dir, names, Date{Now: at})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -54,6 +57,41 @@ func TestLocalCertificateChangesOnlyWhenItMust(t *testing.T) {
 	}
 	if replaced := ensure(now, "nas.lan", "nas.lan"); replaced.CA == first.CA {
 		t.Error("the CA stayed without its key")
+	}
+}
+
+// bootIn runs MakeLocal in the given year, and verifies the certificate as a client in 2030 would.
+func bootIn(t *testing.T, dir string, year int, certain bool) (prints Fingerprints, verified error) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)))
+		prints = require.Value(MakeLocal(dir, nil, Date{Now: time.Now(), Certain: certain}))(t)
+	})
+
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(require.Value(os.ReadFile(filepath.Join(dir, LocalCAFile)))(t))
+	file := filepath.Join(dir, LocalServerFile)
+	pair := require.Value(tls.LoadX509KeyPair(file, file))(t)
+	_, verified = pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: time.Date(2030, 2, 1, 0, 0, 0, 0, time.UTC)})
+	return prints, verified
+}
+
+func TestCertificatesOfAWrongClockAreReplaced(t *testing.T) {
+	for _, years := range [][]int{{2000}, {2040}, {2030, 2040}, {2030, 2060}} {
+		dir := t.TempDir()
+		for _, year := range years {
+			bootIn(t, dir, year, false)
+		}
+		if _, err := bootIn(t, dir, 2030, true); err != nil {
+			t.Errorf("after boots in %v: got %v, want a valid certificate", years, err)
+		}
+	}
+}
+
+func TestClockThatIsBehindKeepsTheCertificates(t *testing.T) {
+	dir := t.TempDir()
+	want, _ := bootIn(t, dir, 2030, true)
+	if got, err := bootIn(t, dir, 2000, false); got != want || err != nil {
+		t.Errorf("fingerprints: got %v, %v; want %v", got, err, want)
 	}
 }
 
