@@ -125,6 +125,8 @@ func redeem(issued []invitation, secret []byte, id ID, now time.Time) ([]invitat
 		return issued, nil
 	case issued[at].By != nil:
 		return nil, errors.New("this invitation was already used by another machine: " + another)
+	case issued[at].Until.Sub(now) > 24*invitationLifetime:
+		return nil, errors.New("the inviting machine's clock was set back after this invitation was made: " + another)
 	case now.After(issued[at].Until):
 		return nil, fmt.Errorf("this invitation expired %v ago: %s", now.Sub(issued[at].Until).Round(time.Minute), another)
 	}

@@ -55,6 +55,7 @@ func TestInvitationIsSingleUseAndExpires(t *testing.T) {
 		{"the same machine again", secret, a, time.Minute, ""},
 		{"the same machine, late", secret, a, 2 * time.Hour, ""},
 		{"another machine", secret, b, time.Minute, "another machine"},
+		{"an invitation from a clock that was ahead", other, b, -87600 * time.Hour, "was set back"},
 		{"an old invitation", other, b, invitationLifetime + 5*time.Minute, "expired 5m0s ago"},
 	} {
 		next, err := redeem(issued, c.secret, c.who, now.Add(c.after))
