@@ -73,5 +73,6 @@ func (i Interval) next(now time.Time) time.Time {
 		return time.Time{}
 	}
 	least := time.Duration(i) - time.Duration(i)/6
-	return now.Add(least + rand.N(i.most()-least+1))
+	// Without its monotonic reading, the result is recognized as too late once the clock is set back.
+	return now.Round(0).Add(least + rand.N(i.most()-least+1))
 }

@@ -81,7 +81,7 @@ func (g *DeletionGuard) sweepEnded(lostHints int64) {
 // allowed their collection.
 func (g *DeletionGuard) suspicious() int64 {
 	n := g.unexplained() - g.spareHints()
-	if n <= plausibleOwners || simtime.Now().Unix() < g.overrideUntil.Load() {
+	if n <= plausibleOwners || g.overridden() {
 		return 0
 	}
 	return n
@@ -141,11 +141,18 @@ const (
 	collectYes = "yes"
 )
 
+// overridden reports whether the operator's permission is in force. One that lasts too long was given
+// before the clock was set back.
+func (g *DeletionGuard) overridden() bool {
+	left := simtime.Until(time.Unix(g.overrideUntil.Load(), 0))
+	return left > 0 && left <= 2*overrideLifetime
+}
+
 // CollectUnexplained returns the value of the worker variable collect-unexplained: "no", or "yes
 // until" and a time.
 func (g *DeletionGuard) CollectUnexplained() string {
 	until := time.Unix(g.overrideUntil.Load(), 0)
-	if simtime.Now().After(until) {
+	if !g.overridden() {
 		return collectNo
 	}
 	return collectYes + " until " + until.UTC().Format(time.RFC3339)
@@ -165,6 +172,9 @@ func (g *DeletionGuard) SetCollectUnexplained(order string) error {
 		t, err := time.Parse(time.RFC3339, until)
 		if err != nil {
 			return fault.Wrap(fault.Invalid, err, "%q", order)
+		}
+		if simtime.Until(t) > 2*overrideLifetime { // a stored permission must not return at a boot with the clock behind
+			return fault.New(fault.Invalid, "%q is more than a day ahead: check the clock, and use %s", order, collectYes)
 		}
 		g.overrideUntil.Store(min(t.Unix(), simtime.Now().Add(overrideLifetime).Unix()))
 	default:

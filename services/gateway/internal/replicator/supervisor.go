@@ -143,7 +143,11 @@ func (t timing) comparisonDue(s *replication.State, o *targetConfig) bool {
 	// After an outage, let both stores catch up before comparing them. If a version was deleted at
 	// the target and the deletion has not been replicated back yet, an early comparison would restore
 	// that version at the target.
-	return time.Since(last.Ended) >= t.comparison && s.Problem == "" && time.Since(s.Since) >= t.recoveryDelay
+	return time.Since(last.Ended).Abs() >= t.comparison && s.Problem == "" && time.Since(s.Since).Abs() >= t.recoveryDelay
 }
 
-func retryDue(s *replication.State) bool { return !s.Retry.IsZero() && !time.Now().Before(s.Retry) }
+// retryDue also accepts a retry that is days away, which only a clock that was ahead can have scheduled.
+func retryDue(s *replication.State) bool {
+	wait := time.Until(s.Retry)
+	return !s.Retry.IsZero() && (wait <= 0 || wait > 24*time.Hour)
+}
