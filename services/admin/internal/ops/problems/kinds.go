@@ -83,6 +83,7 @@ var kinds = map[Name]kind{
 	DiskUnmounted:      {severity: degraded, nextStep: "Check the mounts of that machine before you change the layout."},
 	ZoneUnreachable:    {severity: degraded, nextStep: "Check the link between the zones."},
 	ControlUnavailable: {severity: degraded, nextStep: "Check the hosts of the control state. If most are lost, run: hangar recover"},
+	"clock-refusal":    {severity: degraded, sources: []string{"uploads refused"}, nextStep: "Check the date on every machine. See docs/operations/clocks.md."},
 
 	BackupFailed:        {severity: warning, private: true, nextStep: "Fix the cause. The server retries a scheduled backup; to back up now, run: hangar backup DEST. For a destination that is no longer used, add --retire. See docs/operations/backup.md."},
 	BackupOverdue:       {severity: warning, private: true, nextStep: "Run a backup, and check its schedule. For a destination that is no longer used, add --retire. See docs/operations/backup.md."},
