@@ -299,6 +299,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	api := s3.New(options)
 	g.deps.Telemetry.Health.Register("s3", g.check)
 	g.deps.Telemetry.Health.Warn("seal", g.missingKeys)
+	g.deps.Telemetry.Health.Warn("uploads refused", g.clockRefusals)
 	for _, w := range g.missingKeys() {
 		log.WarnContext(ctx, w)
 	}

@@ -80,6 +80,7 @@ func TestClockJumpOnOneServerDeletesNothing(t *testing.T) {
 	if _, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: vault, Key: key, Body: strings.NewReader("x")}); code(err) != "ServiceUnavailable" {
 		t.Errorf("upload under a default compliance lock with the clock ahead: got %v, want ServiceUnavailable", err)
 	}
+	require.Until(t, "health reports the refusals", func() bool { return strings.Contains(hangarOn(t, s, 0, "health", "--json"), "clock-refusal") }, require.During(ctx))
 	var export struct{ ConfirmedTime *time.Time }
 	require.NoError(t, harness.AdminCall(s.Admin, http.MethodPost, "/v2/ExportControlRecords?after=-", nil, &export))
 	if got := export.ConfirmedTime; got == nil || !got.IsZero() {
