@@ -181,6 +181,8 @@ type Bootstrapped = setup.Bootstrapped
 
 // Service is one admin process. Methods are safe for concurrent use.
 type Service struct {
+	expiryStart expiryStart
+
 	cfg   Config
 	deps  Deps
 	fleet *fleet.Monitor

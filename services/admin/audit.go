@@ -54,7 +54,7 @@ func (s *Service) newAuditor() *auditor.Auditor {
 		return nil
 	}
 	a := auditor.New(auditor.Options{
-		Rows: s.deps.Rows, View: s.deps.Mirror.View, Dir: s.deps.Dir, Targets: s.cfg.Audit.Targets, Stored: s.SendEvents, Now: s.deps.Now, Log: s.deps.Log,
+		Rows: s.deps.Rows, View: s.deps.Mirror.View, Dir: s.deps.Dir, Targets: s.cfg.Audit.Targets, Stored: s.SendEvents, Now: s.ops.DataTime, Log: s.deps.Log,
 	})
 	s.deps.Warn("audit", a.Warnings)
 	s.deps.Registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{

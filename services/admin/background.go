@@ -44,6 +44,9 @@ func (s *Service) followRules(g *lifecycle.Group, set *work.Set) (*work.Task, er
 			return []string{fmt.Sprintf("%d uploads aborted since the start", s.ops.Buckets.AbortedUploads())}
 		}},
 		Step: func(ctx context.Context, cursor []byte) (work.Step, error) {
+			if err := s.correctUploadExpiry(ctx); err != nil {
+				return work.Step{}, err
+			}
 			return s.ops.Buckets.LifecycleStep(ctx, cursor, func(err error) { task.Result(err) })
 		},
 		Interval: work.Daily, Prompt: true, Postpone: s.deps.Clock.Settling,

@@ -50,7 +50,7 @@ type ageTracker struct {
 // openAgeTracker reads the age counter stored with the rows in the given folder, and compares it
 // with the counter that the control state records for the node. It returns a Precondition error if
 // the rows are an old copy or missing.
-func openAgeTracker(v *control.View, node object.NodeID, folder string) (*ageTracker, error) {
+func openAgeTracker(v *control.View, node object.NodeID, folder string, now time.Time) (*ageTracker, error) {
 	read, restored, err := datadir.ReadAge(folder)
 	if fault.Is(err, fault.Corrupt) {
 		restored, err = true, nil // a corrupt age file is no evidence of a rollback
@@ -61,7 +61,7 @@ func openAgeTracker(v *control.View, node object.NodeID, folder string) (*ageTra
 
 	p := &ageTracker{folder: folder, node: node, startAge: nodeapi.Age(read)}
 	if restored {
-		p.startAge = nodeapi.RestoredAge(time.Now())
+		p.startAge = nodeapi.RestoredAge(now)
 	}
 
 	known := v.Age(node)

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"hangar.example/hangar.git/services/meta/internal/rollback"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -68,7 +69,7 @@ func TestRolledBackNodeRefusesToStart(t *testing.T) {
 			v.Ages.Nodes[node.String()] = c.known
 		}
 
-		p, err := openAgeTracker(v, node, folder)
+		p, err := openAgeTracker(v, node, folder, time.Now())
 		if refused := fault.Is(err, fault.Precondition); refused != c.refused || !refused && err != nil {
 			t.Errorf("%s: %v", c.what, err)
 		}

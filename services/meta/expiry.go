@@ -37,7 +37,7 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 
 	clock := s.deps.Clock
 	if clock != nil {
-		e.Versions.Now, e.Versions.Confirm = clock.Now, clock.Confirm
+		e.Versions.Confirm = clock.Confirm
 	}
 
 	s.deps.Telemetry.Health.Warn("expiry", func() []string {

@@ -159,16 +159,17 @@ func New(cfg Config, deps Deps) (*Service, error) {
 	if err := checkGivenUp(deps.Control.View().Layout, node); err != nil {
 		return nil, err
 	}
-	if deps.Clock != nil {
-		deps.Clock.Restore(cfg.Dir)
-	}
-	rows := filepath.Join(cfg.Dir, rowsDir)
-	ages, err := openAgeTracker(deps.Control.View(), node, rows)
-	if err != nil {
-		return nil, err
-	}
 	if deps.Now == nil {
 		deps.Now = time.Now
+	}
+	if deps.Clock != nil {
+		deps.Clock.Restore(cfg.Dir)
+		deps.Now = deps.Clock.Now
+	}
+	rows := filepath.Join(cfg.Dir, rowsDir)
+	ages, err := openAgeTracker(deps.Control.View(), node, rows, deps.Now())
+	if err != nil {
+		return nil, err
 	}
 	meter := allowance.New(allowance.Options{
 		Self: node, Map: (&process.Allowances{Layouts: deps.Control}).Map, Caller: deps.Caller, Server: deps.Server, Log: deps.Telemetry.Logger,

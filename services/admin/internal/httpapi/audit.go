@@ -68,7 +68,7 @@ func listAuditEntries(c call) (out adminv2.AuditEntries, err error) {
 // usageQuery reads the parameters of GetUsage.
 func usageQuery(c call) (q usage.Query, err error) {
 	by := strings.FieldsFunc(c.Query("by"), func(r rune) bool { return r == ',' })
-	now := c.s.ops.Now()
+	now := c.s.ops.DataTime()
 	hourly := slices.Contains(by, string(usage.Hour))
 	daily := slices.Contains(by, string(usage.Day))
 	if hourly && daily || slices.ContainsFunc(by, func(s string) bool { return !slices.Contains([]string{"key", "bucket", "hour", "day"}, s) }) {

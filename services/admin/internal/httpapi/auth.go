@@ -77,7 +77,7 @@ func (s *Server) admit(c *fiber.Ctx, operation string) (*catalog.Token, error) {
 		return nil, nil
 	}
 
-	lookUp := func() *catalog.Token { return s.ops.View().Authenticate(secret, s.ops.Now()) }
+	lookUp := func() *catalog.Token { return s.ops.View().Authenticate(secret, s.ops.DataTime()) }
 	unconfirmed := s.catchUp(c, lookUp() != nil)
 	t := lookUp()
 	switch {

@@ -222,7 +222,7 @@ func (o *Ops) DeleteBucket(ctx context.Context, id object.BucketID) (ops.Receipt
 	if err := o.Enforce(wait, o.View().Access); err != nil {
 		return ops.Receipt{}, fault.Wrap(fault.Unavailable, err, notConfirmed)
 	}
-	mark, err := o.Store.MarkDeleting(ctx, id, o.Now())
+	mark, err := o.Store.MarkDeleting(ctx, id, o.DataTime())
 	if err != nil {
 		return ops.Receipt{}, err
 	}
@@ -231,7 +231,7 @@ func (o *Ops) DeleteBucket(ctx context.Context, id object.BucketID) (ops.Receipt
 	var rev catalog.Revision
 	if err == nil {
 		o.abortUploads(ctx, id)
-		rev, err = o.Store.Condemn(ctx, id, mark, o.Now())
+		rev, err = o.Store.Condemn(ctx, id, mark, o.DataTime())
 	}
 	if err != nil {
 		return ops.Receipt{}, errors.Join(err, o.unmark(ctx, id, mark))
@@ -310,7 +310,7 @@ func (o *Ops) look(ctx context.Context, id object.BucketID) error {
 func (o *Ops) unmark(ctx context.Context, id object.BucketID, mark control.Mark) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
-	rev, err := o.Store.Unmark(ctx, id, mark, o.Now())
+	rev, err := o.Store.Unmark(ctx, id, mark, o.DataTime())
 	if fault.Is(err, fault.Conflict) || fault.Is(err, fault.NotFound) {
 		return nil
 	}
@@ -327,17 +327,17 @@ func (o *Ops) unmark(ctx context.Context, id object.BucketID, mark control.Mark)
 // deletion fails with Conflict: Condemn wants its mark.
 func (o *Ops) Sweep(ctx context.Context) error {
 	v := o.View()
-	errs := []error{o.Store.ForgetMarkers(ctx, o.Mirror, o.Now())}
+	errs := []error{o.Store.ForgetMarkers(ctx, o.Mirror, o.DataTime())}
 	for _, b := range v.Deleted() {
 		_, err := o.Store.Clear(ctx, v, b.ID)
 		errs = append(errs, err)
 	}
 
 	for _, b := range v.Deleting() {
-		if o.Now().Sub(b.StateSince) < abandonedAfter {
+		if o.DataTime().Sub(b.StateSince).Abs() < abandonedAfter {
 			continue
 		}
-		_, err := o.Store.Unmark(ctx, b.ID, control.Mark{Since: b.StateSince}, o.Now())
+		_, err := o.Store.Unmark(ctx, b.ID, control.Mark{Since: b.StateSince}, o.DataTime())
 		if err != nil && !fault.Is(err, fault.NotFound) && !fault.Is(err, fault.Conflict) {
 			errs = append(errs, err)
 		}
@@ -366,7 +366,7 @@ func (o *Ops) Configure(ctx context.Context, id object.BucketID, settings []sett
 			return err
 		}
 		before := b.Settings
-		err := b.ApplySettings(o.Now(), settings...)
+		err := b.ApplySettings(o.DataTime(), settings...)
 		if o.View().Cluster.Level < feature.ProtectedHistory {
 			b.MergeHistoryPrefixes()
 		}

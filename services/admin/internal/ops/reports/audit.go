@@ -95,7 +95,7 @@ func (o *Ops) UsageReport(ctx context.Context, q usage.Query, bucket string) (ro
 		}
 		ids = []object.BucketID{q.Bucket}
 	}
-	if q.Stores() && len(ids) <= maxLiveCountBuckets && q.Until.After(o.Now().Truncate(q.Step.Length())) {
+	if q.Stores() && len(ids) <= maxLiveCountBuckets && q.Until.After(o.DataTime().Truncate(q.Step.Length())) {
 		if q.Now, err = o.countStored(ctx, ids); err != nil {
 			return nil, err
 		}
