@@ -71,6 +71,11 @@ func (w *world) awaitReport(expected string, holds func(report) bool) (r report)
 // that depends on the fault, as in "if the disk is lost", is followed by the operation that caused it.
 func (w *world) followAdvice() {
 	w.t.Helper()
+	if w.degraded {
+		w.awaitDegraded()
+		return
+	}
+
 	healthy := func(r report) bool {
 		return r.Status == "healthy" && len(r.Problems) == 0 && !r.Changing && (w.topology == singleServer || r.mayFail())
 	}
@@ -97,6 +102,13 @@ func (w *world) followAdvice() {
 		w.backUp()
 		w.awaitReport("a backup restores health", healthy)
 	}
+}
+
+// awaitDegraded waits until the store works without the disk that is down.
+func (w *world) awaitDegraded() {
+	w.t.Helper()
+	w.awaitReport("the store works without one disk", func(r report) bool { return r.Status == "degraded" && !r.has("control-unavailable") })
+	w.exerciseClients()
 }
 
 // awaitAdvice waits until Hangar advises a command.

@@ -13,9 +13,20 @@ import (
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
+// hangDisks freezes each disk in turn, and expects the logs that it has missed to expire. The replicas
+// take daily turns at expiry, and the year is a multiple of three days, so it is once the frozen disk's.
+func (w *world) hangDisks() {
+	for _, d := range w.disks {
+		w.hangDisk(d)
+		w.followAdvice()
+		w.passDays(366)
+		w.checkData(sample)
+		w.followAdvice()
+	}
+}
+
 // hangDisk freezes one disk while the page cache is cold. No request may fail.
-func (w *world) hangDisk() {
-	d := pick(w.rng, w.disks)
+func (w *world) hangDisk(d *drills.Disk) {
 	w.dropCaches()
 	w.damagedDisk = true
 	w.missedDeletions = true
@@ -23,6 +34,9 @@ func (w *world) hangDisk() {
 	w.record("fsfreeze --freeze %s", d.Path)
 	d.Hang(func() {
 		w.awaitReport("health reports the hung disk", func(r report) bool { return r.has("disk-offline") && !r.mayFail() })
+		for i := range 1500 { // so that the disk is still catching up when health is restored
+			require.NoError(w.t, w.write(name{plainBucket, fmt.Sprint(logPrefix, "missed/", i)}, drawContent(w.rng, 100, 200)))
+		}
 		w.exerciseClients()
 		w.checkData(everything)
 	})

@@ -73,6 +73,11 @@ func (w *world) createBuckets() {
 	}
 
 	w.changeRules()
+}
+
+// connectClients points the clients at the first server. They must be paused.
+func (w *world) connectClients() {
+	w.s3 = connect(w.servers[0])
 	w.queue.client = require.Value(k2v.New(k2v.Options{
 		Endpoint: w.servers[0].K2V, Region: harness.Region, Bucket: harness.Bucket,
 		AccessKeyID: harness.AccessKey, SecretAccessKey: harness.SecretKey, Attempts: 1,

@@ -35,8 +35,12 @@ func (w *world) skip(d time.Duration) {
 	w.landed = w.now()
 
 	w.record(`echo %v >"$HANGAR_TEST_SKIP_FILE"`, w.skipped())
-	require.NoError(w.t, os.WriteFile(w.skipFile+".new", []byte(w.skipped().String()), 0o600))
-	require.NoError(w.t, os.Rename(w.skipFile+".new", w.skipFile))
+	w.replaceFile(w.skipFile, w.skipped().String())
+}
+
+func (w *world) replaceFile(path, text string) {
+	require.NoError(w.t, os.WriteFile(path+".new", []byte(text), 0o600))
+	require.NoError(w.t, os.Rename(path+".new", path))
 }
 
 // passDays skips to the maintenance window of a later day, and then past that window.
@@ -45,19 +49,52 @@ func (w *world) passDays(days int) {
 	night := w.now().Truncate(day).Add(time.Duration(days)*day + maintenanceTime)
 	w.pass(night.Sub(w.now()))
 	w.pass(20 * time.Minute)
-	w.lastNight = night
+	if !w.degraded {
+		w.lastNight = night
+	}
+}
+
+// compareReplicas plays the first minutes of a long skip, in which anti-entropy brings each replica the
+// rows that it has missed. Otherwise it would race with the only expiry run of a whole year, in which
+// one replica of each partition decides by its own rows. It needs paused clients.
+func (w *world) compareReplicas() {
+	w.t.Helper()
+	written := false
+	for range w.uncompared.Range {
+		written = true
+	}
+	if !written || w.degraded || w.topology == singleServer {
+		return
+	}
+
+	for range 2 { // the first round may have begun before the last write
+		w.skip(11 * time.Minute)
+		w.awaitWorkers("the replicas compare their rows", func(job adminv2.WorkerInfo) bool {
+			return job.Name != "anti-entropy" || w.completedSinceSkip(job)
+		})
+	}
+	w.uncompared.Clear()
 }
 
 // pass skips time, and waits until the jobs that have become due have ended. Clients write meanwhile.
 func (w *world) pass(d time.Duration) {
 	w.t.Helper()
+	end := w.skipped() + d
 	w.paused(func() {
 		w.resolveDoubts()
+		if d > expiryDelay {
+			w.compareReplicas()
+		}
+
+		d = end - w.skipped()
 		w.skip(d)
 		w.awaitWorkers("every process has skipped the time", func(job adminv2.WorkerInfo) bool {
 			return job.Name != "collect" || w.completedSinceSkip(job)
 		})
 	})
+	if w.degraded {
+		return // some jobs wait for the disk that is down
+	}
 
 	w.awaitWorkers("every job ends", func(job adminv2.WorkerInfo) bool {
 		period := time.Duration(job.PeriodSecs * float64(time.Second))
@@ -96,6 +133,6 @@ func (w *world) awaitWorkers(expected string, holds func(adminv2.WorkerInfo) boo
 				}
 			}
 		}
-		return require.That(len(nodes.Success) > 0 && len(nodes.Error) == 0, "nodes do not answer: %v", nodes.Error)
+		return require.That(len(nodes.Success) > 0 && (w.degraded || len(nodes.Error) == 0), "nodes do not answer: %v", nodes.Error)
 	})
 }

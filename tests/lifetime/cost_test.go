@@ -1,6 +1,7 @@
 package lifetime
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -55,17 +56,49 @@ func (w *world) dropCaches() {
 	}
 }
 
-// measureIO runs an activity, and returns the highest count of each kind among the disks.
+// preallocation is the length of the zeros that a block node writes ahead while syncs are slow. The load of
+// the machine decides when that happens.
+const preallocation = 4 << 20
+
+// segmentSizes returns the sizes of a disk's segment files by path.
+func (w *world) segmentSizes(d *drills.Disk) map[string]int64 {
+	sizes := map[string]int64{}
+	for _, path := range w.segments(d) {
+		if info, err := os.Stat(path); err == nil { // else it was compacted meanwhile
+			sizes[path] = info.Size()
+		}
+	}
+	return sizes
+}
+
+// preallocatedKiB returns the zeros that were written ahead since the segments had the given sizes.
+func (w *world) preallocatedKiB(d *drills.Disk, before map[string]int64) (total int64) {
+	for path, size := range w.segmentSizes(d) {
+		if size <= before[path] {
+			continue
+		}
+		if data, err := os.ReadFile(path); err == nil && bytes.HasSuffix(data, make([]byte, 64)) {
+			total += min(size-before[path], preallocation) >> 10
+		}
+	}
+	return total
+}
+
+// measureIO runs an activity, and returns the highest count of each kind among the disks. It leaves
+// out preallocated zeros.
 func (w *world) measureIO(activity string, run func()) (most deviceIO) {
 	w.t.Helper()
 	var before []deviceIO
+	var sizes []map[string]int64
 	for _, d := range w.disks {
+		sizes = append(sizes, w.segmentSizes(d))
 		before = append(before, w.deviceIO(d))
 	}
 
 	run()
 	for i, d := range w.disks {
 		after := w.deviceIO(d)
+		after.writtenKiB -= w.preallocatedKiB(d, sizes[i])
 		most.reads = max(most.reads, after.reads-before[i].reads)
 		most.writtenKiB = max(most.writtenKiB, after.writtenKiB-before[i].writtenKiB)
 		most.flushes = max(most.flushes, after.flushes-before[i].flushes)

@@ -94,15 +94,53 @@ func (w *world) rot() {
 	}
 }
 
+// rotDatabases corrupts the block index of one disk, and its metadata unless that has no replica. The
+// start or the monthly checks must find and repair both.
+func (w *world) rotDatabases() {
+	w.duringOutage(func() {
+		folders := []string{"blocks/index"}
+		if w.topology != singleServer {
+			folders = append(folders, "meta/rows")
+		}
+		w.corruptTables(w.rng.IntN(len(w.disks)), folders...)
+		w.passDays(monthDays)
+	})
+	w.checkData(everything)
+}
+
+// corruptTables corrupts a table file in each folder of a disk. It restarts the server, because the
+// databases write their tables at the latest when they close.
+func (w *world) corruptTables(disk int, folders ...string) {
+	s := w.servers[min(disk, len(w.servers)-1)]
+	w.stop(s)
+	for _, folder := range folders {
+		dir := filepath.Join(w.dataDir(w.disks[disk]), folder)
+		w.record("# overwrite 64 bytes of the largest table in %s", dir)
+		drills.CorruptTable(w.t, dir)
+	}
+
+	w.damagedDisk = true
+	w.missedDeletions = true
+	w.start(s)
+	w.awaitReport("the store serves", func(r report) bool { return r.Readable })
+}
+
+// dataDir returns the directory of the storage nodes on a disk.
+func (w *world) dataDir(d *drills.Disk) string {
+	if w.topology == threeDisks {
+		return d.Path
+	}
+	return filepath.Join(d.Path, "data")
+}
+
+func (w *world) segments(d *drills.Disk) []string {
+	return require.Value(glob.In(w.dataDir(d), "blocks/*/*.seg"))(w.t)
+}
+
 // replicas returns the directories of the block nodes that store a piece of content.
 func (w *world) replicas(piece []byte) (dirs []string) {
 	for _, d := range w.disks {
-		pattern := "data/blocks/*/*.seg"
-		if w.topology == threeDisks {
-			pattern = "blocks/*/*.seg"
-		}
-
-		for _, path := range require.Value(glob.In(d.Path, pattern))(w.t) {
+		for _, path := range w.segments(d) {
 			data, err := os.ReadFile(path)
 			if !errors.Is(err, fs.ErrNotExist) { // compacted meanwhile
 				require.NoError(w.t, err)
@@ -114,38 +152,6 @@ func (w *world) replicas(piece []byte) (dirs []string) {
 		}
 	}
 	return dirs
-}
-
-// loseDisk takes Hangar at its word that a disk may fail. The disk either returns or is replaced. No
-// request may fail.
-func (w *world) loseDisk() {
-	if w.topology == singleServer {
-		return
-	}
-
-	i := w.rng.IntN(len(w.disks))
-	w.awaitReport("a disk may fail", report.mayFail)
-	if w.topology == threeMachines {
-		i = max(i, 1) // the clients use the first machine
-		w.kill(w.servers[i])
-	}
-
-	d := w.disks[i]
-	w.unmount(d)
-	advice := w.awaitAdvice()
-	w.awaitReport("health reports the fault", func(r report) bool { return r.Status == "degraded" && !r.mayFail() })
-	w.exerciseClients()
-	w.checkData(everything)
-
-	if w.rng.IntN(3) > 0 {
-		w.replaceDisk(i, advice)
-		return
-	}
-
-	w.mount(d)
-	if w.topology == threeMachines {
-		w.start(w.servers[i])
-	}
 }
 
 func (w *world) unmount(d *drills.Disk) {
@@ -163,36 +169,4 @@ func (w *world) mount(d *drills.Disk) {
 func (w *world) mountNew(d *drills.Disk) {
 	w.record("mount NEW-DISK %s", d.Path)
 	d.MountNew()
-}
-
-func (w *world) replaceDisk(i int, advice string) {
-	d := w.disks[i]
-	w.mountNew(d)
-	if w.topology == threeMachines {
-		w.runAdvice(advice, "--yes")
-		w.servers[i] = w.join(d)
-		// Until the others hear from it, the advice for offline machines names the new one.
-		w.awaitReport("the new machine is online", func(r report) bool {
-			online := 0
-			for _, m := range r.machines.Machines {
-				if m.Up {
-					online++
-				}
-			}
-			return online == len(w.servers)
-		})
-		w.await("the advice leads back to three replicas", func() error {
-			r, err := w.report()
-			if err == nil && len(r.machines.Advice) > 0 {
-				w.runAdvice(r.machines.Advice[0], "--yes")
-			}
-			return errors.Join(err, require.That(r.mayFail(), "Hangar reports: %v", r))
-		})
-		return
-	}
-
-	w.runAdvice(advice)
-	if r := require.Value(w.report())(w.t); r.Changing || r.has("disk-offline") {
-		w.t.Errorf("expected exit code 0 to mean that the disk is replaced, got: %v", r)
-	}
 }

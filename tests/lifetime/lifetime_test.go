@@ -42,6 +42,8 @@ type world struct {
 	clients []*client
 	// outage is set while the operator has caused a fault during which requests may fail.
 	outage atomic.Bool
+	// degraded is set while one disk or machine is down on purpose.
+	degraded bool
 	// missedDeletions is set once a block node has been down while others served. Such a node cannot tell
 	// deleted objects from lost metadata, and may ask the operator.
 	missedDeletions bool
@@ -93,8 +95,8 @@ func play(t *testing.T, seed uint64) {
 		w.upgrade()
 	}
 
-	for _, operation := range drawOperations(w.rng, w.topology) {
-		w.playRound(operation)
+	for _, o := range w.drawOperations() {
+		w.playRound(o)
 	}
 
 	stopClients()
@@ -107,12 +109,19 @@ func play(t *testing.T, seed uint64) {
 }
 
 // playRound runs an operation and lets days or months pass, with a burst of writes during either.
-func (w *world) playRound(operation func(*world)) {
+func (w *world) playRound(o operation) {
+	w.record("## %s", o.name())
 	burstFirst := w.rng.IntN(2) == 0
 	if burstFirst {
 		w.startBurst()
 	}
-	operation(w)
+
+	mayDegrade := slices.ContainsFunc(degradedOperations, func(other operation) bool { return other.name() == o.name() })
+	if harness.IsLong() && w.topology != singleServer && mayDegrade && w.rng.IntN(2) == 0 {
+		w.withDiskDown(w.rng.IntN(len(w.disks)), o)
+	} else {
+		o(w)
+	}
 	w.followAdvice()
 	w.awaitBursts()
 
@@ -128,10 +137,23 @@ func (w *world) playRound(operation func(*world)) {
 }
 
 // drawOperations returns all operations in random order. The short form divides them among the topologies.
-func drawOperations(rng *rand.Rand, shape topology) []func(*world) {
-	all := harness.Size(slices.Clone(operations[shape]), append(slices.Concat(operations[:]...), longOperations[shape]...))
-	rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	return all
+// HANGAR_TEST_OPERATIONS selects operations by name instead, to shorten a story that fails.
+func (w *world) drawOperations() (drawn []operation) {
+	all := slices.Concat(slices.Concat(operations[:]...), longOperations, topologyOperations[w.topology])
+	for name := range strings.FieldsSeq(os.Getenv("HANGAR_TEST_OPERATIONS")) {
+		i := slices.IndexFunc(all, func(o operation) bool { return o.name() == name })
+		if i < 0 {
+			w.t.Fatalf("HANGAR_TEST_OPERATIONS: the topology of this seed has no operation %q", name)
+		}
+		drawn = append(drawn, all[i])
+	}
+	if drawn != nil {
+		return drawn
+	}
+
+	drawn = harness.Size(slices.Clone(operations[w.topology]), all)
+	w.rng.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
+	return drawn
 }
 
 // checkDeadline ends the test before go test does, which would neither print the story nor unmount disks.

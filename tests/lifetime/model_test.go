@@ -3,6 +3,7 @@ package lifetime
 import (
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"time"
 
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
@@ -36,6 +37,8 @@ func drawContent(rng *rand.Rand, least, most int) bucketmodel.Seeded {
 type model struct {
 	buckets map[string]*bucketmodel.Bucket
 	queue   queue
+	// uncompared has the names that were written since the replicas last compared their rows.
+	uncompared sync.Map
 
 	history, logLifetime time.Duration
 	rulesChanged         time.Time

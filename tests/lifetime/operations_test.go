@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path"
+	"reflect"
+	"runtime"
 	"slices"
 	"time"
 
@@ -16,20 +19,38 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// operations are the events of a store's life. Each begins on a healthy store, and draws from w.rng
-// independently of timing, so that a seed repeats its story.
-// They are listed under the topology that plays them in the short form.
-var operations = [...][]func(*world){
+// operation is an event of a store's life. It draws from w.rng independently of timing, so that a seed
+// repeats its story.
+type operation func(*world)
+
+func (o operation) name() string {
+	return path.Ext(runtime.FuncForPC(reflect.ValueOf(o).Pointer()).Name())[1:]
+}
+
+// operations are listed under the topology that plays them in the short form.
+var operations = [...][]operation{
 	singleServer:  {(*world).changeRules, (*world).rewind, (*world).purgeProtectedHistory, (*world).restoreObjects, (*world).restoreElsewhere, (*world).fillDisks, (*world).powerOff},
 	threeDisks:    {(*world).rot, (*world).loseDisk},
 	threeMachines: {(*world).restart},
 }
 
-// longOperations are played only in the long form, and only by their topology.
-var longOperations = [...][]func(*world){
-	singleServer:  {(*world).backUpUnattended},
-	threeDisks:    {(*world).backUpUnattended, (*world).hangDisk, (*world).rotDisk, (*world).growFullArray, (*world).giveUpTwoDisks, (*world).recoverOnOneDisk, (*world).splitMirror},
-	threeMachines: {(*world).backUpUnattended},
+// longOperations are played only in the long form, and topologyOperations only by their topology too.
+var (
+	longOperations = []operation{(*world).backUpUnattended, (*world).rotDatabases, (*world).bootIn1970, (*world).bootLastYear, (*world).bootTenYearsAhead}
+
+	topologyOperations = [...][]operation{
+		threeDisks: {
+			(*world).hangDisks, (*world).rotDisk, (*world).growFullArray, (*world).powerOffWhileCatchingUp, (*world).splitMirror,
+			(*world).giveUpTwoDisks, (*world).recoverOnOneDisk,
+		},
+		threeMachines: {(*world).loseFirstMachine, (*world).addFourthMachine, (*world).powerOffWhileCatchingUp},
+	}
+)
+
+// degradedOperations need no redundancy. In the long form, half of them begin with a disk down.
+var degradedOperations = []operation{
+	(*world).changeRules, (*world).rewind, (*world).purgeProtectedHistory, (*world).restoreObjects, (*world).restoreElsewhere,
+	(*world).restart, (*world).powerOff,
 }
 
 const projectFiles = 12

@@ -78,7 +78,7 @@ func (w *world) install(shape topology, previous bool) {
 	w.record("export %s", strings.Join(slices.Concat(w.env, env), " "))
 	w.skip(0)
 	w.servers = []*harness.Server{w.newServer(dir, env...)}
-	w.s3 = connect(w.servers[0])
+	w.connectClients()
 	w.start(w.servers...)
 	if shape == threeMachines {
 		w.servers = append(w.servers, w.join(w.disks[1]), w.join(w.disks[2]))
@@ -92,9 +92,6 @@ func (w *world) install(shape topology, previous bool) {
 func (w *world) newServer(dir string, env ...string) *harness.Server {
 	addr := harness.FreeAddr(w.t)
 	own := []string{"HANGAR_CLUSTER_ADDR=" + addr, "HANGAR_CLUSTER_ANNOUNCE=" + addr, "XDG_STATE_HOME=" + w.t.TempDir()}
-	// A busy machine would turn on preallocation, which writes 4 MiB at a moment that the seed does not
-	// determine.
-	own = append(own, "HANGAR_BLOCKS_SLOW_DISK=off")
 	s := harness.NewServer(w.t, dir, slices.Concat(w.env, own, env)...)
 	s.Binary = w.binary
 
@@ -103,11 +100,13 @@ func (w *world) newServer(dir string, env ...string) *harness.Server {
 	return s
 }
 
-func (w *world) start(servers ...*harness.Server) {
+func (w *world) start(servers ...*harness.Server) { w.startWith(nil, servers...) }
+
+func (w *world) startWith(env []string, servers ...*harness.Server) {
 	w.missedDeletions = w.missedDeletions || len(w.servers) > 1
 	for _, s := range servers {
 		w.record("%s server --data %s &", s.Binary, s.Dir)
-		s.Launch(nil, "server")
+		s.Launch(env, "server")
 	}
 	for _, s := range servers {
 		s.Process.AwaitReady(require.Within(timeout))
