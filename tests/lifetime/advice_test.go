@@ -120,14 +120,18 @@ func (w *world) awaitAdvice() string {
 // runAdvice runs the first command that a text advises. The flags answer its questions.
 func (w *world) runAdvice(text string, flags ...string) {
 	w.t.Helper()
+	w.hangar(append(w.advisedArgs(text), flags...)...)
+}
+
+func (w *world) advisedArgs(text string) (args []string) {
+	w.t.Helper()
 	found := advisedCommand.FindStringSubmatch(text)
 	if found == nil {
 		w.t.Fatalf("expected advice with a command, got:\n%s", text)
 	}
 
-	var args []string
 	for _, word := range shellWord.FindAllString(found[1], -1) {
 		args = append(args, strings.Trim(word, "'"))
 	}
-	w.hangar(append(args, flags...)...)
+	return args
 }

@@ -3,7 +3,6 @@ package lifetime
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -113,7 +112,7 @@ func (w *world) growFullArray() {
 	w.hangar("disk", "remove", "--yes", added[0])
 }
 
-// splitMirror reduces the array to a mirror, lets each half run alone, and merges them as the manual says.
+// splitMirror reduces the array to a mirror, lets each half run alone, and merges them as Hangar advises.
 func (w *world) splitMirror() {
 	kept, other, spare := w.disks[0], w.disks[1], w.disks[2]
 	w.hangar("disk", "remove", "--yes", spare.Path)
@@ -124,33 +123,31 @@ func (w *world) splitMirror() {
 			w.resolveDoubts()
 			w.stop(w.servers[0])
 			w.unmount(kept)
-			n, c, backupDir := w.runOtherHalf(other, kept)
+			n, c := w.runOtherHalf(other, kept)
 
 			w.unmount(other)
 			w.mount(kept)
 			w.start(w.servers[0])
-			w.runAdvice(w.awaitAdvice())
+			w.runAdvice(w.awaitAdvice(), "--yes")
 			w.editProject(historyBucket)
 
 			w.mount(other)
 			w.awaitReport("health reports the split", func(r report) bool { return r.has("split-mirror") })
 			w.hangarFails("may have the only copy", "disk", "add", other.Path)
-			w.hangar("restore", backupDir, "--bucket", plainBucket)
+			w.runAdvice(w.awaitAdvice(), "--yes")
 			require.Value(w.read(w.s3, n, nil, c))(w.t)
 			w.allow(n, c)
 		})
 
-		w.hangar("disk", "add", "--give-up", other.Path)
-		w.record("rm -r %s/split-*", other.Path)
-		require.NoError(w.t, os.RemoveAll(drills.Glob(w.t, other.Path, "split-*")[0]))
+		w.deleteFormerData()
 		w.mountNew(spare)
 		w.hangar("disk", "add", spare.Path)
 	})
 	w.checkData(everything)
 }
 
-// runOtherHalf starts one half of a mirror on another computer, stores an object there, and backs it up.
-func (w *world) runOtherHalf(half, missing *drills.Disk) (n name, c bucketmodel.Seeded, backupDir string) {
+// runOtherHalf starts one half of a mirror on another computer, and stores an object there.
+func (w *world) runOtherHalf(half, missing *drills.Disk) (n name, c bucketmodel.Seeded) {
 	s := w.newServer(w.t.TempDir(), "HANGAR_DISKS="+half.Path+","+missing.Path)
 	w.start(s)
 	w.hangarOn(s, "disk", "remove", "--yes", missing.Path)
@@ -158,9 +155,6 @@ func (w *world) runOtherHalf(half, missing *drills.Disk) (n name, c bucketmodel.
 	c = drawContent(w.rng, 1000, 100_000)
 	n = name{plainBucket, fmt.Sprint("other-half/", c.Seed)}
 	require.Value(w.putOn(connect(s), n, c))(w.t)
-
-	backupDir = w.t.TempDir()
-	w.hangarOn(s, "backup", backupDir, "--new")
 	w.stop(s)
-	return n, c, backupDir
+	return n, c
 }

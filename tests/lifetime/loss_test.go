@@ -7,6 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -14,24 +17,22 @@ import (
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
-// giveUpTwoDisks replaces two dead disks at once.
-func (w *world) giveUpTwoDisks() {
+const photoPrefix = "photos/"
+
+// replaceTwoDisks replaces two dead disks at once.
+func (w *world) replaceTwoDisks() {
 	w.loseTwoDisks(func(dead []*drills.Disk) {
 		for _, d := range dead {
 			w.mountNew(d)
 		}
-
-		w.hangarFails("no online disk has", "disk", "replace", dead[0].Path)
-		for _, d := range dead {
-			w.hangar("disk", "replace", "--give-up", d.Path)
-		}
+		w.acceptLoss(w.runIncompleteRecovery())
 	})
 }
 
 // recoverOnOneDisk continues on the last disk, and adds new ones afterwards.
 func (w *world) recoverOnOneDisk() {
 	w.loseTwoDisks(func(dead []*drills.Disk) {
-		w.hangarFails("some objects are lost", "layout", "recover", "--yes")
+		w.acceptLoss(w.runIncompleteRecovery())
 		for _, d := range dead {
 			w.mountNew(d)
 			w.hangar("disk", "add", d.Path)
@@ -39,52 +40,141 @@ func (w *world) recoverOnOneDisk() {
 	})
 }
 
-// loseTwoDisks loses the quorum and about a third of the blocks just after a backup. After the rebuild,
-// the list of lost objects must be exact, and the backup must repair them.
+// recoverBeforeDisksReturn gives two disks up, which then return intact. Nothing may stay lost.
+func (w *world) recoverBeforeDisksReturn() {
+	w.loseTwoDisks(func(dead []*drills.Disk) {
+		w.runIncompleteRecovery()
+		for _, d := range dead {
+			w.mount(d)
+		}
+		w.runAdvice(w.awaitAdvice(), "--yes")
+		w.deleteFormerData()
+	})
+}
+
+// loseTwoDisks loses the quorum and about a third of the blocks while clients write. The last backup is
+// a day old.
 func (w *world) loseTwoDisks(rebuild func(dead []*drills.Disk)) {
 	survivor := w.rng.IntN(len(w.disks))
 	dead := slices.Delete(slices.Clone(w.disks), survivor, survivor+1)
 	for i := range 50 { // so that some are lost
-		require.NoError(w.t, w.write(name{plainBucket, fmt.Sprint("photos/", i)}, drawContent(w.rng, 40_000, 50_000)))
+		require.NoError(w.t, w.write(name{plainBucket, fmt.Sprint(photoPrefix, i)}, drawContent(w.rng, 40_000, 50_000)))
 	}
+	w.backUp()
+	w.passDays(1)
+	w.editProject(historyBucket)
 
 	w.duringOutage(func() {
-		w.paused(func() {
-			w.checkListing()
-			w.backUp()
-			w.hangar("repair", "tables", "--wait") // the model does not allow for rows that the survivor has missed
-			for _, d := range dead {
-				w.unmount(d)
-			}
-			w.awaitReport("health reports both disks", func(r report) bool {
-				return !r.Readable && strings.Contains(r.String(), dead[0].Path) && strings.Contains(r.String(), dead[1].Path)
-			})
-
-			rebuild(dead)
-			w.checkListing()
-			lostUploads := w.checkLostList()
-			w.awaitReport("health reports the loss", func(r report) bool { return r.has("lost-data") })
-
-			w.hangar("restore", w.backupDir)
-			w.checkContent(everything)
-			if lostUploads { // a backup has no unfinished uploads
-				w.hangar("object", "lost", "--delete", "--yes")
-			}
+		w.startBurst()
+		for _, d := range dead {
+			w.unmount(d)
+		}
+		w.awaitReport("health reports both disks", func(r report) bool {
+			return !r.Readable && strings.Contains(r.String(), dead[0].Path) && strings.Contains(r.String(), dead[1].Path)
 		})
+		rebuild(dead)
 	})
+	w.checkData(everything)
 }
 
-// checkLostList expects hangar object lost to list exactly the versions that cannot be read. It reports
-// whether the list also has multipart uploads.
-func (w *world) checkLostList() (uploads bool) {
+// runIncompleteRecovery follows the advice, which must not report success. It returns the output.
+func (w *world) runIncompleteRecovery() string {
+	w.t.Helper()
+	return w.hangarFails("exit status 6", append(w.advisedArgs(w.awaitAdvice()), "--yes")...)
+}
+
+// acceptLoss ends a recovery whose disks will not return. The list of lost objects must be exact, and
+// the backup must repair the photos. The operator deletes the rest.
+func (w *world) acceptLoss(advice string) {
+	if !strings.Contains(advice, "--accept-loss") {
+		w.t.Fatalf("expected the advice to offer --accept-loss, got:\n%s", advice)
+	}
+
+	w.paused(func() {
+		w.dropMissedWrites()
+		w.checkListing()
+		lost := w.checkLostList()
+		w.awaitReport("health reports the loss", func(r report) bool { return r.has("lost-data") })
+
+		w.hangar("restore", w.backupDir, "--bucket", plainBucket, "--prefix", photoPrefix)
+		w.hangar("object", "lost", "--delete", "--yes")
+		w.purge(func(n name) bool { return lost[n] && !strings.HasPrefix(n.key, photoPrefix) })
+	})
+	w.hangar("recover", "--accept-loss", "--yes")
+}
+
+// dropMissedWrites purges the keys of which the survivor has missed a recent write, and empties the
+// queue. All other keys must still match the model. It needs paused clients.
+func (w *world) dropMissedWrites() {
+	type identity struct {
+		name
+		id, etag string
+	}
+	surplus := map[identity]int{}
+	for n, v := range w.listedVersions {
+		surplus[identity{n, v.ID, v.ETag}]++
+	}
+	for n, v := range w.versions {
+		surplus[identity{n, v.ID, v.ETag}]--
+	}
+
+	missed := map[name]bool{}
+	for v, count := range surplus {
+		written, recent := w.uncompared.Load(v.name)
+		if count != 0 && recent && written.(time.Time).After(w.lastNight) {
+			missed[v.name] = true
+		}
+	}
+
+	w.record("# the survivor differs from the model in %d of today's keys", len(missed))
+	w.purge(func(n name) bool { return missed[n] })
+	require.NoError(w.t, w.queue.reset(w.t.Context()))
+}
+
+// listedVersions iterates over the versions and delete markers in the store.
+func (w *world) listedVersions(yield func(name, bucketmodel.Version) bool) {
+	for _, b := range w.buckets {
+		for _, v := range require.Value(b.Via(w.s3).List(w.t.Context()))(w.t) {
+			if !yield(name{b.Name, v.Key}, v) {
+				return
+			}
+		}
+	}
+}
+
+// purge deletes all versions of some keys from the store and the model. It needs paused clients.
+func (w *world) purge(selected func(name) bool) {
+	for n, v := range w.listedVersions {
+		if selected(n) {
+			require.Value(w.s3.DeleteObject(w.t.Context(), &s3.DeleteObjectInput{Bucket: &n.bucket, Key: &n.key, VersionId: &v.ID}))(w.t)
+		}
+	}
+	for n := range w.versions {
+		if selected(n) {
+			w.buckets[n.bucket].Forget(n.key)
+		}
+	}
+}
+
+// deleteFormerData frees the space of the directories that a recovery has merged.
+func (w *world) deleteFormerData() {
+	for _, d := range w.disks {
+		w.record("rm -rf %s/{before,split}-*", d.Path)
+		w.execute("sh", "-c", `rm -rf "$0"/before-* "$0"/split-*`, d.Path)
+	}
+}
+
+// checkLostList expects hangar object lost to list exactly the versions that cannot be read, and returns
+// their keys.
+func (w *world) checkLostList() (keys map[name]bool) {
 	var list struct{ Objects []adminv2.LostObject }
 	require.NoError(w.t, json.NewDecoder(strings.NewReader(w.hangar("object", "lost", "--json"))).Decode(&list))
 
+	keys = map[name]bool{}
 	listed := map[string]bool{}
 	for _, o := range list.Objects {
-		if o.UploadID != "" {
-			uploads = true
-		} else {
+		if o.UploadID == "" {
+			keys[name{o.Bucket, o.Key}] = true
 			listed[fmt.Sprint(name{o.Bucket, o.Key}, o.VersionID)] = true
 		}
 	}
@@ -107,5 +197,5 @@ func (w *world) checkLostList() (uploads bool) {
 	if len(listed) == 0 || !maps.Equal(listed, unreadable) {
 		w.t.Fatalf("lost versions: got %v, want the unreadable ones, and at least one: %v", listed, unreadable)
 	}
-	return uploads
+	return keys
 }

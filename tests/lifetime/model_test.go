@@ -37,7 +37,7 @@ func drawContent(rng *rand.Rand, least, most int) bucketmodel.Seeded {
 type model struct {
 	buckets map[string]*bucketmodel.Bucket
 	queue   queue
-	// uncompared has the names that were written since the replicas last compared their rows.
+	// uncompared has the time of the last write to each name since compareReplicas.
 	uncompared sync.Map
 
 	history, logLifetime time.Duration

@@ -41,7 +41,7 @@ var (
 	topologyOperations = [...][]operation{
 		threeDisks: {
 			(*world).hangDisks, (*world).rotDisk, (*world).growFullArray, (*world).powerOffWhileCatchingUp, (*world).splitMirror,
-			(*world).giveUpTwoDisks, (*world).recoverOnOneDisk,
+			(*world).replaceTwoDisks, (*world).recoverOnOneDisk, (*world).recoverBeforeDisksReturn,
 		},
 		threeMachines: {(*world).loseFirstMachine, (*world).addFourthMachine, (*world).powerOffWhileCatchingUp},
 	}

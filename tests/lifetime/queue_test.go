@@ -46,6 +46,14 @@ func (q *queue) step(ctx context.Context) error {
 	return err
 }
 
+// reset empties the queue.
+func (q *queue) reset(ctx context.Context) error {
+	q.head = q.tail
+	q.failed = false
+	_, err := q.client.DeleteBatch(ctx, k2v.Query{PartitionKey: queuePartition})
+	return err
+}
+
 func (q *queue) check(ctx context.Context) error {
 	if q.failed {
 		if err := q.step(ctx); err != nil {

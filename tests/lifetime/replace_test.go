@@ -108,13 +108,12 @@ func (w *world) replaceDisk(f failure) {
 	w.mountNew(f.disk)
 	w.disks = append(w.disks, f.disk)
 	w.degraded = false
+	w.runAdvice(f.advice, "--yes")
 	if f.server != nil {
-		w.runAdvice(f.advice, "--yes")
 		w.addMachine(f.disk)
 		return
 	}
 
-	w.runAdvice(f.advice)
 	if r := require.Value(w.report())(w.t); r.Changing || r.has("disk-offline") {
 		w.t.Errorf("expected exit code 0 to mean that the disk is replaced, got: %v", r)
 	}

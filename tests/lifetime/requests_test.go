@@ -19,8 +19,8 @@ func connect(s *harness.Server) *s3.Client {
 
 // write stores or deletes an object, and updates the model.
 func (w *world) write(n name, c content) error {
-	w.uncompared.Store(n, nil)
 	began := w.now()
+	w.uncompared.Store(n, began)
 	v, err := w.put(n, c)
 	if err != nil {
 		w.allow(n, c)
