@@ -15,7 +15,13 @@ func (f *folder) keepOwner(name string) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
-	info, err := os.Lstat(f.path(infoFile))
+	root, err := os.OpenRoot(f.root) // that user's symbolic links must not lead to other files
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }() // nothing is written through it
+
+	info, err := root.Lstat(infoFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -26,12 +32,6 @@ func (f *folder) keepOwner(name string) error {
 	if uid == 0 {
 		return nil
 	}
-
-	root, err := os.OpenRoot(f.root) // that user's symbolic links must not lead to other files
-	if err != nil {
-		return err
-	}
-	defer func() { _ = root.Close() }() // nothing is written through it
 
 	for ; name != "."; name = filepath.Dir(name) {
 		info, err := root.Lstat(name)

@@ -78,7 +78,7 @@ func explainOwner(dir string, err error) error {
 	if dir == "" || os.Geteuid() <= 0 || !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	return fmt.Errorf("%w; the directory must exist, and belong to the server's user: as root, run chown -R %d:%d %s", err, os.Geteuid(), os.Getegid(), quoted(dir))
+	return fmt.Errorf("%w; the directory must exist, and belong to the server's user. If it holds nothing but backups, run as root: chown -R %d:%d %s", err, os.Geteuid(), os.Getegid(), quoted(dir))
 }
 
 // explainSandbox adds the remedy to an error that the sandbox of the systemd unit may have caused.

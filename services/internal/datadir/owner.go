@@ -12,17 +12,29 @@ import (
 
 // KeepOwner runs a command that writes into a server's directory. If root runs it, the new files then
 // go to the server's user, who could otherwise not open them. An empty dir only runs the command.
+//
+// That user may replace dir by a symbolic link at any time. So the directory is opened once, and both
+// the user and the files are looked up through that handle.
 func KeepOwner(dir string, command func() error) error {
 	if dir == "" || os.Geteuid() != 0 {
 		return command()
 	}
-	uid, gid := serverUser(dir)
+	root, top, err := openNearest(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }() // nothing is written through it
+
+	uid, gid, err := serverUser(root)
+	if err != nil {
+		return err
+	}
 	if uid == 0 {
 		return command()
 	}
 
 	before := map[string]bool{}
-	if err := eachFileOfRoot(dir, func(_ *os.Root, name string) error {
+	if err := eachFileOfRoot(root, top, func(name string) error {
 		before[name] = true
 		return nil
 	}); err != nil {
@@ -30,7 +42,7 @@ func KeepOwner(dir string, command func() error) error {
 	}
 
 	failure := command()
-	err := eachFileOfRoot(dir, func(root *os.Root, name string) error {
+	err = eachFileOfRoot(root, top, func(name string) error {
 		if before[name] {
 			return nil
 		}
@@ -42,37 +54,46 @@ func KeepOwner(dir string, command func() error) error {
 	return failure
 }
 
-// serverUser returns the owner of a directory's AccessFile or, without one, of the nearest existing
-// directory.
-func serverUser(dir string) (uid, gid int) {
-	for path := filepath.Join(dir, AccessFile); ; path = filepath.Dir(path) {
-		if info, err := os.Stat(path); err == nil {
-			uid, gid, _ = osfile.Owner(info)
-			return uid, gid
+// openNearest opens dir or its nearest existing parent. top is the entry that leads to dir, or ".".
+func openNearest(dir string) (root *os.Root, top string, err error) {
+	dir = filepath.Clean(dir)
+	top = "."
+	for {
+		root, err = os.OpenRoot(dir)
+		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+			return root, top, err
 		}
-		if path == filepath.Dir(path) {
-			return 0, 0
-		}
+		top = filepath.Base(dir)
+		dir = filepath.Dir(dir)
 	}
 }
 
-// eachFileOfRoot visits the files and directories that root owns. It follows no symbolic links.
-func eachFileOfRoot(dir string, visit func(root *os.Root, name string) error) error {
-	root, err := os.OpenRoot(dir)
-	if errors.Is(err, fs.ErrNotExist) {
+// serverUser returns the owner of a directory's AccessFile, or else of the directory. The file does not
+// count in a sticky directory such as /tmp, where any user may have created it.
+func serverUser(root *os.Root) (uid, gid int, err error) {
+	info, err := root.Lstat(".")
+	if err != nil {
+		return 0, 0, err
+	}
+	if access, err := root.Lstat(AccessFile); err == nil && info.Mode()&fs.ModeSticky == 0 {
+		info = access
+	}
+	uid, gid, _ = osfile.Owner(info)
+	return uid, gid, nil
+}
+
+// eachFileOfRoot visits the files and directories from top down that the user root owns.
+func eachFileOfRoot(root *os.Root, top string, visit func(name string) error) error {
+	if info, err := root.Lstat(top); err == nil && !info.IsDir() { // WalkDir would follow this link
 		return nil
 	}
-	if err != nil {
-		return err
-	}
-	defer func() { _ = root.Close() }() // nothing is written through it
 
-	return fs.WalkDir(root.FS(), ".", func(name string, _ fs.DirEntry, err error) error {
+	return fs.WalkDir(root.FS(), top, func(name string, _ fs.DirEntry, err error) error {
 		var info fs.FileInfo
 		if err == nil {
 			info, err = root.Lstat(name)
 		}
-		if errors.Is(err, fs.ErrNotExist) { // a running server has removed it
+		if errors.Is(err, fs.ErrNotExist) { // not yet created, or removed by a running server
 			return nil
 		}
 		if err != nil {
@@ -81,6 +102,6 @@ func eachFileOfRoot(dir string, visit func(root *os.Root, name string) error) er
 		if uid, _, _ := osfile.Owner(info); uid != 0 {
 			return nil
 		}
-		return visit(root, name)
+		return visit(name)
 	})
 }
