@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -182,5 +183,33 @@ func TestWatchedDestinationsStayWatched(t *testing.T) {
 		if watched := !d.Deadline.IsZero(); watched != (d.Location == s.location) {
 			t.Errorf("%s has the deadline %v, want one only for %s", d.Location, d.Deadline, s.location)
 		}
+	}
+}
+
+// TestAutobackupBesideThePreviousRelease runs this release's process against an old server, which also
+// has a destination of its own.
+func TestAutobackupBesideThePreviousRelease(t *testing.T) {
+	t.Parallel()
+	own := t.TempDir()
+	s := &backedUpStore{joinedMachine: newJoinedMachine(t)}
+	s.restart(filepath.Join(released(t, previous), "hangar"), "HANGAR_BACKUP_TO="+own)
+	scheduled := func() []string {
+		var schedule adminv2.BackupSchedule
+		s.AdminCall(http.MethodGet, "/v2/GetBackupSchedule", nil, &schedule)
+		return schedule.Destinations
+	}
+	require.Until(t, "the old server has backed up", func() bool { return len(scheduled()) > 0 })
+
+	other := t.TempDir()
+	cmd := exec.CommandContext(t.Context(), harness.Bin(t, "hangar"), "autobackup", "--data", s.Dir)
+	cmd.Env = append(os.Environ(), "HANGAR_BACKUP_TO="+other, "HANGAR_ADMIN_TOKEN="+harness.AdminToken)
+	cmd.Stderr = t.Output()
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test has killed it
+	require.Until(t, "the new process has backed up", func() bool { return s.backupStatus().LastComplete.Location == other })
+
+	s.Hangar("health", "--strict")
+	if got := scheduled(); got[0] != own {
+		t.Errorf("the old server's schedule serves %q, want %s", got, own)
 	}
 }

@@ -118,6 +118,13 @@ func TestScheduling(t *testing.T) {
 			s.pass(-60 * day)
 			s.expect(1, "a", usb)
 		},
+		"one hangar autobackup does not withdraw the destination of another": func(s *scheduler) {
+			s.run(autobackupProcess, daily("/near"), "")
+			s.run(autobackupProcess, daily("/far"), "")
+			if !s.ByLocation["/near"].watched() {
+				s.Error("the first destination is no longer watched")
+			}
+		},
 		"a removed destination is not watched": func(s *scheduler) {
 			s.expect(0, "a")
 			if s.ByLocation["/usb"].watched() {

@@ -17,6 +17,10 @@ const (
 	maxOutputBytes           = 32 << 10
 )
 
+// autobackupProcess is the name under which every hangar autobackup polls, because it has no data
+// directory that could identify it. Its poll withdraws no destination, which may be that of another one.
+const autobackupProcess = "hangar autobackup"
+
 // Time returns the time that dates a backup, and whether the clock guard vouches for it.
 func (s *Service) Time() (now time.Time, certain bool) {
 	if s.Certain == nil {
@@ -51,7 +55,8 @@ func (s *Service) Poll(ctx context.Context, in adminv2.BackupPoll) (orders []adm
 
 func (all plans) poll(in adminv2.BackupPoll, t reading) (orders []adminv2.BackupOrder, _ error) {
 	for location, p := range all.ByLocation {
-		if !slices.ContainsFunc(in.Destinations, func(a adminv2.BackupActivity) bool { return a.Location == location }) {
+		listed := slices.ContainsFunc(in.Destinations, func(a adminv2.BackupActivity) bool { return a.Location == location })
+		if !listed && in.Process != autobackupProcess {
 			p.unregister(in.Process, t.now)
 		}
 	}

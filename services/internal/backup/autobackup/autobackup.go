@@ -4,10 +4,7 @@
 package autobackup
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"log/slog"
 	"os"
 	"sync"
@@ -33,7 +30,7 @@ const (
 // Runner is one process that writes backups.
 type Runner struct {
 	Config
-	// Self identifies the process, also after a restart. If it is empty, the destinations do.
+	// Self identifies the process, also after a restart.
 	Self   string
 	API    *adminclient.Client
 	Window work.Window
@@ -45,6 +42,8 @@ type Runner struct {
 
 	workers []*worker
 	running sync.WaitGroup
+	// oldNext is the next backup by pollOldSchedule, also if a full store could not save it. Run owns it.
+	oldNext time.Time
 }
 
 // Register enters the destinations into the store without beginning a backup, so that commands know them
@@ -104,11 +103,6 @@ func (r *Runner) prepare(ctx context.Context) error {
 		r.Log.WarnContext(ctx, "HANGAR_BACKUP_KEEP keeps only the last three backups", "reason", warning)
 	}
 
-	var locations []byte
-	for _, d := range all {
-		locations = fmt.Appendln(locations, d.location())
-	}
-	r.Self = cmp.Or(r.Self, fmt.Sprintf("hangar autobackup %.4x", sha256.Sum256(locations)))
 	if r.Wake == nil {
 		r.Wake = make(chan struct{}, 1)
 	}
@@ -144,6 +138,9 @@ func (r *Runner) poll(ctx context.Context) (pause time.Duration, err error) {
 
 	asked := simtime.Now()
 	orders, err := adminclient.PollBackups(in).Fetch(ctx, r.API)
+	if isUnknownOperation(err) {
+		orders, err = r.pollOldSchedule(ctx, in)
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -51,7 +51,7 @@ HANGAR_BACKUP_TO, the other HANGAR_BACKUP_ settings and HANGAR_MAINTENANCE_WINDO
 			}
 
 			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
-			r := autobackup.Runner{Config: settings.Backup, API: api, Window: settings.Window, Log: log}
+			r := autobackup.Runner{Config: settings.Backup, Self: "hangar autobackup", API: api, Window: settings.Window, Log: log}
 			return r.Run(cmd.Context())
 		},
 	}
