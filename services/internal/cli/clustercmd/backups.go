@@ -37,6 +37,11 @@ func printBackups(p *terminal.Page, all []adminv2.BackupSummary) {
 
 	p.Line()
 	p.Table(t)
+	for _, d := range all {
+		if len(d.Hosts) > 1 && !strings.HasPrefix(d.Location, "s3://") {
+			p.Line("Only one machine at a time backs up to ", d.Location, ". If each has its own disk, give them different paths.")
+		}
+	}
 	if example != "" {
 		p.Line("To start a backup now: hangar backup ", example)
 	}

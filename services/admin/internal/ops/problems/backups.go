@@ -107,6 +107,17 @@ func (h *Health) checkDestination(d adminv2.BackupDestination, now time.Time) {
 	if d.InUse && d.LastComplete != nil && d.LastComplete.Warning != "" {
 		h.add(BackupUnsafe, d.ID, "the backups in %s are at risk: %s", d.Location, d.LastComplete.Warning)
 	}
+	if isListedOnSeveralHosts(d) {
+		h.add(BackupUnsafe, d.ID, "%s is in the settings of %s, but only one of them gets backups: give each machine its own path. If one no longer exists, run hangar backup %s --retire",
+			d.Location, strings.Join(backupHosts(d), " and "), d.ID)
+	}
+}
+
+// isListedOnSeveralHosts reports whether a named directory may stand for several disks. Only
+// HANGAR_BACKUP_TO means that machines share a directory.
+func isListedOnSeveralHosts(d adminv2.BackupDestination) bool {
+	named := slices.ContainsFunc(d.Runners(), func(r adminv2.BackupRunner) bool { return r.Name != "" })
+	return named && !strings.HasPrefix(d.Location, "s3://") && len(slices.Compact(backupHosts(d))) > 1
 }
 
 func backupHosts(d adminv2.BackupDestination) (hosts []string) {

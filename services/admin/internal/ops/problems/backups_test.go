@@ -16,6 +16,10 @@ func TestDestinationProblemsOutlastASuccessElsewhere(t *testing.T) {
 	}
 	configured := &adminv2.BackupPlan{Runners: []adminv2.BackupRunner{{Host: "attic"}}}
 	failed := &adminv2.BackupRun{BackupReport: adminv2.BackupReport{Result: adminv2.BackupFailed}}
+	onTwoHosts := func(name string) *adminv2.BackupPlan {
+		settings := adminv2.BackupSettings{Name: name}
+		return &adminv2.BackupPlan{Runners: []adminv2.BackupRunner{{Host: "attic", BackupSettings: settings}, {Host: "barn", BackupSettings: settings}}}
+	}
 
 	for name, c := range map[string]struct {
 		record adminv2.BackupDestination
@@ -30,6 +34,9 @@ func TestDestinationProblemsOutlastASuccessElsewhere(t *testing.T) {
 		"unplugged":     {adminv2.BackupDestination{Worked: true, Last: failed}, "backup-failed"},
 		"never run":     {adminv2.BackupDestination{Plan: configured, Deadline: now}, "backup-overdue"},
 		"rotting":       {adminv2.BackupDestination{Worked: true, Damaged: 1, DamageFound: now.Add(-29 * day)}, "backup-damaged"},
+		"two disks":     {adminv2.BackupDestination{Location: "/mnt/usb", Plan: onTwoHosts("usb")}, "backup-unsafe"},
+		"one bucket":    {adminv2.BackupDestination{Location: "s3://b/", Plan: onTwoHosts("offsite")}, ""},
+		"network share": {adminv2.BackupDestination{Location: "/mnt/nas", Plan: onTwoHosts("")}, ""},
 		"old damage":    {adminv2.BackupDestination{Worked: true, Damaged: 1, DamageFound: now.Add(-31 * day)}, ""},
 	} {
 		var h Health
