@@ -143,7 +143,7 @@ offsite: {to: %q, at: %[2]q, every: 7d, keyFile: %[4]q, endpoint: %q, accessKey:
 		out := harness.Command(t, credentials, harness.Bin(t, "hangar"), append([]string{"--data", spare.Dir, "restore"}, source...)...)
 		require.NoError(t, objects.CheckObjects(t.Context(), harness.SDK(spare.S3)))
 
-		if !strings.Contains(out, "  hangar backup "+name) {
+		if !strings.Contains(out, "  hangar backup "+name+" --data ") {
 			t.Errorf("want the restore to say how backups resume, got:\n%s", out)
 		}
 		if out := spare.Hangar("backup", name, "--verify"); !strings.Contains(out, "files verified") {
