@@ -66,8 +66,8 @@ func newService(a *address, s *service, encode encoder) (Target, error) {
 	return t, err
 }
 
-// encodeGotify adds a priority to the JSON object: Gotify's app makes a sound from 4 on, and shows a
-// pop-up from 8 on. Other services do not get the field, because Mattermost expects an object in it.
+// encodeGotify adds a priority to the JSON object: Gotify's app makes a sound from 4 on, and also
+// vibrates from 8 on. Other services do not get the field, because Mattermost expects an object in it.
 func encodeGotify(m Message, h http.Header) []byte {
 	priority := 5
 	if m.Urgent {
