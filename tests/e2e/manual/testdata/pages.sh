@@ -461,8 +461,10 @@ page:guide/undo() {
 
 page:guide/upgrade() {
 	# The service and its package are this test's server; tests/upgrade has the old versions.
-	systemctl() { stop; }
-	apt() { start; }
+	systemctl() { "$1"; }
+	apt() { :; }
+	XDG_STATE_HOME=$data-state
+	mkdir -p "$XDG_STATE_HOME"
 	start photos
 	before 'backup /mnt'
 	s3 PUT photos/cat.jpg 'a cat'
