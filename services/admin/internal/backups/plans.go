@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -31,7 +31,7 @@ type plans struct {
 
 // unsavedPlans holds the plans while the store refuses writes: a full store needs its backups too.
 type unsavedPlans struct {
-	changing sync.Mutex // serializes the changes of this process
+	changing iolock.Mutex // serializes the changes of this process
 	encoded  atomic.Pointer[[]byte]
 }
 
