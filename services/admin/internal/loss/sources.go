@@ -5,11 +5,11 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/internal/salvage"
@@ -27,7 +27,7 @@ const sourcesMaxAge = time.Minute
 
 // sourceList caches the sources of all storage nodes.
 type sourceList struct {
-	mu      sync.Mutex // guards all fields
+	mu      iolock.Mutex // guards all fields
 	all     []salvage.Source
 	hosts   []fleet.Node
 	fetched time.Time

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/internal/salvage"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -44,8 +45,8 @@ type merge struct {
 	// readable are the sources with rows that have answered the scan.
 	readable []salvage.Source
 
-	reviving sync.Mutex // serializes the creation of buckets
-	mu       sync.Mutex // guards page and at.Skipped
+	reviving iolock.Mutex // serializes the creation of buckets
+	mu       sync.Mutex   // guards page and at.Skipped
 	page     adminv2.MergePage
 }
 
