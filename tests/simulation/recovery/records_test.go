@@ -1,0 +1,154 @@
+package recovery
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
+)
+
+const (
+	versionedBucket = "versioned"
+	// Batch n writes the keys whose number has bit n%keyBits set, so each combination of batches occurs.
+	keyBits     = 4
+	inlineBytes = 100
+	blockBytes  = 200_000
+
+	requestTimeout = 20 * time.Second
+	// replicationTime lets the replicas outside the quorum store a write.
+	replicationTime = time.Second
+)
+
+// record is the history of an object without versioning, or of one version.
+type record struct {
+	bucket, key string
+	version     *string
+	writes      []*write
+}
+
+// write is an upload or a permanent deletion.
+type write struct {
+	batch        int
+	content      bucketmodel.Content
+	acknowledged bool
+	// rows and blocks are the machines that stored the write at the time.
+	rows, blocks []*machine
+}
+
+func (w *write) String() string {
+	return fmt.Sprintf("\n\tbatch %d: content %v, acknowledged %t, row on %v, content on %v", w.batch, w.content, w.acknowledged, w.rows, w.blocks)
+}
+
+func isAcknowledged(w *write) bool { return w.acknowledged }
+
+// survives reports whether a write is certainly intact on the attached machines.
+func survives(w *write) bool {
+	keeps := func(m *machine) bool { return m.keeps(w.batch) }
+	return w.acknowledged && slices.ContainsFunc(w.rows, keeps) && slices.ContainsFunc(w.blocks, keeps)
+}
+
+// writeBatch uploads, overwrites and deletes in both buckets, and records the machines that have stored each write.
+func (s *story) writeBatch() {
+	before := map[*machine][]byte{}
+	for _, m := range s.machines {
+		if !m.offline && !m.full {
+			before[m] = segments(s.t, m.meta)
+		}
+	}
+
+	batch := map[*record]*write{}
+	var all sync.WaitGroup
+	for _, bucket := range []string{harness.Bucket, versionedBucket} {
+		for number := range 1 << keyBits {
+			if number>>(s.batches%keyBits)&1 == 0 {
+				continue
+			}
+			r, w := s.drawWrite(bucket, keyName(bucket, number))
+			r.writes = append(r.writes, w)
+			batch[r] = w
+			all.Go(func() { w.acknowledged = s.send(r, w.content) == nil })
+		}
+	}
+	all.Wait()
+	time.Sleep(replicationTime)
+
+	for m, journal := range before {
+		s.findCopies(batch, m, journal)
+	}
+	s.c.Logf("batch %d is written", s.batches)
+	s.batches++
+}
+
+// findCopies searches a machine's files for a batch. The journal is from before the batch.
+func (s *story) findCopies(batch map[*record]*write, m *machine, journal []byte) {
+	rows, blocks := segments(s.t, m.meta), segments(s.t, m.blocks)
+	for r, w := range batch {
+		stored := bytes.Count(rows, []byte(r.key)) > bytes.Count(journal, []byte(r.key))
+		if stored {
+			w.rows = append(w.rows, m)
+		}
+		if w.content != bucketmodel.Deletion && w.content.Len() == blockBytes {
+			stored = bytes.Contains(blocks, w.content.Bytes())
+		}
+		if stored {
+			w.blocks = append(w.blocks, m)
+		}
+	}
+}
+
+// drawWrite chooses the next write of a key, and the record that it belongs to.
+func (s *story) drawWrite(bucket, key string) (*record, *write) {
+	w := &write{batch: s.batches}
+	var latest *record
+	for _, r := range s.records {
+		if r.key == key && r.addressable() {
+			latest = r
+		}
+	}
+	if latest != nil && s.random.IntN(2) == 0 && s.mayDelete(latest) {
+		return latest, w
+	}
+
+	w.content = bucketmodel.Seeded{Seed: s.random.Uint64(), Size: []int{inlineBytes, blockBytes}[s.random.IntN(2)]}
+	if latest == nil || bucket == versionedBucket {
+		latest = &record{bucket: bucket, key: key}
+		s.records = append(s.records, latest)
+	}
+	return latest, w
+}
+
+// addressable is false for a version whose upload has failed, because its id is unknown.
+func (r *record) addressable() bool { return r.bucket != versionedBucket || r.version != nil }
+
+// mayDelete is false for a deleted record, and for a version while it is lost: see docs/known-gaps.md.
+func (s *story) mayDelete(r *record) bool {
+	return !r.deleted() && (r.version == nil || s.checkRecord(r, isAcknowledged) == nil)
+}
+
+func (r *record) deleted() bool { return r.writes[len(r.writes)-1].content == bucketmodel.Deletion }
+
+func keyName(bucket string, number int) string {
+	return fmt.Sprintf("%s-%0*b", bucket, keyBits, number)
+}
+
+func (s *story) send(r *record, content bucketmodel.Content) error {
+	ctx, cancel := context.WithTimeout(s.t.Context(), requestTimeout)
+	defer cancel()
+
+	if content == bucketmodel.Deletion {
+		_, err := s.s3.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &r.bucket, Key: &r.key, VersionId: r.version})
+		return err
+	}
+	v, err := bucketmodel.Client{S3: s.s3, Bucket: r.bucket}.Put(ctx, r.key, content)
+	if err == nil && r.bucket == versionedBucket {
+		r.version = &v.ID
+	}
+	return err
+}

@@ -1,0 +1,93 @@
+package recovery
+
+import (
+	"hash/crc32"
+	"math/rand/v2"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/internal/simcluster"
+	"hangar.example/hangar.git/tests/internal/simdisk"
+)
+
+const replicationFactor = 3
+
+// story is a cluster, and the test's own records of its data.
+type story struct {
+	t      *testing.T
+	c      *simcluster.Cluster
+	s3     *s3.Client
+	random *rand.Rand
+
+	machines     []*machine
+	records      []*record
+	batches      int
+	key          struct{ AccessKeyID, SecretAccessKey string } // revoked after the snapshots
+	lossAccepted bool
+	rotten       bool
+}
+
+// play fills a cluster, lets the plot damage it, and recovers it. The plot must leave the last machine
+// intact. The seed follows from the test's name and HANGAR_TEST_SEEDS.
+func play(t *testing.T, machines int, plot func(*story)) {
+	t.Parallel()
+	seed := uint64(crc32.ChecksumIEEE([]byte(t.Name() + os.Getenv("HANGAR_TEST_SEEDS"))))
+	options := simcluster.Options{Seed: seed, Storage: machines, Copies: replicationFactor}
+	simcluster.Run(t, options, func(t *testing.T, c *simcluster.Cluster) {
+		s := &story{t: t, c: c, s3: c.S3(0), random: rand.New(rand.NewPCG(seed, 0))}
+		for i := range machines {
+			s.machines = append(s.machines, &machine{meta: c.Meta[i], blocks: c.Blocks[i]})
+		}
+		s.fill()
+		plot(s)
+
+		time.Sleep(reactionTime)
+		output := s.followAdvice()
+		for s.attachMachine() || s.changeHardware(output) {
+			time.Sleep(reactionTime)
+			output = s.followAdvice()
+		}
+		s.followStatus()
+		s.check("a store without problems has all its data", s.owed)
+		s.checkRedundancy(s.machines[machines-1])
+	})
+}
+
+// fill writes two batches. Between them it takes the snapshots for stale machines, and revokes an access key.
+func (s *story) fill() {
+	t := s.t
+	require.Value(s.s3.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new(versionedBucket)}))(t)
+	require.Value(s.s3.PutBucketVersioning(t.Context(), &s3.PutBucketVersioningInput{
+		Bucket: new(versionedBucket), VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
+	}))(t)
+	require.NoError(t, s.c.Admin("CreateKey", struct{}{}, &s.key))
+	if !s.keyWorks() {
+		t.Fatal("a new access key is refused")
+	}
+
+	s.writeBatch()
+	for _, r := range s.records {
+		if w := r.writes[0]; len(w.rows) != replicationFactor || len(w.blocks) != replicationFactor {
+			t.Fatalf("copies of %s in the files: got %v, want %d of each", r.key, w, replicationFactor)
+		}
+	}
+
+	for _, m := range s.machines[:2] {
+		m.snapshots = map[*simcluster.Node]simdisk.Image{m.meta: m.meta.Snapshot(), m.blocks: m.blocks.Snapshot()}
+	}
+	require.NoError(t, s.c.Admin("DeleteKey?id="+s.key.AccessKeyID, nil, nil))
+	s.writeBatch()
+}
+
+// writeWithoutSurvivor leaves the last machine offline and behind the others.
+func (s *story) writeWithoutSurvivor() *machine {
+	survivor := s.machines[len(s.machines)-1]
+	s.powerOff(survivor)
+	s.writeBatch()
+	return survivor
+}
