@@ -9,10 +9,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -44,7 +44,7 @@ type server struct {
 	log    *slog.Logger
 	listed atomic.Pointer[[]Info] // the result of the last search
 
-	mu      sync.Mutex           // serializes requests, and guards the fields below
+	mu      iolock.Mutex         // serializes requests, and guards the fields below
 	open    map[string]io.Closer // Rows or *blockFiles, by path
 	idle    *time.Timer
 	stopped bool

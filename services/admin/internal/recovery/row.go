@@ -49,7 +49,7 @@ func (s sourceRows) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, e
 	return metaapi.Row{Tag: row.Op, Op: row.Op, Value: row.Value}, err
 }
 
-func (m *merge) mergeRow(ctx context.Context, key metaapi.RowKey, stored metaapi.Got, lows func() ([]int64, error)) error {
+func (m *merge) mergeRow(ctx context.Context, key metaapi.RowKey, stored metaapi.Got, lows []int64) error {
 	r := rowMerge{merge: m, key: key}
 	err := stored.Err
 	if err == nil {
@@ -77,16 +77,12 @@ func (r *rowMerge) location() versions.Location {
 }
 
 // load reads the row's history in the store and in every source.
-func (r *rowMerge) load(ctx context.Context, stored metaapi.Row, lows func() ([]int64, error)) error {
-	marks, err := lows()
-	if err != nil {
-		return err
-	}
+func (r *rowMerge) load(ctx context.Context, stored metaapi.Row, lows []int64) error {
 	beforeLoss := func(op register.Tag) bool { return r.layout.Loss != nil && op.Time < r.layout.Loss.At.UnixMicro() }
 	unconditional := func(op register.Tag) bool { return op.Seq == 1 } // which garbage collection never is
 
 	r.store = history{
-		op: stored.Op, low: marks[layout.OfRow(r.key.Bucket, r.key.Key, r.layout.Meta.Bits)],
+		op: stored.Op, low: lows[layout.OfRow(r.key.Bucket, r.key.Key, r.layout.Meta.Bits)],
 		beforeLoss: beforeLoss(stored.Op), exact: unconditional(stored.Op),
 	}
 	if err := r.readVersions(ctx, &r.store, r.Loss.Rows, stored.Value); err != nil {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -40,23 +39,39 @@ func (m *merge) compareRows(ctx context.Context) error {
 		byKey[key] = append(byKey[key], e)
 	}
 
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(rowConcurrency)
-	// The low marks are read after the rows, so they cover any tombstone that the rows no longer show.
-	lows := sync.OnceValues(func() ([]int64, error) { return m.lowMarks(ctx) })
+	differing := map[metaapi.RowKey]metaapi.Got{}
 	for i, stored := range m.Loss.Rows.GetMany(ctx, names) {
 		differs := func(e salvage.Entry) bool { return e.Op != stored.Op && (e.Live || stored.Value != nil) }
 		if stored.Err != nil || slices.ContainsFunc(byKey[names[i]], differs) {
-			g.Go(func() error { return m.mergeRow(ctx, names[i], stored, lows) })
+			differing[names[i]] = stored
 		}
 	}
-	if err := g.Wait(); err != nil {
+	if err := m.mergeRows(ctx, differing); err != nil {
 		return err
 	}
 
 	m.page.Compared = len(names)
 	m.at.After = next
 	return nil
+}
+
+// mergeRows reads the low marks after the rows, so they cover any tombstone that the rows no longer show.
+func (m *merge) mergeRows(ctx context.Context, rows map[metaapi.RowKey]metaapi.Got) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	lows, err := m.lowMarks(ctx)
+	if err != nil {
+		return err
+	}
+
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(rowConcurrency)
+	byName := func(a, b metaapi.RowKey) int { return salvage.KeyOf(a).Compare(salvage.KeyOf(b)) }
+	for _, key := range slices.SortedFunc(maps.Keys(rows), byName) {
+		g.Go(func() error { return m.mergeRow(ctx, key, rows[key], lows) })
+	}
+	return g.Wait()
 }
 
 // scan returns the entries of all sources from the cursor up to the end of the shortest page.
