@@ -77,6 +77,9 @@ func (s survey) risks() (all []string) {
 	add(s.Metadata.Lost, s.Metadata, "%d %% of the objects have no metadata left, and vanish until a disk or machine returns.")
 	add(s.Metadata.Uncertain, s.Metadata, "For %d %% of the objects, the survivors may have missed the latest writes and deletions.")
 	add(s.Blocks.Lost+s.Blocks.Uncertain, s.Blocks, "Up to %d %% of the blocks may be missing. Their objects are listed after the rebuild.")
+	if len(s.Awaited) > 0 && slices.ContainsFunc(s.nodes, reportsCorruption) {
+		all = append(all, "A survivor has corrupt metadata, so the disks and machines that are down may have the only copy of some writes.")
+	}
 	if len(all) == 0 && len(s.Awaited) > 0 {
 		return []string{"The other disks and machines have received every acknowledged write."}
 	}
