@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -88,7 +89,7 @@ func (o *Ops) giveUpRows(ctx context.Context, s survey) error {
 		}
 	}
 	next.Tolerated = min(next.Tolerated, 0)
-	if len(next.Nodes) == 0 || len(s.stuck) > 1 {
+	if len(next.Nodes) == 0 || len(s.stuck) > 1 || !layouts.KeepEvidence(s.nodes) {
 		next.Tolerated = -1
 	}
 

@@ -14,7 +14,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
@@ -101,9 +100,6 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 
 	p = s.nextStep()
 	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), o.Warnings())
-	if o.View().Cluster.Level < feature.Choices && len(s.Current.GivenUp) > 0 {
-		p.Unresolved = append(p.Unresolved, "writes may be missing: nodes were given up, and a store cannot track that until its upgrade is finished. Keep their disks")
-	}
 	if p.Step == "" && !s.Needed && s.Current.Change == nil {
 		err = o.planMerge(ctx, &p)
 	}

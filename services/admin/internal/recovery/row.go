@@ -102,7 +102,9 @@ func (r *rowMerge) load(ctx context.Context, stored metaapi.Row, lows []int64) e
 		if err != nil && !c.unreadable {
 			return err
 		}
-		r.store.exact = r.store.exact || c.beforeLoss && row.Value != nil // see the block service's lossVerifier
+		// See the block service's lossVerifier. If a node lacked it, Tolerated is negative.
+		guarded := c.beforeLoss && row.Value != nil && r.layout.Loss.Tolerated >= 0
+		r.store.exact = r.store.exact || guarded
 		r.copies = append(r.copies, c)
 	}
 	slices.SortStableFunc(r.copies, func(a, b *sourceRow) int { return b.op.Compare(a.op) })

@@ -103,6 +103,9 @@ func (o *Ops) lossOf(l *catalog.Layout, lost []object.NodeID, alive fleet.Confir
 		return nil, nil
 	}
 
+	if !KeepEvidence(alive.Nodes()) {
+		next.Tolerated = -1
+	}
 	if earlier := l.Loss; earlier != nil {
 		next.At = earlier.At
 		next.BehindSince = earlier.BehindSince
@@ -124,12 +127,14 @@ func (o *Ops) lossOf(l *catalog.Layout, lost []object.NodeID, alive fleet.Confir
 	return &next, behind
 }
 
+// KeepEvidence reports whether all given processes honor catalog.Loss. The cluster's feature level does
+// not tell, because nodes that were lost before an upgrade hold it down.
+func KeepEvidence(running []nodeapi.Node) bool {
+	return !slices.ContainsFunc(running, func(n nodeapi.Node) bool { return n.Level < feature.Choices })
+}
+
 // SetLoss replaces the layout's record of a loss. Errors: Conflict if the layout has another version.
 func (o *Ops) SetLoss(ctx context.Context, version uint64, to *catalog.Loss) error {
-	if o.View().Cluster.Level < feature.Choices {
-		return nil // older nodes would not keep tombstones
-	}
-
 	l, expect, err := o.Store.Layout(ctx)
 	if err != nil {
 		return err

@@ -11,7 +11,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -65,18 +64,15 @@ func (o *Ops) PlanRebuild(ctx context.Context, alive fleet.Confirmed, managed []
 
 	r.next, r.Err = o.planRecovery(ctx, l, &changes, r.Lost, alive)
 	if r.Err == nil {
-		r.finish(vacant, o.View().Cluster.Level)
+		r.finish(vacant)
 	}
 	return r, nil
 }
 
 // finish adds the records that a later recovery needs to the planned layout.
-func (r *Rebuild) finish(vacant catalog.Vacancies, level feature.Level) {
+func (r *Rebuild) finish(vacant catalog.Vacancies) {
 	r.Metadata.Copies = r.next.Meta.Copies()
 	r.Blocks.Copies = r.next.Blocks.Copies()
-	if level < feature.Choices {
-		return
-	}
 
 	r.next.Loss = cmp.Or(r.Loss, r.Current.Loss)
 	r.next.Vacancies = nil
