@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/register"
+	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
@@ -102,13 +103,19 @@ func (r *rowMerge) load(ctx context.Context, stored metaapi.Row, lows []int64) e
 		if err != nil && !c.unreadable {
 			return err
 		}
-		// See the block service's lossVerifier. If a node lacked it, Tolerated is negative.
-		guarded := c.beforeLoss && row.Value != nil && r.layout.Loss.Tolerated >= 0
-		r.store.exact = r.store.exact || guarded
+		r.store.exact = r.store.exact || c.beforeLoss && row.Value != nil && r.onlyDeletionsLeaveTombstones()
 		r.copies = append(r.copies, c)
 	}
 	slices.SortStableFunc(r.copies, func(a, b *sourceRow) int { return b.op.Compare(a.op) })
 	return nil
+}
+
+// onlyDeletionsLeaveTombstones reports whether a tombstone since the loss proves that a client has deleted
+// the whole object. With versioning, it may have deleted only the versions that the store knew. Garbage
+// collection writes none (see lossVerifier), except in older releases, which make Tolerated negative.
+func (r *rowMerge) onlyDeletionsLeaveTombstones() bool {
+	bucket := r.View().Bucket(r.key.Bucket)
+	return bucket != nil && bucket.Versioning == setting.Unversioned && r.layout.Loss.Tolerated >= 0
 }
 
 func (r *rowMerge) readVersions(ctx context.Context, h *history, rows metaapi.Rows, value *metaapi.Value) error {
