@@ -102,6 +102,12 @@ func (s *Service) storeAges(ctx context.Context, last map[object.NodeID]nodeapi.
 	if len(highest) == 0 {
 		return nil
 	}
-	_, err := s.store.NoteAges(ctx, highest, v.Layout.Roles)
+
+	// If a further node fails during a change, the recovery needs the age of the one that is being replaced.
+	roles := v.Layout.Roles
+	if change := v.Layout.Change; change != nil {
+		roles = slices.Concat(roles, change.RolesBefore)
+	}
+	_, err := s.store.NoteAges(ctx, highest, roles)
 	return err
 }
