@@ -30,7 +30,8 @@ type cursor struct {
 	// After is the last compared row. Its table is 0 during the check, which has reached Content.
 	After   salvage.Key `json:"after"`
 	Content string      `json:"content,omitempty"`
-	// Skipped is set if a version was left in a source, and Incomplete if given-up nodes are missing.
+	// Skipped is set if a version was left in a source, or a loss may have undone its deletion. Incomplete
+	// is set if given-up nodes are missing.
 	Skipped    bool `json:"skipped,omitempty"`
 	Incomplete bool `json:"incomplete,omitempty"`
 }
@@ -163,7 +164,8 @@ func (m *merge) report(item adminv2.MergeItem) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.page.Items = append(m.page.Items, item)
-	m.at.Skipped = m.at.Skipped || skipped(item)
+	resurrected := item.Action == adminv2.MergeKeep && m.layout.Loss != nil
+	m.at.Skipped = m.at.Skipped || skipped(item) || resurrected
 }
 
 // DiscardOutdated deletes the outdated sources that a block node offers, to make room on its disk. It

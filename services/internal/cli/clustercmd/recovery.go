@@ -252,6 +252,10 @@ func (r *recoveryRun) finish(plan adminv2.RecoveryPlan) error {
 		} else if len(out.Unresolved) == 0 {
 			p.Line("The recovery is ", terminal.Good("complete"), ": every listed object has its content.")
 		}
+		if kept := out.Merged[adminv2.MergeKeep]; kept > 0 {
+			p.Line(terminal.Warn("Warning"), ": ", terminal.Plural(int64(kept), "version"),
+				` listed as "keep" may have been deleted on a returned disk or machine. Delete any that should be gone.`)
+		}
 		printUnresolved(p, out.Unresolved)
 	})
 	if err == nil && len(out.Unresolved) > 0 {
