@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -84,6 +85,21 @@ func (s survey) risks() (all []string) {
 		return []string{"The other disks and machines have received every acknowledged write."}
 	}
 	return append(all, s.Behind...)
+}
+
+// missingReplicas says how to restore a replication factor that a rebuild has lowered.
+func (s survey) missingReplicas() []string {
+	l := s.Current
+	if l.Vacancies == nil || l.Blocks.Copies() >= l.Vacancies.Copies && l.Meta.Copies() >= l.Vacancies.MetaCopies {
+		return nil
+	}
+
+	var zones []string
+	for _, r := range l.Vacancies.Roles {
+		zones = append(zones, r.Zone)
+	}
+	return []string{"The store has fewer replicas than before the failure. Add a disk or machine in zone " +
+		strings.Join(distinct(zones), " or ") + ", and run hangar recover."}
 }
 
 // nodeProblems lists the faults of running storage nodes that a rebuild does not end.

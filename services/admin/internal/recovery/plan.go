@@ -101,6 +101,7 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 	p = s.nextStep()
 	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), o.Warnings())
 	if p.Step == "" && !s.Needed && s.Current.Change == nil {
+		p.Findings = append(p.Findings, s.missingReplicas()...)
 		err = o.planMerge(ctx, &p)
 	}
 	return p, s, err
