@@ -196,7 +196,7 @@ func (m *Mover) run(ctx context.Context) error {
 	return m.work.Repeat(ctx, when, func(ctx context.Context) error {
 		changed = m.Changed() // before the pass looks
 		m.work.Busy()
-		err := m.Pass(ctx)
+		err := m.passInEpoch(ctx)
 		if m.Ring() != nil { // after the pass, which refills a lost directory faster than the queue
 			err = errors.Join(err, m.Store.Resync.QueueMissing(ctx))
 		}
@@ -218,6 +218,34 @@ func (m *Mover) run(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+// passInEpoch is Pass, and ends early if the ring changes. The pass would otherwise wait in each
+// partition for a dead node that the new ring has removed.
+func (m *Mover) passInEpoch(ctx context.Context) error {
+	first := m.Ring()
+	if first == nil {
+		return nil
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- m.Pass(ctx) }()
+
+	for {
+		changed := m.Changed()
+		if ring := m.Ring(); ring == nil || ring.Epoch != first.Epoch {
+			cancel()
+			<-done
+			return nil // the change starts the next pass
+		}
+		select {
+		case err := <-done:
+			return err
+		case <-changed:
+		}
+	}
 }
 
 func (m *Mover) note(ctx context.Context, err error) {
