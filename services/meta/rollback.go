@@ -43,6 +43,7 @@ func PrepareRefill(ctx context.Context, dir string, conn *rpc.Conn, m *control.M
 		aside, err := datadir.SetAside(dir, conn.Node(), rowsDir, bodiesDir, incarnationFile)
 		if err == nil {
 			log.WarnContext(ctx, "this node was given up, and restarts empty. To merge its former rows, run: hangar recover", "kept", aside)
+			err = salvage.WriteState(aside, salvage.Unmerged)
 		}
 		return err
 	}

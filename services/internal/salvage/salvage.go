@@ -38,6 +38,11 @@ func WriteState(dir string, s State) error {
 	return atomicfile.Write(filepath.Join(dir, stateFile), []byte(s))
 }
 
+func hasState(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, stateFile))
+	return err == nil
+}
+
 func readState(dir string) State {
 	text, err := os.ReadFile(filepath.Join(dir, stateFile))
 	if s := State(text); err == nil && (s == Outdated || s == Merged) {

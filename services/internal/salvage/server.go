@@ -68,9 +68,10 @@ func Serve(g *lifecycle.Group, srv rpc.Server, t *telemetry.Instance, o Options)
 	return nil
 }
 
+// warnings omits the directories of earlier releases, which did not record whether they are outdated.
 func (s *server) warnings() (all []string) {
 	for _, info := range *s.listed.Load() {
-		if info.State == Unmerged && isDir(info.Path) {
+		if info.State == Unmerged && hasState(info.Path) {
 			all = append(all, info.Path+" has data of a former node, which the store may lack")
 		}
 	}

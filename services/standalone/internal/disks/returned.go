@@ -105,33 +105,30 @@ func (s *Set) keepFormerData(dir directory, acceptSplit bool) error {
 	for i, name := range names {
 		names[i], _, _ = strings.Cut(name, "/")
 	}
-	_, err := moveInto(dir.path, "split-", names)
-	return err
+	return moveInto(dir.path, "split-", names, salvage.Unmerged)
 }
 
 // setAside moves the named entries of a disk into a new directory there.
 func setAside(path string, names ...string) error {
-	_, err := moveInto(path, "before-", names)
-	return err
+	return moveInto(path, "before-", names, salvage.Unmerged)
 }
 
 // setAsideOutdated is setAside for nodes whose acknowledged writes the store has.
 func setAsideOutdated(path string, services ...string) error {
-	aside, err := moveInto(path, "before-", services)
-	for _, service := range services {
-		if err == nil && exists(aside, service) {
-			err = salvage.WriteState(filepath.Join(aside, service), salvage.Outdated)
-		}
-	}
-	return err
+	return moveInto(path, "before-", services, salvage.Outdated)
 }
 
-func moveInto(path, prefix string, names []string) (aside string, err error) {
-	aside, err = os.MkdirTemp(path, prefix)
+func moveInto(path, prefix string, names []string, state salvage.State) error {
+	aside, err := os.MkdirTemp(path, prefix)
 	for _, name := range names {
 		if err == nil && exists(path, name) {
 			err = os.Rename(filepath.Join(path, name), filepath.Join(aside, name))
 		}
 	}
-	return aside, cmp.Or(err, atomicfile.Sync(aside), atomicfile.Sync(path))
+	for _, service := range catalog.StorageServices {
+		if err == nil && exists(aside, service) {
+			err = salvage.WriteState(filepath.Join(aside, service), state)
+		}
+	}
+	return cmp.Or(err, atomicfile.Sync(aside), atomicfile.Sync(path))
 }
