@@ -45,6 +45,9 @@ type merge struct {
 	sources []salvage.Source
 	// readable are the sources with rows that have answered the scan.
 	readable []salvage.Source
+	// discarding demands proof for each version of an outdated source, because the store may have lost
+	// rows in ways that leave no record, such as a restored snapshot.
+	discarding bool
 
 	reviving iolock.Mutex // serializes the creation of buckets
 	mu       sync.Mutex   // guards page and at.Skipped
@@ -54,10 +57,15 @@ type merge struct {
 // Merge compares a page of the sources with the store, and with q.Apply takes over the missed writes.
 // Every page can be repeated. Errors: Invalid; Conflict if the layout or the sources change.
 func (o *Ops) Merge(ctx context.Context, q adminv2.MergeOrder) (adminv2.MergePage, error) {
+	return o.mergePage(ctx, q, false)
+}
+
+func (o *Ops) mergePage(ctx context.Context, q adminv2.MergeOrder, discarding bool) (adminv2.MergePage, error) {
 	m, err := o.resumeMerge(ctx, q)
 	if err != nil {
 		return adminv2.MergePage{}, err
 	}
+	m.discarding = discarding
 
 	ctx, cancel := context.WithTimeout(ctx, pageTimeout)
 	defer cancel()
@@ -153,7 +161,7 @@ func (m *merge) inLoss(s salvage.Source) bool {
 
 // settled reports whether the store is known to have received all acknowledged writes of a source.
 func (m *merge) settled(s salvage.Source) bool {
-	return s.State == salvage.Merged || s.State == salvage.Outdated && !m.inLoss(s) && !slices.Contains(m.layout.GivenUp, s.Node)
+	return s.State == salvage.Merged || s.State == salvage.Outdated && !m.discarding && !m.inLoss(s) && !slices.Contains(m.layout.GivenUp, s.Node)
 }
 
 func skipped(item adminv2.MergeItem) bool {
@@ -169,7 +177,8 @@ func (m *merge) report(item adminv2.MergeItem) {
 }
 
 // DiscardOutdated deletes the outdated sources that a block node offers, to make room on its disk. It
-// first checks that they have nothing to merge, and that the whole store is readable without them.
+// first checks that the store has, or provably has deleted, each of their versions, and that the whole
+// store is readable without them.
 func (o *Ops) DiscardOutdated(ctx context.Context, host object.NodeID) error {
 	o.Fleet.Refresh(ctx, 0)
 	sources, err := o.Loss.Sources(ctx)
@@ -184,7 +193,7 @@ func (o *Ops) DiscardOutdated(ctx context.Context, host object.NodeID) error {
 
 	var page adminv2.MergePage
 	for more := true; more; more = page.Next != "" {
-		page, err = o.Merge(ctx, adminv2.MergeOrder{Cursor: page.Next})
+		page, err = o.mergePage(ctx, adminv2.MergeOrder{Cursor: page.Next}, true)
 		if err != nil || len(page.Items) > 0 {
 			return err
 		}

@@ -98,6 +98,8 @@ func (m *merge) scan(ctx context.Context) (entries []salvage.Entry, next salvage
 		entries = append(entries, page.Entries...)
 		if !page.Damaged {
 			intact = append(intact, source)
+		} else if m.discarding && !m.settled(source) {
+			m.report(adminv2.MergeItem{Action: adminv2.MergeUnreadable, Key: source.String()})
 		}
 		if len(page.Entries) == salvage.PageRows {
 			ends = append(ends, page.Entries[salvage.PageRows-1].Key)
