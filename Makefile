@@ -142,8 +142,6 @@ test-long: test-tools ## the long forms with fresh seeds, without Docker or furt
 stress: test-tools ## repeat tests in shuffled order under CPU load, and print failure rates; ROUNDS=20 COUNT=5 SUITES=UNIT LOAD=2 RUN=TestName
 	@$(QUICK) -rounds $(ROUNDS) -load $(LOAD) $(foreach s,$(SUITES),$($(s))) $(FRESH) -count=$(COUNT) -short -timeout=40m $(if $(RUN),'-run=$(RUN)')
 
-# Race reports need no DWARF, which takes a tenth of the compiler's time.
-RACE := -race -gcflags=all=-dwarf=false
 # These packages run one test at a time, on the disk. The storage engines need a real file system for
 # some tests, and the admin service computes large layouts within a request's timeout.
 RACE_SERIAL   := ./shared/disk/... ./shared/blocks/segment/... ./services/blocks/internal/store ./services/meta/internal/journal \
@@ -153,8 +151,8 @@ RACE_PARALLEL  = $(filter-out $(call directories,$(RACE_SERIAL)),$(call director
 race: runner ## unit tests with the race detector
 	$(SAY) "Unit tests with the race detector"
 	@export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0; failed=0; \
-		$(TEST) .:$(call commas,$(RACE_SERIAL)) $(FRESH) $(RACE) -short -p=2 -parallel=1 -timeout=20m || failed=1; \
-		$(QUICK) .:$(call commas,$(RACE_PARALLEL)) $(FRESH) $(RACE) -short -p=2 -parallel=2 -timeout=20m || failed=1; \
+		$(TEST) .:$(call commas,$(RACE_SERIAL)) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m || failed=1; \
+		$(QUICK) .:$(call commas,$(RACE_PARALLEL)) $(FRESH) -race -short -p=2 -parallel=2 -timeout=20m || failed=1; \
 		exit $$failed
 
 # The harness reports the races of the processes that it starts. Other commands write to report.PID.
@@ -162,7 +160,7 @@ RACE_BIN := $(abspath $(BIN)/race)
 race-faults: runner released ## the short fault tests against servers built with the race detector; RUN=PATTERN selects tests
 	$(SAY) "Binaries with the race detector"
 	@mkdir -p $(RACE_BIN) && rm -f $(RACE_BIN)/report.*
-	@CGO_ENABLED=1 $(GO) build $(RACE) -ldflags '$(LDFLAGS)' -o $(RACE_BIN)/ $(SERVERS)
+	@CGO_ENABLED=1 $(GO) build -race -ldflags '$(LDFLAGS)' -o $(RACE_BIN)/ $(SERVERS)
 	@export HANGAR_TEST_BIN=$(RACE_BIN) GORACE='atexit_sleep_ms=0 log_path=$(RACE_BIN)/report'; failed=0; \
 		$(QUICK) $(FAULTS),./geo,./lifetime $(FRESH) -short -p=1 -parallel=1 -timeout=2h $(if $(RUN),'-run=$(RUN)') || failed=1; \
 		! cat $(RACE_BIN)/report.* 2>/dev/null && exit $$failed
