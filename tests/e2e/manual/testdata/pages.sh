@@ -574,10 +574,12 @@ page:operations/erasing() {
 	machine home
 	await grep -q 'removed from its cluster' ~/home.log
 	stop
+	fill FORMER "${data@Q}"
+	machine attic
 	fill DIR "${data@Q}"
-	confirm 'layout rescue'
-	after 'backup'
-	prints '1 object'
+	confirm recover
+	after recover
+	prints before-laptop
 	holds photos/cat.jpg 'a cat'
 }
 
