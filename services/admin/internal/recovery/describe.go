@@ -110,7 +110,7 @@ func (s survey) nodeProblems() (all []string) {
 		}
 		for i, source := range n.WarningSources {
 			if source == ops.ServiceMeta && i < len(n.Warnings) {
-				all = append(all, fmt.Sprintf("%s: %s", cmp.Or(n.DiskPath, n.Hostname), n.Warnings[i]))
+				all = append(all, fmt.Sprintf("%s: %s. Afterwards, run hangar recover again", cmp.Or(n.DiskPath, n.Hostname), n.Warnings[i]))
 			}
 		}
 	}
