@@ -34,8 +34,6 @@ var (
 	adviceRepeat  = regexp.MustCompile(`(?i)run hangar recover again`)
 )
 
-func (s *story) pause() { time.Sleep(reactionTime) }
-
 // result is the outcome of a command.
 type result struct {
 	output   string

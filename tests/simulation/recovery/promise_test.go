@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -125,7 +126,7 @@ func (s *story) checkRedundancy(survivor *machine) {
 	if s.rotten { // only a scrub finds the bit rot in a replica that no client reads
 		order := map[string]any{"repairType": map[string]string{"scrub": "start"}}
 		require.NoError(s.t, s.c.Admin("LaunchRepairOperation?node=*", order, nil))
-		s.pause()
+		time.Sleep(reactionTime)
 	}
 
 	s.c.Kill(survivor.nodes()...)
