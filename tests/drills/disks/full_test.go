@@ -175,6 +175,15 @@ func TestReturnedDiskWithoutSpaceNamesItsFormerData(t *testing.T) {
 	m.check()
 }
 
+func TestFormerDataWithUnreadableRowsIsKept(t *testing.T) {
+	harness.Long(t)
+	m, paths := startHalfMirror(t, 1<<20)
+	for _, table := range drills.Glob(t, filepath.Join(paths[1], "meta", "rows"), "*.sst") {
+		require.NoError(t, os.Truncate(table, 100))
+	}
+	m.refuses("The disk still holds former data", "disk", "add", paths[1])
+}
+
 func TestFullSystemDiskIsAProblem(t *testing.T) {
 	t.Parallel()
 	system, paths := drills.NewDisks(t, 1)
