@@ -65,6 +65,7 @@ func (s *story) powerOff(machines ...*machine) {
 // inflict damages a machine. It stays offline until resume, unless it is only full.
 func (s *story) inflict(f fault, m *machine) {
 	s.c.Logf("FAULT of %s: %s", m, f)
+	s.needsRepair = s.needsRepair || f == stale || f == corrupt || f == full
 	switch f {
 	case dead, returns:
 		s.powerOff(m)
@@ -82,7 +83,6 @@ func (s *story) inflict(f fault, m *machine) {
 		m.lostFrom = 1
 		m.lostUntil = s.batches
 	case corrupt:
-		s.rotten = true
 		m.offline = true
 		m.members = nil
 		m.meta.Stop() // which writes the rows to a table

@@ -123,9 +123,10 @@ func (s *story) checkMembers() {
 
 // checkRedundancy expects the recovered store to work without the machine that it was rebuilt from.
 func (s *story) checkRedundancy(survivor *machine) {
-	if s.rotten { // only a scrub finds the bit rot in a replica that no client reads
-		order := map[string]any{"repairType": map[string]string{"scrub": "start"}}
-		require.NoError(s.t, s.c.Admin("LaunchRepairOperation?node=*", order, nil))
+	if s.needsRepair {
+		for _, repair := range []any{map[string]string{"scrub": "start"}, "blocks"} {
+			require.NoError(s.t, s.c.Admin("LaunchRepairOperation?node=*", map[string]any{"repairType": repair}, nil))
+		}
 		time.Sleep(reactionTime)
 	}
 

@@ -91,6 +91,10 @@ func (s *story) findCopies(batch map[*record]*write, m *machine, journal []byte)
 	rows, blocks := segments(s.t, m.meta), segments(s.t, m.blocks)
 	for r, w := range batch {
 		stored := bytes.Count(rows, []byte(r.key)) > bytes.Count(journal, []byte(r.key))
+		// The deletion of a version may also log its key in another partition.
+		if r.version != nil && w.content == bucketmodel.Deletion {
+			stored = stored && slices.Contains(r.writes[0].rows, m)
+		}
 		if stored {
 			w.rows = append(w.rows, m)
 		}

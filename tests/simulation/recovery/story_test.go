@@ -29,7 +29,8 @@ type story struct {
 	batches      int
 	key          struct{ AccessKeyID, SecretAccessKey string } // revoked after the snapshots
 	lossAccepted bool
-	rotten       bool
+	// needsRepair is set if a block node keeps its role with gaps, which the periodic repairs fill.
+	needsRepair bool
 }
 
 // play fills a cluster, lets the plot damage it, and recovers it. The plot must leave the last machine
