@@ -66,7 +66,7 @@ func recoverLayout(c *command.CLI, cmd *cobra.Command, dryRun bool) error {
 	return reportRecovery(c, cmd, r)
 }
 
-// recoverCorruptRows lets a layout change continue whose rows have lost their quorum to corruption.
+// recoverCorruptRows lets a layout change continue after rows have lost their quorum to corruption.
 func recoverCorruptRows(c *command.CLI, cmd *cobra.Command, dryRun bool) error {
 	var plan adminv2.RecoveryPlan
 	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)

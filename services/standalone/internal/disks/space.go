@@ -25,7 +25,7 @@ const spaceReportLag = 5 * time.Second
 
 var errMakingRoom = errors.New("the store is being verified, so that the disk's former data in before-* can make room")
 
-// checkSpace refuses the removal of a disk, or a number of copies, whose data would not fit.
+// checkSpace refuses to remove a disk or change the replication factor if the data would not fit.
 func (s *Set) checkSpace(ctx context.Context, removed *disk, copies int) error {
 	plan := s.Plan(s.runtime.Zone)
 	if s.runtime.Admin == nil || removed == nil && copies <= plan.Copies { // Admin is nil before Start

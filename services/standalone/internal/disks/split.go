@@ -33,7 +33,7 @@ func (m *manifest) gaveUp(other *manifest) bool {
 	return other != nil && other.find(func(d *disk) bool { return slices.Contains(m.GivenUp, d.Blocks) }) != nil
 }
 
-// errRanElsewhere keeps a disk offline whose manifest has given up this server's disks.
+// errRanElsewhere keeps a disk offline if its manifest has given up this server's disks.
 var errRanElsewhere = errors.New("the disk has run without this server's disks, and may have the only copy of objects")
 
 func (m *manifest) lists(id string) bool {
