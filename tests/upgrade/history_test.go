@@ -74,7 +74,7 @@ func (s historyStore) runRelease(level feature.Level) {
 	require.Until(s.t, "the feature level rises", func() bool {
 		var status adminv2.ClusterStatus
 		s.server.AdminCall("GET", "/v2/GetClusterStatus", nil, &status)
-		return feature.Level(status.FeatureLevel) == level
+		return status.FeatureLevel == level
 	}, require.Within(2*time.Minute))
 	if level >= feature.ProtectedHistory {
 		s.run(0, "hangar bucket set test-bucket --protected-history 30d")
