@@ -2,6 +2,7 @@ package loss
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 
@@ -39,6 +40,12 @@ func (c checker) checkVersion(ctx context.Context, at versions.Location, head *r
 // readVersion reads a version with its inline content. It returns nil if the version is gone.
 func (c checker) readVersion(ctx context.Context, at versions.Location, head *record.ObjectHead) (*versions.Found, error) {
 	v, err := c.store.Version(ctx, at, head.Name())
+	if fault.Is(err, fault.Corrupt) {
+		if restored, failed := c.restoreContentRow(ctx, at, head); !restored {
+			return nil, cmp.Or(failed, err)
+		}
+		v, err = c.store.Version(ctx, at, head.Name())
+	}
 	if errors.Is(err, versions.ErrNoSuchVersion) || err == nil && (v.Marker || v.Version != head.Version) {
 		return nil, nil
 	}

@@ -19,6 +19,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
@@ -122,6 +123,28 @@ func (c checker) restoreManifestPage(ctx context.Context, key metaapi.RowKey) (p
 		return true, err
 	})
 	return page, err
+}
+
+// restoreContentRow restores the row that has a version's content apart from its object. It skips a copy
+// from before a re-encryption, and never replaces a row of the store.
+func (c checker) restoreContentRow(ctx context.Context, at versions.Location, head *record.ObjectHead) (bool, error) {
+	key := record.ContentOf(at.Bucket, at.Key, head.Version)
+	return c.fromSources(ctx, true, func(source salvage.Source) (bool, error) {
+		row, err := source.Get(ctx, key)
+		if err != nil || row.Value == nil || row.BodyLost {
+			return false, err
+		}
+		former, _, err := record.DecodeContent(row.Value)
+		if err != nil || former.Version != head.Version || former.Seal != head.Seal {
+			return false, err
+		}
+
+		_, err = c.Rows.Update(ctx, key, func(current metaapi.Row) (*metaapi.Value, error) { return cmp.Or(current.Value, row.Value), nil })
+		if err == nil {
+			c.Log.InfoContext(ctx, "restored the content of a version from former data", "source", source.String())
+		}
+		return true, err
+	})
 }
 
 // RestoreContent brings the manifests and blocks of a version into the store, before its row is
