@@ -15,22 +15,14 @@ import (
 
 const (
 	convergenceTimeout = 5 * time.Minute
-	// rotTimeout applies after bit rot. A corrupt block that the peers have already collected stays in the
-	// resync queue for the ten minutes of its grace period, and then until its next attempt.
-	rotTimeout      = 25 * time.Minute
-	convergencePoll = 5 * time.Second
+	convergencePoll    = 5 * time.Second
 	// operatorPatience is how long the operator watches a layout change after a node was lost.
 	operatorPatience = 30 * time.Second
 )
 
 // converges ends the story unless a check passes in time.
 func (g *game) converges(expected string, check func() error) {
-	timeout := convergenceTimeout
-	if g.has(corrupt) {
-		timeout = rotTimeout
-	}
-
-	if err := require.Poll(g.t.Context(), check, require.Within(timeout), require.Every(convergencePoll)); err != nil {
+	if err := require.Poll(g.t.Context(), check, require.Within(convergenceTimeout), require.Every(convergencePoll)); err != nil {
 		g.violation("convergence", "expected that %s: %v", expected, err)
 		g.t.FailNow()
 	}
@@ -96,7 +88,7 @@ func (g *game) awaitComparisons() {
 			if rows := s.Rows; rows != nil && (rows.Comparing.LastSuccess < began.Unix() || rows.Comparing.Differing > 0) {
 				return fmt.Errorf("%s: %+v", n, rows.Comparing)
 			}
-			if blocks := s.Blocks; blocks != nil && (blocks.Comparing.Rounds == before[n].Blocks.Comparing.Rounds || blocks.Wanted > 0) {
+			if blocks := s.Blocks; blocks != nil && (blocks.Comparing.Rounds == before[n].Blocks.Comparing.Rounds || blocks.Wanted > g.corruptGarbage(n)) {
 				return fmt.Errorf("%s: %+v", n, *blocks)
 			}
 		}
@@ -104,21 +96,47 @@ func (g *game) awaitComparisons() {
 	})
 }
 
-func (g *game) statistics(n *simcluster.Node) adminv2.NodeStatistics {
-	var all adminv2.PerNode[adminv2.NodeStatistics]
-	require.NoError(g.t, g.c.Admin("GetNodeStatistics?node="+n.ID().Long(), nil, &all))
-	s, answered := all.Success[n.ID().Long()]
-	if !answered {
-		g.t.Fatalf("expected statistics of %s in a healthy cluster, got %v", n, all.Error)
+// corruptGarbage counts the blocks that a node cannot repair after bit rot, and that only deleted
+// versions refer to. They stay in its resync queue until they are collected.
+func (g *game) corruptGarbage(n *simcluster.Node) (count int64) {
+	if !g.hits(n.Name, corrupt) {
+		return 0
 	}
-	return s
+
+	live := func(v adminv2.BlockVersion) bool { return !v.VersionDeleted }
+	for _, failure := range require.Value(askNode[[]adminv2.BlockError](g.c, n, "ListBlockErrors", nil))(g.t) {
+		info, err := askNode[adminv2.BlockInfo](g.c, n, "GetBlockInfo", adminv2.WhichBlock{BlockHash: &failure.BlockHash})
+		if err == nil && !slices.ContainsFunc(info.Versions, live) {
+			g.c.Logf("%s cannot repair a block of deleted versions: %s", n, failure.Message)
+			count++
+		}
+	}
+	return count
+}
+
+func (g *game) statistics(n *simcluster.Node) adminv2.NodeStatistics {
+	return require.Value(askNode[adminv2.NodeStatistics](g.c, n, "GetNodeStatistics", nil))(g.t)
+}
+
+// askNode calls an operation of the Admin API for one node.
+func askNode[T any](c *simcluster.Cluster, n *simcluster.Node, operation string, in any) (answer T, err error) {
+	var all adminv2.PerNode[T]
+	id := n.ID().Long()
+	if err := c.Admin(operation+"?node="+id, in, &all); err != nil {
+		return answer, err
+	}
+
+	answer, answered := all.Success[id]
+	return answer, require.That(answered, "%s of %s: %v", operation, n, all.Error)
 }
 
 // checkReplication does not rely on the nodes' own reports. It reads all objects from as few nodes
 // as a complete replication allows: one replica of the blocks, and a bare majority of the rows.
+// The nodes that have lost data are among them.
 func (g *game) checkReplication() {
 	random := g.random(2)
 	some := func(nodes []*simcluster.Node, count int) []*simcluster.Node {
+		nodes = slices.DeleteFunc(nodes, func(n *simcluster.Node) bool { return g.hits(n.Name, wipe, rollBack, corrupt) })
 		random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 		return nodes[:count]
 	}

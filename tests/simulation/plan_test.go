@@ -86,6 +86,11 @@ func (p plan) has(k kind) bool {
 	return slices.ContainsFunc(p.events, func(e event) bool { return e.kind == k })
 }
 
+// hits reports whether an event of one of the kinds affects the named node.
+func (p plan) hits(node string, kinds ...kind) bool {
+	return slices.ContainsFunc(p.events, func(e event) bool { return slices.Contains(kinds, e.kind) && slices.Contains(e.nodes, node) })
+}
+
 func (p plan) String() string {
 	var text strings.Builder
 	o := p.cluster

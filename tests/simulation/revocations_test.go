@@ -68,20 +68,39 @@ func (r *revocations) revokeNext() {
 	gr := r.grants[r.used.Add(1)-1]
 	var both sync.WaitGroup
 	both.Go(func() {
-		gr.keyRevoked = r.call(c.ServingAdmin(), http.MethodPost, "DeleteKey?id="+gr.key.AccessKeyID, harness.AdminToken)
+		gr.keyRevoked = r.deleteKey(gr)
 		c.Logf("the key's revocation is acknowledged: %t", gr.keyRevoked)
 		r.checkKey(gr)
 	})
 	both.Go(func() {
-		gr.tokenRevoked = r.call(c.ServingAdmin(), http.MethodPost, "DeleteAdminToken?id="+gr.token.ID, harness.AdminToken)
+		gr.tokenRevoked = r.deleteToken(gr)
 		c.Logf("the token's revocation is acknowledged: %t", gr.tokenRevoked)
 		r.checkToken(gr)
 	})
 	both.Wait()
 }
 
+func (r *revocations) deleteKey(gr *grant) (acknowledged bool) {
+	return r.call(r.g.c.ServingAdmin(), http.MethodPost, "DeleteKey?id="+gr.key.AccessKeyID, harness.AdminToken)
+}
+
+func (r *revocations) deleteToken(gr *grant) (acknowledged bool) {
+	return r.call(r.g.c.ServingAdmin(), http.MethodPost, "DeleteAdminToken?id="+gr.token.ID, harness.AdminToken)
+}
+
+// checkAll runs on the recovered cluster. It first repeats the revocations that were not acknowledged,
+// which is refused if they did take effect.
 func (r *revocations) checkAll() {
 	for _, gr := range r.grants {
+		if !gr.keyRevoked {
+			r.deleteKey(gr)
+			gr.keyRevoked = true
+		}
+		if !gr.tokenRevoked {
+			r.deleteToken(gr)
+			gr.tokenRevoked = true
+		}
+
 		r.checkKey(gr)
 		r.checkToken(gr)
 	}

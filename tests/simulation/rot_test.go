@@ -24,11 +24,10 @@ func TestCorruptGarbageIsLoggedOnceAndCollected(t *testing.T) {
 
 		g := &game{t: t, c: c, operator: &operator{c: c}}
 		require.NoError(t, g.operator.repair(map[string]string{"scrub": "start"}))
-		time.Sleep(time.Minute)
-		require.Eventually(t, "no block is left or wanted", func() error {
-			s := g.statistics(c.Blocks[0]).Blocks
-			return require.That(s.Blocks == 0 && s.Wanted == 0, "got %+v", *s)
-		}, require.Within(rotTimeout), require.Every(time.Minute))
+		time.Sleep(11 * time.Minute) // the first repair attempt after the grace period is at 10m30s
+		if s := g.statistics(c.Blocks[0]).Blocks; s.Blocks != 0 || s.Wanted != 0 {
+			t.Errorf("got %+v, want no stored or wanted block", *s)
+		}
 
 		log := require.Value(os.ReadFile(filepath.Join(c.Evidence, "cluster.log")))(t)
 		if got := bytes.Count(log, []byte("a stored block is corrupt")); got != 1 {
