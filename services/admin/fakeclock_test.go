@@ -17,8 +17,7 @@ import (
 var dateClock sync.Once
 
 // onFakeClock runs a test that waits for timeouts or schedules. Its site has no webhooks, and is
-// reached over in-memory connections. The test must not be parallel. Messages take no time, so an
-// operation that calls Mirror.FreshAt, such as GetBucketInfo, would poll forever.
+// reached over in-memory connections. The test must not be parallel.
 func onFakeClock(t *testing.T, test func(*testing.T, *site)) {
 	t.Helper()
 	// The first response starts fasthttp's goroutine for the Date header. It never ends, so it has to

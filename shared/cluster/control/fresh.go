@@ -35,6 +35,11 @@ func (m *Mirror) Fresh(ctx context.Context) error {
 // request. Repeated calls for one time cost nothing. Its polls are not limited by minPollGap, so it is
 // only for authenticated clients.
 func (m *Mirror) FreshAt(ctx context.Context, at time.Time) error {
+	// Only a poll with a later timestamp counts. On a coarse or simulated clock, polls would be
+	// repeated without a pause until its next tick.
+	if time.Since(at) == 0 {
+		time.Sleep(time.Nanosecond)
+	}
 	return m.awaitPoll(ctx, at, m.pollNow)
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -131,4 +132,18 @@ func TestACopyWithoutALeaderIsNotFresh(t *testing.T) {
 	if !late.Current().IsZero() {
 		t.Error("a copy without a leader is called current")
 	}
+}
+
+func TestFreshAtNeedsOnePollIfMessagesTakeNoTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &Mirror{pollNow: make(chan struct{}, 1)}
+		m.lastResult.Store(&pollResult{next: make(chan struct{})})
+		go func() {
+			<-m.pollNow
+			m.current.Store(new(time.Now()))
+			m.finishPoll(nil)
+		}()
+
+		require.NoError(t, m.FreshAt(ctx(t), time.Now()))
+	})
 }
