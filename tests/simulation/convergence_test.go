@@ -49,6 +49,7 @@ func (g *game) checkConvergence() {
 				return err
 			}
 		}
+		g.restartAfterFullDisk()
 		if err := g.operator.step(); err != nil {
 			return err
 		}
@@ -63,6 +64,22 @@ func (g *game) checkConvergence() {
 
 	g.awaitComparisons()
 	g.compareHealth()
+}
+
+// restartAfterFullDisk restarts a metadata node if health says that it needs that. It does if its
+// disk has filled up during a commit, between the journal and the rows. See docs/known-gaps.md.
+func (g *game) restartAfterFullDisk() {
+	for _, n := range g.c.Meta {
+		if !g.hits(n.Name, fillDisk) {
+			continue
+		}
+		for _, p := range g.c.Health().Problems {
+			if strings.Contains(p.Message, n.ID().String()) && strings.Contains(p.Message, "refused until a restart") {
+				n.Stop()
+				n.Start()
+			}
+		}
+	}
 }
 
 // members returns those of the nodes that have a role.

@@ -10,10 +10,11 @@ import (
 
 // fixedSeeds are played unless HANGAR_TEST_SEEDS names others.
 var fixedSeeds = []uint64{
-	19,  // a hung disk during a layout change
-	18,  // a wiped block node, with failing and full disks
-	49,  // a metadata node is rolled back while another is down
-	100, // bit rot on a block node that misses deletions
+	19,    // a hung disk during a layout change
+	18,    // a wiped block node, with failing and full disks
+	49,    // a metadata node is rolled back while another is down
+	100,   // bit rot on a block node that misses deletions
+	88037, // the disk of a metadata node fills up during a commit
 }
 
 func seeds(t *testing.T) (all []uint64) {
