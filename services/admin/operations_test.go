@@ -86,6 +86,7 @@ func TestEveryOperationAnswersAsDocumented(t *testing.T) {
 	do(200, "Health", "", nil)
 	do(200, "Metrics", "", nil)
 	walkSeals(t, s, do)
+	walkRecovery(t, c)
 	for _, name := range c.names() {
 		if !c.answered[name] {
 			t.Errorf("%s was not called, or never answered well", name)

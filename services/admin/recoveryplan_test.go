@@ -1,0 +1,56 @@
+package admin_test
+
+import (
+	"context"
+	"testing"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/services/admin"
+	"hangar.example/hangar.git/services/internal/salvage"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/runtime/telemetry"
+)
+
+func (s *site) nodeWithoutFormerData(service string) object.NodeID {
+	conn, mirror := s.join(service, nil)
+	instance := &telemetry.Instance{Logger: quiet, Health: telemetry.NewHealth()}
+	serving := make(chan struct{})
+	s.run(func(ctx context.Context) error {
+		return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
+			defer close(serving)
+			return salvage.Serve(g, conn, instance, salvage.Options{Service: service, Node: conn.Node(), View: mirror.View})
+		})
+	})
+	<-serving
+	return conn.Node()
+}
+
+// walkRecovery checks the recovery's answers against the contract, in a cluster with a dead block node.
+func walkRecovery(t *testing.T, c *contract) {
+	s := start(t)
+	do := func(status int, name string, in m) answer {
+		t.Helper()
+		o := c.operations[name]
+		a := s.want(status, o.method, o.path, in)
+		c.check(o, a)
+		return a
+	}
+
+	roles := []catalog.Role{{Node: object.NewNodeID(), Service: "blocks", Zone: "z", CapacityBytes: 1 << 30}}
+	for range 3 {
+		for _, service := range []string{"meta", "blocks"} {
+			roles = append(roles, catalog.Role{Node: s.nodeWithoutFormerData(service), Service: service, Zone: "z", CapacityBytes: 1 << 30})
+		}
+	}
+	require.Value(s.svc.Bootstrap(s.ctx(), admin.BootstrapInput{Region: "hangar", ReplicationFactor: 3, Roles: roles}))(t)
+
+	do(200, "MergeRecoverySources", m{})
+	plan := do(200, "PlanRecovery", m{})
+	if plan.json["step"] != adminv2.StepRebuild {
+		t.Fatalf("got the plan %s, want a rebuild", plan.body)
+	}
+	do(200, "ApplyRecovery", m{"id": plan.json["id"]})
+}
