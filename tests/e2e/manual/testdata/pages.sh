@@ -236,19 +236,13 @@ page:guide/layout() {
 	after '--partitions'
 	after 'layout apply'
 	hangar layout watch
-	before skip-dead-nodes
+	before 'layout abort'
 	stop blocks KILL
 	# An equal share leaves partitions for the next change to move to this node.
 	share=$(hangar --json status | json "max(n['role']['capacity'] for n in j['nodes'] if n['service'] == 'blocks' and n['id'] != '$new')")
 	hangar layout assign "$new" --zone attic --capacity "$share" --witness=false
 	hangar layout config --copies 3
-	hangar layout apply --yes
-	confirm skip-dead-nodes
-	await down "$new"
-	after skip-dead-nodes
-	hangar layout watch
-	hangar layout assign "$new" --zone attic --capacity $((2 * share)) # waits for the dead node again
-	hangar layout apply --yes
+	hangar layout apply --yes # waits for the dead node
 	after history
 	holds photos/cat.jpg 'a cat'
 }
@@ -285,25 +279,33 @@ page:guide/object-lock() { start backups; }
 page:guide/plan() { start; }
 
 page:guide/recovery() {
-	start
-	after accept-loss
-	stop
+	export HANGAR_DISKS=$HOME/mnt/a,$HOME/mnt/b,$HOME/mnt/c
+	start photos
+	after 'hangar recover'
+	prints 'The recovery is complete'
 
-	# Most replicas are permanently lost.
-	machine burnt
-	cluster --meta 3 --blocks 3
-	s3 PUT photos/dog.jpg 'a dog'
-	kill -KILL $(json "*[p['pid'] for p in j['processes'] if p['name'] in ('meta-2', 'meta-3', 'blocks-2', 'blocks-3')]" <"$data/cluster.json")
-	await unreadable
-	confirm 'layout rescue'
-	after 'hangar backup'
+	# The survivor misses a write, and then the other two disks fail.
+	mkdir ~/unplugged
 	stop
-	machine there
-	hangar server --data "$data"
-	after 'hangar restore'
-	holds photos/dog.jpg 'a dog'
+	mv ~/mnt/a ~/unplugged
+	start
+	s3 PUT photos/cat.jpg 'a cat'
 	stop
-	leave 'layout recover' 'needs the cluster that has just been stopped: TestLostMachines in tests/drills'
+	mv ~/unplugged/a ~/mnt
+	mv ~/mnt/{b,c} ~/unplugged
+	start
+	tee ~/mnt/{b,c} </dev/null # a free path would count as a new disk
+	fill 'recover --yes' 'recover --yes || echo "exit code $?"'
+	after 'recover --yes'
+	prints 'Unresolved: writes may be missing'
+	prints 'exit code 6'
+
+	rm ~/mnt/{b,c}
+	mv ~/unplugged/{b,c} ~/mnt
+	after 'recover --yes'
+	prints 'The recovery is complete: every listed object has its content.'
+	holds photos/cat.jpg 'a cat'
+	confirm --accept-loss
 }
 
 page:guide/remove-machine() {
@@ -357,7 +359,14 @@ page:guide/rename() {
 page:guide/replace-disk() {
 	HANGAR_DISKS=$HOME/mnt/a,$HOME/mnt/b,$HOME/mnt/d start photos
 	s3 PUT photos/cat.jpg 'a cat'
+	stop
 	mv ~/mnt/b ~/dead
+	mkdir ~/mnt/b
+	start
+	confirm 'hangar recover'
+	after 'hangar recover'
+	prints 'The recovery is complete'
+	[ -d ~/mnt/b/blocks ] || fail 'the new disk is not in use'
 	after 'disk remove'
 	holds photos/cat.jpg 'a cat'
 }
@@ -605,7 +614,7 @@ page:operations/ransomware() {
 
 page:operations/recovery() {
 	leave 'make restore-control' "$containers"
-	leave 'control restore --nats' 'needs separate NATS servers that lost their data: tests/drills'
+	leave 'recover --nats' 'needs separate NATS servers that lost their data: tests/drills'
 	leave 'echo restored' 'needs a cluster whose nodes all went back in time: tests/drills'
 	leave chown 'needs the user of the package'
 	start photos
@@ -710,12 +719,8 @@ storage_node() {
 
 unassigned() { hangar --json status | json "*[n['id'] for n in j['nodes'] if n['service'] == '$1' and not n['role']]" | grep .; }
 
-down() { [ "$(hangar --json status | json "[n['isUp'] for n in j['nodes'] if n['id'] == '$1']")" = '[False]' ]; }
-
 # offline ZONE: the machine in that zone does not answer.
 offline() { [[ $(hangar machine list) =~ \ $1\ +[0-9a-f]+\ +offline ]]; }
-
-unreadable() { [ "$(hangar --json health | json "j['readable']")" = False ]; }
 
 # node SERVICE: the id of a storage node.
 node() { hangar --json status | json "[n['id'] for n in j['nodes'] if n['service'] == '$1'][0]"; }
