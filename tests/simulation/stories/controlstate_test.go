@@ -2,6 +2,7 @@ package stories
 
 import (
 	"testing"
+	"time"
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/internal/simcluster"
@@ -25,6 +26,8 @@ func (c *cluster) rollBackControlState(meanwhile func()) {
 
 	c.awaitLog(admin, "restored from the copy of a storage node")
 	c.await("the cluster is operational", c.operational)
+	// Health does not cover the gateway, which looks for a lost control state every two seconds.
+	time.Sleep(2 * time.Second)
 	c.verify()
 }
 
