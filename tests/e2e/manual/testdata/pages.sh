@@ -561,6 +561,8 @@ page:replication() { start; }
 
 page:s3-tests() { leave_all 'fetches the suite, and takes minutes'; }
 
+page:internals/simulation() { leave_all 'is a part of make test-all'; }
+
 page:internals/testing() { leave_all 'is a part of make test-long'; }
 
 page:operations/background() { leave_all 'is a benchmark that needs root'; }
@@ -588,7 +590,8 @@ page:operations/erasing() {
 	fill DIR "${data@Q}"
 	confirm recover
 	after recover
-	prints before-laptop
+	prints 'The recovery is complete'
+	grep -q merged "$data/before-laptop/meta/source-state"
 	holds photos/cat.jpg 'a cat'
 }
 
