@@ -52,7 +52,7 @@ func (m *machine) survive(fault func(*machine, *drills.Disk, func()), d *drills.
 	m.underLoad(mirror, func() {
 		fault(m, d, func() {
 			if mirror {
-				m.awaitStatus("and " + recoverAdvice)
+				m.awaitStatus("To continue without it, " + recoverAdvice)
 				return
 			}
 			m.awaitStatus("and " + recoverAdvice)
