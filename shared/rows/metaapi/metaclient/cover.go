@@ -131,6 +131,9 @@ func (c *Client) askNodes(ctx context.Context, parts func(*placement) []layout.P
 		case errors.As(err, &old):
 			c.awaitRing(ctx, old.epoch)
 		case errors.As(err, &gone) && ctx.Err() == nil:
+			if lost[gone.node] { // Since asks all members, so the next attempt would be the same
+				_ = patience.Sleep(ctx, coverPause) // the next step looks at the context
+			}
 			last = gone.err
 			c.shun(gone.node)
 			lost[gone.node], failed[gone.node] = true, true

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
+	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // TestSinceMissesNothing: whatever quorums answer, writes that reach some of
@@ -357,4 +359,34 @@ func TestHostileMarks(t *testing.T) {
 	try(make(metaapi.Mark, 1<<20))
 	r.Key = "other"
 	try(good)
+}
+
+// disconnected fails all calls, and those to one node a little later.
+type disconnected struct {
+	rpc.Caller
+	slowest object.NodeID
+	calls   atomic.Int64 // to the slowest node
+}
+
+func (d *disconnected) Call(_ context.Context, to rpc.Target, _ rpc.Message) (rpc.Message, error) {
+	if slices.Contains(to.Nodes, d.slowest) {
+		d.calls.Add(1)
+		time.Sleep(time.Millisecond)
+	}
+	return rpc.Message{}, fault.New(fault.Unavailable, "not connected")
+}
+
+func TestSincePausesBetweenAttemptsWithoutAQuorum(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newCluster(t, 3, 3)
+		network := &disconnected{Caller: c.net, slowest: c.nodes[0]}
+		client := metaclient.New(network, c.rings, register.NewClock(register.NewNode(), time.Now), metaclient.Options{})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+
+		_, err := client.Since(ctx, metaapi.SinceRange{Table: metaapi.Items, Bucket: bucket, Key: "k", Limit: 1})
+		if got := network.calls.Load(); err == nil || got != 11 {
+			t.Errorf("got %d attempts in a second and the error %v, want 11 and an error", got, err)
+		}
+	})
 }
