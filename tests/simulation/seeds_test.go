@@ -15,6 +15,8 @@ var fixedSeeds = []uint64{
 	49,    // a metadata node is rolled back while another is down
 	100,   // bit rot on a block node that misses deletions
 	88037, // the disk of a metadata node fills up during a commit
+	88040, // requests for one key pile up during an outage
+	88079, // a K2V range poll reaches no quorum
 }
 
 func seeds(t *testing.T) (all []uint64) {

@@ -69,10 +69,12 @@ type Registers struct {
 	Load
 	Keys int
 
-	mu   sync.Mutex
-	hot  []hotKey
-	init sync.Once
-	made versions
+	mu  sync.Mutex
+	hot []hotKey
+	// unresolved counts the operations on each key that are running, or have an unknown outcome.
+	unresolved map[string]int
+	init       sync.Once
+	made       versions
 }
 
 type hotKey struct{ generation, used, open int }
@@ -80,6 +82,9 @@ type hotKey struct{ generation, used, open int }
 const (
 	keyLife = 300 // operations on a hot key
 	keyOpen = 8   // of them, of unknown fate
+	// maxUnresolved also counts running operations, which pile up if new clients start during an
+	// outage. Each can double the checker's search.
+	maxUnresolved = 12
 )
 
 // use names the present key of a slot.
@@ -87,10 +92,26 @@ func (w *Registers) use(slot int) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	k := &w.hot[slot]
-	if k.used++; k.used > keyLife || k.open > keyOpen {
+	if k.used++; k.used > keyLife || k.open > keyOpen || w.unresolved[w.key(slot)] >= maxUnresolved {
 		*k = hotKey{generation: k.generation + 1}
 	}
-	return fmt.Sprintf("%sregister/%d-%d", w.Prefix, slot, k.generation)
+	key := w.key(slot)
+	w.unresolved[key]++
+	return key
+}
+
+// key returns the present key of a slot. The caller holds mu.
+func (w *Registers) key(slot int) string {
+	return fmt.Sprintf("%sregister/%d-%d", w.Prefix, slot, w.hot[slot].generation)
+}
+
+// resolve ends an operation, unless it is a write that may still take effect.
+func (w *Registers) resolve(o check.Op) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if o.Verdict != check.Maybe || o.Verb == check.Get {
+		w.unresolved[o.Key]--
+	}
 }
 
 func (w *Registers) opened(slot int) {
@@ -112,7 +133,10 @@ func (w *Registers) Read(ctx context.Context, client int) {
 }
 
 func (w *Registers) run(ctx context.Context, client int, verbs []check.Verb) {
-	w.init.Do(func() { w.hot = make([]hotKey, w.Keys) })
+	w.init.Do(func() {
+		w.hot = make([]hotKey, w.Keys)
+		w.unresolved = map[string]int{}
+	})
 	rng := w.random(client)
 	seen := map[string]string{} // key → a value it held not long ago
 	mine := map[string]*version{}
@@ -126,6 +150,7 @@ func (w *Registers) run(ctx context.Context, client int, verbs []check.Verb) {
 			o.Verb = check.Get
 		}
 		o, made := w.one(ctx, rng, o, value)
+		w.resolve(o)
 		if made != nil {
 			if old := mine[o.Key]; old != nil {
 				w.tend(ctx, rng, old)

@@ -14,6 +14,12 @@ import (
 // inspectionInterval is real time. It only determines how soon a stopped clock is reported.
 const inspectionInterval = 5 * time.Second
 
+const (
+	// maxAllocation is how many bytes a story may allocate within one simulated second. It ends busy loops.
+	maxAllocation = 8 << 30
+	stacksBytes   = 64 << 20
+)
+
 var (
 	// idle matches the stack of a goroutine that cannot go on by itself, or is no part of the story.
 	idle = regexp.MustCompile(`^goroutine \d+ \[(.*\(durable\)|sync\.|chan |select|sleep)|simcluster\.(allStacks|exitWithParent)`)
@@ -40,13 +46,20 @@ func (w *watchdog) tick(limit time.Duration) {
 // run runs outside the bubble.
 func (w *watchdog) run() {
 	var before int64
+	limit := allocated() + maxAllocation
 	for range time.Tick(inspectionInterval) {
 		if now := w.seconds.Load(); now != before {
 			before = now
+			limit = allocated() + maxAllocation
 			continue
 		}
 
 		stacks := allStacks()
+		limit += uint64(stacksBytes + len(stacks))
+		if allocated() > limit {
+			w.abort("the simulated clock has stopped: a goroutine is in a busy loop", stacks)
+		}
+
 		waiters := locking.FindAllString(stacks, 3)
 		if len(waiters) > 0 && allIdle(stacks) {
 			w.abort("the simulated clock has stopped: a sync.Mutex is held across a wait, and should be an iolock.Mutex\n"+strings.Join(waiters, "\n"), stacks)
@@ -73,7 +86,13 @@ func (w *watchdog) abort(why, stacks string) {
 	os.Exit(1)
 }
 
+func allocated() uint64 {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return stats.TotalAlloc
+}
+
 func allStacks() string {
-	buf := make([]byte, 64<<20)
+	buf := make([]byte, stacksBytes)
 	return string(buf[:runtime.Stack(buf, true)])
 }
