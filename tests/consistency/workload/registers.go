@@ -92,7 +92,8 @@ func (w *Registers) use(slot int) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	k := &w.hot[slot]
-	if k.used++; k.used > keyLife || k.open > keyOpen || w.unresolved[w.key(slot)] >= maxUnresolved {
+	k.used++
+	if k.used > keyLife || k.open > keyOpen || w.unresolved[w.key(slot)] >= maxUnresolved {
 		*k = hotKey{generation: k.generation + 1}
 	}
 	key := w.key(slot)
