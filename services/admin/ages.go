@@ -56,6 +56,9 @@ func (s *Service) trackAges(ctx context.Context) error {
 	if err := s.storeAges(end, highest, func(ops.Node) bool { return true }); err != nil {
 		s.deps.Log.DebugContext(ctx, "cannot store the ages of nodes at shutdown", "error", err)
 	}
+	if err := s.ops.Layouts.RecordBehind(end, time.Since(began) < nodeStartTime); err != nil {
+		s.deps.Log.DebugContext(ctx, "cannot record the nodes that are behind at shutdown", "error", err)
+	}
 	return ended
 }
 

@@ -1,11 +1,9 @@
 package disks
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -89,10 +87,7 @@ func TestStaleSurvivorGetsItsMissedWritesBack(t *testing.T) {
 	m.share(random(50_000))
 	require.Value(m.client().DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: new("zoo"), Key: new("versioned")}))(t)
 	history := m.zooHistory()
-	require.Until(t, "the server has recorded that the disk is behind", func() bool {
-		state, _ := os.ReadFile(filepath.Join(m.Dir, "control.export"))
-		return bytes.Contains(state, []byte(`"behind"`))
-	})
+	m.awaitStatus("disk-offline")
 
 	m.reboot(disks[0].Mount, disks[1].Unmount, disks[2].Unmount)
 	m.refuses("has been behind since", "recover")
