@@ -142,17 +142,17 @@ test-long: test-tools ## the long forms with fresh seeds, without Docker or furt
 stress: test-tools ## repeat tests in shuffled order under CPU load, and print failure rates; ROUNDS=20 COUNT=5 SUITES=UNIT LOAD=2 RUN=TestName
 	@$(QUICK) -rounds $(ROUNDS) -load $(LOAD) $(foreach s,$(SUITES),$($(s))) $(FRESH) -count=$(COUNT) -short -timeout=40m $(if $(RUN),'-run=$(RUN)')
 
-# These packages run one test at a time, on the disk. The storage engines need a real file system for
-# some tests, and the admin service computes large layouts within a request's timeout.
-RACE_SERIAL   := ./shared/disk/... ./shared/blocks/segment/... ./services/blocks/internal/store ./services/meta/internal/journal \
-	./services/meta/internal/table ./services/gateway/internal/floor ./internal/blockdev ./internal/pagecache ./services/admin
+# With the race detector the tests are bound by CPU time, so each package runs one at a time. These
+# packages use the disk, because some of their tests need a real file system.
+RACE_ON_DISK  := ./shared/disk/... ./shared/blocks/segment/... ./services/blocks/internal/store ./services/meta/internal/journal \
+	./services/meta/internal/table ./services/gateway/internal/floor ./internal/blockdev ./internal/pagecache
 directories    = $(patsubst $(CURDIR)/%,./%,$(shell $(GO) list -e -f '{{.Dir}}' $(1)))
-RACE_PARALLEL  = $(filter-out $(call directories,$(RACE_SERIAL)),$(call directories,$(PRODUCT)))
+RACE_IN_MEMORY = $(filter-out $(call directories,$(RACE_ON_DISK)),$(call directories,$(PRODUCT)))
 race: runner ## unit tests with the race detector
 	$(SAY) "Unit tests with the race detector"
 	@export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0; failed=0; \
-		$(TEST) .:$(call commas,$(RACE_SERIAL)) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m || failed=1; \
-		$(QUICK) .:$(call commas,$(RACE_PARALLEL)) $(FRESH) -race -short -p=2 -parallel=2 -timeout=20m || failed=1; \
+		$(TEST) .:$(call commas,$(RACE_ON_DISK)) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m || failed=1; \
+		$(QUICK) .:$(call commas,$(RACE_IN_MEMORY)) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m || failed=1; \
 		exit $$failed
 
 # The harness reports the races of the processes that it starts. Other commands write to report.PID.
