@@ -14,6 +14,8 @@
 //	swap                         continue on the former store or machine
 //	stop                         stop the server
 //	start [VARIABLE=VALUE]       restart the server with further settings, which may contain $PWD
+//	dev FLAGS                    also run hangar dev, on the directory dev
+//	tmpfs DIRECTORY SIZE         mount a small file system, which needs root
 //	upgrade                      the lines above always run with the earlier release
 //	(empty, or the end)          compare keys, buckets, settings and object versions
 //
@@ -22,6 +24,7 @@
 //
 // Commands can use the endpoints $S3 and $ADMIN, http (curl), and await, which repeats a command until
 // it succeeds. Settings can use $WEBSITE and $MAIL, the addresses of a web server and a mail server.
+// The addresses $WEBHOOK and $SYSTEMD record their messages in the files alerts and notifications.
 //
 // A job must end as with at least one release, or else mark exactly the lines that differ, with a
 // suffix such as "# differs from 1.1 1.2". On a line of its own, that mark applies to the state. A job

@@ -40,6 +40,8 @@ type job struct {
 	dir string
 	// server is the store that commands use, and other the one before the last new-store.
 	server, other *harness.Server
+	// cluster is nil before the line dev.
+	cluster *harness.Cluster
 }
 
 // startRelease is harness.StartOn with the given binary.
@@ -91,6 +93,9 @@ func runJob(t *testing.T, script, before, after string) (results []result) {
 
 	j.server.Stop()
 	j.other.Stop()
+	if j.cluster != nil {
+		j.cluster.Stop()
+	}
 	return results
 }
 

@@ -2,12 +2,14 @@ package upgrade
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/disk/tmpfs"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -22,7 +24,7 @@ func newServer(t *testing.T, binary string) *harness.Server {
 // asMinIO is a Server.Wrapper that turns "server --data DIR" into "minio server DIR".
 var asMinIO = []string{"sh", "-c", `HOME="$3" exec "$0" minio server "$3"`}
 
-// control runs a line that starts or stops a server. It reports false for any other line.
+// control runs a line that starts or stops a server, or mounts a disk. It reports false for any other line.
 func (j *job) control(line string) (r result, ok bool) {
 	verb, env, _ := strings.Cut(line, " ")
 	switch verb {
@@ -47,10 +49,26 @@ func (j *job) control(line string) (r result, ok bool) {
 		j.server = newJoinedMachine(j.t).Server
 		j.server.Binary = j.other.Binary
 		r = j.launch(env, strings.Fields(invitation)[1:]...)
+	case "dev":
+		j.cluster = harness.LaunchCluster(j.t, filepath.Join(j.dir, "dev"), filepath.Dir(j.server.Binary), nil, strings.Fields(env)...)
+		j.cluster.Process.AwaitReady(require.Within(2 * time.Minute))
+	case "tmpfs":
+		name, size, _ := strings.Cut(env, " ")
+		j.mount(name, size)
 	default:
 		return r, false
 	}
 	return r, true
+}
+
+// mount creates a directory with a file system of its own, or skips the test if that is not permitted.
+func (j *job) mount(name, size string) {
+	dir := filepath.Join(j.dir, name)
+	require.NoError(j.t, os.Mkdir(dir, 0o700))
+	if err := tmpfs.Mount(dir, size); err != nil {
+		j.t.Skipf("cannot mount a tmpfs: %v", err)
+	}
+	j.t.Cleanup(func() { require.NoError(j.t, tmpfs.Unmount(dir)) })
 }
 
 // launch adds settings to the server, starts it, and waits until it is ready or has exited.
