@@ -78,7 +78,7 @@ func (s *server) warnings() (all []string) {
 	return all
 }
 
-// list searches for sources, and closes those that have gone.
+// list searches for sources, and closes the open sources that no longer exist.
 func (s *server) list() (all []Info) {
 	for _, root := range s.Roots {
 		all = append(all, find(root, s.View().Cluster.ID)...)

@@ -146,7 +146,7 @@ func (t *tracker) commit(c changes, sentHere bool, now time.Time) {
 	}
 }
 
-// saved returns the problems whose end must be reported, even after a restart.
+// saved returns the problems that need a "resolved" alert, even after a restart.
 func (t *tracker) saved() (all []savedIncident) {
 	for _, i := range t.incidents {
 		if i.reported > 0 || i.sentHere {

@@ -113,7 +113,7 @@ func setAside(path string, names ...string) error {
 	return moveInto(path, "before-", names, salvage.Unmerged)
 }
 
-// setAsideOutdated is setAside for nodes whose acknowledged writes the store has.
+// setAsideOutdated is setAside for the case that the store has all acknowledged writes of the nodes.
 func setAsideOutdated(path string, services ...string) error {
 	return moveInto(path, "before-", services, salvage.Outdated)
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// service is a receiver of alerts whose answer to a delivered message is documented.
+// service is a receiver of alerts with a documented confirmation of delivery.
 type service struct {
 	name string
 	// path matches the documented form of its URLs.
