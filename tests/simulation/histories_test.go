@@ -18,6 +18,8 @@ const (
 	// Requests cost CPU time and idle time does not, so clients contend only in bursts.
 	burstLength = 120 * time.Millisecond
 	burstPause  = 15 * time.Millisecond
+	// itemKeys gives one K2V partition three items, so that a search needs a second page.
+	itemKeys = 5
 	// pollTimeout is how long a K2V poll waits for a change.
 	pollTimeout = 5 * time.Second
 	// promptPoll is how soon a poll must report a write if there is no fault, and latePoll otherwise.
@@ -51,7 +53,7 @@ func newHistories(g *game) *histories {
 		g:         g,
 		registers: &workload.Registers{Load: load(s3, burstPause), Keys: 2},
 		listings:  &workload.Listings{Load: load(s3, g.pause)},
-		items:     &workload.Items{Load: load(k2v, burstPause), Keys: 4, Patience: pollTimeout},
+		items:     &workload.Items{Load: load(k2v, burstPause), Keys: itemKeys, Patience: pollTimeout},
 	}
 }
 
