@@ -249,7 +249,7 @@ var homes = map[string][]string{
 	"github.com/miekg/dns":           {"shared/cluster/acmecert/acmetest"},
 	"github.com/tinylib/msgp":        {"services/internal/importer/miniodisks"},
 	"github.com/caarlos0/env":        {"shared/runtime/config"},
-	"github.com/aws/aws-sdk-go-v2":   {"client/k2v", "shared/wire/remote", "services/admin/internal/console", "services/internal/importer/migrate", "tests"},
+	"github.com/aws/aws-sdk-go-v2":   {"client/k2v", "shared/wire/remote", "services/admin/internal/console", "services/internal/importer/migrate", "tests", "bench/cmd/bench"},
 }
 
 func TestDependenciesStayAtHome(t *testing.T) {
