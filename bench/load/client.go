@@ -58,14 +58,15 @@ func newClient(service, host, region, keyID, secret, bucket string) *Client {
 	return &Client{
 		Host: host, Bucket: bucket, KeyID: keyID, Secret: secret, signingKey: key, scope: strings.Join(scope, "/"),
 		http: &fasthttp.HostClient{
-			Addr: host, Dial: dial, MaxConns: maxConns, StreamResponseBody: true,
+			Addr: host, Dial: Dial, MaxConns: maxConns, StreamResponseBody: true,
 			ReadBufferSize: 64 << 10, WriteBufferSize: 64 << 10,
 			ReadTimeout: time.Minute, WriteTimeout: time.Minute,
 		},
 	}
 }
 
-func dial(addr string) (net.Conn, error) {
+// Dial opens a TCP connection that does not delay its ACKs.
+func Dial(addr string) (net.Conn, error) {
 	conn, err := fasthttp.Dial(addr)
 	if err != nil {
 		return nil, err

@@ -60,7 +60,6 @@ func slow(pid int) (end func(), err error) {
 // faultResult is the throughput and latency of a workload before and during a fault.
 type faultResult struct {
 	server, fault string
-	workload      workload
 	before, after load.Result
 	// largest is the process with the highest peak memory.
 	largest string
@@ -81,7 +80,6 @@ func runFaults(ctx context.Context, o options) (err error) {
 	defer func() { err = errors.Join(err, out.Flush()) }() // also prints the results from before an error
 
 	fmt.Fprintln(out, "server\tworkload\tone node is\tMiB/s before\tthen\tratio\tp99 before\tthen\tlongest\terrors\tlargest process\tMiB\t")
-	var done []faultResult
 	for _, v := range all {
 		if v.node == "" {
 			return fmt.Errorf("%s has no three nodes", v.name)
@@ -100,11 +98,10 @@ func runFaults(ctx context.Context, o options) (err error) {
 					s.before.MiBPerSecond(), s.after.MiBPerSecond(), s.after.PerSecond()/s.before.PerSecond(),
 					s.before.P99.Round(time.Millisecond), s.after.P99.Round(time.Millisecond), s.after.Longest.Round(time.Millisecond),
 					s.after.Errors, s.largest, s.peak>>20)
-				done = append(done, s)
 			}
 		}
 	}
-	return writeFaults(o, done)
+	return nil
 }
 
 // measureFault injects a fault into one node in the middle of a workload. It starts a new server
@@ -143,7 +140,7 @@ func (v server) measureFault(ctx context.Context, o options, w workload, f fault
 		return faultResult{}, fmt.Errorf("%s: %w", v.name, err)
 	}
 
-	done := faultResult{server: v.name, fault: f.name, workload: w, before: r.Before(o.turn), after: r.After(o.turn + faultGrace)}
+	done := faultResult{server: v.name, fault: f.name, before: r.Before(o.turn), after: r.After(o.turn + faultGrace)}
 	if done.after.FirstError != nil {
 		fmt.Fprintf(os.Stderr, "first error: %v\n", done.after.FirstError)
 	}

@@ -51,7 +51,7 @@ func diskSection(name string, disks int, rows []diskRow, names ...string) sectio
 				return err
 			}
 		}
-		return o.publish(name, caption("%s", o.roundsText())+diskTable(rows, all, results))
+		return o.publish(name, o.caption("%s", o.roundsText())+diskTable(rows, all, results))
 	}}
 }
 

@@ -39,7 +39,7 @@ func runIdle(ctx context.Context, o options) error {
 	}
 
 	var b strings.Builder
-	fmt.Fprintf(&b, "Taken on %s with %s, after %v without a request.%s\n\n", time.Now().UTC().Format(time.DateOnly), machine(), o.idle, versions(ctx, o, all))
+	b.WriteString(o.caption("after %v without a request", o.idle))
 	b.WriteString("| | CPU, of one core | resident | private | each process, resident (private), in MiB |\n|---|---|---|---|---|\n")
 	for i, s := range sides {
 		if err := s.idleRow(&b, shares[i]); err != nil {

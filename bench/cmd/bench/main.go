@@ -33,7 +33,7 @@ func main() {
 	})
 	flag.StringVar(&o.peers, "peers", "", "compare with other stores, whose binaries are in this folder")
 	flag.StringVar(&o.servers, "servers", "", "compare only servers whose name matches this expression, also with -faults or -for")
-	flag.StringVar(&o.write, "write", "", "with -report, -peers, -faults or -idle: write the tables into this page, too")
+	flag.StringVar(&o.write, "write", "", "with -report, -visitors or -idle: write the tables into this page, too")
 	flag.DurationVar(&o.long, "for", 0, "measure memory instead, under a mixed load of this length")
 	flag.DurationVar(&o.steady, "steady", 0, "measure how long single small writes take instead, under an even load of this length")
 	flag.DurationVar(&o.idle, "idle", 0, "measure the CPU use and memory of idle processes instead, after a rest of this length")
@@ -75,7 +75,7 @@ func main() {
 	case o.long > 0:
 		what = runLong
 	case o.visitors > 0:
-		what, turn = runVisitors, 15*time.Second
+		what, turn = runVisitors, visitorsTurn
 	case o.slow > 0:
 		what = runSlow
 	case o.idle > 0:
@@ -106,8 +106,9 @@ func (o *options) reportFlags() (report *bool) {
 	flag.IntVar(&o.space, "space", 16, "with -report: GiB that put and mixed may write to the disk in a round, except under warp itself; turns end early at this limit")
 	flag.IntVar(&o.stock, "stock", 32, "with -report: objects of 10 MiB that get and mixed read")
 	flag.IntVar(&o.listed, "listed", 2000, "with -report: objects that list reads, 500 per prefix")
-	flag.IntVar(&o.refill, "refill", 3000, "with -report: MiB of large objects on the replaced disk, and a quarter as much of small ones; needs four times the space")
+	flag.IntVar(&o.refill, "refill", 600, "with -report: MiB of large objects on the replaced disk; needs four times as much memory")
 	flag.IntVar(&o.objects, "objects", 10_000_000, "with -report: objects in the large store, which is compared with one of a hundredth as many")
+	flag.IntVar(&o.parquetRows, "parquet-rows", 2_500_000, "with -report: rows in the file that DuckDB reads, of about 100 bytes each")
 	flag.Float64Var(&o.share, "share", 0.05, "with -report: the share of a core for each process in the section scaling; at least 0.05")
 	return flag.Bool("report", false, "measure all tables and the chart of docs/performance.md")
 }
@@ -137,5 +138,11 @@ func (o options) within(ctx context.Context, what func(context.Context, options)
 	if err := errors.Join(evictBinaries(o.bin), evictBinaries(o.peers)); err != nil {
 		return err
 	}
+
+	version, err := output(ctx, filepath.Join(o.bin, "hangar"), "--version")
+	if err != nil {
+		return fmt.Errorf("%w: run `make build` first", err)
+	}
+	o.build = version
 	return what(ctx, o)
 }

@@ -35,5 +35,5 @@ func reportManyNodes(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return errors.Join(failed, err)
 	}
-	return errors.Join(failed, o.publish(manyNodesSection, caption("messages and bytes, unless a row says otherwise")+string(results)))
+	return errors.Join(failed, o.publish(manyNodesSection, o.caption("messages and bytes, unless a row says otherwise")+string(results)))
 }

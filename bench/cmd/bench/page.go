@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,12 +21,11 @@ type section struct {
 	measure func(ctx context.Context, o options) error
 }
 
-// Names of the sections that other modes of the command write too.
+// Names of sections.
 const (
 	oneProcessSection = "one process"
-	separateSection   = "separate processes"
 	idleSection       = "idle"
-	faultsSection     = "faults"
+	visitorsSection   = "slow clients"
 )
 
 // Patterns for the servers that the page compares.
@@ -41,31 +38,28 @@ func sections() []section {
 	return []section{
 		{"setup", reportSetup},
 		{warpSection, reportWarp},
-		{warpStatSection, reportWarpStat},
-		releaseSection("previous release", oneProcess, otherVersion),
-		releaseSection("previous release array", fourDisks, otherVersionFourDisks),
 		{oneProcessSection, reportOneProcess},
-		{separateSection, reportReplicated},
-		diskSection("hard disk", 1, requestRows(), oneProcess, "MinIO", otherVersion),
-		diskSection("hard disk array", 4, requestRows(), fourDisks, otherVersionFourDisks, "MinIO, 4 drives"),
-		diskSection("hard disk replicas", 3, selectRows(requestRows(), regexp.MustCompile("4 MiB")), threeCopies),
+		{servicesSection, reportServices},
+		{parquetSection, reportParquet},
+		diskSection("hard disk", 1, requestRows(), oneProcess, "MinIO"),
+		diskSection("hard disk array", 4, requestRows(), fourDisks, "MinIO, 4 drives"),
 		diskSection("hard disk maintenance", 2, maintenanceRows(), oneProcess),
-		refillSection("hard disk refill", 3),
+		{refillSection, reportRefill},
 		{"scaling", reportScaling},
 		{manyNodesSection, reportManyNodes},
-		{"encryption", reportEncryption},
-		{"webhook", reportWebhook},
-		refillSection("refill", 0),
 		{"scale", reportScale},
-		{"baseline", reportBaseline},
+		{"encryption", reportEncryption},
 		{idleSection, func(ctx context.Context, o options) error {
 			o.servers = cmp.Or(o.servers, oneProcessServers+"|"+replicatedServers)
 			return runIdle(ctx, o)
 		}},
-		{faultsSection, func(ctx context.Context, o options) error {
-			o.servers = "^" + threeCopies + "$" // a request to Garage can hang for five minutes
-			return runFaults(ctx, o)
+		{visitorsSection, func(ctx context.Context, o options) error {
+			o.servers = cmp.Or(o.servers, "^"+oneProcess+"$")
+			o.visitors = cmp.Or(o.visitors, 2000)
+			o.turn = visitorsTurn
+			return runVisitors(ctx, o)
 		}},
+		{releaseSection, reportRelease},
 	}
 }
 
@@ -128,13 +122,13 @@ func (o options) publish(section, text string) error {
 	return rewrite(o.write, section, text)
 }
 
-// caption returns the line above a table. It has a date, because sections can be measured singly.
-func caption(format string, args ...any) string {
-	return fmt.Sprintf("Measured on %s: %s.\n\n", time.Now().UTC().Format(time.DateOnly), fmt.Sprintf(format, args...))
+// caption returns the line above a table. It names the build and the machine, because sections can be measured singly.
+func (o options) caption(format string, args ...any) string {
+	return fmt.Sprintf("Measured on %s with %s, on %s: %s.\n\n", time.Now().UTC().Format(time.DateOnly), o.build, machine(), fmt.Sprintf(format, args...))
 }
 
 func (o options) turnsCaption() string {
-	return caption("%s, with turns of up to %v", o.roundsText(), o.turn)
+	return o.caption("%s, with turns of up to %v", o.roundsText(), o.turn)
 }
 
 func (o options) roundsText() string {
@@ -169,12 +163,7 @@ func reportSetup(ctx context.Context, o options) error {
 		return err
 	}
 
-	version, err := exec.CommandContext(ctx, filepath.Join(o.bin, "hangar"), "--version").Output()
-	if err != nil {
-		return fmt.Errorf("hangar --version: %w", err)
-	}
-	return o.publish("setup", caption("%s, with %s of memory", machine(), memorySize())+
-		fmt.Sprintf("%s This is %s.%s\n", alone, strings.TrimSpace(string(version)), versions(ctx, o, all)))
+	return o.publish("setup", o.caption("%s of memory", memorySize())+alone.String()+versions(ctx, o, all)+"\n")
 }
 
 func memorySize() string {
@@ -185,21 +174,16 @@ func memorySize() string {
 	return fmt.Sprintf("%.0f GiB", size*kib/(1<<30))
 }
 
-// compareStores measures small objects and warp's workloads on the servers that match pattern.
-func compareStores(ctx context.Context, o options, pattern string, copies int64) (*comparison, error) {
-	all, err := chosen(o, pattern)
-	if err != nil {
-		return nil, err
-	}
-	return compareInTurn(ctx, o, all, append(workloadsNamed("PUT 4KiB", "GET 4KiB", "HEAD", rangeName), warpWorkloads(ctx, o, copies)...))
-}
-
 func workloadsNamed(names ...string) []workload {
 	return slices.DeleteFunc(workloads(listed), func(w workload) bool { return !slices.Contains(names, w.name) })
 }
 
 func reportOneProcess(ctx context.Context, o options) error {
-	c, err := compareStores(ctx, o, oneProcessServers, 1)
+	all, err := chosen(o, oneProcessServers)
+	if err != nil {
+		return err
+	}
+	c, err := compareInTurn(ctx, o, all, append(workloadsNamed("PUT 4KiB", "GET 4KiB", "HEAD", rangeName), warpWorkloads(ctx, o)...))
 	if err != nil {
 		return err
 	}
@@ -211,33 +195,16 @@ func reportOneProcess(ctx context.Context, o options) error {
 	return c.publishPeers(oneProcessSection)
 }
 
-func reportReplicated(ctx context.Context, o options) error {
-	c, err := compareStores(ctx, o, replicatedServers, 3)
-	if err != nil {
-		return err
-	}
-	return c.publishPeers(separateSection)
-}
-
 func reportEncryption(ctx context.Context, o options) error {
 	pair, err := encryptedAndPlain(ctx, o)
 	if err != nil {
 		return err
 	}
-	c, err := compareInTurn(ctx, o, pair, warpWorkloads(ctx, o, 1)[1:]) // without the listing
+	c, err := compareInTurn(ctx, o, pair, warpWorkloads(ctx, o)[1:]) // without the listing
 	if err != nil {
 		return err
 	}
 	return o.publish("encryption", o.turnsCaption()+c.summary("ratio"))
-}
-
-func reportBaseline(ctx context.Context, o options) error {
-	c, err := compareInTurn(ctx, o, []server{hangarServer(oneProcess), floorServer("baseline", 0)},
-		workloadsNamed("PUT 10MiB", "GET 10MiB", "PUT 4KiB", "GET 4KiB", "HEAD"))
-	if err != nil {
-		return err
-	}
-	return o.publish("baseline", o.turnsCaption()+c.summary("ratio"))
 }
 
 // compareInTurn runs one server at a time, with a new data directory in each round. So the disk

@@ -114,3 +114,34 @@ func TestCPUCgroupInBothVersions(t *testing.T) {
 		t.Errorf("cgroup v1: %s, %t", dir, v2)
 	}
 }
+
+func TestThePageHasAllSections(t *testing.T) {
+	if _, err := (options{write: "../../../docs/performance.md"}).selectSections(); err != nil {
+		t.Error(err)
+	}
+}
+
+// The expected ranks follow from the exact binomial distribution.
+func TestConfidenceIntervalOfTheMedian(t *testing.T) {
+	for n, want := range map[int]string{6: "3.50 (1.00 to 6.00)", 25: "13.00 (8.00 to 18.00)", 100: "50.50 (40.00 to 61.00)"} {
+		ranks := make([]float64, n)
+		for i := range ranks {
+			ranks[i] = float64(n - i)
+		}
+		if got := medianInterval(ranks); got != want {
+			t.Errorf("%d samples: got %s, want %s", n, got, want)
+		}
+	}
+}
+
+func TestAFailureHidesOnlyItsOwnCosts(t *testing.T) {
+	sides := []*side{{network: &namespace{}}, {network: &namespace{}}, {}}
+	measured := costs{cpu: []float64{9e6, 1e6, 2e6}, traffic: []float64{1500, 9000, 1000}}
+	failed := measured
+	failed.err = os.ErrDeadlineExceeded
+
+	got := sdkRow{name: "GET"}.cells(sides, []costs{failed, measured, {}})
+	if want := []string{"GET", "failed", "2 ms", "not supported", "", "1.5 kB"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

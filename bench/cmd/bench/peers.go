@@ -24,10 +24,6 @@ import (
 // server is one configuration of an object store.
 type server struct {
 	name string
-	// separate is set if the server runs as several processes.
-	separate bool
-	// durability describes the redundancy, and whether a write is synced before it is acknowledged.
-	durability string
 	// baseline names the Hangar configuration that this server is compared with.
 	baseline string
 	// writesOnly is set if the server differs from another one only in writes, so read workloads skip
@@ -61,7 +57,7 @@ const (
 
 // hangarServer is `hangar server` with additional environment variables.
 func hangarServer(name string, env ...string) server {
-	return server{name: name, durability: "1 copy, synced", env: env, start: func(ctx context.Context, s *side, o options) error {
+	return server{name: name, env: env, start: func(ctx context.Context, s *side, o options) error {
 		return s.startOne(ctx, o, s.dataDir())
 	}}
 }
@@ -70,34 +66,34 @@ func hangarServer(name string, env ...string) server {
 func servers() []server {
 	return []server{
 		hangarServer(oneProcess),
-		{name: "Garage", durability: "1 copy, not synced", baseline: oneProcess, program: "garage", start: startGarage(1, false)},
-		{name: "Garage, fsync", durability: "1 copy, synced", baseline: oneProcess, writesOnly: true, program: "garage", start: startGarage(1, true)},
-		{name: "MinIO", durability: "1 copy, synced", baseline: oneProcess, program: "minio", start: startMinIO(1, 1)},
-		{name: "SeaweedFS", durability: "1 copy, not synced", baseline: oneProcess, program: "weed", start: startSeaweedFS(false)},
-		{name: "SeaweedFS, fsync", durability: "1 copy, synced", baseline: oneProcess, writesOnly: true, program: "weed", start: startSeaweedFS(true)},
-		{name: otherVersion, durability: "1 copy, synced", baseline: oneProcess, program: "hangar", start: func(ctx context.Context, s *side, o options) error {
+		{name: "Garage", baseline: oneProcess, program: "garage", start: startGarage(1, false)},
+		{name: "Garage, fsync", baseline: oneProcess, writesOnly: true, program: "garage", start: startGarage(1, true)},
+		{name: "MinIO", baseline: oneProcess, program: "minio", start: startMinIO(1, 1)},
+		{name: "SeaweedFS", baseline: oneProcess, program: "weed", start: startSeaweedFS(false)},
+		{name: "SeaweedFS, fsync", baseline: oneProcess, writesOnly: true, program: "weed", start: startSeaweedFS(true)},
+		{name: otherVersion, baseline: oneProcess, program: "hangar", start: func(ctx context.Context, s *side, o options) error {
 			o.bin = o.peers
 			return s.startOne(ctx, o, s.dataDir())
 		}},
-		{name: fourDisks, durability: "2 copies, synced", start: startOnFourDisks},
-		{name: otherVersionFourDisks, durability: "2 copies, synced", baseline: fourDisks, program: "hangar", start: func(ctx context.Context, s *side, o options) error {
+		{name: fourDisks, start: startOnFourDisks},
+		{name: otherVersionFourDisks, baseline: fourDisks, program: "hangar", start: func(ctx context.Context, s *side, o options) error {
 			o.bin = o.peers
 			return startOnFourDisks(ctx, s, o)
 		}},
-		{name: "MinIO, 4 drives", durability: "2 parts and 2 of parity, synced", baseline: fourDisks, program: "minio", start: startMinIO(1, 4)},
-		{name: oneCopy, separate: true, durability: "1 copy, synced", start: topology{gateways: 1, nodes: 1, copies: 1}.start},
-		{name: "SeaweedFS, 4 processes", separate: true, durability: "1 copy, not synced", baseline: oneCopy, program: "weed", start: startSeaweedFSApart},
-		{name: threeCopies, separate: true, durability: "3 copies, 2 of them synced", node: "blocks-3", start: topology{gateways: 1, nodes: 3, copies: 3}.start},
-		{name: "Hangar, 3 machines", separate: true, durability: "3 copies, 2 of them synced", start: startMachines},
-		{name: "Garage, 3 nodes", separate: true, durability: "3 copies, not synced", baseline: threeCopies, program: "garage", node: "garage-3", start: startGarage(3, false)},
-		{name: "Garage, 3 nodes, fsync", separate: true, durability: "3 copies, 2 of them synced", baseline: threeCopies, writesOnly: true, program: "garage", start: startGarage(3, true)},
-		{name: "MinIO, 4 nodes", separate: true, durability: "2 parts and 2 of parity, synced", baseline: threeCopies, program: "minio", start: startMinIO(4, 4)},
+		{name: "MinIO, 4 drives", baseline: fourDisks, program: "minio", start: startMinIO(1, 4)},
+		{name: oneCopy, start: topology{gateways: 1, nodes: 1, copies: 1}.start},
+		{name: "SeaweedFS, 4 processes", baseline: oneCopy, program: "weed", start: startSeaweedFSApart},
+		{name: threeCopies, node: "blocks-3", start: topology{gateways: 1, nodes: 3, copies: 3}.start},
+		{name: "Hangar, 3 machines", start: startMachines},
+		{name: "Garage, 3 nodes", baseline: threeCopies, program: "garage", node: "garage-3", start: startGarage(3, false)},
+		{name: "Garage, 3 nodes, fsync", baseline: threeCopies, writesOnly: true, program: "garage", start: startGarage(3, true)},
+		{name: "MinIO, 4 nodes", baseline: threeCopies, program: "minio", start: startMinIO(4, 4)},
 	}
 }
 
 // chosen returns the servers that match o.servers, or the pattern usual if that is empty. It omits
-// peers without a binary.
-func chosen(o options, usual string) ([]server, error) {
+// peers without a binary. The extra servers are candidates too, and come first.
+func chosen(o options, usual string, extra ...server) ([]server, error) {
 	if o.servers == "" {
 		o.servers = usual
 	}
@@ -108,7 +104,7 @@ func chosen(o options, usual string) ([]server, error) {
 	}
 
 	var all []server
-	for _, v := range servers() {
+	for _, v := range slices.Concat(extra, servers()) {
 		if !match.MatchString(v.name) {
 			continue
 		}
@@ -194,8 +190,7 @@ func runPeers(ctx context.Context, o options) (err error) {
 		return fmt.Errorf("the disk alone: %w", err)
 	}
 
-	fmt.Println(alone)
-	c := comparison{o: o, disk: alone, servers: all, versions: versions(ctx, o, all)}
+	fmt.Println(alone.String() + versions(ctx, o, all))
 	out := tabwriter.NewWriter(os.Stdout, 0, 8, 2, ' ', tabwriter.AlignRight)
 	defer func() { err = errors.Join(err, out.Flush()) }() // also prints the results from before an error
 
@@ -218,15 +213,8 @@ func runPeers(ctx context.Context, o options) (err error) {
 			return fmt.Errorf("%s: %w", w.name, err)
 		}
 
-		done := map[string]load.Result{}
 		for i, s := range taking {
 			w.row(out, s.name, results[i], results[0])
-			done[s.name] = results[i]
-		}
-
-		c.add(w, done)
-		if err := c.write(); err != nil { // after each workload, because a run may be interrupted
-			return err
 		}
 	}
 	return nil
@@ -254,12 +242,12 @@ const garageToken = "bench"
 // startGarage runs a Garage cluster with one replica on each node.
 func startGarage(nodes int, sync bool) func(context.Context, *side, options) error {
 	return func(ctx context.Context, s *side, o options) error {
-		at, err := addresses(ctx, 3*nodes)
+		at, err := addresses(ctx, 4*nodes)
 		if err != nil {
 			return err
 		}
 
-		rpc, s3, admin := at[:nodes], at[nodes:2*nodes], at[2*nodes:]
+		rpc, s3, admin, k2v := at[:nodes], at[nodes:2*nodes], at[2*nodes:3*nodes], at[3*nodes:]
 		for i := range nodes {
 			name := fmt.Sprintf("garage-%d", i+1)
 			config := filepath.Join(s.dir, name+".toml")
@@ -278,7 +266,9 @@ s3_region = %[8]q
 [admin]
 api_bind_addr = %[9]q
 admin_token = %[10]q
-`, filepath.Join(s.dir, name, "meta"), filepath.Join(s.dir, name, "data"), sync, nodes, rpc[i], secret, s3[i], region, admin[i], garageToken), 0o600); err != nil {
+[k2v_api]
+api_bind_addr = %[11]q
+`, filepath.Join(s.dir, name, "meta"), filepath.Join(s.dir, name, "data"), sync, nodes, rpc[i], secret, s3[i], region, admin[i], garageToken, k2v[i]), 0o600); err != nil {
 				return err
 			}
 
@@ -292,6 +282,7 @@ admin_token = %[10]q
 			return err
 		}
 		s.client = load.NewClient(s3[0], region, keyID, secret, bucket)
+		s.k2v = load.NewK2VClient(k2v[0], region, keyID, secret, bucket)
 		s.admin, s.repairs = adminAPI{admin[0], garageToken}, garageRepairs
 		return s.await(ctx, func() error { return serves(ctx, "http://"+admin[0]+"/health") })
 	}

@@ -20,22 +20,16 @@ import (
 	"hangar.example/hangar.git/shared/runtime/child"
 )
 
-func refillSection(name string, disks int) section {
-	return section{name, func(ctx context.Context, o options) error { return reportRefill(ctx, o, name, disks) }}
-}
+const refillSection = "hard disk refill"
 
 // reportRefill measures how fast a block node refills a replaced disk from the two other replicas,
 // against cp and sync of the old disk's files. Small objects are just too large to be inline.
-func reportRefill(ctx context.Context, o options, section string, disks int) error {
+func reportRefill(ctx context.Context, o options) error {
 	cluster := servers()[slices.IndexFunc(servers(), func(v server) bool { return v.name == threeCopies })]
-	largeMiB := o.refill
-	cluster.disks = disks
-	if disks > 0 {
-		largeMiB /= 5 // simulated disks keep their data in memory
-	}
+	cluster.disks = 3
 
 	rows := [][]string{{"objects", "cp and sync", "refill", "ratio"}}
-	for _, objects := range []stock{{"large", max(largeMiB/10, 1), 10 * mib}, {"small", max(o.refill, 1) * 2, 64 * kib}} {
+	for _, objects := range []stock{{"large", max(o.refill/10, 1), 10 * mib}, {"small", max(o.refill, 1) * 10, 64 * kib}} {
 		if !o.runs(workload{name: objects.prefix}) {
 			continue
 		}
@@ -54,7 +48,7 @@ func reportRefill(ctx context.Context, o options, section string, disks int) err
 			return fmt.Errorf("%s objects: %w", objects.prefix, err)
 		}
 	}
-	return o.publish(section, caption("%s, with the files evicted from the page cache", o.roundsText())+table(rows))
+	return o.publish(refillSection, o.caption("%s, with the files evicted from the page cache", o.roundsText())+table(rows))
 }
 
 // middle returns the median of rates.

@@ -20,11 +20,9 @@ const ahead = 1.1
 
 // comparison holds the results of all servers in one run.
 type comparison struct {
-	o        options
-	disk     disk
-	servers  []server
-	versions string // of the peers, as a sentence
-	done     []compared
+	o       options
+	servers []server
+	done    []compared
 }
 
 // compared holds the results of one workload, by server name.
@@ -37,35 +35,9 @@ func (c *comparison) add(w workload, results map[string]load.Result) {
 	c.done = append(c.done, compared{w, results})
 }
 
-// write updates the tables in the page o.write, if set: one section for single-process servers and
-// one for the others. A section without results stays unchanged.
-func (c *comparison) write() error {
-	if c.o.write == "" {
-		return nil
-	}
-
-	for _, part := range []string{oneProcessSection, separateSection} {
-		group := slices.DeleteFunc(slices.Clone(c.servers), func(v server) bool { return v.separate != (part == separateSection) })
-		if len(group) == 0 {
-			continue
-		}
-
-		var b strings.Builder
-		fmt.Fprintf(&b, "Taken on %s with %s: the median of %d turns of %v. %s%s\n\n",
-			time.Now().UTC().Format(time.DateOnly), machine(), c.o.rounds, c.o.turn, c.disk, c.versions)
-		c.rates(&b, group)
-		c.whereAhead(&b, group)
-		c.details(&b, group)
-		if err := rewrite(c.o.write, part, b.String()); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // machine describes the CPU of this machine.
 func machine() string {
-	return fmt.Sprintf("%d cores (%s) for servers and load", runtime.NumCPU(), procField("/proc/cpuinfo", "model name"))
+	return fmt.Sprintf("%d cores (%s)", runtime.NumCPU(), procField("/proc/cpuinfo", "model name"))
 }
 
 // procField returns the value of a "name: value" line in a file of /proc, or "unknown".
@@ -96,7 +68,6 @@ func (c *comparison) publishPeers(section string) error {
 	var b strings.Builder
 	b.WriteString(c.o.turnsCaption() + c.summary("ratio to the best peer"))
 	c.whereAhead(&b, c.servers)
-	b.WriteString("\nCPU time per operation, of the server + of the load generator:\n\n" + c.cpuTable())
 	return c.o.publish(section, b.String())
 }
 
@@ -157,35 +128,6 @@ func (w workload) cell(r load.Result) string {
 	return w.rate(r)
 }
 
-// rates writes the throughput table, with a column for each server.
-func (c *comparison) rates(b *strings.Builder, group []server) {
-	b.WriteString("|")
-	for _, v := range group {
-		fmt.Fprintf(b, " | %s", v.name)
-	}
-
-	fmt.Fprintf(b, " |\n|---|%s\n|", strings.Repeat("---|", len(group)))
-	for _, v := range group {
-		fmt.Fprintf(b, " | %s", v.durability)
-	}
-
-	b.WriteString(" |\n")
-	for _, w := range c.done {
-		fmt.Fprintf(b, "| %s", w.title())
-		for _, v := range group {
-			cell := "" // empty for reads of a writesOnly server
-			if r, ok := w.results[v.name]; ok {
-				cell = w.rate(r)
-				if w.name == dayName {
-					cell += ", p99 " + short(r.P99)
-				}
-			}
-			fmt.Fprintf(b, " | %s", cell)
-		}
-		b.WriteString(" |\n")
-	}
-}
-
 // whereAhead writes a table of the peers that beat their baseline in throughput, latency, CPU time
 // or memory.
 func (c *comparison) whereAhead(b *strings.Builder, group []server) {
@@ -220,41 +162,11 @@ func (c *comparison) whereAhead(b *strings.Builder, group []server) {
 	}
 }
 
-// details writes a table of all measured values.
-func (c *comparison) details(b *strings.Builder, group []server) {
-	b.WriteString("\n| | | rate | p50 | p99 | CPU per request | CPU per MiB | memory | errors |\n|---|---|---|---|---|---|---|---|---|\n")
-	for _, w := range c.done {
-		title := w.title()
-		for _, v := range group {
-			r, ok := w.results[v.name]
-			if !ok {
-				continue
-			}
-			fmt.Fprintf(b, "| %s | %s | %s | %s | %s | %s | %s | %d MiB | %d |\n", title, v.name, w.rate(r), short(r.P50), short(r.P99),
-				short(r.CPUPerOp()), short(r.CPUPerMiB()), r.Peak>>20, r.Errors)
-			title = "" // only the first row names the workload
-		}
-	}
-}
-
-// writeFaults updates the table of faults in the page o.write, if set.
-func writeFaults(o options, done []faultResult) error {
-	if o.write == "" {
-		return nil
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "Taken on %s with %s, %v before and %v during each fault.\n\n", time.Now().UTC().Format(time.DateOnly), machine(), o.turn, o.turn)
-	b.WriteString("| | a node is | before | then | | p99 before | then | longest | errors | largest process |\n|---|---|---|---|---|---|---|---|---|---|\n")
-	for _, s := range done {
-		fmt.Fprintf(&b, "| %s, %s | %s | %s | %s | %.0f %% | %s | %s | %s | %d | %s, %d MiB |\n", s.server, s.workload.title(), s.fault,
-			s.workload.rate(s.before), s.workload.rate(s.after), 100*s.after.PerSecond()/s.before.PerSecond(),
-			short(s.before.P99), short(s.after.P99), short(s.after.Longest), s.after.Errors, s.largest, s.peak>>20)
-	}
-	return rewrite(o.write, faultsSection, b.String())
-}
-
 // title returns the workload's name as tables show it.
 func (w workload) title() string {
+	if w.clients == 1 {
+		return spaceUnits(w.name) + ", 1 client"
+	}
 	return fmt.Sprintf("%s, %d clients", spaceUnits(w.name), w.clients)
 }
 

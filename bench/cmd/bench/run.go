@@ -21,6 +21,7 @@ type options struct {
 	// visitors is the number of slow streams.
 	visitors int
 	bin, dir string
+	build    string // the output of `hangar --version`
 	turn     time.Duration
 	rounds   int
 	only     *regexp.Regexp // the workloads that are run; nil for the usual ones
@@ -36,6 +37,7 @@ type options struct {
 	// The flags of these names describe the settings of -report.
 	sections                              string
 	space, stock, listed, refill, objects int
+	parquetRows                           int
 	share                                 float64
 }
 

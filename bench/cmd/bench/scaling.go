@@ -68,7 +68,7 @@ func reportScaling(ctx context.Context, o options) error {
 			rows = append(rows, results[series]...)
 		}
 	}
-	return o.publish("scaling", caption("%s, with turns of %v and %.0f %% of a core per process", o.roundsText(), o.turn, 100*o.share)+table(rows))
+	return o.publish("scaling", o.caption("%s, with turns of %v and %.0f %% of a core per process", o.roundsText(), o.turn, 100*o.share)+table(rows))
 }
 
 // measure returns the median turn and the number of processes in the tier.

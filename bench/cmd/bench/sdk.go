@@ -30,11 +30,10 @@ const (
 	warpPut, warpGet, warpMixed, warpList = "put 10MiB", "get 10MiB", "mixed 10MiB", "list 500 keys"
 )
 
-// warpWorkloads returns the four workloads. A server writes at most the given number of copies of
-// each byte, and the turns end early if they would fill more than o.space.
-func warpWorkloads(ctx context.Context, o options, copies int64) []workload {
+// warpWorkloads returns the four workloads. The turns end early if they would fill more than o.space.
+func warpWorkloads(ctx context.Context, o options) []workload {
 	w := &warp{ctx: ctx, bodies: newBodies(warpClients, warpSize), stock: stock{"warp/get", o.stock, warpSize}, prefixes: max(o.listed/warpPrefixKeys, 1)}
-	uploads := max(int64(o.space)<<30/(copies*warpSize)-int64(o.stock), 3)
+	uploads := max(int64(o.space)<<30/warpSize-int64(o.stock), 3)
 	mixedUploads := uploads / 3
 	return []workload{
 		{name: warpList, clients: warpClients, limit: 1 << 30, prepare: w.fillPrefixes, work: withSDK(w.list)},

@@ -45,6 +45,8 @@ type side struct {
 	gateways []*load.Client
 	// disks are the simulated hard disks below the first drives.
 	disks []*harddisk.Disk
+	// network holds the storage nodes, if the gateway reaches them over a link.
+	network *namespace
 	// admin starts the repairs, which are repair types of LaunchRepairOperation.
 	admin   adminAPI
 	repairs []any

@@ -12,7 +12,7 @@ import (
 
 var (
 	versionArgument = map[string]string{"hangar": "--version", "garage": "--version", "minio": "--version", "weed": "version"}
-	versionPattern  = regexp.MustCompile(`RELEASE\S+|DEVELOPMENT\S+|git:\S+|v?\d+\.\d+(\.\d+)?`)
+	versionPattern  = regexp.MustCompile(`version [0-9a-f]{7}\b|RELEASE\S+|DEVELOPMENT\S+|git:\S+|v?\d+\.\d+(\.\d+)?`)
 )
 
 // versions returns a sentence with the version that each peer's binary reports, or "" without
@@ -46,4 +46,9 @@ func withoutCatalogs(ctx context.Context, weed, prefix string) (flags []string) 
 		}
 	}
 	return flags
+}
+
+// versionsParagraph is versions as a paragraph below a table. An interrupted run publishes it too.
+func versionsParagraph(ctx context.Context, o options, all []server) string {
+	return "\n" + strings.TrimSpace(versions(context.WithoutCancel(ctx), o, all)) + "\n"
 }

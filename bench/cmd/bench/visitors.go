@@ -22,6 +22,7 @@ const (
 	// A visitor is starved if it fails, or falls behind its rate by more than playerBuffer.
 	playerBuffer = 5 * time.Second
 	arrivalGap   = 3 * time.Millisecond
+	visitorsTurn = 15 * time.Second
 	videos       = 16
 	publicPolicy = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::` + bucket + `/*"}]}`
 )
@@ -34,7 +35,8 @@ func runVisitors(ctx context.Context, o options) error {
 		return err
 	}
 
-	fmt.Println("| server | load | starved | peak RSS, MiB | CPU | p99 of 4 KiB | p99 of 200 KiB | bytes read per byte | from disk | to disk |\n|---|---|---|---|---|---|---|---|---|---|")
+	var out strings.Builder
+	fmt.Fprintln(&out, "| server | load | starved | peak RSS, MiB | CPU | p99 of 4 KiB | p99 of 200 KiB | bytes read per byte | from disk | to disk |\n|---|---|---|---|---|---|---|---|---|---|")
 	for _, v := range all {
 		err := v.with(ctx, o, func(s *side) error {
 			if err := errors.Join(fill("video", videos, 10*mib)(s.client), fill("picture", 1, 200*kib)(s.client), s.client.Configure("policy", []byte(publicPolicy))); err != nil {
@@ -42,15 +44,15 @@ func runVisitors(ctx context.Context, o options) error {
 			}
 			few := o.visitors / 4
 			return errors.Join(
-				s.besideAudience(ctx, "idle", o.turn/2, 0, nil),
-				s.besideAudience(ctx, fmt.Sprintf("%d streams, %d paused", o.visitors, few), o.turn, o.visitors+few, (*audience).download),
-				s.besideAudience(ctx, fmt.Sprintf("%d uploads", few), o.turn, few, (*audience).upload))
+				s.besideAudience(ctx, &out, "idle", o.turn/2, 0, nil),
+				s.besideAudience(ctx, &out, fmt.Sprintf("%d streams, %d paused", o.visitors, few), o.turn, o.visitors+few, (*audience).download),
+				s.besideAudience(ctx, &out, fmt.Sprintf("%d uploads", few), o.turn, few, (*audience).upload))
 		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", v.name, err)
 		}
 	}
-	return nil
+	return o.publish(visitorsSection, o.caption("each load lasts %v", o.turn)+out.String())
 }
 
 // audience is a group of slow visitors.
@@ -122,7 +124,7 @@ func (c *audience) upload(v *load.Visitor, i int) error {
 }
 
 // besideAudience lets visitors arrive, measures for the given time, and prints a row of the table.
-func (s *side) besideAudience(ctx context.Context, name string, length time.Duration, visitors int, visit func(*audience, *load.Visitor, int) error) error {
+func (s *side) besideAudience(ctx context.Context, out io.Writer, name string, length time.Duration, visitors int, visit func(*audience, *load.Visitor, int) error) error {
 	if err := load.ResetPeak(s.pids()...); err != nil {
 		return err
 	}
@@ -158,14 +160,14 @@ func (s *side) besideAudience(ctx context.Context, name string, length time.Dura
 		return fmt.Errorf("%s: %w", name, err)
 	}
 
-	fmt.Printf("| %s | %s | %d | %d | %.0f %% | %v | %v |", s.name, name, c.starved.Load(), peak>>20, 100*(after["cpu"]-before["cpu"])/float64(length/3), p99[0], p99[1])
+	fmt.Fprintf(out, "| %s | %s | %d | %d | %.0f %% | %v | %v |", s.name, name, c.starved.Load(), peak>>20, 100*(after["cpu"]-before["cpu"])/float64(length/3), p99[0], p99[1])
 	for _, counter := range []string{"rchar", "read_bytes", "write_bytes"} {
 		if moved := after["moved"] - before["moved"]; moved > 0 {
-			fmt.Printf(" %.2f", (after[counter]-before[counter])/moved)
+			fmt.Fprintf(out, " %.2f", (after[counter]-before[counter])/moved)
 		}
-		fmt.Print(" |")
+		fmt.Fprint(out, " |")
 	}
-	fmt.Println()
+	fmt.Fprintln(out)
 	return nil
 }
 

@@ -16,7 +16,7 @@ import (
 	"hangar.example/hangar.git/bench/load"
 )
 
-const warpSection, warpStatSection = "warp", "warp stat"
+const warpSection = "warp"
 
 // warpRun is one command of MinIO's benchmark tool warp.
 type warpRun struct {
@@ -41,29 +41,16 @@ func warpRuns(o options) []warpRun {
 
 // reportWarp compares the stores with a load generator that is not Hangar's.
 func reportWarp(ctx context.Context, o options) error {
-	all, err := chosen(o, oneProcessServers)
+	all, err := chosen(o, "^(Hangar|Garage|MinIO)$")
 	if err != nil {
 		return err
 	}
-	return publishWarp(ctx, o, warpSection, all, warpRuns(o))
-}
-
-// reportWarpStat shows the share of storage in a HEAD request, by adding a server that has none.
-func reportWarpStat(ctx context.Context, o options) error {
-	all, err := chosen(o, "^(Hangar|Garage)$")
-	if err != nil {
-		return err
-	}
-	return publishWarp(ctx, o, warpStatSection, append(all, floorServer("baseline", 0)), warpRuns(o)[:1])
-}
-
-func publishWarp(ctx context.Context, o options, section string, all []server, runs []warpRun) error {
 	if _, err := os.Stat(filepath.Join(o.peers, "warp")); err != nil {
 		return fmt.Errorf("%w: run `make peers`, or copy warp into the directory of -peers", err)
 	}
 
 	c := &comparison{o: o, servers: all}
-	for _, w := range runs {
+	for _, w := range warpRuns(o) {
 		if !o.runs(w.workload) {
 			continue
 		}
@@ -74,7 +61,7 @@ func publishWarp(ctx context.Context, o options, section string, all []server, r
 		c.add(w.workload, results)
 	}
 
-	return o.publish(section, o.turnsCaption()+c.summary("ratio to the best peer")+
+	return o.publish(warpSection, o.turnsCaption()+c.summary("ratio to the best peer")+
 		"\nCPU time per operation, of the server + of warp:\n\n"+c.cpuTable())
 }
 
