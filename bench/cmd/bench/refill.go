@@ -16,7 +16,6 @@ import (
 	"syscall"
 	"time"
 
-	"hangar.example/hangar.git/bench/load"
 	"hangar.example/hangar.git/shared/runtime/child"
 )
 
@@ -199,7 +198,7 @@ func (s *side) terminate(ctx context.Context, name string) error {
 		return err
 	}
 	return s.await(ctx, func() error {
-		if _, err := load.CPU(pid); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(fmt.Sprint("/proc/", pid)); !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("%s has not exited", name)
 		}
 		return nil
