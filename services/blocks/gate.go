@@ -32,8 +32,9 @@ var (
 	_ blockapi.Node = (*gate)(nil)
 	_ blockapi.Peer = (*gate)(nil)
 
-	_ blockapi.Opener = (*gate)(nil)
-	_ blockapi.Stager = (*gate)(nil)
+	_ blockapi.Opener    = (*gate)(nil)
+	_ blockapi.RangeNode = (*gate)(nil)
+	_ blockapi.Stager    = (*gate)(nil)
 
 	_ nodeapi.Transferer = (*gate)(nil)
 )
@@ -128,6 +129,18 @@ func (g *gate) Get(ctx context.Context, h object.Hash) (blockapi.Block, error) {
 	b, err := g.node.Get(ctx, h)
 	g.observe("get", len(b.Data), began)
 	return b, err
+}
+
+func (g *gate) GetRange(ctx context.Context, h object.Hash, r blockapi.Range) (blockapi.Block, bool, error) {
+	if err := g.enter(); err != nil {
+		return blockapi.Block{}, false, err
+	}
+	defer g.leave()
+
+	began := time.Now()
+	b, partial, err := g.node.GetRange(ctx, h, r)
+	g.observe("range", int(b.PlainBytes), began)
+	return b, partial, err
 }
 
 func (g *gate) Open(ctx context.Context, h object.Hash) (blockapi.Stored, error) {

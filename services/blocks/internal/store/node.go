@@ -58,3 +58,8 @@ func (s *Store) Release(_ context.Context, r blockapi.Released) {
 func (s *Store) Reading(_ context.Context, versions []object.VersionID) {
 	s.Collector.activity.recordReads(versions, s.now())
 }
+
+// GetRange implements blockapi.RangeNode.
+func (s *Store) GetRange(ctx context.Context, h object.Hash, r blockapi.Range) (blockapi.Block, bool, error) {
+	return s.Reader.GetRange(ctx, h, r)
+}

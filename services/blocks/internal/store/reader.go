@@ -25,6 +25,20 @@ func (rd *Reader) Get(ctx context.Context, h object.Hash) (blockapi.Block, error
 	return rd.reading(ctx, h, rd.log.Read, nil)
 }
 
+// GetRange implements blockapi.RangeNode.
+func (rd *Reader) GetRange(ctx context.Context, h object.Hash, r blockapi.Range) (b blockapi.Block, partial bool, err error) {
+	rd.counters.Gets.Add(1)
+	b, err = rd.reading(ctx, h, rd.log.Read, func(b blockapi.Block, _ segment.Location) (err error) {
+		b.Hashed = true // the read has verified the stored checksum
+		partial, err = rd.codec.Trim(&b, r)
+		return fault.Wrap(fault.Corrupt, err, "block %s", h)
+	})
+	if partial {
+		b.Data = b.Data[:r.Length]
+	}
+	return b, partial, err
+}
+
 // Open implements blockapi.Opener.
 func (rd *Reader) Open(ctx context.Context, h object.Hash) (_ blockapi.Stored, err error) {
 	_, opening := span.Start(ctx, "segment.open")

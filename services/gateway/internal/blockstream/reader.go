@@ -12,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/services/gateway/internal/spool"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -152,15 +153,16 @@ type position struct {
 	skip, unrequested int64
 }
 
-// fetch is a requested block. plain and err are valid once arrived is done.
+// fetch is a requested block. Its content and err are valid once arrived is done.
 type fetch struct {
 	from      position // of the reader before this request
 	requested time.Time
 	hash      object.Hash
 	place     clientkey.Place
 	plain     []byte
-	lo, hi    int64 // the wanted byte range of the block
-	size      int64 // of the whole block
+	lo, hi    int64 // the wanted byte range of plain
+	size      int64 // of the whole block, according to the manifest
+	foundSize int64 // of the whole block, as it was read
 	err       error
 	inline    bool // plain comes from a manifest row, and holds no token
 	arrived   sync.WaitGroup
@@ -293,8 +295,8 @@ func (r *reader) advance() error {
 	f.arrived.Wait()
 	r.diskBound = time.Since(began) >= diskWait && time.Since(f.requested) < congestedFetch
 	r.current = f
-	if f.err == nil && int64(len(f.plain)) != f.size {
-		f.err = fault.New(fault.Corrupt, "block %s has %d bytes, its list says %d", f.hash, len(f.plain), f.size)
+	if f.err == nil && f.foundSize != f.size {
+		f.err = fault.New(fault.Corrupt, "block %s has %d bytes, its list says %d", f.hash, f.foundSize, f.size)
 	}
 	if f.err != nil {
 		return r.finish(f.err)
@@ -323,6 +325,7 @@ func (r *reader) requestNext() (bool, error) {
 		if f.plain, err = r.inline(list.page.Data, r.place(m.ID, 0, true)); err != nil {
 			return false, err
 		}
+		f.foundSize = int64(len(f.plain))
 	} else if i := int(block % int64(m.PageBlocks)); i < list.page.Hashes.Len() {
 		f.hash = list.page.Hashes.At(i)
 	} else {
@@ -340,7 +343,8 @@ func (r *reader) requestNext() (bool, error) {
 	n := min(f.size-f.lo, r.unrequested)
 	f.hi = f.lo + n
 	r.unrequested -= n
-	if r.skip += n; r.skip == m.Size {
+	r.skip += n
+	if r.skip == m.Size {
 		r.manifests, r.skip = r.manifests[1:], 0
 	}
 	r.send(f)
@@ -372,17 +376,25 @@ func (r *reader) send(f *fetch) {
 	}
 }
 
-// get fetches a block and decrypts it.
+// get fetches the wanted bytes of a block. An encrypted block is fetched whole, because only the
+// gateway can authenticate it.
 func (r *reader) get(f *fetch) {
-	if f.plain, f.err = r.p.blocks.Get(r.ctx, f.hash); f.err != nil || r.Key == nil {
+	if ranged, ok := r.p.blocks.(blockapi.RangeStore); ok && r.Key == nil && f.hi-f.lo < f.size {
+		f.plain, f.foundSize, f.err = ranged.GetRange(r.ctx, f.hash, blockapi.Range{Offset: f.lo, Length: f.hi - f.lo})
+		f.lo, f.hi = 0, f.hi-f.lo
 		return
 	}
-	plain, err := r.Open(f.plain, f.place)
-	if err != nil {
-		f.err = errDecrypt(err)
-		return
+
+	f.plain, f.err = r.p.blocks.Get(r.ctx, f.hash)
+	if f.err == nil && r.Key != nil {
+		plain, err := r.Open(f.plain, f.place)
+		if err != nil {
+			f.err = errDecrypt(err)
+			return
+		}
+		f.plain = plain
 	}
-	f.plain = plain
+	f.foundSize = int64(len(f.plain))
 }
 
 // pageOf returns a page of a manifest, and starts prefetching the next one.

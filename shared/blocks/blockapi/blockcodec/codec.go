@@ -141,6 +141,26 @@ func (c *Codec) Verify(b blockapi.Block) error {
 	return err
 }
 
+// Trim decodes b, and overwrites its Data with the bytes of r. If r exceeds the block or is no
+// shorter than its Data, Trim does neither, and returns false. Errors as with Decode.
+func (c *Codec) Trim(b *blockapi.Block, r blockapi.Range) (trimmed bool, err error) {
+	if !r.Within(b.PlainBytes) || r.Length >= int64(len(b.Data)) {
+		return false, nil
+	}
+
+	plain, own, err := c.Decode(*b)
+	if err != nil {
+		return false, err
+	}
+
+	b.Data = b.Data[:r.Length]
+	copy(b.Data, plain[r.Offset:])
+	if own {
+		c.buffers.Put(plain)
+	}
+	return true, nil
+}
+
 // Check looks at a block's outside: sizes and encoding. Invalid when wrong.
 func Check(b blockapi.Block) error {
 	switch {

@@ -109,7 +109,9 @@ type PutRequest struct {
 	Encoding   uint32                 `protobuf:"varint,4,opt,name=encoding,proto3" json:"encoding,omitempty"`
 	Epoch      uint64                 `protobuf:"varint,5,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// XXH3-64 of the hash, seeded with the XXH3-64 of the payload. A node that finds the same
-	// checksum does not hash the payload again. Only plain blocks have a checksum.
+	// checksum does not decode or hash the payload again. For a compressed block, the hash is followed by
+	// plain_bytes and encoding (8 bytes each, big endian), and the sender has decoded the payload once.
+	// Releases up to 1.2 send and use the checksum only for plain blocks.
 	Checksum *uint64 `protobuf:"fixed64,6,opt,name=checksum,proto3,oneof" json:"checksum,omitempty"`
 	// If the sender will commit the block: how many acknowledgements it needs. With two, or one in the
 	// sender's process, the node may answer before the block is durable.
@@ -198,9 +200,13 @@ func (x *PutRequest) GetStage() uint32 {
 }
 
 type GetRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
-	Epoch         uint64                 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Hash  []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	Epoch uint64                 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The range of the decoded content that the caller needs, or a length of 0 for all of it. The node
+	// may send the whole block anyway, as releases up to 1.2 always do.
+	Offset        int64 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	Length        int64 `protobuf:"varint,4,opt,name=length,proto3" json:"length,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -249,6 +255,20 @@ func (x *GetRequest) GetEpoch() uint64 {
 	return 0
 }
 
+func (x *GetRequest) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *GetRequest) GetLength() int64 {
+	if x != nil {
+		return x.Length
+	}
+	return 0
+}
+
 // The encoded content is the payload.
 type GetAnswer struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -256,7 +276,11 @@ type GetAnswer struct {
 	Encoding   uint32                 `protobuf:"varint,2,opt,name=encoding,proto3" json:"encoding,omitempty"`
 	// XXH3-64 of the content as stored, taken after that was held against its hash.
 	// Only an answer that passes a file on has it.
-	Checksum      *uint64 `protobuf:"fixed64,3,opt,name=checksum,proto3,oneof" json:"checksum,omitempty"`
+	Checksum *uint64 `protobuf:"fixed64,3,opt,name=checksum,proto3,oneof" json:"checksum,omitempty"`
+	// Present if the payload is only the requested range, decoded from a block that the node has verified:
+	// XXH3-64 of the hash, the offset and plain_bytes (8 bytes each, big endian), seeded with the
+	// XXH3-64 of the payload.
+	RangeChecksum *uint64 `protobuf:"fixed64,4,opt,name=range_checksum,json=rangeChecksum,proto3,oneof" json:"range_checksum,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -308,6 +332,13 @@ func (x *GetAnswer) GetEncoding() uint32 {
 func (x *GetAnswer) GetChecksum() uint64 {
 	if x != nil && x.Checksum != nil {
 		return *x.Checksum
+	}
+	return 0
+}
+
+func (x *GetAnswer) GetRangeChecksum() uint64 {
+	if x != nil && x.RangeChecksum != nil {
+		return *x.RangeChecksum
 	}
 	return 0
 }
@@ -1242,17 +1273,21 @@ const file_block_proto_rawDesc = "" +
 	"\x05epoch\x18\x05 \x01(\x04R\x05epoch\x12\x1f\n" +
 	"\bchecksum\x18\x06 \x01(\x06H\x00R\bchecksum\x88\x01\x01\x12\x14\n" +
 	"\x05stage\x18\a \x01(\rR\x05stageB\v\n" +
-	"\t_checksum\"6\n" +
+	"\t_checksum\"f\n" +
 	"\n" +
 	"GetRequest\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"v\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\x03R\x06offset\x12\x16\n" +
+	"\x06length\x18\x04 \x01(\x03R\x06length\"\xb5\x01\n" +
 	"\tGetAnswer\x12\x1f\n" +
 	"\vplain_bytes\x18\x01 \x01(\x03R\n" +
 	"plainBytes\x12\x1a\n" +
 	"\bencoding\x18\x02 \x01(\rR\bencoding\x12\x1f\n" +
-	"\bchecksum\x18\x03 \x01(\x06H\x00R\bchecksum\x88\x01\x01B\v\n" +
-	"\t_checksum\"\xb2\x01\n" +
+	"\bchecksum\x18\x03 \x01(\x06H\x00R\bchecksum\x88\x01\x01\x12*\n" +
+	"\x0erange_checksum\x18\x04 \x01(\x06H\x01R\rrangeChecksum\x88\x01\x01B\v\n" +
+	"\t_checksumB\x11\n" +
+	"\x0f_range_checksum\"\xb2\x01\n" +
 	"\x10ReferenceRequest\x12,\n" +
 	"\x05owner\x18\x01 \x01(\v2\x16.hangar.block.v1.OwnerR\x05owner\x12\x16\n" +
 	"\x06hashes\x18\x02 \x01(\fR\x06hashes\x12\x14\n" +

@@ -8,6 +8,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // CopyTo makes one node hold a block durably for an owner. Unless the node has the content, it is read
@@ -21,10 +22,8 @@ func (c *Client) CopyTo(ctx context.Context, epoch uint64, node object.NodeID, s
 	if err != nil {
 		return err
 	}
-	put, err := putToWire(epoch, owner, b, xxh3.Hash(b.Data), 0)
-	if err != nil {
-		return err
-	}
+	sum := putSum(b, xxh3.Hash(b.Data)) // Fetch has verified the block
+	put := rpc.Message{Decoded: &putRequest{epoch: epoch, owner: owner, block: b, checksum: func() *uint64 { return &sum }}}
 
 	ctx, cancel := context.WithTimeout(ctx, max(c.opts.WriteTimeout, c.opts.ReadTimeout))
 	defer cancel()

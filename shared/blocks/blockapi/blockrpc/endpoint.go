@@ -55,15 +55,19 @@ func (e *Endpoint) Close() {
 }
 
 func (e *Endpoint) put(ctx context.Context, m rpc.Message) (rpc.Message, error) {
-	epoch, owner, b, stage, err := putFromWire(m)
+	p, err := putFromWire(m)
 	if err != nil {
 		return rpc.Message{}, err
 	}
-	if stager, ok := e.node.(blockapi.Stager); ok && stages(stage, m.Near) {
-		return rpc.Message{}, stager.Stage(ctx, epoch, owner, b)
+	if stager, ok := e.node.(blockapi.Stager); ok && stages(p.stage, m.Near) {
+		return rpc.Message{}, stager.Stage(ctx, p.epoch, p.owner, p.block)
 	}
-	return rpc.Message{}, e.node.Put(ctx, epoch, owner, b)
+	return rpc.Message{}, e.node.Put(ctx, p.epoch, p.owner, p.block)
 }
+
+// maxCopiedRange is the longest range for which a copy through a Unix socket costs no more than
+// passing the block's file.
+const maxCopiedRange = 128 << 10
 
 func (e *Endpoint) get(ctx context.Context, m rpc.Message) (rpc.Message, error) {
 	var w blockpb.GetRequest
@@ -74,12 +78,17 @@ func (e *Endpoint) get(ctx context.Context, m rpc.Message) (rpc.Message, error) 
 	if err := fixed(h[:], w.GetHash(), "hash"); err != nil {
 		return rpc.Message{}, err
 	}
-	if m.TakesFiles {
+	if m.TakesFiles && (w.GetLength() == 0 || w.GetLength() > maxCopiedRange) {
 		if answer, err := e.open(ctx, h); err == nil {
 			return answer, nil
 		} // else Get says what is wrong
 	}
-	b, err := e.node.Get(ctx, h)
+
+	var wanted blockapi.Range
+	if !m.Near { // within a process, the whole block is handed over without a copy
+		wanted = blockapi.Range{Offset: w.GetOffset(), Length: w.GetLength()}
+	}
+	b, partial, err := e.read(ctx, h, wanted)
 	if now := e.node.Epoch(); fault.Is(err, fault.NotFound) && w.GetEpoch() < now {
 		// The block may have moved: the caller needs the newer ring.
 		return rpc.Message{}, fault.Wrap(fault.OldEpoch, err, "asked by epoch %d of %d", w.GetEpoch(), now)
@@ -87,8 +96,22 @@ func (e *Endpoint) get(ctx context.Context, m rpc.Message) (rpc.Message, error) 
 	if err != nil {
 		return rpc.Message{}, err
 	}
-	head, err := marshal(&blockpb.GetAnswer{PlainBytes: b.PlainBytes, Encoding: uint32(b.Encoding)})
+
+	answer := &blockpb.GetAnswer{PlainBytes: b.PlainBytes, Encoding: uint32(b.Encoding)}
+	if partial {
+		answer.RangeChecksum = new(rangeSum(b, wanted))
+	}
+	head, err := marshal(answer)
 	return rpc.Message{Head: head, Payload: b.Data}, err
+}
+
+// read returns a range of a block, or the whole block: see blockapi.RangeNode.
+func (e *Endpoint) read(ctx context.Context, h object.Hash, r blockapi.Range) (b blockapi.Block, partial bool, err error) {
+	if node, ok := e.node.(blockapi.RangeNode); ok && r.Length > 0 {
+		return node.GetRange(ctx, h, r)
+	}
+	b, err = e.node.Get(ctx, h)
+	return b, false, err
 }
 
 // open answers a get with the file that holds the block.

@@ -32,31 +32,62 @@ const (
 // wins. A read that finds nothing looks again when the ring changed meanwhile:
 // the block may have moved.
 func (c *Client) Get(ctx context.Context, h object.Hash) ([]byte, error) {
+	got, err := c.get(ctx, h, blockapi.Range{})
+	return got.plain, err
+}
+
+var _ blockapi.RangeStore = (*Client)(nil)
+
+// GetRange implements blockapi.RangeStore. It chooses replicas as Get does.
+func (c *Client) GetRange(ctx context.Context, h object.Hash, r blockapi.Range) ([]byte, int64, error) {
+	got, err := c.get(ctx, h, r)
+	if err != nil {
+		return nil, 0, err
+	}
+
+	size := got.block.PlainBytes
+	if !r.Within(size) {
+		c.Recycle(got.plain)
+		return nil, 0, fault.New(fault.Corrupt, "block %s has %d bytes: cannot read %d at offset %d", h, size, r.Length, r.Offset)
+	}
+	if !got.partial {
+		copy(got.plain[:r.Length], got.plain[r.Offset:]) // Recycle needs the start of the buffer
+	}
+	return got.plain[:r.Length], size, nil
+}
+
+// getRequest asks a node for a block. If the range is not empty, the node may send only that range.
+type getRequest struct {
+	epoch uint64
+	hash  object.Hash
+	blockapi.Range
+}
+
+// get reads from the replicas of the current ring, and follows layout changes.
+func (c *Client) get(ctx context.Context, h object.Hash, r blockapi.Range) (fetched, error) {
 	for rings := 1; ; rings++ {
 		at, err := c.place(h)
 		if err != nil {
-			return nil, err
+			return fetched{}, err
 		}
-		plain, errs := c.getAt(ctx, at, h)
+		got, errs := c.getAt(ctx, members(at.sets), getRequest{at.epoch, h, r})
 		if len(errs) == 0 {
-			return plain, nil
+			return got, nil
 		}
 		if rings == maxRings || !c.movesOn(ctx, at.epoch, errs) {
-			return nil, failednodes.Wrap(combine(h, errs), members(at.sets)...)
+			return fetched{}, failednodes.Wrap(combine(h, errs), members(at.sets)...)
 		}
 	}
 }
 
-// getAt reads from the replicas of one ring.
-func (c *Client) getAt(ctx context.Context, at place, h object.Hash) ([]byte, []error) {
-	got, errs := c.fetch(ctx, at.epoch, members(at.sets), h, minHedge)
-	if len(errs) > 0 {
-		return nil, errs
-	}
+// getAt is like fetch, but keeps only the decoded content.
+func (c *Client) getAt(ctx context.Context, nodes []object.NodeID, req getRequest) (fetched, []error) {
+	got, errs := c.fetch(ctx, nodes, req, minHedge)
 	if got.own {
 		c.opts.Buffers.Put(got.block.Data)
 	}
-	return got.plain, nil
+	got.block.Data = nil
+	return got, errs
 }
 
 // movesOn reports whether another ring than that of epoch is worth a look. One
@@ -78,12 +109,13 @@ func (c *Client) Fetch(ctx context.Context, epoch uint64, nodes []object.NodeID,
 	if len(nodes) == 0 {
 		return blockapi.Block{}, fault.New(fault.Unavailable, "block %s: no node to ask", h)
 	}
+	req := getRequest{epoch: epoch, hash: h}
 	var got fetched
 	var errs []error
 	if c.opts.Turns != nil && c.opts.Turns.Limited(nodes) {
-		got, errs = c.fetchThrottled(ctx, epoch, slices.Clone(nodes), h)
+		got, errs = c.fetchThrottled(ctx, slices.Clone(nodes), req)
 	} else {
-		got, errs = c.fetch(ctx, epoch, slices.Clone(nodes), h, fetchHedge)
+		got, errs = c.fetch(ctx, slices.Clone(nodes), req, fetchHedge)
 	}
 	if len(errs) > 0 {
 		return blockapi.Block{}, combine(h, errs)
@@ -100,16 +132,18 @@ type fetched struct {
 	block blockapi.Block
 	plain []byte
 	own   bool
+	// partial means that plain holds only the requested range.
+	partial bool
 }
 
 // fetch reads a block from the best of nodes, which it reorders. Unless that node is absent, it
 // waits at least hedgeAfter before it also asks the next one. It has succeeded if it returns no errors.
-func (c *Client) fetch(ctx context.Context, epoch uint64, nodes []object.NodeID, h object.Hash, hedgeAfter time.Duration) (fetched, []error) {
+func (c *Client) fetch(ctx context.Context, nodes []object.NodeID, req getRequest, hedgeAfter time.Duration) (fetched, []error) {
 	nodes, away := c.present(nodes)
 	if len(nodes) == 0 {
 		return fetched{}, []error{away}
 	}
-	got, errs := c.ask(ctx, epoch, nodes, h, hedgeAfter)
+	got, errs := c.ask(ctx, nodes, req, hedgeAfter)
 	if len(errs) > 0 && away != nil {
 		errs = append(errs, away) // who may have it
 	}
@@ -132,27 +166,23 @@ func (c *Client) present(nodes []object.NodeID) (there []object.NodeID, away err
 }
 
 // ask asks nodes that are there.
-func (c *Client) ask(ctx context.Context, epoch uint64, nodes []object.NodeID, h object.Hash, hedgeAfter time.Duration) (fetched, []error) {
-	hedge := c.health.order(nodes, c.witnesses(h)...)
+func (c *Client) ask(ctx context.Context, nodes []object.NodeID, req getRequest, hedgeAfter time.Duration) (fetched, []error) {
+	hedge := c.health.order(nodes, c.witnesses(req.hash)...)
 	if hedge < hedgeAfter && !c.health.absent(nodes[:1]) {
 		hedge = hedgeAfter
 	}
-	m, err := getToWire(epoch, h)
-	if err != nil {
-		return fetched{}, []error{err}
-	}
 	if len(nodes) == 1 {
-		got, err := c.getFrom(ctx, nodes[0], h, m)
+		got, err := c.getFrom(ctx, nodes[0], req)
 		if err != nil {
 			return fetched{}, []error{err}
 		}
 		return got, nil
 	}
-	return c.race(ctx, h, m, nodes, hedge)
+	return c.race(ctx, req, nodes, hedge)
 }
 
 // race asks nodes in order until one answers well.
-func (c *Client) race(ctx context.Context, h object.Hash, m rpc.Message, nodes []object.NodeID, hedge time.Duration) (fetched, []error) {
+func (c *Client) race(ctx context.Context, req getRequest, nodes []object.NodeID, hedge time.Duration) (fetched, []error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type outcome struct {
@@ -165,7 +195,7 @@ func (c *Client) race(ctx context.Context, h object.Hash, m rpc.Message, nodes [
 		node := nodes[asked]
 		asked++
 		c.sends.Go(func() {
-			got, err := c.getFrom(ctx, node, h, m)
+			got, err := c.getFrom(ctx, node, req)
 			outcomes <- outcome{got, err}
 		})
 	}
@@ -196,7 +226,12 @@ func (c *Client) race(ctx context.Context, h object.Hash, m rpc.Message, nodes [
 }
 
 // getFrom asks one node and verifies what it says.
-func (c *Client) getFrom(ctx context.Context, node object.NodeID, h object.Hash, m rpc.Message) (fetched, error) {
+func (c *Client) getFrom(ctx context.Context, node object.NodeID, req getRequest) (fetched, error) {
+	m, err := toMessage(&blockpb.GetRequest{Hash: req.hash[:], Epoch: req.epoch, Offset: req.Offset, Length: req.Length})
+	if err != nil {
+		return fetched{}, err
+	}
+
 	from := c.bulk(opGet, node)
 	from.Silence = c.opts.ReadTimeout
 	start := time.Now()
@@ -214,7 +249,7 @@ func (c *Client) getFrom(ctx context.Context, node object.NodeID, h object.Hash,
 		return fetched{}, err
 	}
 	c.health.answered(node, time.Since(start))
-	got, err := c.decode(h, answer)
+	got, err := c.decode(req, answer)
 	if err == nil || answer.Near {
 		return got, fault.Wrap(fault.Corrupt, err, "node %s", node)
 	}
@@ -225,38 +260,49 @@ func (c *Client) getFrom(ctx context.Context, node object.NodeID, h object.Hash,
 	if answer, err = c.caller.Call(attempt, target(opGet, 0, []object.NodeID{node}), m); err != nil {
 		return fetched{}, err
 	}
-	got, err = c.decode(h, answer)
+	got, err = c.decode(req, answer)
 	return got, fault.Wrap(fault.Corrupt, err, "node %s", node)
 }
 
-// decode holds an answer against the hash that was asked for.
-func (c *Client) decode(h object.Hash, answer rpc.Message) (fetched, error) {
-	b, err := gotFromWire(h, answer)
-	if err != nil {
-		return fetched{}, err
+// decode verifies an answer: a whole block against its hash, and a range against the node's checksum.
+func (c *Client) decode(req getRequest, answer rpc.Message) (got fetched, err error) {
+	got.block, got.partial, err = gotFromWire(req, answer)
+	got.plain = got.block.Data
+	if err == nil && !got.partial {
+		got.plain, got.own, err = c.codec.Decode(got.block)
 	}
-	plain, own, err := c.codec.Decode(b)
 	if err != nil {
 		c.opts.Buffers.Put(answer.Payload)
 		return fetched{}, err
 	}
-	return fetched{b, plain, own}, nil
+	return got, nil
 }
 
-func getToWire(epoch uint64, h object.Hash) (rpc.Message, error) {
-	return toMessage(&blockpb.GetRequest{Hash: h[:], Epoch: epoch})
-}
-
-func gotFromWire(h object.Hash, m rpc.Message) (blockapi.Block, error) {
+// gotFromWire decodes the answer to req. If partial is true, the block's Data is the verified range.
+func gotFromWire(req getRequest, m rpc.Message) (b blockapi.Block, partial bool, err error) {
 	var w blockpb.GetAnswer
 	if err := unmarshal(m.Head, &w); err != nil {
-		return blockapi.Block{}, err
+		return b, false, err
 	}
-	b, err := blockFromWire(h[:], w.GetPlainBytes(), w.GetEncoding(), m.Payload)
-	// The node has just checked it, or says how this process can do so as the node does:
-	// by a sum that costs a tenth of the hash. It is believed for files of its own.
-	b.Hashed = m.Near || m.FromFile && w.Checksum != nil && xxh3.Hash(m.Payload) == w.GetChecksum()
-	return b, err
+	b, err = blockFromWire(req.hash[:], w.GetPlainBytes(), w.GetEncoding(), m.Payload)
+	if err != nil {
+		return b, false, err
+	}
+
+	if w.RangeChecksum == nil {
+		// For a node on this machine, the stored checksum replaces the hash, at a tenth of the cost.
+		b.Hashed = m.Near || m.FromFile && w.Checksum != nil && xxh3.Hash(m.Payload) == w.GetChecksum()
+		return b, false, nil
+	}
+	if !req.Within(b.PlainBytes) || int64(len(b.Data)) != req.Length || w.GetRangeChecksum() != rangeSum(b, req.Range) {
+		return b, false, fault.New(fault.Invalid, "the answer is not the requested range of block %s", req.hash)
+	}
+	return b, true, nil
+}
+
+// rangeSum returns the checksum that protects a range in transit. The block's Data is that range.
+func rangeSum(b blockapi.Block, r blockapi.Range) uint64 {
+	return bindSum(xxh3.Hash(b.Data), b.Hash, r.Offset, b.PlainBytes)
 }
 
 // combine makes one error of those of all replicas. A block is only NotFound

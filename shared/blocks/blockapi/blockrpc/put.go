@@ -71,7 +71,8 @@ func (w *write) store(ctx context.Context, buf []byte, named func(object.Hash)) 
 	}
 
 	named(b.Hash)
-	w.what, w.block, w.plainSum = "store block", b, plainSum
+	w.what, w.block = "store block", b
+	w.checksum = sync.OnceValue(func() *uint64 { return c.verifiedSum(b, plainSum) })
 	if err := w.address(); err != nil {
 		w.release()
 		return err
@@ -93,8 +94,8 @@ type write struct {
 	owner  blockapi.Owner
 	block  blockapi.Block // release() recycles the block's data
 	upload *upload        // nil for a separate write
-	// plainSum is the checksum of the block's content.
-	plainSum uint64
+	// checksum verifies the encoded block once for all replicas: see putRequest.
+	checksum func() *uint64
 	// The field `held` is the number of bytes reserved from the client's memory limit, to keep the
 	// block for replicas slower than the quorum.
 	held int64
@@ -146,16 +147,15 @@ func (w *write) address() error {
 	return nil
 }
 
-// encode prepares the request. A block that crosses a slow link is not staged, because the other
+// prepare builds the request. A block that crosses a slow link is not staged, because the other
 // remote nodes fetch it from the receiver at once.
-func (w *write) encode() (err error) {
+func (w *write) prepare() {
 	var stage uint32
 	if w.upload != nil && !w.crossOnce {
 		stage = uint32(w.quorum.need(w.place.sets[0]))
 		w.staged = &stagedBlock{place: w.place, hash: w.block.Hash, need: stage}
 	}
-	w.message, err = putToWire(w.place.epoch, w.owner, w.block, w.plainSum, stage)
-	return err
+	w.message.Decoded = &putRequest{epoch: w.place.epoch, owner: w.owner, block: w.block, stage: stage, checksum: w.checksum}
 }
 
 // start runs the write in a goroutine, and returns once a quorum has acknowledged the block or
@@ -263,10 +263,8 @@ func (w *write) attempt(ctx context.Context, decided func(error)) (asked int, er
 
 	nodes := to.nodes
 	w.crossOnce = to.crossOnce
-	if w.message.Head == nil {
-		if err := w.encode(); err != nil {
-			return 0, err
-		}
+	if w.message.Decoded == nil {
+		w.prepare()
 	}
 
 	w.attempts.Add(1)

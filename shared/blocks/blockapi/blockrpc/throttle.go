@@ -24,12 +24,7 @@ const typicalBlockBytes = 1 << 20
 
 // fetchThrottled is like fetch, but obeys the bandwidth limit. Only one node is asked at a time,
 // because a hedged request would spend bandwidth on a copy that is thrown away.
-func (c *Client) fetchThrottled(ctx context.Context, epoch uint64, nodes []object.NodeID, h object.Hash) (fetched, []error) {
-	m, err := getToWire(epoch, h)
-	if err != nil {
-		return fetched{}, []error{err}
-	}
-
+func (c *Client) fetchThrottled(ctx context.Context, nodes []object.NodeID, req getRequest) (fetched, []error) {
 	c.health.order(nodes)
 	var errs []error
 	for len(nodes) > 0 {
@@ -43,7 +38,7 @@ func (c *Client) fetchThrottled(ctx context.Context, epoch uint64, nodes []objec
 			return fetched{}, []error{err}
 		}
 
-		got, err := c.getFrom(ctx, node, h, m)
+		got, err := c.getFrom(ctx, node, req)
 		end()
 		if err == nil {
 			return got, nil

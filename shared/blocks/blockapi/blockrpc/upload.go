@@ -208,7 +208,8 @@ func (u *upload) rewrite(ctx context.Context, b *stagedBlock) error {
 	if len(holders) == 0 {
 		holders = b.nodes // a node that refuses an old epoch has still stored the block
 	}
-	plain, errs := c.getAt(ctx, place{epoch: b.epoch, sets: []layout.ReplicaSet{holders}}, b.hash)
+	got, errs := c.getAt(ctx, members([]layout.ReplicaSet{holders}), getRequest{epoch: b.epoch, hash: b.hash})
+	plain := got.plain
 	if len(errs) > 0 { // the nodes may have handed the block over
 		var err error
 		if plain, err = c.Get(ctx, b.hash); err != nil {

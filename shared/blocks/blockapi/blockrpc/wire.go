@@ -1,6 +1,8 @@
 package blockrpc
 
 import (
+	"encoding/binary"
+
 	"github.com/zeebo/xxh3"
 	"google.golang.org/protobuf/proto"
 
@@ -58,10 +60,17 @@ func ownerToWire(o blockapi.Owner) *blockpb.Owner {
 	}
 }
 
+func checkOwnerKey(key string) error {
+	if !object.ValidKey(key) {
+		return fault.New(fault.Invalid, "owner without a valid key")
+	}
+	return nil
+}
+
 func ownerFromWire(w *blockpb.Owner) (o blockapi.Owner, err error) {
 	o.Key, o.Part = string(w.GetKey()), w.GetPart()
-	if !object.ValidKey(o.Key) {
-		return o, fault.New(fault.Invalid, "owner without a valid key")
+	if err := checkOwnerKey(o.Key); err != nil {
+		return o, err
 	}
 	if err := fixed(o.Bucket[:], w.GetBucket(), "bucket id"); err != nil {
 		return o, err
@@ -73,36 +82,14 @@ func ownerFromWire(w *blockpb.Owner) (o blockapi.Owner, err error) {
 	return o, err
 }
 
-// putToWire encodes a put. plainSum is the checksum of the content that was hashed. A compressed
-// block goes without: each node makes sure that the block decodes to its hash.
-func putToWire(epoch uint64, o blockapi.Owner, b blockapi.Block, plainSum uint64, stage uint32) (rpc.Message, error) {
-	w := &blockpb.PutRequest{Owner: ownerToWire(o), Hash: b.Hash[:], PlainBytes: b.PlainBytes, Encoding: uint32(b.Encoding), Epoch: epoch, Stage: stage}
-	if b.Encoding == blockapi.Plain {
-		w.Checksum = putSum(b.Hash, plainSum)
+// bindSum binds the checksum of a payload to a block's hash, and to the fields that describe the payload.
+func bindSum(payloadSum uint64, h object.Hash, fields ...int64) uint64 {
+	b := append(make([]byte, 0, 2*hashBytes), h[:]...)
+	for _, field := range fields {
+		b = binary.BigEndian.AppendUint64(b, uint64(field))
 	}
-	head, err := marshal(w)
-	return rpc.Message{Head: head, Payload: b.Data}, err
+	return xxh3.HashSeed(b, payloadSum)
 }
-
-func putFromWire(m rpc.Message) (epoch uint64, o blockapi.Owner, b blockapi.Block, stage uint32, err error) {
-	var w blockpb.PutRequest
-	if err := unmarshal(m.Head, &w); err != nil {
-		return 0, o, b, 0, err
-	}
-	if o, err = ownerFromWire(w.GetOwner()); err != nil {
-		return 0, o, b, 0, err
-	}
-	b, err = blockFromWire(w.GetHash(), w.GetPlainBytes(), w.GetEncoding(), m.Payload)
-	if b.Hashed = m.Near; !m.Near && w.Checksum != nil && b.Encoding == blockapi.Plain && b.PlainBytes == int64(len(b.Data)) {
-		// The sender has hashed the block, and the checksum says that block and hash arrived whole.
-		b.DataSum = xxh3.Hash(b.Data)
-		b.Hashed = w.GetChecksum() == *putSum(b.Hash, b.DataSum)
-	}
-	return w.GetEpoch(), o, b, w.GetStage(), err
-}
-
-// putSum binds the checksum of a block's content to the block's hash.
-func putSum(h object.Hash, contentSum uint64) *uint64 { return new(xxh3.HashSeed(h[:], contentSum)) }
 
 func blockFromWire(hash []byte, plainBytes int64, encoding uint32, data []byte) (b blockapi.Block, err error) {
 	if encoding > 0xFF {

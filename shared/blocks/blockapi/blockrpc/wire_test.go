@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/zeebo/xxh3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -16,17 +17,22 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
+func putToWire(epoch uint64, o blockapi.Owner, b blockapi.Block) (rpc.Message, error) {
+	p := putRequest{epoch: epoch, owner: o, block: b, checksum: func() *uint64 { return new(putSum(b, xxh3.Hash(b.Data))) }}
+	return p.Encode()
+}
+
 func TestWireRoundTrips(t *testing.T) {
 	o, b := blocktest.Owner(), blocktest.BlockOf(blocktest.Random(10))
 	b.Encoding = blockapi.Zstd
-	m, err := putToWire(7, o, b, 0, 0)
+	m, err := putToWire(7, o, b)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	epoch, gotOwner, gotBlock, _, err := putFromWire(m)
-	if err != nil || epoch != 7 || gotOwner != o || gotBlock.Hash != b.Hash || gotBlock.Encoding != b.Encoding || gotBlock.PlainBytes != b.PlainBytes {
-		t.Fatalf("got %+v %+v %v; want the encoded epoch, owner and block", gotOwner, gotBlock, err)
+	put, err := putFromWire(m)
+	if err != nil || put.epoch != 7 || put.owner != o || put.block.Hash != b.Hash || put.block.Encoding != b.Encoding || put.block.PlainBytes != b.PlainBytes {
+		t.Fatalf("got %+v %+v %v; want the encoded epoch, owner and block", put.owner, put.block, err)
 	}
 
 	for _, manifest := range []object.ManifestID{{}, o.Manifest} {
@@ -103,7 +109,7 @@ func TestWhatIsHashed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b, err := gotFromWire(object.Hash{}, rpc.Message{Head: head, Payload: data, Near: c.near, FromFile: c.fromFile})
+		b, _, err := gotFromWire(getRequest{}, rpc.Message{Head: head, Payload: data, Near: c.near, FromFile: c.fromFile})
 		if err != nil || b.Hashed != c.want {
 			t.Errorf("%s: hashed %v, %v", name, b.Hashed, err)
 		}
@@ -113,6 +119,11 @@ func TestWhatIsHashed(t *testing.T) {
 // TestWhichPutsAreHashed: a node hashes each block from another process, unless the checksum
 // shows that content, size and hash are as the sender had them.
 func TestWhichPutsAreHashed(t *testing.T) {
+	t.Run("plain", func(t *testing.T) { checkWhichPutsAreHashed(t, blockapi.Plain) })
+	t.Run("compressed", func(t *testing.T) { checkWhichPutsAreHashed(t, blockapi.Zstd) })
+}
+
+func checkWhichPutsAreHashed(t *testing.T, encoding blockapi.Encoding) {
 	for name, c := range map[string]struct {
 		change  func(w *blockpb.PutRequest, payload []byte)
 		trusted bool
@@ -122,10 +133,11 @@ func TestWhichPutsAreHashed(t *testing.T) {
 		"other content":         {change: func(_ *blockpb.PutRequest, payload []byte) { payload[500] ^= 1 }},
 		"another hash":          {change: func(w *blockpb.PutRequest, _ []byte) { w.Hash[3] ^= 1 }},
 		"another size":          {change: func(w *blockpb.PutRequest, _ []byte) { w.PlainBytes++ }},
-		"another encoding":      {change: func(w *blockpb.PutRequest, _ []byte) { w.Encoding = uint32(blockapi.Zstd) }},
+		"another encoding":      {change: func(w *blockpb.PutRequest, _ []byte) { w.Encoding ^= 1 }},
 	} {
 		sent := blocktest.BlockOf(blocktest.Random(1000))
-		m, err := putToWire(1, blocktest.Owner(), sent, xxh3.Hash(sent.Data), 0)
+		sent.Encoding = encoding
+		m, err := putToWire(1, blocktest.Owner(), sent)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -140,7 +152,8 @@ func TestWhichPutsAreHashed(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		_, _, got, _, err := putFromWire(m)
+		put, err := putFromWire(m)
+		got := put.block
 		if err != nil || got.Hashed != c.trusted {
 			t.Errorf("%s: trusted %v, %v", name, got.Hashed, err)
 		}
@@ -150,10 +163,59 @@ func TestWhichPutsAreHashed(t *testing.T) {
 	}
 }
 
+func TestSenderVouchesOnlyForBlocksThatDecompress(t *testing.T) {
+	c := require.Value(NewClient(nil, nil, Options{}))(t)
+	defer c.Close()
+
+	plain := blocktest.Text(10_000)
+	b, _ := c.codec.Encode(plain)
+	if sum := c.verifiedSum(b, xxh3.Hash(plain)); sum == nil || *sum != putSum(b, xxh3.Hash(b.Data)) {
+		t.Error("an intact block has no valid checksum")
+	}
+
+	other, _ := c.codec.Encode(blocktest.Text(10_000))
+	for name, data := range map[string][]byte{"other content": other.Data, "truncated": b.Data[:len(b.Data)-1]} {
+		b.Data = data
+		if c.verifiedSum(b, xxh3.Hash(plain)) != nil {
+			t.Errorf("%s: got a checksum, want none", name)
+		}
+	}
+}
+
+// Release 1.2 computes this checksum, and would hash every block again if it differed.
+func TestChecksumOfPlainPutsIsStable(t *testing.T) {
+	b := blocktest.BlockOf([]byte("content"))
+	if got, want := putSum(b, 7), xxh3.HashSeed(b.Hash[:], 7); got != want {
+		t.Errorf("got %x, want %x", got, want)
+	}
+}
+
+func TestOnlyTheRequestedRangeIsAccepted(t *testing.T) {
+	for name, change := range map[string]func(*getRequest, []byte){
+		"intact":         func(*getRequest, []byte) {},
+		"flipped bit":    func(_ *getRequest, data []byte) { data[3] ^= 1 },
+		"another block":  func(r *getRequest, _ []byte) { r.hash[0] ^= 1 },
+		"another offset": func(r *getRequest, _ []byte) { r.Offset++ },
+		"another length": func(r *getRequest, _ []byte) { r.Length++ },
+		"no range":       func(r *getRequest, _ []byte) { r.Range = blockapi.Range{} },
+	} {
+		b := blocktest.BlockOf(blocktest.Random(1000))
+		b.Data = b.Data[:10]
+		req := getRequest{hash: b.Hash, Range: blockapi.Range{Length: 10}}
+		head := require.Value(marshal(&blockpb.GetAnswer{PlainBytes: 1000, RangeChecksum: new(rangeSum(b, req.Range))}))(t)
+
+		change(&req, b.Data)
+		_, _, err := gotFromWire(req, rpc.Message{Head: head, Payload: b.Data})
+		if (err == nil) != (name == "intact") {
+			t.Errorf("%s: got the error %v", name, err)
+		}
+	}
+}
+
 // FuzzHeads feeds arbitrary bytes to every decoder: nothing panics, and what is
 // refused is refused as Invalid.
 func FuzzHeads(f *testing.F) {
-	m, err := putToWire(1, blocktest.Owner(), blocktest.BlockOf([]byte("x")), 0, 0)
+	m, err := putToWire(1, blocktest.Owner(), blocktest.BlockOf([]byte("x")))
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -161,7 +223,7 @@ func FuzzHeads(f *testing.F) {
 	f.Add(m.Head)
 	f.Fuzz(func(t *testing.T, head []byte) {
 		m := rpc.Message{Head: head}
-		_, _, _, _, put := putFromWire(m)
+		_, put := putFromWire(m)
 		var w blockpb.Release
 		reading, release := unmarshal(head, &w), error(nil)
 		if reading == nil {
@@ -169,7 +231,7 @@ func FuzzHeads(f *testing.F) {
 			_, reading = readingFromWire(&w)
 		}
 
-		_, got := gotFromWire(object.Hash{}, m)
+		_, _, got := gotFromWire(getRequest{}, m)
 		_, hashes := hashesFromWire(head)
 		for _, err := range []error{put, release, reading, got, hashes} {
 			if err != nil && !fault.Is(err, fault.Invalid) {

@@ -120,6 +120,18 @@ func (n *Node) Get(ctx context.Context, h object.Hash) (blockapi.Block, error) {
 	return b, nil
 }
 
+// GetRange implements blockapi.RangeNode.
+func (n *Node) GetRange(ctx context.Context, h object.Hash, r blockapi.Range) (blockapi.Block, bool, error) {
+	b, err := n.Get(ctx, h)
+	if err != nil {
+		return b, false, err
+	}
+
+	b.Hashed = false
+	partial, err := n.codec.Trim(&b, r)
+	return b, partial, err
+}
+
 // Reference implements blockapi.Node.
 func (n *Node) Reference(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash) ([]object.Hash, error) {
 	if err := n.enter(ctx, "reference"); err != nil {

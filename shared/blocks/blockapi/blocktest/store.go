@@ -98,6 +98,20 @@ func (s *Store) Get(ctx context.Context, h object.Hash) ([]byte, error) {
 	return slices.Clone(plain), nil
 }
 
+// GetRange implements blockapi.RangeStore.
+func (s *Store) GetRange(ctx context.Context, h object.Hash, r blockapi.Range) ([]byte, int64, error) {
+	plain, err := s.Get(ctx, h)
+	if err != nil {
+		return nil, 0, err
+	}
+
+	size := int64(len(plain))
+	if !r.Within(size) {
+		return nil, 0, fault.New(fault.Corrupt, "block %s has no range %+v", h, r)
+	}
+	return plain[r.Offset:][:r.Length], size, nil
+}
+
 // Recycle implements blockapi.Store. It spoils the slice, so that a test of a
 // caller that still uses it fails.
 func (s *Store) Recycle(plain []byte) {

@@ -51,6 +51,7 @@ func RunStore(t *testing.T, open func(t *testing.T) blockapi.Store) {
 	t.Run("what was put comes back", func(t *testing.T) { storeWhatWasPutComesBack(t, open(t)) })
 	t.Run("what was written comes back", func(t *testing.T) { storeWhatWasWrittenComesBack(t, open(t)) })
 	t.Run("recycled memory is not shared", func(t *testing.T) { storeRecycledMemoryIsNotShared(t, open(t)) })
+	t.Run("ranges", func(t *testing.T) { storeRanges(t, open(t)) })
 	t.Run("unknown blocks", func(t *testing.T) { storeUnknownBlocks(t, open(t)) })
 	t.Run("references", func(t *testing.T) { storeReferences(t, open(t)) })
 	t.Run("wrong sizes", func(t *testing.T) { storeWrongSizes(t, open(t)) })
@@ -205,6 +206,7 @@ func roundTrip(t *testing.T, s blockapi.Store, plain []byte) {
 // RunNode checks that what open returns keeps the contract of blockapi.Node.
 func RunNode(t *testing.T, open func(t *testing.T) blockapi.Node) {
 	t.Run("what was put comes back", func(t *testing.T) { nodeWhatWasPutComesBack(t, open(t)) })
+	t.Run("ranges", func(t *testing.T) { nodeRanges(t, open(t)) })
 	t.Run("repeated puts", func(t *testing.T) { nodeRepeatedPuts(t, open(t)) })
 	t.Run("wrong blocks", func(t *testing.T) { nodeWrongBlocks(t, open(t)) })
 	t.Run("references", func(t *testing.T) { nodeReferences(t, open(t)) })
