@@ -81,7 +81,7 @@ func (p *Pipeline) NewWriter(ctx context.Context, owner blockapi.Owner, c Cipher
 // Owner identifies the object version and the manifest that reference the written blocks.
 func (w *Writer) Owner() blockapi.Owner { return w.owner }
 
-// Size returns the number of bytes of content that the writer has read.
+// Size returns the number of bytes of content that the writer has read or shared.
 func (w *Writer) Size() int64 { return w.size }
 
 // ErrTooLarge means that the content exceeds the limit given to WriteAll.

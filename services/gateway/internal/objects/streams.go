@@ -53,12 +53,14 @@ func (s *streamer) closeWriter(ctx context.Context, w *blockstream.Writer, commi
 
 // open returns a reader for a byte range of a version's content.
 func (s *streamer) open(ctx context.Context, at Location, f *found, offset, length int64) (io.ReadCloser, error) {
-	return s.streams.Open(ctx, blockstream.Source{
-		Bucket: at.Bucket, Version: f.head.Version, Body: f.body, Cipher: f.forBlocks(), OwnMemory: f.ownMemory,
-	}, offset, length)
+	return s.streams.Open(ctx, sourceOf(at, f), offset, length)
 }
 
-// writePart stores a part's content and manifest.
+func sourceOf(at Location, f *found) blockstream.Source {
+	return blockstream.Source{Bucket: at.Bucket, Version: f.head.Version, Body: f.body, Cipher: f.forBlocks(), OwnMemory: f.ownMemory}
+}
+
+// writePart stores the unread bytes of body after the blocks that w has shared, and the part's manifest.
 func (s *streamer) writePart(ctx context.Context, w *blockstream.Writer, as cipher, body Body) (record.PartHead, error) {
 	first, err := s.streams.ReadFirst(ctx, body, as.forBlocks())
 	if err != nil {
@@ -66,7 +68,7 @@ func (s *streamer) writePart(ctx context.Context, w *blockstream.Writer, as ciph
 	}
 
 	var part record.PartHead
-	if _, small := first.Whole(s.inlineBytes()); small {
+	if _, small := first.Whole(s.inlineBytes()); small && w.Size() == 0 {
 		part.Manifest, err = w.WriteInline(ctx, first)
 	} else {
 		part.Blocks = true

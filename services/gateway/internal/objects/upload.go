@@ -7,6 +7,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/services/gateway/internal/checksum"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -175,9 +176,30 @@ type requirer interface {
 	Require(checksum.Algorithm) error
 }
 
-// UploadPart implements Store. Write order: blocks and manifest rows, then the part's
-// row. A manifest is never changed: a part that is uploaded again gets another.
-func (s *uploader) UploadPart(ctx context.Context, in PartInput) (_ PartInfo, err error) {
+// UploadPart implements Store.
+func (s *uploader) UploadPart(ctx context.Context, in PartInput) (PartInfo, error) {
+	info, err := s.storePart(ctx, in, in.Body.Size(), func(w *blockstream.Writer, upload begun, as cipher) (record.PartHead, error) {
+		body, err := partBody(in.Body, upload)
+		if err != nil {
+			return record.PartHead{}, err
+		}
+		return s.streamer.writePart(ctx, w, as, withLookahead(body, as))
+	})
+	if err != nil {
+		return PartInfo{}, err
+	}
+
+	info.Checksum = in.Body.Checksum()
+	return info, nil
+}
+
+// partWriter makes the blocks and manifest rows of a part durable, and returns the part's row.
+type partWriter func(w *blockstream.Writer, upload begun, as cipher) (record.PartHead, error)
+
+// storePart adds a part to an upload, with the content from write instead of in.Body. The part's row
+// is written after its blocks and manifest rows. Manifests are immutable, so a part that is uploaded
+// again gets a new one.
+func (s *uploader) storePart(ctx context.Context, in PartInput, size int64, write partWriter) (_ PartInfo, err error) {
 	if in.Number < 1 || in.Number > MaxParts {
 		return PartInfo{}, invalid("part numbers are 1 to %d", MaxParts)
 	}
@@ -189,17 +211,13 @@ func (s *uploader) UploadPart(ctx context.Context, in PartInput) (_ PartInfo, er
 	if err != nil {
 		return PartInfo{}, err
 	}
-	body, err := partBody(in.Body, upload)
-	if err != nil {
-		return PartInfo{}, err
-	}
 	key := record.PartKey(in.Bucket, in.Key, in.Upload, in.Number)
-	if err := s.quotas.foresee(ctx, key, in.Body.Size()); err != nil {
+	if err := s.quotas.foresee(ctx, key, size); err != nil {
 		return PartInfo{}, err
 	}
 	w := s.streamer.newWriter(ctx, in.Location, in.Upload, in.Number, as)
 	defer func() { s.streamer.closeWriter(ctx, w, err == nil) }()
-	part, err := s.streamer.writePart(ctx, w, as, withLookahead(body, as))
+	part, err := write(w, upload, as)
 	if err != nil {
 		return PartInfo{}, err
 	}
@@ -219,9 +237,12 @@ func (s *uploader) UploadPart(ctx context.Context, in PartInput) (_ PartInfo, er
 		}
 		return PartInfo{}, err
 	}
-	as.unmaskPart(&part.MD5, part.Manifest.ID, nil)
+	part.Digest = as.unmaskPart(&part.MD5, part.Manifest.ID, part.Digest)
 	info := partInfo(in.Number, part)
-	info.Checksum, info.Sealed, info.KeyName = in.Body.Checksum(), as.managed, as.keyName
+	info.Sealed, info.KeyName = as.managed, as.keyName
+	if upload.Checksum == record.NoChecksum {
+		info.Checksum = Checksum{} // see partBody
+	}
 	return info, nil
 }
 
@@ -252,41 +273,6 @@ func (s *uploader) putPart(ctx context.Context, key metaapi.RowKey, part record.
 	}
 	defer done()
 	return s.rows.Put(ctx, key, &metaapi.Value{Head: part.Append(nil), Count: 1, Bytes: size})
-}
-
-// UploadPartCopy implements Store. The content is read through: a part's ETag
-// is the MD5 of just this range. Its blocks are the source's all the same
-// wherever both are cut at the same places.
-func (s *uploader) UploadPartCopy(ctx context.Context, in PartCopyInput) (PartInfo, error) {
-	upload, err := s.beginning(ctx, in.Location, in.Upload)
-	if err != nil {
-		return PartInfo{}, err
-	}
-	info, r, err := s.reader.get(ctx, GetInput{Location: in.Source, Secret: in.SourceSecret}, func(info *Info, body record.ObjectBody) error {
-		if err := in.SourceIf.checkSource(*info, s.now()); err != nil {
-			return err
-		}
-		if rng := in.Range; rng != nil && (rng.First < 0 || rng.Last < 0 || rng.Last >= info.Size) {
-			return fault.Wrap(fault.Invalid, &Refusal{Err: ErrCopyRange, Range: *rng}, "Range specified is not valid for source object of size: %d", info.Size)
-		}
-		if err := locate(info, body, in.Range, 0); err != nil {
-			return err
-		}
-		if info.Length > MaxPartBytes {
-			return tooLarge(info.Length, MaxPartBytes)
-		}
-		return nil
-	})
-	if err != nil {
-		return PartInfo{}, err
-	}
-	defer r.Close()
-	part, err := s.UploadPart(ctx, PartInput{
-		Location: in.Location, Upload: in.Upload, Number: in.Number,
-		Body: newHashed(r, info.Length, algorithms[upload.Checksum]), Secret: in.Secret,
-	})
-	part.SourceVersionID = info.VersionID
-	return part, err
 }
 
 // ListParts implements Store.
