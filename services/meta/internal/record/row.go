@@ -150,14 +150,9 @@ func Decode(b []byte) (*Row, error) {
 		v := new(register.Value)
 		v.Count, v.Bytes = d.varint(), d.varint()
 		v.Head = d.bytes(d.length(len(d.rest)))
-		r.BodyBytes = d.length(maxBody)
-		r.Value = v
-		if r.BodyApart() {
-			r.Place = d.place()
-			d.require(r.Place.StoredBytes > int64(r.BodyBytes), "too small a place")
-		} else {
-			v.Body = d.bytes(r.BodyBytes)
-		}
+		body := d.body()
+		v.Body = body.Inline
+		r.Value, r.BodyBytes, r.Place = v, body.Bytes, body.Place
 	}
 	d.require(len(d.rest) == 0, "bytes at its end")
 	if d.err != nil {
@@ -179,8 +174,42 @@ type Peek struct {
 }
 
 // DecodePeek reads the part of a record that a listing needs. Errors: Corrupt.
-func DecodePeek(b []byte) (p Peek, err error) {
+func DecodePeek(b []byte) (Peek, error) {
 	d := decoder{rest: b}
+	p := d.peek()
+	return p, d.err
+}
+
+// Body locates the body of a row.
+type Body struct {
+	Bytes int
+	// Inline aliases the record. A body of more than MaxInlineBody bytes is at Place instead.
+	Inline []byte
+	Place  segment.Location
+}
+
+// DecodeBody finds the body in a record without allocating memory. Errors: Corrupt.
+func DecodeBody(b []byte) (body Body, err error) {
+	d := decoder{rest: b}
+	if d.peek().Live {
+		body = d.body()
+	}
+	d.require(len(d.rest) == 0, "bytes at its end")
+	return body, d.err
+}
+
+func (d *decoder) body() Body {
+	b := Body{Bytes: d.length(maxBody)}
+	if b.Bytes > MaxInlineBody {
+		b.Place = d.place()
+		d.require(b.Place.StoredBytes > int64(b.Bytes), "too small a place")
+	} else {
+		b.Inline = d.bytes(b.Bytes)
+	}
+	return b
+}
+
+func (d *decoder) peek() (p Peek) {
 	flags := d.header()
 	p.Tag = d.tag()
 	if flags&flagOp != 0 {
@@ -201,7 +230,7 @@ func DecodePeek(b []byte) (p Peek, err error) {
 		d.varint()
 		p.Head = d.bytes(d.length(len(d.rest)))
 	}
-	return p, d.err
+	return p
 }
 
 // decoder takes a record apart. After its first error it yields zeroes.
@@ -212,9 +241,12 @@ type decoder struct {
 
 func (d *decoder) require(ok bool, what string) {
 	if !ok && d.err == nil {
-		d.err = corrupt("row record with %s", what)
+		d.fail(what)
 	}
 }
+
+// fail is separate so that the compiler inlines require.
+func (d *decoder) fail(what string) { d.err = corrupt("row record with %s", what) }
 
 func (d *decoder) header() (flags byte) {
 	version := d.byte()
@@ -267,10 +299,13 @@ func (d *decoder) history(st *register.State) {
 	}
 }
 
+// isShortest reports whether the next n bytes are a varint without padding.
+func (d *decoder) isShortest(n int) bool { return n == 1 || n > 1 && d.rest[n-1] != 0 }
+
 // varint reads a number in its shortest form.
 func (d *decoder) varint() int64 {
 	v, n := binary.Varint(d.rest)
-	d.require(n > 0 && n == len(binary.AppendVarint(nil, v)), "a bad number")
+	d.require(d.isShortest(n), "a bad number")
 	d.bytes(max(n, 0))
 	return v
 }
@@ -285,7 +320,7 @@ func (d *decoder) change() uint64 {
 // length reads an unsigned number of at most limit, in its shortest form.
 func (d *decoder) length(limit int) int {
 	v, n := binary.Uvarint(d.rest)
-	d.require(n > 0 && n == len(binary.AppendUvarint(nil, v)) && v <= uint64(limit), "a bad length")
+	d.require(d.isShortest(n) && v <= uint64(limit), "a bad length")
 	if d.bytes(max(n, 0)); d.err != nil {
 		return 0
 	}

@@ -96,6 +96,8 @@ type scanner struct {
 	bytes    int
 	heads    []byte // memory that heads are copied to
 	apart    []apart
+	// keyPrefix is the length of a stored key up to its Sub, if all rows have the same Key. Otherwise it is 0.
+	keyPrefix int
 }
 
 // apart is the body that a row of the page still lacks.
@@ -123,7 +125,6 @@ func (s *scanner) run(ctx context.Context, r kv.Reader) error {
 	}
 	defer it.Close()
 	passed := 0
-	s.reply.Rows = make([]metaapi.ScanRow, 0, min(q.Limit, 1024))
 	more := it.Seek(record.RowKey(metaapi.RowKey{Table: q.Table, Bucket: q.Bucket, Key: q.FromKey, Sub: q.FromSub}))
 	for n := 1; more; n++ {
 		if n%checkEvery == 0 && ctx.Err() != nil {
@@ -142,11 +143,11 @@ func (s *scanner) run(ctx context.Context, r kv.Reader) error {
 			return nil
 		}
 		if q.Live && row.Deleted {
-			s.reply.Rows = append(s.reply.Rows, row)
+			s.appendRow(&row)
 			return nil
 		}
 		passed = 0
-		s.reply.Rows = append(s.reply.Rows, row)
+		s.appendRow(&row)
 		if !isFolded {
 			more = it.Next()
 			continue
@@ -183,6 +184,30 @@ func (s *scanner) room(row *metaapi.ScanRow, body int) bool {
 	return true
 }
 
+// A page starts with room for firstRows rows, and grows by the factor rowGrowth. Its memory thus
+// follows the result, and a full page is copied only twice.
+const firstRows, rowGrowth = 16, 8
+
+// expectedRows returns the capacity that the page has after its next row.
+func (s *scanner) expectedRows() int {
+	rows := s.reply.Rows
+	if len(rows) < cap(rows) {
+		return cap(rows)
+	}
+	if grown := max(firstRows, rowGrowth*len(rows)); 2*grown < s.q.Limit {
+		return grown
+	}
+	return s.q.Limit
+}
+
+func (s *scanner) appendRow(row *metaapi.ScanRow) {
+	rows := s.reply.Rows
+	if len(rows) == cap(rows) {
+		rows = append(make([]metaapi.ScanRow, 0, s.expectedRows()), rows...)
+	}
+	s.reply.Rows = append(rows, *row)
+}
+
 // scanKey fills a page of rows of one Key.
 func (t *Table) scanKey(ctx context.Context, r kv.Reader, s *scanner) (err error) {
 	q := &s.q
@@ -217,6 +242,7 @@ func (t *Table) scanKey(ctx context.Context, r kv.Reader, s *scanner) (err error
 		w.high = record.RowKey(name)
 	}
 	prefix := record.KeyPrefix(q.Table, q.Bucket, q.Key)
+	s.keyPrefix = len(prefix)
 	if s.useIndex {
 		finder, indexed, err := listindex.FindItems(r, prefix)
 		if err != nil {
@@ -274,7 +300,7 @@ func (s *scanner) add(key, value []byte) (more bool, err error) {
 		missing.row = len(s.reply.Rows)
 		s.apart = append(s.apart, missing)
 	}
-	s.reply.Rows = append(s.reply.Rows, row)
+	s.appendRow(&row)
 	return true, nil
 }
 
@@ -284,13 +310,13 @@ func (s *scanner) body(row *metaapi.ScanRow, value []byte) (missing apart, err e
 	if s.q.BodyBytes == 0 || row.Deleted {
 		return missing, nil
 	}
-	r, err := record.Decode(value)
+	body, err := record.DecodeBody(value)
 	switch {
-	case err != nil || r.BodyBytes > s.q.BodyBytes:
-	case r.BodyApart():
-		missing.place, missing.bytes = r.Place, r.BodyBytes
+	case err != nil || body.Bytes > s.q.BodyBytes:
+	case body.Bytes > record.MaxInlineBody:
+		missing.place, missing.bytes = body.Place, body.Bytes
 	default:
-		row.Body = clone(r.Value.Body)
+		row.Body = clone(body.Inline)
 	}
 	return missing, err
 }
@@ -316,7 +342,9 @@ func (s *scanner) parse(key, value []byte) (row metaapi.ScanRow, known bool, err
 	if s.q.Changes {
 		row.Change = peek.Change
 	}
-	if row.Key, row.Sub, err = record.ParseNames(key); err != nil {
+	if s.keyPrefix > 0 {
+		row.Key, row.Sub = s.q.Key, string(key[s.keyPrefix:])
+	} else if row.Key, row.Sub, err = record.ParseNames(key); err != nil {
 		return row, false, err
 	}
 	if s.hidden != nil && s.hidden.Has(record.Slice(s.q.Bucket, row.Key)) {
@@ -346,7 +374,7 @@ const headsChunk = 64 << 10
 // keep copies a head out of the store's memory.
 func (s *scanner) keep(head []byte) []byte {
 	if len(head) > cap(s.heads)-len(s.heads) {
-		expected := len(head) * (s.q.Limit + 1)
+		expected := len(head) * (s.expectedRows() - len(s.reply.Rows) + 1)
 		s.heads = make([]byte, 0, max(min(expected, headsChunk), len(head)))
 	}
 	start := len(s.heads)

@@ -118,6 +118,9 @@ type merge struct {
 	current  []*run // the runs whose first row is the one being merged
 	found    []candidate
 	bytes    int // of heads and bodies in found
+	// lastSlot caches the replicas of lastKey.
+	lastKey  string
+	lastSlot *slot
 }
 
 // run is what one node holds of the range, in order.
@@ -155,7 +158,7 @@ type report struct {
 }
 
 func newMerge(c *Client, p *placement, r *listing, nodes []object.NodeID, fromKey, fromSub string) *merge {
-	m := &merge{c: c, p: p, r: r, found: make([]candidate, 0, r.Limit+1)}
+	m := &merge{c: c, p: p, r: r}
 	for _, n := range nodes {
 		m.runs = append(m.runs, &run{node: n, fromKey: fromKey, fromSub: fromSub, untilSub: r.untilSub})
 	}
@@ -290,7 +293,7 @@ func (m *merge) lowest() (low *metaapi.ScanRow) {
 // that are no members of the row's partition have no say: nil means that there
 // were no others.
 func (m *merge) judge(key string) (row *metaapi.ScanRow, settled bool) {
-	s := m.p.slot(&metaapi.RowKey{Bucket: m.r.Bucket, Key: key})
+	s := m.slotOf(key)
 	for _, r := range m.current {
 		if s.index(r.node) >= 0 && (row == nil || row.Tag.Less(r.rows[0].Tag)) {
 			row = &r.rows[0]
@@ -315,6 +318,15 @@ func (m *merge) judge(key string) (row *metaapi.ScanRow, settled bool) {
 		}
 	}
 	return row, true
+}
+
+// slotOf returns the replicas of a key. It hashes the key only once for all its rows.
+func (m *merge) slotOf(key string) *slot {
+	if m.lastSlot == nil || key != m.lastKey {
+		m.lastKey = key
+		m.lastSlot = m.p.slot(&metaapi.RowKey{Bucket: m.r.Bucket, Key: key})
+	}
+	return m.lastSlot
 }
 
 // shown reports whether a run stands at a row that it has not as deleted. Without one
@@ -384,6 +396,10 @@ const settleAtOnce = 16
 // settle reads the rows on which the nodes differ, which also repairs them,
 // and drops those that do not exist.
 func (m *merge) settle(ctx context.Context) error {
+	if !slices.ContainsFunc(m.found, func(c candidate) bool { return c.unsettled }) {
+		return nil
+	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	rows := make([]metaapi.Row, len(m.found))
@@ -460,7 +476,17 @@ func (m *merge) fill(ctx context.Context) error {
 
 	came, err := q.run(ctx, short)
 	m.runs = append(kept, came...)
+	m.reserve()
 	return err
+}
+
+// reserve makes room for the entries that the fetched rows can add to the page.
+func (m *merge) reserve() {
+	fetched := 0
+	for _, r := range m.runs {
+		fetched += len(r.rows)
+	}
+	m.found = slices.Grow(m.found, min(fetched, m.r.Limit+1-len(m.found)))
 }
 
 // setLimits decides how many more rows to fetch for each run. A page of one key may be bounded in
