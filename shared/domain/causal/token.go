@@ -59,8 +59,11 @@ var ErrToken = errors.New("invalid causality token")
 
 // Token writes c as a causality token: the XOR of all numbers, then node and
 // time of each, big-endian, in unpadded URL-safe base64.
-func (c Context) Token() string {
-	b := make([]byte, 8, 8+16*len(c))
+func (c Context) Token() string { return string(c.AppendToken(nil)) }
+
+// AppendToken appends the result of Token to dst.
+func (c Context) AppendToken(dst []byte) []byte {
+	b := make([]byte, 8, 64) // stays on the stack for up to three nodes
 	sum := uint64(0)
 	for _, s := range c {
 		sum ^= uint64(s.Node) ^ s.Time
@@ -68,7 +71,7 @@ func (c Context) Token() string {
 		b = binary.BigEndian.AppendUint64(b, s.Time)
 	}
 	binary.BigEndian.PutUint64(b, sum)
-	return encoding.EncodeToString(b)
+	return encoding.AppendEncode(dst, b)
 }
 
 // ParseToken reads a causality token. The error is ErrToken.

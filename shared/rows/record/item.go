@@ -158,6 +158,18 @@ func DecodeItemHead(head []byte) (h ItemHead, err error) {
 
 func (h *ItemHead) vector(d *decoder) {
 	n := d.uint(maxItemNodes)
+	if n == 0 {
+		return
+	}
+
+	// Most items have one value, and need only this allocation.
+	first := new(struct {
+		entry  [1]causal.Entry
+		dot    [1]causal.Dot
+		length [1]int
+	})
+	h.Set, h.lengths = first.entry[:0], first.length[:0]
+
 	dots := 0
 	for range n {
 		e := causal.Entry{}
@@ -166,6 +178,9 @@ func (h *ItemHead) vector(d *decoder) {
 		}
 		e.Discard = d.uint(causal.MaxTime)
 		count := int(d.uint(maxItemDots))
+		if dots == 0 && count > 0 {
+			e.Dots = first.dot[:0]
+		}
 		if dots += count; dots > maxItemDots {
 			d.fail("more than %d writes", maxItemDots)
 		}

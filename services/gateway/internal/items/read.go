@@ -2,6 +2,7 @@ package items
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/shared/domain/causal"
@@ -145,7 +146,7 @@ func (s *Session) Search(ctx context.Context, bucket object.BucketID, q Search, 
 		if err != nil {
 			return f, err
 		}
-		keep := make([]entry, 0, len(page))
+		keep := page[:0]
 		for _, e := range page {
 			switch {
 			case exhausted:
@@ -164,10 +165,13 @@ func (s *Session) Search(ctx context.Context, bucket object.BucketID, q Search, 
 		if err != nil {
 			return f, err
 		}
-		for i := range more {
-			if q.Tombstones || more[i].live() {
-				f.Items = append(f.Items, more[i])
-			}
+		if !q.Tombstones {
+			more = slices.DeleteFunc(more, func(item Item) bool { return !item.live() })
+		}
+		if f.Items == nil {
+			f.Items = more
+		} else {
+			f.Items = append(f.Items, more...)
 		}
 		if f.More {
 			break

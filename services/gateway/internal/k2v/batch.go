@@ -91,18 +91,13 @@ func (a *API) readBatch(c *call) (*httpd.Response, error) {
 		return nil, err
 	}
 	room := items.NewRoom()
-	out := make([]readResponse, len(all))
+	found := make([]items.Found, len(all))
 	for i, q := range all {
-		found, err := c.items.Search(c.ctx, c.at.ID, q, &room)
-		if err != nil {
+		if found[i], err = c.items.Search(c.ctx, c.at.ID, q, &room); err != nil {
 			return nil, err
 		}
-		out[i] = readResponse{readEcho: readEcho(q), Items: itemsOut(found.Items), More: found.More}
-		if found.More {
-			out[i].NextStart = &found.Next
-		}
 	}
-	return jsonResponse(c.req, out), nil
+	return encodedResponse(c.req, encodeFound(all, found)), nil
 }
 
 // answerMemory is what an answer may need: its values, and their JSON.

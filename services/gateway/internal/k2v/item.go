@@ -59,7 +59,7 @@ func itemResponse(r *httpd.Request, f format, item *items.Item) *httpd.Response 
 			body = v.Data
 		}
 	case f&formatJSON != 0:
-		kind, body = typeJSON, encode(values(item.Values))
+		kind, body = typeJSON, appendValues(nil, item.Values)
 	default:
 		status = http.StatusConflict
 	}

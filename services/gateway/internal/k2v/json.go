@@ -99,20 +99,6 @@ type readEcho struct {
 	Tombstones bool    `json:"tombstones"`
 }
 
-type readResponse struct {
-	readEcho
-	Items     []itemOut `json:"items"`
-	More      bool      `json:"more"`
-	NextStart *string   `json:"nextStart"`
-}
-
-// itemOut is an item in a list.
-type itemOut struct {
-	Sort   string   `json:"sk"`
-	Token  string   `json:"ct"`
-	Values [][]byte `json:"v"` // nil is null
-}
-
 // foreign reports whether fields are set that a deletion does not have. Some clients send them
 // with their zero values.
 func (d *readRequest) foreign() bool {
@@ -136,11 +122,6 @@ type pollRequest struct {
 	Seen    *string `json:"seenMarker"`
 }
 
-type pollResponse struct {
-	Items []itemOut `json:"items"`
-	Seen  string    `json:"seenMarker"`
-}
-
 type indexResponse struct {
 	Prefix        *string      `json:"prefix"`
 	Start         *string      `json:"start"`
@@ -160,29 +141,6 @@ type indexEntry struct {
 	Bytes     int64  `json:"bytes"`
 }
 
-// values are those of an item as JSON has them: base64, or null.
-func values(in []causal.Value) [][]byte {
-	out := make([][]byte, len(in))
-	for i, v := range in {
-		switch {
-		case v.Deleted:
-		case v.Data == nil:
-			out[i] = []byte{} // nil would be null
-		default:
-			out[i] = v.Data
-		}
-	}
-	return out
-}
-
-func itemsOut(in []items.Item) []itemOut {
-	out := make([]itemOut, len(in))
-	for i, item := range in {
-		out[i] = itemOut{item.Sort, item.Context.Token(), values(item.Values)}
-	}
-	return out
-}
-
 // encode writes one of the documents here, which all have a JSON form. Nothing is
 // escaped that need not be: Garage's client takes only such strings back.
 func encode(v any) []byte {
@@ -193,10 +151,12 @@ func encode(v any) []byte {
 	return b
 }
 
-func jsonResponse(r *httpd.Request, v any) *httpd.Response {
+func jsonResponse(r *httpd.Request, v any) *httpd.Response { return encodedResponse(r, encode(v)) }
+
+func encodedResponse(r *httpd.Request, body []byte) *httpd.Response {
 	resp := response(r, http.StatusOK)
 	resp.Set(hdrContentType, typeJSON)
-	resp.Body = encode(v)
+	resp.Body = body
 	return resp
 }
 

@@ -73,7 +73,7 @@ func (a *API) pollRange(c *call) (*httpd.Response, error) {
 		return nil, err
 	}
 	return wait(a, c, poll, timeout, func(r *httpd.Request, n *items.News) *httpd.Response {
-		return jsonResponse(r, pollResponse{Items: itemsOut(n.Items), Seen: n.Seen})
+		return encodedResponse(r, encodePolled(n.Items, n.Seen))
 	})
 }
 
