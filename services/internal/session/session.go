@@ -95,7 +95,12 @@ func derive(secret, purpose, text string) []byte {
 type Token struct {
 	Grant
 	text string
+	// verified is set by Memoize.
+	verified *verification
 }
+
+// verification is the argument and the result of a successful Verify.
+type verification struct{ parentSecret, keyID, secret string }
 
 // Read parses a token without verifying it. Errors: Invalid.
 func Read(text string) (*Token, error) {
@@ -130,6 +135,10 @@ func UserOf(token string) User {
 // Verify returns the token's access key id and secret. ok is false if the token was not signed with
 // parentSecret.
 func (t *Token) Verify(parentSecret string) (keyID, secret string, ok bool) {
+	if v := t.verified; v != nil && v.parentSecret == parentSecret {
+		return v.keyID, v.secret, true
+	}
+
 	body, mac, _ := strings.Cut(t.text, ".")
 	given, err := encoding.DecodeString(mac)
 	if err != nil || !hmac.Equal(given, derive(parentSecret, "token", body)) {
@@ -137,6 +146,14 @@ func (t *Token) Verify(parentSecret string) (keyID, secret string, ok bool) {
 	}
 	keyID, secret = credentials(t.text, parentSecret)
 	return keyID, secret, true
+}
+
+// Memoize makes later calls of Verify with this secret cheap. It changes no result, and must be
+// called before the token is shared between goroutines.
+func (t *Token) Memoize(parentSecret string) {
+	if keyID, secret, ok := t.Verify(parentSecret); ok {
+		t.verified = &verification{parentSecret, keyID, secret}
+	}
 }
 
 // maxRemaining is the life of the longest share link, and a day for clock skew.

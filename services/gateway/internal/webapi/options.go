@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
+	"strings"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -73,7 +74,13 @@ type Options struct {
 	// limits are the policies of temporary keys that were used last, by their text: they come
 	// with each request.
 	limits *lru.Cache[string, *policy.Document]
+	// tokens caches parsed session tokens with a valid signature, by their text. Expiry, revocation
+	// and the parent key's secrets are checked again for every request.
+	tokens *lru.Cache[string, *session.Token]
 }
+
+// cachedTokens bounds the cache of session tokens to about 10 MiB.
+const cachedTokens = 1024
 
 // mostLimits policies of temporary keys are remembered.
 const mostLimits = 128
@@ -81,6 +88,7 @@ const mostLimits = 128
 // Fill sets what is left out.
 func (o *Options) Fill() {
 	o.limits, _ = lru.New[string, *policy.Document](mostLimits) // which only fails for a size of nothing
+	o.tokens, _ = lru.New[string, *session.Token](cachedTokens) // the size is positive
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -144,9 +152,13 @@ func (o *Options) readSession(token string) (*session.Token, catalog.Secret, err
 	invalid := func(reason string) (*session.Token, catalog.Secret, error) {
 		return nil, catalog.Secret{}, access.WithReason(fault.Wrap(fault.Invalid, sigv4.ErrInvalidToken, ""), reason)
 	}
-	t, err := session.Read(token)
-	if err != nil {
-		return invalid("the session token is malformed")
+	t, cached := o.tokens.Get(token)
+	if !cached {
+		token = strings.Clone(token) // the cache must not retain the request's memory
+		var err error
+		if t, err = session.Read(token); err != nil {
+			return invalid("the session token is malformed")
+		}
 	}
 	parent, err := access.Key(o.View(), t.Parent, o.Now())
 	if err == nil {
@@ -157,6 +169,10 @@ func (o *Options) readSession(token string) (*session.Token, catalog.Secret, err
 	}
 	// A service account has no sessions: its holder could forge one without its limits.
 	if origin, ok := t.Origin(parent, o.Now()); ok && parent.Parent == "" {
+		if !cached {
+			t.Memoize(origin.Text)
+			o.tokens.Add(token, t)
+		}
 		return t, origin, nil
 	}
 	return invalid("the session token is not signed with a valid secret of the access key " + parent.ID)
