@@ -15,12 +15,15 @@ func (c *Coordinator) onRead(over bool) Effect {
 	switch {
 	case agreed && whole:
 		return c.finish(OK, row)
+	case agreed && c.summaryFrom(holders) != nil:
+		return c.finishWithSummary(row, holders)
 	case !over && (!agreed || !c.heard.Has(c.ask)):
 		return c.straggler()
 	case whole:
 		return c.carry(repairing, row)
 	case c.rereads < 2:
 		c.rereads++
+		c.summarize = c.summarize && agreed // a write-back needs the whole body
 		return c.read(holders.lowest())
 	default:
 		c.allBodies = true

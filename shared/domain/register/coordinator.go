@@ -72,6 +72,8 @@ type Result struct {
 	Status Status
 	// Row is what was read, or written, for OK.
 	Row Row
+	// Summary is set if a read from NewSummaryGet has ended without the body of Row.
+	Summary []byte
 	// Replaced holds the distinct heads that members reported as replaced by
 	// the operation's own value. A hint: see Reply.Replaced.
 	Replaced [][]byte
@@ -181,6 +183,8 @@ type Coordinator struct {
 	value   *Value // what is to be written
 	decide  func(Row) (*Value, error)
 	without rule
+	// summarize is set while a summary of the body can end the read.
+	summarize bool
 
 	cfg   Config
 	phase phase
@@ -422,7 +426,7 @@ func (c *Coordinator) send(p phase, ask int) Effect {
 }
 
 func (c *Coordinator) read(from int) Effect {
-	c.req = Request{Kind: Read}
+	c.req = Request{Kind: Read, Summarize: c.summarize}
 	return c.send(reading, from)
 }
 

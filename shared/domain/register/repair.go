@@ -131,6 +131,8 @@ func (c *Coordinator) onReadOne(over bool) Effect {
 		return c.straggler()
 	case whole:
 		return c.finish(OK, row)
+	case c.summaryFrom(holders) != nil:
+		return c.finishWithSummary(row, holders)
 	case c.rereads < 2:
 		c.rereads++
 		return c.read(holders.lowest())

@@ -73,6 +73,8 @@ type Request struct {
 	Chosen bool
 	// OmitBody asks for the row without its body (Read and Prepare).
 	OmitBody bool
+	// Summarize allows a replica to answer a Read with Reply.Summary instead of the body.
+	Summarize bool
 	// Own says of an Apply or Swap that it brings the value of the operation itself, not
 	// one that was found.
 	Own bool
@@ -124,6 +126,9 @@ type Reply struct {
 	Row Row
 	// BodyOmitted says that Row.Value.Body was left out.
 	BodyOmitted bool
+	// Summary, if not nil, describes the omitted body. It is never part of a Value in this package,
+	// so it cannot be written back.
+	Summary []byte
 	// Promise is the highest promise in force, for Held.
 	Promise Tag
 	// High is the highest tag that stands in the way, for Refused.

@@ -198,7 +198,10 @@ func (s *sim) handle(r *replica, q Request, wantBody bool) (Reply, bool) {
 	if change == Forgotten {
 		r.low = newLow
 	}
-	if v := reply.Row.Value; v != nil && !wantBody {
+	if v := reply.Row.Value; v != nil && (!wantBody || q.Summarize) {
+		if wantBody {
+			reply.Summary = append([]byte(summaryPrefix), v.Body...)
+		}
 		reply.Row.Value, reply.BodyOmitted = &Value{Head: v.Head}, true
 	}
 	return reply, true

@@ -42,6 +42,9 @@ func timing(s *sim) Timing {
 	return t
 }
 
+// summaryPrefix turns a body into its summary. A summary that is written back counts as a torn value.
+const summaryPrefix = "summary of "
+
 func newValue(text string) *Value { return &Value{Head: []byte(text), Body: []byte("body of " + text)} }
 
 // text is what a row says; a head without its own body is a torn value.
@@ -76,6 +79,9 @@ func (s *sim) coordinator(g *gateway, r *record) *Coordinator {
 	case opDelete:
 		return NewPut(g.clock, timing(s), nil)
 	case opGet:
+		if r.call%2 == 0 {
+			return NewSummaryGet(g.clock, timing(s))
+		}
 		return NewGet(g.clock, timing(s))
 	case opRepair:
 		return NewRepair(g.clock, timing(s))
@@ -104,6 +110,8 @@ func (s *sim) run(g *gateway, r *record, budget int64, done func()) {
 		}
 		switch {
 		case res.Status != OK:
+		case res.Summary != nil:
+			r.read = s.text(&Value{Head: res.Row.Value.Head, Body: res.Summary[len(summaryPrefix):]})
 		case r.kind == opGet:
 			r.read = s.text(res.Row.Value)
 		case r.kind == opRepair && res.Row.Value != nil: // maybe without its body

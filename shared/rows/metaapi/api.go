@@ -172,6 +172,21 @@ type Change struct {
 	// Blind has Value written as by Put, in place of asking Decide.
 	Blind bool
 	Value *Value
+	// Scope, if not nil, makes the change equivalent to a Put or Update in that scope: it has its own
+	// admission and outbox records, and queues behind the process's other writes of the row. Decide
+	// may then run concurrently with that of other changes.
+	Scope *Scope
+}
+
+// Apply makes the change with a single Put or Update.
+func (c *Change) Apply(ctx context.Context, rows Rows) (Written, error) {
+	if c.Scope != nil {
+		rows = c.Scope.Bind(rows)
+	}
+	if c.Blind {
+		return rows.Put(ctx, c.Key, c.Value)
+	}
+	return rows.Update(ctx, c.Key, c.Decide)
 }
 
 // Changed is one answer of UpdateMany.

@@ -19,6 +19,28 @@ type Scope struct {
 	Quorum bool
 	// Notes, if not nil, is as in WithNotes.
 	Notes Notes
+	// Summaries allows Get and GetMany to return a summary in place of an object's body (see
+	// record.Summarize), and forbids writes.
+	Summaries bool
+}
+
+type summariesKey struct{}
+
+// AcceptsSummaries tells an implementation of Rows whether Scope.Summaries applies to a call.
+func AcceptsSummaries(ctx context.Context) bool { return ctx.Value(summariesKey{}) == true }
+
+// errSummaryWrite reports a programming error: a write in a Scope with Summaries.
+var errSummaryWrite = fault.New(fault.Internal, "a write that may be based on a summary of a row")
+
+// CheckWrite returns an error if the scope has no admission, or reads summaries.
+func (s Scope) CheckWrite() error {
+	switch {
+	case s.Admission == nil:
+		return ErrNoAdmission
+	case s.Summaries:
+		return errSummaryWrite
+	}
+	return nil
 }
 
 // Internal is the Admission of the cluster's own work, which no revocation affects.
@@ -78,6 +100,8 @@ func (c *scopedContext) Value(key any) any {
 		return c.scope.Quorum
 	case notesKey:
 		return c.scope.Notes
+	case summariesKey:
+		return c.scope.Summaries
 	}
 	return c.Context.Value(key)
 }
@@ -92,16 +116,16 @@ func (s *ScopedRows) Get(ctx context.Context, key RowKey) (Row, error) {
 
 // Put implements Rows.
 func (s *ScopedRows) Put(ctx context.Context, key RowKey, value *Value) (Written, error) {
-	if s.scope.Admission == nil {
-		return Written{}, ErrNoAdmission
+	if err := s.scope.CheckWrite(); err != nil {
+		return Written{}, err
 	}
 	return s.rows.Put(s.context(ctx), key, value)
 }
 
 // Update implements Rows.
 func (s *ScopedRows) Update(ctx context.Context, key RowKey, decide Update) (Written, error) {
-	if s.scope.Admission == nil {
-		return Written{}, ErrNoAdmission
+	if err := s.scope.CheckWrite(); err != nil {
+		return Written{}, err
 	}
 	return s.rows.Update(s.context(ctx), key, decide)
 }
@@ -116,8 +140,8 @@ func (s *ScopedRows) GetMany(ctx context.Context, keys []RowKey) []Got {
 
 // UpdateMany implements Rows.
 func (s *ScopedRows) UpdateMany(ctx context.Context, changes []Change) []Changed {
-	if s.scope.Admission == nil {
-		return slices.Repeat([]Changed{{Err: ErrNoAdmission}}, len(changes))
+	if err := s.scope.CheckWrite(); err != nil {
+		return slices.Repeat([]Changed{{Err: err}}, len(changes))
 	}
 	return s.rows.UpdateMany(s.context(ctx), changes)
 }

@@ -525,22 +525,6 @@ func DecodeObjectBody(head ObjectHead, b []byte) (ObjectBody, error) {
 	return o, d.finish()
 }
 
-// DecodeObjectSummary is DecodeObjectBody without what says where the content is: it
-// costs the same however many parts there are.
-func DecodeObjectSummary(head ObjectHead, b []byte) (ObjectBody, error) {
-	d := decode("object body", b)
-	if o := (ObjectBody{Kind: Kind(d.byte()), Metadata: d.metadata()}); o.Kind == InParts && d.err == nil {
-		o.Metadata.StorageClass = head.StorageClass
-		d.take(max(0, len(d.rest)-1-head.Checksum.Bytes()))
-		var a Algorithm
-		if a, o.Checksum = d.checksum(); a != head.Checksum {
-			d.fail("checksum %d does not match the head's %d", a, head.Checksum)
-		}
-		return o, d.finish()
-	}
-	return DecodeObjectBody(head, b)
-}
-
 func (d *decoder) parts(a Algorithm) (parts []PartRef, size int64) {
 	n := int(d.uint(MaxPart))
 	summed := d.byte()

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"hangar.example/hangar.git/internal/parallel"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
@@ -23,12 +25,47 @@ func (s Store) List(ctx context.Context, at Location, after *record.VersionName,
 
 func (s Store) list(ctx context.Context, at Location, after *record.VersionName, limit int) ([]record.ObjectHead, error) {
 	row, err := s.Rows.Get(ctx, at.row())
-	if err != nil || row.Value == nil {
+	if err != nil {
 		return nil, err
 	}
+	return s.listRow(ctx, at, row, after, limit)
+}
 
+// ListMany returns up to limit versions of each object, newest first. It reads the objects' rows in
+// batches. The versions of one object come from one state of it.
+func (s Store) ListMany(ctx context.Context, objects []Location, limit int) ([][]record.ObjectHead, error) {
+	all := make([][]record.ObjectHead, 0, len(objects))
+	for batch := range slices.Chunk(objects, metaapi.MaxBatchRows) {
+		keys := make([]metaapi.RowKey, len(batch))
+		for i, at := range batch {
+			keys[i] = at.row()
+		}
+
+		rows := s.Rows.GetMany(ctx, keys)
+		heads := make([][]record.ObjectHead, len(batch))
+		parallel.For(maxParallel, len(batch), func(i int) {
+			got := &rows[i]
+			if got.Err == nil {
+				heads[i], got.Err = s.listRow(ctx, batch[i], got.Row, nil, limit)
+			}
+			if errors.Is(got.Err, errRowMissing) { // the object has changed since its row was read
+				heads[i], _, got.Err = s.List(ctx, batch[i], nil, limit)
+			}
+		})
+
+		for _, got := range rows {
+			if got.Err != nil {
+				return nil, got.Err
+			}
+		}
+		all = append(all, heads...)
+	}
+	return all, nil
+}
+
+func (s Store) listRow(ctx context.Context, at Location, row metaapi.Row, after *record.VersionName, limit int) ([]record.ObjectHead, error) {
 	c, err := s.begin(ctx, at, row)
-	if err != nil {
+	if err != nil || !c.exists {
 		return nil, err
 	}
 

@@ -31,7 +31,10 @@ func (s Store) UpdatePrepared(ctx context.Context, at Location, decide func(*Cha
 	if err != nil {
 		return Outcome{}, err
 	}
-	return s.update(ctx, at, first, decide)
+
+	p := s.Plan(ctx, at, decide)
+	p.last = first
+	return p.Commit()
 }
 
 // preparedPages holds the history pages of one call of UpdatePrepared. Pages are immutable, so an

@@ -3,8 +3,6 @@ package versions
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -57,47 +55,15 @@ type Outcome struct {
 	obsolete []metaapi.RowKey
 }
 
+// HasObsoleteRows reports whether Tidy has anything to delete.
+func (o *Outcome) HasObsoleteRows() bool { return len(o.obsolete) > 0 }
+
 // Update changes an object atomically. It calls the callback with the committed state, and writes
 // all of the callback's changes, or nothing if the callback returns an error. The callback may be
 // called more than once. Afterwards, the caller should call Tidy to delete the rows that are no
 // longer referenced. Errors: the errors of the callback and of metaapi.Rows.
 func (s Store) Update(ctx context.Context, at Location, decide func(*Change) error) (Outcome, error) {
-	return s.update(ctx, at, nil, decide)
-}
-
-// update implements Update. last is an earlier attempt that did not commit, or nil.
-func (s Store) update(ctx context.Context, at Location, last *Change, decide func(*Change) error) (Outcome, error) {
-	spare := map[metaapi.RowKey]bool{} // pages written by attempts that did not commit
-	attempt := func(row metaapi.Row) (*metaapi.Value, error) {
-		if last != nil {
-			for _, key := range last.pages {
-				spare[key] = true
-			}
-		}
-		var err error
-		if last, err = s.begin(ctx, at, row); err != nil {
-			return nil, err
-		}
-		if err := decide(last); err != nil {
-			return nil, err
-		}
-		return last.finish()
-	}
-
-	written, err := retryIfMissing(func() (metaapi.Written, error) { return s.Rows.Update(ctx, at.row(), attempt) })
-	if err != nil {
-		return Outcome{}, err
-	}
-
-	for _, key := range last.pages {
-		delete(spare, key) // the committed attempt has reused the page
-	}
-
-	out := Outcome{Written: written, Removed: last.removed, obsolete: slices.AppendSeq(last.obsolete, maps.Keys(spare))}
-	if last.exists {
-		out.Latest = new(last.object.ObjectHead)
-	}
-	return out, nil
+	return s.Plan(ctx, at, decide).Commit()
 }
 
 // errRowMissing means that a row referenced by the object's row does not exist. Either the object

@@ -112,12 +112,29 @@ func New(caller rpc.Caller, rings Rings, clock *register.Clock, o Options) *Clie
 
 // Get implements metaapi.Rows.
 func (c *Client) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error) {
-	res, err := c.run(ctx, &key, register.NewGet(c.clock, c.timing))
+	res, err := c.run(ctx, &key, c.newRead(ctx))
 	if out := staleReadOutage(ctx, err); out != nil {
 		got := c.getStale(ctx, []metaapi.RowKey{key}, out)[0]
 		return got.Row, got.Err
 	}
-	return metaapi.Row{Tag: res.Row.Tag, Op: res.Row.Op, Value: res.Row.Value}, err
+	return rowOf(&res), err
+}
+
+// newRead returns the coordinator of a read.
+func (c *Client) newRead(ctx context.Context) *register.Coordinator {
+	if metaapi.AcceptsSummaries(ctx) {
+		return register.NewSummaryGet(c.clock, c.timing)
+	}
+	return register.NewGet(c.clock, c.timing)
+}
+
+// rowOf returns the row that a read has found.
+func rowOf(res *register.Result) metaapi.Row {
+	v := res.Row.Value
+	if v != nil && res.Summary != nil {
+		v = &metaapi.Value{Head: v.Head, Body: res.Summary, Count: v.Count, Bytes: v.Bytes}
+	}
+	return metaapi.Row{Tag: res.Row.Tag, Op: res.Row.Op, Value: v}
 }
 
 // Put implements metaapi.Rows.
@@ -201,6 +218,8 @@ type operation struct {
 	answered, inRound register.Set
 	// notes are left beside the row; nil for none.
 	notes metaapi.Notes
+	// scoped is set for a metaapi.Change with its own Scope.
+	scoped bool
 	// quorum says that a read never takes the first answer.
 	quorum bool
 	// from and with are whom a repair is for; zero otherwise.

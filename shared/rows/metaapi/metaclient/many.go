@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/parallel"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -27,13 +28,12 @@ var _ metaapi.ItemRows = (*Client)(nil)
 func (c *Client) GetMany(ctx context.Context, keys []metaapi.RowKey) []metaapi.Got {
 	ops := make([]*operation, len(keys))
 	for i := range keys {
-		ops[i] = &operation{Client: c, key: &keys[i], co: register.NewGet(c.clock, c.timing)}
+		ops[i] = &operation{Client: c, key: &keys[i], co: c.newRead(ctx)}
 	}
 	c.runMany(ctx, ops)
 	got := make([]metaapi.Got, len(ops))
 	for i, o := range ops {
-		row := o.result.Row
-		got[i] = metaapi.Got{Row: metaapi.Row{Tag: row.Tag, Op: row.Op, Value: row.Value}, Err: o.failed}
+		got[i] = metaapi.Got{Row: rowOf(&o.result), Err: o.failed}
 	}
 	return c.pardonMany(ctx, keys, got)
 }
@@ -56,36 +56,6 @@ func (c *Client) pardonMany(ctx context.Context, keys []metaapi.RowKey, got []me
 	return got
 }
 
-// UpdateMany implements metaapi.Rows.
-func (c *Client) UpdateMany(ctx context.Context, changes []metaapi.Change) []metaapi.Changed {
-	if metaapi.StaleOf(ctx) != nil {
-		return slices.Repeat([]metaapi.Changed{{Err: errStaleWrite}}, len(changes))
-	}
-	ops := make([]*operation, len(changes))
-	once := make([]*operation, 0, len(changes))
-	keys := make(map[metaapi.RowKey]bool, len(changes))
-	for i := range changes {
-		o := &operation{Client: c, key: &changes[i].Key}
-		if changes[i].Blind {
-			o.co = register.NewPut(c.clock, c.timing, changes[i].Value)
-		} else {
-			o.co = c.update(changes[i].Decide)
-		}
-		if ops[i] = o; keys[*o.key] {
-			o.failed = fault.New(fault.Invalid, "a row is changed twice at once")
-			continue
-		}
-		keys[*o.key] = true
-		once = append(once, o)
-	}
-	c.runMany(ctx, once)
-	changed := make([]metaapi.Changed, len(ops))
-	for i, o := range ops {
-		changed[i] = metaapi.Changed{Written: metaapi.Written{Tag: o.result.Row.Tag, Replaced: o.result.Replaced, Settled: o.result.Settled}, Err: o.failed}
-	}
-	return changed
-}
-
 // runMany carries operations to their ends and sets result and failed of each.
 // Those on rows that the same nodes hold go through their rounds together, as long
 // as they have rounds in common; what is left of one then is done on its own.
@@ -93,8 +63,8 @@ func (c *Client) runMany(ctx context.Context, ops []*operation) {
 	if len(ops) == 0 {
 		return
 	}
-	first := ops[0]
-	if err := first.begin(ctx); err != nil {
+	common := operation{key: ops[0].key}
+	if err := common.begin(ctx); err != nil {
 		for _, o := range ops {
 			o.failed = err
 		}
@@ -107,7 +77,10 @@ func (c *Client) runMany(ctx context.Context, ops []*operation) {
 		if o.failed = o.outages.Check(o.lacksQuorum); o.failed != nil {
 			continue
 		}
-		o.admitted, o.deadline = first.admitted, first.deadline
+		o.deadline = common.deadline
+		if !o.scoped {
+			o.admitted = common.admitted
+		}
 		if o.want = o.co.Start(o.locateIn(p)); o.want.Do == register.Send {
 			groups[o.slot.team] = append(groups[o.slot.team], o)
 		} else {
@@ -159,6 +132,12 @@ type batch struct {
 // run goes through rounds while operations have them in common, and returns the
 // operations that have not come to their end.
 func (b *batch) run(ctx context.Context) (left []*operation) {
+	if len(b.ops) == 1 { // unlike a batch, a single row can use the direct connections
+		o := b.ops[0]
+		o.result, o.failed = o.carry(ctx, o.want)
+		return nil
+	}
+
 	ctx, done := b.outages.While(ctx, b.ops[0].lacksQuorum) // as all of one team do
 	defer done()
 	var beaten []*operation
@@ -295,19 +274,14 @@ func (b *batch) hear(a rpc.Answer) (done bool) {
 			err = fault.Wrap(fault.Internal, err, "the answer of node %v", a.From) // it may have done all
 		}
 	}
+	effects := b.deliver(a, rows, err)
 	done, late := true, true
 	var patience time.Duration
 	for i, o := range b.sent {
 		if o.next.Do != register.Wait {
 			continue
 		}
-		var e register.Effect
-		member := o.slot.index(a.From)
-		if err != nil {
-			e = o.reply(o.sent.Round, member, nil, err, a.Again)
-		} else {
-			e = o.reply(o.sent.Round, member, &rows[i].Reply, rows[i].Err, a.Again)
-		}
+		e := effects[i]
 		if e.Do != register.Wait {
 			o.next = e
 			continue
@@ -322,4 +296,33 @@ func (b *batch) hear(a rpc.Answer) (done bool) {
 		b.straggler = time.AfterFunc(max(patience, time.Since(b.began)/2), b.cancel)
 	}
 	return done
+}
+
+// deliver passes a node's replies, or its error, to the operations that still wait, and returns
+// their next steps. A reply can trigger a Decide that reads or writes other rows, so scoped
+// changes get theirs concurrently.
+func (b *batch) deliver(a rpc.Answer, rows []metaapi.RowReply, err error) []register.Effect {
+	effects := make([]register.Effect, len(b.sent))
+	deliver := func(i int) {
+		o := b.sent[i]
+		member := o.slot.index(a.From)
+		if err != nil {
+			effects[i] = o.reply(o.sent.Round, member, nil, err, a.Again)
+		} else {
+			effects[i] = o.reply(o.sent.Round, member, &rows[i].Reply, rows[i].Err, a.Again)
+		}
+	}
+
+	var deciding []int
+	for i, o := range b.sent {
+		switch {
+		case o.next.Do != register.Wait:
+		case o.scoped && !o.sent.Request.Own:
+			deciding = append(deciding, i)
+		default:
+			deliver(i)
+		}
+	}
+	parallel.For(manyAtOnce, len(deciding), func(n int) { deliver(deciding[n]) })
+	return effects
 }

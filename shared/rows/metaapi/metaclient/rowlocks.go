@@ -26,7 +26,46 @@ type rowLock struct {
 // the error of ctx, or with Unavailable after operationTimeout. After either error, nothing has
 // been written.
 func (l *rowLocks) lock(ctx context.Context, key *metaapi.RowKey) (unlock func(), err error) {
+	mine := l.join(key)
+	select {
+	case mine.held <- struct{}{}:
+	default:
+		within, cancel := context.WithTimeout(ctx, operationTimeout)
+		defer cancel()
+		select {
+		case mine.held <- struct{}{}:
+		case <-within.Done():
+			l.leave(key, mine)
+			if ctx.Err() != nil {
+				return nil, fault.Wrap(fault.KindOf(ctx.Err()), ctx.Err(), "before anything was sent")
+			}
+			return nil, fault.New(fault.Unavailable, "timed out behind other writes of the same row; nothing was sent")
+		}
+	}
+	return func() { l.unlock(key, mine) }, nil
+}
+
+// tryLock takes the lock of a row only if it is free.
+func (l *rowLocks) tryLock(key *metaapi.RowKey) (unlock func(), ok bool) {
+	mine := l.join(key)
+	select {
+	case mine.held <- struct{}{}:
+		return func() { l.unlock(key, mine) }, true
+	default:
+		l.leave(key, mine)
+		return nil, false
+	}
+}
+
+func (l *rowLocks) unlock(key *metaapi.RowKey, mine *rowLock) {
+	<-mine.held
+	l.leave(key, mine)
+}
+
+// join returns the lock of a row, and counts the caller among its users.
+func (l *rowLocks) join(key *metaapi.RowKey) *rowLock {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.byKey == nil {
 		l.byKey = make(map[metaapi.RowKey]*rowLock)
 	}
@@ -36,33 +75,16 @@ func (l *rowLocks) lock(ctx context.Context, key *metaapi.RowKey) (unlock func()
 		mine = &rowLock{held: make(chan struct{}, 1)}
 		l.byKey[*key] = mine
 	}
-
 	mine.users++
-	l.mu.Unlock()
+	return mine
+}
 
-	release := func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		mine.users--
-		if mine.users == 0 {
-			delete(l.byKey, *key)
-		}
+// leave undoes join.
+func (l *rowLocks) leave(key *metaapi.RowKey, mine *rowLock) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	mine.users--
+	if mine.users == 0 {
+		delete(l.byKey, *key)
 	}
-
-	select {
-	case mine.held <- struct{}{}:
-	default:
-		within, cancel := context.WithTimeout(ctx, operationTimeout)
-		defer cancel()
-		select {
-		case mine.held <- struct{}{}:
-		case <-within.Done():
-			release()
-			if ctx.Err() != nil {
-				return nil, fault.Wrap(fault.KindOf(ctx.Err()), ctx.Err(), "before anything was sent")
-			}
-			return nil, fault.New(fault.Unavailable, "timed out behind other writes of the same row; nothing was sent")
-		}
-	}
-	return func() { <-mine.held; release() }, nil
 }

@@ -9,7 +9,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/wire/outage"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -47,14 +46,13 @@ func (c *Client) getStale(ctx context.Context, keys []metaapi.RowKey, out *outag
 			got[i].Err = fault.Wrap(fault.Unavailable, out, "no replica of the row is reachable")
 			continue
 		}
-		ops = append(ops, &operation{Client: c, key: &keys[i], co: register.NewGet(c.clock, c.timing), without: out})
+		ops = append(ops, &operation{Client: c, key: &keys[i], co: c.newRead(ctx), without: out})
 		at = append(at, i)
 	}
 
 	c.runMany(ctx, ops)
 	for i, o := range ops {
-		row := o.result.Row
-		got[at[i]] = metaapi.Got{Row: metaapi.Row{Tag: row.Tag, Op: row.Op, Value: row.Value}, Err: o.failed}
+		got[at[i]] = metaapi.Got{Row: rowOf(&o.result), Err: o.failed}
 		if o.failed == nil {
 			metaapi.StaleOf(ctx).Note(out.Since(), false)
 		}

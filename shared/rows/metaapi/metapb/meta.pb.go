@@ -166,9 +166,10 @@ type RowRequest struct {
 	// Revision of the control state by which the request was let in; 0 is not
 	// checked.
 	Admitted      uint64  `protobuf:"varint,15,opt,name=admitted,proto3" json:"admitted,omitempty"`
-	Chosen        bool    `protobuf:"varint,16,opt,name=chosen,proto3" json:"chosen,omitempty"`   // Apply: a quorum has taken the row under this tag
-	Notes         []*Note `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`      // Apply, Swap: written down beside the row
-	Carried       bool    `protobuf:"varint,18,opt,name=carried,proto3" json:"carried,omitempty"` // Apply: the value was found on a replica, and may use the disk's reserve
+	Chosen        bool    `protobuf:"varint,16,opt,name=chosen,proto3" json:"chosen,omitempty"`       // Apply: a quorum has taken the row under this tag
+	Notes         []*Note `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`          // Apply, Swap: written down beside the row
+	Carried       bool    `protobuf:"varint,18,opt,name=carried,proto3" json:"carried,omitempty"`     // Apply: the value was found on a replica, and may use the disk's reserve
+	Summarize     bool    `protobuf:"varint,19,opt,name=summarize,proto3" json:"summarize,omitempty"` // Read: a summary may replace the body
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -329,6 +330,13 @@ func (x *RowRequest) GetCarried() bool {
 	return false
 }
 
+func (x *RowRequest) GetSummarize() bool {
+	if x != nil {
+		return x.Summarize
+	}
+	return false
+}
+
 type Note struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	List          uint32                 `protobuf:"varint,1,opt,name=list,proto3" json:"list,omitempty"` // the table of an outbox
@@ -406,6 +414,7 @@ type RowReply struct {
 	Revision      uint64                 `protobuf:"varint,12,opt,name=revision,proto3" json:"revision,omitempty"`                      // that the request must be admitted by
 	ReplacedAt    *Tag                   `protobuf:"bytes,13,opt,name=replaced_at,json=replacedAt,proto3" json:"replaced_at,omitempty"` // under which replaced was held
 	Earlier       []*Tag                 `protobuf:"bytes,14,rep,name=earlier,proto3" json:"earlier,omitempty"`                         // before seen_at, the last first; the zero tag: none before
+	Summary       []byte                 `protobuf:"bytes,15,opt,name=summary,proto3" json:"summary,omitempty"`                         // only with body_omitted: see record.Summarize
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -534,6 +543,13 @@ func (x *RowReply) GetReplacedAt() *Tag {
 func (x *RowReply) GetEarlier() []*Tag {
 	if x != nil {
 		return x.Earlier
+	}
+	return nil
+}
+
+func (x *RowReply) GetSummary() []byte {
+	if x != nil {
+		return x.Summary
 	}
 	return nil
 }
@@ -1818,7 +1834,7 @@ const file_meta_proto_rawDesc = "" +
 	"\x05Value\x12\x12\n" +
 	"\x04head\x18\x01 \x01(\fR\x04head\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x03R\x05count\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\xbc\x04\n" +
+	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\xda\x04\n" +
 	"\n" +
 	"RowRequest\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\rR\x05table\x12\x16\n" +
@@ -1839,11 +1855,12 @@ const file_meta_proto_rawDesc = "" +
 	"\badmitted\x18\x0f \x01(\x04R\badmitted\x12\x16\n" +
 	"\x06chosen\x18\x10 \x01(\bR\x06chosen\x12*\n" +
 	"\x05notes\x18\x11 \x03(\v2\x14.hangar.meta.v1.NoteR\x05notes\x12\x18\n" +
-	"\acarried\x18\x12 \x01(\bR\acarried\"B\n" +
+	"\acarried\x18\x12 \x01(\bR\acarried\x12\x1c\n" +
+	"\tsummarize\x18\x13 \x01(\bR\tsummarize\"B\n" +
 	"\x04Note\x12\x12\n" +
 	"\x04list\x18\x01 \x01(\rR\x04list\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\fR\x04text\x12\x12\n" +
-	"\x04name\x18\x03 \x01(\fR\x04name\"\x87\x04\n" +
+	"\x04name\x18\x03 \x01(\fR\x04name\"\xa1\x04\n" +
 	"\bRowReply\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12%\n" +
@@ -1860,7 +1877,8 @@ const file_meta_proto_rawDesc = "" +
 	"\brevision\x18\f \x01(\x04R\brevision\x124\n" +
 	"\vreplaced_at\x18\r \x01(\v2\x13.hangar.meta.v1.TagR\n" +
 	"replacedAt\x12-\n" +
-	"\aearlier\x18\x0e \x03(\v2\x13.hangar.meta.v1.TagR\aearlier\"\\\n" +
+	"\aearlier\x18\x0e \x03(\v2\x13.hangar.meta.v1.TagR\aearlier\x12\x18\n" +
+	"\asummary\x18\x0f \x01(\fR\asummary\"\\\n" +
 	"\vRowsRequest\x12.\n" +
 	"\x04rows\x18\x01 \x03(\v2\x1a.hangar.meta.v1.RowRequestR\x04rows\x12\x1d\n" +
 	"\n" +

@@ -5,7 +5,9 @@ import (
 
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -55,6 +57,9 @@ func (s *Server) row(ctx context.Context, m rpc.Message) (rpc.Message, error) {
 		return rpc.Message{}, err
 	}
 	reply, err := s.replica.Handle(ctx, key, q)
+	if err == nil && q.Summarize && m.Decoded == nil { // within a process, the body is shared at no cost
+		summarize(key, &reply)
+	}
 	return rpc.Message{Decoded: &rowAnswer{reply}}, err
 }
 
@@ -63,7 +68,30 @@ func (s *Server) rows(ctx context.Context, m rpc.Message) (rpc.Message, error) {
 	if err != nil {
 		return rpc.Message{}, err
 	}
-	return rowsAnswer(s.replica.HandleMany(ctx, rows)).message(), nil
+	replies := s.replica.HandleMany(ctx, rows)
+	for i := range replies {
+		if replies[i].Err == nil && rows[i].Summarize {
+			summarize(rows[i].Key, &replies[i].Reply)
+		}
+	}
+	return rowsAnswer(replies).message(), nil
+}
+
+// minSummarizedBytes is the size from which a summary saves more than it costs.
+const minSummarizedBytes = 512
+
+// summarize replaces the body in a reply with its summary, if it has one. The replica has already
+// verified the checksum of the whole body.
+func summarize(key metaapi.RowKey, r *register.Reply) {
+	v := r.Row.Value
+	if v == nil || len(v.Body) < minSummarizedBytes {
+		return
+	}
+	if summary, ok := record.Summarize(key, v); ok {
+		r.Row.Value = &register.Value{Head: v.Head, Count: v.Count, Bytes: v.Bytes}
+		r.BodyOmitted = true
+		r.Summary = summary
+	}
 }
 
 // ServePeer offers p as node self.

@@ -149,12 +149,13 @@ func appendRequest(b []byte, a *Asked) []byte {
 			return appendText(appendText(appendField(b, 1, uint64(n.List)), 2, n.Text), 3, n.Name)
 		})
 	}
-	return appendBool(b, 18, q.Carried)
+	b = appendBool(b, 18, q.Carried)
+	return appendBool(b, 19, q.Summarize)
 }
 
 // replyBytes returns an upper bound for the number of bytes that appendReply appends.
 func replyBytes(r *register.Reply) int {
-	return 256 + headBytes(&r.Row) + len(r.Replaced) + 24*len(r.Earlier)
+	return 256 + headBytes(&r.Row) + len(r.Replaced) + len(r.Summary) + 24*len(r.Earlier)
 }
 
 // appendReply appends an encoded RowReply.
@@ -175,7 +176,7 @@ func appendReply(b []byte, r *register.Reply) []byte {
 	for _, t := range r.Earlier {
 		b = appendAnyTag(b, 14, t)
 	}
-	return b
+	return appendText(b, 15, r.Summary)
 }
 
 // fields decodes a protobuf message field by field.
@@ -343,6 +344,8 @@ func readRequest(self object.NodeID, b, body []byte) (k metaapi.RowKey, q regist
 			q.Notes = append(q.Notes, f.note())
 		case 18<<3 | varint:
 			q.Carried = f.n != 0
+		case 19<<3 | varint:
+			q.Summarize = f.n != 0
 		}
 	}
 
@@ -401,6 +404,8 @@ func readReply(b, body []byte, r *register.Reply) error {
 			var t register.Tag
 			f.tag(&t)
 			r.Earlier = append(r.Earlier, t)
+		case 15<<3 | text:
+			r.Summary = bytes.Clone(f.text)
 		}
 	}
 

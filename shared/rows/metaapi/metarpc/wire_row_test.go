@@ -35,7 +35,7 @@ func TestRowMessagesMatchTheSchema(t *testing.T) {
 		Key: &metaapi.RowKey{Table: metaapi.Parts, Bucket: bucket, Key: "key", Sub: "sub"},
 		Request: register.Request{
 			Kind: register.Swap, Epoch: 7, Ballot: tag1, AskOp: tag2, Row: register.Row{Tag: tag3, Op: tag4, Value: value},
-			Low: tag5, Admitted: 8, Chosen: true, Carried: true, Notes: []register.Note{{List: 32, Text: []byte("one")}, {List: 33, Text: []byte("two"), Name: "b"}},
+			Low: tag5, Admitted: 8, Chosen: true, Carried: true, Summarize: true, Notes: []register.Note{{List: 32, Text: []byte("one")}, {List: 33, Text: []byte("two"), Name: "b"}},
 		},
 		BodyFrom: BodyFrom{Node: node, All: true},
 	}
@@ -43,19 +43,19 @@ func TestRowMessagesMatchTheSchema(t *testing.T) {
 	wantRequest := &metapb.RowRequest{
 		Table: uint32(metaapi.Parts), Bucket: bucket[:], Key: []byte("key"), Sub: []byte("sub"), Kind: uint32(register.Swap), Epoch: 7,
 		Ballot: wire1, AskOp: wire2, Tag: wire3, Op: wire4, Low: wire5, Value: wireValue, BodyFrom: node[:], BodyFromAll: true,
-		Admitted: 8, Chosen: true, Carried: true, Notes: []*metapb.Note{{List: 32, Text: []byte("one")}, {List: 33, Text: []byte("two"), Name: []byte("b")}},
+		Admitted: 8, Chosen: true, Carried: true, Summarize: true, Notes: []*metapb.Note{{List: 32, Text: []byte("one")}, {List: 33, Text: []byte("two"), Name: []byte("b")}},
 	}
 
 	reply := register.Reply{
 		Code: register.Behind, Epoch: 7, Revision: 8, Row: register.Row{Tag: tag1, Op: tag2, Value: value}, BodyOmitted: true,
 		Promise: tag3, High: tag4, Seen: true, SeenAt: tag5, Replaced: []byte("old"), ReplacedAt: tag6,
-		Earlier: []register.Tag{tag1, {}},
+		Earlier: []register.Tag{tag1, {}}, Summary: []byte("summary"),
 	}
 
 	wantReply := &metapb.RowReply{
 		Code: uint32(register.Behind), Epoch: 7, Revision: 8, Tag: wire1, Op: wire2, Value: wireValue, BodyOmitted: true,
 		Promise: wire3, High: wire4, Seen: true, SeenAt: wire5, Replaced: []byte("old"), ReplacedAt: wire6,
-		Earlier: []*metapb.Tag{wire1, {}},
+		Earlier: []*metapb.Tag{wire1, {}}, Summary: []byte("summary"),
 	}
 
 	for _, c := range []struct {

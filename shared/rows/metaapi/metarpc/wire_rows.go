@@ -108,8 +108,9 @@ func (rows rowsAnswer) message() rpc.Message {
 			continue
 		}
 		if v := r.Row.Value; v != nil {
-			if size += len(v.Head) + len(v.Body); size > maxAnswerBytes && i > 0 {
-				size -= len(v.Head) + len(v.Body)
+			rowBytes := len(v.Head) + len(v.Body) + len(r.Summary)
+			if size += rowBytes; size > maxAnswerBytes && i > 0 {
+				size -= rowBytes
 				*r = metaapi.RowReply{Err: fault.New(fault.Indeterminate, "there is no room for the answer")}
 				continue
 			}

@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/record"
 )
 
 // Rows is an in-memory metaapi.Rows: one map under one lock.
@@ -33,7 +34,14 @@ func (r *Rows) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.rows[key], nil
+
+	row := r.rows[key]
+	if v := row.Value; v != nil && metaapi.AcceptsSummaries(ctx) {
+		if summary, ok := record.Summarize(key, v); ok {
+			row.Value = &metaapi.Value{Head: v.Head, Body: summary, Count: v.Count, Bytes: v.Bytes}
+		}
+	}
+	return row, nil
 }
 
 // Put implements metaapi.Rows.
@@ -133,11 +141,7 @@ func UpdateMany(ctx context.Context, t metaapi.Rows, changes []metaapi.Change) [
 			continue
 		}
 		seen[c.Key] = true
-		if c.Blind {
-			all[i].Written, all[i].Err = t.Put(ctx, c.Key, c.Value)
-		} else {
-			all[i].Written, all[i].Err = t.Update(ctx, c.Key, c.Decide)
-		}
+		all[i].Written, all[i].Err = c.Apply(ctx, t)
 	}
 	return all
 }
