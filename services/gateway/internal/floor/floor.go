@@ -250,10 +250,14 @@ func (s *store) ForceDelete(context.Context, objects.Location, objects.WriteCond
 	return objects.Deleted{}, fault.New(fault.NotImplemented, "the baseline has no forced deletes")
 }
 
-// DeleteVersions deletes an object once, whatever versions are named.
-func (s *store) DeleteVersions(ctx context.Context, versions []objects.Location, _ bool) []objects.Deleted {
-	_, _ = s.Delete(ctx, versions[0], objects.WriteConditions{}) // which does not fail
-	return make([]objects.Deleted, len(versions))
+// DeleteMany deletes each object once, whatever versions are named.
+func (s *store) DeleteMany(ctx context.Context, all []objects.Deletion) [][]objects.Deleted {
+	results := make([][]objects.Deleted, len(all))
+	for i, d := range all {
+		results[i] = make([]objects.Deleted, len(d.Targets))
+		_, results[i][0].Err = s.Delete(ctx, d.Targets[0], d.If)
+	}
+	return results
 }
 
 // ListVersions lists what List does.

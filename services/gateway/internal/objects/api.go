@@ -12,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
@@ -36,9 +37,9 @@ type Store interface {
 	// contents of a folder of that name, would remain. Concurrent writes may remain. Errors:
 	// ErrVersionsRemain, ErrFolderRemains, ErrObjectRemains.
 	ForceDelete(ctx context.Context, at Location, cond WriteConditions) (Deleted, error)
-	// DeleteVersions removes versions of one object for good, in one change, and says
-	// what became of each. With bypass a retention in governance mode does not count.
-	DeleteVersions(ctx context.Context, versions []Location, bypass bool) []Deleted
+	// DeleteMany is like Delete for many objects, whose writes share messages and commits. It
+	// returns a result for each target of each deletion; some may fail while others succeed.
+	DeleteMany(ctx context.Context, all []Deletion) [][]Deleted
 	// Copy stores a copy of an existing object, sharing its blocks. What was
 	// uploaded in parts becomes one piece: its content is read for that.
 	Copy(ctx context.Context, in CopyInput) (Info, error)
@@ -81,6 +82,16 @@ type Location struct {
 	VersionID string
 	// Guard, if not nil, must allow the version that an operation finds here. Results have no Guard.
 	Guard Guard
+}
+
+// Deletion is the part of DeleteMany that changes one object atomically.
+type Deletion struct {
+	// Admission authorizes this deletion. Its revocation does not affect the others.
+	Admission metaapi.Admission
+	// Targets is a single object or version, or several versions of one object.
+	Targets []Location
+	// If applies to a single target. For several, only Bypass is used.
+	If WriteConditions
 }
 
 // Deleted is what a deletion did.

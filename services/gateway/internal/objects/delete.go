@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/object"
@@ -26,48 +27,86 @@ func (s *deleter) Delete(ctx context.Context, at Location, cond WriteConditions)
 	defer s.fence.writes.Enter().Leave() // before the look at the bucket
 
 	mode := s.versioning(at.Bucket)
-	if at.VersionID != "" && (mode != Unversioned || at.VersionID != record.NullVersion) {
-		return s.deleteVersion(ctx, at, cond)
-	}
-	if mode == Unversioned {
+	if deletesRow(at, mode) {
 		err := s.committer.replace(ctx, at, nil, object.VersionID{}, cond)
-		if !errors.Is(err, errGuarded) {
-			return Deleted{}, err
-		}
-		mode = s.versioning(at.Bucket)
+		return s.retryIfVersioned(ctx, at, cond, err)
 	}
-	return s.deleteLatest(ctx, at, cond, mode)
+	return s.commitOne(ctx, s.removalOf(at, cond, mode))
 }
 
-// deleteLatest handles a delete without a version id.
-func (s *deleter) deleteLatest(ctx context.Context, at Location, cond WriteConditions, mode Versioning) (Deleted, error) {
-	out, err := s.committer.change(ctx, at, func(c *versions.Change) error {
+// deletesRow reports whether a delete removes the object's row without regard to versions.
+func deletesRow(at Location, mode Versioning) bool {
+	return mode == Unversioned && (at.VersionID == "" || at.VersionID == record.NullVersion)
+}
+
+// retryIfVersioned takes the error from deleting a row, and repeats the delete if versioning was
+// enabled in the meantime.
+func (s *deleter) retryIfVersioned(ctx context.Context, at Location, cond WriteConditions, err error) (Deleted, error) {
+	if !errors.Is(err, errGuarded) {
+		return Deleted{}, err
+	}
+	return s.commitOne(ctx, s.latestRemoval(at, cond, s.versioning(at.Bucket)))
+}
+
+// removal is a delete that is expressed as a change to an object's versions.
+type removal struct {
+	at     Location
+	decide func(*versions.Change) error
+	// results has one element per target. Each call of decide overwrites them.
+	results []Deleted
+}
+
+// finish returns the results, given the error of the change.
+func (r *removal) finish(err error) []Deleted {
+	if err != nil && !errors.Is(err, errNoChange) {
+		return slices.Repeat([]Deleted{{VersionID: r.at.VersionID, Err: err}}, len(r.results))
+	}
+	return r.results
+}
+
+// commitOne commits a removal with a single target.
+func (s *deleter) commitOne(ctx context.Context, r *removal) (Deleted, error) {
+	_, err := s.committer.change(ctx, r.at, r.decide)
+	d := r.finish(err)[0]
+	return Deleted{VersionID: d.VersionID, Marker: d.Marker}, d.Err
+}
+
+func (s *deleter) removalOf(at Location, cond WriteConditions, mode Versioning) *removal {
+	if at.VersionID == "" {
+		return s.latestRemoval(at, cond, mode)
+	}
+	return s.versionRemoval(at, cond)
+}
+
+// latestRemoval handles a delete without a version id.
+func (s *deleter) latestRemoval(at Location, cond WriteConditions, mode Versioning) *removal {
+	r := &removal{at: at, results: make([]Deleted, 1)}
+	r.decide = func(c *versions.Change) error {
 		if err := s.checker.check(cond, at.Key, c.Row); err != nil {
 			return err
 		}
 		if mode.Visible() {
-			return c.Mark(mode == Enabled)
+			if err := c.Mark(mode == Enabled); err != nil {
+				return err
+			}
+			r.results[0] = Deleted{VersionID: c.Latest().Name().String(), Marker: true}
+			return nil
 		}
+
 		if c.Current() == nil {
 			return errNoChange
 		}
 		_, err := c.Remove(c.Current().Name(), false)
 		return err
-	})
-	if errors.Is(err, errNoChange) {
-		return Deleted{}, nil
 	}
-
-	if err != nil || !mode.Visible() {
-		return Deleted{}, err
-	}
-	return Deleted{VersionID: out.Latest.Name().String(), Marker: true}, nil
+	return r
 }
 
-// deleteVersion removes the version at the given location, if the preconditions hold for that
+// versionRemoval removes the version at the given location, if the preconditions hold for that
 // version.
-func (s *deleter) deleteVersion(ctx context.Context, at Location, cond WriteConditions) (d Deleted, err error) {
-	_, err = s.committer.change(ctx, at, func(c *versions.Change) error {
+func (s *deleter) versionRemoval(at Location, cond WriteConditions) *removal {
+	r := &removal{at: at, results: make([]Deleted, 1)}
+	r.decide = func(c *versions.Change) error {
 		if name, ok := record.ParseVersionName(at.VersionID); ok && !cond.IsZero() {
 			head, err := c.Find(name)
 			if err != nil {
@@ -78,50 +117,36 @@ func (s *deleter) deleteVersion(ctx context.Context, at Location, cond WriteCond
 			}
 		}
 
-		if d = removeVersion(c, at.VersionID, cond.Bypass); d.Err == nil && d.VersionID == "" {
+		d := removeVersion(c, at.VersionID, cond.Bypass)
+		r.results[0] = Deleted{VersionID: at.VersionID, Marker: d.Marker}
+		if d.Err == nil && d.VersionID == "" {
 			return errNoChange
 		}
 		return d.Err
-	})
-	if errors.Is(err, errNoChange) {
-		err = nil
 	}
-	return Deleted{VersionID: at.VersionID, Marker: d.Marker}, err
+	return r
 }
 
-// DeleteVersions implements Store.
-func (s *deleter) DeleteVersions(ctx context.Context, targets []Location, bypass bool) []Deleted {
-	if len(targets) == 0 {
+// versionsRemoval removes several versions of one object. Each may fail by itself.
+func (s *deleter) versionsRemoval(ctx context.Context, targets []Location, bypass bool) *removal {
+	r := &removal{at: Location{Bucket: targets[0].Bucket, Key: targets[0].Key}, results: make([]Deleted, len(targets))}
+	r.decide = func(c *versions.Change) error {
+		changed := false
+		for i, target := range targets {
+			d := Deleted{Err: s.checker.authorizeChange(ctx, target, c)}
+			if d.Err == nil {
+				d = removeVersion(c, target.VersionID, bypass)
+			}
+			changed = changed || d.Err == nil && d.VersionID != ""
+			d.VersionID = target.VersionID
+			r.results[i] = d
+		}
+		if !changed {
+			return errNoChange
+		}
 		return nil
 	}
-
-	at := Location{Bucket: targets[0].Bucket, Key: targets[0].Key}
-	all := make([]Deleted, len(targets))
-	err := checkKey(at.Key)
-	if err == nil {
-		_, err = s.committer.change(ctx, at, func(c *versions.Change) error {
-			changed := false
-			for i, target := range targets {
-				if err := s.checker.authorizeChange(ctx, target, c); err != nil {
-					all[i] = Deleted{Err: err}
-					continue
-				}
-				all[i] = removeVersion(c, target.VersionID, bypass)
-				changed = changed || all[i].Err == nil && all[i].VersionID != ""
-			}
-			if !changed {
-				return errNoChange
-			}
-			return nil
-		})
-	}
-	for i, target := range targets {
-		if err != nil && !errors.Is(err, errNoChange) {
-			all[i] = Deleted{Err: err}
-		}
-		all[i].VersionID = target.VersionID
-	}
-	return all
+	return r
 }
 
 // removeVersion removes a version permanently. A missing version is not an error, and leaves

@@ -25,22 +25,27 @@ type reader struct {
 // find reads an object, or the version of it that at names. With an error about a delete
 // marker the head is that.
 func (s *reader) find(ctx context.Context, at Location) (found, error) {
-	return s.findBy(ctx, at, (*record.Object).Body)
+	return s.findBy(ctx, at, s.versions, (*record.Object).Body)
+}
+
+// findSummary is like find, but fetches neither inline content nor lists of blocks and parts.
+func (s *reader) findSummary(ctx context.Context, at Location) (found, error) {
+	return s.findBy(ctx, at, s.summaries(), (*record.Object).Summary)
 }
 
 // decodeBody reads the content of an object's row, or a part of that.
 type decodeBody func(*record.Object) (record.ObjectBody, error)
 
-// findBy is find for those who need no more than decode reads.
-func (s *reader) findBy(ctx context.Context, at Location, decode decodeBody) (f found, err error) {
+// findBy implements find and findSummary.
+func (s *reader) findBy(ctx context.Context, at Location, store versions.Store, decode decodeBody) (f found, err error) {
 	if err := checkKey(at.Key); err != nil {
 		return f, err
 	}
 	var v *versions.Found
 	if at.VersionID == "" || at.VersionID == record.NullVersion && s.versioning(at.Bucket) == Unversioned {
-		v, err = s.versions.Latest(ctx, at.object())
+		v, err = store.Latest(ctx, at.object())
 	} else if name, ok := record.ParseVersionName(at.VersionID); ok {
-		v, err = s.versions.Version(ctx, at.object(), name)
+		v, err = store.Version(ctx, at.object(), name)
 	} else {
 		err = invalidVersion(at.VersionID)
 	}
@@ -74,7 +79,7 @@ func (s *reader) findBy(ctx context.Context, at Location, decode decodeBody) (f 
 
 // Head implements Store.
 func (s *reader) Head(ctx context.Context, at Location) (Info, error) {
-	f, err := s.findBy(ctx, at, (*record.Object).Summary)
+	f, err := s.findSummary(ctx, at)
 	return s.describer.info(at, f), err
 }
 
@@ -82,8 +87,10 @@ func (s *reader) Head(ctx context.Context, at Location) (Info, error) {
 // Info is filled in all the same: the answer tells of it.
 func (s *reader) Get(ctx context.Context, in GetInput) (Info, io.ReadCloser, error) {
 	return s.get(ctx, in, func(info *Info, body record.ObjectBody) error {
-		if err := in.If.check(*info, s.now()); err != nil {
-			return err
+		if in.If != (ReadConditions{}) { // the guarded clock takes a process-wide lock
+			if err := in.If.check(*info, s.now()); err != nil {
+				return err
+			}
 		}
 		if in.AllParts && info.PartCount > 0 {
 			for _, p := range body.Parts {
@@ -100,15 +107,15 @@ func (s *reader) Get(ctx context.Context, in GetInput) (Info, io.ReadCloser, err
 // get reads an object's row, and calls choose to check the preconditions and select a byte range.
 // Unless in.HeadOnly is set, get returns a reader for that range.
 func (s *reader) get(ctx context.Context, in GetInput, choose func(*Info, record.ObjectBody) error) (Info, io.ReadCloser, error) {
-	at, decode := in.Location, (*record.Object).Body
+	at, find := in.Location, s.find
 	if in.HeadOnly && !in.AllParts && in.PartNumber == 0 {
-		decode = (*record.Object).Summary
+		find = s.findSummary
 	}
 	// An object that is replaced between the reading of its row and of its
 	// first block may be gone already: then the new one is read.
 	const attempts = 3
 	for attempt := 1; ; attempt++ {
-		f, err := s.findBy(ctx, at, decode)
+		f, err := find(ctx, at)
 		if err == nil {
 			err = s.sealer.unlock(at, &f, in.Secret)
 		}

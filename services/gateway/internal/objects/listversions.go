@@ -2,15 +2,13 @@ package objects
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
-
-// listedAtOnce is the number of objects whose versions are fetched concurrently for one page.
-const listedAtOnce = 64
 
 // ListVersions implements Store. A scan yields each object's latest version and its number of older
 // versions. Only objects with older versions that fit into the page need a further read.
@@ -59,11 +57,11 @@ func (s *lister) restOfVersions(ctx context.Context, in ListVersionsInput) (out 
 	}
 
 	at := Location{Bucket: in.Bucket, Key: in.AfterKey}
-	heads, more, err := s.versions.List(ctx, at.object(), &after, in.Limit)
+	heads, more, err := s.summaries().List(ctx, at.object(), &after, in.Limit)
 	first := false
 	if err == nil && after.Serial == 0 && len(heads) > 0 { // if the version id marker no longer exists, List starts again at the latest version
 		var latest *versions.Found
-		latest, err = s.versions.Latest(ctx, at.object())
+		latest, err = s.summaries().Latest(ctx, at.object())
 		first = latest != nil && latest.Version == heads[0].Version
 	}
 
@@ -91,8 +89,8 @@ func (s *lister) appendVersions(l *VersionListing, at Location, heads []record.O
 func (s *lister) addVersions(ctx context.Context, in ListVersionsInput, out *VersionListing, page metaapi.Page) error {
 	room := in.Limit - len(out.Versions)
 	heads := make([][]record.ObjectHead, len(page.Entries))
-	more := make([]bool, len(page.Entries))
 	var ask []int
+	var asked []versions.Location
 	known := 0 // number of entries decoded so far
 
 	for i, sum := 0, 0; i < len(heads) && sum < room; i++ {
@@ -120,18 +118,23 @@ func (s *lister) addVersions(ctx context.Context, in ListVersionsInput, out *Ver
 		if past.Count > 0 {
 			sum += int(past.Count)
 			ask = append(ask, i)
+			asked = append(asked, versions.Location{Bucket: in.Bucket, Key: e.Key})
 		}
 	}
 
-	err := eachOf(ctx, listedAtOnce, len(ask), func(ctx context.Context, n int) (err error) {
-		i := ask[n]
-		at := Location{Bucket: in.Bucket, Key: page.Entries[i].Key}
-		heads[i], more[i], err = s.versions.List(ctx, at.object(), nil, room)
-		return err
-	})
+	histories, err := s.summaries().ListMany(ctx, asked, room+1) // one more shows whether the listing continues
 	if err != nil {
 		return err
 	}
+	for n, i := range ask {
+		heads[i] = histories[n]
+	}
+
+	total := 0
+	for _, history := range heads {
+		total += len(history)
+	}
+	out.Versions = slices.Grow(out.Versions, min(total, room))
 
 	for i, e := range page.Entries {
 		if room == 0 || i == known {
@@ -152,7 +155,7 @@ func (s *lister) addVersions(ctx context.Context, in ListVersionsInput, out *Ver
 		}
 
 		room -= len(fit)
-		if len(fit) < len(heads[i]) || more[i] {
+		if len(fit) < len(heads[i]) {
 			out.More = true
 			return nil
 		}

@@ -42,7 +42,7 @@ func (s *quotas) growth(key metaapi.RowKey, limits quota.Limits, size int64) quo
 		if key.Table == metaapi.Objects && s.versioning(key.Bucket).Visible() {
 			return most, nil // what it replaces stays
 		}
-		row, err := s.rows.Get(ctx, key)
+		row, err := s.summaries().Rows.Get(ctx, key)
 		if err != nil || row.Value == nil {
 			return most, err
 		}

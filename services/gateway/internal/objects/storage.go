@@ -27,3 +27,12 @@ func (s *storage) bind(rows metaapi.ScopedRows) {
 	s.uploads.Rows = &s.rows
 	s.streams = s.streams.WithRows(&s.rows)
 }
+
+// summaries returns read-only access to versions without their content.
+func (s *storage) summaries() versions.Store {
+	scope := s.rows.Scope()
+	scope.Summaries = true
+	store := s.versions
+	store.Rows = scope.Bind(&s.rows)
+	return store
+}

@@ -145,7 +145,7 @@ func TestVersions(t *testing.T) {
 	}
 
 	want(large+"2", "")
-	for _, done := range w.DeleteVersions(t.Context(), []Location{at(second), at(first), at("x")}, false) {
+	for _, done := range w.DeleteMany(t.Context(), []Deletion{{Admission: metaapi.Internal, Targets: []Location{at(second), at(first), at("x")}}})[0] {
 		if bad := done.VersionID == "x"; (done.Err != nil) != bad {
 			t.Errorf("got %+v, want an error only for version x", done)
 		}

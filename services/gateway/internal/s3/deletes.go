@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 	"unicode/utf8"
 
+	"hangar.example/hangar.git/internal/parallel"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
@@ -21,8 +21,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// deleteWorkers is how many deletions of one request are under way at once.
-const deleteWorkers = 16
+// authorizeWorkers is the number of entries that are authorized concurrently. A policy may need the
+// tags of each object.
+const authorizeWorkers = 16
 
 // deleteDocument is the body of DeleteObjects.
 type deleteDocument struct {
@@ -165,8 +166,8 @@ func distinct(entries []deleteEntry) []deleteEntry {
 	})
 }
 
-// deleteAll deletes each entry, a bounded number at once, and returns what became of it
-// at its index. Versions of one object go together.
+// deleteAll deletes the entries, and returns their results in the same order. Versions of one
+// object are removed in one change.
 func (a *API) deleteAll(c *call, entries []deleteEntry, bypass bool) []objects.Deleted {
 	done := make([]objects.Deleted, len(entries))
 	var jobs [][]int
@@ -185,20 +186,17 @@ func (a *API) deleteAll(c *call, entries []deleteEntry, bypass bool) []objects.D
 		}
 		jobs = append(jobs, []int{i})
 	}
-	next := make(chan []int)
-	var workers sync.WaitGroup
-	for range min(deleteWorkers, len(jobs)) {
-		workers.Go(func() {
-			for job := range next {
-				a.deleteSome(c, entries, job, done, bypass)
-			}
-		})
+
+	deletions := make([]objects.Deletion, len(jobs))
+	parallel.For(authorizeWorkers, len(jobs), func(j int) {
+		deletions[j], jobs[j] = c.authorizeDeletion(entries, jobs[j], done, bypass)
+	})
+	deletions = slices.DeleteFunc(deletions, func(d objects.Deletion) bool { return len(d.Targets) == 0 })
+
+	results := slices.Concat(c.store().DeleteMany(c.ctx, deletions)...)
+	for n, i := range slices.Concat(jobs...) {
+		done[i] = results[n]
 	}
-	for _, job := range jobs {
-		next <- job
-	}
-	close(next)
-	workers.Wait()
 	return done
 }
 
@@ -264,37 +262,26 @@ func (o *deleteEntry) check() error {
 	return err
 }
 
-// deleteSome deletes versions of one object, or the one thing that a job is about, as far
-// as that is allowed.
-func (a *API) deleteSome(c *call, entries []deleteEntry, job []int, done []objects.Deleted, bypass bool) {
+// authorizeDeletion takes the indexes of entries for one object. It returns the deletion of the
+// allowed entries with their indexes, and records the errors of the others in done.
+func (c *call) authorizeDeletion(entries []deleteEntry, job []int, done []objects.Deleted, bypass bool) (d objects.Deletion, allowed []int) {
 	right := c.admission.Part()
-	var targets []objects.Location
-	job = slices.DeleteFunc(job, func(i int) bool {
+	for _, i := range job {
 		at, err := c.mayDelete(right, &entries[i], bypass)
+		if err == nil {
+			d.If, err = entries[i].conditions() // a conditional entry is alone in its job
+		}
 		if err != nil {
 			done[i].Err = err
-			return true
+			continue
 		}
-		targets = append(targets, at)
-		return false
-	})
-	if len(job) == 0 {
-		return
+		d.Targets = append(d.Targets, at)
+		allowed = append(allowed, i)
 	}
-	store := c.storeUnder(right)
-	first := &entries[job[0]]
-	if len(job) == 1 {
-		cond, err := first.conditions()
-		if err == nil {
-			cond.Bypass = bypass
-			done[job[0]], err = store.Delete(c.ctx, targets[0], cond)
-		}
-		done[job[0]].Err = err
-		return
-	}
-	for n, d := range store.DeleteVersions(c.ctx, targets, bypass) {
-		done[job[n]] = d
-	}
+
+	d.Admission = right
+	d.If.Bypass = bypass
+	return d, allowed
 }
 
 // deletionFailed words what kept something from being deleted.

@@ -62,6 +62,10 @@ func (r *racingRows) Put(ctx context.Context, key metaapi.RowKey, v *metaapi.Val
 	return r.Rows.Put(ctx, key, v)
 }
 
+func (r *racingRows) UpdateMany(ctx context.Context, changes []metaapi.Change) []metaapi.Changed {
+	return metatest.UpdateMany(ctx, r, changes)
+}
+
 // tagRace is a bucket whose object k has the tag scan=clean.
 type tagRace struct {
 	*edge

@@ -61,6 +61,10 @@ func (r *cutRows) Put(ctx context.Context, key metaapi.RowKey, v *metaapi.Value)
 	return r.Rows.Put(ctx, key, v)
 }
 
+func (r *cutRows) UpdateMany(ctx context.Context, changes []metaapi.Change) []metaapi.Changed {
+	return metatest.UpdateMany(ctx, r, changes)
+}
+
 func (r *cutRows) Update(ctx context.Context, key metaapi.RowKey, decide metaapi.Update) (metaapi.Written, error) {
 	if r.cut.Load() {
 		return metaapi.Written{}, fault.New(fault.Unavailable, "cut off")

@@ -1,0 +1,31 @@
+package objects
+
+import (
+	"context"
+
+	"hangar.example/hangar.git/shared/rows/events"
+	"hangar.example/hangar.git/shared/rows/outbox"
+	"hangar.example/hangar.git/shared/rows/replication"
+)
+
+// committer writes object rows, together with their outbox records for events and replication.
+type committer struct {
+	*storage
+	fence     *fence
+	checker   *checker
+	collector *collector
+	quotas    *quotas
+	meter     *outbox.Meter
+	occasion  *events.Occasion
+	origin    replication.Identity
+}
+
+func (s *committer) newChangeRecorder(ctx context.Context, at Location) *changeRecorder {
+	t := &changeRecorder{s: s.storage, meter: s.meter, occasion: s.occasion, at: at}
+	t.replicas = replication.TellFrom(ctx, s.origin, s.meter, t.remotes(), at.object(), s.cfg.Now)
+	if s.cfg.Notifications != nil {
+		t.rules = s.cfg.Notifications(at.Bucket)
+		t.Teller = events.TellOn(ctx, s.occasion, s.meter, t.rules, at.object(), s.cfg.Now)
+	}
+	return t
+}
