@@ -40,6 +40,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
 	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
+	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -336,7 +337,7 @@ func (s *Service) serve(g *lifecycle.Group, members *membership.Members, copier 
 	// What is passed on is the last copy of what a client has just written.
 	afar := metafar.NewServer(allowance.ForClient(g.Context()), s.deps.Server, s.deps.Caller, s.node, s.log)
 	g.Defer("rows to pass on", func(context.Context) error { afar.Close(); return nil })
-	server, err := metarpc.Serve(afar, s.node, gate)
+	server, err := metarpc.ServeWithSummaries(afar, s.node, gate, record.Summarize)
 	if err != nil {
 		return nil, err
 	}

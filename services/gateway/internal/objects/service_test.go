@@ -149,6 +149,12 @@ func (r *spoiledRows) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row,
 		return metaapi.Row{}, err
 	}
 	row, err := r.Rows.Get(ctx, key)
+	if row.Value != nil && metaapi.AcceptsSummaries(ctx) {
+		if summary, ok := record.Summarize(key, row.Value); ok {
+			row.Value = new(*row.Value)
+			row.Value.Body = summary
+		}
+	}
 	return r.remember(key, row), err
 }
 

@@ -7,7 +7,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -16,13 +15,22 @@ import (
 type Server struct {
 	self       object.NodeID
 	replica    metaapi.Replica
+	summarizer Summarizer // may be nil
 	partitions *rpc.Partitions
 	stop       func() // removes the handlers that belong to no partition
 }
 
 // Serve starts to offer r as node self. It serves no partition yet: see Follow.
 func Serve(srv rpc.Server, self object.NodeID, r metaapi.Replica) (*Server, error) {
-	s := &Server{self: self, replica: r}
+	return ServeWithSummaries(srv, self, r, nil)
+}
+
+// Summarizer returns the summary of a row's body, or false if the row has none.
+type Summarizer func(metaapi.RowKey, *metaapi.Value) ([]byte, bool)
+
+// ServeWithSummaries is like Serve, but sends summaries to the reads that accept them.
+func ServeWithSummaries(srv rpc.Server, self object.NodeID, r metaapi.Replica, summarizer Summarizer) (*Server, error) {
+	s := &Server{self: self, replica: r, summarizer: summarizer}
 	s.partitions = rpc.NewPartitions(srv, service, map[string]rpc.Handler{opRow: s.row, opRows: s.rows})
 	handlers := map[string]rpc.Handler{
 		rpc.NodeSubject(service, opScan, self):      serve(decodeScanRequest, r.Scan, encodeScanReply),
@@ -58,7 +66,7 @@ func (s *Server) row(ctx context.Context, m rpc.Message) (rpc.Message, error) {
 	}
 	reply, err := s.replica.Handle(ctx, key, q)
 	if err == nil && q.Summarize && m.Decoded == nil { // within a process, the body is shared at no cost
-		summarize(key, &reply)
+		s.summarize(key, &reply)
 	}
 	return rpc.Message{Decoded: &rowAnswer{reply}}, err
 }
@@ -71,7 +79,7 @@ func (s *Server) rows(ctx context.Context, m rpc.Message) (rpc.Message, error) {
 	replies := s.replica.HandleMany(ctx, rows)
 	for i := range replies {
 		if replies[i].Err == nil && rows[i].Summarize {
-			summarize(rows[i].Key, &replies[i].Reply)
+			s.summarize(rows[i].Key, &replies[i].Reply)
 		}
 	}
 	return rowsAnswer(replies).message(), nil
@@ -82,12 +90,12 @@ const minSummarizedBytes = 512
 
 // summarize replaces the body in a reply with its summary, if it has one. The replica has already
 // verified the checksum of the whole body.
-func summarize(key metaapi.RowKey, r *register.Reply) {
+func (s *Server) summarize(key metaapi.RowKey, r *register.Reply) {
 	v := r.Row.Value
-	if v == nil || len(v.Body) < minSummarizedBytes {
+	if s.summarizer == nil || v == nil || len(v.Body) < minSummarizedBytes {
 		return
 	}
-	if summary, ok := record.Summarize(key, v); ok {
+	if summary, ok := s.summarizer(key, v); ok {
 		r.Row.Value = &register.Value{Head: v.Head, Count: v.Count, Bytes: v.Bytes}
 		r.BodyOmitted = true
 		r.Summary = summary

@@ -14,7 +14,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/rows/record"
 )
 
 // Rows is an in-memory metaapi.Rows: one map under one lock.
@@ -34,14 +33,7 @@ func (r *Rows) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-
-	row := r.rows[key]
-	if v := row.Value; v != nil && metaapi.AcceptsSummaries(ctx) {
-		if summary, ok := record.Summarize(key, v); ok {
-			row.Value = &metaapi.Value{Head: v.Head, Body: summary, Count: v.Count, Bytes: v.Bytes}
-		}
-	}
-	return row, nil
+	return r.rows[key], nil
 }
 
 // Put implements metaapi.Rows.
