@@ -27,14 +27,17 @@ type partCopy struct {
 	part    *types.CopyPartResult // nil until the part is acknowledged
 }
 
-// newPartCopy stores a source with its own blocks, and creates the upload. The source has a CRC32, so
-// only a copy with another algorithm reads it.
+// newPartCopy stores a source with its own blocks, and creates the upload. The source is one part
+// with a CRC32, so only a copy with another algorithm reads it.
 func (c *cluster) newPartCopy(algorithm types.ChecksumAlgorithm, size int) *partCopy {
 	ctx, seed := c.t.Context(), c.seeds.Add(1)
 	p := &partCopy{Client: c.model.Via(c.S3(0)), source: fmt.Sprint("source-", seed), content: bucketmodel.Seeded{Seed: seed, Size: size}}
-	require.Value(p.S3.PutObject(ctx, &s3.PutObjectInput{
-		Bucket: &p.Bucket, Key: &p.source, Body: bytes.NewReader(p.content.Bytes()), ChecksumAlgorithm: withoutRead,
+	source := require.Value(p.S3.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &p.Bucket, Key: &p.source, ChecksumAlgorithm: withoutRead}))(c.t)
+	part := require.Value(p.S3.UploadPart(ctx, &s3.UploadPartInput{
+		Bucket: &p.Bucket, Key: &p.source, UploadId: source.UploadId, PartNumber: new(int32(1)),
+		Body: bytes.NewReader(p.content.Bytes()), ChecksumAlgorithm: withoutRead,
 	}))(c.t)
+	p.complete(c.t, source, part.ETag, part.ChecksumCRC32)
 
 	in := &s3.CreateMultipartUploadInput{Bucket: &p.Bucket, Key: new(fmt.Sprint("copy-", seed)), ChecksumAlgorithm: algorithm}
 	p.upload = require.Value(p.S3.CreateMultipartUpload(ctx, in))(c.t)
@@ -54,12 +57,18 @@ func (p *partCopy) copyPart(ctx context.Context) error {
 	return err
 }
 
+// complete completes an upload that has one part.
+func (p *partCopy) complete(t testing.TB, upload *s3.CreateMultipartUploadOutput, etag, crc32 *string) {
+	t.Helper()
+	parts := []types.CompletedPart{{PartNumber: new(int32(1)), ETag: etag, ChecksumCRC32: crc32}}
+	require.Value(p.S3.CompleteMultipartUpload(t.Context(), &s3.CompleteMultipartUploadInput{
+		Bucket: &p.Bucket, Key: upload.Key, UploadId: upload.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts},
+	}))(t)
+}
+
 func (p *partCopy) completeAndRead(t *testing.T) {
 	t.Helper()
-	parts := []types.CompletedPart{{PartNumber: new(int32(1)), ETag: p.part.ETag, ChecksumCRC32: p.part.ChecksumCRC32}}
-	require.Value(p.S3.CompleteMultipartUpload(t.Context(), &s3.CompleteMultipartUploadInput{
-		Bucket: &p.Bucket, Key: p.upload.Key, UploadId: p.upload.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts},
-	}))(t)
+	p.complete(t, p.upload, p.part.ETag, p.part.ChecksumCRC32)
 	require.Value(p.Read(t.Context(), *p.upload.Key, nil, p.content))(t)
 }
 

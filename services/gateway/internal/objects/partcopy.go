@@ -99,18 +99,15 @@ func (s *uploader) copyRange(ctx context.Context, w *blockstream.Writer, upload 
 	return s.streamer.writePart(ctx, w, as, withLookahead(body, as))
 }
 
-// storedDigests returns the MD5 and the checksum of a range, if the row has both. That requires a range
-// that is the whole object or one of its parts. Otherwise the result has NoChecksum.
+// storedDigests returns the MD5 and the checksum of a range that is one part of the source, if the row
+// has both. Otherwise the result has NoChecksum.
+//
+// Only the ETag of a part is certain to be an MD5. An object's ETag may come from another store, by
+// import or replication, and CopyObject passes it on without recording that origin.
 func storedDigests(f *found, offset, length int64) record.PartHead {
 	var wholeSum []byte
 	if length == f.head.Size && !f.head.Composite {
 		wholeSum = f.body.Checksum
-	}
-
-	// A replicated or imported version keeps its original ETag, which need not be an MD5.
-	foreign := f.head.Replica || f.head.Arrived != 0
-	if wholeSum != nil && f.head.Parts == 0 && !foreign {
-		return record.PartHead{MD5: f.head.MD5, Checksum: f.head.Checksum, Digest: wholeSum}
 	}
 
 	for _, p := range f.body.Parts {

@@ -98,16 +98,16 @@ func TestPartCopyMovesOnlyWhatItNeeds(t *testing.T) {
 		algorithm     ChecksumAlgorithm
 		read, written int64
 	}{
-		"whole object":                   {nil, Range{0, 199}, "", 0, 0},
-		"whole object, another checksum": {nil, Range{0, 199}, SHA256, 200, 0},
-		"whole blocks":                   {nil, Range{16, 175}, "", 160, 0},
-		"up to the end":                  {nil, Range{160, 199}, "", 40, 0},
-		"ends within a block":            {nil, Range{16, 82}, "", 67, 3},
-		"begins within a block":          {nil, Range{1, 64}, "", 64, 64},
-		"one part":                       {parts, Range{96, 135}, CRC32, 0, 0},
-		"one part, another checksum":     {parts, Range{136, 199}, "", 64, 0},
-		"two parts":                      {parts, Range{0, 135}, CRC32, 136, 0},
-		"past a short block":             {parts, Range{0, 199}, CRC32, 200, 72},
+		"a single PUT":               {nil, Range{0, 199}, "", 200, 0},
+		"the only part":              {[]int{200}, Range{0, 199}, CRC32, 0, 0},
+		"whole blocks":               {nil, Range{16, 175}, "", 160, 0},
+		"up to the end":              {nil, Range{160, 199}, "", 40, 0},
+		"ends within a block":        {nil, Range{16, 82}, "", 67, 3},
+		"begins within a block":      {nil, Range{1, 64}, "", 64, 64},
+		"one part":                   {parts, Range{96, 135}, CRC32, 0, 0},
+		"one part, another checksum": {parts, Range{136, 199}, "", 64, 0},
+		"two parts":                  {parts, Range{0, 135}, CRC32, 136, 0},
+		"past a short block":         {parts, Range{0, 199}, CRC32, 200, 72},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -190,10 +190,19 @@ func TestPartCopyOfAVanishingSource(t *testing.T) {
 	}
 }
 
-func TestImportedETagIsNotTakenForAnMD5(t *testing.T) {
-	f := found{head: record.ObjectHead{Size: 1, Checksum: record.CRC32}, body: record.ObjectBody{Checksum: make([]byte, 4)}}
-	f.head.Arrived = 1
-	if got := storedDigests(&f, 0, 1); got.Checksum != record.NoChecksum {
-		t.Errorf("got %+v, want no digests", got)
-	}
+// Replication sends the ETag of a part as its Content-MD5, so the target would refuse any other value.
+func TestPartCopyDoesNotInheritAForeignETag(t *testing.T) {
+	w := newWorld(t)
+	data := content0(48)
+	w.put(t, "source", data)
+
+	// CopyObject leaves such a row if its source was imported from an SSE-KMS object.
+	key := record.ObjectKey(w.bucket, "source")
+	value := *require.Value(w.rows.Get(t.Context(), key))(t).Value
+	head := require.Value(record.DecodeObjectHead(value.Head))(t)
+	head.MD5 = [16]byte{1}
+	value.Head = head.Append(nil)
+	require.Value(w.rows.Put(t.Context(), key, &value))(t)
+
+	w.copyAsPart(t, Range{0, 47}, "", data)
 }
