@@ -69,6 +69,9 @@ func (l *Log) Rescue() error {
 	return err
 }
 
+// FilesGone reports whether the last Rescue has failed to restore the log's files.
+func (l *Log) FilesGone() bool { return l.rescueErr.Load() != nil }
+
 func (l *Log) rescueAll() error {
 	if l.opts.ReadOnly {
 		return nil

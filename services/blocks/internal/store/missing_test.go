@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -104,6 +105,56 @@ func TestPutDoesNotRelyOnAVanishedDirectory(t *testing.T) {
 	delete(s.disk.dirs, volume.SegmentsOf(s.path(1)))
 	s.reboot(true)
 	s.check()
+}
+
+func TestReferenceDoesNotRelyOnAVanishedDirectory(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix: it removes a directory with open files")
+	}
+
+	s := newSimulation(t, 0)
+	for range 9 {
+		require.NoError(t, s.upload(s.newBlocks(1, 1000)))
+	}
+	require.NoError(t, os.RemoveAll(s.path(1)))
+	if s.log.Rescue() == nil {
+		t.Fatal("the loss of the directory was not noticed")
+	}
+
+	var refused []object.Hash
+	for _, o := range s.objects {
+		refused = append(refused, require.Value(s.Reference(t.Context(), epoch, blocktest.Owner(), o.hashes()))(t)...)
+	}
+
+	s.use[1] = "=lost"
+	delete(s.disk.dirs, volume.SegmentsOf(s.path(1)))
+	s.reboot(true)
+	slices.SortFunc(refused, func(a, b object.Hash) int { return slices.Compare(a[:], b[:]) })
+	if lost := s.missing(t); len(lost) == 0 || !slices.Equal(refused, lost) {
+		t.Errorf("refused blocks: got %v, want the lost ones, %v", refused, lost)
+	}
+}
+
+// A bit flip before the checksum was computed leaves a copy that only its hash exposes.
+func TestCopyThatFailedItsHashIsNotServed(t *testing.T) {
+	s := newSimulation(t, 0)
+	b := s.newBlocks(1, 5000)[0]
+	b.Data[0]++
+	b.Hashed = true
+	require.NoError(t, s.Put(t.Context(), epoch, blocktest.Owner(), b))
+	if require.Value(s.Reader.Check(t.Context(), b.Hash))(t) {
+		t.Fatal("the corrupt copy has passed verification")
+	}
+
+	if _, _, err := s.GetRange(t.Context(), b.Hash, blockapi.Range{Length: 10}); !fault.Is(err, fault.Corrupt) {
+		t.Errorf("GetRange: got %v, want Corrupt", err)
+	}
+	if _, err := s.Get(t.Context(), b.Hash); !fault.Is(err, fault.Corrupt) {
+		t.Errorf("Get: got %v, want Corrupt", err)
+	}
+	if _, err := s.Reader.Open(t.Context(), b.Hash); !fault.Is(err, fault.Corrupt) {
+		t.Errorf("Open: got %v, want Corrupt", err)
+	}
 }
 
 // The index knows nothing of the blocks on the returning disk, as after release 1.0 declared it lost.

@@ -52,6 +52,10 @@ func (rd *Reader) Open(ctx context.Context, h object.Hash) (_ blockapi.Stored, e
 		return blockapi.Stored{}, err
 	}
 
+	if known.Missing() { // only Get can tell whether it is intact again
+		return blockapi.Stored{}, fault.New(fault.Corrupt, "block %s is marked as missing", h)
+	}
+
 	f, err := rd.log.Open(known.Location)
 	if err != nil {
 		return blockapi.Stored{}, err
@@ -162,11 +166,16 @@ func (rd *Reader) read(ctx context.Context, h object.Hash, read readFunc) (block
 	reading.Int("hangar.bytes", known.StoredBytes)
 	err = read(known.Location, buf)
 	reading.End(err)
+
+	b := blockapi.Block{Hash: h, PlainBytes: known.PlainBytes, Encoding: known.Encoding, Data: buf}
+	if err == nil && known.Missing() { // a scrub may have found a wrong hash behind a valid checksum
+		err = fault.Wrap(fault.Corrupt, rd.codec.Verify(b), "a copy that is marked as missing")
+	}
 	if err != nil {
 		rd.opts.Buffers.Put(buf)
 		return blockapi.Block{}, known.Location, err
 	}
-	return blockapi.Block{Hash: h, PlainBytes: known.PlainBytes, Encoding: known.Encoding, Data: buf}, known.Location, nil
+	return b, known.Location, nil
 }
 
 // unknown is the error for a block that the index does not know.

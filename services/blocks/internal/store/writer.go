@@ -115,9 +115,24 @@ func (w *Writer) append(ctx context.Context, b blockapi.Block, p volume.Placemen
 }
 
 // Reference adds an owner to blocks. It refuses blocks that are known to be missing, and reads the
-// others only while the index is being rebuilt.
+// others only while the index is being rebuilt. A block in a vanished directory gets the owner, but is
+// reported as missing too, so that it does not count toward the caller's quorum.
 func (w *Writer) Reference(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash) ([]object.Hash, error) {
-	return w.reference(ctx, epoch, owner, hashes, w.opts.Damaged())
+	missing, err := w.reference(ctx, epoch, owner, hashes, w.opts.Damaged())
+	if err != nil {
+		return nil, err
+	}
+
+	for _, h := range hashes {
+		known, found, err := w.find(h)
+		if err != nil {
+			return nil, err
+		}
+		if found && w.log.FilesGone(known.Segment) && !slices.Contains(missing, h) {
+			missing = append(missing, h)
+		}
+	}
+	return missing, nil
 }
 
 // reference references blocks, and returns the ones that it could not. With verify, it references

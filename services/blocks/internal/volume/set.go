@@ -380,6 +380,12 @@ func (s *Set) Reliable(id segment.ID) bool {
 	return v != nil && v.Use == Write && v.trouble() == nil
 }
 
+// FilesGone reports whether a segment's directory has vanished, or has lost files that cannot be restored.
+func (s *Set) FilesGone(id segment.ID) bool {
+	v := s.of(id)
+	return v == nil || v.log.FilesGone()
+}
+
 // ReadDirect calls segment.Log.ReadDirect in the record's directory.
 func (s *Set) ReadDirect(at segment.Location, buf []byte) error {
 	v := s.of(at.Segment)
