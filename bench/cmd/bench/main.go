@@ -52,6 +52,10 @@ func main() {
 	if *serveDisk != "" {
 		exit(harddisk.Serve(*serveDisk))
 	}
+	if o.write != "" && !*report && o.visitors == 0 && o.idle == 0 {
+		exit(errors.New("-write needs -report, -visitors or -idle: the page has no table for other modes"))
+	}
+
 	what, turn := run, 3*time.Second
 	switch {
 	case *report:
