@@ -212,8 +212,6 @@ func forbidden(dir, own string) string {
 		return "package membership is the interface to the machines of a cluster"
 	case within(own, operatorTools) && !within(dir, operatorTools) && !strings.HasPrefix(dir, "services/standalone"):
 		return "the operator's tools are clients of the services, and only the hangar binary links them"
-	case strings.HasPrefix(dir, "services/internal/cli/") && own == "services/admin":
-		return "" // for the names of the Admin API's operations
 	case strings.HasPrefix(dir, "services/standalone"), strings.HasPrefix(own, "services/internal/"):
 		return ""
 	case strings.HasPrefix(dir, "services/"):
@@ -305,6 +303,7 @@ func TestTheRulesBite(t *testing.T) {
 		{"internal/ledger", "shared/domain/fault"},
 		{"services/gateway", "services/internal/backup"},
 		{"services/internal/backup", "services/standalone"},
+		{"services/internal/cli/keycmd", "services/admin"},
 		{"services/standalone", "services/standalone/internal/membership/machines"},
 	} {
 		if forbidden(c[0], c[1]) == "" {

@@ -2,33 +2,36 @@ package keycmd
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-// TokenCommand returns hangar admin-token.
-func TokenCommand(c *command.CLI) *cobra.Command {
+// TokenCommand returns hangar admin-token. The shell completes --scope from operations, which lists
+// the operations of the Admin API.
+func TokenCommand(c *command.CLI, operations func() []string) *cobra.Command {
+	scopes := func(*command.CLI, *cobra.Command) ([]cobra.Completion, error) {
+		return slices.Concat([]string{"*", "Metrics"}, operations()), nil
+	}
+
 	cmd := &cobra.Command{
 		Use: "admin-token", GroupID: "use", Short: "Create, list, change and delete tokens for the Admin API",
 		Long: `A token authorizes the Admin API operations in its scope. A token is identified by
 its id, a prefix of its id, or its name if that is unique.`,
 		Example: "  hangar admin-token create monitoring --scope GetClusterHealth,GetClusterStatus --expires-in 1y\n  hangar admin-token list",
 	}
-	cmd.AddCommand(tokenCreate(c), tokenList(c), tokenShow(c), tokenCurrent(c), tokenRename(c), tokenSet(c), tokenDelete(c))
+	cmd.AddCommand(tokenCreate(c, scopes), tokenList(c), tokenShow(c), tokenCurrent(c), tokenRename(c), tokenSet(c, scopes), tokenDelete(c))
 	return c.CompleteFirstArg(cmd, "TOKEN", tokenNames)
 }
 
-func tokenCreate(c *command.CLI) *cobra.Command {
+func tokenCreate(c *command.CLI, scopes command.Completer) *cobra.Command {
 	var scope []string
 	var e expiry
 	cmd := &cobra.Command{
@@ -43,7 +46,7 @@ func tokenCreate(c *command.CLI) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringSliceVar(&scope, "scope", nil, "operations that the token authorizes, comma separated; '*' for all")
-	c.CompleteFlag(cmd, "scope", OperationNames("*", "Metrics"))
+	c.CompleteFlag(cmd, "scope", scopes)
 	_ = cmd.MarkFlagRequired("scope") // fails only for a flag that does not exist
 	e.flags(cmd, false)
 	return cmd
@@ -125,7 +128,7 @@ func tokenRename(c *command.CLI) *cobra.Command {
 	}
 }
 
-func tokenSet(c *command.CLI) *cobra.Command {
+func tokenSet(c *command.CLI, scopes command.Completer) *cobra.Command {
 	var scope []string
 	var name string
 	var e expiry
@@ -148,7 +151,7 @@ func tokenSet(c *command.CLI) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&name, "name", "", "new name")
 	cmd.Flags().StringSliceVar(&scope, "scope", nil, "operations that the token authorizes, comma separated; '*' for all")
-	c.CompleteFlag(cmd, "scope", OperationNames("*", "Metrics"))
+	c.CompleteFlag(cmd, "scope", scopes)
 	e.flags(cmd, true)
 	cmd.MarkFlagsOneRequired("name", "scope", "expires-in", "expires-at", "never-expires")
 	return cmd
@@ -175,11 +178,4 @@ func tokenNames(c *command.CLI, cmd *cobra.Command) (out []cobra.Completion, err
 		}
 	}
 	return out, err
-}
-
-// OperationNames completes the given words and the names of the Admin API's operations.
-func OperationNames(words ...string) command.Completer {
-	return func(*command.CLI, *cobra.Command) ([]cobra.Completion, error) {
-		return slices.Concat(words, slices.Sorted(maps.Keys(admin.Operations()))), nil
-	}
 }

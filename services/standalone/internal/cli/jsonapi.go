@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,7 +17,6 @@ import (
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
-	"hangar.example/hangar.git/services/internal/cli/keycmd"
 )
 
 func jsonCommand(c *command.CLI) *cobra.Command {
@@ -24,7 +25,7 @@ func jsonCommand(c *command.CLI) *cobra.Command {
 		Long: `Call any operation of the Admin API and print its JSON response. JSON holds the
 operation's parameters; - reads them from standard input. If an operation has both
 parameters and a body, pass the body as the member "body".`,
-		ValidArgsFunction: c.CompleteArgs(false, keycmd.OperationNames(), nil),
+		ValidArgsFunction: c.CompleteArgs(false, completeOperation, nil),
 		Example: `  hangar json-api GetClusterStatus
   hangar json-api GetBucketInfo '{"globalAlias": "photos"}'
   hangar json-api CreateKey '{"name": "phone"}'
@@ -53,6 +54,13 @@ parameters and a body, pass the body as the member "body".`,
 			return a.Write(cmd.OutOrStdout())
 		},
 	}
+}
+
+// operationNames lists the operations of the Admin API that take and return JSON.
+func operationNames() []string { return slices.Sorted(maps.Keys(admin.Operations())) }
+
+func completeOperation(*command.CLI, *cobra.Command) ([]cobra.Completion, error) {
+	return operationNames(), nil
 }
 
 // rawRequest turns an operation and its parameters into a request: operations

@@ -107,7 +107,7 @@ Output to a terminal is coloured, unless NO_COLOR is set.
 	)
 	root.AddCommand(serverCommand(c, s), joinCommand(c, s), minioCommand(c, s), devCommand(c, s), natsCommand(c, s), initCommand(c))
 	root.AddCommand(bucketcmd.BucketCommand(c), bucketcmd.ObjectCommand(c))
-	root.AddCommand(keycmd.KeyCommand(c), keycmd.TokenCommand(c), keycmd.PolicyCommand(c), keycmd.PeopleCommand(c))
+	root.AddCommand(keycmd.KeyCommand(c), keycmd.TokenCommand(c, operationNames), keycmd.PolicyCommand(c), keycmd.PeopleCommand(c))
 	root.AddCommand(accessCommand(c))
 	root.AddCommand(applyCommand(c), exportCommand(c), items.Command(c, "use"))
 	root.AddCommand(clustercmd.Commands(c)...)
