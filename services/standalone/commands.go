@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/internal/sdnotify"
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/gateway"
@@ -125,7 +126,7 @@ func (c *brokerConfig) checkUsers() error {
 	if c.Users == "" {
 		return nil
 	}
-	b, err := os.ReadFile(c.Users)
+	b, err := smallfile.Read(c.Users)
 	if err != nil {
 		return fmt.Errorf("HANGAR_NATS_USERS: %w", err)
 	}

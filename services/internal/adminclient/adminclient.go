@@ -15,10 +15,10 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
 	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
@@ -47,7 +47,7 @@ func (a Access) Client() (*Client, error) {
 
 // Trusting returns an HTTP client that trusts only the certificates in a PEM file.
 func Trusting(file string) (*http.Client, error) {
-	b, err := os.ReadFile(file)
+	b, err := smallfile.Read(file)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func Trusting(file string) (*http.Client, error) {
 
 // pinned returns a client that accepts only the first certificate in the file a.Certificate.
 func (a Access) pinned() (*Client, error) {
-	b, err := os.ReadFile(a.Certificate)
+	b, err := smallfile.Read(a.Certificate)
 	if err != nil {
 		return nil, err
 	}

@@ -6,13 +6,13 @@ import (
 	"crypto/sha256"
 	"encoding/base32"
 	"fmt"
-	"os"
 	"path"
 	"strings"
 
 	aead "github.com/tink-crypto/tink-go/v2/aead/subtle"
 	daead "github.com/tink-crypto/tink-go/v2/daead/subtle"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
 
@@ -56,7 +56,7 @@ func Encrypt(p Repository, keyFile string) (Repository, error) {
 }
 
 func readKey(file string) (*sealkey.Key, error) {
-	text, err := os.ReadFile(file)
+	text, err := smallfile.Read(file)
 	if err != nil {
 		return nil, err
 	}

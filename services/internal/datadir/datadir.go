@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
@@ -54,7 +54,7 @@ type Access struct {
 // errors.Is) when there is none.
 func ReadAccess(dir string) (Access, error) {
 	path := filepath.Join(dir, AccessFile)
-	b, err := os.ReadFile(path)
+	b, err := smallfile.Read(path)
 	if err != nil {
 		return Access{}, unread(err)
 	}

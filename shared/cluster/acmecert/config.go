@@ -16,10 +16,11 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
+
+	"hangar.example/hangar.git/internal/smallfile"
 )
 
 // Config holds the settings that gateways and admin processes share; see package config.
@@ -78,7 +79,7 @@ func (c Config) Validate() error {
 func (c Config) httpClient() (*http.Client, error) {
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment}
 	if c.CA != "" {
-		roots, err := os.ReadFile(c.CA)
+		roots, err := smallfile.Read(c.CA)
 		if err != nil {
 			return nil, fmt.Errorf("HANGAR_ACME_CA: %w", err)
 		}

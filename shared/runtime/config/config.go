@@ -24,6 +24,7 @@ import (
 
 	"github.com/caarlos0/env/v11"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
 
@@ -193,11 +194,11 @@ func readFiles(vars map[string]string, fields []Field) error {
 		if vars[f.Name] != "" {
 			return fmt.Errorf("both %s and %s%s are set: set only one", f.Name, f.Name, fileSuffix)
 		}
-		b, err := os.ReadFile(path)
+		b, err := smallfile.Read(path)
 		if err != nil {
 			return fmt.Errorf("%s%s: %w", f.Name, fileSuffix, err)
 		}
-		vars[f.Name] = strings.TrimRight(string(charset.UTF8(b)), "\r\n")
+		vars[f.Name] = smallfile.Secret(path, charset.UTF8(b), os.Stderr)
 	}
 	return nil
 }

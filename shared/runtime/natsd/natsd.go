@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/wire/certificate"
 )
@@ -265,7 +266,7 @@ func (o Options) tls(ca string) (*tls.Config, error) {
 	if err != nil || ca == "" {
 		return c, err
 	}
-	pem, err := os.ReadFile(ca)
+	pem, err := smallfile.Read(ca)
 	if err != nil {
 		return nil, fmt.Errorf("nats: %w", err)
 	}

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"hangar.example/hangar.git/internal/smallfile"
 )
 
 // lookEvery is how often the files are looked at, at most.
@@ -107,7 +109,7 @@ func newValidity(setting string, leaf func() *x509.Certificate) prometheus.Colle
 }
 
 func (f Files) load() (*source, error) {
-	pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
+	pair, err := smallfile.KeyPair(f.Cert, f.Key)
 	if err != nil {
 		return nil, fmt.Errorf("%[1]s_CERT, %[1]s_KEY: %[2]w", f.Setting, err)
 	}
@@ -151,7 +153,7 @@ func (s *source) refresh() {
 		return
 	}
 	log := cmp.Or(s.files.Log, slog.Default())
-	pair, err := tls.LoadX509KeyPair(s.files.Cert, s.files.Key)
+	pair, err := smallfile.KeyPair(s.files.Cert, s.files.Key)
 	if err != nil {
 		log.Warn("the new certificate cannot be used yet", "cert", s.files.Cert, "error", err)
 		return

@@ -6,7 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
+
+	"hangar.example/hangar.git/internal/smallfile"
 )
 
 // BundleTransport returns an Address.Transport that trusts the certificates in the file that
@@ -18,7 +19,7 @@ func BundleTransport(env func(string) string) (*http.Transport, error) {
 		return nil, nil
 	}
 
-	text, err := os.ReadFile(file)
+	text, err := smallfile.Read(file)
 	if err != nil {
 		return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
 	}

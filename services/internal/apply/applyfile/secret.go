@@ -3,13 +3,13 @@ package applyfile
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/runtime/config/charset"
@@ -84,15 +84,12 @@ func (s *Secret) read(dir string, getenv func(string) string, valid func(string)
 // readSecretFile reads a secret from a file, and drops the byte-order mark and the line break that
 // editors add.
 func readSecretFile(dir, name string) (string, error) {
-	const limit = 4 << 10 // far more than any valid secret
 	if !filepath.IsAbs(name) {
 		name = filepath.Join(dir, name)
 	}
-	in, err := os.Open(name)
+	text, err := smallfile.Read(name)
 	if err != nil {
 		return "", err
 	}
-	defer in.Close()
-	text, err := io.ReadAll(io.LimitReader(in, limit))
-	return strings.TrimRight(string(charset.UTF8(text)), "\r\n"), err
+	return smallfile.Secret(name, charset.UTF8(text), os.Stderr), nil
 }

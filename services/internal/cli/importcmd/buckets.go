@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/importer/garage"
@@ -75,7 +76,7 @@ func garageClient(endpoint string, transport *http.Transport) (*adminclient.Clie
 	}
 
 	if file := os.Getenv("GARAGE_ADMIN_TOKEN_FILE"); file != "" && client.Token == "" {
-		text, err := os.ReadFile(file)
+		text, err := smallfile.Read(file)
 		if err != nil {
 			return nil, fmt.Errorf("GARAGE_ADMIN_TOKEN_FILE: %w", err)
 		}

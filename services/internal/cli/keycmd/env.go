@@ -2,7 +2,6 @@ package keycmd
 
 import (
 	"cmp"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/datadir"
@@ -78,13 +78,13 @@ func balancerUsesCA(dir string, kept datadir.Access, endpoint string) bool {
 	}
 
 	file := filepath.Join(dir, "balancer", "tls.pem")
-	pair, err := tls.LoadX509KeyPair(file, file)
+	pair, err := smallfile.KeyPair(file, file)
 	if err != nil {
 		return false
 	}
 
 	roots := x509.NewCertPool()
-	ca, err := os.ReadFile(filepath.Join(dir, kept.CA))
+	ca, err := smallfile.Read(filepath.Join(dir, kept.CA))
 	if err != nil || !roots.AppendCertsFromPEM(ca) {
 		return false
 	}

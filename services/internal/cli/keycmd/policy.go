@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"hangar.example/hangar.git/internal/jsonerr"
 	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
@@ -151,7 +151,6 @@ func keyArgument(k adminv2.KeyInfo) string {
 
 // readJSON reads a JSON document from a file, or from standard input for "-".
 func readJSON(cmd *cobra.Command, name string) (json.RawMessage, error) {
-	const most = 1 << 20
 	in := cmd.InOrStdin()
 	if name != "-" {
 		f, err := os.Open(name)
@@ -162,9 +161,9 @@ func readJSON(cmd *cobra.Command, name string) (json.RawMessage, error) {
 		in = f
 	}
 
-	text, err := io.ReadAll(io.LimitReader(in, most))
+	text, err := smallfile.ReadAll(in, name)
 	if err != nil {
-		return nil, err
+		return nil, command.UsageError(err)
 	}
 	if err := jsonerr.Check(text); err != nil {
 		return nil, command.UsageError(fmt.Errorf("%s is not valid JSON: %w", name, err))

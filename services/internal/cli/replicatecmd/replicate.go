@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
@@ -162,7 +163,7 @@ func (n *newTarget) readAuthority() error {
 	if n.caFile == "" {
 		return nil
 	}
-	text, err := os.ReadFile(n.caFile)
+	text, err := smallfile.Read(n.caFile)
 	n.in.Authority = string(text)
 	return command.UsageError(err)
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/runtime/config/charset"
@@ -23,7 +24,7 @@ func (r *reader) readEnvFile() error {
 		return nil
 	}
 
-	b, err := os.ReadFile(file)
+	b, err := smallfile.Read(file)
 	if errors.Is(err, fs.ErrNotExist) && !filepath.IsAbs(file) {
 		return nil // container images name an optional file by default
 	}

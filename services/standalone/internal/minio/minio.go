@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/importer/diskstore"
 	"hangar.example/hangar.git/services/internal/minioconfig"
 )
@@ -259,7 +260,7 @@ func (r *reader) lookup(s *minioconfig.Setting) (value, name string, err error) 
 		if file == "" || !s.Secret {
 			continue
 		}
-		b, err := os.ReadFile(secretFile(file))
+		b, err := smallfile.Read(secretFile(file))
 		if errors.Is(err, fs.ErrNotExist) && !filepath.IsAbs(file) {
 			continue // container images name optional files by default
 		}

@@ -5,7 +5,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -16,6 +15,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"hangar.example/hangar.git/internal/smallfile"
 )
 
 const (
@@ -49,12 +50,12 @@ func (m *maker) authority(name string) error {
 			return err
 		}
 	}
-	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+	pair, err := smallfile.KeyPair(certFile, keyFile)
 	if err != nil {
 		return err
 	}
 	m.ca = &authority{cert: pair.Leaf, pem: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]})}
-	m.ca.key, _ = pair.PrivateKey.(crypto.Signer) // every key that LoadX509KeyPair takes is one
+	m.ca.key, _ = pair.PrivateKey.(crypto.Signer) // every key that KeyPair takes is one
 	return nil
 }
 

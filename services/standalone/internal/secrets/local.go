@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"hangar.example/hangar.git/internal/smallfile"
 )
 
 // The files of a local CA, in its directory.
@@ -64,7 +66,7 @@ func MakeLocal(dir string, names []string, date Date) (Fingerprints, error) {
 
 	names = slices.Concat(names, local)
 	file := filepath.Join(dir, LocalServerFile)
-	pair, err := tls.LoadX509KeyPair(file, file)
+	pair, err := smallfile.KeyPair(file, file)
 	if err != nil || pair.Leaf.CheckSignatureFrom(m.ca.cert) != nil || date.outdates(pair.Leaf) || !covers(pair.Leaf, names) {
 		names = append(names, machineNames()...)
 		slices.Sort(names)

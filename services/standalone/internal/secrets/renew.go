@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
@@ -62,7 +63,7 @@ func (m *maker) reissue(folder string, names []string) error {
 // lacks one of the hosts, or would be refused by clients. It leaves certificates of other CAs alone.
 // exists is false if dir has no key.
 func (m *maker) checkRenewal(dir string, hosts []string) (names []string, exists bool, err error) {
-	key, err := os.ReadFile(filepath.Join(dir, "tls.key"))
+	key, err := smallfile.Read(filepath.Join(dir, "tls.key"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, false, nil
 	}
@@ -70,7 +71,7 @@ func (m *maker) checkRenewal(dir string, hosts []string) (names []string, exists
 		return nil, false, err
 	}
 
-	cert, err := os.ReadFile(filepath.Join(dir, "tls.crt"))
+	cert, err := smallfile.Read(filepath.Join(dir, "tls.crt"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, true, err
 	}

@@ -28,6 +28,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -164,7 +165,7 @@ func (m *maker) writeCertificate(name string, hosts []string) error {
 		return err
 	}
 	if name == "balancer" { // HAProxy wants both in one file, where an operator may have put another certificate
-		if has, err := os.ReadFile(filepath.Join(m.Dir, name, "tls.pem")); err != nil || m.issued(has) != nil {
+		if has, err := smallfile.Read(filepath.Join(m.Dir, name, "tls.pem")); err != nil || m.issued(has) != nil {
 			if err := m.write("balancer/tls.pem", append(bytes.Clone(cert), key...)); err != nil {
 				return err
 			}
@@ -259,7 +260,7 @@ func dialable(endpoint string) string {
 
 // once returns what the file holds; if there is none it is made.
 func (m *maker) once(name string, make func() string) (string, error) {
-	b, err := os.ReadFile(filepath.Join(m.Dir, name))
+	b, err := smallfile.Read(filepath.Join(m.Dir, name))
 	if err == nil {
 		return strings.TrimSpace(string(b)), nil
 	}

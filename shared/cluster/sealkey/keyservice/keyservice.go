@@ -15,11 +15,11 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"regexp"
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
 
@@ -185,7 +185,7 @@ func (c *Config) post(ctx context.Context, to *url.URL, header http.Header, in m
 func (c *Config) tls() (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.Cert != "" || c.Key != "" {
-		pair, err := tls.LoadX509KeyPair(c.Cert, c.Key)
+		pair, err := smallfile.KeyPair(c.Cert, c.Key)
 		if err != nil {
 			return nil, fmt.Errorf("HANGAR_SEAL_TLS_CERT and HANGAR_SEAL_TLS_KEY: %w", err)
 		}
@@ -193,7 +193,7 @@ func (c *Config) tls() (*tls.Config, error) {
 	}
 
 	if c.CA != "" {
-		text, err := os.ReadFile(c.CA)
+		text, err := smallfile.Read(c.CA)
 		if err != nil {
 			return nil, fmt.Errorf("HANGAR_SEAL_TLS_CA: %w", err)
 		}

@@ -10,11 +10,11 @@ import (
 	"maps"
 	"net"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -117,7 +117,7 @@ func (a *address) hostPort(plain, secure string) string {
 func (a *address) tlsConfig() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: a.choice("verify", "on", "off") == "off"}
 	if file := a.text("ca"); file != "" {
-		pem, err := os.ReadFile(file)
+		pem, err := smallfile.Read(file)
 		if err != nil {
 			return nil, fmt.Errorf("the option ca: %w", err)
 		}
@@ -135,7 +135,7 @@ func (a *address) tlsConfig() (*tls.Config, error) {
 	// The certificate and key files are read for each connection, so that a renewed certificate needs
 	// no restart.
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		pair, err := tls.LoadX509KeyPair(cert, key)
+		pair, err := smallfile.KeyPair(cert, key)
 		if err != nil {
 			return nil, fmt.Errorf("the options cert and key: %w", err)
 		}
