@@ -272,11 +272,8 @@ func (c *Conn) natsOptions(o Options, h *home) []nats.Option {
 	if o.Token != "" {
 		opts = append(opts, nats.Token(o.Token))
 	}
-	if o.TLSCA != "" {
-		opts = append(opts, nats.RootCAs(o.TLSCA))
-	}
-	if o.TLSCert != "" {
-		opts = append(opts, nats.ClientCert(o.TLSCert, o.TLSKey))
+	if o.TLSCA != "" || o.TLSCert != "" {
+		opts = append(opts, tlsFiles(o.TLSCA, o.TLSCert, o.TLSKey))
 	}
 	if o.InboxPrefix != "" {
 		opts = append(opts, nats.CustomInboxPrefix(o.InboxPrefix))
