@@ -129,6 +129,7 @@ func TestRemovalsAreFound(t *testing.T) {
 	released := entries(strings.NewReplacer())
 	for _, c := range []struct{ before, after, want string }{
 		{"--json", "--yaml", "hangar --json"},
+		{"hangar status`", "hangar state`\nAlias: `hangar status`.", ""},
 		{"-y, ", "", "hangar key delete -y"},
 		{"hangar status", "hangar state", "hangar status; hangar status --wait"},
 		{"<br>`HANGAR_A_FILE`", "", "gateway: HANGAR_A_FILE"},

@@ -11,6 +11,7 @@ import (
 var (
 	codeSpan    = regexp.MustCompile("`([^`]+)`")
 	commandName = regexp.MustCompile("^#+ `(hangar( [a-z][a-z0-9-]*)+)")
+	aliasName   = regexp.MustCompile("^Alias: `(.+)`")
 	flagName    = regexp.MustCompile(`--?[\w-]+`)
 )
 
@@ -30,17 +31,22 @@ func codeSpans(cell string) (spans []string) {
 	return spans
 }
 
-// listCommands lists each command, and each long and short flag after its command.
+// listCommands lists each command and alias, and each long and short flag after each of these names.
 func listCommands(tree fs.FS) (entries []string, err error) {
 	page, err := fs.ReadFile(tree, "docs/cli.md")
-	command := "hangar" // the global flags come first
+	names := []string{"hangar"} // the global flags come first
 	for line := range strings.Lines(string(page)) {
 		if match := commandName.FindStringSubmatch(line); match != nil {
-			command = match[1]
-			entries = append(entries, command)
+			names = []string{match[1]}
+			entries = append(entries, match[1])
+		} else if match := aliasName.FindStringSubmatch(line); match != nil {
+			names = append(names, match[1])
+			entries = append(entries, match[1])
 		} else if cells := tableRow(line, "-"); cells != nil {
 			for _, flag := range flagName.FindAllString(cells[0], -1) {
-				entries = append(entries, command+" "+flag)
+				for _, name := range names {
+					entries = append(entries, name+" "+flag)
+				}
 			}
 		}
 	}

@@ -16,10 +16,10 @@ import (
 // ObjectCommand returns hangar object.
 func ObjectCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "object", GroupID: "use", Short: "List object versions, and restore deleted objects",
+		Use: "object", GroupID: "use", Short: "List object versions, and undelete objects",
 		Long: `A bucket with versioning keeps overwritten and deleted objects. Enable it with:
 hangar bucket set BUCKET --versioning on`,
-		Example: "  hangar object deleted photos\n  hangar object restore photos 2026/\n  hangar object versions photos 2026/cat.jpg",
+		Example: "  hangar object deleted photos\n  hangar object undelete photos 2026/\n  hangar object versions photos 2026/cat.jpg",
 	}
 	cmd.AddCommand(objectDeleted(c), objectRestore(c), objectVersionList(c), objectLost(c))
 	return c.CompleteFirstArg(cmd, "BUCKET", command.BucketNames)

@@ -17,7 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
-// undeletion holds the flags and the state of hangar object restore.
+// undeletion holds the flags and the state of hangar object undelete.
 type undeletion struct {
 	key           string
 	within        time.Duration
@@ -29,12 +29,12 @@ type undeletion struct {
 func objectRestore(c *command.CLI) *cobra.Command {
 	var u undeletion
 	cmd := &cobra.Command{
-		Use: "restore BUCKET KEY", Short: "Restore deleted objects", Args: cobra.ExactArgs(2),
+		Use: "undelete BUCKET KEY", Aliases: []string{"restore"}, Short: "Bring back deleted objects of a versioned bucket", Args: cobra.ExactArgs(2),
 		Long: `Restore the last version of a deleted object. If KEY ends with a slash, or no deleted
 object has that key, restore all deleted objects whose key begins with it; "" selects
 the whole bucket. In a script, choose with --exact or --prefix. Existing objects are
 not changed.`,
-		Example: "  hangar object restore photos 2026/cat.jpg\n  hangar object restore photos \"\" --deleted-within 2h",
+		Example: "  hangar object undelete photos 2026/cat.jpg\n  hangar object undelete photos \"\" --deleted-within 2h",
 		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			u.key = args[1]
 			return u.run(c, cmd, b)

@@ -17,7 +17,7 @@ func alertCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "alert", Aliases: []string{"alerts"}, GroupID: "care", Short: "Test the delivery of alerts",
 		Long: `The server sends a message to HANGAR_ALERT_URL when a problem begins and when it ends.
-hangar health lists the current problems.`,
+hangar status lists the current problems.`,
 		Example: "  hangar alert test",
 	}
 

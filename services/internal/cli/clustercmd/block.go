@@ -13,7 +13,7 @@ import (
 
 func blockCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "block", GroupID: "care", Short: "Inspect and repair blocks that fail to resync",
+		Use: "block", GroupID: "advanced", Short: "Inspect and repair blocks that fail to resync",
 		Example: "  hangar block list-errors\n  hangar block retry-resync --all",
 	}
 	cmd.AddCommand(blockErrors(c), blockShow(c), blockRetry(c), blockPurge(c))

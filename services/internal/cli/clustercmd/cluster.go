@@ -72,9 +72,11 @@ func freeSpace(n adminv2.NodeStatus, shown map[string]string) terminal.Cell {
 func statusCommand(c *command.CLI) *cobra.Command {
 	var verbose bool
 	cmd := &cobra.Command{
-		Use: "status", GroupID: "cluster", Short: "Show the machines or nodes of the cluster", Args: cobra.NoArgs,
+		Use: "status", GroupID: "cluster", Short: "Check the store: its machines, free space, backups and problems", Args: cobra.NoArgs,
 		Long: `Show the nodes of the cluster. For joined machines, show one row per machine, and
-which machines may fail without an outage. A multi-disk server gets one row per disk.`,
+which machines may fail without an outage. A multi-disk server gets one row per disk.
+Each problem follows with its next step. Problems do not change the exit code: in a
+script, use hangar health.`,
 		Example: "  hangar status\n  hangar status --verbose\n  hangar --data /var/lib/hangar status\n  hangar --endpoint http://10.0.0.1:3903 status --json",
 		RunE: command.Runs(c, adminclient.GetClusterStatus, func(p *terminal.Page, s adminv2.ClusterStatus) {
 			if s.Disks != nil {
@@ -185,7 +187,7 @@ func duty(d string) terminal.Cell {
 
 func nodeCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "node", GroupID: "cluster", Short: "Inspect individual nodes",
+		Use: "node", GroupID: "advanced", Short: "Inspect individual nodes",
 		Long:    `A node is identified by its id or a prefix of it.`,
 		Example: "  hangar node list\n  hangar node statistics --node 8f3a",
 	}
@@ -273,7 +275,7 @@ func printDirectories(p *terminal.Page, n adminv2.NodeStatistics) {
 
 func statsCommand(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "stats", GroupID: "cluster", Short: "Show the usage and free space of the cluster", Args: cobra.NoArgs,
+		Use: "stats", GroupID: "advanced", Short: "Count the buckets, objects and bytes of the whole cluster", Args: cobra.NoArgs,
 		Example: "  hangar stats\n  hangar stats --json",
 		RunE:    command.Runs(c, adminclient.GetClusterStatistics, printClusterStatistics),
 	}

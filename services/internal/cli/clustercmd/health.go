@@ -20,7 +20,7 @@ import (
 func healthCommand(c *command.CLI) *cobra.Command {
 	var strict bool
 	cmd := &cobra.Command{
-		Use: "health [URL]", GroupID: "cluster", Short: "Check whether all data can be read and written", Args: cobra.MaximumNArgs(1),
+		Use: "health [URL]", GroupID: "advanced", Short: "Report by exit code whether all data can be read and written", Args: cobra.MaximumNArgs(1),
 		Long: `List the current problems, and exit with 1 unless all data can be read and written.
 Given the URL of a process's /health endpoint, check only that process and fail unless
 it serves requests, as a container health check needs.`,

@@ -230,13 +230,13 @@ func keyRenew(c *command.CLI) *cobra.Command {
 	var keep string
 	var finish bool
 	cmd := &cobra.Command{
-		Use: "renew KEY", Aliases: []string{"rotate"}, Short: "Rotate the secret of a key; the old secret stays valid for a time", Args: cobra.ExactArgs(1),
+		Use: "rotate KEY", Aliases: []string{"renew"}, Short: "Rotate the secret of a key; the old secret stays valid for a time", Args: cobra.ExactArgs(1),
 		Long: `Rotate the secret of a key, and print the new secret. The old secret stays valid for
 a week, or for the time given by --keep, so that clients can switch without
 downtime. The key keeps its id and its permissions. Temporary credentials expire
 with the secret that they were issued for. If the secret has leaked, revoke it at
 once with --keep 0.`,
-		Example: "  hangar key renew phone\n  hangar key renew phone --keep 1d\n  hangar key renew phone --finish",
+		Example: "  hangar key rotate phone\n  hangar key rotate phone --keep 1d\n  hangar key rotate phone --finish",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d, err := quantity.Span(keep)
 			if err != nil {

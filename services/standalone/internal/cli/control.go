@@ -22,7 +22,7 @@ type ControlAt struct {
 func controlCommand(c *command.CLI, s Servers) *cobra.Command {
 	var at ControlAt
 	cmd := &cobra.Command{
-		Use: "control", GroupID: "cluster", Short: "Back up and rebuild the control state (layout, keys, buckets)",
+		Use: "control", GroupID: "advanced", Short: "Back up and rebuild the control state (layout, keys, buckets)",
 		Long: `The control state is stored in NATS. Every process with a data directory also keeps
 a copy in DIR/control.export, which is equivalent to an export. If separate NATS
 servers have lost their data, stop the cluster's other processes, start NATS empty, and
@@ -49,7 +49,9 @@ HANGAR_NATS_USER and HANGAR_NATS_PASSWORD_FILE.`,
 	restore := &cobra.Command{
 		Use: "restore [FILE...]", ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
 		Short: "Rebuild the control state from a copy", Args: cobra.ArbitraryArgs,
-		Long: `Rebuild the control state from the file with the highest revision. Files that do not
+		Long: `After a failure, start with hangar recover. To restore a backup, use hangar restore.
+
+Rebuild the control state from the file with the highest revision. Files that do not
 exist are skipped. With --data and no file, the copies in that directory are used;
 its NATS directory may be missing.
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -48,10 +49,14 @@ func TestEveryCommandExplainsItself(t *testing.T) {
 	})
 }
 
+// taskLine matches a task and its command at the top of hangar --help.
+var taskLine = regexp.MustCompile(`(?m)^  [A-Z].*  hangar .*\n`)
+
 // TestExamplesParse makes sure that examples name commands and flags that exist.
 func TestExamplesParse(t *testing.T) {
 	every(cli.New("test", standalone.Commands("test")), func(cmd *cobra.Command) {
-		for line := range strings.Lines(cmd.Example) {
+		tasks := strings.Join(taskLine.FindAllString(cmd.Long, -1), "")
+		for line := range strings.Lines(tasks + cmd.Example) {
 			_, command, _ := strings.Cut(strings.TrimSpace(line), "hangar ")
 			command, _, _ = strings.Cut(command, " > ") // the rest is the shell's
 			if !strings.Contains(command, "'") {

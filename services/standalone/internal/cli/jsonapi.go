@@ -21,7 +21,7 @@ import (
 
 func jsonCommand(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "json-api OPERATION [JSON]", GroupID: "care", Short: "Call any operation of the Admin API", Args: cobra.RangeArgs(1, 2),
+		Use: "json-api OPERATION [JSON]", GroupID: "advanced", Short: "Call any operation of the Admin API", Args: cobra.RangeArgs(1, 2),
 		Long: `Call any operation of the Admin API and print its JSON response. JSON holds the
 operation's parameters; - reads them from standard input. If an operation has both
 parameters and a body, pass the body as the member "body".`,

@@ -13,7 +13,7 @@ import (
 
 func metaCommand(c *command.CLI, s Servers) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "meta", GroupID: "care", Short: "Create and restore metadata snapshots",
+		Use: "meta", GroupID: "advanced", Short: "Create and restore metadata snapshots",
 		Example: "  hangar meta snapshot --all",
 	}
 	cmd.AddCommand(clustercmd.MetaSnapshotCommand(c), restoreCommand(s))
@@ -26,7 +26,9 @@ func restoreCommand(s Servers) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore --from SNAPSHOT --to DIR", Args: cobra.NoArgs,
 		Short: "Restore the directory of a metadata node from a snapshot",
-		Long: `Restore the directory of a metadata node from a snapshot. DIR must be new or empty:
+		Long: `After a failure, start with hangar recover. To restore a backup, use hangar restore.
+
+Restore the directory of a metadata node from a snapshot. DIR must be new or empty:
 it is the node's data directory, or DIR/meta of a hangar server. Writes since the
 snapshot are lost.
 

@@ -85,17 +85,33 @@ func NewWithClient(version string, s Servers, client *http.Client) *cobra.Comman
 		SilenceErrors: true,
 		Long: `Hangar stores objects on machines you own and speaks S3.
 
-Start everything in one process:   hangar server --data ./data
-Try a cluster on this machine:     hangar dev --meta 3 --blocks 3 --gateways 2 --data ./dev
+Common tasks:
 
-The other commands talk to a running cluster through its Admin API. They take its
+  Start a server                          hangar server --data ./data
+  Check the store and list its problems   hangar status
+  Open the web console                    hangar console
+  Create a bucket                         hangar bucket create photos
+  Create an access key                    hangar key create phone
+  Give the key access to the bucket       hangar bucket allow photos phone --read --write
+  Replace the secret of a key             hangar key rotate phone
+  Add a machine                           hangar invite
+  Make a first backup                     hangar backup /mnt/usb/hangar --new
+
+To get data back:
+
+  A deleted object, with versioning       hangar object undelete photos cat.jpg
+  An earlier state of a versioned bucket  hangar bucket rewind photos --to 2h
+  Anything from a backup                  hangar restore /mnt/usb/hangar
+  After losing disks or machines          hangar recover
+
+Most commands talk to a running cluster through its Admin API. They take its
 address and token from --endpoint and --token, from HANGAR_ADMIN_ENDPOINT and
 HANGAR_ADMIN_TOKEN (or HANGAR_ADMIN_TOKEN_FILE), or from --data, the directory of a
 server on this machine (default ./data). With --json they print the API's response.
 Output to a terminal is coloured, unless NO_COLOR is set.
 
 ` + exitCodes,
-		Example: "  hangar status\n  hangar bucket create photos\n  hangar key create phone\n  hangar bucket allow photos phone --read --write",
+		Example: "  hangar --data /var/lib/hangar status\n  hangar bucket list --sizes",
 	}
 	c := command.New(root)
 	c.HTTP = client
@@ -104,6 +120,7 @@ Output to a terminal is coloured, unless NO_COLOR is set.
 		&cobra.Group{ID: "use", Title: "Buckets, keys and items:"},
 		&cobra.Group{ID: "cluster", Title: "Cluster:"},
 		&cobra.Group{ID: "care", Title: "Maintenance:"},
+		&cobra.Group{ID: "advanced", Title: "Scripts and advanced use:"},
 	)
 	root.AddCommand(serverCommand(c, s), joinCommand(c, s), minioCommand(c, s), devCommand(c, s), natsCommand(c, s), initCommand(c))
 	root.AddCommand(bucketcmd.BucketCommand(c), bucketcmd.ObjectCommand(c))
