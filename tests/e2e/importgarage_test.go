@@ -177,10 +177,10 @@ func TestImportFromGarage(t *testing.T) {
 
 	page, err := os.ReadFile(filepath.Join(harness.Root(t), "docs/guide/garage.md"))
 	require.NoError(t, err)
-	steps := regexp.MustCompile("(?s)```sh(.*?)```").FindAllStringSubmatch(string(page), -1)
+	steps := regexp.MustCompile(`(?m)^\$ (hangar import .*)`).FindAllStringSubmatch(string(page), -1)
 	run := func(on *harness.Server, exit int, want, script string) {
 		t.Helper()
-		script = strings.NewReplacer("http://garage:3900", g.s3, "http://garage:3903", g.admin, "http://garage:3904", g.k2v, "=TOKEN", "="+harness.AdminToken).Replace(script)
+		script = strings.NewReplacer("http://garage:3900", g.s3, "http://garage:3903", g.admin, "http://garage:3904", g.k2v).Replace(script)
 		cmd := exec.CommandContext(ctx, "sh", "-ec", `hangar() { "$BINARY" --data "$DIR" "$@"; }; `+script)
 		cmd.Env = append(harness.Environ(), "BINARY="+harness.Bin(t, "hangar"), "DIR="+on.Dir, "GARAGE_ADMIN_TOKEN="+harness.AdminToken)
 		if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != exit || !strings.Contains(string(out), want) {

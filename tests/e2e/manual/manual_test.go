@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +21,15 @@ import (
 
 // programs lists the only binaries that a page's commands can run, so that no command installs or
 // removes anything on the test machine.
-var programs = strings.Fields("aws cat cp curl dd duplicity env gpg gpg-agent gpgconf grep head mkdir mv openssl python3 restic rm sed setpriv sleep tail tar gzip chown cut install tee")
+var programs = strings.Fields("aws cat cp curl dd duplicity env gpg gpg-agent gpgconf grep head mkdir mv openssl python3 restic rm sed setpriv sleep tail tar gzip chown cut install tee garage mc minio rclone")
+
+// setupPrograms lists the other stores that the setup of a page starts.
+var setupPrograms = map[string][]string{
+	"guide/garage":            {"garage"},
+	"guide/minio":             {"minio"},
+	"guide/minio-drives":      {"minio", "mc"},
+	"guide/minio-replication": {"minio"},
+}
 
 var (
 	codeBlock = regexp.MustCompile("(?ms)^( *)```(\\w*)\n(.*?)^ *```")
@@ -28,9 +38,12 @@ var (
 	pageRecipe = regexp.MustCompile(`(?m)^page:(\S+)\(\)`)
 )
 
+// step is a shell command of a page, with the output that the page shows below it.
+type step struct{ command, output string }
+
 // commands returns the shell commands of a page, in order.
-func commands(page string) []string {
-	var all []string
+func commands(page string) []step {
+	var all []step
 	for _, block := range codeBlock.FindAllStringSubmatch(page, -1) {
 		indent, language, text := block[1], block[2], block[3]
 		transcript := (language == "" || language == "console") && strings.Contains("\n"+text, "\n"+indent+"$ ")
@@ -39,10 +52,14 @@ func commands(page string) []string {
 		}
 
 		command := ""
+		first := len(all)
 		for line := range strings.Lines(text) {
 			line = strings.TrimPrefix(line, indent)
 			if command == "" {
 				typed, prompt := strings.CutPrefix(line, "$ ")
+				if language == "console" && !prompt && len(all) > first {
+					all[len(all)-1].output += line
+				}
 				if transcript && !prompt || strings.HasPrefix(line, "#") || line == "\n" {
 					continue
 				}
@@ -50,12 +67,13 @@ func commands(page string) []string {
 			}
 			command += line
 			if complete(command) {
-				all, command = append(all, strings.TrimSuffix(command, "\n")), ""
+				all = append(all, step{command: strings.TrimSuffix(command, "\n")})
+				command = ""
 			}
 		}
 
 		if command != "" { // an incomplete command: the shell will report it
-			all = append(all, command)
+			all = append(all, step{command: command})
 		}
 	}
 	return all
@@ -71,9 +89,9 @@ func complete(command string) bool {
 }
 
 // pages returns the commands of each page that has commands, keyed by the page's path without .md.
-func pages(t *testing.T) map[string][]string {
+func pages(t *testing.T) map[string][]step {
 	t.Helper()
-	root, all := os.DirFS(harness.Root(t)), map[string][]string{}
+	root, all := os.DirFS(harness.Root(t)), map[string][]step{}
 	read := func(path string, _ fs.DirEntry, err error) error {
 		// The examples of cli.md are generated from the command definitions, and TestExamplesParse
 		// checks them there.
@@ -95,8 +113,8 @@ func pages(t *testing.T) map[string][]string {
 	return all
 }
 
-// TestManual runs the commands of every manual page in order. With -v, each skipped command is
-// listed with the reason.
+// TestManual runs the commands of every manual page in order, and compares their output with the
+// page. With -v, each skipped command is listed with the reason.
 func TestManual(t *testing.T) {
 	t.Parallel()
 	recipes, err := os.ReadFile("testdata/pages.sh")
@@ -119,15 +137,18 @@ func TestManual(t *testing.T) {
 			}
 
 			t.Parallel()
-			words := strings.Fields(strings.Join(typed, " "))
+			words := slices.Clone(setupPrograms[page])
+			for _, s := range typed {
+				words = append(words, strings.Fields(s.command)...)
+			}
 			for _, name := range programs {
 				if name == "aws" || name == "curl" || slices.Contains(words, name) { // the setup of pages uses these two
 					harness.Program(t, name)
 				}
 			}
 
-			if out, ok := read(t, "page:"+page, typed); !ok {
-				t.Errorf("a command failed:\n%s", out[max(0, len(out)-6000):])
+			if err := read(t, "page:"+page, typed); err != nil {
+				t.Error(err)
 			}
 		})
 	}
@@ -144,22 +165,24 @@ func TestManualTestDetectsErrors(t *testing.T) {
 		"an unknown flag":            {":", "hangar plan --no-such-flag", false},
 		"a failure within a pipe":    {":", "hangar plan --no-such-flag | cat", false},
 		"a program that installs":    {":", "apt --version", false},
+		"an expected failure":        {"fails plan", "hangar plan --no-such-flag", true},
+		"an unexpected success":      {"fails plan", "hangar plan 4 4 8", false},
 		"a placeholder":              {":", "echo GK…", false},
 		"an exception without a use": {"leave gone 'a reason'", "hangar plan 4 4 8", false},
 	} {
-		if out, ok := read(t, c.recipe, []string{c.command}); ok != c.ok {
-			t.Errorf("%s: passes: %t\n%s", name, ok, out)
+		if err := read(t, c.recipe, []step{{command: c.command}}); (err == nil) != c.ok {
+			t.Errorf("%s: got %v, want success: %t", name, err, c.ok)
 		}
 	}
 
 	got := commands("```sh\n# no command\na \\\n  b\ncat <<E\nx\nE\n```\n```console\n$ c '\n'\noutput\n```\n```\nA=b hangar server\n```\n```\noutput\n```\n")
-	if want := []string{"a \\\n  b", "cat <<E\nx\nE", "c '\n'", "A=b hangar server"}; !slices.Equal(got, want) {
+	if want := []step{{"a \\\n  b", ""}, {"cat <<E\nx\nE", ""}, {"c '\n'", "output\n"}, {"A=b hangar server", ""}}; !slices.Equal(got, want) {
 		t.Errorf("commands are %q, want %q", got, want)
 	}
 }
 
-// read runs commands through reader.sh with the named setup from pages.sh, and returns the output.
-func read(t *testing.T, recipe string, typed []string) (out string, ok bool) {
+// read runs commands through reader.sh with the named setup from pages.sh, and compares the output.
+func read(t *testing.T, recipe string, steps []step) error {
 	t.Helper()
 	// This server catches requests for other hosts, and commands that name no S3 endpoint.
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -177,11 +200,21 @@ func read(t *testing.T, recipe string, typed []string) (out string, ok bool) {
 		addresses[i] = harness.FreeAddr(t)
 	}
 
+	var typed, compared []string
+	for i, s := range steps {
+		typed = append(typed, s.command)
+		if s.output != "" {
+			compared = append(compared, strconv.Itoa(i))
+		}
+	}
+
+	outputs := t.TempDir()
 	home := t.TempDir()
 	cmd := exec.Command("bash", append([]string{"testdata/reader.sh", recipe}, typed...)...)
 	cmd.Env = append(harness.ClientEnv(home, elsewhere.URL), "PATH="+path(t), "LANG=C.UTF-8", "TMPDIR="+t.TempDir(),
 		"http_proxy="+elsewhere.URL, "https_proxy="+elsewhere.URL, "no_proxy=127.0.0.1,localhost",
 		"CHECKOUT="+harness.Root(t), "ADDRESSES="+strings.Join(addresses, " "), "WEBHOOK="+webhook.URL,
+		"OUTPUTS="+outputs, "COMPARED="+strings.Join(compared, " "),
 		"HANGAR_ADMIN_TOKEN="+harness.AdminToken, "LONG="+os.Getenv("HANGAR_LONG"))
 	p, err := harness.Launch(t, cmd, (*exec.Cmd).Start)
 	if err != nil {
@@ -191,7 +224,7 @@ func read(t *testing.T, recipe string, typed []string) (out string, ok bool) {
 	status, err := p.Wait(10 * time.Minute)
 	if err != nil {
 		p.Kill() // the servers end with their shell
-		return fmt.Sprintln(p.Output(), err), false
+		return fmt.Errorf("%w:\n%s", err, p.Output())
 	}
 
 	for line := range strings.Lines(p.Output()) {
@@ -199,7 +232,12 @@ func read(t *testing.T, recipe string, typed []string) (out string, ok bool) {
 			t.Log(strings.TrimSpace(note))
 		}
 	}
-	return p.Output(), status == 0
+
+	if status != 0 {
+		out := p.Output()
+		err = fmt.Errorf("a command failed:\n%s", out[max(0, len(out)-6000):])
+	}
+	return errors.Join(compareOutput(t, outputs, steps), err)
 }
 
 // path returns a directory for PATH, with links to Hangar's binaries and to the allowed programs.

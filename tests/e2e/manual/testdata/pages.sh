@@ -22,9 +22,11 @@ page:guide/add-disk() {
 }
 
 page:guide/add-machine() {
+	varies 2uV44A attic home office
 	long 'machines join' || return 0
 	start photos
 	s3 PUT photos/cat.jpg 'a cat'
+	photo photos/beach.jpg
 	after invite
 	fill hangar1-2uV44A… "$(invitation <~/printed) --zone attic"
 	machine attic
@@ -32,11 +34,12 @@ page:guide/add-machine() {
 	machine home
 	join home office "$(hangar invite | invitation)"
 	confirm 'apply --wait'
-	after 'hangar status'
+	repeat 'hangar status' 'Any one machine may fail'
 	holds photos/cat.jpg 'a cat'
 }
 
 page:guide/addresses() {
+	varies attic home
 	start photos
 	s3 PUT photos/cat.jpg 'a cat'
 	second_machine
@@ -51,15 +54,14 @@ page:guide/addresses() {
 	machine attic
 	after PEERS
 	await hangar health
-	after status
+	repeat status 'local +up .*%' 'attic +here .*%' 'No machine may fail'
 	holds photos/cat.jpg 'a cat'
 }
 
 page:guide/admin-api() {
 	start
-	fill 'hangar admin-token' 'hangar --json admin-token'
 	after admin-token
-	fill SECRET "$(json 'j["secretToken"]' <~/printed)"
+	fill SECRET "$(sed -n 's/^Secret *//p' ~/printed)"
 	after python3
 	read -r AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY <~/printed
 	s3 PUT customer-42/cat.jpg 'a cat'
@@ -88,7 +90,16 @@ page:guide/applications() {
 page:guide/apply() { start; }
 
 page:guide/audit() {
-	start photos
+	HANGAR_AUDIT_REQUESTS=writes start photos logs
+	s3 PUT photos/2026/cat.jpg 'a cat'
+	s3 PUT photos/2026/dog.jpg 'a dog'
+	s3 DELETE photos/2026/cat.jpg
+	after set-quotas
+	stop # writes the logs and the usage
+	start
+	repeat 'hangar audit' maxBytes
+	repeat --requests DeleteObject
+	repeat 'hangar usage' '^photos .* B +[0-9]+$'
 	fill '--since 2027-01-01 --until 2027-02-01' '--since 30d' # a month of which usage is kept
 }
 
@@ -96,6 +107,7 @@ page:guide/background() {
 	leave hdparm 'needs a disk that spins'
 	leave inotifywait 'ends only by Ctrl-C'
 	start
+	repeat 'worker list' 'idle +scrub .*from now'
 	fill 8f3a "$(node blocks)"
 }
 
@@ -111,6 +123,7 @@ page:guide/backup() {
 	machine home
 	start photos
 	s3 PUT photos/hello.txt 'Hello, Hangar'
+	photo photos/beach.jpg
 	# The service and its user are this test's server and user.
 	mkdir -p ~/home/etc/hangar
 	fill '-o hangar' ''
@@ -121,7 +134,8 @@ page:guide/backup() {
 		HANGAR_BACKUP_DESTINATIONS_FILE=$(cut -d= -f2 ~/home/etc/hangar/hangar.env) start
 		hangar backup offsite
 	}
-	after status
+	varies attic s3.example.org
+	repeat status '^usb .* ok .*:00 ' '^offsite .* ok .*:00 '
 	prints 'hangar backup usb'
 	fill "$HOME/drill/etc" "$HOME/home/etc"
 	before 'server --data ./drill'
@@ -135,16 +149,11 @@ page:guide/browser-uploads() { start photos; }
 
 page:guide/clients() {
 	leave s3fs 'needs FUSE'
-	start backups
-	fill GK… "$AWS_ACCESS_KEY_ID"
-	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
-	mkdir ~/photos ~/documents
-	echo 'a cat' >~/photos/cat.jpg
-	echo 'a letter' >~/documents/letter
-	export PASSPHRASE=$RESTIC_PASSWORD # duplicity would ask
-	after 'duplicity restore'
-	grep -q 'a letter' restored/letter
-	gpgconf --kill gpg-agent
+	terminal home
+	hangar server --data ./data
+	mkdir photos documents
+	echo 'a cat' >photos/cat.jpg
+	echo 'a letter' >documents/letter
 }
 
 page:guide/compose() { leave_all "$containers"; }
@@ -164,20 +173,21 @@ page:guide/delete-bucket() {
 }
 
 page:guide/encrypt() {
-	leave VAULT 'needs Vault or OpenBao'
-	leave 'vault ' 'needs Vault or OpenBao'
-	after 'seal status'
-	stop
+	varies /home/ada K2P6HJZI-55QFH24M
+	repeat 'seal status' 'Secrets +encrypted$' 'Access +signed$' 'Old data +encrypted$'
 }
 
 page:guide/events() {
 	export HANGAR_DEFAULT_ACCESS_KEY=$AWS_ACCESS_KEY_ID HANGAR_DEFAULT_SECRET_KEY=$AWS_SECRET_ACCESS_KEY HANGAR_DEFAULT_BUCKET=photos
 	fill https://example.org "$WEBHOOK"
-	after put-bucket-notification
-	hangar events test orders
+	confirm 'events drop'
 }
 
-page:guide/expire() { start photos; }
+page:guide/expire() {
+	varies 'Sun, 31 Jan'
+	start photos
+	s3 PUT photos/logs/app.log started
+}
 
 page:guide/first-file() {
 	leave 'make build' 'has made the programs of this test'
@@ -187,7 +197,25 @@ page:guide/first-file() {
 	prints 'Hello, Hangar'
 }
 
-page:guide/garage() { leave_all 'needs Garage: TestImportFromGarage'; }
+page:guide/garage() {
+	long 'starts Garage' || return 0
+	machine old
+	start_garage
+	fill garage:3900 "$HANGAR_S3_ADDR"
+	fill garage:3903 "$HANGAR_ADMIN_ADDR"
+	fill garage:3904 "$HANGAR_K2V_ADDR"
+	fill =TOKEN "=$HANGAR_ADMIN_TOKEN"
+	s3 PUT photos/cat.jpg 'a cat'
+	terminal home
+	hangar server --data ./data
+	after 'hangar import'
+	(machine old && s3 PUT photos/dog.jpg 'a dog')
+	after --delete
+	holds photos/cat.jpg 'a cat'
+	holds photos/dog.jpg 'a dog'
+}
+
+page:guide/https() { terminal home; }
 
 page:guide/import() {
 	machine old
@@ -200,6 +228,8 @@ page:guide/import() {
 	hangar server --data "$data"
 	fill http://old:9000 "$old --s3 http://$HANGAR_S3_ADDR" # which is not at the usual port
 	hangar key create phone
+	after 'bucket allow'
+	(machine old && s3 PUT photos/dog.jpg 'a dog')
 }
 
 page:guide/install() {
@@ -214,55 +244,103 @@ page:guide/install() {
 	machine dev
 }
 
-page:guide/keys() { start; }
+page:guide/keys() {
+	start
+	confirm 'key delete'
+}
 
 page:guide/kubernetes() { leave_all "$kubernetes" 'hangar init secrets'; }
 
 page:guide/kubernetes-changes() { leave_all "$kubernetes"; }
 
 page:guide/layout() {
-	long 'a cluster changes its layout four times' || return 0
+	long 'a cluster changes its layout several times' || return 0
 	meta() { storage_node meta; }
 	blocks() { storage_node blocks; }
 	confirm 'layout apply'
 	cluster --meta 3 --blocks 3 --replication-factor 1
 	s3 PUT photos/cat.jpg 'a cat'
+	hangar --json status | json "*[n['id'] for n in j['nodes'] if n['service'] == 'blocks']" >ids
+	for id in $(<ids); do hangar layout assign "$id" --capacity 2T; done
+	hangar layout apply --yes --wait
 	fill nats://10.0.0.1:4222 "$(json 'j["nats"]' <"$data/cluster.json")"
 	fill :3906 "$HANGAR_CLUSTER_ADDR"
 	after 'blocks'
 	fill META "$(await unassigned meta)"
 	new=$(await unassigned blocks)
 	fill BLOCKS "$new"
-	after '--partitions'
-	after 'layout apply'
-	hangar layout watch
 	before 'layout abort'
 	stop blocks KILL
 	# An equal share leaves partitions for the next change to move to this node.
 	share=$(hangar --json status | json "max(n['role']['capacity'] for n in j['nodes'] if n['service'] == 'blocks' and n['id'] != '$new')")
-	hangar layout assign "$new" --zone attic --capacity "$share" --witness=false
-	hangar layout config --copies 3
+	hangar layout assign "$new" --zone attic --capacity "$share"
 	hangar layout apply --yes # waits for the dead node
-	after history
+	repeat history current
 	holds photos/cat.jpg 'a cat'
 }
 
-page:guide/minio-drives() { leave_all 'needs drives that MinIO wrote: TestImportDrives'; }
+page:guide/minio() {
+	long 'starts MinIO' || return 0
+	terminal home
+	start_minio ~/data
+	stop
+	fill '--console-address :9001' "--address $HANGAR_S3_ADDR --console-address $HANGAR_ADMIN_ADDR"
+	confirm 'minio cleanup'
+	after 'minio cleanup'
+	holds photos/cat.jpg 'a cat'
+}
 
-page:guide/minio-replication() { leave_all 'needs a MinIO and mc: TestMinIOReplicates and TestImportBesideReplication in make clients-test'; }
+page:guide/minio-drives() {
+	long 'starts MinIO' || return 0
+	leave /mnt/disk 'needs several drives: TestImportDrives'
+	machine old
+	start_minio ~/srv/minio
+	mc alias set old "http://$HANGAR_S3_ADDR" "$MINIO_ROOT_USER" "$MINIO_ROOT_PASSWORD"
+	mc admin user add old phone secret-of-the-phone
+	mc admin policy attach old readwrite --user phone
+	stop
+	fill USERNAME "$MINIO_ROOT_USER"
+	fill PASSPHRASE "$MINIO_ROOT_PASSWORD"
+	terminal home
+	hangar server --data ./data
+	after 'key list'
+	AWS_ACCESS_KEY_ID=phone AWS_SECRET_ACCESS_KEY=secret-of-the-phone holds photos/cat.jpg 'a cat'
+}
 
-page:guide/monitor() { fill 'smtp://USER:PASSWORD@mail.example.org?to=you@example.org' "$WEBHOOK"; }
+page:guide/minio-replication() {
+	long 'starts MinIO' || return 0
+	machine old
+	start_minio ~/srv/minio
+	s3 PUT 'photos?versioning=' '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>'
+	fill https://minio.example.org "http://$HANGAR_S3_ADDR"
+	fill USER "$MINIO_ROOT_USER"
+	fill PASSWORD "$MINIO_ROOT_PASSWORD"
+	terminal home
+	HANGAR_S3_MINIO_HEALTH=true with_key hangar server --data ./data
+	fill 'https://hangar.example.org KEY SECRET' "http://$HANGAR_S3_ADDR $AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY"
+	fill https://KEY:SECRET@hangar.example.org "http://$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY@$HANGAR_S3_ADDR"
+	after 'replicate rm'
+	holds photos/cat.jpg 'a cat'
+}
+
+page:guide/monitor() {
+	varies https://example.org nas /home/ada
+	fill https://example.org "$WEBHOOK"
+	export HANGAR_BACKUP_TO=$HOME/mnt/usb/hangar # does not exist
+	repeat status backup-failed 'shared with'
+}
 
 page:guide/move() {
+	varies nas
 	leave chown 'needs the user of the package'
 	systemctl() { if [ "$1" = disable ]; then stop; else hangar server --data "$data"; fi; }
 	start photos
 	s3 PUT photos/cat.jpg 'a cat'
+	photo photos/beach.jpg
 	after 'cp -a'
 	machine new
-	after health
+	repeat status 'shared with'
 	holds photos/cat.jpg 'a cat'
-	stop
 
 	machine cluster
 	hangar server --data "$data"
@@ -274,7 +352,11 @@ page:guide/move() {
 	holds photos/cat.jpg 'a cat'
 }
 
-page:guide/object-lock() { start backups; }
+page:guide/object-lock() {
+	start backups
+	echo 'a database' >db.dump
+	fails delete-object
+}
 
 page:guide/plan() { start; }
 
@@ -309,6 +391,7 @@ page:guide/recovery() {
 }
 
 page:guide/remove-machine() {
+	varies attic cellar garden office
 	long 'machines join and leave, which takes minutes' || return 0
 	confirm 'machine remove attic'
 	confirm 'apply --wait'
@@ -372,28 +455,33 @@ page:guide/replace-disk() {
 }
 
 page:guide/replicate() {
+	varies https://s3.example.org
 	machine other
-	start photos
+	start
+	after 'bucket allow'
+	hangar --json key info replicator --show-secret >key.json
 	fill https://s3.example.org "http://$HANGAR_S3_ADDR"
-	fill ID=… "ID=$AWS_ACCESS_KEY_ID"
-	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
+	fill ID=… "ID=$(json 'j["accessKeyId"]' <key.json)"
+	fill KEY=… "KEY=$(json 'j["secretAccessKey"]' <key.json)"
+	hangar bucket allow photos default --read
 	machine home
 	start photos
 	s3 PUT photos/cat.jpg 'a cat'
 	after 'replicate add'
-	machine other
-	await s3 GET photos/cat.jpg
+	(machine other && await s3 GET photos/cat.jpg)
+	repeat status 'current +- +- +0 .*(now|ago)'
 }
 
 page:guide/restore() {
 	start photos
 	s3 PUT photos/a.jpg 'a cat'
 	s3 PUT photos/holidays/b.jpg 'a beach'
+	photo photos/holidays/c.jpg
 	hangar backup ~/mnt/usb/hangar --new
 	stop
 	machine new
 	hangar server --data "$data"
-	fill GK0123456789abcdef01234567 "$(hangar --json key list | json 'j[0]["id"]')"
+	fill GKb9af1b6c665bb6703ee3cf59 "$(hangar --json key list | json 'j[0]["id"]')"
 	confirm 'key delete'
 	after 'key delete'
 	hangar key env default | grep "$AWS_ACCESS_KEY_ID"
@@ -403,6 +491,9 @@ page:guide/restore() {
 	fill 2027-01-31 2099-01-31
 	after holidays/
 	holds photos/holidays/b.jpg 'a beach'
+	s3 PUT photos/a.jpg 'a mistake'
+	after --overwrite
+	holds photos/a.jpg 'a cat'
 }
 
 page:guide/several-disks() {
@@ -419,13 +510,14 @@ page:guide/share() {
 	s3 PUT photos/cat.jpg 'a cat'
 	echo 'a cat' >cat.jpg
 	after presign
-	curl -sS "$(cat ~/printed)" | grep 'a cat'
+	curl -sS "$(grep ^http ~/printed)" | grep 'a cat'
 	after copy.jpg
 	grep 'a cat' copy.jpg
 	forbidden "http://$HANGAR_S3_ADDR/shared"
 }
 
 page:guide/sites() {
+	varies attic home small Etc/UTC
 	if long 'machines join'; then
 		confirm 'apply --wait'
 		homes first attic
@@ -433,6 +525,7 @@ page:guide/sites() {
 		machine witness
 		after --witness
 		machine first
+		repeat 'hangar status' 'Any one machine may fail'
 		fill home.example.org:3901 "$HANGAR_CLUSTER_ADDR"
 		after --address
 		holds photos/cat.jpg 'a cat'
@@ -453,10 +546,34 @@ page:guide/sizes() {
 
 page:guide/sso() { start; }
 
+page:guide/stop() {
+	varies attic home office
+	long 'machines join and restart' || return 0
+	homes home attic office
+	repeat 'hangar status' 'Any one machine may fail'
+	stop home-attic
+	repeat status 'attic is offline' 'No machine may fail' 'office +up .*%'
+	s3 PUT photos/dog.jpg 'a dog'
+
+	# The whole cluster stops, and starts with the machine that missed a write.
+	stop home
+	stop home-office
+	local name
+	for name in home-attic home-office home; do
+		machine $name
+		background $name hangar server --data "$data"
+	done
+	await says home 'Ctrl-C stops'
+	await reports 'Any one machine may fail' hangar status
+	holds photos/dog.jpg 'a dog'
+}
+
 page:guide/troubleshooting() {
 	start photos
 	s3 PUT photos/cat.jpg 'a cat'
 	LINK=$(aws --endpoint-url "http://$HANGAR_S3_ADDR" s3 presign s3://photos/cat.jpg)
+	hangar bucket create invoices
+	fails 's3 ls'
 }
 
 page:guide/undo() {
@@ -464,8 +581,32 @@ page:guide/undo() {
 	after '--protected-history 30d'
 	s3 PUT photos/2026/cat.jpg 'a cat'
 	s3 DELETE photos/2026/cat.jpg
-	after 'object restore'
+	after 'object undelete'
 	holds photos/2026/cat.jpg 'a cat'
+	s3 DELETE photos/2026/cat.jpg
+	after --deleted-within
+	holds photos/2026/cat.jpg 'a cat'
+
+	fill =ID "=$(s3 PUT photos/notes.txt 'many good ideas' -i | sed -n 's/^x-amz-version-id: \(.*\)\r/\1/Ip')"
+	s3 PUT photos/notes.txt oops
+	after copy-object
+	holds photos/notes.txt 'many good ideas'
+
+	fill 2027-01-31T12:00:00Z "$(python3 -Sc 'import datetime as d; print(d.datetime.now(d.timezone.utc).isoformat())')"
+	s3 PUT photos/notes.txt garbage
+	s3 DELETE photos/2026/cat.jpg
+	s3 PUT photos/junk garbage
+	confirm 'bucket rewind'
+	varies UTC
+	after 'bucket rewind'
+	holds photos/notes.txt 'many good ideas'
+
+	# After the suspension, a second write replaces the first, and older versions stay.
+	after suspended
+	s3 PUT photos/notes.txt first
+	s3 PUT photos/notes.txt second
+	holds 'photos/notes.txt?versionId=null' second
+	holds "photos/notes.txt?versionId${fillings[=ID]}" 'many good ideas'
 }
 
 page:guide/upgrade() {
@@ -484,7 +625,7 @@ page:guide/upgrade() {
 page:guide/website() {
 	start
 	mkdir public
-	echo Home >public/index.html
+	echo '<h1>Home</h1>' >public/index.html
 	echo Nothing >public/404.html
 	after curl
 	prints Home
@@ -497,12 +638,15 @@ page:access() {
 
 page:admin-api() { start; }
 
-page:audit() { start photos logs; }
-
 page:clients() {
-	start archive
-	mkdir photos
+	start archive backups
+	mkdir photos ~/documents
 	echo 'a cat' >photos/cat.jpg
+	echo 'a letter' >~/documents/letter
+	export PASSPHRASE=$RESTIC_PASSWORD # duplicity would ask
+	after 'duplicity restore'
+	grep -q 'a letter' restored/letter
+	gpgconf --kill gpg-agent
 }
 
 page:consistency() {
@@ -513,6 +657,9 @@ page:consistency() {
 }
 
 page:encryption() {
+	leave VAULT 'needs Vault or OpenBao'
+	leave 'vault ' 'needs Vault or OpenBao'
+	leave 'hangar server' 'needs the key from Vault'
 	leave 'mc encrypt' 'needs mc'
 	echo 'Dear diary' >diary.txt
 	echo 'alice,1' >pay.csv
@@ -521,12 +668,6 @@ page:encryption() {
 	NEW=$(openssl rand -hex 16)
 	hangar seal key new seal.key
 	HANGAR_SEAL_KEY_FILE=$PWD/seal.key start photos office
-}
-
-page:events() {
-	HANGAR_EVENT_TARGETS="orders=$WEBHOOK" start photos
-	hangar bucket set photos --setting 'notifications=[{"id": "new", "arn": "arn:hangar:sqs::orders:webhook", "events": ["s3:ObjectCreated:*"]}]'
-	confirm 'events drop'
 }
 
 page:k2v() {
@@ -592,6 +733,23 @@ page:operations/erasing() {
 	after recover
 	prints 'The recovery is complete'
 	grep -q merged "$data/before-laptop/meta/source-state"
+	holds photos/cat.jpg 'a cat'
+}
+
+page:operations/layout() {
+	long 'a cluster changes its layout twice' || return 0
+	confirm 'layout apply'
+	cluster --meta 3 --blocks 3 --replication-factor 1
+	s3 PUT photos/cat.jpg 'a cat'
+	local nats service
+	nats=$(json 'j["nats"]' <"$data/cluster.json")
+	for service in meta blocks; do
+		HANGAR_NATS_URL=$nats HANGAR_DATA_DIR=$HOME/$service HANGAR_ZONE=attic HANGAR_OPS_ADDR=127.0.0.1:0 storage_node $service
+		fill "${service^^}" "$(await unassigned $service)"
+	done
+	after '--partitions'
+	after 'layout apply'
+	hangar layout watch
 	holds photos/cat.jpg 'a cat'
 }
 
@@ -663,6 +821,48 @@ page:operations/recovery() {
 	cp -a "$data"/meta.old/snapshots/2* ~/backup/20260102T150405.000Z
 	after 'hangar server'
 	holds photos/cat.jpg 'a cat'
+}
+
+# photo BUCKET/KEY: stores an object that is large enough to have blocks.
+photo() { head -c 3000000 /dev/urandom | s3 PUT "$1" @-; }
+
+# reports TEXT COMMAND...: the output of the command contains TEXT.
+reports() { [[ $("${@:2}") == *"$1"* ]]; }
+
+# start_minio DIR: MinIO runs on this machine, with the reader's key as its root user, and one object.
+start_minio() {
+	export MINIO_ROOT_USER=$AWS_ACCESS_KEY_ID MINIO_ROOT_PASSWORD=$AWS_SECRET_ACCESS_KEY
+	background "$here" env MINIO_UPDATE=off MINIO_BROWSER=off minio server "$1" --address "$HANGAR_S3_ADDR"
+	await curl -s "http://$HANGAR_S3_ADDR/minio/health/cluster"
+	s3 PUT photos
+	s3 PUT photos/cat.jpg 'a cat'
+}
+
+# start_garage: Garage runs on this machine, with the bucket photos. The reader gets a key for it.
+start_garage() {
+	local -x GARAGE_CONFIG_FILE=$HOME/garage.toml
+	cat >"$GARAGE_CONFIG_FILE" <<-END
+		metadata_dir = "$data/meta"
+		data_dir = "$data/data"
+		db_engine = "sqlite"
+		replication_factor = 1
+		rpc_secret = "$(openssl rand -hex 32)"
+		rpc_bind_addr = "$HANGAR_CLUSTER_ADDR"
+		rpc_public_addr = "$HANGAR_CLUSTER_ADDR"
+		s3_api = { s3_region = "hangar", api_bind_addr = "$HANGAR_S3_ADDR" }
+		k2v_api = { api_bind_addr = "$HANGAR_K2V_ADDR" }
+		admin = { admin_token = "$HANGAR_ADMIN_TOKEN", api_bind_addr = "$HANGAR_ADMIN_ADDR" }
+	END
+	background "$here" garage server
+	await garage status
+	garage layout assign --zone home --capacity 1G "$(garage node id --quiet | cut -d@ -f1)"
+	garage layout apply --version 1
+	await curl -s "$HANGAR_ADMIN_ENDPOINT/health"
+	AWS_ACCESS_KEY_ID=GK$(openssl rand -hex 12)
+	AWS_SECRET_ACCESS_KEY=$(openssl rand -hex 32)
+	garage key import --yes -n phone "$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY"
+	garage bucket create photos
+	garage bucket allow photos --key phone --read --write
 }
 
 as_laptop() { AWS_ACCESS_KEY_ID=$laptop AWS_SECRET_ACCESS_KEY=$laptop_secret "$@"; }

@@ -41,6 +41,26 @@ before() {
 # after TEXT: the same, and that command too. What the command printed is in $HOME/printed.
 after() { before "$1"; type_next; }
 
+# fails TEXT: like after, but the command must end with an error.
+fails() { before "$1"; must_fail=yes type_next; }
+
+# repeat TEXT PATTERN...: like after, for a command that reports on background work. The reader
+# repeats it until its output matches each regular expression.
+repeat() {
+	before "$1"
+	await attempt "$next" "$ran" "${@:2}"
+}
+
+attempt() {
+	local pattern
+	next=$1 ran=$2
+	type_next
+	for pattern in "${@:3}"; do grep -qE -- "$pattern" "$HOME/printed" || return 1; done
+}
+
+# varies TEXT...: in the page's output, TEXT is an example, such as a host name, and matches anything.
+varies() { printf '%s\n' "$@" >>"$OUTPUTS/varies"; }
+
 # prints TEXT: the last command has printed TEXT.
 prints() { grep -qF -- "$1" "$HOME/printed" || fail "the command did not print: $1"; }
 
@@ -120,11 +140,12 @@ hangar() {
 	fi
 	background "$here" hangar "$@"
 	await says "$here" 'Ctrl-C stops'
+	cat "$HOME/$here.log"
 }
 
 background() {
 	: >"$HOME/$1.log"
-	setpriv --pdeathsig KILL "${@:2}" >>"$HOME/$1.log" 2>&1 &
+	setpriv --pdeathsig KILL "${@:2}" >>"$HOME/$1.log" 2>&1 3>&- &
 	servers[$1]=$!
 }
 
@@ -140,7 +161,7 @@ sudo() {
 }
 
 type_next() {
-	local command=${commands[next]} text reason=$all_left
+	local command=${commands[next]} index=$next text reason=$all_left
 	next=$((next + 1))
 	for text in "${except[@]}"; do
 		[[ $command != *"$text"* ]] || reason=
@@ -160,20 +181,28 @@ type_next() {
 	done
 	[[ ${command%% #*} != *…* ]] || fail "a placeholder is not filled in: $command"
 	echo "[$SECONDS s] \$ $command"
-	eval "$command" >"$HOME/printed" </dev/null
+	[ -z "$must_fail" ] || command="if $command"$'\n'"then fail 'the command has succeeded'; fi"
+	if [[ " $COMPARED " == *" $index "* ]]; then
+		eval "$command" >"$HOME/printed" 2>&1 </dev/null
+		sed -E "s#$HOME/[^/ ]+/(var|etc)/#/\1/#g; s#$HOME/#/#g" "$HOME/printed" >"$OUTPUTS/$index" # the page's paths
+	else
+		eval "$command" >"$HOME/printed" </dev/null
+	fi
 	cat "$HOME/printed"
 	ran=$((ran + 1))
 }
 
 finish() {
 	local status=$? name
-	((status == 0)) || tail -n 5 "$HOME"/{*.log,printed} || true
+	((status == 0)) || tail -n 5 "$HOME"/{*.log,printed} >&3 || true
 	for name in "${!servers[@]}"; do kill "${servers[$name]}" 2>/dev/null || true; done
 	wait
 	exit $status
 }
 
+exec 3>&1 # a failed command leaves its output redirected
 trap finish EXIT
+: >"$OUTPUTS/varies"
 mkdir -p "$HOME"/{mnt/usb,work}
 : >"$HOME/printed"
 echo fail >"$HOME/.curlrc" # an error of HTTP is a failure

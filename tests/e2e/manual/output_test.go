@@ -1,0 +1,107 @@
+package manual
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"hangar.example/hangar.git/internal/require"
+)
+
+// variable matches the values that differ between runs, machines and loads.
+var variable = regexp.MustCompile(strings.Join([]string{
+	`\b(GK\w+|[[:xdigit:]]{8,})\b`, // ids and secrets
+	`\bnow\b|\b\d+ (second|minute|hour|day|week|month|year)s?( ago| from now)?\b`,
+	`\b([\d.]+(h|ms|m|s|µs))+\b`,
+	`\d+([.,]\d+)*( ([kKMGTP]i?)?B\b)?`,
+}, "|"))
+
+// normalize removes the alignment of a line, and replaces its variable values with #.
+func normalize(line string) string {
+	return variable.ReplaceAllString(strings.Join(strings.Fields(line), " "), "#")
+}
+
+// missingLine returns the first line of a page's output that the command did not print, or "". In a
+// line, … matches any text. Further lines and another order are accepted, because progress reports
+// and warnings depend on the machine, and many tables are sorted by random ids.
+func missingLine(shown, printed string) string {
+	var lines []string
+	for line := range strings.Lines(strings.ReplaceAll(printed, "\r", "\n")) {
+		lines = append(lines, normalize(line))
+	}
+
+	for line := range strings.Lines(shown) {
+		want := normalize(line)
+		if want == "" || want == "…" {
+			continue
+		}
+
+		pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
+		if !slices.ContainsFunc(lines, pattern.MatchString) {
+			return strings.TrimSpace(line)
+		}
+	}
+	return ""
+}
+
+// compareOutput compares the page's output with the output that reader.sh has saved in dir.
+func compareOutput(t *testing.T, dir string, steps []step) error {
+	t.Helper()
+	examples := require.Value(os.ReadFile(filepath.Join(dir, "varies")))(t)
+
+	var differences []error
+	for i, s := range steps {
+		printed, err := os.ReadFile(filepath.Join(dir, strconv.Itoa(i)))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // the command did not run, or the page shows no output
+		}
+		require.NoError(t, err)
+
+		shown := s.output
+		for example := range strings.Lines(string(examples)) {
+			shown = strings.ReplaceAll(shown, strings.TrimSuffix(example, "\n"), "…")
+		}
+		if line := missingLine(shown, string(printed)); line != "" {
+			differences = append(differences, fmt.Errorf("command %d does not print %q:\n$ %s\n%s", i+1, line, s.command, printed))
+		}
+	}
+	return errors.Join(differences...)
+}
+
+func TestOutputComparison(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ shown, printed, missing string }{
+		{"photos  1,200  2.9 MiB", "photos 3 5 B", ""},
+		{"GK0123456789abcdef 01234567", "GKfedcba9876543210 abcdefab", ""},
+		{"created now, took 40ms", "created 2 minutes ago, took 1m3.5s", ""},
+		{"first\n…\nlast", "first\n50 %\rlast\n", ""},
+		{"token=x7…", "token=x9Yz", ""},
+		{"state ok", "state failed", "state ok"},
+		{"ok", "not ok", "ok"},
+		{"a.jpg", "a-jpg", "a.jpg"},
+		{"first\nlast", "last\nfirst", ""},
+		{"first\nlast", "first", "last"},
+	} {
+		if got := missingLine(c.shown, c.printed); got != c.missing {
+			t.Errorf("%q in %q: got the missing line %q, want %q", c.shown, c.printed, got, c.missing)
+		}
+	}
+}
+
+func TestWrongOutputFailsThePage(t *testing.T) {
+	t.Parallel()
+	err := read(t, "varies attic", []step{
+		{command: "echo cellar /var/lib/hangar >&2", output: "attic /var/lib/hangar"},
+		{command: "echo failed", output: "ok"},
+	})
+	if err == nil || !strings.HasPrefix(err.Error(), `command 2 does not print "ok"`) {
+		t.Errorf("got %v, want a difference in the second command only", err)
+	}
+}
