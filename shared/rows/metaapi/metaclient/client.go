@@ -220,6 +220,8 @@ type operation struct {
 	notes metaapi.Notes
 	// scoped is set for a metaapi.Change with its own Scope.
 	scoped bool
+	// unlock releases the row lock of such a change, and is idempotent. It is nil for other operations.
+	unlock func()
 	// quorum says that a read never takes the first answer.
 	quorum bool
 	// from and with are whom a repair is for; zero otherwise.

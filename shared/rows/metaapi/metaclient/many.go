@@ -28,7 +28,7 @@ var _ metaapi.ItemRows = (*Client)(nil)
 func (c *Client) GetMany(ctx context.Context, keys []metaapi.RowKey) []metaapi.Got {
 	ops := make([]*operation, len(keys))
 	for i := range keys {
-		ops[i] = &operation{Client: c, key: &keys[i], co: c.newRead(ctx)}
+		ops[i] = &operation{Client: c, key: &keys[i], co: c.newRead(ctx), quorum: metaapi.NeedsQuorum(ctx)}
 	}
 	c.runMany(ctx, ops)
 	got := make([]metaapi.Got, len(ops))
@@ -87,30 +87,41 @@ func (c *Client) runMany(ctx context.Context, ops []*operation) {
 			alone = append(alone, o)
 		}
 	}
-	var mu sync.Mutex
+	c.runGroups(ctx, groups, alone)
+}
+
+// runGroups runs each group of operations in batches, and the others one by one. An operation that
+// leaves its batch does not wait for other batches: one without a quorum uses up the whole deadline.
+func (c *Client) runGroups(ctx context.Context, groups map[string][]*operation, alone []*operation) {
 	var running sync.WaitGroup
-	room := make(chan struct{}, manyAtOnce)
-	for _, group := range groups {
-		for chunk := range slices.Chunk(group, metaapi.MaxBatchRows) {
-			b := &batch{Client: c, slot: chunk[0].slot, ops: chunk}
-			room <- struct{}{}
+	singles := make(chan struct{}, manyAtOnce)
+	startEach := func(ops []*operation) {
+		for _, o := range ops {
+			singles <- struct{}{}
 			running.Go(func() {
-				defer func() { <-room }()
-				left := b.run(ctx)
-				mu.Lock()
-				defer mu.Unlock()
-				alone = append(alone, left...)
+				defer func() { <-singles }()
+				o.result, o.failed = o.carry(ctx, o.want)
+				o.unlockIfDone()
 			})
 		}
 	}
-	running.Wait()
-	for _, o := range alone {
-		room <- struct{}{}
-		running.Go(func() {
-			defer func() { <-room }()
-			o.result, o.failed = o.carry(ctx, o.want)
-		})
+
+	batches := make(chan struct{}, manyAtOnce)
+	for _, group := range groups {
+		for chunk := range slices.Chunk(group, metaapi.MaxBatchRows) {
+			b := &batch{Client: c, slot: chunk[0].slot, ops: chunk}
+			batches <- struct{}{}
+			running.Go(func() {
+				left := b.run(ctx)
+				<-batches
+				for _, o := range chunk {
+					o.unlockIfDone()
+				}
+				startEach(left)
+			})
+		}
 	}
+	startEach(alone)
 	running.Wait()
 }
 

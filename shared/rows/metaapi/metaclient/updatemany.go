@@ -3,6 +3,7 @@ package metaclient
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"hangar.example/hangar.git/internal/parallel"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -85,16 +86,27 @@ func (c *Client) writeUncontended(ctx context.Context, ops []*operation) (busy [
 				busy = append(busy, i)
 				continue
 			}
-			defer unlock()
+			o.unlock = sync.OnceFunc(unlock)
+			defer o.unlock()
 		}
 		ready = append(ready, o)
 	}
 
 	c.runMany(ctx, ready)
-	lackNotes := slices.DeleteFunc(ready, func(o *operation) bool { return o.failed != nil || o.notes == nil || o.result.Direct })
+	lackNotes := slices.DeleteFunc(ready, func(o *operation) bool { return !o.lacksNotes() })
 	parallel.For(manyAtOnce, len(lackNotes), func(i int) {
 		o := lackNotes[i]
 		o.failed = c.writeNotes(ctx, o.key, &o.result.Row, o.notes)
 	})
 	return busy
+}
+
+// lacksNotes reports whether a finished write must still store its outbox records.
+func (o *operation) lacksNotes() bool { return o.failed == nil && o.notes != nil && !o.result.Direct }
+
+// unlockIfDone lets other writers of the row proceed while the rest of UpdateMany still runs.
+func (o *operation) unlockIfDone() {
+	if o.unlock != nil && o.result.Status != register.Pending && !o.lacksNotes() {
+		o.unlock()
+	}
 }
