@@ -11,9 +11,12 @@ import (
 )
 
 const (
-	// deleteBatch is the number of objects whose rows are written together. Their inline content fits
-	// into one reply of a metadata node.
+	// deleteBatch is the number of objects whose rows are written together.
 	deleteBatch = 100
+	// conditionalBatch bounds the conditional writes among them. Each fetches its row with up to 32 KiB
+	// of inline content, at worst from every replica, and these replies must cross a slow link within
+	// the timeout of one round.
+	conditionalBatch = 16
 	// deleteWorkers bounds the concurrency of the steps that cannot be batched.
 	deleteWorkers = 16
 )
@@ -36,21 +39,25 @@ func (s *deleter) DeleteMany(ctx context.Context, all []Deletion) [][]Deleted {
 	}
 
 	for _, round := range rounds {
-		for batch := range slices.Chunk(round, deleteBatch) {
-			s.deleteTogether(ctx, all, batch, results)
+		for len(round) > 0 {
+			round = s.deleteTogether(ctx, all, round, results)
 		}
 	}
 	return results
 }
 
-// deleteTogether takes the deletions with the given indexes through the steps of Delete, and sets
-// their results. One UpdateMany writes the objects' rows, and a second one cleans up after them.
-func (s *deleter) deleteTogether(ctx context.Context, all []Deletion, batch []int, results [][]Deleted) {
+// deleteTogether takes one batch from a queue of indexes, runs these deletions through the steps of
+// Delete, and sets their results. One UpdateMany writes the objects' rows, and a second one cleans up
+// after them. It returns the rest of the queue.
+func (s *deleter) deleteTogether(ctx context.Context, all []Deletion, queue []int, results [][]Deleted) []int {
 	defer s.fence.writes.Enter().Leave() // before the bucket's versioning state is read
 
-	pending := make([]*pendingDeletion, 0, len(batch))
-	writes := make([]metaapi.Change, 0, len(batch))
-	for _, i := range batch {
+	var pending []*pendingDeletion
+	var writes []metaapi.Change
+	conditional := 0
+	for len(queue) > 0 && len(writes) < deleteBatch && conditional < conditionalBatch {
+		i := queue[0]
+		queue = queue[1:]
 		d := &pendingDeletion{Deletion: &all[i], s: s.admittedBy(all[i].Admission), index: i}
 		write, err := d.plan(ctx)
 		if err != nil {
@@ -59,6 +66,9 @@ func (s *deleter) deleteTogether(ctx context.Context, all []Deletion, batch []in
 		}
 		pending = append(pending, d)
 		writes = append(writes, write)
+		if !write.Blind {
+			conditional++
+		}
 	}
 
 	written := s.committer.rows.UpdateMany(ctx, writes)
@@ -66,6 +76,7 @@ func (s *deleter) deleteTogether(ctx context.Context, all []Deletion, batch []in
 	parallel.For(deleteWorkers, len(pending), func(i int) { pending[i].cleanUp(ctx, written[i], cleanup) })
 	cleanup.flush(ctx)
 	parallel.For(deleteWorkers, len(pending), func(i int) { results[pending[i].index] = pending[i].finish(ctx, written[i]) })
+	return queue
 }
 
 // admittedBy returns a deleter whose row operations have another admission.

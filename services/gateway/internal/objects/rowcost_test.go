@@ -36,18 +36,21 @@ type rowCluster struct {
 	replicas []*metatest.Replica
 }
 
-// meteredNetwork counts the bytes of replies to row requests, and can delay the requests.
+// meteredNetwork counts the bytes of replies to row requests, and can delay requests and replies.
 type meteredNetwork struct {
 	*metatest.Network
 	received atomic.Int64
 	latency  time.Duration
+	perByte  time.Duration // of a reply
 }
 
 func (n *meteredNetwork) Gather(ctx context.Context, to rpc.Target, m rpc.Message, each func(rpc.Answer) bool) error {
 	time.Sleep(n.latency)
 	return n.Network.Gather(ctx, to, m, func(a rpc.Answer) bool {
-		n.received.Add(int64(len(a.Head) + len(a.Payload)))
-		return each(a)
+		size := len(a.Head) + len(a.Payload)
+		n.received.Add(int64(size))
+		time.Sleep(time.Duration(size) * n.perByte)
+		return ctx.Err() == nil && each(a)
 	})
 }
 
@@ -197,10 +200,10 @@ func TestSmallListingAllocatesNoFullPage(t *testing.T) {
 
 func TestDeleteManyBatchesItsWrites(t *testing.T) {
 	// Removing versions takes a Prepare, an Apply and the cleanup.
-	for mode, rounds := range map[Versioning]int{Unversioned: 1, Enabled: 3} {
+	for mode, batch := range map[Versioning]struct{ size, rounds int }{Unversioned: {deleteBatch, 1}, Enabled: {conditionalBatch, 3}} {
 		onRowCluster(t, mode, func(t *testing.T, c *rowCluster) {
-			all := c.fill(t, "k", 2*deleteBatch, 1)
-			c.costsAtMost(t, 2*rounds, int64(len(all))*1000, func() { c.deleteAll(t, all) })
+			all := c.fill(t, "k", 2*batch.size, 1)
+			c.costsAtMost(t, 2*batch.rounds, int64(len(all))*1000, func() { c.deleteAll(t, all) })
 			for _, table := range []metaapi.Table{metaapi.Objects, metaapi.Versions} {
 				page := require.Value(c.rows.Scan(t.Context(), metaapi.Range{Table: table, Bucket: c.bucket, Limit: 1}))(t)
 				if len(page.Entries) > 0 {
@@ -212,11 +215,11 @@ func TestDeleteManyBatchesItsWrites(t *testing.T) {
 }
 
 // Removing the latest version reads the content of its predecessor. One after the other, these reads
-// would exceed the deadline of the batch.
+// would exceed the timeout of a round of the batch.
 func TestDeleteManyOverASlowLink(t *testing.T) {
 	onRowCluster(t, Enabled, func(t *testing.T, c *rowCluster) {
-		c.fill(t, "k", deleteBatch, 1)
-		latest := c.fill(t, "k", deleteBatch, 2)
+		c.fill(t, "k", conditionalBatch, 1)
+		latest := c.fill(t, "k", conditionalBatch, 2)
 		c.net.latency = 200 * time.Millisecond
 		began := time.Now()
 		c.deleteAll(t, latest)
@@ -224,6 +227,14 @@ func TestDeleteManyOverASlowLink(t *testing.T) {
 			t.Errorf("got %d round trips, want at most 12", got)
 		}
 		c.wants(t, "k0", make([]byte, 1))
+	})
+}
+
+func TestDeleteManyOfInlineObjectsAtTenMegabits(t *testing.T) {
+	onRowCluster(t, Enabled, func(t *testing.T, c *rowCluster) {
+		all := c.fill(t, "k", deleteBatch, inlineObject)
+		c.net.perByte = 800 * time.Nanosecond
+		c.deleteAll(t, all)
 	})
 }
 
