@@ -108,7 +108,8 @@ func play(t *testing.T, seed uint64) {
 	w.checkIdle()
 }
 
-// playRound runs an operation and lets days or months pass, with a burst of writes during either.
+// playRound runs an operation and lets days or months pass, with a burst of writes during either. In
+// the long form, half of the operations begin while a disk is down, or has just returned.
 func (w *world) playRound(o operation) {
 	w.record("## %s", o.name())
 	burstFirst := w.rng.IntN(2) == 0
@@ -116,11 +117,15 @@ func (w *world) playRound(o operation) {
 		w.startBurst()
 	}
 
-	mayDegrade := slices.ContainsFunc(degradedOperations, func(other operation) bool { return other.name() == o.name() })
-	if harness.IsLong() && w.topology != singleServer && mayDegrade && w.rng.IntN(2) == 0 {
-		w.withDiskDown(w.rng.IntN(len(w.disks)), o)
-	} else {
+	switch {
+	case !harness.IsLong() || w.topology == singleServer || w.rng.IntN(2) == 0:
 		o(w)
+	case o.needsRedundancy():
+		w.leaveDiskBehind()
+		w.awaitReport("a disk may fail again", report.mayFail)
+		o(w)
+	default:
+		w.withDiskDown(w.rng.IntN(len(w.disks)), o)
 	}
 	w.followAdvice()
 	w.awaitBursts()

@@ -17,19 +17,30 @@ import (
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
-const photoPrefix = "photos/"
+const backedUpPrefix = "backed-up/"
 
-// replaceTwoDisks replaces two dead disks at once.
+// uploadPhotos writes enough objects that some are lost with any two disks.
+func (w *world) uploadPhotos(prefix string) {
+	for i := range 50 {
+		require.NoError(w.t, w.write(name{plainBucket, fmt.Sprint(prefix, i)}, drawContent(w.rng, 40_000, 50_000)))
+	}
+}
+
+// replaceTwoDisks replaces two dead disks at once. Yesterday's backup has some of the lost objects.
 func (w *world) replaceTwoDisks() {
+	w.uploadPhotos(backedUpPrefix)
+	w.backUp()
+	w.passDays(1)
+
 	w.loseTwoDisks(func(dead []*drills.Disk) {
 		for _, d := range dead {
 			w.mountNew(d)
 		}
-		w.acceptLoss(w.runIncompleteRecovery())
+		w.acceptLoss(w.runIncompleteRecovery(), backedUpPrefix)
 	})
 }
 
-// recoverOnOneDisk continues on the last disk, and adds new ones afterwards.
+// recoverOnOneDisk continues on the last disk without a backup, and adds new ones afterwards.
 func (w *world) recoverOnOneDisk() {
 	w.loseTwoDisks(func(dead []*drills.Disk) {
 		w.acceptLoss(w.runIncompleteRecovery())
@@ -52,16 +63,11 @@ func (w *world) recoverBeforeDisksReturn() {
 	})
 }
 
-// loseTwoDisks loses the quorum and about a third of the blocks while clients write. The last backup is
-// a day old.
+// loseTwoDisks loses the quorum and about a third of the blocks while clients write.
 func (w *world) loseTwoDisks(rebuild func(dead []*drills.Disk)) {
 	survivor := w.rng.IntN(len(w.disks))
 	dead := slices.Delete(slices.Clone(w.disks), survivor, survivor+1)
-	for i := range 50 { // so that some are lost
-		require.NoError(w.t, w.write(name{plainBucket, fmt.Sprint(photoPrefix, i)}, drawContent(w.rng, 40_000, 50_000)))
-	}
-	w.backUp()
-	w.passDays(1)
+	w.uploadPhotos("photos/")
 	w.editProject(historyBucket)
 
 	w.duringOutage(func() {
@@ -84,8 +90,8 @@ func (w *world) runIncompleteRecovery() string {
 }
 
 // acceptLoss ends a recovery whose disks will not return. The list of lost objects must be exact, and
-// the backup must repair the photos. The operator deletes the rest.
-func (w *world) acceptLoss(advice string) {
+// the backup must repair the objects below the given prefixes. The operator deletes the rest.
+func (w *world) acceptLoss(advice string, backedUp ...string) {
 	if !strings.Contains(advice, "--accept-loss") {
 		w.t.Fatalf("expected the advice to offer --accept-loss, got:\n%s", advice)
 	}
@@ -96,9 +102,12 @@ func (w *world) acceptLoss(advice string) {
 		lost := w.checkLostList()
 		w.awaitReport("health reports the loss", func(r report) bool { return r.has("lost-data") })
 
-		w.hangar("restore", w.backupDir, "--bucket", plainBucket, "--prefix", photoPrefix)
+		for _, prefix := range backedUp {
+			w.hangar("restore", w.backupDir, "--bucket", plainBucket, "--prefix", prefix)
+			maps.DeleteFunc(lost, func(n name, _ bool) bool { return strings.HasPrefix(n.key, prefix) })
+		}
 		w.hangar("object", "lost", "--delete", "--yes")
-		w.purge(func(n name) bool { return lost[n] && !strings.HasPrefix(n.key, photoPrefix) })
+		w.purge(func(n name) bool { return lost[n] })
 	})
 	w.hangar("recover", "--accept-loss", "--yes")
 }

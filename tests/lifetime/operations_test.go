@@ -47,10 +47,10 @@ var (
 	}
 )
 
-// degradedOperations need no redundancy. In the long form, half of them begin with a disk down.
-var degradedOperations = []operation{
-	(*world).changeRules, (*world).rewind, (*world).purgeProtectedHistory, (*world).restoreObjects, (*world).restoreElsewhere,
-	(*world).restart, (*world).powerOff,
+// needsRedundancy reports whether the operation itself corrupts, stops or removes a disk.
+func (o operation) needsRedundancy() bool {
+	faults := append(slices.Concat(topologyOperations[:]...), (*world).rot, (*world).rotDatabases, (*world).loseDisk)
+	return slices.ContainsFunc(faults, func(other operation) bool { return other.name() == o.name() })
 }
 
 const projectFiles = 12

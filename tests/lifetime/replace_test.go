@@ -57,11 +57,16 @@ func (w *world) loseFirstMachine() {
 	w.checkData(everything)
 }
 
-// powerOffWhileCatchingUp cuts the power just after a disk has returned.
-func (w *world) powerOffWhileCatchingUp() {
+// leaveDiskBehind lets a disk miss some writes, and does not wait for it to catch up.
+func (w *world) leaveDiskBehind() {
 	f := w.failDisk(w.rng.IntN(len(w.disks)))
 	w.editProject(historyBucket)
 	w.returnDisk(f)
+}
+
+// powerOffWhileCatchingUp cuts the power just after a disk has returned.
+func (w *world) powerOffWhileCatchingUp() {
+	w.leaveDiskBehind()
 	w.powerOff()
 	w.checkData(everything)
 }
