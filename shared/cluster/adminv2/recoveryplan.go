@@ -58,6 +58,8 @@ type MergePage struct {
 const (
 	// MergeRestore adds a version that the store has missed, or updates its tags and locks.
 	MergeRestore = "restore"
+	// MergeBucket reports a bucket that was created for revived versions. It has no permissions.
+	MergeBucket = "bucket"
 	// MergeReplace overwrites an object without versioning with a later write.
 	MergeReplace = "replace"
 	// MergeDelete repeats a deletion that the store has missed.

@@ -77,7 +77,7 @@ func (c checker) checkManifest(ctx context.Context, owner blockapi.Owner, m reco
 		key := record.ManifestKey(owner.Bucket, m.ID, number)
 		row, err := c.store.Rows.Get(ctx, key)
 		if err == nil && row.Value == nil {
-			row.Value, err = c.restoreManifestPage(ctx, key)
+			row.Value, err = c.restoreFormerPage(ctx, key)
 		}
 		if err != nil {
 			return err

@@ -49,10 +49,12 @@ type checker struct {
 // strict returns a checker that needs a metadata quorum, and the answer of every block replica.
 func (f *Finder) strict() checker {
 	gaps := func() bool { return f.View().Cluster.Level >= feature.Rewind }
-	return checker{Finder: f, store: versions.Store{Rows: f.Rows, Now: f.DataTime, Confirm: f.ConfirmedTime, Gaps: gaps}}
+	rows := pageFallback{Rows: f.Rows, find: f.restoreFormerPage}
+	return checker{Finder: f, store: versions.Store{Rows: rows, Now: f.DataTime, Confirm: f.ConfirmedTime, Gaps: gaps}}
 }
 
 // surviving returns a checker that also works after hangar layout rescue.
 func (f *Finder) surviving() checker {
-	return checker{Finder: f, store: versions.Store{Rows: f.SurvivingRows, Now: f.DataTime}, rescue: f.View().Cluster.Consistency.ReadsOne()}
+	rows := pageFallback{Rows: f.SurvivingRows, find: f.restoreFormerPage}
+	return checker{Finder: f, store: versions.Store{Rows: rows, Now: f.DataTime}, rescue: f.View().Cluster.Consistency.ReadsOne()}
 }

@@ -89,7 +89,6 @@ func (f *Finder) fromSources(ctx context.Context, rows bool, take func(salvage.S
 		}
 		switch found, err := take(source); {
 		case found && err == nil:
-			f.progress.Add(1)
 			return true, nil
 		case found:
 			return false, err
@@ -107,22 +106,11 @@ func (c checker) restoreBlock(ctx context.Context, owner blockapi.Owner, h objec
 			return false, err
 		}
 		_, err = c.Blocks.Put(ctx, owner, plain)
-		return true, err
-	})
-}
-
-// restoreManifestPage returns nil if no source has the page.
-func (c checker) restoreManifestPage(ctx context.Context, key metaapi.RowKey) (page *metaapi.Value, err error) {
-	_, err = c.fromSources(ctx, true, func(source salvage.Source) (bool, error) {
-		row, err := source.Get(ctx, key)
-		if err != nil || row.Value == nil || row.BodyLost {
-			return false, err
+		if err == nil {
+			c.progress.Add(1)
 		}
-		page = row.Value
-		_, err = c.Rows.Put(ctx, key, page)
 		return true, err
 	})
-	return page, err
 }
 
 // restoreContentRow restores the row that has a version's content apart from its object. It skips a copy
@@ -141,6 +129,7 @@ func (c checker) restoreContentRow(ctx context.Context, at versions.Location, he
 
 		_, err = c.Rows.Update(ctx, key, func(current metaapi.Row) (*metaapi.Value, error) { return cmp.Or(current.Value, row.Value), nil })
 		if err == nil {
+			c.progress.Add(1)
 			c.Log.InfoContext(ctx, "restored the content of a version from former data", "source", source.String())
 		}
 		return true, err

@@ -71,5 +71,6 @@ func (m *merge) ensureBucket(ctx context.Context, id object.BucketID) error {
 	if _, err := m.Propagate(ctx, revision, err); err != nil {
 		return err
 	}
+	m.report(adminv2.MergeItem{Action: adminv2.MergeBucket, Bucket: former.Name})
 	return m.Mirror.WaitRevision(ctx, revision)
 }

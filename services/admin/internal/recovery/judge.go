@@ -121,6 +121,13 @@ func (h *history) judgeByVersions(v *record.ObjectHead, source *history) verdict
 	return doubtful
 }
 
+// judgeDeletionByID weighs the tombstone that a client's deletion of an absent version leaves, or its
+// lack. The request was not checked against the version's locks and tags, so it only raises doubt.
+func (h *history) judgeDeletionByID(tombstone register.Tag, v *record.ObjectHead, source *history) verdict {
+	deletion := history{op: tombstone, low: h.low}
+	return deletion.judge(v, source)
+}
+
 // deletes reports whether a source h has deleted a version that the store still has.
 func (h *history) deletes(v *record.ObjectHead, store *history) bool {
 	if h.unreadable || h.find(v) != nil {

@@ -75,6 +75,24 @@ func TestWhyTheStoreLacksAVersion(t *testing.T) {
 	}
 }
 
+func TestDeletionOfAnAbsentVersionRaisesDoubt(t *testing.T) {
+	source := row(50, named(50), named(10))
+	for name, c := range map[string]struct {
+		tombstone, low int64
+		want           verdict
+	}{
+		"nobody has deleted it":                 {0, 40, missed},
+		"a client has deleted it":               {60, 40, doubtful},
+		"its tombstone may have been collected": {0, 60, doubtful},
+	} {
+		store := row(10, named(10))
+		store.low = c.low
+		if got := store.judgeDeletionByID(register.Tag{Time: c.tombstone}, &source.versions[0], &source); got != c.want {
+			t.Errorf("%s: got verdict %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestOnlyProvenDeletionsAreRepeated(t *testing.T) {
 	plain, versioned := row(50, null(50)), row(50, named(50))
 	for name, c := range map[string]struct {

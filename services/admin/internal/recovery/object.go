@@ -42,7 +42,15 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 				continue
 			}
 			seen.versions = append(seen.versions, v)
-			if !r.wanted(&v, c, overwrites) {
+			result := r.verdict(&v, c)
+			if result == missed && versioned {
+				deletion, err := r.Loss.Rows.Get(ctx, versions.AbsentKey(r.location(), v.Name()))
+				if err != nil {
+					return err
+				}
+				result = r.store.judgeDeletionByID(deletion.Op, &v, &c.history)
+			}
+			if !r.wanted(result, &v, c, overwrites) {
 				continue
 			}
 			if !versioned && (i > 0 || v.Marker || len(change.add) > 0) { // it needs versioning
@@ -110,7 +118,7 @@ func (r *rowMerge) fetch(ctx context.Context, v *record.ObjectHead) (saved versi
 		if own == nil {
 			continue
 		}
-		match, err := versions.Store{Rows: sourceRows{source: c.source}, Now: r.Now}.Export(ctx, r.location(), own.Name())
+		match, err := versions.Store{Rows: r.Loss.WithAllPages(sourceRows{source: c.source}), Now: r.Now}.Export(ctx, r.location(), own.Name())
 		if fault.Is(err, fault.Corrupt) || err == nil && (match.Lost || match.Found == nil) {
 			continue
 		}
@@ -159,7 +167,7 @@ func (r *rowMerge) write(ctx context.Context, change objectChange) error {
 	}
 
 	store := versions.Store{
-		Rows: r.Loss.Rows, Now: r.DataTime, Confirm: r.ConfirmedTime,
+		Rows: r.Loss.WithAllPages(r.Loss.Rows), Now: r.DataTime, Confirm: r.ConfirmedTime,
 		Identities: func() bool { return view.Cluster.Level >= feature.Identities },
 		Gaps:       func() bool { return versioned && view.Cluster.Level >= feature.Rewind },
 	}

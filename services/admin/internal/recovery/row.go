@@ -139,7 +139,7 @@ func (r *rowMerge) readVersions(ctx context.Context, h *history, rows metaapi.Ro
 	}
 	const unlimited = 1 << 30
 	h.gaps = decoded.Gaps
-	h.versions, _, err = versions.Store{Rows: rows, Now: r.Now}.List(ctx, r.location(), nil, unlimited)
+	h.versions, _, err = versions.Store{Rows: r.Loss.WithAllPages(rows), Now: r.Now}.List(ctx, r.location(), nil, unlimited)
 	return err
 }
 
@@ -159,8 +159,7 @@ func (r *rowMerge) verdict(v *record.ObjectHead, from *sourceRow) verdict {
 
 // wanted reports whether a version is to be restored. It lists a doubtful one that is not. A doubtful
 // version never overwrites the store's, unless it is a later state of the same register.
-func (r *rowMerge) wanted(v *record.ObjectHead, from *sourceRow, overwrites bool) bool {
-	result := r.verdict(v, from)
+func (r *rowMerge) wanted(result verdict, v *record.ObjectHead, from *sourceRow, overwrites bool) bool {
 	if result == doubtful && (!r.Revive || overwrites && !from.succeeds(&r.store)) {
 		r.reportVersion(adminv2.MergeDoubtful, v)
 		return false
@@ -189,7 +188,8 @@ func (r *rowMerge) mergeItem(ctx context.Context, stored *metaapi.Value) error {
 	if value == nil || stored != nil && (newest.op == r.store.op || bytes.Equal(stored.Body, value.Body)) {
 		return nil
 	}
-	if !r.wanted(&newest.versions[0], newest, stored != nil) {
+	item := &newest.versions[0]
+	if !r.wanted(r.verdict(item, newest), item, newest, stored != nil) {
 		return nil
 	}
 	if newest.row.BodyLost {

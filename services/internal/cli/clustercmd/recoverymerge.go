@@ -27,9 +27,9 @@ func (r *recoveryRun) merge() error {
 		}
 	}
 
-	// Only the merge itself finds out that blocks are missing.
+	// Only the merge itself finds out that blocks are missing, and names the buckets that it creates.
 	order.Apply = true
-	r.result.Merged, err = r.mergePass(order, "Merged", func(action string) bool { return action == adminv2.MergeUnreadable })
+	r.result.Merged, err = r.mergePass(order, "Merged", func(action string) bool { return action == adminv2.MergeUnreadable || action == adminv2.MergeBucket })
 	return err
 }
 
