@@ -54,12 +54,28 @@ type removal struct {
 	decide func(*versions.Change) error
 	// results has one element per target. Each call of decide overwrites them.
 	results []Deleted
+	// absent has the indexes of the results for versions that decide has not found.
+	absent []int
 }
 
-// finish returns the results, given the error of the change.
-func (r *removal) finish(err error) []Deleted {
+// finishRemoval records the deletion of absent versions, and returns the results, given the error of the
+// change.
+func (s *deleter) finishRemoval(ctx context.Context, r *removal, err error) []Deleted {
 	if err != nil && !errors.Is(err, errNoChange) {
 		return slices.Repeat([]Deleted{{VersionID: r.at.VersionID, Err: err}}, len(r.results))
+	}
+	if len(r.absent) == 0 || s.versioning(r.at.Bucket) == Unversioned {
+		return r.results
+	}
+
+	var names []record.VersionName
+	for _, i := range r.absent {
+		name, _ := record.ParseVersionName(r.results[i].VersionID) // removeVersion has accepted it
+		names = append(names, name)
+	}
+	err = s.committer.versions.DeleteAbsent(ctx, r.at.object(), names...)
+	for _, i := range r.absent {
+		r.results[i].Err = err
 	}
 	return r.results
 }
@@ -67,7 +83,7 @@ func (r *removal) finish(err error) []Deleted {
 // commitOne commits a removal with a single target.
 func (s *deleter) commitOne(ctx context.Context, r *removal) (Deleted, error) {
 	_, err := s.committer.change(ctx, r.at, r.decide)
-	d := r.finish(err)[0]
+	d := s.finishRemoval(ctx, r, err)[0]
 	return Deleted{VersionID: d.VersionID, Marker: d.Marker}, d.Err
 }
 
@@ -119,7 +135,9 @@ func (s *deleter) versionRemoval(at Location, cond WriteConditions) *removal {
 
 		d := removeVersion(c, at.VersionID, cond.Bypass)
 		r.results[0] = Deleted{VersionID: at.VersionID, Marker: d.Marker}
+		r.absent = nil
 		if d.Err == nil && d.VersionID == "" {
+			r.absent = []int{0}
 			return errNoChange
 		}
 		return d.Err
@@ -132,10 +150,14 @@ func (s *deleter) versionsRemoval(ctx context.Context, targets []Location, bypas
 	r := &removal{at: Location{Bucket: targets[0].Bucket, Key: targets[0].Key}, results: make([]Deleted, len(targets))}
 	r.decide = func(c *versions.Change) error {
 		changed := false
+		r.absent = nil
 		for i, target := range targets {
 			d := Deleted{Err: s.checker.authorizeChange(ctx, target, c)}
 			if d.Err == nil {
 				d = removeVersion(c, target.VersionID, bypass)
+			}
+			if d.Err == nil && d.VersionID == "" {
+				r.absent = append(r.absent, i)
 			}
 			changed = changed || d.Err == nil && d.VersionID != ""
 			d.VersionID = target.VersionID

@@ -148,7 +148,7 @@ func (d *pendingDeletion) finish(ctx context.Context, written metaapi.Changed) [
 		deleted.Err = err
 		return []Deleted{deleted}
 	case d.err != nil:
-		return d.removal.finish(translateVersionError(d.removal.at, d.err))
+		return d.s.finishRemoval(ctx, d.removal, translateVersionError(d.removal.at, d.err))
 	}
-	return d.removal.finish(d.change.announce(ctx, d.outcome))
+	return d.s.finishRemoval(ctx, d.removal, d.change.announce(ctx, d.outcome))
 }

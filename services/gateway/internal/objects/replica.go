@@ -180,12 +180,14 @@ func (s *replicaReceiver) DeleteReplica(ctx context.Context, at Location, r Repl
 	defer leave()
 
 	done := Deleted{VersionID: r.ID.String()}
+	absent := false
 	_, err = s.committer.change(ctx, at, func(c *versions.Change) error {
 		found, err := c.Find(r.ID)
 		if err != nil && !errors.Is(err, versions.ErrNoSuchVersion) {
 			return err
 		}
 
+		absent = found == nil && !marker
 		done.Marker = marker || found != nil && found.Marker
 		switch {
 		case marker && !r.purges(found):
@@ -200,6 +202,9 @@ func (s *replicaReceiver) DeleteReplica(ctx context.Context, at Location, r Repl
 	})
 	if errors.Is(err, errNoChange) {
 		err = nil
+	}
+	if err == nil && absent {
+		err = s.committer.versions.DeleteAbsent(ctx, at.object(), r.ID)
 	}
 	return done, err
 }
