@@ -116,7 +116,7 @@ func (s *story) drawWrite(bucket, key string) (*record, *write) {
 			latest = r
 		}
 	}
-	if latest != nil && s.random.IntN(2) == 0 && s.mayDelete(latest) {
+	if latest != nil && s.random.IntN(2) == 0 && !latest.deleted() {
 		return latest, w
 	}
 
@@ -130,11 +130,6 @@ func (s *story) drawWrite(bucket, key string) (*record, *write) {
 
 // addressable is false for a version whose upload has failed, because its id is unknown.
 func (r *record) addressable() bool { return r.bucket != versionedBucket || r.version != nil }
-
-// mayDelete is false for a deleted record, and for a version while it is lost: see docs/known-gaps.md.
-func (s *story) mayDelete(r *record) bool {
-	return !r.deleted() && (r.version == nil || s.checkRecord(r, isAcknowledged) == nil)
-}
 
 func (r *record) deleted() bool { return r.writes[len(r.writes)-1].content == bucketmodel.Deletion }
 

@@ -69,6 +69,55 @@ func TestLostVersionOutlivesItsDeletedSuccessor(t *testing.T) {
 	})
 }
 
+func TestVersionDeletedWhileLostStaysDeleted(t *testing.T) {
+	play(t, 3, func(s *story) {
+		s.loseMajority()
+		s.expectExit(exitPartial)
+
+		isLost := func(r *record) bool {
+			return r.version != nil && !r.deleted() && s.checkRecord(r, isAcknowledged) != nil
+		}
+		lost := s.records[slices.IndexFunc(s.records, isLost)]
+		require.NoError(s.t, s.send(lost, bucketmodel.Deletion))
+		survivor := s.machines[2:]
+		lost.writes = append(lost.writes, &write{batch: s.batches, acknowledged: true, rows: survivor, blocks: survivor})
+	})
+}
+
+// The survivor gets an object's row from a later write, but none of the pages that the row refers to.
+func TestLostPagesOfAHistoryReturn(t *testing.T) {
+	play(t, 3, func(s *story) {
+		const versionsWithPage = 70
+		addVersion := func() *record {
+			w := &write{batch: s.batches, content: bucketmodel.Seeded{Seed: s.random.Uint64(), Size: inlineBytes}, acknowledged: true}
+			w.rows = s.machines[:2]
+			w.blocks = s.machines[:2]
+			r := &record{bucket: versionedBucket, key: "long history", writes: []*write{w}}
+			require.NoError(s.t, s.send(r, w.content))
+			s.records = append(s.records, r)
+			return r
+		}
+
+		survivor := s.machines[2]
+		s.powerOff(survivor)
+		for range versionsWithPage {
+			addVersion()
+		}
+		s.inflict(returns, s.machines[0])
+		survivor.launch()
+		survivor.meta.Start()
+		newest := addVersion()
+		s.inflict(returns, s.machines[1])
+
+		time.Sleep(reactionTime)
+		s.expectExit(exitPartial)
+		require.NoError(s.t, s.checkRecord(newest, isAcknowledged))
+		if _, err := (bucketmodel.Client{S3: s.s3, Bucket: versionedBucket}).List(s.t.Context()); err == nil {
+			s.t.Fatal("the survivor has all pages, so the story shows nothing")
+		}
+	})
+}
+
 func TestRolledBackRowsDoNotDisproveALoss(t *testing.T) {
 	play(t, 3, func(s *story) {
 		time.Sleep(detectableAge)
