@@ -113,7 +113,11 @@ func (w *world) replaceDisk(f failure) {
 	w.mountNew(f.disk)
 	w.disks = append(w.disks, f.disk)
 	w.degraded = false
-	w.runAdvice(f.advice, "--yes")
+	if f.server != nil && int64(len(w.servers)) < w.topology.copies() {
+		w.hangarFails("exit status 6", append(w.advisedArgs(f.advice), "--yes")...) // the replicas need the new machine
+	} else {
+		w.runAdvice(f.advice, "--yes")
+	}
 	if f.server != nil {
 		w.addMachine(f.disk)
 		return

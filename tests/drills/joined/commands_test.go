@@ -25,12 +25,13 @@ func TestFirstOfTwoDies(t *testing.T) {
 			s.write(parents)
 			parents.Hangar("bucket", "set", harness.Bucket, "--stale-reads", "on")
 			parents.says("No machine may fail")
+			parents.refuses("attic answers", "recover", "--lost", "attic", "--yes")
 			attic.powerOff()
 			if restarted {
 				parents.Stop()
 				parents.launch("server")
 			}
-			const command = "hangar machine remove attic --lost"
+			const command = "hangar recover --lost attic"
 			status := parents.says(command)
 			// The default zone belongs in the table, and the advice names the machine.
 			if !strings.Contains(status, "waiting for attic") || strings.Count(status, "local") != 1 || strings.Contains(status, "DOWN") {

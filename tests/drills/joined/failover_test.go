@@ -50,6 +50,9 @@ func BenchmarkFailover(b *testing.B) {
 	}
 }
 
+// needsReplacement is in the output of a recovery that has too few machines left for a rebuild.
+const needsReplacement = "no place for the missing replicas"
+
 // replace powers off a machine and replaces it with a new machine, using the commands that hangar
 // status suggests.
 func (s *store) replace(lost *machine, name string) {
@@ -57,8 +60,8 @@ func (s *store) replace(lost *machine, name string) {
 	lost.powerOff()
 	s.forget(lost)
 	at := s.machines[0]
-	at.says("hangar machine remove " + lost.name + " --lost")
-	at.Hangar("machine", "remove", lost.name, "--lost", "--yes")
+	at.says("hangar recover --lost " + lost.name)
+	at.refuses(needsReplacement, "recover", "--lost", lost.name, "--yes")
 	at.says("hangar invite")
 	s.join(name)
 	at.says("hangar layout apply --wait")

@@ -242,6 +242,9 @@ func (o *owner) typeAdvice(text string) bool {
 	if found[1] == "invite" {
 		return o.addMachine(nil)
 	}
-	o.machines[0].Hangar(append(strings.Fields(found[1]), "--yes")...)
+	out, err := o.machines[0].TryHangar(append(strings.Fields(found[1]), "--yes")...)
+	if err != nil && !strings.Contains(out, needsReplacement) { // the status then advises an invitation
+		o.t.Fatalf("hangar %s: %v\n%s", found[1], err, out)
+	}
 	return true
 }

@@ -1,11 +1,18 @@
 package joined
 
 import (
+	"context"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
 // TestLostMachinesReturnToAStaleSurvivor follows the printed advice after two of three machines are lost,
@@ -18,6 +25,16 @@ func TestLostMachinesReturnToAStaleSurvivor(t *testing.T) {
 	s.write(attic)
 	s.awaitExport(survivor)
 	survivor.Stop()
+	stopped := time.Now()
+	const missedBucket = "missed-bucket"
+	content := bucketmodel.Seeded{Size: 100_000}
+	attic.s3("a bucket that the survivor misses", func(ctx context.Context, c *s3.Client) error {
+		if err := new(drills.Facts).CreateBucket(ctx, c, missedBucket); err != nil {
+			return err
+		}
+		_, err := bucketmodel.Client{S3: c, Bucket: missedBucket}.Put(ctx, "photo", content)
+		return err
+	})
 	s.put(attic, "missed inline", "small")
 	s.put(attic, "missed block", strings.Repeat("large", 20_000))
 	attic.powerOff()
@@ -29,6 +46,12 @@ func TestLostMachinesReturnToAStaleSurvivor(t *testing.T) {
 	survivor.Stop()
 	survivor.refuses("the control state is restored", "recover", "--yes")
 	survivor.start()
+	plan := survivor.Hangar("recover", "--dry-run")
+	_, rest, _ := strings.Cut(plan, "behind since ")
+	date, _, _ := strings.Cut(rest, ": ")
+	if since, err := time.Parse(time.RFC3339, date); err != nil || since.After(stopped) {
+		t.Errorf("the plan does not say that the survivor is behind since %v or earlier:\n%s", stopped, plan)
+	}
 	survivor.refuses("writes may be missing", "recover", "--yes")
 	s.write(survivor)
 
@@ -36,7 +59,30 @@ func TestLostMachinesReturnToAStaleSurvivor(t *testing.T) {
 	barn.start()
 	survivor.says(filepath.Join(attic.Dir, "meta", "before-"))
 	survivor.says(filepath.Join(barn.Dir, "meta", "before-"))
-	t.Log(survivor.Hangar("recover", "--yes"))
+	survivor.refuses("run hangar recover --revive", "recover", "--yes")
 	s.verify("the merge")
+
+	merged := survivor.Hangar("recover", "--yes", "--revive")
+	t.Log(merged)
+	revived := regexp.MustCompile(`recovered-\w+|` + missedBucket).FindString(merged)
+	survivor.Hangar("bucket", "allow", revived, harness.AccessKey, "--read")
+	survivor.s3("the revived bucket", func(ctx context.Context, c *s3.Client) error {
+		_, err := bucketmodel.Client{S3: c, Bucket: revived}.Read(ctx, "photo", nil, content)
+		return err
+	})
 	survivor.says("Any one machine may fail")
+}
+
+// A rebuild leaves the dead machine a member, so the recovery is complete only when it is declared lost.
+func TestDeadHostOfFourIsReplaced(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	s, attic, barn, _, _ := newStoreOfFour(t)
+	attic.powerOff()
+	s.forget(attic)
+	barn.says("run: hangar recover --lost attic")
+	barn.refuses("still one of the hosts", "recover", "--yes")
+	barn.Hangar("recover", "--lost", "attic", "--yes")
+	barn.says("Any one machine may fail")
+	s.verify("the recovery")
 }

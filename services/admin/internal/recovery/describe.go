@@ -11,6 +11,10 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
+// earlierRelease warns of the processes that know no sources.
+const earlierRelease = "Not every process is known to run this release. An earlier one offers no former data, and deletes its metadata " +
+	"when it returns after a rebuild. Upgrade each machine before you start it again."
+
 // name describes a node by its disk or machine.
 func (s survey) name(r catalog.Role) string {
 	for _, m := range s.machines {
@@ -100,6 +104,16 @@ func (s survey) missingReplicas() []string {
 	}
 	return []string{"The store has fewer replicas than before the failure. Add a disk or machine in zone " +
 		strings.Join(distinct(zones), " or ") + ", and run hangar recover."}
+}
+
+// offlineHosts lists the machines whose replica of the control state is still missing after a rebuild.
+func (s survey) offlineHosts() (all []string) {
+	for _, m := range s.machines {
+		if m.Control && !m.Up && m.Partitions == 0 {
+			all = append(all, fmt.Sprintf("%s is offline, and still one of the hosts of buckets, keys and layout. Start it. If it is gone permanently, run: hangar recover --lost %.16s", m.Name, m.ID))
+		}
+	}
+	return all
 }
 
 // nodeProblems lists the faults of running storage nodes that a rebuild does not end.

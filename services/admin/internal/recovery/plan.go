@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
@@ -99,7 +100,10 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 	}
 
 	p = s.nextStep()
-	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), o.Warnings())
+	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), s.offlineHosts(), o.Warnings())
+	if o.View().Cluster.Level < feature.Choices {
+		p.Findings = append(p.Findings, earlierRelease)
+	}
 	if p.Step == "" && !s.Needed && s.Current.Change == nil {
 		p.Findings = append(p.Findings, s.missingReplicas()...)
 		err = o.planMerge(ctx, &p)

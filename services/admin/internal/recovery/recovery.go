@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/services/admin/internal/ops/machines"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -63,7 +64,10 @@ func (o *Ops) Warnings() []string {
 
 	text := fmt.Sprintf("writes may be missing: replicas were given up at %s", open.At.Format(time.RFC3339))
 	if !open.BehindSince.IsZero() {
-		text += fmt.Sprintf(", when a survivor had been behind since %s", open.BehindSince.Format(time.RFC3339))
+		text += fmt.Sprintf(", when a survivor may have been behind since %s", open.BehindSince.Format(time.RFC3339))
+	}
+	if o.View().Cluster.Level < feature.Choices {
+		text += ". Upgrade each machine before you start it again"
 	}
 	return []string{text + ". Attach every disk and machine that still works, and run hangar recover. If none is left, add --accept-loss"}
 }

@@ -30,6 +30,7 @@ type recoveryRun struct {
 
 	request                              adminv2.RecoveryRequest
 	dryRun, revive, acceptLoss, readOnly bool
+	lost                                 string
 
 	result recoveryResult
 	shown  []string // the findings of the previous plan
@@ -57,7 +58,7 @@ one that answers. Run it again after an interruption, and whenever something ret
 Each PATH is a new or returned disk at a path that the server does not know. Versions
 that may have been deleted on purpose are listed, and restored only with --revive.
 The exit code is 6 while objects are lost or writes may be missing.`,
-		Example:           "  hangar recover --dry-run\n  hangar recover\n  hangar recover /mnt/old-disk",
+		Example:           "  hangar recover --dry-run\n  hangar recover\n  hangar recover /mnt/old-disk\n  hangar recover --lost attic",
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -75,6 +76,11 @@ The exit code is 6 while objects are lost or writes may be missing.`,
 			if r.readOnly {
 				return askAndRescue(c, cmd)
 			}
+			if r.lost != "" {
+				if err := r.lockOut(); err != nil || r.dryRun {
+					return err
+				}
+			}
 			return r.run()
 		},
 	}
@@ -84,6 +90,8 @@ The exit code is 6 while objects are lost or writes may be missing.`,
 	flags.BoolVar(&r.revive, "revive", false, "also restore versions and buckets that may have been deleted")
 	flags.BoolVar(&r.acceptLoss, "accept-loss", false, "stop waiting for data that has not returned, and clear its warnings")
 	flags.BoolVar(&r.readOnly, "read-only", false, "only make the surviving data readable, for a backup")
+	flags.StringVar(&r.lost, "lost", "", "first lock out this joined `machine`, which is gone permanently")
+	r.cmd.MarkFlagsMutuallyExclusive("read-only", "lost")
 	r.cmd.MarkFlagsMutuallyExclusive("read-only", "dry-run")
 	return c.Dangerous(r.cmd)
 }
@@ -255,6 +263,9 @@ func (r *recoveryRun) finish(plan adminv2.RecoveryPlan) error {
 		if kept := out.Merged[adminv2.MergeKeep]; kept > 0 {
 			p.Line(terminal.Warn("Warning"), ": ", terminal.Plural(int64(kept), "version"),
 				` listed as "keep" may have been deleted on a returned disk or machine. Delete any that should be gone.`)
+		}
+		if out.Merged[adminv2.MergeBucket] > 0 {
+			p.Line(`Each "bucket" above was created without permissions, policies or rules. Grant access with hangar bucket allow.`)
 		}
 		printUnresolved(p, out.Unresolved)
 	})

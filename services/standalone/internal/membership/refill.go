@@ -29,7 +29,7 @@ func (m *Member) Refill(ctx context.Context, why error) error {
 	const allRestored = "If all machines were restored from old copies, see docs/operations/recovery.md"
 	switch err := meta.PrepareRefill(ctx, m.local.Meta.Dir, m.local.Meta.Conn, m.local.Mirror, m.o.Telemetry.Logger, why); {
 	case errors.Is(err, meta.ErrTooFewCopies):
-		return fmt.Errorf("%s. The other copy is newer. To keep it, run on another machine: hangar machine remove %.8s --lost. Then this machine can join again with an empty directory. %s",
+		return fmt.Errorf("%s. The other copy is newer. To keep it, run on another machine: hangar recover --lost %.8s. Then this machine can join again with an empty directory. %s",
 			control.Reason(why), m.net.Self(), allRestored)
 	case errors.Is(err, meta.ErrOthersOffline):
 		return fmt.Errorf("%s. The other machines must refill this one, but too few of them respond: start them, then restart this one. If they are lost, first run hangar recover on a machine that works. %s", control.Reason(why), allRestored)

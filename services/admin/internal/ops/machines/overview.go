@@ -215,9 +215,9 @@ func (a assessment) offlineAdvice(offline []MachineUse, serves bool) (advice []s
 		case m.Alone > 0:
 			advice = append(advice, fmt.Sprintf("%s is offline and has data that no running machine has: bring it back. If it is gone permanently, run: hangar recover", name))
 		case len(a.filter(func(o MachineUse) bool { return o.Up && o.Name == m.Name })) == 1 && len(a.filter(func(o MachineUse) bool { return o.Name == m.Name })) == 2:
-			advice = append(advice, fmt.Sprintf("%s is offline, and another machine is called %s too. If it was wiped and has joined again, run: hangar machine remove %s --lost", name, m.Name, shell.Quote(name)))
+			advice = append(advice, fmt.Sprintf("%s is offline, and another machine is called %s too. If it was wiped and has joined again, run: hangar recover --lost %s", name, m.Name, shell.Quote(name)))
 		default:
-			advice = append(advice, fmt.Sprintf("%s is offline. If it is gone permanently or was wiped, run: hangar machine remove %s --lost", name, shell.Quote(name)))
+			advice = append(advice, fmt.Sprintf("%s is offline. If it is gone permanently or was wiped, run: hangar recover --lost %s", name, shell.Quote(name)))
 		}
 	}
 	return advice
@@ -286,7 +286,7 @@ func (a assessment) layoutAdvice() []string {
 	return nil
 }
 
-// label returns a name for a machine that hangar machine remove resolves unambiguously.
+// label returns a name for a machine that commands resolve unambiguously.
 func (a assessment) label(m MachineUse) string {
 	for _, word := range []string{m.Name, m.Zone} {
 		if found, err := findMachine(a.machines, nil, word); err == nil && found.ID == m.ID {

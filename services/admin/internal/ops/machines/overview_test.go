@@ -55,9 +55,9 @@ func TestOverview(t *testing.T) {
 			a.machines[1].Control, a.machines[1].ControlReady, a.machines[2].Control, a.machines[2].ControlReady = false, false, false, false
 		}, []string{"The cluster is unavailable without attic.", "still being copied"}, "Any one machine"},
 		{"one of three is offline", three, func(a *assessment) { a.machines[1].Up = false },
-			[]string{"No machine may fail", "hangar machine remove office --lost"}, "The cluster is unavailable"},
+			[]string{"No machine may fail", "hangar recover --lost office"}, "The cluster is unavailable"},
 		{"the first of two is offline", two, func(a *assessment) { a.machines[0].Up = false },
-			[]string{"cluster is unavailable: it is waiting for attic.", "hangar machine remove attic --lost"}, "may fail"},
+			[]string{"cluster is unavailable: it is waiting for attic.", "hangar recover --lost attic"}, "may fail"},
 		{"an only copy is offline", two, func(a *assessment) { a.machines[0].Up, a.machines[0].Alone = false, 1 }, []string{"bring it back"}, "--lost"},
 		{"two of three are offline", three, func(a *assessment) { a.machines[0].Up, a.machines[1].Up = false, false },
 			[]string{"waiting for attic and office", "hangar recover"}, "--lost"},
@@ -79,7 +79,7 @@ func TestOverview(t *testing.T) {
 		{"a wiped machine has joined again", three, func(a *assessment) {
 			a.machines[1].Up = false
 			newcomer(a, "office")
-		}, []string{"wiped", "hangar machine remove 0200000000000000 --lost"}, "apply"},
+		}, []string{"wiped", "hangar recover --lost 0200000000000000"}, "apply"},
 	} {
 		a := joinedMachines(c.names...)
 		c.change(&a)

@@ -1,0 +1,73 @@
+package upgrade
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/drills"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// TestRecoveryBesidePreviousRelease loses two of five machines when only the first has been upgraded. They
+// have the only replicas of some objects, and return upgraded.
+func TestRecoveryBesidePreviousRelease(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	current := harness.Bin(t, "hangar")
+	first := newServer(t, filepath.Join(released(t, previous), "hangar"))
+	first.Launch([]string{"HANGAR_DEFAULT_BUCKET=" + harness.Bucket}, "server").AwaitReady()
+
+	await := func(text string, count int, args ...string) {
+		t.Helper()
+		require.Eventually(t, "the output has "+text, func() error {
+			out, err := first.TryHangar(args...)
+			return require.That(strings.Count(out, text) >= count, "%v\n%s", err, out)
+		}, require.Within(3*time.Minute))
+	}
+	join := func(zone string) *harness.Server {
+		s := newJoinedMachine(t).Server
+		s.Binary = first.Binary
+		s.Launch([]string{"HANGAR_ZONE=" + zone}, strings.Fields(first.Hangar("invite"))[1:3]...).AwaitReady()
+		return s
+	}
+	old, stale := join("old"), join("stale")
+	await("keys and layout", 3, "machine", "list")
+	lost := []*harness.Server{join("lost1"), join("lost2")}
+	first.Hangar("layout", "config", "--copies", "3")
+	first.Hangar("layout", "apply", "--yes", "--wait")
+
+	first.Stop()
+	first.Binary = current
+	first.Launch(nil, "server").AwaitReady()
+	await("Any one machine may fail", 1, "status")
+
+	var facts drills.Facts
+	client := harness.SDK(old.S3)
+	stale.Stop()
+	for i := range 60 {
+		require.NoError(t, facts.Put(t.Context(), client, fmt.Sprint(i), strings.Repeat(fmt.Sprint(i), 40_000)))
+	}
+	for _, s := range lost {
+		s.Kill()
+	}
+	stale.Launch(nil, "server").AwaitReady()
+
+	out, err := first.TryHangar("recover", "--yes")
+	if err == nil || !strings.Contains(out, "writes may be missing") || !strings.Contains(out, "Upgrade each machine before") {
+		t.Fatalf("hangar recover: got %v, want an open loss and the advice to upgrade:\n%s", err, out)
+	}
+	require.NoError(t, facts.Put(t.Context(), client, "after", "the rebuild"))
+
+	for _, s := range lost {
+		s.Binary = current
+		s.Launch(nil, "server").AwaitReady()
+		await(filepath.Join(s.Dir, "meta", "before-"), 1, "status")
+	}
+	// The previous release collects tombstones during a loss, so every version is doubtful.
+	t.Log(first.Hangar("recover", "--yes", "--revive", "--accept-loss"))
+	require.NoError(t, facts.Check(t.Context(), client))
+}
