@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -41,11 +42,20 @@ func (w *world) bootWithClock(offset time.Duration) {
 			w.startWith([]string{"HANGAR_TEST_CLOCK_FILE=" + file}, w.servers...)
 			w.awaitReport("health reports the clock", func(r report) bool { return r.Readable && r.has("clock-jump") })
 			w.uploadWithClock(offset)
-			w.hangar("repair", "lifecycle", "--wait")
+			w.applyLifecycleRules()
 			setClock(0)
 		})
 	})
 	w.checkData(sample)
+}
+
+// applyLifecycleRules runs the expiry on every node that is up.
+func (w *world) applyLifecycleRules() {
+	w.record("hangar repair lifecycle --wait")
+	out, err := harness.TryCommand(w.t, w.env, w.binary, "--data", w.servers[0].Dir, "repair", "lifecycle", "--wait")
+	if err != nil && (!w.degraded || !strings.Contains(err.Error(), "exit status 6")) {
+		w.t.Fatalf("expected the lifecycle rules to be applied, got: %v\n%s", err, out)
+	}
 }
 
 // uploadWithClock writes as a client on the server's machine. No object may be backdated, because it
