@@ -1,9 +1,12 @@
 package collector
 
 import (
+	"context"
+	"slices"
 	"sync"
 
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // absence counts the tombstones and other valueless rows that cannot be collected because a replica
@@ -26,6 +29,24 @@ func (c *Collector) Retained() (rows int64, absent object.NodeID) {
 		return 0, a.node
 	}
 	return max(a.rows, a.last), a.node
+}
+
+// recheckAbsent ends the report of an offline node that has left the ring or answers again. A sweep would
+// not, because it asks only the replicas of rows that are due.
+func (c *Collector) recheckAbsent(ctx context.Context) {
+	_, node := c.Retained()
+	if node.IsZero() {
+		return
+	}
+
+	if ring := c.Ring(); ring != nil && slices.Contains(ring.Nodes, node) {
+		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+		defer cancel()
+		if _, err := c.Peer(node).States(ctx, metaapi.StatesRequest{Epoch: ring.Epoch}); err != nil {
+			return
+		}
+	}
+	c.absent.recordAnswer(node)
 }
 
 func (a *absence) startRound() {

@@ -76,6 +76,7 @@ func (c *Collector) Run(ctx context.Context) error {
 			at, ahead, began = nil, nil, simtime.Now()
 			c.absent.startRound()
 		}
+		c.recheckAbsent(ctx)
 		now := c.Now()
 		next, err := c.sweep(ctx, at, span{before: now.Add(-c.Grace)})
 		at = next
