@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/services/blocks"
+	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
 // spreadOver changes the layout to two replicas on the given disks, with a witness per partition if
@@ -108,4 +110,28 @@ func TestFullDiskHoldsUpNoChange(t *testing.T) {
 	change([]object.NodeID{full, c.ids[2], c.ids[3]}, c.ids[1])
 	change([]object.NodeID{full, c.ids[2], c.ids[3], c.ids[4]})
 	change([]object.NodeID{full, c.ids[3], c.ids[4]}) // the full disk gains partitions
+}
+
+// TestFailedUploadsHoldUpNoChange replaces one of three full disks. It was the last to fill, and has the
+// only copies of blocks whose uploads failed.
+func TestFailedUploadsHoldUpNoChange(t *testing.T) {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c := newCluster(t, 4, 1)
+		c.spreadOver(c.ids[:3], nil)
+		fill := func(id object.NodeID) {
+			c.stop(id)
+			c.nodes[id] = startWith(t, c.nats, nil, c.ctl, c.dirs[id], c.meta, func(cfg *blocks.Config) { cfg.ReserveMiB = 1 << 40 })
+		}
+
+		fill(c.ids[0])
+		fill(c.ids[1])
+		for range 60 {
+			if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(2000)); err == nil {
+				t.Fatal("an upload has succeeded on one of three disks")
+			}
+		}
+		c.until("the third disk has leftovers", func() bool { return c.references(c.ids[2:3]) > 0 })
+		fill(c.ids[2])
+		c.copyTo([]object.NodeID{c.ids[0], c.ids[1], c.ids[3]})
+	})
 }
