@@ -44,7 +44,8 @@ func (m *Mover) takeWhileFull(ctx context.Context, from origin, n object.NodeID,
 
 // leaveToOthers stores a block on the other members of its next replica set, and reports whether they
 // are a majority and all have it. The block is then as safe as an upload that this node has missed.
-// One copy suffices for the leftover of an upload that failed when the disks became full.
+// If some of them are full too, the block needs only as many copies as it had. The leftover of a failed
+// upload would otherwise hold the change up.
 func (m *Mover) leaveToOthers(ctx context.Context, from origin, e blockapi.Entry) bool {
 	ring := m.Ring()
 	if !ring.Joint() || ring.Epoch != from.epoch {
@@ -61,20 +62,23 @@ func (m *Mover) leaveToOthers(ctx context.Context, from origin, e blockapi.Entry
 	for _, owner := range e.Owners {
 		stored := 0
 		for _, n := range rest {
-			if m.Network.CopyTo(ctx, from.epoch, n, from.nodes, owner, e.Hash) == nil {
+			switch err := m.Network.CopyTo(ctx, from.epoch, n, from.nodes, owner, e.Hash); {
+			case err == nil:
 				stored++
+			case !fault.Is(err, fault.StorageFull):
+				return false
 			}
 		}
-		if stored == 0 || stored < len(rest) && !m.isOnMinority(ctx, from, sets[0], owner, e.Hash) {
+		if stored < len(rest) && stored < max(1, m.countHolders(ctx, from, sets[0], owner, e.Hash)) {
 			return false // the caller stores the block itself, or reports its own full disk
 		}
 	}
 	return true
 }
 
-// isOnMinority reports whether too many members of a replica set lack a reference for its upload to have
-// succeeded. A member that is dead or does not answer may have it.
-func (m *Mover) isOnMinority(ctx context.Context, from origin, set layout.ReplicaSet, owner blockapi.Owner, h object.Hash) bool {
+// countHolders returns how many members of a replica set may have a reference. That includes a member
+// that is dead or does not answer.
+func (m *Mover) countHolders(ctx context.Context, from origin, set layout.ReplicaSet, owner blockapi.Owner, h object.Hash) int {
 	holders := len(set)
 	if lacking, _, err := m.Store.Inventory.Lacking(h, []blockapi.Owner{owner}); err == nil && len(lacking) > 0 && set.Has(m.Self) {
 		holders--
@@ -83,11 +87,11 @@ func (m *Mover) isOnMinority(ctx context.Context, from origin, set layout.Replic
 	hasOwner := func(e blockapi.Entry) bool { return slices.Contains(e.Owners, owner) }
 	for _, n := range from.nodes {
 		page, err := m.Network.At(n).List(ctx, blockapi.Listing{Epoch: from.epoch, Span: blockapi.One(h), Bytes: fillBytes})
-		if err == nil && page.Next == nil && !slices.ContainsFunc(page.Entries, hasOwner) {
+		if err == nil && set.Has(n) && page.Next == nil && !slices.ContainsFunc(page.Entries, hasOwner) {
 			holders--
 		}
 	}
-	return holders < set.Majority()
+	return holders
 }
 
 // standIn returns the witness that may take the blocks of p for which this node has no space.
