@@ -134,7 +134,7 @@ func (w *world) splitMirror() {
 			w.mount(other)
 			w.awaitReport("health reports the split", func(r report) bool { return r.has("split-mirror") })
 			w.hangarFails("may have the only copy", "disk", "add", other.Path)
-			w.runAdvice(w.awaitAdvice(), "--yes")
+			w.mergeFormerData()
 			require.Value(w.read(w.s3, n, nil, c))(w.t)
 			w.allow(n, c)
 		})

@@ -49,6 +49,8 @@ type world struct {
 	missedDeletions bool
 	// damagedDisk is set once the operator has caused errors that Hangar may count against a disk.
 	damagedDisk bool
+	// clockWasAhead is set once rows are dated in the future.
+	clockWasAhead bool
 	// lateExpiry reports only the first version that should have expired. The story goes on.
 	lateExpiry sync.Once
 

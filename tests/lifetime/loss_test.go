@@ -58,7 +58,7 @@ func (w *world) recoverBeforeDisksReturn() {
 		for _, d := range dead {
 			w.mount(d)
 		}
-		w.runAdvice(w.awaitAdvice(), "--yes")
+		w.mergeFormerData()
 		w.deleteFormerData()
 	})
 }
@@ -163,6 +163,17 @@ func (w *world) purge(selected func(name) bool) {
 			w.buckets[n.bucket].Forget(n.key)
 		}
 	}
+}
+
+// mergeFormerData follows the advice for returned disks. The merge must need no decision, unless it cannot
+// date the rows: see docs/known-gaps.md.
+func (w *world) mergeFormerData() {
+	w.t.Helper()
+	flags := []string{"--yes"}
+	if w.clockWasAhead {
+		flags = append(flags, "--revive", "--accept-loss")
+	}
+	w.runAdvice(w.awaitAdvice(), flags...)
 }
 
 // deleteFormerData frees the space of the directories that a recovery has merged.

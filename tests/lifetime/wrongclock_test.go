@@ -26,6 +26,7 @@ func (w *world) bootTenYearsAhead() { w.bootWithClock(10 * year) }
 
 // bootWithClock cuts the power, starts all servers with a wrong clock, and lets NTP correct it later.
 func (w *world) bootWithClock(offset time.Duration) {
+	w.clockWasAhead = w.clockWasAhead || offset > 0
 	file := filepath.Join(w.t.TempDir(), "offset")
 	setClock := func(offset time.Duration) {
 		w.record("date -s %s", w.now().Add(offset).Format(time.RFC3339))
