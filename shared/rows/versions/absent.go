@@ -19,7 +19,7 @@ func AbsentKey(at Location, n record.VersionName) metaapi.RowKey {
 }
 
 // DeleteAbsent records the deletion of versions that the object does not have. They may exist on lost
-// replicas, and the tombstones keep a recovery from restoring them. Errors: those of metaapi.Rows.
+// replicas, and the tombstones keep a recovery from restoring them. Errors: as metaapi.Rows.Put.
 func (s Store) DeleteAbsent(ctx context.Context, at Location, names ...record.VersionName) error {
 	return each(names, func(n *record.VersionName) error {
 		_, err := s.Rows.Put(ctx, AbsentKey(at, *n), nil)

@@ -124,6 +124,9 @@ func (h *history) judgeByVersions(v *record.ObjectHead, source *history) verdict
 // judgeDeletionByID weighs the tombstone that a client's deletion of an absent version leaves, or its
 // lack. The request was not checked against the version's locks and tags, so it only raises doubt.
 func (h *history) judgeDeletionByID(tombstone register.Tag, v *record.ObjectHead, source *history) verdict {
+	if v.Named && !tombstone.IsZero() { // only the null id is reused, so wrong clocks do not matter
+		return doubtful
+	}
 	deletion := history{op: tombstone, low: h.low}
 	return deletion.judge(v, source)
 }

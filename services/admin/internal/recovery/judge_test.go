@@ -82,6 +82,7 @@ func TestDeletionOfAnAbsentVersionRaisesDoubt(t *testing.T) {
 		want           verdict
 	}{
 		"nobody has deleted it":                 {0, 40, missed},
+		"the deletion had a slow clock":         {45, 40, doubtful},
 		"a client has deleted it":               {60, 40, doubtful},
 		"its tombstone may have been collected": {0, 60, doubtful},
 	} {

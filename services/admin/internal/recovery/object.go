@@ -9,6 +9,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/replication"
@@ -44,11 +45,11 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 			seen.versions = append(seen.versions, v)
 			result := r.verdict(&v, c)
 			if result == missed && versioned {
-				deletion, err := r.Loss.Rows.Get(ctx, versions.AbsentKey(r.location(), v.Name()))
+				deletion, err := r.lastDeletionByID(ctx, &v)
 				if err != nil {
 					return err
 				}
-				result = r.store.judgeDeletionByID(deletion.Op, &v, &c.history)
+				result = r.store.judgeDeletionByID(deletion, &v, &c.history)
 			}
 			if !r.wanted(result, &v, c, overwrites) {
 				continue
@@ -85,6 +86,26 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 		r.reportVersion(adminv2.MergeDelete, &v)
 	}
 	return nil
+}
+
+// lastDeletionByID returns the newest tombstone of versions.Store.DeleteAbsent in the store and the
+// sources, or zero.
+func (r *rowMerge) lastDeletionByID(ctx context.Context, v *record.ObjectHead) (register.Tag, error) {
+	key := versions.AbsentKey(r.location(), v.Name())
+	stored, err := r.Loss.Rows.Get(ctx, key)
+	if err != nil {
+		return register.Tag{}, err
+	}
+
+	all := []register.Tag{stored.Op}
+	for _, c := range r.copies {
+		row, err := c.source.Get(ctx, key)
+		if err != nil {
+			return register.Tag{}, err
+		}
+		all = append(all, row.Op)
+	}
+	return slices.MaxFunc(all, register.Tag.Compare), nil
 }
 
 // repeatChanges adds the deletions and the changes of attributes that the store has missed.
