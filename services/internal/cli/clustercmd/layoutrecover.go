@@ -67,24 +67,23 @@ func recoverLayout(c *command.CLI, cmd *cobra.Command, dryRun bool) error {
 }
 
 // recoverCorruptRows lets a layout change continue after rows have lost their quorum to corruption.
-// The change may find the corruption at any point, so the command follows it until then, or to its end.
 func recoverCorruptRows(c *command.CLI, cmd *cobra.Command, dryRun bool) error {
-	run := recoveryRun{c: c, cmd: cmd, dryRun: dryRun}
 	var plan adminv2.RecoveryPlan
 	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
 	if err == nil && l.Change != nil {
-		plan, err = run.nextPlan()
+		plan, err = command.Fetch(c, cmd, adminclient.PlanRecovery(adminv2.RecoveryRequest{}))
 	}
 
 	switch {
 	case err != nil: // not wrapped, so that the exit code stays 1 with older servers and restricted tokens
 		return errors.New("every partition has a quorum, but the check for corrupt rows has failed: " + err.Error())
 	case plan.Step == adminv2.StepWait:
-		return errors.New("every partition has a quorum, but a layout change has not finished. To follow it, run: hangar recover")
+		return errors.New("every partition has a quorum, but a layout change has not finished, and may still meet corrupt rows. To follow it, run: hangar recover")
 	case !plan.GivesUpRows:
 		return errors.New("nothing to recover: every partition has a quorum. For any other failure, run: hangar recover")
 	}
 
+	run := recoveryRun{c: c, cmd: cmd}
 	if err := run.show(plan); err != nil || dryRun {
 		return err
 	}
@@ -121,6 +120,9 @@ func reportRecovery(c *command.CLI, cmd *cobra.Command, r adminv2.Recovery) erro
 		p.Line("The store is rebuilt.")
 		if len(lost.Objects) > 0 || len(r.Behind) == 0 {
 			bucketcmd.PrintLost(p, lost, false)
+		}
+		if r.Metadata.Uncertain > 0 {
+			p.Line(terminal.Warn("Warning"), ": writes that only the lost nodes had are missing, and cannot be listed. If a disk or machine returns, run: hangar recover")
 		}
 	})
 	switch {
