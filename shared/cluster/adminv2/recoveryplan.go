@@ -31,6 +31,8 @@ type RecoveryPlan struct {
 	Unresolved []string `json:"unresolved,omitempty"`
 	// GivesUpRows is set if the step replaces corrupt metadata, instead of changing the layout.
 	GivesUpRows bool `json:"givesUpRows,omitempty"`
+	// MayLackWrites is set if nodes that are down or were given up may have the only copy of a write.
+	MayLackWrites bool `json:"mayLackWrites,omitempty"`
 	// LosesNames is set if the step gives up all metadata replicas of some objects.
 	LosesNames bool `json:"losesNames,omitempty"`
 }

@@ -41,6 +41,9 @@ func TestFirstOfTwoDies(t *testing.T) {
 			require.Eventually(t, "the survivor sees its own services", func() error { return servicesUp(parents, 4) }, require.Within(timeout))
 			parents.s3("stale reads", s.CheckObjects)
 
+			if plan := parents.Hangar("recover", "--lost", "attic", "--dry-run"); !strings.Contains(plan, "Nothing was changed") {
+				t.Errorf("hangar recover --dry-run:\n%s", plan)
+			}
 			parents.Hangar(append(strings.Fields(command)[1:], "--yes")...)
 			s.forget(attic)
 			s.verify("the first machine was removed")

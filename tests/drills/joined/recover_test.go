@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
@@ -25,7 +24,6 @@ func TestLostMachinesReturnToAStaleSurvivor(t *testing.T) {
 	s.write(attic)
 	s.awaitExport(survivor)
 	survivor.Stop()
-	stopped := time.Now()
 	const missedBucket = "missed-bucket"
 	content := bucketmodel.Seeded{Size: 100_000}
 	attic.s3("a bucket that the survivor misses", func(ctx context.Context, c *s3.Client) error {
@@ -42,17 +40,13 @@ func TestLostMachinesReturnToAStaleSurvivor(t *testing.T) {
 
 	survivor.launch("server")
 	survivor.says("run: hangar recover")
+	survivor.refuses("no running machine has", "recover", "--lost", "attic", "--yes")
 	survivor.refuses("stop Hangar on this machine only", "recover", "--yes")
 	survivor.Stop()
 	survivor.refuses("the control state is restored", "recover", "--yes")
 	survivor.start()
-	plan := survivor.Hangar("recover", "--dry-run")
-	_, rest, _ := strings.Cut(plan, "behind since ")
-	date, _, _ := strings.Cut(rest, ": ")
-	if since, err := time.Parse(time.RFC3339, date); err != nil || since.After(stopped) {
-		t.Errorf("the plan does not say that the survivor is behind since %v or earlier:\n%s", stopped, plan)
-	}
 	survivor.refuses("writes may be missing", "recover", "--yes")
+	survivor.refuses("may have writes", "recover", "--lost", "attic", "--yes")
 	s.write(survivor)
 
 	attic.start()

@@ -106,10 +106,10 @@ func (s survey) missingReplicas() []string {
 		strings.Join(distinct(zones), " or ") + ", and run hangar recover."}
 }
 
-// offlineHosts lists the machines whose replica of the control state is still missing after a rebuild.
+// offlineHosts lists the offline machines that still host the control state after a rebuild.
 func (s survey) offlineHosts() (all []string) {
 	for _, m := range s.machines {
-		if m.Control && !m.Up && m.Partitions == 0 {
+		if m.Control && !m.Up && m.Partitions == 0 && !s.mayLackWrites() {
 			all = append(all, fmt.Sprintf("%s is offline, and still one of the hosts of buckets, keys and layout. Start it. If it is gone permanently, run: hangar recover --lost %.16s", m.Name, m.ID))
 		}
 	}

@@ -70,10 +70,10 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 			return p, s, err
 		}
 		if !overview.HasControl() {
-			return adminv2.RecoveryPlan{Step: adminv2.StepControl, Findings: []string{overview.Summary}}, s, nil
+			return adminv2.RecoveryPlan{Step: adminv2.StepControl, Findings: []string{overview.Summary}, MayLackWrites: overview.MayLackWrites}, s, nil
 		}
 		if overview.Pending != "" { // the move ends with a change of NATS servers, which would interrupt a step
-			return adminv2.RecoveryPlan{Step: adminv2.StepWait, Findings: []string{overview.Pending}}, s, nil
+			return adminv2.RecoveryPlan{Step: adminv2.StepWait, Findings: []string{overview.Pending}, MayLackWrites: overview.MayLackWrites}, s, nil
 		}
 		s.machines = overview.Machines
 	}
@@ -100,8 +100,9 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 	}
 
 	p = s.nextStep()
+	p.MayLackWrites = s.mayLackWrites()
 	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), s.offlineHosts(), o.Warnings())
-	if o.View().Cluster.Level < feature.Choices {
+	if o.View().Cluster.Level < feature.Choices && (len(s.Lost) > 0 || p.MayLackWrites) {
 		p.Findings = append(p.Findings, earlierRelease)
 	}
 	if p.Step == "" && !s.Needed && s.Current.Change == nil {
@@ -125,6 +126,12 @@ func (o *Ops) planMerge(ctx context.Context, p *adminv2.RecoveryPlan) error {
 		p.Step = adminv2.StepMerge
 	}
 	return err
+}
+
+// mayLackWrites implements adminv2.RecoveryPlan.MayLackWrites.
+func (s survey) mayLackWrites() bool {
+	corruptSurvivor := len(s.Lost) > 0 && slices.ContainsFunc(s.nodes, reportsCorruption)
+	return s.Current.Loss != nil || s.Loss != nil || s.Blocks.Uncertain+s.Blocks.Lost > 0 || corruptSurvivor
 }
 
 // onlyOwnDisks reports whether the server's list of disks is all that has to change.

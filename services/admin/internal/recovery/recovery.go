@@ -64,7 +64,7 @@ func (o *Ops) Warnings() []string {
 
 	text := fmt.Sprintf("writes may be missing: replicas were given up at %s", open.At.Format(time.RFC3339))
 	if !open.BehindSince.IsZero() {
-		text += fmt.Sprintf(", when a survivor may have been behind since %s", open.BehindSince.Format(time.RFC3339))
+		text += fmt.Sprintf(", when a survivor had been behind since %s", open.BehindSince.Format(time.RFC3339))
 	}
 	if o.View().Cluster.Level < feature.Choices {
 		text += ". Upgrade each machine before you start it again"

@@ -62,6 +62,9 @@ The exit code is 6 while objects are lost or writes may be missing.`,
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if r.lost != "" {
+				return r.runWithoutMachine(args)
+			}
 			for _, path := range args {
 				absolute, err := filepath.Abs(path)
 				if err != nil {
@@ -75,11 +78,6 @@ The exit code is 6 while objects are lost or writes may be missing.`,
 			}
 			if r.readOnly {
 				return askAndRescue(c, cmd)
-			}
-			if r.lost != "" {
-				if err := r.lockOut(); err != nil || r.dryRun {
-					return err
-				}
 			}
 			return r.run()
 		},
@@ -121,7 +119,7 @@ func (r *recoveryRun) run() error {
 
 		actions := strings.Join(plan.Actions, " ")
 		switch {
-		case plan.Step == adminv2.StepControl:
+		case plan.Step == adminv2.StepControl && (r.lost == "" || !r.dryRun): // the lockout would move the control state
 			return errors.New("most hosts of buckets, keys and layout are down. Start every machine that still works. " +
 				"If that is not enough, stop Hangar on this machine only, and run: hangar --data " + shell.Path(cmp.Or(r.c.Dir(), "DIR")) + " recover")
 		case plan.Step == adminv2.StepMerge && !merged:

@@ -9,6 +9,17 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
+// runWithoutMachine is a recovery with --lost, which needs a running server.
+func (r *recoveryRun) runWithoutMachine(paths []string) error {
+	if len(paths) > 0 {
+		return command.UsageError(errors.New("--lost takes no PATH: recover the disks first"))
+	}
+	if err := r.lockOut(); err != nil {
+		return err
+	}
+	return r.run()
+}
+
 // lockOut removes the machine that --lost names. No survey can tell that a machine is gone permanently,
 // and only its removal lets another one host the control state in its place.
 func (r *recoveryRun) lockOut() error {
@@ -17,8 +28,11 @@ func (r *recoveryRun) lockOut() error {
 		return err
 	}
 	plan := adminv2.RecoveryPlan{
-		Findings: []string{"The disk of " + m.Name + " holds the secrets of all access keys. If it was stolen, rotate them: hangar key rotate."},
-		Actions:  []string{"Lock " + m.Name + " out permanently. It can join again only with an empty directory."},
+		Findings: []string{"The disk of " + m.Name + " holds the secrets of all access keys. If it was stolen, rotate them: hangar key rotate KEY --keep 0."},
+		Actions: []string{
+			"Lock " + m.Name + " out permanently. It can join again only with an empty directory.",
+			"Then plan a rebuild on the remaining machines.",
+		},
 	}
 	if err := r.show(plan); err != nil || r.dryRun {
 		return err
@@ -43,7 +57,7 @@ func (r *recoveryRun) lockOut() error {
 	return errors.Join(err, p.Flush())
 }
 
-// expendableMachine looks a machine up, and fails if it answers or has the only replica of any data.
+// expendableMachine looks a machine up, and fails if it answers or may have the only copy of a write.
 func (r *recoveryRun) expendableMachine(name string) (m adminv2.Machine, err error) {
 	found, err := command.Fetch(r.c, r.cmd, adminclient.ListMachines.With("machine", name))
 	if err != nil {
@@ -53,9 +67,14 @@ func (r *recoveryRun) expendableMachine(name string) (m adminv2.Machine, err err
 	m = found.Machines[0]
 	switch {
 	case m.Up:
-		return m, fmt.Errorf("%s answers, and nothing was changed: run hangar recover without --lost", m.Name)
+		return m, fmt.Errorf("%s answers, and nothing was changed. If it was stolen, run: hangar machine remove %.16s --lost", m.Name, m.ID)
 	case m.OnlyCopies > 0:
 		return m, fmt.Errorf("%s has data that no running machine has, and nothing was changed: first run hangar recover without --lost", m.Name)
 	}
-	return m, nil
+
+	plan, err := command.Fetch(r.c, r.cmd, adminclient.PlanRecovery(r.request))
+	if err == nil && plan.MayLackWrites && !r.acceptLoss {
+		err = fmt.Errorf("%s may have writes that no running machine has, and nothing was changed: first run hangar recover without --lost. To give them up, add --accept-loss", m.Name)
+	}
+	return m, err
 }

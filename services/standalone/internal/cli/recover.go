@@ -61,5 +61,7 @@ func recoverCommand(c *command.CLI, s Servers) *cobra.Command {
 	})
 	cmd.Flags().StringVar(&at.NATS, "nats", "", "separate NATS servers that have lost the control state (default from HANGAR_NATS_URL)")
 	cmd.Flags().StringArrayVar(&files, "control", nil, "`file` control.export of a node, to restore there; of several, the newest is used")
+	cmd.MarkFlagsMutuallyExclusive("lost", "nats")
+	cmd.MarkFlagsMutuallyExclusive("lost", "control")
 	return cmd
 }

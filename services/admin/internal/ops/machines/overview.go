@@ -25,6 +25,8 @@ const controlHosts = 3
 type Overview struct {
 	adminv2.Overview
 	hasControl bool
+	// MayLackWrites is as in adminv2.RecoveryPlan.
+	MayLackWrites bool `json:"-"`
 }
 
 // Warnings returns the summary and the advice as warnings. It returns nil while the cluster
@@ -99,6 +101,7 @@ func (a assessment) overview() *Overview {
 	critical := a.filter(func(m MachineUse) bool {
 		return m.Up && (m.Relay != "" || !hasControl(a.machines, m.ID) || !a.hasQuorums(writable.Except(m.Nodes...)) || m.Control && v.Pending != "")
 	})
+	v.MayLackWrites = a.layout != nil && (a.layout.Loss != nil || !layout.MarginOf(up, &a.layout.Meta, &a.layout.Blocks).HasAllWrites())
 	v.MayFail = v.Serves && len(critical) == 0
 
 	switch {
