@@ -20,7 +20,7 @@ type ProcessConfig struct {
 	Gateway Config
 	Process process.Config
 	// ComposeService is needed because Compose cannot give each replica of a service its own host name.
-	ComposeService string `env:"HANGAR_COMPOSE_SERVICE" desc:"Docker Compose service that this gateway is a replica of. The gateway then calls itself SERVICE-N after its container, instead of using the host name"`
+	ComposeService string `env:"HANGAR_COMPOSE_SERVICE" desc:"Docker Compose service that this gateway is a replica of. The gateway then calls itself SERVICE-N or ZONE-SERVICE-N after its container, instead of using the host name"`
 }
 
 // Validate implements config.Validator.
@@ -37,6 +37,9 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
 	id := process.Identity{Node: c.Process.Describe("gateway", version, object.NewNodeID()), Buffers: buffers}
 	host, hostErr := process.ComposeHost(ctx, net.DefaultResolver, c.ComposeService, id.Node.Hostname)
 	id.Node.Hostname = host.Name
+	if c.ComposeService != "" && c.Process.Zone != "" {
+		id.Node.Hostname = c.Process.Zone + "-" + host.Name // Compose numbers the replicas of each host from 1
+	}
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
 		p, err := process.Start(g, c.Process, id)
 		if err != nil {

@@ -187,6 +187,8 @@ const maxBootWait = 30 * time.Second
 // It returns once the mirror has caught up. Everything it starts belongs to g.
 func Start(g *lifecycle.Group, c Config, id Identity) (*Process, error) {
 	c.Telemetry.Hostname = id.Node.Hostname
+	c.Telemetry.Zone = id.Node.Zone
+	c.Telemetry.Node = id.Node.ID.String()
 	c.Telemetry.Host = c.Host
 	t, err := Observe(g, c.Telemetry, id.Node.Service, id.Node.Version)
 	if err != nil {

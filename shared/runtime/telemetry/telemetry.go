@@ -28,6 +28,8 @@ type Config struct {
 	Pprof      bool       `env:"HANGAR_PPROF" envDefault:"false" desc:"Serve Go profiles at /debug/pprof/ on HANGAR_OPS_ADDR"`
 	// Hostname replaces the operating system's host name in traces, unless it is empty.
 	Hostname string `env:"-"`
+	// Zone and Node identify the process in traces, unless they are empty.
+	Zone, Node string `env:"-"`
 	// Host receives the log, and opens OpsAddr.
 	Host host.Host `env:"-" json:"-"`
 }
@@ -57,7 +59,7 @@ func New(ctx context.Context, c Config, service, version string) (*Instance, err
 	if err != nil {
 		return nil, err
 	}
-	tracers, stop, err := newTracers(ctx, logger, os.Getenv, service, version, c.Hostname)
+	tracers, stop, err := newTracers(ctx, logger, os.Getenv, service, version, c)
 	if err != nil {
 		return nil, fmt.Errorf("OpenTelemetry: %w", err)
 	}

@@ -237,7 +237,7 @@ func TestTracesOverGRPC(t *testing.T) {
 func TestUnknownProtocol(t *testing.T) {
 	env := map[string]string{"OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:1", "OTEL_EXPORTER_OTLP_PROTOCOL": "http/json"}
 	var out bytes.Buffer
-	tracers, stop, err := newTracers(t.Context(), slog.New(slog.NewTextHandler(&out, nil)), func(name string) string { return env[name] }, "meta", "1", "")
+	tracers, stop, err := newTracers(t.Context(), slog.New(slog.NewTextHandler(&out, nil)), func(name string) string { return env[name] }, "meta", "1", Config{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -20,7 +21,7 @@ import (
 // newTracers follows OpenTelemetry's standard variables. Which collector,
 // headers, timeouts and sampler are the exporter's and the SDK's own reading of
 // them; here is decided only whether to export, and how.
-func newTracers(ctx context.Context, log *slog.Logger, getenv func(string) string, service, version, hostname string) (
+func newTracers(ctx context.Context, log *slog.Logger, getenv func(string) string, service, version string, c Config) (
 	p trace.TracerProvider, stop func(ctx context.Context) error, err error,
 ) {
 	const prefix = "OTEL_EXPORTER_OTLP_"
@@ -54,16 +55,12 @@ func newTracers(ctx context.Context, log *slog.Logger, getenv func(string) strin
 	if err != nil {
 		return nil, nil, err
 	}
-	host := resource.WithHost()
-	if hostname != "" {
-		host = resource.WithAttributes(attribute.String("host.name", hostname))
-	}
 	// Later options win: OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES come last.
 	res, err := resource.New(ctx, resource.WithAttributes(
 		attribute.String("service.namespace", "hangar"),
 		attribute.String("service.name", strings.TrimSuffix("hangar-"+service, "-hangar")), // all in one process is "hangar"
 		attribute.String("service.version", version),
-	), host, resource.WithFromEnv())
+	), resource.WithHost(), resource.WithAttributes(c.identity()...), resource.WithFromEnv())
 	switch {
 	case errors.Is(err, resource.ErrPartialResource):
 		log.WarnContext(ctx, "OTEL_RESOURCE_ATTRIBUTES: ignoring entries that are not NAME=VALUE", "error", err)
@@ -80,4 +77,14 @@ func newTracers(ctx context.Context, log *slog.Logger, getenv func(string) strin
 	return pausing, func(ctx context.Context) error {
 		return errors.Join(stopWatching(), exporting.Shutdown(ctx))
 	}, nil
+}
+
+// identity returns the resource attributes that tell this process from others of its service.
+func (c Config) identity() []attribute.KeyValue {
+	all := []attribute.KeyValue{
+		attribute.String("host.name", c.Hostname),
+		attribute.String("hangar.zone", c.Zone),
+		attribute.String("service.instance.id", c.Node),
+	}
+	return slices.DeleteFunc(all, func(a attribute.KeyValue) bool { return a.Value.AsString() == "" })
 }

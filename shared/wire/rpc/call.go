@@ -73,14 +73,15 @@ func (c *Conn) gather(ctx context.Context, t Target, m Message, each func(Answer
 	ctx, s := span.StartCall(ctx, "ask "+spanName(t.Subject))
 	span.Asked(ctx, max(len(t.Nodes), 1))
 	s.Int("hangar.asked", int64(max(len(t.Nodes), 1)))
-	answers := int64(0)
+	var answered []object.NodeID
 	err := c.ask(ctx, t, m, func(a Answer) bool {
-		answers++
+		answered = append(answered, a.From)
 		s.Event("answer", a.From.String(), a.Err)
 		return each(a)
 	})
 	// Fewer than asked need not be a fault: a quorum ends the wait.
-	s.Int("hangar.answered", answers)
+	s.Int("hangar.answered", int64(len(answered)))
+	recordUnanswered(s, t.Nodes, answered)
 	s.End(err)
 	return err
 }

@@ -114,6 +114,7 @@ func (o *Options) setDefaults() {
 type Conn struct {
 	nc       *nats.Conn
 	home     *home
+	dialer   *dialer
 	node     object.NodeID
 	lane     *Lane
 	detached bool
@@ -172,7 +173,7 @@ func Connect(ctx context.Context, o Options) (*Conn, error) {
 		endpoints: make(map[string]*endpoint),
 	}
 	if o.Tracer != nil {
-		c.tracer = o.Tracer.Tracer("hangar/shared/wire/rpc")
+		c.tracer = newNodeTracer(o.Tracer, o.Node)
 	}
 	ctx, cancel := c.bound(ctx, 15*time.Second)
 	defer cancel()
@@ -183,13 +184,17 @@ func Connect(ctx context.Context, o Options) (*Conn, error) {
 	if o.InProcess != nil {
 		h = newHome("")
 	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.dialer = &dialer{ctx: c.ctx, dial: o.Dial}
 	nc, err := dial(ctx, o.URL, c.natsOptions(o, h))
 	if err != nil {
+		c.cancel()
 		return nil, fmt.Errorf("connecting to NATS at %s: %w", place(o), err)
 	}
 	c.nc, c.home = nc, h
 	h.connected(nc.ConnectedUrl())
 	if err := c.mux.listen(nc); err != nil {
+		c.cancel()
 		nc.Close()
 		return nil, fmt.Errorf("listening for answers: %w", err)
 	}
@@ -197,7 +202,7 @@ func Connect(ctx context.Context, o Options) (*Conn, error) {
 		c.log.Warn("NATS max_payload is smaller than the largest message of Hangar: large blocks will fail",
 			"max_payload", nc.MaxPayload(), "needed", MaxMessageBytes+answerPrefix)
 	}
-	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.dialer.established.Store(true)
 	c.running.Go(c.dispatch)
 	c.running.Go(func() { h.goHome(c.ctx, nc, &c.mux) })
 	if o.InProcess == nil {
@@ -252,14 +257,14 @@ func (c *Conn) natsOptions(o Options, h *home) []nats.Option {
 			c.log.Error("NATS reports an error", "err", err, "subject", subject)
 		}),
 	}
-	opts = append(opts, h.options()...)
+	opts = append(opts, nats.DontRandomize(), c.dialer.serverOrder(h))
 	if o.InProcess != nil {
 		opts = append(opts, nats.InProcessServer(o.InProcess))
 	} else {
-		opts = append(opts, nats.SetCustomDialer(dialer{o.Dial}), nats.FlusherTimeout(-1)) // the dialer's connections have deadlines
+		opts = append(opts, nats.SetCustomDialer(c.dialer), nats.SkipHostLookup(), nats.FlusherTimeout(-1)) // the dialer's connections have deadlines
 	}
-	if o.Dial != nil { // its addresses are no names of hosts, and those that servers tell of are none of its
-		opts = append(opts, nats.SkipHostLookup(), nats.IgnoreDiscoveredServers())
+	if o.Dial != nil { // it cannot reach the addresses that servers announce
+		opts = append(opts, nats.IgnoreDiscoveredServers())
 	}
 	if o.User != "" {
 		opts = append(opts, nats.UserInfoHandler(func() (user, password string) {
@@ -377,6 +382,7 @@ func (c *Conn) Close() {
 		c.nc.Close()
 		c.mux.failAll(errLost)
 		c.running.Wait()
+		c.dialer.running.Wait()
 		<-c.work.close()
 	})
 }

@@ -58,11 +58,6 @@ func hostPort(u *url.URL) string {
 	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "4222"))
 }
 
-// options make a connection try its servers in order.
-func (h *home) options() []nats.Option {
-	return []nats.Option{nats.DontRandomize(), nats.ReconnectToServer(h.next)}
-}
-
 // next chooses the server for the next attempt: all in order, again and again,
 // those that the servers told of last. The one that was lost comes after all others, as
 // it may stand still and take the time of an attempt. The connection calls it under its

@@ -7,9 +7,11 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats.go"
+	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/trace"
 
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/span"
 )
 
@@ -80,4 +82,32 @@ func spanName(subject string) string {
 		return "rpc"
 	}
 	return parts[1] + "." + parts[3]
+}
+
+// nodeTracer adds the id of the serving node to its spans, because one process may run several nodes.
+type nodeTracer struct {
+	trace.Tracer
+	node trace.SpanStartOption
+}
+
+func newNodeTracer(p trace.TracerProvider, node object.NodeID) nodeTracer {
+	return nodeTracer{p.Tracer("hangar/shared/wire/rpc"), trace.WithAttributes(attribute.String("hangar.node", node.String()))}
+}
+
+// Start implements trace.Tracer.
+func (t nodeTracer) Start(ctx context.Context, name string, opts ...trace.SpanStartOption) (context.Context, trace.Span) {
+	return t.Tracer.Start(ctx, name, append(slices.Clip(opts), t.node)...)
+}
+
+// recordUnanswered names the nodes that had not answered when a call ended.
+func recordUnanswered(s span.Span, asked, answered []object.NodeID) {
+	var ids []string
+	for _, n := range asked {
+		if !slices.Contains(answered, n) {
+			ids = append(ids, n.String())
+		}
+	}
+	if len(ids) > 0 {
+		s.String("hangar.unanswered", strings.Join(ids, ","))
+	}
 }

@@ -99,6 +99,7 @@ func (b *natsTarget) connect(ctx context.Context) (*nats.Conn, delivery, error) 
 	if b.conn == nil || b.conn.IsClosed() {
 		options := []nats.Option{
 			nats.Name("hangar events"), nats.NoReconnect(), nats.Timeout(connectTimeout), nats.PermissionErrOnSubscribe(true),
+			nats.SkipHostLookup(), // the lookup of nats.go has no timeout, unlike the dialer's
 			nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), // Send returns the errors; the default handler would print them
 		}
 		if b.token != "" {
