@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -67,7 +68,7 @@ func (s *Server) Parked() int {
 
 // park makes a request wait, once fasthttp has let go of its connection.
 func (s *Server) park(c *fasthttp.RequestCtx, r *Request, p Park) {
-	w := &parkedRequest{Park: p, s: s, tenant: r.lease.tenant, request: &Request{ID: r.ID, Method: r.Method, RawPath: r.RawPath, Remote: r.Remote},
+	w := &parkedRequest{Park: p, s: s, tenant: r.lease.tenant, request: &Request{ID: r.ID, Method: r.Method, RawPath: r.RawPath, Remote: r.Remote, Headers: forwardedFor(r)},
 		close: c.Request.Header.ConnectionClose() || !c.Request.Header.IsHTTP11()}
 	if r.Body.left() != 0 || !s.parked.add(w) {
 		p.End(false)
@@ -325,4 +326,14 @@ func (c *resumed) await(idle time.Duration) bool {
 	n, _ := c.Conn.Read(first) // however it fails, there is no request
 	c.ahead = first[:n]
 	return n > 0
+}
+
+// forwardedFor copies the headers from which the error log takes a proxied client's address.
+func forwardedFor(r *Request) (headers []Field) {
+	for _, f := range r.Headers {
+		if strings.EqualFold(f.Name, fasthttp.HeaderXForwardedFor) {
+			headers = append(headers, Field{Name: fasthttp.HeaderXForwardedFor, Value: strings.Clone(f.Value)})
+		}
+	}
+	return headers
 }

@@ -1,6 +1,7 @@
 package minioadmin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -104,7 +105,7 @@ func (t *Trace) describe(o *webapi.Outcome) traceEntry {
 	begin := end.Add(-o.Took)
 	out := traceEntry{Type: traceTypeS3, Node: t.Node, Function: "s3." + o.Op, Time: begin, Path: r.RawPath, Took: o.Took}
 	in := &out.HTTP.Request
-	in.Time, in.Proto, in.Method, in.Path, in.Client = begin, "HTTP/1.1", r.Method, r.RawPath, r.Remote.Addr().String()
+	in.Time, in.Proto, in.Method, in.Path, in.Client = begin, "HTTP/1.1", r.Method, r.RawPath, cmp.Or(o.About.Address, r.Remote.Addr()).String()
 	in.RawQuery = redactQuery(r.RawQuery)
 	in.Headers = http.Header{"Host": {r.Host}}
 

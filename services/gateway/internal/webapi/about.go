@@ -76,6 +76,15 @@ func (o *Options) client(r *httpd.Request) netip.Addr {
 	return config.Networks(o.TrustedProxies).Client(r.Remote.Addr(), forwardedFor)
 }
 
+// loggedRemote returns the client's address and port. Behind a proxy, the port is unknown and 0.
+func (o *Options) loggedRemote(r *httpd.Request) netip.AddrPort {
+	client := o.client(r)
+	if client.Unmap() == r.Remote.Addr().Unmap() {
+		return r.Remote
+	}
+	return netip.AddrPortFrom(client, 0)
+}
+
 // OnBehalf returns a context that identifies the client's request to the admin service, for the
 // audit log.
 func (o *Options) OnBehalf(ctx context.Context, r *httpd.Request, operation string, id *sigv4.Identity) context.Context {

@@ -251,7 +251,7 @@ func (o *Options) LogFailure(ctx context.Context, r *httpd.Request, e *Error, er
 		!errors.Is(err, context.Canceled) && !fault.Is(err, fault.Canceled) && !errors.Is(err, fairshare.ErrOverShare) {
 		level = slog.LevelError
 	}
-	attrs := []any{"request", r.ID, "method", r.Method, "code", e.Name, "status", e.Status, "remote", r.Remote, "error", err}
+	attrs := []any{"request", r.ID, "method", r.Method, "code", e.Name, "status", e.Status, "remote", o.loggedRemote(r), "error", err}
 	if o.RecordDenial(r, e, err); r.Denial != nil {
 		attrs = append(attrs, "reason", r.Denial.Reason)
 	}

@@ -1,0 +1,27 @@
+package webapi_test
+
+import (
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/gateway/internal/webapi"
+)
+
+func TestErrorLogNamesClientBehindTrustedProxy(t *testing.T) {
+	for peer, want := range map[string]string{"10.0.0.1:7": "remote=198.51.100.9:0", "192.0.2.1:7": "remote=192.0.2.1:7"} {
+		var log strings.Builder
+		o := webapi.Options{TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, Log: slog.New(slog.NewTextHandler(&log, nil))}
+		o.Fill()
+
+		r := &httpd.Request{Remote: netip.MustParseAddrPort(peer), Headers: []httpd.Field{{Name: "X-Forwarded-For", Value: "198.51.100.9"}}}
+		o.LogFailure(t.Context(), r, &webapi.Error{Status: http.StatusServiceUnavailable}, errors.New("no quorum"))
+		if !strings.Contains(log.String(), want) {
+			t.Errorf("request from %s: got the log %q, want %s", peer, log.String(), want)
+		}
+	}
+}
