@@ -14,6 +14,7 @@ var (
 	GetClusterStatus            = get[adminv2.ClusterStatus]("GetClusterStatus")
 	GetClusterStatistics        = get[adminv2.ClusterStatistics]("GetClusterStatistics")
 	GetClusterHistory           = get[adminv2.ClusterHistory]("GetClusterHistory")
+	CheckZone                   = get[adminv2.ZoneCheck]("CheckZone")
 	SetZoneLimit                = postBody[adminv2.ZoneLimit, adminv2.ZoneLimits]("SetZoneLimit")
 	PlanCluster                 = postBody[adminv2.PlannedCluster, plan.Summary]("PlanCluster")
 	InitCluster                 = postBody[adminv2.Init, adminv2.Initialized]("InitCluster")

@@ -34,6 +34,10 @@ func getClusterHealth(c call) (adminv2.ClusterHealth, error) {
 	return h.ClusterHealth, err
 }
 
+func checkZone(c call) (adminv2.ZoneCheck, error) {
+	return c.s.ops.Layouts.CheckZone(c.ctx, c.Query("zone"))
+}
+
 func getClusterStatus(c call) (adminv2.ClusterStatus, error) {
 	h, overview, err := c.s.ops.Problems.Examine(c.ctx)
 	if err != nil {

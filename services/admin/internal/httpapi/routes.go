@@ -65,6 +65,7 @@ func operations() []operation {
 		read("GetClusterStatus", tagCluster, "The nodes of the cluster and their roles.", getClusterStatus),
 		read("GetClusterStatistics", tagCluster, "The usage and free space of the cluster.", getClusterStatistics),
 		read("GetClusterHistory", tagCluster, "Requests, traffic and stored bytes over the last day, and the current rates. An extension.", getClusterHistory, ofZone, ofPlace),
+		read("CheckZone", tagCluster, "Whether a zone is up, and whether it may stop without interrupting requests. An extension.", checkZone, ofZone),
 		auditBody(write("SetZoneLimit", tagCluster, "Sets the bandwidth limit of background work for a zone, or removes it if the request has none. GetClusterStatus returns the limits. An extension.", setZoneLimit)),
 		unaudited(write("PlanCluster", tagCluster, "Estimates the capacity and fault tolerance of a planned cluster. An extension.", planCluster)),
 		write("InitCluster", tagCluster, "Creates the first layout, access key and bucket of a new cluster. Idempotent: existing resources are kept, and deleted ones are not recreated. An extension.", initCluster),

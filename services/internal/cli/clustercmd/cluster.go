@@ -191,7 +191,7 @@ func nodeCommand(c *command.CLI) *cobra.Command {
 		Long:    `A node is identified by its id or a prefix of it.`,
 		Example: "  hangar node list\n  hangar node statistics --node 8f3a",
 	}
-	cmd.AddCommand(nodeList(c), nodeInfo(c), nodeStatistics(c))
+	cmd.AddCommand(nodeList(c), nodeInfo(c), nodeStatistics(c), nodeWaitCommand(c))
 	return cmd
 }
 

@@ -15,10 +15,10 @@ import (
 
 func zoneCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "zone", GroupID: "cluster", Short: "Limit the bandwidth of background work between zones",
-		Example: "  hangar zone limit attic 5Mbit --hours 01-06=40Mbit",
+		Use: "zone", GroupID: "cluster", Short: "Check whether a zone may stop, and limit the bandwidth between zones",
+		Example: "  hangar zone can-stop attic\n  hangar zone limit attic 5Mbit --hours 01-06=40Mbit",
 	}
-	cmd.AddCommand(zoneLimitCommand(c))
+	cmd.AddCommand(zoneCanStopCommand(c), zoneWaitCommand(c), zoneLimitCommand(c))
 	return cmd
 }
 
