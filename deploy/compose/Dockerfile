@@ -18,7 +18,7 @@ RUN VERSION=${VERSION:-$(sed -n 's/^const Release = "\(.*\)"$/\1-dev/p' shared/r
     ./services/standalone/cmd/hangar ./services/gateway/cmd/gateway ./services/meta/cmd/meta \
     ./services/blocks/cmd/blocks ./services/admin/cmd/admin
 
-# cluster.sh also builds this stage alone, from binaries that were compiled on the host.
+# images.sh also builds this stage alone, from binaries that were compiled on the host.
 FROM ${BASE_IMAGE}
 ARG UID=65532
 COPY --from=build --chown=${UID}:${UID} /out/data/ /data/

@@ -2,6 +2,10 @@
 # metadata and a block node each, gateways behind a balancer, two admins.
 # Start it with `docker compose up -d`, and configure it in .env and
 # compose.override.yaml: see docs/operations/compose.md.
+#
+# Services that serve requests depend only on the secrets, and wait for each other by themselves. So
+# `docker compose up -d SERVICE` replaces nothing else, and needs no --no-deps. With that flag, some
+# versions of Compose record another configuration, and replace the container at the next `up`.
 name: hangar
 
 # Containers have no capabilities, and write only to their volume.
@@ -18,8 +22,8 @@ x-hardened: &hardened
 
 x-hangar: &hangar
   <<: *hardened
-  image: "hangar-cluster:${HANGAR_TAG:-latest}" # the service "secrets" builds it
-  pull_policy: never
+  image: "${HANGAR_IMAGE:-hangar-cluster}:${HANGAR_TAG:-latest}" # in a checkout, the service "secrets" builds it
+  pull_policy: "${HANGAR_PULL_POLICY:-never}"
 
 # These run as root, because the secrets belong partly to the operator and partly to HANGAR_UID.
 x-operator: &operator
@@ -33,11 +37,6 @@ x-environment: &environment
   HANGAR_NATS_CA: /etc/hangar/ca.crt
   HANGAR_NATS_PASSWORD_FILE: /etc/hangar/nats.password
   HANGAR_LOG_FORMAT: "${HANGAR_LOG_FORMAT:-json}"
-
-# Only gateways begin traces, and only while the collector runs. So the other services may always name it.
-x-traced: &traced
-  <<: *environment
-  OTEL_EXPORTER_OTLP_ENDPOINT: "${OTEL_EXPORTER_OTLP_ENDPOINT:-http://otel-collector:4318}"
 
 x-nats: &nats
   <<: *hangar
@@ -60,33 +59,12 @@ x-nats-environment: &nats-environment
 x-health: &health {interval: 15s, timeout: 6s, retries: 3, start_period: 60s}
 
 x-meta: &meta
-  <<: *hangar
-  extends: {file: settings.yaml, service: meta}
-  entrypoint: [/meta]
-  healthcheck: {<<: *health, test: [CMD, /meta, health]}
-  depends_on: &brokers
-    nats-1: {condition: service_healthy}
-    nats-2: {condition: service_healthy}
-    nats-3: {condition: service_healthy}
-
-x-meta-environment: &meta-environment
-  <<: *traced
-  HANGAR_DATA_DIR: /data
-  HANGAR_NATS_USER: meta
-  HANGAR_NATS_INBOX: _INBOX_meta
+  extends: {file: storage.yaml, service: meta-node}
+  depends_on: *secrets
 
 x-blocks: &blocks
-  <<: *hangar
-  extends: {file: settings.yaml, service: blocks}
-  entrypoint: [/blocks]
-  healthcheck: {<<: *health, test: [CMD, /blocks, health]}
-  depends_on: *brokers
-
-x-blocks-environment: &blocks-environment
-  <<: *traced
-  HANGAR_DATA_DIR: /data
-  HANGAR_NATS_USER: blocks
-  HANGAR_NATS_INBOX: _INBOX_blocks
+  extends: {file: storage.yaml, service: blocks-node}
+  depends_on: *secrets
 
 x-admin: &admin
   <<: *hangar
@@ -96,10 +74,11 @@ x-admin: &admin
   extra_hosts: &host ["host.docker.internal:host-gateway"]
   labels: {<<: *labels, hangar.files: "${HANGAR_ADMIN_FILES:-}"} # see cluster.sh
   healthcheck: {<<: *health, test: [CMD, /admin, health]}
-  depends_on: *brokers
+  depends_on: *secrets
 
 x-admin-environment: &admin-environment
-  <<: *traced
+  <<: *environment
+  OTEL_EXPORTER_OTLP_ENDPOINT: "${OTEL_EXPORTER_OTLP_ENDPOINT:-http://otel-collector:4318}" # see storage.yaml
   HANGAR_NATS_USER: admin
   HANGAR_NATS_INBOX: _INBOX_admin
   HANGAR_NATS_CONTROL_USER: control
@@ -160,7 +139,7 @@ services:
   layout:
     <<: *operator
     command: [init, cluster, --data, /secrets, --endpoint, "https://admin-1:3903", --s3, "https://balancer:3900", --quiet]
-    depends_on: [meta-1, meta-2, meta-3, blocks-1, blocks-2, blocks-3, admin-1, gateway, balancer]
+    depends_on: [nats-1, nats-2, nats-3, meta-1, meta-2, meta-3, blocks-1, blocks-2, blocks-3, admin-1, gateway, balancer]
 
   # Renews the certificates before they expire.
   renew:
@@ -196,33 +175,33 @@ services:
   meta-1:
     <<: *meta
     hostname: meta-1
-    environment: {<<: *meta-environment, HANGAR_ZONE: zone-1, HANGAR_NATS_URL: "nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222"}
+    environment: {HANGAR_ZONE: zone-1, HANGAR_NATS_URL: "nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222"}
     volumes: ["${DATA_META_1:-meta-1}:/data", "${HANGAR_SECRETS:-./secrets}/meta:/etc/hangar:ro"]
   meta-2:
     <<: *meta
     hostname: meta-2
-    environment: {<<: *meta-environment, HANGAR_ZONE: zone-2, HANGAR_NATS_URL: "nats://nats-2:4222,nats://nats-3:4222,nats://nats-1:4222"}
+    environment: {HANGAR_ZONE: zone-2, HANGAR_NATS_URL: "nats://nats-2:4222,nats://nats-3:4222,nats://nats-1:4222"}
     volumes: ["${DATA_META_2:-meta-2}:/data", "${HANGAR_SECRETS:-./secrets}/meta:/etc/hangar:ro"]
   meta-3:
     <<: *meta
     hostname: meta-3
-    environment: {<<: *meta-environment, HANGAR_ZONE: zone-3, HANGAR_NATS_URL: "nats://nats-3:4222,nats://nats-1:4222,nats://nats-2:4222"}
+    environment: {HANGAR_ZONE: zone-3, HANGAR_NATS_URL: "nats://nats-3:4222,nats://nats-1:4222,nats://nats-2:4222"}
     volumes: ["${DATA_META_3:-meta-3}:/data", "${HANGAR_SECRETS:-./secrets}/meta:/etc/hangar:ro"]
 
   blocks-1:
     <<: *blocks
     hostname: blocks-1
-    environment: {<<: *blocks-environment, HANGAR_ZONE: zone-1, HANGAR_NATS_URL: "nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222"}
+    environment: {HANGAR_ZONE: zone-1, HANGAR_NATS_URL: "nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222"}
     volumes: ["${DATA_BLOCKS_1:-blocks-1}:/data", "${HANGAR_SECRETS:-./secrets}/blocks:/etc/hangar:ro"]
   blocks-2:
     <<: *blocks
     hostname: blocks-2
-    environment: {<<: *blocks-environment, HANGAR_ZONE: zone-2, HANGAR_NATS_URL: "nats://nats-2:4222,nats://nats-3:4222,nats://nats-1:4222"}
+    environment: {HANGAR_ZONE: zone-2, HANGAR_NATS_URL: "nats://nats-2:4222,nats://nats-3:4222,nats://nats-1:4222"}
     volumes: ["${DATA_BLOCKS_2:-blocks-2}:/data", "${HANGAR_SECRETS:-./secrets}/blocks:/etc/hangar:ro"]
   blocks-3:
     <<: *blocks
     hostname: blocks-3
-    environment: {<<: *blocks-environment, HANGAR_ZONE: zone-3, HANGAR_NATS_URL: "nats://nats-3:4222,nats://nats-1:4222,nats://nats-2:4222"}
+    environment: {HANGAR_ZONE: zone-3, HANGAR_NATS_URL: "nats://nats-3:4222,nats://nats-1:4222,nats://nats-2:4222"}
     volumes: ["${DATA_BLOCKS_3:-blocks-3}:/data", "${HANGAR_SECRETS:-./secrets}/blocks:/etc/hangar:ro"]
 
   admin-1:
@@ -280,7 +259,7 @@ services:
     extra_hosts: *host
     labels: {<<: *labels, hangar.files: "${HANGAR_GATEWAY_FILES:-}"}
     healthcheck: {<<: *health, test: [CMD, /gateway, health]}
-    depends_on: *brokers
+    depends_on: *secrets
     scale: "${HANGAR_GATEWAYS:-2}"
 
   balancer:
@@ -325,21 +304,24 @@ services:
       - "${DATA_BLOCKS_2:-blocks-2}:/copies/blocks-2:ro"
       - "${DATA_BLOCKS_3:-blocks-3}:/copies/blocks-3:ro"
       - "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro"
-    depends_on: *brokers
+    depends_on:
+      nats-1: {condition: service_healthy}
+      nats-2: {condition: service_healthy}
+      nats-3: {condition: service_healthy}
 
   # `make up OBSERVE=yes` starts these too: public images, which read what is in
   # deploy/observability. `make observe-test` tries them.
   otel-collector:
     <<: *watcher
     labels: {<<: *labels, hangar.files: "${HANGAR_COLLECTOR_FILES:-}"}
-    image: otel/opentelemetry-collector-contrib:0.165.0
+    image: "${HANGAR_COLLECTOR_IMAGE:-otel/opentelemetry-collector-contrib:0.165.0}"
     command: ["--config=/etc/otel/config.yaml"]
     networks: {inside: {}, proxy: {ipv4_address: "${HANGAR_PROXY_NETWORK:-10.239.39}.3"}}
     volumes: ["../observability/otel-collector.yaml:/etc/otel/config.yaml:ro"]
   jaeger:
     <<: *watcher
     labels: {<<: *labels, hangar.files: "${HANGAR_JAEGER_FILES:-}"}
-    image: jaegertracing/jaeger:2.12.0
+    image: "${HANGAR_JAEGER_IMAGE:-jaegertracing/jaeger:2.12.0}"
     command: ["--config=/etc/jaeger/config.yaml"]
     environment: {OTEL_TRACES_SAMPLER: always_off} # of itself
     ports: ["127.0.0.1:${HANGAR_JAEGER_PORT:-16686}:16686"]
@@ -347,14 +329,14 @@ services:
   prometheus:
     <<: *watcher
     labels: {<<: *labels, hangar.files: "${HANGAR_PROMETHEUS_FILES:-}"}
-    image: prom/prometheus:v3.16.0
+    image: "${HANGAR_PROMETHEUS_IMAGE:-prom/prometheus:v3.16.0}"
     command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus, --enable-feature=exemplar-storage]
     ports: ["127.0.0.1:${HANGAR_PROMETHEUS_PORT:-9090}:9090"]
     volumes: ["../observability:/etc/prometheus:ro", "prometheus:/prometheus"]
   grafana:
     <<: *watcher
     labels: {<<: *labels, hangar.files: "${HANGAR_GRAFANA_FILES:-}"}
-    image: grafana/grafana:12.0.2
+    image: "${HANGAR_GRAFANA_IMAGE:-grafana/grafana:12.0.2}"
     read_only: false # this one alone was never tried
     ports: ["127.0.0.1:${HANGAR_GRAFANA_PORT:-3000}:3000"]
     volumes: ["../observability/grafana/provisioning:/etc/grafana/provisioning:ro", "../observability/dashboards:/var/lib/grafana/dashboards:ro", "grafana:/var/lib/grafana"]

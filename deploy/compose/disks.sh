@@ -3,10 +3,8 @@
 # Moves the data of each zone to its HANGAR_ZONE_N_DIR. Variables such as DATA_META_1 record where a
 # node's data is now, and compose.yaml mounts that place.
 
-data_variable() { tr a-z- A-Z_ <<<"data_$1"; }
-
 # current_place NODE prints the node's directory or volume.
-current_place() { setting "$(data_variable "$1")" "$(setting HANGAR_VOLUME_PREFIX "$project")_$1"; }
+current_place() { setting "$(variable data "$1")" "$(setting HANGAR_VOLUME_PREFIX "$project")_$1"; }
 
 # zone_directory NODE prints the directory of the node's zone, if there is one, as Docker spells it.
 zone_directory() {
@@ -28,7 +26,7 @@ misplaced() {
 
 # set_place NODE DIRECTORY records durably where the node's data is. An empty directory means its volume.
 set_place() {
-	store "$(data_variable "$1")" "$2"
+	store "$(variable data "$1")" "$2"
 	save_placement
 	sync .env . "$secrets/placement.env"
 }
@@ -57,12 +55,12 @@ refuse_override() { fail "The override file sets /data of $1. Remove that line, 
 move_node() {
 	local node=$1 old new id recorded
 	old=$(current_place "$node")
-	recorded=$(stored "$(data_variable "$node")")
+	recorded=$(stored "$(variable data "$node")")
 	new=$(zone_directory "$node")/$node
 	id=$(containers "$node")
 
 	say "Moving the data of $node from $old to $new"
-	require_replicas "$node"
+	require_stoppable "$node"
 	quietly docker stop "$id"
 	if ! move_data "$old" copy "$node"; then
 		quietly docker start "$id"
@@ -80,7 +78,7 @@ move_node() {
 	fi
 
 	# A node on an empty directory would be healthy too, but as a new node without replicas.
-	if ! { uses_place "$node" "$new" && await_healthy $(containers "$node") && await fully_replicated; }; then
+	if ! { uses_place "$node" "$new" && await_back "$node"; }; then
 		fail "Not all replicas are available after the move of $node, so its old copy stays in $old. See hangar status."
 	fi
 	move_data "$old" clear

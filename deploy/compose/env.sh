@@ -67,6 +67,15 @@ defined() {
 	} | sort -n | tail -n 1
 }
 
+# nodes KIND FIRST LAST prints service names.
+nodes() {
+	local i
+	for ((i = $2; i <= $3; i++)); do echo "$1-$i"; done
+}
+
+# variable PREFIX SERVICE prints a name such as DATA_META_1.
+variable() { tr a-z- A-Z_ <<<"$1_$2"; }
+
 several_hosts() { [ -n "$(setting HANGAR_ZONE_HOSTS)" ]; }
 
 own_zone() { setting HANGAR_HOST_ZONE 1; }
@@ -86,6 +95,9 @@ here() {
 	for service; do [[ ,$retired, == *",$service,"* ]] || echo "$service"; done
 }
 
+# growing succeeds while this host still runs zones that belong on other hosts.
+growing() { several_hosts && [ -n "$(here meta-2 meta-3)" ]; }
+
 # data_variables prints the names of the variables that hold a node's directory.
 data_variables() { stored_names | sed -nE '/^DATA_(NATS|META|BLOCKS)_[0-9]+$/p'; }
 
@@ -97,6 +109,6 @@ save_placement() {
 	[[ -n $(data_variables)$(stored HANGAR_ZONE_HOSTS) || -f $file ]] || return 0
 
 	store PLACEMENT_SAVED yes
-	grep -E '^(DATA_(NATS|META|BLOCKS)_[0-9]+|HANGAR_(ZONE_HOSTS|ZONE_BIND|HOST_ZONE|UID|VOLUME_PREFIX)|COMPOSE_(FILE|PROJECT_NAME)|RETIRED_SERVICES|AWAIT_HANDOVER|PLACEMENT_SAVED)=' .env >"$file.new"
+	grep -E '^(DATA_(NATS|META|BLOCKS)_[0-9]+|(ZONE|MOVING)_[A-Z0-9_]+|HANGAR_(ZONE_HOSTS|ZONE_BIND|ZONE_PORTS|HOST_ZONE|UID|VOLUME_PREFIX)|COMPOSE_(FILE|PROJECT_NAME)|RETIRED_SERVICES|AWAIT_HANDOVER|PLACEMENT_SAVED)=' .env >"$file.new"
 	mv "$file.new" "$file"
 }

@@ -69,6 +69,12 @@ check_hosts() {
 	[[ $(defined meta)$(defined blocks) == 33 && ${META:-3}${BLOCKS:-3}${ZONES:-3} == 333 ]] ||
 		refuse 'A cluster on three hosts has three zones. To shrink a cluster before it moves, run: make up META=3 BLOCKS=3'
 
+	case $(setting HANGAR_ZONE_PORTS) in
+	forwarded | published) ;;
+	'') [[ ! $(docker info --format '{{.SecurityOptions}} {{.OperatingSystem}}') =~ rootless|userns|Desktop ]] || HANGAR_ZONE_PORTS=published ;;
+	*) refuse 'HANGAR_ZONE_PORTS must be forwarded or published.' ;;
+	esac
+
 	# A wrong zone would start a second NATS server of the same name.
 	if [ -z "$(setting HANGAR_ZONE_BIND)" ] && command -v ip >/dev/null && [ -z "$(ip -o address show to "$(zone_bind)")" ]; then
 		refuse "Zone $(own_zone) is at $(zone_bind), which is not an address of this host. Behind NAT, set HANGAR_ZONE_BIND."

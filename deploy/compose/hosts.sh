@@ -1,14 +1,16 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2046,SC2086,SC2154 # part of cluster.sh
 # Spreads the cluster over the three hosts of HANGAR_ZONE_HOSTS. Each host runs the services nats-1,
-# meta-1, blocks-1 and admin-1 for its own zone, which generate.sh configures. RETIRED_SERVICES lists the
+# meta-1, blocks-1 and admin-1 for its own zone, which zone.yaml configures. RETIRED_SERVICES lists the
 # services that do not run on this host.
 
 join_file=hangar-join.tar
 host_ports='the ports 4222, 6222, 3906 and 3907'
+handover_timeout=30d # it waits for the operator, or for a transfer of all data
 
-# growing succeeds while this host still runs zones that belong on other hosts.
-growing() { [ -n "$(here meta-2 meta-3)" ]; }
+# handing_over succeeds between the stop of a zone's NATS server and the end of its move. No other
+# NATS server or zone may stop meanwhile.
+handing_over() { (($(here nats-{2,3} | wc -l) != $(here meta-{2,3} | wc -l))); }
 
 # shared_settings prints the lines of .env for the other hosts. Only one host runs backups.
 shared_settings() {
@@ -48,37 +50,30 @@ print_join_commands() {
 	if grep -qs HANGAR_ compose.override.y*ml; then warn 'The join file lacks the settings of the override file. Copy that file too.'; fi
 }
 
-# reports PATTERN succeeds if a row of hangar status matches.
-reports() { grep -Eq "$1" <<<"$(hangar status --verbose 2>/dev/null </dev/null)"; }
-
-# await_report has no timeout, because it waits for the operator or for a transfer of all data.
-await_report() { until reports "$1"; do sleep 3; done; }
-
 # retire SERVICE... removes the containers, and keeps them from starting again. Their data stays.
 retire() {
 	store RETIRED_SERVICES "$(printf '%s\n' $(stored RETIRED_SERVICES | tr , ' ') "$@" | sort -u | paste -sd , -)"
-	save_placement
 	./generate.sh 3 3
+	save_placement
 	remove $(containers "$@")
 }
 
 # hand_over ZONE runs on the first host, while take_over runs on the zone's new host. The new NATS server
 # is empty and has the name of the old one. So it must start after the old one has stopped, and catch up
-# before the next is replaced. The hosts see each other's progress in the cluster's status.
+# before the next is replaced. The role of its block node tells the new host that the old one has stopped.
 hand_over() {
 	local zone=$1
 	say "Waiting for make up on $(zone_host "$zone")"
-	await_report " up .* meta-host$zone "
-	await_report " up .* blocks-host$zone "
+	quietly hangar node wait "meta-host$zone" "blocks-host$zone" --timeout $handover_timeout
 
 	say "Moving zone $zone to $(zone_host "$zone")"
-	await_healthy $(containers 'nats-.')
+	handing_over || require_stoppable "nats-$zone"
 	retire "nats-$zone" admin-2
 	await_healthy $(containers 'nats-.')
-	require_replicas "zone $zone"
 	hangar layout resize --yes --add "meta-host$zone,blocks-host$zone" --remove "meta-$zone,blocks-$zone" </dev/null
 
-	await_report " gateway +up .* zone-$zone "
+	until listens "$(zone_host "$zone")" 4222; do sleep 3; done
+	quietly hangar zone wait --timeout $handover_timeout
 	retire "meta-$zone" "blocks-$zone"
 	echo "Zone $zone has moved. The old data of nats-$zone, meta-$zone and blocks-$zone on this host is no longer needed."
 }
@@ -92,11 +87,11 @@ take_over() {
 	up admin-1 meta-1 blocks-1
 	await_healthy $(containers admin-1 meta-1 blocks-1)
 	say "Waiting for make up on $(zone_host 1) to hand over zone $(own_zone)"
-	await_report " (joining|serving) .* blocks-host$(own_zone) "
+	quietly hangar node wait --in-layout "blocks-host$(own_zone)" --timeout $handover_timeout
 
 	store AWAIT_HANDOVER ''
-	save_placement
 	./generate.sh 3 3
+	save_placement
 	up nats-1
 	await_healthy $(containers nats-1)
 }
@@ -121,33 +116,40 @@ silent_hosts() {
 	for host in $(other_hosts); do listens "$host" 4222 || echo "$host"; done
 }
 
-# was_member succeeds if this host has a copy of the control state, and so was part of a running cluster.
-was_member() { docker cp "$(containers admin-1):/data/control.export" - >/dev/null 2>&1; }
+# require_other_hosts finds a firewall that blocks one direction, which NATS hides until it blocks both.
+require_other_hosts() {
+	[ -z "$(silent_hosts)" ] ||
+		fail "No response from: $(silent_hosts | paste -sd ' ' -). Start that host, or open $host_ports in its firewall, and run make up again."
+}
+
+# needs_all_hosts succeeds for a new cluster, whose first layout must include every zone.
+needs_all_hosts() { [ -z "${silent:-}" ] && ! hangar health >/dev/null 2>&1 </dev/null; }
 
 # start_host returns if enough hosts run: all three for a new cluster, and later two. Otherwise it leaves
 # this host's containers waiting for the others, and exits.
 start_host() {
-	local silent
+	local member=yes
 	if growing; then return; fi
 	if [ -n "$(setting AWAIT_HANDOVER)" ]; then
 		take_over
 		return
 	fi
 
+	# A copy of the control state shows that this host was part of a running cluster. This check comes
+	# first, because a host that joins at the same time can complete the cluster at any moment.
+	"${compose[@]}" run --rm -T --entrypoint bash check-volumes -c 'test -f /data/control.export' </dev/null >/dev/null 2>&1 || member=
+
 	# Of two hosts that start at the same time, at least one must see the other.
 	listens "$(zone_bind)" 4222 || up nats-1
-	await listens "$(zone_bind)" 4222 || await_healthy $(containers nats-1)
-	up --no-recreate admin-1
+	await listens "$(zone_bind)" 4222 || fail "Nothing listens on $(zone_bind):4222. See: docker compose logs forward-nats nats-1"
 
 	silent=$(silent_hosts | paste -sd ' ' -)
 	[ -n "$silent" ] || return 0
-	if [[ $silent != *' '* ]] && was_member; then return; fi
+	if [[ $silent != *' '* && -n $member ]]; then return; fi
 
 	say "Starting zone $(own_zone)"
-	up nats-1 # alone, or Compose would wait for its health, which needs the other hosts
-	up admin-1 meta-1 blocks-1 gateway balancer
-	start_others
-	if was_member; then fail "Zone $(own_zone) has started, but cannot serve until another host runs. No response from: $silent."; fi
+	start_remaining
+	if [ -n "$member" ]; then fail "Zone $(own_zone) has started, but cannot serve until another host runs. No response from: $silent."; fi
 
 	echo "Zone $(own_zone) has started, and waits for: $silent. The hosts need $host_ports of each other."
 	[ -z "${APPLY:-$(setting HANGAR_APPLY_FILE)}" ] || warn 'Buckets and keys were not applied. Repeat this command once all hosts run.'
@@ -160,9 +162,9 @@ start_host() {
 
 # finish_host runs once the cluster serves. Every host keeps a join file, so that any other can be replaced.
 finish_host() {
-	if growing; then grow; fi
+	await listens "$(zone_bind)" 3907 || fail "Nothing listens on $(zone_bind):3907. See: docker compose logs forward-storage"
 
 	# Before the last handover, only the first host's file makes a new host wait for its turn.
-	if (($(own_zone) != 2)) || reports ' serving .* blocks-host3 '; then write_join_file; fi
+	if (($(own_zone) != 2)) || hangar node wait --in-layout blocks-host3 --timeout 0s >/dev/null 2>&1; then write_join_file; fi
 	if [ "$(setting HANGAR_S3_BIND)" = 0.0.0.0 ]; then echo "Other machines reach S3 on this host at $(stored DERIVED_S3_URL)."; fi
 }

@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2086,SC2154 # part of cluster.sh and settings.sh
 # Finds the Compose project of this checkout, and Hangar's resources in it. Needs env.sh.
 #
 # The project name alone does not identify them. Compose names a project after its directory by
@@ -31,7 +32,6 @@ previous_project() {
 # members OWNER [FLAG...] prints the id and the service of the containers in $project that belong to
 # OWNER: "hangar" or "other". Containers of earlier releases and of the override file lack Hangar's
 # label, and are recognized by their directory or their secrets.
-# shellcheck disable=SC2154 # the caller sets project
 members() {
 	local wanted=$1 id service label directory owner
 	shift
@@ -92,5 +92,49 @@ remove_volumes() {
 				echo "Keeping the volume $volume, which may belong to another application."
 			fi
 		done
+	done
+}
+
+# check_neighbours fails if Compose would replace another application's container.
+check_neighbours() {
+	local theirs ours common
+	theirs=$(members other | cut -d ' ' -f 2)
+	[ -n "$theirs" ] || return 0
+
+	ours=$("${compose[@]}" config --services | grep -Evx "hangar|restore|${observers// /|}") # Compose 1 lists all profiles
+	if observed; then ours+=" $observers"; fi
+	common=$(printf '%s\n' $ours | grep -xF "$theirs") || return 0
+	fail "Another application also uses the Compose project \"$project\", with the same service names: ${common//$'\n'/, }." \
+		'No container was changed. To move Hangar to a project of its own, with its data, run:' \
+		"  make down && make up COMPOSE_PROJECT_NAME=hangar-cluster HANGAR_VOLUME_PREFIX=$(setting HANGAR_VOLUME_PREFIX "$project")"
+}
+
+# remove_refused_start removes the containers and networks that a refused docker compose up has left
+# under the default project name. They occupy the cluster's subnet.
+remove_refused_start() {
+	[ "$project" != hangar ] || return 0
+	local project=hangar ids
+	[ -z "$(members hangar --filter status=running)" ] || return 0
+
+	ids=$(members hangar --filter "label=com.docker.compose.project.working_dir=$PWD" | cut -d ' ' -f 1)
+	[ -n "$ids" ] || return 0
+	quietly docker rm --volumes $ids
+	remove_networks
+}
+
+# choose_subnet avoids a conflict of the default subnet, which release 1.0 did not need.
+choose_subnet() {
+	local prefix id
+	[ -z "$(setting HANGAR_PROXY_NETWORK)" ] || return 0
+	if docker network inspect "${project}_proxy" >/dev/null 2>&1; then return; fi
+
+	for prefix in 10.239.{39..42} 172.31.239 192.168.239; do
+		id=$(docker network create --internal --subnet "$prefix.0/24" "${project}_probe-$$" 2>/dev/null) || continue
+		quietly docker network rm "$id"
+		[ "$prefix" != 10.239.39 ] || return 0
+
+		warn "The subnet 10.239.39.0/24 is in use, so the balancer uses $prefix.0/24 (HANGAR_PROXY_NETWORK)."
+		store HANGAR_PROXY_NETWORK "$prefix"
+		return
 	done
 }

@@ -18,7 +18,7 @@ known=$({
 	passed '[a-z]*'
 	grep -ohE '\$\{(HANGAR|BACKUP)_[A-Z0-9_]+' compose*.y*ml | cut -c 3-
 	printf '%s\n' HANGAR_S3_HOST HANGAR_ZONES HANGAR_META_NODES HANGAR_BLOCK_NODES HANGAR_APPLY_FILE HANGAR_VOLUME_PREFIX \
-		HANGAR_HOST_ZONE HANGAR_ZONE_BIND RETIRED_SERVICES AWAIT_HANDOVER DERIVED_S3_URL COMPOSE_PROJECT_NAME COMPOSE_PROFILES
+		HANGAR_HOST_ZONE HANGAR_ZONE_BIND HANGAR_ZONE_PORTS RETIRED_SERVICES AWAIT_HANDOVER DERIVED_S3_URL COMPOSE_PROJECT_NAME COMPOSE_PROFILES
 	{ stored_names && compgen -e; } | sed -n '/^HANGAR_ZONE_[1-9][0-9]*_DIR$/p'
 } | sort -u)
 
@@ -48,6 +48,7 @@ identify() {
 	previous=$(stored HANGAR_VOLUME_PREFIX | grep . || echo "$previous")
 
 	if has_secrets && has_volumes "$volumes"; then owner=0; fi
+	[ -z "$(setting HANGAR_IMAGE)" ] || owner=0 # new volumes take their owner from the image
 	((owner != 0)) || owner=65532
 	COMPOSE_PROJECT_NAME=$project
 	HANGAR_UID=$(setting HANGAR_UID $owner)
@@ -114,6 +115,8 @@ translate_options() {
 		;;
 	*) refuse "OBSERVE=$OBSERVE: use yes or no." ;;
 	esac
+	[ -z "$(setting HANGAR_IMAGE)" ] || HANGAR_PULL_POLICY=$(setting HANGAR_PULL_POLICY missing)
+	[ -n "$(setting HANGAR_IMAGE)" ] || HANGAR_PULL_POLICY= # the default name is in no registry
 	BACKUP_MOUNT=$(setting HANGAR_BACKUP_TO | sed -n '/^\//p')
 }
 
@@ -181,6 +184,16 @@ check_ports() {
 	fi
 }
 
+# Docker tries only once to publish a port, and the restart policy does not cover that failure.
+warn_of_late_addresses() {
+	local name
+	grep -qsx 0 /proc/sys/net/ipv4/ip_nonlocal_bind || return 0
+	for name in HANGAR_{S3,WEB,JOIN,ADMIN}_BIND; do
+		[[ ! $(setting "$name" 0.0.0.0) =~ ^(127\.|0\.0\.0\.0$|\[::1?\]$) ]] || continue
+		warn "If $(setting "$name") ($name) appears after Docker at a boot, its container stays down. See \"Late addresses\" in docs/operations/compose.md."
+	done
+}
+
 # remember stores the settings, and names those that it takes from the environment for the first time.
 remember() {
 	local name exported new=''
@@ -209,6 +222,7 @@ check_values
 check_zones meta HANGAR_META_NODES "${META:-}"
 check_zones blocks HANGAR_BLOCK_NODES "${BLOCKS:-}"
 check_ports
+warn_of_late_addresses
 remember
 [ -z "${JOIN:-}" ] || unpack_secrets
 # An explicit number also applies if the layout was changed by hand since the last run.

@@ -38,6 +38,9 @@ func newDeployment(t *testing.T, environ ...string) *deployment {
 
 	d.environ = append(d.environ, environ...)
 	t.Cleanup(func() {
+		if d.engine != nil && d.engine.process.Exited() {
+			return // an engine that a test has restarted stops first, and its data is deleted with it
+		}
 		if t.Failed() {
 			t.Log(d.tryCompose("ps"), d.tryCompose("logs", "--no-color", "--tail", "10"))
 		}
@@ -53,6 +56,14 @@ func (d *deployment) file(name string) string { return filepath.Join(d.dir, "dep
 func (d *deployment) checkOut() {
 	d.t.Helper()
 	d.run("bash", "-eo", "pipefail", "-c", `cd "$0"; { git ls-files; ls -d bin/hangar bin/images; } | tar -cT - | tar -xC "$1"`, root, d.dir)
+}
+
+// checkOutRelease copies the deployment files and the binaries of release 1.1 or later.
+func (d *deployment) checkOutRelease(commit string) {
+	d.t.Helper()
+	d.run("bash", "-eo", "pipefail", "-c", `cd "$0"; git archive $2 Makefile deploy | tar -xC "$1"
+		rm -rf "$1/bin"; mkdir -p "$1"/bin/images/{bin,data}
+		cp .tools/$2/* "$1/bin/images/bin"; cp .tools/$2/hangar "$1/bin"`, root, d.dir, commit)
 }
 
 // makeArgs turns the compiler off, because the checkout already has its binaries.

@@ -45,7 +45,8 @@ type deployment struct {
 	sdk     *s3.Client
 	retries atomic.Int64 // of sdk
 
-	namespace, hostIP string // of its host; empty for this machine
+	engine *engine // of its host; nil for this machine
+	hostIP string
 }
 
 func freePort(t *testing.T) string {
@@ -100,8 +101,8 @@ func (c counted) Do(r *http.Request) (*http.Response, error) {
 
 func (d *deployment) command(name string, args ...string) (string, error) {
 	cmd := exec.Command(name, args...)
-	if d.namespace != "" {
-		cmd = exec.Command("nsenter", append([]string{"--net=/run/netns/" + d.namespace, name}, args...)...)
+	if d.engine != nil {
+		cmd = exec.Command("nsenter", append([]string{"--net=/run/netns/" + d.engine.namespace, name}, args...)...)
 	}
 	cmd.Env = d.environ
 	out, err := cmd.CombinedOutput()

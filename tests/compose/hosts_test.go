@@ -7,9 +7,9 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -26,63 +26,18 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-const (
-	lan       = "10.239.50."
-	clientIP  = lan + "254"
-	zoneHosts = "ZONE_HOSTS=" + lan + "1," + lan + "2," + lan + "3"
-)
-
-// threeHosts returns three checkouts, each with a Docker engine in a network namespace of its own.
-func threeHosts(t *testing.T) []*deployment {
-	t.Helper()
-	if _, err := exec.LookPath("dockerd"); err != nil || os.Geteuid() != 0 {
-		t.Skip("needs root and dockerd")
-	}
-
-	// The bridge has a namespace too, because this machine's Docker drops forwarded packets.
-	local := &deployment{t: t}
-	local.run("ip", "netns", "add", "hangar-lan")
-	t.Cleanup(func() { local.run("sh", "-c", "ip link delete hangar-lan; ip netns delete hangar-lan") })
-	local.run("sh", "-ec", `ip -n hangar-lan link add name lan up type bridge
-		ip link add name hangar-lan up type veth peer name client netns hangar-lan
-		ip -n hangar-lan link set client up master lan
-		ip address add $0/24 dev hangar-lan`, clientIP)
-
-	return []*deployment{newHost(local, 1), newHost(local, 2), newHost(local, 3)}
-}
-
-func newHost(local *deployment, zone int) *deployment {
-	t := local.t
-	name := fmt.Sprint("hangar-host", zone)
-	address := fmt.Sprint(lan, zone)
-	local.run("ip", "netns", "add", name)
-	t.Cleanup(func() { local.run("ip", "netns", "delete", name) })
-	local.run("sh", "-ec", `ip -n $0 link add name eth0 up type veth peer name $0 netns hangar-lan
-		ip -n hangar-lan link set $0 up master lan
-		ip -n $0 address add $1/24 dev eth0
-		ip -n $0 link set lo up`, name, address)
-
-	dir := require.Value(os.MkdirTemp("", "engine"))(t) // t.TempDir is too long for a socket
-	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
-	socket := "unix://" + dir + "/socket"
-	engine := harness.Run(t, nil, "nsenter", "--net=/run/netns/"+name, "dockerd", "--host", socket, "--containerd-namespace", name,
-		"--data-root", dir+"/data", "--exec-root", dir+"/run", "--pidfile", dir+"/pid")
-	t.Cleanup(func() { engine.Stop() })
-	require.Eventually(t, "the engine of "+name+" to start", func() error {
-		_, err := local.command("docker", "--host", socket, "version")
-		return err
-	}, require.Every(time.Second))
-
-	d := newDeployment(t, "DOCKER_HOST="+socket)
-	d.environ = slices.DeleteFunc(d.environ, func(e string) bool { return strings.Contains(e, "_PORT=") })
-	d.checkOut()
-	d.namespace = name
-	d.hostIP = address
-	return d
-}
-
 func joinOptions(first *deployment, zone int) []string {
 	return []string{"JOIN=" + first.file("hangar-join.tar"), fmt.Sprint("ZONE=", zone)}
+}
+
+// startMakeUp runs make up in the background.
+func (d *deployment) startMakeUp(options ...string) <-chan error {
+	result := make(chan error, 1)
+	go func() {
+		_, err := d.command("timeout", slices.Concat([]string{"20m", "make"}, d.makeArgs("up"), options)...)
+		result <- err
+	}()
+	return result
 }
 
 // writeDuring writes objects without retries before, during and after a step. It returns a function that
@@ -136,6 +91,9 @@ func checkFirstHostMayFail(hosts []*deployment) {
 	t := hosts[0].t
 	check := hosts[1].writeDuring(hosts[0].switchOff)
 	check(hosts[2])
+	if out, err := hosts[2].command(root+"/bin/hangar", "--data", hosts[2].secrets, "zone", "can-stop", "zone-3"); err == nil {
+		t.Errorf("want no second zone to stop, got: %s", out)
+	}
 	require.Eventually(t, "the control state to accept a change", func() error {
 		_, err := hosts[2].command(root+"/bin/hangar", "--data", hosts[2].secrets, "key", "create", "during-outage")
 		return err
@@ -144,7 +102,7 @@ func checkFirstHostMayFail(hosts []*deployment) {
 
 func TestDeploymentOnThreeHosts(t *testing.T) {
 	disk := t.TempDir() // first, so that it outlasts the cluster
-	hosts := threeHosts(t)
+	hosts := newHosts(t, 3)
 	first := hosts[0]
 	receiver := features.Listen(t, clientIP+":0")
 	first.newRootKey(first.file("secrets/shared/root.key"))
@@ -158,8 +116,9 @@ func TestDeploymentOnThreeHosts(t *testing.T) {
 
 	first.makeUp(options...)
 	hosts[1].refusesUp("not an address of this host", joinOptions(first, 3)...)
-	hosts[1].makeUp(append(joinOptions(first, 2), "HANGAR_ZONE_2_DIR="+disk)...)
-	hosts[2].makeUp(joinOptions(first, 3)...)
+	second := hosts[1].startMakeUp(append(joinOptions(first, 2), "HANGAR_ZONE_2_DIR="+disk)...)
+	third := hosts[2].startMakeUp(append(joinOptions(first, 3), "HANGAR_ZONE_PORTS=published")...)
+	require.NoError(t, errors.Join(<-second, <-third))
 	for _, d := range hosts {
 		d.connect()
 	}
@@ -173,7 +132,7 @@ func TestDeploymentOnThreeHosts(t *testing.T) {
 
 	checkFirstHostMayFail(hosts)
 	first.run("ip", "link", "set", "eth0", "up")
-	first.run("docker", append([]string{"start"}, first.containers("(nats|admin|meta|blocks|gateway|balancer)")...)...) // as at a boot
+	first.run("docker", append([]string{"start"}, first.containers("(nats|admin|meta|blocks|gateway|balancer|forward)")...)...) // as at a boot
 	first.awaitHealthy()
 	checkData()
 
@@ -193,7 +152,7 @@ func (d *deployment) awaitHealthy() {
 func (d *deployment) replaceHost(remaining *deployment, zone int) {
 	d.run("make", d.makeArgs("clean", "DATA_TOO=yes")...)
 	d.checkOut() // make clean has removed the binaries
-	if out := remaining.makeUp(); !strings.Contains(out, "A storage node is down") {
+	if out := remaining.makeUp(); !strings.Contains(out, "A zone is not fully up") {
 		d.t.Errorf("want a warning of the lost nodes, got:\n%s", out)
 	}
 	d.makeUp(joinOptions(remaining, zone)...)
@@ -212,29 +171,21 @@ func (d *deployment) replaceHost(remaining *deployment, zone int) {
 }
 
 func TestDeploymentGrowsToThreeHosts(t *testing.T) {
-	hosts := threeHosts(t)
+	hosts := newHosts(t, 3)
 	first := hosts[0]
 	first.makeUp("HANGAR_S3_BIND=0.0.0.0", "HOSTS="+first.hostIP)
 	first.connect()
 	first.seed()
 
 	check := first.writeDuring(func() {
-		results := make(chan error, len(hosts))
-		up := func(d *deployment, options ...string) {
-			_, err := d.command("timeout", slices.Concat([]string{"20m", "make"}, d.makeArgs("up"), options)...)
-			results <- err
-		}
-
-		go up(first, zoneHosts)
+		handover := first.startMakeUp(zoneHosts)
 		require.Eventually(t, "the join file", func() error {
 			_, err := os.Stat(first.file("hangar-join.tar"))
 			return err
 		}, require.Within(10*time.Minute))
-		go up(hosts[1], joinOptions(first, 2)...)
-		go up(hosts[2], joinOptions(first, 3)...)
-		for range hosts {
-			require.NoError(t, <-results)
-		}
+		second := hosts[1].startMakeUp(joinOptions(first, 2)...)
+		third := hosts[2].startMakeUp(joinOptions(first, 3)...)
+		require.NoError(t, errors.Join(<-handover, <-second, <-third))
 	})
 
 	if left := first.containers("(nats|meta|blocks)-[23]"); len(left) > 0 {

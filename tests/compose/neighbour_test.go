@@ -49,8 +49,7 @@ func (d *deployment) buildImages() {
 // startRelease11 starts release 1.1 with Compose alone, which names the project "compose".
 func (d *deployment) startRelease11() {
 	d.t.Helper()
-	d.run("bash", "-eo", "pipefail", "-c", `cd "$0"; git archive $2 Makefile deploy | tar -xC "$1"
-		mkdir -p "$1"/bin/images/{bin,data}; cp .tools/$2/* "$1/bin/images/bin"`, root, d.dir, release11)
+	d.checkOutRelease(release11)
 	d.buildImages()
 	d.compose("up", "-d")
 	d.connect()

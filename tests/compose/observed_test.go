@@ -87,7 +87,7 @@ func (d *deployment) image(service, binary, dockerfile string) {
 	d.t.Helper()
 	b, err := os.ReadFile(root + "/deploy/compose/compose.yaml")
 	require.NoError(d.t, err)
-	m := regexp.MustCompile(`(?m)^  ` + service + ":\n(?:    .*\n)*?    image: (.*)$").FindSubmatch(b)
+	m := regexp.MustCompile(`(?m)^  ` + service + ":\n(?:    .*\n)*?    image: .*:-(.*)}\"$").FindSubmatch(b)
 	if m == nil {
 		d.t.Fatalf("compose.yaml names no image of %s", service)
 	}

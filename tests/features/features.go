@@ -130,5 +130,5 @@ func testBackup(f *fixture) {
 func testTrace(f *fixture) {
 	_, out := f.put("traced")
 	id, _ := middleware.GetRequestIDMetadata(out.ResultMetadata)
-	f.awaitPrefixes(func() []string { return f.receiver.spansOf(id) }, "s3.PutObject", "meta.", "blocks.")
+	f.receiver.AwaitTrace(f.t, id)
 }

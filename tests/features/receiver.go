@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -122,4 +123,16 @@ func (r *Receiver) spansOf(requestID string) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.spans[r.traceIDs[requestID]])
+}
+
+// AwaitTrace waits until the trace of an upload has spans of the gateway, metadata and block services.
+func (r *Receiver) AwaitTrace(t *testing.T, requestID string) {
+	t.Helper()
+	for _, prefix := range []string{"s3.PutObject", "meta.", "blocks."} {
+		require.Eventually(t, "a span named "+prefix, func() error {
+			names := r.spansOf(requestID)
+			found := slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) })
+			return require.That(found, "the trace has %v", names)
+		}, require.Within(deliveryTimeout))
+	}
 }
