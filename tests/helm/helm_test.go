@@ -62,7 +62,8 @@ func TestRollback(t *testing.T) {
 		r.hangar("health --strict")
 	})
 	r.stepUnderLoad("final upgrade", func(r release) {
-		r.upgrade("maxFeatureLevel=0")
+		r.upgrade("maxFeatureLevel=0", "checkBeforeUpgrade=true")
+		r.run(nil, "helm", "test", "hangar", "--timeout", timeout.String())
 		require.Until(r.t, "the feature level rises", func() bool { return r.status().FeatureLevel == feature.Newest }, require.Within(timeout), require.Every(time.Second))
 	})
 }

@@ -25,6 +25,9 @@ region: hangar # at the first start
 # 0 lets it rise, which cannot be undone.
 maxFeatureLevel: 0
 
+# Refuses helm upgrade of a cluster while a zone is down. Turn it off for an upgrade that repairs the zone.
+checkBeforeUpgrade: false
+
 # Names under which clients outside the cluster reach it, by Ingress or HTTPRoute below.
 hosts:
   s3: [] # s3.example.org, and "*.s3.example.org" for buckets as subdomains
