@@ -238,9 +238,14 @@ compose-test: runner compose-images clients ## the cluster of containers with a 
 	@docker load -q -i $(BIN)/test-images/hangar-minio-image-test-$(DOCKER_ARCH).tar
 	@docker load -q -i $(BIN)/test-images/hangar-image-test-$(DOCKER_ARCH).tar
 	@GO=$(GO) tests/clients/mc/install.sh all
-	@GO=$(GO) HANGAR_TEST_UPGRADE_FROM='78a1c6f2f1812e1bd8e1a2fa607e73f0a8b59d16 3e6f5fdf40fd32b406d99b3484ad267b1ca2b709' tests/released.sh
+	@GO=$(GO) HANGAR_TEST_UPGRADE_FROM='78a1c6f2f1812e1bd8e1a2fa607e73f0a8b59d16 3e6f5fdf40fd32b406d99b3484ad267b1ca2b709 2e5954fbbf7e09c4ecef947ab828bd37bc0c1fa8' tests/released.sh
 	$(SAY) "Containers"
 	@HANGAR_IMAGES_TAG=test $(TEST) tests:./compose $(FRESH) -tags=compose -timeout=90m '-run=TestDeployment|TestJoin|TestMinIOFiles|TestTestcontainers'
+
+compose-quick: runner build ## the short form of compose-test, on a Docker engine of its own; needs root, dockerd, Compose and HAProxy
+	@mkdir -p $(IMAGES)/bin $(IMAGES)/data
+	@cp --remove-destination $(addprefix $(BIN)/,$(notdir $(SERVERS))) $(IMAGES)/bin/
+	@$(TEST) tests:./compose $(FRESH) -tags=compose -timeout=15m -run=TestQuick
 
 # Built without the libc of this machine: they become images FROM scratch.
 JAEGER := $(TOOLS)/jaeger
