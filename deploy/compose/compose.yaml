@@ -22,8 +22,8 @@ x-hardened: &hardened
 
 x-hangar: &hangar
   <<: *hardened
-  image: "${HANGAR_IMAGE:-hangar-cluster}:${HANGAR_TAG:-latest}" # in a checkout, the service "secrets" builds it
-  pull_policy: "${HANGAR_PULL_POLICY:-never}"
+  image: "${HANGAR_IMAGE:-hangar-cluster}:${HANGAR_TAG:-latest}" # the service "secrets" pulls or builds it
+  pull_policy: never
 
 # These run as root, because the secrets belong partly to the operator and partly to HANGAR_UID.
 x-operator: &operator
@@ -118,6 +118,7 @@ services:
   secrets:
     <<: *operator
     depends_on: {check-volumes: {condition: service_completed_successfully}}
+    pull_policy: missing
     build:
       context: ../..
       dockerfile: deploy/compose/Dockerfile

@@ -21,7 +21,10 @@ check_balancer_image() {
 
 build_images() {
 	check_balancer_image
-	[ -z "$(setting HANGAR_IMAGE)" ] || return 0 # Compose pulls it
+	if [ -n "$(setting HANGAR_IMAGE)" ]; then
+		docker image inspect "$image" >/dev/null 2>&1 || quietly docker pull "$image"
+		return
+	fi
 	if [ "${PREBUILT:-}" != yes ]; then
 		say "Building the image (the first time takes a few minutes)"
 		BUILD_VERSION=$(../packages/describe.sh) quietly "${compose[@]}" build secrets

@@ -115,8 +115,6 @@ translate_options() {
 		;;
 	*) refuse "OBSERVE=$OBSERVE: use yes or no." ;;
 	esac
-	[ -z "$(setting HANGAR_IMAGE)" ] || HANGAR_PULL_POLICY=$(setting HANGAR_PULL_POLICY missing)
-	[ -n "$(setting HANGAR_IMAGE)" ] || HANGAR_PULL_POLICY= # the default name is in no registry
 	BACKUP_MOUNT=$(setting HANGAR_BACKUP_TO | sed -n '/^\//p')
 }
 

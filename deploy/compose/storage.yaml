@@ -2,7 +2,7 @@
 # Compose 2.29.0 crashes on volumes in this file.
 x-node: &node
   image: "${HANGAR_IMAGE:-hangar-cluster}:${HANGAR_TAG:-latest}"
-  pull_policy: "${HANGAR_PULL_POLICY:-never}"
+  pull_policy: never
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
