@@ -174,7 +174,8 @@ start() {
 	local running greeting probe='' expected=(--meta "$(wanted meta)" --blocks "$(wanted blocks)")
 	running=$(members hangar --filter status=running | awk '$2 ~ /^((nats|admin|meta|blocks)-[0-9]+|gateway)$/')
 	if several_hosts; then start_host; fi
-	start_failed
+	start_failed $(here nats-{1,2,3}) # first, so that each process connects to the server of its zone
+	start_failed $(here admin-{1,2}) $storage
 	[ -z "$running" ] || update
 
 	[ -z "$running" ] || unchanged balancer || say "Updating the balancer, which refuses connections if it is replaced"

@@ -91,10 +91,10 @@ await_healthy() {
 # One check alone may time out on a busy host.
 failed() { [ "$(inspect "$1" '.State.Status}}/{{.State.Health.Status')" != running/healthy ] && ! healthy "$1"; }
 
-# start_failed comes before any replacement: after a failed update, a second zone must not stop.
+# start_failed SERVICE... comes before any replacement: after a failed update, a second zone must not stop.
 start_failed() {
 	local service id down=
-	for service in $(here nats-{1,2,3} admin-{1,2}) $storage; do
+	for service; do
 		id=$(containers "$service")
 		if [ -z "$id" ] || failed "$id"; then down+=" $service"; fi
 	done
