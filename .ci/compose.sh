@@ -12,18 +12,22 @@ if ((EUID != 0)); then
 	export GOFLAGS="${GOFLAGS:-} '-exec=${sudo[*]} env PATH=$PATH'"
 fi
 
-if ! "${sudo[@]}" unshare --net --mount ip link add probe type bridge 2>/dev/null || ! grep -Eq ' cgroup2? rw' /proc/mounts; then
-	echo "No Docker engine can run here without root, network namespaces and writable cgroups: the Compose cluster is NOT tested."
-	exit
-fi
+skip() {
+	echo "No Docker engine can run here without $1: the Compose cluster is NOT tested."
+	exit 0
+}
+
+"${sudo[@]}" unshare --net --mount ip link add probe type bridge || skip 'root, namespaces and bridges'
+grep -Eq ' cgroup2? rw' /proc/mounts || skip 'writable cgroups'
 
 install() {
 	"${sudo[@]}" apt-get update -qq
 	"${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null
 }
 
-command -v dockerd >/dev/null || install docker.io
+command -v dockerd >/dev/null || install docker.io apparmor
 command -v docker >/dev/null || install docker-cli
+"${sudo[@]}" unshare --net iptables -t nat -A POSTROUTING -j MASQUERADE || skip NAT
 
 # Debian 12 has only Compose 1, so conda-forge's build comes first.
 if ! docker compose version >/dev/null 2>&1; then

@@ -135,6 +135,7 @@ prepare() {
 	store HANGAR_GATEWAY_FILES "$(fingerprint gateway)-$(checksum nsswitch.conf)"
 	store HANGAR_ADMIN_FILES "$(fingerprint admin)"
 	store HANGAR_BACKUP_FILES "$(fingerprint backup)"
+	if several_hosts; then store ZONE_FILES "$(checksum forwarder.cfg)"; fi
 	build_images
 	storage=$(here $(nodes meta 1 "$(wanted meta)") $(nodes blocks 1 "$(wanted blocks)"))
 	mkdir -p "$secrets/shared"

@@ -49,6 +49,16 @@ unpack_secrets() (
 	done <<<"$(cd "$unpacked" && find . ! -name credentials.json ! -name .gitignore && echo credentials.json)"
 )
 
+# choose_zone_ports runs once. Forwarders are subject to other firewall rules than published ports, so
+# a host of release 1.2, which has generated-host.yaml, changes only on request.
+choose_zone_ports() {
+	HANGAR_ZONE_PORTS=forwarded
+	if [[ -f generated-host.yaml || $(zone_bind) == 0.0.0.0 ]] ||
+		[[ $(docker info --format '{{.SecurityOptions}} {{.OperatingSystem}}') =~ rootless|userns|Desktop ]]; then
+		HANGAR_ZONE_PORTS=published
+	fi
+}
+
 check_hosts() {
 	local name='[A-Za-z0-9][A-Za-z0-9.-]*'
 	[ -z "${ZONE_HOSTS:-}" ] || HANGAR_ZONE_HOSTS=$(tr -s ' ,' , <<<"$ZONE_HOSTS")
@@ -71,7 +81,7 @@ check_hosts() {
 
 	case $(setting HANGAR_ZONE_PORTS) in
 	forwarded | published) ;;
-	'') [[ ! $(docker info --format '{{.SecurityOptions}} {{.OperatingSystem}}') =~ rootless|userns|Desktop ]] || HANGAR_ZONE_PORTS=published ;;
+	'') choose_zone_ports ;;
 	*) refuse 'HANGAR_ZONE_PORTS must be forwarded or published.' ;;
 	esac
 
@@ -80,7 +90,9 @@ check_hosts() {
 		refuse "Zone $(own_zone) is at $(zone_bind), which is not an address of this host. Behind NAT, set HANGAR_ZONE_BIND."
 	fi
 
-	if ! has_volumes "$(setting HANGAR_VOLUME_PREFIX "$project")" && [ -z "$(stored DATA_META_2)$(stored DATA_META_3)" ]; then
+	# A host runs only its own zone if it is new, or already uses zone.yaml without a move in progress.
+	if [[ $(stored COMPOSE_FILE) == *:zone.yaml* && -z $(stored MOVING_ALIAS) ]] ||
+		{ ! has_volumes "$(setting HANGAR_VOLUME_PREFIX "$project")" && [ -z "$(stored DATA_META_2)$(stored DATA_META_3)" ]; }; then
 		RETIRED_SERVICES=admin-2,blocks-2,blocks-3,meta-2,meta-3,nats-2,nats-3
 	fi
 }

@@ -72,7 +72,7 @@ hand_over() {
 	await_healthy $(containers 'nats-.')
 	hangar layout resize --yes --add "meta-host$zone,blocks-host$zone" --remove "meta-$zone,blocks-$zone" </dev/null
 
-	until listens "$(zone_host "$zone")" 4222; do sleep 3; done
+	until nats_responds "$(zone_host "$zone")"; do sleep 3; done
 	quietly hangar zone wait --timeout $handover_timeout
 	retire "meta-$zone" "blocks-$zone"
 	echo "Zone $zone has moved. The old data of nats-$zone, meta-$zone and blocks-$zone on this host is no longer needed."
@@ -110,10 +110,13 @@ grow() {
 # listens HOST PORT succeeds if the port accepts a connection.
 listens() { timeout 3 bash -c ": </dev/tcp/$1/$2" 2>/dev/null; }
 
+# nats_responds HOST reads the server's greeting, because a forwarder also accepts without a server.
+nats_responds() { timeout 5 bash -c "read -r </dev/tcp/$1/4222" 2>/dev/null; }
+
 # silent_hosts prints the other hosts whose NATS server is unreachable.
 silent_hosts() {
 	local host
-	for host in $(other_hosts); do listens "$host" 4222 || echo "$host"; done
+	for host in $(other_hosts); do nats_responds "$host" || echo "$host"; done
 }
 
 # require_other_hosts finds a firewall that blocks one direction, which NATS hides until it blocks both.
@@ -128,7 +131,7 @@ needs_all_hosts() { [ -z "${silent:-}" ] && ! hangar health >/dev/null 2>&1 </de
 # start_host returns if enough hosts run: all three for a new cluster, and later two. Otherwise it leaves
 # this host's containers waiting for the others, and exits.
 start_host() {
-	local member=yes
+	local member
 	if growing; then return; fi
 	if [ -n "$(setting AWAIT_HANDOVER)" ]; then
 		take_over
@@ -137,19 +140,20 @@ start_host() {
 
 	# A copy of the control state shows that this host was part of a running cluster. This check comes
 	# first, because a host that joins at the same time can complete the cluster at any moment.
-	"${compose[@]}" run --rm -T --entrypoint bash check-volumes -c 'test -f /data/control.export' </dev/null >/dev/null 2>&1 || member=
+	member=$("${compose[@]}" run --rm -T --entrypoint bash check-volumes -c '[ ! -f /data/control.export ] || echo yes' </dev/null 2>/dev/null) ||
+		fail 'The volume of admin-1 could not be read. For the cause, run: docker compose run --rm check-volumes'
 
 	# Of two hosts that start at the same time, at least one must see the other.
-	listens "$(zone_bind)" 4222 || up nats-1
-	await listens "$(zone_bind)" 4222 || fail "Nothing listens on $(zone_bind):4222. See: docker compose logs forward-nats nats-1"
+	nats_responds "$(zone_bind)" || up nats-1
+	await nats_responds "$(zone_bind)" || fail "NATS does not respond on $(zone_bind):4222. See: docker compose logs forward-nats nats-1"
 
 	silent=$(silent_hosts | paste -sd ' ' -)
 	[ -n "$silent" ] || return 0
-	if [[ $silent != *' '* && -n $member ]]; then return; fi
+	if [[ $silent != *' '* && $member == *yes* ]]; then return; fi
 
 	say "Starting zone $(own_zone)"
 	start_remaining
-	if [ -n "$member" ]; then fail "Zone $(own_zone) has started, but cannot serve until another host runs. No response from: $silent."; fi
+	if [[ $member == *yes* ]]; then fail "Zone $(own_zone) has started, but cannot serve until another host runs. No response from: $silent."; fi
 
 	echo "Zone $(own_zone) has started, and waits for: $silent. The hosts need $host_ports of each other."
 	[ -z "${APPLY:-$(setting HANGAR_APPLY_FILE)}" ] || warn 'Buckets and keys were not applied. Repeat this command once all hosts run.'

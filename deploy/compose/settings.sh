@@ -52,6 +52,8 @@ identify() {
 	((owner != 0)) || owner=65532
 	COMPOSE_PROJECT_NAME=$project
 	HANGAR_UID=$(setting HANGAR_UID $owner)
+	[[ -z $(setting HANGAR_IMAGE) || $HANGAR_UID == 65532 ]] ||
+		refuse "HANGAR_IMAGE needs HANGAR_UID=65532, but this cluster belongs to user $HANGAR_UID. Unset HANGAR_IMAGE to build an image for that user."
 
 	if [[ -n $previous && $previous != "$volumes" && ${HANGAR_START_EMPTY:-} != yes ]]; then
 		# Volumes that exist may still be empty: a refused docker compose up creates them.
@@ -186,6 +188,9 @@ check_ports() {
 warn_of_late_addresses() {
 	local name
 	grep -qsx 0 /proc/sys/net/ipv4/ip_nonlocal_bind || return 0
+	if several_hosts && [[ $(setting HANGAR_ZONE_PORTS) == published && $(zone_bind) != 0.0.0.0 ]]; then
+		warn "If $(zone_bind) appears after Docker at a boot, this zone stays down. make up HANGAR_ZONE_PORTS=forwarded fixes that: first read \"Late addresses\" in docs/operations/compose.md."
+	fi
 	for name in HANGAR_{S3,WEB,JOIN,ADMIN}_BIND; do
 		[[ ! $(setting "$name" 0.0.0.0) =~ ^(127\.|0\.0\.0\.0$|\[::1?\]$) ]] || continue
 		warn "If $(setting "$name") ($name) appears after Docker at a boot, its container stays down. See \"Late addresses\" in docs/operations/compose.md."

@@ -6,7 +6,7 @@
 #   HANGAR_HOST_ZONE=2
 #   ZONE_SUFFIX=host2           of the nodes' names
 #   ZONE_ADDRESS=10.0.0.2       of this host, for the others
-#   ZONE_LISTEN=10.0.0.2        differs behind NAT
+#   ZONE_LISTEN=10.0.0.2        differs behind NAT; make up then takes it from HANGAR_ZONE_BIND
 #   ZONE_PEER_A=10.0.0.1
 #   ZONE_PEER_B=10.0.0.3
 #   ZONE_COLLECTOR=10.0.0.1     all spans of a trace must reach one collector
@@ -32,7 +32,7 @@ x-forwarder: &forwarder
   user: "${HANGAR_UID:-65532}:${HANGAR_UID:-65532}"
   restart: unless-stopped
   stop_signal: SIGTERM
-  labels: {hangar.deployment: compose}
+  labels: {hangar.deployment: compose, hangar.files: "${ZONE_FILES:-}"} # see cluster.sh
   logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
 
 x-addresses: &addresses

@@ -35,6 +35,11 @@ func TestDeploymentUpgradeOfThreeHosts(t *testing.T) {
 		first.underLoad(fmt.Sprint("upgrade of host ", i+1), func() { d.makeUp() })
 	}
 	checkData()
+	if forwarders := first.containers("forward"); len(forwarders) > 0 {
+		t.Errorf("the upgrade started the forwarders %v, want the ports published as before", forwarders)
+	}
+
+	first.underLoad("switch to forwarders", func() { first.makeUp("HANGAR_ZONE_PORTS=forwarded") })
 	first.checkUpgradedNodes()
 
 	first.bootWithLateAddress()

@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -17,6 +18,9 @@ import (
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
+// checkTimeout bounds one check, whose survey waits some seconds for silent nodes.
+const checkTimeout = 20 * time.Second
+
 func zoneCanStopCommand(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "can-stop ZONE", Short: "Check whether requests would succeed without a zone", Args: cobra.ExactArgs(1),
@@ -24,10 +28,12 @@ func zoneCanStopCommand(c *command.CLI) *cobra.Command {
 control state has all its replicas. Otherwise name the obstacles, and exit with 1.
 
 The check reserves nothing, so stop one zone at a time. It assumes that clients reach
-a gateway in another zone, and that most NATS servers are in other zones.`,
+a gateway in another zone, and that most NATS servers are in other zones. NATS needs up
+to ten seconds to notice that one of its servers has crashed.`,
 		Example: "  hangar zone can-stop attic && systemctl restart hangar && hangar zone wait attic",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			check, err := checkZone(c, cmd, args[0])
+			defer limitCheck(cmd)()
+			check, _, err := checkZone(c, cmd, args[0])
 			if err != nil {
 				return err
 			}
@@ -48,8 +54,7 @@ overdue backup. After the timeout it names the obstacles, and fails.`,
 		Example: "  hangar zone wait attic\n  hangar zone wait --timeout 10m",
 	}
 	return waitsFor(c, cmd, func(args []string) (string, error) {
-		zone := strings.Join(args, "")
-		check, err := checkZone(c, cmd, zone)
+		check, zone, err := checkZone(c, cmd, strings.Join(args, ""))
 		switch {
 		case err != nil:
 			return "", err
@@ -92,18 +97,32 @@ func nodeWaitCommand(c *command.CLI) *cobra.Command {
 // Admin API may be unreachable meanwhile, because its process may be restarting too.
 func waitsFor(c *command.CLI, cmd *cobra.Command, check func(args []string) (string, error)) *cobra.Command {
 	timeout := 5 * time.Minute
-	cmd.Flags().Var(terminal.Span{To: &timeout}, "timeout", "how long to wait; 0s checks once")
+	cmd.Flags().Var(terminal.Span{To: &timeout}, "timeout", "how long to repeat the check; 0s checks once")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		retry := patience.Retry{Delay: time.Second, Within: timeout, If: func(err error) bool {
 			return timeout > 0 && !hasHTTPStatus(err, http.StatusUnauthorized, http.StatusForbidden)
 		}}
-		message, err := patience.RetryValue(cmd.Context(), retry, func() (string, error) { return check(args) })
+		message, err := patience.RetryValue(cmd.Context(), retry, func() (string, error) {
+			defer limitCheck(cmd)()
+			return check(args)
+		})
 		if err != nil {
 			return err
 		}
 		return printReady(c, cmd, message)
 	}
 	return cmd
+}
+
+// limitCheck ends the command's requests after checkTimeout, until restore is called.
+func limitCheck(cmd *cobra.Command) (restore func()) {
+	parent := cmd.Context()
+	ctx, cancel := context.WithTimeout(parent, checkTimeout)
+	cmd.SetContext(ctx)
+	return func() {
+		cancel()
+		cmd.SetContext(parent)
+	}
 }
 
 func printReady(c *command.CLI, cmd *cobra.Command, message string) error {
@@ -116,15 +135,15 @@ func hasHTTPStatus(err error, statuses ...int) bool {
 }
 
 // checkZone also works during an upgrade from a release without CheckZone. Such a server only reports
-// whether all zones are up.
-func checkZone(c *command.CLI, cmd *cobra.Command, zone string) (check adminv2.ZoneCheck, err error) {
+// whether all zones are up, and checkedZone is then empty.
+func checkZone(c *command.CLI, cmd *cobra.Command, zone string) (check adminv2.ZoneCheck, checkedZone string, err error) {
 	op := adminclient.CheckZone
 	if zone != "" {
 		op = op.With("zone", zone)
 	}
 	check, err = command.Fetch(c, cmd, op)
 	if !hasHTTPStatus(err, http.StatusBadRequest, http.StatusNotFound) {
-		return check, err
+		return check, zone, err
 	}
 
 	health, err := command.Fetch(c, cmd, adminclient.GetClusterHealth)
@@ -133,5 +152,5 @@ func checkZone(c *command.CLI, cmd *cobra.Command, zone string) (check adminv2.Z
 	if !check.Up.OK {
 		check.Up.Reasons = []string{"some replicas are unavailable: see hangar health"}
 	}
-	return check, err
+	return check, "", err
 }
