@@ -9,7 +9,7 @@
 #   settings.sh, host-settings.sh   check the options, and record them in .env (env.sh)
 #   generate.sh                     selects the Compose files
 #   images.sh                       builds the images
-#   update.sh                       the rolling update
+#   update.sh, hold-gateways.sh     the rolling update
 #   disks.sh, hosts.sh              move zones to other disks and hosts
 #   project.sh                      keeps clear of other applications' containers, volumes and networks
 #

@@ -67,14 +67,14 @@ END
 
 # select_files LIST replaces Hangar's entries of COMPOSE_FILE, and keeps the operator's.
 select_files() {
-	local current files file override=compose.override.yaml list=''
+	local current entries file override=compose.override.yaml list=''
 	current=$(setting COMPOSE_FILE)
 	[[ -n $current || $1 != compose.yaml ]] || return 0
 
 	# With COMPOSE_FILE, Compose reads the override file only if it is listed, and then it must exist.
 	[ ! -f compose.override.yml ] || override=compose.override.yml
-	IFS=: read -ra files <<<"${current:-compose.yaml:$override}"
-	for file in "${files[@]}"; do
+	IFS=: read -ra entries <<<"${current:-compose.yaml:$override}"
+	for file in "${entries[@]}"; do
 		[[ $file != "$override" || -f $file ]] || echo "$empty" >"$file"
 		if [[ $file -ef compose.yaml || ${file##*/} == generated-v1.yaml ]]; then
 			list+=:$1

@@ -120,7 +120,7 @@ update_gateways() {
 
 	say "Updating the gateways"
 	trap 'balancer resume' EXIT
-	balancer hold
+	[ -z "$balancer_id" ] || docker exec "$balancer_id" bash -c "$(<hold-gateways.sh)"
 	up --no-recreate --scale gateway=$((count + $(wc -w <<<"$old"))) gateway
 	new=$(containers gateway | grep -vxF "$old")
 	if ! await_healthy $new || ! await balancer switch "$count"; then
