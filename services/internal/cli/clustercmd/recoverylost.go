@@ -73,8 +73,8 @@ func (r *recoveryRun) expendableMachine(name string) (m adminv2.Machine, err err
 	}
 
 	plan, err := command.Fetch(r.c, r.cmd, adminclient.PlanRecovery(r.request))
-	if err == nil && plan.MayLackWrites && !r.acceptLoss {
-		err = fmt.Errorf("%s may have writes that no running machine has, and nothing was changed: first run hangar recover without --lost. To give them up, add --accept-loss", m.Name)
+	if err == nil && plan.MayLackWrites {
+		err = fmt.Errorf("%s may have writes that no running machine has, and nothing was changed: first complete hangar recover without --lost", m.Name)
 	}
 	return m, err
 }
