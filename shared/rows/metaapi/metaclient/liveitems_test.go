@@ -1,6 +1,7 @@
 package metaclient_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -49,6 +50,32 @@ func TestScanKeySkipsDeletedItems(t *testing.T) {
 		page := require.Value(c.client.ScanKey(t.Context(), withoutDeleted()))(t)
 		if len(page.Entries) != 1 || page.Entries[0].Sub != "live" {
 			t.Errorf("got %+v, want only the live item", page.Entries)
+		}
+	})
+}
+
+// With one replica down and another behind, each tombstone needs a repair.
+func TestPageOfItemsBoundsItsRepairs(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		const tombstones = 150
+		c := newCluster(t, 3, 3)
+		for i := range tombstones {
+			key := metaapi.RowKey{Table: metaapi.Items, Bucket: bucket, Key: "k", Sub: fmt.Sprint(i)}
+			require.Value(c.replicas[c.nodes[0]].Handle(t.Context(), key, applyItem(1, 0)))(t)
+		}
+		c.net.Cut(c.nodes[1], true)
+
+		scan := withoutDeleted()
+		scan.Limit = metaapi.MaxScanLimit
+		var pages, rows int
+		for more := true; more; pages++ {
+			page := require.Value(c.client.ScanKey(t.Context(), scan))(t)
+			rows += len(page.Entries)
+			scan.From = page.Entries[len(page.Entries)-1].Sub + "\x00"
+			more = page.More
+		}
+		if pages != 3 || rows != tombstones {
+			t.Errorf("got %d rows in %d pages, want %d in 3", rows, pages, tombstones)
 		}
 	})
 }

@@ -28,6 +28,10 @@ func (c *Client) Scan(ctx context.Context, r metaapi.Range) (page metaapi.Page, 
 // items have their values there.
 const maxKeyPage = 4 << 20
 
+// maxItemRepairs ends a page of K2V items after about that many rows on which the replicas differ. Each
+// costs a read and a write within the timeout of the page, and a new replica lacks every tombstone.
+const maxItemRepairs = 64
+
 // maxBodyAlong is the longest body that comes along with a row of one Key. Longer
 // ones are sooner read on their own, all at once, than page by page.
 const maxBodyAlong = 4 << 10
@@ -118,6 +122,7 @@ type merge struct {
 	current  []*run // the runs whose first row is the one being merged
 	found    []candidate
 	bytes    int // of heads and bodies in found
+	repairs  int // rows that were unsettled
 	// lastSlot caches the replicas of lastKey.
 	lastKey  string
 	lastSlot *slot
@@ -172,6 +177,9 @@ func newMerge(c *Client, p *placement, r *listing, nodes []object.NodeID, fromKe
 // full reports whether there are entries enough for a page, and one more.
 func (m *merge) full() bool {
 	n := len(m.found)
+	if m.r.Table == metaapi.Items && m.r.maxBytes > 0 && !m.r.changes && min(n, m.repairs) > maxItemRepairs {
+		return true
+	}
 	return n > m.r.Limit || n > 1 && m.r.maxBytes > 0 && m.bytes > m.r.maxBytes
 }
 
@@ -234,6 +242,9 @@ func (m *merge) collect(ctx context.Context) (end bool, err error) {
 			m.passPrefix(prefix)
 		default:
 			settled = settled || m.skipDeleted && !m.hasLiveItem()
+			if !settled {
+				m.repairs++
+			}
 			if !settled || !row.Deleted {
 				e := metaapi.Entry{Key: key, Sub: sub, Head: row.Head, Body: m.body(row)}
 				m.found = append(m.found, candidate{Entry: e, unsettled: !settled, reports: m.reports(settled)})
