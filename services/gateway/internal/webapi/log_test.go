@@ -19,7 +19,9 @@ func TestErrorLogNamesClientBehindTrustedProxy(t *testing.T) {
 		o.Fill()
 
 		r := &httpd.Request{Remote: netip.MustParseAddrPort(peer), Headers: []httpd.Field{{Name: "X-Forwarded-For", Value: "198.51.100.9"}}}
-		o.LogFailure(t.Context(), r, &webapi.Error{Status: http.StatusServiceUnavailable}, errors.New("no quorum"))
+		var response webapi.Error
+		response.Status = http.StatusServiceUnavailable
+		o.LogFailure(t.Context(), r, &response, errors.New("no quorum"))
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("request from %s: got the log %q, want %s", peer, log.String(), want)
 		}

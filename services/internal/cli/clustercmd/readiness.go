@@ -18,7 +18,7 @@ import (
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
-// checkTimeout bounds one check, whose survey waits some seconds for silent nodes.
+// checkTimeout bounds one check. A survey waits some seconds for silent nodes.
 const checkTimeout = 20 * time.Second
 
 func zoneCanStopCommand(c *command.CLI) *cobra.Command {
