@@ -30,7 +30,7 @@ control state has all its replicas. Otherwise name the obstacles, and exit with 
 The check reserves nothing, so stop one zone at a time. It assumes that clients reach
 a gateway in another zone, and that most NATS servers are in other zones. NATS needs up
 to ten seconds to notice that one of its servers has crashed.`,
-		Example: "  hangar zone can-stop attic && systemctl restart hangar && hangar zone wait attic",
+		Example: "  hangar zone can-stop attic",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			defer limitCheck(cmd)()
 			check, _, err := checkZone(c, cmd, args[0])
@@ -71,7 +71,7 @@ func nodeWaitCommand(c *command.CLI) *cobra.Command {
 	var inLayout bool
 	cmd := &cobra.Command{
 		Use: "wait HOST...", Short: "Wait until a node runs on each of the hosts", Args: cobra.MinimumNArgs(1),
-		Example: "  hangar node wait blocks-4 && hangar layout resize --add blocks-4",
+		Example: "  hangar node wait blocks-4 meta-4",
 	}
 	cmd.Flags().BoolVar(&inLayout, "in-layout", false, "also wait until the node has a role in the layout")
 	return waitsFor(c, cmd, func(hosts []string) (string, error) {
