@@ -28,7 +28,7 @@ server: *service
 `
 
 func TestOperatorValuesReachEveryPod(t *testing.T) {
-	for mode, count := range map[string]int{"cluster": 10, "single": 3} {
+	for mode, count := range map[string]int{"cluster": 11, "single": 3} {
 		all := pods(objects(t, "mode: "+mode+operatorValues+map[string]string{"cluster": "backup: *service"}[mode]))
 		if len(all) != count {
 			t.Errorf("%s has %d workloads, want %d", mode, len(all), count)
