@@ -17,14 +17,14 @@ type scopeRecorder struct {
 }
 
 func (r *scopeRecorder) Get(ctx context.Context, _ RowKey) (Row, error) {
-	r.seen = Scope{AdmissionOf(ctx), StaleOf(ctx), NeedsQuorum(ctx), NotesOf(ctx)}
+	r.seen = Scope{Admission: AdmissionOf(ctx), Stale: StaleOf(ctx), Quorum: NeedsQuorum(ctx), Notes: NotesOf(ctx)}
 	return Row{}, nil
 }
 
 type clientAdmission struct{ Admission }
 
 func TestOnlyTheLatestScopeCounts(t *testing.T) {
-	full := Scope{clientAdmission{}, new(Stale), true, func(*Value) []register.Note { return nil }}
+	full := Scope{Admission: clientAdmission{}, Stale: new(Stale), Quorum: true, Notes: func(*Value) []register.Note { return nil }}
 	rows := new(scopeRecorder)
 
 	require.Value(full.Bind(rows).Get(WithAdmission(t.Context(), nil), RowKey{}))(t)
