@@ -160,6 +160,17 @@ sudo() {
 	"$@"
 }
 
+# page_paths changes the test's paths on standard input back to those of the page.
+page_paths() {
+	local text name
+	text=$(cat)
+	for name in "${!machines[@]}"; do
+		text=${text//"$HOME/$name/var/"//var/}
+		text=${text//"$HOME/$name/etc/"//etc/}
+	done
+	printf '%s\n' "${text//"$HOME/"//}"
+}
+
 type_next() {
 	local command=${commands[next]} index=$next text reason=$all_left
 	next=$((next + 1))
@@ -184,7 +195,7 @@ type_next() {
 	[ -z "$must_fail" ] || command="if $command"$'\n'"then fail 'the command has succeeded'; fi"
 	if [[ " $COMPARED " == *" $index "* ]]; then
 		eval "$command" >"$HOME/printed" 2>&1 </dev/null
-		sed -E "s#$HOME/[^/ ]+/(var|etc)/#/\1/#g; s#$HOME/#/#g" "$HOME/printed" >"$OUTPUTS/$index" # the page's paths
+		page_paths <"$HOME/printed" >"$OUTPUTS/$index"
 	else
 		eval "$command" >"$HOME/printed" </dev/null
 	fi
