@@ -48,7 +48,7 @@ func (s *alterer) Alter(ctx context.Context, at Location, to Alteration) (Info, 
 	defer leave()
 
 	var head record.ObjectHead
-	_, err = s.committer.change(ctx, at, func(c *versions.Change) error {
+	err = s.committer.change(ctx, at, func(c *versions.Change) error {
 		found, err := findAlterable(c, at)
 		if err != nil {
 			return err

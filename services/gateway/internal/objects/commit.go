@@ -87,14 +87,14 @@ func (s *committer) insert(ctx context.Context, at Location, head *record.Object
 
 // change applies the given function to the versions of an object, releases the content of removed
 // versions, and records the change for notifications and replication.
-func (s *committer) change(ctx context.Context, at Location, decide func(*versions.Change) error) (versions.Outcome, error) {
+func (s *committer) change(ctx context.Context, at Location, decide func(*versions.Change) error) error {
 	v := s.planChange(ctx, at, decide)
 	out, err := v.update.Commit()
 	if err != nil {
-		return out, translateVersionError(at, err)
+		return translateVersionError(at, err)
 	}
 	v.cleanUp(ctx, &s.internal.rows, out)
-	return out, v.announce(ctx, out)
+	return v.announce(ctx, out)
 }
 
 // putVersion makes the given head and body the latest version of an object, if the preconditions
@@ -122,7 +122,7 @@ func (s *committer) addVersion(ctx context.Context, at Location, head *record.Ob
 		writing.Go(func() { failed = s.versions.ContentRow(ctx, at.object(), head, body) })
 	}
 
-	_, err := s.change(ctx, at, func(c *versions.Change) error {
+	err := s.change(ctx, at, func(c *versions.Change) error {
 		if err := s.checker.check(cond, at.Key, c.Row); err != nil {
 			return err
 		}

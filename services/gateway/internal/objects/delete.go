@@ -82,7 +82,7 @@ func (s *deleter) finishRemoval(ctx context.Context, r *removal, err error) []De
 
 // commitOne commits a removal with a single target.
 func (s *deleter) commitOne(ctx context.Context, r *removal) (Deleted, error) {
-	_, err := s.committer.change(ctx, r.at, r.decide)
+	err := s.committer.change(ctx, r.at, r.decide)
 	d := s.finishRemoval(ctx, r, err)[0]
 	return Deleted{VersionID: d.VersionID, Marker: d.Marker}, d.Err
 }

@@ -31,13 +31,10 @@ func (s *committer) planReplacement(ctx context.Context, at Location, value *met
 
 	r.scope = r.recorder.scope()
 	r.write = metaapi.Change{Key: record.ObjectKey(at.Bucket, at.Key), Value: value, Scope: &r.scope}
-	if !cond.IsZero() || s.checkBlind(at) != nil {
+	r.write.Blind = cond.IsZero() && s.checkBlind(at) == nil
+	if !r.write.Blind {
 		r.makeConditional(ctx, cond)
-		return r, nil
-	}
-
-	r.write.Blind = true
-	if r.scope.Admission != nil {
+	} else if r.scope.Admission != nil {
 		r.scope.Admission = &blindAdmission{r.scope.Admission, s, at}
 	}
 	return r, nil

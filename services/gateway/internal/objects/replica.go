@@ -109,7 +109,7 @@ func otherVersion(at Location, id record.VersionName) error {
 // local values. The given callback selects the version.
 func (s *replicaReceiver) merge(ctx context.Context, at Location, theirs record.Attributes, w versions.Warrant, find func(*versions.Change) (*record.ObjectHead, error)) (Info, error) {
 	var head record.ObjectHead
-	_, err := s.committer.change(ctx, at, func(c *versions.Change) error {
+	err := s.committer.change(ctx, at, func(c *versions.Change) error {
 		found, err := find(c)
 		if err != nil {
 			return err
@@ -181,7 +181,7 @@ func (s *replicaReceiver) DeleteReplica(ctx context.Context, at Location, r Repl
 
 	done := Deleted{VersionID: r.ID.String()}
 	absent := false
-	_, err = s.committer.change(ctx, at, func(c *versions.Change) error {
+	err = s.committer.change(ctx, at, func(c *versions.Change) error {
 		found, err := c.Find(r.ID)
 		if err != nil && !errors.Is(err, versions.ErrNoSuchVersion) {
 			return err

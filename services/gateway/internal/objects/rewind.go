@@ -124,7 +124,7 @@ func (p pointInTime) commit(ctx context.Context, at Location, state versions.Sta
 		return err
 	}
 
-	_, err = p.committer.change(ctx, at, func(c *versions.Change) (err error) {
+	err = p.committer.change(ctx, at, func(c *versions.Change) (err error) {
 		switch now := c.Latest(); {
 		case now == nil || now.Place() != state.Latest.Place():
 			return errVersionChanged

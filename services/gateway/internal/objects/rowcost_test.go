@@ -160,7 +160,7 @@ func TestHeadRepairsAReplicaWithTheWholeObject(t *testing.T) {
 func TestSummaryIsNeitherContentNorWritable(t *testing.T) {
 	onRowCluster(t, Unversioned, func(t *testing.T, c *rowCluster) {
 		c.put(t, "k", content0(inlineObject))
-		store := c.Service.internal.summaries()
+		store := c.internal.summaries()
 		v := require.Value(store.Latest(t.Context(), c.at("k").object()))(t)
 		if _, err := v.Body(); err == nil {
 			t.Error("a summary was decoded as content")
