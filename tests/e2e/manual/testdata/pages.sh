@@ -204,7 +204,7 @@ page:guide/garage() {
 	fill garage:3900 "$HANGAR_S3_ADDR"
 	fill garage:3903 "$HANGAR_ADMIN_ADDR"
 	fill garage:3904 "$HANGAR_K2V_ADDR"
-	fill =TOKEN "=$HANGAR_ADMIN_TOKEN"
+	fill '=TOKEN' "=$HANGAR_ADMIN_TOKEN"
 	s3 PUT photos/cat.jpg 'a cat'
 	terminal home
 	hangar server --data ./data
@@ -587,7 +587,7 @@ page:guide/undo() {
 	after --deleted-within
 	holds photos/2026/cat.jpg 'a cat'
 
-	fill =ID "=$(s3 PUT photos/notes.txt 'many good ideas' -i | sed -n 's/^x-amz-version-id: \(.*\)\r/\1/Ip')"
+	fill '=ID' "=$(s3 PUT photos/notes.txt 'many good ideas' -i | sed -n 's/^x-amz-version-id: \(.*\)\r/\1/Ip')"
 	s3 PUT photos/notes.txt oops
 	after copy-object
 	holds photos/notes.txt 'many good ideas'
