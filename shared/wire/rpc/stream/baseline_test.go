@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"crypto/md5"
 	"net"
 	"os"
 	"path/filepath"
@@ -15,7 +16,8 @@ import (
 )
 
 // BenchmarkDownloadBaseline measures the CPU time of each step that a block needs on its way from the
-// page cache of a node to a client. A transfer counts both of its ends.
+// page cache of a node to a client. A transfer counts both of its ends. A part copy adds the MD5, and
+// every request reads a row from each replica.
 func BenchmarkDownloadBaseline(b *testing.B) {
 	const blockBytes, blocks = 1 << 20, 64
 	block := random(blockBytes)
@@ -25,7 +27,7 @@ func BenchmarkDownloadBaseline(b *testing.B) {
 			for i := int64(0); b.Loop(); i++ {
 				require.NoError(b, step(i))
 			}
-			b.ReportMetric((cputime.Process()-began).Seconds()*1e3/float64(b.N), "cpu-ms/MiB")
+			b.ReportMetric((cputime.Process()-began).Seconds()*1e3/float64(b.N), "cpu-ms/op")
 		})
 	}
 
@@ -46,6 +48,11 @@ func BenchmarkDownloadBaseline(b *testing.B) {
 	})
 	measure("TLS", newTransfer(b, block, true))
 	measure("TCP", newTransfer(b, block, false))
+	measure("MD5", func(int64) error {
+		md5.Sum(block)
+		return nil
+	})
+	measure("row", newTransfer(b, block[:256], true))
 }
 
 // newTransfer returns a function that downloads a block over a direct connection on loopback.
