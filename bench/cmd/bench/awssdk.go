@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -17,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"hangar.example/hangar.git/bench/load"
+	"hangar.example/hangar.git/internal/parallel"
 )
 
 const (
@@ -143,11 +143,7 @@ func (a *awsClient) multipart(key string, checksum types.ChecksumAlgorithm, send
 
 func concurrently(n int, do func(i int) error) error {
 	errs := make([]error, n)
-	var wg sync.WaitGroup
-	for i := range n {
-		wg.Go(func() { errs[i] = do(i) })
-	}
-	wg.Wait()
+	parallel.For(n, n, func(i int) { errs[i] = do(i) })
 	return errors.Join(errs...)
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/parallel"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -97,16 +98,7 @@ func each[T any](all []T, f func(*T) error) error {
 	}
 
 	errs := make([]error, len(all))
-	var running sync.WaitGroup
-	room := make(chan struct{}, maxParallel)
-	for i := range all {
-		room <- struct{}{}
-		running.Go(func() {
-			defer func() { <-room }()
-			errs[i] = f(&all[i])
-		})
-	}
-	running.Wait()
+	parallel.For(maxParallel, len(all), func(i int) { errs[i] = f(&all[i]) })
 	return errors.Join(errs...)
 }
 
