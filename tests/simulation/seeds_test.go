@@ -17,6 +17,7 @@ var fixedSeeds = []uint64{
 	88037, // the disk of a metadata node fills up during a commit
 	88040, // requests for one key pile up during an outage
 	88079, // a K2V range poll reaches no quorum
+	88466, // a CompleteMultipartUpload takes more than ten seconds
 }
 
 func seeds(t *testing.T) (all []uint64) {

@@ -11,11 +11,13 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // slow is an object store whose Copy calls block until the test releases them.
@@ -34,6 +36,23 @@ func (s *slow) Copy(ctx context.Context, in objects.CopyInput) (objects.Info, er
 	case <-ctx.Done():
 		s.left <- struct{}{}
 		return objects.Info{}, ctx.Err()
+	}
+}
+
+func (s *slow) CompleteUpload(_ context.Context, in objects.CompleteInput) (objects.Info, error) {
+	in.VersionID = "new-version"
+	return objects.Info{Location: in.Location, ETag: "abc-1"}, nil
+}
+
+func TestCompletionIsNeverAnsweredEarly(t *testing.T) {
+	defer s3.SetKeepAlive(0)()
+	client := start(t, setup{store: &slow{}}).client(owner)
+	out := require.Value(client.CompleteMultipartUpload(ctx, &sdk.CompleteMultipartUploadInput{
+		Bucket: aws.String(bucket), Key: aws.String("to"), UploadId: aws.String(object.NewVersionID().String()),
+		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(1), ETag: aws.String("abc")}}},
+	}))(t)
+	if got := aws.ToString(out.VersionId); got != "new-version" {
+		t.Errorf("version id: got %q, want new-version", got)
 	}
 }
 
