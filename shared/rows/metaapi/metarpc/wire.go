@@ -2,6 +2,7 @@ package metarpc
 
 import (
 	"bytes"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -176,17 +177,17 @@ func (r *scanAnswer) Encode() (rpc.Message, error) {
 	}
 	rows := make([]metapb.ScanRow, len(r.Rows))
 	w.Rows = make([]*metapb.ScanRow, len(r.Rows))
-	var payload []byte
+	bodies := make([][]byte, len(r.Rows))
 	for i := range r.Rows {
 		row, out := &r.Rows[i], &rows[i]
 		out.Key, out.Sub, out.Head = []byte(row.Key), []byte(row.Sub), row.Head
 		out.Time, out.Node, out.Seq = row.Tag.Time, row.Tag.Node, uint32(row.Tag.Seq)
 		out.Deleted, out.Folded, out.Change = row.Deleted, row.Folded, row.Change
 		out.BodyBytes = uint32(len(row.Body))
-		payload = append(payload, row.Body...)
+		bodies[i] = row.Body
 		w.Rows[i] = out
 	}
-	return marshal(&w, payload)
+	return marshal(&w, slices.Concat(bodies...))
 }
 
 func decodeScanReply(m rpc.Message) (r metaapi.ScanReply, err error) {

@@ -2,6 +2,7 @@ package metarpc
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -42,14 +43,14 @@ func RowsMessage(asked []Asked) rpc.Message { return rpc.Message{Decoded: askedR
 
 // Encode implements rpc.Encoder.
 func (all askedRows) Encode() (rpc.Message, error) {
-	var head, sizes, payload []byte
+	var head, sizes []byte
+	bodies := make([][]byte, len(all))
 	for i := range all {
 		head = appendMessage(head, 1, func(b []byte) []byte { return appendRequest(b, &all[i]) })
-		body := bodyOf(&all[i].Request.Row)
-		sizes = protowire.AppendVarint(sizes, uint64(len(body)))
-		payload = append(payload, body...)
+		bodies[i] = bodyOf(&all[i].Request.Row)
+		sizes = protowire.AppendVarint(sizes, uint64(len(bodies[i])))
 	}
-	return rpc.Message{Head: appendText(head, 2, sizes), Payload: payload}, nil
+	return rpc.Message{Head: appendText(head, 2, sizes), Payload: slices.Concat(bodies...)}, nil
 }
 
 // decodeRowsRequest returns what self is asked. The bodies alias m.
@@ -125,7 +126,8 @@ func (rows rowsAnswer) message() rpc.Message {
 
 // Encode implements rpc.Encoder.
 func (rows rowsAnswer) Encode() (rpc.Message, error) {
-	var head, payload []byte
+	var head []byte
+	bodies := make([][]byte, len(rows))
 	for i := range rows {
 		r := &rows[i]
 		head = appendMessage(head, 1, func(b []byte) []byte {
@@ -133,13 +135,12 @@ func (rows rowsAnswer) Encode() (rpc.Message, error) {
 				b = appendField(b, 3, 1+uint64(fault.KindOf(r.Err)))
 				return appendText(b, 4, strings.ToValidUTF8(r.Err.Error(), "\ufffd"))
 			}
-			body := bodyOf(&r.Row)
-			payload = append(payload, body...)
+			bodies[i] = bodyOf(&r.Row)
 			b = appendMessage(b, 1, func(b []byte) []byte { return appendReply(b, &r.Reply) })
-			return appendField(b, 2, uint64(len(body)))
+			return appendField(b, 2, uint64(len(bodies[i])))
 		})
 	}
-	return rpc.Message{Head: head, Payload: payload}, nil
+	return rpc.Message{Head: head, Payload: slices.Concat(bodies...)}, nil
 }
 
 // settledKind is the kind of an error; one that is nobody's word that nothing
