@@ -29,7 +29,8 @@ type costs struct {
 // reportServices compares the CPU time and the internal traffic of requests on clusters. A failure
 // costs only its own cell, or its server's column.
 func reportServices(ctx context.Context, o options) error {
-	wanted, failures := chosen(o, "services$|^Garage, 3 nodes$|^MinIO, 4 nodes$", serviceServers()...)
+	behindGateway := server{name: "Garage, gateway and 3 nodes", program: "garage", start: garageCluster{replicas: 3, gateways: 1}.start}
+	wanted, failures := chosen(o, "services$|^Garage, .*3 nodes$|^MinIO, 4 nodes$", append(serviceServers(), behindGateway)...)
 	var running []server
 	var sides []*side
 	for _, v := range wanted {

@@ -66,8 +66,8 @@ func hangarServer(name string, env ...string) server {
 func servers() []server {
 	return []server{
 		hangarServer(oneProcess),
-		{name: "Garage", baseline: oneProcess, program: "garage", start: startGarage(1, false)},
-		{name: "Garage, fsync", baseline: oneProcess, writesOnly: true, program: "garage", start: startGarage(1, true)},
+		{name: "Garage", baseline: oneProcess, program: "garage", start: garageCluster{replicas: 1}.start},
+		{name: "Garage, fsync", baseline: oneProcess, writesOnly: true, program: "garage", start: garageCluster{replicas: 1, sync: true}.start},
 		{name: "MinIO", baseline: oneProcess, program: "minio", start: startMinIO(1, 1)},
 		{name: "SeaweedFS", baseline: oneProcess, program: "weed", start: startSeaweedFS(false)},
 		{name: "SeaweedFS, fsync", baseline: oneProcess, writesOnly: true, program: "weed", start: startSeaweedFS(true)},
@@ -85,8 +85,8 @@ func servers() []server {
 		{name: "SeaweedFS, 4 processes", baseline: oneCopy, program: "weed", start: startSeaweedFSApart},
 		{name: threeCopies, node: "blocks-3", start: topology{gateways: 1, nodes: 3, copies: 3}.start},
 		{name: "Hangar, 3 machines", start: startMachines},
-		{name: "Garage, 3 nodes", baseline: threeCopies, program: "garage", node: "garage-3", start: startGarage(3, false)},
-		{name: "Garage, 3 nodes, fsync", baseline: threeCopies, writesOnly: true, program: "garage", start: startGarage(3, true)},
+		{name: "Garage, 3 nodes", baseline: threeCopies, program: "garage", node: "garage-3", start: garageCluster{replicas: 3}.start},
+		{name: "Garage, 3 nodes, fsync", baseline: threeCopies, writesOnly: true, program: "garage", start: garageCluster{replicas: 3, sync: true}.start},
 		{name: "MinIO, 4 nodes", baseline: threeCopies, program: "minio", start: startMinIO(4, 4)},
 	}
 }
@@ -239,19 +239,25 @@ func (s *side) makeBucket(ctx context.Context, addr string) error {
 
 const garageToken = "bench"
 
-// startGarage runs a Garage cluster with one replica on each node.
-func startGarage(nodes int, sync bool) func(context.Context, *side, options) error {
-	return func(ctx context.Context, s *side, o options) error {
-		at, err := addresses(ctx, 4*nodes)
-		if err != nil {
-			return err
-		}
+// garageCluster has one storage node for each replica. Its gateways are further nodes, which store
+// nothing. Requests go to a gateway if there is one.
+type garageCluster struct {
+	replicas, gateways int
+	sync               bool
+}
 
-		rpc, s3, admin, k2v := at[:nodes], at[nodes:2*nodes], at[2*nodes:3*nodes], at[3*nodes:]
-		for i := range nodes {
-			name := fmt.Sprintf("garage-%d", i+1)
-			config := filepath.Join(s.dir, name+".toml")
-			if err := os.WriteFile(config, fmt.Appendf(nil, `
+func (c garageCluster) start(ctx context.Context, s *side, o options) error {
+	nodes := c.gateways + c.replicas
+	at, err := addresses(ctx, 4*nodes)
+	if err != nil {
+		return err
+	}
+
+	rpc, s3, admin, k2v := at[:nodes], at[nodes:2*nodes], at[2*nodes:3*nodes], at[3*nodes:]
+	for i := range nodes {
+		name := fmt.Sprintf("garage-%d", i+1)
+		config := filepath.Join(s.dir, name+".toml")
+		if err := os.WriteFile(config, fmt.Appendf(nil, `
 metadata_dir = %[1]q
 data_dir = %[2]q
 metadata_fsync = %[3]t
@@ -268,32 +274,31 @@ api_bind_addr = %[9]q
 admin_token = %[10]q
 [k2v_api]
 api_bind_addr = %[11]q
-`, filepath.Join(s.dir, name, "meta"), filepath.Join(s.dir, name, "data"), sync, nodes, rpc[i], secret, s3[i], region, admin[i], garageToken, k2v[i]), 0o600); err != nil {
-				return err
-			}
-
-			// By default Garage logs every request, which the other stores do not.
-			if err := s.run(ctx, name, peerEnv(s, "RUST_LOG=warn"), filepath.Join(o.peers, "garage"), "-c", config, "server"); err != nil {
-				return err
-			}
-		}
-
-		if err := s.layOutGarage(ctx, rpc, admin); err != nil {
+`, filepath.Join(s.dir, name, "meta"), filepath.Join(s.dir, name, "data"), c.sync, c.replicas, rpc[i], secret, s3[i], region, admin[i], garageToken, k2v[i]), 0o600); err != nil {
 			return err
 		}
-		s.client = load.NewClient(s3[0], region, keyID, secret, bucket)
-		s.k2v = load.NewK2VClient(k2v[0], region, keyID, secret, bucket)
-		s.admin, s.repairs = adminAPI{admin[0], garageToken}, garageRepairs
-		return s.await(ctx, func() error { return serves(ctx, "http://"+admin[0]+"/health") })
+
+		// By default Garage logs every request, which the other stores do not.
+		if err := s.run(ctx, name, peerEnv(s, "RUST_LOG=warn"), filepath.Join(o.peers, "garage"), "-c", config, "server"); err != nil {
+			return err
+		}
 	}
+
+	if err := s.layOutGarage(ctx, rpc, admin, c.gateways); err != nil {
+		return err
+	}
+	s.client = load.NewClient(s3[0], region, keyID, secret, bucket)
+	s.k2v = load.NewK2VClient(k2v[0], region, keyID, secret, bucket)
+	s.admin, s.repairs = adminAPI{admin[0], garageToken}, garageRepairs
+	return s.await(ctx, func() error { return serves(ctx, "http://"+admin[0]+"/health") })
 }
 
 // layOutGarage connects the nodes, applies a layout, and creates the key and the bucket.
-func (s *side) layOutGarage(ctx context.Context, rpc, admin []string) error {
+func (s *side) layOutGarage(ctx context.Context, rpc, admin []string, gateways int) error {
 	type role struct {
 		ID       string   `json:"id"`
 		Zone     string   `json:"zone"`
-		Capacity int64    `json:"capacity"`
+		Capacity int64    `json:"capacity,omitempty"`
 		Tags     []string `json:"tags"`
 	}
 
@@ -308,7 +313,11 @@ func (s *side) layOutGarage(ctx context.Context, rpc, admin []string) error {
 		}
 		for id := range info.Success {
 			peers = append(peers, id+"@"+rpc[i])
-			roles = append(roles, role{id, fmt.Sprint("zone-", i+1), 1 << 40, []string{}})
+			r := role{ID: id, Zone: fmt.Sprint("zone-", i+1), Tags: []string{}}
+			if i >= gateways {
+				r.Capacity = 1 << 40
+			}
+			roles = append(roles, r)
 		}
 	}
 
