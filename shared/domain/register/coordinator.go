@@ -546,19 +546,13 @@ func (c *Coordinator) straggler() Effect {
 	return Effect{Do: Wait, Round: c.round, Within: c.timing.Straggler}
 }
 
-// farAhead is how much higher than the own tag, in microseconds, one is that a
-// wrong clock must have given.
-const farAhead = 60_000_000
-
-// declined are the members that surely did not take the Apply of this round: those
-// that did nothing, and those that refused it for a tag far in the future. Where
-// a clock was ahead once, rows with such tags have been forgotten: asked later,
-// members could not tell the own operation from one of those, so it matters that
-// all have refused it.
+// declined returns the replicas that certainly did not accept this round's Apply: they did no work, or
+// refused it because of a tag in the future. Such a tag may be a low mark, and a later Prepare would
+// report every operation below that mark as possibly seen. The refusals are then the only proof.
 func (c *Coordinator) declined() Set {
 	s := c.idle
 	for i := range c.replies {
-		if r := &c.replies[i]; r.Code == Refused && r.SeenAt.IsZero() && r.High.Time-c.req.Row.Tag.Time > farAhead {
+		if r := &c.replies[i]; r.Code == Refused && !r.Seen && r.SeenAt.IsZero() && c.clock.inFuture(r.High) {
 			s |= 1 << i
 		}
 	}
