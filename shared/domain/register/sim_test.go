@@ -466,6 +466,9 @@ func (o *operation) send(e Effect) {
 				if !ok && handled {
 					return // the first copy has the say
 				}
+				if handled && reply.Code == Refused {
+					reply.Seen = true // as metaclient marks the refusal of a resent request
+				}
 				if handled = true; !ok {
 					failure = Absent // it serves nothing of the row yet
 				}
