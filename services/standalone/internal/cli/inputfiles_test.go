@@ -1,6 +1,10 @@
 package cli_test
 
 import (
+	"crypto/rand"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,6 +12,8 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/internal/smallfile"
+	"hangar.example/hangar.git/services/standalone"
+	"hangar.example/hangar.git/services/standalone/internal/cli"
 )
 
 func TestHugeFilesAreRefused(t *testing.T) {
@@ -36,5 +42,24 @@ func TestHugeFilesAreRefused(t *testing.T) {
 				t.Errorf("got %v, want a refusal of the file", err)
 			}
 		})
+	}
+}
+
+func TestHugeJSONInputIsRefused(t *testing.T) {
+	api := httptest.NewServer(http.NotFoundHandler())
+	defer api.Close()
+
+	input := &io.LimitedReader{R: rand.Reader, N: 33 << 20}
+	root := cli.New("test", standalone.Commands("test"))
+	root.SetErr(io.Discard)
+	root.SetIn(input)
+	root.SetArgs([]string{"--endpoint", api.URL, "--token", "secret", "json-api", "CreateKey", "-"})
+
+	err := cli.Run(t.Context(), root)
+	if err == nil || !strings.Contains(err.Error(), "is larger than 32 MiB") {
+		t.Errorf("got %v, want a refusal of the input", err)
+	}
+	if input.N == 0 {
+		t.Error("the command has read all input, want it to stop at the limit")
 	}
 }

@@ -19,6 +19,10 @@ import (
 	"hangar.example/hangar.git/services/internal/cli/command"
 )
 
+// maxJSONInputBytes limits the standard input of json-api. It is well above the largest body that
+// the Admin API accepts, because the input may be indented.
+const maxJSONInputBytes = 32 << 20
+
 func jsonCommand(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "json-api OPERATION [JSON]", GroupID: "advanced", Short: "Call any operation of the Admin API", Args: cobra.RangeArgs(1, 2),
@@ -37,9 +41,12 @@ parameters and a body, pass the body as the member "body".`,
 				text = args[1]
 			}
 			if text == "-" {
-				b, err := io.ReadAll(cmd.InOrStdin())
+				b, err := io.ReadAll(io.LimitReader(cmd.InOrStdin(), maxJSONInputBytes+1))
 				if err != nil {
 					return err
+				}
+				if len(b) > maxJSONInputBytes {
+					return command.UsageError(fmt.Errorf("standard input is larger than %d MiB: check that it is the right file", maxJSONInputBytes>>20))
 				}
 				text = string(b)
 			}
