@@ -2,7 +2,8 @@
 // testdata/pages.sh defines the setup, and lists the commands that cannot run in a test, each with
 // a reason. testdata/reader.sh executes the commands.
 //
-// In a code block of the language console, the lines below a command are its output. The command
+// In a code block with $ prompts, the lines below a command are its output. The command
 // must print each of them. Numbers, sizes, times, ids, alignment and order may differ, and
 // … matches any text. If a value matters, the page's setup checks it with prints or holds.
+// A page may not show output for a command that never runs.
 package manual

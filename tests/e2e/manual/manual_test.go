@@ -57,7 +57,7 @@ func commands(page string) []step {
 			line = strings.TrimPrefix(line, indent)
 			if command == "" {
 				typed, prompt := strings.CutPrefix(line, "$ ")
-				if language == "console" && !prompt && len(all) > first {
+				if transcript && !prompt && len(all) > first {
 					all[len(all)-1].output += line
 				}
 				if transcript && !prompt || strings.HasPrefix(line, "#") || line == "\n" {

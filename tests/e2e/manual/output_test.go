@@ -105,3 +105,11 @@ func TestWrongOutputFailsThePage(t *testing.T) {
 		t.Errorf("got %v, want a difference in the second command only", err)
 	}
 }
+
+func TestUntestedOutputFailsThePage(t *testing.T) {
+	t.Parallel()
+	err := read(t, "leave echo 'a reason'", commands("```\n$ echo ok\nok\n```\n"))
+	if err == nil || !strings.Contains(err.Error(), "output that no test compares") {
+		t.Errorf("got %v, want a refusal of the page", err)
+	}
+}

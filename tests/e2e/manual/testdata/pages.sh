@@ -17,6 +17,7 @@ page:README() {
 page:guide/add-disk() {
 	HANGAR_DISKS=$HOME/mnt/a,$HOME/mnt/b start photos
 	s3 PUT photos/cat.jpg 'a cat'
+	repeat status '/mnt/'{a,b,c}' +local +ok .*B$' 'each object on 2 disks'
 	after 'disk copies'
 	holds photos/cat.jpg 'a cat'
 }
@@ -197,6 +198,16 @@ page:guide/first-file() {
 	prints 'Hello, Hangar'
 }
 
+page:guide/full-disk() {
+	start photos
+	photo photos/exports/2025.zip
+	s3 PUT photos/cat.jpg 'a cat'
+	stop
+	with_full_disk start
+	repeat status 'refuses writes: storage full'
+	holds photos/cat.jpg 'a cat'
+}
+
 page:guide/garage() {
 	long 'starts Garage' || return 0
 	machine old
@@ -352,6 +363,16 @@ page:guide/move() {
 	holds photos/cat.jpg 'a cat'
 }
 
+page:guide/nas() {
+	# The container is this test's server, with the settings of the page.
+	docker() { cat ~/home.log; }
+	HANGAR_TLS_LOCAL=true HANGAR_TLS_LOCAL_NAMES=nas.lan hangar server --data "$data"
+	hangar health "http://$HANGAR_ADMIN_ADDR/health" # the image's health check
+	cp "$data/tls/ca.crt" .
+	fill --cacert "--noproxy nas.lan --connect-to ::$HANGAR_ADMIN_ADDR --cacert"
+	repeat curl 'fully operational'
+}
+
 page:guide/object-lock() {
 	start backups
 	echo 'a database' >db.dump
@@ -361,10 +382,10 @@ page:guide/object-lock() {
 page:guide/plan() { start; }
 
 page:guide/recovery() {
+	varies nas
 	export HANGAR_DISKS=$HOME/mnt/a,$HOME/mnt/b,$HOME/mnt/c
 	start photos
 	after 'hangar recover'
-	prints 'The recovery is complete'
 
 	# The survivor misses a write, and then the other two disks fail.
 	mkdir ~/unplugged
@@ -376,25 +397,39 @@ page:guide/recovery() {
 	mv ~/unplugged/a ~/mnt
 	mv ~/mnt/{b,c} ~/unplugged
 	start
+	repeat status no-quorum '/mnt/a +local +(ok|syncing)'
 	tee ~/mnt/{b,c} </dev/null # a free path would count as a new disk
-	fill 'recover --yes' 'recover --yes || echo "exit code $?"'
-	after 'recover --yes'
-	prints 'Unresolved: writes may be missing'
-	prints 'exit code 6'
+	incomplete 'hangar recover'
+	if s3 GET photos/cat.jpg; then fail 'the survivor has not missed the write'; fi
 
 	rm ~/mnt/{b,c}
 	mv ~/unplugged/{b,c} ~/mnt
-	after 'recover --yes'
-	prints 'The recovery is complete: every listed object has its content.'
+	after 'hangar recover'
 	holds photos/cat.jpg 'a cat'
-	confirm --accept-loss
+	after --accept-loss
+	stop
+
+	# Two objects of a single server are corrupt, and the backup has one of them.
+	unset HANGAR_DISKS
+	machine single
+	start photos
+	photo photos/beach.jpg
+	hangar backup ~/mnt/usb/hangar --new
+	photo photos/new.jpg
+	stop
+	corrupt 'some pixels'
+	start
+	repeat 'hangar status' 'object versions \(2\)'
+	confirm 'lost --delete'
+	after 'lost --delete'
+	s3 GET photos/beach.jpg >beach.jpg
 }
 
 page:guide/remove-machine() {
 	varies attic cellar garden office
 	long 'machines join and leave, which takes minutes' || return 0
 	confirm 'machine remove attic'
-	confirm 'apply --wait'
+	confirm 'recover --lost attic'
 
 	homes four attic office cellar
 	after 'machine remove attic'
@@ -411,9 +446,11 @@ page:guide/remove-machine() {
 	homes fourth attic office
 	stop fourth-attic KILL
 	await offline attic
-	after 'hangar invite'
-	join fourth cellar "$(invitation <~/printed)"
-	after 'apply --wait'
+	incomplete 'recover --lost attic'
+	join fourth cellar "$(hangar invite | invitation)"
+	confirm 'hangar recover'
+	after 'hangar recover'
+	prints '3 for blocks and 3 for metadata'
 	holds photos/cat.jpg 'a cat'
 
 	machine fifth-attic
@@ -440,15 +477,17 @@ page:guide/rename() {
 }
 
 page:guide/replace-disk() {
-	HANGAR_DISKS=$HOME/mnt/a,$HOME/mnt/b,$HOME/mnt/d start photos
+	varies nas
+	HANGAR_DISKS=$HOME/mnt/a,$HOME/mnt/b,$HOME/mnt/c start photos
 	s3 PUT photos/cat.jpg 'a cat'
 	stop
 	mv ~/mnt/b ~/dead
 	mkdir ~/mnt/b
 	start
+	repeat status '/mnt/b: .* If it is lost' '/mnt/'{a,c}' +local +(ok|syncing)'
 	confirm 'hangar recover'
+	confirm 'disk remove'
 	after 'hangar recover'
-	prints 'The recovery is complete'
 	[ -d ~/mnt/b/blocks ] || fail 'the new disk is not in use'
 	after 'disk remove'
 	holds photos/cat.jpg 'a cat'
@@ -496,12 +535,43 @@ page:guide/restore() {
 	holds photos/a.jpg 'a cat'
 }
 
+page:guide/restore-metadata() {
+	varies nas
+	systemctl() { "$1"; }
+	HANGAR_META_SNAPSHOT_DIR=$HOME/mnt/usb/snapshots start photos
+	photo photos/beach.jpg
+	hangar backup ~/mnt/usb/hangar --new
+	s3 PUT photos/cat.jpg 'a cat'
+	hangar meta snapshot
+	stop
+	rm -r "$data/meta"
+	start
+	repeat status 'belonged to node'
+	fill 586ca439981c394444591ce1961d9886 "$(sed -En 's/.*belonged to node (\w+).*/\1/p' ~/printed)"
+	after 'restore /mnt'
+	prints ' 0 B copied'
+	s3 GET photos/beach.jpg >beach.jpg
+
+	stop
+	rm -r "$data/meta"
+	fill 20261231T145851.024Z '2*'
+	after 'systemctl start'
+	holds photos/cat.jpg 'a cat'
+
+	after 'systemctl stop'
+	rm -r "$data/nats"
+	confirm 'control restore'
+	after 'systemctl start'
+	holds photos/cat.jpg 'a cat'
+}
+
 page:guide/several-disks() {
 	start photos
 	s3 PUT photos/cat.jpg 'a cat'
 	stop
 	after --disks
 	hangar disk copies 2 # waits for the conversion
+	repeat status '/mnt/'{a,b,c}' +local +ok .*B$' 'each object on 2 disks'
 	holds photos/cat.jpg 'a cat'
 }
 
@@ -568,6 +638,14 @@ page:guide/stop() {
 	holds photos/dog.jpg 'a dog'
 }
 
+page:guide/traces() {
+	journalctl() { cat ~/home.log; }
+	OTEL_EXPORTER_OTLP_ENDPOINT=$WEBHOOK with_full_disk start photos
+	head -c 40000 /dev/urandom | s3 PUT photos/beach.jpg @- --no-fail -D headers
+	fill CD370161E83A19B9 "$(sed -n 's/^x-amz-request-id: \(.*\)\r/\1/Ip' headers)"
+	await says home 'request failed'
+}
+
 page:guide/troubleshooting() {
 	start photos
 	s3 PUT photos/cat.jpg 'a cat'
@@ -611,13 +689,32 @@ page:guide/undo() {
 
 page:guide/upgrade() {
 	# The service and its package are this test's server; tests/upgrade has the old versions.
-	systemctl() { "$1"; }
+	systemctl() {
+		[ "$1" = start ] || stop
+		[ "$1" = stop ] || XDG_STATE_HOME=$data-state HANGAR_MAX_FEATURE_LEVEL=$(cut -d= -f2 ~/home/etc/hangar/hangar.env) start
+	}
 	apt() { :; }
-	XDG_STATE_HOME=$data-state
-	mkdir -p "$XDG_STATE_HOME"
-	start photos
-	before 'backup /mnt'
+	mkdir -p "$data-state" ~/home/etc/hangar
+	: >~/home/etc/hangar/hangar.env
+	systemctl start
+	buckets photos
 	s3 PUT photos/cat.jpg 'a cat'
+	photo photos/beach.jpg
+	repeat status 'Feature level'
+	prints 'Feature level 20'
+
+	if long 'starts a cluster'; then
+		machine cluster
+		cluster --meta 3 --blocks 3
+		repeat can-stop 'may stop'
+		after 'zone wait'
+		stop
+		machine home
+	else
+		before 'backup /mnt'
+		leave_all ''
+	fi
+
 	after 'restore /mnt'
 	holds photos/cat.jpg 'a cat'
 }
@@ -698,8 +795,6 @@ page:performance() {
 	leave warp 'needs warp, which make clients does not install'
 }
 
-page:replication() { start; }
-
 page:s3-tests() { leave_all 'fetches the suite, and takes minutes'; }
 
 page:internals/simulation() { leave_all 'is a part of make test-all'; }
@@ -774,57 +869,31 @@ page:operations/ransomware() {
 }
 
 page:operations/recovery() {
-	leave 'make restore-control' "$containers"
-	leave 'recover --nats' 'needs separate NATS servers that lost their data: tests/drills'
 	leave 'echo restored' 'needs a cluster whose nodes all went back in time: tests/drills'
 	leave chown 'needs the user of the package'
-	start photos
-	s3 PUT photos/holidays/cat.jpg 'a cat'
-	hangar backup ~/mnt/usb/hangar --new
-	before 'mv /var/lib/hangar/meta'
-	fill NODE "$(node meta)"
-	stop
-	after 'hangar restore'
-	holds photos/holidays/cat.jpg 'a cat'
-	stop
-	rm -r "$data/nats"
-	confirm 'hangar control restore'
-
-	after 'make restore-control'
 	start
-	snapshot
-	before 'meta restore --from'
-	stop
-	mv "$data/meta" "$data/meta.damaged"
-	fill SNAPSHOT "$(echo "$data"/meta.damaged/snapshots/2*)"
-	fill DIR "$data/meta"
-	after 'meta restore --from'
-	start
-	holds photos/holidays/cat.jpg 'a cat'
-	before 'layout remove'
-	stop
-
-	machine away
-	cluster --meta 2 --blocks 1 --replication-factor 1
-	fill NODE "$(node meta)"
-	confirm 'layout apply'
-	after 'layout apply'
-	stop
-
-	machine last
-	start photos
-	s3 PUT photos/cat.jpg 'a cat'
-	snapshot
-	stop
-	mv "$data/meta" "$data/meta.old"
-	mkdir ~/backup
-	cp -a "$data"/meta.old/snapshots/2* ~/backup/20260102T150405.000Z
-	after 'hangar server'
-	holds photos/cat.jpg 'a cat'
 }
 
-# photo BUCKET/KEY: stores an object that is large enough to have blocks.
-photo() { head -c 3000000 /dev/urandom | s3 PUT "$1" @-; }
+page:operations/upgrade-notes() { leave_all "$containers"; }
+
+# photo BUCKET/KEY: stores an object that is large enough to have blocks. They are not compressible,
+# so the block files contain its first line as it is.
+photo() { { echo 'some pixels' && head -c 3000000 /dev/urandom; } | s3 PUT "$1" @-; }
+
+# with_full_disk COMMAND...: the command starts a server whose reserve is larger than any disk.
+with_full_disk() { HANGAR_BLOCKS_RESERVE_MIB=1000000000 "$@"; }
+
+# corrupt TEXT: changes TEXT in the block files of the stopped server, like bit rot.
+corrupt() { LC_ALL=C sed -i "s/$1/${1^^}/" "$data"/blocks/segments/*.seg; }
+
+# incomplete COMMAND: like confirm and after, for a command that must exit with 6.
+incomplete() {
+	before "$1"
+	fill "$1" "$1"' --yes || echo "exit code $?"'
+	after "$1"
+	prints 'exit code 6'
+	confirm "$1"
+}
 
 # reports TEXT COMMAND...: the output of the command contains TEXT.
 reports() { [[ $("${@:2}") == *"$1"* ]]; }
@@ -927,7 +996,3 @@ offline() { [[ $(hangar machine list) =~ \ $1\ +[0-9a-f]+\ +offline ]]; }
 
 # node SERVICE: the id of a storage node.
 node() { hangar --json status | json "[n['id'] for n in j['nodes'] if n['service'] == '$1'][0]"; }
-
-snapshot() {
-	curl -sS -X POST -H "Authorization: Bearer $HANGAR_ADMIN_TOKEN" "$HANGAR_ADMIN_ENDPOINT/v2/CreateMetadataSnapshot?node=$(node meta)"
-}

@@ -181,6 +181,9 @@ type_next() {
 		[[ $command != *"$text"* ]] || { reason=${reasons[$text]} used[$text]=yes; }
 	done
 	if [ -n "$reason" ]; then
+		if [[ " $COMPARED " == *" $index "* && $reason != *HANGAR_LONG=1 ]]; then
+			fail "the page shows output that no test compares: $command"
+		fi
 		echo "reader: left out: ${command%%$'\n'*}  [$reason]"
 		return
 	fi
