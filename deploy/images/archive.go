@@ -22,14 +22,17 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 )
 
+// refAnnotation holds NAME:VERSION of each image in an archive.
+const refAnnotation = "org.opencontainers.image.ref.name"
+
 // archives maps each image to the name of its archive. The single-process images get an archive
-// each, because their users need no other image.
+// each, because their users need no other image. So does the balancer, which changes with Debian.
 func archives(version, processor string) map[string]string {
 	all := map[string]string{}
 	for _, i := range images {
 		all[i.name] = fmt.Sprintf("hangar-services-images-%s-%s.tar", version, processor)
 	}
-	for _, alone := range []string{"hangar", "hangar-minio"} {
+	for _, alone := range []string{"hangar", "hangar-minio", "hangar-balancer"} {
 		all[alone] = fmt.Sprintf("%s-image-%s-%s.tar", alone, version, processor)
 	}
 	return all
@@ -41,9 +44,9 @@ func run(ctx context.Context, b build, processors []string, out, push string) er
 		return errors.New("specify -programs, -version and the architectures")
 	}
 
-	images := slices.DeleteFunc(slices.Clone(images), func(i image) bool { // toolbox.sh has printed why the toolbox is missing
+	images := slices.DeleteFunc(slices.Clone(images), func(i image) bool { // debian.sh has printed why its files are missing
 		_, err := os.Stat(filepath.Join(b.programs, processors[0], toolboxFolder))
-		return i.toolbox && err != nil
+		return (i.toolbox || i.balancer) && err != nil
 	})
 	together := map[string]v1.ImageIndex{} // the multi-architecture index of each image
 
@@ -124,8 +127,8 @@ func write(file string, imgs map[string]v1.Image, version string, created time.T
 
 		tag := i.name + ":" + version
 		if err := path.AppendImage(img, layout.WithAnnotations(map[string]string{
-			"org.opencontainers.image.ref.name": tag,
-			"io.containerd.image.name":          "docker.io/library/" + tag,
+			refAnnotation:              tag,
+			"io.containerd.image.name": "docker.io/library/" + tag,
 		})); err != nil {
 			return err
 		}

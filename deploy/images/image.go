@@ -30,7 +30,12 @@ type image struct {
 	toolbox     bool     // include a shell and common commands
 	entrypoint  string   // overrides the default entry point
 	root        bool     // run as root, as MinIO's image does
+	balancer    bool     // HAProxy's root file system instead of binaries
+	noState     bool     // declare neither the volume /data nor a state directory
 }
+
+// balancerFile is the root file system that debian.sh writes, beside the binaries of a processor.
+const balancerFile = "balancer.tar"
 
 // toolPath is the directory of the toolbox's commands.
 const toolPath = "/usr/bin"
@@ -60,6 +65,10 @@ var images = []image{
 	{name: "hangar-meta", title: "A metadata node of a Hangar cluster", programs: []string{"meta"}, env: []string{"HANGAR_DATA_DIR=/data"}, ports: []string{"3905/tcp"}, health: []string{"/meta", "health"}},
 	{name: "hangar-blocks", title: "A block node of a Hangar cluster", programs: []string{"blocks"}, env: []string{"HANGAR_DATA_DIR=/data"}, ports: []string{"3905/tcp"}, health: []string{"/blocks", "health"}},
 	{name: "hangar-gateway", title: "S3 and K2V of a Hangar cluster", programs: []string{"gateway"}, ports: []string{"3900/tcp", "3902/tcp", "3904/tcp", "3905/tcp"}, health: []string{"/gateway", "health"}},
+
+	// The two images of deploy/compose, which defines their commands, volumes and health checks.
+	{name: "hangar-cluster", title: "All services of a Hangar cluster, for Docker Compose", programs: []string{"hangar", "gateway", "meta", "blocks", "admin"}, noState: true},
+	{name: "hangar-balancer", title: "HAProxy for a Hangar cluster in Docker Compose", balancer: true, noState: true},
 }
 
 // build holds the inputs that all images of a version share.
@@ -92,6 +101,14 @@ func (b build) image(i image, processor string, layers *layers) (v1.Image, error
 		all = append(all, l)
 	}
 
+	if i.balancer {
+		l, err := layers.once(balancerFile, func() ([]byte, error) { return os.ReadFile(filepath.Join(b.programs, processor, balancerFile)) })
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, l)
+	}
+
 	img, err := mutate.AppendLayers(mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON), all...)
 	if err != nil {
 		return nil, err
@@ -114,7 +131,7 @@ func (b build) image(i image, processor string, layers *layers) (v1.Image, error
 func (b build) config(i image) v1.Config {
 	c := v1.Config{
 		User: fmt.Sprintf("%d:%d", user, user), WorkingDir: "/", Env: append([]string{"PATH=/", "XDG_STATE_HOME=/state"}, i.env...),
-		Entrypoint: []string{"/" + i.programs[0]}, Cmd: i.args, ExposedPorts: map[string]struct{}{},
+		Cmd: i.args, ExposedPorts: map[string]struct{}{},
 		// Healthcheck is Docker's extension of the OCI format. Other runtimes may ignore it.
 		Healthcheck: &v1.HealthConfig{Test: append([]string{"CMD"}, i.health...), Interval: 15 * time.Second, Timeout: 6 * time.Second, StartPeriod: time.Minute, Retries: 3},
 		Labels: map[string]string{
@@ -123,10 +140,22 @@ func (b build) config(i image) v1.Config {
 		},
 	}
 
-	if i.entrypoint != "" {
+	if i.noState {
+		c.Env = []string{"PATH=/"}
+	}
+
+	switch {
+	case i.balancer:
+		c.Entrypoint = []string{"/usr/sbin/haproxy"}
+		c.Env[0] = "PATH=/usr/sbin:/usr/bin:/bin"
+		delete(c.Labels, "org.opencontainers.image.licenses") // /NOTICE lists them
+	case i.entrypoint != "":
 		c.Entrypoint = []string{i.entrypoint}
 		c.Env[0] = "PATH=" + toolPath + ":/bin:/"
+	default:
+		c.Entrypoint = []string{"/" + i.programs[0]}
 	}
+
 	if i.toolbox {
 		c.Labels["org.opencontainers.image.licenses"] += " AND GPL-2.0-only AND GPL-3.0-or-later AND LGPL-2.1-or-later AND MPL-2.0"
 	}
@@ -141,7 +170,7 @@ func (b build) config(i image) v1.Config {
 		c.ExposedPorts[p] = struct{}{}
 	}
 
-	if i.name != "hangar-gateway" { // gateways are stateless
+	if !i.noState && i.name != "hangar-gateway" { // gateways are stateless
 		c.Volumes = map[string]struct{}{"/data": {}}
 	}
 	return c

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"archive/tar"
 	"bytes"
 	"encoding/json"
 	"io"
@@ -29,6 +30,9 @@ func programs(t *testing.T) build {
 		for _, f := range toolboxFiles {
 			must(t, os.WriteFile(filepath.Join(dir, processor, toolboxFolder, f.name), []byte(f.name), 0o644))
 		}
+		root, err := build{}.archive(file{tar.Header{Name: "haproxy"}, []byte(processor)})
+		must(t, err)
+		must(t, os.WriteFile(filepath.Join(dir, processor, balancerFile), root, 0o644))
 		for _, p := range []string{"hangar", "gateway", "meta", "blocks", "admin", "minio-tools"} {
 			must(t, os.WriteFile(filepath.Join(dir, processor, p), []byte(p+" for "+processor), 0o755))
 		}
@@ -61,6 +65,12 @@ func TestArchives(t *testing.T) {
 				user, healthcheck := "65532:65532", true
 				if image == "hangar-minio" { // like MinIO's image
 					user, healthcheck = "", false
+				}
+				if image == "hangar-cluster" || image == "hangar-balancer" { // compose.yaml defines both
+					healthcheck = false
+					if len(config.Config.Volumes) > 0 {
+						t.Errorf("volumes of %s: got %v, want none", image, config.Config.Volumes)
+					}
 				}
 
 				if config.Architecture != processor || config.Config.User != user || (config.Config.Healthcheck != nil) != healthcheck || len(config.Config.Entrypoint) != 1 {

@@ -9,7 +9,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
-// toolboxFolder is the directory that toolbox.sh fills, beside the binaries of a processor.
+// toolboxFolder is the directory that debian.sh fills, beside the binaries of a processor.
 const toolboxFolder = "toolbox"
 
 // toolboxFiles lists the files in toolboxFolder, with their paths and modes in the image.

@@ -6,7 +6,7 @@
 mode: cluster
 
 image:
-  registry: "" # where the images are: make images PUSH=registry.example.org/hangar
+  registry: "" # the prefix of the image names; a published chart names its own registry
   tag: "" # the chart's appVersion
   pullPolicy: IfNotPresent
   pullSecrets: [] # names of Secrets
