@@ -289,6 +289,10 @@ packages-test: ## the Debian package in a Debian of its own: installed, used, up
 	$(SAY) "Hangar from git"
 	@cd tests && HANGAR_LONG=1 $(GO) test -count=1 -v ./install
 
+publish-test: ## publish the last commit to a local registry, and store a file with the pulled container and Compose cluster; needs root, dockerd, Compose 2, helm and docker-registry
+	@$(MAKE) --no-print-directory release BIN=$(BIN)/publish-test REGISTRY=localhost:5000/Owner/Hangar RELEASE_GO=local PROCESSORS=$$($(GO) env GOARCH)
+	@unshare --net tests/publish/test.sh $(BIN)/publish-test
+
 ##@ Tools for tests
 clients: ## fetch the missing clients of the tests into .tools
 	$(SAY) "Clients that the tests use"
@@ -432,7 +436,10 @@ images: ## container images and the Helm chart in bin/packages; PUSH=registry.ex
 release-test: clients released ## make test and test-full with the version of Go that builds releases
 	@GOTOOLCHAIN=$(RELEASE_GO) $(MAKE) --no-print-directory test test-full
 
-release: ## build a reproducible release in bin/release: archives, packages, images, chart, SBOMs and checksums; PROCESSORS and SYSTEMS as for packages
+release: ## build a reproducible release in bin/release: archives, packages, images, chart, Compose files, SBOMs and checksums; REGISTRY=HOST/PATH for make publish; PROCESSORS and SYSTEMS as for packages
 	$(SAY) "Release (some minutes for each platform the first time)"
 	@GO=$(GO) GOTOOLCHAIN=$(RELEASE_GO) NFPM_MODULE=$(NFPM_MODULE) SBOM_MODULE=$(SBOM_MODULE) \
-		VERSION='$(PACKAGE_VERSION)' SYSTEMS='$(SYSTEMS)' deploy/release.sh $(PROCESSORS)
+		VERSION='$(PACKAGE_VERSION)' SYSTEMS='$(SYSTEMS)' REGISTRY='$(REGISTRY)' BIN=$(BIN) deploy/release.sh $(PROCESSORS)
+
+publish: ## push the images and the chart of bin/release to the REGISTRY of make release, with the credentials of docker login
+	@GOWORK=off $(GO) run -C deploy/images . -publish '$(abspath $(BIN))/release' -push '$(REGISTRY)'

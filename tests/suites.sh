@@ -35,6 +35,7 @@ suite compose 'root docker' compose-test
 suite observe docker observe-test
 suite kubernetes 'helm kubectl cluster' kubernetes-test "PUSH=${PUSH:-}" "IMPORT=${IMPORT:-}"
 suite packages 'root dpkg debootstrap rclone' packages-test
+suite publish 'root netns apt-get dockerd docker-registry helm' publish-test
 suite emulator/windows wine emulator-test EMULATED=windows
 suite emulator/arm64 qemu-aarch64 emulator-test EMULATED=arm64
 suite emulator/armv7 qemu-arm emulator-test EMULATED=armv7
