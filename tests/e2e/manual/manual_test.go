@@ -21,7 +21,7 @@ import (
 
 // programs lists the only binaries that a page's commands can run, so that no command installs or
 // removes anything on the test machine.
-var programs = strings.Fields("aws cat cp curl dd duplicity env gpg gpg-agent gpgconf grep head mkdir mv openssl python3 restic rm sed setpriv sleep tail tar gzip chown cut install tee garage mc minio rclone")
+var programs = strings.Fields("aws cat cp curl dd duplicity env gpg gpg-agent gpgconf grep head mkdir mv openssl python3 restic rm sed setpriv sha256sum sleep tail tar gzip chown cut install tee garage mc minio rclone")
 
 // setupPrograms lists the other stores that the setup of a page starts.
 var setupPrograms = map[string][]string{

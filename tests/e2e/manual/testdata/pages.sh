@@ -244,10 +244,21 @@ page:guide/import() {
 }
 
 page:guide/install() {
-	leave_all "$packages" 'sudo hangar' 'aws ' HANGAR_DEFAULT 'hangar dev'
-	leave docker "$containers"
+	leave_all "$packages" 'sudo hangar' 'aws ' HANGAR_DEFAULT 'hangar dev' 'docker logs' 'docker exec'
+	local command
+	for command in 'docker load' 'docker run' 'docker compose' hangar-compose- 'helm install'; do
+		leave "$command" 'needs Docker and a registry: make publish-test'
+	done
 	hangar server --data "$data"
 	echo 'a cat' >cat.jpg
+
+	# The image's command runs without a container.
+	before 'docker logs'
+	machine container
+	hangar server --data "$data"
+	fill 'docker logs hangar' 'cat ~/container.log'
+	fill 'docker exec hangar hangar' "hangar --data $data"
+
 	before HANGAR_DEFAULT
 	machine preset
 	after HANGAR_DEFAULT
@@ -717,6 +728,18 @@ page:guide/upgrade() {
 
 	after 'restore /mnt'
 	holds photos/cat.jpg 'a cat'
+}
+
+page:guide/verify() {
+	leave 'git checkout' 'changes the checkout'
+	leave 'make release' 'takes minutes: make publish-test'
+	mkdir -p ~/Downloads/bin/release
+	cd ~/Downloads || return
+	echo content | tee {.,bin/release}/{hangar-compose-1.3.0.tar.gz,hangar_1.3.0-1_amd64.deb}
+	sha256sum hangar* >SHA256SUMS
+	after sha256sum
+	: >hangar_1.3.0-1_amd64.deb
+	fails sha256sum
 }
 
 page:guide/website() {
