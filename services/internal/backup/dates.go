@@ -15,7 +15,7 @@ const maxClockSkew = time.Minute
 // followStoreClock makes the store's guarded clock date the run. Releases up to 1.2 do not report it.
 func (t *backupRun) followStoreClock(store adminapi.ControlRecords) {
 	if store.TimeInDoubt {
-		t.log.Record(dateInDoubt, ledger.Item{Name: "see hangar health"})
+		t.log.Record(dateInDoubt, ledger.Item{Name: "see hangar status"})
 	}
 
 	switch {

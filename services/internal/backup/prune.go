@@ -106,7 +106,7 @@ func (t *backupRun) confirmTime(local time.Time, store *time.Time) {
 	}
 
 	if t.confirmed.IsZero() && t.options.Keep > 0 {
-		t.log.Record(clockInDoubt, ledger.Item{Name: "see hangar health"})
+		t.log.Record(clockInDoubt, ledger.Item{Name: "see hangar status"})
 	}
 }
 

@@ -44,7 +44,7 @@ func CutTopic(warning string) (text, topic string) {
 func PublicWarnings(warnings []string) (public []string) {
 	for _, w := range warnings {
 		if _, topic := CutTopic(w); topic != "" {
-			w = "there are warnings about " + topic + ": hangar health shows them"
+			w = "there are warnings about " + topic + ": hangar status shows them"
 		}
 		if !slices.Contains(public, w) {
 			public = append(public, w)

@@ -31,7 +31,7 @@ func TestLongAlertFitsChatServices(t *testing.T) {
 	for field, limit := range map[string]int{"text": 4096, "message": 4096, "body": 4096, "content": 2000} {
 		var text string
 		require.NoError(t, json.Unmarshal(body[field], &text))
-		if utf8.RuneCountInString(text) > limit || !strings.Contains(text, "disk é") || !strings.HasSuffix(text, "hangar health") {
+		if utf8.RuneCountInString(text) > limit || !strings.Contains(text, "disk é") || !strings.HasSuffix(text, "hangar status") {
 			t.Errorf("%s is %q, want the problem and a next step within %d characters", field, text, limit)
 		}
 	}

@@ -85,7 +85,7 @@ func (p payload) message() (target.Message, error) {
 	p.Host, _ = os.Hostname() // an alert without the host name is still useful
 	p.Title = "[Hangar on " + p.Host + "] " + p.Title
 	p.Time = time.Now().UTC()
-	text := p.Text + "Sent by Hangar on " + p.Host + ". For the current state, run: hangar health\n"
+	text := p.Text + "Sent by Hangar on " + p.Host + ". For the current state, run: hangar status\n"
 
 	p.Text = target.Shorten(text, target.MaxChatBytes)
 	p.Body = p.Text

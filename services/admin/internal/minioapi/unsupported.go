@@ -10,13 +10,13 @@ import (
 // their API path.
 var alternatives = []struct{ command, say string }{
 	{"accountinfo", "hangar key info KEY"},
-	{"background-heal", "hangar repair --help: Hangar repairs automatically, and hangar health lists the problems"},
+	{"background-heal", "hangar repair --help: Hangar repairs automatically, and hangar status lists the problems"},
 	{"bandwidth", "hangar zone limit --help"},
 	{"config", "hangar server --help: settings are environment variables"},
 	{"export-bucket-metadata", "hangar backup DIRECTORY"},
 	{"export-iam", "hangar backup DIRECTORY"},
-	{"heal", "hangar repair --help: Hangar repairs automatically, and hangar health lists the problems"},
-	{"healthinfo", "hangar health"},
+	{"heal", "hangar repair --help: Hangar repairs automatically, and hangar status lists the problems"},
+	{"healthinfo", "hangar status"},
 	{"help-config-kv", "hangar server --help: settings are environment variables"},
 	{"idp", "hangar server --help: HANGAR_OIDC_ISSUER names an OpenID Connect provider; there is no LDAP"},
 	{"import-bucket-metadata", "hangar restore DIRECTORY"},

@@ -89,8 +89,8 @@ var sentinels = []webapi.Sentinel{
 	{access.ErrNoSuchKey, invalidAccessKeyID},
 	{access.ErrNoSuchBucket, code("NoSuchBucket", http.StatusNotFound, "The specified bucket does not exist")},
 	{access.ErrBucketBusy, code("SlowDown", http.StatusServiceUnavailable, access.Busy)}, // which clients repeat
-	{process.ErrClockInDoubt, code("ServiceUnavailable", http.StatusServiceUnavailable, "The server's clock is in doubt, so the bucket's compliance lock could end too early or too late. See hangar health.")},
-	{process.ErrClockBehind, code("ServiceUnavailable", http.StatusServiceUnavailable, "The server's clock is far behind, so the object would expire or lose its retention early. Set the clock; see hangar health.")},
+	{process.ErrClockInDoubt, code("ServiceUnavailable", http.StatusServiceUnavailable, "The server's clock is in doubt, so the bucket's compliance lock could end too early or too late. See hangar status.")},
+	{process.ErrClockBehind, code("ServiceUnavailable", http.StatusServiceUnavailable, "The server's clock is far behind, so the object would expire or lose its retention early. Set the clock; see hangar status.")},
 
 	{setting.ErrMalformed, malformedXML},
 	{setting.ErrArgument, invalidArgument},

@@ -146,7 +146,7 @@ func retire(c *command.CLI, cmd *cobra.Command, destination string) error {
 func recordSetupFailure(c *command.CLI, cmd *cobra.Command, destination string, failure error) {
 	report := adminv2.BackupReport{Result: adminv2.BackupFailed, Destination: destination, Error: failure.Error()}
 	if err := record(c, cmd, report); err != nil {
-		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: hangar health will not show this failure:", terminal.Clean(err.Error()))
+		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: hangar status will not show this failure:", terminal.Clean(err.Error()))
 	}
 }
 

@@ -150,7 +150,7 @@ func checkZone(c *command.CLI, cmd *cobra.Command, zone string) (check adminv2.Z
 	check.CanStop.Reasons = []string{"the admin process is too old for this check: use hangar zone wait until it is upgraded"}
 	check.Up.OK = health.Partitions > 0 && health.PartitionsAllOK == health.Partitions
 	if !check.Up.OK {
-		check.Up.Reasons = []string{"some replicas are unavailable: see hangar health"}
+		check.Up.Reasons = []string{"some replicas are unavailable: see hangar status"}
 	}
 	return check, "", err
 }

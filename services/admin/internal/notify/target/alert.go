@@ -107,7 +107,7 @@ func encodeNtfy(m Message, h http.Header) []byte {
 
 // Shorten cuts the text of an alert to at most limit bytes, and says where to find the rest.
 func Shorten(text string, limit int) string {
-	const ending = "…\nFor the full list, run: hangar health"
+	const ending = "…\nFor the full list, run: hangar status"
 	if len(text) <= limit {
 		return text
 	}

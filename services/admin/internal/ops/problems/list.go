@@ -57,7 +57,7 @@ func (h *Health) Findings(public bool) []string {
 	all := []string{}
 	for _, p := range h.Problems {
 		if public && kinds[Name(p.Name)].private {
-			p.Message = p.Name + ": hangar health shows the details"
+			p.Message = p.Name + ": hangar status shows the details"
 		}
 		all = append(all, strings.Split(p.Message, "\n")...)
 	}

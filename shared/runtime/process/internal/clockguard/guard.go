@@ -48,7 +48,7 @@ var earliest = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 var (
 	// ErrPaused means that no time is confirmed because clocks have jumped. Retrying does not help
 	// until an operator or NTP intervenes.
-	ErrPaused = fault.New(fault.Unavailable, "expiry is paused because a clock has jumped; see hangar health")
+	ErrPaused = fault.New(fault.Unavailable, "expiry is paused because a clock has jumped; see hangar status")
 	// ErrBehind means that the clock is too far behind to start a lifetime or a retention period.
 	ErrBehind = errors.New("the server's clock is far behind")
 	// ErrInDoubt means that the plausible times are days apart.
