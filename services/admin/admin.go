@@ -64,7 +64,7 @@ type Config struct {
 	EventTargets    string `env:"HANGAR_EVENT_TARGETS" file:"true" desc:"Targets for event notifications and the audit log, each as NAME=ADDRESS, such as orders=https://example.org/hook or bus=nats://example.org:4222/subject (also kafka, amqp, mqtt and redis); separated by semicolons or lines. A token or a password may follow the address after a space"`
 	ControlReplicas int    `env:"HANGAR_CONTROL_REPLICAS" envDefault:"0" desc:"Number of NATS servers that replicate buckets, keys and layout: 1, 3 or 5. 0 changes nothing, and means 1 for a new cluster"`
 
-	MaxLevel feature.Level `env:"HANGAR_MAX_FEATURE_LEVEL" envDefault:"0" desc:"Feature level above which an upgraded cluster does not rise, so that it can be rolled back: 18 for release 1.1, 17 for 1.0. 0 sets no limit"`
+	MaxLevel feature.Level `env:"HANGAR_MAX_FEATURE_LEVEL" envDefault:"0" desc:"Feature level above which an upgraded cluster does not rise, so that it can be rolled back: 19 for release 1.2, 18 for 1.1, 17 for 1.0. 0 sets no limit"`
 
 	UploadExpiry time.Duration `env:"HANGAR_UPLOAD_EXPIRY" envDefault:"0s" desc:"Abort multipart uploads that have had no new part for this long, unless a lifecycle rule covers them or they began before this was set. 0s keeps them, as AWS does"`
 
