@@ -148,7 +148,7 @@ func (d *deployment) awaitHealthy() {
 	}, require.Every(time.Second), require.Within(3*time.Minute))
 }
 
-// replaceHost wipes the host, and follows "A lost disk or host" of the manual.
+// replaceHost wipes the host, and follows "Replace a lost disk or host" of the manual.
 func (d *deployment) replaceHost(remaining *deployment, zone int) {
 	d.run("make", d.makeArgs("clean", "DATA_TOO=yes")...)
 	d.checkOut() // make clean has removed the binaries
@@ -157,17 +157,15 @@ func (d *deployment) replaceHost(remaining *deployment, zone int) {
 	}
 	d.makeUp(joinOptions(remaining, zone)...)
 
+	d.hangar("recover", "--yes")
+
 	var status adminv2.ClusterStatus
 	require.NoError(d.t, json.Unmarshal([]byte(d.hangar("status", "--json")), &status))
 	for _, n := range status.Nodes {
-		switch {
-		case n.IsUp && n.Duty == adminv2.DutyNone:
-			d.hangar("layout", "assign", n.ID, "--zone", n.Zone, "--capacity", "1TiB")
-		case !n.IsUp && n.Role != nil:
-			d.hangar("layout", "remove", n.ID)
+		if n.IsUp && n.Duty == adminv2.DutyNone || !n.IsUp && n.Role != nil {
+			d.t.Errorf("node %s of %s: got up %t and duty %q, want the new nodes in place of the lost ones", n.ID, n.Zone, n.IsUp, n.Duty)
 		}
 	}
-	d.hangar("layout", "apply", "--wait", "--yes")
 }
 
 func TestDeploymentGrowsToThreeHosts(t *testing.T) {

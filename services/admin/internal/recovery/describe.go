@@ -79,7 +79,8 @@ func (s survey) risks() (all []string) {
 			all = append(all, fmt.Sprintf(format, max(1, 100*partitions/total)))
 		}
 	}
-	add(s.Metadata.Lost, s.Metadata, "%d %% of the objects have no metadata left, and vanish until a disk or machine returns.")
+	add(s.Metadata.Lost, s.Metadata, "%d %% of the objects have no metadata left, and vanish until a disk or machine returns. "+
+		"If you have a backup or a metadata snapshot, first read docs/guide/restore-metadata.md.")
 	add(s.Metadata.Uncertain, s.Metadata, "For %d %% of the objects, the survivors may have missed the latest writes and deletions.")
 	add(s.Blocks.Lost+s.Blocks.Uncertain, s.Blocks, "Up to %d %% of the blocks may be missing. Their objects are listed after the rebuild.")
 	if len(s.Awaited) > 0 && slices.ContainsFunc(s.nodes, reportsCorruption) {
