@@ -57,4 +57,4 @@ func (c *Clock) See(t Tag) {
 }
 
 // inFuture reports whether t is so far ahead of the wall clock that some clock is or was wrong.
-func (c *Clock) inFuture(t Tag) bool { return t.Time > c.now().Add(time.Minute).UnixMicro() }
+func (c *Clock) inFuture(t Tag) bool { return t.Time-c.now().UnixMicro() > farAhead }

@@ -546,13 +546,25 @@ func (c *Coordinator) straggler() Effect {
 	return Effect{Do: Wait, Round: c.round, Within: c.timing.Straggler}
 }
 
+// farAhead is the lead, in microseconds, that a tag can only get from a wrong clock.
+const farAhead = 60_000_000
+
 // declined returns the replicas that certainly did not accept this round's Apply: they did no work, or
 // refused it because of a tag in the future. Such a tag may be a low mark, and a later Prepare would
 // report every operation below that mark as possibly seen. The refusals are then the only proof.
+//
+// Other refusals do not count, because they may answer the second delivery of an accepted request.
+// Below a low mark, that would need a tombstone to be written and collected between the deliveries.
 func (c *Coordinator) declined() Set {
 	s := c.idle
 	for i := range c.replies {
-		if r := &c.replies[i]; r.Code == Refused && !r.Seen && r.SeenAt.IsZero() && c.clock.inFuture(r.High) {
+		r := &c.replies[i]
+		if r.Code != Refused || !r.SeenAt.IsZero() {
+			continue
+		}
+
+		belowFutureMark := r.Seen && c.clock.inFuture(r.High)
+		if belowFutureMark || r.High.Time-c.req.Row.Tag.Time > farAhead {
 			s |= 1 << i
 		}
 	}

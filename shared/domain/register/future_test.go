@@ -31,14 +31,25 @@ func TestWriteJustBelowFutureLowMark(t *testing.T) {
 	wantEnd(t, c, e, OK)
 }
 
-func TestRefusalOfResentWriteProvesNothing(t *testing.T) {
-	future := at(time.Hour.Microseconds())
-	for resent, status := range map[bool]Status{false: Unavailable, true: Indeterminate} {
-		c := NewPut(testClock(), DefaultTiming(), newValue("new"))
+func TestRefusedDuplicateStaysUndecided(t *testing.T) {
+	future := time.Hour.Microseconds()
+	for overwrites := int64(1); overwrites <= 2*RingSize; overwrites++ {
+		clock := testClock()
+		clock.See(at(future))
+		c := NewPut(clock, DefaultTiming(), newValue("new"))
 		e := want(t, c.Start(three), Send)
-		c.Answer(e.Round, 0, &Reply{Code: Refused, High: future})
-		c.Answer(e.Round, 1, &Reply{Code: Refused, High: future})
-		c.Answer(e.Round, 2, &Reply{Code: Refused, High: future, Seen: resent})
-		wantEnd(t, c, c.Expire(), status)
+
+		var replica State
+		Handle(&replica, Tag{}, *e.Request) // the answer is lost
+		for i := range overwrites {
+			tag := at(future + 10 + i)
+			Handle(&replica, Tag{}, Request{Kind: Apply, Row: Row{Tag: tag, Op: tag, Value: newValue("other")}})
+		}
+
+		refusal, _, _ := Handle(&replica, at(future+100), *e.Request)
+		for member := range 3 {
+			c.Answer(e.Round, member, &refusal)
+		}
+		wantEnd(t, c, c.Expire(), Indeterminate)
 	}
 }

@@ -136,6 +136,8 @@ type Reply struct {
 	// Seen says that AskOp may once have been accepted here; SeenAt is the
 	// tag it surely was accepted under, if known. A Refused Apply that comes a second
 	// time has SeenAt, too.
+	//
+	// A Refused Apply has Seen if its operation is below the low mark, and was never in the present row.
 	Seen   bool
 	SeenAt Tag
 	// Earlier has the tags that AskOp was accepted under before SeenAt, from the last one
@@ -199,9 +201,7 @@ func handle(st *State, low Tag, q *Request) (Reply, Change, Tag) {
 			bar = low
 		}
 		if q.Row.Tag.Less(bar) || q.Row.Tag.Less(st.Tag) || q.Kind == Swap && q.Ballot != st.Tag {
-			r := Reply{Code: Refused, High: bar.Max(st.Tag)}
-			_, r.SeenAt = st.seen(q.Row.Op, low)
-			return r, Unchanged, low
+			return st.refuse(q.Row.Op, bar, low), Unchanged, low
 		}
 		r := Reply{Code: Done}
 		if st.Op != q.Row.Op {
@@ -221,6 +221,12 @@ func handle(st *State, low Tag, q *Request) (Reply, Change, Tag) {
 		return Reply{Code: Done}, Forgotten, low
 	}
 	return Reply{Code: Refused}, Unchanged, low
+}
+
+// refuse answers an Apply or Swap of op that comes too late.
+func (st *State) refuse(op, bar, low Tag) Reply {
+	inRow, at := st.seen(op, Tag{})
+	return Reply{Code: Refused, High: bar.Max(st.Tag), SeenAt: at, Seen: !inRow && op.Less(low)}
 }
 
 // seen reports whether op may ever have been accepted here. What is no longer

@@ -467,7 +467,7 @@ func (o *operation) send(e Effect) {
 					return // the first copy has the say
 				}
 				if handled && reply.Code == Refused {
-					reply.Seen = true // as metaclient marks the refusal of a resent request
+					reply.Seen = false // a real tombstone outlives all deliveries of a request; here it may not
 				}
 				if handled = true; !ok {
 					failure = Absent // it serves nothing of the row yet

@@ -239,14 +239,13 @@ func (a *API) completeUpload(c *call) (*httpd.Response, error) {
 			return nil, err
 		}
 	}
-
-	// Unlike a copy, a completion moves no data, so it sends no early header. That header could not
-	// carry the version id, which the commit chooses. A client that times out can repeat the request.
-	info, err := c.store().CompleteUpload(c.ctx, in)
-	if err != nil {
-		return nil, err
-	}
-	return completed(c, &info), nil
+	return a.serveWithKeepAlive(c, func(ctx context.Context) (*httpd.Response, error) {
+		info, err := c.store().CompleteUpload(ctx, in)
+		if err != nil {
+			return nil, err
+		}
+		return completed(c, &info), nil
+	})
 }
 
 // wholeSize is what the client says that an object in parts will have; -1 if it
