@@ -138,22 +138,24 @@ func (l *Lines) Heard() map[object.NodeID]time.Duration {
 func (l *Lines) Gather(ctx context.Context, r Round, each func(rpc.Answer) bool) error {
 	far := l.farOf(r.Target.Nodes)
 	slow, understood := l.classify(far)
-	if slow && understood && (r.Bytes >= largeRequest || r.Fetches) {
-		o, err := l.newRelayRound(r, far)
-		if err != nil {
-			return err
-		}
-		if err := o.gather(ctx, each); !errors.Is(err, errNoWay) {
-			return err
-		}
-		each = o.forResend(each)
-	}
-
 	var transit time.Duration
 	if slow {
 		transit = time.Duration(r.Bytes*len(far)) * time.Second / slowestLinkRate
 	}
-	return l.toAll(ctx, r, far, transit, each)
+
+	relayed := slow && understood && (r.Bytes >= largeRequest || r.Fetches)
+	if !relayed {
+		return l.toAll(ctx, r, far, transit, each)
+	}
+
+	o, err := l.newRelayRound(r, far)
+	if err != nil {
+		return err
+	}
+	if err := o.gather(ctx, each); !errors.Is(err, errNoWay) {
+		return err
+	}
+	return o.resend(ctx, far, transit, each)
 }
 
 // classify reports whether all the given remote nodes may be behind a slow link, and whether all of

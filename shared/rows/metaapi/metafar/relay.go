@@ -254,14 +254,28 @@ func (o *relayRound) stalledFor() time.Duration {
 	return time.Since(moved)
 }
 
-// forResend wraps the answer callback for the fallback that sends the request again to all nodes.
-// The wrapper drops the answers of nodes that were already reported, and sets rpc.Answer.Again for
-// nodes that may have received the first copy of the request.
-func (o *relayRound) forResend(each func(rpc.Answer) bool) func(rpc.Answer) bool {
-	return func(a rpc.Answer) bool {
-		a.Again = a.Again || o.mayHave(a.From)
+// resend is the fallback that sends the request again, to all nodes. A coordinator concludes that a
+// write has not happened if every node has done nothing, or if Gather could not send it. So resend
+// reports neither once a node may have the request.
+func (o *relayRound) resend(ctx context.Context, far []object.NodeID, transit time.Duration, each func(rpc.Answer) bool) error {
+	report := func(a rpc.Answer) bool {
+		// A node whose failure was reported may accept this copy, and its second answer is dropped.
+		a.Again = a.Again || o.mayHave(a.From) || len(o.reported) > 0
 		return !slices.Contains(o.reported, a.From) && each(a)
 	}
+
+	err := o.toAll(ctx, o.round, far, transit, report)
+	sent := err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	if sent || len(o.maybeReceived)+len(o.reported) == 0 {
+		return err
+	}
+
+	for _, n := range o.round.Target.Nodes {
+		if report(rpc.Answer{From: n, Err: err}) {
+			break
+		}
+	}
+	return nil
 }
 
 // mayHave reports whether node n may already have received the request.

@@ -1,0 +1,70 @@
+package metafar_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
+	"hangar.example/hangar.git/shared/wire/rpc"
+)
+
+var nearNode = object.NodeID{1}
+
+// brokenRelay answers requests to single nodes with near and far. The fallback to all nodes fails with
+// sendErr, or else only the near node accepts it.
+type brokenRelay struct {
+	rpc.Caller
+	near, far rpc.Answer
+	sendErr   error
+}
+
+func (b *brokenRelay) Gather(_ context.Context, to rpc.Target, _ rpc.Message, each func(rpc.Answer) bool) error {
+	if len(to.Nodes) == 1 {
+		a := b.far
+		if to.Nodes[0] == nearNode {
+			a = b.near
+		}
+		a.From = to.Nodes[0]
+		each(a)
+		return nil
+	}
+	if b.sendErr != nil {
+		return b.sendErr
+	}
+
+	each(rpc.Answer{From: nearNode})
+	for _, n := range to.Nodes[1:] {
+		each(rpc.Answer{From: n, Err: fault.New(fault.Overloaded, "busy")})
+	}
+	return nil
+}
+
+func TestFallbackNeverReportsDeliveredRequestAsUndone(t *testing.T) {
+	cut := rpc.Answer{Err: rpc.ErrNoWay, Again: true}
+	for name, network := range map[string]*brokenRelay{
+		"connections break after the delivery":  {near: cut, far: cut, sendErr: fault.New(fault.Unavailable, "not connected to NATS")},
+		"the near node accepts the second copy": {near: rpc.Answer{Err: fault.New(fault.Overloaded, "busy")}, far: rpc.Answer{Err: rpc.ErrNoWay}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			lines := metafar.New(network, func(n object.NodeID) bool { return n != nearNode })
+			round := metafar.Round{
+				Target: rpc.Target{Nodes: []object.NodeID{nearNode, {2}, {3}}}, Bytes: 32 << 10, Need: 2, Silence: time.Second,
+				Doors: func() []string { return []string{"a", "b", "c"} }, Moves: func() {},
+			}
+
+			maybeDone := false
+			require.NoError(t, lines.Gather(t.Context(), round, func(a rpc.Answer) bool {
+				maybeDone = maybeDone || a.Err == nil || a.Again
+				return false
+			}))
+			if !maybeDone {
+				t.Errorf("%s: every answer says that its node did nothing", name)
+			}
+		})
+	}
+}
