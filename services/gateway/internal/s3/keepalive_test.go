@@ -44,9 +44,13 @@ func (s *slow) CompleteUpload(_ context.Context, in objects.CompleteInput) (obje
 	return objects.Info{Location: in.Location, ETag: "abc-1"}, nil
 }
 
-func TestCompletionIsNeverAnsweredEarly(t *testing.T) {
+func TestVersionedCompletionIsNeverAnsweredEarly(t *testing.T) {
 	defer s3.SetKeepAlive(0)()
 	client := start(t, setup{store: &slow{}}).client(owner)
+	require.Value(client.PutBucketVersioning(ctx, &sdk.PutBucketVersioningInput{
+		Bucket: aws.String(bucket), VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
+	}))(t)
+
 	out := require.Value(client.CompleteMultipartUpload(ctx, &sdk.CompleteMultipartUploadInput{
 		Bucket: aws.String(bucket), Key: aws.String("to"), UploadId: aws.String(object.NewVersionID().String()),
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(1), ETag: aws.String("abc")}}},

@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/setting"
 )
 
 func (a *API) createUpload(c *call) (*httpd.Response, error) {
@@ -239,13 +240,24 @@ func (a *API) completeUpload(c *call) (*httpd.Response, error) {
 			return nil, err
 		}
 	}
-	return a.serveWithKeepAlive(c, func(ctx context.Context) (*httpd.Response, error) {
-		info, err := c.store().CompleteUpload(ctx, in)
+	return a.serveCompletion(c, &in)
+}
+
+// serveCompletion sends no early header in a versioned bucket, because the commit chooses the version
+// id. A completion moves no data, so only faults make it slow, and a client that times out can repeat it.
+func (a *API) serveCompletion(c *call, in *objects.CompleteInput) (*httpd.Response, error) {
+	complete := func(ctx context.Context) (*httpd.Response, error) {
+		info, err := c.store().CompleteUpload(ctx, *in)
 		if err != nil {
 			return nil, err
 		}
 		return completed(c, &info), nil
-	})
+	}
+
+	if c.bucket.Versioning == setting.Enabled {
+		return complete(c.ctx)
+	}
+	return a.serveWithKeepAlive(c, complete)
 }
 
 // wholeSize is what the client says that an object in parts will have; -1 if it
