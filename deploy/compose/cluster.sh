@@ -201,7 +201,7 @@ start() {
 	: "${greeting:=The cluster is ready. Its endpoints and first key are in ${secrets#"$caller"/}/credentials.json.}"
 	sed '/^Some nodes have no role/,$d' <<<"$greeting" # that advice is from before the resize
 	hangar zone wait --timeout 10s </dev/null >/dev/null ||
-		warn 'A zone is not fully up. If its data is gone, see "A lost disk or host" in docs/operations/compose.md.'
+		warn 'A zone is not fully up. If its data is gone, see "Replace a lost disk or host" in docs/guide/compose-changes.md.'
 	apply $prune
 }
 

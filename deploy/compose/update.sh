@@ -79,7 +79,7 @@ await_healthy() {
 		log=$(docker logs --tail 5 "$id" 2>&1)
 		echo "$log" >&2
 		case $log in
-		*/data*'permission denied'*) echo 'Check that its disk is mounted. For a new disk, see "A lost disk or host" in docs/operations/compose.md.' ;;
+		*/data*'permission denied'*) echo 'Check that its disk is mounted. For a new disk, see "Replace a lost disk or host" in docs/guide/compose-changes.md.' ;;
 		*'permission denied'*) echo "The containers run as user $(setting HANGAR_UID 65532), who needs access to this file." ;;
 		esac >&2
 		echo "$(inspect "$id" 'slice .Name 1') is not healthy, so no further container is replaced. Fix the cause, and run make up again." >&2
