@@ -85,6 +85,10 @@ func run(ctx context.Context, b build, processors []string, out, push string) er
 		return nil
 	}
 	for _, i := range images {
+		if i.forCompose {
+			continue // only a release has the Compose files for them, and the registry may lack their repositories
+		}
+
 		ref, err := name.ParseReference(push + "/" + i.name + ":" + b.version)
 		if err != nil {
 			return err

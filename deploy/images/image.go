@@ -31,7 +31,7 @@ type image struct {
 	entrypoint  string   // overrides the default entry point
 	root        bool     // run as root, as MinIO's image does
 	balancer    bool     // HAProxy's root file system instead of binaries
-	noState     bool     // declare neither the volume /data nor a state directory
+	forCompose  bool     // for deploy/compose: declares neither the volume /data nor a state directory
 }
 
 // balancerFile is the root file system that debian.sh writes, beside the binaries of a processor.
@@ -67,8 +67,8 @@ var images = []image{
 	{name: "hangar-gateway", title: "S3 and K2V of a Hangar cluster", programs: []string{"gateway"}, ports: []string{"3900/tcp", "3902/tcp", "3904/tcp", "3905/tcp"}, health: []string{"/gateway", "health"}},
 
 	// The two images of deploy/compose, which defines their commands, volumes and health checks.
-	{name: "hangar-cluster", title: "All services of a Hangar cluster, for Docker Compose", programs: []string{"hangar", "gateway", "meta", "blocks", "admin"}, noState: true},
-	{name: "hangar-balancer", title: "HAProxy for a Hangar cluster in Docker Compose", balancer: true, noState: true},
+	{name: "hangar-cluster", title: "All services of a Hangar cluster, for Docker Compose", programs: []string{"hangar", "gateway", "meta", "blocks", "admin"}, forCompose: true},
+	{name: "hangar-balancer", title: "HAProxy for a Hangar cluster in Docker Compose", balancer: true, forCompose: true},
 }
 
 // build holds the inputs that all images of a version share.
@@ -140,7 +140,7 @@ func (b build) config(i image) v1.Config {
 		},
 	}
 
-	if i.noState {
+	if i.forCompose {
 		c.Env = []string{"PATH=/"}
 	}
 
@@ -170,7 +170,7 @@ func (b build) config(i image) v1.Config {
 		c.ExposedPorts[p] = struct{}{}
 	}
 
-	if !i.noState && i.name != "hangar-gateway" { // gateways are stateless
+	if !i.forCompose && i.name != "hangar-gateway" { // gateways are stateless
 		c.Volumes = map[string]struct{}{"/data": {}}
 	}
 	return c

@@ -98,6 +98,13 @@ func TestPush(t *testing.T) {
 	for _, i := range images {
 		ref, err := name.ParseReference(place + "/" + i.name + ":1.2.3")
 		must(t, err)
+		if i.forCompose {
+			if _, err := remote.Head(ref); err == nil {
+				t.Errorf("%s was pushed, want only the repositories that release 1.2 used", i.name)
+			}
+			continue
+		}
+
 		for _, processor := range []string{"amd64", "arm64"} {
 			img, err := remote.Image(ref, remote.WithPlatform(v1.Platform{OS: "linux", Architecture: processor}))
 			must(t, err)
