@@ -467,7 +467,7 @@ func (o *operation) send(e Effect) {
 					return // the first copy has the say
 				}
 				if handled && reply.Code == Refused {
-					reply.Seen = false // a real tombstone outlives all deliveries of a request; here it may not
+					reply.Seen = false // as metaclient does for a resent request
 				}
 				if handled = true; !ok {
 					failure = Absent // it serves nothing of the row yet

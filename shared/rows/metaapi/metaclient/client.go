@@ -538,6 +538,10 @@ func (o *operation) reply(round, member int, reply *register.Reply, err error, a
 	case reply.Code == register.Behind:
 		o.admitted.behind(reply.Revision)
 		o.err = errBehind
+	case reply.Code == register.Refused && again:
+		refusal := *reply
+		refusal.Seen = false // the first delivery may have been in a row that was collected since
+		return o.co.Answer(round, member, &refusal)
 	default:
 		return o.co.Answer(round, member, reply)
 	}

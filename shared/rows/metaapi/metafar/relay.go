@@ -45,6 +45,9 @@ type relayRound struct {
 	sent      time.Time       // when the last request was sent
 	reported  []object.NodeID // nodes with an answer that was passed to the caller
 	unreached []object.NodeID // remote nodes without a direct connection
+	// held has the failures of local nodes until a remote node has answered. If none does, the request
+	// is resent, and a node that has failed may accept it then.
+	held []rpc.Answer
 	// maybeReceived lists the nodes that may have received the request. forwarders lists the nodes
 	// that may have forwarded the request.
 	maybeReceived, forwarders []object.NodeID
@@ -131,6 +134,9 @@ func (o *relayRound) gather(caller context.Context, each func(rpc.Answer) bool) 
 
 	if len(o.unreached) > 0 && !slices.ContainsFunc(o.reported, o.Far) {
 		return errNoWay
+	}
+	if o.reportHeld(each) {
+		return nil
 	}
 	for _, n := range o.unreached {
 		if each(rpc.Answer{From: n, Err: rpc.ErrNoWay}) {
@@ -232,9 +238,30 @@ func (o *relayRound) handleAnswer(a rpc.Answer, each func(rpc.Answer) bool) (don
 		defer o.mu.Unlock()
 		o.node(a.From).lastLegacyReply = time.Now()
 		return true, errNoWay
+	case o.Far(a.From):
+		return o.report(each, a) || o.reportHeld(each), nil
+	case a.Err != nil && !slices.ContainsFunc(o.reported, o.Far):
+		o.held = append(o.held, a)
+		return false, nil
 	}
-	o.reported = append(o.reported, a.From)
-	return each(a), nil
+	return o.report(each, a), nil
+}
+
+// report passes answers to the caller until it has enough.
+func (o *relayRound) report(each func(rpc.Answer) bool, answers ...rpc.Answer) (done bool) {
+	for _, a := range answers {
+		o.reported = append(o.reported, a.From)
+		if each(a) {
+			return true
+		}
+	}
+	return false
+}
+
+func (o *relayRound) reportHeld(each func(rpc.Answer) bool) (done bool) {
+	held := o.held
+	o.held = nil
+	return o.report(each, held...)
 }
 
 // stalledFor returns how long none of the nodes with an outstanding request has made progress,
@@ -259,14 +286,13 @@ func (o *relayRound) stalledFor() time.Duration {
 // reports neither once a node may have the request.
 func (o *relayRound) resend(ctx context.Context, far []object.NodeID, transit time.Duration, each func(rpc.Answer) bool) error {
 	report := func(a rpc.Answer) bool {
-		// A node whose failure was reported may accept this copy, and its second answer is dropped.
-		a.Again = a.Again || o.mayHave(a.From) || len(o.reported) > 0
+		a.Again = a.Again || o.mayHave(a.From)
 		return !slices.Contains(o.reported, a.From) && each(a)
 	}
 
 	err := o.toAll(ctx, o.round, far, transit, report)
 	sent := err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
-	if sent || len(o.maybeReceived)+len(o.reported) == 0 {
+	if sent || len(o.maybeReceived) == 0 {
 		return err
 	}
 

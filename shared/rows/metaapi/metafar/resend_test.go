@@ -2,6 +2,7 @@ package metafar_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,6 +45,33 @@ func (b *brokenRelay) Gather(_ context.Context, to rpc.Target, _ rpc.Message, ea
 	return nil
 }
 
+func (b *brokenRelay) answers(t *testing.T) (all []rpc.Answer) {
+	lines := metafar.New(b, func(n object.NodeID) bool { return n != nearNode })
+	round := metafar.Round{
+		Target: rpc.Target{Nodes: []object.NodeID{nearNode, {2}, {3}}}, Bytes: 32 << 10, Need: 2, Silence: time.Second,
+		Doors: func() []string { return []string{"a", "b", "c"} }, Moves: func() {},
+	}
+
+	require.NoError(t, lines.Gather(t.Context(), round, func(a rpc.Answer) bool {
+		all = append(all, a)
+		return false
+	}))
+	return all
+}
+
+func TestRefusalsOfTheOnlyCopyStayDefinite(t *testing.T) {
+	full := rpc.Answer{Err: fault.New(fault.StorageFull, "full")}
+	for _, far := range []rpc.Answer{full, {Err: rpc.ErrNoWay}} {
+		synctest.Test(t, func(t *testing.T) {
+			network := brokenRelay{near: full, far: far}
+			got := network.answers(t)
+			if len(got) != 3 || slices.ContainsFunc(got, func(a rpc.Answer) bool { return a.Again }) {
+				t.Errorf("answers: got %v, want three without Again", got)
+			}
+		})
+	}
+}
+
 func TestFallbackNeverReportsDeliveredRequestAsUndone(t *testing.T) {
 	cut := rpc.Answer{Err: rpc.ErrNoWay, Again: true}
 	for name, network := range map[string]*brokenRelay{
@@ -51,18 +79,8 @@ func TestFallbackNeverReportsDeliveredRequestAsUndone(t *testing.T) {
 		"the near node accepts the second copy": {near: rpc.Answer{Err: fault.New(fault.Overloaded, "busy")}, far: rpc.Answer{Err: rpc.ErrNoWay}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			lines := metafar.New(network, func(n object.NodeID) bool { return n != nearNode })
-			round := metafar.Round{
-				Target: rpc.Target{Nodes: []object.NodeID{nearNode, {2}, {3}}}, Bytes: 32 << 10, Need: 2, Silence: time.Second,
-				Doors: func() []string { return []string{"a", "b", "c"} }, Moves: func() {},
-			}
-
-			maybeDone := false
-			require.NoError(t, lines.Gather(t.Context(), round, func(a rpc.Answer) bool {
-				maybeDone = maybeDone || a.Err == nil || a.Again
-				return false
-			}))
-			if !maybeDone {
+			maybeDone := func(a rpc.Answer) bool { return a.Err == nil || a.Again }
+			if !slices.ContainsFunc(network.answers(t), maybeDone) {
 				t.Errorf("%s: every answer says that its node did nothing", name)
 			}
 		})
