@@ -75,7 +75,7 @@ func TestAbsentReplica(t *testing.T) {
 
 	write("dead")
 	for _, m := range c.Members() {
-		if m.Name == "blocks-2" {
+		if m.Name == "blocks-2" || harness.RaceDetector(t) {
 			continue
 		}
 		if peak, err := c.PeakMemory(m.Name); err != nil || peak>>20 > mostMiB {
