@@ -162,7 +162,7 @@ race-faults: runner released ## the short fault tests against servers built with
 	@mkdir -p $(RACE_BIN) && rm -f $(RACE_BIN)/report.*
 	@CGO_ENABLED=1 $(GO) build -race -ldflags '$(LDFLAGS)' -o $(RACE_BIN)/ $(SERVERS)
 	@export HANGAR_TEST_BIN=$(RACE_BIN) GORACE='atexit_sleep_ms=0 log_path=$(RACE_BIN)/report'; failed=0; \
-		$(QUICK) $(FAULTS),./geo,./lifetime $(FRESH) -short -p=1 -parallel=1 -timeout=2h $(if $(RUN),'-run=$(RUN)') || failed=1; \
+		$(QUICK) $(FAULTS),./geo,./lifetime $(FRESH) -short -p=2 -parallel=1 -timeout=2h $(if $(RUN),'-run=$(RUN)') || failed=1; \
 		! cat $(RACE_BIN)/report.* 2>/dev/null && exit $$failed
 
 FUZZTIME ?= 1m
