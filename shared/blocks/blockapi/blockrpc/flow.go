@@ -114,6 +114,7 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to selection, ok bool)
 		}
 	case !q.enough(slices.Concat(nodes, full)) && q.enough(slices.Concat(nodes, absent)):
 		nodes, to.crossOnce = h.selectRemote(q, slices.Concat(nodes, absent), n) // a quorum needs the unresponsive nodes
+		nodes = h.addOfflineProbes(nodes, absent)
 	default:
 		if first {
 			h.awaited = full
@@ -138,6 +139,18 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to selection, ok bool)
 		c.startProbe(q, nodes)
 	}
 	return to, true
+}
+
+// addOfflineProbes adds the offline nodes that are due for a probe. selectRemote cannot tell which of
+// several offline nodes is back, and would choose the same one every time. The caller holds mu.
+func (h *health) addOfflineProbes(selected, absent []object.NodeID) []object.NodeID {
+	for _, node := range absent {
+		r := h.record(node)
+		if r.gone && !slices.Contains(selected, node) && r.mayProbe() {
+			selected = append(selected, node)
+		}
+	}
+	return selected
 }
 
 // noQuorumError explains why no quorum could be selected: replicas are either unresponsive or too

@@ -1,0 +1,57 @@
+package blockrpc_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/wire/rpc"
+	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
+)
+
+// partition refuses the requests to some nodes, as NATS does when it has no route to them.
+type partition struct {
+	rpc.Caller
+	offline sync.Map
+}
+
+func (p *partition) wrap(c rpc.Caller) rpc.Caller {
+	p.Caller = c
+	return p
+}
+
+func (p *partition) Call(ctx context.Context, to rpc.Target, m rpc.Message) (rpc.Message, error) {
+	if _, offline := p.offline.Load(to.Nodes[0]); offline {
+		return rpc.Message{}, fault.New(fault.Unavailable, "no node listens")
+	}
+	return p.Caller.Call(ctx, to, m)
+}
+
+func TestWritesResumeWhenEitherOfflineZoneReturns(t *testing.T) {
+	for returning := 1; returning <= 2; returning++ {
+		rpctest.OnFakeClock(t, func(t *testing.T) {
+			var network partition
+			c := simulatedZones(t, 200*time.Millisecond, network.wrap)
+			put := func() error {
+				_, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(200_000))
+				return err
+			}
+
+			for range 4 {
+				network.offline.Store(c.ids[1], true)
+				network.offline.Store(c.ids[2], true)
+				if put() == nil {
+					t.Fatal("a write succeeded with one zone")
+				}
+
+				network.offline.Delete(c.ids[returning])
+				if err := put(); err != nil {
+					t.Fatalf("after zone %d has returned: %v", returning, err)
+				}
+			}
+		})
+	}
+}
