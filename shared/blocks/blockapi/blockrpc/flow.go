@@ -146,7 +146,7 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to selection, ok bool)
 func (h *health) addOfflineProbes(selected, absent []object.NodeID) []object.NodeID {
 	for _, node := range absent {
 		r := h.record(node)
-		if r.gone && !slices.Contains(selected, node) && r.mayProbe() {
+		if r.offline() && !slices.Contains(selected, node) && r.mayProbe() {
 			selected = append(selected, node)
 		}
 	}

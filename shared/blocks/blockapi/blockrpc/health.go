@@ -78,6 +78,11 @@ func (r *record) absent() bool {
 	return r.gone || !r.asked.IsZero() && time.Since(r.asked) >= silence
 }
 
+// offline reports whether the node is gone, or has been silent for longer than a slow link explains.
+func (r *record) offline() bool {
+	return r.gone || !r.asked.IsZero() && time.Since(r.asked) >= maxStallWait
+}
+
 // mayProbe lets a request go to an absent node now and then.
 func (r *record) mayProbe() bool { return oncePer(silence, &r.probed) }
 
