@@ -167,6 +167,8 @@ func (h *health) selectRemote(q *quorum, nodes []object.NodeID, n int64) (some [
 		return nodes, false
 	}
 	slices.SortStableFunc(remote, h.compareRemote)
+	// A node that answers with errors is responsive, and would otherwise be chosen for every attempt.
+	slices.SortStableFunc(remote, q.failedLast)
 	if first := remote[0]; first != h.target.node || !h.target.valid(h.record(first)) {
 		h.target = remoteTarget{node: first, began: time.Now(), lost: make(chan struct{})}
 	}

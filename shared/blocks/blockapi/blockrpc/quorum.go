@@ -108,6 +108,17 @@ func (q *quorum) open() []object.NodeID {
 	return open
 }
 
+// failedLast orders the nodes that have failed in this write after the others.
+func (q *quorum) failedLast(a, b object.NodeID) int {
+	switch failedA, failedB := q.failed[a] != nil, q.failed[b] != nil; {
+	case failedA == failedB:
+		return 0
+	case failedA:
+		return 1
+	}
+	return -1
+}
+
 // hopeless reports whether refusals for good leave some set without enough.
 func (q *quorum) hopeless() bool { return !q.enough(q.open()) }
 

@@ -102,3 +102,29 @@ func TestWritesResumeWhenEitherSilentZoneReturns(t *testing.T) {
 		})
 	}
 }
+
+func TestWritesAvoidRemoteZoneThatFails(t *testing.T) {
+	for _, kind := range []fault.Kind{fault.Internal, fault.Overloaded} {
+		for failing := 1; failing <= 2; failing++ {
+			rpctest.OnFakeClock(t, func(t *testing.T) {
+				c := simulatedZones(t, 200*time.Millisecond, same)
+				c.nodes[c.ids[failing]].Before(func(_ context.Context, op string) error {
+					if op == "put" {
+						return fault.New(kind, "cannot write")
+					}
+					return nil
+				})
+
+				failed := 0
+				for range 10 {
+					if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(200_000)); err != nil {
+						failed++
+					}
+				}
+				if failed > 0 {
+					t.Errorf("zone %d answers %v: %d of 10 writes failed, want none", failing, kind, failed)
+				}
+			})
+		}
+	}
+}
