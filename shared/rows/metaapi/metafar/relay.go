@@ -285,14 +285,17 @@ func (o *relayRound) stalledFor() time.Duration {
 // write has not happened if every node has done nothing, or if Gather could not send it. So resend
 // reports neither once a node may have the request.
 func (o *relayRound) resend(ctx context.Context, far []object.NodeID, transit time.Duration, each func(rpc.Answer) bool) error {
+	// The caller takes one answer per node, so it would miss that a remote node has failed first and
+	// accepts this copy. The remaining answers must then leave the outcome open.
+	remoteAnswered := slices.ContainsFunc(o.reported, o.Far)
 	report := func(a rpc.Answer) bool {
-		a.Again = a.Again || o.mayHave(a.From)
+		a.Again = a.Again || remoteAnswered || o.mayHave(a.From)
 		return !slices.Contains(o.reported, a.From) && each(a)
 	}
 
 	err := o.toAll(ctx, o.round, far, transit, report)
 	sent := err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
-	if sent || len(o.maybeReceived) == 0 {
+	if sent || len(o.maybeReceived) == 0 && !remoteAnswered {
 		return err
 	}
 

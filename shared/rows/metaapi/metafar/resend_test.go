@@ -45,8 +45,8 @@ func (b *brokenRelay) Gather(_ context.Context, to rpc.Target, _ rpc.Message, ea
 	return nil
 }
 
-func (b *brokenRelay) answers(t *testing.T) (all []rpc.Answer) {
-	lines := metafar.New(b, func(n object.NodeID) bool { return n != nearNode })
+func gatherAll(t *testing.T, network rpc.Caller) (all []rpc.Answer) {
+	lines := metafar.New(network, func(n object.NodeID) bool { return n != nearNode })
 	round := metafar.Round{
 		Target: rpc.Target{Nodes: []object.NodeID{nearNode, {2}, {3}}}, Bytes: 32 << 10, Need: 2, Silence: time.Second,
 		Doors: func() []string { return []string{"a", "b", "c"} }, Moves: func() {},
@@ -64,7 +64,7 @@ func TestRefusalsOfTheOnlyCopyStayDefinite(t *testing.T) {
 	for _, far := range []rpc.Answer{full, {Err: rpc.ErrNoWay}} {
 		synctest.Test(t, func(t *testing.T) {
 			network := brokenRelay{near: full, far: far}
-			got := network.answers(t)
+			got := gatherAll(t, &network)
 			if len(got) != 3 || slices.ContainsFunc(got, func(a rpc.Answer) bool { return a.Again }) {
 				t.Errorf("answers: got %v, want three without Again", got)
 			}
@@ -80,8 +80,45 @@ func TestFallbackNeverReportsDeliveredRequestAsUndone(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			maybeDone := func(a rpc.Answer) bool { return a.Err == nil || a.Again }
-			if !slices.ContainsFunc(network.answers(t), maybeDone) {
+			if !slices.ContainsFunc(gatherAll(t, network), maybeDone) {
 				t.Errorf("%s: every answer says that its node did nothing", name)
+			}
+		})
+	}
+}
+
+// lateFallback has remote nodes that refuse the first copy and accept the second. The near node has no
+// direct connection, which shows only after their refusals. It refuses the second copy.
+type lateFallback struct {
+	rpc.Caller
+	sendErr error
+}
+
+func (l lateFallback) Gather(_ context.Context, to rpc.Target, _ rpc.Message, each func(rpc.Answer) bool) error {
+	busy := fault.New(fault.Overloaded, "busy")
+	switch {
+	case len(to.Nodes) > 1 && l.sendErr != nil:
+		return l.sendErr
+	case len(to.Nodes) > 1:
+		each(rpc.Answer{From: to.Nodes[1]})
+		each(rpc.Answer{From: to.Nodes[2]})
+		each(rpc.Answer{From: nearNode, Err: busy})
+	case to.Nodes[0] == nearNode:
+		time.Sleep(time.Second)
+		each(rpc.Answer{From: nearNode, Err: rpc.ErrNoWay})
+	default:
+		each(rpc.Answer{From: to.Nodes[0], Err: busy})
+	}
+	return nil
+}
+
+func TestFallbackAfterRemoteFailuresIsNotReportedAsUndone(t *testing.T) {
+	// After an error of Gather, the coordinator would send the second copy itself.
+	for _, sendErr := range []error{nil, fault.New(fault.Unavailable, "not connected to NATS")} {
+		synctest.Test(t, func(t *testing.T) {
+			maybeDone := func(a rpc.Answer) bool { return a.Err == nil || a.Again }
+			if !slices.ContainsFunc(gatherAll(t, lateFallback{sendErr: sendErr}), maybeDone) {
+				t.Error("every answer says that its node did nothing")
 			}
 		})
 	}
