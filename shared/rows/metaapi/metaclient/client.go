@@ -490,7 +490,7 @@ func stayed(err error) bool {
 func (o *operation) gather(ctx context.Context, e register.Effect, m rpc.Message) error {
 	o.sent, o.next, o.bodyCame, o.straggler = e, register.Effect{}, false, nil
 	o.began, o.inRound = time.Now(), 0
-	err := o.exchange(ctx, exchange{o.slot.target, m, valueBytes(e.Request), e.Within, &o.cancel, o.hear})
+	err := o.exchange(ctx, exchange{o.slot.target, m, valueBytes(e.Request), e.Within, &o.cancel, o.hear, nil})
 	if o.straggler != nil {
 		o.straggler.Stop()
 	}

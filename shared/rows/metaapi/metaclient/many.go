@@ -237,7 +237,7 @@ func (b *batch) exchange(ctx context.Context) bool {
 	}
 	b.began, b.heard, b.straggler = time.Now(), 0, nil
 	target := rpc.Target{Subject: metarpc.RowsSubject(b.slot.name), Nodes: b.slot.target.Nodes}
-	err := b.sent[0].exchange(ctx, exchange{target, b.message(), bytes, within, &b.cancel, b.hear})
+	err := b.sent[0].exchange(ctx, exchange{target, b.message(), bytes, within, &b.cancel, b.hear, b})
 	if b.straggler != nil {
 		b.straggler.Stop()
 	}
@@ -307,6 +307,12 @@ func (b *batch) hear(a rpc.Answer) (done bool) {
 		b.straggler = time.AfterFunc(max(patience, time.Since(b.began)/2), b.cancel)
 	}
 	return done
+}
+
+// partlyFailed reports whether a node's answer is unreadable, or has an error for some row.
+func (b *batch) partlyFailed(answer rpc.Message) bool {
+	rows, err := metarpc.DecodeRows(answer, len(b.sent))
+	return err != nil || slices.ContainsFunc(rows, func(r metaapi.RowReply) bool { return r.Err != nil })
 }
 
 // deliver passes a node's replies, or its error, to the operations that still wait, and returns

@@ -128,6 +128,8 @@ type exchange struct {
 	// variable is set before onAnswer is first called.
 	cancel   *context.CancelFunc
 	onAnswer func(rpc.Answer) bool
+	// batch is nil for a request about one row.
+	batch *batch
 }
 
 // exchange sends a request to the replicas of the operation's row, like rpc.Caller.Gather. Requests
@@ -153,6 +155,9 @@ func (o *operation) exchange(ctx context.Context, x exchange) error {
 	r := metafar.Round{
 		Target: x.target, Message: x.message, Bytes: x.bytes, Silence: min(x.within, o.deadline.left()), Moves: o.deadline.extend,
 		Doors: func() []string { return memberSubjects(x.target.Subject, o.slot.target) }, Need: len(x.target.Nodes)/2 + 1,
+	}
+	if x.batch != nil {
+		r.PartlyFailed = x.batch.partlyFailed
 	}
 	if len(o.slot.sets) > 1 {
 		r.Need = len(x.target.Nodes) // during a layout change a quorum is not a simple count, so ask all replicas

@@ -73,6 +73,13 @@ type Round struct {
 	// Moves is called periodically while progress postpones the request's timeout. Moves must not
 	// block.
 	Moves func()
+	// PartlyFailed, if not nil, reports whether the answer to a batch has an error for some row.
+	PartlyFailed func(rpc.Message) bool
+}
+
+// failed reports whether a node has left the request, or a part of it, undone.
+func (r *Round) failed(a rpc.Answer) bool {
+	return a.Err != nil || r.PartlyFailed != nil && r.PartlyFailed(a.Message)
 }
 
 // Lines manages one coordinator's links to the replicas in other zones. It is safe for concurrent

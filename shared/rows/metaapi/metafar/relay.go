@@ -240,7 +240,7 @@ func (o *relayRound) handleAnswer(a rpc.Answer, each func(rpc.Answer) bool) (don
 		return true, errNoWay
 	case o.Far(a.From):
 		return o.report(each, a) || o.reportHeld(each), nil
-	case a.Err != nil && !slices.ContainsFunc(o.reported, o.Far):
+	case !slices.ContainsFunc(o.reported, o.Far) && o.round.failed(a):
 		o.held = append(o.held, a)
 		return false, nil
 	}

@@ -1,6 +1,7 @@
 package metafar_test
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"testing"
@@ -15,6 +16,12 @@ import (
 )
 
 var nearNode = object.NodeID{1}
+
+var failedRow = rpc.Message{Head: []byte("a row has failed")}
+
+func hasFailedRow(m rpc.Message) bool { return bytes.Equal(m.Head, failedRow.Head) }
+
+func maybeDone(a rpc.Answer) bool { return a.Again || a.Err == nil && !hasFailedRow(a.Message) }
 
 // brokenRelay answers requests to single nodes with near and far. The fallback to all nodes fails with
 // sendErr, or else only the near node accepts it.
@@ -50,6 +57,7 @@ func gatherAll(t *testing.T, network rpc.Caller) (all []rpc.Answer) {
 	round := metafar.Round{
 		Target: rpc.Target{Nodes: []object.NodeID{nearNode, {2}, {3}}}, Bytes: 32 << 10, Need: 2, Silence: time.Second,
 		Doors: func() []string { return []string{"a", "b", "c"} }, Moves: func() {},
+		PartlyFailed: hasFailedRow,
 	}
 
 	require.NoError(t, lines.Gather(t.Context(), round, func(a rpc.Answer) bool {
@@ -77,9 +85,9 @@ func TestFallbackNeverReportsDeliveredRequestAsUndone(t *testing.T) {
 	for name, network := range map[string]*brokenRelay{
 		"connections break after the delivery":  {near: cut, far: cut, sendErr: fault.New(fault.Unavailable, "not connected to NATS")},
 		"the near node accepts the second copy": {near: rpc.Answer{Err: fault.New(fault.Overloaded, "busy")}, far: rpc.Answer{Err: rpc.ErrNoWay}},
+		"it accepts the second copy of a batch": {near: rpc.Answer{Message: failedRow}, far: rpc.Answer{Err: rpc.ErrNoWay}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			maybeDone := func(a rpc.Answer) bool { return a.Err == nil || a.Again }
 			if !slices.ContainsFunc(gatherAll(t, network), maybeDone) {
 				t.Errorf("%s: every answer says that its node did nothing", name)
 			}
@@ -116,7 +124,6 @@ func TestFallbackAfterRemoteFailuresIsNotReportedAsUndone(t *testing.T) {
 	// After an error of Gather, the coordinator would send the second copy itself.
 	for _, sendErr := range []error{nil, fault.New(fault.Unavailable, "not connected to NATS")} {
 		synctest.Test(t, func(t *testing.T) {
-			maybeDone := func(a rpc.Answer) bool { return a.Err == nil || a.Again }
 			if !slices.ContainsFunc(gatherAll(t, lateFallback{sendErr: sendErr}), maybeDone) {
 				t.Error("every answer says that its node did nothing")
 			}
