@@ -104,6 +104,8 @@ type node struct {
 	lastChosen      time.Time // when the node was last the first choice to relay a request
 	lastFastReply   time.Time // when the node last answered within fastReply
 	lastLegacyReply time.Time // when the node last refused the relay format as invalid
+	lastPage        time.Time // when the node's last listing page arrived
+	lastPageSent    time.Time // when that page was requested
 	pageBytes       int       // size of the next listing page to request
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // A listing page is a single message, and the progress of a message cannot be observed. Pages from
@@ -16,8 +17,8 @@ const smallestPage = 64 << 10
 
 // Page calls the function `ask` to fetch one listing page from node n in another zone. The page
 // size suits the link, and does not exceed the given maximum. The function returns the approximate
-// number of bytes received. The function's context ends once the node has made no progress for the
-// duration `limit`.
+// number of bytes received. The function's context lasts for the duration `limit`, and then for as
+// long as the page may still arrive.
 func (l *Lines) Page(ctx context.Context, n object.NodeID, most int, limit time.Duration, ask func(ctx context.Context, most int) (int, error)) error {
 	l.mu.Lock()
 	if known := l.node(n); time.Since(known.lastFastReply) > fastReplyTTL {
@@ -25,10 +26,10 @@ func (l *Lines) Page(ctx context.Context, n object.NodeID, most int, limit time.
 	}
 	l.mu.Unlock()
 
-	asking, stop := l.While(ctx, []object.NodeID{n}, limit)
+	sent := time.Now()
+	asking, stop := patience.While(ctx, limit, func() bool { return l.pageMayArrive(n, sent, limit) })
 	defer stop()
 
-	sent := time.Now()
 	bytes, err := ask(asking, most)
 	took := time.Since(sent)
 
@@ -39,6 +40,7 @@ func (l *Lines) Page(ctx context.Context, n object.NodeID, most int, limit time.
 	if err == nil {
 		l.recordAnswer(n, sent)
 		l.paged = time.Now()
+		known.lastPage, known.lastPageSent = l.paged, sent
 	}
 
 	switch {
@@ -48,6 +50,20 @@ func (l *Lines) Page(ctx context.Context, n object.NodeID, most int, limit time.
 		known.pageBytes = int(float64(bytes) * min(fastTransfer.Seconds()*3/4/took.Seconds(), 4))
 	}
 	return err
+}
+
+// pageMayArrive reports whether a page that was requested at the given time may still be on a slow
+// link. The node's progress alone does not show that, because NATS can lose one request to a busy
+// node. So a page counts as lost once the node answers much later requests, unless earlier pages are
+// still arriving: requests for rows use other connections, and overtake them all.
+func (l *Lines) pageMayArrive(n object.NodeID, sent time.Time, limit time.Duration) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	known := l.node(n)
+	overtaken := known.newestAnswered.Sub(sent) > 2*limit
+	queued := time.Since(known.lastPage) < limit && known.lastPageSent.Sub(sent) < reorderTolerance
+	return time.Since(known.lastProgress) < limit && (queued || !overtaken)
 }
 
 // Paged reports whether a listing page has arrived from any node in another zone within the given

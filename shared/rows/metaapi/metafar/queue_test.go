@@ -128,3 +128,31 @@ func TestPageSizeAdaptsToTheLink(t *testing.T) {
 		})
 	}
 }
+
+// Requests for rows use direct connections, and overtake the pages that wait in NATS.
+func TestQueuedPagesDoNotCountAsLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWire(1)
+		var listings sync.WaitGroup
+		for range 16 {
+			listings.Go(func() {
+				err := w.Page(t.Context(), w.to[0], smallestPage, 2*time.Second, func(ctx context.Context, most int) (int, error) {
+					w.carry(most)
+					return most, ctx.Err()
+				})
+				if err != nil {
+					t.Errorf("a page behind others: got %v, want no error", err)
+				}
+			})
+		}
+
+		for range 100 {
+			sent := time.Now()
+			time.Sleep(100 * time.Millisecond)
+			w.Lines.mu.Lock()
+			w.recordAnswer(w.to[0], sent)
+			w.Lines.mu.Unlock()
+		}
+		listings.Wait()
+	})
+}
