@@ -1,6 +1,7 @@
 package webapi_test
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 func TestErrorLogNamesClientBehindTrustedProxy(t *testing.T) {
@@ -24,6 +26,28 @@ func TestErrorLogNamesClientBehindTrustedProxy(t *testing.T) {
 		o.LogFailure(t.Context(), r, &response, errors.New("no quorum"))
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("request from %s: got the log %q, want %s", peer, log.String(), want)
+		}
+	}
+}
+
+func TestTimeoutIsLoggedUnlessTheClientHasLeft(t *testing.T) {
+	stalled := fault.Wrap(fault.Unavailable, context.Canceled, "the metadata nodes did not answer in time")
+	for _, clientLeft := range []bool{false, true} {
+		var log strings.Builder
+		o := webapi.Options{Log: slog.New(slog.NewTextHandler(&log, nil))}
+		o.Fill()
+
+		ctx, cancel := context.WithCancel(t.Context())
+		if clientLeft {
+			cancel()
+		}
+		var response webapi.Error
+		response.Status = http.StatusServiceUnavailable
+		o.LogFailure(ctx, &httpd.Request{}, &response, stalled)
+		cancel()
+
+		if logged := strings.Contains(log.String(), "level=ERROR"); logged == clientLeft {
+			t.Errorf("client left %t: got an error in the log %t, want %t", clientLeft, logged, !clientLeft)
 		}
 	}
 }

@@ -246,9 +246,12 @@ func (o *Options) Identify(ctx context.Context, v access.Directory, verify func(
 // LogFailure records in the log and in the trace that a request failed with err, which the client
 // receives as e. Only failures of the server are logged as errors.
 func (o *Options) LogFailure(ctx context.Context, r *httpd.Request, e *Error, err error) {
+	// Timeouts that progress extends also end with context.Canceled, while the client still waits.
+	clientLeft := fault.Is(err, fault.Canceled) || errors.Is(err, context.Canceled) && ctx.Err() != nil
+
 	level := slog.LevelDebug
 	if e.Status >= http.StatusInternalServerError && e.Status != http.StatusNotImplemented &&
-		!errors.Is(err, context.Canceled) && !fault.Is(err, fault.Canceled) && !errors.Is(err, fairshare.ErrOverShare) {
+		!clientLeft && !errors.Is(err, fairshare.ErrOverShare) {
 		level = slog.LevelError
 	}
 	attrs := []any{"request", r.ID, "method", r.Method, "code", e.Name, "status", e.Status, "remote", o.loggedRemote(r), "error", err}
