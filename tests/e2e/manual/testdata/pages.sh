@@ -565,7 +565,8 @@ page:guide/restore-metadata() {
 
 	stop
 	rm -r "$data/meta"
-	fill 20261231T145851.024Z "$(basename "$HOME"/mnt/usb/snapshots/2*)"
+	local snapshots=("$HOME"/mnt/usb/snapshots/2*)
+	fill 20261231T145851.024Z "${snapshots[-1]##*/}"
 	after 'systemctl start'
 	holds photos/cat.jpg 'a cat'
 
