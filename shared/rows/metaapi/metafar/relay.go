@@ -123,12 +123,12 @@ func (o *relayRound) gather(caller context.Context, each func(rpc.Answer) bool) 
 		case <-poll.C:
 			switch quiet := o.stalledFor(); {
 			case quiet > silenceTimeout:
-				return context.DeadlineExceeded
+				return o.giveUp(each, context.DeadlineExceeded)
 			case quiet > stallTimeout:
 				o.next(ctx, 1)
 			}
 		case <-caller.Done():
-			return caller.Err()
+			return o.giveUp(each, caller.Err())
 		}
 	}
 
@@ -262,6 +262,15 @@ func (o *relayRound) reportHeld(each func(rpc.Answer) bool) (done bool) {
 	held := o.held
 	o.held = nil
 	return o.report(each, held...)
+}
+
+// giveUp ends a round without a resend, so the held answers stand. The other rows of a partly failed
+// batch may have their quorum with them.
+func (o *relayRound) giveUp(each func(rpc.Answer) bool, err error) error {
+	if o.reportHeld(each) {
+		return nil
+	}
+	return err
 }
 
 // stalledFor returns how long none of the nodes with an outstanding request has made progress,

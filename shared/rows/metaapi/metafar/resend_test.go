@@ -52,15 +52,18 @@ func (b *brokenRelay) Gather(_ context.Context, to rpc.Target, _ rpc.Message, ea
 	return nil
 }
 
-func gatherAll(t *testing.T, network rpc.Caller) (all []rpc.Answer) {
+func gather(ctx context.Context, network rpc.Caller, each func(rpc.Answer) bool) error {
 	lines := metafar.New(network, func(n object.NodeID) bool { return n != nearNode })
 	round := metafar.Round{
 		Target: rpc.Target{Nodes: []object.NodeID{nearNode, {2}, {3}}}, Bytes: 32 << 10, Need: 2, Silence: time.Second,
 		Doors: func() []string { return []string{"a", "b", "c"} }, Moves: func() {},
 		PartlyFailed: hasFailedRow,
 	}
+	return lines.Gather(ctx, round, each)
+}
 
-	require.NoError(t, lines.Gather(t.Context(), round, func(a rpc.Answer) bool {
+func gatherAll(t *testing.T, network rpc.Caller) (all []rpc.Answer) {
+	require.NoError(t, gather(t.Context(), network, func(a rpc.Answer) bool {
 		all = append(all, a)
 		return false
 	}))
@@ -126,6 +129,31 @@ func TestFallbackAfterRemoteFailuresIsNotReportedAsUndone(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			if !slices.ContainsFunc(gatherAll(t, lateFallback{sendErr: sendErr}), maybeDone) {
 				t.Error("every answer says that its node did nothing")
+			}
+		})
+	}
+}
+
+// hungZones has a near node that fails one row of a batch, and remote nodes that never answer.
+type hungZones struct{ rpc.Caller }
+
+func (hungZones) Gather(ctx context.Context, to rpc.Target, _ rpc.Message, each func(rpc.Answer) bool) error {
+	if to.Nodes[0] == nearNode {
+		each(rpc.Answer{From: nearNode, Message: failedRow})
+		return nil
+	}
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestPartlyFailedBatchIsReportedBeforeATimeout(t *testing.T) {
+	for _, timeout := range []time.Duration{time.Second, time.Hour} { // the caller's, or the round's own
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			err := gather(ctx, hungZones{}, func(a rpc.Answer) bool { return a.From == nearNode })
+			if err != nil {
+				t.Errorf("timeout %v: got %v, want the near node's answer", timeout, err)
 			}
 		})
 	}
