@@ -74,13 +74,13 @@ type record struct {
 }
 
 // absent reports whether the node has answered nothing for a while.
-func (r *record) absent() bool {
-	return r.gone || !r.asked.IsZero() && time.Since(r.asked) >= silence
-}
+func (r *record) absent() bool { return r.goneOrSilentFor(silence) }
 
 // offline reports whether the node is gone, or has been silent for longer than a slow link explains.
-func (r *record) offline() bool {
-	return r.gone || !r.asked.IsZero() && time.Since(r.asked) >= maxStallWait
+func (r *record) offline() bool { return r.goneOrSilentFor(maxStallWait) }
+
+func (r *record) goneOrSilentFor(d time.Duration) bool {
+	return r.gone || !r.asked.IsZero() && time.Since(r.asked) >= d
 }
 
 // mayProbe lets a request go to an absent node now and then.

@@ -12,9 +12,11 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
-// partition refuses the requests to some nodes, as NATS does when it has no route to them.
+// partition refuses the requests to some nodes, as NATS does when it has no route to them. If
+// silent is set, it loses them without an error.
 type partition struct {
 	rpc.Caller
+	silent  bool
 	offline sync.Map
 }
 
@@ -24,7 +26,12 @@ func (p *partition) wrap(c rpc.Caller) rpc.Caller {
 }
 
 func (p *partition) Call(ctx context.Context, to rpc.Target, m rpc.Message) (rpc.Message, error) {
-	if _, offline := p.offline.Load(to.Nodes[0]); offline {
+	_, offline := p.offline.Load(to.Nodes[0])
+	switch {
+	case offline && p.silent:
+		<-ctx.Done()
+		return rpc.Message{}, fault.Wrap(fault.Indeterminate, ctx.Err(), "no response")
+	case offline:
 		return rpc.Message{}, fault.New(fault.Unavailable, "no node listens")
 	}
 	return p.Caller.Call(ctx, to, m)
@@ -56,29 +63,10 @@ func TestWritesResumeWhenEitherOfflineZoneReturns(t *testing.T) {
 	}
 }
 
-// silentZones loses the requests to some nodes without an error.
-type silentZones struct {
-	rpc.Caller
-	silent sync.Map
-}
-
-func (b *silentZones) wrap(c rpc.Caller) rpc.Caller {
-	b.Caller = c
-	return b
-}
-
-func (b *silentZones) Call(ctx context.Context, to rpc.Target, m rpc.Message) (rpc.Message, error) {
-	if _, silent := b.silent.Load(to.Nodes[0]); silent {
-		<-ctx.Done()
-		return rpc.Message{}, fault.Wrap(fault.Indeterminate, ctx.Err(), "no response")
-	}
-	return b.Caller.Call(ctx, to, m)
-}
-
 func TestWritesResumeWhenEitherSilentZoneReturns(t *testing.T) {
 	for returning := 1; returning <= 2; returning++ {
 		rpctest.OnFakeClock(t, func(t *testing.T) {
-			var network silentZones
+			network := partition{silent: true}
 			c := simulatedZones(t, 200*time.Millisecond, network.wrap)
 			put := func() error {
 				_, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(200_000))
@@ -86,13 +74,13 @@ func TestWritesResumeWhenEitherSilentZoneReturns(t *testing.T) {
 			}
 
 			for range 4 {
-				network.silent.Store(c.ids[1], true)
-				network.silent.Store(c.ids[2], true)
+				network.offline.Store(c.ids[1], true)
+				network.offline.Store(c.ids[2], true)
 				if put() == nil {
 					t.Fatal("a write succeeded with one zone")
 				}
 
-				network.silent.Delete(c.ids[returning])
+				network.offline.Delete(c.ids[returning])
 				for i := range 3 {
 					if err := put(); err != nil {
 						t.Errorf("write %d after zone %d has returned: %v", i, returning, err)
