@@ -93,7 +93,6 @@ type Lines struct {
 	// Small and large writes have separate queues, so that small writes do not wait behind large
 	// writes. Both queues are guarded by mu.
 	small, large queue
-	paged        time.Time // when the last listing page arrived; guarded by mu
 }
 
 // node holds the observed state of a replica in another zone.

@@ -39,8 +39,8 @@ func (l *Lines) Page(ctx context.Context, n object.NodeID, most int, limit time.
 	known := l.node(n)
 	if err == nil {
 		l.recordAnswer(n, sent)
-		l.paged = time.Now()
-		known.lastPage, known.lastPageSent = l.paged, sent
+		known.lastPage = time.Now()
+		known.lastPageSent = sent
 	}
 
 	switch {
@@ -71,5 +71,11 @@ func (l *Lines) pageMayArrive(n object.NodeID, sent time.Time, limit time.Durati
 func (l *Lines) Paged(within time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return time.Since(l.paged) < within
+
+	for _, known := range l.nodes {
+		if time.Since(known.lastPage) < within {
+			return true
+		}
+	}
+	return false
 }
