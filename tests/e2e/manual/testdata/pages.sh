@@ -815,6 +815,8 @@ page:k2v-client() {
 page:performance() {
 	leave 'make peers' 'builds three other stores from their source'
 	leave 'make bench-report' 'a benchmark of an hour'
+	leave 'go test' 'a benchmark that compiles'
+	leave 'go run' 'a benchmark beside Garage'
 	leave 'export WARP_HOST' 'only for warp'
 	leave warp 'needs warp, which make clients does not install'
 }
