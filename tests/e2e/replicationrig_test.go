@@ -235,6 +235,23 @@ func (s *side) replicate(to *side, args ...string) *wire {
 	return w
 }
 
+// replicateCounted is replicate for tests that count the copied versions. Adding a target changes its
+// configuration twice, which cancels the uploads that have begun in between, and a cancelled upload is
+// not counted even if it has arrived. So this adds the target paused.
+func (s *side) replicateCounted(to *side) *wire {
+	s.t.Helper()
+	w := s.replicatePaused(to)
+	s.says("Replication of "+s.bucket+" sends", "limit", "off")
+	return w
+}
+
+// replicatePaused sets up replication with a bandwidth limit of 0 for this hour and the next.
+func (s *side) replicatePaused(to *side) *wire {
+	s.t.Helper()
+	hour := time.Now().UTC().Hour()
+	return s.replicate(to, "--hours", fmt.Sprintf("%02d-%02d=0", hour, (hour+2)%24), "--time-zone", "UTC")
+}
+
 func (s *side) replicateOver(w *wire, to *side, args ...string) {
 	s.t.Helper()
 	if out, err := s.try(to.key(), "add", append([]string{w.URL + "/" + to.bucket}, args...)...); err != nil {

@@ -166,9 +166,8 @@ func goesOnWithParts(t *testing.T, from, to *side) {
 }
 
 func keepsToTheLimit(t *testing.T, from, to *side) {
-	hour := time.Now().UTC().Hour()
 	from.put("large", string(content(1, 500_000)))
-	from.replicate(to, "--hours", fmt.Sprintf("%02d-%02d=0", hour, (hour+2)%24), "--time-zone", "UTC")
+	from.replicatePaused(to)
 	from.awaitState("paused")
 	if to.keys() != "" {
 		t.Error("something is sent at an hour when nothing may be")
