@@ -151,6 +151,11 @@ func (m *corruptionRepairer) notes() (all []string) {
 	return all
 }
 
+// lacksRows reports whether a lost key range may include rows. The node recomputes all other records itself.
+func (m *corruptionRepairer) lacksRows() bool {
+	return slices.ContainsFunc(m.store.Damage(), func(d badgerkv.Damage) bool { return overlapsPrefix(&d, record.RowPrefix()) })
+}
+
 // warnings returns the health warning that tells the operator which files are corrupt and how to
 // recover.
 func (m *corruptionRepairer) warnings() []string {

@@ -123,7 +123,8 @@ type Service struct {
 	meter *allowance.Meter
 
 	unrepaired unrepairedRows
-	compared   atomic.Pointer[atomic.Int64] // see nodeapi.Disk.ComparedAt; nil before Run
+	compared   atomic.Pointer[atomic.Int64]       // see nodeapi.Disk.ComparedAt; nil before Run
+	corruption atomic.Pointer[corruptionRepairer] // nil before Run
 }
 
 // Age is how far the node's rows have come: see ageTracker.
@@ -200,6 +201,9 @@ func (s *Service) DescribeDisk(d *nodeapi.Disk) {
 	if at := s.compared.Load(); at != nil {
 		d.ComparedAt = at.Load()
 	}
+	if corruption := s.corruption.Load(); corruption != nil {
+		d.UnrestoredRows = corruption.lacksRows()
+	}
 }
 
 // node is what a running service consists of.
@@ -247,6 +251,7 @@ func (s *Service) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		s.corruption.Store(corruption)
 		listIndex, err := s.newListIndexWorker(n)
 		if err != nil {
 			return err

@@ -47,8 +47,8 @@ func (g *game) compareHealth() {
 
 	down := func(n *simcluster.Node) bool { return !n.Serving() && hasRole(layout, n.ID().Long()) }
 	switch {
-	case h.Status != before.Status || h.PartitionsQuorum != before.PartitionsQuorum:
-	case h.Status != "unavailable" && len(failures) > 0:
+	case h.Status != before.Status || h.PartitionsQuorum != before.PartitionsQuorum || unreadableMetadata(h) != unreadableMetadata(before):
+	case h.Status != "unavailable" && !unreadableMetadata(h) && len(failures) > 0:
 		g.violation("health", "it is %s (%v), but requests fail: %v", h.Status, h.Reasons, errors.Join(failures...))
 	case h.PartitionsQuorum == 0 && len(failures) == 0 && g.cluster.Storage == g.cluster.Copies && !g.has(changeLayout):
 		// With more nodes, the row and the block of a probe may be in partitions that each lack only the other quorum.
@@ -56,6 +56,10 @@ func (g *game) compareHealth() {
 	case h.Status == "healthy" && slices.ContainsFunc(g.c.Nodes(), down):
 		g.violation("health", "it is healthy, but a node of the layout is down")
 	}
+}
+
+func unreadableMetadata(h adminv2.ClusterHealth) bool {
+	return slices.ContainsFunc(h.Problems, func(p adminv2.Problem) bool { return p.Name == "unreadable-metadata" })
 }
 
 // probe writes and reads new objects with a block, through all gateways.

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,6 +13,42 @@ import (
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 	"hangar.example/hangar.git/tests/internal/simcluster"
 )
+
+// Requests for the rows of a corrupt table have no quorum while another replica is down.
+func TestHealthReportsACorruptTableThatAQuorumNeeds(t *testing.T) {
+	simcluster.Run(t, simcluster.Options{}, func(t *testing.T, c *simcluster.Cluster) {
+		client := bucketmodel.Client{S3: c.S3(0), Bucket: harness.Bucket}
+		readAll := func() (err error) {
+			for i := 0; i < 20 && err == nil; i++ {
+				_, err = client.Read(t.Context(), fmt.Sprint(i), nil, bucketmodel.Seeded{Seed: uint64(i), Size: 100})
+			}
+			return err
+		}
+		for i := range 20 {
+			require.Value(client.Put(t.Context(), fmt.Sprint(i), bucketmodel.Seeded{Seed: uint64(i), Size: 100}))(t)
+		}
+
+		rotten, down := c.Meta[0], c.Meta[1]
+		rotten.Stop() // which writes the rows to a table
+		down.Kill()
+		for range 100 { // at random offsets, of which only some are in rows
+			rotten.Corrupt(simcluster.Tables)
+		}
+		rotten.Start()
+
+		if readAll() == nil {
+			t.Fatal("all reads succeed, so the corruption has missed the rows")
+		}
+		time.Sleep(detectionTime)
+		if h := c.Health(); !unreadableMetadata(h) || !h.Readable {
+			t.Errorf("got %+v, want the problem unreadable-metadata, and a cluster that serves other keys", h)
+		}
+
+		down.Start()
+		c.AwaitHealthy()
+		require.NoError(t, readAll())
+	})
+}
 
 // The only replica of a deleted object's block rots, so nothing can repair it before it is collected.
 func TestCorruptGarbageIsLoggedOnceAndCollected(t *testing.T) {

@@ -18,6 +18,7 @@ var fixedSeeds = []uint64{
 	88040, // requests for one key pile up during an outage
 	88079, // a K2V range poll reaches no quorum
 	88466, // a CompleteMultipartUpload takes more than ten seconds
+	99023, // a metadata node has a corrupt table while another is down
 }
 
 func seeds(t *testing.T) (all []uint64) {

@@ -126,6 +126,9 @@ type Status struct {
 	Door *DoorStatus `json:"door,omitempty"`
 }
 
+// LacksRows reports whether the node is missing from the quorums of some keys: see Disk.UnrestoredRows.
+func (s Status) LacksRows() bool { return s.Disk != nil && s.UnrestoredRows }
+
 // Traffic counts requests that have ended.
 type Traffic struct {
 	Requests int64 `json:"requests"`
@@ -178,6 +181,9 @@ type Disk struct {
 	// ComparedAt is when a metadata node last finished comparing its rows with all other replicas, in
 	// Unix seconds. It is 0 after a start.
 	ComparedAt int64 `json:"comparedAt,omitempty"`
+	// UnrestoredRows is set while a metadata node has yet to restore the rows of a corrupt table file.
+	// It serves other keys. Releases before 1.3 do not report it.
+	UnrestoredRows bool `json:"unrestoredRows,omitempty"`
 	// ReserveBytes is the part of FreeBytes that the node does not fill; 0: unknown.
 	ReserveBytes int64 `json:"reserveBytes,omitempty"`
 	// ReleasedEpoch is the last epoch in which a block node has freed the space of its former partitions.

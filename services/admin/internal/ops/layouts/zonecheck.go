@@ -63,11 +63,15 @@ func checkZone(l *catalog.Layout, running []nodeapi.Node, zone string) adminv2.Z
 	}
 
 	writable := map[object.NodeID]bool{}
+	var corrupt []object.NodeID
 	for _, n := range running {
 		if !slices.Contains(catalog.StorageServices, n.Service) {
 			continue
 		}
 		writable[n.ID] = n.Failing == "" && n.Refuses == ""
+		if n.LacksRows() {
+			corrupt = append(corrupt, n.ID)
+		}
 		// A leaving node has no role. If it reports no zone either, it may be in this one.
 		if zone == "" || n.Zone == zone || n.Zone == "" && roleZones[n.ID] == "" && l.Joint() {
 			members = append(members, n.ID)
@@ -81,6 +85,8 @@ func checkZone(l *catalog.Layout, running []nodeapi.Node, zone string) adminv2.Z
 	for _, service := range catalog.StorageServices {
 		for _, id := range l.Ring(service).Nodes {
 			switch {
+			case writable[id] && slices.Contains(corrupt, id) && !slices.Contains(members, id):
+				outside = append(outside, fmt.Sprintf("%s node %.16s has yet to restore corrupt metadata from the other replicas", service, id))
 			case writable[id]:
 			case roleZones[id] == "":
 				reason := fmt.Sprintf("the leaving %s node %.16s is down or refuses writes", service, id)
@@ -95,7 +101,7 @@ func checkZone(l *catalog.Layout, running []nodeapi.Node, zone string) adminv2.Z
 	}
 
 	check := adminv2.ZoneCheck{Up: adminv2.ZoneVerdict{OK: len(inside) == 0, Reasons: inside}}
-	margin := layout.MarginOf(layout.OnlyUp(writable).Except(members...), &l.Meta, &l.Blocks)
+	margin := layout.MarginOf(layout.OnlyUp(writable).Except(members...).Except(corrupt...), &l.Meta, &l.Blocks)
 	switch {
 	case margin.HasQuorum() && margin.HasCopy():
 		check.CanStop.OK = true

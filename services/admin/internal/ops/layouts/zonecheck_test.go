@@ -9,7 +9,7 @@ import (
 )
 
 func TestCheckZone(t *testing.T) {
-	// Each node is a letter in zones, and in states: up, down, full, or leaving and up.
+	// Each node is a letter in zones, and in states: up, down, full, corrupt, or leaving and up.
 	for name, c := range map[string]struct {
 		zones, states, zone string
 		next                [][]uint16
@@ -18,6 +18,8 @@ func TestCheckZone(t *testing.T) {
 		"all up":                  {zones: "abc", states: "uuu", zone: "a", up: true, canStop: true},
 		"another zone is down":    {zones: "abc", states: "udu", zone: "a", up: true},
 		"another zone is full":    {zones: "abc", states: "ufu", zone: "a", up: true},
+		"another zone is corrupt": {zones: "abc", states: "ucu", zone: "a", up: true},
+		"the zone is corrupt":     {zones: "abc", states: "cuu", zone: "a", up: true, canStop: true},
 		"the zone itself is down": {zones: "abc", states: "duu", zone: "a", canStop: true},
 		"majority in one zone":    {zones: "aab", states: "uuu", zone: "a", up: true},
 		"misspelt zone":           {zones: "abc", states: "uuu", zone: "x"},
@@ -36,6 +38,7 @@ func TestCheckZone(t *testing.T) {
 			if state == 'f' {
 				n.Failing = "the disk is full"
 			}
+			n.Disk = &nodeapi.Disk{UnrestoredRows: state == 'c'}
 			if state != 'l' {
 				l.Roles = append(l.Roles, catalog.Role{Node: n.ID, Service: n.Service, Zone: n.Zone})
 			}

@@ -162,14 +162,14 @@ func (a assessment) nodesUp() layout.Liveness {
 }
 
 // unwritableNodes returns the nodes that cannot be part of a write quorum although their machine may be
-// up, because their disk is full, failing or offline.
+// up, because their disk is full, failing or offline, or because they have lost rows.
 func (a assessment) unwritableNodes() (ids []object.NodeID) {
 	for _, n := range a.nodes {
 		if !n.Up {
 			continue
 		}
 		ids = append(ids, n.OfflineNodes...)
-		if n.Failing != "" {
+		if n.Failing != "" || n.LacksRows() {
 			ids = append(ids, n.ID)
 		}
 	}

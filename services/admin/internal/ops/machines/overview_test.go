@@ -69,6 +69,9 @@ func TestOverview(t *testing.T) {
 		{"a node refuses writes", three, func(a *assessment) {
 			a.nodes = []ops.Node{{Up: true, Node: nodeapi.Node{ID: object.NodeID{2}, Status: nodeapi.Status{Failing: "full"}}}}
 		}, []string{"unavailable without attic or parents"}, "Any one machine"},
+		{"a node has lost rows", three, func(a *assessment) {
+			a.nodes = []ops.Node{{Up: true, Node: nodeapi.Node{ID: object.NodeID{2}, Status: nodeapi.Status{Disk: &nodeapi.Disk{UnrestoredRows: true}}}}}
+		}, []string{"unavailable without attic or parents"}, "Any one machine"},
 		{"a disk is offline", three, func(a *assessment) {
 			a.nodes = []ops.Node{{Up: true, Node: nodeapi.Node{Status: nodeapi.Status{OfflineNodes: []object.NodeID{{2}}}}}}
 		}, []string{"unavailable without attic or parents"}, "Any one machine"},

@@ -67,6 +67,8 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 		switch {
 		case !writable[r.Node]:
 			failed = d.Path + " is " + d.State
+		case n.LacksRows():
+			unsafe = cmp.Or(unsafe, d.Path+" has corrupt metadata")
 		case d.State == "syncing":
 			unsafe = cmp.Or(unsafe, d.Path+" is catching up with the other disks")
 		}

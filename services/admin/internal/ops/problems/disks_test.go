@@ -45,6 +45,7 @@ func TestADiskMayFailOnlyWhileAllOthersAreInSync(t *testing.T) {
 		{3, blocks, func(n *ops.Node) { n.Failing = "full" }, "unwritable", "/mnt/0 is unwritable"},
 		{3, blocks, func(n *ops.Node) { n.PendingBlocks = 1 }, "syncing", "catching up"},
 		{3, blocks, func(n *ops.Node) { n.Uncompared = true }, "syncing", "catching up"},
+		{3, meta, func(n *ops.Node) { n.UnrestoredRows = true }, "ok", "/mnt/0 has corrupt metadata"},
 		{3, blocks, func(n *ops.Node) { n.FileSystem = "/mnt/1" }, "ok", "same file system"},
 		{3, blocks, func(n *ops.Node) { n.Devices = "box/sd0 box/sd2" }, "ok", "/mnt/0 and /mnt/2 are on the same disk (sd2)"},
 	} {

@@ -218,6 +218,7 @@ func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Nod
 	}
 	h.checkDisks(l, nodes, writable, joined)
 	h.checkQuorums(l, readable, writable)
+	h.checkCorruptReplicas(&l.Meta, nodes, readable)
 }
 
 func (h *Health) checkStorageNode(n ops.Node, l *catalog.Layout, joined *adminv2.Overview) {
@@ -295,6 +296,22 @@ func (h *Health) checkQuorums(l *catalog.Layout, readable, writable map[object.N
 	}
 	if n := h.PartitionsReadable - h.PartitionsQuorum; n > 0 {
 		h.add(ReadOnly, "", "%d of %d partitions are read-only", n, h.Partitions)
+	}
+}
+
+// checkCorruptReplicas reports the partitions whose quorum needs a node that has lost rows. They still
+// count as readable, because the node serves all other keys and load balancers must keep sending requests.
+func (h *Health) checkCorruptReplicas(ring *layout.Ring, nodes map[object.NodeID]ops.Node, readable map[object.NodeID]bool) {
+	intact := func(id object.NodeID) bool { return readable[id] && !nodes[id].LacksRows() }
+	affected := 0
+	for p := range layout.Partition(len(ring.Assign)) {
+		if ring.PartitionMargin(p, layout.OnlyUp(readable)).HasQuorum() && !ring.PartitionMargin(p, intact).HasQuorum() {
+			affected++
+		}
+	}
+
+	if affected > 0 {
+		h.add(UnreadableMetadata, "", "%d of %d partitions depend on a node with corrupt metadata, so requests for some keys may fail", affected, len(ring.Assign))
 	}
 }
 
