@@ -47,10 +47,10 @@ func Appear(nc *nats.Conn, self Starting) (stop func() error, err error) {
 		return nil, fmt.Errorf("describing this node: %w", err)
 	}
 
-	s, err := micro.AddService(nc, micro.Config{
-		Name: namePrefix + self.Service, Version: semantic(""), Description: "Hangar " + self.Service + " " + self.ID.String() + " starts",
-		Metadata: map[string]string{startingKey: string(info)},
-	})
+	stop, err = presence{
+		name: namePrefix + self.Service, description: "Hangar " + self.Service + " " + self.ID.String() + " starts",
+		metadata: map[string]string{startingKey: string(info)},
+	}.announce(nc)
 	if err != nil {
 		return nil, fmt.Errorf("registering this node: %w", err)
 	}
@@ -60,7 +60,7 @@ func Appear(nc *nats.Conn, self Starting) (stop func() error, err error) {
 	if err := rpc.Confirm(nc, flushTimeout); err != nil && nc.IsClosed() {
 		return nil, fmt.Errorf("registering this node: %w", err)
 	}
-	return s.Stop, nil
+	return stop, nil
 }
 
 // WhoKnows asks every process of a service, including starting processes, which control state it

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/micro"
 
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -31,21 +30,13 @@ func RegisterNATS(nc *nats.Conn, self Node, status func() Status) (stop func() e
 		return nil, fmt.Errorf("describing this server: %w", err)
 	}
 
-	s, err := micro.AddService(nc, micro.Config{
-		Name: natsServerName, Version: semantic(self.Version), Description: "NATS server on " + self.Hostname,
-		Metadata:     map[string]string{infoKey: string(info)},
-		StatsHandler: func(*micro.Endpoint) any { return status() },
-	})
+	stop, err = presence{
+		name: natsServerName, version: self.Version, description: "NATS server on " + self.Hostname,
+		metadata:      map[string]string{infoKey: string(info)},
+		statusSubject: "hangar.nats.n.status." + self.ID.String(), status: status,
+	}.announce(nc)
 	if err != nil {
 		return nil, fmt.Errorf("registering this server: %w", err)
 	}
-
-	// The micro package reports statistics per endpoint, so the service needs an endpoint.
-	err = s.AddEndpoint("status", micro.HandlerFunc(func(r micro.Request) { _ = r.Respond(info) }),
-		micro.WithEndpointSubject("hangar.nats.n.status."+self.ID.String()))
-	if err != nil {
-		_ = s.Stop()
-		return nil, fmt.Errorf("registering this server: %w", err)
-	}
-	return s.Stop, nil
+	return stop, nil
 }

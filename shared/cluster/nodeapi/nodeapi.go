@@ -200,34 +200,20 @@ func Register(nc *nats.Conn, self Node, status func() Status) (stop func() error
 	if err != nil {
 		return nil, fmt.Errorf("describing this node: %w", err)
 	}
-	s, err := micro.AddService(nc, micro.Config{
-		Name:        namePrefix + self.Service,
-		Version:     semantic(self.Version),
-		Description: "Hangar " + self.Service + " " + self.ID.String(),
-		Metadata:    map[string]string{infoKey: string(info)},
-		StatsHandler: func(*micro.Endpoint) any {
-			if status == nil {
-				return nil
-			}
-			return status()
-		},
-	})
-	if err != nil {
-		return nil, fmt.Errorf("registering this node: %w", err)
-	}
-	// Statistics belong to an endpoint; this one only answers that it is there.
-	err = s.AddEndpoint("status", micro.HandlerFunc(func(r micro.Request) { _ = r.Respond(info) }),
-		micro.WithEndpointSubject(rpc.NodeSubject(self.Service, "status", self.ID)))
+	withdraw, err := presence{
+		name: namePrefix + self.Service, version: self.Version, description: "Hangar " + self.Service + " " + self.ID.String(),
+		metadata:      map[string]string{infoKey: string(info)},
+		statusSubject: rpc.NodeSubject(self.Service, statusEndpoint, self.ID), status: status,
+	}.announce(nc)
 	// After an outage of NATS, the client subscribes when it has reconnected.
 	if err == nil && rpc.Confirm(nc, flushTimeout) != nil && nc.IsClosed() {
 		err = nats.ErrConnectionClosed
 	}
 	if err != nil {
-		_ = s.Stop()
 		return nil, fmt.Errorf("registering this node: %w", err)
 	}
 	stop = func() error {
-		err := s.Stop()
+		err := withdraw()
 		if err == nil && nc.IsConnected() { // without a server nobody lists this node
 			err = rpc.Confirm(nc, flushTimeout)
 		}
