@@ -24,6 +24,10 @@ const (
 	// expiring is the prefix of the objects that a lifecycle rule expires at midnight.
 	expiring       = "expiring/"
 	requestTimeout = 15 * time.Second
+	// contents is the number of seeds from which clients draw the content of an object.
+	contents = 12
+	// garbageLead is how long before the events the first garbage is made. Blocks are kept for 30 seconds.
+	garbageLead = 30 * time.Second
 )
 
 // objects writes, deletes and expires objects of up to three blocks, and compares them with a model.
@@ -73,6 +77,22 @@ func (o *objects) addExpiring() {
 	require.Value(client.PutBucketLifecycleConfiguration(t.Context(), in))(t)
 }
 
+// leaveGarbage writes and deletes each large content, at such times that its blocks are collected during
+// the events, while clients upload them again.
+func (o *objects) leaveGarbage() {
+	t, client := o.g.t, o.gateways[0]
+	for seed := range uint64(contents) {
+		next := time.After(garbageLead / contents)
+		key := fmt.Sprint("garbage/", seed)
+		v := require.Value(o.model.Write(t.Context(), client, key, bucketmodel.Seeded{Seed: seed, Size: 150_000}))(t)
+		require.Value(o.model.Write(t.Context(), client, key, bucketmodel.Deletion))(t)
+		if o.g.versioned {
+			require.NoError(t, o.model.DeleteVersion(t.Context(), client, v))
+		}
+		<-next
+	}
+}
+
 // run has one client for each gateway, with keys of its own, until ctx ends.
 func (o *objects) run(ctx context.Context) {
 	var all sync.WaitGroup
@@ -97,7 +117,7 @@ func (o *objects) step(random *rand.Rand, client *s3.Client, key string) (action
 	defer cancel()
 
 	// Contents repeat, so that garbage collection meets blocks that other objects still need.
-	content := bucketmodel.Seeded{Seed: random.Uint64N(12), Size: pick(random, 100, 5000, 40_000, 150_000)}
+	content := bucketmodel.Seeded{Seed: random.Uint64N(contents), Size: pick(random, 100, 5000, 40_000, 150_000)}
 	history := o.model.History(key)
 	switch n := random.IntN(8); {
 	case n < 2 && len(history) > 0:

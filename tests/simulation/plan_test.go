@@ -113,7 +113,7 @@ const stormLength = 25 * time.Second
 func calmPlan(seed uint64) plan {
 	return plan{registers: 5, pause: 3 * time.Second, cluster: simcluster.Options{
 		Seed: seed, Storage: 3, Zones: 3, Copies: 3, Gateways: 2, Admins: 1,
-		TimeOfDay: 24*time.Hour - 15*time.Second, // objects expire at midnight
+		TimeOfDay: 24*time.Hour - garbageLead - 15*time.Second, // objects expire at midnight
 		Env: []string{
 			"HANGAR_BLOCK_BYTES=65536", "HANGAR_META_SEGMENT_MIB=1",
 			"HANGAR_META_REPAIR_INTERVAL=30s", "HANGAR_BLOCKS_REPAIR_INTERVAL=30s", "HANGAR_META_TOMBSTONE_GRACE=20s",

@@ -58,6 +58,7 @@ func (p plan) play(t *testing.T, c *simcluster.Cluster) {
 	defer g.histories.check()
 
 	g.takeSnapshots()
+	g.objects.leaveGarbage()
 	g.storm()
 	c.Logf("all faults have ended")
 	g.checkConvergence()
