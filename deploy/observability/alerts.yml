@@ -39,6 +39,13 @@ groups:
         annotations:
           summary: "Some objects have no quorum for reads or writes"
           runbook_url: '{{ or $externalLabels.hangar_docs "docs" }}/operations/observe.md#hangarpartitionswithoutquorum'
+      - alert: HangarMetadataUnreadable
+        expr: min by (name) (hangar_cluster_problem_start_timestamp_seconds{name="unreadable-metadata"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A quorum needs a node with corrupt metadata, so requests for some keys may fail"
+          runbook_url: '{{ or $externalLabels.hangar_docs "docs" }}/operations/observe.md#hangarmetadataunreadable'
       - alert: HangarNotHealthy
         expr: min(hangar_cluster_healthy) == 0
         for: 15m

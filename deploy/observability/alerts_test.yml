@@ -24,6 +24,7 @@ tests:
       - {series: 'hangar_health_ok{instance="nats-1:3905",check="ready"}', values: '1 0x29'}
       - {series: 'hangar_health_ok{instance="meta1:3905",check="meta"}', values: '0x30'}
       - {series: 'hangar_meta_disk_failing{instance="meta1:3905"}', values: '1x30'}
+      - {series: 'hangar_cluster_problem_start_timestamp_seconds{name="unreadable-metadata"}', values: '1700000000x30'}
       - {series: 'hangar_s3_requests_total{operation="GetObject",status="200"}', values: '0+60x30'}
       - {series: 'hangar_s3_requests_total{operation="GetObject",status="503"}', values: '0+6x30'}
       - {series: 'hangar_s3_requests_total{operation="GetBucketPolicy",status="501"}', values: '0+600x30'}
@@ -40,6 +41,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations: {summary: "Some objects have no quorum for reads or writes", runbook_url: "/docs/operations/observe.md#hangarpartitionswithoutquorum"}
+      - {eval_time: 30s, alertname: HangarMetadataUnreadable, exp_alerts: []}
+      - eval_time: 2m
+        alertname: HangarMetadataUnreadable
+        exp_alerts:
+          - exp_labels: {severity: critical, name: unreadable-metadata}
+            exp_annotations: {summary: "A quorum needs a node with corrupt metadata, so requests for some keys may fail", runbook_url: "/docs/operations/observe.md#hangarmetadataunreadable"}
       - {eval_time: 2m, alertname: HangarDirectoryFailing, exp_alerts: []}
       - eval_time: 3m
         alertname: HangarDirectoryFailing

@@ -48,6 +48,8 @@ func (g *game) compareHealth() {
 	down := func(n *simcluster.Node) bool { return !n.Serving() && hasRole(layout, n.ID().Long()) }
 	switch {
 	case h.Status != before.Status || h.PartitionsQuorum != before.PartitionsQuorum || unreadableMetadata(h) != unreadableMetadata(before):
+	case unreadableMetadata(h) && !slices.ContainsFunc(g.c.Meta, func(n *simcluster.Node) bool { return g.hits(n.Name, corrupt) }):
+		g.violation("health", "it reports corrupt metadata, but there is none: %v", h.Reasons)
 	case h.Status != "unavailable" && !unreadableMetadata(h) && len(failures) > 0:
 		g.violation("health", "it is %s (%v), but requests fail: %v", h.Status, h.Reasons, errors.Join(failures...))
 	case h.PartitionsQuorum == 0 && len(failures) == 0 && g.cluster.Storage == g.cluster.Copies && !g.has(changeLayout):

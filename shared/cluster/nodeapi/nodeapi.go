@@ -193,8 +193,8 @@ type Disk struct {
 }
 
 // Register makes self visible to List until stop is called or the connection
-// closes. status, unless nil, is asked at every listing, on one goroutine: it must
-// not wait.
+// closes. status, unless nil, is called for one listing at a time, and must not block.
+// A listing that has arrived before stop may call it afterwards.
 func Register(nc *nats.Conn, self Node, status func() Status) (stop func() error, err error) {
 	info, err := json.Marshal(self)
 	if err != nil {

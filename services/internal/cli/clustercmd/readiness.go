@@ -48,9 +48,10 @@ to ten seconds to notice that one of its servers has crashed.`,
 func zoneWaitCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "wait [ZONE]", Short: "Wait until a zone is up, or all zones", Args: cobra.MaximumNArgs(1),
-		Long: `Exit with 0 once the zone's storage nodes accept writes, and the control state has all
-its replicas. Unlike hangar health --strict, it ignores other problems, such as an
-overdue backup. After the timeout it names the obstacles, and fails.`,
+		Long: `Exit with 0 once the zone's storage nodes accept writes and have no corrupt metadata to
+restore, and the control state has all its replicas. Unlike hangar health --strict, it
+ignores other problems, such as an overdue backup. After the timeout it names the
+obstacles, and fails.`,
 		Example: "  hangar zone wait attic\n  hangar zone wait --timeout 10m",
 	}
 	return waitsFor(c, cmd, func(args []string) (string, error) {

@@ -35,7 +35,7 @@ func askAndRescue(c *command.CLI, cmd *cobra.Command) error {
 		return err
 	}
 	if h.Readable {
-		return errors.New("nothing to rescue: all data has a read quorum. If a node is permanently lost, see hangar layout remove")
+		return errors.New("nothing to rescue: every partition has a read quorum. For a lost node or corrupt metadata, run: hangar recover")
 	}
 	if err := c.Confirm(cmd, "Treat the nodes that are down as permanently lost, and read from single replicas?"); err != nil {
 		return err

@@ -45,7 +45,7 @@ func failedCheck(reason string) adminv2.ZoneCheck {
 }
 
 // checkZone judges the storage nodes. A node is in the zone of its role, and in the zone that it reports.
-func checkZone(l *catalog.Layout, running []nodeapi.Node, zone string) adminv2.ZoneCheck {
+func checkZone(l *catalog.Layout, nodes []nodeapi.Node, zone string) adminv2.ZoneCheck {
 	if l == nil {
 		if zone == "" {
 			return failedCheck("no layout has been applied yet")
@@ -62,16 +62,12 @@ func checkZone(l *catalog.Layout, running []nodeapi.Node, zone string) adminv2.Z
 		}
 	}
 
-	writable := map[object.NodeID]bool{}
-	var corrupt []object.NodeID
-	for _, n := range running {
+	running := map[object.NodeID]nodeapi.Node{}
+	for _, n := range nodes {
 		if !slices.Contains(catalog.StorageServices, n.Service) {
 			continue
 		}
-		writable[n.ID] = n.Failing == "" && n.Refuses == ""
-		if n.LacksRows() {
-			corrupt = append(corrupt, n.ID)
-		}
+		running[n.ID] = n
 		// A leaving node has no role. If it reports no zone either, it may be in this one.
 		if zone == "" || n.Zone == zone || n.Zone == "" && roleZones[n.ID] == "" && l.Joint() {
 			members = append(members, n.ID)
@@ -84,24 +80,24 @@ func checkZone(l *catalog.Layout, running []nodeapi.Node, zone string) adminv2.Z
 	var inside, outside []string
 	for _, service := range catalog.StorageServices {
 		for _, id := range l.Ring(service).Nodes {
+			obstacle := obstacleOf(l, running, id)
 			switch {
-			case writable[id] && slices.Contains(corrupt, id) && !slices.Contains(members, id):
-				outside = append(outside, fmt.Sprintf("%s node %.16s has yet to restore corrupt metadata from the other replicas", service, id))
-			case writable[id]:
+			case obstacle == "":
 			case roleZones[id] == "":
-				reason := fmt.Sprintf("the leaving %s node %.16s is down or refuses writes", service, id)
+				reason := fmt.Sprintf("the leaving %s node %.16s %s", service, id, obstacle)
 				inside = append(inside, reason)
 				outside = append(outside, reason)
 			case slices.Contains(members, id):
-				inside = append(inside, describeUnwritable(service, id, roleZones[id]))
+				inside = append(inside, fmt.Sprintf("%s node %.16s in %s %s", service, id, roleZones[id], obstacle))
 			default:
-				outside = append(outside, describeUnwritable(service, id, roleZones[id]))
+				outside = append(outside, fmt.Sprintf("%s node %.16s in %s %s", service, id, roleZones[id], obstacle))
 			}
 		}
 	}
 
 	check := adminv2.ZoneCheck{Up: adminv2.ZoneVerdict{OK: len(inside) == 0, Reasons: inside}}
-	margin := layout.MarginOf(layout.OnlyUp(writable).Except(members...).Except(corrupt...), &l.Meta, &l.Blocks)
+	up := layout.Liveness(func(id object.NodeID) bool { return obstacleOf(l, running, id) == "" })
+	margin := layout.MarginOf(up.Except(members...), &l.Meta, &l.Blocks)
 	switch {
 	case margin.HasQuorum() && margin.HasCopy():
 		check.CanStop.OK = true
@@ -113,6 +109,14 @@ func checkZone(l *catalog.Layout, running []nodeapi.Node, zone string) adminv2.Z
 	return check
 }
 
-func describeUnwritable(service string, id object.NodeID, zone string) string {
-	return fmt.Sprintf("%s node %.16s in %s is down or refuses writes", service, id, zone)
+// obstacleOf says why a node does not count as up, or returns "". A node that has lost rows needs the other
+// replicas to stay up until it has restored them. If there are none, waiting does not help.
+func obstacleOf(l *catalog.Layout, running map[object.NodeID]nodeapi.Node, id object.NodeID) string {
+	switch n, ok := running[id]; {
+	case !ok || n.Failing != "" || n.Refuses != "":
+		return "is down or refuses writes"
+	case n.LacksRows() && l.Meta.Copies() > 1:
+		return "has yet to restore corrupt metadata"
+	}
+	return ""
 }

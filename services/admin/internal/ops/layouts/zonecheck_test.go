@@ -19,7 +19,7 @@ func TestCheckZone(t *testing.T) {
 		"another zone is down":    {zones: "abc", states: "udu", zone: "a", up: true},
 		"another zone is full":    {zones: "abc", states: "ufu", zone: "a", up: true},
 		"another zone is corrupt": {zones: "abc", states: "ucu", zone: "a", up: true},
-		"the zone is corrupt":     {zones: "abc", states: "cuu", zone: "a", up: true, canStop: true},
+		"the zone is corrupt":     {zones: "abc", states: "cuu", zone: "a", canStop: true},
 		"the zone itself is down": {zones: "abc", states: "duu", zone: "a", canStop: true},
 		"majority in one zone":    {zones: "aab", states: "uuu", zone: "a", up: true},
 		"misspelt zone":           {zones: "abc", states: "uuu", zone: "x"},

@@ -91,7 +91,8 @@ type assessment struct {
 
 func (a assessment) overview() *Overview {
 	up := a.nodesUp()
-	writable := up.Except(a.unwritableNodes()...)
+	intact := up.Except(a.nodesLackingRows()...)
+	writable := intact.Except(a.unwritableNodes()...)
 	v := &Overview{Overview: adminv2.Overview{Serves: hasControl(a.machines, "") && a.hasQuorums(up), Pending: a.pending()}, hasControl: hasControl(a.machines, "")}
 	for _, m := range a.machines {
 		v.Machines = append(v.Machines, m.Describe())
@@ -101,7 +102,7 @@ func (a assessment) overview() *Overview {
 	critical := a.filter(func(m MachineUse) bool {
 		return m.Up && (m.Relay != "" || !hasControl(a.machines, m.ID) || !a.hasQuorums(writable.Except(m.Nodes...)) || m.Control && v.Pending != "")
 	})
-	v.MayLackWrites = a.layout != nil && (a.layout.Loss != nil || !layout.MarginOf(up, &a.layout.Meta, &a.layout.Blocks).HasAllWrites())
+	v.MayLackWrites = a.layout != nil && (a.layout.Loss != nil || !layout.MarginOf(intact, &a.layout.Meta, &a.layout.Blocks).HasAllWrites())
 	v.MayFail = v.Serves && len(critical) == 0
 
 	switch {
@@ -162,14 +163,23 @@ func (a assessment) nodesUp() layout.Liveness {
 }
 
 // unwritableNodes returns the nodes that cannot be part of a write quorum although their machine may be
-// up, because their disk is full, failing or offline, or because they have lost rows.
+// up, because their disk is full, failing or offline.
 func (a assessment) unwritableNodes() (ids []object.NodeID) {
 	for _, n := range a.nodes {
 		if !n.Up {
 			continue
 		}
 		ids = append(ids, n.OfflineNodes...)
-		if n.Failing != "" || n.LacksRows() {
+		if n.Failing != "" {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+func (a assessment) nodesLackingRows() (ids []object.NodeID) {
+	for _, n := range a.nodes {
+		if n.LacksRows() {
 			ids = append(ids, n.ID)
 		}
 	}

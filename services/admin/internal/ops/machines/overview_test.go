@@ -98,3 +98,16 @@ func TestOverview(t *testing.T) {
 		}
 	}
 }
+
+func TestACorruptSurvivorMayLackWrites(t *testing.T) {
+	a := joinedMachines("attic", "office", "parents")
+	a.machines[0].Up = false
+	if a.overview().MayLackWrites {
+		t.Error("two intact replicas of three may lack writes")
+	}
+
+	a.nodes = []ops.Node{{Up: true, Node: nodeapi.Node{ID: object.NodeID{2}, Status: nodeapi.Status{Disk: &nodeapi.Disk{UnrestoredRows: true}}}}}
+	if !a.overview().MayLackWrites {
+		t.Error("one intact replica of three has all writes")
+	}
+}

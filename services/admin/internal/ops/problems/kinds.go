@@ -67,7 +67,7 @@ var kinds = map[Name]kind{
 	NoLayout:              {severity: critical, nextStep: "Assign roles to the nodes, and run: hangar layout apply"},
 	NoQuorum:              {severity: critical, nextStep: "Bring back the nodes that are down. They may hold the only copies, so keep their disks. If they do not come back, run: hangar recover"},
 	ReadOnly:              {severity: critical, nextStep: "Free space on the nodes that refuse writes, or repair their disks. See docs/operations/disks.md."},
-	UnreadableMetadata:    {severity: critical, nextStep: "Bring back any metadata node that is down. If this problem remains, keep all disks and run: hangar recover"},
+	UnreadableMetadata:    {severity: critical, nextStep: "The node restores its rows automatically while all other replicas are up, so bring back any that is down. If this problem remains, keep all disks and run: hangar recover"},
 	MachinesOffline:       {severity: critical, nextStep: "Check the power and network of those machines, then run: hangar status"},
 	NATSUnreachable:       {severity: critical, nextStep: "Check the NATS servers and the network."},
 	NoGateway:             {severity: critical, nextStep: "Read the gateway's log, and start it again."},
