@@ -34,4 +34,12 @@ To start a new, empty cluster instead: HANGAR_START_EMPTY=yes docker compose up 
 	exit 1
 fi
 
+# A release's archive sets REQUIRE_SECRETS, because each archive has its own directory but the same volumes.
+if [[ -n ${REQUIRE_SECRETS:-} && ! -f /secrets/credentials.json && ${#files[@]} != 0 ]]; then
+	echo "The project \"$project\" has the data of a cluster whose secrets are not in this directory. Nothing was started.
+Run \"docker compose up -d\" in that cluster's directory. To upgrade it, see \"Compose without a checkout\"
+in docs/operations/install.md. If its secrets are lost, remove REQUIRE_SECRETS from .env to create new ones." >&2
+	exit 1
+fi
+
 echo "$project" >$record

@@ -111,7 +111,7 @@ services:
     cap_add: [DAC_OVERRIDE]
     restart: "no"
     entrypoint: [bash, /check-volumes.sh, "${COMPOSE_PROJECT_NAME:-hangar}"]
-    environment: [HANGAR_START_EMPTY, PLACEMENT_SAVED]
+    environment: [HANGAR_START_EMPTY, PLACEMENT_SAVED, REQUIRE_SECRETS]
     volumes: ["./check-volumes.sh:/check-volumes.sh:ro", "admin-1:/data:ro", "${HANGAR_SECRETS:-./secrets}:/secrets"]
 
   # Creates the missing certificates and passwords, and exits.

@@ -29,6 +29,8 @@ cat >.env <<END
 HANGAR_IMAGE=${prefix}hangar-cluster
 HANGAR_TAG=$version
 HANGAR_BALANCER_IMAGE=${prefix}hangar-balancer:$version
+# Refuses to start on the volumes of a cluster that was started in another directory.
+REQUIRE_SECRETS=yes
 END
 chmod -R u=rwX,go=rX,a-s "$work/$name"
 chmod 600 .env # users add passwords to it

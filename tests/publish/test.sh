@@ -109,7 +109,7 @@ store_file
 
 say 'The steps of an upgrade, and a zone that moves to another disk'
 echo '# a line of the operator' >>.env
-tar -xzf "$release/hangar-compose-$version.tar.gz" -C ../.. --strip-components 1 --exclude .env
+tar -xzf "$release/hangar-compose-$version.tar.gz" -C ../.. --strip-components 1 --exclude .env --exclude secrets
 docker tag "$registry/hangar-cluster:$version" "$registry/hangar-cluster:next"
 sed -i 's/^HANGAR_TAG=.*/HANGAR_TAG=next/' .env
 mkdir "$work/disk"
@@ -118,6 +118,20 @@ grep -q 'a line of the operator' .env || die 'the upgrade replaced .env'
 running=$(docker ps --format '{{.Image}}' | sort -u | paste -sd ' ')
 [ "$running" = "$registry/hangar-balancer:$version $registry/hangar-cluster:next" ] || die "these images run: $running"
 [ -d "$work/disk/blocks-1" ] || die 'the zone has not moved'
+check_file
+
+say 'Another copy of the archive does not take over the cluster'
+mkdir "$work/other"
+tar -xzf "$release/hangar-compose-$version.tar.gz" -C "$work/other" --strip-components 1
+pushd "$work/other/deploy/compose" >/dev/null
+! ./cluster.sh up &>refusal || die 'cluster.sh started the cluster with new secrets'
+grep 'secrets are not in this directory' refusal
+check_file
+! docker compose up -d &>/dev/null || die 'Compose started the cluster with new secrets'
+docker compose logs check-volumes | grep 'secrets are not in this directory'
+popd >/dev/null
+docker compose up -d
+await s3 photos/cat.jpg
 check_file
 
 say 'Passed'
