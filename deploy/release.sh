@@ -35,6 +35,14 @@ if [[ -n $REGISTRY && ${plain%%-*} != "${described%%-*}" ]]; then
 	echo "This commit is version ${described%%-*}, and cannot be published as $plain. Correct the tag, or Release in shared/runtime/lifecycle/version.go." >&2
 	exit 1
 fi
+if [[ -n $REGISTRY && $plain =~ ^[0-9.]+-[0-9g] ]]; then
+	echo "$plain would sort before ${plain%%-*} as an image, and after it as a package. Name a pre-release like ${plain%%-*}-rc.1." >&2
+	exit 1
+fi
+if [[ -n $REGISTRY ]] && ! grep -qxF "## ${plain%%-*}" CHANGELOG.md; then
+	echo "CHANGELOG.md has no section \"## ${plain%%-*}\", so this version cannot be published." >&2
+	exit 1
+fi
 VERSION=$version REVISION=$(git rev-parse HEAD) SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export VERSION REVISION SOURCE_DATE_EPOCH
 
