@@ -45,7 +45,7 @@ func (p *Process) replicaCheck(current func() *layout.Ring) telemetry.Check {
 			return nil
 		}
 		if err == nil {
-			err = fmt.Errorf("node %s holds no data yet, and %s node %s is offline: start that node, or replace it in the layout if its volume is lost", self.ID, self.Service, offline[0])
+			err = fmt.Errorf("node %s holds no data yet, and %s node %s is offline: start that node, or run hangar recover if its volume is lost", self.ID, self.Service, offline[0])
 			logged.Do(func() { p.Telemetry.Logger.WarnContext(ctx, "not ready", "reason", err) })
 		}
 		return err

@@ -199,7 +199,9 @@ func layoutSkip(c *command.CLI) *cobra.Command {
 		Use: "skip-dead-nodes", Short: "Stop waiting for nodes that are permanently down", Args: cobra.NoArgs,
 		Long: `Let the running layout change continue without the nodes that are down. The command
 fails if a partition would lose the majority of its replicas: in that case restart
-the nodes, or abort the change.`,
+the nodes, or abort the change.
+
+After a failure, start with hangar recover, which shows a plan for the whole repair.`,
 		Example: "  hangar layout skip-dead-nodes",
 	}), func(cmd *cobra.Command, change adminv2.AtVersion) error {
 		if err := c.Confirm(cmd, "Treat the offline nodes that block the change as dead?"); err != nil {

@@ -22,7 +22,7 @@ func machineCommand(c *command.CLI) *cobra.Command {
 		Use: "machine", GroupID: "cluster", Short: "List and remove machines of the cluster",
 		Long: `List or decommission the machines that have joined the cluster. To add a machine,
 use hangar invite.`,
-		Example: "  hangar machine list\n  hangar machine remove attic\n  hangar machine remove attic --lost",
+		Example: "  hangar machine list\n  hangar machine remove attic",
 	}
 	cmd.AddCommand(machineListCommand(c), machineRemoveCommand(c))
 	return cmd
@@ -88,12 +88,14 @@ cluster keeps serving. When the command ends, the machine can be switched off an
 erased, and the others refuse its connections. If the command is interrupted, repeat
 it.
 
-With --lost, a machine that was stolen or has died is locked out at once. Its data
-is then copied from the remaining replicas. If one of two machines is lost, the
-other continues alone with a replication factor of 1.
+For a machine that has died, run hangar recover --lost NAME instead.
+
+With --lost, this command locks a machine out at once, even one that still answers,
+such as a stolen one. Its data is then copied from the remaining replicas. If one of
+two machines is lost, the other continues alone with a replication factor of 1.
 
 Staged layout changes are applied in the same step.`,
-		Example: "  hangar machine remove attic\n  hangar machine remove attic --lost",
+		Example: "  hangar machine remove attic",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if giveUp && !lost {
 				return command.UsageError(errors.New("--give-up requires --lost"))

@@ -20,6 +20,8 @@ permanently lost, for example with two of three sites. Normally a read needs a
 majority of the replicas. After this command one replica is enough, so the remaining
 data can be read and backed up. A running layout change is aborted.
 
+After a failure, start with hangar recover. Its flag --read-only takes this step.
+
 Writes that only the lost nodes had are missing, and objects that were deleted just
 before the loss may reappear. If the lost nodes return, undo this with hangar layout
 config --consistency consistent.`,

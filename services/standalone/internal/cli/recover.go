@@ -29,7 +29,7 @@ func recoverCommand(c *command.CLI, s Servers) *cobra.Command {
 			case at.Dir != "" && len(paths) > 0:
 				at.Disks = paths
 			case !joined:
-				return true, fmt.Errorf("%w. If separate NATS servers have lost the control state, add --nats URL --control FILE", err)
+				return true, fmt.Errorf("%w (if separate NATS servers have lost the control state, add --nats URL --control FILE)", err)
 			}
 		}
 
