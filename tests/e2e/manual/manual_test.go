@@ -31,62 +31,7 @@ var setupPrograms = map[string][]string{
 	"guide/minio-replication": {"minio"},
 }
 
-var (
-	codeBlock = regexp.MustCompile("(?ms)^( *)```(\\w*)\n(.*?)^ *```")
-	// looksTyped recognizes commands in a block that does not name its language.
-	looksTyped = regexp.MustCompile(`\A(\w+=("[^"]*"|\S*) )*(hangar|aws|mc|curl|make|meta|blocks)( [a-z-]|\n)`)
-	pageRecipe = regexp.MustCompile(`(?m)^page:(\S+)\(\)`)
-)
-
-// step is a shell command of a page, with the output that the page shows below it.
-type step struct{ command, output string }
-
-// commands returns the shell commands of a page, in order.
-func commands(page string) []step {
-	var all []step
-	for _, block := range codeBlock.FindAllStringSubmatch(page, -1) {
-		indent, language, text := block[1], block[2], block[3]
-		transcript := (language == "" || language == "console") && strings.Contains("\n"+text, "\n"+indent+"$ ")
-		if !transcript && language != "sh" && language != "bash" && (language != "" || !looksTyped.MatchString(text)) {
-			continue
-		}
-
-		command := ""
-		first := len(all)
-		for line := range strings.Lines(text) {
-			line = strings.TrimPrefix(line, indent)
-			if command == "" {
-				typed, prompt := strings.CutPrefix(line, "$ ")
-				if transcript && !prompt && len(all) > first {
-					all[len(all)-1].output += line
-				}
-				if transcript && !prompt || strings.HasPrefix(line, "#") || line == "\n" {
-					continue
-				}
-				line = typed
-			}
-			command += line
-			if complete(command) {
-				all = append(all, step{command: strings.TrimSuffix(command, "\n")})
-				command = ""
-			}
-		}
-
-		if command != "" { // an incomplete command: the shell will report it
-			all = append(all, step{command: command})
-		}
-	}
-	return all
-}
-
-// complete reports whether the given text is a complete shell command that needs no further line.
-func complete(command string) bool {
-	if strings.HasSuffix(command, "\\\n") {
-		return false
-	}
-	complaint, err := exec.Command("bash", "-nc", command).CombinedOutput()
-	return err == nil && len(complaint) == 0
-}
+var pageRecipe = regexp.MustCompile(`(?m)^page:(\S+)\(\)`)
 
 // pages returns the commands of each page that has commands, keyed by the page's path without .md.
 func pages(t *testing.T) map[string][]step {

@@ -6,50 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"hangar.example/hangar.git/internal/require"
 )
-
-// variable matches the values that differ between runs, machines and loads.
-var variable = regexp.MustCompile(strings.Join([]string{
-	`\b(GK\w+|[[:xdigit:]]{8,})\b`, // ids and secrets
-	`\bnow\b|\b\d+ (second|minute|hour|day|week|month|year)s?( ago| from now)?\b`,
-	`\b([\d.]+(h|ms|m|s|µs))+\b`,
-	`\d+([.,]\d+)*( ([kKMGTP]i?)?B\b)?`,
-}, "|"))
-
-// normalize removes the alignment of a line, and replaces its variable values with #.
-func normalize(line string) string {
-	return variable.ReplaceAllString(strings.Join(strings.Fields(line), " "), "#")
-}
-
-// missingLine returns the first line of a page's output that the command did not print, or "". In a
-// line, … matches any text. Further lines and another order are accepted, because progress reports
-// and warnings depend on the machine, and many tables are sorted by random ids.
-func missingLine(shown, printed string) string {
-	var lines []string
-	for line := range strings.Lines(strings.ReplaceAll(printed, "\r", "\n")) {
-		lines = append(lines, normalize(line))
-	}
-
-	for line := range strings.Lines(shown) {
-		want := normalize(line)
-		if want == "" || want == "…" {
-			continue
-		}
-
-		pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
-		if !slices.ContainsFunc(lines, pattern.MatchString) {
-			return strings.TrimSpace(line)
-		}
-	}
-	return ""
-}
 
 // compareOutput compares the page's output with the output that reader.sh has saved in dir.
 func compareOutput(t *testing.T, dir string, steps []step) error {
@@ -91,6 +53,24 @@ func TestOutputComparison(t *testing.T) {
 	} {
 		if got := missingLine(c.shown, c.printed); got != c.missing {
 			t.Errorf("%q in %q: got the missing line %q, want %q", c.shown, c.printed, got, c.missing)
+		}
+	}
+}
+
+func TestCompare(t *testing.T) {
+	t.Parallel()
+	const page = "```console\n$ make up\nready\n$ make down\n```\n"
+	for _, c := range []struct {
+		command, printed string
+		ok               bool
+	}{
+		{"make up", "starting\nready\n", true},
+		{"make up", "failed\n", false},
+		{"make down", "stopped\n", false},
+		{"make clean", "ready\n", false},
+	} {
+		if err := Compare(page, c.command, c.printed); (err == nil) != c.ok {
+			t.Errorf("%s printed %q: got %v, want success: %t", c.command, c.printed, err, c.ok)
 		}
 	}
 }

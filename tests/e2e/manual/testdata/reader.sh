@@ -8,7 +8,7 @@ source "${0%/*}/pages.sh"
 recipe=$1
 commands=("${@:2}")
 read -ra addresses <<<"$ADDRESSES"
-declare -A reasons=() used=() fillings=() machines=() servers=()
+declare -A reasons=() suites=() used=() fillings=() machines=() servers=()
 next=0 ran=0
 
 fail() { echo "$*" >&2; exit 1; }
@@ -20,6 +20,12 @@ leave() { reasons[$1]=$2; }
 
 # leave_all REASON: no further command of the page is run, unless it contains one of the further arguments.
 leave_all() { all_left=$1 except=("${@:2}"); }
+
+# compared_by SUITE COMMAND...: SUITE runs these commands, and compares their output with the page.
+compared_by() {
+	local command
+	for command in "${@:2}"; do suites[$command]=$1; done
+}
 
 # long REASON: without HANGAR_LONG no further command of the page is run, and the status is 1.
 long() { [ -n "$LONG" ] || { leave_all "$1; runs with HANGAR_LONG=1"; return 1; }; }
@@ -180,6 +186,10 @@ type_next() {
 	for text in "${!reasons[@]}"; do
 		[[ $command != *"$text"* ]] || { reason=${reasons[$text]} used[$text]=yes; }
 	done
+	if [ -n "${suites[$command]}" ]; then
+		echo "reader: left out: $command  [compared by ${suites[$command]}]"
+		return
+	fi
 	if [ -n "$reason" ]; then
 		if [[ " $COMPARED " == *" $index "* && $reason != *HANGAR_LONG=1 ]]; then
 			fail "the page shows output that no test compares: $command"
