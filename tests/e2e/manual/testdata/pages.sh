@@ -385,7 +385,7 @@ page:guide/nas() {
 }
 
 page:guide/object-lock() {
-	start backups
+	start
 	echo 'a database' >db.dump
 	fails delete-object
 }
