@@ -31,7 +31,7 @@ var translated = []Setting{
 	{Names: []string{"MINIO_CONSOLE_ADDRESS"}, Flags: []string{"console-address"}, Becomes: "HANGAR_S3_CONSOLE_PORT", Convert: port,
 		Note: "Redirects browsers from the S3 port to the console"},
 	{Names: variables("BROWSER"), Default: "on",
-		Note: "After a takeover, `off` keeps the console and the Admin API on loopback. On other stores, and after a takeover by 1.1 or earlier, a reachable console is reported"},
+		Note: "After a takeover, `off` keeps the console and the Admin API on loopback. On other stores, a reachable console is reported"},
 	{Names: []string{"MINIO_BROWSER_REDIRECT_URL"}, Becomes: "HANGAR_S3_CONSOLE_URL", Note: "Target of that redirect"},
 	{Names: []string{"MINIO_SERVER_URL"}, Becomes: "HANGAR_CONSOLE_S3_URL"},
 	{Names: []string{"MINIO_DOMAIN"}, Becomes: "HANGAR_S3_ROOT_DOMAIN", Note: "Only the first domain is used",
@@ -42,7 +42,7 @@ var translated = []Setting{
 	{Stored: "api requests_max", Default: "0", Becomes: "HANGAR_S3_MAX_REQUESTS",
 		Convert: func(v string) string { return strings.TrimPrefix(v, "0") }}, // 0 means the server's default
 	{Stored: "api stale_uploads_expiry", Becomes: "HANGAR_UPLOAD_EXPIRY", Default: "24h",
-		Note: "A daily run aborts multipart uploads that have had no new part for this long. Uploads begun under 1.1 or earlier stay"},
+		Note: "A daily run aborts multipart uploads that have had no new part for this long"},
 	{Names: []string{"MINIO_PROMETHEUS_AUTH_TYPE"}, Becomes: "HANGAR_METRICS_TOKEN", Default: "jwt", Convert: metricsToken,
 		Note: "`public` opens `/metrics` on the console's port. Otherwise it needs an admin token"},
 	{Names: []string{"MINIO_PROMETHEUS_AUTH_TYPE"}, Becomes: "HANGAR_S3_MINIO_METRICS", Default: "jwt", Convert: metricsReaders,
