@@ -271,7 +271,7 @@ page:guide/keys() {
 	confirm 'key delete'
 }
 
-page:guide/kubernetes() { leave_all "$kubernetes" 'hangar init secrets'; }
+page:guide/kubernetes() { leave_all "$kubernetes"; }
 
 page:guide/kubernetes-changes() { leave_all "$kubernetes"; }
 
@@ -835,6 +835,8 @@ page:operations/clocks() {
 }
 
 page:operations/compose() { leave_all "$containers"; }
+
+page:operations/kubernetes() { leave_all "$kubernetes" 'hangar init secrets'; }
 
 page:operations/erasing() {
 	start photos
