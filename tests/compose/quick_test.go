@@ -18,13 +18,16 @@ func TestQuick(t *testing.T) {
 		options = append(options, name+"="+value)
 	}
 
-	d.makeUp(options...)
+	d.checkGuide("compose", "make up", d.makeUp(options...))
 	d.connect()
+	t.Run("the guide stores a file", d.storeFirstFile)
 	checkData := d.seed()
 
 	const others = "(nats|admin|meta|blocks|balancer)"
 	before := d.containers(others)
-	d.underLoad("SCALE=3", func() { d.makeUp("SCALE=3") })
+	var printed string
+	d.underLoad("SCALE=3", func() { printed = d.makeUp("SCALE=3") })
+	d.checkGuide("compose-changes", "make up SCALE=3", printed)
 	d.checkSize(map[string]int{"gateway": 3})
 	if after := d.containers(others); !slices.Equal(after, before) {
 		t.Errorf("scaling the gateways replaced other containers: got %v, want %v", after, before)

@@ -157,9 +157,16 @@ page:guide/clients() {
 	echo 'a letter' >documents/letter
 }
 
-page:guide/compose() { leave_all "$containers"; }
+page:guide/compose() {
+	leave_all "$containers"
+	compared_by 'make compose-quick' 'make up' 'docker compose run --rm -T hangar key env default' \
+		'aws --endpoint-url https://127.0.0.1:3900 s3 '{'mb s3://photos','cp hello.txt s3://photos/','cp s3://photos/hello.txt -'}
+}
 
-page:guide/compose-changes() { leave_all "$containers"; }
+page:guide/compose-changes() {
+	leave_all "$containers"
+	compared_by 'make compose-quick' 'make up SCALE=3'
+}
 
 page:guide/console() { start; }
 
