@@ -10,15 +10,16 @@ import (
 
 // fixedSeeds are played unless HANGAR_TEST_SEEDS names others.
 var fixedSeeds = []uint64{
-	19,    // a hung disk during a layout change
-	18,    // a wiped block node, with failing and full disks
-	49,    // a metadata node is rolled back while another is down
-	100,   // bit rot on a block node that misses deletions
-	88037, // the disk of a metadata node fills up during a commit
-	88040, // requests for one key pile up during an outage
-	88079, // a K2V range poll reaches no quorum
-	88466, // a CompleteMultipartUpload takes more than ten seconds
-	99023, // a metadata node has a corrupt table while another is down
+	19,     // a hung disk during a layout change
+	18,     // a wiped block node, with failing and full disks
+	49,     // a metadata node is rolled back while another is down
+	100,    // bit rot on a block node that misses deletions
+	88037,  // the disk of a metadata node fills up during a commit
+	88040,  // requests for one key pile up during an outage
+	88079,  // a K2V range poll reaches no quorum
+	88466,  // a CompleteMultipartUpload takes more than ten seconds
+	99023,  // a metadata node has a corrupt table while another is down
+	100257, // a process closes its NATS connection during a reconnection attempt
 }
 
 func seeds(t *testing.T) (all []uint64) {

@@ -70,6 +70,8 @@ func (d *dialer) Dial(_, address string) (net.Conn, error) {
 	case <-attempt.done:
 		d.pending = nil
 		return attempt.conn, attempt.err
+	case <-d.ctx.Done(): // the attempt ends without a result, and Close needs the lock
+		return nil, d.ctx.Err()
 	case <-time.After(wait):
 		return nil, errDialPending
 	}

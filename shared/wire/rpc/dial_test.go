@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -31,6 +32,25 @@ func TestWriteEndsOnlyWhenStuck(t *testing.T) {
 		began := time.Now()
 		if n, err := (chunkedConn{ours}).Write(message); n != 0 || !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(began) != writeStallTimeout {
 			t.Errorf("to a server that stands still %d bytes went, %v after %v", n, err, time.Since(began))
+		}
+	})
+}
+
+// nats.go holds the connection's lock during Dial, and Close waits for that lock.
+func TestClosingEndsAReconnectionAttemptAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, closeConn := context.WithCancel(t.Context())
+		d := &dialer{ctx: ctx, dial: func(ctx context.Context, _ string) (net.Conn, error) {
+			time.Sleep(time.Second)
+			return nil, ctx.Err()
+		}}
+		d.established.Store(true)
+		defer d.running.Wait()
+
+		began := time.Now()
+		closeConn()
+		if _, err := d.Dial("tcp", "nats:4222"); !errors.Is(err, context.Canceled) || time.Since(began) > 0 {
+			t.Errorf("got %v after %v, want a cancellation at once", err, time.Since(began))
 		}
 	})
 }
