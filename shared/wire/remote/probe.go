@@ -22,7 +22,27 @@ const (
 	probeContent = "?"
 	// probeRetention is the Object Lock retention period of a probe object.
 	probeRetention = 5 * time.Second
+	// probeGrace is how long a cancelled probe may take to finish.
+	probeGrace = 4 * time.Second
 )
+
+// probeContext returns a context that ends probeGrace after ctx, so that a cancelled probe still removes
+// its object. If ctx has ended already, no probe may begin.
+func probeContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	if ctx.Err() != nil {
+		return ctx, func() {}
+	}
+
+	probe, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		patience.Doze(probe, probeGrace, nil)
+		cancel(context.Cause(ctx))
+	})
+	return probe, func() {
+		stop()
+		cancel(nil)
+	}
+}
 
 // probeKey returns a random key under the prefix that was passed to Examine.
 func (b *Bucket) probeKey() string {
@@ -52,6 +72,8 @@ func (b *Bucket) probeWrite(ctx context.Context, asReplica bool) (replicas bool,
 	}
 
 	r.header.Set("Content-Md5", "AAAAAAAAAAAAAAAAAAAAAA==")
+	ctx, done := probeContext(ctx)
+	defer done()
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 
@@ -169,6 +191,9 @@ func (b *Bucket) removeProbe(ctx context.Context, o *Object, versionID string, m
 // probeFolding writes an object under a key of an unusual form, and then looks the object up under
 // both that key and the normalized key.
 func (b *Bucket) probeFolding(ctx context.Context, f folding) error {
+	ctx, done := probeContext(ctx)
+	defer done()
+
 	odd, folded := f.pair(b.probeKey())
 	o := &Object{Key: odd}
 	id, err := b.writeProbe(ctx, o)
@@ -189,6 +214,9 @@ func (b *Bucket) probeFolding(ctx context.Context, f folding) error {
 // probeAttributes writes a probe object with a tag, a checksum and optionally a retention, and
 // reads these attributes back.
 func (b *Bucket) probeAttributes(ctx context.Context, locked bool) error {
+	ctx, done := probeContext(ctx)
+	defer done()
+
 	sum := sha256.Sum256([]byte(probeContent))
 	o := &Object{Key: b.probeKey(), Tags: map[string]string{"probe": "yes"}, Sum: Checksum{Algorithm: "SHA256", Value: sum[:]}}
 	var expiry time.Time // by the local clock
