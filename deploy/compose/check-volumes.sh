@@ -36,9 +36,12 @@ fi
 
 # A release's archive sets REQUIRE_SECRETS, because each archive has its own directory but the same volumes.
 if [[ -n ${REQUIRE_SECRETS:-} && ! -f /secrets/credentials.json && ${#files[@]} != 0 ]]; then
-	echo "The project \"$project\" has the data of a cluster whose secrets are not in this directory. Nothing was started.
-Run \"docker compose up -d\" in that cluster's directory. To upgrade it, see \"Compose without a checkout\"
-in docs/operations/install.md. If its secrets are lost, remove REQUIRE_SECRETS from .env to create new ones." >&2
+	echo "The project \"$project\" has the data of a cluster whose secrets are not in this directory.
+Its data is unchanged. If it has stopped, run \"docker compose up -d\" in its own directory.
+
+To upgrade it, see \"Compose without a checkout\" in docs/operations/install.md.
+For a second cluster, set another COMPOSE_PROJECT_NAME and other ports in .env.
+If its secrets are lost, remove REQUIRE_SECRETS from .env to create new ones." >&2
 	exit 1
 fi
 

@@ -248,6 +248,9 @@ stop)
 	stop
 	;;
 delete)
+	if [[ -n $project && -n $(setting REQUIRE_SECRETS) ]] && ! has_secrets; then # the data may be another directory's
+		quietly "${compose[@]}" run --rm -T check-volumes
+	fi
 	say "Deleting the containers with their data and secrets"
 	stop
 	[ -z "$project" ] || remove_volumes

@@ -126,6 +126,8 @@ tar -xzf "$release/hangar-compose-$version.tar.gz" -C "$work/other" --strip-comp
 pushd "$work/other/deploy/compose" >/dev/null
 ! ./cluster.sh up &>refusal || die 'cluster.sh started the cluster with new secrets'
 grep 'secrets are not in this directory' refusal
+! ./cluster.sh delete &>refusal || die 'cluster.sh deleted the cluster of another directory'
+grep 'secrets are not in this directory' refusal
 check_file
 ! docker compose up -d &>/dev/null || die 'Compose started the cluster with new secrets'
 docker compose logs check-volumes | grep 'secrets are not in this directory'
