@@ -53,7 +53,7 @@ httpRoute:
 tls: false
 
 secrets:
-  create: true # false: bring the Secrets along, see the guide
+  create: true # false: supply the Secrets yourself, see docs/operations/kubernetes.md
   renew: true # false: no CronJob; only helm upgrade renews the certificates
 
 # Buckets and keys, as in a file for hangar apply: docs/operations/apply.md.

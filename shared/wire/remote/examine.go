@@ -73,7 +73,7 @@ func (b *Bucket) Clock(ctx context.Context) (ahead time.Duration, err error) {
 	return ahead, err
 }
 
-// GreetTimeout bounds the total time of Examine.
+// GreetTimeout bounds the total time of Examine, except that a running probe gets probeGrace to finish.
 const GreetTimeout = 20 * time.Second
 
 // Examine finds out whether the bucket has versioning and accepts replicas, and checks that the

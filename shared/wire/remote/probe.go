@@ -22,7 +22,8 @@ const (
 	probeContent = "?"
 	// probeRetention is the Object Lock retention period of a probe object.
 	probeRetention = 5 * time.Second
-	// probeGrace is how long a cancelled probe may take to finish.
+	// probeGrace is how long a cancelled probe may take to finish. It keeps an Admin API request within
+	// its timeout, and so is too short to wait for the whole probeRetention.
 	probeGrace = 4 * time.Second
 )
 

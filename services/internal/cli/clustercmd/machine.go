@@ -121,7 +121,7 @@ Staged layout changes are applied in the same step.`,
 		},
 	}
 
-	cmd.Flags().BoolVar(&lost, "lost", false, "the machine was stolen or has died: lock it out at once")
+	cmd.Flags().BoolVar(&lost, "lost", false, "lock the machine out at once, for example because it was stolen")
 	cmd.Flags().BoolVar(&giveUp, "give-up", false, "with --lost: lock it out even if it has the only replica of some data, or the only reachable port")
 	return c.Dangerous(cmd)
 }
