@@ -215,8 +215,8 @@ func (c *Committer) Run(ctx context.Context) error {
 		case u := <-c.queue:
 			c.linger()
 			began := time.Now()
-			n := c.commit(u)
-			c.expect(n+len(c.queue), time.Since(began))
+			writers := c.commit(u)
+			c.expect(writers, time.Since(began))
 		}
 	}
 }
@@ -264,9 +264,9 @@ func (c *Committer) arrived() {
 	}
 }
 
-// commit gathers a group that begins with first, commits it, tells its callers
-// and returns how many they are.
-func (c *Committer) commit(first *update) int {
+// commit gathers a group that begins with first, commits it and wakes its callers. It returns the number
+// of active writers: those of the group, and those that are queued behind it.
+func (c *Committer) commit(first *update) (writers int) {
 	var (
 		group  []*update
 		before []func() error
@@ -311,6 +311,7 @@ func (c *Committer) commit(first *update) int {
 	if err != nil {
 		c.stats.Failures.Add(1)
 	}
+	writers = len(group) + len(c.queue) // a caller that has been woken may queue again, and would count twice
 	for _, u := range group {
 		c.stats.Updates.Add(int64(u.ran))
 		for i := range u.errs[:u.ran] {
@@ -323,7 +324,7 @@ func (c *Committer) commit(first *update) int {
 		}
 		close(u.done)
 	}
-	return len(group)
+	return writers
 }
 
 // gather runs queued updates against r until the group or the batch is full or
