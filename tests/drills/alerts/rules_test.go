@@ -3,6 +3,7 @@
 package alerts
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"net/http"
@@ -25,6 +26,7 @@ import (
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/acmecert/acmetest"
 	"hangar.example/hangar.git/shared/disk/freespace"
+	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -39,6 +41,7 @@ var ruleDrills = map[string]func(*testing.T, *prometheus){
 	"DirectoryFailing DiskFailing": unplugDataDisk,
 	"DiskFilling":                  reserveWholeDisk,
 	"Corruption ResyncErrors":      corruptOnlyReplica,
+	"MetadataUnreadable":           corruptOnlyTable,
 	"ReplicationBehind":            stopReplicationTarget,
 	"ReplicationIncomplete":        replicateOverForeignCopy,
 	"EventsWaiting":                refuseEvents,
@@ -180,6 +183,22 @@ func corruptOnlyReplica(t *testing.T, p *prometheus) {
 	uploadAndCorrupt(t, s, body)
 	p.fires()
 	require.NoError(t, upload(t, s, body))
+}
+
+func corruptOnlyTable(t *testing.T, p *prometheus) {
+	s := p.server()
+	client := harness.SDK(s.S3)
+	for i := range 350 { // so that rows fill most of the table
+		in := &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: new(fmt.Sprint(i)), Body: bytes.NewReader(randomBody()[:300])}
+		require.Value(client.PutObject(t.Context(), in))(t)
+	}
+
+	s.Stop()
+	drills.CorruptTable(t, filepath.Join(s.Dir, "meta", "rows"))
+	s.Restart()
+	p.fires()
+	hangar(t, s.Admin, 1, "health")
+	hangar(t, s.Admin, 0, "recover", "--yes", "--accept-loss")
 }
 
 // replicate replicates the bucket of one server to that of another.

@@ -20,6 +20,8 @@ import (
 const (
 	unrestorableVariable = "unrestorable-rows"
 	giveUpVariable       = "give-up-lost-rows"
+	// noRows is the initial value of both.
+	noRows = "no"
 )
 
 // stuckRepair is a metadata node that has too few replicas left to restore its corrupt rows for certain.
@@ -53,11 +55,31 @@ func (o *Ops) stuckRepairs(ctx context.Context, s survey) (all []stuckRepair, er
 		if err != nil {
 			return nil, err
 		}
-		if value := variables[unrestorableVariable]; value != "" && value != "no" {
+		if value := variables[unrestorableVariable]; value != "" && value != noRows {
 			all = append(all, stuckRepair{n, value, variables[giveUpVariable] == value})
 		}
 	}
 	return all, nil
+}
+
+// awaitAcceptedRepairs makes the plan wait while a metadata node removes the rows that were given up.
+func (o *Ops) awaitAcceptedRepairs(ctx context.Context, s survey, p *adminv2.RecoveryPlan) error {
+	for _, n := range s.nodes {
+		if !n.LacksRows() {
+			continue
+		}
+		variables, err := o.metadataNode(n.ID).Variables(ctx)
+		if err != nil {
+			return err
+		}
+
+		// Both are times in UTC, which sort as text.
+		accepted, needed := variables[giveUpVariable], variables[unrestorableVariable]
+		if accepted != noRows && (needed == noRows || accepted >= needed) {
+			p.Step = adminv2.StepWait
+		}
+	}
+	return nil
 }
 
 func (s survey) planGiveUpRows(p *adminv2.RecoveryPlan) {

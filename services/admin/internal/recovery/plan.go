@@ -100,6 +100,11 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 	}
 
 	p = s.nextStep()
+	if p.Step == "" {
+		if err := o.awaitAcceptedRepairs(ctx, s, &p); err != nil {
+			return p, s, err
+		}
+	}
 	p.MayLackWrites = s.mayLackWrites()
 	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), s.offlineHosts(), o.Warnings())
 	if o.View().Cluster.Level < feature.Choices && (len(s.Lost) > 0 || p.MayLackWrites) {
