@@ -78,26 +78,31 @@ func checkZone(l *catalog.Layout, nodes []nodeapi.Node, zone string) adminv2.Zon
 	}
 
 	var inside, outside []string
+	up := map[object.NodeID]bool{}
 	for _, service := range catalog.StorageServices {
 		for _, id := range l.Ring(service).Nodes {
 			obstacle := obstacleOf(l, running, id)
+			if obstacle == "" {
+				up[id] = true
+				continue
+			}
+
+			reason := fmt.Sprintf("%s node %.16s in %s %s", service, id, roleZones[id], obstacle)
 			switch {
-			case obstacle == "":
 			case roleZones[id] == "":
-				reason := fmt.Sprintf("the leaving %s node %.16s %s", service, id, obstacle)
+				reason = fmt.Sprintf("the leaving %s node %.16s %s", service, id, obstacle)
 				inside = append(inside, reason)
 				outside = append(outside, reason)
 			case slices.Contains(members, id):
-				inside = append(inside, fmt.Sprintf("%s node %.16s in %s %s", service, id, roleZones[id], obstacle))
+				inside = append(inside, reason)
 			default:
-				outside = append(outside, fmt.Sprintf("%s node %.16s in %s %s", service, id, roleZones[id], obstacle))
+				outside = append(outside, reason)
 			}
 		}
 	}
 
 	check := adminv2.ZoneCheck{Up: adminv2.ZoneVerdict{OK: len(inside) == 0, Reasons: inside}}
-	up := layout.Liveness(func(id object.NodeID) bool { return obstacleOf(l, running, id) == "" })
-	margin := layout.MarginOf(up.Except(members...), &l.Meta, &l.Blocks)
+	margin := layout.MarginOf(layout.OnlyUp(up).Except(members...), &l.Meta, &l.Blocks)
 	switch {
 	case margin.HasQuorum() && margin.HasCopy():
 		check.CanStop.OK = true
