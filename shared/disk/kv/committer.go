@@ -265,7 +265,7 @@ func (c *Committer) arrived() {
 }
 
 // commit gathers a group that begins with first, commits it and wakes its callers. It returns the number
-// of active writers: those of the group, and those that are queued behind it.
+// of active writers: the group's size plus the queue's length.
 func (c *Committer) commit(first *update) (writers int) {
 	var (
 		group  []*update

@@ -299,8 +299,8 @@ func (h *Health) checkQuorums(l *catalog.Layout, readable, writable map[object.N
 	}
 }
 
-// checkCorruptReplicas reports the partitions whose quorum needs a node with lost rows. Such partitions
-// count as readable, because the node serves all other keys and load balancers must keep sending requests.
+// checkCorruptReplicas adds a problem if a partition's quorum needs a node with lost rows. The partition
+// counts as readable, because the node serves all other keys and load balancers must keep sending requests.
 func (h *Health) checkCorruptReplicas(ring *layout.Ring, nodes map[object.NodeID]ops.Node, readable map[object.NodeID]bool) {
 	intact := func(id object.NodeID) bool { return readable[id] && !nodes[id].LacksRows() }
 	affected := 0
