@@ -274,9 +274,9 @@ trace-test: runner build $(JAEGER) $(COLLECTOR) ## one request is one trace, as 
 	$(SAY) "Traces in Jaeger"
 	@JAEGER_BIN=$(JAEGER) COLLECTOR_BIN=$(COLLECTOR) $(TEST) tests:./e2e $(FRESH) -run='TestJaeger|TestCollector'
 
-kubernetes-test: ## the Helm chart on the cluster in KUBECONFIG; its nodes get the images by PUSH=REGISTRY or IMPORT='kind load image-archive'
+kubernetes-test: clients ## the Helm chart on the cluster in KUBECONFIG; its nodes get the images by PUSH=REGISTRY or IMPORT='kind load image-archive'
 	$(SAY) "Kubernetes"
-	@GO=$(GO) PUSH='$(PUSH)' IMPORT='$(IMPORT)' PREVIOUS=$(lastword $(RELEASES)) tests/helm/run.sh '-run=$(or $(RUN),TestSingle|TestCluster|TestRollback)'
+	@GO=$(GO) PUSH='$(PUSH)' IMPORT='$(IMPORT)' PREVIOUS=$(lastword $(RELEASES)) tests/helm/run.sh '-run=$(or $(RUN),TestSingle|TestCluster|TestRollback|TestGuide)'
 
 EMULATED ?= windows arm64 armv7
 emulator-test: build ## the Windows build under Wine, and the ARM builds under qemu-user: upload, kill, restart, back up, restore; EMULATED=windows for one only

@@ -21,8 +21,7 @@ var textStyle = regexp.MustCompile(`\x1b\[\d*m`)
 // tests/e2e/manual/testdata/pages.sh lists the same commands.
 func (d *deployment) checkGuide(page, command, printed string) {
 	d.t.Helper()
-	text := require.Value(os.ReadFile(filepath.Join(root, "docs/guide", page+".md")))(d.t)
-	if err := manual.Compare(string(text), command, textStyle.ReplaceAllString(printed, "")); err != nil {
+	if err := manual.Compare(manual.Guide(d.t, page), command, textStyle.ReplaceAllString(printed, "")); err != nil {
 		d.t.Errorf("%s.md: %v", page, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/e2e/manual"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -133,6 +134,20 @@ func TestConsolePeople(t *testing.T) {
 	b.Shows("The name is reassigned")
 	s.signInAs("test-user2", "", namesake)
 	s.expectOutput(0, "id2", "people", "info", ann)
+}
+
+// TestGuideSingleSignOn follows "Give groups access" in docs/guide/sso.md, which needs a sign-in.
+func TestGuideSingleSignOn(t *testing.T) {
+	t.Parallel()
+	s := startSSOSite(t, openIDSecret)
+	for _, command := range []string{"bucket create homes", "bucket create shared", "people grant family homes folder", "people grant family shared write"} {
+		hangarOn(t, s.Server, 0, strings.Fields(command)...)
+	}
+
+	s.signIn("#/buckets", map[string]any{"preferred_username": "ann", "email": "ann@example.org", "email_verified": true, "groups": []string{"family"}})
+	s.browser.Shows("homes/ann/", "shared")
+	printed := hangarOn(t, s.Server, 0, "people", "info", "ann")
+	require.NoError(t, manual.Compare(manual.Guide(t, "sso"), "hangar people info ann", printed))
 }
 
 func TestApplyGrantsToGroups(t *testing.T) {

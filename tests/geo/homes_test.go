@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -15,7 +16,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/tests/e2e/manual"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/netns"
 )
@@ -193,6 +196,16 @@ func itemsCrossOnce(t *testing.T, h *homes) {
 	}
 }
 
+// checkRefusalInGuide compares the error of an isolated site with the one in docs/guide/sites.md.
+func checkRefusalInGuide(t *testing.T, err error) {
+	t.Helper()
+	shown := regexp.MustCompile(`(?m)^home3 is cut off.*`).FindString(manual.Guide(t, "sites"))
+	if shown == "" {
+		t.Fatal("sites.md does not show the error")
+	}
+	require.NoError(t, manual.Step{Command: "PutObject", Output: "…" + shown}.Check(err.Error()))
+}
+
 // joinedCutOff checks that a partitioned site refuses writes with a "cut off" error and serves
 // stale reads, even after a restart. The other sites can still change the control state.
 func joinedCutOff(t *testing.T, h *homes) {
@@ -212,9 +225,10 @@ func joinedCutOff(t *testing.T, h *homes) {
 	cut := time.Now()
 	err := put(ctx, away.s3, "note", "milk")
 	if !refusedAsCutOff(err) {
-		t.Errorf("after %v: %v", time.Since(cut), err)
+		t.Fatalf("after %v: %v", time.Since(cut), err)
 	}
 	t.Logf("refused after %v", time.Since(cut))
+	checkRefusalInGuide(t, err)
 	if err := reads(ctx); err != nil {
 		t.Error(err)
 	}

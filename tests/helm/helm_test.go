@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -40,13 +39,7 @@ func TestCluster(t *testing.T) {
 // TestRollback upgrades the previous release with the feature level held, rolls it back, and then
 // upgrades it permanently.
 func TestRollback(t *testing.T) {
-	previous := built(t, "previous/hangar")
-	if _, err := os.Stat(previous); err != nil {
-		t.Skip("run.sh has not built the previous release")
-	}
-
-	r := newRelease(t, previous)
-	r.install("meta.storage.size=5Gi", "blocks.storage.size=5Gi", "networkPolicy.admin[0].podSelector.matchLabels.app=client")
+	r := installPrevious(t, "meta.storage.size=5Gi", "blocks.storage.size=5Gi")
 	level := r.status().FeatureLevel
 	r.chart = built(t, "chart.tgz")
 	r.stepUnderLoad("held upgrade", func(r release) {
@@ -116,7 +109,8 @@ func testRenewal(r release) {
 	r.shell(load("hangar-gateway", "tls").Leaf.Raw, "./client.test -test.run=TestInPodCertificate")
 }
 
-// testLostVolumes checks that a pod on an empty volume blocks evictions until it holds data.
+// testLostVolumes checks that a pod on an empty volume blocks evictions until hangar
+// recover has refilled it.
 func testLostVolumes(r release) {
 	loseVolume := func(pod string) {
 		r.kubectl("delete", "pvc", "data-"+pod, "--wait=false")
@@ -126,18 +120,16 @@ func testLostVolumes(r release) {
 
 	for _, service := range storageServices {
 		pod := "hangar-" + service + "-1"
-		lost := r.node(pod, "serving")
+		r.node(pod, "serving")
 		loseVolume(pod)
-		empty := r.node(pod, "none")
+		r.node(pod, "none")
 		require.Until(r.t, pod+" fails its probe", func() bool { return strings.Contains(r.kubectl("logs", pod), "holds no data yet") }, require.Within(timeout), require.Every(time.Second))
 		if r.evict("hangar-" + service + "-0") {
 			r.t.Fatalf("a second pod was evicted while %s was empty", pod)
 		}
-		r.hangar(fmt.Sprintf("layout assign %s --capacity %dB", empty.ID, *lost.Role.Capacity))
-		r.hangar("layout remove " + lost.ID)
 	}
 
-	r.hangar("layout apply --yes")
+	r.t.Log(r.hangar("recover --yes"))
 	for _, pod := range []string{"hangar-meta-0", "hangar-blocks-0", "hangar-nats-0"} {
 		uid := r.get("pod/"+pod, ".metadata.uid")
 		require.Until(r.t, pod+" may be evicted", func() bool { return r.evict(pod) }, require.Within(timeout), require.Every(time.Second))

@@ -86,6 +86,19 @@ func installAsDependency(t *testing.T, values ...string) release {
 	return r
 }
 
+// installPrevious installs the chart of the previous release.
+func installPrevious(t *testing.T, values ...string) release {
+	t.Helper()
+	previous := built(t, "previous/hangar")
+	if _, err := os.Stat(previous); err != nil {
+		t.Skip("run.sh has not built the previous release")
+	}
+
+	r := newRelease(t, previous)
+	r.install(append(values, "networkPolicy.admin[0].podSelector.matchLabels.app=client")...)
+	return r
+}
+
 // install installs the chart, and gives the client pod its credentials.
 func (r release) install(values ...string) {
 	r.t.Helper()

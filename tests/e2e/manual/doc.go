@@ -6,5 +6,5 @@
 // must print each of them. Numbers, sizes, times, ids, alignment and order may differ, and
 // … matches any text. If a value matters, the page's setup checks it with prints or holds.
 // A page may not show output for a command that never runs. If another suite runs the command, that
-// suite calls Compare, and the page's setup says so with compared_by.
+// suite calls Compare or Step.Check, and the page's setup says so with compared_by.
 package manual

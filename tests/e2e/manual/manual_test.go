@@ -34,9 +34,9 @@ var setupPrograms = map[string][]string{
 var pageRecipe = regexp.MustCompile(`(?m)^page:(\S+)\(\)`)
 
 // pages returns the commands of each page that has commands, keyed by the page's path without .md.
-func pages(t *testing.T) map[string][]step {
+func pages(t *testing.T) map[string][]Step {
 	t.Helper()
-	root, all := os.DirFS(harness.Root(t)), map[string][]step{}
+	root, all := os.DirFS(harness.Root(t)), map[string][]Step{}
 	read := func(path string, _ fs.DirEntry, err error) error {
 		// The examples of cli.md are generated from the command definitions, and TestExamplesParse
 		// checks them there.
@@ -44,7 +44,7 @@ func pages(t *testing.T) map[string][]step {
 			return err
 		}
 		text, err := fs.ReadFile(root, path)
-		if found := commands(string(text)); len(found) > 0 {
+		if found := Steps(string(text)); len(found) > 0 {
 			all[strings.TrimSuffix(strings.TrimPrefix(path, "docs/"), ".md")] = found
 		}
 		return err
@@ -84,7 +84,7 @@ func TestManual(t *testing.T) {
 			t.Parallel()
 			words := slices.Clone(setupPrograms[page])
 			for _, s := range typed {
-				words = append(words, strings.Fields(s.command)...)
+				words = append(words, strings.Fields(s.Command)...)
 			}
 			for _, name := range programs {
 				if name == "aws" || name == "curl" || slices.Contains(words, name) { // the setup of pages uses these two
@@ -115,19 +115,19 @@ func TestManualTestDetectsErrors(t *testing.T) {
 		"a placeholder":              {":", "echo GK…", false},
 		"an exception without a use": {"leave gone 'a reason'", "hangar plan 4 4 8", false},
 	} {
-		if err := read(t, c.recipe, []step{{command: c.command}}); (err == nil) != c.ok {
+		if err := read(t, c.recipe, []Step{{Command: c.command}}); (err == nil) != c.ok {
 			t.Errorf("%s: got %v, want success: %t", name, err, c.ok)
 		}
 	}
 
-	got := commands("```sh\n# no command\na \\\n  b\ncat <<E\nx\nE\n```\n```console\n$ c '\n'\noutput\n```\n```\nA=b hangar server\n```\n```\noutput\n```\n")
-	if want := []step{{"a \\\n  b", ""}, {"cat <<E\nx\nE", ""}, {"c '\n'", "output\n"}, {"A=b hangar server", ""}}; !slices.Equal(got, want) {
+	got := Steps("```sh\n# no command\na \\\n  b\ncat <<E\nx\nE\n```\n```console\n$ c '\n'\noutput\n```\n```\nA=b hangar server\n```\n```\noutput\n```\n")
+	if want := []Step{{"a \\\n  b", ""}, {"cat <<E\nx\nE", ""}, {"c '\n'", "output\n"}, {"A=b hangar server", ""}}; !slices.Equal(got, want) {
 		t.Errorf("commands are %q, want %q", got, want)
 	}
 }
 
 // read runs commands through reader.sh with the named setup from pages.sh, and compares the output.
-func read(t *testing.T, recipe string, steps []step) error {
+func read(t *testing.T, recipe string, steps []Step) error {
 	t.Helper()
 	// This server catches requests for other hosts, and commands that name no S3 endpoint.
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -147,8 +147,8 @@ func read(t *testing.T, recipe string, steps []step) error {
 
 	var typed, compared []string
 	for i, s := range steps {
-		typed = append(typed, s.command)
-		if s.output != "" {
+		typed = append(typed, s.Command)
+		if s.Output != "" {
 			compared = append(compared, strconv.Itoa(i))
 		}
 	}

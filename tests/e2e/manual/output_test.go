@@ -14,7 +14,7 @@ import (
 )
 
 // compareOutput compares the page's output with the output that reader.sh has saved in dir.
-func compareOutput(t *testing.T, dir string, steps []step) error {
+func compareOutput(t *testing.T, dir string, steps []Step) error {
 	t.Helper()
 	examples := require.Value(os.ReadFile(filepath.Join(dir, "varies")))(t)
 
@@ -26,12 +26,12 @@ func compareOutput(t *testing.T, dir string, steps []step) error {
 		}
 		require.NoError(t, err)
 
-		shown := s.output
+		shown := s.Output
 		for example := range strings.Lines(string(examples)) {
 			shown = strings.ReplaceAll(shown, strings.TrimSuffix(example, "\n"), "…")
 		}
 		if line := missingLine(shown, string(printed)); line != "" {
-			differences = append(differences, fmt.Errorf("command %d does not print %q:\n$ %s\n%s", i+1, line, s.command, printed))
+			differences = append(differences, fmt.Errorf("command %d does not print %q:\n$ %s\n%s", i+1, line, s.Command, printed))
 		}
 	}
 	return errors.Join(differences...)
@@ -77,9 +77,9 @@ func TestCompare(t *testing.T) {
 
 func TestWrongOutputFailsThePage(t *testing.T) {
 	t.Parallel()
-	err := read(t, "varies attic", []step{
-		{command: "echo cellar /var/lib/hangar >&2", output: "attic /var/lib/hangar"},
-		{command: "echo failed", output: "ok"},
+	err := read(t, "varies attic", []Step{
+		{Command: "echo cellar /var/lib/hangar >&2", Output: "attic /var/lib/hangar"},
+		{Command: "echo failed", Output: "ok"},
 	})
 	if err == nil || !strings.HasPrefix(err.Error(), `command 2 does not print "ok"`) {
 		t.Errorf("got %v, want a difference in the second command only", err)
@@ -88,7 +88,7 @@ func TestWrongOutputFailsThePage(t *testing.T) {
 
 func TestUntestedOutputFailsThePage(t *testing.T) {
 	t.Parallel()
-	err := read(t, "leave echo 'a reason'", commands("```\n$ echo ok\nok\n```\n"))
+	err := read(t, "leave echo 'a reason'", Steps("```\n$ echo ok\nok\n```\n"))
 	if err == nil || !strings.Contains(err.Error(), "output that no test compares") {
 		t.Errorf("got %v, want a refusal of the page", err)
 	}

@@ -2,24 +2,31 @@ package manual
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/harness"
 )
+
+// Guide returns the text of the page docs/guide/NAME.md.
+func Guide(t testing.TB, name string) string {
+	t.Helper()
+	return string(require.Value(os.ReadFile(filepath.Join(harness.Root(t), "docs", "guide", name+".md")))(t))
+}
 
 // Compare returns an error unless a command has printed the output that the text of a page shows
 // below it. It is for the suites that run commands which TestManual cannot run.
 func Compare(page, command, printed string) error {
-	for _, s := range commands(page) {
-		if s.command != command || s.output == "" {
-			continue
+	for _, s := range Steps(page) {
+		if s.Command == command && s.Output != "" {
+			return s.Check(printed)
 		}
-
-		if line := missingLine(s.output, printed); line != "" {
-			return fmt.Errorf("%s does not print %q:\n%s", command, line, printed)
-		}
-		return nil
 	}
 	return fmt.Errorf("the page shows no output of %s, which printed:\n%s", command, printed)
 }
@@ -30,12 +37,20 @@ var (
 	looksTyped = regexp.MustCompile(`\A(\w+=("[^"]*"|\S*) )*(hangar|aws|mc|curl|make|meta|blocks)( [a-z-]|\n)`)
 )
 
-// step is a shell command of a page, with the output that the page shows below it.
-type step struct{ command, output string }
+// Step is a shell command of a page, with the output that the page shows below it.
+type Step struct{ Command, Output string }
 
-// commands returns the shell commands of a page, in order.
-func commands(page string) []step {
-	var all []step
+// Check returns an error if the command has not printed a line that the page shows.
+func (s Step) Check(printed string) error {
+	if line := missingLine(s.Output, printed); line != "" {
+		return fmt.Errorf("%s does not print %q:\n%s", s.Command, line, printed)
+	}
+	return nil
+}
+
+// Steps returns the shell commands of a page, in order.
+func Steps(page string) []Step {
+	var all []Step
 	for _, block := range codeBlock.FindAllStringSubmatch(page, -1) {
 		indent, language, text := block[1], block[2], block[3]
 		transcript := (language == "" || language == "console") && strings.Contains("\n"+text, "\n"+indent+"$ ")
@@ -50,7 +65,7 @@ func commands(page string) []step {
 			if command == "" {
 				typed, prompt := strings.CutPrefix(line, "$ ")
 				if transcript && !prompt && len(all) > first {
-					all[len(all)-1].output += line
+					all[len(all)-1].Output += line
 				}
 				if transcript && !prompt || strings.HasPrefix(line, "#") || line == "\n" {
 					continue
@@ -59,13 +74,13 @@ func commands(page string) []step {
 			}
 			command += line
 			if complete(command) {
-				all = append(all, step{command: strings.TrimSuffix(command, "\n")})
+				all = append(all, Step{Command: strings.TrimSuffix(command, "\n")})
 				command = ""
 			}
 		}
 
 		if command != "" { // an incomplete command: the shell will report it
-			all = append(all, step{command: command})
+			all = append(all, Step{Command: command})
 		}
 	}
 	return all

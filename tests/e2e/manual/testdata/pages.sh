@@ -278,9 +278,9 @@ page:guide/keys() {
 	confirm 'key delete'
 }
 
-page:guide/kubernetes() { leave_all "$kubernetes"; }
+page:guide/kubernetes() { compared_by 'make kubernetes-test'; }
 
-page:guide/kubernetes-changes() { leave_all "$kubernetes"; }
+page:guide/kubernetes-changes() { compared_by 'make kubernetes-test'; }
 
 page:guide/layout() {
 	long 'a cluster changes its layout several times' || return 0
@@ -633,7 +633,10 @@ page:guide/sizes() {
 	prints 'Total Size: 5 Bytes'
 }
 
-page:guide/sso() { start; }
+page:guide/sso() {
+	start
+	compared_by TestGuideSingleSignOn 'hangar people info ann'
+}
 
 page:guide/stop() {
 	varies attic home office

@@ -21,9 +21,11 @@ leave() { reasons[$1]=$2; }
 # leave_all REASON: no further command of the page is run, unless it contains one of the further arguments.
 leave_all() { all_left=$1 except=("${@:2}"); }
 
-# compared_by SUITE COMMAND...: SUITE runs these commands, and compares their output with the page.
+# compared_by SUITE [COMMAND...]: SUITE runs these commands, or else all of the page, and compares
+# their output with the page.
 compared_by() {
 	local command
+	(($# > 1)) || set -- "$1" "${commands[@]}"
 	for command in "${@:2}"; do suites[$command]=$1; done
 }
 

@@ -1,0 +1,133 @@
+package helm
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/e2e/manual"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// publishedChart is the address of the chart in the guide.
+const publishedChart = "oci://REGISTRY/charts/hangar --version VERSION"
+
+// TestGuide runs the commands of the guide's pages on Kubernetes, and compares their output.
+func TestGuide(t *testing.T) {
+	t.Run("kubernetes", func(t *testing.T) {
+		g := newReader(newRelease(t, built(t, "chart.tgz")), "kubernetes")
+		g.before("port-forward")
+		g.forwardPort()
+		g.finish()
+	})
+
+	t.Run("kubernetes-changes", func(t *testing.T) {
+		r := installPrevious(t, "sharedHosts=true") // a fourth pod must fit on three nodes
+		g := newReader(r, "kubernetes-changes")
+		g.fill("exec -it", "exec")
+		g.fill("layout apply", "layout apply --yes")
+
+		g.before("layout assign")
+		added := r.node("hangar-blocks-3", "none")
+		g.fill(" ID", " "+added.ID)
+		g.fill(" ZONE", " "+r.get("pod/hangar-blocks-3", ".spec.nodeName"))
+		g.before("layout remove")
+		r.node("hangar-blocks-3", "serving")
+
+		g.before("patch pvc")
+		g.next() // local volumes cannot be enlarged
+		g.finish()
+		r.hangar("health --strict")
+	})
+}
+
+// reader types the commands of a page in the namespace of a release.
+type reader struct {
+	release
+	steps    []manual.Step // that have not run yet
+	fillings []string      // pairs of a text in the page and its replacement
+	prelude  string        // shell code that precedes each command
+	home     string
+}
+
+func newReader(r release, page string) *reader {
+	g := &reader{release: r, steps: manual.Steps(manual.Guide(r.t, page)), home: r.t.TempDir()}
+	g.prelude = "kubectl() { command kubectl -n \"$HELM_NAMESPACE\" \"$@\"; }\n"
+	g.fill(publishedChart, `"$CHART" --set image.registry="$HANGAR_IMAGES_REGISTRY"`)
+	return g
+}
+
+// fill replaces a text in all further commands.
+func (g *reader) fill(text, replacement string) {
+	g.fillings = append(g.fillings, text, replacement)
+}
+
+// before runs the commands before the next one that contains the text.
+func (g *reader) before(text string) {
+	g.t.Helper()
+	for len(g.steps) > 0 {
+		if strings.Contains(g.steps[0].Command, text) {
+			return
+		}
+		g.runNext()
+	}
+	g.t.Fatalf("no further command of the page contains %q", text)
+}
+
+// finish runs the remaining commands.
+func (g *reader) finish() {
+	g.t.Helper()
+	for len(g.steps) > 0 {
+		g.runNext()
+	}
+}
+
+// next takes the next command from the page.
+func (g *reader) next() manual.Step {
+	s := g.steps[0]
+	g.steps = g.steps[1:]
+	s.Command = strings.NewReplacer(g.fillings...).Replace(s.Command)
+	return s
+}
+
+func (g *reader) runNext() {
+	g.t.Helper()
+	s := g.next()
+	out, err := g.bash(s.Command).CombinedOutput()
+	g.t.Logf("$ %s\n%s", s.Command, out)
+	require.NoError(g.t, err)
+	if err := s.Check(string(out)); err != nil {
+		g.t.Error(err)
+	}
+
+	if strings.HasPrefix(s.Command, "eval ") { // sets variables for the following commands
+		g.prelude += s.Command + "\n"
+	}
+}
+
+// forwardPort starts the next command, kubectl port-forward, with a free port in place of 3900.
+func (g *reader) forwardPort() {
+	g.t.Helper()
+	address := harness.FreeAddr(g.t)
+	_, port, err := net.SplitHostPort(address)
+	require.NoError(g.t, err)
+	g.fill("svc/hangar 3900", "svc/hangar "+port+":3900")
+	g.fill("127.0.0.1:3900", address)
+
+	s := g.next()
+	args := append([]string{"-n", g.namespace}, strings.Fields(s.Command)[1:]...)
+	forwarder := harness.RunWith(g.t, "port-forward", exec.Command("kubectl", args...), (*exec.Cmd).Start)
+	forwarder.Await("the port is forwarded", func() error { return s.Check(forwarder.Output()) })
+}
+
+func (g *reader) bash(command string) *exec.Cmd {
+	cmd := exec.Command("bash", "-eo", "pipefail", "-c", g.prelude+command)
+	cmd.Dir = g.home
+	cmd.Env = append(harness.Environ(), "HELM_NAMESPACE="+g.namespace, "CHART="+built(g.t, "chart.tgz"),
+		"HANGAR_IMAGES_REGISTRY="+os.Getenv("HANGAR_IMAGES_REGISTRY"),
+		"AWS_CONFIG_FILE="+os.DevNull, "AWS_SHARED_CREDENTIALS_FILE="+os.DevNull)
+	return cmd
+}
