@@ -4,6 +4,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,6 +15,9 @@ import (
 
 // publishedChart is the address of the chart in the guide.
 const publishedChart = "oci://REGISTRY/charts/hangar --version VERSION"
+
+// exampleNode matches the names of Kubernetes nodes in the guide's output.
+var exampleNode = regexp.MustCompile(`\bnode-\d\b`)
 
 // TestGuide runs the commands of the guide's pages on Kubernetes, and compares their output.
 func TestGuide(t *testing.T) {
@@ -31,9 +35,7 @@ func TestGuide(t *testing.T) {
 		g.fill("layout apply", "layout apply --yes")
 
 		g.before("layout assign")
-		added := r.node("hangar-blocks-3", "none")
-		g.fill(" ID", " "+added.ID)
-		g.fill(" ZONE", " "+r.get("pod/hangar-blocks-3", ".spec.nodeName"))
+		g.fill("0a16794dd8f78bd8", r.node("hangar-blocks-3", "none").ID)
 		g.before("layout remove")
 		r.node("hangar-blocks-3", "serving")
 
@@ -99,6 +101,7 @@ func (g *reader) runNext() {
 	out, err := g.bash(s.Command).CombinedOutput()
 	g.t.Logf("$ %s\n%s", s.Command, out)
 	require.NoError(g.t, err)
+	s.Output = exampleNode.ReplaceAllString(s.Output, "…")
 	if err := s.Check(string(out)); err != nil {
 		g.t.Error(err)
 	}
