@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,7 +22,7 @@ var textStyle = regexp.MustCompile(`\x1b\[\d*m`)
 // tests/e2e/manual/testdata/pages.sh lists the same commands.
 func (d *deployment) checkGuide(page, command, printed string) {
 	d.t.Helper()
-	if err := manual.Compare(manual.Guide(d.t, page), command, textStyle.ReplaceAllString(printed, "")); err != nil {
+	if err := manual.Compare(manual.Page(d.t, "guide/"+page), command, textStyle.ReplaceAllString(printed, "")); err != nil {
 		d.t.Errorf("%s.md: %v", page, err)
 	}
 }
@@ -48,4 +49,34 @@ func (d *deployment) storeFirstFile(t *testing.T) {
 	} {
 		d.checkGuide("compose", command, shell(exports+command))
 	}
+}
+
+// TestDeploymentScalesByHand runs the commands of "Scaling by hand" in docs/operations/compose.md.
+func TestDeploymentScalesByHand(t *testing.T) {
+	steps := manual.Steps(manual.Page(t, "operations/compose"))
+	find := func(prefix string) int {
+		i := slices.IndexFunc(steps, func(s manual.Step) bool { return strings.HasPrefix(s.Command, prefix) })
+		if i < 0 {
+			t.Fatalf("the page has no command that begins with %q", prefix)
+		}
+		return i
+	}
+	function, add, remove := steps[find("hangar()")], find("./generate.sh 3 4"), find("hangar layout resize --yes --remove")
+
+	d := start(t)
+	check := d.seed()
+	name, args := composeCommand(nil)
+	compose := strings.Join(append([]string{name}, args...), " ")
+	run := func(steps []manual.Step) {
+		for _, s := range steps {
+			script := strings.ReplaceAll(function.Command+"\n"+s.Command, "docker compose", compose)
+			d.run("env", "-C", d.file("."), "bash", "-c", script)
+		}
+	}
+
+	d.underLoad("adding blocks-4", func() { run(steps[add:remove]) })
+	d.checkSize(map[string]int{"blocks": 4})
+	d.underLoad("removing blocks-4", func() { run(steps[remove : remove+1]) })
+	d.checkSize(map[string]int{"blocks": 3})
+	check()
 }

@@ -147,7 +147,7 @@ func TestGuideSingleSignOn(t *testing.T) {
 	s.signIn("#/buckets", map[string]any{"preferred_username": "ann", "email": "ann@example.org", "email_verified": true, "groups": []string{"family"}})
 	s.browser.Shows("homes/ann/", "shared")
 	printed := hangarOn(t, s.Server, 0, "people", "info", "ann")
-	require.NoError(t, manual.Compare(manual.Guide(t, "sso"), "hangar people info ann", printed))
+	require.NoError(t, manual.Compare(manual.Page(t, "guide/sso"), "hangar people info ann", printed))
 }
 
 func TestApplyGrantsToGroups(t *testing.T) {

@@ -199,7 +199,7 @@ func itemsCrossOnce(t *testing.T, h *homes) {
 // checkRefusalInGuide compares the error of an isolated site with the one in docs/guide/sites.md.
 func checkRefusalInGuide(t *testing.T, err error) {
 	t.Helper()
-	shown := regexp.MustCompile(`(?m)^home3 is cut off.*`).FindString(manual.Guide(t, "sites"))
+	shown := regexp.MustCompile(`(?m)^home3 is cut off.*`).FindString(manual.Page(t, "guide/sites"))
 	if shown == "" {
 		t.Fatal("sites.md does not show the error")
 	}

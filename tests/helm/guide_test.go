@@ -56,7 +56,7 @@ type reader struct {
 }
 
 func newReader(r release, page string) *reader {
-	g := &reader{release: r, steps: manual.Steps(manual.Guide(r.t, page)), home: r.t.TempDir()}
+	g := &reader{release: r, steps: manual.Steps(manual.Page(r.t, "guide/"+page)), home: r.t.TempDir()}
 	g.prelude = "kubectl() { command kubectl -n \"$HELM_NAMESPACE\" \"$@\"; }\n"
 	g.fill(publishedChart, `"$CHART" --set image.registry="$HANGAR_IMAGES_REGISTRY"`)
 	return g

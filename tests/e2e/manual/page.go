@@ -14,10 +14,10 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// Guide returns the text of the page docs/guide/NAME.md.
-func Guide(t testing.TB, name string) string {
+// Page returns the text of the page docs/NAME.md.
+func Page(t testing.TB, name string) string {
 	t.Helper()
-	return string(require.Value(os.ReadFile(filepath.Join(harness.Root(t), "docs", "guide", name+".md")))(t))
+	return string(require.Value(os.ReadFile(filepath.Join(harness.Root(t), "docs", name+".md")))(t))
 }
 
 // Compare returns an error unless a command has printed the output that the text of a page shows
