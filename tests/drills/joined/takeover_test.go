@@ -2,12 +2,16 @@ package joined
 
 import (
 	"bytes"
+	"cmp"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -39,14 +43,32 @@ func (m *machine) restoreControl(words string) {
 	}
 }
 
-// recoverInPlace gives up the two lost machines, and checks the store on both survivors.
-func (s *store) recoverInPlace(at, other *machine) {
+// awaitRecordedAsBehind waits until the control state on m says that a stopped machine misses writes.
+func (m *machine) awaitRecordedAsBehind(stopped *machine) {
+	m.t.Helper()
+	nodes := require.Value(m.status())(m.t).Nodes
+	i := slices.IndexFunc(nodes, func(n adminv2.NodeStatus) bool { return n.Service == "meta" && n.Role.Zone == stopped.name })
+	record := regexp.MustCompile(`"behind":\{[^}]*"` + nodes[i].ID[:16])
+	require.Eventually(m.t, "the record in control.export on "+m.name, func() error {
+		export, err := os.ReadFile(filepath.Join(m.Dir, "control.export"))
+		return cmp.Or(err, require.That(record.Match(export), "%s is not recorded as behind", stopped.name))
+	}, require.Within(timeout))
+}
+
+// recoverInPlace gives up the two lost machines, and checks the store on both survivors. If the first
+// survivor is behind, the command must say so, and must not report success.
+func (s *store) recoverInPlace(at, other *machine, behind bool) {
 	s.t.Helper()
 	require.Until(s.t, "only the four nodes of the lost machines are down", func() bool {
 		var preview struct{ Down []any }
 		return at.decode(&preview, "layout", "recover", "--dry-run") == nil && len(preview.Down) == 4
 	}, require.Within(timeout))
-	at.Hangar("layout", "recover", "--yes")
+	if behind {
+		at.refuses("on "+at.name+" has been behind since", "layout", "recover", "--yes")
+	} else {
+		at.Hangar("layout", "recover", "--yes")
+	}
+
 	s.verify("the recovery", at, other)
 	s.write(other)
 	s.verify("a further change", at, other)
@@ -68,7 +90,7 @@ func TestRestoreIsRefusedWithAMajorityOfHosts(t *testing.T) {
 	}
 
 	attic.start()
-	s.recoverInPlace(attic, barn)
+	s.recoverInPlace(attic, barn, false)
 }
 
 // The restoring machine has missed the revocation of a key, and cannot dial the last host.
@@ -77,6 +99,7 @@ func TestRestoreKeepsAHostBehindNAT(t *testing.T) {
 	harness.Long(t)
 	s, attic, barn, cellar, den := newStoreOfFour(t, closedPort)
 	den.Stop()
+	barn.awaitRecordedAsBehind(den)
 	attic.Hangar("key", "delete", s.keys[len(s.keys)-1].AccessKeyID, "--yes")
 	var k key
 	require.NoError(t, attic.decode(&k, "key", "create", "replacement"))
@@ -88,7 +111,7 @@ func TestRestoreKeepsAHostBehindNAT(t *testing.T) {
 
 	den.restoreControl("Locked out: attic, cellar.")
 	den.start()
-	s.recoverInPlace(den, barn)
+	s.recoverInPlace(den, barn, true)
 
 	attic.launch("server")
 	require.Until(t, "the lost host exits", attic.Process.Exited, require.Within(timeout))
@@ -109,7 +132,7 @@ func TestRestoreKeepsAStoppedHostWithNeededData(t *testing.T) {
 	attic.restoreControl("not locked out: barn, cellar, den.")
 	attic.start()
 	barn.start()
-	s.recoverInPlace(attic, barn)
+	s.recoverInPlace(attic, barn, false)
 	attic.Hangar("machine", "remove", "cellar", "--lost", "--yes")
 }
 
