@@ -77,6 +77,7 @@ func (o *Ops) awaitAcceptedRepairs(ctx context.Context, s survey, p *adminv2.Rec
 		accepted, needed := variables[giveUpVariable], variables[unrestorableVariable]
 		if accepted != noRows && (needed == noRows || accepted >= needed) {
 			p.Step = adminv2.StepWait
+			p.Findings = append(p.Findings, fmt.Sprintf("The corrupt metadata in %s on %s is being replaced.", n.Dir, n.Hostname))
 		}
 	}
 	return nil

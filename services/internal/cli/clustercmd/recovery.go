@@ -167,7 +167,7 @@ func (r *recoveryRun) nextPlan() (plan adminv2.RecoveryPlan, err error) {
 			return plan, err
 		}
 
-		state := "Waiting for disks and machines\n"
+		state := "Waiting for disks, machines and repairs\n"
 		text := state
 		if l.Change != nil {
 			text = changeText(l.Change, progress.Live(), time.Since(moved) > heldAfter)
