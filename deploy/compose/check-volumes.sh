@@ -40,7 +40,7 @@ if [[ -n ${REQUIRE_SECRETS:-} && ! -f /secrets/credentials.json && ${#files[@]} 
 Its data is unchanged. If it has stopped, run \"docker compose up -d\" in its own directory.
 
 To upgrade it, see \"Compose without a checkout\" in docs/operations/install.md.
-For a second cluster, set another COMPOSE_PROJECT_NAME and other ports in .env.
+For a second cluster, set another COMPOSE_PROJECT_NAME and other ports in .env, and run ./cluster.sh up.
 If its secrets are lost, remove REQUIRE_SECRETS from .env to create new ones." >&2
 	exit 1
 fi

@@ -223,6 +223,9 @@ restore_control() {
 stop() {
 	docker version >/dev/null # fail without an engine, instead of finding no containers
 	[ -n "$project" ] || return 0
+	if [ -n "$(setting REQUIRE_SECRETS)" ] && ! has_secrets; then # the cluster may be another directory's
+		quietly "${compose[@]}" run --rm -T check-volumes
+	fi
 
 	remove $(containers balancer backup renew)
 	remove $(containers gateway)
@@ -248,9 +251,6 @@ stop)
 	stop
 	;;
 delete)
-	if [[ -n $project && -n $(setting REQUIRE_SECRETS) ]] && ! has_secrets; then # the data may be another directory's
-		quietly "${compose[@]}" run --rm -T check-volumes
-	fi
 	say "Deleting the containers with their data and secrets"
 	stop
 	[ -z "$project" ] || remove_volumes

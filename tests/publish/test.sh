@@ -126,8 +126,10 @@ tar -xzf "$release/hangar-compose-$version.tar.gz" -C "$work/other" --strip-comp
 pushd "$work/other/deploy/compose" >/dev/null
 ! ./cluster.sh up &>refusal || die 'cluster.sh started the cluster with new secrets'
 grep 'secrets are not in this directory' refusal
-! ./cluster.sh delete &>refusal || die 'cluster.sh deleted the cluster of another directory'
-grep 'secrets are not in this directory' refusal
+for command in stop delete; do
+	! ./cluster.sh $command &>refusal || die "cluster.sh $command acted on the cluster of another directory"
+	grep 'secrets are not in this directory' refusal
+done
 check_file
 ! docker compose up -d &>/dev/null || die 'Compose started the cluster with new secrets'
 docker compose logs check-volumes | grep 'secrets are not in this directory'
