@@ -48,8 +48,8 @@ func (s *Store) ApplyLayout(ctx context.Context, next catalog.Layout, expect, st
 		return 0, fault.New(fault.Conflict, "the layout was changed")
 	}
 	rev, err := rewrite(ctx, s, keyLayout, &next, now)
-	if err != nil {
-		return 0, err
+	if err != nil || staged == 0 {
+		return rev, err
 	}
 	cleared, err := s.put(ctx, keyStaged, catalog.StagedLayout{}, staged)
 	switch {

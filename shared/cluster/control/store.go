@@ -146,7 +146,7 @@ func unsent(err error) bool {
 func transient(err error) bool {
 	var api *jetstream.APIError
 	return unsent(err) || errors.Is(err, errLeaderless) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, nats.ErrTimeout) ||
-		errors.As(err, &api) && (api.Code == 503 || api.ErrorCode == errNoPeers || api.ErrorCode == errNoStore)
+		errors.As(err, &api) && (api.Code == 503 || api.ErrorCode == errNoPeers || api.ErrorCode == errNoStore || api.ErrorCode == errWritePending)
 }
 
 // errNoPeers is how JetStream refuses a stream for which too few servers are
@@ -231,12 +231,12 @@ func (s *Store) writeAfter(ctx context.Context, key string, e entry, expect, kno
 			return 0, fault.New(fault.Indeterminate, "write %q: NATS holds an old copy of the control state, so this change will be lost", key)
 		case err == nil:
 			return rev, nil
-		case isConflict(err) && lost:
+		case hasCode(err, errConflict) && lost:
 			return s.settle(ctx, key, e, expect)
-		case isConflict(err):
+		case hasCode(err, errConflict):
 			return 0, fault.Wrap(fault.Conflict, err, "%q was changed", key)
 		}
-		lost = lost || !unsent(err)
+		lost = lost || !unsent(err) && !hasCode(err, errWritePending)
 		if !transient(err) || patience.SleepAbout(ctx, 50*time.Millisecond) != nil {
 			if lost {
 				return 0, fault.Wrap(fault.Indeterminate, err, "write %q", key)
@@ -271,10 +271,18 @@ func (s *Store) settle(ctx context.Context, key string, e entry, expect catalog.
 	}
 }
 
-func isConflict(err error) bool {
-	var api *jetstream.APIError
-	return errors.As(err, &api) && (api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence ||
-		api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequenceConstant)
+// JetStream's refusals of a compare-and-set.
+const (
+	// errConflict means that the key has another revision than the expected one.
+	errConflict = jetstream.JSErrCodeStreamWrongLastSequence
+	// errWritePending means that an earlier write of the key awaits its commit. That may be a copy of
+	// the same request, so the outcome is still open.
+	errWritePending = jetstream.JSErrCodeStreamWrongLastSequenceConstant
+)
+
+func hasCode(err error, code jetstream.ErrorCode) bool {
+	api, ok := errors.AsType[*jetstream.APIError](err)
+	return ok && api.ErrorCode == code
 }
 
 // load reads a record. A missing one is nil with the revision that a create
