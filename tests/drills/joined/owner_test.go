@@ -24,23 +24,40 @@ const mostMachines = 4
 type owner struct {
 	*store
 	rng       *rand.Rand
-	snapshots map[*machine]string
+	snapshots map[*machine]machineSnapshot
 }
+
+// machineSnapshot is a copy of a data directory.
+type machineSnapshot struct {
+	path    string
+	members []*machine // of the cluster at that time
+}
+
+// failedSeeds have each found a fault. The first restores a snapshot that knows no current machine.
+var failedSeeds = []uint64{10383438054409843366}
 
 // TestOwnerFollowsAdvice checks after each random step that the store serves every acknowledged
 // write and no deleted object. HANGAR_SEED repeats a run.
 func TestOwnerFollowsAdvice(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
-	seed, steps := rand.Uint64(), 12
+	seeds := append([]uint64{rand.Uint64()}, failedSeeds...)
 	if text := os.Getenv("HANGAR_SEED"); text != "" {
-		var err error
-		seed, err = strconv.ParseUint(text, 10, 64)
-		require.NoError(t, err)
+		seeds = []uint64{require.Value(strconv.ParseUint(text, 10, 64))(t)}
 	}
 
+	for _, seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			playOwner(t, seed)
+		})
+	}
+}
+
+func playOwner(t *testing.T, seed uint64) {
+	const steps = 12
 	t.Logf("HANGAR_SEED=%d", seed)
-	o := &owner{store: newStore(t, "attic", "parents"), rng: rand.New(rand.NewPCG(seed, 0)), snapshots: map[*machine]string{}}
+	o := &owner{store: newStore(t, "attic", "parents"), rng: rand.New(rand.NewPCG(seed, 0)), snapshots: map[*machine]machineSnapshot{}}
 	actions := []struct {
 		name string
 		do   func(*machine) (possible bool)
@@ -151,7 +168,7 @@ func (o *owner) wipe(m *machine) bool {
 // step.
 func (o *owner) powerCut(m *machine) bool {
 	m.powerOff()
-	o.snapshots[m] = m.snapshot()
+	o.snapshots[m] = machineSnapshot{m.snapshot(), slices.Clone(o.machines)}
 	m.start()
 	return true
 }
@@ -170,15 +187,24 @@ func (o *owner) restoreSnapshot(m *machine) bool {
 	if !o.expendable(m) {
 		return false
 	}
-	if o.snapshots[m] == "" {
+	if o.snapshots[m].path == "" {
 		o.powerCut(m)
 		o.write(m)
 		o.awaitHealthy()
 	}
 
 	m.powerOff()
-	m.restore(o.snapshots[m], ".")
+	m.restore(o.snapshots[m].path, ".")
 	m.launch("server")
+
+	// A copy that knows no current machine trusts none, and waits. The others recover as if it were lost.
+	if !slices.ContainsFunc(o.snapshots[m].members, func(x *machine) bool { return x != m && slices.Contains(o.machines, x) }) {
+		o.forget(m)
+		o.followAdvice()
+		m.powerOff()
+		return true
+	}
+
 	if m.outcome() {
 		return true
 	}
