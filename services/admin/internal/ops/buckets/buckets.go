@@ -373,7 +373,7 @@ func (o *Ops) Configure(ctx context.Context, id object.BucketID, settings []sett
 		if err != nil {
 			return err
 		}
-		return o.checkDenials(&before, &b.Settings)
+		return o.checkDenials(ctx, &before, &b.Settings)
 	}
 
 	if err := o.guard(ctx, id, change); err != nil {

@@ -1,6 +1,8 @@
 package buckets
 
 import (
+	"context"
+
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -8,12 +10,12 @@ import (
 
 // checkDenials refuses a change of settings after which a Deny of the bucket policy would not be
 // enforced. If an older process has stored such a state, other settings can still be changed.
-func (o *Ops) checkDenials(before, after *setting.Settings) error {
+func (o *Ops) checkDenials(ctx context.Context, before, after *setting.Settings) error {
 	if deniesDroppedKeys(after) && !deniesDroppedKeys(before) {
 		return fault.New(fault.Invalid, "the policy would not protect keys with a leading slash, because with leadingSlash drop the bucket stores them without it: remove that slash from the resources")
 	}
 	if after.DenyScope.Extends(after.Policy) && !before.DenyScope.Extends(before.Policy) {
-		return o.View().Cluster.Require(feature.Choices, "Extending a Deny of MinIO to users")
+		return o.Require(ctx, feature.Choices, "Extending a Deny of MinIO to users")
 	}
 	return nil
 }
