@@ -35,10 +35,10 @@ func (s *Store) RevertLayout(ctx context.Context) (catalog.Revision, error) {
 	})
 }
 
-// ApplyLayout makes next the layout, if the current one is at revision expect
-// (0: there is none), then drops the staged changes if they are those of
-// revision staged. A crash between leaves changes staged that are applied
-// already: applying them again changes nothing.
+// ApplyLayout stores next as the layout if the current one has the revision expect, where 0 means
+// none. It then clears the staged changes if they still have the revision staged, where 0 leaves them
+// alone. A crash between the two writes leaves applied changes staged, and applying them again
+// changes nothing.
 func (s *Store) ApplyLayout(ctx context.Context, next catalog.Layout, expect, staged catalog.Revision) (catalog.Revision, error) {
 	_, now, err := loadEntry[catalog.Layout](ctx, s, keyLayout)
 	if err != nil {

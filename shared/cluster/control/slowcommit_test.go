@@ -38,18 +38,21 @@ func startReplicatedStore(t *testing.T) (*Store, *rpctest.Line) {
 }
 
 // While a write awaits its commit, the leader refuses the resent copies. That is no conflict.
+//
+// The test is not parallel, because a clustered server changes global timers of NATS.
 func TestWriteOutlastsASlowCommit(t *testing.T) {
-	t.Parallel()
 	s, link := startReplicatedStore(t)
+	resume := link.Pause()
+	defer resume()
+
 	copies := 0
 	require.Value(s.nc.Subscribe(subjectPrefix+keyStaged, func(*nats.Msg) {
 		copies++
 		if copies == 3 {
-			link.Rate.Store(0)
+			resume()
 		}
 	}))(t)
 
-	link.Rate.Store(150)
 	rev, err := s.put(ctx(t), keyStaged, catalog.StagedLayout{Copies: 2}, 0)
 	if rev != 2 || err != nil {
 		t.Errorf("got revision %d, %v; want revision 2", rev, err)

@@ -24,6 +24,7 @@ type Line struct {
 	Cut, Damage, Rate atomic.Int64
 
 	passed atomic.Int64
+	paused sync.RWMutex // locked for writing during a pause
 	mu     sync.Mutex
 	free   time.Time             // when the next byte may pass; guarded by mu
 	open   map[net.Conn]struct{} // guarded by mu; nil once closed
@@ -47,6 +48,13 @@ func (l *Line) Addr() string { return l.ln.Addr().String() }
 
 // Passed returns the number of bytes that the proxy has read for forwarding.
 func (l *Line) Passed() int64 { return l.passed.Load() }
+
+// Pause holds back all traffic until resume is called, which must happen before the test ends.
+// Further calls of resume do nothing.
+func (l *Line) Pause() (resume func()) {
+	l.paused.Lock()
+	return sync.OnceFunc(l.paused.Unlock)
+}
 
 func (l *Line) accept() {
 	for {
@@ -99,7 +107,10 @@ func (l *Line) forward(from, to net.Conn) {
 			n, err = n/2, errCut
 		}
 
-		if _, failed := to.Write(b[:n]); failed != nil {
+		l.paused.RLock()
+		_, failed := to.Write(b[:n])
+		l.paused.RUnlock()
+		if failed != nil {
 			err = failed
 		}
 	}
