@@ -41,7 +41,8 @@ Its data is unchanged. If it has stopped, run \"docker compose up -d\" in its ow
 
 To upgrade it, see \"Compose without a checkout\" in docs/operations/install.md.
 For a second cluster, set another COMPOSE_PROJECT_NAME and other ports in .env, and run ./cluster.sh up.
-If its secrets are lost, remove REQUIRE_SECRETS from .env to create new ones." >&2
+If its secrets are lost, remove REQUIRE_SECRETS from .env. You can then stop or delete it,
+or start it with new secrets." >&2
 	exit 1
 fi
 

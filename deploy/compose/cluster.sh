@@ -219,13 +219,18 @@ restore_control() {
 	"${compose[@]}" run --rm -T restore </dev/null || fail "Nothing was restored. make up restarts the stopped services."
 }
 
+# check_owner fails if the project's cluster belongs to another copy of a release's archive.
+check_owner() {
+	[[ -n $project && -n $(setting REQUIRE_SECRETS) ]] || return 0
+	if ! has_secrets && has_volumes "$(setting HANGAR_VOLUME_PREFIX "$project")"; then
+		quietly "${compose[@]}" run --rm -T check-volumes
+	fi
+}
+
 # stop does not use docker compose down, which selects containers by project and service name only.
 stop() {
 	docker version >/dev/null # fail without an engine, instead of finding no containers
 	[ -n "$project" ] || return 0
-	if [ -n "$(setting REQUIRE_SECRETS)" ] && ! has_secrets; then # the cluster may be another directory's
-		quietly "${compose[@]}" run --rm -T check-volumes
-	fi
 
 	remove $(containers balancer backup renew)
 	remove $(containers gateway)
@@ -247,10 +252,12 @@ restore-control)
 	start
 	;;
 stop)
+	check_owner
 	say "Stopping the containers; data and secrets are kept"
 	stop
 	;;
 delete)
+	check_owner
 	say "Deleting the containers with their data and secrets"
 	stop
 	[ -z "$project" ] || remove_volumes
