@@ -201,6 +201,9 @@ func (o *owner) restoreSnapshot(m *machine) bool {
 	if !slices.ContainsFunc(o.snapshots[m].members, func(x *machine) bool { return x != m && slices.Contains(o.machines, x) }) {
 		o.forget(m)
 		o.followAdvice()
+		if m.Process.Ready() || m.Process.Exited() {
+			o.t.Fatalf("the copy of %s does not wait:\n%s", m.name, m.Output())
+		}
 		m.powerOff()
 		return true
 	}

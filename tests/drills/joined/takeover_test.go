@@ -3,7 +3,9 @@ package joined
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -63,10 +65,13 @@ func (s *store) recoverInPlace(at, other *machine, behind bool) {
 		var preview struct{ Down []any }
 		return at.decode(&preview, "layout", "recover", "--dry-run") == nil && len(preview.Down) == 4
 	}, require.Within(timeout))
-	if behind {
-		at.refuses("on "+at.name+" has been behind since", "layout", "recover", "--yes")
-	} else {
-		at.Hangar("layout", "recover", "--yes")
+	out, err := at.TryHangar("layout", "recover", "--yes")
+	exit, failed := errors.AsType[*exec.ExitError](err)
+	switch {
+	case !behind && err != nil:
+		s.t.Fatalf("hangar layout recover: %v\n%s", err, out)
+	case behind && (!failed || exit.ExitCode() != 6 || !strings.Contains(out, "on "+at.name+" has been behind since")):
+		s.t.Fatalf("hangar layout recover: got %v, want exit code 6 and a warning about %s\n%s", err, at.name, out)
 	}
 
 	s.verify("the recovery", at, other)
