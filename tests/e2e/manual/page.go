@@ -14,7 +14,7 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// Page returns the text of the page docs/NAME.md.
+// Page returns the text of a page of the manual, named by its path in docs without the extension.
 func Page(t testing.TB, name string) string {
 	t.Helper()
 	return string(require.Value(os.ReadFile(filepath.Join(harness.Root(t), "docs", name+".md")))(t))
