@@ -50,14 +50,14 @@ var (
 type directory struct {
 	mu       sync.Mutex
 	keys     map[string]*catalog.Key
-	bucket   catalog.Bucket
+	bucket   *catalog.Bucket // shared by all requests as in a real view, so a change replaces it
 	revision catalog.Revision
 }
 
 func newDirectory() *directory {
 	return &directory{
 		keys: map[string]*catalog.Key{owner.ID: &owner, reader.ID: &reader, writer.ID: &writer},
-		bucket: catalog.Bucket{ID: object.NewBucketID(), Keys: map[string]catalog.Permission{
+		bucket: &catalog.Bucket{ID: object.NewBucketID(), Keys: map[string]catalog.Permission{
 			owner.ID: {Read: true, Write: true, Owner: true}, reader.ID: {Read: true}, writer.ID: {Write: true},
 		}},
 	}
@@ -81,8 +81,7 @@ func (d *directory) Resolve(_ *catalog.Key, name string) *catalog.Bucket {
 	if name != bucket {
 		return nil
 	}
-	b := d.bucket
-	return &b
+	return d.bucket
 }
 
 func (d *directory) GlobalAliases(object.BucketID) []string { return nil }

@@ -37,6 +37,7 @@ func TestAuthorizationMatrix(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			e.dir.bucket = new(*e.dir.bucket)
 			e.dir.bucket.Policy = doc
 		}
 
@@ -75,6 +76,7 @@ func TestDenyCoversEquivalentOperations(t *testing.T) {
 			t.Fatal(err)
 		}
 
+		e.dir.bucket = new(*e.dir.bucket)
 		e.dir.bucket.Policy = doc
 		for request, want := range heads {
 			got, err := e.send(e.request(owner, "k2v", request[0], request[1]))

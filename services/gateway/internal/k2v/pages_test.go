@@ -14,6 +14,7 @@ const page = "https://app.example.org"
 func (d *directory) share(rules ...setting.CORSRule) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.bucket = new(*d.bucket)
 	d.bucket.CORS = rules
 }
 
