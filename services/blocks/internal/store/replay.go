@@ -21,21 +21,46 @@ func (alwaysWritable) Writable() error { return nil }
 // counts as damaged, so that nothing is deleted until it is rebuilt.
 func (s *Store) replay() error {
 	s.sizesAtOpen = make(map[segment.ID]int64)
+	var unused []segment.ID // replayed segments without live blocks
 	err := change(alwaysWritable{s.index}, func(c *kv.Committer) (err error) {
 		for _, seg := range s.log.Segments() {
 			s.sizesAtOpen[seg.ID] = seg.End
-			if indexed := s.buffer.DurableUsage(seg.ID); indexed.HasRedo && indexed.End < seg.End {
-				err = errors.Join(err, s.Writer.replaySegment(c, seg.ID, indexed.End))
+			indexed := s.buffer.DurableUsage(seg.ID)
+			if !indexed.HasRedo || indexed.End >= seg.End {
+				continue
 			}
+			if indexed.LiveBlocks == 0 {
+				unused = append(unused, seg.ID)
+			}
+			err = errors.Join(err, s.Writer.replaySegment(c, seg.ID, indexed.End))
 		}
 		return err
 	})
+	if err == nil && len(unused) > 0 {
+		err = s.index.View(func(r kv.Reader) error { return checkReturnedFiles(r, unused) })
+	}
 	if err == nil {
 		return nil
 	}
 
 	reason := fmt.Sprintf("its latest changes cannot be replayed: %v", err)
 	return errors.Join(s.index.Distrust(reason), PrepareDamagedIndex(s.index), s.index.View(s.Partitions.load))
+}
+
+// checkReturnedFiles fails if the replay has revived an unused segment while blocks have no location.
+// That file may have been put back, and hold these blocks before its replayed part. Compaction recovers
+// them only from a segment that is mostly dead, so the index must be rebuilt.
+func checkReturnedFiles(r kv.Reader, unused []segment.ID) error {
+	usage, err := index.Segments(r)
+	if err != nil || usage[index.Nowhere].LiveBlocks == 0 {
+		return err
+	}
+	for _, id := range unused {
+		if usage[id].LiveBlocks > 0 {
+			return fmt.Errorf("segment %d is back in use, and may hold missing blocks", id)
+		}
+	}
+	return nil
 }
 
 func (w *Writer) replaySegment(c *kv.Committer, id segment.ID, from int64) error {

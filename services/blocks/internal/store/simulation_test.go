@@ -46,9 +46,10 @@ func TestSimulation(t *testing.T) {
 
 // TestSimulationOfASlowDisk is TestSimulation with redo records and preallocation.
 func TestSimulationOfASlowDisk(t *testing.T) {
+	const partlyReplayedFileReturns = 834
 	for seed := range uint64(1000) {
-		if testing.Short() && seed >= 16 {
-			break
+		if testing.Short() && seed >= 16 && seed != partlyReplayedFileReturns {
+			continue
 		}
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			newSimulation(t, seed, slowMainDirectory).run()
