@@ -370,6 +370,8 @@ func (w *world) importBucket(int) {
 		to.kind = versioned
 	}
 
+	// S3 lists times in whole seconds, so an import cannot order two writes within one second.
+	time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
 	to.hangar("import", from.s3URL, bucketName, "--accept-missing") // replication rules are not imported
 	for _, v := range from.versions {
 		if v.ID != null && !slices.ContainsFunc(to.versions, v.is) {

@@ -168,6 +168,7 @@ var failedOnce = map[string]string{
 	"a later backup hides the newer data": "buckets 0, put 1, replicate 2, backup 0, put 0, new-store 0, backup 0, restore 0, backup 0",
 	"a copy from before versioning":       "buckets 1, put 0, backup 0, replicate 0, versioning 0, delete-version 0, restore 1",
 	"encryption during the first copy":    "buckets 1, bulk 0, replicate 7, encrypt 0, compare 0",
+	"import of new metadata":              "buckets 1, put 44, import 4, copy 11, import 35",
 }
 
 func TestSequencesThatFailed(t *testing.T) {

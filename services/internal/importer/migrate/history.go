@@ -111,3 +111,9 @@ func (h history) matchNewest(have history) (n int) {
 
 // copiedAs reports whether w is a copy of v, judging by the fields of a listing.
 func (v version) copiedAs(w version) bool { return v.CopiedAs(&w.Version, v.opaqueETag) }
+
+// writtenAfter reports whether v was written in a later second than the target's version w. Stores
+// list times with different precision, so fractions of a second do not count.
+func (v version) writtenAfter(w version, skew time.Duration) bool {
+	return certainlyAfter(v.Modified.Truncate(time.Second), w.Modified, skew)
+}

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -77,6 +78,32 @@ func TestHistoryDiffWithinOneSecond(t *testing.T) {
 		target.versions[0].ID = id
 		if d := versionsFrom(t, "a5").diff(target, false, 0); d.changed != changed {
 			t.Errorf("with the id %q: %+v", id, d)
+		}
+	}
+}
+
+func TestUnversionedObjectIsCopiedAgainIfTheSourceIsNewer(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		later, skew time.Duration
+		etag        string
+		want        int
+	}{
+		{name: "unchanged"},
+		{name: "the source lists milliseconds", later: 900 * time.Millisecond},
+		{name: "the target dates its copy itself", later: -time.Hour},
+		{name: "it does so with a clock that is behind", later: 50 * time.Second, skew: -time.Minute},
+		{name: "the same content again", later: time.Second, want: 1},
+		{name: "the same size, with an ETag that is no MD5", later: time.Second, etag: "0x8DC", want: 1},
+	} {
+		source, target := versionsFrom(t, "a5000"), versionsFrom(t, "a5000")
+		v := &source.versions[0]
+		v.Modified = v.Modified.Add(c.later)
+		v.ETag = cmp.Or(c.etag, v.ETag)
+
+		m := migration{skew: c.skew}
+		if d := m.compare(t.Context(), source, target); len(d.missing) != c.want || d.changed {
+			t.Errorf("%s: got %+v, want %d missing versions and no conflict", c.name, d, c.want)
 		}
 	}
 }

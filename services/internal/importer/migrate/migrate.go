@@ -367,6 +367,11 @@ func (m *migration) compare(ctx context.Context, old, have history) difference {
 		old.versions[i].opaqueETag = m.opaqueETag.Load()
 	}
 
+	// A copy is never older than its original. The content may be the same, with other metadata.
+	if !m.versioned && have.exists() && old.versions[0].writtenAfter(have.versions[0], m.skew) {
+		return difference{missing: old.versions, extra: have.versions}
+	}
+
 	d := old.diff(have, len(m.expired(old, have)) > 0, m.skew)
 	if !d.changed || m.opaqueETag.Load() {
 		return d
