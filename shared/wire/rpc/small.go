@@ -128,6 +128,9 @@ func (o *outlet) runPipeline(p *pipeline) {
 		o.failures = 0
 	}
 	o.pipe = nil
+	if o.failures == 0 {
+		err = nil // the next request reconnects at once, so there is no fallback to report yet
+	}
 	o.fallBack(err)
 }
 

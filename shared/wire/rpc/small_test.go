@@ -3,10 +3,12 @@ package rpc_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/freeport"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -62,6 +64,35 @@ func TestSmallRequestsBypassNATS(t *testing.T) {
 	nats.Shutdown()
 	ask(rpc.Target{Subject: subject, Nodes: to.Nodes[1:], Doors: to.Doors[1:]})
 	ask(rpc.Target{Subject: subject, Nodes: to.Nodes[1:2], Doors: to.Doors[1:2]})
+}
+
+func TestClosedIdleConnectionIsNoFallback(t *testing.T) {
+	nats := rpctest.NATS(t)
+	const subject = "hangar.test.p.op.7"
+	echo := func(_ context.Context, m rpc.Message) (rpc.Message, error) { return m, nil }
+	client := rpctest.Connect(t, nats, rpc.Options{})
+	srv := rpctest.Connect(t, nats, rpc.Options{})
+	require.NoError(t, srv.Open(t.Context(), rpc.Inlet{Listen: "127.0.0.1:0"}))
+	require.Value(srv.Handle(subject, echo))(t)
+
+	to := rpc.Target{Subject: subject, Nodes: []object.NodeID{srv.Node()}, Doors: []string{subject}}
+	client.Widen(within(t, 10*time.Second), to)
+	direct := []rpc.Way{{To: srv.Node()}}
+	require.Until(t, "the connection is open", func() bool { return slices.Equal(client.Ways(), direct) })
+
+	srv.Close()
+	require.Until(t, "the connection is closed", func() bool { return !slices.Equal(client.Ways(), direct) })
+	if ways := client.Ways(); len(ways) != 0 {
+		t.Errorf("before the next request: got %+v, want no entry", ways)
+	}
+
+	withoutListener := rpctest.Connect(t, nats, rpc.Options{Node: srv.Node()})
+	require.Value(withoutListener.Handle(subject, echo))(t)
+	require.Value(client.Call(within(t, 10*time.Second), to, rpc.Message{Head: []byte("h")}))(t)
+	require.Until(t, "the failed reconnection is reported", func() bool {
+		ways := client.Ways()
+		return len(ways) == 1 && ways[0].Why != ""
+	})
 }
 
 // behindLine starts an echo node, and a client that connects to it directly through a
