@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -89,6 +90,22 @@ func testFeatureLevelIsHeld(t *testing.T, s *site) {
 	}
 	leave()
 	awaitRise(feature.MinIO, feature.Newest)
+}
+
+func TestKeyPolicyWorksRightAfterAnUpgrade(t *testing.T) {
+	onFakeClock(t, func(t *testing.T, s *site) {
+		s.boot()
+		s.setBack()
+		key := map[string]any{"policy": json.RawMessage(`{"Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"*"}]}`)}
+		if got := fmt.Sprint(s.want(501, "POST", "/v2/CreateKey", key).json); !strings.Contains(got, "which is down") {
+			t.Errorf("got %s, want the nodes that hold the level back", got)
+		}
+
+		for _, r := range s.mirrors[0].View().Layout.Roles {
+			s.announce(r.Service, r.Node, feature.Newest)
+		}
+		s.want(200, "POST", "/v2/CreateKey", key)
+	})
 }
 
 // setBack resets the cluster to the first feature level.

@@ -74,18 +74,18 @@ func (c KeyChange) revokes(k *catalog.Key, now time.Time) bool {
 	return disables || expires || forbidsBuckets || restricts
 }
 
-// mayHavePolicies refuses a policy that processes of an earlier version would not heed.
-func (o *Ops) mayHavePolicies(c KeyChange) error {
+// mayHavePolicies refuses a policy while processes of an earlier release would ignore it.
+func (o *Ops) mayHavePolicies(ctx context.Context, c KeyChange) error {
 	if c.Policy == nil || *c.Policy == nil {
 		return nil
 	}
-	return o.View().Cluster.Require(feature.Policies, "The policy of a key")
+	return o.Require(ctx, feature.Policies, "The policy of a key")
 }
 
 // CreateKey makes a key with a generated id and secret.
 func (o *Ops) CreateKey(ctx context.Context, c KeyChange) (*catalog.Key, ops.Receipt, error) {
 	k := catalog.Key{Created: o.Now().UTC()}
-	if err := errors.Join(o.mayHavePolicies(c), c.apply(&k, o.Now())); err != nil {
+	if err := errors.Join(o.mayHavePolicies(ctx, c), c.apply(&k, o.Now())); err != nil {
 		return nil, ops.Receipt{}, err
 	}
 	if err := o.View().NewKeyName("", k.Name); err != nil {
@@ -132,7 +132,7 @@ func (o *Ops) UpdateKey(ctx context.Context, id string, c KeyChange) (ops.Receip
 			return ops.Receipt{}, err
 		}
 	}
-	if err := o.mayHavePolicies(c); err != nil {
+	if err := o.mayHavePolicies(ctx, c); err != nil {
 		return ops.Receipt{}, err
 	}
 
