@@ -12,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 	"hangar.example/hangar.git/tests/internal/simcli"
 	"hangar.example/hangar.git/tests/internal/simcluster"
@@ -103,6 +104,9 @@ func (s *story) followAdvice() (lastOutput string) {
 		case strings.Contains(r.output, "--revive") && !revived:
 			s.checkDeletions()
 			s.allowRevival(r.output)
+			flags = []string{"--revive"}
+		case strings.Contains(r.output, "enable versioning") && s.lossAccepted: // an open loss keeps the evidence
+			s.enableVersioning(harness.Bucket)
 			flags = []string{"--revive"}
 		case strings.Contains(r.output, "--accept-loss"):
 			s.checkSurvivors()

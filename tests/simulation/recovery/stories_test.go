@@ -146,6 +146,14 @@ func TestMachinesReturnAfterLossIsAccepted(t *testing.T) {
 	})
 }
 
+// With this seed, overwrites in the unversioned bucket are doubtful, and return only with versioning.
+func TestDoubtfulOverwritesReturnAfterLossIsAccepted(t *testing.T) {
+	playSeed(t, 1364668511, 3, func(s *story) {
+		s.loseMajority()
+		s.expectExit(0, "--accept-loss")
+	})
+}
+
 func TestAllReplicasAreLostAndReturn(t *testing.T) {
 	harness.Long(t)
 	play(t, 5, func(s *story) {

@@ -36,8 +36,11 @@ type story struct {
 // play fills a cluster, lets the plot damage it, and recovers it. The plot must leave the last machine
 // intact. The seed follows from the test's name and HANGAR_TEST_SEEDS.
 func play(t *testing.T, machines int, plot func(*story)) {
+	playSeed(t, uint64(crc32.ChecksumIEEE([]byte(t.Name()+os.Getenv("HANGAR_TEST_SEEDS")))), machines, plot)
+}
+
+func playSeed(t *testing.T, seed uint64, machines int, plot func(*story)) {
 	t.Parallel()
-	seed := uint64(crc32.ChecksumIEEE([]byte(t.Name() + os.Getenv("HANGAR_TEST_SEEDS"))))
 	options := simcluster.Options{Seed: seed, Storage: machines, Copies: replicationFactor}
 	simcluster.Run(t, options, func(t *testing.T, c *simcluster.Cluster) {
 		s := &story{t: t, c: c, s3: c.S3(0), random: rand.New(rand.NewPCG(seed, 0))}
@@ -63,9 +66,7 @@ func play(t *testing.T, machines int, plot func(*story)) {
 func (s *story) fill() {
 	t := s.t
 	require.Value(s.s3.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new(versionedBucket)}))(t)
-	require.Value(s.s3.PutBucketVersioning(t.Context(), &s3.PutBucketVersioningInput{
-		Bucket: new(versionedBucket), VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
-	}))(t)
+	s.enableVersioning(versionedBucket)
 	require.NoError(t, s.c.Admin("CreateKey", struct{}{}, &s.key))
 	if !s.keyWorks() {
 		t.Fatal("a new access key is refused")
@@ -83,6 +84,12 @@ func (s *story) fill() {
 	}
 	require.NoError(t, s.c.Admin("DeleteKey?id="+s.key.AccessKeyID, nil, nil))
 	s.writeBatch()
+}
+
+func (s *story) enableVersioning(bucket string) {
+	require.Value(s.s3.PutBucketVersioning(s.t.Context(), &s3.PutBucketVersioningInput{
+		Bucket: &bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
+	}))(s.t)
 }
 
 // writeWithoutSurvivor leaves the last machine offline and behind the others.
