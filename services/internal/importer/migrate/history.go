@@ -14,6 +14,8 @@ type version struct {
 	// order is the position of the copy among the target's versions, if the copy keeps its version
 	// id. If order is 0, the copy gets a new id and becomes the current version.
 	order uint64
+	// staleUntil, if set, is the time up to which the target's versions are no copies of this one.
+	staleUntil time.Time
 }
 
 // history is an object with its versions, the oldest first.
@@ -110,10 +112,9 @@ func (h history) matchNewest(have history) (n int) {
 }
 
 // copiedAs reports whether w is a copy of v, judging by the fields of a listing.
-func (v version) copiedAs(w version) bool { return v.CopiedAs(&w.Version, v.opaqueETag) }
-
-// writtenAfter reports whether v was written in a later second than the target's version w. Stores
-// list times with different precision, so fractions of a second do not count.
-func (v version) writtenAfter(w version, skew time.Duration) bool {
-	return certainlyAfter(v.Modified.Truncate(time.Second), w.Modified, skew)
+func (v version) copiedAs(w version) bool {
+	if !v.staleUntil.IsZero() && !w.Modified.After(v.staleUntil) {
+		return false
+	}
+	return v.CopiedAs(&w.Version, v.opaqueETag)
 }

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/wire/remote"
 )
 
@@ -82,27 +82,26 @@ func TestHistoryDiffWithinOneSecond(t *testing.T) {
 	}
 }
 
-func TestUnversionedObjectIsCopiedAgainIfTheSourceIsNewer(t *testing.T) {
+func TestOverwriteIsDetectedByTimeIfTheETagIsNoMD5(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		later, skew time.Duration
-		etag        string
 		want        int
 	}{
 		{name: "unchanged"},
 		{name: "the source lists milliseconds", later: 900 * time.Millisecond},
 		{name: "the target dates its copy itself", later: -time.Hour},
 		{name: "it does so with a clock that is behind", later: 50 * time.Second, skew: -time.Minute},
-		{name: "the same content again", later: time.Second, want: 1},
-		{name: "the same size, with an ETag that is no MD5", later: time.Second, etag: "0x8DC", want: 1},
+		{name: "overwritten with the same size", later: time.Second, want: 1},
 	} {
 		source, target := versionsFrom(t, "a5000"), versionsFrom(t, "a5000")
 		v := &source.versions[0]
 		v.Modified = v.Modified.Add(c.later)
-		v.ETag = cmp.Or(c.etag, v.ETag)
+		v.ETag = "0x8DC"
 
 		m := migration{skew: c.skew}
-		if d := m.compare(t.Context(), source, target); len(d.missing) != c.want || d.changed {
+		require.NoError(t, m.excludeStaleCopies(t.Context(), source, target))
+		if d := source.diff(target, false, c.skew); len(d.missing) != c.want || d.changed {
 			t.Errorf("%s: got %+v, want %d missing versions and no conflict", c.name, d, c.want)
 		}
 	}

@@ -232,6 +232,10 @@ func (m *migration) object(ctx context.Context, old, have history, unsure bool) 
 		return
 	}
 	m.count(old)
+	if err := m.excludeStaleCopies(ctx, old, have); err != nil {
+		m.fail(old.key, old.versions[len(old.versions)-1], err)
+		return
+	}
 	d := m.compare(ctx, old, have)
 
 	for d.rewrite { // newer versions are written again only for an old version that can be read
@@ -349,7 +353,15 @@ func (m *migration) prune(ctx context.Context, key string) {
 		return
 	}
 
-	d := m.compare(ctx, old, have)
+	// Only ids tell versions with the same content apart for certain.
+	d, byID := old.differenceByID(have, len(m.expired(old, have)) > 0, time.Now())
+	if !m.keepsIDs || !byID || len(d.missing) > 0 {
+		if err := m.excludeStaleCopies(ctx, old, have); err != nil {
+			m.fail(key, version{}, err)
+			return
+		}
+		d = m.compare(ctx, old, have)
+	}
 	if len(d.missing) > 0 {
 		return // the object is still changing; leave it to the next run
 	}
@@ -365,11 +377,6 @@ func (m *migration) prune(ctx context.Context, key string) {
 func (m *migration) compare(ctx context.Context, old, have history) difference {
 	for i := range old.versions {
 		old.versions[i].opaqueETag = m.opaqueETag.Load()
-	}
-
-	// A copy is never older than its original. The content may be the same, with other metadata.
-	if !m.versioned && have.exists() && old.versions[0].writtenAfter(have.versions[0], m.skew) {
-		return difference{missing: old.versions, extra: have.versions}
 	}
 
 	d := old.diff(have, len(m.expired(old, have)) > 0, m.skew)
