@@ -14,7 +14,7 @@ type version struct {
 	// order is the position of the copy among the target's versions, if the copy keeps its version
 	// id. If order is 0, the copy gets a new id and becomes the current version.
 	order uint64
-	// staleUntil, if set, is the time up to which the target's versions are no copies of this one.
+	// staleUntil, if set, is the time up to which the target's versions are not copies of this one.
 	staleUntil time.Time
 }
 

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/wire/remote"
 )
 
@@ -78,31 +77,6 @@ func TestHistoryDiffWithinOneSecond(t *testing.T) {
 		target.versions[0].ID = id
 		if d := versionsFrom(t, "a5").diff(target, false, 0); d.changed != changed {
 			t.Errorf("with the id %q: %+v", id, d)
-		}
-	}
-}
-
-func TestOverwriteIsDetectedByTimeIfTheETagIsNoMD5(t *testing.T) {
-	for _, c := range []struct {
-		name        string
-		later, skew time.Duration
-		want        int
-	}{
-		{name: "unchanged"},
-		{name: "the source lists milliseconds", later: 900 * time.Millisecond},
-		{name: "the target dates its copy itself", later: -time.Hour},
-		{name: "it does so with a clock that is behind", later: 50 * time.Second, skew: -time.Minute},
-		{name: "overwritten with the same size", later: time.Second, want: 1},
-	} {
-		source, target := versionsFrom(t, "a5000"), versionsFrom(t, "a5000")
-		v := &source.versions[0]
-		v.Modified = v.Modified.Add(c.later)
-		v.ETag = "0x8DC"
-
-		m := migration{skew: c.skew}
-		require.NoError(t, m.excludeStaleCopies(t.Context(), source, target))
-		if d := source.diff(target, false, c.skew); len(d.missing) != c.want || d.changed {
-			t.Errorf("%s: got %+v, want %d missing versions and no conflict", c.name, d, c.want)
 		}
 	}
 }

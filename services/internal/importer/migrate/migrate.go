@@ -353,15 +353,11 @@ func (m *migration) prune(ctx context.Context, key string) {
 		return
 	}
 
-	// Only ids tell versions with the same content apart for certain.
-	d, byID := old.differenceByID(have, len(m.expired(old, have)) > 0, time.Now())
-	if !m.keepsIDs || !byID || len(d.missing) > 0 {
-		if err := m.excludeStaleCopies(ctx, old, have); err != nil {
-			m.fail(key, version{}, err)
-			return
-		}
-		d = m.compare(ctx, old, have)
+	if err := m.excludeStaleCopies(ctx, old, have); err != nil {
+		m.fail(key, version{}, err)
+		return
 	}
+	d := m.compare(ctx, old, have)
 	if len(d.missing) > 0 {
 		return // the object is still changing; leave it to the next run
 	}
