@@ -260,20 +260,32 @@ func (w *world) check() {
 	w.checked = true
 }
 
+// find returns the position of a version of the model among the observed ones, or -1. A null version
+// may have received a new id, beside a second copy from before its source had versioning.
+func (s *store) find(v version, seen []version) int {
+	sameID := func(w version) bool { return v.is(w) && v.ID == w.ID }
+	newID := func(w version) bool {
+		return v.is(w) && !slices.ContainsFunc(s.versions, func(known version) bool { return known.Key == w.Key && known.ID == w.ID })
+	}
+	for _, matches := range []func(version) bool{sameID, newID, v.is} {
+		if i := slices.IndexFunc(seen, matches); i >= 0 {
+			return i
+		}
+	}
+	return -1
+}
+
 // differences returns an error for each contradiction between a store's versions and its model.
 func (s *store) differences(seen []version, receives bool) (problems []error) {
 	for _, v := range s.versions {
-		i := slices.IndexFunc(seen, func(w version) bool { return v.is(w) && v.ID == w.ID })
-		if i < 0 {
-			i = slices.IndexFunc(seen, v.is)
-		}
+		i := s.find(v, seen)
 		replaced := receives && v.ID == null && (v.marker() || s.kind != versioned && s.kind != locked &&
 			slices.ContainsFunc(seen, func(w version) bool { return w.Key == v.Key && w.ID == null && w.write > v.write }))
 		switch {
 		case i < 0 && !v.Optional && !replaced:
 			problems = append(problems, fmt.Errorf("lost: %s lacks %v, and has %v", s.name, v, seen))
 		case i >= 0 && !v.Optional && (seen[i].tag < v.tag || v.retained && !seen[i].retained || v.held && !seen[i].held):
-			problems = append(problems, fmt.Errorf("rolled back: %s had %v, and has %v", s.name, v, seen[i]))
+			problems = append(problems, fmt.Errorf("rolled back: %s had %v, and has %v among %v", s.name, v, seen[i], seen))
 		}
 	}
 
