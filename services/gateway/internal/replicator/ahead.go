@@ -205,6 +205,9 @@ func (j *job) originalOf(atTarget *remote.Head) provenance {
 // store may have given a null version a substitute id, so null versions are matched by time and
 // content.
 func (j *job) hasOriginal(ctx context.Context, atTarget *remote.Head, from provenance) (bool, error) {
+	if from.id == "" {
+		return j.hasEqualVersion(ctx, atTarget, j.metadataOf(atTarget, from))
+	}
 	if _, named := record.ParseVersionName(from.id); named && from.id != record.NullVersion {
 		if o, err := j.original(ctx, from.id); err != nil || o != nil {
 			return o != nil, err
@@ -217,8 +220,6 @@ func (j *job) hasOriginal(ctx context.Context, atTarget *remote.Head, from prove
 		switch {
 		case markIn(atTarget).made().UnixMilli() == o.Modified.UnixMilli() && j.mode == replication.Replicas && o.Size == atTarget.Size && o.ETag == atTarget.ETag:
 			return true // a copy from before versioning was enabled has the target's own id and time
-		case from.id == "":
-			return o.Size == atTarget.Size && o.ETag == atTarget.ETag
 		case from.id == record.NullVersion || o.VersionID == record.NullVersion:
 			return copied.SameContent(listed(&o))
 		}
@@ -226,6 +227,31 @@ func (j *job) hasOriginal(ctx context.Context, atTarget *remote.Head, from prove
 	}
 	found, err := j.findVersion(ctx, same)
 	return found != nil, err
+}
+
+// hasEqualVersion reports whether a local version has the content and the metadata of a version at
+// the target that does not name its original.
+func (j *job) hasEqualVersion(ctx context.Context, atTarget *remote.Head, theirs objects.Metadata) (bool, error) {
+	var readErr error
+	found, err := j.findVersion(ctx, func(v objects.Info) bool {
+		if readErr != nil || v.Size != atTarget.Size || v.ETag != atTarget.ETag {
+			return false
+		}
+		var o *objects.Original
+		o, readErr = j.original(ctx, v.VersionID) // a listing has no metadata
+		return readErr == nil && o != nil && sameMetadata(&o.Metadata, &theirs)
+	})
+	return found != nil, errors.Join(err, readErr)
+}
+
+// sameMetadata compares the metadata of a local version with that of a version at the target. It
+// allows for stores that add a default Content-Type, or drop Expires and redirects.
+func sameMetadata(ours, theirs *objects.Metadata) bool {
+	if ours.ContentType != "" && ours.ContentType != theirs.ContentType {
+		return false
+	}
+	return maps.Equal(ours.User, theirs.User) && ours.CacheControl == theirs.CacheControl && ours.ContentDisposition == theirs.ContentDisposition &&
+		ours.ContentEncoding == theirs.ContentEncoding && ours.ContentLanguage == theirs.ContentLanguage
 }
 
 func withoutHyphens(id string) string { return strings.ReplaceAll(id, "-", "") }
