@@ -67,3 +67,28 @@ func TestImportOfTheSameContent(t *testing.T) {
 		}
 	}
 }
+
+func TestImportDeletesByIDWithinOneSecond(t *testing.T) {
+	t.Parallel()
+	old, hangar, ctx := sharedServer(t), harness.Start(t), harness.Context(t)
+	source, target := harness.SDK(old.S3), harness.SDK(hangar.S3)
+	bucket, key := newBucket(t, old), "k"
+	yesterday := smithyhttp.SetHeaderValue("X-Minio-Source-Mtime", time.Now().AddDate(0, 0, -1).Format(time.RFC3339))
+	put := func(tag string) {
+		in := &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("same"), Tagging: &tag}
+		require.Value(source.PutObject(ctx, in, s3.WithAPIOptions(yesterday)))(t)
+	}
+
+	put("write=first")
+	require.Value(source.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &bucket,
+		VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}}))(t)
+	put("write=second")
+	moveIn(t, hangar, bucket)
+	hangar.Hangar("bucket", "allow", bucket, harness.AccessKey, "--read")
+
+	require.Value(source.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key, VersionId: new("null")}))(t)
+	moveIn(t, hangar, bucket, "--delete")
+	if got, want := history(ctx, t, target, bucket), history(ctx, t, source, bucket); got != want {
+		t.Errorf("versions after the import: got %q, want %q", got, want)
+	}
+}

@@ -353,11 +353,15 @@ func (m *migration) prune(ctx context.Context, key string) {
 		return
 	}
 
-	if err := m.excludeStaleCopies(ctx, old, have); err != nil {
-		m.fail(key, version{}, err)
-		return
+	// Only ids tell versions apart that have the same content, and were written in the same second.
+	d, byID := old.differenceByID(have, len(m.expired(old, have)) > 0, time.Now())
+	if !m.keepsIDs || !byID || len(d.missing) > 0 {
+		if err := m.excludeStaleCopies(ctx, old, have); err != nil {
+			m.fail(key, version{}, err)
+			return
+		}
+		d = m.compare(ctx, old, have)
 	}
-	d := m.compare(ctx, old, have)
 	if len(d.missing) > 0 {
 		return // the object is still changing; leave it to the next run
 	}
