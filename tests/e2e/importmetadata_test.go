@@ -80,8 +80,7 @@ func TestImportDeletesByIDWithinOneSecond(t *testing.T) {
 	}
 
 	put("write=first")
-	require.Value(source.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &bucket,
-		VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}}))(t)
+	keepVersions(ctx, t, source, bucket)
 	put("write=second")
 	moveIn(t, hangar, bucket)
 	hangar.Hangar("bucket", "allow", bucket, harness.AccessKey, "--read")

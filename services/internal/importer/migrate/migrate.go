@@ -353,14 +353,10 @@ func (m *migration) prune(ctx context.Context, key string) {
 		return
 	}
 
-	// Only ids tell versions apart that have the same content, and were written in the same second.
-	d, byID := old.differenceByID(have, len(m.expired(old, have)) > 0, time.Now())
-	if !m.keepsIDs || !byID || len(d.missing) > 0 {
-		if err := m.excludeStaleCopies(ctx, old, have); err != nil {
-			m.fail(key, version{}, err)
-			return
-		}
-		d = m.compare(ctx, old, have)
+	d, err := m.compareForDeletion(ctx, old, have)
+	if err != nil {
+		m.fail(key, version{}, err)
+		return
 	}
 	if len(d.missing) > 0 {
 		return // the object is still changing; leave it to the next run
@@ -369,6 +365,22 @@ func (m *migration) prune(ctx context.Context, key string) {
 	for _, v := range d.extra {
 		m.reportDeletion(key, v, m.to.Delete(ctx, key, v.ID))
 	}
+}
+
+// compareForDeletion matches versions by id if the target has them all under their ids. Nothing else
+// distinguishes writes of the same content within one second.
+func (m *migration) compareForDeletion(ctx context.Context, old, have history) (difference, error) {
+	if m.keepsIDs {
+		d, ok := old.differenceByID(have, len(m.expired(old, have)) > 0, time.Now())
+		if ok && len(d.missing) == 0 {
+			return d, nil
+		}
+	}
+
+	if err := m.excludeStaleCopies(ctx, old, have); err != nil {
+		return difference{}, err
+	}
+	return m.compare(ctx, old, have), nil
 }
 
 // compare wraps history.diff. If the newest versions differ only in their ETags, compare checks
