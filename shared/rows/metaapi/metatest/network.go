@@ -21,12 +21,15 @@ type Network struct {
 	cut      map[object.NodeID]bool                   // guarded by mu
 	loss     float64                                  // guarded by mu
 	calls    int                                      // guarded by mu
-	running  sync.WaitGroup                           // handlers
+	running  int                                      // handlers; guarded by mu
+	finished sync.Cond                                // a handler has returned
 }
 
 // NewNetwork returns a network without nodes.
 func NewNetwork() *Network {
-	return &Network{handlers: map[string]map[object.NodeID]rpc.Handler{}, cut: map[object.NodeID]bool{}}
+	n := &Network{handlers: map[string]map[object.NodeID]rpc.Handler{}, cut: map[object.NodeID]bool{}}
+	n.finished.L = &n.mu
+	return n
 }
 
 // Cut makes a node unreachable, or reachable again.
@@ -50,8 +53,34 @@ func (n *Network) Calls() int {
 	return n.calls
 }
 
-// Settle waits until no request is on its way.
-func (n *Network) Settle() { n.running.Wait() }
+// Settle waits until no handler is running. Other goroutines may send requests meanwhile, which a
+// sync.WaitGroup would not allow.
+func (n *Network) Settle() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for n.running > 0 {
+		n.finished.Wait()
+	}
+}
+
+// start runs a handler in a goroutine that Settle waits for.
+func (n *Network) start(handler func()) {
+	n.mu.Lock()
+	n.running++
+	n.mu.Unlock()
+
+	go func() {
+		defer n.finish()
+		handler()
+	}()
+}
+
+func (n *Network) finish() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.running--
+	n.finished.Broadcast()
+}
 
 // server is the rpc.Server of one node.
 type server struct {
@@ -121,7 +150,7 @@ func (n *Network) Gather(ctx context.Context, t rpc.Target, m rpc.Message, each 
 		if h == nil || !there {
 			continue
 		}
-		n.running.Go(func() {
+		n.start(func() {
 			ctx, cancel := detach(ctx)
 			defer cancel()
 			answer, err := h(ctx, m)
