@@ -52,3 +52,37 @@ func TestFetchOrdersByArrival(t *testing.T) {
 		}
 	}
 }
+
+// While the source is down, a client uploads an earlier content of an object to the target again.
+// That write is newer than the backup, although a noncurrent version in the backup equals it.
+func TestRestoreKeepsARollbackAtTheTarget(t *testing.T) {
+	t.Parallel()
+	for mode, kind := range map[string]int{"history": withVersions, "latest": withoutVersions} {
+		t.Run(mode, func(t *testing.T) {
+			old, target, location := harness.Start(t), harness.Start(t), t.TempDir()
+			from, to := sideOn(t, old, mode, withVersions), sideOn(t, target, mode, kind)
+			w := newWire(t, to.endpoint())
+			w.plain.Store(true)
+			from.replicateOver(w, to)
+			from.put("config", "good")
+			from.put("config", "broken")
+			from.awaitState("current")
+			hangarOn(t, old, 0, "backup", location, "--new")
+			old.Stop()
+			to.put("config", "good")
+			want := to.describe(new("config"), nil)
+
+			s := harness.Start(t)
+			hangarOn(t, s, 0, "restore", location)
+			from = from.on(s)
+			from.awaitState("ahead")
+			from.says("Fetched 1 change", "fetch")
+			from.awaitState("current")
+			for name, bucket := range map[string]*side{"source": from, "target": to} {
+				if got := bucket.describe(new("config"), nil); got != want {
+					t.Errorf("the %s has %q, want %q", name, got, want)
+				}
+			}
+		})
+	}
+}

@@ -307,13 +307,24 @@ func (j *plainJob) checkOverwrite(ctx context.Context, latest *objects.Original)
 	if written || j.removed(from.id) || !newer && !undated {
 		return nil
 	}
-	if has, err := j.hasOriginal(ctx, atTarget, from); err != nil || has {
+	if has, err := j.hasCurrent(ctx, atTarget, from, latest); err != nil || has {
 		return err
 	}
 	if undated {
 		return errUndated
 	}
 	return j.handleNewer(ctx, atTarget, from, latest)
+}
+
+// hasCurrent reports whether the local bucket has the write that made the target's current object.
+// An object that does not name its original must equal the latest version: if it equals an earlier
+// one, a client may have uploaded that content again.
+func (j *plainJob) hasCurrent(ctx context.Context, atTarget *remote.Head, from provenance, latest *objects.Original) (bool, error) {
+	if from.id != "" {
+		return j.hasOriginal(ctx, atTarget, from)
+	}
+	theirs := j.metadataOf(atTarget, from)
+	return latest != nil && latest.Size == atTarget.Size && latest.ETag == atTarget.ETag && sameMetadata(&latest.Metadata, &theirs), nil
 }
 
 // isNewer reports whether the target's current object was written after the latest local version.
