@@ -59,7 +59,6 @@ func sections() []section {
 			o.turn = visitorsTurn
 			return runVisitors(ctx, o)
 		}},
-		{releaseSection, reportRelease},
 	}
 }
 
@@ -105,6 +104,12 @@ func (o options) selectSections() (selected []section, err error) {
 		if _, _, err := aroundSection(o.write, s.name); err != nil {
 			return nil, err
 		}
+	}
+
+	// The page describes one build, so two builds are compared only on request.
+	names = append(names, releaseSection)
+	if o.sections != "" && match.MatchString(releaseSection) {
+		selected = append(selected, section{releaseSection, reportRelease})
 	}
 
 	if len(selected) == 0 {

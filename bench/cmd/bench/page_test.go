@@ -83,6 +83,16 @@ func TestSectionsNeedTheirMarkers(t *testing.T) {
 	}
 }
 
+func TestReleasesAreComparedOnlyOnRequest(t *testing.T) {
+	for pattern, want := range map[string]bool{"": false, "release": true} {
+		selected, err := options{write: "../../../docs/performance.md", sections: pattern}.selectSections()
+		got := slices.ContainsFunc(selected, func(s section) bool { return s.name == releaseSection })
+		if err != nil || got != want {
+			t.Errorf("-sections %q: got selected = %t and error %v, want %t", pattern, got, err, want)
+		}
+	}
+}
+
 func TestWarpMix(t *testing.T) {
 	for operation, percent := range map[string]int{"G": 45, "S": 30, "P": 15, "D": 10} {
 		if got := 100 * strings.Count(warpMix, operation) / len(warpMix); got != percent {

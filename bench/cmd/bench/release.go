@@ -21,7 +21,8 @@ const (
 	minPairs = 6
 )
 
-// reportRelease compares this build with the binaries in o.peers. A failure costs only its own row.
+// reportRelease prints a comparison of this build with the binaries in o.peers.
+// A failure costs only its own row.
 func reportRelease(ctx context.Context, o options) error {
 	pair, err := chosen(o, "^("+oneProcess+"|"+otherVersion+")$", serviceServers()...)
 	if err != nil {
@@ -53,7 +54,8 @@ func reportRelease(ctx context.Context, o options) error {
 		rows = append(rows, row)
 	}
 	text := o.caption("alternating turns of %v, for %v per workload", pairTurn, o.pairTime()) + table(rows) + versionsParagraph(ctx, o, pair)
-	return errors.Join(failures, o.publish(releaseSection, text))
+	fmt.Printf("\n%s\n", text)
+	return failures
 }
 
 // pairTime gives each of two servers as much time as its rounds take in other sections.
