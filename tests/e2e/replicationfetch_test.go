@@ -53,7 +53,7 @@ func TestFetchOrdersByArrival(t *testing.T) {
 	}
 }
 
-// While the source is down, a client uploads an earlier content of an object to the target again.
+// While the source is down, a client uploads the content of an earlier version to the target.
 // That write is newer than the backup, although a noncurrent version in the backup equals it.
 func TestRestoreKeepsARollbackAtTheTarget(t *testing.T) {
 	t.Parallel()

@@ -316,8 +316,8 @@ func (j *plainJob) checkOverwrite(ctx context.Context, latest *objects.Original)
 	return j.handleNewer(ctx, atTarget, from, latest)
 }
 
-// hasCurrent reports whether the local bucket has the write that made the target's current object.
-// An object that does not name its original must equal the latest version: if it equals an earlier
+// hasCurrent reports whether the local bucket has the original of the target's current object. An
+// object without hangar-version metadata must equal the latest version: if it equals an earlier
 // one, a client may have uploaded that content again.
 func (j *plainJob) hasCurrent(ctx context.Context, atTarget *remote.Head, from provenance, latest *objects.Original) (bool, error) {
 	if from.id != "" {

@@ -22,7 +22,7 @@ type Network struct {
 	loss     float64                                  // guarded by mu
 	calls    int                                      // guarded by mu
 	running  int                                      // handlers; guarded by mu
-	finished sync.Cond                                // a handler has returned
+	finished sync.Cond                                // signalled when a handler returns
 }
 
 // NewNetwork returns a network without nodes.
