@@ -98,28 +98,19 @@ type meter struct {
 	counts  traffic
 	active  time.Time         // of the last message that servesClients
 	replies map[string]string // the kind of each request, by its reply subject
-	senders map[string]map[*tap]bool
-	direct  map[string]int // open direct connections, by the service that has dialed
+	direct  map[string]int    // open direct connections, by the service that has dialed
 }
 
 func newMeter() *meter {
-	return &meter{counts: traffic{}, replies: map[string]string{}, senders: map[string]map[*tap]bool{}, direct: map[string]int{}}
+	return &meter{counts: traffic{}, replies: map[string]string{}, direct: map[string]int{}}
 }
 
 // record counts one message. The caller holds mu.
 func (m *meter) record(on *tap, kind string, sent bool, bytes int) {
 	f := flow{on.service, kind, sent}
 	m.counts[f] = m.counts[f].plus(cost{1, float64(bytes)})
-	if !servesClients(f) {
-		return
-	}
-
-	m.active = time.Now()
-	if sent && on.nats {
-		if m.senders[on.service] == nil {
-			m.senders[on.service] = map[*tap]bool{}
-		}
-		m.senders[on.service][on] = true
+	if servesClients(f) {
+		m.active = time.Now()
 	}
 }
 
@@ -128,7 +119,6 @@ func (m *meter) reset() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	clear(m.counts)
-	clear(m.senders)
 }
 
 // read returns the traffic since the last reset.
@@ -143,13 +133,6 @@ func (m *meter) silence() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return time.Since(m.active)
-}
-
-// sendersOf counts the nodes of a service that have sent such a message over NATS since the last reset.
-func (m *meter) sendersOf(service string) int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return len(m.senders[service])
 }
 
 // connections counts the open direct connections that the nodes of a service have dialed.

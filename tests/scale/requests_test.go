@@ -12,9 +12,17 @@ import (
 )
 
 func (c *cluster) putObject(key string, size int) {
-	c.sizes[key] = size
+	c.putContent(key, c.randomContent(size))
+}
+
+func (c *cluster) randomContent(size int) []byte {
 	content := make([]byte, size)
 	require.Value(rand.Read(content))(c.t)
+	return content
+}
+
+func (c *cluster) putContent(key string, content []byte) {
+	c.sizes[key] = len(content)
 	require.Value(c.s3.PutObject(c.ctx, &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: &key, Body: bytes.NewReader(content)}))(c.t)
 }
 

@@ -38,9 +38,21 @@ func (r *report) measureRequests(c *cluster) {
 	r.addBounded("DELETE 4 KiB, without deferred work", c.sample("inline/", samples, c.deleteObject)...)
 }
 
+// measureDeletes repeats one key and content, so that the same nodes take part each time. The first
+// DELETEs open their direct connections. They do not count, because NATS has larger headers.
 func (r *report) measureDeletes(c *cluster) {
-	c.awaitCollection()
-	r.addBounded("DELETE 128 KiB, with deferred work", c.sample("stored/", 5, c.deleteAndCollect)...)
+	const key = "deleted"
+	const warmUp, counted = 2, 5
+	content := c.randomContent(oneBlock)
+
+	var costs []cost
+	for range warmUp + counted {
+		c.putContent(key, content)
+		c.awaitCollection()
+		seen := c.measure(func() { c.deleteAndCollect(key) })
+		costs = append(costs, seen.delivered())
+	}
+	r.addBounded("DELETE 128 KiB, with deferred work", costs[warmUp:]...)
 }
 
 // measureHints checks the part of a DELETE's deferred work that has a steady cost on a busy machine.
@@ -79,14 +91,13 @@ func (c *cluster) deleteAndAwaitHints(key string) {
 	require.Until(c.t, "the replicas get a hint", func() bool { return c.read().only(kindHint).delivered().messages >= replicationFactor })
 }
 
-// deleteAndCollect deletes an object, and waits until the block nodes have checked the deletion and
-// the metadata nodes have dropped the tombstone.
+// deleteAndCollect deletes an object, and waits until its tombstone and its blocks are gone.
 func (c *cluster) deleteAndCollect(key string) {
 	c.deleteAndAwaitHints(key)
-	require.Until(c.t, "the deferred work of a DELETE is done", func() bool {
-		forgotten := c.read().only("meta.forget").delivered().messages >= 2*(replicationFactor-1)
-		return c.sendersOf("blocks") >= replicationFactor && forgotten
+	require.Until(c.t, "the tombstone is dropped", func() bool {
+		return c.read().only("meta.forget").delivered().messages >= 2*(replicationFactor-1)
 	}, require.Within(patient))
+	c.awaitReplicas()
 	c.t.Logf("DELETE %s: %v", key, c.read().filter(servesClients))
 }
 
