@@ -39,7 +39,7 @@ if [[ -n ${REQUIRE_SECRETS:-} && ! -f /secrets/credentials.json && ${#files[@]} 
 	echo "The project \"$project\" has the data of a cluster whose secrets are not in this directory.
 Its data is unchanged. If it has stopped, run \"docker compose up -d\" in its own directory.
 
-To upgrade it, see \"Compose without a checkout\" in docs/operations/install.md.
+To upgrade it, see \"Upgrade a Compose archive\" in docs/guide/compose-changes.md.
 For a second cluster, set another COMPOSE_PROJECT_NAME and other ports in .env, and run ./cluster.sh up.
 If its secrets are lost, remove REQUIRE_SECRETS from .env. You can then stop or delete it,
 or start it with new secrets." >&2

@@ -25,7 +25,7 @@ sed -i '/^    build:$/,/^    [a-z]/{/^    build:$/d; /^      /d}' compose.yaml
 
 cat >.env <<END
 # The settings of this cluster: see docs/operations/compose.md.
-# An upgrade keeps this directory, this file and secrets/: see docs/operations/install.md.
+# An upgrade keeps this directory, this file and secrets/: see docs/guide/compose-changes.md.
 HANGAR_IMAGE=${prefix}hangar-cluster
 HANGAR_TAG=$version
 HANGAR_BALANCER_IMAGE=${prefix}hangar-balancer:$version

@@ -81,6 +81,14 @@ docker logs hangar
 docker exec hangar hangar status
 eval "$(docker exec hangar hangar key env default)"
 store_file
+
+say 'A new container with another setting'
+docker stop -t 60 hangar
+docker rm hangar
+docker run -d --restart unless-stopped --name hangar -v hangar:/data -p 127.0.0.1:3900:3900 -p 127.0.0.1:3903:3903 \
+	-e HANGAR_NEW_STORE=false "$registry/hangar:$version"
+await docker exec hangar hangar health
+check_file
 docker rm --force hangar
 
 say 'The pulled image is the one in the archive'

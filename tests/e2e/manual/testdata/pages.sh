@@ -24,6 +24,7 @@ page:guide/add-disk() {
 
 page:guide/add-machine() {
 	varies 2uV44A attic home office
+	leave docker "$containers"
 	long 'machines join' || return 0
 	start photos
 	s3 PUT photos/cat.jpg 'a cat'
@@ -253,7 +254,7 @@ page:guide/import() {
 page:guide/install() {
 	leave_all "$packages" 'sudo hangar' 'aws ' HANGAR_DEFAULT 'hangar dev' 'docker logs' 'docker exec'
 	local command
-	for command in 'docker load' 'docker run' 'docker compose' hangar-compose- 'helm install'; do
+	for command in 'docker load' 'docker run' 'docker stop' 'docker compose' hangar-compose- 'helm install'; do
 		leave "$command" 'needs Docker and a registry: make publish-test'
 	done
 	hangar server --data "$data"
@@ -610,7 +611,7 @@ page:guide/sites() {
 	if long 'machines join'; then
 		confirm 'apply --wait'
 		homes first attic
-		fill LINE "$(hangar invite | invitation) --zone small"
+		fill hangar1-2uV44A… "$(hangar invite | invitation) --zone small"
 		machine witness
 		after --witness
 		machine first
@@ -716,6 +717,7 @@ page:guide/upgrade() {
 		[ "$1" = stop ] || XDG_STATE_HOME=$data-state HANGAR_MAX_FEATURE_LEVEL=$(cut -d= -f2 ~/home/etc/hangar/hangar.env) start
 	}
 	apt() { :; }
+	leave docker 'needs Docker and a registry: make publish-test'
 	mkdir -p "$data-state" ~/home/etc/hangar
 	: >~/home/etc/hangar/hangar.env
 	systemctl start
