@@ -274,7 +274,7 @@ trace-test: runner build $(JAEGER) $(COLLECTOR) ## one request is one trace, as 
 	$(SAY) "Traces in Jaeger"
 	@JAEGER_BIN=$(JAEGER) COLLECTOR_BIN=$(COLLECTOR) $(TEST) tests:./e2e $(FRESH) -run='TestJaeger|TestCollector'
 
-kubernetes-test: clients ## the Helm chart on the cluster in KUBECONFIG; its nodes get the images by PUSH=REGISTRY or IMPORT='kind load image-archive'
+kubernetes-test: build clients ## the Helm chart on the cluster in KUBECONFIG; its nodes get the images by PUSH=REGISTRY or IMPORT='kind load image-archive'
 	$(SAY) "Kubernetes"
 	@GO=$(GO) PUSH='$(PUSH)' IMPORT='$(IMPORT)' PREVIOUS=$(lastword $(RELEASES)) tests/helm/run.sh '-run=$(or $(RUN),TestSingle|TestCluster|TestRollback|TestGuide)'
 

@@ -4,6 +4,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -19,12 +20,17 @@ const publishedChart = "oci://REGISTRY/charts/hangar --version VERSION"
 // exampleNode matches the names of Kubernetes nodes in the guide's output.
 var exampleNode = regexp.MustCompile(`\bnode-\d\b`)
 
+// setsVariables matches the commands that the following ones depend on.
+var setsVariables = regexp.MustCompile(`^(eval|export) `)
+
 // TestGuide runs the commands of the guide's pages on Kubernetes, and compares their output.
 func TestGuide(t *testing.T) {
 	t.Run("kubernetes", func(t *testing.T) {
 		g := newReader(newRelease(t, built(t, "chart.tgz")), "kubernetes")
-		g.before("port-forward")
-		g.forwardPort()
+		g.before("make images")
+		g.next() // run.sh has built them
+		g.forwardPort("svc/hangar", "3900")
+		g.forwardPort("svc/hangar-admin", "3903")
 		g.finish()
 	})
 
@@ -106,19 +112,22 @@ func (g *reader) runNext() {
 		g.t.Error(err)
 	}
 
-	if strings.HasPrefix(s.Command, "eval ") { // sets variables for the following commands
+	if setsVariables.MatchString(s.Command) {
 		g.prelude += s.Command + "\n"
 	}
 }
 
-// forwardPort starts the next command, kubectl port-forward, with a free port in place of 3900.
-func (g *reader) forwardPort() {
+// forwardPort runs the commands up to the one that forwards a port of a Service, and starts that one
+// with a free local port.
+func (g *reader) forwardPort(service, port string) {
 	g.t.Helper()
+	g.before("port-forward " + service + " " + port)
+
 	address := harness.FreeAddr(g.t)
-	_, port, err := net.SplitHostPort(address)
+	_, local, err := net.SplitHostPort(address)
 	require.NoError(g.t, err)
-	g.fill("svc/hangar 3900", "svc/hangar "+port+":3900")
-	g.fill("127.0.0.1:3900", address)
+	g.fill(service+" "+port, service+" "+local+":"+port)
+	g.fill("127.0.0.1:"+port, address)
 
 	s := g.next()
 	args := append([]string{"-n", g.namespace}, strings.Fields(s.Command)[1:]...)
@@ -130,6 +139,7 @@ func (g *reader) bash(command string) *exec.Cmd {
 	cmd := exec.Command("bash", "-eo", "pipefail", "-c", g.prelude+command)
 	cmd.Dir = g.home
 	cmd.Env = append(harness.Environ(), "HELM_NAMESPACE="+g.namespace, "CHART="+built(g.t, "chart.tgz"),
+		"PATH="+filepath.Dir(harness.Bin(g.t, "hangar"))+string(filepath.ListSeparator)+os.Getenv("PATH"),
 		"HANGAR_IMAGES_REGISTRY="+os.Getenv("HANGAR_IMAGES_REGISTRY"),
 		"AWS_CONFIG_FILE="+os.DevNull, "AWS_SHARED_CREDENTIALS_FILE="+os.DevNull)
 	return cmd
