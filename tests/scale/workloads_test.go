@@ -38,9 +38,24 @@ func (r *report) measureRequests(c *cluster) {
 	r.addBounded("DELETE 4 KiB, without deferred work", c.sample("inline/", samples, c.deleteObject)...)
 }
 
-// measureDeletes repeats one key and content, so that the same nodes take part each time. The first
-// DELETEs open their direct connections. They do not count, because NATS has larger headers.
+// measureDeletes measures DELETEs with their deferred work. In a large cluster, a block node's first
+// check at a metadata node goes through NATS. That has larger headers, but must not take more messages.
 func (r *report) measureDeletes(c *cluster) {
+	c.awaitCollection()
+	first := ranked(c.sample("stored/", 5, c.deleteAndCollect), 0)
+	repeated := c.repeatDelete()
+	r.addBounded("DELETE 128 KiB, with deferred work", repeated...)
+
+	usual := ranked(repeated, len(repeated)/2)
+	c.t.Logf("a DELETE costs %v at a first contact, and %v on open connections", first, usual)
+	if first.messages > tolerance*usual.messages {
+		c.t.Errorf("a DELETE takes %v messages at a first contact, want at most %v times the %v on open connections", first.messages, tolerance, usual.messages)
+	}
+}
+
+// repeatDelete stores and deletes one key and content, so that the same nodes take part each time.
+// It omits the first DELETEs, which open the direct connections.
+func (c *cluster) repeatDelete() []cost {
 	const key = "deleted"
 	const warmUp, counted = 2, 5
 	content := c.randomContent(oneBlock)
@@ -52,7 +67,7 @@ func (r *report) measureDeletes(c *cluster) {
 		seen := c.measure(func() { c.deleteAndCollect(key) })
 		costs = append(costs, seen.delivered())
 	}
-	r.addBounded("DELETE 128 KiB, with deferred work", costs[warmUp:]...)
+	return costs[warmUp:]
 }
 
 // measureHints checks the part of a DELETE's deferred work that has a steady cost on a busy machine.
