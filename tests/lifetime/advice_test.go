@@ -51,6 +51,9 @@ func (r report) String() string {
 	}
 	if r.Disks != nil {
 		lines = append(lines, r.Disks.Summary)
+		for _, d := range r.Disks.Disks {
+			lines = append(lines, d.Path+" is "+d.State+". "+d.Detail)
+		}
 	}
 	return strings.Join(lines, "\n")
 }

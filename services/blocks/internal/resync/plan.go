@@ -24,6 +24,9 @@ import (
 // The wait after a try that failed: doubled each time, up to a bound.
 const minBackoff, maxBackoff = 10 * time.Second, time.Hour
 
+// maxOfflineBackoff replaces maxBackoff while a node that the repair needs does not answer.
+const maxOfflineBackoff = time.Minute
+
 // backoff is the wait after the last of so many tries failed.
 func backoff(tries uint32) time.Duration {
 	return patience.BackoffDelay(minBackoff, maxBackoff, int(min(tries, 10)))

@@ -1,0 +1,72 @@
+package blocks_test
+
+import (
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
+)
+
+// sevenAttempts passes the first six waits of a repair's backoff, 630 seconds. The next one takes 640.
+const sevenAttempts = 11 * time.Minute
+
+// startWithBlock starts nodes that compare their blocks only once, and stores a block on all of them.
+func startWithBlock(t *testing.T, nodes int) (c *cluster, h object.Hash, plain []byte) {
+	c = newCluster(t, nodes, nodes)
+	plain = blocktest.Random(5000)
+	h = c.put(blocktest.Owner(), plain)
+	c.alike(1, c.ids...)
+
+	c.interval = time.Hour
+	for _, id := range c.ids {
+		c.stop(id)
+		c.start(id)
+	}
+	return c, h, plain
+}
+
+// queueRepair reads a corrupt copy.
+func (c *cluster) queueRepair(id object.NodeID, h object.Hash) {
+	c.t.Helper()
+	if err := c.holds(id, h, nil); !fault.Is(err, fault.Corrupt) {
+		c.t.Fatalf("reading the corrupt copy: got %v, want a corruption", err)
+	}
+}
+
+func TestRepairResumesWhenAReplicaReturns(t *testing.T) {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c, h, plain := startWithBlock(t, 3)
+		bad, intact, lost := c.ids[0], c.ids[1], c.ids[2]
+		c.stop(intact)
+		c.stop(lost)
+		c.damage(bad)
+		c.queueRepair(bad, h)
+
+		time.Sleep(sevenAttempts)
+		c.start(intact)
+		require.Eventually(t, "the copy is replaced", func() error { return c.holds(bad, h, plain) }, require.Within(90*time.Second))
+	})
+}
+
+func TestRepairOfALostBlockBacksOff(t *testing.T) {
+	for name, nodes := range map[string]int{"without replicas": 1, "all replicas are corrupt": 2} {
+		t.Run(name, func(t *testing.T) {
+			rpctest.OnFakeClock(t, func(t *testing.T) {
+				c, h, _ := startWithBlock(t, nodes)
+				for _, id := range c.ids {
+					c.damage(id)
+				}
+				c.queueRepair(c.ids[0], h)
+
+				time.Sleep(sevenAttempts)
+				if got := c.count(c.ids[0], "hangar_blocks_resync_failed_total"); got != 7 {
+					t.Errorf("failed attempts: got %v, want 7", got)
+				}
+			})
+		})
+	}
+}
