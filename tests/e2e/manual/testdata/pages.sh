@@ -372,13 +372,11 @@ page:guide/move() {
 	repeat status 'shared with'
 	holds photos/cat.jpg 'a cat'
 
+	after 'backup /mnt'
 	machine cluster
 	hangar server --data "$data"
-	fill http://10.0.0.1:3903 "$HANGAR_ADMIN_ENDPOINT"
 	fill TOKEN "$HANGAR_ADMIN_TOKEN"
-	machine new
 	after 'restore /mnt'
-	machine cluster
 	holds photos/cat.jpg 'a cat'
 }
 
