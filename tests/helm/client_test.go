@@ -34,6 +34,21 @@ func inPod(t *testing.T) features.Deployment {
 	return features.Deployment{Data: "/tmp", Web: "https://hangar:3902", ClientIP: ip}
 }
 
+// TestInPodServices waits until the Services accept connections. kube-proxy routes a Service some time
+// after its pods are ready, and Helm does not wait for that.
+func TestInPodServices(t *testing.T) {
+	inPod(t)
+	for _, address := range []string{"hangar:3900", "hangar-admin:3903"} {
+		require.Eventually(t, address+" accepts connections", func() error {
+			conn, err := net.DialTimeout("tcp", address, 5*time.Second)
+			if err != nil {
+				return err
+			}
+			return conn.Close()
+		}, require.Within(timeout))
+	}
+}
+
 func TestInPodFeatures(t *testing.T) {
 	d := inPod(t)
 	features.Run(t, features.Listen(t, net.JoinHostPort(d.ClientIP, receiverPort)), d)

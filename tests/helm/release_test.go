@@ -99,7 +99,7 @@ func installPrevious(t *testing.T, values ...string) release {
 	return r
 }
 
-// install installs the chart, and gives the client pod its credentials.
+// install installs the chart, gives the client pod its credentials, and waits until it reaches Hangar.
 func (r release) install(values ...string) {
 	r.t.Helper()
 	r.upgrade(append(values, "image.registry="+os.Getenv("HANGAR_IMAGES_REGISTRY"))...)
@@ -107,6 +107,7 @@ func (r release) install(values ...string) {
 	for _, name := range []string{"credentials.json", "ca.crt"} {
 		r.shell(secret[name], "cat >"+name)
 	}
+	r.shell(nil, "./client.test -test.run=TestInPodServices")
 }
 
 // upgrade sets values, and waits until all pods are up to date and ready.
