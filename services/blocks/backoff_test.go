@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -64,6 +65,27 @@ func TestRepairOfALostBlockBacksOff(t *testing.T) {
 
 				time.Sleep(sevenAttempts)
 				if got := c.count(c.ids[0], "hangar_blocks_resync_failed_total"); got != 7 {
+					t.Errorf("failed attempts: got %v, want 7", got)
+				}
+			})
+		})
+	}
+}
+
+// A full node downloads the block in each attempt, so an offline replica must not make it try more often.
+func TestRepairOnAFullDiskBacksOff(t *testing.T) {
+	for name, offline := range map[string]int{"the first peer is offline": 1, "the second peer is offline": 2} {
+		t.Run(name, func(t *testing.T) {
+			rpctest.OnFakeClock(t, func(t *testing.T) {
+				c := newCluster(t, 3, 3)
+				full := c.ids[0]
+				c.stop(full)
+				c.put(blocktest.Owner(), blocktest.Random(5000))
+				c.stop(c.ids[offline])
+				c.nodes[full] = startWith(t, c.nats, nil, c.ctl, c.dirs[full], c.meta, func(cfg *blocks.Config) { cfg.ReserveMiB = 1 << 40 })
+
+				time.Sleep(sevenAttempts)
+				if got := c.count(full, "hangar_blocks_resync_failed_total"); got != 7 {
 					t.Errorf("failed attempts: got %v, want 7", got)
 				}
 			})
