@@ -24,12 +24,16 @@ import (
 // The wait after a try that failed: doubled each time, up to a bound.
 const minBackoff, maxBackoff = 10 * time.Second, time.Hour
 
-// maxOfflineBackoff replaces maxBackoff while a node that the repair needs does not answer.
-const maxOfflineBackoff = time.Minute
-
 // backoff is the wait after the last of so many tries failed.
 func backoff(tries uint32) time.Duration {
 	return patience.BackoffDelay(minBackoff, maxBackoff, int(min(tries, 10)))
+}
+
+// offlineBackoff replaces backoff while a node that the repair needs does not answer. It is at most a
+// minute, unless the failed repairs would then make more than ten attempts a second: each attempt
+// writes to the index, and may read a corrupt copy.
+func offlineBackoff(tries uint32, failedRepairs int64) time.Duration {
+	return min(backoff(tries), max(time.Minute, time.Duration(failedRepairs)*time.Second/10))
 }
 
 // others lists the other members of a partition in all sets of ring, and says

@@ -202,3 +202,21 @@ func TestStretches(t *testing.T) {
 		}
 	}
 }
+
+func TestOfflineBackoff(t *testing.T) {
+	for _, c := range []struct {
+		tries         uint32
+		failedRepairs int64
+		want          time.Duration
+	}{
+		{0, 8000, 10 * time.Second},
+		{20, 1, time.Minute},
+		{20, 600, time.Minute},
+		{20, 8000, 800 * time.Second},
+		{20, 100_000, time.Hour},
+	} {
+		if got := offlineBackoff(c.tries, c.failedRepairs); got != c.want {
+			t.Errorf("after %d attempts, with %d failed repairs: got %v, want %v", c.tries, c.failedRepairs, got, c.want)
+		}
+	}
+}
