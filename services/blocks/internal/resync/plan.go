@@ -29,9 +29,9 @@ func backoff(tries uint32) time.Duration {
 	return patience.BackoffDelay(minBackoff, maxBackoff, int(min(tries, 10)))
 }
 
-// offlineBackoff replaces backoff while a node that the repair needs does not answer. It is at most a
-// minute, unless the failed repairs would then make more than ten attempts a second: each attempt
-// writes to the index, and may read a corrupt copy.
+// offlineBackoff replaces backoff while a node that the repair needs does not answer. It grows to a
+// minute, or to 0.1 seconds per failed repair if that is longer, because each attempt writes to the
+// index and may read a corrupt copy.
 func offlineBackoff(tries uint32, failedRepairs int64) time.Duration {
 	return min(backoff(tries), max(time.Minute, time.Duration(failedRepairs)*time.Second/10))
 }
