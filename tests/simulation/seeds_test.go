@@ -20,6 +20,8 @@ var fixedSeeds = []uint64{
 	88466,  // a CompleteMultipartUpload takes more than ten seconds
 	99023,  // a metadata node has a corrupt table while another is down
 	100257, // a process closes its NATS connection during a reconnection attempt
+
+	973784311, // a power cut, and bit rot in the journal of a write that only two nodes have
 }
 
 func seeds(t *testing.T) (all []uint64) {

@@ -64,6 +64,9 @@ type Options struct {
 	// Uncut leaves the last file as it is and begins another one: for who may not know
 	// any more how far each holds remembered records.
 	Uncut bool
+	// CheckTorn, unless nil, is called before a bad record and the rest of the last file are truncated.
+	// It gets the intact record headers of that part. If it fails, so does Open, and the file is unchanged.
+	CheckTorn func([]Entry) error
 	// Log gets what was found wrong in the files.
 	Log *slog.Logger
 
@@ -262,6 +265,9 @@ func (l *Log) recover(s *file, size, from int64) error {
 	}
 	if end < size {
 		if err != nil && !onlyZeros(s, end, size) { // preallocated zeros are no damage
+			if err := l.checkTorn(s, end, size); err != nil {
+				return err
+			}
 			l.opts.Log.LogAttrs(context.Background(), slog.LevelWarn, "truncating the torn end of a segment",
 				slog.String("segment", s.id.name()), slog.Int64("kept", end), slog.Int64("cut", size-end))
 		}

@@ -18,9 +18,9 @@
 // in its tables, and needs all records since. So a checkpoint frees no segment.
 // Release does: it makes a checkpoint, and flushes the note to a table.
 //
-// Records are numbered without a gap. A torn record at the end of the log is
-// cut: nobody heard of it. A record that is missing anywhere else, or that the
-// ordered store has seen and the log has not, is damage: Open refuses.
+// Records are numbered without a gap. Open truncates a torn last commit, which was
+// never acknowledged. It refuses a log that is corrupt before that commit, lacks a
+// record, or ends before the last record that the ordered store has applied.
 package journal
 
 import (

@@ -44,6 +44,7 @@ func Open(dir string, base Base, opts Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	opts.Segments.CheckTorn = s.checkTorn
 	if s.log, err = segment.Open(dir, opts.Segments, durable); err != nil {
 		return nil, err
 	}
@@ -51,6 +52,21 @@ func Open(dir string, base Base, opts Options) (*Store, error) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", dir, err), s.log.Close())
 	}
 	return s, nil
+}
+
+// checkTorn tells corruption from a torn write. A journal record is appended only after the previous one
+// is synced, so a torn end holds at most one. If it holds more, truncating it would drop acknowledged commits.
+func (s *Store) checkTorn(tail []segment.Entry) error {
+	records := 0
+	for _, e := range tail {
+		if _, ok := Seq(e.Hash); ok {
+			records++
+		}
+	}
+	if records <= 1 {
+		return nil
+	}
+	return s.lacking("the journal is corrupt within its last %d commits", records)
 }
 
 // recover applies the records after the note. seen is the last of which base
