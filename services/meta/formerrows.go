@@ -34,9 +34,15 @@ func OpenFormerRows(dir string) (salvage.Rows, error) {
 	}
 
 	files := filepath.Join(dir, bodiesDir)
-	store, err := journal.Open(files, base, journal.Options{Segments: segment.Options{ReserveBytes: reserve, ZeroAhead: 1}})
+	options := journal.Options{Segments: segment.Options{ReserveBytes: reserve, ZeroAhead: 1}}
+	store, err := journal.Open(files, base, options)
+	lacking := errors.Is(err, journal.ErrLacking)
+	if lacking { // replay as far as possible, and truncate nothing
+		options.Segments.Uncut = true
+		store, err = journal.Open(files, base, options)
+	}
 	if err == nil {
-		return &formerRows{base: base, log: store.Log(), closer: store}, nil
+		return &formerRows{base: base, log: store.Log(), closer: store, damaged: lacking}, nil
 	}
 	if !NeedsRefill(err) {
 		return nil, errors.Join(err, base.Close())

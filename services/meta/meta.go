@@ -415,7 +415,7 @@ func (s *Service) open(g *lifecycle.Group) (*badgerkv.Store, *journal.Store, err
 		Log:      s.log,
 	})
 	if errors.Is(err, journal.ErrLacking) {
-		err = incomplete{fmt.Errorf("%w. The directory may have been copied while it was in use", err)}
+		err = incomplete{fmt.Errorf("%w. The disk may be faulty, or the directory was copied while it was in use", err)}
 	}
 	if err != nil {
 		return nil, nil, err
