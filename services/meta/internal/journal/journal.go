@@ -18,9 +18,9 @@
 // in its tables, and needs all records since. So a checkpoint frees no segment.
 // Release does: it makes a checkpoint, and flushes the note to a table.
 //
-// Records are numbered without a gap. Open truncates a torn last commit, which was
-// never acknowledged. It refuses a log that is corrupt before that commit, lacks a
-// record, or ends before the last record that the ordered store has applied.
+// Records are numbered without a gap. Open truncates an end that can be one torn
+// commit: see checkTorn. It refuses a log whose bad end holds more, that lacks a
+// record, or that ends before the last record that the ordered store has applied.
 package journal
 
 import (
