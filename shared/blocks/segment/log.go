@@ -64,9 +64,9 @@ type Options struct {
 	// Uncut leaves the last file as it is and begins another one: for who may not know
 	// any more how far each holds remembered records.
 	Uncut bool
-	// CheckTorn, unless nil, is called before a bad record and the rest of the last file are truncated.
-	// It gets the intact record headers of that part. If it fails, so does Open, and the file is unchanged.
-	CheckTorn func([]Entry) error
+	// CheckTorn, unless nil, is called before Open truncates the last file. It may scan the records that
+	// will stay, and gets the intact headers of the rest. If it fails, so does Open, and no record is lost.
+	CheckTorn func(kept *Log, torn []Entry) error
 	// Log gets what was found wrong in the files.
 	Log *slog.Logger
 
@@ -137,8 +137,8 @@ type Log struct {
 
 // Open opens the log in dir, creating the directory. durable says how far each
 // file is known to hold remembered records: nothing before that end is ever
-// cut. The last file is scanned from there and cut at its first bad record, unless
-// Options.Uncut says otherwise.
+// cut. Unless Options.Uncut is set, the last file is verified from there, and truncated after its last
+// intact record. A corrupt header ends the search, and in an Ordered log so does corrupt data.
 // Damage anywhere else is reported to Options.Log and found again by reads.
 // Errors: Denied, Invalid (a newer format), StorageFull, Internal.
 func Open(dir string, opts Options, durable map[ID]int64) (*Log, error) {
@@ -231,9 +231,12 @@ func (l *Log) load(id ID, durable int64, last bool) error {
 			slog.Int64("size", size), slog.Int64("remembered", durable), slog.Any("error", err))
 		s.failed = fault.New(fault.Corrupt, "damaged")
 	case last && !l.opts.ReadOnly && !l.opts.Uncut:
-		if err := l.recover(s, size, max(durable, fileHeader)); err != nil {
+		end, err := l.intactEnd(s, max(durable, fileHeader), size)
+		if err != nil {
 			return errors.Join(err, f.Close())
 		}
+		s.written.Store(end)
+		s.durable = end
 		l.active[0] = s
 	case l.opts.Uncut && !l.opts.ReadOnly && size > durable:
 		// The caller may come to rely on records that a crashed process left in the page cache.
@@ -245,42 +248,15 @@ func (l *Log) load(id ID, durable int64, last bool) error {
 	l.files[id] = s
 	l.mu.Unlock()
 	l.bytes.Add(s.written.Load() - s.holes.Load())
+	if last && l.active[0] == s {
+		return l.truncateTorn(s, size)
+	}
 	return nil
 }
 
 func (l *Log) damaged(id ID, msg string, attrs ...slog.Attr) {
 	attrs = append(attrs, slog.String("segment", id.name()))
 	l.opts.Log.LogAttrs(context.Background(), slog.LevelError, msg, attrs...)
-}
-
-// recover cuts what the crash left at the end of the last file.
-func (l *Log) recover(s *file, size, from int64) error {
-	buf := make([]byte, 0, 64<<10)
-	end, err := scan(s, from, size, func(e Entry) error {
-		buf = slices.Grow(buf[:0], int(e.StoredBytes))
-		return s.read(e.Location, buf[:e.StoredBytes])
-	})
-	if err != nil && !fault.Is(err, fault.Corrupt) {
-		return err
-	}
-	if end < size {
-		if err != nil && !onlyZeros(s, end, size) { // preallocated zeros are no damage
-			if err := l.checkTorn(s, end, size); err != nil {
-				return err
-			}
-			l.opts.Log.LogAttrs(context.Background(), slog.LevelWarn, "truncating the torn end of a segment",
-				slog.String("segment", s.id.name()), slog.Int64("kept", end), slog.Int64("cut", size-end))
-		}
-		if err := s.f.Truncate(end); err != nil {
-			return fault.Wrap(fault.Internal, err, "cut %s", s.path)
-		}
-	}
-	if err := s.f.Sync(); err != nil {
-		return fault.Wrap(fault.StorageFull, err, "sync %s", s.path)
-	}
-	s.written.Store(end)
-	s.durable = end
-	return nil
 }
 
 // Append writes b as a record, not yet durable: the caller Syncs before it

@@ -272,6 +272,25 @@ func TestReplaySkipsTornBlocks(t *testing.T) {
 	}
 }
 
+func TestCorruptRecordCostsNoLaterUpload(t *testing.T) {
+	for name, offset := range map[string]func(block segment.Location) int64{
+		"block":       func(block segment.Location) int64 { return block.Offset },
+		"redo record": func(block segment.Location) int64 { return block.Offset + block.RecordBytes() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := withRedoRecords(t, 0, largeSegments)
+			_, block := s.appendBlock(0)
+			s.Writer.logRedo(0, block)
+			s.uploadOne()
+			s.uploadOne()
+
+			path, _ := s.locate(s.randomBlock())
+			s.disk.flipBit(path, offset(block.Location))
+			s.checkAfterPowerLoss()
+		})
+	}
+}
+
 func TestReplayKeepsAnIndexedCopy(t *testing.T) {
 	s := withRedoRecords(t, 0)
 	block := s.objects[0].blocks[0]

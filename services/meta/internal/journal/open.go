@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/meta/internal/record"
@@ -44,7 +45,11 @@ func Open(dir string, base Base, opts Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts.Segments.CheckTorn = s.checkTorn
+	known := note
+	if seen.Seq > note.Seq {
+		known = seen
+	}
+	opts.Segments.CheckTorn = func(kept *segment.Log, torn []segment.Entry) error { return s.checkTorn(kept, known, torn) }
 	if s.log, err = segment.Open(dir, opts.Segments, durable); err != nil {
 		return nil, err
 	}
@@ -55,18 +60,24 @@ func Open(dir string, base Base, opts Options) (*Store, error) {
 }
 
 // checkTorn tells corruption from a torn write. A journal record is appended only after the previous one
-// is synced, so a torn end holds at most one. If it holds more, truncating it would drop acknowledged commits.
-func (s *Store) checkTorn(tail []segment.Entry) error {
-	records := 0
-	for _, e := range tail {
-		if _, ok := Seq(e.Hash); ok {
-			records++
+// is synced, so only the successor of the last intact record can be torn. A higher number in the torn end
+// proves that truncating it would drop an acknowledged commit. known is the last record that base knows.
+func (s *Store) checkTorn(kept *segment.Log, known record.Position, torn []segment.Entry) error {
+	intact := known.Seq
+	err := s.scanRecords(kept, known, func(seq uint64, _ segment.Entry) error {
+		intact = seq
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	for _, e := range slices.Backward(torn) {
+		if seq, ok := Seq(e.Hash); ok && seq > intact+1 {
+			return s.lacking("the journal is corrupt between its records %d and %d", intact, seq)
 		}
 	}
-	if records <= 1 {
-		return nil
-	}
-	return s.lacking("the journal is corrupt within its last %d commits", records)
+	return nil
 }
 
 // recover applies the records after the note. seen is the last of which base
@@ -82,7 +93,7 @@ func (s *Store) recover(note, seen record.Position, begun bool) error {
 			s.applied.Segment, s.applied.End = f.ID, f.End
 		}
 	}
-	if err := s.replay(); err != nil {
+	if err := s.scanRecords(s.log, s.applied, s.replayRecord); err != nil {
 		return err
 	}
 	if seen.Seq > s.applied.Seq {
@@ -192,11 +203,9 @@ func UsageIn(r kv.Reader) (map[segment.ID]record.Usage, error) {
 	return all, it.Err()
 }
 
-// replay applies all records after s.applied, in the order in which they were
-// written, which is that of the log.
-func (s *Store) replay() error {
-	from := s.applied
-	for _, f := range s.log.Segments() {
+// scanRecords visits the journal records after a position, in the order in which they were written.
+func (s *Store) scanRecords(log *segment.Log, from record.Position, visit func(seq uint64, e segment.Entry) error) error {
+	for _, f := range log.Segments() {
 		if f.ID < from.Segment {
 			continue
 		}
@@ -204,17 +213,19 @@ func (s *Store) replay() error {
 		if f.ID == from.Segment {
 			start = from.End
 		}
+
 		var failed error
-		err := s.log.ScanFrom(f.ID, start, func(e segment.Entry) error {
-			failed = s.replayEntry(e)
+		err := log.ScanFrom(f.ID, start, func(e segment.Entry) error {
+			if seq, ok := Seq(e.Hash); ok {
+				failed = visit(seq, e)
+			}
 			return failed
 		})
 		switch {
 		case failed != nil:
 			return failed
 		case fault.Is(err, fault.Corrupt):
-			// Bodies may be lost, which their readers find. If a record is, the
-			// next one does not follow, or base has seen more than there is.
+			// Readers notice a lost body. A lost journal record shows as a gap in the numbers.
 			s.opts.Log.LogAttrs(context.Background(), slog.LevelError, "a segment is damaged", slog.Any("error", err))
 		case err != nil:
 			return err
@@ -223,12 +234,8 @@ func (s *Store) replay() error {
 	return nil
 }
 
-// replayEntry applies e if it is a record of the journal.
-func (s *Store) replayEntry(e segment.Entry) error {
-	seq, ok := Seq(e.Hash)
-	if !ok {
-		return nil
-	}
+// replayRecord applies the journal record with the given number.
+func (s *Store) replayRecord(seq uint64, e segment.Entry) error {
 	if seq != s.applied.Seq+1 {
 		if err := s.lacking("record %d of the journal follows record %d", seq, s.applied.Seq); err != nil {
 			return err

@@ -8,12 +8,61 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/journal/journaltest"
 	"hangar.example/hangar.git/shared/blocks/segment"
 )
+
+// commitAndLoseRows leaves the commits of write only in the journal. It returns the last file and its records.
+func commitAndLoseRows(t *testing.T, dir string, write func(*powered, *rand.Rand)) (path string, records []segment.Entry) {
+	t.Helper()
+	begin(t, dir).stop(t)
+	rows, before := filepath.Join(dir, journaltest.RowsDir), t.TempDir()
+	require.NoError(t, os.CopyFS(before, os.DirFS(rows)))
+
+	p := begin(t, dir)
+	write(p, rand.New(rand.NewPCG(7, 8)))
+	last, _ := p.Log().End()
+	require.NoError(t, p.Log().Scan(last, func(e segment.Entry) error {
+		records = append(records, e)
+		return nil
+	}))
+	p.stop(t)
+
+	require.NoError(t, os.RemoveAll(rows))
+	require.NoError(t, os.Rename(before, rows))
+	return segment.Path(filepath.Join(dir, journaltest.LogDir), last), records
+}
+
+func flipByte(t *testing.T, path string, offset int64) {
+	t.Helper()
+	data := require.Value(os.ReadFile(path))(t)
+	data[offset] ^= 0xff
+	require.NoError(t, os.WriteFile(path, data, 0o600))
+}
+
+// checkOpen checks whether the journal is refused, and how many commits it replays once its loss is accepted.
+func checkOpen(t *testing.T, dir, path string, refused bool, replayed int64) {
+	t.Helper()
+	if refused {
+		corrupt := require.Value(os.ReadFile(path))(t)
+		p, err := start(t, dir, -1)
+		if !errors.Is(err, journal.ErrLacking) {
+			t.Fatalf("opening: got %v, want %v", err, journal.ErrLacking)
+		}
+		require.NoError(t, p.base.Close())
+		if !bytes.Equal(require.Value(os.ReadFile(path))(t), corrupt) {
+			t.Fatal("the refused journal was changed")
+		}
+	}
+
+	p := require.Value(start(t, dir, -1, func(o *journal.Options) { o.Restored = refused }))(t)
+	if got := p.Counters().Replayed.Load(); got != replayed {
+		t.Errorf("replayed commits: got %d, want %d", got, replayed)
+	}
+	p.stop(t)
+}
 
 // After a power loss only the journal has the last commits, so no stored position shows that they were synced.
 func TestCorruptionIsNotTruncatedAsTorn(t *testing.T) {
@@ -28,49 +77,36 @@ func TestCorruptionIsNotTruncatedAsTorn(t *testing.T) {
 		"a journal record":            {3, 0, true},
 		"a journal record's header":   {3, -20, true},
 		"the last commit but one":     {9, 0, true},
+		"the last header but one":     {9, -20, true},
 		"the last body is torn":       {10, 0, false},
 		"the last body lacks a start": {10, -20, false},
 		"the last record is torn":     {11, 0, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, before := t.TempDir(), t.TempDir()
-			begin(t, dir).stop(t)
-			rows := filepath.Join(dir, journaltest.RowsDir)
-			require.NoError(t, os.CopyFS(before, os.DirFS(rows)))
-
-			p := begin(t, dir)
-			p.commitAll(t, rand.New(rand.NewPCG(7, 8)), 1, commits)
-			var records []segment.Entry
-			require.NoError(t, p.Log().Scan(p.Log().Segments()[0].ID, func(e segment.Entry) error {
-				records = append(records, e)
-				return nil
-			}))
-			p.stop(t)
-			require.NoError(t, os.RemoveAll(rows))
-			require.NoError(t, os.Rename(before, rows))
-
-			path := require.Value(glob.In(dir, journaltest.LogDir, "*.seg"))(t)[0]
-			corrupt := require.Value(os.ReadFile(path))(t)
-			corrupt[records[c.record].Offset+c.offset] ^= 0xff
-			require.NoError(t, os.WriteFile(path, corrupt, 0o600))
-
-			want := int64(c.record / 2)
-			if c.refused {
-				p, err := start(t, dir, -1)
-				if !errors.Is(err, journal.ErrLacking) {
-					t.Fatalf("opening: got %v, want %v", err, journal.ErrLacking)
-				}
-				require.NoError(t, p.base.Close())
-				if !bytes.Equal(require.Value(os.ReadFile(path))(t), corrupt) {
-					t.Fatal("the refused journal was changed")
-				}
-			}
-
-			p = require.Value(start(t, dir, -1, func(o *journal.Options) { o.Restored = c.refused }))(t)
-			if got := p.Counters().Replayed.Load(); got != want {
-				t.Errorf("replayed commits: got %d, want %d", got, want)
-			}
-			p.stop(t)
+			dir := t.TempDir()
+			path, records := commitAndLoseRows(t, dir, func(p *powered, r *rand.Rand) { p.commitAll(t, r, 1, commits) })
+			flipByte(t, path, records[c.record].Offset+c.offset)
+			checkOpen(t, dir, path, c.refused, int64(c.record/2))
 		})
+	}
+}
+
+// The last intact commit may lie in an earlier file than the torn end, and the rows may not have it yet.
+func TestTornEndOfANewFile(t *testing.T) {
+	for _, refused := range []bool{false, true} {
+		dir := t.TempDir()
+		path, records := commitAndLoseRows(t, dir, func(p *powered, r *rand.Rand) {
+			p.commitAll(t, r, 1, 3)
+			require.NoError(t, p.Log().Seal(p.Log().Segments()[0].ID))
+			p.commitAll(t, r, 4, 1)
+			if refused {
+				p.commitAll(t, r, 5, 1)
+			}
+		})
+		flipByte(t, path, records[0].Offset)
+		if refused {
+			flipByte(t, path, records[1].Offset-20)
+		}
+		checkOpen(t, dir, path, refused, 3)
 	}
 }
