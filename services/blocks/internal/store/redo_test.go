@@ -258,9 +258,28 @@ func TestRebuildFindsUploadsAfterTheStartOfTheReplayIsLost(t *testing.T) {
 	s.mustRead(s.objects[1].blocks[0])
 }
 
+func TestRebuildPrefersTheIntactCopyToATornOne(t *testing.T) {
+	s := withRedoRecords(t, 0, largeSegments)
+	o, torn := s.appendBlock(0)
+	s.uploadOne()
+	path, _ := s.locate(s.randomBlock())
+	s.disk.flipBit(path, torn.Offset)
+	s.checkAfterPowerLoss()
+
+	block := o.blocks[0]
+	require.NoError(t, s.Put(t.Context(), epoch, o.owner, block))
+	var b kv.Batch
+	b.Delete(append([]byte("b"), block.Hash[:]...))
+	require.NoError(t, s.index.Commit(&b))
+
+	lost := Lost{Key: func([]byte) bool { return true }}
+	require.NoError(t, s.Rebuilder.Search(t.Context(), lost, func(context.Context, time.Duration) error { return nil }))
+	s.mustRead(block)
+}
+
 func TestReplaySkipsTornBlocks(t *testing.T) {
 	s := withRedoRecords(t, 0)
-	s.appendBlock(1) // Open itself checks only the last file
+	s.appendBlock(1) // Open itself truncates only the last file
 	_, block := s.appendBlock(0)
 	s.Writer.logRedo(0, block)
 	path, _ := s.locate(s.randomBlock())

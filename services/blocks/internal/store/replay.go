@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/blocks/segment"
@@ -81,15 +82,12 @@ func (w *Writer) replaySegment(c *kv.Committer, id segment.ID, from int64) error
 	return err
 }
 
-// replayRecord indexes the intact blocks of a redo record. The others were never acknowledged. It
-// reads past the page cache, which may still hold the data of a failed sync.
+// replayRecord indexes the intact blocks of a redo record. It reads past the page cache, which may
+// still hold the data of a failed sync.
 func (w *Writer) replayRecord(c *kv.Committer, at segment.Location) error {
 	redo, err := readRedo(at, w.log.ReadDirect)
-	if fault.Is(err, fault.Corrupt) {
-		return nil
-	}
 	if err != nil {
-		return err
+		return w.skipIfCorrupt(err)
 	}
 
 	var records []pending
@@ -97,7 +95,7 @@ func (w *Writer) replayRecord(c *kv.Committer, at segment.Location) error {
 		intact, err := w.intactCopy(e)
 		if err == nil {
 			records = append(records, pending{intact, redo.Owner})
-		} else if !fault.Is(err, fault.Corrupt) {
+		} else if err := w.skipIfCorrupt(err); err != nil {
 			return err
 		}
 	}
@@ -108,6 +106,16 @@ func (w *Writer) replayRecord(c *kv.Committer, at segment.Location) error {
 			return len(replaced) == 0, err
 		})
 	})
+}
+
+// skipIfCorrupt logs a checksum error and returns any other. A replay cannot tell a torn write, which
+// was never acknowledged, from bit rot.
+func (w *Writer) skipIfCorrupt(err error) error {
+	if !fault.Is(err, fault.Corrupt) {
+		return err
+	}
+	w.opts.Log.Warn("skipping a torn or corrupt upload after a crash", slog.Any("error", err))
+	return nil
 }
 
 // intactCopy returns the indexed copy of a block if it is readable, and otherwise e after verifying it.

@@ -126,6 +126,13 @@ func (f *segmentScanner) visitRedo(at segment.Location) error {
 }
 
 func (f *segmentScanner) visitBlock(e segment.Entry, mayBeLost bool) error {
+	// An earlier copy of the block may be torn. It must be in the index to be compared with this one.
+	if slices.ContainsFunc(f.found, func(r relocation) bool { return r.Hash == e.Hash }) {
+		if err := f.flush(); err != nil {
+			return err
+		}
+	}
+
 	rb := f.rebuilder
 	known, found, err := rb.find(e.Hash)
 	if err != nil {
