@@ -37,7 +37,7 @@ func OpenFormerRows(dir string) (salvage.Rows, error) {
 	options := journal.Options{Segments: segment.Options{ReserveBytes: reserve, ZeroAhead: 1}}
 	store, err := journal.Open(files, base, options)
 	lacking := errors.Is(err, journal.ErrLacking)
-	if lacking { // replay as far as possible, and truncate nothing
+	if lacking { // also replay the commits behind a corrupt body
 		options.Segments.Uncut = true
 		store, err = journal.Open(files, base, options)
 	}

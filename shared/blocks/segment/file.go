@@ -55,6 +55,8 @@ type file struct {
 	// written is the end of the last whole record. The log's append lock
 	// guards its growth.
 	written atomic.Int64
+	// tornBytes follow written until Log.TruncateTorn has removed them.
+	tornBytes int64
 	// padded says that zeros may follow the last record; zeroed is where those
 	// that were written end. The log's append lock guards zeroed.
 	padded bool

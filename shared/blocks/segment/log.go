@@ -64,9 +64,9 @@ type Options struct {
 	// Uncut leaves the last file as it is and begins another one: for who may not know
 	// any more how far each holds remembered records.
 	Uncut bool
-	// CheckTorn, unless nil, is called before Open truncates the last file. It may scan the records that
-	// will stay, and gets the intact headers of the rest. If it fails, so does Open, and no record is lost.
-	CheckTorn func(kept *Log, torn []Entry) error
+	// KeepTorn leaves the torn end of the last file on disk, where SearchHeaders can inspect it. The
+	// caller must call TruncateTorn before it appends.
+	KeepTorn bool
 	// Log gets what was found wrong in the files.
 	Log *slog.Logger
 
@@ -194,6 +194,9 @@ func (l *Log) openFiles(durable map[ID]int64) (*Log, error) {
 	if err == nil {
 		err = l.load(last, durable[last], true)
 	}
+	if err == nil && !l.opts.KeepTorn {
+		err = l.TruncateTorn()
+	}
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -231,12 +234,9 @@ func (l *Log) load(id ID, durable int64, last bool) error {
 			slog.Int64("size", size), slog.Int64("remembered", durable), slog.Any("error", err))
 		s.failed = fault.New(fault.Corrupt, "damaged")
 	case last && !l.opts.ReadOnly && !l.opts.Uncut:
-		end, err := l.intactEnd(s, max(durable, fileHeader), size)
-		if err != nil {
+		if err := l.findTornEnd(s, max(durable, fileHeader), size); err != nil {
 			return errors.Join(err, f.Close())
 		}
-		s.written.Store(end)
-		s.durable = end
 		l.active[0] = s
 	case l.opts.Uncut && !l.opts.ReadOnly && size > durable:
 		// The caller may come to rely on records that a crashed process left in the page cache.
@@ -248,9 +248,6 @@ func (l *Log) load(id ID, durable int64, last bool) error {
 	l.files[id] = s
 	l.mu.Unlock()
 	l.bytes.Add(s.written.Load() - s.holes.Load())
-	if last && l.active[0] == s {
-		return l.truncateTorn(s, size)
-	}
 	return nil
 }
 

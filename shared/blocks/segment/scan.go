@@ -88,8 +88,7 @@ func (s *file) check(loc Location, sum uint64) error {
 	return nil
 }
 
-// readFull reads all of buf. A file that ends too early is Corrupt, and so is
-// what the disk cannot give back.
+// readFull reads all of buf. A file that ends too early is Corrupt, and a read error is Internal.
 func readFull(s *file, buf []byte, offset int64) error {
 	n, err := s.f.ReadAt(buf, offset)
 	switch {

@@ -3,18 +3,19 @@ package segment
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"log/slog"
 	"slices"
 
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-// intactEnd verifies the records between two offsets, and returns the end of the last one to keep.
+// findTornEnd verifies the records between two offsets, ends the file's written part after the last intact
+// one, and makes that part durable.
 //
-// A record with corrupt data may be torn or may have rotted after its sync, so the records behind it
-// may have been acknowledged. They are kept, and their readers verify them. In an Ordered log a record
-// vouches for all earlier ones, so it cannot stay behind a bad one: see Options.CheckTorn.
-func (l *Log) intactEnd(s *file, from, size int64) (int64, error) {
+// Corrupt data may be a torn write or bit rot, so later records may have been acknowledged. They are kept,
+// and their readers verify them. In an Ordered log, a record is valid only if all earlier ones are intact.
+func (l *Log) findTornEnd(s *file, from, size int64) error {
 	end := from
 	buf := make([]byte, 0, 64<<10)
 	_, err := scan(s, from, size, func(e Entry) error {
@@ -28,74 +29,65 @@ func (l *Log) intactEnd(s *file, from, size int64) (int64, error) {
 		}
 		return err
 	})
-	if fault.Is(err, fault.Corrupt) {
-		return end, nil
-	}
-	return end, err
-}
-
-// truncateTorn shortens a file of the given size to its written part, and makes that part durable.
-func (l *Log) truncateTorn(s *file, size int64) error {
-	end := s.written.Load()
-	if !onlyZeros(s, end, size) { // preallocated zeros are expected
-		if err := l.checkTorn(s, end, size); err != nil {
-			return err
-		}
-		l.opts.Log.Warn("truncating the torn end of a segment",
-			slog.String("segment", s.id.name()), slog.Int64("kept", end), slog.Int64("cut", size-end))
+	if err != nil && !fault.Is(err, fault.Corrupt) {
+		return err
 	}
 
-	if end < size {
-		if err := s.f.Truncate(end); err != nil {
-			return fault.Wrap(fault.Internal, err, "truncate %s", s.path)
-		}
-	}
+	s.written.Store(end)
+	s.durable = end
+	s.tornBytes = size - end
 	return fault.Wrap(fault.StorageFull, s.f.Sync(), "sync %s", s.path)
 }
 
-// checkTorn passes the intact record headers between two offsets to Options.CheckTorn.
-func (l *Log) checkTorn(s *file, from, size int64) error {
-	if l.opts.CheckTorn == nil {
+// TruncateTorn removes the torn end that Open has found: see Options.KeepTorn. It must not run
+// concurrently with other calls. Errors: StorageFull, Internal.
+func (l *Log) TruncateTorn() error {
+	s := l.active[0]
+	if s == nil || s.tornBytes == 0 {
 		return nil
 	}
 
-	var entries []Entry
-	for from < size {
-		end, err := scan(s, from, size, func(e Entry) error {
-			entries = append(entries, e)
-			return nil
-		})
-		if err == nil {
-			break
-		}
-		if !fault.Is(err, fault.Corrupt) {
-			return err
-		}
-		if from, err = findRecordMagic(s, end+1, size); err != nil {
-			return err
-		}
+	end := s.written.Load()
+	if !onlyZeros(s, end, end+s.tornBytes) { // preallocated zeros are expected
+		l.opts.Log.Warn("truncating the torn end of a segment",
+			slog.String("segment", s.id.name()), slog.Int64("kept", end), slog.Int64("cut", s.tornBytes))
 	}
-	return l.opts.CheckTorn(l, entries)
+	if err := s.f.Truncate(end); err != nil {
+		return fault.Wrap(fault.Internal, err, "truncate %s", s.path)
+	}
+	s.tornBytes = 0
+	return fault.Wrap(fault.StorageFull, s.f.Sync(), "sync %s", s.path)
 }
 
-// findRecordMagic returns the next offset at which a record may start, or size. It skips unreadable pages.
-// The offset may lie in a user's data, so a record found there must never be replayed.
-func findRecordMagic(s *file, from, size int64) (int64, error) {
-	const page = 4096
+// SearchHeaders visits the intact record headers of a segment from an offset on. Unlike ScanFrom, it goes
+// on behind a corrupt header and into the torn end. The search reads users' data, which can imitate a
+// header, so the records that it finds must never be replayed. Errors: ErrGone, Corrupt, Internal.
+func (l *Log) SearchHeaders(id ID, from int64, visit func(Entry)) error {
+	s, err := l.acquire(id)
+	if err != nil {
+		return err
+	}
+	err = searchHeaders(s, max(from, fileHeader), s.written.Load()+s.tornBytes, visit)
+	return errors.Join(err, s.release())
+}
+
+func searchHeaders(s *file, from, size int64, visit func(Entry)) error {
 	magic := binary.BigEndian.AppendUint32(nil, recordMagic)
-	buf := make([]byte, page+len(magic)-1) // the magic may span two pages
-	for ; from < size; from += page {
+	buf := make([]byte, 4<<10)
+	for size-from >= recordHeader {
 		piece := buf[:min(size-from, int64(len(buf)))]
-		err := readFull(s, piece, from)
-		if fault.Is(err, fault.Corrupt) {
-			continue
+		if err := readFull(s, piece, from); err != nil {
+			return err
 		}
-		if err != nil {
-			return 0, err
-		}
-		if i := bytes.Index(piece, magic); i >= 0 {
-			return from + int64(i), nil
+
+		if e, err := parseHeader(s.id, from, piece[:recordHeader]); err == nil {
+			visit(e)
+			from = e.End()
+		} else if i := bytes.Index(piece[1:], magic); i >= 0 {
+			from += int64(1 + i)
+		} else {
+			from += int64(len(piece) - len(magic) + 1) // the magic may span two pieces
 		}
 	}
-	return size, nil
+	return nil
 }

@@ -19,7 +19,7 @@
 // Release does: it makes a checkpoint, and flushes the note to a table.
 //
 // Records are numbered without a gap. Open truncates an end that can be one torn
-// commit: see checkTorn. It refuses a log whose bad end holds more, that lacks a
+// commit: see replay. It refuses a log whose bad end holds more, that lacks a
 // record, or that ends before the last record that the ordered store has applied.
 package journal
 

@@ -416,12 +416,14 @@ func TestLostRecordsAreNoticed(t *testing.T) {
 			if err := harm(files); err != nil {
 				t.Fatal(err)
 			}
-			p, err = start(t, dir, -1)
-			if !fault.Is(err, fault.Corrupt) || !errors.Is(err, journal.ErrLacking) {
-				t.Errorf("opened: %v", err)
-			}
-			if err := p.base.Close(); err != nil {
-				t.Error(err)
+			for attempt := range 2 { // a supervisor restarts a process that fails
+				p, err = start(t, dir, -1)
+				if !fault.Is(err, fault.Corrupt) || !errors.Is(err, journal.ErrLacking) {
+					t.Fatalf("opening, attempt %d: got %v, want %v", attempt+1, err, journal.ErrLacking)
+				}
+				if err := p.base.Close(); err != nil {
+					t.Error(err)
+				}
 			}
 			restored := func(o *journal.Options) { o.Restored = true }
 			if p, err = start(t, dir, -1, restored); err != nil {

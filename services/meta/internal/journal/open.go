@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/meta/internal/record"
@@ -29,6 +28,7 @@ func Open(dir string, base Base, opts Options) (*Store, error) {
 	// What was just written is what is read soon.
 	opts.Segments.KeepCached = true
 	opts.Segments.Ordered = true
+	opts.Segments.KeepTorn = true
 	s := &Store{base: base, opts: opts, wake: make(chan struct{}, 1)}
 	note, begun, err := position(base, record.DurableKey())
 	if err != nil {
@@ -45,11 +45,6 @@ func Open(dir string, base Base, opts Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	known := note
-	if seen.Seq > note.Seq {
-		known = seen
-	}
-	opts.Segments.CheckTorn = func(kept *segment.Log, torn []segment.Entry) error { return s.checkTorn(kept, known, torn) }
 	if s.log, err = segment.Open(dir, opts.Segments, durable); err != nil {
 		return nil, err
 	}
@@ -57,27 +52,6 @@ func Open(dir string, base Base, opts Options) (*Store, error) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", dir, err), s.log.Close())
 	}
 	return s, nil
-}
-
-// checkTorn tells corruption from a torn write. A journal record is appended only after the previous one
-// is synced, so only the successor of the last intact record can be torn. A higher number in the torn end
-// proves that truncating it would drop an acknowledged commit. known is the last record that base knows.
-func (s *Store) checkTorn(kept *segment.Log, known record.Position, torn []segment.Entry) error {
-	intact := known.Seq
-	err := s.scanRecords(kept, known, func(seq uint64, _ segment.Entry) error {
-		intact = seq
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-
-	for _, e := range slices.Backward(torn) {
-		if seq, ok := Seq(e.Hash); ok && seq > intact+1 {
-			return s.lacking("the journal is corrupt between its records %d and %d", intact, seq)
-		}
-	}
-	return nil
 }
 
 // recover applies the records after the note. seen is the last of which base
@@ -93,14 +67,11 @@ func (s *Store) recover(note, seen record.Position, begun bool) error {
 			s.applied.Segment, s.applied.End = f.ID, f.End
 		}
 	}
-	if err := s.scanRecords(s.log, s.applied, s.replayRecord); err != nil {
+	if err := s.replay(seen); err != nil {
 		return err
 	}
-	if seen.Seq > s.applied.Seq {
-		if err := s.lacking("the journal ends with record %d, but record %d was written", s.applied.Seq, seen.Seq); err != nil {
-			return err
-		}
-		s.applied = seen // what is written next follows it, in number and place: see ends
+	if err := s.log.TruncateTorn(); err != nil {
+		return err
 	}
 	if n := s.counters.Replayed.Load(); n > 0 {
 		s.opts.Log.LogAttrs(context.Background(), slog.LevelInfo, "applied the journal", slog.Int64("records", n))
@@ -201,74 +172,4 @@ func UsageIn(r kv.Reader) (map[segment.ID]record.Usage, error) {
 		}
 	}
 	return all, it.Err()
-}
-
-// scanRecords visits the journal records after a position, in the order in which they were written.
-func (s *Store) scanRecords(log *segment.Log, from record.Position, visit func(seq uint64, e segment.Entry) error) error {
-	for _, f := range log.Segments() {
-		if f.ID < from.Segment {
-			continue
-		}
-		start := int64(0)
-		if f.ID == from.Segment {
-			start = from.End
-		}
-
-		var failed error
-		err := log.ScanFrom(f.ID, start, func(e segment.Entry) error {
-			if seq, ok := Seq(e.Hash); ok {
-				failed = visit(seq, e)
-			}
-			return failed
-		})
-		switch {
-		case failed != nil:
-			return failed
-		case fault.Is(err, fault.Corrupt):
-			// Readers notice a lost body. A lost journal record shows as a gap in the numbers.
-			s.opts.Log.LogAttrs(context.Background(), slog.LevelError, "a segment is damaged", slog.Any("error", err))
-		case err != nil:
-			return err
-		}
-	}
-	return nil
-}
-
-// replayRecord applies the journal record with the given number.
-func (s *Store) replayRecord(seq uint64, e segment.Entry) error {
-	if seq != s.applied.Seq+1 {
-		if err := s.lacking("record %d of the journal follows record %d", seq, s.applied.Seq); err != nil {
-			return err
-		}
-	}
-	data := make([]byte, e.StoredBytes)
-	if err := s.log.Read(e.Location, data); err != nil {
-		return err
-	}
-	var b kv.Batch
-	if err := decodeBatch(data, &b); err != nil {
-		return err
-	}
-	if err := s.applyAgain(&b, record.Position{Seq: seq, Segment: e.Segment, End: e.End()}); err != nil {
-		return fault.Wrap(fault.StorageFull, err, "apply record %d of the journal", seq)
-	}
-	s.counters.Replayed.Add(1)
-	return nil
-}
-
-// applyAgain is apply for a record that may be from a time when base took larger
-// batches. It may be applied in parts: nobody reads before all of it is, and after
-// a crash all is applied once more.
-func (s *Store) applyAgain(all *kv.Batch, at record.Position) error {
-	var part kv.Batch
-	for _, op := range all.Ops() {
-		if part.Bytes() > s.MaxBatchBytes()/2 {
-			if err := s.base.CommitReserved(&part); err != nil {
-				return err
-			}
-			part.Reset()
-		}
-		part.Add(op)
-	}
-	return s.apply(&part, at)
 }

@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/journal/journaltest"
 	"hangar.example/hangar.git/shared/blocks/segment"
+	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 // commitAndLoseRows leaves the commits of write only in the journal. It returns the last file and its records.
@@ -47,11 +48,13 @@ func checkOpen(t *testing.T, dir, path string, refused bool, replayed int64) {
 	t.Helper()
 	if refused {
 		corrupt := require.Value(os.ReadFile(path))(t)
-		p, err := start(t, dir, -1)
-		if !errors.Is(err, journal.ErrLacking) {
-			t.Fatalf("opening: got %v, want %v", err, journal.ErrLacking)
+		for attempt := range 2 {
+			p, err := start(t, dir, -1)
+			if !errors.Is(err, journal.ErrLacking) {
+				t.Fatalf("opening, attempt %d: got %v, want %v", attempt+1, err, journal.ErrLacking)
+			}
+			require.NoError(t, p.base.Close())
 		}
-		require.NoError(t, p.base.Close())
 		if !bytes.Equal(require.Value(os.ReadFile(path))(t), corrupt) {
 			t.Fatal("the refused journal was changed")
 		}
@@ -108,5 +111,55 @@ func TestTornEndOfANewFile(t *testing.T) {
 			flipByte(t, path, records[1].Offset-20)
 		}
 		checkOpen(t, dir, path, refused, 3)
+	}
+}
+
+func TestCommitsBehindACorruptHeaderAreNoticed(t *testing.T) {
+	t.Run("the file's first sector", func(t *testing.T) {
+		dir := t.TempDir()
+		path, records := commitAndLoseRows(t, dir, func(p *powered, r *rand.Rand) { p.commitAll(t, r, 1, 3) })
+		flipByte(t, path, 0)
+		flipByte(t, path, records[0].Offset-20)
+		checkOpen(t, dir, path, true, 0)
+	})
+
+	t.Run("an earlier file", func(t *testing.T) {
+		dir := t.TempDir()
+		var first segment.Info
+		commitAndLoseRows(t, dir, func(p *powered, r *rand.Rand) {
+			p.commitAll(t, r, 1, 1)
+			first = p.Log().Segments()[0]
+			p.commitAll(t, r, 2, 2)
+			require.NoError(t, p.Log().Seal(first.ID))
+		})
+		path := segment.Path(filepath.Join(dir, journaltest.LogDir), first.ID)
+		flipByte(t, path, first.End)
+		checkOpen(t, dir, path, true, 1)
+	})
+
+	t.Run("the later record is incomplete", func(t *testing.T) {
+		dir := t.TempDir()
+		path, records := commitAndLoseRows(t, dir, func(p *powered, r *rand.Rand) { p.commitAll(t, r, 1, 3) })
+		flipByte(t, path, records[3].Offset-20)
+		require.NoError(t, os.Truncate(path, records[5].End()-1))
+		checkOpen(t, dir, path, true, 1)
+	})
+}
+
+// The rows prove that the last commit was synced. A failed replay must not erase that proof.
+func TestCorruptLastCommitStaysRefused(t *testing.T) {
+	dir := t.TempDir()
+	p := begin(t, dir)
+	p.commitAll(t, rand.New(rand.NewPCG(7, 8)), 1, 3)
+	last, end := p.Log().End()
+	require.NoError(t, errors.Join(p.Log().Close(), p.base.Close())) // a crash, without a checkpoint
+	flipByte(t, segment.Path(filepath.Join(dir, journaltest.LogDir), last), end-1)
+
+	for attempt := range 2 {
+		p, err := start(t, dir, -1)
+		if !fault.Is(err, fault.Corrupt) {
+			t.Fatalf("opening, attempt %d: got %v, want a corruption error", attempt+1, err)
+		}
+		require.NoError(t, p.base.Close())
 	}
 }
