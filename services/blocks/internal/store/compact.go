@@ -209,7 +209,7 @@ func (c *Compactor) give(ctx context.Context, id segment.ID) error {
 			case found && known.Location == e.Location:
 				lives += e.RecordBytes()
 			case known.Missing(): // possibly the last intact copy, which a rewrite recovers
-			case e.Offset > replayFrom && e.End() <= counted.End: // a replay would take the hole for the torn end
+			case e.Offset > replayFrom && e.End() <= counted.End: // a replay could take the hole for the torn end
 			default:
 				dead = append(dead, e.Location)
 			}

@@ -258,6 +258,30 @@ func TestRebuildFindsUploadsAfterTheStartOfTheReplayIsLost(t *testing.T) {
 	s.mustRead(s.objects[1].blocks[0])
 }
 
+// A redo record names the blocks that the scan has just found. They are no second copies.
+func TestRebuildCommitsUploadsInBatches(t *testing.T) {
+	const uploads = 50
+	s := withRedoRecords(t, 0, largeSegments)
+	var b kv.Batch
+	for range uploads {
+		s.uploadOne()
+		hash := s.objects[len(s.objects)-1].blocks[0].Hash
+		b.Delete(append([]byte("b"), hash[:]...))
+	}
+	require.NoError(t, s.index.Commit(&b))
+
+	batches := 0
+	began := time.Now()
+	require.NoError(t, s.Rebuilder.Search(t.Context(), Lost{Key: func([]byte) bool { return true }}, func(context.Context, time.Duration) error {
+		batches++
+		return nil
+	}))
+	if want := len(s.log.Segments()) + int(time.Since(began)/searchSlice); batches > want {
+		t.Errorf("got %d batches, want at most %d: one for each file and time slice", batches, want)
+	}
+	s.mustRead(s.objects[uploads].blocks[0])
+}
+
 func TestRebuildPrefersTheIntactCopyToATornOne(t *testing.T) {
 	s := withRedoRecords(t, 0, largeSegments)
 	o, torn := s.appendBlock(0)

@@ -108,13 +108,13 @@ func (w *Writer) replayRecord(c *kv.Committer, at segment.Location) error {
 	})
 }
 
-// skipIfCorrupt logs a checksum error and returns any other. A replay cannot tell a torn write, which
+// skipIfCorrupt logs corruption, and returns any other error. A replay cannot tell a torn write, which
 // was never acknowledged, from bit rot.
 func (w *Writer) skipIfCorrupt(err error) error {
 	if !fault.Is(err, fault.Corrupt) {
 		return err
 	}
-	w.opts.Log.Warn("skipping a torn or corrupt upload after a crash", slog.Any("error", err))
+	w.opts.Log.Warn("skipping a torn or corrupt record after a crash", slog.Any("error", err))
 	return nil
 }
 

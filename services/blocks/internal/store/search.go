@@ -127,7 +127,8 @@ func (f *segmentScanner) visitRedo(at segment.Location) error {
 
 func (f *segmentScanner) visitBlock(e segment.Entry, mayBeLost bool) error {
 	// An earlier copy of the block may be torn. It must be in the index to be compared with this one.
-	if slices.ContainsFunc(f.found, func(r relocation) bool { return r.Hash == e.Hash }) {
+	otherCopy := func(r relocation) bool { return r.Hash == e.Hash && r.Offset != e.Offset }
+	if slices.ContainsFunc(f.found, otherCopy) {
 		if err := f.flush(); err != nil {
 			return err
 		}
