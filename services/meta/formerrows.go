@@ -34,15 +34,9 @@ func OpenFormerRows(dir string) (salvage.Rows, error) {
 	}
 
 	files := filepath.Join(dir, bodiesDir)
-	options := journal.Options{Segments: segment.Options{ReserveBytes: reserve, ZeroAhead: 1}}
-	store, err := journal.Open(files, base, options)
-	lacking := errors.Is(err, journal.ErrLacking)
-	if lacking { // also replay the commits behind a corrupt body
-		options.Segments.Uncut = true
-		store, err = journal.Open(files, base, options)
-	}
+	store, err := journal.Open(files, base, journal.Options{Segments: segment.Options{ReserveBytes: reserve, ZeroAhead: 1}})
 	if err == nil {
-		return &formerRows{base: base, log: store.Log(), closer: store, damaged: lacking}, nil
+		return &formerRows{base: base, log: store.Log(), closer: store}, nil
 	}
 	if !NeedsRefill(err) {
 		return nil, errors.Join(err, base.Close())

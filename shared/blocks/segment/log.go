@@ -138,7 +138,8 @@ type Log struct {
 // Open opens the log in dir, creating the directory. durable says how far each
 // file is known to hold remembered records: nothing before that end is ever
 // cut. Unless Options.Uncut is set, the last file is verified from there, and truncated after its last
-// intact record. A corrupt header ends the search, and in an Ordered log so does corrupt data.
+// intact record. A corrupt header ends that scan, and in an Ordered log so does corrupt data.
+// Options.KeepTorn defers the truncation.
 // Damage anywhere else is reported to Options.Log and found again by reads.
 // Errors: Denied, Invalid (a newer format), StorageFull, Internal.
 func Open(dir string, opts Options, durable map[ID]int64) (*Log, error) {

@@ -6,7 +6,7 @@
 // returns once the file is on stable storage up to there, and its directory
 // entry was made durable before its first record. Concurrent Syncs share one
 // fsync. Only then may a caller remember the Location. So a crash can tear
-// only records nobody remembers. They stay as dead bytes, unless they end the last file.
+// only records nobody remembers. Open truncates the torn end of the last file.
 // In an Ordered log a record may also be known by its place alone, as those of
 // a journal are: everything before a record that was synced is whole.
 //

@@ -18,9 +18,9 @@
 // in its tables, and needs all records since. So a checkpoint frees no segment.
 // Release does: it makes a checkpoint, and flushes the note to a table.
 //
-// Records are numbered without a gap. Open truncates an end that can be one torn
-// commit: see replay. It refuses a log whose bad end holds more, that lacks a
-// record, or that ends before the last record that the ordered store has applied.
+// Records are numbered without a gap. Open refuses a log that has lost a record, if
+// the ordered store has applied that record or the header of a later one survives.
+// Otherwise it truncates a bad end as torn.
 package journal
 
 import (

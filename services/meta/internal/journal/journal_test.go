@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/journal/journaltest"
 	"hangar.example/hangar.git/services/meta/internal/record"
@@ -405,6 +406,7 @@ func TestLostRecordsAreNoticed(t *testing.T) {
 			f := new(faults)
 			p := faulty(t, dir, f)
 			p.commitAll(t, r, 1, 60)
+			applied := appliedPosition(t, p)
 			// As a process that is killed: no last checkpoint.
 			if err := errors.Join(p.Log().Close(), p.base.Close()); err != nil {
 				t.Fatal(err)
@@ -420,6 +422,9 @@ func TestLostRecordsAreNoticed(t *testing.T) {
 				p, err = start(t, dir, -1)
 				if !fault.Is(err, fault.Corrupt) || !errors.Is(err, journal.ErrLacking) {
 					t.Fatalf("opening, attempt %d: got %v, want %v", attempt+1, err, journal.ErrLacking)
+				}
+				if got := appliedPosition(t, p); got != applied {
+					t.Errorf("the rows were rolled back: got position %v, want %v", got, applied)
 				}
 				if err := p.base.Close(); err != nil {
 					t.Error(err)
@@ -438,6 +443,18 @@ func TestLostRecordsAreNoticed(t *testing.T) {
 			p.stop(t)
 		})
 	}
+}
+
+func appliedPosition(t *testing.T, p *powered) (at record.Position) {
+	t.Helper()
+	require.NoError(t, p.base.View(func(r kv.Reader) error {
+		b, _, err := r.Get(record.AppliedKey())
+		if err == nil {
+			at, err = record.DecodePosition(b)
+		}
+		return err
+	}))
+	return at
 }
 
 // zero overwrites all of a file but its header.

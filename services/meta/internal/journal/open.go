@@ -80,8 +80,8 @@ func (s *Store) recover(note, seen record.Position, begun bool) error {
 	return s.Checkpoint()
 }
 
-// ErrLacking says that the journal and base are not of one moment, as in a copy of a
-// directory that was in use.
+// ErrLacking says that the journal has lost an acknowledged commit, by corruption or because its
+// directory was copied while in use.
 var ErrLacking = errors.New("acknowledged changes are lost")
 
 // lacking is nil if the journal may lack what base has, which is then reported.

@@ -9,18 +9,26 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-// replay applies the records after s.applied, and fails if an acknowledged one is missing. seen is the last
+// replay applies the records after s.applied, and fails if an acknowledged one is lost. seen is the last
 // record that base knows. A failure keeps its evidence, so that the next attempt fails too.
 func (s *Store) replay(seen record.Position) error {
-	found, err := s.findRecords()
+	found, err := s.findRecords(seen.Seq)
 	if err != nil {
 		return err
 	}
-	if err := s.checkReaches(found, seen.Seq); err != nil {
-		return err
+
+	var refusal error
+	if found.firstLost != 0 {
+		refusal = s.lacking("record %d of the journal is missing or corrupt", found.firstLost)
+	}
+	if refusal != nil {
+		if found.firstLost <= seen.Seq {
+			return refusal // a partial replay would roll back the rows, and seen with them
+		}
+		found.intact = found.intact[:found.beforeLoss] // a merge can still use these commits
 	}
 
-	for _, e := range found.readable {
+	for _, e := range found.intact {
 		if err := s.replayRecord(e); err != nil {
 			return err
 		}
@@ -28,44 +36,31 @@ func (s *Store) replay(seen record.Position) error {
 	if seen.Seq > s.applied.Seq {
 		s.applied = seen // the next record follows it, in number and position: see ends
 	}
-
-	// A record is appended only after the previous one is synced, so only the successor of the last can be torn.
-	if found.highestUnreadable > found.last+1 {
-		return s.lacking("the journal is corrupt between its records %d and %d", found.last, found.highestUnreadable)
-	}
-	return nil
-}
-
-// checkReaches fails unless the records up to the last one that base knows can be read. It runs before the
-// replay, which overwrites that knowledge.
-func (s *Store) checkReaches(found foundRecords, seen uint64) error {
-	if seen > found.last {
-		return s.lacking("the journal ends with record %d, but record %d was written", found.last, seen)
-	}
-
-	for _, e := range found.readable {
-		if seq, _ := Seq(e.Hash); seq > seen {
-			break
-		}
-		if err := s.log.Read(e.Location, make([]byte, e.StoredBytes)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return refusal
 }
 
 // foundRecords describes the journal records after a position.
 type foundRecords struct {
-	// readable are the records that a scan reaches, in order.
-	readable []segment.Entry
+	// intact are the records that can be replayed, in order.
+	intact []segment.Entry
 	// last is the number of the last of them, or of the position if there is none.
 	last uint64
-	// highestUnreadable is the highest number behind a corrupt header or in the torn end.
-	highestUnreadable uint64
+	// firstLost is the number of the first acknowledged record that is not among them, or 0.
+	firstLost uint64
+	// beforeLoss is how many intact records precede firstLost.
+	beforeLoss int
 }
 
-// findRecords reads the record headers after s.applied.
-func (s *Store) findRecords() (foundRecords, error) {
+// loseNext notes that the successor of the last record is lost.
+func (f *foundRecords) loseNext() {
+	if f.firstLost == 0 {
+		f.firstLost = f.last + 1
+		f.beforeLoss = len(f.intact)
+	}
+}
+
+// findRecords verifies the records after s.applied, and changes nothing. Those up to acknowledged must exist.
+func (s *Store) findRecords(acknowledged uint64) (foundRecords, error) {
 	found := foundRecords{last: s.applied.Seq}
 	for _, f := range s.log.Segments() {
 		if f.ID < s.applied.Segment {
@@ -78,38 +73,59 @@ func (s *Store) findRecords() (foundRecords, error) {
 
 		err := s.log.ScanFrom(f.ID, scanned, func(e segment.Entry) error {
 			scanned = e.End()
-			if seq, ok := Seq(e.Hash); ok {
-				found.readable = append(found.readable, e)
-				found.last = seq
-			}
-			return nil
+			return s.verifyRecord(&found, e)
 		})
-		if fault.Is(err, fault.Corrupt) { // readers notice a lost body, and replay notices a lost record
+		if fault.Is(err, fault.Corrupt) { // readers notice a lost body, and the numbers show a lost record
 			s.opts.Log.Error("a segment is damaged", slog.Any("error", err))
 		} else if err != nil {
 			return found, err
 		}
 
+		// A record is appended only after the previous one is synced. So a header in the torn end, or
+		// behind a corrupt header, proves that its predecessor was acknowledged.
 		err = s.log.SearchHeaders(f.ID, scanned, func(e segment.Entry) {
-			if seq, ok := Seq(e.Hash); ok {
-				found.highestUnreadable = max(found.highestUnreadable, seq)
+			if seq, ok := Seq(e.Hash); ok && seq > acknowledged {
+				acknowledged = seq - 1
 			}
 		})
 		if err != nil {
 			return found, err
 		}
 	}
+
+	if acknowledged > found.last {
+		found.loseNext()
+	}
 	return found, nil
+}
+
+// verifyRecord adds e to found if it is an intact journal record, and notes a gap or corruption.
+func (s *Store) verifyRecord(found *foundRecords, e segment.Entry) error {
+	seq, ok := Seq(e.Hash)
+	if !ok {
+		return nil
+	}
+
+	err := s.log.Read(e.Location, make([]byte, e.StoredBytes))
+	if fault.Is(err, fault.Corrupt) {
+		found.loseNext()
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	if seq != found.last+1 {
+		found.loseNext()
+	}
+	found.intact = append(found.intact, e)
+	found.last = seq
+	return nil
 }
 
 // replayRecord applies a journal record.
 func (s *Store) replayRecord(e segment.Entry) error {
 	seq, _ := Seq(e.Hash)
-	if seq != s.applied.Seq+1 {
-		if err := s.lacking("record %d of the journal follows record %d", seq, s.applied.Seq); err != nil {
-			return err
-		}
-	}
 	data := make([]byte, e.StoredBytes)
 	if err := s.log.Read(e.Location, data); err != nil {
 		return err

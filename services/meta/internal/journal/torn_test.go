@@ -12,7 +12,6 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/journal/journaltest"
 	"hangar.example/hangar.git/shared/blocks/segment"
-	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 // commitAndLoseRows leaves the commits of write only in the journal. It returns the last file and its records.
@@ -153,13 +152,8 @@ func TestCorruptLastCommitStaysRefused(t *testing.T) {
 	p.commitAll(t, rand.New(rand.NewPCG(7, 8)), 1, 3)
 	last, end := p.Log().End()
 	require.NoError(t, errors.Join(p.Log().Close(), p.base.Close())) // a crash, without a checkpoint
-	flipByte(t, segment.Path(filepath.Join(dir, journaltest.LogDir), last), end-1)
 
-	for attempt := range 2 {
-		p, err := start(t, dir, -1)
-		if !fault.Is(err, fault.Corrupt) {
-			t.Fatalf("opening, attempt %d: got %v, want a corruption error", attempt+1, err)
-		}
-		require.NoError(t, p.base.Close())
-	}
+	path := segment.Path(filepath.Join(dir, journaltest.LogDir), last)
+	flipByte(t, path, end-1)
+	checkOpen(t, dir, path, true, 2)
 }
