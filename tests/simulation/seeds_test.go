@@ -22,6 +22,7 @@ var fixedSeeds = []uint64{
 	100257, // a process closes its NATS connection during a reconnection attempt
 
 	973784311, // a power cut, and bit rot in the journal of a write that only two nodes have
+	680695153, // an admin process returns from a partition during which its token was revoked
 }
 
 func seeds(t *testing.T) (all []uint64) {

@@ -147,3 +147,33 @@ func TestFreshAtNeedsOnePollIfMessagesTakeNoTime(t *testing.T) {
 		require.NoError(t, m.FreshAt(ctx(t), time.Now()))
 	})
 }
+
+// A mirror that resumes can read past the end that it has polled, if a record is overwritten meanwhile.
+// Its next read is then empty, but the earlier ones must still be shown.
+func TestChangesAreShownAfterAnEmptyLastRead(t *testing.T) {
+	b := startBroker(t)
+	s := b.store()
+	key, _, err := s.CreateKey(ctx(t), catalog.Key{})
+	require.NoError(t, err)
+	lease := require.Value(s.put(ctx(t), "test.lease", "first", 0))(t)
+	require.Value(s.put(ctx(t), "test.unchanged", "value", 0))(t)
+
+	m := require.Value(NewMirror(b.connect(), MirrorOptions{Log: quiet}))(t)
+	at := readerFrom(m.nc, &m.mu, quiet, nil)
+	require.NoError(t, m.catchUp(ctx(t), at, require.Value(at.pollExtent(ctx(t)))(t)))
+	if m.View().Key(key.ID) == nil {
+		t.Fatal("the new key is not shown")
+	}
+
+	require.Value(s.DeleteKey(ctx(t), m.View(), key.ID))(t)
+	lease = require.Value(s.put(ctx(t), "test.lease", "second", lease))(t)
+	at.interrupted = true
+	end := require.Value(at.pollExtent(ctx(t)))(t)
+	require.NoError(t, at.resume(ctx(t)))
+	require.Value(s.put(ctx(t), "test.lease", "third", lease))(t)
+
+	require.NoError(t, m.catchUp(ctx(t), at, end))
+	if m.View().Key(key.ID) != nil {
+		t.Error("the deleted key is still shown")
+	}
+}

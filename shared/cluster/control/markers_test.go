@@ -64,7 +64,7 @@ func TestTombstonesArePurged(t *testing.T) {
 	}
 
 	behind := readerFrom(b.connect(), new(sync.Mutex), quiet, late) // a reader that stopped before the deletion
-	if _, _, err := behind.readNext(ctx(t), m.View().Revision); !fault.Is(err, fault.Conflict) {
+	if _, err := behind.readNext(ctx(t), m.View().Revision); !fault.Is(err, fault.Conflict) {
 		t.Errorf("a process that was cut off does not read anew: %v", err)
 	}
 }

@@ -309,7 +309,7 @@ func (m *Mirror) catchUp(ctx context.Context, at *reader, end extent) error {
 	for began := time.Now(); ; {
 		// This is decided before the read, because a slow response shows the replica as it was then.
 		lagIsOver := time.Since(began) > replicaLag
-		changed, more, err := at.readNext(ctx, end.last)
+		more, err := at.readNext(ctx, end.last)
 		if err != nil {
 			return err
 		}
@@ -337,7 +337,9 @@ func (m *Mirror) catchUp(ctx context.Context, at *reader, end extent) error {
 				continue
 			}
 		}
-		if current := m.isCurrent(at.state); current && changed || !current && reached {
+		// Earlier reads count too: they may have been followed by an error or by another poll.
+		unpublished := at.state.revision > m.View().Revision
+		if current := m.isCurrent(at.state); current && unpublished || !current && reached {
 			if at.state.revision == 0 {
 				at.state.revision = at.gone // all that was ever written is gone
 			}

@@ -187,11 +187,11 @@ func (r *record) is(known packedRecord) bool {
 
 // readNext applies the next batch of records up to the given revision, so that a burst of changes
 // produces only one View.
-func (r *reader) readNext(ctx context.Context, end catalog.Revision) (changed, more bool, err error) {
+func (r *reader) readNext(ctx context.Context, end catalog.Revision) (more bool, err error) {
 	s := r.state
 	if s.revision > 0 && s.revision >= end {
 		r.readTimeout = 0
-		return false, false, nil
+		return false, nil
 	}
 
 	var records []record
@@ -205,7 +205,7 @@ func (r *reader) readNext(ctx context.Context, end catalog.Revision) (changed, m
 	}
 
 	if err != nil {
-		return false, false, err
+		return false, err
 	}
 	if !more {
 		r.readTimeout = 0
@@ -215,16 +215,16 @@ func (r *reader) readNext(ctx context.Context, end catalog.Revision) (changed, m
 	defer r.mu.Unlock()
 
 	if len(records) > 0 && s.revision > 0 && generation(records[0].rev) != generation(s.revision) {
-		return false, false, errRestored
+		return false, errRestored
 	}
 	for _, r := range records {
 		s.apply(r.key, r.value, r.marker, r.rev)
 	}
 
 	if s.complete > 0 && s.markers.Gone > s.complete {
-		return false, false, errMissed
+		return false, errMissed
 	}
-	return len(records) > 0, more, nil
+	return more, nil
 }
 
 func (r *reader) readBatch(ctx context.Context, from catalog.Revision) (records []record, more bool, err error) {

@@ -247,7 +247,7 @@ func (r *reader) readToEnd(ctx context.Context) error {
 		err = r.resume(ctx)
 	}
 	for more := true; more && err == nil; {
-		_, more, err = r.readNext(ctx, end.last)
+		more, err = r.readNext(ctx, end.last)
 	}
 	if err == nil {
 		_, err = r.checkCount(end)
