@@ -2,16 +2,20 @@ package badgerkv
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
+	"encoding/binary"
 	"os"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/dgraph-io/badger/v4"
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 // These tests fail when a new version of Badger no longer reaches one of this package's hooks.
@@ -91,6 +95,28 @@ func TestDroppedReadErrorsAreRecorded(t *testing.T) {
 		if !failedReads.failedSince(before) {
 			t.Errorf("%s: Badger returned %v, want a recorded failure of this goroutine", name, err)
 		}
+	}
+}
+
+// Badger's reader drops this error without a trace, so only Verify can find it.
+func TestVerifyFindsACorruptChecksumLength(t *testing.T) {
+	s := openForFlush(t, t.TempDir())
+	commitKey(t, s, "key")
+	flushMemtable(t, s)
+
+	path := require.Value(filesWithSuffix(s.dir, ".sst"))(t)[0]
+	data := require.Value(os.ReadFile(path))(t)
+	end := len(data)
+	for range 2 { // the index's checksum and the index are each followed by their length
+		end -= 4 + int(binary.BigEndian.Uint32(data[end-4:]))
+	}
+	f := require.Value(os.OpenFile(path, os.O_WRONLY, 0))(t)
+	defer f.Close()
+	require.Value(f.WriteAt([]byte{0xff}, int64(end-1)))(t)
+
+	err := s.Verify(t.Context(), func(context.Context, time.Duration) error { return nil })
+	if !fault.Is(err, fault.Corrupt) {
+		t.Errorf("got %v, want a corruption error", err)
 	}
 }
 
