@@ -70,9 +70,13 @@ func (s *state) differing(known *state) (wrong int) {
 	next, stop := iter.Pull(under(known.records, ""))
 	defer stop()
 
+	// A missing record may have been deleted, if its marker was removed before known could read it. A state
+	// that has not caught up since may have a later revision, and still lack that deletion.
+	sawAllDeletions := s.markers.Gone <= cmp.Or(known.complete, known.revision)
+
 	was, more := next()
-	missing := func() { // a missing record may have been deleted since, if delete markers were removed
-		if !was.is(isMarker) && s.markers.Gone <= known.revision {
+	missing := func() {
+		if !was.is(isMarker) && sawAllDeletions {
 			wrong++
 		}
 		was, more = next()

@@ -2,7 +2,6 @@ package control
 
 import (
 	"path/filepath"
-	"sync"
 	"testing"
 	"time"
 
@@ -28,7 +27,11 @@ func TestTombstonesArePurged(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	late := require.Value(ReadCopy(file))(t).state
+	offline := require.Value(NewMirror(b.connect(), MirrorOptions{Log: quiet}))(t)
+	behind := readerFrom(offline.nc, &offline.mu, quiet, nil) // stops before the deletion
+	catchUp := func() error { return offline.catchUp(ctx(t), behind, require.Value(behind.pollExtent(ctx(t)))(t)) }
+	require.NoError(t, catchUp())
+
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), withdrawn.ID); err != nil {
 		t.Fatal(err)
 	}
@@ -63,8 +66,12 @@ func TestTombstonesArePurged(t *testing.T) {
 		t.Errorf("a process that was away: access %d instead of %d, %v", v.Access, access, fresh.Doubt())
 	}
 
-	behind := readerFrom(b.connect(), new(sync.Mutex), quiet, late) // a reader that stopped before the deletion
-	if _, err := behind.readNext(ctx(t), m.View().Revision); !fault.Is(err, fault.Conflict) {
-		t.Errorf("a process that was cut off does not read anew: %v", err)
+	if err := catchUp(); !fault.Is(err, fault.Conflict) {
+		t.Fatalf("a process that was offline: got %v, want a conflict", err)
+	}
+	behind = behind.fromStart()
+	require.NoError(t, catchUp())
+	if got := aliases(offline.View()); len(got) > 0 || offline.Doubt() != nil {
+		t.Errorf("a process that was offline: got the aliases %v and the doubt %v, want neither", got, offline.Doubt())
 	}
 }
