@@ -19,7 +19,7 @@ func (s *Store) replay(seen record.Position) error {
 
 	var refusal error
 	if found.firstLost != 0 {
-		refusal = s.lacking("record %d of the journal is missing or corrupt", found.firstLost)
+		refusal = s.lacking("the journal is missing or corrupt at commit %d of %d", found.firstLost, found.newest)
 	}
 	if refusal != nil {
 		if found.firstLost <= seen.Seq {
@@ -45,6 +45,8 @@ type foundRecords struct {
 	intact []segment.Entry
 	// last is the number of the last of them, or of the position if there is none.
 	last uint64
+	// newest is the highest number that is known to have been committed.
+	newest uint64
 	// firstLost is the number of the first acknowledged record that is not among them, or 0.
 	firstLost uint64
 	// beforeLoss is how many intact records precede firstLost.
@@ -55,13 +57,14 @@ type foundRecords struct {
 func (f *foundRecords) loseNext() {
 	if f.firstLost == 0 {
 		f.firstLost = f.last + 1
+		f.newest = max(f.newest, f.firstLost)
 		f.beforeLoss = len(f.intact)
 	}
 }
 
-// findRecords verifies the records after s.applied, and changes nothing. Those up to acknowledged must exist.
-func (s *Store) findRecords(acknowledged uint64) (foundRecords, error) {
-	found := foundRecords{last: s.applied.Seq}
+// findRecords verifies the records after s.applied, and changes nothing. Those up to seen must exist.
+func (s *Store) findRecords(seen uint64) (foundRecords, error) {
+	found := foundRecords{last: s.applied.Seq, newest: seen}
 	for _, f := range s.log.Segments() {
 		if f.ID < s.applied.Segment {
 			continue
@@ -84,8 +87,8 @@ func (s *Store) findRecords(acknowledged uint64) (foundRecords, error) {
 		// A record is appended only after the previous one is synced. So a header in the torn end, or
 		// behind a corrupt header, proves that its predecessor was acknowledged.
 		err = s.log.SearchHeaders(f.ID, scanned, func(e segment.Entry) {
-			if seq, ok := Seq(e.Hash); ok && seq > acknowledged {
-				acknowledged = seq - 1
+			if seq, ok := Seq(e.Hash); ok && seq > found.newest {
+				found.newest = seq - 1
 			}
 		})
 		if err != nil {
@@ -93,7 +96,7 @@ func (s *Store) findRecords(acknowledged uint64) (foundRecords, error) {
 		}
 	}
 
-	if acknowledged > found.last {
+	if found.newest > found.last {
 		found.loseNext()
 	}
 	return found, nil
@@ -120,6 +123,7 @@ func (s *Store) verifyRecord(found *foundRecords, e segment.Entry) error {
 	}
 	found.intact = append(found.intact, e)
 	found.last = seq
+	found.newest = max(found.newest, seq)
 	return nil
 }
 
