@@ -18,6 +18,8 @@ const (
 	convergencePoll    = 5 * time.Second
 	// operatorPatience is how long the operator watches a layout change after a node was lost.
 	operatorPatience = 30 * time.Second
+
+	blockRepairInterval = 30 * time.Second
 )
 
 // converges ends the story unless a check passes in time.
@@ -62,6 +64,7 @@ func (g *game) checkConvergence() {
 		require.NoError(g.t, g.operator.repair("tables"))
 	}
 
+	time.Sleep(blockRepairInterval / 2) // block nodes remember unfinished uploads as dead for that long
 	g.awaitComparisons()
 	g.compareHealth()
 }

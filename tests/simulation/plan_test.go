@@ -116,7 +116,7 @@ func calmPlan(seed uint64) plan {
 		TimeOfDay: 24*time.Hour - garbageLead - 15*time.Second, // objects expire at midnight
 		Env: []string{
 			"HANGAR_BLOCK_BYTES=65536", "HANGAR_META_SEGMENT_MIB=1",
-			"HANGAR_META_REPAIR_INTERVAL=30s", "HANGAR_BLOCKS_REPAIR_INTERVAL=30s", "HANGAR_META_TOMBSTONE_GRACE=20s",
+			"HANGAR_META_REPAIR_INTERVAL=30s", "HANGAR_BLOCKS_REPAIR_INTERVAL=" + blockRepairInterval.String(), "HANGAR_META_TOMBSTONE_GRACE=20s",
 		},
 	}}
 }

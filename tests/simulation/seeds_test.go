@@ -23,6 +23,7 @@ var fixedSeeds = []uint64{
 
 	973784311, // a power cut, and bit rot in the journal of a write that only two nodes have
 	680695153, // an admin process returns from a partition during which its token was revoked
+	680694780, // a block node is rolled back between an upload's blocks and its row
 }
 
 func seeds(t *testing.T) (all []uint64) {

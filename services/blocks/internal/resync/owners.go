@@ -14,11 +14,9 @@ import (
 const (
 	// maxVerdicts bounds the owners remembered.
 	maxVerdicts = 1 << 16
-	// How long verdicts are remembered. One that died since is taken for alive for a
-	// moment: its references may be taken over once more, and go again with the next
-	// comparison. A dead owner stays dead, but one that is still being written looks the
-	// same until something refers to it, or claims it.
-	aliveFor, deadFor = 5 * time.Second, blockapi.MaxUnclaimed
+	// aliveFor is how long a live owner is remembered. If it dies meanwhile, its references may be
+	// copied once more, and are dropped after the next comparison.
+	aliveFor = 5 * time.Second
 	// verifyTimeout bounds one question.
 	verifyTimeout = 30 * time.Second
 )
@@ -28,6 +26,9 @@ type owners struct {
 	verifier blockapi.Verifier
 	// written reports whether a version is being written.
 	written func(object.VersionID) bool
+	// deadFor is how long a dead owner is remembered. An upload looks dead too until it writes its row
+	// or a claim, so the next periodic comparison must ask again.
+	deadFor time.Duration
 
 	mu       sync.Mutex
 	verdicts map[index.OwnerID]verdict // guarded by mu
@@ -38,8 +39,9 @@ type verdict struct {
 	until time.Time
 }
 
-func newOwners(v blockapi.Verifier, written func(object.VersionID) bool) *owners {
-	return &owners{verifier: v, written: written, verdicts: make(map[index.OwnerID]verdict)}
+func newOwners(v blockapi.Verifier, written func(object.VersionID) bool, interval time.Duration) *owners {
+	deadFor := min(blockapi.MaxUnclaimed, interval/2)
+	return &owners{verifier: v, written: written, deadFor: deadFor, verdicts: make(map[index.OwnerID]verdict)}
 }
 
 // known is what is known of an owner without asking, or Unknown.
@@ -72,7 +74,7 @@ func (o *owners) verify(ctx context.Context, owner blockapi.Owner) (is blockapi.
 	switch is {
 	case blockapi.Alive:
 	case blockapi.Dead:
-		v.until = simtime.Now().Add(deadFor)
+		v.until = simtime.Now().Add(o.deadFor)
 	default:
 		return blockapi.Unknown, true, nil
 	}
