@@ -76,7 +76,7 @@ func (s *state) differing(known *state) (wrong int) {
 
 	was, more := next()
 	missing := func() {
-		if !was.is(isMarker) && sawAllDeletions {
+		if !was.is(isMarker) && (sawAllDeletions || !markerExpires(was.key())) {
 			wrong++
 		}
 		was, more = next()

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"iter"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -95,6 +96,11 @@ func (m *Mirror) oldMarkers() (written Markers, old map[string]catalog.Revision)
 		old[s.key()] = s.rev()
 	}
 	return now.markers, old
+}
+
+// markerExpires reports whether the delete marker of a key is ever removed from the stream.
+func markerExpires(key string) bool {
+	return strings.HasPrefix(key, prefixBkt) || strings.HasPrefix(key, prefixName)
 }
 
 // removableMarkers returns the delete markers that may be removed from the control stream. Some of

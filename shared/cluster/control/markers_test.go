@@ -75,3 +75,15 @@ func TestTombstonesArePurged(t *testing.T) {
 		t.Errorf("a process that was offline: got the aliases %v and the doubt %v, want neither", got, offline.Doubt())
 	}
 }
+
+// Purged markers explain a missing alias, but never a missing record of another kind.
+func TestPurgedMarkersExcuseOnlyTheirOwnKinds(t *testing.T) {
+	for key, want := range map[string]int{keyOfAlias("name"): 0, "test.record": 1} {
+		known, stream := newState(quiet), newState(quiet)
+		known.apply(key, require.Value(encodeRecord(catalog.Alias{}))(t), false, 1)
+		stream.markers.Gone = 2
+		if got := stream.differing(known); got != want {
+			t.Errorf("without %s: got %d differing records, want %d", key, got, want)
+		}
+	}
+}

@@ -3,7 +3,6 @@ package control
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -97,7 +96,7 @@ func (m *Mirror) revisionOf(key string) catalog.Revision {
 		return 0
 	}
 	r, ok := get(m.state.records, key)
-	if !ok || r.is(isMarker) && r.rev() <= m.state.markers.Gone && (strings.HasPrefix(key, prefixBkt) || strings.HasPrefix(key, prefixName)) {
+	if !ok || r.is(isMarker) && r.rev() <= m.state.markers.Gone && markerExpires(key) {
 		return 0
 	}
 	return r.rev()
