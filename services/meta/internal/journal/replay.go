@@ -19,7 +19,8 @@ func (s *Store) replay(seen record.Position) error {
 
 	var refusal error
 	if found.firstLost != 0 {
-		refusal = s.lacking("the journal is missing or corrupt at commit %d of %d", found.firstLost, found.newest)
+		lost := max(1, int64(found.newest-s.applied.Seq)-int64(len(found.intact)))
+		refusal = s.lacking("the journal lacks at least %d of its commits, starting with number %d", lost, found.firstLost)
 	}
 	if refusal != nil {
 		if found.firstLost <= seen.Seq {
@@ -57,14 +58,13 @@ type foundRecords struct {
 func (f *foundRecords) loseNext() {
 	if f.firstLost == 0 {
 		f.firstLost = f.last + 1
-		f.newest = max(f.newest, f.firstLost)
 		f.beforeLoss = len(f.intact)
 	}
 }
 
 // findRecords verifies the records after s.applied, and changes nothing. Those up to seen must exist.
 func (s *Store) findRecords(seen uint64) (foundRecords, error) {
-	found := foundRecords{last: s.applied.Seq, newest: seen}
+	found := foundRecords{last: s.applied.Seq, newest: max(seen, s.applied.Seq)}
 	for _, f := range s.log.Segments() {
 		if f.ID < s.applied.Segment {
 			continue
@@ -108,6 +108,7 @@ func (s *Store) verifyRecord(found *foundRecords, e segment.Entry) error {
 	if !ok {
 		return nil
 	}
+	found.newest = max(found.newest, seq)
 
 	err := s.log.Read(e.Location, make([]byte, e.StoredBytes))
 	if fault.Is(err, fault.Corrupt) {
@@ -123,7 +124,6 @@ func (s *Store) verifyRecord(found *foundRecords, e segment.Entry) error {
 	}
 	found.intact = append(found.intact, e)
 	found.last = seq
-	found.newest = max(found.newest, seq)
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"hangar.example/hangar.git/internal/require"
@@ -143,6 +144,20 @@ func TestCommitsBehindACorruptHeaderAreNoticed(t *testing.T) {
 		require.NoError(t, os.Truncate(path, records[5].End()-1))
 		checkOpen(t, dir, path, true, 1)
 	})
+}
+
+// An operator who must accept the rows of one node chooses by this number.
+func TestRefusalCountsTheLostCommits(t *testing.T) {
+	dir := t.TempDir()
+	path, records := commitAndLoseRows(t, dir, func(p *powered, r *rand.Rand) { p.commitAll(t, r, 1, 6) })
+	flipByte(t, path, records[3].Offset)
+
+	p, err := start(t, dir, -1)
+	require.NoError(t, p.base.Close())
+	const want = "at least 4 of its commits, starting with number 2" // the sixth may be torn
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
 }
 
 // The rows prove that the last commit was synced. A failed replay must not erase that proof.
