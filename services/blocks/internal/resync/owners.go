@@ -27,7 +27,7 @@ type owners struct {
 	// written reports whether a version is being written.
 	written func(object.VersionID) bool
 	// deadFor is how long a dead owner is remembered. An upload looks dead too until it writes its row
-	// or a claim, so the next periodic comparison must ask again.
+	// or a claim, so its blocks are fetched only by a comparison after that time.
 	deadFor time.Duration
 
 	mu       sync.Mutex
