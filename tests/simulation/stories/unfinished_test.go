@@ -11,8 +11,8 @@ import (
 	"hangar.example/hangar.git/tests/internal/simnet"
 )
 
-// A node that returns between an upload's blocks and its row takes the blocks for garbage. Its next
-// periodic comparison must ask again.
+// A node that returns between an upload's blocks and its row takes the blocks for garbage. The
+// first comparison after that verdict has expired must fetch them.
 func TestBlocksOfAnUnfinishedUploadAreFetchedLater(t *testing.T) {
 	const interval, delay = 30 * time.Second, 1200 * time.Millisecond
 	play(t, simcluster.Options{Env: []string{"HANGAR_BLOCKS_REPAIR_INTERVAL=" + interval.String()}}, func(t *testing.T, c *cluster) {

@@ -62,7 +62,8 @@ func (f *foundRecords) loseNext() {
 	}
 }
 
-// findRecords verifies the records after s.applied, and changes nothing. Those up to seen must exist.
+// findRecords verifies the journal records after s.applied, and changes nothing. seen is the number of
+// the last record that base has applied, so a journal that ends before that number has lost records.
 func (s *Store) findRecords(seen uint64) (foundRecords, error) {
 	found := foundRecords{last: s.applied.Seq, newest: max(seen, s.applied.Seq)}
 	for _, f := range s.log.Segments() {
