@@ -138,20 +138,6 @@ func awaitReplication(t *testing.T, source *harness.Server, bucket string) (stat
 	return status
 }
 
-// misorder writes two versions to the source, and their copies to the store in reverse order. A
-// replication session leaves that state if it ends just after the store has reordered two writes.
-func (s *store) misorder(t *testing.T, c *s3.Client, from, to, key string) {
-	t.Helper()
-	ids := map[string]string{}
-	for _, text := range []string{"first", "second"} {
-		put(t, c, from, key, []byte(text))
-		ids[text] = *head(t, c, from, key).VersionId
-	}
-	for _, text := range []string{"second", "first"} {
-		put(t, s.direct, to, key, []byte(text), func(in *s3.PutObjectInput) { in.Metadata = map[string]string{"hangar-version": ids[text]} })
-	}
-}
-
 // testReplication checks that all content is replicated, and that the command's output and the
 // replication statuses report the features that the store cannot preserve.
 func (s *store) testReplication(t *testing.T, source *harness.Server) {
@@ -160,7 +146,7 @@ func (s *store) testReplication(t *testing.T, source *harness.Server) {
 	to := s.bucket(t, "copy")
 	fill(t, c, from, true)
 	if s.mode == "history" {
-		s.misorder(t, c, from, to, "interrupted")
+		s.interrupt(t, c, from, to)
 	}
 	out := s.run(t, source, "replicate", "add", from, s.url+"/"+to, "--deletes")
 	for feature, warning := range map[string]string{"tags": "Tags are not", "locks": "Retention and legal holds are not", "leading-slash": `begin with "/"`} {
@@ -187,11 +173,11 @@ func (s *store) testReplication(t *testing.T, source *harness.Server) {
 			t.Errorf("%s has the checksum %q, want %q", key, got, want)
 		}
 	}
-	for _, key := range map[string][]string{"replicas": {"notes"}, "history": {"notes", "interrupted"}}[s.mode] {
-		current, _ := get(t, s.direct, to, key)
-		if n := strings.Count(strings.Join(s.inventory(t, to), " "), key); n != 2 || string(current) != "second" {
-			t.Errorf("the target has %d versions of %s, want 2; the current one is %q", n, key, current)
-		}
+	if s.mode != "latest" {
+		s.wantVersions(t, to, "notes", 2, "second")
+	}
+	if s.mode == "history" {
+		s.wantNoDuplicates(t, to)
 	}
 
 	_, err := c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &from, Key: new("/x")})

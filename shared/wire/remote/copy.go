@@ -87,17 +87,17 @@ func (b *Bucket) Copy(ctx context.Context, o *Object, src *Source) (Copied, erro
 
 	for _, id := range buried {
 		if id != "" && id != c.stored.Header.Get(headerVersionID) {
-			b.removeDuplicate(ctx, o.Key, id)
+			b.RemoveDuplicate(ctx, o.Key, id)
 		}
 	}
 	return Copied{Verified: c.verified, Encrypted: c.stored.Encrypted()}, c.ensureAttributes(ctx, top)
 }
 
-// removeDuplicate removes the redundant version after a copy had to be written a second time. If
+// RemoveDuplicate removes the redundant version after a copy had to be written a second time. If
 // the deletion fails, for example because of Object Lock, the duplicate stays as a noncurrent
 // version. A store without versioning would ignore the version id and delete the current object, so
 // a HEAD request first confirms the version id.
-func (b *Bucket) removeDuplicate(ctx context.Context, key, id string) {
+func (b *Bucket) RemoveDuplicate(ctx context.Context, key, id string) {
 	if there, err := b.Head(ctx, key, id); err == nil && there != nil && there.Header.Get(headerVersionID) == id {
 		_ = b.Delete(ctx, key, id)
 	}

@@ -133,7 +133,11 @@ func (j *plainJob) version(ctx context.Context, c replication.Change) error {
 		return err
 	case id == "":
 		return j.put(ctx, o, j.toRemoteObject(o, rule.StorageClass))
-	case c.Kind != replication.Altered && !hasAttributes(o), rule.SkipReplicaChanges && o.Replica:
+	}
+	if err := j.removeDuplicates(ctx, &o.Info); err != nil {
+		return err
+	}
+	if c.Kind != replication.Altered && !hasAttributes(o) || rule.SkipReplicaChanges && o.Replica {
 		return nil
 	}
 
@@ -175,57 +179,6 @@ func (j *plainJob) remove(ctx context.Context, c replication.Change) error {
 	}
 }
 
-const (
-	// skew is the maximum clock difference at which S3 accepts a request signature.
-	skew = 15 * time.Minute
-	// maxMarks is the maximum number of copies whose identifying metadata a session caches.
-	maxMarks = 20_000
-)
-
-// find returns the target's version id for the copy of o, or "" if there is no copy. Versions that
-// are older than the original are skipped, allowing for clock skew. A version that another tool
-// uploaded has no hangar-version metadata, and counts as the copy if its ETag matches.
-func (j *plainJob) find(ctx context.Context, o *objects.Info) (id string, err error) {
-	if j.theirs == nil {
-		if j.theirs, err = j.target.Versions(ctx, j.key); err != nil {
-			return "", err
-		}
-	}
-
-	for _, v := range j.theirs {
-		if v.Marker || v.Size != o.Size || v.Modified.Before(o.Modified.Add(-skew)) {
-			continue
-		}
-		theirs, err := j.markAt(ctx, v.ID)
-		if err != nil || theirs.matches(o, v.ETag) || theirs == (mark{}) && o.ETag != "" && v.ETag == o.ETag {
-			return v.ID, err
-		}
-	}
-	return "", nil
-}
-
-// markAt reads the metadata by which a version at the target identifies its original.
-func (j *plainJob) markAt(ctx context.Context, id string) (m mark, err error) {
-	at, known := [2]string{j.key, id}, false
-	j.withState(func(*replication.State) { m, known = j.marks[at] })
-	if known {
-		return m, nil
-	}
-
-	atTarget, err := j.target.Head(ctx, j.key, id)
-	if err != nil || atTarget == nil {
-		return m, err
-	}
-
-	j.withState(func(*replication.State) {
-		if len(j.marks) >= maxMarks {
-			clear(j.marks)
-		}
-		j.marks[at] = markIn(atTarget)
-	})
-	return markIn(atTarget), nil
-}
-
 // current makes the copy of the latest version the target's current object.
 func (j *plainJob) current(ctx context.Context, o *objects.Original) error {
 	rule := j.ruleFor(&o.Info, j.isNew(o.VersionID))
@@ -248,10 +201,13 @@ func (j *plainJob) current(ctx context.Context, o *objects.Original) error {
 
 	m := markIn(atTarget)
 	if atTarget.Size != o.Size || !m.matches(&o.Info, atTarget.ETag) && (m != mark{} || atTarget.ETag != o.ETag || j.isNew(o.VersionID)) {
-		if upload.Duplicate, err = j.misordered(ctx, &o.Info, m); err != nil {
+		if err = j.put(ctx, o, upload); err != nil && !incomplete(err) {
 			return err
 		}
-		return j.put(ctx, o, upload)
+		return cmp.Or(j.removeDuplicates(ctx, &o.Info), err)
+	}
+	if err := j.removeDuplicates(ctx, &o.Info); err != nil {
+		return err
 	}
 
 	// A null version may have been written again with the same time and content, but other tags.
@@ -263,23 +219,6 @@ func (j *plainJob) current(ctx context.Context, o *objects.Original) error {
 		return nil
 	}
 	return j.alter(ctx, o, atTarget)
-}
-
-// misordered returns the version id of Hangar's copy of o, if the target's current object, whose mark
-// is given, is the copy of an older version. That happens if the older version was sent late, or if
-// the target reordered two writes and the session ended before it could repeat the second one.
-func (j *plainJob) misordered(ctx context.Context, o *objects.Info, current mark) (string, error) {
-	if made := current.made(); j.mode != replication.History || made.IsZero() || made.After(o.Modified) {
-		return "", nil
-	}
-	id, err := j.find(ctx, o)
-	if err != nil || id == "" || id == record.NullVersion {
-		return "", err
-	}
-	if m, err := j.markAt(ctx, id); err != nil || m.version != markOf(o) {
-		return "", err
-	}
-	return id, nil
 }
 
 // deleted deletes the target's current object, if the rule replicates the deletion. The parameter
