@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"iter"
+	"slices"
 	"strings"
 	"time"
 
@@ -98,16 +99,19 @@ func (m *Mirror) oldMarkers() (written Markers, old map[string]catalog.Revision)
 	return now.markers, old
 }
 
+// expiringPrefixes are the key prefixes of the records whose old delete markers are removed.
+var expiringPrefixes = []string{prefixBkt, prefixName}
+
 // markerExpires reports whether the delete marker of a key is ever removed from the stream.
 func markerExpires(key string) bool {
-	return strings.HasPrefix(key, prefixBkt) || strings.HasPrefix(key, prefixName)
+	return slices.ContainsFunc(expiringPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
 // removableMarkers returns the delete markers that may be removed from the control stream. Some of
 // the returned markers may have been removed already.
 func (s *state) removableMarkers() iter.Seq[packedRecord] {
 	return func(yield func(packedRecord) bool) {
-		for _, prefix := range []string{prefixBkt, prefixName} {
+		for _, prefix := range expiringPrefixes {
 			for r := range under(s.records, prefix) {
 				if r.is(isMarker) && r.rev() <= s.markers.Gone && r.rev() != s.access && !yield(r) {
 					return
