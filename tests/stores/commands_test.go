@@ -146,7 +146,7 @@ func (s *store) testReplication(t *testing.T, source *harness.Server) {
 	to := s.bucket(t, "copy")
 	fill(t, c, from, true)
 	if s.mode == "history" {
-		s.interrupt(t, c, from, to)
+		s.writeHistories(t, c, from, to)
 	}
 	out := s.run(t, source, "replicate", "add", from, s.url+"/"+to, "--deletes")
 	for feature, warning := range map[string]string{"tags": "Tags are not", "locks": "Retention and legal holds are not", "leading-slash": `begin with "/"`} {

@@ -9,48 +9,55 @@ import (
 	"hangar.example/hangar.git/internal/require"
 )
 
-// interruptedCopies lists, oldest first, the copies that a replication session can leave behind if
-// the store reorders the writes of the versions "first" and "second".
-var interruptedCopies = map[string][]string{
-	"ended-before-repeating": {"second", "first"},
-	"ended-twice":            {"second", "second", "first"},
-	"ended-before-removing":  {"second", "first", "second"},
+// histories describes what an earlier replication may have left at a store, if the source has the
+// versions "first" and "second". The copies are listed oldest first. The copy "edited" has the mark
+// of "second" but other content, and "" is a delete marker.
+var histories = []struct {
+	key    string
+	copies []string
+	// reverted means that "second" has been deleted from the source.
+	reverted bool
+	// The field `versions` is the number of versions and delete markers that must remain.
+	versions int
+	current  string
+}{
+	{key: "ended-before-repeating", copies: []string{"second", "first"}, versions: 2, current: "second"},
+	{key: "ended-twice", copies: []string{"second", "second", "first"}, versions: 2, current: "second"},
+	{key: "ended-before-removing", copies: []string{"second", "first", "second"}, versions: 2, current: "second"},
+	{key: "reverted", copies: []string{"first", "second", "first"}, reverted: true, versions: 3, current: "first"},
+	{key: "undeleted", copies: []string{"first", "second", "", "second"}, versions: 4, current: "second"},
+	{key: "edited", copies: []string{"second", "first", "edited"}, versions: 3, current: "edited"},
 }
 
-// interrupt prepares the source and the store as if an earlier replication had been interrupted.
-func (s *store) interrupt(t *testing.T, c *s3.Client, from, to string) {
+// writeHistories writes the histories to the source and the store.
+func (s *store) writeHistories(t *testing.T, c *s3.Client, from, to string) {
 	t.Helper()
-	for key, copies := range interruptedCopies {
-		s.writeCopies(t, c, from, to, key, copies)
-	}
+	for _, h := range histories {
+		ids := map[string]string{}
+		for _, text := range []string{"first", "second"} {
+			put(t, c, from, h.key, []byte(text))
+			ids[text] = *head(t, c, from, h.key).VersionId
+		}
+		ids["edited"] = ids["second"]
+		if h.reverted {
+			require.Value(c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &from, Key: &h.key, VersionId: new(ids["second"])}))(t)
+		}
 
-	// These copies record that "second" was deleted, so none of them is redundant.
-	s.writeCopies(t, c, from, to, "reverted", []string{"first", "second", "first"})
-	_, err := c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &from, Key: new("reverted"), VersionId: head(t, c, from, "reverted").VersionId})
-	require.NoError(t, err)
+		for _, text := range h.copies {
+			if text == "" {
+				require.Value(s.direct.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &to, Key: &h.key}))(t)
+				continue
+			}
+			put(t, s.direct, to, h.key, []byte(text), func(in *s3.PutObjectInput) { in.Metadata = map[string]string{"hangar-version": ids[text]} })
+		}
+	}
 }
 
-// wantNoDuplicates checks that replication has removed exactly the redundant copies that interrupt
-// wrote.
+// wantNoDuplicates checks that replication has removed exactly the redundant copies of the histories.
 func (s *store) wantNoDuplicates(t *testing.T, bucket string) {
 	t.Helper()
-	for key := range interruptedCopies {
-		s.wantVersions(t, bucket, key, 2, "second")
-	}
-	s.wantVersions(t, bucket, "reverted", 3, "first")
-}
-
-// writeCopies writes the versions "first" and "second" to the source, and the given copies of them
-// to the store.
-func (s *store) writeCopies(t *testing.T, c *s3.Client, from, to, key string, copies []string) {
-	t.Helper()
-	ids := map[string]string{}
-	for _, text := range []string{"first", "second"} {
-		put(t, c, from, key, []byte(text))
-		ids[text] = *head(t, c, from, key).VersionId
-	}
-	for _, text := range copies {
-		put(t, s.direct, to, key, []byte(text), func(in *s3.PutObjectInput) { in.Metadata = map[string]string{"hangar-version": ids[text]} })
+	for _, h := range histories {
+		s.wantVersions(t, bucket, h.key, h.versions, h.current)
 	}
 }
 

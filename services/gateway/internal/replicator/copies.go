@@ -2,6 +2,7 @@ package replicator
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/objects"
@@ -19,30 +20,18 @@ const (
 	maxMarks = 20_000
 )
 
-// versionsAtTarget returns the target's versions of the object, newest first.
-func (j *plainJob) versionsAtTarget(ctx context.Context) (_ []remote.Version, err error) {
-	if j.theirs == nil {
-		j.theirs, err = j.target.Versions(ctx, j.key)
-	}
-	return j.theirs, err
-}
-
-// mayBeCopy reports whether a listed version has the size of o and is not older than o, allowing for
-// clock skew.
-func mayBeCopy(v *remote.Version, o *objects.Info) bool {
-	return !v.Marker && v.Size == o.Size && !v.Modified.Before(o.Modified.Add(-skew))
-}
-
-// find returns the target's version id for the copy of o, or "" if there is no copy. A version that
-// another tool uploaded has no hangar-version metadata, and counts as the copy if its ETag matches.
+// find returns the target's version id for the newest copy of o, or "" if there is no copy. Versions
+// that are older than the original are skipped, allowing for clock skew. A version that another tool
+// uploaded has no hangar-version metadata, and counts as the copy if its ETag matches.
 func (j *plainJob) find(ctx context.Context, o *objects.Info) (id string, err error) {
-	versions, err := j.versionsAtTarget(ctx)
-	if err != nil {
-		return "", err
+	if j.theirs == nil {
+		if j.theirs, err = j.target.Versions(ctx, j.key); err != nil {
+			return "", err
+		}
 	}
 
-	for _, v := range versions {
-		if !mayBeCopy(&v, o) {
+	for _, v := range j.theirs {
+		if v.Marker || v.Size != o.Size || v.Modified.Before(o.Modified.Add(-skew)) {
 			continue
 		}
 		theirs, err := j.markAt(ctx, v.ID)
@@ -82,35 +71,44 @@ func (j *plainJob) removeDuplicates(ctx context.Context, o *objects.Info) error 
 	if j.mode != replication.History {
 		return nil
 	}
-	theirs, err := j.versionsAtTarget(ctx)
-	if err != nil {
+	id, err := j.find(ctx, o)
+	if err != nil || id == "" {
 		return err
 	}
 
-	found := false
-	for i, v := range theirs {
-		if !mayBeCopy(&v, o) || v.ID == record.NullVersion {
-			continue
-		}
-		m, err := j.markAt(ctx, v.ID)
+	versions := j.theirs[slices.IndexFunc(j.theirs, func(v remote.Version) bool { return v.ID == id }):]
+	kept, above := versions[0], versions[0]
+	for _, v := range versions[1:] {
+		duplicate, err := j.isDuplicate(ctx, &v, &kept, &above)
 		if err != nil {
 			return err
 		}
-		if m.version != markOf(o) {
+		if !duplicate {
+			above = v
 			continue
 		}
-
-		if found && !theirs[i-1].Marker {
-			above, err := j.markAt(ctx, theirs[i-1].ID)
-			if err != nil {
-				return err
-			}
-			if made := above.made(); !made.IsZero() && !made.After(m.made()) {
-				j.target.RemoveDuplicate(ctx, j.key, v.ID)
-				j.theirs = nil
-			}
-		}
-		found = true
+		j.target.RemoveDuplicate(ctx, j.key, v.ID)
+		j.theirs = nil
 	}
 	return ctx.Err()
+}
+
+// isDuplicate reports whether v repeats the newer copy `kept`, and the version directly above v is
+// the copy of an older original. A client's edit at the target may keep the mark, so the ETags must
+// agree too.
+func (j *plainJob) isDuplicate(ctx context.Context, v, kept, above *remote.Version) (bool, error) {
+	removable := !v.Marker && !v.Latest && v.ID != kept.ID && v.ID != record.NullVersion
+	if !removable || above.Marker || v.Size != kept.Size || v.ETag != kept.ETag {
+		return false, nil
+	}
+
+	var marks [3]mark
+	for i, id := range []string{v.ID, kept.ID, above.ID} {
+		var err error
+		if marks[i], err = j.markAt(ctx, id); err != nil {
+			return false, err
+		}
+	}
+	own, older := marks[0], marks[2]
+	return own == marks[1] && older != own && !older.made().IsZero() && !older.made().After(own.made()), nil
 }

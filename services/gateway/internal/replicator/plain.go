@@ -204,10 +204,7 @@ func (j *plainJob) current(ctx context.Context, o *objects.Original) error {
 		if err = j.put(ctx, o, upload); err != nil && !incomplete(err) {
 			return err
 		}
-		return cmp.Or(j.removeDuplicates(ctx, &o.Info), err)
-	}
-	if err := j.removeDuplicates(ctx, &o.Info); err != nil {
-		return err
+		return cmp.Or(err, j.removeDuplicates(ctx, &o.Info))
 	}
 
 	// A null version may have been written again with the same time and content, but other tags.
