@@ -94,6 +94,12 @@ func TestBad(t *testing.T) {
 	}
 }
 
+func TestSummaryShowsTheCauseOfACrash(t *testing.T) {
+	out, _ := runOn(t, `func TestBad(t *testing.T) { os.Stderr.WriteString("CHECK failed\n"); os.Exit(66) }`)
+	_, summary, _ := strings.Cut(out, "\nFailed:\n")
+	wantText(t, summary, "| CHECK failed")
+}
+
 func TestFailureRates(t *testing.T) {
 	out, err := runOn(t, `
 func TestOnce(t *testing.T) {

@@ -98,7 +98,8 @@ func (r *report) printFailures(withRates bool) {
 }
 
 // lastMessages returns the first lines of a failed test's last messages, without the server logs
-// that the harness appends. CI systems often keep only the end of a long output.
+// that the harness appends. For a test that crashed without a message, it returns the start of the
+// output. CI systems often keep only the end of a long output.
 func lastMessages(output string) (lines []string) {
 	const maxMessages, maxLines = 4, 5
 	found := logLine.FindAllStringSubmatchIndex(output, -1)
@@ -111,6 +112,10 @@ func lastMessages(output string) (lines []string) {
 		first := strings.SplitN(strings.TrimSpace(message), "\n", maxLines+1)
 		lines = slices.Concat(first[:min(len(first), maxLines)], lines)
 		shown++
+	}
+	if len(found) == 0 {
+		lines = slices.DeleteFunc(strings.Split(output, "\n"), func(line string) bool { return line == "" || strings.HasPrefix(line, "=== ") })
+		return lines[:min(len(lines), maxLines)]
 	}
 	return lines
 }
