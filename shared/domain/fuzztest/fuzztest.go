@@ -11,12 +11,12 @@ import (
 	"flag"
 	"fmt"
 	"runtime"
-	"runtime/debug"
 	"runtime/metrics"
 	"slices"
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/race"
 	"hangar.example/hangar.git/shared/domain/cputime"
 )
 
@@ -96,15 +96,9 @@ func allocated() int64 {
 	return int64(sample[0].Value.Uint64())
 }
 
-// raceDetector reports whether the binary was built with -race.
-var raceDetector = func() bool {
-	info, ok := debug.ReadBuildInfo()
-	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
-}()
-
 // slowdown is the factor by which instrumentation slows a parser.
 func slowdown() time.Duration {
-	if raceDetector {
+	if race.Enabled() {
 		return 20
 	}
 	if f := flag.Lookup("test.fuzz"); f != nil && f.Value.String() != "" {

@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"testing"
 	"testing/synctest"
+
+	"hangar.example/hangar.git/internal/race"
 )
 
 // OnFakeClock runs a test and its NATS servers on the clock of testing/synctest, which advances
@@ -13,6 +15,11 @@ import (
 // clock. The pools are therefore emptied before and after the test, and no parallel test may run.
 func OnFakeClock(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
+	if race.Enabled() {
+		// All timers of a fake clock share one context of the race detector, which crashes if two
+		// of them fire on different threads at once: https://go.dev/issue/78156.
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	}
 	emptyPools()
 	defer emptyPools()
 	synctest.Test(t, test)
