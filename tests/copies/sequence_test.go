@@ -171,6 +171,7 @@ var failedOnce = map[string]string{
 	"import of new metadata":              "buckets 1, put 44, import 4, copy 11, import 35",
 	"only the target has new metadata":    "buckets 1, put 35, replicate 19, put 4, backup 37, versioning 3, delete-version 25, copy 35",
 	"a null replica beside a plain copy":  "buckets 1, put 41, chain 36, versioning 7, tag 18, versioning 37, put 11",
+	"two null versions in one second":     "buckets 3, replicate 0, backup 26, put 23, versioning 46, put 33, backup 26, put 33",
 }
 
 func TestSequencesThatFailed(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"hangar.example/hangar.git/internal/require"
@@ -85,4 +86,40 @@ func TestRestoreKeepsARollbackAtTheTarget(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Null versions have no id, and a listing has only whole seconds. A fetch must still tell two
+// null versions of one second and size apart, and make the later one current.
+func TestFetchOfANullVersionFromTheSameSecond(t *testing.T) {
+	t.Parallel()
+	old, target, location := harness.Start(t), harness.Start(t), t.TempDir()
+	from, to := sideOn(t, old, "photos", withVersions), sideOn(t, target, "photos", withVersions)
+	from.replicate(to)
+	require.Value(from.PutBucketVersioning(from.ctx, &s3.PutBucketVersioningInput{
+		Bucket: &from.bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusSuspended},
+	}))(t)
+
+	second := time.Now().Add(-time.Minute).Truncate(time.Second).UTC()
+	write := func(content string, within time.Duration) {
+		mtime := smithyhttp.SetHeaderValue("X-Minio-Source-Mtime", second.Add(within).Format(time.RFC3339Nano))
+		require.Value(from.PutObject(from.ctx, &s3.PutObjectInput{Bucket: &from.bucket, Key: new("config"), Body: strings.NewReader(content)}, s3.WithAPIOptions(mtime)))(t)
+		from.awaitState("current")
+	}
+	write("old", 200*time.Millisecond)
+	hangarOn(t, old, 0, "backup", location, "--new")
+	write("new", 700*time.Millisecond)
+	want := from.describe(new("config"), nil)
+	old.Stop()
+
+	s := harness.Start(t)
+	hangarOn(t, s, 0, "restore", location)
+	from = from.on(s)
+	from.awaitState("ahead")
+	from.keepVersions()
+	from.says("Fetched 1 change", "fetch")
+	from.awaitState("current")
+	if got := from.describe(new("config"), nil); got != want {
+		t.Errorf("the current version is %q, want %q", got, want)
+	}
+	from.agree(to, true, "after the fetch")
 }

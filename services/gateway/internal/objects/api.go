@@ -174,8 +174,8 @@ type Info struct {
 	Sealed bool
 	// Replica says that the version came from another store, by replication.
 	Replica bool
-	// Arrived is record.Attributes.Arrived.
-	Arrived uint64
+	// Serial and Arrived are the fields of record.Attributes with these names.
+	Serial, Arrived uint64
 	// SourceVersionID is that of the version that a copy was made of.
 	SourceVersionID string
 	// Latest says that there is no newer version. DeleteMarker: this is no object but

@@ -21,6 +21,7 @@ func (s *describer) headInfo(at Location, h record.ObjectHead) Info {
 		Sealed:    h.Seal != record.SealID{},
 		Checksum:  Checksum{Algorithm: algorithms[h.Checksum], Composite: h.Composite},
 		Replica:   h.Replica,
+		Serial:    h.Serial,
 		Arrived:   h.Arrived,
 		PartCount: h.Parts,
 		Length:    h.Size,

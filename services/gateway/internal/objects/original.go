@@ -10,9 +10,7 @@ import (
 // Original describes a version for replication to another store. VersionID is always set.
 type Original struct {
 	Info
-	// Serial orders the object's versions, and Changed has the times of attribute changes: see
-	// record.Attributes.
-	Serial  uint64
+	// Changed has the times of attribute changes: see record.Attributes.
 	Changed record.Stamps
 }
 
@@ -32,7 +30,7 @@ func (s *reader) Original(ctx context.Context, at Location) (*Original, error) {
 		}
 	}
 
-	o := &Original{Info: s.describer.info(at, f), Serial: f.head.Serial, Changed: f.head.Changed}
+	o := &Original{Info: s.describer.info(at, f), Changed: f.head.Changed}
 	o.VersionID = f.head.Name().String()
 	if o.PartCount > 0 {
 		for _, p := range f.body.Parts {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -181,24 +182,33 @@ func (j *job) arrivedSinceBackup(atTarget *remote.Head) (late, known bool) {
 type provenance struct {
 	id       string
 	modified time.Time
+	// order is the version's serial, or 0 if the target does not report it.
+	order uint64
 }
 
 func (j *job) originalOf(atTarget *remote.Head) provenance {
 	if j.mode != replication.Replicas {
 		m := markIn(atTarget)
 		if made := m.made(); !made.IsZero() {
-			return provenance{m.id(), made}
+			return provenance{id: m.id(), modified: made}
 		}
-		return provenance{m.id(), atTarget.Modified}
+		return provenance{id: m.id(), modified: atTarget.Modified}
+	}
+
+	// Only its time identifies a null version, and S3 reports whole seconds. Hangar adds exact values.
+	modified, timeErr := time.Parse(time.RFC3339Nano, atTarget.Header.Get("X-Hangar-Modified"))
+	order, orderErr := strconv.ParseUint(atTarget.Header.Get("X-Hangar-Source-Order"), 10, 64)
+	if timeErr == nil && orderErr == nil {
+		return provenance{id: atTarget.ID, modified: modified, order: order}
 	}
 
 	// MinIO returns Hangar's version ids with hyphens added. Hangar's ids are recognizable because
 	// they contain the version's time.
 	name, _ := record.ParseVersionName(atTarget.ID)
 	if own, ok := name.Unhyphenated(); ok && j.target.OverwritesNull() && time.UnixMicro(int64(own.Serial)).Sub(atTarget.Modified).Abs() < 24*time.Hour {
-		return provenance{own.String(), atTarget.Modified}
+		return provenance{id: own.String(), modified: atTarget.Modified}
 	}
-	return provenance{atTarget.ID, atTarget.Modified}
+	return provenance{id: atTarget.ID, modified: atTarget.Modified}
 }
 
 // hasOriginal reports whether the local bucket has the original of a version at the target. Either

@@ -39,7 +39,7 @@ func (j *job) fetch(ctx context.Context, atTarget *remote.Head, from provenance,
 	case j.versions && !j.enabled:
 		return errors.New("versioning is suspended: enable it, so that the bucket can keep both versions")
 	case j.versions && known:
-		in.Replica = &objects.Replica{ID: id, Modified: from.modified, ETag: atTarget.ETag, Imported: !j.mutual()}
+		in.Replica = &objects.Replica{ID: id, Modified: from.modified, Order: from.order, ETag: atTarget.ETag, Imported: !j.mutual()}
 		local = j.store.Session(objects.Caller{Scope: quorumScope, Origin: j.snapshot().Target})
 	case j.versions:
 	case replaces == nil:

@@ -23,6 +23,7 @@ const (
 	hdrSourceMarker   = "x-minio-source-deletemarker"
 	hdrSourceOrder    = "x-hangar-source-order"
 	hdrArrived        = "x-hangar-arrived"
+	hdrModified       = "x-hangar-modified"
 	hdrImport         = "x-hangar-import"
 	hdrTagsStamp      = "x-minio-source-replication-tagging-timestamp"
 	hdrRetentionStamp = "x-minio-source-replication-retention-timestamp"
@@ -198,6 +199,10 @@ func (a *API) deleteReplica(c *call, r *objects.Replica) (objects.Deleted, error
 func (c *call) setReplicaHeaders(resp *httpd.Response, info *objects.Info, headOnly bool) {
 	if headOnly && info.Arrived != 0 && info.Replica { // a restored source compares it with the time of its backup
 		resp.Set(hdrArrived, time.UnixMicro(int64(info.Arrived)).UTC().Format(time.RFC3339Nano))
+	}
+	if headOnly && info.Replica { // a restored source fetches the version with its exact time and order
+		resp.Set(hdrModified, info.Modified.UTC().Format(time.RFC3339Nano))
+		resp.Set(hdrSourceOrder, strconv.FormatUint(info.Serial, 10))
 	}
 	if info.Replica {
 		resp.Set(hdrReplicaStatus, "REPLICA")
