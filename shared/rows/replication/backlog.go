@@ -189,7 +189,7 @@ func (r Route) Status(ctx context.Context, round uint64) (s Status, err error) {
 		s.Waiting.Oldest = s.CaughtUp
 	}
 
-	s.Pending = s.Comparing != nil || s.Compared == nil || s.Compared.Round != round
+	s.Pending = s.Comparing != nil || s.Compared == nil || s.Compared.Round != round || s.Compared.Mode != s.Mode
 	if !s.Pending {
 		return s, nil
 	}

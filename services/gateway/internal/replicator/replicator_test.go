@@ -224,6 +224,31 @@ func TestComparisonRecoversFromOutboxOverflow(t *testing.T) {
 	g.wantStored("left-out noted", 2)
 }
 
+func TestAnotherModeIsReportedBeforeTheFirstWrite(t *testing.T) {
+	g := newFixture(t)
+	state := comparedAt(time.Now())
+	state.Mode, state.Compared.Mode = replication.History, replication.History
+	g.saveState(state)
+
+	during := make(chan replication.Status, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut && r.URL.Path == "/copy/key" {
+			during <- g.status()
+		}
+		g.fakeStore.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	g.bucket.Load().Remotes[0].Endpoint = server.URL
+
+	r := g.replicator()
+	r.timing.renewal = time.Hour // a renewal would save the mode too
+	g.put(g.run(r), "key")
+	if s := <-during; s.Mode != replication.Latest || !s.Pending {
+		t.Errorf("the mode is %s and a pending comparison is %v, want latest and true", s.Mode, s.Pending)
+	}
+	g.awaitIdle()
+}
+
 func TestBucketsAreComparedEachWeek(t *testing.T) {
 	g := newFixture(t)
 	g.saveState(comparedAt(time.Now().Add(-6 * 24 * time.Hour)))

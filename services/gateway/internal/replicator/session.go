@@ -238,15 +238,18 @@ func (s *session) probeTarget(ctx context.Context, age time.Duration) error {
 		s.mode = mode
 	}
 
-	replaced := false
+	var replaced, otherMode bool
 	s.withState(func(state *replication.State) {
+		otherMode = mode != state.Mode
 		if replaced = target.Replaces(state.Target); replaced {
 			state.Comparing = s.newComparison(true)
 		}
 		state.Mode, state.Mutual, state.Target, state.Traits = mode, mutual, target, s.target.Traits()
 	})
-	if replaced { // save the pending comparison before the status can show an empty outbox
+	if replaced {
 		s.log.WarnContext(ctx, "the target bucket has been replaced; comparing the buckets")
+	}
+	if replaced || otherMode { // a comparison is pending, so save before the status can show an empty outbox
 		if err := s.save(ctx); err != nil {
 			return err
 		}
