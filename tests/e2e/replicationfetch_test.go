@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"hangar.example/hangar.git/internal/require"
@@ -122,4 +125,59 @@ func TestFetchOfANullVersionFromTheSameSecond(t *testing.T) {
 		t.Errorf("the current version is %q, want %q", got, want)
 	}
 	from.agree(to, true, "after the fetch")
+}
+
+// asReplica makes a request replicate a change with the given time, as MinIO does.
+func asReplica(modified time.Time, headers ...string) func(*s3.Options) {
+	options := []func(*middleware.Stack) error{
+		smithyhttp.SetHeaderValue("X-Minio-Source-Replication-Request", "true"),
+		smithyhttp.SetHeaderValue("X-Minio-Source-Mtime", modified.UTC().Format(time.RFC3339Nano)),
+		func(stack *middleware.Stack) error {
+			return stack.Build.Add(middleware.BuildMiddlewareFunc("versionId", func(ctx context.Context, in middleware.BuildInput, next middleware.BuildHandler) (middleware.BuildOutput, middleware.Metadata, error) {
+				in.Request.(*smithyhttp.Request).URL.RawQuery += fmt.Sprintf("&versionId=00000000-0000-4000-8000-%012x", modified.UnixMilli())
+				return next.HandleBuild(ctx, in)
+			}), middleware.After)
+		},
+	}
+	for _, name := range headers {
+		options = append(options, smithyhttp.SetHeaderValue(name, "true"))
+	}
+	return s3.WithAPIOptions(options...)
+}
+
+// Versions with MinIO's ids are ordered by the time that their sender chose.
+func TestFetchOfVersionsThatTheirSenderHasDated(t *testing.T) {
+	t.Parallel()
+	old, target, location := harness.Start(t), harness.Start(t), t.TempDir()
+	from, to := sideOn(t, old, "photos", withVersions), sideOn(t, target, "photos", withVersions)
+	hangarOn(t, old, 0, "bucket", "set", from.bucket, "--protected-history", "30d")
+	from.replicate(to)
+	from.put("config", "good")
+	from.awaitState("current")
+	want, good := from.describe(new("config"), nil), time.Now()
+	hangarOn(t, old, 0, "backup", location, "--new")
+	old.Stop()
+
+	write := func(key string, modified time.Time) {
+		require.Value(to.PutObject(to.ctx, &s3.PutObjectInput{Bucket: &to.bucket, Key: &key, Body: strings.NewReader("late")}, asReplica(modified)))(t)
+	}
+	write("config", good.Add(-time.Millisecond))
+	second := time.Now().Add(time.Second).Truncate(time.Second)
+	write("deleted", second.Add(200*time.Millisecond))
+	marker := asReplica(second.Add(700*time.Millisecond), "X-Minio-Source-Deletemarker")
+	require.Value(to.DeleteObject(to.ctx, &s3.DeleteObjectInput{Bucket: &to.bucket, Key: new("deleted")}, marker))(t)
+
+	s := harness.Start(t)
+	hangarOn(t, s, 0, "restore", location)
+	from = from.on(s)
+	from.awaitState("ahead")
+	from.says("Fetched 3 changes", "fetch")
+	if got := from.keys(); got != "config" {
+		t.Errorf("the bucket has %q after the fetch, want config", got)
+	}
+
+	hangarOn(t, s, 0, "bucket", "rewind", from.bucket, "--yes", "--prefix", "config", "--to", good.Format(time.RFC3339Nano))
+	if got := from.describe(new("config"), nil); got != want {
+		t.Errorf("a rewind of the protected history leaves %q, want %q", got, want)
+	}
 }

@@ -25,7 +25,9 @@ type Error struct {
 	hangar bool
 	// retryAfter is the pause that the response asks for.
 	retryAfter time.Duration
-	cause      error
+	// header is the header of the response, or nil. The pointer keeps Error comparable.
+	header *http.Header
+	cause  error
 }
 
 // Error describes the failure, and refers to the store as the target of a copy. See also Text.
@@ -92,7 +94,7 @@ func parseError(status int, h http.Header, body []byte) *Error {
 		said.Message = ""
 	}
 
-	e := &Error{Status: status, Code: printable(said.Code), Message: printable(said.Message), hangar: fromHangar(h), retryAfter: parseRetryAfter(h)}
+	e := &Error{Status: status, Code: printable(said.Code), Message: printable(said.Message), hangar: fromHangar(h), retryAfter: parseRetryAfter(h), header: &h}
 	if !slices.Contains(regionCodes, e.Code) && status != http.StatusMovedPermanently && (status != http.StatusBadRequest || len(body) > 0) {
 		return e
 	}

@@ -136,7 +136,7 @@ func (b *Bucket) HeadOf(ctx context.Context, s Selection) (*Head, error) {
 	case absent(err):
 		return nil, nil
 	case Status(err) == http.StatusMethodNotAllowed && s.VersionID != "":
-		return &Head{Version: Version{Key: s.Key, ID: s.VersionID, Marker: true}}, nil
+		return &Head{Version: Version{Key: s.Key, ID: s.VersionID, Marker: true}, Header: *asError(err).header}, nil
 	case err != nil:
 		return nil, err
 	}

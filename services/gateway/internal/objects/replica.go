@@ -27,6 +27,16 @@ type replicaReceiver struct {
 // ErrOtherVersion means that the object already has a different version with the replica's id.
 var ErrOtherVersion = versions.ErrOtherVersion
 
+// replicaTimesEnd is the upper bound for the timestamps of replicas. Version ids can represent a
+// few more years.
+var replicaTimesEnd = time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// StorableTime reports whether a version from another store may have the time t.
+func StorableTime(t time.Time) bool { return !t.Before(time.Unix(0, 0)) && t.Before(replicaTimesEnd) }
+
+// StorableSerial reports whether a version from another store may have the given serial.
+func StorableSerial(serial uint64) bool { return serial < uint64(replicaTimesEnd.UnixMicro()) }
+
 // withIdentity returns the given attributes with the replica's version id, its order among the
 // versions, and the timestamps of its attribute changes.
 func (r *Replica) withIdentity(a record.Attributes) record.Attributes {

@@ -176,9 +176,9 @@ func (j *job) arrivedSinceBackup(atTarget *remote.Head) (late, known bool) {
 	return false, atTarget.Header.Get("X-Amz-Replication-Status") != "REPLICA"
 }
 
-// provenance is the id and modification time that a version at the target originally had in the
-// local bucket. The id is empty if a client wrote the object directly to a target that assigns its
-// own ids.
+// provenance is the id, modification time and order that a version at the target originally had in
+// the local bucket. The id is empty if a client wrote the object directly to a target that assigns
+// its own ids.
 type provenance struct {
 	id       string
 	modified time.Time
@@ -195,7 +195,7 @@ func (j *job) originalOf(atTarget *remote.Head) provenance {
 		return provenance{id: m.id(), modified: atTarget.Modified}
 	}
 
-	// Only its time identifies a null version, and S3 reports whole seconds. Hangar adds exact values.
+	// Null versions are matched by time and size, but S3 reports whole seconds. Hangar adds exact values.
 	modified, timeErr := time.Parse(time.RFC3339Nano, atTarget.Header.Get("X-Hangar-Modified"))
 	order, orderErr := strconv.ParseUint(atTarget.Header.Get("X-Hangar-Source-Order"), 10, 64)
 	if timeErr == nil && orderErr == nil {

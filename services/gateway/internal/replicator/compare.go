@@ -31,8 +31,8 @@ func (s *session) comparison() (c *replication.Comparison) {
 }
 
 // compare lists the source and target buckets side by side, and replicates the versions that the
-// target lacks. A comparison permanently deletes nothing but duplicate copies. The fields of the
-// Comparison are guarded by s.mu.
+// target lacks. A comparison removes no version from a versioned target, except duplicate copies.
+// The fields of the Comparison are guarded by s.mu.
 func (s *session) compare(ctx context.Context) error {
 	c := s.comparison()
 	var done replication.Comparison // the progress after the last complete page

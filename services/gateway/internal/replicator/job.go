@@ -18,8 +18,8 @@ import (
 // job brings some versions of one object up to date at the replication target. A recorded change
 // only selects the version that the job examines. The current state of both buckets determines
 // which requests are sent, so a job can safely be repeated or run late. Deletion is the exception
-// to that rule: only a change of kind Removed removes the last copy of a version at the target. A
-// job is not safe for concurrent use.
+// to that rule: only a change of kind Removed removes the last copy of a version from a versioned
+// target. A job is not safe for concurrent use.
 type job struct {
 	*session
 	key string

@@ -184,6 +184,7 @@ func (r *request) readFailed(err error, info *objects.Info) error {
 		if e.Status == http.StatusMethodNotAllowed {
 			about.Set("Allow", http.MethodDelete)
 			about.Set(hdrLastModified, info.Modified.UTC().Format(http.TimeFormat))
+			setReplicaOrigin(&about, info)
 		}
 	default:
 		return err

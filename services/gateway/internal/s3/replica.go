@@ -47,10 +47,6 @@ var (
 	replicaChecked  = code("ReplicationPermissionCheck", http.StatusBadRequest, "The key may replicate. Nothing was written, as the request only asked for a check.")
 )
 
-// replicaTimesEnd is the upper bound for the timestamps of replicas. Version ids can represent a
-// few more years.
-var replicaTimesEnd = time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
-
 // replicates reports whether the request replicates a change from another store.
 func (c *caller) replicates() bool {
 	switch c.route.op {
@@ -124,12 +120,12 @@ func (c *call) replicaTimes(r *objects.Replica) (err error) {
 		return badArgument(hdrSourceTime, "", "A replica needs the time of its original.")
 	}
 	if text := c.header(hdrSourceOrder); text != "" {
-		if r.Order, err = strconv.ParseUint(text, 10, 64); err != nil || r.Order >= uint64(replicaTimesEnd.UnixMicro()) {
+		if r.Order, err = strconv.ParseUint(text, 10, 64); err != nil || !objects.StorableSerial(r.Order) {
 			return badArgument(hdrSourceOrder, text, "The order must be a time before 2100, in microseconds since 1970")
 		}
 	}
 
-	if r.ID.Serial >= uint64(replicaTimesEnd.UnixMicro()) {
+	if !objects.StorableSerial(r.ID.Serial) {
 		return badArgument("versionId", r.ID.String(), "Invalid version id specified")
 	}
 	for header, stamp := range map[string]*uint64{hdrTagsStamp: &r.Changed.Tags, hdrRetentionStamp: &r.Changed.Retention, hdrHoldStamp: &r.Changed.Hold} {
@@ -152,7 +148,7 @@ func (c *call) replicaTime(header string) (time.Time, error) {
 		return time.Time{}, nil
 	}
 	t, err := time.Parse(time.RFC3339Nano, value)
-	if err != nil || !t.IsZero() && (t.Before(time.Unix(0, 0)) || !t.Before(replicaTimesEnd)) {
+	if err != nil || !t.IsZero() && !objects.StorableTime(t) {
 		return t, badArgument(header, value, "The time must be in the ISO 8601 format, after 1970 and before 2100")
 	}
 	return t, nil
@@ -194,15 +190,23 @@ func (a *API) deleteReplica(c *call, r *objects.Replica) (objects.Deleted, error
 	return c.store().DeleteReplica(c.ctx, c.location(), *r, marker)
 }
 
+// setReplicaOrigin adds a replica's exact time and order to the response, so that a restored source
+// can fetch the version or delete marker unchanged.
+func setReplicaOrigin(resp *httpd.Response, info *objects.Info) {
+	if info.Replica {
+		resp.Set(hdrModified, info.Modified.UTC().Format(time.RFC3339Nano))
+		resp.Set(hdrSourceOrder, strconv.FormatUint(info.Serial, 10))
+	}
+}
+
 // setReplicaHeaders adds a version's replication status to the response. The version's tags are
 // added too if the request asks for them, as source stores do before they replicate a version.
 func (c *call) setReplicaHeaders(resp *httpd.Response, info *objects.Info, headOnly bool) {
 	if headOnly && info.Arrived != 0 && info.Replica { // a restored source compares it with the time of its backup
 		resp.Set(hdrArrived, time.UnixMicro(int64(info.Arrived)).UTC().Format(time.RFC3339Nano))
 	}
-	if headOnly && info.Replica { // a restored source fetches the version with its exact time and order
-		resp.Set(hdrModified, info.Modified.UTC().Format(time.RFC3339Nano))
-		resp.Set(hdrSourceOrder, strconv.FormatUint(info.Serial, 10))
+	if headOnly {
+		setReplicaOrigin(resp, info)
 	}
 	if info.Replica {
 		resp.Set(hdrReplicaStatus, "REPLICA")
