@@ -148,7 +148,12 @@ func (s *store) testReplication(t *testing.T, source *harness.Server) {
 	if s.mode == "history" {
 		s.writeHistories(t, c, from, to)
 	}
-	out := s.run(t, source, "replicate", "add", from, s.url+"/"+to, "--deletes")
+	// Adding a target cancels the first uploads, which may still arrive later and leave extra
+	// versions. So the target is added paused.
+	hour := time.Now().UTC().Hour()
+	paused := fmt.Sprintf("%02d-%02d=0", hour, (hour+2)%24)
+	out := s.run(t, source, "replicate", "add", from, s.url+"/"+to, "--deletes", "--hours", paused, "--time-zone", "UTC")
+	s.run(t, source, "replicate", "limit", from, "off")
 	for feature, warning := range map[string]string{"tags": "Tags are not", "locks": "Retention and legal holds are not", "leading-slash": `begin with "/"`} {
 		if strings.Contains(out, warning) == s.keeps(feature) {
 			t.Errorf("about %s, the command says:\n%s", feature, out)
