@@ -145,39 +145,41 @@ func asReplica(modified time.Time, headers ...string) func(*s3.Options) {
 	return s3.WithAPIOptions(options...)
 }
 
-// Versions with MinIO's ids are ordered by the time that their sender chose.
-func TestFetchOfVersionsThatTheirSenderHasDated(t *testing.T) {
+// Versions with MinIO's ids are ordered by their exact times, and a rewind goes by those times even
+// if the history is protected.
+func TestFetchKeepsTheTimesOfVersions(t *testing.T) {
 	t.Parallel()
 	old, target, location := harness.Start(t), harness.Start(t), t.TempDir()
 	from, to := sideOn(t, old, "photos", withVersions), sideOn(t, target, "photos", withVersions)
 	hangarOn(t, old, 0, "bucket", "set", from.bucket, "--protected-history", "30d")
 	from.replicate(to)
+	from.awaitState("current")
+	hangarOn(t, old, 0, "backup", location, "--new")
 	from.put("config", "good")
 	from.awaitState("current")
 	want, good := from.describe(new("config"), nil), time.Now()
-	hangarOn(t, old, 0, "backup", location, "--new")
+	time.Sleep(time.Millisecond) // the resolution of a version's time
+	from.put("config", "broken")
+	from.awaitState("current")
 	old.Stop()
 
-	write := func(key string, modified time.Time) {
-		require.Value(to.PutObject(to.ctx, &s3.PutObjectInput{Bucket: &to.bucket, Key: &key, Body: strings.NewReader("late")}, asReplica(modified)))(t)
-	}
-	write("config", good.Add(-time.Millisecond))
 	second := time.Now().Add(time.Second).Truncate(time.Second)
-	write("deleted", second.Add(200*time.Millisecond))
+	in := &s3.PutObjectInput{Bucket: &to.bucket, Key: new("deleted"), Body: strings.NewReader("content")}
+	require.Value(to.PutObject(to.ctx, in, asReplica(second.Add(200*time.Millisecond))))(t)
 	marker := asReplica(second.Add(700*time.Millisecond), "X-Minio-Source-Deletemarker")
-	require.Value(to.DeleteObject(to.ctx, &s3.DeleteObjectInput{Bucket: &to.bucket, Key: new("deleted")}, marker))(t)
+	require.Value(to.DeleteObject(to.ctx, &s3.DeleteObjectInput{Bucket: &to.bucket, Key: in.Key}, marker))(t)
 
 	s := harness.Start(t)
 	hangarOn(t, s, 0, "restore", location)
 	from = from.on(s)
 	from.awaitState("ahead")
-	from.says("Fetched 3 changes", "fetch")
+	from.says("Fetched 4 changes", "fetch")
 	if got := from.keys(); got != "config" {
 		t.Errorf("the bucket has %q after the fetch, want config", got)
 	}
 
 	hangarOn(t, s, 0, "bucket", "rewind", from.bucket, "--yes", "--prefix", "config", "--to", good.Format(time.RFC3339Nano))
 	if got := from.describe(new("config"), nil); got != want {
-		t.Errorf("a rewind of the protected history leaves %q, want %q", got, want)
+		t.Errorf("the rewind leaves %q, want %q", got, want)
 	}
 }

@@ -36,13 +36,13 @@ func (j *job) fetch(ctx context.Context, atTarget *remote.Head, from provenance,
 	local := j.source
 	id, known := record.ParseVersionName(from.id)
 	switch {
-	case !from.modified.IsZero() && !objects.StorableTime(from.modified), !objects.StorableSerial(max(id.Serial, from.order)):
+	case !objects.StorableTime(from.modified), !objects.StorableSerial(max(id.Serial, from.order)):
 		return errors.New("the target reports a time before 1970 or after 2099")
 	case j.versions && !j.enabled:
 		return errors.New("versioning is suspended: enable it, so that the bucket can keep both versions")
 	case j.versions && known:
+		// ByArrival stays unset, or a rewind to a time before the fetch would drop every fetched version.
 		in.Replica = &objects.Replica{ID: id, Modified: from.modified, Order: from.order, ETag: atTarget.ETag, Imported: !j.mutual()}
-		in.Replica.ByArrival = j.protected // the target's times must not rewrite a protected history
 		local = j.store.Session(objects.Caller{Scope: quorumScope, Origin: j.snapshot().Target})
 	case j.versions:
 	case replaces == nil:

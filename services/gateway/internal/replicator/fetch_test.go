@@ -12,6 +12,7 @@ import (
 func TestFetchRefusesTimesThatCannotBeStored(t *testing.T) {
 	j := job{session: &session{supervisor: new(supervisor), targetConfig: new(targetConfig)}}
 	for name, from := range map[string]provenance{
+		"no time":       {},
 		"1969":          {modified: time.Unix(-1, 0)},
 		"2100":          {modified: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)},
 		"a huge serial": {modified: time.Now(), order: 1 << 52},

@@ -243,6 +243,7 @@ func TestAnotherModeIsReportedBeforeTheFirstWrite(t *testing.T) {
 	r := g.replicator()
 	r.timing.renewal = time.Hour // a renewal would save the mode too
 	g.put(g.run(r), "key")
+	g.await("an upload", func() bool { return len(during) > 0 })
 	if s := <-during; s.Mode != replication.Latest || !s.Pending {
 		t.Errorf("the mode is %s and a pending comparison is %v, want latest and true", s.Mode, s.Pending)
 	}

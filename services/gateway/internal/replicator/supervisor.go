@@ -45,8 +45,6 @@ type targetConfig struct {
 	// The field `versions` means that versioning is enabled or suspended on the bucket. The field
 	// `enabled` means that versioning is enabled.
 	versions, enabled bool
-	// The field `protected` means that the bucket has a protected history.
-	protected bool
 }
 
 // currentConfig returns the target's current configuration, or nil if the target or the bucket was
@@ -61,7 +59,6 @@ func (c *supervisor) currentConfig() *targetConfig {
 		return nil
 	}
 	o := &targetConfig{remote: *remote, rules: b.RulesFor(remote.ID), versions: b.Versioning != setting.Unversioned, enabled: b.Versioning == setting.Enabled}
-	o.protected = b.ProtectedHistory != nil
 	o.remote.Identity = "" // Identity only mirrors State.Target, so a change of Identity must not end a session
 	return o
 }
