@@ -3,6 +3,7 @@ package stores
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
@@ -37,6 +38,7 @@ func (s *store) writeHistories(t *testing.T, c *s3.Client, from, to string) {
 		for _, text := range []string{"first", "second"} {
 			put(t, c, from, h.key, []byte(text))
 			ids[text] = *head(t, c, from, h.key).VersionId
+			time.Sleep(time.Millisecond) // marks order versions only by their millisecond
 		}
 		ids["edited"] = ids["second"]
 		if h.reverted {
