@@ -41,8 +41,11 @@ type RecoveryPlan struct {
 type MergeOrder struct {
 	// Apply changes the store. Without it, the result is a preview.
 	Apply bool `json:"apply,omitempty"`
-	// Revive also restores the doubtful versions.
+	// Revive also restores doubtful versions.
 	Revive bool `json:"revive,omitempty"`
+	// Confirmed is MergePage.Revived of this page's preview. With Apply, only these rows are revived:
+	// garbage collection may have erased the proof of further deletions since the preview.
+	Confirmed []string `json:"confirmed,omitempty"`
 	// AcceptLoss ends the recovery although versions are doubtful or unreadable, or nodes are missing.
 	AcceptLoss bool `json:"acceptLoss,omitempty"`
 	// Cursor is MergePage.Next of the previous page.
@@ -51,15 +54,20 @@ type MergeOrder struct {
 
 // MergePage lists the differences in one page. It may be empty although others follow.
 type MergePage struct {
+	// Compared is the number of rows. The pages for which it is not 0 have the same rows in every pass.
 	Compared int         `json:"compared"`
 	Items    []MergeItem `json:"items,omitempty"`
-	Next     string      `json:"next,omitempty"`
+	// Revived has an opaque id for each row of which MergeOrder.Revive restores a doubtful version.
+	Revived []string `json:"revived,omitempty"`
+	Next    string   `json:"next,omitempty"`
 }
 
 // The values of MergeItem.Action.
 const (
 	// MergeRestore adds a version that the store has missed, or updates its tags and locks.
 	MergeRestore = "restore"
+	// MergeRevive takes the place of MergeRestore in a preview, if the version may have been deleted or overwritten.
+	MergeRevive = "revive"
 	// MergeBucket reports a bucket that was created for revived versions. It has no permissions.
 	MergeBucket = "bucket"
 	// MergeReplace overwrites an object without versioning with a later write.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"hangar.example/hangar.git/services/standalone"
@@ -16,11 +17,16 @@ import (
 // Run executes a command that needs only the Admin API or local files. It returns standard output
 // and standard error as one text. There is no terminal, so a command that asks needs --yes.
 func Run(c *simcluster.Cluster, args ...string) (output string, exitCode int) {
+	return RunWith(c, c.HTTP, args...)
+}
+
+// RunWith is Run with another HTTP client.
+func RunWith(c *simcluster.Cluster, client *http.Client, args ...string) (output string, exitCode int) {
 	var text strings.Builder
 	access := []string{"--endpoint", c.ServingAdmin().URL(simcluster.AdminPort), "--token", harness.AdminToken}
 	c.Logf("$ hangar %s", strings.Join(args, " "))
 	err := standalone.Invocation{
-		Version: simcluster.Version, Args: append(access, args...), In: strings.NewReader(""), Out: &text, Err: &text, HTTP: c.HTTP,
+		Version: simcluster.Version, Args: append(access, args...), In: strings.NewReader(""), Out: &text, Err: &text, HTTP: client,
 	}.Run(context.Background())
 
 	var failure interface{ ExitCode() int }

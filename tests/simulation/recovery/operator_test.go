@@ -74,6 +74,9 @@ func (s *story) runRecover(flags ...string) result {
 	}
 
 	s.lossAccepted = s.lossAccepted || slices.Contains(flags, "--accept-loss")
+	if slices.Contains(flags, "--revive") {
+		s.allowRevival(r.output, adminv2.MergeRevive)
+	}
 	if r.exitCode == 0 {
 		if s.lossAccepted { // the user has then agreed that deletions may be undone
 			s.repeatDeletions(r.output)
@@ -103,7 +106,7 @@ func (s *story) followAdvice() (lastOutput string) {
 			time.Sleep(reactionTime)
 		case strings.Contains(r.output, "--revive") && !revived:
 			s.checkDeletions()
-			s.allowRevival(r.output)
+			s.allowRevival(r.output, adminv2.MergeDoubtful)
 			flags = []string{"--revive"}
 		case strings.Contains(r.output, "enable versioning") && s.lossAccepted: // an open loss keeps the evidence
 			s.enableVersioning(harness.Bucket)
@@ -141,9 +144,9 @@ func (s *story) repeatDeletions(output string) (deleted bool) {
 	return deleted
 }
 
-// allowRevival records that the operator asks for the listed versions, even if they were deleted.
-func (s *story) allowRevival(output string) {
-	for _, r := range s.listed(output, adminv2.MergeDoubtful) {
+// allowRevival records that the operator agrees to the versions listed with an action, even if they were deleted.
+func (s *story) allowRevival(output, action string) {
+	for _, r := range s.listed(output, action) {
 		if !r.deleted() {
 			continue
 		}

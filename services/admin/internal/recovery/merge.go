@@ -176,6 +176,22 @@ func (m *merge) report(item adminv2.MergeItem) {
 	m.at.Skipped = m.at.Skipped || skipped(item) || resurrected
 }
 
+// allowRevival reports whether the operator wants the doubtful versions of a row back, and then records
+// the row in the page.
+func (m *merge) allowRevival(key metaapi.RowKey) bool {
+	id := fingerprint(salvage.KeyOf(key))
+	if !m.Revive || m.Apply && !slices.Contains(m.Confirmed, id) {
+		return false
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !slices.Contains(m.page.Revived, id) {
+		m.page.Revived = append(m.page.Revived, id)
+	}
+	return true
+}
+
 // DiscardOutdated deletes the outdated sources that a block node offers, to make room on its disk. It
 // first checks that the store has, or provably has deleted, each of their versions, and that the whole
 // store is readable without them.

@@ -31,6 +31,7 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 	overwrites := !versioned && len(r.store.versions) > 0
 
 	var change objectChange
+	var actions []string // for change.add
 	var seen history
 	for _, c := range r.copies {
 		hasTwin := slices.ContainsFunc(r.copies, func(other *sourceRow) bool { return other.op == c.op && !other.unreadable })
@@ -66,6 +67,7 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 				return err
 			default:
 				change.add = append(change.add, saved)
+				actions = append(actions, r.restoreAction(result, overwrites))
 			}
 		}
 	}
@@ -76,8 +78,8 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, v := range change.add {
-		r.reportVersion(restoreAction(overwrites), &v.ObjectHead)
+	for i, v := range change.add {
+		r.reportVersion(actions[i], &v.ObjectHead)
 	}
 	for _, v := range change.alter {
 		r.reportVersion(adminv2.MergeRestore, &v)

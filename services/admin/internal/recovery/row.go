@@ -160,11 +160,14 @@ func (r *rowMerge) verdict(v *record.ObjectHead, from *sourceRow) verdict {
 // wanted reports whether a version is to be restored. It lists a doubtful one that is not. A doubtful
 // version never overwrites the store's, unless it is a later state of the same register.
 func (r *rowMerge) wanted(result verdict, v *record.ObjectHead, from *sourceRow, overwrites bool) bool {
-	if result == doubtful && (!r.Revive || overwrites && !from.succeeds(&r.store)) {
-		r.reportVersion(adminv2.MergeDoubtful, v)
-		return false
+	if result != doubtful {
+		return result == missed
 	}
-	return result != obsolete
+	if (!overwrites || from.succeeds(&r.store)) && r.allowRevival(r.key) {
+		return true
+	}
+	r.reportVersion(adminv2.MergeDoubtful, v)
+	return false
 }
 
 func (r *rowMerge) reportVersion(action string, v *record.ObjectHead) {
@@ -189,7 +192,8 @@ func (r *rowMerge) mergeItem(ctx context.Context, stored *metaapi.Value) error {
 		return nil
 	}
 	item := &newest.versions[0]
-	if !r.wanted(r.verdict(item, newest), item, newest, stored != nil) {
+	result := r.verdict(item, newest)
+	if !r.wanted(result, item, newest, stored != nil) {
 		return nil
 	}
 	if newest.row.BodyLost {
@@ -210,13 +214,16 @@ func (r *rowMerge) mergeItem(ctx context.Context, stored *metaapi.Value) error {
 			return err
 		}
 	}
-	r.reportVersion(restoreAction(stored != nil), nil)
+	r.reportVersion(r.restoreAction(result, stored != nil), nil)
 	return nil
 }
 
-func restoreAction(overwrites bool) string {
-	if overwrites {
+func (r *rowMerge) restoreAction(result verdict, overwrites bool) string {
+	switch {
+	case overwrites:
 		return adminv2.MergeReplace
+	case result == doubtful && !r.Apply:
+		return adminv2.MergeRevive
 	}
 	return adminv2.MergeRestore
 }

@@ -16,12 +16,13 @@ import (
 // merge previews the merge of returned data, asks if it would change objects or keys, and carries it out.
 func (r *recoveryRun) merge() error {
 	order := adminv2.MergeOrder{Revive: r.revive, AcceptLoss: r.acceptLoss}
-	counts, err := r.mergePass(order, "Found", func(string) bool { return true })
+	found, err := r.mergePass(order, nil, "Found", func(string) bool { return true })
 	if err != nil || r.dryRun {
 		return err
 	}
 
-	if counts[adminv2.MergeRestore]+counts[adminv2.MergeReplace]+counts[adminv2.MergeDelete]+counts[adminv2.MergeRevoke] > 0 {
+	changes := []string{adminv2.MergeRestore, adminv2.MergeRevive, adminv2.MergeReplace, adminv2.MergeDelete, adminv2.MergeRevoke}
+	if slices.ContainsFunc(changes, func(action string) bool { return found.counts[action] > 0 }) {
 		if err := r.c.Confirm(r.cmd, "Merge these changes into the store?"); err != nil {
 			return err
 		}
@@ -29,22 +30,40 @@ func (r *recoveryRun) merge() error {
 
 	// Only the merge itself finds out that blocks are missing, and names the buckets that it creates.
 	order.Apply = true
-	r.result.Merged, err = r.mergePass(order, "Merged", func(action string) bool { return action == adminv2.MergeUnreadable || action == adminv2.MergeBucket })
+	merged, err := r.mergePass(order, found.revived, "Merged", func(action string) bool {
+		return action == adminv2.MergeUnreadable || action == adminv2.MergeBucket
+	})
+	r.result.Merged = merged.counts
 	return err
 }
 
+// mergeSummary is the result of one pass over all pages.
+type mergeSummary struct {
+	counts  map[string]int // by action
+	revived [][]string     // MergePage.Revived of each page that has compared rows
+}
+
 // mergePass requests all pages of a merge, prints the items with selected actions, and counts all.
-func (r *recoveryRun) mergePass(order adminv2.MergeOrder, title string, selected func(action string) bool) (map[string]int, error) {
+// confirmed is the revived list of the preview.
+func (r *recoveryRun) mergePass(order adminv2.MergeOrder, confirmed [][]string, title string, selected func(action string) bool) (mergeSummary, error) {
 	progress := terminal.NewProgress(r.cmd.ErrOrStderr())
 	counts := map[string]int{}
+	var revived [][]string
 	compared := 0
 	for more := true; more; more = order.Cursor != "" {
+		order.Confirmed = nil
+		if len(revived) < len(confirmed) {
+			order.Confirmed = confirmed[len(revived)]
+		}
 		page, err := command.Fetch(r.c, r.cmd, adminclient.MergeRecoverySources(order))
 		if err := errors.Join(err, progress.Clear()); err != nil {
-			return nil, err
+			return mergeSummary{}, err
 		}
 		order.Cursor = page.Next
 		compared += page.Compared
+		if page.Compared > 0 {
+			revived = append(revived, page.Revived)
+		}
 
 		p := command.Warnings(r.cmd)
 		for _, item := range page.Items {
@@ -58,7 +77,7 @@ func (r *recoveryRun) mergePass(order adminv2.MergeOrder, title string, selected
 			err = progress.Show(fmt.Sprintf("Compared %d objects\n", compared))
 		}
 		if err != nil {
-			return nil, err
+			return mergeSummary{}, err
 		}
 	}
 
@@ -69,7 +88,7 @@ func (r *recoveryRun) mergePass(order adminv2.MergeOrder, title string, selected
 	if len(summary) > 0 {
 		r.cmd.PrintErrf("%s: %s\n", title, strings.Join(summary, ", "))
 	}
-	return counts, nil
+	return mergeSummary{counts, revived}, nil
 }
 
 // leftOut describes the versions that the recovery has not got back.
@@ -82,7 +101,7 @@ func (r *recoveryRun) leftOut() (all []string) {
 
 	advice := "First attach every disk and machine that still works. To restore them regardless, run hangar recover --revive"
 	if r.revive {
-		advice = "To restore them beside the current objects, enable versioning and run hangar recover --revive"
+		advice = "Run hangar recover --revive again. If it still lists them as doubtful, they would overwrite current objects, so first enable versioning"
 	}
 	add(r.result.Merged[adminv2.MergeDoubtful], " may have been deleted or overwritten on purpose. "+advice+". To leave them, use --accept-loss")
 	add(r.result.Merged[adminv2.MergeUnreadable]+len(r.result.Lost), " cannot be read from any attached disk or machine. Attach any others, and run hangar recover. If there are none, add --accept-loss")

@@ -1,0 +1,92 @@
+package recovery
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/internal/bucketmodel"
+	"hangar.example/hangar.git/tests/internal/simcli"
+)
+
+// slowConfirmation calls a function between the preview of a merge and its first change.
+type slowConfirmation struct {
+	next      http.RoundTripper
+	meanwhile func()
+	once      sync.Once
+}
+
+func (c *slowConfirmation) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Body != nil {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return nil, err
+		}
+		r = r.Clone(r.Context())
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		if bytes.Contains(body, []byte(`"apply":true`)) {
+			c.once.Do(c.meanwhile)
+		}
+	}
+	return c.next.RoundTrip(r)
+}
+
+// Garbage collection rewrites the tombstone of an object with blocks, which makes its deletion doubtful.
+func TestOnlyConfirmedVersionsAreRevived(t *testing.T) {
+	play(t, 3, func(s *story) {
+		const (
+			deletedKey   = "deleted-meanwhile"
+			severalPages = 300
+		)
+		ctx := s.t.Context()
+		kept := bucketmodel.Client{S3: s.s3, Bucket: harness.Bucket}
+		require.Value(kept.Put(ctx, deletedKey, bucketmodel.Seeded{Size: blockBytes}))(s.t)
+		time.Sleep(replicationTime)
+
+		survivor := s.machines[2]
+		s.powerOff(survivor)
+		var doubtful []*record
+		for i := range severalPages {
+			doubtful = append(doubtful, &record{bucket: versionedBucket, key: fmt.Sprint("doubtful-", i)})
+			require.NoError(s.t, s.send(doubtful[i], bucketmodel.Text("content")))
+		}
+		s.inflict(returns, s.machines[0])
+		s.inflict(returns, s.machines[1])
+		survivor.launch()
+		time.Sleep(reactionTime)
+		s.expectExit(0, "--accept-loss")
+		for _, r := range doubtful {
+			require.NoError(s.t, s.send(r, bucketmodel.Deletion))
+		}
+
+		s.machines[0].launch()
+		s.machines[1].launch()
+		time.Sleep(reactionTime)
+		s.expectExit(exitPartial)
+
+		deleteMeanwhile := func() {
+			require.Value(kept.Delete(ctx, deletedKey))(s.t)
+			require.Until(s.t, "the deletion is doubtful", func() bool {
+				preview, _ := simcli.Run(s.c, "recover", "--dry-run")
+				return strings.Contains(preview, deletedKey)
+			}, require.Every(20*time.Second), require.Within(15*time.Minute))
+		}
+		client := &http.Client{Transport: &slowConfirmation{next: s.c.HTTP.Transport, meanwhile: deleteMeanwhile}}
+		output, exitCode := simcli.RunWith(s.c, client, "recover", "--yes", "--revive")
+
+		want := fmt.Sprintf("Found: revive %d\nMerged: doubtful 1, restore %[1]d\n", severalPages)
+		if !strings.Contains(output, want) || exitCode != exitPartial {
+			s.t.Fatalf("got exit code %d, want %d and the summary %q", exitCode, exitPartial, want)
+		}
+		if _, _, err := kept.Get(ctx, deletedKey, nil); bucketmodel.ErrorCode(err) != "NoSuchKey" {
+			s.t.Fatalf("reading the deleted object: got %v, want NoSuchKey", err)
+		}
+	})
+}
