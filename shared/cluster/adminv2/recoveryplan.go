@@ -43,7 +43,7 @@ type MergeOrder struct {
 	Apply bool `json:"apply,omitempty"`
 	// Revive also restores doubtful versions.
 	Revive bool `json:"revive,omitempty"`
-	// Confirmed is MergePage.Revived of this page's preview. With Apply, only these rows are revived:
+	// Confirmed is MergePage.Offered of this page's preview. With Apply, no other version is revived:
 	// garbage collection may have erased the proof of further deletions since the preview.
 	Confirmed []string `json:"confirmed,omitempty"`
 	// AcceptLoss ends the recovery although versions are doubtful or unreadable, or nodes are missing.
@@ -54,11 +54,11 @@ type MergeOrder struct {
 
 // MergePage lists the differences in one page. It may be empty although others follow.
 type MergePage struct {
-	// Compared is the number of rows. The pages for which it is not 0 have the same rows in every pass.
+	// Compared is the number of rows. While the sources stay the same, so do the pages for which it is not 0.
 	Compared int         `json:"compared"`
 	Items    []MergeItem `json:"items,omitempty"`
-	// Revived has an opaque id for each row of which MergeOrder.Revive restores a doubtful version.
-	Revived []string `json:"revived,omitempty"`
+	// Offered has an opaque id for the missing versions of each row. It is set in a preview with Revive.
+	Offered []string `json:"offered,omitempty"`
 	Next    string   `json:"next,omitempty"`
 }
 
@@ -80,6 +80,9 @@ const (
 	MergeKeep = "keep"
 	// MergeDoubtful skips a version that may have been deleted or overwritten.
 	MergeDoubtful = "doubtful"
+	// MergeUnlisted skips a doubtful version that is not in MergeOrder.Confirmed. The merge then stays open,
+	// even with AcceptLoss.
+	MergeUnlisted = "unlisted"
 	// MergeUnreadable skips a version that has no intact copy.
 	MergeUnreadable = "unreadable"
 )

@@ -79,12 +79,13 @@ func TestOnlyConfirmedVersionsAreRevived(t *testing.T) {
 			}, require.Every(20*time.Second), require.Within(15*time.Minute))
 		}
 		client := &http.Client{Transport: &slowConfirmation{next: s.c.HTTP.Transport, meanwhile: deleteMeanwhile}}
-		output, exitCode := simcli.RunWith(s.c, client, "recover", "--yes", "--revive")
+		output, exitCode := simcli.RunWith(s.c, client, "recover", "--yes", "--revive", "--accept-loss")
 
-		want := fmt.Sprintf("Found: revive %d\nMerged: doubtful 1, restore %[1]d\n", severalPages)
+		want := fmt.Sprintf("Found: revive %d\n  unlisted    %s  %s\nMerged: restore %[1]d, unlisted 1\n", severalPages, kept.Bucket, deletedKey)
 		if !strings.Contains(output, want) || exitCode != exitPartial {
 			s.t.Fatalf("got exit code %d, want %d and the summary %q", exitCode, exitPartial, want)
 		}
+		s.expectExit(exitPartial) // the sources do not count as merged
 		if _, _, err := kept.Get(ctx, deletedKey, nil); bucketmodel.ErrorCode(err) != "NoSuchKey" {
 			s.t.Fatalf("reading the deleted object: got %v, want NoSuchKey", err)
 		}

@@ -34,6 +34,8 @@ type cursor struct {
 	// is set if given-up nodes are missing.
 	Skipped    bool `json:"skipped,omitempty"`
 	Incomplete bool `json:"incomplete,omitempty"`
+	// Unlisted is set if a version was skipped about which the operator has not decided.
+	Unlisted bool `json:"unlisted,omitempty"`
 }
 
 // merge is the work on one page.
@@ -50,7 +52,7 @@ type merge struct {
 	discarding bool
 
 	reviving iolock.Mutex // serializes the creation of buckets
-	mu       sync.Mutex   // guards page and at.Skipped
+	mu       sync.Mutex   // guards page and the flags of at
 	page     adminv2.MergePage
 }
 
@@ -135,7 +137,7 @@ func (m *merge) step(ctx context.Context) (done bool, err error) {
 
 // finish records that nothing is left to get back, if that is so or the operator accepts the rest.
 func (m *merge) finish(ctx context.Context) error {
-	if (m.at.Skipped || m.at.Incomplete) && !m.AcceptLoss {
+	if m.at.Unlisted || (m.at.Skipped || m.at.Incomplete) && !m.AcceptLoss {
 		return nil
 	}
 
@@ -165,7 +167,7 @@ func (m *merge) settled(s salvage.Source) bool {
 }
 
 func skipped(item adminv2.MergeItem) bool {
-	return item.Action == adminv2.MergeDoubtful || item.Action == adminv2.MergeUnreadable
+	return item.Action == adminv2.MergeDoubtful || item.Action == adminv2.MergeUnlisted || item.Action == adminv2.MergeUnreadable
 }
 
 func (m *merge) report(item adminv2.MergeItem) {
@@ -174,22 +176,7 @@ func (m *merge) report(item adminv2.MergeItem) {
 	m.page.Items = append(m.page.Items, item)
 	resurrected := item.Action == adminv2.MergeKeep && m.layout.Loss != nil
 	m.at.Skipped = m.at.Skipped || skipped(item) || resurrected
-}
-
-// allowRevival reports whether the operator wants the doubtful versions of a row back, and then records
-// the row in the page.
-func (m *merge) allowRevival(key metaapi.RowKey) bool {
-	id := fingerprint(salvage.KeyOf(key))
-	if !m.Revive || m.Apply && !slices.Contains(m.Confirmed, id) {
-		return false
-	}
-
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if !slices.Contains(m.page.Revived, id) {
-		m.page.Revived = append(m.page.Revived, id)
-	}
-	return true
+	m.at.Unlisted = m.at.Unlisted || item.Action == adminv2.MergeUnlisted
 }
 
 // DiscardOutdated deletes the outdated sources that a block node offers, to make room on its disk. It

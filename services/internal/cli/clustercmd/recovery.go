@@ -248,9 +248,7 @@ func (r *recoveryRun) finish(plan adminv2.RecoveryPlan) error {
 	if len(lost.Errors) > 0 {
 		out.Unresolved = append(out.Unresolved, "not every object could be checked: "+lost.Errors[0])
 	}
-	if !r.acceptLoss {
-		out.Unresolved = append(out.Unresolved, r.leftOut()...)
-	}
+	out.Unresolved = append(out.Unresolved, r.leftOut()...)
 
 	err = r.c.Print(r.cmd, out, func(p *terminal.Page) {
 		if len(lost.Objects) > 0 {

@@ -30,8 +30,8 @@ func (r *recoveryRun) merge() error {
 
 	// Only the merge itself finds out that blocks are missing, and names the buckets that it creates.
 	order.Apply = true
-	merged, err := r.mergePass(order, found.revived, "Merged", func(action string) bool {
-		return action == adminv2.MergeUnreadable || action == adminv2.MergeBucket
+	merged, err := r.mergePass(order, found.offered, "Merged", func(action string) bool {
+		return action == adminv2.MergeUnreadable || action == adminv2.MergeUnlisted || action == adminv2.MergeBucket
 	})
 	r.result.Merged = merged.counts
 	return err
@@ -40,20 +40,20 @@ func (r *recoveryRun) merge() error {
 // mergeSummary is the result of one pass over all pages.
 type mergeSummary struct {
 	counts  map[string]int // by action
-	revived [][]string     // MergePage.Revived of each page that has compared rows
+	offered [][]string     // MergePage.Offered of each page that has compared rows
 }
 
 // mergePass requests all pages of a merge, prints the items with selected actions, and counts all.
-// confirmed is the revived list of the preview.
+// confirmed is the offered list of the preview.
 func (r *recoveryRun) mergePass(order adminv2.MergeOrder, confirmed [][]string, title string, selected func(action string) bool) (mergeSummary, error) {
 	progress := terminal.NewProgress(r.cmd.ErrOrStderr())
 	counts := map[string]int{}
-	var revived [][]string
+	var offered [][]string
 	compared := 0
 	for more := true; more; more = order.Cursor != "" {
 		order.Confirmed = nil
-		if len(revived) < len(confirmed) {
-			order.Confirmed = confirmed[len(revived)]
+		if len(offered) < len(confirmed) {
+			order.Confirmed = confirmed[len(offered)]
 		}
 		page, err := command.Fetch(r.c, r.cmd, adminclient.MergeRecoverySources(order))
 		if err := errors.Join(err, progress.Clear()); err != nil {
@@ -62,7 +62,7 @@ func (r *recoveryRun) mergePass(order adminv2.MergeOrder, confirmed [][]string, 
 		order.Cursor = page.Next
 		compared += page.Compared
 		if page.Compared > 0 {
-			revived = append(revived, page.Revived)
+			offered = append(offered, page.Offered)
 		}
 
 		p := command.Warnings(r.cmd)
@@ -88,10 +88,10 @@ func (r *recoveryRun) mergePass(order adminv2.MergeOrder, confirmed [][]string, 
 	if len(summary) > 0 {
 		r.cmd.PrintErrf("%s: %s\n", title, strings.Join(summary, ", "))
 	}
-	return mergeSummary{counts, revived}, nil
+	return mergeSummary{counts, offered}, nil
 }
 
-// leftOut describes the versions that the recovery has not got back.
+// leftOut describes the versions that the recovery has not got back, and whose loss is not accepted.
 func (r *recoveryRun) leftOut() (all []string) {
 	add := func(count int, text string) {
 		if count > 0 {
@@ -99,9 +99,15 @@ func (r *recoveryRun) leftOut() (all []string) {
 		}
 	}
 
+	add(r.result.Merged[adminv2.MergeUnlisted], " became doubtful after the list was shown, probably because clients have deleted them. "+
+		"To review them, run hangar recover again without --revive")
+	if r.acceptLoss {
+		return all
+	}
+
 	advice := "First attach every disk and machine that still works. To restore them regardless, run hangar recover --revive"
 	if r.revive {
-		advice = "Run hangar recover --revive again. If it still lists them as doubtful, they would overwrite current objects, so first enable versioning"
+		advice = "To restore them beside the current objects, enable versioning and run hangar recover --revive"
 	}
 	add(r.result.Merged[adminv2.MergeDoubtful], " may have been deleted or overwritten on purpose. "+advice+". To leave them, use --accept-loss")
 	add(r.result.Merged[adminv2.MergeUnreadable]+len(r.result.Lost), " cannot be read from any attached disk or machine. Attach any others, and run hangar recover. If there are none, add --accept-loss")
