@@ -57,7 +57,7 @@ type MergePage struct {
 	// Compared is the number of rows. While the sources stay the same, so do the pages for which it is not 0.
 	Compared int         `json:"compared"`
 	Items    []MergeItem `json:"items,omitempty"`
-	// Offered has an opaque id for the missing versions of each row. It is set in a preview with Revive.
+	// Offered has an opaque id for each doubtful version that a preview with Revive would restore.
 	Offered []string `json:"offered,omitempty"`
 	Next    string   `json:"next,omitempty"`
 }

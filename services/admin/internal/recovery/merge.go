@@ -72,9 +72,11 @@ func (o *Ops) mergePage(ctx context.Context, q adminv2.MergeOrder, discarding bo
 	ctx, cancel := context.WithTimeout(ctx, pageTimeout)
 	defer cancel()
 	progress := o.Loss.Progress()
+	unlisted := m.at.Unlisted
 	done, err := m.step(ctx)
 	if err != nil && ctx.Err() != nil && o.Loss.Progress() > progress {
 		m.page.Items = slices.DeleteFunc(m.page.Items, skipped) // the repetition reports them
+		m.at.Unlisted = unlisted
 	} else if err != nil || done {
 		return m.page, err
 	}
@@ -88,6 +90,7 @@ func (o *Ops) resumeMerge(ctx context.Context, q adminv2.MergeOrder) (m *merge, 
 	if err := cmp.Or(ops.NeedRows(o.Loss.Rows), o.Fresh(ctx)); err != nil {
 		return nil, err
 	}
+	slices.Sort(q.Confirmed)
 	m = &merge{Ops: o, MergeOrder: q, layout: o.View().Layout}
 	if m.layout == nil || m.layout.Change != nil {
 		return nil, fault.New(fault.Conflict, "the layout is not in place yet: run hangar recover again")
@@ -177,6 +180,19 @@ func (m *merge) report(item adminv2.MergeItem) {
 	resurrected := item.Action == adminv2.MergeKeep && m.layout.Loss != nil
 	m.at.Skipped = m.at.Skipped || skipped(item) || resurrected
 	m.at.Unlisted = m.at.Unlisted || item.Action == adminv2.MergeUnlisted
+}
+
+// offer adds the id of a revival to a preview. Otherwise it reports whether the preview had the id.
+func (m *merge) offer(id string) (confirmed bool) {
+	if m.Apply {
+		_, confirmed = slices.BinarySearch(m.Confirmed, id)
+		return confirmed
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.page.Offered = append(m.page.Offered, id)
+	return true
 }
 
 // DiscardOutdated deletes the outdated sources that a block node offers, to make room on its disk. It

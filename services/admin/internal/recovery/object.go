@@ -30,28 +30,45 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 	versioned := bucket == nil || bucket.Versioning != setting.Unversioned
 	overwrites := !versioned && len(r.store.versions) > 0
 
-	candidates, err := r.candidates(ctx, versioned)
-	if err != nil {
-		return err
-	}
-
 	var change objectChange
 	var actions []string // for change.add
-	for _, v := range r.wanted(candidates, overwrites) {
-		current := v.ObjectHead == &v.from.versions[0] && !v.Marker
-		if !versioned && (!current || len(change.add) > 0) { // it needs versioning
-			r.reportVersion(adminv2.MergeDoubtful, v.ObjectHead)
-			continue
+	var seen history
+	for _, c := range r.copies {
+		hasTwin := slices.ContainsFunc(r.copies, func(other *sourceRow) bool { return other.op == c.op && !other.unreadable })
+		if c.unreadable && !hasTwin && c.op != r.store.op && !r.settled(c.source) {
+			r.reportVersion(adminv2.MergeUnreadable, nil)
 		}
 
-		switch saved, err := r.fetch(ctx, v.ObjectHead); {
-		case fault.Is(err, fault.Corrupt):
-			r.reportVersion(adminv2.MergeUnreadable, v.ObjectHead)
-		case err != nil:
-			return err
-		default:
-			change.add = append(change.add, saved)
-			actions = append(actions, r.restoreAction(v.verdict, overwrites))
+		for i, v := range c.versions {
+			if r.store.find(&v) != nil || seen.find(&v) != nil {
+				continue
+			}
+			seen.versions = append(seen.versions, v)
+			result := r.verdict(&v, c)
+			if result == missed && versioned {
+				deletion, err := r.lastDeletionByID(ctx, &v)
+				if err != nil {
+					return err
+				}
+				result = r.store.judgeDeletionByID(deletion, &v, &c.history)
+			}
+			if !r.wanted(result, &v, c, overwrites) {
+				continue
+			}
+			if !versioned && (i > 0 || v.Marker || len(change.add) > 0) { // it needs versioning
+				r.reportVersion(adminv2.MergeDoubtful, &v)
+				continue
+			}
+
+			switch saved, err := r.fetch(ctx, &v); {
+			case fault.Is(err, fault.Corrupt):
+				r.reportVersion(adminv2.MergeUnreadable, &v)
+			case err != nil:
+				return err
+			default:
+				change.add = append(change.add, saved)
+				actions = append(actions, r.restoreAction(result, overwrites))
+			}
 		}
 	}
 	r.repeatChanges(&change, overwrites)
@@ -71,37 +88,6 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 		r.reportVersion(adminv2.MergeDelete, &v)
 	}
 	return nil
-}
-
-// candidates judges the versions that only sources have, and lists the sources' unreadable histories.
-func (r *rowMerge) candidates(ctx context.Context, versioned bool) (all []candidate, err error) {
-	var seen history
-	for _, c := range r.copies {
-		hasTwin := slices.ContainsFunc(r.copies, func(other *sourceRow) bool { return other.op == c.op && !other.unreadable })
-		if c.unreadable && !hasTwin && c.op != r.store.op && !r.settled(c.source) {
-			r.reportVersion(adminv2.MergeUnreadable, nil)
-		}
-
-		for i := range c.versions {
-			v := &c.versions[i]
-			if r.store.find(v) != nil || seen.find(v) != nil {
-				continue
-			}
-			seen.versions = append(seen.versions, *v)
-			result := r.verdict(v, c)
-			if result == missed && versioned {
-				deletion, err := r.lastDeletionByID(ctx, v)
-				if err != nil {
-					return nil, err
-				}
-				result = r.store.judgeDeletionByID(deletion, v, &c.history)
-			}
-			if result != obsolete {
-				all = append(all, candidate{v, c, result})
-			}
-		}
-	}
-	return all, nil
 }
 
 // lastDeletionByID returns the newest tombstone of versions.Store.DeleteAbsent in the store and the

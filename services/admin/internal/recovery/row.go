@@ -157,45 +157,20 @@ func (r *rowMerge) verdict(v *record.ObjectHead, from *sourceRow) verdict {
 	return max(result, doubtIf(settled || r.at.Incomplete || r.View().Bucket(r.key.Bucket) == nil))
 }
 
-// candidate is a version of a source that the store lacks, and that is not obsolete.
-type candidate struct {
-	*record.ObjectHead
-	from    *sourceRow
-	verdict verdict
-}
-
-// wanted returns the candidates that are to be restored, and lists the others. A doubtful version never
-// overwrites the store's, unless it is a later state of the same register.
-func (r *rowMerge) wanted(all []candidate, overwrites bool) (wanted []candidate) {
-	confirmed := r.Revive && len(all) > 0 && r.offer(all)
-	for _, v := range all {
-		switch {
-		case v.verdict == doubtful && (!r.Revive || overwrites && !v.from.succeeds(&r.store)):
-			r.reportVersion(adminv2.MergeDoubtful, v.ObjectHead)
-		case v.verdict == doubtful && !confirmed:
-			r.reportVersion(adminv2.MergeUnlisted, v.ObjectHead)
-		default:
-			wanted = append(wanted, v)
-		}
+// wanted reports whether a version is to be restored. It lists a doubtful one that is not. A doubtful
+// version never overwrites the store's, unless it is a later state of the same register.
+func (r *rowMerge) wanted(result verdict, v *record.ObjectHead, from *sourceRow, overwrites bool) bool {
+	switch {
+	case result != doubtful:
+		return result == missed
+	case !r.Revive || overwrites && !from.succeeds(&r.store):
+		r.reportVersion(adminv2.MergeDoubtful, v)
+	case r.offer(fingerprint(salvage.KeyOf(r.key), v.Name(), v.Modified.UnixMicro(), overwrites)):
+		return true
+	default:
+		r.reportVersion(adminv2.MergeUnlisted, v)
 	}
-	return wanted
-}
-
-// offer records the row's candidates in a preview. Otherwise it reports whether the preview had the same.
-func (r *rowMerge) offer(all []candidate) (confirmed bool) {
-	parts := []any{salvage.KeyOf(r.key)}
-	for _, v := range all {
-		parts = append(parts, v.Name(), v.Modified.UnixMicro())
-	}
-	id := fingerprint(parts...)
-	if r.Apply {
-		return slices.Contains(r.Confirmed, id)
-	}
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.page.Offered = append(r.page.Offered, id)
-	return true
+	return false
 }
 
 func (r *rowMerge) reportVersion(action string, v *record.ObjectHead) {
@@ -219,8 +194,9 @@ func (r *rowMerge) mergeItem(ctx context.Context, stored *metaapi.Value) error {
 	if value == nil || stored != nil && (newest.op == r.store.op || bytes.Equal(stored.Body, value.Body)) {
 		return nil
 	}
-	item := candidate{&newest.versions[0], newest, r.verdict(&newest.versions[0], newest)}
-	if item.verdict == obsolete || len(r.wanted([]candidate{item}, stored != nil)) == 0 {
+	item := &newest.versions[0]
+	result := r.verdict(item, newest)
+	if !r.wanted(result, item, newest, stored != nil) {
 		return nil
 	}
 	if newest.row.BodyLost {
@@ -241,7 +217,7 @@ func (r *rowMerge) mergeItem(ctx context.Context, stored *metaapi.Value) error {
 			return err
 		}
 	}
-	r.reportVersion(r.restoreAction(item.verdict, stored != nil), nil)
+	r.reportVersion(r.restoreAction(result, stored != nil), nil)
 	return nil
 }
 

@@ -99,8 +99,8 @@ func (r *recoveryRun) leftOut() (all []string) {
 		}
 	}
 
-	add(r.result.Merged[adminv2.MergeUnlisted], " became doubtful after the list was shown, probably because clients have deleted them. "+
-		"To review them, run hangar recover again without --revive")
+	add(r.result.Merged[adminv2.MergeUnlisted], " may have been deleted, and the list that you confirmed did not offer to revive them. "+
+		"To review them, run hangar recover again with --dry-run")
 	if r.acceptLoss {
 		return all
 	}
