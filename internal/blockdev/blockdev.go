@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 )
@@ -24,8 +25,7 @@ type Backing struct {
 
 // Resolve returns as much as is known about the storage of a directory.
 func Resolve(dir string) Backing {
-	mounts := read("/proc/self/mountinfo")
-	if mounts == "" {
+	if runtime.GOOS != "linux" {
 		return Backing{}
 	}
 
@@ -38,7 +38,7 @@ func Resolve(dir string) Backing {
 	// Unlike a comparison of paths, the mount id is right for symbolic links and covered mounts.
 	_, id, _ := strings.Cut(read(fmt.Sprint("/proc/self/fdinfo/", f.Fd())), "mnt_id:\t")
 	id, _, _ = strings.Cut(id, "\n")
-	for line := range strings.Lines(mounts) {
+	for line := range strings.Lines(read("/proc/self/mountinfo")) {
 		if strings.HasPrefix(line, id+" ") {
 			return resolveMount("/sys", line)
 		}

@@ -16,15 +16,18 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
 // build is a hangar binary and the emulator that runs it.
 type build struct{ emulator, binary string }
 
+func (b build) isWindows() bool { return filepath.Ext(b.binary) == ".exe" }
+
 // path converts an absolute path of this machine to the form that the binary expects.
 func (b build) path(local string) string {
-	if filepath.Ext(b.binary) == ".exe" {
+	if b.isWindows() {
 		return "Z:" + strings.ReplaceAll(local, "/", `\`) // Wine's drive for the root directory
 	}
 	return local
@@ -149,4 +152,19 @@ func TestEmulatedServer(t *testing.T) {
 
 	// The native build reads the data directory of the emulated build.
 	stored.verify(t, harness.StartOn(t, s.dir).S3)
+
+	if b.isWindows() { // a program under qemu-user cannot start another without binfmt_misc
+		t.Run("several disks", func(t *testing.T) { testDiskProcesses(t, b) })
+	}
+}
+
+// Wine shows the /proc of its host, which must not be taken for the server's own.
+func testDiskProcesses(t *testing.T, b build) {
+	s := prepareServer(t, b, t.TempDir())
+	s.Launch(nil, "server", "--disks", b.path(t.TempDir())+","+b.path(t.TempDir())).AwaitHealthy(s.Admin + "/health")
+	require.Value(harness.SDK(s.S3).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: aws.String(bucket)}))(t)
+
+	stored := objects{}
+	stored.upload(t, s.S3)
+	stored.verify(t, s.S3)
 }

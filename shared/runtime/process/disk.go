@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 	"time"
@@ -74,6 +75,9 @@ func backingOf(dir string, device uint64) blockdev.Backing {
 // bootID returns the kernel's boot id, which all containers on a machine share and which changes at
 // each boot. The result is empty on systems without a boot id.
 var bootID = sync.OnceValue(func() string {
+	if runtime.GOOS != "linux" {
+		return ""
+	}
 	b, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
 		return ""

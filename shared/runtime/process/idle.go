@@ -59,9 +59,12 @@ func (r *idleDetector) becameIdle(allocated uint64) bool {
 // needed only at startup. The pages stay in the page cache until the kernel needs the memory, and
 // are faulted in again on use.
 func releaseBinaryPages() {
+	if runtime.GOOS != "linux" {
+		return
+	}
 	program, err := os.Readlink("/proc/self/exe")
 	if err != nil {
-		return // not Linux
+		return // a chroot without /proc
 	}
 	maps, err := os.ReadFile("/proc/self/smaps")
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"strconv"
@@ -34,7 +35,10 @@ func LimitMemory(ctx context.Context, most int64) {
 	if os.Getenv("GOMEMLIMIT") != "" || !limited.CompareAndSwap(false, true) {
 		return
 	}
-	available := availableMemory(os.DirFS("/"))
+	available := int64(math.MaxInt64)
+	if runtime.GOOS == "linux" {
+		available = availableMemory(os.DirFS("/"))
+	}
 	debug.SetMemoryLimit(memoryLimit(available, most, 0))
 	go func() {
 		defer limited.Store(false)

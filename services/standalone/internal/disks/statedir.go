@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -19,7 +20,11 @@ func (o *Options) namesDir() bool {
 
 // stateParents lists the places for a data directory that the server chooses, best first.
 func stateParents() []string {
-	return slices.DeleteFunc([]string{shared.StateHome(), os.TempDir(), "/dev/shm"}, func(dir string) bool { return dir == "" })
+	parents := []string{shared.StateHome(), os.TempDir()}
+	if runtime.GOOS == "linux" {
+		parents = append(parents, "/dev/shm")
+	}
+	return slices.DeleteFunc(parents, func(dir string) bool { return dir == "" })
 }
 
 // stateName depends on the paths too, so that a clone of the disks gets a data directory of its own.

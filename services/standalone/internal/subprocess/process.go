@@ -74,9 +74,11 @@ func Local(setup func(*Child)) *Process {
 
 // executable returns the running binary: on Linux, even after an upgrade has replaced its file.
 func executable() (string, error) {
-	const self = "/proc/self/exe"
-	if _, err := os.Stat(self); err == nil {
-		return self, nil
+	if runtime.GOOS == "linux" { // on Windows, any user can create this path
+		const self = "/proc/self/exe"
+		if _, err := os.Stat(self); err == nil {
+			return self, nil
+		}
 	}
 	if path, err := os.Executable(); err == nil {
 		return path, nil

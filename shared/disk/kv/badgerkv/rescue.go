@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -72,6 +73,10 @@ func (s *Store) refuseWrites(why error) {
 // removedFiles reopens the deleted files of dir that this process still has open, and returns them
 // by name. The files are found in /proc/self/fd, where each link shows the file's former path.
 func removedFiles(dir string) (map[string]*os.File, error) {
+	if runtime.GOOS != "linux" {
+		return nil, nil
+	}
+
 	const open, mark = "/proc/self/fd", " (deleted)"
 	dir, err := filepath.EvalSymlinks(dir)
 	if err == nil {
@@ -83,7 +88,7 @@ func removedFiles(dir string) (map[string]*os.File, error) {
 
 	links, err := os.ReadDir(open)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil // not Linux
+		return nil, nil // a chroot without /proc
 	}
 
 	removed := make(map[string]*os.File)
