@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -260,8 +261,9 @@ func (r *reader) lookup(s *minioconfig.Setting) (value, name string, err error) 
 		if file == "" || !s.Secret {
 			continue
 		}
-		b, err := smallfile.Read(secretFile(file))
-		if errors.Is(err, fs.ErrNotExist) && !filepath.IsAbs(file) {
+		path := secretFile(file)
+		b, err := smallfile.Read(path)
+		if errors.Is(err, fs.ErrNotExist) && path != file {
 			continue // container images name optional files by default
 		}
 		if err != nil {
@@ -273,8 +275,9 @@ func (r *reader) lookup(s *minioconfig.Setting) (value, name string, err error) 
 }
 
 // secretFile resolves a relative file name in the directory where containers mount their secrets.
+// On Windows, any user could create that directory.
 func secretFile(name string) string {
-	if filepath.IsAbs(name) {
+	if filepath.IsAbs(name) || runtime.GOOS == "windows" {
 		return name
 	}
 	return filepath.Join("/run/secrets", name)
