@@ -43,7 +43,7 @@ type MergeOrder struct {
 	Apply bool `json:"apply,omitempty"`
 	// Revive also restores doubtful versions.
 	Revive bool `json:"revive,omitempty"`
-	// Confirmed is MergePage.Offered of this page's preview. With Apply, no other version is revived:
+	// Confirmed has each MergeItem.Revival of this page's preview. With Apply, no other version is revived:
 	// garbage collection may have erased the proof of further deletions since the preview.
 	Confirmed []string `json:"confirmed,omitempty"`
 	// AcceptLoss ends the recovery although versions are doubtful or unreadable, or nodes are missing.
@@ -57,9 +57,7 @@ type MergePage struct {
 	// Compared is the number of rows. While the sources stay the same, so do the pages for which it is not 0.
 	Compared int         `json:"compared"`
 	Items    []MergeItem `json:"items,omitempty"`
-	// Offered has an opaque id for each doubtful version that a preview with Revive would restore.
-	Offered []string `json:"offered,omitempty"`
-	Next    string   `json:"next,omitempty"`
+	Next     string      `json:"next,omitempty"`
 }
 
 // The values of MergeItem.Action.
@@ -94,4 +92,6 @@ type MergeItem struct {
 	Key       string `json:"key"`
 	VersionID string `json:"versionId,omitempty"`
 	SortKey   string `json:"sortKey,omitempty"`
+	// Revival is an opaque id, which a preview gives to a doubtful version that it would restore.
+	Revival string `json:"revival,omitempty"`
 }

@@ -32,6 +32,8 @@ type operation struct {
 	// timeout bounds the whole request, maxBody its body.
 	timeout time.Duration
 	maxBody int
+	// unchecked accepts unknown fields in the body.
+	unchecked bool
 	// audited gives each request an audit entry, and auditsBody adds the request body to it.
 	audited, auditsBody bool
 	serve               func(call) (any, error)
@@ -98,6 +100,12 @@ func newest(o operation) operation {
 
 // large lets an operation take a body as large as a batch of rows or a block.
 func large(o operation) operation {
+	o.unchecked = true // such a body is a copy of records
+	return largeChecked(o)
+}
+
+// largeChecked is large for an operation that refuses unknown fields.
+func largeChecked(o operation) operation {
 	o.maxBody = maxLargeBody
 	return o
 }
@@ -268,7 +276,7 @@ func body[T any](c call, s shape) (v T, err error) {
 		*raw = b
 		return v, nil
 	}
-	if err = decode(b, &v); err == nil && c.maxBody == maxBody { // larger ones are copies of records
+	if err = decode(b, &v); err == nil && !c.op.unchecked {
 		err = s.checkFields(b)
 	}
 	if err != nil {

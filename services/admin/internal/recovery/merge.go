@@ -182,17 +182,10 @@ func (m *merge) report(item adminv2.MergeItem) {
 	m.at.Unlisted = m.at.Unlisted || item.Action == adminv2.MergeUnlisted
 }
 
-// offer adds the id of a revival to a preview. Otherwise it reports whether the preview had the id.
-func (m *merge) offer(id string) (confirmed bool) {
-	if m.Apply {
-		_, confirmed = slices.BinarySearch(m.Confirmed, id)
-		return confirmed
-	}
-
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.page.Offered = append(m.page.Offered, id)
-	return true
+// confirmed reports whether the operator has agreed to a revival. A preview assumes so.
+func (m *merge) confirmed(revival string) bool {
+	_, found := slices.BinarySearch(m.Confirmed, revival)
+	return found || !m.Apply
 }
 
 // DiscardOutdated deletes the outdated sources that a block node offers, to make room on its disk. It

@@ -31,7 +31,7 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 	overwrites := !versioned && len(r.store.versions) > 0
 
 	var change objectChange
-	var actions []string // for change.add
+	var added []adminv2.MergeItem
 	var seen history
 	for _, c := range r.copies {
 		hasTwin := slices.ContainsFunc(r.copies, func(other *sourceRow) bool { return other.op == c.op && !other.unreadable })
@@ -67,7 +67,7 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 				return err
 			default:
 				change.add = append(change.add, saved)
-				actions = append(actions, r.restoreAction(result, overwrites))
+				added = append(added, r.restoreItem(result, &v, overwrites))
 			}
 		}
 	}
@@ -78,8 +78,8 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 			return err
 		}
 	}
-	for i, v := range change.add {
-		r.reportVersion(actions[i], &v.ObjectHead)
+	for _, item := range added {
+		r.report(item)
 	}
 	for _, v := range change.alter {
 		r.reportVersion(adminv2.MergeRestore, &v)

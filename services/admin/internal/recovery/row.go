@@ -165,7 +165,7 @@ func (r *rowMerge) wanted(result verdict, v *record.ObjectHead, from *sourceRow,
 		return result == missed
 	case !r.Revive || overwrites && !from.succeeds(&r.store):
 		r.reportVersion(adminv2.MergeDoubtful, v)
-	case r.offer(fingerprint(salvage.KeyOf(r.key), v.Name(), v.Modified.UnixMicro(), overwrites)):
+	case r.confirmed(r.revival(v, overwrites)):
 		return true
 	default:
 		r.reportVersion(adminv2.MergeUnlisted, v)
@@ -173,12 +173,32 @@ func (r *rowMerge) wanted(result verdict, v *record.ObjectHead, from *sourceRow,
 	return false
 }
 
-func (r *rowMerge) reportVersion(action string, v *record.ObjectHead) {
+// revival returns the MergeItem.Revival of a source's version.
+func (r *rowMerge) revival(v *record.ObjectHead, overwrites bool) string {
+	return fingerprint(salvage.KeyOf(r.key), v.Name(), v.Modified.UnixMicro(), overwrites)
+}
+
+// restoreItem describes a source's version that is restored.
+func (r *rowMerge) restoreItem(result verdict, v *record.ObjectHead, overwrites bool) adminv2.MergeItem {
+	item := r.item(adminv2.MergeRestore, v)
+	if result == doubtful && !r.Apply {
+		item.Action = adminv2.MergeRevive
+		item.Revival = r.revival(v, overwrites)
+	}
+	if overwrites {
+		item.Action = adminv2.MergeReplace
+	}
+	return item
+}
+
+func (r *rowMerge) reportVersion(action string, v *record.ObjectHead) { r.report(r.item(action, v)) }
+
+func (r *rowMerge) item(action string, v *record.ObjectHead) adminv2.MergeItem {
 	item := adminv2.MergeItem{Action: action, Bucket: r.View().BucketLabel(r.key.Bucket), Key: r.key.Key, SortKey: r.key.Sub}
 	if v != nil && v.Named {
 		item.VersionID = v.Name().String()
 	}
-	r.report(item)
+	return item
 }
 
 // mergeItem takes over the newest state of a K2V item.
@@ -217,16 +237,6 @@ func (r *rowMerge) mergeItem(ctx context.Context, stored *metaapi.Value) error {
 			return err
 		}
 	}
-	r.reportVersion(r.restoreAction(result, stored != nil), nil)
+	r.report(r.restoreItem(result, item, stored != nil))
 	return nil
-}
-
-func (r *rowMerge) restoreAction(result verdict, overwrites bool) string {
-	switch {
-	case overwrites:
-		return adminv2.MergeReplace
-	case result == doubtful && !r.Apply:
-		return adminv2.MergeRevive
-	}
-	return adminv2.MergeRestore
 }

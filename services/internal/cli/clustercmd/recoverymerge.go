@@ -40,7 +40,7 @@ func (r *recoveryRun) merge() error {
 // mergeSummary is the result of one pass over all pages.
 type mergeSummary struct {
 	counts  map[string]int // by action
-	offered [][]string     // MergePage.Offered of each page that has compared rows
+	offered [][]string     // the revivals of each page that has compared rows
 }
 
 // mergePass requests all pages of a merge, prints the items with selected actions, and counts all.
@@ -62,7 +62,7 @@ func (r *recoveryRun) mergePass(order adminv2.MergeOrder, confirmed [][]string, 
 		order.Cursor = page.Next
 		compared += page.Compared
 		if page.Compared > 0 {
-			offered = append(offered, page.Offered)
+			offered = append(offered, revivals(page))
 		}
 
 		p := command.Warnings(r.cmd)
@@ -91,6 +91,15 @@ func (r *recoveryRun) mergePass(order adminv2.MergeOrder, confirmed [][]string, 
 	return mergeSummary{counts, offered}, nil
 }
 
+func revivals(page adminv2.MergePage) (ids []string) {
+	for _, item := range page.Items {
+		if item.Revival != "" {
+			ids = append(ids, item.Revival)
+		}
+	}
+	return ids
+}
+
 // leftOut describes the versions that the recovery has not got back, and whose loss is not accepted.
 func (r *recoveryRun) leftOut() (all []string) {
 	add := func(count int, text string) {
@@ -100,7 +109,7 @@ func (r *recoveryRun) leftOut() (all []string) {
 	}
 
 	add(r.result.Merged[adminv2.MergeUnlisted], " may have been deleted, and the list that you confirmed did not offer to revive them. "+
-		"To review them, run hangar recover again with --dry-run")
+		"To review them, run hangar recover again with --dry-run. To leave them, use --accept-loss without --revive")
 	if r.acceptLoss {
 		return all
 	}
