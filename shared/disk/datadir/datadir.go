@@ -115,8 +115,17 @@ func parse(text, service string) (id object.NodeID, version int, err error) {
 	if owner != service {
 		return id, 0, fault.New(fault.Invalid, "it belongs to the %s service, not to %s", owner, service)
 	}
-	id, err = object.ParseNodeID(strings.TrimSuffix(rest, "\n"))
+	id, err = parseNodeID(strings.TrimSuffix(rest, "\n"))
 	return id, version, fault.Wrap(fault.Corrupt, err, "%s", idFile)
+}
+
+// parseNodeID refuses the zero id, which callers take for the absence of one.
+func parseNodeID(text string) (object.NodeID, error) {
+	id, err := object.ParseNodeID(text)
+	if err == nil && id.IsZero() {
+		err = errors.New("it is all zeros")
+	}
+	return id, err
 }
 
 // nameOnce writes the id file of a directory unless there is one: of two processes that

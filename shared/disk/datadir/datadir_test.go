@@ -63,6 +63,7 @@ func TestWrongFiles(t *testing.T) {
 		"other blocks 1\n00112233445566778899aabbccddeeff\n":   fault.Corrupt,
 		"hangar blocks 2\n00112233445566778899aabbccddeeff\n":  fault.Invalid,
 		"hangar gateway 1\n00112233445566778899aabbccddeeff\n": fault.Invalid,
+		"hangar blocks 1\n00000000000000000000000000000000\n":  fault.Corrupt,
 		"hangar blocks 1\n0011\n":                              fault.Corrupt,
 	} {
 		dir := t.TempDir()

@@ -61,7 +61,7 @@ func parsePart(text, service string) (Part, error) {
 	if v, err := strconv.Atoi(version); err != nil || v != partFormat {
 		return Part{}, fault.New(fault.Invalid, "its format %q is not supported by this version", version)
 	}
-	node, err := object.ParseNodeID(lines[1])
+	node, err := parseNodeID(lines[1])
 	if err != nil {
 		return Part{}, fault.Wrap(fault.Corrupt, err, "the node's id")
 	}

@@ -3,6 +3,7 @@ package datadir
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -34,12 +35,13 @@ func TestWrongParts(t *testing.T) {
 	id := "00112233445566778899aabbccddeeff\n"
 	for text, want := range map[string]fault.Kind{
 		"": fault.Corrupt, "\n\n\n": fault.Invalid,
-		"hangar blocks-directory 2\n" + id + "1\n":     fault.Invalid,
-		"hangar blocks 1\n" + id + "1\n":               fault.Invalid,
-		"hangar blocks-directory 1\n" + id + "0\n":     fault.Corrupt,
-		"hangar blocks-directory 1\n" + id + "65536\n": fault.Corrupt,
-		"hangar blocks-directory 1\n" + id + "1":       fault.Corrupt,
-		"hangar blocks-directory 1\nxyz\n1\n":          fault.Corrupt,
+		"hangar blocks-directory 2\n" + id + "1\n":                        fault.Invalid,
+		"hangar blocks 1\n" + id + "1\n":                                  fault.Invalid,
+		"hangar blocks-directory 1\n" + id + "0\n":                        fault.Corrupt,
+		"hangar blocks-directory 1\n" + id + "65536\n":                    fault.Corrupt,
+		"hangar blocks-directory 1\n" + id + "1":                          fault.Corrupt,
+		"hangar blocks-directory 1\n" + strings.Repeat("0", 32) + "\n1\n": fault.Corrupt,
+		"hangar blocks-directory 1\nxyz\n1\n":                             fault.Corrupt,
 	} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, PartFile), []byte(text), 0o600); err != nil {
