@@ -169,11 +169,13 @@ FUZZTIME ?= 1m
 # Each has the form FILE:NAME.
 ALL_FUZZ_TARGETS = $(sort $(subst :func ,:,$(shell grep -roE --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' client internal services shared)))
 FUZZ_TARGETS     = $(shell printf '%s\n' $(ALL_FUZZ_TARGETS) | grep -E '$(or $(RUN),.)')
+# Go 1.26 can report the end of FUZZTIME as a failure (go.dev/issue/75804). By default, shrinking a single
+# new input can take a whole minute, during which nothing else is tried.
 fuzz: ## run every fuzz target for FUZZTIME; RUN=PATTERN selects targets by file or name
 	@failed=; for target in $(FUZZ_TARGETS); do \
 		dir=$${target%/*} name=$${target#*:}; \
 		echo "$$name in $$dir"; \
-		$(GO) test -vet=off ./$$dir -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) || failed+=" $$target"; \
+		GOTOOLCHAIN=$(RELEASE_GO) $(GO) test -vet=off ./$$dir -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 200ms || failed+=" $$target"; \
 	done; \
 	[ -z "$$failed" ] || { echo "Failed:$$failed"; exit 1; }
 
