@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +17,7 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 	"hangar.example/hangar.git/tests/internal/simcli"
+	"hangar.example/hangar.git/tests/internal/simcluster"
 )
 
 // slowConfirmation calls a function between the preview of a merge and its first change.
@@ -90,4 +94,43 @@ func TestOnlyConfirmedVersionsAreRevived(t *testing.T) {
 			s.t.Fatalf("reading the deleted object: got %v, want NoSuchKey", err)
 		}
 	})
+}
+
+// The preview offers no revival of such a version, which must not make it count as unconfirmed.
+func TestUnreadableDoubtfulVersionCanBeGivenUp(t *testing.T) {
+	play(t, 3, func(s *story) {
+		content := bucketmodel.Seeded{Seed: 1, Size: 2 << 10} // a row body that is kept in a segment file
+		rotten := &record{bucket: versionedBucket, key: "rotten"}
+		survivor := s.machines[2]
+		s.powerOff(survivor)
+		require.NoError(s.t, s.send(rotten, content))
+		successor := &record{bucket: rotten.bucket, key: rotten.key} // keeps the object's row readable
+		require.NoError(s.t, s.send(successor, bucketmodel.Text("intact")))
+		for _, m := range s.machines[:2] {
+			m.meta.Stop() // after which the journal is not replayed
+			s.inflict(returns, m)
+			corruptContent(s.t, m.meta.Dir, content.Bytes())
+		}
+		survivor.launch()
+		time.Sleep(reactionTime)
+		s.expectExit(0, "--accept-loss")
+		require.NoError(s.t, s.send(rotten, bucketmodel.Deletion))
+
+		s.machines[0].launch()
+		s.machines[1].launch()
+		time.Sleep(reactionTime)
+		const want = "Merged: restore 1, unreadable 1\n"
+		if r := s.runRecover("--revive", "--accept-loss"); r.exitCode != 0 || !strings.Contains(r.output, want) {
+			s.t.Fatalf("got exit code %d, want 0 and the summary %q", r.exitCode, want)
+		}
+	})
+}
+
+// corruptContent zeroes every copy of an object's content in the segment files of a stopped node.
+func corruptContent(t *testing.T, dir string, content []byte) {
+	for _, name := range require.Value(fs.Glob(os.DirFS(dir), simcluster.Segments))(t) {
+		path := filepath.Join(dir, name)
+		data := bytes.ReplaceAll(require.Value(os.ReadFile(path))(t), content, make([]byte, len(content)))
+		require.NoError(t, os.WriteFile(path, data, 0o600))
+	}
 }

@@ -182,12 +182,6 @@ func (m *merge) report(item adminv2.MergeItem) {
 	m.at.Unlisted = m.at.Unlisted || item.Action == adminv2.MergeUnlisted
 }
 
-// confirmed reports whether the operator has agreed to a revival. A preview assumes so.
-func (m *merge) confirmed(revival string) bool {
-	_, found := slices.BinarySearch(m.Confirmed, revival)
-	return found || !m.Apply
-}
-
 // DiscardOutdated deletes the outdated sources that a block node offers, to make room on its disk. It
 // first checks that the store has, or provably has deleted, each of their versions, and that the whole
 // store is readable without them.

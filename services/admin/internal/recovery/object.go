@@ -60,11 +60,14 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 				continue
 			}
 
-			switch saved, err := r.fetch(ctx, &v); {
+			unconfirmed := r.unconfirmed(result, &v, overwrites)
+			switch saved, err := r.fetch(ctx, &v, r.Apply && !unconfirmed); {
 			case fault.Is(err, fault.Corrupt):
 				r.reportVersion(adminv2.MergeUnreadable, &v)
 			case err != nil:
 				return err
+			case unconfirmed:
+				r.reportVersion(adminv2.MergeUnlisted, &v)
 			default:
 				change.add = append(change.add, saved)
 				added = append(added, r.restoreItem(result, &v, overwrites))
@@ -133,9 +136,9 @@ func (r *rowMerge) repeatChanges(change *objectChange, overwrites bool) {
 	}
 }
 
-// fetch reads a version from a source that has it intact. Unless this is a preview, it also brings the
+// fetch reads a version from a source that has it intact. With restoreContent, it also brings the
 // content into the store. Errors: Corrupt.
-func (r *rowMerge) fetch(ctx context.Context, v *record.ObjectHead) (saved versions.Saved, err error) {
+func (r *rowMerge) fetch(ctx context.Context, v *record.ObjectHead, restoreContent bool) (saved versions.Saved, err error) {
 	for _, c := range r.copies {
 		own := c.find(v)
 		if own == nil {
@@ -157,7 +160,7 @@ func (r *rowMerge) fetch(ctx context.Context, v *record.ObjectHead) (saved versi
 		if r.MissingKey(sealkey.ID(saved.Seal)) != "" {
 			continue
 		}
-		if r.Apply {
+		if restoreContent {
 			err = r.Loss.RestoreContent(ctx, r.location(), match.Found)
 		}
 		return saved, err

@@ -160,17 +160,21 @@ func (r *rowMerge) verdict(v *record.ObjectHead, from *sourceRow) verdict {
 // wanted reports whether a version is to be restored. It lists a doubtful one that is not. A doubtful
 // version never overwrites the store's, unless it is a later state of the same register.
 func (r *rowMerge) wanted(result verdict, v *record.ObjectHead, from *sourceRow, overwrites bool) bool {
-	switch {
-	case result != doubtful:
-		return result == missed
-	case !r.Revive || overwrites && !from.succeeds(&r.store):
+	if result == doubtful && (!r.Revive || overwrites && !from.succeeds(&r.store)) {
 		r.reportVersion(adminv2.MergeDoubtful, v)
-	case r.confirmed(r.revival(v, overwrites)):
-		return true
-	default:
-		r.reportVersion(adminv2.MergeUnlisted, v)
+		return false
 	}
-	return false
+	return result != obsolete
+}
+
+// unconfirmed reports whether a merge is about to revive a version that its preview has not offered. It
+// is the last reason to skip a version, because a preview offers none that it skips for another.
+func (r *rowMerge) unconfirmed(result verdict, v *record.ObjectHead, overwrites bool) bool {
+	if result != doubtful || !r.Apply {
+		return false
+	}
+	_, found := slices.BinarySearch(r.Confirmed, r.revival(v, overwrites))
+	return !found
 }
 
 // revival returns the MergeItem.Revival of a source's version.
@@ -221,6 +225,10 @@ func (r *rowMerge) mergeItem(ctx context.Context, stored *metaapi.Value) error {
 	}
 	if newest.row.BodyLost {
 		return fault.New(fault.Corrupt, "the item is corrupt")
+	}
+	if r.unconfirmed(result, item, stored != nil) {
+		r.reportVersion(adminv2.MergeUnlisted, item)
+		return nil
 	}
 
 	if r.Apply {
