@@ -221,8 +221,11 @@ func Restore(from, to string, lastCopy bool) (Restored, error) {
 
 // RestoreEmpty makes the data directory of a node that held the last copy of its rows
 // and lost them: the others go on with it, and everything else is to come from a
-// backup. Errors: AlreadyExists (to is not empty), Denied, StorageFull.
+// backup. Errors: Invalid, AlreadyExists (to is not empty), Denied, StorageFull.
 func RestoreEmpty(to string, node object.NodeID) error {
+	if node.IsZero() {
+		return fault.New(fault.Invalid, "the node id is all zeros: give the id of the node that has lost its rows")
+	}
 	if err := snapshot.Empty(to); err != nil {
 		return err
 	}
