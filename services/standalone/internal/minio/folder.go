@@ -25,8 +25,8 @@ func (r *reader) readEnvFile() error {
 	}
 
 	b, err := smallfile.Read(file)
-	if errors.Is(err, fs.ErrNotExist) && !filepath.IsAbs(file) {
-		return nil // container images name an optional file by default
+	if errors.Is(err, fs.ErrNotExist) && isOptional(file) {
+		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("MINIO_CONFIG_ENV_FILE: %w", err)

@@ -261,10 +261,9 @@ func (r *reader) lookup(s *minioconfig.Setting) (value, name string, err error) 
 		if file == "" || !s.Secret {
 			continue
 		}
-		path := secretFile(file)
-		b, err := smallfile.Read(path)
-		if errors.Is(err, fs.ErrNotExist) && path != file {
-			continue // container images name optional files by default
+		b, err := smallfile.Read(secretFile(file))
+		if errors.Is(err, fs.ErrNotExist) && isOptional(file) {
+			continue
 		}
 		if err != nil {
 			return "", "", fmt.Errorf("%s_FILE: %w", name, err)
@@ -274,10 +273,14 @@ func (r *reader) lookup(s *minioconfig.Setting) (value, name string, err error) 
 	return "", "", nil
 }
 
-// secretFile resolves a relative file name in the directory where containers mount their secrets.
-// On Windows, any user could create that directory.
+// isOptional reports whether a file may be missing. Container images name such files by default, with
+// relative paths. On Windows, even a path that starts at the root of a drive is relative.
+func isOptional(name string) bool { return !filepath.IsAbs(name) && runtime.GOOS != "windows" }
+
+// secretFile resolves an optional file in the directory where containers mount their secrets. On
+// Windows, any user could create that directory.
 func secretFile(name string) string {
-	if filepath.IsAbs(name) || runtime.GOOS == "windows" {
+	if !isOptional(name) {
 		return name
 	}
 	return filepath.Join("/run/secrets", name)
