@@ -169,8 +169,8 @@ FUZZTIME ?= 1m
 # Each has the form FILE:NAME.
 ALL_FUZZ_TARGETS = $(sort $(subst :func ,:,$(shell grep -roE --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' client internal services shared)))
 FUZZ_TARGETS     = $(shell printf '%s\n' $(ALL_FUZZ_TARGETS) | grep -E '$(or $(RUN),.)')
-# Go 1.26 can report the end of FUZZTIME as a failure (go.dev/issue/75804). By default, shrinking a single
-# new input can take a whole minute, during which nothing else is tried.
+# It uses RELEASE_GO, because Go 1.26 can report the end of FUZZTIME as a failure (go.dev/issue/75804).
+# It limits minimization, because a worker can otherwise spend a whole minute on one new input.
 fuzz: ## run every fuzz target for FUZZTIME; RUN=PATTERN selects targets by file or name
 	@failed=; for target in $(FUZZ_TARGETS); do \
 		dir=$${target%/*} name=$${target#*:}; \
