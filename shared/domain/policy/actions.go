@@ -3,6 +3,7 @@ package policy
 import (
 	"slices"
 	"strings"
+	"sync"
 )
 
 // resourceKind is the kind of resource that an action applies to.
@@ -80,13 +81,31 @@ func (s *actionSet) add(i int)      { s[i/64] |= 1 << (i % 64) }
 func (s *actionSet) remove(i int)   { s[i/64] &^= 1 << (i % 64) }
 func (s *actionSet) has(i int) bool { return s[i/64]&(1<<(i%64)) != 0 }
 
+// These are the names of the catalogue, prepared once because a policy can have thousands of patterns.
+var (
+	actionNames      = indexedCatalogue(func(a action) string { return a.name })
+	lowerActionNames = indexedCatalogue(func(a action) string { return a.lower })
+)
+
+// indexedCatalogue returns texts that are already indexed, and so safe for concurrent use.
+func indexedCatalogue(name func(action) string) func() []*matchText {
+	return sync.OnceValue(func() []*matchText {
+		texts := make([]*matchText, len(catalogue))
+		for i, a := range catalogue {
+			texts[i] = &matchText{text: name(a)}
+			texts[i].index()
+		}
+		return texts
+	})
+}
+
 // addNamed adds the actions that match a wildcard pattern, ignoring case, and reports whether any
 // action matched.
 func (s *actionSet) addNamed(name string, minio bool) bool {
 	p := glob(strings.ToLower(name))
 	found := false
-	for i, a := range catalogue {
-		if (minio || i < firstOfMinIO) && p.matches(&matchText{text: a.lower}) {
+	for i, text := range lowerActionNames() {
+		if (minio || i < firstOfMinIO) && p.matches(text) {
 			s.add(i)
 			found = true
 		}

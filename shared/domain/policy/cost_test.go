@@ -20,6 +20,7 @@ func FuzzPolicyCost(f *testing.F) {
 		{Head: head + "}", Unit: "," + statement + "}", Tail: "]}"},
 		{Head: head + `,"Principal":{"AWS":["GK1"`, Unit: `,"GK1"`, Tail: "]}}]}"},
 		{Head: `{"Statement":{"Effect":"Deny","Resource":"*","Action":["*"`, Unit: `,"s3:*t*"`, Tail: "]}}"},
+		{Head: `{"Statement":{"Effect":"Deny","Resource":"*","Action":["*"`, Unit: `,"s?:*t*"`, Tail: "]}}"},
 		{Head: like, Unit: "*a?", Tail: `b"]}}}]}`},
 		{Head: like, Unit: `*a?b*","`, Tail: `b"]}}}]}`},
 		{Head: like, Unit: "${aws:UserAgent}*", Tail: `"]}}}]}`},

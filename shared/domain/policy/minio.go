@@ -168,7 +168,7 @@ func (s *statement) parseMinIOActions(names []string, not bool) error {
 // spelledAsInMinIO reports whether a pattern matches some action when case matters.
 func spelledAsInMinIO(name string) bool {
 	p := glob(strings.Replace(name, "tBucketCors", "tBucketCORS", 1))
-	return slices.ContainsFunc(catalogue, func(a action) bool { return p.matches(&matchText{text: a.name}) })
+	return slices.ContainsFunc(actionNames(), p.matches)
 }
 
 // addMinIOAliases turns the actions that a statement names into the actions that it applies to.

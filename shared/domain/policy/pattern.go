@@ -167,7 +167,10 @@ func (s *matchText) find(piece []rune, from, to int) int {
 	}
 
 	low, high := from/wordBits, (to-len(piece))/wordBits
-	left := slices.Repeat([]uint64{^uint64(0)}, high-low+1)
+	left := make([]uint64, 0, 4) // short texts need no allocation
+	for range high - low + 1 {
+		left = append(left, ^uint64(0))
+	}
 	left[0] &= ^uint64(0) << (from % wordBits)
 	left[len(left)-1] &= ^uint64(0) >> (wordBits - 1 - (to-len(piece))%wordBits)
 	for at, r := range piece {
