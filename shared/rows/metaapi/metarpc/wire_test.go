@@ -201,7 +201,7 @@ func FuzzDecode(f *testing.F) {
 			}
 		}
 		var r register.Reply
-		if err := DecodeRow(m, &r); err == nil && (r.Code < register.Held || r.Code > register.Old) {
+		if err := DecodeRow(m, &r); err == nil && (r.Code < register.Held || r.Code > register.Behind) {
 			t.Errorf("accepted %+v", r)
 		}
 		if q, err := decodeScanRequest(m); err == nil && (q.Limit < 1 || q.Limit > metaapi.MaxScanRows) {
