@@ -175,7 +175,8 @@ func FuzzKeysToDelete(f *testing.F) {
 	f.Add("plain &#1; %41")
 	f.Add("\x01%01&#37;\uffff\r")
 	f.Add("\x00")
-	asItIs := strings.NewReplacer("&", "&amp;", "<", "&lt;", "\r", "&#13;")
+	f.Add("]]>")
+	asItIs := strings.NewReplacer("&", "&amp;", "<", "&lt;", "]]>", "]]&gt;", "\r", "&#13;")
 	f.Fuzz(func(t *testing.T, key string) {
 		if !utf8.ValidString(key) {
 			return
