@@ -44,7 +44,7 @@ type mergeSummary struct {
 }
 
 // mergePass requests all pages of a merge, prints the items with selected actions, and counts all.
-// confirmed is the offered list of the preview.
+// confirmed is the preview's mergeSummary.offered, or nil for the preview itself.
 func (r *recoveryRun) mergePass(order adminv2.MergeOrder, confirmed [][]string, title string, selected func(action string) bool) (mergeSummary, error) {
 	progress := terminal.NewProgress(r.cmd.ErrOrStderr())
 	counts := map[string]int{}
@@ -100,7 +100,7 @@ func revivals(page adminv2.MergePage) (ids []string) {
 	return ids
 }
 
-// leftOut describes the versions that the recovery has not got back, and whose loss is not accepted.
+// leftOut describes the skipped versions. With --accept-loss, only the unlisted ones remain unresolved.
 func (r *recoveryRun) leftOut() (all []string) {
 	add := func(count int, text string) {
 		if count > 0 {
