@@ -13,6 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
@@ -92,6 +95,43 @@ func TestOnlyConfirmedVersionsAreRevived(t *testing.T) {
 		s.expectExit(exitPartial) // the sources do not count as merged
 		if _, _, err := kept.Get(ctx, deletedKey, nil); bucketmodel.ErrorCode(err) != "NoSuchKey" {
 			s.t.Fatalf("reading the deleted object: got %v, want NoSuchKey", err)
+		}
+	})
+}
+
+// The item is listed as missed, and becomes doubtful when a client deletes its bucket.
+func TestOnlyConfirmedItemsAreRevived(t *testing.T) {
+	play(t, 3, func(s *story) {
+		ctx, bucket := s.t.Context(), "mail"
+		require.Value(s.s3.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket}))(s.t)
+		items := require.Value(k2v.New(k2v.Options{
+			Endpoint: s.c.Gateways[0].URL(simcluster.K2VPort), HTTP: s.c.HTTP, Region: harness.Region, Bucket: bucket,
+			AccessKeyID: harness.AccessKey, SecretAccessKey: harness.SecretKey,
+		}))(s.t)
+		time.Sleep(replicationTime)
+
+		survivor := s.machines[2]
+		s.powerOff(survivor)
+		require.NoError(s.t, items.InsertItem(ctx, "inbox", "first", "", []byte("content")))
+		s.inflict(returns, s.machines[0])
+		s.inflict(returns, s.machines[1])
+		survivor.launch()
+		time.Sleep(reactionTime)
+		s.expectExit(0, "--accept-loss")
+		s.machines[0].launch()
+		s.machines[1].launch()
+		time.Sleep(reactionTime)
+
+		deleteBucket := func() { require.Value(s.s3.DeleteBucket(ctx, &s3.DeleteBucketInput{Bucket: &bucket}))(s.t) }
+		client := &http.Client{Transport: &slowConfirmation{next: s.c.HTTP.Transport, meanwhile: deleteBucket}}
+		output, exitCode := simcli.RunWith(s.c, client, "recover", "--yes", "--revive", "--accept-loss")
+
+		const want = "Merged: unlisted 1\n"
+		if !strings.Contains(output, want) || exitCode != exitPartial {
+			s.t.Fatalf("got exit code %d, want %d and the summary %q", exitCode, exitPartial, want)
+		}
+		if _, err := s.s3.HeadBucket(ctx, &s3.HeadBucketInput{Bucket: &bucket}); bucketmodel.ErrorCode(err) != "NotFound" {
+			s.t.Fatalf("looking for the deleted bucket: got %v, want NotFound", err)
 		}
 	})
 }
