@@ -167,9 +167,9 @@ func (s *matchText) find(piece []rune, from, to int) int {
 	}
 
 	low, high := from/wordBits, (to-len(piece))/wordBits
-	left := make([]uint64, 0, 4) // short texts need no allocation
-	for range high - low + 1 {
-		left = append(left, ^uint64(0))
+	left := make([]uint64, high-low+1)
+	for i := range left {
+		left[i] = ^uint64(0)
 	}
 	left[0] &= ^uint64(0) << (from % wordBits)
 	left[len(left)-1] &= ^uint64(0) >> (wordBits - 1 - (to-len(piece))%wordBits)
