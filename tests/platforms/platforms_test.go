@@ -4,10 +4,12 @@ package platforms
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -155,6 +157,20 @@ func TestEmulatedServer(t *testing.T) {
 
 	if b.isWindows() { // a program under qemu-user cannot start another without binfmt_misc
 		t.Run("several disks", func(t *testing.T) { testDiskProcesses(t, b) })
+		t.Run("missing secret file", func(t *testing.T) { testMissingSecretFile(t, b) })
+	}
+}
+
+// Other systems look for a relative file in /run/secrets, and start without it.
+func testMissingSecretFile(t *testing.T, b build) {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, b.emulator, b.binary, "minio", "server", "--address", harness.FreeAddr(t), b.path(t.TempDir()))
+	cmd.Env = append(os.Environ(), "MINIO_ROOT_PASSWORD_FILE=password")
+
+	const want = "MINIO_ROOT_PASSWORD_FILE: open password"
+	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
+		t.Errorf("got %v, want a refusal with %q:\n%s", err, want, out)
 	}
 }
 
