@@ -13,8 +13,8 @@ import (
 	"hangar.example/hangar.git/tests/internal/simnet"
 )
 
-// The survivors refuse a write that was sent with the previous layout. Its gateway can repeat it
-// without an answer from the dead node only if the new layout has the next epoch.
+// The survivors refuse a write that was sent with the previous layout. Its gateway can prove that,
+// and repeat the write, only if the new layout has the next epoch.
 func TestNoWriteFailsWhileOneMachineIsGivenUp(t *testing.T) {
 	play(t, 4, func(s *story) {
 		const writers = 8
@@ -28,13 +28,10 @@ func TestNoWriteFailsWhileOneMachineIsGivenUp(t *testing.T) {
 		defer writing.Wait()
 		defer stop()
 		for i := range writers {
+			size := []int{inlineBytes, blockBytes}[i%2]
 			writing.Go(func() {
-				r := &record{bucket: harness.Bucket, key: fmt.Sprint("written meanwhile ", i)}
-				for recovering.Err() == nil {
-					if err := s.send(r, bucketmodel.Text("content")); err != nil {
-						s.t.Errorf("writing during the recovery: %v", err)
-						return
-					}
+				if err := s.overwriteUntil(recovering, fmt.Sprint("written meanwhile ", i), size); err != nil {
+					s.t.Errorf("writing during the recovery: %v", err)
 				}
 			})
 		}
@@ -42,4 +39,19 @@ func TestNoWriteFailsWhileOneMachineIsGivenUp(t *testing.T) {
 			s.t.Fatalf("exit code: got %d, want 0", r.exitCode)
 		}
 	})
+}
+
+// overwriteUntil writes new content to a key until stop ends, and then reads the last content back.
+func (s *story) overwriteUntil(stop context.Context, key string, size int) error {
+	client := bucketmodel.Client{S3: s.s3, Bucket: harness.Bucket}
+	content := bucketmodel.Seeded{Size: size}
+	for stop.Err() == nil {
+		content.Seed++
+		if _, err := client.Put(s.t.Context(), key, content); err != nil {
+			return err
+		}
+	}
+
+	_, err := client.Read(s.t.Context(), key, nil, content)
+	return err
 }

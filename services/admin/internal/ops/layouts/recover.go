@@ -106,7 +106,7 @@ func (o *Ops) planRecovery(ctx context.Context, l *catalog.Layout, staged *catal
 	}
 
 	next := &p.Layout
-	// Forcing skips an epoch, which leaves the outcome of writes in flight unknown.
+	// forceQuorums skips an epoch, which leaves the outcome of writes in flight unknown.
 	if _, quorum := survival(&l.Meta, lost); next.Meta.Joint() && !quorum {
 		next.MetaLowsEpoch = forceQuorums(&next.Meta, &l.Meta, lost)
 	}
