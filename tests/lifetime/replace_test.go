@@ -89,6 +89,8 @@ func (w *world) failDisk(i int) failure {
 		f.server = w.servers[i]
 		w.servers = slices.Delete(w.servers, i, i+1)
 		w.paused(w.connectClients)
+		// After a clock was ahead, a gateway's first writes need all replicas: see docs/known-gaps.md.
+		w.exerciseClients()
 		w.kill(f.server)
 	}
 

@@ -13,9 +13,28 @@ func TestWriteJustBelowFutureLowMark(t *testing.T) {
 	clock := testClock()
 	clock.See(at(future))
 
-	var replicas [3]State
 	c := NewPut(clock, DefaultTiming(), newValue("new"))
-	e := c.Start(three)
+	wantEnd(t, c, runAgainst(c, c.Start(three), make([]State, 3), low), OK)
+}
+
+// The silent replica has accepted the write, and a reader's write-back has overtaken the other requests.
+// Their refusals look like those of a write that nobody has seen, so a majority of them proves nothing.
+func TestOvertakenWriteBelowFutureTagsIsNotRepeated(t *testing.T) {
+	future := time.Hour.Microseconds()
+	c := NewPut(testClock(), DefaultTiming(), newValue("new"))
+	e := want(t, c.Start(three), Send)
+
+	var replica State
+	Handle(&replica, Tag{}, Request{Kind: Apply, Row: e.Request.Row, Carried: true})
+	for i := range int64(2 * RingSize) {
+		tag := at(future + i)
+		Handle(&replica, Tag{}, Request{Kind: Apply, Row: Row{Tag: tag, Op: tag, Value: newValue("other")}})
+	}
+	wantEnd(t, c, runAgainst(c, e, []State{replica, replica}, Tag{}), Indeterminate)
+}
+
+// runAgainst continues an operation on three replicas, of which only the given ones answer.
+func runAgainst(c *Coordinator, e Effect, replicas []State, low Tag) Effect {
 	for e.Do == Send {
 		round, request := e.Round, *e.Request
 		for i := range replicas {
@@ -24,11 +43,14 @@ func TestWriteJustBelowFutureLowMark(t *testing.T) {
 				e = next
 			}
 		}
+		if e.Do == Send && e.Round == round {
+			e = c.Timeout(round)
+		}
 		if e.Do == Pause {
 			e = c.Resume(three)
 		}
 	}
-	wantEnd(t, c, e, OK)
+	return e
 }
 
 func TestRefusedDuplicateStaysUndecided(t *testing.T) {
