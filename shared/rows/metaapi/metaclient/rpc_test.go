@@ -107,14 +107,13 @@ func TestNodeThatRestarts(t *testing.T) {
 		return conn
 	}
 	first := start()
-	var restart sync.WaitGroup
+	restarted := make(chan struct{})
 	absent, heardAbsent := context.WithCancel(t.Context())
 	r.stop = func() {
-		restart.Go(func() {
-			first.Close()
-			<-absent.Done()
-			start()
-		})
+		defer close(restarted)
+		first.Close()
+		<-absent.Done()
+		start()
 	}
 	caller := rpctest.Connect(t, nats, rpc.Options{})
 	observed := rpctest.Observed{Caller: caller, After: func(a rpc.Answer) {
@@ -136,8 +135,12 @@ func TestNodeThatRestarts(t *testing.T) {
 		return &metaapi.Value{Head: []byte("mine")}, nil
 	})
 	if err != nil && !fault.Is(err, fault.Indeterminate) {
-		t.Errorf("it was written, and its writer hears: %v", err)
+		t.Errorf("got %v, want success or an unknown outcome, because the write was stored", err)
 	}
 	heardAbsent()
-	restart.Wait()
+	select {
+	case <-restarted:
+	case <-time.After(30 * time.Second):
+		t.Fatal("the node did not restart within 30 s")
+	}
 }
