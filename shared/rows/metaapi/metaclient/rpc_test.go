@@ -67,8 +67,7 @@ func TestClientInOneProcess(t *testing.T) {
 	})
 }
 
-// restarting is a replica whose process is started anew once it has taken a write, before
-// it could say so.
+// restarting is a replica that restarts after it has stored a write, before it replies.
 type restarting struct {
 	*metatest.Replica
 	once sync.Once
@@ -86,8 +85,7 @@ func (r *restarting) Handle(ctx context.Context, key metaapi.RowKey, q register.
 	return reply, err
 }
 
-// TestNodeThatRestarts: whoever asks again over NATS hears that nobody is there. That does
-// not mean that nothing was written.
+// The retry over NATS finds no responder. The client must not conclude that the write was not stored.
 func TestNodeThatRestarts(t *testing.T) {
 	nats, id := rpctest.NATS(t), object.NewNodeID()
 	ring := metatest.EvenRing(1, 1, id)
