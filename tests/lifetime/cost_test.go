@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 )
@@ -33,6 +36,14 @@ var (
 
 // deviceIO holds counters of a block device.
 type deviceIO struct{ reads, writtenKiB, flushes int64 }
+
+func (a deviceIO) minus(b deviceIO) deviceIO {
+	return deviceIO{a.reads - b.reads, a.writtenKiB - b.writtenKiB, a.flushes - b.flushes}
+}
+
+func (a deviceIO) max(b deviceIO) deviceIO {
+	return deviceIO{max(a.reads, b.reads), max(a.writtenKiB, b.writtenKiB), max(a.flushes, b.flushes)}
+}
 
 func (w *world) number(text string) int64 { return require.Value(strconv.ParseInt(text, 10, 64))(w.t) }
 
@@ -60,10 +71,10 @@ func (w *world) dropCaches() {
 // the machine decides when that happens.
 const preallocation = 4 << 20
 
-// segmentSizes returns the sizes of a disk's segment files by path.
+// segmentSizes returns the sizes of a disk's segment files by path, of both blocks and metadata.
 func (w *world) segmentSizes(d *drills.Disk) map[string]int64 {
 	sizes := map[string]int64{}
-	for _, path := range w.segments(d) {
+	for _, path := range require.Value(glob.In(w.dataDir(d), "*/*/*.seg"))(w.t) {
 		if info, err := os.Stat(path); err == nil { // else it was compacted meanwhile
 			sizes[path] = info.Size()
 		}
@@ -71,22 +82,48 @@ func (w *world) segmentSizes(d *drills.Disk) map[string]int64 {
 	return sizes
 }
 
-// preallocatedKiB returns the zeros that were written ahead since the segments had the given sizes.
-func (w *world) preallocatedKiB(d *drills.Disk, before map[string]int64) (total int64) {
-	for path, size := range w.segmentSizes(d) {
-		if size <= before[path] {
+// preallocatedBytes returns the zeros that a block node wrote ahead while its segments grew.
+func (w *world) preallocatedBytes(d *drills.Disk, before, after map[string]int64) (total int64) {
+	for _, path := range w.segments(d) {
+		if after[path] <= before[path] {
 			continue
 		}
 		if data, err := os.ReadFile(path); err == nil && bytes.HasSuffix(data, make([]byte, 64)) {
-			total += min(size-before[path], preallocation) >> 10
+			total += min(after[path]-before[path], preallocation)
 		}
 	}
 	return total
 }
 
-// measureIO runs an activity, and returns the highest count of each kind among the disks. It leaves
-// out preallocated zeros.
-func (w *world) measureIO(activity string, run func()) (most deviceIO) {
+// readAhead is the kernel's default size of a sequential read.
+const readAhead = 128 << 10
+
+// incidentalIO returns the I/O of preallocation and compaction since the segments had the given sizes.
+// Any write may fill a segment that earlier deletions have left half dead. Its compaction may read it
+// once, and copy at most half of it.
+func (w *world) incidentalIO(d *drills.Disk, before map[string]int64) deviceIO {
+	after := w.segmentSizes(d)
+	var removed, grown int64
+	for path, size := range before {
+		if _, kept := after[path]; !kept {
+			removed += size
+		}
+	}
+	for path, size := range after {
+		grown += max(0, size-before[path])
+	}
+
+	zeros := w.preallocatedBytes(d, before, after)
+	copied := min(grown-zeros, removed/2)
+	if removed > 0 {
+		w.record("# compaction removed %d KiB of segments, and copied up to %d KiB", removed>>10, copied>>10)
+	}
+	return deviceIO{reads: removed / readAhead, writtenKiB: (zeros + copied) >> 10}
+}
+
+// measureIO runs an activity, and returns the highest count of each kind among the disks: in
+// total, and without the incidental I/O.
+func (w *world) measureIO(activity string, run func()) (total, own deviceIO) {
 	w.t.Helper()
 	var before []deviceIO
 	var sizes []map[string]int64
@@ -97,22 +134,26 @@ func (w *world) measureIO(activity string, run func()) (most deviceIO) {
 
 	run()
 	for i, d := range w.disks {
-		after := w.deviceIO(d)
-		after.writtenKiB -= w.preallocatedKiB(d, sizes[i])
-		most.reads = max(most.reads, after.reads-before[i].reads)
-		most.writtenKiB = max(most.writtenKiB, after.writtenKiB-before[i].writtenKiB)
-		most.flushes = max(most.flushes, after.flushes-before[i].flushes)
+		counted := w.deviceIO(d).minus(before[i])
+		total = total.max(counted)
+		own = own.max(counted.minus(w.incidentalIO(d, sizes[i])))
 	}
 
 	versions, _ := w.live()
-	w.record("# I/O of %s with %d versions: %+v", activity, versions, most)
-	return most
+	w.record("# I/O of %s with %d versions: %+v", activity, versions, total)
+	return total, own
 }
 
 func (w *world) checkIO(activity string, limit deviceIO, run func()) {
 	w.t.Helper()
-	if got := w.measureIO(activity, run); got.reads > limit.reads || got.writtenKiB > limit.writtenKiB || got.flushes > limit.flushes {
+	marker := filepath.Join(w.t.TempDir(), "began")
+	require.NoError(w.t, os.WriteFile(marker, nil, 0o600))
+	if _, got := w.measureIO(activity, run); got.max(limit) != limit {
 		w.t.Errorf("I/O of %s: got %+v, want at most %+v", activity, got, limit)
+		for _, d := range w.disks {
+			w.t.Logf("the files written on %s, with their sizes in KiB:\n%s", d.Path,
+				w.execute("find", d.Path, "-ignore_readdir_race", "-type", "f", "-newer", marker, "-printf", `%k %P\n`))
+		}
 	}
 }
 
@@ -132,6 +173,10 @@ func (w *world) checkBackgroundCost() {
 	w.checkListing()
 
 	w.checkIO("the monthly checks", monthLimit, func() { w.passDays(monthDays) })
+	w.checkDailyCost()
+}
+
+func (w *world) checkDailyCost() {
 	w.checkIO("a day's uploads", uploadLimit, w.uploadDaily)
 	w.dropCaches()
 	w.checkIO("a night", nightLimit, func() { w.passDays(1) })
@@ -172,7 +217,7 @@ func (w *world) checkSpace() {
 func (w *world) checkIdle() {
 	for w.now().Sub(w.lastNight) < 22*time.Hour {
 		w.dropCaches()
-		got := w.measureIO("an idle hour", func() {
+		got, _ := w.measureIO("an idle hour", func() {
 			w.pass(31 * time.Minute)
 			require.Value(w.report())(w.t)
 			w.pass(31 * time.Minute)
@@ -184,4 +229,29 @@ func (w *world) checkIdle() {
 
 	w.t.Errorf("expected an idle store to stop using its disks, got I/O in every hour. The last files written:\n%s",
 		w.execute("sh", "-c", `find "$0" -type f -printf '%TT %P\n' | sort | tail`, w.disks[0].Path))
+}
+
+// The day's uploads fill a segment that is mostly dead, so that its compaction falls into a measurement.
+func TestCostOfANightWithCompaction(t *testing.T) {
+	w := newWorld(t, 0)
+	w.install(singleServer, false)
+	w.createBuckets()
+
+	disk := w.disks[0]
+	segmentBytes := w.diskSpace(disk, "size") / 64
+	const size = 200_000
+	for i := range (segmentBytes - dailyUploads*uploadSize/2) / size {
+		require.NoError(t, w.write(name{plainBucket, fmt.Sprint(archivePrefix, i/4)}, drawContent(w.rng, size, size)))
+	}
+	w.passDays(monthDays)
+	w.finishDeletions()
+
+	segments := w.segments(disk)
+	if len(segments) != 1 {
+		t.Fatalf("got the segments %v before the uploads, want one", segments)
+	}
+	w.checkDailyCost()
+	if slices.Contains(w.segments(disk), segments[0]) {
+		t.Errorf("expected %s to be compacted", segments[0])
+	}
 }

@@ -78,11 +78,16 @@ func TestLifetime(t *testing.T) {
 	}
 }
 
-func play(t *testing.T, seed uint64) {
+// newWorld returns a world without a store. It logs its story when the test ends.
+func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{t: t, rng: rand.New(rand.NewPCG(seed, 0)), began: time.Now(), backupDir: t.TempDir()}
-	t.Cleanup(func() {
-		t.Logf("%sHANGAR_TEST_SEEDS=%d-%[2]d played %d days:\n%s", harness.Size("", "HANGAR_LONG=1 "), seed, w.skipped()/day, strings.Join(w.story, "\n"))
-	})
+	t.Cleanup(func() { t.Logf("played %d days:\n%s", w.skipped()/day, strings.Join(w.story, "\n")) })
+	return w
+}
+
+func play(t *testing.T, seed uint64) {
+	t.Logf("to repeat this seed: %sHANGAR_TEST_SEEDS=%d-%[2]d", harness.Size("", "HANGAR_LONG=1 "), seed)
+	w := newWorld(t, seed)
 
 	upgrades := seed%4 == 3
 	w.install(topology(seed%3), upgrades)
