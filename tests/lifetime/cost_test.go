@@ -82,48 +82,51 @@ func (w *world) segmentSizes(d *drills.Disk) map[string]int64 {
 	return sizes
 }
 
-// preallocatedBytes returns the zeros that a block node wrote ahead while its segments grew.
-func (w *world) preallocatedBytes(d *drills.Disk, before, after map[string]int64) (total int64) {
-	for _, path := range w.segments(d) {
-		if after[path] <= before[path] {
-			continue
-		}
-		if data, err := os.ReadFile(path); err == nil && bytes.HasSuffix(data, make([]byte, 64)) {
-			total += min(after[path]-before[path], preallocation)
-		}
+// preallocatedBytes returns the zeros among the bytes that a segment has gained.
+func (w *world) preallocatedBytes(d *drills.Disk, path string, gained int64) int64 {
+	if gained == 0 || !slices.Contains(w.segments(d), path) {
+		return 0
 	}
-	return total
+	if data, err := os.ReadFile(path); err != nil || !bytes.HasSuffix(data, make([]byte, 64)) {
+		return 0
+	}
+	return min(gained, preallocation)
 }
 
-// readAhead is the kernel's default size of a sequential read.
-const readAhead = 128 << 10
+// compactionRead is the least that a compaction reads in an average request.
+const compactionRead = 128 << 10
 
 // incidentalIO returns the I/O of preallocation and compaction since the segments had the given sizes.
-// Any write may fill a segment that earlier deletions have left half dead. Its compaction may read it
-// once, and copy at most half of it.
-func (w *world) incidentalIO(d *drills.Disk, before map[string]int64) deviceIO {
+// Any write may fill a segment that earlier deletions have left half dead. So each directory may
+// compact one segment, and copy at most half of it. The flushes of that compaction still count.
+func (w *world) incidentalIO(d *drills.Disk, before map[string]int64) (allowed deviceIO) {
 	after := w.segmentSizes(d)
-	var removed, grown int64
-	for path, size := range before {
-		if _, kept := after[path]; !kept {
-			removed += size
-		}
-	}
+	grown := map[string]int64{}
 	for path, size := range after {
-		grown += max(0, size-before[path])
+		gained := max(0, size-before[path])
+		zeros := w.preallocatedBytes(d, path, gained)
+		allowed.writtenKiB += zeros >> 10
+		grown[filepath.Dir(path)] += gained - zeros
 	}
 
-	zeros := w.preallocatedBytes(d, before, after)
-	copied := min(grown-zeros, removed/2)
-	if removed > 0 {
-		w.record("# compaction removed %d KiB of segments, and copied up to %d KiB", removed>>10, copied>>10)
+	removed := map[string]int64{}
+	for path, size := range before {
+		if _, kept := after[path]; !kept {
+			w.record("# compaction removed %s, of %d KiB", path, size>>10)
+			removed[filepath.Dir(path)] = max(removed[filepath.Dir(path)], size)
+		}
 	}
-	return deviceIO{reads: removed / readAhead, writtenKiB: (zeros + copied) >> 10}
+
+	for dir, size := range removed {
+		allowed.reads += size / compactionRead
+		allowed.writtenKiB += min(grown[dir], size/2) >> 10
+	}
+	return allowed
 }
 
 // measureIO runs an activity, and returns the highest count of each kind among the disks: in
 // total, and without the incidental I/O.
-func (w *world) measureIO(activity string, run func()) (total, own deviceIO) {
+func (w *world) measureIO(activity string, run func()) (total, adjusted deviceIO) {
 	w.t.Helper()
 	var before []deviceIO
 	var sizes []map[string]int64
@@ -136,12 +139,12 @@ func (w *world) measureIO(activity string, run func()) (total, own deviceIO) {
 	for i, d := range w.disks {
 		counted := w.deviceIO(d).minus(before[i])
 		total = total.max(counted)
-		own = own.max(counted.minus(w.incidentalIO(d, sizes[i])))
+		adjusted = adjusted.max(counted.minus(w.incidentalIO(d, sizes[i])))
 	}
 
 	versions, _ := w.live()
 	w.record("# I/O of %s with %d versions: %+v", activity, versions, total)
-	return total, own
+	return total, adjusted
 }
 
 func (w *world) checkIO(activity string, limit deviceIO, run func()) {
