@@ -52,7 +52,7 @@ func TestRollback(t *testing.T) {
 
 	r.stepUnderLoad("rollback", func(r release) {
 		r.helm("rollback", "hangar")
-		r.hangar("health --strict")
+		r.awaitHealth()
 	})
 	r.stepUnderLoad("final upgrade", func(r release) {
 		r.upgrade("maxFeatureLevel=0", "checkBeforeUpgrade=true")

@@ -200,6 +200,16 @@ func (r release) hangar(args string) string {
 	return r.shell(nil, "/hangar --data /tmp "+args)
 }
 
+// awaitHealth waits until no problem is reported. The admin service reuses its list of processes for
+// some seconds, so it can still miss a pod that Kubernetes already counts as ready.
+func (r release) awaitHealth() {
+	r.t.Helper()
+	require.Eventually(r.t, "the cluster reports no problem", func() error {
+		_, err := r.try(nil, "kubectl", "exec", "client", "--", "/hangar", "--data", "/tmp", "health", "--strict")
+		return err
+	}, require.Within(15*time.Second), require.Every(time.Second))
+}
+
 func (r release) status() (s adminv2.ClusterStatus) {
 	r.t.Helper()
 	require.NoError(r.t, json.Unmarshal([]byte(r.hangar("status --json")), &s))
