@@ -48,7 +48,7 @@ func TestGuide(t *testing.T) {
 		g.before("patch pvc")
 		g.next() // local volumes cannot be enlarged
 		g.finish()
-		r.awaitHealth()
+		r.hangar("health --strict")
 	})
 }
 
