@@ -200,8 +200,8 @@ func (r release) hangar(args string) string {
 	return r.shell(nil, "/hangar --data /tmp "+args)
 }
 
-// awaitHealth waits until no problem is reported. The admin service reuses its list of processes for
-// some seconds, so it can still miss a pod that Kubernetes already counts as ready.
+// awaitHealth waits until health --strict passes. Each admin process warns of a restarted NATS server
+// until it next lists the processes, which can be after the pod is ready.
 func (r release) awaitHealth() {
 	r.t.Helper()
 	require.Eventually(r.t, "the cluster reports no problem", func() error {

@@ -76,7 +76,8 @@ func (f *Monitor) Run(ctx context.Context, jobs *work.Set) error {
 		// A shorter listing would never discover a node that is farther away than the known ones.
 		_, err := f.list(ctx, nodeapi.Window)
 		now := f.startTimes()
-		interval = nextPollInterval(interval, err != nil || !maps.Equal(before, now) || f.anyUnresponsive() || f.singleMetaNode())
+		changing := err != nil || !maps.Equal(before, now) || f.anyUnresponsive() || f.anyNATSServerSilent()
+		interval = nextPollInterval(interval, changing || f.singleMetaNode())
 		before = now
 		return err
 	})
@@ -116,6 +117,19 @@ func (f *Monitor) startTimes() map[nodeKey]time.Time {
 func (f *Monitor) anyUnresponsive() bool {
 	now := time.Now()
 	return len(f.filter(func(s sighting) bool { return !s.silent.IsZero() && s.up(now) })) > 0
+}
+
+// anyNATSServerSilent reports whether a NATS server has missed the last listing. Health repeats the
+// resulting warning of every admin process, so each must notice the server's return even while idle.
+func (f *Monitor) anyNATSServerSilent() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, s := range f.servers {
+		if !s.silent.IsZero() {
+			return true
+		}
+	}
+	return false
 }
 
 // singleMetaNode reports whether one node has all rows. It has no peer that could detect its

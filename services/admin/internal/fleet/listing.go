@@ -83,14 +83,8 @@ func (f *Monitor) record(answers []nodeapi.Node, asked, now time.Time) (serving 
 		}
 	}
 
-	for key, s := range f.seen {
-		f.seen[key] = s.missed(asked)
-		if !f.seen[key].silent.Equal(s.silent) {
-			patience.Wake(f.missed)
-		}
-	}
-	for key, s := range f.servers {
-		f.servers[key] = s.missed(asked)
+	if markMissed(f.seen, asked)+markMissed(f.servers, asked) > 0 {
+		patience.Wake(f.missed)
 	}
 
 	f.forget(serving, now)
@@ -103,6 +97,18 @@ func keepNewer[K comparable](all map[K]sighting, key K, s sighting) {
 	if !s.asked.Before(all[key].asked) {
 		all[key] = s
 	}
+}
+
+// markMissed marks the processes that did not answer the listing, and returns the number of newly
+// silent ones.
+func markMissed[K comparable](all map[K]sighting, asked time.Time) (count int) {
+	for key, s := range all {
+		all[key] = s.missed(asked)
+		if !all[key].silent.Equal(s.silent) {
+			count++
+		}
+	}
+	return count
 }
 
 // forget drops the processes that have been gone for long, or that have a successor among the serving
