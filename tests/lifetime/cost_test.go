@@ -82,7 +82,7 @@ func (w *world) segmentSizes(d *drills.Disk) map[string]int64 {
 	return sizes
 }
 
-// preallocatedBytes returns the zeros among the bytes that a segment has gained.
+// preallocatedBytes estimates how much of a block segment's growth is preallocated zeros.
 func (w *world) preallocatedBytes(d *drills.Disk, path string, gained int64) int64 {
 	if gained == 0 || !slices.Contains(w.segments(d), path) {
 		return 0
@@ -93,12 +93,12 @@ func (w *world) preallocatedBytes(d *drills.Disk, path string, gained int64) int
 	return min(gained, preallocation)
 }
 
-// compactionRead is the least that a compaction reads in an average request.
+// compactionRead is the assumed average size of a compaction's reads: the kernel's default read-ahead.
 const compactionRead = 128 << 10
 
 // incidentalIO returns the I/O of preallocation and compaction since the segments had the given sizes.
-// Any write may fill a segment that earlier deletions have left half dead. So each directory may
-// compact one segment, and copy at most half of it. The flushes of that compaction still count.
+// Any write may fill a segment that earlier deletions have left half dead. So the result covers one
+// removed segment per directory: reading it once, and copying half of it. Flushes are not covered.
 func (w *world) incidentalIO(d *drills.Disk, before map[string]int64) (allowed deviceIO) {
 	after := w.segmentSizes(d)
 	grown := map[string]int64{}
