@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/services/blocks/internal/store"
@@ -69,6 +70,8 @@ type Control interface {
 type Deps struct {
 	// Host provides the disk. The zero value is the real machine.
 	Host host.Host
+	// Now is the wall clock from which the process takes its tags. The default is time.Now.
+	Now func() time.Time
 
 	// Server answers requests as the node that Identify returned.
 	Server rpc.Server
@@ -134,8 +137,11 @@ func New(cfg Config, deps Deps) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
+	if deps.Now == nil {
+		deps.Now = time.Now
+	}
 	if deps.Verifier != nil && deps.Rows != nil {
-		deps.Verifier = lossVerifier{deps.Verifier, deps.Rows, deps.Control}
+		deps.Verifier = lossVerifier{deps.Verifier, deps.Rows, deps.Control, deps.Now}
 	}
 	return &Service{
 		cfg: cfg, dirs: dirs, deps: deps, node: node, ready: make(chan struct{}),

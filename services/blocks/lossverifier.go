@@ -2,6 +2,7 @@ package blocks
 
 import (
 	"context"
+	"time"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -15,6 +16,7 @@ type lossVerifier struct {
 	next  blockapi.Verifier
 	rows  metaapi.Rows
 	state Control
+	now   func() time.Time
 }
 
 func (v lossVerifier) Verify(ctx context.Context, o blockapi.Owner) (blockapi.Verdict, error) {
@@ -55,10 +57,11 @@ func (v lossVerifier) verify(ctx context.Context, owners []blockapi.Owner, relea
 	for i, row := range v.rows.GetMany(ctx, keys) {
 		// A write since the loss replaces a lost version, unless the object has a history.
 		versioned := row.Value != nil && metaapi.HasPast(row.Value.Head)
+		undated := row.Op.InFuture(v.now()) // so the write may precede the loss
 		switch {
 		case row.Err != nil:
 			judged[i].Err = row.Err
-		case row.Op.Time < open.At.UnixMicro(), versioned && !released:
+		case row.Op.Time < open.At.UnixMicro(), (versioned || undated) && !released:
 			judged[i].Verdict = blockapi.Alive
 		default:
 			passed = append(passed, owners[i])

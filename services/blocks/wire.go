@@ -11,7 +11,7 @@ import (
 // blocks are deleted, so their client must always wait for a majority.
 func Wire(r process.Runtime, rows metaapi.Rows) Deps {
 	return Deps{
-		Host: r.Host, Server: r.Conn, Caller: r.Conn, Control: r.Mirror, Telemetry: r.Telemetry, Buffers: r.Buffers,
+		Host: r.Host, Now: r.Now, Server: r.Conn, Caller: r.Conn, Control: r.Mirror, Telemetry: r.Telemetry, Buffers: r.Buffers,
 		Rows:     rows,
 		Verifier: versions.NewVerifier(rows, r.Clock.Confirmed),
 		Purger:   versions.Store{Rows: rows, Now: r.Clock.Now, Confirm: r.Clock.Confirm}.Purger(),

@@ -56,5 +56,6 @@ func (c *Clock) See(t Tag) {
 	}
 }
 
-// inFuture reports whether t is so far ahead of the wall clock that some clock is or was wrong.
-func (c *Clock) inFuture(t Tag) bool { return t.Time-c.now().UnixMicro() > farAhead }
+// InFuture reports whether t is so far ahead of now that some clock is or was wrong. Such tags still order
+// the writes of one register, but they count operations, and do not tell when a write happened.
+func (t Tag) InFuture(now time.Time) bool { return t.Time-now.UnixMicro() > farAhead }

@@ -563,7 +563,7 @@ func (c *Coordinator) declined() Set {
 			continue
 		}
 
-		belowFutureMark := r.Seen && c.clock.inFuture(r.High)
+		belowFutureMark := r.Seen && r.High.InFuture(c.clock.now())
 		if belowFutureMark || r.High.Time-c.req.Row.Tag.Time > farAhead {
 			s |= 1 << i
 		}
