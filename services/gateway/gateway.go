@@ -259,6 +259,9 @@ func (g *Gateway) Run(ctx context.Context) error {
 		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Seals: g.seals, While: g.deps.While,
 		Limits: g.limits, Notifications: g.notifications, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Jobs: g.workers.Set, Now: g.deps.Now,
 
+		// The sweep rewrites the rows of objects, and a merge would take its tombstones for deletions.
+		KeepManifests: func() bool { return g.deps.View().Layout.OpenLoss() != nil },
+
 		// An older process cannot read the tags and locks of an object.
 		Attributes: g.required(feature.Versions, "An object with tags or a lock"),
 		// An older process cannot read the version ids of replicas.

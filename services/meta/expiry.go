@@ -15,13 +15,24 @@ import (
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
+var errOpenLoss = errors.New("skipped, because a recovery is not complete; run hangar recover")
+
+// checkNoLoss returns errOpenLoss while rows may lack acknowledged writes. A job would then delete by
+// outdated rows, and a merge would take its tombstones for the deletions of clients. See docs/adr/0066.
+func (s *Service) checkNoLoss() error {
+	if s.deps.Control.View().Layout.OpenLoss() != nil {
+		return errOpenLoss
+	}
+	return nil
+}
+
 // expiry creates the task that applies the lifecycle rules of buckets. The task runs when the node
 // starts, once a day after that, and on an operator's request.
 func (s *Service) expiry(n node) (*work.Task, error) {
 	gaps := func() bool { return s.deps.Control.View().Cluster.Level >= feature.Rewind }
 	e := &expirer.Expirer{
 		Self: s.node, Rows: n.rows, Ring: s.ring, Versions: versions.Store{Rows: n.client, Now: s.deps.Now, Gaps: gaps},
-		Meter: &outbox.Meter{Rows: n.client},
+		Meter: &outbox.Meter{Rows: n.client}, Paused: s.checkNoLoss,
 		// Refresh the control state first, so that a removed rule expires no objects.
 		Buckets: func(ctx context.Context) (expirer.Buckets, error) {
 			if s.deps.Fresh == nil {
@@ -62,7 +73,7 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 			}
 
 			next, end, err := e.Step(ctx, cursor)
-			if errors.Is(err, process.ErrClockPaused) {
+			if errors.Is(err, process.ErrClockPaused) || errors.Is(err, errOpenLoss) {
 				return work.Step{Progress: err.Error(), Done: true}, nil
 			}
 			if end && clock != nil {

@@ -138,6 +138,10 @@ func (s *Service) tidying(n node, first, last metaapi.Table) func(context.Contex
 	}
 	var removed atomic.Int64 // since the start
 	return func(ctx context.Context, at []byte) (work.Step, error) {
+		if err := s.checkNoLoss(); err != nil {
+			return work.Step{Progress: err.Error(), Done: true}, nil
+		}
+
 		gone, next, end, err := t.Tidy(ctx, at, first, last)
 		return work.Step{Cursor: next, Progress: fmt.Sprintf("%d rows removed since the start", removed.Add(gone)), Done: end}, err
 	}

@@ -7,8 +7,8 @@ import (
 )
 
 // Loss records that metadata nodes were given up although they may have had the only copy of
-// acknowledged writes. While it exists, tombstones and the blocks of unknown objects are kept, so that
-// the rows of a returning node can be told from deleted ones. See docs/adr/0066.
+// acknowledged writes. While it exists, tombstones and the blocks of unknown objects are kept and expiry
+// is paused, so that the rows of a returning node can be told from deleted ones. See docs/adr/0066.
 type Loss struct {
 	// At is when the first of the nodes was given up.
 	At time.Time `json:"at"`

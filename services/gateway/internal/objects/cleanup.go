@@ -232,6 +232,10 @@ func (s *collector) sweep(ctx context.Context, bucket object.BucketID, prefix, a
 	if err != nil {
 		return after, false, err
 	}
+	if s.cfg.KeepManifests != nil && s.cfg.KeepManifests() { // only now, because the scan may have waited for a recovery
+		return after, false, nil
+	}
+
 	var owners []blockapi.Owner // old ones, each once: pages of one manifest are neighbours
 	var rows []metaapi.Change
 	var of []int

@@ -64,6 +64,8 @@ type Config struct {
 	// hours. Their writers may still be at work and unclaimed, and have other
 	// clocks: by this much, less the stall limit, those may disagree.
 	SweepAge time.Duration
+	// KeepManifests pauses the removal of manifest rows while it returns true. It may be nil.
+	KeepManifests func() bool
 	// While returns a context for work that ends with a write of a row: it ends once it is
 	// known that the row cannot be written, with why as its cause. done must follow. Nil
 	// knows nothing of the kind.
