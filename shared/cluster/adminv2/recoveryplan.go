@@ -68,7 +68,7 @@ const (
 	MergeRevive = "revive"
 	// MergeBucket reports a bucket that was created for revived versions. It has no permissions.
 	MergeBucket = "bucket"
-	// MergeReplace overwrites an object without versioning with a later write.
+	// MergeReplace overwrites a K2V item, or an object without versioning, with a later write.
 	MergeReplace = "replace"
 	// MergeDelete repeats a deletion that the store has missed.
 	MergeDelete = "delete"
@@ -76,6 +76,8 @@ const (
 	MergeRevoke = "revoke"
 	// MergeKeep leaves an object in the store that may have been deleted elsewhere.
 	MergeKeep = "keep"
+	// MergeDiffers leaves a version with other tags, locks or ACL than in a source, which may have the right ones.
+	MergeDiffers = "differs"
 	// MergeDoubtful skips a version that may have been deleted or overwritten.
 	MergeDoubtful = "doubtful"
 	// MergeUnlisted skips a doubtful version that is not in MergeOrder.Confirmed. The merge then stays open,

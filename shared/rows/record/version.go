@@ -135,6 +135,16 @@ func (t Tags) List() []Tag {
 	return d.tags()
 }
 
+// Seal returns the id of the key with which the tags are encrypted, or zero.
+func (t Tags) Seal() SealID {
+	for _, tag := range t.List() {
+		if tag.Key == "" && len(tag.Value) >= len(SealID{}) {
+			return SealID([]byte(tag.Value))
+		}
+	}
+	return SealID{}
+}
+
 func (d *decoder) tags() (list []Tag) {
 	for len(d.rest) > 0 {
 		list = append(list, Tag{Key: d.string(maxTagsBytes), Value: d.string(maxTagsBytes)})

@@ -242,7 +242,7 @@ func (c *Change) Merge(n record.VersionName, theirs record.Attributes, w Warrant
 	if err != nil {
 		return false, err
 	}
-	both := merge(found.Attributes, theirs, w, c.RetentionTime(found.Retention))
+	both := MergeAttributes(found.Attributes, theirs, w, c.RetentionTime(found.Retention))
 	if both == found.Attributes {
 		return false, nil
 	}
@@ -253,7 +253,9 @@ func (c *Change) Merge(n record.VersionName, theirs record.Attributes, w Warrant
 	})
 }
 
-func merge(a, theirs record.Attributes, w Warrant, now time.Time) record.Attributes {
+// MergeAttributes returns a with the tags and locks that have a later timestamp in theirs. It weakens a
+// lock only if w permits it.
+func MergeAttributes(a, theirs record.Attributes, w Warrant, now time.Time) record.Attributes {
 	// An attribute with neither a value nor a timestamp is ignored. If the timestamps are equal, the
 	// original version wins over the replicated version.
 	wins := func(stamp, over uint64, some bool) bool {

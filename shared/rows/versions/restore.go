@@ -117,15 +117,15 @@ func (c *Change) counterpart(saved *Saved, versioned bool) (*record.ObjectHead, 
 	switch {
 	case saved.Anonymous || !versioned:
 		return c.newest(saved.SameWrite)
-	case wasNull(&saved.ObjectHead):
-		return c.newest(func(h *record.ObjectHead) bool { return saved.SameWrite(h) && wasNull(h) })
+	case WasNull(&saved.ObjectHead):
+		return c.newest(func(h *record.ObjectHead) bool { return saved.SameWrite(h) && WasNull(h) })
 	}
 	return c.findAny(saved.Name())
 }
 
-// wasNull reports whether h is the null version, or was the null version until a newer null version
+// WasNull reports whether h is the null version, or was the null version until a newer null version
 // arrived.
-func wasNull(h *record.ObjectHead) bool { return !h.Named || h.Given == derivedID(h) }
+func WasNull(h *record.ObjectHead) bool { return !h.Named || h.Given == derivedID(h) }
 
 // Restore merges versions from a backup into the object, and returns the result for each version.
 // The restored versions keep their id, time and order. Change.Made and Change.Altered do not report
@@ -312,7 +312,7 @@ func (r *restorer) merged(have, saved record.Attributes) record.Attributes {
 	now := r.s.Now()
 	next := have
 	next.Replica = false // so that the backup wins only with a later timestamp
-	next = merge(next, saved, Warrant{}, r.RetentionTime(have.Retention))
+	next = MergeAttributes(next, saved, Warrant{}, r.RetentionTime(have.Retention))
 	next.Replica = have.Replica
 	if !r.Overwrite {
 		return next

@@ -108,7 +108,7 @@ func (s *story) followAdvice() (lastOutput string) {
 			s.checkDeletions()
 			s.allowRevival(r.output, adminv2.MergeDoubtful)
 			flags = []string{"--revive"}
-		case strings.Contains(r.output, "enable versioning") && s.lossAccepted: // an open loss keeps the evidence
+		case strings.Contains(r.output, "has no versioning, enable it") && s.lossAccepted: // an open loss keeps the evidence
 			s.enableVersioning(harness.Bucket)
 			flags = []string{"--revive"}
 		case strings.Contains(r.output, "--accept-loss"):

@@ -15,7 +15,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
@@ -104,10 +103,7 @@ func TestOnlyConfirmedItemsAreRevived(t *testing.T) {
 	play(t, 3, func(s *story) {
 		ctx, bucket := s.t.Context(), "mail"
 		require.Value(s.s3.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket}))(s.t)
-		items := require.Value(k2v.New(k2v.Options{
-			Endpoint: s.c.Gateways[0].URL(simcluster.K2VPort), HTTP: s.c.HTTP, Region: harness.Region, Bucket: bucket,
-			AccessKeyID: harness.AccessKey, SecretAccessKey: harness.SecretKey,
-		}))(s.t)
+		items := s.k2v(bucket)
 		time.Sleep(replicationTime)
 
 		survivor := s.machines[2]

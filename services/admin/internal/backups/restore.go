@@ -82,13 +82,7 @@ func (s *Service) expiring(row *adminapi.Row, h *record.ObjectHead, exists bool)
 // missingKey names the root key that the cluster lacks to decrypt an object version, or returns ""
 // if no key is missing.
 func (s *Service) missingKey(h *record.ObjectHead) string {
-	missing := s.MissingKey(sealkey.ID(h.Seal))
-	for _, t := range h.Tags.List() {
-		if t.Key == "" && len(t.Value) >= len(sealkey.ID{}) {
-			missing = cmp.Or(missing, s.MissingKey(sealkey.ID([]byte(t.Value))))
-		}
-	}
-	return missing
+	return cmp.Or(s.MissingKey(sealkey.ID(h.Seal)), s.MissingKey(sealkey.ID(h.Tags.Seal())))
 }
 
 // decodeSavedHead decodes a version of a backup, without its content.

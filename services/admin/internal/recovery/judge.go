@@ -2,9 +2,12 @@ package recovery
 
 import (
 	"slices"
+	"time"
 
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/versions"
 )
 
 // This file decides why the store lacks a version that a source has. It does no I/O. All times are Unix
@@ -31,18 +34,26 @@ type history struct {
 	// versions are sorted newest first.
 	versions []record.ObjectHead
 	gaps     []record.Gap
+	// versioned is set if the bucket has versioning, or does not exist.
+	versioned bool
+	// item is set if the row has a K2V item. It counts as one version, dated by its latest write.
+	item bool
 	// unreadable is set if the versions are unknown.
 	unreadable bool
 	// beforeLoss is set if the row dates from before a recorded loss, on a node that was a replica then.
 	// Such rows are states of one register, so the later one replaces the earlier.
 	beforeLoss bool
-	// exact is set if a tombstone proves a deletion. Otherwise garbage collection may have written it, on
-	// finding a block of an unknown object.
+	// exact is set if a tombstone proves a deletion at the time of op. Otherwise op is in the future, or
+	// garbage collection may have written the tombstone, on finding a block of an unknown object.
 	exact bool
+	// now is the time of the merge. A version that is dated after it cannot be ordered by its date.
+	now int64
 
 	// byTime has the positions of the first `indexed` versions, by modification time.
 	byTime  map[int64][]int
 	indexed int
+	// uploads has the multipart objects among the versions, by content id.
+	uploads map[object.VersionID]*record.ObjectHead
 }
 
 // find returns the history's copy of a version, or nil.
@@ -56,16 +67,26 @@ func (h *history) find(v *record.ObjectHead) *record.ObjectHead {
 	}
 
 	for _, i := range h.byTime[v.Modified.UnixMicro()] {
-		own := &h.versions[i]
-		if own.Named && v.Named {
-			if own.Name() == v.Name() {
-				return own
-			}
-		} else if own.SameWrite(v) {
+		if own := &h.versions[i]; h.sameVersion(own, v) {
 			return own
 		}
 	}
 	return nil
+}
+
+// sameVersion reports whether a and b are the same version. A null version can have got an id, but the
+// copy that hangar restore --overwrite makes of it is another version.
+func (h *history) sameVersion(a, b *record.ObjectHead) bool {
+	if a.Named && b.Named {
+		return a.Name() == b.Name()
+	}
+	return a.SameWrite(b) && (!h.versioned || isOriginal(a) && isOriginal(b))
+}
+
+// isOriginal reports whether a version is or was the null version, or was restored from one at its
+// original time.
+func isOriginal(v *record.ObjectHead) bool {
+	return versions.WasNull(v) || int64(v.Serial) == v.Modified.UnixMicro()
 }
 
 // succeeds reports whether h is a later state of the same register.
@@ -82,7 +103,11 @@ func (h *history) judge(v *record.ObjectHead, source *history) verdict {
 	case h.op.IsZero():
 		collectedSince := !source.beforeLoss || h.low > source.low
 		return doubtIf(h.low >= written && collectedSince)
-	case source.succeeds(h), h.op.Time < written:
+	case register.Tag{Time: written}.InFuture(time.UnixMicro(source.now)):
+		return doubtful
+	case h.item && h.versions[0].Modified.After(v.Modified):
+		return obsolete
+	case h.item, source.succeeds(h), h.op.Time < written:
 		return missed
 	case h.unreadable:
 		return doubtful
@@ -99,13 +124,16 @@ func (h *history) judge(v *record.ObjectHead, source *history) verdict {
 // judgeByVersions is judge for an object that exists, and has changed since v was written.
 func (h *history) judgeByVersions(v *record.ObjectHead, source *history) verdict {
 	written := v.WrittenMicros()
+	inGap := false
 	for _, gap := range h.gaps {
-		if gap.Oldest == written || gap.Newest == written {
+		atEnd := gap.Oldest == written || gap.Newest == written
+		if atEnd && v.Arrived <= gap.Deleted { // otherwise it was restored since
 			return obsolete
 		}
-		if gap.Oldest < written && written < gap.Newest {
-			return doubtful
-		}
+		inGap = inGap || atEnd || gap.Oldest < written && written < gap.Newest
+	}
+	if inGap {
+		return doubtful
 	}
 
 	if v.Named {
@@ -131,12 +159,20 @@ func (h *history) judgeDeletionByID(tombstone register.Tag, v *record.ObjectHead
 	return deletion.judge(v, source)
 }
 
-// deletes reports whether a source h has deleted a version that the store still has.
-func (h *history) deletes(v *record.ObjectHead, store *history) bool {
-	if h.unreadable || h.find(v) != nil {
-		return false
+// conflicts reports whether h has another object with the content id of v. A multipart upload that was
+// completed on both sides, with different parts, causes that.
+func (h *history) conflicts(v *record.ObjectHead) bool {
+	if h.uploads == nil {
+		h.uploads = map[object.VersionID]*record.ObjectHead{}
+		for i, own := range h.versions {
+			if own.Parts > 0 {
+				h.uploads[own.Version] = &h.versions[i]
+			}
+		}
 	}
-	return h.succeeds(store) || len(h.versions) == 0 && h.exact && !v.Named && store.op.Less(h.op)
+
+	own := h.uploads[v.Version]
+	return own != nil && (own.Size != v.Size || own.MD5 != v.MD5)
 }
 
 func doubtIf(condition bool) verdict {

@@ -44,10 +44,14 @@ func withGap(h history, oldest, newest uint64) history {
 
 func TestWhyTheStoreLacksAVersion(t *testing.T) {
 	plain, versioned := row(50, null(50)), row(50, named(50), named(10))
+	const future = int64(time.Hour / time.Microsecond)
+	undated := row(future, null(future))
 	for name, c := range map[string]struct {
 		source, store history
 		want          verdict
 	}{
+		"it has the later future date":                  {undated, row(future-1, null(future-1)), doubtful},
+		"it has the earlier future date":                {undated, row(future+1, null(future+1)), doubtful},
 		"no tombstone was collected since the write":    {plain, history{low: 40}, missed},
 		"its tombstone may have been collected":         {plain, history{low: 60}, doubtful},
 		"the source saw every collection":               {beforeLoss(plain, 60), history{low: 60}, missed},
@@ -94,22 +98,31 @@ func TestDeletionOfAnAbsentVersionRaisesDoubt(t *testing.T) {
 	}
 }
 
-func TestOnlyProvenDeletionsAreRepeated(t *testing.T) {
-	plain, versioned := row(50, null(50)), row(50, named(50))
-	for name, c := range map[string]struct {
-		source, store history
-		want          bool
-	}{
-		"the source never had the object":       {beforeLoss(history{}, 90), beforeLoss(plain, 0), false},
-		"the survivor missed the deletion":      {beforeLoss(row(60), 0), beforeLoss(versioned, 0), true},
-		"the deletion is older":                 {exact(row(40)), plain, false},
-		"a client deleted it elsewhere":         {exact(row(60)), plain, true},
-		"garbage collection ran elsewhere":      {row(60), plain, false},
-		"other versions were deleted elsewhere": {exact(row(60)), versioned, false},
-	} {
-		if got := c.source.deletes(&c.store.versions[0], &c.store); got != c.want {
-			t.Errorf("%s: got %t, want %t", name, got, c.want)
-		}
+func TestRestoredCopyIsNotItsNullVersion(t *testing.T) {
+	original, restored := null(50), named(70)
+	restored.Modified = original.Modified
+	store := row(60, named(60), original)
+	store.versioned = true
+	if store.find(&restored) != nil || store.find(&original) == nil {
+		t.Error("expected the store to have the null version, but not the copy that a restore has added")
+	}
+	if store.find(new(named(50))) == nil {
+		t.Error("expected the null version to match one that was restored from a bucket without versioning")
+	}
+}
+
+func TestVersionThatWasRestoredAfterItsDeletionIsDoubtful(t *testing.T) {
+	v := named(50)
+	v.Arrived = 70
+	source, store := row(70, v, named(10)), row(80, named(80), named(10))
+	store.gaps = []record.Gap{{Oldest: 50, Newest: 50, Deleted: 60}}
+	if got := store.judge(&v, &source); got != doubtful {
+		t.Errorf("got verdict %d, want %d", got, doubtful)
+	}
+
+	store.gaps = append(store.gaps, record.Gap{Oldest: 50, Newest: 50, Deleted: 75})
+	if got := store.judge(&v, &source); got != obsolete {
+		t.Errorf("after a second deletion: got verdict %d, want %d", got, obsolete)
 	}
 }
 

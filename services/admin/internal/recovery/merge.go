@@ -177,8 +177,8 @@ func (m *merge) report(item adminv2.MergeItem) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.page.Items = append(m.page.Items, item)
-	resurrected := item.Action == adminv2.MergeKeep && m.layout.Loss != nil
-	m.at.Skipped = m.at.Skipped || skipped(item) || resurrected
+	mayBeOutdated := item.Action == adminv2.MergeKeep || item.Action == adminv2.MergeDiffers
+	m.at.Skipped = m.at.Skipped || skipped(item) || mayBeOutdated && m.layout.Loss != nil
 	m.at.Unlisted = m.at.Unlisted || item.Action == adminv2.MergeUnlisted
 }
 

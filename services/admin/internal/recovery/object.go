@@ -6,7 +6,6 @@ import (
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -26,19 +25,13 @@ type objectChange struct {
 // mergeObject writes the content of missed versions first, and then the object's row in one
 // compare-and-set. After a crash in between, the content is garbage or is used by the next attempt.
 func (r *rowMerge) mergeObject(ctx context.Context) error {
-	bucket := r.View().Bucket(r.key.Bucket)
-	versioned := bucket == nil || bucket.Versioning != setting.Unversioned
+	versioned := r.store.versioned
 	overwrites := !versioned && len(r.store.versions) > 0
 
 	var change objectChange
 	var added []adminv2.MergeItem
-	var seen history
+	seen := history{versioned: versioned}
 	for _, c := range r.copies {
-		hasTwin := slices.ContainsFunc(r.copies, func(other *sourceRow) bool { return other.op == c.op && !other.unreadable })
-		if c.unreadable && !hasTwin && c.op != r.store.op && !r.settled(c.source) {
-			r.reportVersion(adminv2.MergeUnreadable, nil)
-		}
-
 		for i, v := range c.versions {
 			if r.store.find(&v) != nil || seen.find(&v) != nil {
 				continue
@@ -55,7 +48,8 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 			if !r.wanted(result, &v, c, overwrites) {
 				continue
 			}
-			if !versioned && (i > 0 || v.Marker || len(change.add) > 0) { // it needs versioning
+			needsVersioning := !versioned && (i > 0 || v.Marker || len(change.add) > 0)
+			if needsVersioning || versioned && r.store.conflicts(&v) {
 				r.reportVersion(adminv2.MergeDoubtful, &v)
 				continue
 			}
@@ -74,7 +68,7 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 			}
 		}
 	}
-	r.repeatChanges(&change, overwrites)
+	r.repeatChanges(&change)
 
 	if r.Apply && len(change.add)+len(change.alter)+len(change.remove) > 0 {
 		if err := r.write(ctx, change); err != nil {
@@ -114,26 +108,46 @@ func (r *rowMerge) lastDeletionByID(ctx context.Context, v *record.ObjectHead) (
 }
 
 // repeatChanges adds the deletions and the changes of attributes that the store has missed.
-func (r *rowMerge) repeatChanges(change *objectChange, overwrites bool) {
-	newest := r.copies[0]
-	if r.settled(newest.source) {
-		return
-	}
-
+func (r *rowMerge) repeatChanges(change *objectChange) {
+	sources := r.unmergedStates()
 	for _, v := range r.store.versions {
-		later := newest.find(&v)
-		switch {
-		case later != nil:
-			if newest.succeeds(&r.store) && later.Own() != v.Own() {
-				change.alter = append(change.alter, *later)
-			}
-		case overwrites && len(newest.versions)+len(change.add) > 0: // it stays unless its successor is restored
-		case newest.deletes(&v, &r.store) && !versions.Locked(&v, r.DataTime()):
+		f := r.store.fateOf(&v, sources, change.add, r.DataTime())
+		if f.deleted {
 			change.remove = append(change.remove, v)
-		case !newest.op.IsZero() && newest.judge(&v, &r.store) != missed:
+			continue
+		}
+
+		if f.maybeDeleted {
 			r.reportVersion(adminv2.MergeKeep, &v)
 		}
+		if f.differs {
+			r.reportVersion(adminv2.MergeDiffers, &v)
+		}
+		if f.attributes.Tags != v.Tags && r.lacksKey(f.attributes.Tags.Seal()) {
+			r.reportVersion(adminv2.MergeUnreadable, &v)
+			f.attributes.Tags, f.attributes.Changed.Tags = v.Tags, v.Changed.Tags
+		}
+		if f.attributes.Own() != v.Own() {
+			v.Attributes = f.attributes
+			change.alter = append(change.alter, v)
+		}
 	}
+}
+
+// unmergedStates returns the sources' states of the row that no other one supersedes, in the order that
+// fateOf needs: a later state of the store's own register first, and then the others, oldest first.
+func (r *rowMerge) unmergedStates() (states []*history) {
+	for _, c := range slices.Backward(r.copies) {
+		superseded := slices.ContainsFunc(r.copies, func(other *sourceRow) bool { return other.succeeds(&c.history) })
+		switch {
+		case superseded, r.settled(c.source):
+		case c.succeeds(&r.store):
+			states = slices.Insert(states, 0, &c.history)
+		default:
+			states = append(states, &c.history)
+		}
+	}
+	return states
 }
 
 // fetch reads a version from a source that has it intact. With restoreContent, it also brings the
@@ -157,7 +171,7 @@ func (r *rowMerge) fetch(ctx context.Context, v *record.ObjectHead, restoreConte
 		if err != nil || v.Marker {
 			return saved, err
 		}
-		if r.MissingKey(sealkey.ID(saved.Seal)) != "" {
+		if r.lacksKey(saved.Seal) || r.lacksKey(saved.Tags.Seal()) {
 			continue
 		}
 		if restoreContent {

@@ -1,14 +1,13 @@
 package recovery
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"hangar.example/hangar.git/services/internal/salvage"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -56,8 +55,11 @@ func (m *merge) mergeRow(ctx context.Context, key metaapi.RowKey, stored metaapi
 	if err == nil {
 		err = r.load(ctx, stored.Row, lows)
 	}
+	if err == nil {
+		r.reportUnreadableCopies()
+	}
 	if err == nil && key.Table == metaapi.Items {
-		err = r.mergeItem(ctx, stored.Value)
+		err = r.mergeItem(ctx)
 	} else if err == nil {
 		err = r.mergeObject(ctx)
 	}
@@ -73,18 +75,34 @@ func (m *merge) mergeRow(ctx context.Context, key metaapi.RowKey, stored metaapi
 	return nil
 }
 
+// reportUnreadableCopies lists the states of the row that are corrupt in every source that has them.
+func (r *rowMerge) reportUnreadableCopies() {
+	for _, c := range r.copies {
+		hasTwin := slices.ContainsFunc(r.copies, func(other *sourceRow) bool { return other.op == c.op && !other.unreadable })
+		if c.unreadable && !hasTwin && c.op != r.store.op && !r.settled(c.source) {
+			r.reportVersion(adminv2.MergeUnreadable, nil)
+		}
+	}
+}
+
 func (r *rowMerge) location() versions.Location {
 	return versions.Location{Bucket: r.key.Bucket, Key: r.key.Key}
 }
 
+func (r *rowMerge) lacksKey(id record.SealID) bool { return r.MissingKey(sealkey.ID(id)) != "" }
+
 // load reads the row's history in the store and in every source.
 func (r *rowMerge) load(ctx context.Context, stored metaapi.Row, lows []int64) error {
 	beforeLoss := func(op register.Tag) bool { return r.layout.Loss != nil && op.Time < r.layout.Loss.At.UnixMicro() }
-	unconditional := func(op register.Tag) bool { return op.Seq == 1 } // which garbage collection never is
+	bucket := r.View().Bucket(r.key.Bucket)
+	versioned := bucket == nil || bucket.Versioning != setting.Unversioned
+	now := r.Now()
+	// Garbage collection never writes unconditionally. Future tags do not order the two sides of a loss or split.
+	exact := func(op register.Tag) bool { return op.Seq == 1 && !op.InFuture(now) }
 
 	r.store = history{
-		op: stored.Op, low: lows[layout.OfRow(r.key.Bucket, r.key.Key, r.layout.Meta.Bits)],
-		beforeLoss: beforeLoss(stored.Op), exact: unconditional(stored.Op),
+		op: stored.Op, low: lows[layout.OfRow(r.key.Bucket, r.key.Key, r.layout.Meta.Bits)], versioned: versioned,
+		beforeLoss: beforeLoss(stored.Op), exact: exact(stored.Op), now: now.UnixMicro(),
 	}
 	if err := r.readVersions(ctx, &r.store, r.Loss.Rows, stored.Value); err != nil {
 		return err
@@ -96,7 +114,10 @@ func (r *rowMerge) load(ctx context.Context, stored metaapi.Row, lows []int64) e
 			return err
 		}
 		c := &sourceRow{source: source, row: row}
-		c.history = history{op: row.Op, low: row.Low.Time, beforeLoss: r.inLoss(source) && !source.Split && beforeLoss(row.Op), exact: unconditional(row.Op)}
+		c.history = history{
+			op: row.Op, low: row.Low.Time, versioned: versioned,
+			beforeLoss: r.inLoss(source) && !source.Split && beforeLoss(row.Op), exact: exact(row.Op), now: now.UnixMicro(),
+		}
 
 		err = r.readVersions(ctx, &c.history, sourceRows{source: source}, row.Value)
 		c.unreadable = fault.Is(err, fault.Corrupt)
@@ -112,19 +133,17 @@ func (r *rowMerge) load(ctx context.Context, stored metaapi.Row, lows []int64) e
 
 // onlyDeletionsLeaveTombstones reports whether a tombstone since the loss proves that a client has deleted
 // the whole object. With versioning, it may have deleted only the versions that the store knew. Garbage
-// collection writes none (see lossVerifier), except in older releases, which make Tolerated negative.
+// collection and expiry write none, except in older releases, which make Tolerated negative.
 func (r *rowMerge) onlyDeletionsLeaveTombstones() bool {
-	bucket := r.View().Bucket(r.key.Bucket)
-	return bucket != nil && bucket.Versioning == setting.Unversioned && r.layout.Loss.Tolerated >= 0
+	return !r.store.versioned && r.layout.Loss.Tolerated >= 0
 }
 
 func (r *rowMerge) readVersions(ctx context.Context, h *history, rows metaapi.Rows, value *metaapi.Value) error {
 	switch {
 	case value == nil:
 		return nil
-	case r.key.Table == metaapi.Items: // an item is judged like an object without versioning
-		h.versions = []record.ObjectHead{{Modified: time.UnixMicro(h.op.Time)}}
-		return nil
+	case r.key.Table == metaapi.Items:
+		return h.readItem(value)
 	case !metaapi.HasPast(value.Head):
 		head, err := record.DecodeObjectHead(value.Head)
 		if err == nil {
@@ -203,48 +222,4 @@ func (r *rowMerge) item(action string, v *record.ObjectHead) adminv2.MergeItem {
 		item.VersionID = v.Name().String()
 	}
 	return item
-}
-
-// mergeItem takes over the newest state of a K2V item.
-func (r *rowMerge) mergeItem(ctx context.Context, stored *metaapi.Value) error {
-	newest := r.copies[0]
-	for _, c := range r.copies {
-		if c.op == newest.op && newest.row.BodyLost {
-			newest = c
-		}
-	}
-
-	value := newest.row.Value
-	if value == nil || stored != nil && (newest.op == r.store.op || bytes.Equal(stored.Body, value.Body)) {
-		return nil
-	}
-	item := &newest.versions[0]
-	result := r.verdict(item, newest)
-	if !r.wanted(result, item, newest, stored != nil) {
-		return nil
-	}
-	if newest.row.BodyLost {
-		return fault.New(fault.Corrupt, "the item is corrupt")
-	}
-	if r.unconfirmed(result, item, stored != nil) {
-		r.reportVersion(adminv2.MergeUnlisted, item)
-		return nil
-	}
-
-	if r.Apply {
-		if err := r.ensureBucket(ctx, r.key.Bucket); err != nil {
-			return err
-		}
-		_, err := r.Loss.Rows.Update(ctx, r.key, func(current metaapi.Row) (*metaapi.Value, error) {
-			if current.Op != r.store.op {
-				return nil, errChanged
-			}
-			return value, nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	r.report(r.restoreItem(result, item, stored != nil))
-	return nil
 }

@@ -116,7 +116,7 @@ func (r *recoveryRun) leftOut() (all []string) {
 
 	advice := "First attach every disk and machine that still works. To restore them regardless, run hangar recover --revive"
 	if r.revive {
-		advice = "To restore them beside the current objects, enable versioning and run hangar recover --revive"
+		advice = "If their bucket has no versioning, enable it and run hangar recover --revive, to restore objects beside the current ones"
 	}
 	add(r.result.Merged[adminv2.MergeDoubtful], " may have been deleted or overwritten on purpose. "+advice+". To leave them, use --accept-loss")
 	add(r.result.Merged[adminv2.MergeUnreadable]+len(r.result.Lost), " cannot be read from any attached disk or machine. Attach any others, and run hangar recover. If there are none, add --accept-loss")
