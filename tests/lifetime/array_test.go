@@ -123,7 +123,7 @@ func (w *world) splitMirror() {
 			w.resolveDoubts()
 			w.stop(w.servers[0])
 			w.unmount(kept)
-			n, c := w.runOtherHalf(other, kept)
+			v := w.runOtherHalf(other, kept)
 
 			w.unmount(other)
 			w.mount(kept)
@@ -134,9 +134,9 @@ func (w *world) splitMirror() {
 			w.mount(other)
 			w.awaitReport("health reports the split", func(r report) bool { return r.has("split-mirror") })
 			w.hangarFails("may have the only copy", "disk", "add", other.Path)
+			w.buckets[plainBucket].Record(v)
 			w.mergeFormerData()
-			require.Value(w.read(w.s3, n, nil, c))(w.t)
-			w.allow(n, c)
+			require.Value(w.read(w.s3, name{plainBucket, v.Key}, nil, v.Content))(w.t)
 		})
 
 		w.deleteFormerData()
@@ -147,14 +147,15 @@ func (w *world) splitMirror() {
 }
 
 // runOtherHalf starts one half of a mirror on another computer, and stores an object there.
-func (w *world) runOtherHalf(half, missing *drills.Disk) (n name, c bucketmodel.Seeded) {
+func (w *world) runOtherHalf(half, missing *drills.Disk) bucketmodel.Version {
 	s := w.newServer(w.t.TempDir(), "HANGAR_DISKS="+half.Path+","+missing.Path)
 	w.start(s)
 	w.hangarOn(s, "disk", "remove", "--yes", missing.Path)
 
-	c = drawContent(w.rng, 1000, 100_000)
-	n = name{plainBucket, fmt.Sprint("other-half/", c.Seed)}
-	require.Value(w.putOn(connect(s), n, c))(w.t)
+	began := w.now()
+	c := drawContent(w.rng, 1000, 100_000)
+	v := require.Value(w.putOn(connect(s), name{plainBucket, fmt.Sprint("other-half/", c.Seed)}, c))(w.t)
+	v.Written = began
 	w.stop(s)
-	return n, c
+	return v
 }

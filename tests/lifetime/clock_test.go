@@ -38,6 +38,15 @@ func (w *world) skip(d time.Duration) {
 	w.replaceFile(w.skipFile, w.skipped().String())
 }
 
+// skipAndCollect is skip, followed by a garbage collection on every node.
+func (w *world) skipAndCollect(d time.Duration) {
+	w.t.Helper()
+	w.skip(d)
+	w.awaitWorkers("every process has skipped the time", func(job adminv2.WorkerInfo) bool {
+		return job.Name != "collect" || w.completedSinceSkip(job)
+	})
+}
+
 func (w *world) replaceFile(path, text string) {
 	require.NoError(w.t, os.WriteFile(path+".new", []byte(text), 0o600))
 	require.NoError(w.t, os.Rename(path+".new", path))
@@ -87,10 +96,7 @@ func (w *world) pass(d time.Duration) {
 		}
 
 		d = end - w.skipped()
-		w.skip(d)
-		w.awaitWorkers("every process has skipped the time", func(job adminv2.WorkerInfo) bool {
-			return job.Name != "collect" || w.completedSinceSkip(job)
-		})
+		w.skipAndCollect(d)
 	})
 	if w.degraded {
 		return // some jobs wait for the disk that is down

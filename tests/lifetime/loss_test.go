@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -51,15 +52,33 @@ func (w *world) recoverOnOneDisk() {
 	})
 }
 
-// recoverBeforeDisksReturn gives two disks up, which then return intact. Nothing may stay lost.
+// recoverBeforeDisksReturn gives two disks up, which then return intact. Nothing may stay lost, and
+// the objects that were deleted meanwhile must stay deleted, except as in mergeFormerData.
 func (w *world) recoverBeforeDisksReturn() {
 	w.loseTwoDisks(func(dead []*drills.Disk) {
 		w.runIncompleteRecovery()
+		w.deletePhotos()
 		for _, d := range dead {
 			w.mount(d)
 		}
-		w.mergeFormerData()
+		if w.clockWasAhead {
+			w.paused(w.mergeFormerData)
+		} else {
+			w.mergeFormerData()
+		}
 		w.deleteFormerData()
+	})
+}
+
+// deletePhotos deletes ten objects and waits for garbage collection, which rewrites their tombstones.
+func (w *world) deletePhotos() {
+	for i := range 10 {
+		w.deleteObject(name{plainBucket, fmt.Sprint("photos/", i)})
+	}
+	w.paused(func() {
+		landed := w.landed // it dates the failed writes, which cannot be resolved before the merge
+		w.skipAndCollect(11 * time.Minute)
+		w.landed = landed
 	})
 }
 
@@ -165,15 +184,26 @@ func (w *world) purge(selected func(name) bool) {
 	}
 }
 
-// mergeFormerData follows the advice for returned disks. The merge must need no decision, unless it cannot
-// date the rows: see docs/known-gaps.md.
+var doubtfulObject = regexp.MustCompile(`(?m)^ +(?:revive|keep) +` + plainBucket + ` +(\S+)$`)
+
+// mergeFormerData follows the advice for returned disks. The merge must need no decision, unless a clock
+// was ahead. In that case the clients must be paused, and the operator follows the runbook: a
+// deleted object may return, but only if the merge lists it.
 func (w *world) mergeFormerData() {
 	w.t.Helper()
-	flags := []string{"--yes"}
-	if w.clockWasAhead {
-		flags = append(flags, "--revive", "--accept-loss")
+	advice := w.awaitAdvice()
+	if !w.clockWasAhead {
+		w.runAdvice(advice, "--yes")
+		return
 	}
-	w.runAdvice(w.awaitAdvice(), flags...)
+
+	_, list := w.hangarStreams(w.servers[0], append(w.advisedArgs(advice), "--yes", "--revive", "--accept-loss")...)
+	wanted := w.buckets[plainBucket].Current()
+	for _, line := range doubtfulObject.FindAllStringSubmatch(list, -1) {
+		if key := line[1]; wanted[key] == deletion {
+			w.deleteObject(name{plainBucket, key})
+		}
+	}
 }
 
 // deleteFormerData frees the space of the directories that a recovery has merged.

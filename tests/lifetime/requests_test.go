@@ -32,6 +32,12 @@ func (w *world) write(n name, c content) error {
 	return nil
 }
 
+func (w *world) deleteObject(n name) {
+	w.t.Helper()
+	w.record("aws s3 rm s3://%s/%s", n.bucket, n.key)
+	require.NoError(w.t, w.write(n, deletion))
+}
+
 func (w *world) put(n name, c content) (bucketmodel.Version, error) { return w.putOn(w.s3, n, c) }
 
 // putOn writes without updating the model. It leaves a failed multipart upload to the lifecycle rule.

@@ -139,13 +139,19 @@ func (w *world) hangar(args ...string) string {
 
 func (w *world) hangarOn(s *harness.Server, args ...string) string {
 	w.t.Helper()
+	stdout, _ := w.hangarStreams(s, args...)
+	return stdout
+}
+
+func (w *world) hangarStreams(s *harness.Server, args ...string) (stdout, stderr string) {
+	w.t.Helper()
 	line := []string{"hangar"}
 	for _, arg := range args {
 		line = append(line, shell.Quote(arg))
 	}
 
 	w.record("%s", strings.Join(line, " "))
-	return w.execute(s.Binary, append([]string{"--data", s.Dir}, args...)...)
+	return w.executeStreams(s.Binary, append([]string{"--data", s.Dir}, args...)...)
 }
 
 // hangarFails runs a command that must fail with the given text, and returns its standard output.
@@ -162,18 +168,24 @@ func (w *world) hangarFails(text string, args ...string) string {
 // execute runs a program that must succeed, and leaves it out of the story.
 func (w *world) execute(program string, args ...string) string {
 	w.t.Helper()
+	stdout, _ := w.executeStreams(program, args...)
+	return stdout
+}
+
+func (w *world) executeStreams(program string, args ...string) (stdout, stderr string) {
+	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), timeout)
 	defer cancel()
 
-	var stderr strings.Builder
+	var messages strings.Builder
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = append(harness.Environ(), w.env...)
-	cmd.Stderr = &stderr
+	cmd.Stderr = &messages
 	out, err := cmd.Output()
 	if err != nil {
-		w.t.Fatalf("expected %s to succeed, got: %v\n%s%s", cmd, err, out, &stderr)
+		w.t.Fatalf("expected %s to succeed, got: %v\n%s%s", cmd, err, out, &messages)
 	}
-	return string(out)
+	return string(out), messages.String()
 }
 
 // query calls a GET operation of the Admin API. Polling it is cheaper than starting a command.

@@ -1,0 +1,78 @@
+package lifetime
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// After a clock was ahead, tags count operations, so the busier side of a loss seems to have the later
+// writes. The test follows "Merging after a clock was ahead" in docs/operations/recovery.md.
+func TestMergeAfterAClockWasAhead(t *testing.T) {
+	harness.Long(t)
+	w := newWorld(t, 0)
+	w.install(threeDisks, false)
+	w.createBuckets()
+	w.bootTenYearsAhead()
+
+	recreated, overwritten := name{plainBucket, "recreated"}, name{plainBucket, "overwritten"}
+	upload := func(n name) content {
+		c := drawContent(w.rng, 100, 1000)
+		require.NoError(t, w.write(n, c))
+		return c
+	}
+	insert := func(value string) {
+		require.NoError(t, w.queue.client.InsertItem(t.Context(), "partition", "item", "", []byte(value)))
+	}
+	upload(recreated)
+	upload(overwritten)
+	insert("first")
+
+	survivor := w.failDisk(0).disk
+	for range 500 {
+		upload(name{plainBucket, "busy"})
+	}
+	missed := upload(overwritten)
+	w.deleteObject(recreated)
+	insert("missed")
+
+	w.stop(w.servers[0])
+	for _, d := range w.disks {
+		w.unmount(d)
+	}
+	w.mount(survivor)
+	w.start(w.servers[0])
+	w.runIncompleteRecovery()
+	latest := upload(recreated)
+	insert("latest")
+
+	checkLatest := func() {
+		t.Helper()
+		if _, err := w.read(w.s3, recreated, nil, latest); err != nil {
+			t.Errorf("reading an upload from after the failure: %v", err)
+		}
+		item := require.Value(w.queue.client.ReadItem(t.Context(), "partition", "item"))(t)
+		if !slices.ContainsFunc(item.Values, func(v []byte) bool { return bytes.Equal(v, []byte("latest")) }) {
+			t.Errorf("got the item's values %q, want the one from after the failure among them", item.Values)
+		}
+	}
+	for _, d := range w.disks {
+		w.mount(d)
+	}
+	w.runIncompleteRecovery()
+	checkLatest()
+
+	require.Value(w.s3.PutBucketVersioning(t.Context(), &s3.PutBucketVersioningInput{
+		Bucket: &overwritten.bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
+	}))(t)
+	w.hangarFails("exit status 6", "recover", "--yes", "--revive")
+	w.hangar("recover", "--yes", "--accept-loss")
+	require.Value(w.read(w.s3, overwritten, nil, missed))(t)
+	checkLatest()
+}
