@@ -146,15 +146,15 @@ func TestExpiryWaitsForAMerge(t *testing.T) {
 	})
 }
 
-func (s *story) setTag(bucket, key string, id *string, value string) {
+func (s *story) setTag(bucket, key, value string) {
 	require.Value(s.s3.PutObjectTagging(s.t.Context(), &s3.PutObjectTaggingInput{
-		Bucket: &bucket, Key: &key, VersionId: id, Tagging: &types.Tagging{TagSet: []types.Tag{{Key: new("state"), Value: &value}}},
+		Bucket: &bucket, Key: &key, Tagging: &types.Tagging{TagSet: []types.Tag{{Key: new("state"), Value: &value}}},
 	}))(s.t)
 }
 
-func (s *story) expectTag(bucket, key string, id *string, want string) {
+func (s *story) expectTag(bucket, key, want string) {
 	s.t.Helper()
-	tags := require.Value(s.s3.GetObjectTagging(s.t.Context(), &s3.GetObjectTaggingInput{Bucket: &bucket, Key: &key, VersionId: id}))(s.t).TagSet
+	tags := require.Value(s.s3.GetObjectTagging(s.t.Context(), &s3.GetObjectTaggingInput{Bucket: &bucket, Key: &key}))(s.t).TagSet
 	if len(tags) != 1 || *tags[0].Value != want {
 		s.t.Errorf("%s: got %d tags, want one with the value %q", key, len(tags), want)
 	}
@@ -165,7 +165,9 @@ func TestMissedLegalHoldAndTagsAreRestored(t *testing.T) {
 		ctx, locked := s.t.Context(), bucketmodel.Client{S3: s.s3, Bucket: "locked"}
 		require.Value(s.s3.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &locked.Bucket, ObjectLockEnabledForBucket: new(true)}))(s.t)
 		id := new(require.Value(locked.Put(ctx, "k", bucketmodel.Text("first")))(s.t).ID)
-		require.Value(locked.Put(ctx, "retagged", bucketmodel.Text("content")))(s.t)
+		for _, key := range []string{"tagged", "retagged"} {
+			require.Value(locked.Put(ctx, key, bucketmodel.Text("content")))(s.t)
+		}
 		for _, key := range []string{"unversioned", "tagged-since"} {
 			require.Value(bucketmodel.Client{S3: s.s3, Bucket: harness.Bucket}.Put(ctx, key, bucketmodel.Text("content")))(s.t)
 		}
@@ -174,20 +176,20 @@ func TestMissedLegalHoldAndTagsAreRestored(t *testing.T) {
 			require.Value(s.s3.PutObjectLegalHold(ctx, &s3.PutObjectLegalHoldInput{
 				Bucket: &locked.Bucket, Key: new("k"), LegalHold: &types.ObjectLockLegalHold{Status: types.ObjectLockLegalHoldStatusOn},
 			}))(s.t)
-			s.setTag(locked.Bucket, "k", id, "missed")
-			s.setTag(locked.Bucket, "retagged", nil, "missed")
-			s.setTag(harness.Bucket, "unversioned", nil, "missed")
+			s.setTag(locked.Bucket, "tagged", "missed")
+			s.setTag(locked.Bucket, "retagged", "missed")
+			s.setTag(harness.Bucket, "unversioned", "missed")
 		}, func() {
 			require.Value(locked.Put(ctx, "k", bucketmodel.Text("second")))(s.t)
-			s.setTag(locked.Bucket, "retagged", nil, "latest")
-			s.setTag(harness.Bucket, "tagged-since", nil, "latest")
+			s.setTag(locked.Bucket, "retagged", "latest")
+			s.setTag(harness.Bucket, "tagged-since", "latest")
 		})
 		s.expectExit(0)
 
-		s.expectTag(locked.Bucket, "k", id, "missed")
-		s.expectTag(locked.Bucket, "retagged", nil, "latest")
-		s.expectTag(harness.Bucket, "unversioned", nil, "missed")
-		s.expectTag(harness.Bucket, "tagged-since", nil, "latest")
+		s.expectTag(locked.Bucket, "tagged", "missed")
+		s.expectTag(locked.Bucket, "retagged", "latest")
+		s.expectTag(harness.Bucket, "unversioned", "missed")
+		s.expectTag(harness.Bucket, "tagged-since", "latest")
 		hold := require.Value(s.s3.GetObjectLegalHold(ctx, &s3.GetObjectLegalHoldInput{Bucket: &locked.Bucket, Key: new("k"), VersionId: id}))(s.t)
 		if hold.LegalHold.Status != types.ObjectLockLegalHoldStatusOn {
 			s.t.Errorf("got the legal hold %q, want it on", hold.LegalHold.Status)
@@ -195,14 +197,20 @@ func TestMissedLegalHoldAndTagsAreRestored(t *testing.T) {
 	})
 }
 
-// Without versioning, tags have no timestamps.
+// Without versioning, tags have no timestamps. With it, writing the current tags again keeps theirs.
 func TestTagsOfUnknownOrderAreListed(t *testing.T) {
-	play(t, 3, func(s *story) {
-		require.Value(bucketmodel.Client{S3: s.s3, Bucket: harness.Bucket}.Put(s.t.Context(), "retagged", bucketmodel.Text("content")))(s.t)
-		tag := func(value string) func() { return func() { s.setTag(harness.Bucket, "retagged", nil, value) } }
-		s.loseChanges(tag("missed"), tag("latest"))
-		s.expectLine("differs", harness.Bucket, "retagged")
-		s.expectTag(harness.Bucket, "retagged", nil, "latest")
-		s.expectExit(0, "--accept-loss")
-	})
+	for _, bucket := range []string{harness.Bucket, versionedBucket} {
+		t.Run(bucket, func(t *testing.T) {
+			play(t, 3, func(s *story) {
+				require.Value(bucketmodel.Client{S3: s.s3, Bucket: bucket}.Put(s.t.Context(), "retagged", bucketmodel.Text("content")))(s.t)
+				s.setTag(bucket, "retagged", "keep")
+
+				tag := func(value string) func() { return func() { s.setTag(bucket, "retagged", value) } }
+				s.loseChanges(tag("trash"), tag("keep"))
+				s.expectLine("differs", bucket, "retagged")
+				s.expectExit(0, "--accept-loss")
+				s.expectTag(bucket, "retagged", "keep")
+			})
+		})
+	}
 }

@@ -78,8 +78,15 @@ func (h *history) mergeAttributes(ours, theirs record.Attributes, store *history
 	merged = versions.MergeAttributes(merged, theirs, versions.Warrant{}, now)
 	merged.Replica = ours.Replica
 
+	// Writing the current tags again keeps their timestamp. So theirs are the later ones only if the
+	// store's row has not been written since.
+	if int64(theirs.Changed.Tags) <= store.op.Time {
+		merged.Tags, merged.Changed.Tags = ours.Tags, ours.Changed.Tags
+	}
+
 	// Encryption changes the stored tags, but not their timestamp.
-	tags := merged.Tags == theirs.Tags || merged.Changed.Tags > theirs.Changed.Tags || ours.Named && merged.Tags.Seal() != theirs.Tags.Seal()
+	reencrypted := ours.Named && merged.Changed.Tags == theirs.Changed.Tags && merged.Tags.Seal() != theirs.Tags.Seal()
+	tags := merged.Tags == theirs.Tags || merged.Changed.Tags > theirs.Changed.Tags || reencrypted
 	hold := merged.Hold == theirs.Hold || merged.Changed.Hold > theirs.Changed.Hold
 
 	have, other := merged.Retention, theirs.Retention

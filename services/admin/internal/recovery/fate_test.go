@@ -36,6 +36,12 @@ func TestMissedAlterations(t *testing.T) {
 		return record.Attributes{Named: true, Replica: true, Tags: require.Value(record.PackTags([]record.Tag{tag}))(t)}
 	}
 	plainTags, sealedTags := record.Tag{Key: "k", Value: "v"}, record.Tag{Value: "ciphertext"}
+	tagged := func(tag record.Tag, stamp uint64) record.Attributes {
+		a := replica(tag)
+		a.Changed.Tags = stamp
+		return a
+	}
+	otherTags := record.Tag{Key: "k", Value: "other"}
 	private, public := record.Attributes{}, record.Attributes{Readers: 1}
 	for name, c := range map[string]struct {
 		ours, theirs, want record.Attributes
@@ -46,6 +52,9 @@ func TestMissedAlterations(t *testing.T) {
 		"the later lock is shorter":       {locked(200, 1), locked(100, 2), locked(200, 1), false},
 		"the store has shortened it":      {locked(100, 2), locked(200, 1), locked(100, 2), false},
 		"a replica's tags were encrypted": {replica(sealedTags), replica(plainTags), replica(sealedTags), true},
+		"tags follow the store's row":     {tagged(plainTags, 1), tagged(otherTags, 70), tagged(otherTags, 70), true},
+		"tags precede the store's row":    {tagged(plainTags, 1), tagged(otherTags, 50), tagged(plainTags, 1), false},
+		"encrypted tags precede it":       {tagged(plainTags, 1), tagged(sealedTags, 50), tagged(plainTags, 1), false},
 		"an ACL differs":                  {public, private, public, false},
 	} {
 		source, store := row(50), row(60)
