@@ -8,6 +8,7 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/expirer"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/versions"
@@ -15,7 +16,7 @@ import (
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
-var errOpenLoss = errors.New("skipped, because a recovery is not complete; run hangar recover")
+var errOpenLoss = fault.New(fault.Precondition, "skipped, because a recovery is not complete; run hangar recover")
 
 // checkNoLoss returns errOpenLoss while rows may lack acknowledged writes. A job would then delete by
 // outdated rows, and a merge would take its tombstones for the deletions of clients. See docs/adr/0066.
@@ -27,7 +28,7 @@ func (s *Service) checkNoLoss() error {
 }
 
 // expiry creates the task that applies the lifecycle rules of buckets. The task runs when the node
-// starts, once a day after that, and on an operator's request.
+// first starts, once a day after that, and on an operator's request.
 func (s *Service) expiry(n node) (*work.Task, error) {
 	gaps := func() bool { return s.deps.Control.View().Cluster.Level >= feature.Rewind }
 	e := &expirer.Expirer{

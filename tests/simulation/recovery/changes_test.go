@@ -120,11 +120,6 @@ func TestExpiryWaitsForAMerge(t *testing.T) {
 		for _, key := range []string{"logs/overwritten", "logs/expired"} {
 			require.Value(bucket.Put(ctx, key, bucketmodel.Text("small")))(s.t)
 		}
-		applyRules := func() {
-			if output, exitCode := simcli.Run(s.c, "repair", "lifecycle", "--wait"); exitCode != 0 {
-				s.t.Fatalf("applying the lifecycle rules: exit code %d\n%s", exitCode, output)
-			}
-		}
 
 		s.loseChanges(func() { require.Value(bucket.Put(ctx, "logs/overwritten", large))(s.t) }, func() {
 			require.Value(s.s3.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{
@@ -134,10 +129,24 @@ func TestExpiryWaitsForAMerge(t *testing.T) {
 					Expiration: &types.LifecycleExpiration{Date: new(time.Now().UTC().Truncate(24 * time.Hour))},
 				}}},
 			}))(s.t)
-			applyRules()
+
+			const reason = "a recovery is not complete"
+			for _, repair := range []string{"lifecycle", "multipart-uploads", "versions"} {
+				if output, exitCode := simcli.Run(s.c, "repair", repair, "--wait"); exitCode == 0 || !strings.Contains(output, reason) {
+					s.t.Errorf("repair %s: got exit code %d, want a refusal that names the recovery\n%s", repair, exitCode, output)
+				}
+			}
+
+			simcli.Run(s.c, "worker", "set", "expiry-interval", "1h") // the worker list shows whether this took effect
+			time.Sleep(80 * time.Minute)
+			if output, _ := simcli.Run(s.c, "worker", "list", "--json"); !strings.Contains(output, reason) {
+				s.t.Errorf("expected expiry to have skipped a scheduled run, got %s", output)
+			}
 		})
 		s.expectExit(0)
-		applyRules()
+		if output, exitCode := simcli.Run(s.c, "repair", "lifecycle", "--wait"); exitCode != 0 {
+			s.t.Fatalf("applying the lifecycle rules: exit code %d\n%s", exitCode, output)
+		}
 
 		s.expectContent(bucket.Bucket, "logs/overwritten", large)
 		if _, _, err := bucket.Get(ctx, "logs/expired", nil); bucketmodel.ErrorCode(err) != "NoSuchKey" {
