@@ -78,15 +78,16 @@ func (h *history) mergeAttributes(ours, theirs record.Attributes, store *history
 	merged = versions.MergeAttributes(merged, theirs, versions.Warrant{}, now)
 	merged.Replica = ours.Replica
 
-	// Writing the current tags again keeps their timestamp. So theirs are the later ones only if the
-	// store's row has not been written since.
+	// Writing the current tags again keeps their timestamp. So one side's tags are the later ones only if
+	// the other side's row has not been written since.
+	oursAreLater := ours.Changed.Tags > theirs.Changed.Tags && int64(ours.Changed.Tags) > h.op.Time
 	if int64(theirs.Changed.Tags) <= store.op.Time {
 		merged.Tags, merged.Changed.Tags = ours.Tags, ours.Changed.Tags
 	}
 
 	// Encryption changes the stored tags, but not their timestamp.
 	reencrypted := ours.Named && merged.Changed.Tags == theirs.Changed.Tags && merged.Tags.Seal() != theirs.Tags.Seal()
-	tags := merged.Tags == theirs.Tags || merged.Changed.Tags > theirs.Changed.Tags || reencrypted
+	tags := merged.Tags == theirs.Tags || oursAreLater || reencrypted
 	hold := merged.Hold == theirs.Hold || merged.Changed.Hold > theirs.Changed.Hold
 
 	have, other := merged.Retention, theirs.Retention

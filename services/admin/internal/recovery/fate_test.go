@@ -55,6 +55,8 @@ func TestMissedAlterations(t *testing.T) {
 		"tags follow the store's row":     {tagged(plainTags, 1), tagged(otherTags, 70), tagged(otherTags, 70), true},
 		"tags precede the store's row":    {tagged(plainTags, 1), tagged(otherTags, 50), tagged(plainTags, 1), false},
 		"encrypted tags precede it":       {tagged(plainTags, 1), tagged(sealedTags, 50), tagged(plainTags, 1), false},
+		"tags follow the source's row":    {tagged(plainTags, 55), tagged(otherTags, 1), tagged(plainTags, 55), true},
+		"tags precede the source's row":   {tagged(plainTags, 40), tagged(otherTags, 1), tagged(plainTags, 40), false},
 		"an ACL differs":                  {public, private, public, false},
 	} {
 		source, store := row(50), row(60)

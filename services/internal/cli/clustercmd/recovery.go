@@ -262,7 +262,7 @@ func (r *recoveryRun) finish(plan adminv2.RecoveryPlan) error {
 		}
 		if differing := out.Merged[adminv2.MergeDiffers]; differing > 0 {
 			p.Line(terminal.Warn("Warning"), ": ", terminal.Plural(int64(differing), "version"),
-				` listed as "differs" may have missed a change of tags, locks or ACLs. Repeat any missing change. If the current values are right, add --accept-loss.`)
+				` listed as "differs" may have missed a change of tags, locks or ACLs. Check these, and repeat any missing change.`)
 		}
 		if out.Merged[adminv2.MergeBucket] > 0 {
 			p.Line(`Each "bucket" above was created without permissions, policies or rules. Grant access with hangar bucket allow.`)
