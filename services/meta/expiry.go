@@ -8,7 +8,7 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/expirer"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
-	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/versions"
@@ -16,16 +16,7 @@ import (
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
-var errOpenLoss = fault.New(fault.Precondition, "skipped, because a recovery is not complete; run hangar recover")
-
-// checkNoLoss returns errOpenLoss while rows may lack acknowledged writes. A job would then delete by
-// outdated rows, and a merge would take its tombstones for the deletions of clients. See docs/adr/0066.
-func (s *Service) checkNoLoss() error {
-	if s.deps.Control.View().Layout.OpenLoss() != nil {
-		return errOpenLoss
-	}
-	return nil
-}
+func (s *Service) checkNoLoss() error { return s.deps.Control.View().Layout.CheckNoLoss() }
 
 // expiry creates the task that applies the lifecycle rules of buckets. The task runs when the node
 // first starts, once a day after that, and on an operator's request.
@@ -74,7 +65,7 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 			}
 
 			next, end, err := e.Step(ctx, cursor)
-			if errors.Is(err, process.ErrClockPaused) || errors.Is(err, errOpenLoss) {
+			if errors.Is(err, process.ErrClockPaused) || errors.Is(err, catalog.ErrOpenLoss) {
 				return work.Step{Progress: err.Error(), Done: true}, nil
 			}
 			if end && clock != nil {

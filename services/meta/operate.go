@@ -35,8 +35,6 @@ type operations struct {
 	repairs   map[nodeapi.RepairKind]*work.Task
 	node      node
 	compare   *antientropy.Worker
-
-	checkNoLoss func() error
 }
 
 var (
@@ -50,11 +48,6 @@ func (o *operations) Repair(_ context.Context, r nodeapi.Repair) error {
 	if task == nil {
 		return fault.New(fault.NotImplemented, "the metadata service has no repair %q", r.Kind)
 	}
-
-	deletes := r.Kind == nodeapi.RepairLifecycle || r.Kind == nodeapi.RepairMultipartUploads || r.Kind == nodeapi.RepairVersions
-	if err := o.checkNoLoss(); deletes && err != nil {
-		return err
-	}
 	return task.Start()
 }
 
@@ -64,7 +57,7 @@ func (o *operations) Snapshot(ctx context.Context) error { return o.snapshots.or
 
 // operations makes what operators may order.
 func (s *Service) operations(n node, compare *antientropy.Worker) (o *operations, err error) {
-	o = &operations{Set: n.set, node: n, compare: compare, checkNoLoss: s.checkNoLoss}
+	o = &operations{Set: n.set, node: n, compare: compare}
 	if o.snapshots, err = s.snapshots(n); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 // Loss records that metadata nodes were given up although they may have had the only copy of
@@ -34,4 +35,16 @@ func (l *Layout) OpenLoss() *Loss {
 		return nil
 	}
 	return l.Loss
+}
+
+// ErrOpenLoss is the error of CheckNoLoss.
+var ErrOpenLoss = fault.New(fault.Conflict, "this job is paused, because a recovery is not complete; run hangar recover")
+
+// CheckNoLoss returns ErrOpenLoss while rows may lack acknowledged writes. A job would then delete by
+// outdated rows, and a merge would take its tombstones for the deletions of clients.
+func (l *Layout) CheckNoLoss() error {
+	if l.OpenLoss() != nil {
+		return ErrOpenLoss
+	}
+	return nil
 }

@@ -132,7 +132,7 @@ func TestExpiryWaitsForAMerge(t *testing.T) {
 
 			const reason = "a recovery is not complete"
 			for _, repair := range []string{"lifecycle", "multipart-uploads", "versions"} {
-				if output, exitCode := simcli.Run(s.c, "repair", repair, "--wait"); exitCode == 0 || !strings.Contains(output, reason) {
+				if output, exitCode := simcli.Run(s.c, "repair", repair, "--wait"); exitCode == 0 || exitCode == exitPartial || !strings.Contains(output, reason) {
 					s.t.Errorf("repair %s: got exit code %d, want a refusal that names the recovery\n%s", repair, exitCode, output)
 				}
 			}

@@ -225,6 +225,9 @@ func launchRepairOperation(c call, in adminv2.RepairOrder) (adminv2.PerNode[*not
 	if in.RepairType == nil {
 		return adminv2.PerNode[*nothing]{}, invalid("repairType is required")
 	}
+	if err := c.s.ops.Recovery.CheckRepair(in.RepairType.Kind); err != nil {
+		return adminv2.PerNode[*nothing]{}, err
+	}
 	if in.RepairType.Kind == nodeapi.RepairAliases && c.Query("node") == ops.AllNodes {
 		// Aliases are control state: one node repairs them for all.
 		c.Request().URI().QueryArgs().Set("node", ops.ThisNode)

@@ -13,6 +13,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops/keys"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/services/admin/internal/ops/machines"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -53,6 +54,14 @@ type DiskSurvey struct {
 	Starting, Changing bool
 	// Obstacle says why the layout cannot be adapted.
 	Obstacle string
+}
+
+// CheckRepair refuses a repair that the nodes would skip because of a recorded loss.
+func (o *Ops) CheckRepair(kind nodeapi.RepairKind) error {
+	if kind == nodeapi.RepairLifecycle || kind == nodeapi.RepairMultipartUploads || kind == nodeapi.RepairVersions {
+		return o.View().Layout.CheckNoLoss()
+	}
+	return nil
 }
 
 // Warnings describes a loss that is neither repaired nor accepted.

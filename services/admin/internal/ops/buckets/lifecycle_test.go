@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -151,6 +152,24 @@ func TestLifecycleGoesByTheRulesOfTheMoment(t *testing.T) {
 	steps, _, _ := b.runLifecycle(func() { b.rule(id) })
 	if left := b.left(metaapi.Uploads, id); steps != 2 || len(left) != 1 {
 		t.Errorf("%d steps, %d uploads left", steps, len(left))
+	}
+}
+
+func TestUploadsDoNotExpireWhileALossIsRecorded(t *testing.T) {
+	b := newBench(t)
+	b.Rows = metatest.NewRows()
+	id := b.bucketWith("ruled", setting.LifecycleRule{ID: "r", Enabled: true, AbortUploadsAfterDays: 1})
+	b.upload(id, "completed-elsewhere", record.UploadHead{Started: b.time.Add(-49 * time.Hour)})
+
+	revision := require.Value(b.Store.ApplyLayout(t.Context(), catalog.Layout{Version: 1, Loss: &catalog.Loss{At: b.time}}, 0, 0))(t)
+	if _, _, last := b.runLifecycle(nil); b.AbortedUploads() != 0 || !strings.Contains(last.Progress, "hangar recover") {
+		t.Errorf("got %d aborted uploads and the progress %q, want none and the reason", b.AbortedUploads(), last.Progress)
+	}
+
+	require.Value(b.Store.ApplyLayout(t.Context(), catalog.Layout{Version: 2}, revision, 0))(t)
+	b.runLifecycle(nil)
+	if got := b.AbortedUploads(); got != 1 {
+		t.Errorf("got %d aborted uploads after the recovery, want 1", got)
 	}
 }
 
