@@ -10,6 +10,17 @@ const repairs = [['scrub', 'Scrub: verify all blocks, and repair corrupt ones'],
 const state = (w) => typeof w.state === 'string' ? w.state : 'resting';
 const busy = (w) => w.state !== 'idle' && w.state !== 'done' || w.consecutiveErrors > 0 || w.queueLength > 0;
 
+// postToAllNodes runs an operation on every node, and throws if any of them fails. The Admin API reports
+// such failures in a response with status 200.
+async function postToAllNodes(operation, body) {
+  const answer = await post(operation, body, { node: '*' });
+  const errors = Object.values(answer.error);
+  if (errors.length === 0) return answer;
+
+  const nodes = errors.length + Object.keys(answer.success).length;
+  throw new Error(`${errors.length} of ${nodes} nodes failed: ${[...new Set(errors)].join('; ')}`);
+}
+
 export default async function work(place) {
   const workers = el('div', {});
   const errors = el('div', {});
@@ -30,7 +41,7 @@ export default async function work(place) {
     if (!may('ListBlockErrors')) return;
     const got = await get('ListBlockErrors', { node: '*' });
     const damaged = Object.entries(got.success).flatMap(([node, l]) => l.map((b) => ({ ...b, node })));
-    redraw(errors, el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Damaged and missing blocks'), damaged.length > 0 && may('RetryBlockResync') && el('button', { class: 'end', onclick: async () => { await attempt(() => post('RetryBlockResync', { all: true }, { node: '*' }), 'Retrying all damaged and missing blocks.'); look(); } }, 'Retry now')),
+    redraw(errors, el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Damaged and missing blocks'), damaged.length > 0 && may('RetryBlockResync') && el('button', { class: 'end', onclick: async () => { await attempt(() => postToAllNodes('RetryBlockResync', { all: true }), 'Retrying all damaged and missing blocks.'); look(); } }, 'Retry now')),
       damaged.length > 0 && el('p', {}, 'Blocks that could not be copied to their nodes. Most are repaired automatically once a node with a good copy is back.'),
       table([['Block', 'name'], ['Node', 'optional'], ['Attempts', 'number'], ['Error', 'name'], ['']], damaged.slice(0, 200).map((b) => [b.blockHash.slice(0, 16), called(b.node), count(b.errorCount), b.message || '',
         may('GetBlockInfo') && el('button', { class: 'plain', 'aria-label': 'Details of block ' + b.blockHash.slice(0, 16), onclick: () => whose(b, look) }, 'Details')]), 'There are none.')));
@@ -46,7 +57,7 @@ export default async function work(place) {
   const repair = async () => {
     await form('Start a repair', [['type', 'Repair', repairs]], 'Next', async (v) => {
       if (!await confirm('Start the repair?', [repairs.find(([t]) => t === v.type)[1] + '.', 'The repair runs in the background on all nodes, at a lower priority than requests.', 'A repair can be repeated at any time.'], 'Start')) return false;
-      await post('LaunchRepairOperation', { repairType: v.type === 'scrub' ? { scrub: 'start' } : v.type }, { node: '*' });
+      await postToAllNodes('LaunchRepairOperation', { repairType: v.type === 'scrub' ? { scrub: 'start' } : v.type });
       note('Repair started.');
       draw();
       return true;
@@ -94,7 +105,7 @@ async function whose(b, again) {
     table([['Objects that need the block', 'name']], info.versions.map((v) => [v.backlink?.object?.key || v.backlink?.upload?.key || v.versionId]), 'No object needs the block.'),
     el('div', { class: 'row' }, may('PurgeBlocks') && el('button', { class: 'danger', onclick: async () => {
       if (!await confirm('Purge the block?', ['Every object that needs the block is deleted. This cannot be undone.', 'Purge only if no node has a copy, and no disk with a copy comes back.'], 'Delete the objects', true)) return;
-      if (await attempt(() => post('PurgeBlocks', [b.blockHash], { node: '*' }), 'Objects that needed the block are deleted.')) { close(); again(); }
+      if (await attempt(() => postToAllNodes('PurgeBlocks', [b.blockHash]), 'Objects that needed the block are deleted.')) { close(); again(); }
     } }, 'Purge'), el('button', { class: 'end', onclick: () => close() }, 'Close'))]);
 }
 
@@ -106,7 +117,7 @@ async function tune() {
   const names = [...values.keys()].filter((n) => !/(last-completed|next-run)$/.test(n)).sort(); // those tell, they are not for people to set
   await dialog('Settings of background work', (close) => [el('p', { class: 'dim' }, 'With a tranquility of 2, a task sleeps twice as long as it works: a higher value leaves more capacity for requests. Settings apply to all nodes, and survive restarts.'),
     table([['Setting', 'name'], ['Value'], ['']], names.map((name) => [name, values.get(name).join(', '), may('SetWorkerVariable') && el('button', { class: 'plain', 'aria-label': 'Change ' + name, onclick: async () => {
-      const v = await form(name, [['value', 'Value', { required: true, value: values.get(name)[0] }]], 'Save', async ({ value }) => { await post('SetWorkerVariable', { variable: name, value }, { node: '*' }); });
+      const v = await form(name, [['value', 'Value', { required: true, value: values.get(name)[0] }]], 'Save', async ({ value }) => { await postToAllNodes('SetWorkerVariable', { variable: name, value }); });
       if (v) { note([named(name), ` is ${v.value}.`]); close(); attempt(tune); }
     } }, 'Change')])), el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Close'))], true);
 }
