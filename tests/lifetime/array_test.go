@@ -91,7 +91,7 @@ func (w *world) growFullArray() {
 	}
 
 	w.duringOutage(func() {
-		w.addFillers(int64(kind.reserve) + 30<<20)
+		w.addFillers(w.disks, int64(kind.reserve) + 30<<20)
 		w.record("# upload objects of %d bytes until the array is full", kind.size)
 		for refused := 0; refused < 10; {
 			if upload() != nil {
@@ -102,7 +102,7 @@ func (w *world) growFullArray() {
 		w.missedDeletions = true
 		w.hangar("disk", "add", added[0])
 		w.await("uploads succeed again", upload)
-		w.removeFillers()
+		w.removeFillers(w.disks)
 	})
 	w.checkData(everything)
 

@@ -33,13 +33,19 @@ func (w *world) checkData(downloads int64) {
 func (w *world) checkContent(downloads int64) {
 	w.t.Helper()
 	count, _ := w.live()
+	undecided := w.buckets[plainBucket].HasPending() // then a failed write may have replaced a version
 	for n, v := range w.versions {
 		// This avoids w.rng, because the number of versions depends on timing.
 		if rand.Int64N(count) >= downloads {
 			continue
 		}
 
-		err := w.buckets[n.bucket].CheckVersion(w.t.Context(), w.s3, v)
+		var err error
+		if n.bucket == plainBucket && undecided {
+			err = w.buckets[n.bucket].CheckObject(w.t.Context(), w.s3, n.key)
+		} else {
+			err = w.buckets[n.bucket].CheckVersion(w.t.Context(), w.s3, v)
+		}
 		if errors.Is(err, bucketmodel.ErrWrong) || err != nil && !w.expired(n.bucket, v, w.now()) {
 			w.t.Fatalf("expected the acknowledged %v to read back, got: %v", v, err)
 		}

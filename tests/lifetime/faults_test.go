@@ -23,7 +23,7 @@ func (w *world) fillDisks() {
 	require.NoError(w.t, w.write(probe, c))
 
 	w.duringOutage(func() {
-		w.addFillers(left)
+		w.addFillers(w.disks, left)
 		w.await("uploads are refused", func() error {
 			c.Seed++
 			err := w.write(probe, c)
@@ -31,28 +31,9 @@ func (w *world) fillDisks() {
 		})
 		w.awaitReport("health says that only reads work", func(r report) bool { return r.has("read-only") && r.Readable })
 		require.NoError(w.t, w.write(probe, deletion))
-		w.paused(func() {
-			w.checkListing()
-			w.checkContent(sample)
-		})
-		w.removeFillers()
+		w.checkDataOnFullDisks()
+		w.removeFillers(w.disks)
 	})
-}
-
-// addFillers leaves the given number of bytes free on each disk.
-func (w *world) addFillers(left int64) {
-	for _, d := range w.disks {
-		size := fmt.Sprint(w.diskSpace(d, "avail") - left)
-		w.record("fallocate -l %s %s/filler", size, d.Path)
-		w.execute("fallocate", "-l", size, d.Path+"/filler")
-	}
-}
-
-func (w *world) removeFillers() {
-	for _, d := range w.disks {
-		w.record("rm %s/filler", d.Path)
-		require.NoError(w.t, os.Remove(d.Path+"/filler"))
-	}
 }
 
 // rot corrupts one replica of an object that nobody reads, and leaves it to the monthly scrub.
