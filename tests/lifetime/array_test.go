@@ -91,7 +91,7 @@ func (w *world) growFullArray() {
 	}
 
 	w.duringOutage(func() {
-		w.addFillers(w.disks, int64(kind.reserve) + 30<<20)
+		w.addFillers(w.disks, int64(kind.reserve)+30<<20)
 		w.record("# upload objects of %d bytes until the array is full", kind.size)
 		for refused := 0; refused < 10; {
 			if upload() != nil {
