@@ -245,10 +245,14 @@ func (r *recoveryRun) finish(plan adminv2.RecoveryPlan) error {
 	out := &r.result
 	out.Lost = lost.Objects
 	out.Unresolved = append(out.Unresolved, plan.Unresolved...)
-	if len(lost.Errors) > 0 {
-		out.Unresolved = append(out.Unresolved, "not every object could be checked: "+lost.Errors[0])
-	}
 	out.Unresolved = append(out.Unresolved, r.leftOut()...)
+	if len(lost.Errors) > 0 {
+		text := "not every object could be checked: " + lost.Errors[0]
+		if len(out.Unresolved) == 0 { // the survey did not know of this fault, so it has given no advice
+			text += ". Run hangar recover again. If the error persists, see hangar status"
+		}
+		out.Unresolved = append(out.Unresolved, text)
+	}
 
 	err = r.c.Print(r.cmd, out, func(p *terminal.Page) {
 		if len(lost.Objects) > 0 {
