@@ -107,10 +107,16 @@ func (s survey) missingReplicas() []string {
 		strings.Join(distinct(zones), " or ") + ", and run hangar recover."}
 }
 
-// offlineHosts lists the offline machines that still host the control state after a rebuild.
+// offlineHosts lists the offline machines that still host the control state after a rebuild. It
+// uses the layout of the plan, because the machines may have been listed before the rebuild ended.
 func (s survey) offlineHosts() (all []string) {
+	if s.Current.Change != nil || s.mayLackWrites() {
+		return nil
+	}
+
 	for _, m := range s.machines {
-		if m.Control && !m.Up && m.Partitions == 0 && !s.mayLackWrites() {
+		hasRole := slices.ContainsFunc(s.Current.Roles, func(r catalog.Role) bool { return slices.Contains(m.Nodes, r.Node.Long()) })
+		if m.Control && !m.Up && !hasRole {
 			all = append(all, fmt.Sprintf("%s is offline, and still one of the hosts of buckets, keys and layout. Start it. If it is gone permanently, run: hangar recover --lost %.16s", m.Name, m.ID))
 		}
 	}

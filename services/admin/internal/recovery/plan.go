@@ -106,18 +106,18 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 		}
 	}
 	p.MayLackWrites = s.mayLackWrites()
-	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), s.offlineHosts(), o.Warnings())
+	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), s.offlineHosts(), o.lossWarnings(s.Current.Loss))
 	if o.View().Cluster.Level < feature.Choices && (len(s.Lost) > 0 || p.MayLackWrites) {
 		p.Findings = append(p.Findings, earlierRelease)
 	}
 	if p.Step == "" && !s.Needed && s.Current.Change == nil {
 		p.Findings = append(p.Findings, s.missingReplicas()...)
-		err = o.planMerge(ctx, &p)
+		err = o.planMerge(ctx, s, &p)
 	}
 	return p, s, err
 }
 
-func (o *Ops) planMerge(ctx context.Context, p *adminv2.RecoveryPlan) error {
+func (o *Ops) planMerge(ctx context.Context, s survey, p *adminv2.RecoveryPlan) error {
 	sources, err := o.Loss.Sources(ctx)
 	for _, source := range sources {
 		switch source.State {
@@ -127,7 +127,7 @@ func (o *Ops) planMerge(ctx context.Context, p *adminv2.RecoveryPlan) error {
 			p.Findings = append(p.Findings, fmt.Sprintf("%s is %s. Delete it once the store is whole.", source, source.State))
 		}
 	}
-	if len(sources) > 0 || o.View().Layout.OpenLoss() != nil {
+	if len(sources) > 0 || s.Current.Loss != nil {
 		p.Step = adminv2.StepMerge
 	}
 	return err

@@ -13,6 +13,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops/keys"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/services/admin/internal/ops/machines"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -65,8 +66,9 @@ func (o *Ops) CheckRepair(kind nodeapi.RepairKind) error {
 }
 
 // Warnings describes a loss that is neither repaired nor accepted.
-func (o *Ops) Warnings() []string {
-	open := o.View().Layout.OpenLoss()
+func (o *Ops) Warnings() []string { return o.lossWarnings(o.View().Layout.OpenLoss()) }
+
+func (o *Ops) lossWarnings(open *catalog.Loss) []string {
 	if open == nil {
 		return nil
 	}
