@@ -18,7 +18,8 @@ async function postToAllNodes(operation, body) {
   if (errors.length === 0) return answer;
 
   const nodes = errors.length + Object.keys(answer.success).length;
-  throw new Error(`${errors.length} of ${nodes} nodes failed: ${[...new Set(errors)].join('; ')}`);
+  const outcome = errors.length < nodes ? `This took effect on only ${nodes - errors.length} of ${nodes} nodes` : 'This failed';
+  throw new Error(`${outcome}: ${[...new Set(errors)].join('; ')}`);
 }
 
 export default async function work(place) {
