@@ -249,11 +249,12 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 		return idx, nil, err
 	}
 	st, err = store.Open(s.cfg.Dir, idx, store.Options{
-		Damaged:     idx.damaged,
-		RedoRecords: func() bool { return s.deps.Control.View().Cluster.Level >= feature.RedoRecords },
-		Errors:      s.errors,
-		Node:        s.node,
-		Directories: s.dirs,
+		Damaged:      idx.damaged,
+		LossRecorded: func() bool { return s.deps.Control.View().Layout.OpenLoss() != nil },
+		RedoRecords:  func() bool { return s.deps.Control.View().Cluster.Level >= feature.RedoRecords },
+		Errors:       s.errors,
+		Node:         s.node,
+		Directories:  s.dirs,
 		Segments: segment.Options{
 			SegmentBytes: s.cfg.SegmentMiB << 20,
 			ReserveBytes: s.cfg.ReserveMiB << 20,

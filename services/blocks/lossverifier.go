@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 )
@@ -12,6 +14,9 @@ import (
 // lossVerifier keeps the blocks of versions that only given-up metadata nodes may know: see
 // catalog.Loss. It does not pass such owners on, because the next verifier would write a tombstone
 // that looks like a client's deletion.
+//
+// A deletion hint makes no difference, because its sender also lacks the lost rows. A missed write may
+// have completed the aborted upload, or added a version that shares the deleted content.
 type lossVerifier struct {
 	next  blockapi.Verifier
 	rows  metaapi.Rows
@@ -25,18 +30,19 @@ func (v lossVerifier) Verify(ctx context.Context, o blockapi.Owner) (blockapi.Ve
 }
 
 func (v lossVerifier) VerifyMany(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
-	return v.verify(ctx, owners, false)
+	return v.verify(ctx, owners, v.next.VerifyMany)
 }
 
 func (v lossVerifier) VerifyReleased(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
-	return v.verify(ctx, owners, true)
+	if next, ok := v.next.(blockapi.ReleaseVerifier); ok {
+		return v.verify(ctx, owners, next.VerifyReleased)
+	}
+	return v.VerifyMany(ctx, owners)
 }
 
-func (v lossVerifier) verify(ctx context.Context, owners []blockapi.Owner, released bool) []blockapi.Judged {
-	next := v.next.VerifyMany
-	if r, ok := v.next.(blockapi.ReleaseVerifier); ok && released {
-		next = r.VerifyReleased
-	}
+type verifyFunc func(context.Context, []blockapi.Owner) []blockapi.Judged
+
+func (v lossVerifier) verify(ctx context.Context, owners []blockapi.Owner, next verifyFunc) []blockapi.Judged {
 	open := v.state.View().Layout.OpenLoss()
 	if open == nil {
 		// A request that waits for a quorum must not continue on the survivors of a recovery.
@@ -55,13 +61,11 @@ func (v lossVerifier) verify(ctx context.Context, owners []blockapi.Owner, relea
 	var passed []blockapi.Owner
 	var positions []int
 	for i, row := range v.rows.GetMany(ctx, keys) {
-		// A write since the loss replaces a lost version, unless the object has a history.
-		versioned := row.Value != nil && metaapi.HasPast(row.Value.Head)
-		undated := row.Op.InFuture(v.now()) // so the write may precede the loss
+		replaced, err := v.replacedSince(open.At, owners[i].Bucket, row)
 		switch {
-		case row.Err != nil:
-			judged[i].Err = row.Err
-		case row.Op.Time < open.At.UnixMicro(), (versioned || undated) && !released:
+		case err != nil:
+			judged[i].Err = err
+		case !replaced:
 			judged[i].Verdict = blockapi.Alive
 		default:
 			passed = append(passed, owners[i])
@@ -73,6 +77,26 @@ func (v lossVerifier) verify(ctx context.Context, owners []blockapi.Owner, relea
 		judged[positions[i]] = j
 	}
 	return judged
+}
+
+// replacedSince reports whether an object without versioning was overwritten or deleted after the loss.
+// Only then will a merge restore none of its lost versions.
+func (v lossVerifier) replacedSince(loss time.Time, id object.BucketID, row metaapi.Got) (bool, error) {
+	bucket := v.state.View().Bucket(id)
+	switch {
+	case row.Err != nil:
+		return false, row.Err
+	case bucket == nil, bucket.Versioning != setting.Unversioned: // a merge can revive a deleted bucket
+		return false, nil
+	case row.Op.Time < loss.UnixMicro(), row.Op.InFuture(v.now()): // a future tag may precede the loss
+		return false, nil
+	case row.Value == nil:
+		return true, nil
+	}
+
+	// Changing the tags or the encryption rewrites the row, but replaces no version.
+	head, err := record.DecodeObjectHead(row.Value.Head)
+	return err == nil && !head.Named && int64(head.WrittenMicros()) >= loss.UnixMicro(), err
 }
 
 func (v lossVerifier) cancelOnLoss(ctx context.Context, cancel context.CancelFunc) {

@@ -1,6 +1,8 @@
 package blocks
 
 import (
+	"context"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -9,45 +11,92 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
+	"hangar.example/hangar.git/shared/wire/rpc"
+	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
-type fixedLayout catalog.Layout
+// stateWithLoss returns a control state with a recorded loss and one bucket.
+func stateWithLoss(t *testing.T, loss time.Time, versioning setting.Versioning) (*control.Mirror, object.BucketID) {
+	nats := rpctest.Connect(t, rpctest.NATS(t), rpc.Options{Node: object.NewNodeID()}).NATS()
+	store := require.Value(control.OpenStore(t.Context(), nats, control.StoreOptions{}))(t)
+	mirror := require.Value(control.NewMirror(nats, control.MirrorOptions{Log: slog.New(slog.DiscardHandler)}))(t)
 
-func (l *fixedLayout) View() *control.View { return &control.View{Layout: (*catalog.Layout)(l)} }
+	ctx, stop := context.WithCancel(context.Background())
+	done := make(chan error, 1)
+	go func() { done <- mirror.Run(ctx) }()
+	t.Cleanup(func() {
+		stop()
+		require.NoError(t, <-done)
+	})
 
-func (*fixedLayout) Changed() <-chan struct{} { return nil }
+	bucket, _, err := store.CreateBucket(ctx, control.NewBucket{Name: "photos", Settings: setting.Settings{Versioning: versioning}})
+	require.NoError(t, err)
+	require.Value(store.ApplyLayout(ctx, catalog.Layout{Version: 1, Loss: &catalog.Loss{At: loss}}, 0, 0))(t)
+	require.Value(store.Sync(ctx, mirror))(t)
+	return mirror, bucket.ID
+}
 
-// The store has another version than the block's, which may be that of an overwrite that it has missed.
-func TestOnlyAWriteSinceALossFreesBlocks(t *testing.T) {
+// datedRows reports when its rows were written. The tags of metatest.Rows only count the writes.
+type datedRows struct {
+	metaapi.Rows
+	written time.Time
+}
+
+func (r datedRows) GetMany(ctx context.Context, keys []metaapi.RowKey) []metaapi.Got {
+	rows := r.Rows.GetMany(ctx, keys)
+	for i := range rows {
+		rows[i].Op.Time = r.written.UnixMicro()
+	}
+	return rows
+}
+
+// The store does not have the block's version, which may be that of a write that it has missed.
+func TestOnlyAReplacementSinceALossFreesBlocks(t *testing.T) {
+	const before, after = -time.Hour, time.Hour
 	for name, c := range map[string]struct {
-		loss, now time.Duration // relative to the row's tag
-		want      blockapi.Verdict
+		loss, now, modified time.Duration // relative to the row's tag
+		versioning          setting.Versioning
+		tombstone, noBucket bool
+		want                blockapi.Verdict
 	}{
-		"the row precedes the loss":      {time.Hour, 2 * time.Hour, blockapi.Alive},
-		"the row follows the loss":       {-time.Hour, time.Hour, blockapi.Dead},
-		"its gateway is a little ahead":  {-time.Hour, -time.Second, blockapi.Dead},
-		"the row's tag is in the future": {-2 * time.Hour, -time.Hour, blockapi.Alive},
+		"an overwrite follows the loss":  {loss: before, now: after, want: blockapi.Dead},
+		"a deletion follows the loss":    {loss: before, now: after, tombstone: true, want: blockapi.Dead},
+		"its gateway is a little ahead":  {loss: before, now: -time.Second, want: blockapi.Dead},
+		"the row precedes the loss":      {loss: after, now: 2 * after, want: blockapi.Alive},
+		"the row's tag is in the future": {loss: 2 * before, now: before, want: blockapi.Alive},
+		"an older version is rewritten":  {loss: before, now: after, modified: 2 * before, want: blockapi.Alive},
+		"a deletion with versioning":     {loss: before, now: after, versioning: setting.Enabled, tombstone: true, want: blockapi.Alive},
+		"versioning is suspended":        {loss: before, now: after, versioning: setting.Suspended, want: blockapi.Alive},
+		"the bucket is deleted":          {loss: before, now: after, tombstone: true, noBucket: true, want: blockapi.Alive},
 	} {
-		owner := blockapi.Owner{Bucket: object.BucketID{1}, Key: "k", Version: object.NewVersionID()}
-		head := record.ObjectHead{Version: object.NewVersionID(), Modified: time.Now()}
-		rows := metatest.NewRows()
-		value := &metaapi.Value{Head: head.Append(nil)}
-		written := require.Value(rows.Put(t.Context(), record.ObjectKey(owner.Bucket, owner.Key), value))(t)
+		t.Run(name, func(t *testing.T) {
+			written := time.Now()
+			state, bucket := stateWithLoss(t, written.Add(c.loss), c.versioning)
+			if c.noBucket {
+				bucket = object.NewBucketID()
+			}
 
-		at := time.UnixMicro(written.Tag.Time)
-		now := func() time.Time { return at.Add(c.now) }
-		v := lossVerifier{versions.NewVerifier(rows, now), rows, &fixedLayout{Loss: &catalog.Loss{At: at.Add(c.loss)}}, now}
-		if got := require.Value(v.Verify(t.Context(), owner))(t); got != c.want {
-			t.Errorf("%s: got verdict %v, want %v", name, got, c.want)
-		}
+			head := record.ObjectHead{Version: object.NewVersionID(), Modified: written.Add(c.modified)}
+			rows, key := metatest.NewRows(), record.ObjectKey(bucket, "k")
+			require.Value(rows.Put(t.Context(), key, &metaapi.Value{Head: head.Append(nil)}))(t)
+			if c.tombstone {
+				require.Value(rows.Put(t.Context(), key, nil))(t)
+			}
 
-		// The store knows a version that a gateway has released. Its blocks must not become unexplained garbage.
-		if got := v.VerifyReleased(t.Context(), []blockapi.Owner{owner})[0]; c.loss < 0 && got != (blockapi.Judged{Verdict: blockapi.Dead}) {
-			t.Errorf("%s: got %v for a released version, want it dead", name, got)
-		}
+			now := func() time.Time { return written.Add(c.now) }
+			v := lossVerifier{versions.NewVerifier(rows, now), datedRows{rows, written}, state, now}
+			owner := blockapi.Owner{Bucket: bucket, Key: key.Key, Version: object.NewVersionID()}
+			if got := require.Value(v.Verify(t.Context(), owner))(t); got != c.want {
+				t.Errorf("got verdict %v, want %v", got, c.want)
+			}
+			if got := v.VerifyReleased(t.Context(), []blockapi.Owner{owner})[0]; got != (blockapi.Judged{Verdict: c.want}) {
+				t.Errorf("after a deletion hint: got %v, want verdict %v", got, c.want)
+			}
+		})
 	}
 }

@@ -49,6 +49,7 @@ type upload struct {
 	*story
 	bucket, key string
 	id, etag    *string
+	version     *string // of the completed object
 }
 
 func (s *story) beginUpload(bucket, key string) *upload {
@@ -63,10 +64,14 @@ func (u *upload) sendPart(content bucketmodel.Content) {
 }
 
 func (u *upload) complete() {
-	require.Value(u.s3.CompleteMultipartUpload(u.t.Context(), &s3.CompleteMultipartUploadInput{
+	u.version = require.Value(u.s3.CompleteMultipartUpload(u.t.Context(), &s3.CompleteMultipartUploadInput{
 		Bucket: &u.bucket, Key: &u.key, UploadId: u.id,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: new(int32(1)), ETag: u.etag}}},
-	}))(u.t)
+	}))(u.t).VersionId
+}
+
+func (u *upload) abort() {
+	require.Value(u.s3.AbortMultipartUpload(u.t.Context(), &s3.AbortMultipartUploadInput{Bucket: &u.bucket, Key: &u.key, UploadId: u.id}))(u.t)
 }
 
 func (s *story) expectContent(bucket, key string, want bucketmodel.Content) {
@@ -82,7 +87,7 @@ func TestAbortingAnUploadWhoseCompletionWasMissed(t *testing.T) {
 		u.sendPart(content)
 
 		s.loseChanges(u.complete, func() {
-			require.Value(s.s3.AbortMultipartUpload(s.t.Context(), &s3.AbortMultipartUploadInput{Bucket: &u.bucket, Key: &u.key, UploadId: u.id}))(s.t)
+			u.abort()
 			time.Sleep(16 * time.Minute) // the gateway's grace period for manifests
 		})
 		s.expectExit(0)

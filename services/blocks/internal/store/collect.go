@@ -285,6 +285,9 @@ func (c *Collector) settle(ctx context.Context, e index.Queued, o index.Owner, v
 	if c.opts.Damaged() { // others may refer to the same blocks
 		verdict = blockapi.Unknown
 	}
+	if verdict == blockapi.Alive && !e.Unexplained && c.opts.LossRecorded() { // without its hint, it would become unexplained
+		verdict = blockapi.Unknown
+	}
 	if verdict == blockapi.Dead && e.Unexplained {
 		if held, err := c.guard.keepsUnexplained(); err != nil {
 			return err

@@ -54,6 +54,9 @@ type Options struct {
 	// Damaged reports whether the index has lost something that is not found again:
 	// nothing is deleted then. Nil: never.
 	Damaged func() bool
+	// LossRecorded reports whether the metadata may lack writes. The Verifier then calls most dead owners
+	// alive, so their deletion hints stay queued. Nil: never.
+	LossRecorded func() bool
 	// RedoRecords reports whether the feature level allows redo records. Nil: never.
 	RedoRecords func() bool
 	// Errors, unless nil, counts the blocks that cannot be read.
@@ -95,6 +98,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Damaged == nil {
 		o.Damaged = func() bool { return false }
+	}
+	if o.LossRecorded == nil {
+		o.LossRecorded = func() bool { return false }
 	}
 	if o.RedoRecords == nil {
 		o.RedoRecords = func() bool { return false }

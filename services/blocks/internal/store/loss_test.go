@@ -1,0 +1,33 @@
+package store
+
+import (
+	"testing"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+)
+
+// Without its hint, only a sweep would find the owner, and many such owners need an operator's permission.
+func TestHintsOutlastARecordedLoss(t *testing.T) {
+	recorded := true
+	w := newWorld(t, func(o *Options) { o.LossRecorded = func() bool { return recorded } })
+	deleted, alive := blocktest.Owner(), blocktest.Owner()
+	garbage, needed := w.put(t, deleted, blocktest.Random(1000)), w.put(t, alive, blocktest.Random(1000))
+	w.hint(t, deleted)
+	w.hint(t, alive)
+
+	for range 3 {
+		w.pass(maxBackoff)
+		w.collect(t)
+	}
+
+	recorded = false
+	w.kill(deleted)
+	w.pass(maxBackoff)
+	w.collect(t)
+	if w.has(t, garbage) || !w.has(t, needed) {
+		t.Errorf("got the deleted block %t and the needed block %t, want only the needed one", w.has(t, garbage), w.has(t, needed))
+	}
+	if got := w.Collector.queued.Load(); got != 0 {
+		t.Errorf("got %d queued owners after the recovery, want none", got)
+	}
+}
