@@ -250,7 +250,7 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 	}
 	st, err = store.Open(s.cfg.Dir, idx, store.Options{
 		Damaged:      idx.damaged,
-		LossRecorded: func() bool { return s.deps.Control.View().Layout.OpenLoss() != nil },
+		LossRecorded: s.lossRecorded,
 		RedoRecords:  func() bool { return s.deps.Control.View().Cluster.Level >= feature.RedoRecords },
 		Errors:       s.errors,
 		Node:         s.node,

@@ -16,7 +16,7 @@ import (
 // that looks like a client's deletion.
 //
 // A deletion hint makes no difference, because its sender also lacks the lost rows. A missed write may
-// have completed the aborted upload, or added a version that shares the deleted content.
+// have completed an upload that was then aborted, or reused content whose version was then deleted.
 type lossVerifier struct {
 	next  blockapi.Verifier
 	rows  metaapi.Rows
@@ -43,12 +43,14 @@ func (v lossVerifier) VerifyReleased(ctx context.Context, owners []blockapi.Owne
 type verifyFunc func(context.Context, []blockapi.Owner) []blockapi.Judged
 
 func (v lossVerifier) verify(ctx context.Context, owners []blockapi.Owner, next verifyFunc) []blockapi.Judged {
-	open := v.state.View().Layout.OpenLoss()
-	if open == nil {
-		// A request that waits for a quorum must not continue on the survivors of a recovery.
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		go v.cancelOnLoss(ctx, cancel)
+	loss := v.latestLoss()
+
+	// A request that waits for a quorum must not continue on the survivors of a recovery.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go v.cancelOnLossAfter(ctx, loss, cancel)
+
+	if loss.IsZero() {
 		return next(ctx, owners)
 	}
 
@@ -61,7 +63,7 @@ func (v lossVerifier) verify(ctx context.Context, owners []blockapi.Owner, next 
 	var passed []blockapi.Owner
 	var positions []int
 	for i, row := range v.rows.GetMany(ctx, keys) {
-		replaced, err := v.replacedSince(open.At, owners[i].Bucket, row)
+		replaced, err := v.replacedSince(loss, owners[i].Bucket, row)
 		switch {
 		case err != nil:
 			judged[i].Err = err
@@ -80,7 +82,7 @@ func (v lossVerifier) verify(ctx context.Context, owners []blockapi.Owner, next 
 }
 
 // replacedSince reports whether an object without versioning was overwritten or deleted after the loss.
-// Only then will a merge restore none of its lost versions.
+// In every other case, a merge may restore a lost version of it.
 func (v lossVerifier) replacedSince(loss time.Time, id object.BucketID, row metaapi.Got) (bool, error) {
 	bucket := v.state.View().Bucket(id)
 	switch {
@@ -99,10 +101,13 @@ func (v lossVerifier) replacedSince(loss time.Time, id object.BucketID, row meta
 	return err == nil && !head.Named && int64(head.WrittenMicros()) >= loss.UnixMicro(), err
 }
 
-func (v lossVerifier) cancelOnLoss(ctx context.Context, cancel context.CancelFunc) {
+// latestLoss returns zero unless a loss is recorded.
+func (v lossVerifier) latestLoss() time.Time { return v.state.View().Layout.OpenLoss().Latest() }
+
+func (v lossVerifier) cancelOnLossAfter(ctx context.Context, known time.Time, cancel context.CancelFunc) {
 	for ctx.Err() == nil {
 		changed := v.state.Changed()
-		if v.state.View().Layout.OpenLoss() != nil {
+		if v.latestLoss().After(known) {
 			cancel()
 		}
 		select {

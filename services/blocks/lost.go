@@ -8,6 +8,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/versions"
 )
 
 // A block is missing if this node has no intact copy, and lost if no other replica has one either.
@@ -48,11 +49,7 @@ func (o *operator) LostBlocks(ctx context.Context, cursor []byte) (page nodeapi.
 		}
 	}
 
-	judged := make([]blockapi.Judged, len(owners))
-	if verifier := o.service.deps.Verifier; verifier != nil && len(owners) > 0 {
-		judged = verifier.VerifyMany(ctx, owners)
-	}
-
+	judged := o.service.referenced(ctx, owners)
 	page.Next = next
 	for i, owner := range owners {
 		if judged[i].Verdict != blockapi.Dead { // without a verdict it may be needed
@@ -61,6 +58,20 @@ func (o *operator) LostBlocks(ctx context.Context, cursor []byte) (page nodeapi.
 	}
 	return page, nil
 }
+
+// referenced checks which owners the metadata refers to. While a loss is recorded, the collector's
+// verifier cannot tell, because it also calls deleted owners alive.
+func (s *Service) referenced(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
+	switch {
+	case s.deps.Verifier == nil, len(owners) == 0:
+		return make([]blockapi.Judged, len(owners))
+	case s.deps.Rows != nil && s.lossRecorded():
+		return versions.NewVerifier(s.deps.Rows, s.deps.Now).Inspect(ctx, owners)
+	}
+	return s.deps.Verifier.VerifyMany(ctx, owners)
+}
+
+func (s *Service) lossRecorded() bool { return s.deps.Control.View().Layout.OpenLoss() != nil }
 
 // missingPage lists this node's missing blocks with their owners.
 func (o *operator) missingPage(ctx context.Context, cursor []byte) (entries []blockapi.Entry, next []byte, err error) {

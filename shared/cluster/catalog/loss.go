@@ -13,12 +13,25 @@ import (
 type Loss struct {
 	// At is when the first of the nodes was given up.
 	At time.Time `json:"at"`
+	// RenewedAt is when further nodes or rows were last given up, or zero.
+	RenewedAt time.Time `json:"renewedAt,omitzero"`
 	// Nodes has the last known age of each, by id.
 	Nodes map[string]nodeapi.Age `json:"nodes"`
 	// Tolerated is the number of these nodes that are too few to have formed a quorum.
 	Tolerated int `json:"tolerated"`
 	// BehindSince is the earliest time since which a surviving node is known to have missed writes.
 	BehindSince time.Time `json:"behindSince,omitzero"`
+}
+
+// Latest returns the time after which no write is missing. It is zero for a nil Loss.
+func (l *Loss) Latest() time.Time {
+	switch {
+	case l == nil:
+		return time.Time{}
+	case l.RenewedAt.After(l.At):
+		return l.RenewedAt
+	}
+	return l.At
 }
 
 // Vacancies are the roles that a recovery has removed, and the replication factors before it. A later

@@ -59,7 +59,12 @@ func (v *Verifier) VerifyReleased(ctx context.Context, owners []blockapi.Owner) 
 	return v.verify(ctx, owners, v.readAndRewrite)
 }
 
-// verify declares the owners dead for which no pass finds a reference. The last pass must rewrite.
+// Inspect is VerifyMany without the rewrite. It is for reports: its verdict Dead allows no deletion.
+func (v *Verifier) Inspect(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
+	return v.verify(ctx, owners, v.rows.GetMany)
+}
+
+// verify declares the owners dead for which no pass finds a reference.
 func (v *Verifier) verify(ctx context.Context, owners []blockapi.Owner, passes ...readRows) []blockapi.Judged {
 	c := &verification{ctx: ctx, now: v.now(), owners: owners, judged: make([]blockapi.Judged, len(owners))}
 	for _, read := range passes {

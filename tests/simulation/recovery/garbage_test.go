@@ -1,12 +1,14 @@
 package recovery
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 	"hangar.example/hangar.git/tests/internal/simcli"
 )
@@ -105,5 +107,55 @@ func TestTombstoneKeepsTheBlocksOfAMissedVersion(t *testing.T) {
 		})
 		s.expectExit(0, "--revive")
 		s.expectVersion(key, missed, content)
+	})
+}
+
+// A doubtful version keeps the first loss recorded. The write between the losses replaces nothing that
+// the second one has lost.
+func TestSecondLossKeepsTheBlocksOfAMissedOverwrite(t *testing.T) {
+	play(t, 3, func(s *story) {
+		s.loseRows(func() { s.putVersion("doubtful", bucketmodel.Text("missed")) }, func() {
+			s.deleteVersion("doubtful", s.putVersion("doubtful", bucketmodel.Text("successor")))
+		})
+		s.expectExit(exitPartial)
+
+		const key = "overwritten"
+		bucket := bucketmodel.Client{S3: s.s3, Bucket: harness.Bucket}
+		content := bucketmodel.Seeded{Seed: 1, Size: blockBytes}
+		require.Value(bucket.Put(s.t.Context(), key, bucketmodel.Text("between the losses")))(s.t)
+		s.loseRows(func() { require.Value(bucket.Put(s.t.Context(), key, content))(s.t) }, func() {})
+
+		s.runRecover("--revive")
+		s.expectContent(bucket.Bucket, key, content)
+	})
+}
+
+// The block nodes keep the references of a deleted version while a loss is recorded.
+func TestDeletedVersionIsNotListedAsLost(t *testing.T) {
+	play(t, 3, func(s *story) {
+		content := bucketmodel.Seeded{Seed: 1, Size: blockBytes}
+		s.putVersion("rotten", content)
+		time.Sleep(replicationTime)
+
+		s.inflict(dead, s.machines[0])
+		s.inflict(dead, s.machines[1])
+		survivor := s.machines[2].blocks
+		survivor.Stop()
+		corruptContent(s.t, survivor.Dir, content.Bytes())
+		survivor.Launch()
+		time.Sleep(reactionTime)
+		s.expectExit(exitPartial)
+		s.mustRun("repair", "scrub", "start")
+		time.Sleep(collectionTime)
+		if list, _ := simcli.Run(s.c, "object", "lost"); !strings.Contains(list, "rotten") {
+			s.t.Fatalf("expected a lost version, got:\n%s", list)
+		}
+
+		s.mustRun("object", "lost", "--delete", "--yes")
+		time.Sleep(collectionTime)
+		s.mustRun("object", "lost")
+		if status := s.status(); strings.Contains(status, "lost-data") {
+			s.t.Errorf("expected no lost data after its deletion, got:\n%s", status)
+		}
 	})
 }

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -104,8 +103,12 @@ func (s survey) planGiveUpRows(p *adminv2.RecoveryPlan) {
 // giveUpRows records the loss, and lets the stuck repairs continue. Only the return of all nodes that are
 // down can make up for one corrupt replica, and nothing for several.
 func (o *Ops) giveUpRows(ctx context.Context, s survey) error {
-	next := *cmp.Or(s.Current.Loss, &catalog.Loss{At: o.Now().UTC(), Nodes: map[string]nodeapi.Age{}})
-	next.Nodes = maps.Clone(next.Nodes)
+	next := catalog.Loss{At: o.Now().UTC(), Nodes: map[string]nodeapi.Age{}}
+	if earlier := s.Current.Loss; earlier != nil {
+		next = *earlier
+		next.RenewedAt = o.Now().UTC()
+		next.Nodes = maps.Clone(earlier.Nodes)
+	}
 	for _, id := range s.Lost {
 		if slices.Contains(s.Current.Meta.Nodes, id) {
 			next.Nodes[id.String()] = max(next.Nodes[id.String()], o.View().Age(id))

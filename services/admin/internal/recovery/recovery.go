@@ -77,6 +77,7 @@ func (o *Ops) lossWarnings(open *catalog.Loss) []string {
 	if !open.BehindSince.IsZero() {
 		text += fmt.Sprintf(", when a survivor had been behind since %s", open.BehindSince.Format(time.RFC3339))
 	}
+	text += ". Until the recovery is complete, deleting versions frees no space in buckets with versioning"
 	if o.View().Cluster.Level < feature.Choices {
 		text += ". Upgrade each machine before you start it again"
 	}

@@ -274,8 +274,15 @@ func (c *Collector) check(ctx context.Context, queue []index.Queued) error {
 		ask, ripe, found = append(ask, o.Owner), append(ripe, e), append(found, o)
 	}
 	released := !slices.ContainsFunc(ripe, func(e index.Queued) bool { return e.Unexplained || e.Tries > 0 })
+	provisional := c.opts.LossRecorded() // before the verdicts, because the loss may end meanwhile
 	for i, verdict := range c.verify(ctx, ask, released) {
-		g.Go(func() error { return c.settle(ctx, ripe[i], found[i], verdict) })
+		e := ripe[i]
+		if provisional && verdict == blockapi.Alive && !e.Unexplained {
+			// Keep the hint, or a sweep after the recovery would count the owner as unexplained.
+			g.Go(func() error { return c.requeue(ctx, e, c.now()+c.opts.Grace, e.Tries) })
+			continue
+		}
+		g.Go(func() error { return c.settle(ctx, e, found[i], verdict) })
 	}
 	return g.Wait()
 }
@@ -283,9 +290,6 @@ func (c *Collector) check(ctx context.Context, queue []index.Queued) error {
 // settle does what follows from a verdict.
 func (c *Collector) settle(ctx context.Context, e index.Queued, o index.Owner, verdict blockapi.Verdict) error {
 	if c.opts.Damaged() { // others may refer to the same blocks
-		verdict = blockapi.Unknown
-	}
-	if verdict == blockapi.Alive && !e.Unexplained && c.opts.LossRecorded() { // without its hint, it would become unexplained
 		verdict = blockapi.Unknown
 	}
 	if verdict == blockapi.Dead && e.Unexplained {

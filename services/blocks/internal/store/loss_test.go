@@ -22,7 +22,7 @@ func TestHintsOutlastARecordedLoss(t *testing.T) {
 
 	recorded = false
 	w.kill(deleted)
-	w.pass(maxBackoff)
+	w.pass(grace) // however long the loss has lasted
 	w.collect(t)
 	if w.has(t, garbage) || !w.has(t, needed) {
 		t.Errorf("got the deleted block %t and the needed block %t, want only the needed one", w.has(t, garbage), w.has(t, needed))

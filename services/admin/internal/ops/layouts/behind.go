@@ -107,6 +107,7 @@ func (o *Ops) lossOf(l *catalog.Layout, lost []object.NodeID, alive fleet.Confir
 		next.Tolerated = -1
 	}
 	if earlier := l.Loss; earlier != nil {
+		next.RenewedAt = next.At
 		next.At = earlier.At
 		next.BehindSince = earlier.BehindSince
 		next.Tolerated = min(next.Tolerated, earlier.Tolerated)
