@@ -154,10 +154,8 @@ func (o *operator) BlockInfo(ctx context.Context, hash string) (nodeapi.BlockInf
 		if owner.Part > 0 {
 			b.Upload = owner.Version.String()
 		}
-		if i < maxAsked && o.service.deps.Verifier != nil {
-			// No answer says nothing, and is no reason to show less.
-			verdict, err := o.service.deps.Verifier.Verify(ctx, owner)
-			b.Dead = err == nil && verdict == blockapi.Dead
+		if i < maxAsked { // an owner without a verdict is listed as alive
+			b.Dead = o.service.referenced(ctx, known.Owners[i:i+1])[0].Verdict == blockapi.Dead
 		}
 		info.Owners = append(info.Owners, b)
 	}

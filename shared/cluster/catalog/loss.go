@@ -34,6 +34,13 @@ func (l *Loss) Latest() time.Time {
 	return l.At
 }
 
+// Renew records a further loss. A clock that is behind does not move Latest back.
+func (l *Loss) Renew(now time.Time) {
+	if now.After(l.Latest()) {
+		l.RenewedAt = now
+	}
+}
+
 // Vacancies are the roles that a recovery has removed, and the replication factors before it. A later
 // recovery gives the roles to new or returning nodes.
 type Vacancies struct {

@@ -64,7 +64,8 @@ func (v *Verifier) Inspect(ctx context.Context, owners []blockapi.Owner) []block
 	return v.verify(ctx, owners, v.rows.GetMany)
 }
 
-// verify declares the owners dead for which no pass finds a reference.
+// verify declares the owners dead for which no pass finds a reference. For a verdict that allows
+// deletion, the last pass must rewrite.
 func (v *Verifier) verify(ctx context.Context, owners []blockapi.Owner, passes ...readRows) []blockapi.Judged {
 	c := &verification{ctx: ctx, now: v.now(), owners: owners, judged: make([]blockapi.Judged, len(owners))}
 	for _, read := range passes {

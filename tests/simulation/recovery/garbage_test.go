@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 	"hangar.example/hangar.git/tests/internal/simcli"
+	"hangar.example/hangar.git/tests/internal/simcluster"
 )
 
 // collectionTime exceeds the grace period of block nodes, which passes before a sweep finds an owner, and
@@ -20,24 +21,36 @@ const collectionTime = 12 * time.Minute
 // loseRows is like loseChanges, but only metadata nodes fail. No former block node then has a copy of
 // the blocks that garbage collection deletes before the merge.
 func (s *story) loseRows(missed, later func()) {
+	first, second := s.machines[0].meta, s.machines[1].meta
+	s.giveUp(first, second, missed)
+	later()
+	s.collectGarbage()
+	bringBack(first, second)
+}
+
+// giveUp rebuilds without two metadata nodes, after changes that the survivor has missed.
+func (s *story) giveUp(first, second *simcluster.Node, missed func()) {
 	time.Sleep(replicationTime)
-	first, second, survivor := s.machines[0].meta, s.machines[1].meta, s.machines[2].meta
+	survivor := s.machines[2].meta
 	s.c.Crash(survivor)
 	missed()
 
 	s.c.Crash(first, second)
-	survivor.Launch()
-	time.Sleep(reactionTime)
+	bringBack(survivor)
 	s.expectExit(exitPartial)
+}
 
-	later()
+func bringBack(nodes ...*simcluster.Node) {
+	for _, n := range nodes {
+		n.Launch()
+	}
+	time.Sleep(reactionTime)
+}
+
+func (s *story) collectGarbage() {
 	time.Sleep(collectionTime)
 	s.mustRun("repair", "block-refs", "--wait")
 	time.Sleep(collectionTime)
-
-	first.Launch()
-	second.Launch()
-	time.Sleep(reactionTime)
 }
 
 func (s *story) mustRun(args ...string) {
@@ -126,6 +139,30 @@ func TestSecondLossKeepsTheBlocksOfAMissedOverwrite(t *testing.T) {
 		s.loseRows(func() { require.Value(bucket.Put(s.t.Context(), key, content))(s.t) }, func() {})
 
 		s.runRecover("--revive")
+		s.expectContent(bucket.Bucket, key, content)
+	})
+}
+
+// The first nodes to return have a deletion, and the last ones a later write.
+func TestPartialMergeKeepsTheBlocksOfALaterWrite(t *testing.T) {
+	play(t, 3, func(s *story) {
+		const key = "recreated"
+		ctx, bucket := s.t.Context(), bucketmodel.Client{S3: s.s3, Bucket: harness.Bucket}
+		require.Value(bucket.Put(ctx, key, bucketmodel.Text("first")))(s.t)
+		a, b := s.machines[0].meta, s.machines[1].meta
+		s.giveUp(a, b, func() { require.Value(bucket.Delete(ctx, key))(s.t) })
+
+		c, d := s.c.Add(simcluster.Meta, a.Zone), s.c.Add(simcluster.Meta, b.Zone)
+		time.Sleep(reactionTime)
+		s.expectExit(exitPartial)
+		content := bucketmodel.Seeded{Seed: 1, Size: blockBytes}
+		s.giveUp(c, d, func() { require.Value(bucket.Put(ctx, key, content))(s.t) })
+
+		bringBack(a, b)
+		s.expectExit(exitPartial)
+		s.collectGarbage()
+		bringBack(c, d)
+		s.expectExit(0)
 		s.expectContent(bucket.Bucket, key, content)
 	})
 }

@@ -106,7 +106,7 @@ func (o *Ops) giveUpRows(ctx context.Context, s survey) error {
 	next := catalog.Loss{At: o.Now().UTC(), Nodes: map[string]nodeapi.Age{}}
 	if earlier := s.Current.Loss; earlier != nil {
 		next = *earlier
-		next.RenewedAt = o.Now().UTC()
+		next.Renew(o.Now().UTC())
 		next.Nodes = maps.Clone(earlier.Nodes)
 	}
 	for _, id := range s.Lost {

@@ -112,6 +112,10 @@ func (r *rowMerge) repeatChanges(change *objectChange) {
 	sources := r.unmergedStates()
 	for _, v := range r.store.versions {
 		f := r.store.fateOf(&v, sources, change.add, r.DataTime())
+		if f.deleted && r.postponesDeletions() {
+			r.reportVersion(adminv2.MergeKeep, &v)
+			continue
+		}
 		if f.deleted {
 			change.remove = append(change.remove, v)
 			continue
@@ -132,6 +136,12 @@ func (r *rowMerge) repeatChanges(change *objectChange) {
 			change.alter = append(change.alter, v)
 		}
 	}
+}
+
+// postponesDeletions reports whether a node that is still missing may have written the object again.
+// Without versioning, the merge's tombstone would look like a client's deletion of that later write.
+func (r *rowMerge) postponesDeletions() bool {
+	return r.at.Incomplete && !r.AcceptLoss && !r.store.versioned
 }
 
 // unmergedStates returns the sources' states of the row that no other one supersedes, in the order that

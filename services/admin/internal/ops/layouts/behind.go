@@ -107,8 +107,9 @@ func (o *Ops) lossOf(l *catalog.Layout, lost []object.NodeID, alive fleet.Confir
 		next.Tolerated = -1
 	}
 	if earlier := l.Loss; earlier != nil {
-		next.RenewedAt = next.At
 		next.At = earlier.At
+		next.RenewedAt = earlier.RenewedAt
+		next.Renew(o.Now().UTC())
 		next.BehindSince = earlier.BehindSince
 		next.Tolerated = min(next.Tolerated, earlier.Tolerated)
 		maps.Copy(next.Nodes, earlier.Nodes)
