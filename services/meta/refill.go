@@ -41,8 +41,8 @@ func (f *refiller) refill(ctx context.Context, key metaapi.RowKey, from *antient
 			}
 			continue
 		}
-		_, err = f.rows.Handle(ctx, key, register.Request{Kind: register.Apply, Epoch: from.Ring.Epoch, Row: row, Chosen: true})
-		return err // a refusal is fine: the node has received a newer row meanwhile
+		_, err = f.rows.Handle(ctx, key, register.Request{Kind: register.Apply, Epoch: from.Ring.Epoch, Row: row, Chosen: true, Refill: true})
+		return err // the table refuses only a row that it has not lost, or has received again meanwhile
 	}
 	return fault.New(fault.Unavailable, "the other nodes do not agree on a row yet")
 }

@@ -71,6 +71,9 @@ type Request struct {
 	// Chosen says of an Apply that a quorum has taken the row under this tag: it is
 	// taken whatever was promised, since whoever got the promise knows of it.
 	Chosen bool
+	// Refill marks a Chosen row that the replica itself has just read from the others, because it has
+	// lost its own. Handle ignores it, and it never travels.
+	Refill bool
 	// OmitBody asks for the row without its body (Read and Prepare).
 	OmitBody bool
 	// Summarize allows a replica to answer a Read with Reply.Summary instead of the body.

@@ -151,7 +151,13 @@ func (t *Table) taken(c *change) (taken bool, err error) {
 // change runs a request in an update. The row is that whose body the reply still
 // lacks, else nil. Runs on the committer's goroutine.
 func (t *Table) change(tx *ledger, c change) (reply register.Reply, held *record.Row, err error) {
+	low := t.low(c.slice)
 	row, err := load(tx, c.row)
+	if c.q.Refill && fault.Is(err, fault.Corrupt) {
+		// Most old rows are below the low mark. This one cannot be a resurrection: the other replicas
+		// still had it after the loss, and no tombstone is collected while one replica has lost the row.
+		low = register.Tag{}
+	}
 	if c.q.Chosen && fault.Is(err, fault.Corrupt) {
 		// Nobody rests on what was lost, since a quorum has taken this. Of older
 		// operations it is no longer known whether they were seen here.
@@ -161,7 +167,7 @@ func (t *Table) change(tx *ledger, c change) (reply register.Reply, held *record
 		return reply, nil, err
 	}
 	before := *row
-	reply, what, newLow := t.promises.Handle(t.number(c.row), &row.State, t.low(c.slice), c.q)
+	reply, what, newLow := t.promises.Handle(t.number(c.row), &row.State, low, c.q)
 	switch what {
 	case register.Unchanged:
 	case register.PromiseOnly:
