@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"hangar.example/hangar.git/services/meta/internal/antientropy"
-	"hangar.example/hangar.git/services/meta/internal/membership"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -20,7 +19,7 @@ import (
 // lost rows by itself, because it treats a node that cannot report a row's state as offline.
 type refiller struct {
 	caller rpc.Caller
-	rows   *membership.Members
+	rows   metaapi.Replica
 	repair func(ctx context.Context, key metaapi.RowKey, from, with object.NodeID) (metaclient.Repaired, error)
 }
 
@@ -41,10 +40,19 @@ func (f *refiller) refill(ctx context.Context, key metaapi.RowKey, from *antient
 			}
 			continue
 		}
-		_, err = f.rows.Handle(ctx, key, register.Request{Kind: register.Apply, Epoch: from.Ring.Epoch, Row: row, Chosen: true, Refill: true})
-		return err // the table refuses only a row that it has not lost, or has received again meanwhile
+		return f.store(ctx, key, row, from.Ring.Epoch)
 	}
 	return fault.New(fault.Unavailable, "the other nodes do not agree on a row yet")
+}
+
+// store writes a lost row to this node's table. A refusal is no error: the table refuses only a row that
+// it has not lost, or has received again meanwhile.
+func (f *refiller) store(ctx context.Context, key metaapi.RowKey, row register.Row, epoch uint64) error {
+	reply, err := f.rows.Handle(ctx, key, register.Request{Kind: register.Apply, Epoch: epoch, Row: row, Chosen: true, Refill: true})
+	if err == nil && reply.Code != register.Done && reply.Code != register.Refused {
+		return fault.New(fault.Unavailable, "the layout of epoch %d is outdated", epoch)
+	}
+	return err
 }
 
 // ask reads a row from the other replicas. It returns the newest value of the row, a replica that

@@ -48,3 +48,15 @@ func TestRefillNeedsAQuorumOfAnswers(t *testing.T) {
 		}
 	}
 }
+
+// The node can adopt a new layout after its sources have answered.
+func TestRefillFailsUnlessTheNodeHasTheRow(t *testing.T) {
+	t.Parallel()
+	for code, wantStored := range map[register.Code]bool{register.Done: true, register.Refused: true, register.Old: false} {
+		f := refiller{rows: emptyReplica{code: code}}
+		err := f.store(t.Context(), metaapi.RowKey{}, register.Row{}, 1)
+		if wantStored && err != nil || !wantStored && !fault.Is(err, fault.Unavailable) {
+			t.Errorf("code %d: got the error %v, want success: %t", code, err, wantStored)
+		}
+	}
+}

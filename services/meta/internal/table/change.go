@@ -155,7 +155,7 @@ func (t *Table) change(tx *ledger, c change) (reply register.Reply, held *record
 	row, err := load(tx, c.row)
 	if c.q.Refill && fault.Is(err, fault.Corrupt) {
 		// Most old rows are below the low mark. This one cannot be a resurrection: the other replicas
-		// still had it after the loss, and no tombstone is collected while one replica has lost the row.
+		// still had it after the loss, and no collection of its tombstone starts while a replica has lost it.
 		low = register.Tag{}
 	}
 	if c.q.Chosen && fault.Is(err, fault.Corrupt) {
