@@ -19,7 +19,7 @@ func TestOnlyALostRowIsRefilledBelowTheLowMark(t *testing.T) {
 
 	var corruption kv.Batch
 	corruption.Set(record.RowKey(lost), []byte{0xff})
-	require.NoError(t, store.Base.Commit(&corruption))
+	require.NoError(t, store.Commit(&corruption))
 
 	lows := map[layout.Partition]register.Tag{}
 	for p := range layout.Partition(1 << bits) {
