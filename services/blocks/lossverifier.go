@@ -15,8 +15,9 @@ import (
 // catalog.Loss. It does not pass such owners on, because the next verifier would write a tombstone
 // that looks like a client's deletion.
 //
-// A deletion hint makes no difference, because its sender also lacks the lost rows. A missed write may
-// have completed an upload that was then aborted, or reused content whose version was then deleted.
+// A deletion hint makes no difference, because its sender also lacks the lost rows. For example, the
+// store may have missed the completion of an aborted upload, or a rewind that reuses a deleted version's
+// content.
 type lossVerifier struct {
 	next  blockapi.Verifier
 	rows  metaapi.Rows
