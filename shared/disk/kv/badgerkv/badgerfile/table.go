@@ -102,6 +102,9 @@ func checkSum(data, sum []byte) error {
 	if err := proto.Unmarshal(sum, &want); err != nil {
 		return err
 	}
+	if _, known := pb.Checksum_Algorithm_name[int32(want.Algo)]; !known {
+		return fmt.Errorf("unknown checksum algorithm %d", want.Algo)
+	}
 	if got := y.CalculateChecksum(data, want.Algo); got != want.Sum {
 		return fmt.Errorf("checksum %x, not %x", got, want.Sum)
 	}
@@ -142,8 +145,7 @@ func (t *Table) Verify(i int) error {
 	})
 }
 
-// block reads, decompresses and verifies block i. The result is valid until the next call. The
-// method may panic on corrupt data.
+// block reads, decompresses and verifies block i. The result is valid until the next call.
 func (t *Table) block(i int) (b blockEntries, err error) {
 	var at fb.BlockOffset
 	t.index.Offsets(&at, i)
@@ -167,16 +169,32 @@ func (t *Table) block(i int) (b blockEntries, err error) {
 		return b, fmt.Errorf("unknown compression type %d", t.compression)
 	}
 
-	end := len(data) - 4
-	sum := data[end-int(binary.BigEndian.Uint32(data[end:])) : end]
-	data = data[:end-len(sum)]
+	data, sum, err := cutTrailer(data, 1)
+	if err != nil {
+		return b, fmt.Errorf("the checksum: %w", err)
+	}
 	if err := checkSum(data, sum); err != nil {
 		return b, err
 	}
 
-	end = len(data) - 4
-	places := end - 4*int(binary.BigEndian.Uint32(data[end:]))
-	return blockEntries{data: data[:places], places: data[places:end]}, nil
+	if b.data, b.places, err = cutTrailer(data, 4); err != nil {
+		return b, fmt.Errorf("the offsets of the entries: %w", err)
+	}
+	return b, nil
+}
+
+// cutTrailer splits off the array at the end of data. The array's elements have the given size in
+// bytes, and are followed by their number.
+func cutTrailer(data []byte, elementSize int64) (before, array []byte, err error) {
+	end := int64(len(data)) - 4
+	if end < 0 {
+		return nil, nil, io.ErrUnexpectedEOF
+	}
+	size := elementSize * int64(binary.BigEndian.Uint32(data[end:]))
+	if size > end {
+		return nil, nil, fmt.Errorf("a length of %d bytes exceeds the block", size)
+	}
+	return data[:end-size], data[end-size : end], nil
 }
 
 // blockEntries holds the entries of a table block in the field `data`, and their offsets in the
