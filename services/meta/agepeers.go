@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hangar.example/hangar.git/services/meta/internal/rollback"
@@ -55,6 +56,7 @@ type agePeers struct {
 	// peer answered that exchange and no peer was rolled back.
 	agreed   *ageSnapshot
 	rotation ageRotation
+	answered atomic.Bool // a peer has answered since startup
 }
 
 // ageSnapshot is this node's state at the time when it exchanged age counters with its peers.
@@ -106,7 +108,7 @@ func (o *agePeers) start(g *lifecycle.Group, known func() nodeapi.Age) (alone bo
 	g.Defer("ages", func(context.Context) error { stop(); return nil })
 	for logged := false; ; logged = true {
 		nodes := o.nodes()
-		heard, old := o.ask(g.Context(), ageTargets(nodes, nodes)...)
+		heard, old := o.ask(g.Context(), agesTimeout, ageTargets(nodes, nodes)...)
 		if err := o.ages.check(known()); err != nil || len(old) == 0 {
 			return len(nodes) > 0 && len(heard) == 0 && isReplicated(o.ring()), err
 		}
@@ -172,7 +174,7 @@ func (o *agePeers) session() ageSession {
 
 // ask sends this node's age counter to the targets and records their counters. It returns the nodes
 // that answered, and the nodes that reported a lower counter than this node remembers.
-func (o *agePeers) ask(ctx context.Context, targets ...rpc.Target) (heard, old []object.NodeID) {
+func (o *agePeers) ask(ctx context.Context, timeout time.Duration, targets ...rpc.Target) (heard, old []object.NodeID) {
 	head, err := json.Marshal(o.ages.memory.Question())
 	if err != nil {
 		panic(err) // node ids and numbers always encode
@@ -194,7 +196,7 @@ func (o *agePeers) ask(ctx context.Context, targets ...rpc.Target) (heard, old [
 		return false
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, agesTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var asking sync.WaitGroup
 	for _, t := range targets {
@@ -202,6 +204,9 @@ func (o *agePeers) ask(ctx context.Context, targets ...rpc.Target) (heard, old [
 		asking.Go(func() { _ = o.deps.Caller.Gather(ctx, t, rpc.Message{Head: head}, receive) })
 	}
 	asking.Wait()
+	if len(heard) > 0 {
+		o.answered.Store(true)
+	}
 	return heard, old
 }
 
@@ -211,9 +216,13 @@ func ageTargets(some, peers []object.NodeID) (targets []rpc.Target) {
 		return []rpc.Target{{Subject: agesSubject, Nodes: peers}}
 	}
 	for _, n := range some {
-		targets = append(targets, rpc.Target{Subject: agesSubjectOf(n), Nodes: []object.NodeID{n}})
+		targets = append(targets, ageTarget(n))
 	}
 	return targets
+}
+
+func ageTarget(n object.NodeID) rpc.Target {
+	return rpc.Target{Subject: agesSubjectOf(n), Nodes: []object.NodeID{n}}
 }
 
 // exchange sends this node's age counter to its peers and persists the peers' counters. It returns
@@ -236,7 +245,7 @@ func (o *agePeers) exchange(ctx context.Context) (alone bool) {
 		asked = o.rotation.next(nodes, o.session(), time.Now().Round(0))
 	}
 
-	answers, old := o.ask(ctx, ageTargets(asked, nodes)...)
+	answers, old := o.ask(ctx, agesTimeout, ageTargets(asked, nodes)...)
 	o.rotation.record(asked, answers, old)
 	if len(answers) < len(nodes) || len(old) > 0 {
 		o.agreed = nil
