@@ -3,7 +3,6 @@ package meta
 import (
 	"context"
 	"slices"
-	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -11,45 +10,43 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
-// ageGateTimeout is how long a request waits for the peers' age counters. It is longer than a round
-// trip between continents, and leaves time for a stale read if the peers hang.
-const ageGateTimeout = time.Second
+var errRolledBack = fault.New(fault.Unavailable, "a metadata node was rolled back to older rows, and has not exited yet")
 
-var errRolledBack = fault.New(fault.Unavailable, "this metadata node was rolled back to older rows, and is about to exit")
-
-// ageGate keeps a rolled-back node out of quorums if the node has reached no peer at its start. Such
-// a node must still answer, for stale reads. But a request that reaches both this node and a peer
-// could resurrect a deleted object before the next exchange of age counters. So until a peer has
-// answered, each request for rows starts an exchange of its own.
+// ageGate continues the check of agePeers.start for a node that reached no peer there. Such a node
+// must still answer, for stale reads. But a request that reaches both this node and a peer could
+// resurrect a deleted object if one of them was rolled back. So until the node is verified, each
+// request for rows starts an exchange of age counters.
 type ageGate struct {
 	metaapi.Replica
 	peers *agePeers
 }
 
-// gate returns r behind an ageGate, if the node has reached no peer yet.
+// gate returns r behind an ageGate.
 func (o *agePeers) gate(r metaapi.Replica) metaapi.Replica {
-	if o == nil || o.ages.hasRunAge() {
+	if o == nil {
 		return r
 	}
 	return ageGate{r, o}
 }
 
-// check returns errRolledBack if a peer remembers newer rows of this node.
+// check returns errRolledBack if the exchange shows that this node or a peer was rolled back.
 func (g ageGate) check(ctx context.Context) error {
 	o := g.peers
-	if !o.answered.Load() && !o.ages.hasRunAge() {
-		// Unlike a broadcast, a request to a single node fails at once if the node is offline.
-		var targets []rpc.Target
-		for _, n := range o.nodes() {
-			targets = append(targets, ageTarget(n))
-		}
-		o.ask(ctx, ageGateTimeout, targets...)
-		if err := ctx.Err(); err != nil {
-			return fault.Wrap(fault.Unavailable, err, "asking the other metadata nodes for their age counters")
-		}
+	if !o.unverified.Load() {
+		return nil
 	}
 
-	if _, old := o.ages.memory.RolledBack(); old {
+	// Unlike a broadcast, a request to a single node fails at once if the node is offline.
+	var targets []rpc.Target
+	for _, n := range o.nodes() {
+		targets = append(targets, ageTarget(n))
+	}
+	_, old := o.ask(ctx, agesTimeout, targets...)
+	if err := ctx.Err(); err != nil {
+		return fault.Wrap(fault.Unavailable, err, "asking the other metadata nodes for their age counters")
+	}
+
+	if _, rolledBack := o.ages.memory.RolledBack(); rolledBack || len(old) > 0 {
 		return errRolledBack
 	}
 	return nil

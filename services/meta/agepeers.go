@@ -27,6 +27,9 @@ const (
 	// agesTimeout is how long a node waits for its peers to report their age counters, which are used
 	// to detect a rollback (see ageTracker).
 	agesTimeout = 300 * time.Millisecond
+	// agesSlowLinkTimeout replaces agesTimeout in the routine exchanges of an unverified node. Behind a
+	// slow link, the node would otherwise stay unverified, and delay every request.
+	agesSlowLinkTimeout = 2 * time.Second
 	// agesRetryInterval is how often a starting node queries its peers while it waits for a
 	// rolled-back peer to exit.
 	agesRetryInterval = 100 * time.Millisecond
@@ -56,7 +59,9 @@ type agePeers struct {
 	// peer answered that exchange and no peer was rolled back.
 	agreed   *ageSnapshot
 	rotation ageRotation
-	answered atomic.Bool // a peer has answered since startup
+	// unverified is true from a start without a reachable peer until an exchange has answers and shows
+	// no rollback: see ageGate.
+	unverified atomic.Bool
 }
 
 // ageSnapshot is this node's state at the time when it exchanged age counters with its peers.
@@ -110,7 +115,9 @@ func (o *agePeers) start(g *lifecycle.Group, known func() nodeapi.Age) (alone bo
 		nodes := o.nodes()
 		heard, old := o.ask(g.Context(), agesTimeout, ageTargets(nodes, nodes)...)
 		if err := o.ages.check(known()); err != nil || len(old) == 0 {
-			return len(nodes) > 0 && len(heard) == 0 && isReplicated(o.ring()), err
+			alone = len(nodes) > 0 && len(heard) == 0 && isReplicated(o.ring())
+			o.unverified.Store(alone)
+			return alone, err
 		}
 		if !logged {
 			o.log.Warn("other metadata nodes were rolled back to older rows; waiting for them to exit before serving", "nodes", old)
@@ -204,8 +211,9 @@ func (o *agePeers) ask(ctx context.Context, timeout time.Duration, targets ...rp
 		asking.Go(func() { _ = o.deps.Caller.Gather(ctx, t, rpc.Message{Head: head}, receive) })
 	}
 	asking.Wait()
-	if len(heard) > 0 {
-		o.answered.Store(true)
+
+	if _, rolledBack := o.ages.memory.RolledBack(); len(heard) > 0 && len(old) == 0 && !rolledBack {
+		o.unverified.Store(false)
 	}
 	return heard, old
 }
@@ -245,7 +253,11 @@ func (o *agePeers) exchange(ctx context.Context) (alone bool) {
 		asked = o.rotation.next(nodes, o.session(), time.Now().Round(0))
 	}
 
-	answers, old := o.ask(ctx, agesTimeout, ageTargets(asked, nodes)...)
+	timeout := agesTimeout
+	if o.unverified.Load() {
+		timeout = agesSlowLinkTimeout
+	}
+	answers, old := o.ask(ctx, timeout, ageTargets(asked, nodes)...)
 	o.rotation.record(asked, answers, old)
 	if len(answers) < len(nodes) || len(old) > 0 {
 		o.agreed = nil

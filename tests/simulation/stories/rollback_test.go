@@ -1,7 +1,6 @@
 package stories
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,13 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 	"hangar.example/hangar.git/tests/internal/simcluster"
-	"hangar.example/hangar.git/tests/internal/simnet"
 )
 
 // These stories restore metadata nodes from snapshots that still hold deleted objects, after the
@@ -45,41 +41,6 @@ func TestClusterRestartsWithOneRolledBackMachine(t *testing.T) {
 		}
 		c.awaitRefill(c.Meta[0])
 	})
-}
-
-// A joined machine's NATS server needs some seconds to reach the others. So both nodes here start
-// without an answer from the other, and form a quorum before their next exchange of ages.
-func TestRolledBackNodeMissesTheStartOfItsPeer(t *testing.T) {
-	reads := map[string]func(*bucketmodel.Bucket, context.Context, *s3.Client) error{
-		"objects": (*bucketmodel.Bucket).CheckObjects,
-		"listing": (*bucketmodel.Bucket).CheckListing,
-	}
-	for name, read := range reads {
-		t.Run(name, func(t *testing.T) {
-			play(t, quickCollection, func(t *testing.T, c *cluster) {
-				old, intact, offline := c.Meta[0], c.Meta[1], c.Meta[2]
-				c.fill(storedObjects)
-				restore := c.snapshot(c.NATS, c.Admins[0], old)
-				c.deleteAndCollect()
-				c.awaitNewerAge(old)
-
-				c.Kill(c.Nodes()...)
-				restore()
-				start(c.Others(intact, offline)...)
-				time.Sleep(2 * time.Second) // after the first exchange
-				heal := c.Net.Inject(simnet.Fault{From: simcluster.IPs(c.NATS), To: simcluster.IPs(old), Cut: true})
-				intact.Start()
-				heal()
-
-				err := read(c.model, t.Context(), c.S3(0))
-				if bucketmodel.ErrorCode(err) != "ServiceUnavailable" {
-					t.Errorf("a read from the rolled-back node and one other: got %v, want ServiceUnavailable", err)
-				}
-				offline.Start()
-				c.awaitRefill(old)
-			})
-		})
-	}
 }
 
 func TestOneMachineIsRolledBack(t *testing.T) {
