@@ -54,9 +54,9 @@ func (r *tables) notes() []string {
 	return notes
 }
 
-// step does a part of a run. Damage is logged and counted and does not end it:
-// what other nodes have is brought back, body by body or by the comparing of rows
-// at the end.
+// step performs one part of a repair. Corruption is counted, and does not end the repair. Corrupt
+// bodies are fetched from other replicas, and the final comparison restores missing rows. A record
+// that passes its checksum but cannot be decoded is only counted.
 func (r *tables) step(ctx context.Context, cursor []byte) (work.Step, error) {
 	phase, at := verifyStore, cursor
 	if len(cursor) > 0 {
