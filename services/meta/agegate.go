@@ -29,7 +29,8 @@ func (o *agePeers) gate(r metaapi.Replica) metaapi.Replica {
 	return ageGate{r, o}
 }
 
-// check returns errRolledBack if the exchange shows that this node or a peer was rolled back.
+// check returns Unavailable if the exchange shows that this node or a peer was rolled back, or if
+// ctx ends during the exchange.
 func (g ageGate) check(ctx context.Context) error {
 	o := g.peers
 	if !o.unverified.Load() {

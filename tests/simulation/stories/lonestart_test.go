@@ -17,7 +17,8 @@ import (
 // In these stories, a metadata node starts without an answer from any other, so it cannot know
 // whether one of them was rolled back.
 
-func TestRolledBackNodeMissesTheStartOfItsPeer(t *testing.T) {
+// The intact nodes have answered each other, so only the rolled-back node is unverified.
+func TestRolledBackNodeMissesTheStartOfItsPeers(t *testing.T) {
 	reads := map[string]func(*bucketmodel.Bucket, context.Context, *s3.Client) error{
 		"objects": (*bucketmodel.Bucket).CheckObjects,
 		"listing": (*bucketmodel.Bucket).CheckListing,
@@ -25,20 +26,24 @@ func TestRolledBackNodeMissesTheStartOfItsPeer(t *testing.T) {
 	for name, read := range reads {
 		t.Run(name, func(t *testing.T) {
 			play(t, quickCollection, func(t *testing.T, c *cluster) {
-				old, intact, offline := c.Meta[0], c.Meta[1], c.Meta[2]
+				old, intact, third := c.Meta[0], c.Meta[1], c.Meta[2]
 				c.rollBackWithControlState(old)
-				start(c.Others(intact, offline)...)
-				c.startUnnoticed(intact, old)
+				start(c.Others(intact, third)...)
+				c.unnoticedBy(old, func() {
+					third.Start()
+					intact.Start()
+					third.Stop()
+				})
 
 				expectUnavailable(t, read(c.model, t.Context(), c.S3(0)))
-				offline.Start()
+				third.Start()
 				c.awaitRefill(old)
 			})
 		})
 	}
 }
 
-// The rolled-back nodes have answered each other, so only the intact node has a doubt.
+// The rolled-back nodes have answered each other, so only the intact node is unverified.
 func TestIntactNodeFormsNoQuorumWithARolledBackPeer(t *testing.T) {
 	play(t, quickCollection, func(t *testing.T, c *cluster) {
 		old, alsoOld, intact := c.Meta[0], c.Meta[1], c.Meta[2]
@@ -46,7 +51,7 @@ func TestIntactNodeFormsNoQuorumWithARolledBackPeer(t *testing.T) {
 		start(c.Others(intact, old)...)
 		old.Start()
 		alsoOld.Kill()
-		c.startUnnoticed(intact, old)
+		c.unnoticedBy(old, intact.Start)
 
 		expectUnavailable(t, c.model.CheckObjects(t.Context(), c.S3(0)))
 		c.awaitLog(old, refusal)
@@ -96,12 +101,12 @@ func (c *cluster) rollBackWithControlState(old ...*simcluster.Node) {
 	restore()
 }
 
-// startUnnoticed starts a node whose first question does not reach its running peer in time, as when
-// the NATS servers of joined machines have yet to connect.
-func (c *cluster) startUnnoticed(n, peer *simcluster.Node) {
+// unnoticedBy holds back the NATS messages to a running node while others start, as when the NATS
+// servers of joined machines have yet to connect.
+func (c *cluster) unnoticedBy(peer *simcluster.Node, startOthers func()) {
 	time.Sleep(3 * time.Second) // the peer's first routine exchange has ended
 	heal := c.Net.Inject(simnet.Fault{From: simcluster.IPs(c.NATS), To: simcluster.IPs(peer), Cut: true})
-	n.Start()
+	startOthers()
 	heal()
 }
 
