@@ -168,12 +168,26 @@ func heap() uint64 {
 	return m.HeapAlloc
 }
 
+// stateMiB returns the memory that a mirror's state needs for n buckets. It uses no broker, whose
+// caches would share the heap.
+func stateMiB(b *testing.B, n int) float64 {
+	before := heap()
+	s := newState(quiet)
+	for key, v := range manyBuckets(n) {
+		s.apply(key, require.Value(encodeRecord(v))(b), false, s.revision+1)
+	}
+	after := heap()
+	runtime.KeepAlive(s)
+	return (float64(after) - float64(before)) / (1 << 20)
+}
+
 // BenchmarkCrowd measures the cost of a large control state for one process:
 //
 //	go test -run '^$' -bench Crowd -benchtime 1x ./shared/cluster/control
 func BenchmarkCrowd(b *testing.B) {
 	for _, n := range []int{1000, 10_000, 100_000} {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
+			b.ReportMetric(stateMiB(b, n), "MiB-mirror")
 			br := startBrokerThat(b, true)
 			file := filepath.Join(b.TempDir(), "control.export")
 			br.populate(manyBuckets(n))
@@ -181,12 +195,10 @@ func BenchmarkCrowd(b *testing.B) {
 			spent := cputime.Process()
 			br.restart()
 			b.ReportMetric((cputime.Process() - spent).Seconds(), "cpu-s-nats-start")
-			before := heap()
 			spent = cputime.Process()
 			m := br.mirror(MirrorOptions{PersistTo: file})
 			br.sync(s, m)
 			b.ReportMetric((cputime.Process() - spent).Seconds(), "cpu-s-first-sync")
-			b.ReportMetric(float64(heap()-before)/(1<<20), "MiB-mirror")
 			began := time.Now()
 			const changes = 100
 
