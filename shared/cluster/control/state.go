@@ -118,6 +118,7 @@ const (
 	indexPermission   = "r" // access key id → id of a bucket on which the key has a permission
 	indexPolicyBucket = "p" // bucket name in a policy → id of the access key with that policy
 	indexChild        = "c" // access key id → id of one of its service accounts
+	indexKeyName      = "k" // name of an access key → its id
 	indexOwner        = "o" // → id of an access key of the root user
 	indexSeparator    = "\x00"
 )
@@ -129,6 +130,7 @@ func localAliasPrefix(b object.BucketID) string { return indexLocalAlias + strin
 func permissionPrefix(key string) string        { return indexPermission + key + indexSeparator }
 func policyBucketPrefix(bucket string) string   { return indexPolicyBucket + bucket + indexSeparator }
 func childPrefix(key string) string             { return indexChild + key + indexSeparator }
+func keyNamePrefix(name string) string          { return indexKeyName + name + indexSeparator }
 
 // indexRecord validates a record of a kind that has many instances, such as an access key or a
 // bucket, and returns the record's flags and index entries. The result depends on the given record
@@ -144,14 +146,18 @@ func indexRecord(key string, value []byte) (flags byte, index []string, err erro
 			return 0, nil, err
 		}
 
+		if k.Name != "" {
+			index = append(index, keyNamePrefix(k.Name)+k.ID)
+		}
+		if k.Parent != "" {
+			return 0, append(index, childPrefix(k.Parent)+k.ID), nil
+		}
+
 		for name, id := range k.Aliases {
 			index = append(index, localAliasPrefix(id)+k.ID+indexSeparator+name)
 		}
 		if k.Account != nil && k.Account.Owner {
 			index = append(index, indexOwner+k.ID)
-		}
-		if k.Parent != "" {
-			return 0, []string{childPrefix(k.Parent) + k.ID}, nil
 		}
 		if k.Policy != nil {
 			for _, p := range k.Policy.Parts() {

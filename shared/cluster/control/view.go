@@ -171,6 +171,11 @@ func (v *View) Keys() []*catalog.Key {
 	return decodeAll[catalog.Key](v, prefixKey, packedRecord.exists)
 }
 
+// KeysNamed returns the sorted ids of the access keys that have exactly this name.
+func (v *View) KeysNamed(name string) []string {
+	return slices.Collect(scanIndex(v.index, keyNamePrefix(name)))
+}
+
 // KeyCount returns how many access keys there are.
 func (v *View) KeyCount() (n int) {
 	for s := range under(v.records, prefixKey) {

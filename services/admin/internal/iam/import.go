@@ -120,7 +120,7 @@ func (m *userImport) parsePolicy(ctx context.Context, text json.RawMessage) (*po
 }
 
 func (m *userImport) importPolicy(ctx context.Context, v *control.View, name string, text json.RawMessage) (bool, error) {
-	if have := newResolver(v).policies[name]; have != nil {
+	if have := namedPolicy(v, name); have != nil {
 		if policy.Canonical(have.Text) == policy.Canonical(text) {
 			return false, nil
 		}
@@ -239,13 +239,12 @@ func (m *userImport) importAccount(ctx context.Context, v *control.View, in admi
 	}
 
 	if in.Parent == m.root {
-		keys := v.Keys()
-		at := slices.IndexFunc(keys, func(k *catalog.Key) bool { return k.Account != nil && k.Account.Owner })
-		if at < 0 {
+		owners := v.Owners()
+		if len(owners) == 0 {
 			return true, m.accountAsUser(ctx, in)
 		}
 		if same := v.Key(m.root); same == nil || !same.IsOwner() { // a disabled root user is one of two owners
-			in.Parent = keys[at].ID
+			in.Parent = owners[0]
 		}
 	} else if !m.present[importItem{itemUser, in.Parent}] {
 		return false, fault.New(fault.NotFound, "its user %s was not imported. If that is MinIO's root user, set MINIO_ROOT_USER", in.Parent)

@@ -160,7 +160,7 @@ func (m *Manager) ReassignName(ctx context.Context, name, id string) error {
 // from a claim with such a name, so the person then has none until the next sign-in.
 func (r *resolver) dropLostNames(k *catalog.Key) {
 	isLost := func(name string) bool {
-		n := r.personName(name)
+		n := r.view.PersonName(name)
 		return n != nil && !slices.Contains(n.Owners, k.ID)
 	}
 	if k.Person() == nil || !slices.ContainsFunc(NamesInUse(k.Person()), isLost) {

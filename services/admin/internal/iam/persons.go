@@ -101,7 +101,7 @@ func (r *resolver) replacePerson(k *catalog.Key, former, p catalog.Person) {
 	p = withCredentialsOf(former, p)
 	lostAdmin := len(without(former.AdminGroups, p.AdminGroups)) > 0
 	lostKeys := without(former.Keys, p.Keys)
-	if (lostAdmin || len(lostKeys) > 0) && r.level >= feature.Choices { // older processes sign sessions without the epoch
+	if (lostAdmin || len(lostKeys) > 0) && r.view.Cluster.Level >= feature.Choices { // older processes sign sessions without the epoch
 		p.Epoch++
 	}
 	p.Links = slices.DeleteFunc(slices.Clone(p.Links), func(l catalog.ShareLink) bool {

@@ -2,6 +2,7 @@ package iam
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -49,16 +50,18 @@ func builtinPolicy(statements string) *catalog.NamedPolicy {
 // change of a policy or group is first applied to a resolver, so that the change is validated
 // before it is stored.
 type resolver struct {
-	policies   map[string]*catalog.NamedPolicy
-	groups     map[string]*catalog.Group
-	level      feature.Level
-	personName func(name string) *catalog.PersonName
+	view    *control.View
+	changed map[string]*catalog.NamedPolicy // policies that are not stored yet
+	groups  map[string]*catalog.Group
 }
 
 func newResolver(v *control.View) resolver {
-	r := resolver{maps.Clone(builtin), v.Groups(), v.Cluster.Level, v.PersonName}
-	maps.Copy(r.policies, v.Policies())
-	return r
+	return resolver{view: v, groups: v.Groups()}
+}
+
+// namedPolicy returns a stored policy, or else the built-in policy of that name, or else nil.
+func namedPolicy(v *control.View, name string) *catalog.NamedPolicy {
+	return cmp.Or(v.Policy(name), builtin[name])
 }
 
 // joinPolicies merges MinIO policies into one document that all processes at the feature level can
@@ -82,7 +85,9 @@ func (m *Manager) ReadPolicy(ctx context.Context, text []byte) (*policy.Document
 
 // NamedPolicies returns all policies that can be attached, including the built-in ones, by name.
 func (m *Manager) NamedPolicies() map[string]*catalog.NamedPolicy {
-	return newResolver(m.Mirror.View()).policies
+	all := maps.Clone(builtin)
+	maps.Copy(all, m.Mirror.View().Policies())
+	return all
 }
 
 // policyNames returns the names of the policies that are attached to an access key or to the key's
@@ -122,7 +127,7 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 
 	var all [][]byte
 	for _, name := range names {
-		p := r.policies[name]
+		p := cmp.Or(r.changed[name], namedPolicy(r.view, name))
 		if p == nil {
 			return fault.Wrap(fault.NotFound, catalog.ErrNoSuchPolicy, "%q", name)
 		}
@@ -138,7 +143,7 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 
 	k.Policy = nil
 	if governed {
-		d, err := joinPolicies(r.level, all...)
+		d, err := joinPolicies(r.view.Cluster.Level, all...)
 		if err != nil {
 			return fault.New(fault.Invalid, "the policies %s of %s cannot be combined: %s", names, k.ID, err)
 		}
@@ -148,7 +153,7 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 	k.ChangeAccount(func(a *catalog.Account) {
 		a.Joined = governed
 		a.Administrator = slices.Contains(names, ConsoleAdmin)
-		if r.level >= feature.MinIO { // older processes would not update the list
+		if r.view.Cluster.Level >= feature.MinIO { // older processes would not update the list
 			a.Groups = groups
 		}
 	})
@@ -316,7 +321,7 @@ func (m *Manager) SetPolicy(ctx context.Context, name string, text json.RawMessa
 	}
 
 	r := newResolver(v)
-	r.policies[name] = &catalog.NamedPolicy{Text: text}
+	r.changed = map[string]*catalog.NamedPolicy{name: {Text: text}}
 	ids := r.usersOf(v, name)
 	if err := r.check(v, ids); err != nil {
 		return err
@@ -349,7 +354,8 @@ func (m *Manager) DeletePolicy(ctx context.Context, name string) error {
 		return err
 	}
 
-	ids := (&resolver{policies: builtin, groups: v.Groups()}).usersOf(v, name) // these users fall back to the built-in policy of the same name
+	r := newResolver(v)
+	ids := r.usersOf(v, name) // these users fall back to the built-in policy of the same name
 	rev, err := m.Store.DeletePolicy(ctx, name)
 	if err != nil {
 		return err

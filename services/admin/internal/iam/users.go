@@ -43,10 +43,8 @@ func (m *Manager) SetUser(ctx context.Context, id, secret string, disabled bool)
 // CreateKey stores an access key whose id the caller has chosen. The id must not be the name of
 // another key, because keys are also looked up by name.
 func (m *Manager) CreateKey(ctx context.Context, v *control.View, k catalog.Key) (*catalog.Key, catalog.Revision, error) {
-	for _, other := range v.Keys() {
-		if other.Name == k.ID {
-			return nil, 0, fault.New(fault.Invalid, "%q is the name of the access key %s: choose another one", k.ID, other.ID)
-		}
+	if others := v.KeysNamed(k.ID); len(others) > 0 {
+		return nil, 0, fault.New(fault.Invalid, "%q is the name of the access key %s: choose another one", k.ID, others[0])
 	}
 	if err := m.RequireName(ctx, k.ID); err != nil {
 		return nil, 0, err
