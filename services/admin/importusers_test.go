@@ -78,7 +78,7 @@ func TestImportUsersRefusesTheNameOfAKey(t *testing.T) {
 	importUser("laptop", `0 [user laptop: "laptop" is the name of the access key of-ann: choose another one]`)
 	importUser("lap", "1 <nil>")
 
-	s.want(200, "POST", "/v2/UpdateKey?id="+first.ID, m{"name": "archive"})
+	s.want(200, "POST", "/v2/UpdateKey?id="+first.ID, m{"name": "backup\x00old"})
 	s.want(200, "POST", "/v2/DeleteKey?id=of-ann", nil)
 	importUser("backup", "1 <nil>")
 	importUser("laptop", "1 <nil>")

@@ -173,7 +173,9 @@ func (v *View) Keys() []*catalog.Key {
 
 // KeysNamed returns the sorted ids of the access keys that have exactly this name.
 func (v *View) KeysNamed(name string) []string {
-	return slices.Collect(scanIndex(v.index, keyNamePrefix(name)))
+	ids := slices.Collect(scanIndex(v.index, keyNamePrefix(name)))
+	// A name may contain the separator, but an id may not.
+	return slices.DeleteFunc(ids, func(id string) bool { return strings.Contains(id, indexSeparator) })
 }
 
 // KeyCount returns how many access keys there are.
