@@ -70,20 +70,20 @@ func (o *Ops) countStored(ctx context.Context, ids []object.BucketID) ([]usage.L
 }
 
 // UsageReport aggregates usage records. The query's key is an access key id or name. The parameter
-// `bucket` is an id, an alias or empty. Errors: NotFound if the bucket does not exist, and the
-// errors of usage.Report.
+// `bucket` is an id, an alias or empty. Errors: NotFound if the bucket does not exist, Invalid if
+// several keys have the name, and the errors of usage.Report.
 func (o *Ops) UsageReport(ctx context.Context, q usage.Query, bucket string) (rows []usage.Row, err error) {
 	if err := ops.NeedRows(o.Rows); err != nil {
 		return nil, err
 	}
 
 	v := o.View()
-	if q.Key != "" && v.Key(q.Key) == nil { // a name, or the id of a deleted key
-		for _, k := range v.Keys() {
-			if k.Name == q.Key {
-				q.Key = k.ID
-				break
-			}
+	if v.Key(q.Key) == nil { // a name, or the id of a deleted key
+		switch named := v.KeysNamed(q.Key); {
+		case len(named) > 1:
+			return nil, fault.New(fault.Invalid, "several keys are named %.100q, among them %s and %s: specify the id", q.Key, named[0], named[1])
+		case len(named) == 1:
+			q.Key = named[0]
 		}
 	}
 
