@@ -3,7 +3,9 @@ package control
 import (
 	"context"
 	"io"
+	"iter"
 	"log/slog"
+	"maps"
 	"testing"
 	"time"
 
@@ -106,14 +108,20 @@ func (b *broker) sync(s *Store, m *Mirror) *View {
 	return require.Value(s.Sync(ctx(b.t), m))(b.t)
 }
 
-// viewOf shows records.
-func viewOf(t testing.TB, records map[string]any) *View {
+// stateOf returns a state that holds the given records.
+func stateOf(t testing.TB, records iter.Seq2[string, any]) *state {
 	t.Helper()
 	s := newState(quiet)
 	for key, v := range records {
 		s.apply(key, require.Value(encodeRecord(v))(t), false, s.revision+1)
 	}
-	return s.snapshot(emptyView())
+	return s
+}
+
+// viewOf returns a view of the given records.
+func viewOf(t testing.TB, records map[string]any) *View {
+	t.Helper()
+	return stateOf(t, maps.All(records)).snapshot(emptyView())
 }
 
 // aliases are the global names in a view and what they name.

@@ -172,10 +172,7 @@ func heap() uint64 {
 // caches would share the heap.
 func stateMiB(b *testing.B, n int) float64 {
 	before := heap()
-	s := newState(quiet)
-	for key, v := range manyBuckets(n) {
-		s.apply(key, require.Value(encodeRecord(v))(b), false, s.revision+1)
-	}
+	s := stateOf(b, manyBuckets(n))
 	after := heap()
 	runtime.KeepAlive(s)
 	return (float64(after) - float64(before)) / (1 << 20)
@@ -230,11 +227,7 @@ func BenchmarkCrowd(b *testing.B) {
 func BenchmarkChange(b *testing.B) {
 	for _, n := range []int{1000, 10_000, 100_000} {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
-			s := newState(quiet)
-			for key, v := range manyBuckets(n) {
-				s.apply(key, require.Value(encodeRecord(v))(b), false, s.revision+1)
-			}
-
+			s := stateOf(b, manyBuckets(n))
 			s.complete = s.revision
 			v := s.snapshot(emptyView())
 			bucket := v.BucketIDs()[n/2]
