@@ -65,6 +65,25 @@ func TestConflictsWithTheStoreChangeNothing(t *testing.T) {
 	}
 }
 
+// TestAdviceForASharedKeyName: recommending one of the ids could give the wrong key access.
+func TestAdviceForASharedKeyName(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	for range 2 {
+		s.post("CreateKey", nil, map[string]string{"name": "backup"})
+	}
+
+	const want = "write its id (2 keys have this name: see hangar key list)"
+	for _, text := range []string{
+		"buckets: {photos: {permissions: {backup: [read]}}}",
+		strings.Replace(appKey, "app", "backup", 1),
+	} {
+		if _, err := s.try(text, plain); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", text, err, want)
+		}
+	}
+}
+
 func TestPruneRemovesOnlyWhatTheFileCreated(t *testing.T) {
 	t.Parallel()
 	s := start(t)

@@ -48,9 +48,9 @@ func (p *planner) planKey(id string, want *applyfile.Key) error {
 // checkKey returns an error for an access key declaration that the store would refuse.
 func (r *resource) checkKey(k *adminv2.ApplyKey, want *applyfile.Key, exists bool) error {
 	id := k.Info.AccessKeyID
-	switch other := r.store.keysByName[id]; {
-	case !exists && other != "":
-		return r.file.Errorf(r.path, "%s is the name of an existing key: write its id, %s, or choose another id", id, other)
+	switch {
+	case !exists && r.store.keysByName[id] != nil:
+		return r.file.Errorf(r.path, "%s is the name of an existing key: %s, or choose another id", id, r.store.idAdvice(id))
 	case k.Owner:
 		return r.file.Errorf(r.path, "this is the root user, which MINIO_ROOT_USER and MINIO_ROOT_PASSWORD define: remove it from the file")
 	case k.Info.Parent != "":

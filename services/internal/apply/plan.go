@@ -181,8 +181,8 @@ func (p *planner) useKey(id string, at applyfile.Path) error {
 	switch {
 	case p.file.Keys[id] != nil, p.store.keys[id] != nil:
 		return nil
-	case p.store.keysByName[id] != "":
-		return p.file.Errorf(at, "%s is the name of a key: write its id, %s", id, p.store.keysByName[id])
+	case p.store.keysByName[id] != nil:
+		return p.file.Errorf(at, "%s is the name of a key: %s", id, p.store.idAdvice(id))
 	}
 	return p.missing(p.file.Errorf(at, "there is no access key with the id %.128q: declare it under keys, or remove it from the file", id))
 }

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -16,7 +17,7 @@ import (
 type store struct {
 	adminv2.ApplyState
 	keys        map[string]*adminv2.ApplyKey    // by id
-	keysByName  map[string]string               // id by display name
+	keysByName  map[string][]string             // ids by display name
 	buckets     map[string]*adminv2.ApplyBucket // by global name
 	bucketsByID map[adminv2.BucketID]*adminv2.ApplyBucket
 }
@@ -30,12 +31,13 @@ func readStore(ctx context.Context, api *adminclient.Client, credentials []admin
 	}
 
 	s := &store{
-		ApplyState: state, keys: map[string]*adminv2.ApplyKey{}, keysByName: map[string]string{},
+		ApplyState: state, keys: map[string]*adminv2.ApplyKey{}, keysByName: map[string][]string{},
 		buckets: map[string]*adminv2.ApplyBucket{}, bucketsByID: map[adminv2.BucketID]*adminv2.ApplyBucket{},
 	}
 	for i := range s.Keys {
 		k := &s.Keys[i]
-		s.keys[k.Info.AccessKeyID], s.keysByName[k.Info.Name] = k, k.Info.AccessKeyID
+		s.keys[k.Info.AccessKeyID] = k
+		s.keysByName[k.Info.Name] = append(s.keysByName[k.Info.Name], k.Info.AccessKeyID)
 	}
 
 	for i := range s.Buckets {
@@ -47,6 +49,16 @@ func readStore(ctx context.Context, api *adminclient.Client, credentials []admin
 		}
 	}
 	return s, nil
+}
+
+// idAdvice tells the user which id to write in place of a key's name, which must exist. It recommends
+// no id if several keys have the name.
+func (s *store) idAdvice(name string) string {
+	ids := s.keysByName[name]
+	if len(ids) > 1 {
+		return fmt.Sprintf("write its id (%d keys have this name: see hangar key list)", len(ids))
+	}
+	return "write its id, " + ids[0]
 }
 
 // bucketByID returns the bucket with the given id, in short or long form, or nil if there is no
