@@ -30,7 +30,7 @@ func TestUsageOfAKey(t *testing.T) {
 	wantRequests := func(key string, want int64) {
 		t.Helper()
 		var report adminv2.Usage
-		require.NoError(t, json.Unmarshal([]byte(s.want(200, "GET", "/v2/GetUsage?key="+key, nil).body), &report))
+		require.NoError(t, json.Unmarshal(s.want(200, "GET", "/v2/GetUsage?key="+key, nil).body, &report))
 		if len(report.Rows) != 1 || report.Rows[0].Requests != want {
 			t.Errorf("%s: got %+v, want %d requests", key, report.Rows, want)
 		}

@@ -239,6 +239,32 @@ func TestBucketLoggingAndUsage(t *testing.T) {
 	require.NoError(t, logTo(""))
 }
 
+// TestUsageOfKeysWithOneName checks that the command and the console tell such keys apart.
+func TestUsageOfKeysWithOneName(t *testing.T) {
+	t.Parallel()
+	s := harness.Start(t)
+	var labels []string
+	for range 2 {
+		var k madeKey
+		s.AdminCall("POST", "/v2/CreateKey", map[string]any{"name": "backup"}, &k)
+		_, err := harness.SDKWithKey(s.S3, k.ID, k.Secret).ListBuckets(harness.Context(t), &s3.ListBucketsInput{})
+		require.NoError(t, err)
+		labels = append(labels, "backup ("+k.ID+")")
+	}
+	s.Stop() // stores the usage
+	s.Restart()
+
+	table := operate(t, s.Admin, "usage", "--by", "key")
+	p := openConsole(t, s)
+	p.script(`location.hash = '#/usage'`)
+	for _, label := range labels {
+		p.shows(label)
+		if !strings.Contains(table, label) {
+			t.Errorf("the table lacks %s:\n%s", label, table)
+		}
+	}
+}
+
 // TestConsoleShowsLogs checks the console's usage, audit log and events pages.
 func TestConsoleShowsLogs(t *testing.T) {
 	t.Parallel()

@@ -50,11 +50,12 @@ func printUsage(p *terminal.Page, u adminv2.Usage, by []string) {
 	}
 
 	t := terminal.NewTable(head...)
+	keys := keyLabels(u.Rows)
 	for _, r := range u.Rows {
 		var cells []any
 		for _, column := range by {
 			cells = append(cells, map[string]string{
-				"key": cmp.Or(r.KeyName, r.KeyID, "(anonymous)"), "bucket": cmp.Or(r.Bucket, string(r.BucketID), "(none)"),
+				"key": keys[r.KeyID], "bucket": cmp.Or(r.Bucket, string(r.BucketID), "(none)"),
 				"hour": r.Start.Format(minute), "day": r.Start.Format(time.DateOnly),
 			}[column])
 		}
@@ -66,4 +67,24 @@ func printUsage(p *terminal.Page, u adminv2.Usage, by []string) {
 	}
 	p.Line("From ", u.From.Format(minute), " to ", u.Until.Format(minute), " UTC")
 	p.List(t, "No usage")
+}
+
+// keyLabels returns the label of each key in a report, by id. A label is the key's name, followed by
+// the id if another key in the report has the same name.
+func keyLabels(rows []adminv2.UsageRow) map[string]string {
+	labels := map[string]string{}
+	for _, r := range rows {
+		labels[r.KeyID] = cmp.Or(r.KeyName, r.KeyID, "(anonymous)")
+	}
+
+	uses := map[string]int{}
+	for _, label := range labels {
+		uses[label]++
+	}
+	for id, label := range labels {
+		if uses[label] > 1 && id != "" {
+			labels[id] = label + " (" + id + ")"
+		}
+	}
+	return labels
 }

@@ -1,10 +1,12 @@
 // How much each bucket and key was used, and when.
 import { el, fill, get, bytes, count, table, attempt } from './lib.js';
 import { bar } from './chart.js';
+import { label } from './keys.js';
 
 const hour = 36e5;
 const spans = [['Last 24 hours', 24 * hour, 'hour'], ['Last 7 days', 7 * 24 * hour, 'day'], ['Last 30 days', 30 * 24 * hour, 'day'], ['Last 365 days', 365 * 24 * hour, 'day']];
 const most = 100; // rows of buckets and of keys
+const keyOf = (row) => ({ id: row.accessKeyId, name: row.keyName });
 
 export default async function usage(place) {
   const report = el('div', {});
@@ -19,9 +21,10 @@ export default async function usage(place) {
     const mine = ++turn;
     const [buckets, keys, times] = await Promise.all(['bucket', 'key', step].map((by) => get('GetUsage', { by, since: new Date(Date.now() - length).toISOString(), ...only })));
     if (mine !== turn) return;
+    const allKeys = keys.rows.map(keyOf);
     fill(report, onlyName && el('p', {}, 'Only ', el('b', {}, onlyName), ' ', el('button', { class: 'plain', onclick: () => narrow({}, '') }, 'Show all')),
       section('By bucket', 'Bucket', buckets.rows.slice(0, most), (r) => choice(r.bucket || r.bucketId?.slice(0, 16) || 'no bucket', { bucket: r.bucketId })),
-      section('By key', 'Key', keys.rows.slice(0, most), (r) => choice(r.keyName || r.accessKeyId || 'anonymous', { key: r.accessKeyId })),
+      section('By key', 'Key', keys.rows.slice(0, most), (r) => choice(label(keyOf(r), allKeys) || 'anonymous', { key: r.accessKeyId })),
       section('By ' + step, step === 'day' ? 'Day (UTC)' : 'Hour (UTC)', times.rows.reverse(), (r) => r.start.slice(0, step === 'day' ? 10 : 16).replace('T', ' ')));
   };
   fill(place, el('div', { class: 'head' }, el('h1', {}, 'Usage'), el('label', { class: 'end' }, el('span', { class: 'hide' }, 'Time'), span)),
