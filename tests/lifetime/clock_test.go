@@ -83,6 +83,10 @@ func (w *world) compareReplicas() {
 		})
 	}
 	w.uncompared.Clear()
+
+	// A daily job may have started in these minutes. If it outlasted the long skip, its run would count
+	// for the new date, although it has judged some rows by the old one.
+	w.awaitJobs(0)
 }
 
 // pass skips time, and waits until the jobs that have become due have ended. Clients write meanwhile.
@@ -101,7 +105,13 @@ func (w *world) pass(d time.Duration) {
 	if w.degraded {
 		return // some jobs wait for the disk that is down
 	}
+	w.awaitJobs(d)
+}
 
+// awaitJobs waits until no scheduled job is running or due, and until the periodic jobs that a skip of d
+// has made due have completed a run.
+func (w *world) awaitJobs(d time.Duration) {
+	w.t.Helper()
 	w.awaitWorkers("every job ends", func(job adminv2.WorkerInfo) bool {
 		period := time.Duration(job.PeriodSecs * float64(time.Second))
 		switch {

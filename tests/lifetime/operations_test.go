@@ -176,13 +176,15 @@ func (w *world) restart() {
 }
 
 // powerOff switches the whole store off for days or weeks.
-func (w *world) powerOff() {
+func (w *world) powerOff() { w.powerOffFor(pick(w.rng, []time.Duration{2 * day, 60 * day})) }
+
+func (w *world) powerOffFor(downtime time.Duration) {
 	w.duringOutage(func() {
 		w.paused(func() {
 			for _, s := range w.servers {
 				w.kill(s)
 			}
-			w.skip(pick(w.rng, []time.Duration{2 * day, 60 * day}))
+			w.skip(downtime)
 		})
 
 		w.start(w.servers...)
