@@ -83,10 +83,6 @@ func (w *world) compareReplicas() {
 		})
 	}
 	w.uncompared.Clear()
-
-	// A daily job may have started in these minutes. If it outlasted the long skip, its run would count
-	// for the new date, although it has judged some rows by the old one.
-	w.awaitJobs(0)
 }
 
 // pass skips time, and waits until the jobs that have become due have ended. Clients write meanwhile.
@@ -95,8 +91,10 @@ func (w *world) pass(d time.Duration) {
 	end := w.skipped() + d
 	w.paused(func() {
 		w.resolveDoubts()
-		if d > expiryDelay {
+		if d > expiryDelay && !w.degraded {
 			w.compareReplicas()
+			// A run that outlasted the skip would count for the new date, but has judged rows by the old one.
+			w.awaitWorkers("no job is running", func(job adminv2.WorkerInfo) bool { return !isRunning(job) })
 		}
 
 		d = end - w.skipped()
@@ -105,25 +103,24 @@ func (w *world) pass(d time.Duration) {
 	if w.degraded {
 		return // some jobs wait for the disk that is down
 	}
-	w.awaitJobs(d)
-}
 
-// awaitJobs waits until no scheduled job is running or due, and until the periodic jobs that a skip of d
-// has made due have completed a run.
-func (w *world) awaitJobs(d time.Duration) {
-	w.t.Helper()
 	w.awaitWorkers("every job ends", func(job adminv2.WorkerInfo) bool {
 		period := time.Duration(job.PeriodSecs * float64(time.Second))
 		switch {
 		case job.NextRun != nil:
 			return job.NextRun.After(w.landed)
-		case slices.ContainsFunc(job.Freeform, func(note string) bool { return strings.HasPrefix(note, "begun ") }):
+		case isRunning(job):
 			return false
 		}
 
 		due := period > 0 && d > period || period == day && d > 21*time.Hour
 		return !due || w.completedSinceSkip(job)
 	})
+}
+
+// isRunning reports whether a scheduled job has begun a run, and not yet completed it.
+func isRunning(job adminv2.WorkerInfo) bool {
+	return slices.ContainsFunc(job.Freeform, func(note string) bool { return strings.HasPrefix(note, "begun ") })
 }
 
 func (w *world) completedSinceSkip(job adminv2.WorkerInfo) bool {
