@@ -23,6 +23,7 @@ const (
 	reactionTime     = 8 * time.Second
 	operatorPatience = 30 * time.Second
 	maxRuns          = 10
+	exitUnavailable  = 3
 	exitPartial      = 6
 )
 
@@ -32,7 +33,7 @@ var (
 	adviceSpace   = regexp.MustCompile(`(?i)free space`)
 	adviceAttach  = regexp.MustCompile(`Attach (every|any)`)
 	adviceReplace = regexp.MustCompile(`(replace the|Add a) disk or machine`)
-	adviceRepeat  = regexp.MustCompile(`(?i)run hangar recover again`)
+	adviceRepeat  = regexp.MustCompile(`(?i)run hangar recover again|is safe to repeat`)
 )
 
 // result is the outcome of a command.

@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -39,6 +40,16 @@ func (o *Ops) metadataNode(id object.NodeID) nodeapi.Remote {
 	return nodeapi.Remote{Caller: o.Caller, Service: ops.ServiceMeta, Node: id}
 }
 
+func (o *Ops) variables(ctx context.Context, n nodeapi.Node) (map[string]string, error) {
+	variables, err := o.metadataNode(n.ID).Variables(ctx)
+	return variables, withNode(err, n)
+}
+
+// withNode adds a node's directory and host to an error. It returns nil if err is nil.
+func withNode(err error, n nodeapi.Node) error {
+	return fault.Wrap(fault.KindOf(err), err, "%s on %s", n.Dir, n.Hostname)
+}
+
 // stuckRepairs asks the metadata nodes, if any process reports corruption. Without replicas there is
 // nothing to continue with, and a snapshot may be the better way.
 func (o *Ops) stuckRepairs(ctx context.Context, s survey) (all []stuckRepair, err error) {
@@ -50,7 +61,7 @@ func (o *Ops) stuckRepairs(ctx context.Context, s survey) (all []stuckRepair, er
 		if n.Service != ops.ServiceMeta {
 			continue
 		}
-		variables, err := o.metadataNode(n.ID).Variables(ctx)
+		variables, err := o.variables(ctx, n)
 		if err != nil {
 			return nil, err
 		}
@@ -67,7 +78,7 @@ func (o *Ops) awaitAcceptedRepairs(ctx context.Context, s survey, p *adminv2.Rec
 		if !n.LacksRows() {
 			continue
 		}
-		variables, err := o.metadataNode(n.ID).Variables(ctx)
+		variables, err := o.variables(ctx, n)
 		if err != nil {
 			return err
 		}
@@ -124,7 +135,7 @@ func (o *Ops) giveUpRows(ctx context.Context, s survey) error {
 	}
 	for _, r := range s.stuck {
 		if err := o.metadataNode(r.node.ID).SetVariable(ctx, giveUpVariable, r.value); err != nil {
-			return err
+			return withNode(err, r.node)
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,8 +26,9 @@ const stallTimeout = 3 * time.Minute
 
 // recoveryRun is one run of hangar recover.
 type recoveryRun struct {
-	c   *command.CLI
-	cmd *cobra.Command
+	c       *command.CLI
+	cmd     *cobra.Command
+	offline func(cmd *cobra.Command, paths []string, dryRun bool) (handled bool, err error)
 
 	request                              adminv2.RecoveryRequest
 	dryRun, revive, acceptLoss, readOnly bool
@@ -47,7 +49,7 @@ type recoveryResult struct {
 // RecoverCommand returns hangar recover. It first calls offline, which reports whether the next step was
 // one that needs no running server.
 func RecoverCommand(c *command.CLI, offline func(cmd *cobra.Command, paths []string, dryRun bool) (handled bool, err error)) *cobra.Command {
-	r := &recoveryRun{c: c}
+	r := &recoveryRun{c: c, offline: offline}
 	r.cmd = &cobra.Command{
 		Use: "recover [PATH...]", GroupID: "cluster", Short: "Get back everything that survived a failure",
 		Long: `Survey the disks, machines and control state, show a plan, ask, and carry it out.
@@ -61,25 +63,12 @@ The exit code is 6 while objects are lost or writes may be missing.`,
 		Example:           "  hangar recover --dry-run\n  hangar recover\n  hangar recover /mnt/old-disk\n  hangar recover --lost attic",
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if r.lost != "" {
-				return r.runWithoutMachine(args)
+		RunE: func(_ *cobra.Command, args []string) error {
+			err := r.start(args)
+			if adminclient.HasStatus(err, http.StatusServiceUnavailable) { // a node can stop during any step
+				return fmt.Errorf("the command did not finish, and is safe to repeat: %w", err)
 			}
-			for _, path := range args {
-				absolute, err := filepath.Abs(path)
-				if err != nil {
-					return err
-				}
-				r.request.Disks = append(r.request.Disks, absolute)
-			}
-
-			if handled, err := offline(cmd, r.request.Disks, r.dryRun); handled || err != nil {
-				return err
-			}
-			if r.readOnly {
-				return askAndRescue(c, cmd)
-			}
-			return r.run()
+			return err
 		},
 	}
 
@@ -92,6 +81,28 @@ The exit code is 6 while objects are lost or writes may be missing.`,
 	r.cmd.MarkFlagsMutuallyExclusive("read-only", "lost")
 	r.cmd.MarkFlagsMutuallyExclusive("read-only", "dry-run")
 	return c.Dangerous(r.cmd)
+}
+
+// start selects the kind of recovery, and carries it out.
+func (r *recoveryRun) start(paths []string) error {
+	if r.lost != "" {
+		return r.runWithoutMachine(paths)
+	}
+	for _, path := range paths {
+		absolute, err := filepath.Abs(path)
+		if err != nil {
+			return err
+		}
+		r.request.Disks = append(r.request.Disks, absolute)
+	}
+
+	if handled, err := r.offline(r.cmd, r.request.Disks, r.dryRun); handled || err != nil {
+		return err
+	}
+	if r.readOnly {
+		return askAndRescue(r.c, r.cmd)
+	}
+	return r.run()
 }
 
 func (r *recoveryRun) run() error {
