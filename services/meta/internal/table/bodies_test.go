@@ -442,7 +442,10 @@ func TestFullDiskRetagsABodyInPlace(t *testing.T) {
 	carry(tag(1), large)
 	free.Store(1<<20 - 1)
 	carry(tag(2), large)
-	carry(tag(3), value("h", bodyOf("a", 1))) // one operation can propose several values
+	free.Store(9 << 16) // too little for deletions, but enough for the write-back of a missing row
+	carry(tag(3), large)
+	free.Store(1<<20 - 1)
+	carry(tag(4), value("h", bodyOf("a", 1))) // one operation can propose several values
 	n.verify(t)
 }
 

@@ -61,13 +61,18 @@ func (t *Table) apartInReserve(ctx context.Context, c *change) (bool, error) {
 	}
 
 	c.storedAs = t.tagOfSameValue(ctx, c)
-	if !c.storedAs.IsZero() {
-		return false, t.bodies.WritableUrgently() // for the journal record, which compaction frees again
+	stored := !c.storedAs.IsZero()
+	if stored && t.bodies.WritableUrgently() == nil { // for the journal record, which compaction frees again
+		return false, nil
 	}
 
 	v := c.q.Row.Value
-	large := len(v.Body) > record.MaxInlineBody
-	if t.bodies.Borrow(len(c.row) + len(v.Head) + len(v.Body)) {
+	bodyBytes := len(v.Body)
+	if stored && bodyBytes > record.MaxInlineBody {
+		bodyBytes = 0 // the body stays in place
+	}
+	large := bodyBytes > record.MaxInlineBody
+	if t.bodies.Borrow(len(c.row) + len(v.Head) + bodyBytes) {
 		return large, nil
 	}
 	return large, t.checkRoom(c)
