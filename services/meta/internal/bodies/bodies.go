@@ -89,6 +89,7 @@ type Log struct {
 
 	counters Counters
 	borrowed atomic.Int64 // see Borrow
+	retagged atomic.Int64 // see AdmitRetag
 }
 
 // Counters count what a Log did since it was opened.

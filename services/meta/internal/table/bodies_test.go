@@ -449,6 +449,29 @@ func TestFullDiskRetagsABodyInPlace(t *testing.T) {
 	n.verify(t)
 }
 
+func TestRetagsLeaveRoomForWriteBacks(t *testing.T) {
+	n := startWith(t, openStore(t, t.TempDir()), segment.Options{
+		ReserveBytes: 1 << 20,
+		FreeBytes:    func(string) (int64, error) { return 9 << 16, nil },
+	})
+	carry := func(key string, under int64) error {
+		row := register.Row{Tag: tag(under), Op: tag(1), Value: value("h", "small")}
+		_, err := n.Handle(t.Context(), objectKey(key), register.Request{Kind: register.Apply, Row: row, Carried: true})
+		return err
+	}
+
+	var err error
+	for under := int64(1); under < 100 && err == nil; under++ {
+		err = carry("a", under)
+	}
+	if !fault.Is(err, fault.StorageFull) {
+		t.Fatalf("got %v, want the retags to exhaust their allowance", err)
+	}
+
+	require.NoError(t, carry("b", 1))
+	n.verify(t)
+}
+
 // TestSyncFails: a row whose body could not be made durable may or may not have
 // been written. Nothing more is, until the store is opened again.
 func TestSyncFails(t *testing.T) {

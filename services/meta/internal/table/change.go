@@ -60,19 +60,14 @@ func (t *Table) apartInReserve(ctx context.Context, c *change) (bool, error) {
 		return false, err
 	}
 
+	v := c.q.Row.Value
 	c.storedAs = t.tagOfSameValue(ctx, c)
-	stored := !c.storedAs.IsZero()
-	if stored && t.bodies.WritableUrgently() == nil { // for the journal record, which compaction frees again
-		return false, nil
+	if !c.storedAs.IsZero() {
+		return false, t.bodies.AdmitRetag(len(c.row) + len(v.Head) + min(len(v.Body), record.MaxInlineBody))
 	}
 
-	v := c.q.Row.Value
-	bodyBytes := len(v.Body)
-	if stored && bodyBytes > record.MaxInlineBody {
-		bodyBytes = 0 // the body stays in place
-	}
-	large := bodyBytes > record.MaxInlineBody
-	if t.bodies.Borrow(len(c.row) + len(v.Head) + bodyBytes) {
+	large := len(v.Body) > record.MaxInlineBody
+	if t.bodies.Borrow(len(c.row) + len(v.Head) + len(v.Body)) {
 		return large, nil
 	}
 	return large, t.checkRoom(c)
