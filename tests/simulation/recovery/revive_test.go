@@ -162,6 +162,33 @@ func TestUnreadableDoubtfulVersionCanBeGivenUp(t *testing.T) {
 	})
 }
 
+// The only copy of the deleted object's block is on a node that has missed the deletion.
+func TestRevivedBlocksAreReplicated(t *testing.T) {
+	play(t, 3, func(s *story) {
+		const key = "revived"
+		bucket := bucketmodel.Client{S3: s.s3, Bucket: harness.Bucket}
+		content := bucketmodel.Seeded{Seed: 1, Size: blockBytes}
+		require.Value(bucket.Put(s.t.Context(), key, content))(s.t)
+		time.Sleep(replicationTime)
+
+		source, holder := s.machines[0].meta, s.machines[0].blocks
+		s.c.Crash(source)
+		s.c.Add(simcluster.Meta, source.Zone)
+		time.Sleep(reactionTime)
+		s.expectExit(0)
+
+		s.c.Crash(holder)
+		require.Value(bucket.Delete(s.t.Context(), key))(s.t)
+		time.Sleep(collectionTime)
+		bringBack(source, holder)
+		s.expectExit(0, "--revive")
+
+		s.c.Crash(holder)
+		s.expectContent(bucket.Bucket, key, content)
+		bringBack(holder)
+	})
+}
+
 // corruptContent zeroes every copy of an object's content in the segment files of a stopped node.
 func corruptContent(t *testing.T, dir string, content []byte) {
 	for _, name := range require.Value(fs.Glob(os.DirFS(dir), simcluster.Segments))(t) {

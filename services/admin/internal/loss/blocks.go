@@ -90,6 +90,10 @@ func (e lostBlockError) Error() string { return "no replica has block " + e.hash
 // checkBlocks returns a Corrupt error with the first lost block. A read decides about each block that
 // no index lists, because the block may be moving, or on a node of an older release.
 func (c checker) checkBlocks(ctx context.Context, owner blockapi.Owner, hashes record.Hashes) error {
+	if c.reference {
+		return c.referenceBlocks(ctx, owner, hashes.List())
+	}
+
 	for some := range slices.Chunk(hashes.List(), nodeapi.MaxBlockStates) {
 		found := c.locate(ctx, owner, some)
 		for _, h := range some {
@@ -110,6 +114,26 @@ func (c checker) checkBlocks(ctx context.Context, owner blockapi.Owner, hashes r
 			default:
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// referenceBlocks references blocks at a write quorum, and restores missing blocks from the sources.
+// Finding one copy is not enough, because garbage collection may have deleted the other copies.
+func (c checker) referenceBlocks(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) error {
+	if err := c.Blocks.Reference(ctx, owner, hashes); !fault.Is(err, fault.NotFound) {
+		return err
+	}
+
+	for _, h := range hashes {
+		switch err := c.Blocks.Reference(ctx, owner, []object.Hash{h}); {
+		case fault.Is(err, fault.NotFound):
+			if restored, err := c.restoreBlock(ctx, owner, h); !restored {
+				return cmp.Or(err, fault.Wrap(fault.Corrupt, lostBlockError{hash: h}, "the content is lost"))
+			}
+		case err != nil:
+			return err
 		}
 	}
 	return nil

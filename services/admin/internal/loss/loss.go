@@ -44,6 +44,8 @@ type checker struct {
 	rescue bool
 	// readAll is set to read each block, instead of trusting the indexes.
 	readAll bool
+	// reference is set for a version that the store lacks, and gives its blocks a write quorum.
+	reference bool
 }
 
 // strict returns a checker that needs a metadata quorum, and the answer of every block replica.

@@ -137,9 +137,12 @@ func (c checker) restoreContentRow(ctx context.Context, at versions.Location, he
 }
 
 // RestoreContent brings the manifests and blocks of a version into the store, before its row is
-// written. Errors: Corrupt if neither the store nor a source has them.
+// written. Errors: Corrupt if neither the store nor a source has them; Unavailable or StorageFull without
+// a write quorum of block nodes.
 func (f *Finder) RestoreContent(ctx context.Context, at versions.Location, v *versions.Found) error {
-	return f.strict().checkBody(ctx, at, v)
+	c := f.strict()
+	c.reference = true
+	return c.checkBody(ctx, at, v)
 }
 
 // RestorePage checks a page of the store's versions, which restores their lost content from the sources.
