@@ -137,8 +137,8 @@ type Reply struct {
 	// High is the highest tag that stands in the way, for Refused.
 	High Tag
 	// Seen says that AskOp may once have been accepted here; SeenAt is the
-	// tag it surely was accepted under, if known. A Refused Apply that comes a second
-	// time has SeenAt, too.
+	// tag it surely was accepted under, if known. A Refused Apply has SeenAt too, if it
+	// comes a second time, or if its row was accepted and one of its Notes was not.
 	//
 	// A Refused Apply has Seen if its operation is below the low mark, and was never in the present row.
 	Seen   bool

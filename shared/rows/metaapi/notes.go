@@ -47,9 +47,8 @@ func NoteValue(text []byte) *Value {
 	return &Value{Head: text, Count: 1, Bytes: int64(len(text))}
 }
 
-// Noted returns the writes that store the outbox records of a request. A replica that answers the
-// request with Done applies the returned writes in the same commit. The replica ignores the results
-// of these writes, because an outbox record is refused only if it has already been delivered.
+// Noted returns the writes that store the outbox records of a request. A replica that accepts the
+// request applies these writes in the same commit. If it refuses one, it replies with NoteRefused.
 func Noted(key RowKey, q *register.Request) []RowRequest {
 	writes := make([]RowRequest, len(q.Notes))
 	for i, n := range q.Notes {
@@ -57,6 +56,16 @@ func Noted(key RowKey, q *register.Request) []RowRequest {
 		writes[i] = RowRequest{Key: NoteKey(key, q.Row.Tag, n), Request: register.Request{Kind: register.Apply, Epoch: q.Epoch, Row: row}}
 	}
 	return writes
+}
+
+// NoteRefused returns the reply to a request whose row a replica has accepted, but without one of its
+// outbox records. That record may never have been delivered: a layout change or a read that finds it
+// on a minority can commit its row as empty.
+//
+// The reply means "accepted, but do not count it". The coordinator then determines the outcome of its
+// write with a Prepare, and stores the outbox records again.
+func NoteRefused(q *register.Request) register.Reply {
+	return register.Reply{Code: register.Refused, High: q.Row.Tag, SeenAt: q.Row.Tag}
 }
 
 // NoteRow returns the key and value of the outbox row that records a write of the given row.

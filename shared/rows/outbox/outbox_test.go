@@ -67,6 +67,8 @@ type world struct {
 	client   *metaclient.Client
 	members  []object.NodeID
 	epoch    uint64
+	// beforeNotes runs before a replica handles a write that has outbox records.
+	beforeNotes func(metaapi.RowKey, register.Request)
 
 	mu sync.Mutex
 	// acked holds the sequence numbers of acknowledged writes by object. received holds the delivered
@@ -80,11 +82,12 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{
 		t: t, rng: rand.New(rand.NewPCG(seed, 3)), net: metatest.NewNetwork(), rings: metatest.NewRings(nil), //nolint:gosec // the same each time
 		replicas: map[object.NodeID]*metatest.Replica{}, epoch: 1, acked: map[string][]int{}, received: map[string][]int{},
+		beforeNotes: delayMostWrites,
 	}
 	for range 6 {
 		n := object.NewNodeID()
 		w.nodes, w.replicas[n] = append(w.nodes, n), metatest.NewReplica()
-		srv, err := metarpc.Serve(w.net.Server(n), n, slowReplica{w.replicas[n]})
+		srv, err := metarpc.Serve(w.net.Server(n), n, slowReplica{w.replicas[n], w})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -99,16 +102,33 @@ func newWorld(t *testing.T, seed uint64) *world {
 	return w
 }
 
-// slowReplica delays its scans, so that replicas read their rows at different times.
-type slowReplica struct{ *metatest.Replica }
+// delayMostWrites lets readers and layout changes find outbox records on a minority of the replicas.
+func delayMostWrites(metaapi.RowKey, register.Request) {
+	if rand.IntN(4) > 0 {
+		time.Sleep(rand.N(20 * time.Millisecond))
+	}
+}
+
+// slowReplica delays its scans and writes, so that replicas handle them at different times.
+type slowReplica struct {
+	*metatest.Replica
+	w *world
+}
+
+func (l slowReplica) Handle(ctx context.Context, key metaapi.RowKey, q register.Request) (register.Reply, error) {
+	if len(q.Notes) > 0 {
+		l.w.beforeNotes(key, q)
+	}
+	return l.Replica.Handle(ctx, key, q)
+}
 
 func (l slowReplica) Scan(ctx context.Context, q metaapi.ScanRequest) (metaapi.ScanReply, error) {
 	time.Sleep(rand.N(10 * time.Millisecond))
 	return l.Replica.Scan(ctx, q)
 }
 
-// adopt installs a ring on all its nodes, so that the nodes refuse requests that use the previous
-// ring.
+// adopt installs a ring on all nodes, so that they refuse requests that use the previous ring. This
+// includes former members, because a node adopts a ring before it drops rows.
 func (w *world) adopt(ring *layout.Ring) {
 	for _, s := range w.servers {
 		if err := s.Follow(ring); err != nil {
@@ -116,7 +136,7 @@ func (w *world) adopt(ring *layout.Ring) {
 		}
 	}
 	w.rings.Set(ring)
-	for _, n := range ring.Nodes {
+	for _, n := range w.nodes {
 		q := register.Request{Kind: register.Read, Epoch: ring.Epoch}
 		if _, err := w.replicas[n].Handle(context.Background(), objectRow("any"), q); err != nil {
 			w.t.Error(err)
@@ -158,9 +178,7 @@ func (w *world) run() {
 	end()
 	others.Wait()
 	w.heal()
-	for again := true; again; {
-		again = w.sort() || w.drain(readers[0]) || w.drain(readers[1])
-	}
+	w.deliverAll()
 
 	for _, complaint := range w.missed {
 		w.t.Error(complaint)
@@ -173,6 +191,13 @@ func (w *world) run() {
 				}
 			}
 		}
+	}
+}
+
+// deliverAll empties the outboxes.
+func (w *world) deliverAll() {
+	for again := true; again; {
+		again = w.sort() || w.drain(readers[0]) || w.drain(readers[1])
 	}
 }
 
@@ -340,6 +365,7 @@ func (w *world) move() {
 
 	joint.Next = slices.Repeat([][]uint16{at}, len(joint.Assign))
 	w.adopt(joint)
+	time.Sleep(time.Duration(w.rng.IntN(30)) * time.Millisecond) // lets writes begin in the joint layout
 	rows := map[metaapi.RowKey]bool{}
 	for _, n := range w.members {
 		for _, k := range w.replicas[n].Keys() {
@@ -348,6 +374,7 @@ func (w *world) move() {
 	}
 
 	for k := range rows {
+		time.Sleep(rand.N(time.Millisecond)) // lets writes arrive between the copies
 		for w.client.Recommit(context.Background(), k) != nil {
 			continue
 		}

@@ -279,20 +279,24 @@ func (t *Table) update(tx *ledger, c change) (reply register.Reply, held *record
 	t.adoptIn(tx.Tx, c.q.Epoch)
 	reply, held, err = t.change(tx, c)
 	if err == nil && reply.Code == register.Done && len(c.q.Notes) > 0 {
-		err = t.note(tx, c)
+		reply, err = t.storeNotes(tx, c, reply)
 	}
 	return reply, held, err
 }
 
-// note writes down what somebody is to hear of a write that was taken. Runs on the
-// committer's goroutine.
-func (t *Table) note(tx *ledger, c change) error {
+// storeNotes stores the outbox records of an accepted write, and returns the write's reply unless one
+// of them is refused. Runs on the committer's goroutine.
+func (t *Table) storeNotes(tx *ledger, c change, reply register.Reply) (register.Reply, error) {
 	for _, n := range metaapi.Noted(c.key, &c.q) {
-		if _, _, err := t.change(tx, change{key: n.Key, row: record.RowKey(n.Key), slice: c.slice, q: n.Request}); err != nil {
-			return err
+		stored, _, err := t.change(tx, change{key: n.Key, row: record.RowKey(n.Key), slice: c.slice, q: n.Request})
+		if err != nil {
+			return register.Reply{}, err
+		}
+		if stored.Code != register.Done {
+			reply = metaapi.NoteRefused(&c.q)
 		}
 	}
-	return nil
+	return reply, nil
 }
 
 // adoptIn makes a newer epoch part of the update. Runs on the committer's

@@ -139,7 +139,9 @@ func (r *Replica) Handle(ctx context.Context, key metaapi.RowKey, q register.Req
 	reply := r.take(key, q)
 	if reply.Code == register.Done {
 		for _, n := range metaapi.Noted(key, &q) {
-			r.take(n.Key, n.Request)
+			if r.take(n.Key, n.Request).Code != register.Done {
+				reply = metaapi.NoteRefused(&q)
+			}
 		}
 	}
 	return reply, nil

@@ -18,6 +18,7 @@ import (
 func RunReplica(t *testing.T, fresh func(t *testing.T) metaapi.Replica) {
 	t.Run("Apply", func(t *testing.T) { testApply(t, fresh(t)) })
 	t.Run("Notes", func(t *testing.T) { testNotes(t, fresh(t)) })
+	t.Run("RefusedNote", func(t *testing.T) { testRefusedNote(t, fresh(t)) })
 	t.Run("Prepare", func(t *testing.T) { testPrepare(t, fresh(t)) })
 	t.Run("Bodies", func(t *testing.T) { testBodies(t, fresh(t)) })
 	t.Run("Epochs", func(t *testing.T) { testEpochs(t, fresh(t)) })
@@ -143,6 +144,21 @@ func testNotes(t *testing.T, r metaapi.Replica) {
 	wantCode(t, apply(t, r, metaapi.NoteKey(k, tag(10), register.Note{List: uint8(outbox)}), 500, nil), register.Done) // heard of
 	wantCode(t, handle(t, r, k, write(400, value("two", ""))), register.Done)
 	noted("at 300", "at 400")
+}
+
+// testRefusedNote checks that a replica does not acknowledge a write whose outbox record it refuses.
+func testRefusedNote(t *testing.T, r metaapi.Replica) {
+	k, note := objectKey("k"), register.Note{List: uint8(metaapi.OutboxOf("reader")), Text: []byte("written")}
+	wantCode(t, handle(t, r, metaapi.NoteKey(k, tag(10), note), register.Request{Kind: register.Prepare, Ballot: tag(20)}), register.Promised)
+
+	row := register.Row{Tag: tag(10), Op: tag(10), Value: value("one", "")}
+	reply := handle(t, r, k, register.Request{Kind: register.Apply, Row: row, Notes: []register.Note{note}})
+	if reply.Code != register.Refused || reply.SeenAt != row.Tag {
+		t.Errorf("the reply is %+v, want a refusal that reports the row as accepted", reply)
+	}
+	if got := handle(t, r, k, register.Request{Kind: register.Read}); got.Row.Tag != row.Tag {
+		t.Errorf("the object's row is %+v, want %+v", got.Row, row)
+	}
 }
 
 func testPrepare(t *testing.T, r metaapi.Replica) {
