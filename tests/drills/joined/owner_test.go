@@ -1,6 +1,7 @@
 package joined
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -10,6 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -33,8 +37,11 @@ type machineSnapshot struct {
 	members []*machine // of the cluster at that time
 }
 
-// failedSeeds have each found a fault. The first restores a snapshot that knows no current machine.
-var failedSeeds = []uint64{10383438054409843366}
+// failedSeeds have each found a fault.
+var failedSeeds = []uint64{
+	10383438054409843366, // restores a snapshot that knows no current machine
+	15312736506272830492, // restores the only control host, which is ready before it detects that
+}
 
 // TestOwnerFollowsAdvice checks after each random step that the store serves every acknowledged
 // write and no deleted object. HANGAR_SEED repeats a run.
@@ -208,7 +215,7 @@ func (o *owner) restoreSnapshot(m *machine) bool {
 		return true
 	}
 
-	if m.outcome() {
+	if m.outcome() && o.keepsRunning(m) {
 		return true
 	}
 
@@ -219,6 +226,28 @@ func (o *owner) restoreSnapshot(m *machine) bool {
 	return true
 }
 
+// keepsRunning waits until a restored machine serves a listing or exits, and reports whether it serves.
+// Being ready is no evidence: a machine that starts without peers detects its rollback once they
+// connect. It exits only if quorums need it, and then a listing makes it check its age first.
+func (o *owner) keepsRunning(m *machine) bool {
+	o.t.Helper()
+	require.Eventually(o.t, m.name+" serves a listing or exits", func() error {
+		if m.Process.Exited() {
+			o.t.Logf("  %s was ready, and has exited", m.name)
+			return nil
+		}
+		if err := o.followNextAdvice(); err != nil {
+			return err
+		}
+
+		ctx, cancel := context.WithTimeout(o.t.Context(), attemptTimeout)
+		defer cancel()
+		_, err := m.client().ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: aws.String(harness.Bucket)})
+		return err
+	}, require.Within(timeout))
+	return !m.Process.Exited()
+}
+
 var (
 	command     = regexp.MustCompile(`run[a-z ]*: hangar ([a-z0-9 -]+)`)
 	forwardPort = regexp.MustCompile(`(\w+) reach each other only through \w+, .* Forward TCP port 3901`)
@@ -227,24 +256,29 @@ var (
 // followAdvice follows the advice of hangar status until no advice is left.
 func (o *owner) followAdvice() {
 	o.t.Helper()
-	require.Eventually(o.t, "the store serves, and hangar status has no advice", func() error {
-		status, err := o.machines[0].status()
-		if err != nil || status.Overview == nil {
-			return err
-		}
-
-		v := status.Overview
-		offline := slices.DeleteFunc(slices.Clone(v.Machines), func(m adminv2.Machine) bool { return m.Up })
-		lost := len(v.Machines) - len(o.machines) // the operator knows which machines are gone permanently
-		if len(offline) == lost && len(v.Advice) > 0 {
-			o.typeAdvice(v.Advice[0])
-		}
-		if !v.Serves || v.Pending != "" || len(v.Advice) > 0 || lost > 0 {
-			return errors.New(v.Summary + " " + v.Pending + " " + strings.Join(v.Advice, " "))
-		}
-		return nil
-	}, require.Within(timeout))
+	require.Eventually(o.t, "the store serves, and hangar status has no advice", o.followNextAdvice, require.Within(timeout))
 	o.awaitHealthy()
+}
+
+// followNextAdvice follows the first advice of hangar status. It returns nil if the store serves and
+// has no advice.
+func (o *owner) followNextAdvice() error {
+	o.t.Helper()
+	status, err := o.machines[0].status()
+	if err != nil || status.Overview == nil {
+		return err
+	}
+
+	v := status.Overview
+	offline := slices.DeleteFunc(slices.Clone(v.Machines), func(m adminv2.Machine) bool { return m.Up })
+	lost := len(v.Machines) - len(o.machines) // the operator knows which machines are gone permanently
+	if len(offline) == lost && len(v.Advice) > 0 {
+		o.typeAdvice(v.Advice[0])
+	}
+	if !v.Serves || v.Pending != "" || len(v.Advice) > 0 || lost > 0 {
+		return errors.New(v.Summary + " " + v.Pending + " " + strings.Join(v.Advice, " "))
+	}
+	return nil
 }
 
 // typeAdvice runs the commands that the given output advises, and reports whether the output had
