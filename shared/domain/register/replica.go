@@ -109,7 +109,8 @@ const (
 	Promised Code = 2
 	// Done answers an Apply, Swap or Forget that is durable.
 	Done Code = 3
-	// Refused answers a Prepare, Apply, Swap or Forget that comes too late.
+	// Refused answers a Prepare, Apply, Swap or Forget that comes too late. If only one of its Notes
+	// comes too late, the row is stored: see Reply.SeenAt.
 	Refused Code = 4
 	// Old answers any request of an epoch that the replica has left.
 	Old Code = 5

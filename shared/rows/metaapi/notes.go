@@ -58,12 +58,13 @@ func Noted(key RowKey, q *register.Request) []RowRequest {
 	return writes
 }
 
-// NoteRefused returns the reply to a request whose row a replica has accepted, but without one of its
+// NoteRefused returns the reply of a replica that accepted a request's row but refused one of its
 // outbox records. That record may never have been delivered: a layout change or a read that finds it
 // on a minority can commit its row as empty.
 //
 // The reply means "accepted, but do not count it". The coordinator then determines the outcome of its
-// write with a Prepare, and stores the outbox records again.
+// write with a Prepare, and stores the outbox records again. The reply does not name the replaced
+// value, so the background sweep releases its content.
 func NoteRefused(q *register.Request) register.Reply {
 	return register.Reply{Code: register.Refused, High: q.Row.Tag, SeenAt: q.Row.Tag}
 }

@@ -227,8 +227,8 @@ func (o *owner) restoreSnapshot(m *machine) bool {
 }
 
 // keepsRunning waits until a restored machine serves a listing or exits, and reports whether it serves.
-// Being ready is no evidence: a machine that starts without peers detects its rollback once they
-// connect. It exits only if quorums need it, and then a listing makes it check its age first.
+// A machine that starts without peers is ready at once, and detects its rollback when they connect. It
+// exits only if quorums need it, and then a listing makes it compare age counters with its peers.
 func (o *owner) keepsRunning(m *machine) bool {
 	o.t.Helper()
 	require.Eventually(o.t, m.name+" serves a listing or exits", func() error {
@@ -261,7 +261,7 @@ func (o *owner) followAdvice() {
 }
 
 // followNextAdvice follows the first advice of hangar status. It returns nil if the store serves and
-// has no advice.
+// has no advice, or if the status has no overview.
 func (o *owner) followNextAdvice() error {
 	o.t.Helper()
 	status, err := o.machines[0].status()
