@@ -40,7 +40,7 @@ type machineSnapshot struct {
 // failedSeeds have each found a fault.
 var failedSeeds = []uint64{
 	10383438054409843366, // restores a snapshot that knows no current machine
-	15312736506272830492, // restores the only control host, which is ready before it detects that
+	15312736506272830492, // restores the only control host, which may be ready before it detects that
 }
 
 // TestOwnerFollowsAdvice checks after each random step that the store serves every acknowledged
