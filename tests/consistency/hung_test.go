@@ -81,11 +81,22 @@ func (h *hung) besides(leader string) {
 	}
 }
 
+// awaitLeader returns the NATS leader once the server of the previous round has caught up.
+func (h *hung) awaitLeader() (leader string) {
+	h.t.Helper()
+	require.Eventually(h.t, "all NATS servers follow one leader", func() (err error) {
+		ctx, cancel := context.WithTimeout(h.ctx, hungLimit/4) // during an election, no server may answer
+		defer cancel()
+		leader, err = h.c.Leader(ctx)
+		return err
+	})
+	return leader
+}
+
 // freeze pauses the NATS leader, changes the control state under load, and resumes the leader.
 func (h *hung) freeze() {
 	h.t.Helper()
-	leader, err := h.c.Leader(h.ctx)
-	require.NoError(h.t, err)
+	leader := h.awaitLeader()
 	h.besides(leader)
 	var guest struct {
 		ID     string `json:"accessKeyId"`

@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// Leader returns the name of the NATS server that is the Raft leader of the control state.
+// Leader returns the name of the NATS server that is the Raft leader of the control state. It
+// fails if the first server knows no leader, or if a follower is behind, as after a pause.
 func (f *Fleet) Leader(ctx context.Context) (name string, err error) {
 	if f.o.Net != nil {
 		return "", errors.New("the leader is found on the loopback interface only")
@@ -41,10 +42,34 @@ func (f *Fleet) Leader(ctx context.Context) (name string, err error) {
 		if !strings.HasPrefix(line, "MSG ") {
 			continue
 		}
-		var info struct{ Cluster struct{ Leader string } }
+		var info streamInfo
 		if err := json.NewDecoder(r).Decode(&info); err != nil {
 			return "", err
 		}
-		return info.Cluster.Leader, nil
+		return info.leader()
 	}
+}
+
+// streamInfo is part of JetStream's reply to a request for the state of a stream.
+type streamInfo struct {
+	Error   struct{ Description string }
+	Cluster struct {
+		Leader   string
+		Replicas []struct {
+			Name    string
+			Current bool
+		}
+	}
+}
+
+func (i *streamInfo) leader() (string, error) {
+	if i.Cluster.Leader == "" {
+		return "", fmt.Errorf("the control state has no leader: %+v", *i)
+	}
+	for _, follower := range i.Cluster.Replicas {
+		if !follower.Current {
+			return "", fmt.Errorf("%s is behind the leader %s", follower.Name, i.Cluster.Leader)
+		}
+	}
+	return i.Cluster.Leader, nil
 }
