@@ -28,6 +28,12 @@ var (
 // Answer.Again, the request may have arrived before its connection ended.
 var ErrNoWay = fault.New(fault.Indeterminate, "no direct connection leads to the node")
 
+// IsDisconnected reports whether a request failed because this process lost its connection to NATS, or
+// is reconnecting. Such an error says nothing about the node that was asked.
+func IsDisconnected(err error) bool {
+	return errors.Is(err, errLost) || errors.Is(err, nats.ErrReconnectBufExceeded)
+}
+
 // Gather implements Caller.
 func (c *Conn) Gather(ctx context.Context, t Target, m Message, each func(Answer) (done bool)) error {
 	if len(t.Nodes) == 0 {

@@ -28,6 +28,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // or past it.
 type cluster struct {
 	*blockrpc.Client
+	broker interface{ Shutdown() }
 	caller *rpc.Conn
 	nodes  map[object.NodeID]*blocktest.Node
 	ids    []object.NodeID
@@ -40,6 +41,7 @@ func newCluster(t testing.TB, size, replicas int, lane *rpc.Lane, o blockrpc.Opt
 	t.Helper()
 	s := rpctest.NATS(t)
 	c := &cluster{
+		broker: s,
 		nodes:  make(map[object.NodeID]*blocktest.Node),
 		conns:  make(map[object.NodeID]*rpc.Conn),
 		serves: make(map[object.NodeID]*blockrpc.Endpoint),

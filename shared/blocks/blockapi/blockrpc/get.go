@@ -63,8 +63,24 @@ type getRequest struct {
 	blockapi.Range
 }
 
-// get reads from the replicas of the current ring, and follows layout changes.
+// get reads a block. If the connection to NATS is interrupted, as in a failover to another server, get
+// repeats the read for up to AttemptTimeout.
 func (c *Client) get(ctx context.Context, h object.Hash, r blockapi.Range) (fetched, error) {
+	got, err := c.getFromRing(ctx, h, r)
+	if !rpc.IsDisconnected(err) {
+		return got, err
+	}
+
+	deadline := time.Now().Add(c.opts.AttemptTimeout)
+	retry := patience.NewBackoff(minRetry, maxRetry)
+	for rpc.IsDisconnected(err) && time.Now().Before(deadline) && patience.SleepAbout(ctx, retry.Next()) == nil {
+		got, err = c.getFromRing(ctx, h, r)
+	}
+	return got, err
+}
+
+// getFromRing reads from the replicas of the current ring, and follows layout changes.
+func (c *Client) getFromRing(ctx context.Context, h object.Hash, r blockapi.Range) (fetched, error) {
 	for rings := 1; ; rings++ {
 		at, err := c.place(h)
 		if err != nil {
