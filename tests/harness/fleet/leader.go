@@ -12,7 +12,7 @@ import (
 )
 
 // Leader returns the name of the NATS server that is the Raft leader of the control state. It
-// fails if the first server knows no leader, or if a follower is behind, as after a pause.
+// fails if there is none, or if a follower is behind, as after a pause.
 func (f *Fleet) Leader(ctx context.Context) (name string, err error) {
 	if f.o.Net != nil {
 		return "", errors.New("the leader is found on the loopback interface only")

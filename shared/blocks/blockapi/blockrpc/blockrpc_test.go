@@ -18,6 +18,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/natsd"
 	"hangar.example/hangar.git/shared/wire/rpc"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
@@ -28,7 +29,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // or past it.
 type cluster struct {
 	*blockrpc.Client
-	broker interface{ Shutdown() }
+	broker *natsd.Server
 	caller *rpc.Conn
 	nodes  map[object.NodeID]*blocktest.Node
 	ids    []object.NodeID

@@ -64,19 +64,17 @@ type getRequest struct {
 }
 
 // get reads a block. If the connection to NATS is interrupted, as in a failover to another server, get
-// repeats the read for up to AttemptTimeout.
+// repeats the read for up to AttemptTimeout. The replicas may be reconnecting too.
 func (c *Client) get(ctx context.Context, h object.Hash, r blockapi.Range) (fetched, error) {
 	got, err := c.getFromRing(ctx, h, r)
 	if !rpc.IsDisconnected(err) {
 		return got, err
 	}
 
-	deadline := time.Now().Add(c.opts.AttemptTimeout)
-	retry := patience.NewBackoff(minRetry, maxRetry)
-	for rpc.IsDisconnected(err) && time.Now().Before(deadline) && patience.SleepAbout(ctx, retry.Next()) == nil {
-		got, err = c.getFromRing(ctx, h, r)
-	}
-	return got, err
+	retry := patience.Retry{Delay: minRetry, MaxDelay: maxRetry, Jitter: true, Within: c.opts.AttemptTimeout, If: func(err error) bool {
+		return fault.Is(err, fault.Unavailable)
+	}}
+	return patience.RetryValue(ctx, retry, func() (fetched, error) { return c.getFromRing(ctx, h, r) })
 }
 
 // getFromRing reads from the replicas of the current ring, and follows layout changes.

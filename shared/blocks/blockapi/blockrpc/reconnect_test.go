@@ -1,10 +1,8 @@
 package blockrpc_test
 
 import (
-	"context"
-	"errors"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hangar.example/hangar.git/internal/require"
@@ -15,23 +13,36 @@ import (
 )
 
 // TestGetSurvivesAReconnect loses the answer of the only replica with the connection to NATS, as a
-// failover does.
+// failover does. A replica that used the same server may subscribe again later than the reader.
 func TestGetSurvivesAReconnect(t *testing.T) {
-	rpctest.OnFakeClock(t, func(t *testing.T) {
-		c := newCluster(t, 1, 1, nil, blockrpc.Options{})
-		h := require.Value(c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)))(t)
-		var requests atomic.Int64
-		c.nodes[c.ids[0]].Before(func(ctx context.Context, op string) error {
-			if requests.Add(1) == 1 {
-				return errors.Join(c.caller.NATS().ForceReconnect(), down(ctx, op))
-			}
-			return nil
-		})
+	for name, absence := range map[string]time.Duration{"the replica stays": 0, "the replica is slower": time.Second} {
+		t.Run(name, func(t *testing.T) {
+			rpctest.OnFakeClock(t, func(t *testing.T) {
+				c := newCluster(t, 1, 1, nil, blockrpc.Options{})
+				id := c.ids[0]
+				h := require.Value(c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)))(t)
 
-		if got := require.Value(c.Get(t.Context(), h))(t); len(got) != 1000 {
-			t.Errorf("read %d bytes, want 1000", len(got))
-		}
-	})
+				c.nodes[id].Before(down)
+				read := make(chan error, 1)
+				go func() {
+					_, err := c.Get(t.Context(), h)
+					read <- err
+				}()
+				synctest.Wait()
+				c.nodes[id].Before(nil)
+
+				if absence > 0 {
+					c.serves[id].Close()
+				}
+				require.NoError(t, c.caller.NATS().ForceReconnect())
+				if absence > 0 {
+					time.Sleep(absence)
+					require.Value(blockrpc.Serve(c.conns[id], id, c.nodes[id]))(t)
+				}
+				require.NoError(t, <-read)
+			})
+		})
+	}
 }
 
 func TestGetFailsWithoutNATS(t *testing.T) {
@@ -43,8 +54,8 @@ func TestGetFailsWithoutNATS(t *testing.T) {
 
 		began := time.Now()
 		_, err := c.Get(t.Context(), h)
-		if took := time.Since(began); !fault.Is(err, fault.Unavailable) || took < timeout || took > 2*timeout {
-			t.Errorf("the read ended after %v with %v, want Unavailable soon after %v", took, err, timeout)
+		if took := time.Since(began); !fault.Is(err, fault.Unavailable) || took > timeout {
+			t.Errorf("the read ended after %v with %v, want Unavailable within %v", took, err, timeout)
 		}
 	})
 }
