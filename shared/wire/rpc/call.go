@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,16 +23,18 @@ import (
 var (
 	errLost   = fault.New(fault.Indeterminate, "the connection to NATS was lost before a response arrived")
 	errNobody = fault.New(fault.Unavailable, "no node listens")
+	// errNoAnswer has no kind, because it always accompanies context.DeadlineExceeded.
+	errNoAnswer = errors.New("no answer through NATS")
 )
 
 // ErrNoWay is the answer to a request that had to go past NATS and could not. With
 // Answer.Again, the request may have arrived before its connection ended.
 var ErrNoWay = fault.New(fault.Indeterminate, "no direct connection leads to the node")
 
-// IsDisconnected reports whether a request failed because this process lost its connection to NATS, or
-// is reconnecting. Such an error says nothing about the node that was asked.
-func IsDisconnected(err error) bool {
-	return errors.Is(err, errLost) || errors.Is(err, nats.ErrReconnectBufExceeded)
+// MayBeLost reports whether NATS may have lost a request or its answer, although the node is healthy:
+// this process was disconnected, or no answer came within Target.Bulk, as when the node's server hangs.
+func MayBeLost(err error) bool {
+	return errors.Is(err, errLost) || errors.Is(err, nats.ErrReconnectBufExceeded) || errors.Is(err, errNoAnswer)
 }
 
 // Gather implements Caller.
@@ -155,9 +158,14 @@ func (c *Conn) bulk(ctx context.Context, t Target, m Message, each func(Answer) 
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, t.Bulk)
+
+	attempt, cancel := context.WithTimeout(ctx, t.Bulk)
 	defer cancel()
-	return c.overNATS(ctx, t, m, each)
+	err = c.overNATS(attempt, t, m, each)
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		return fmt.Errorf("%w: %w", errNoAnswer, err)
+	}
+	return err
 }
 
 // overNATS is ask by one message to the subject of t.

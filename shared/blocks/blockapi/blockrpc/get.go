@@ -63,16 +63,14 @@ type getRequest struct {
 	blockapi.Range
 }
 
-// get reads a block. If the connection to NATS is interrupted, as in a failover to another server, get
-// repeats the read for up to AttemptTimeout. The replicas may be reconnecting too.
+// get reads a block. A NATS failover of the reader or of a replica can lose a request. In that case get
+// repeats the read until twice AttemptTimeout has passed: a replica may fail over later than the reader,
+// so a repeated request can be lost too, and that costs a whole AttemptTimeout.
 func (c *Client) get(ctx context.Context, h object.Hash, r blockapi.Range) (fetched, error) {
-	got, err := c.getFromRing(ctx, h, r)
-	if !rpc.IsDisconnected(err) {
-		return got, err
-	}
-
-	retry := patience.Retry{Delay: minRetry, MaxDelay: maxRetry, Jitter: true, Within: c.opts.AttemptTimeout, If: func(err error) bool {
-		return fault.Is(err, fault.Unavailable)
+	lost := false
+	retry := patience.Retry{Delay: minRetry, MaxDelay: maxRetry, Jitter: true, Within: 2 * c.opts.AttemptTimeout, If: func(err error) bool {
+		lost = lost || rpc.MayBeLost(err)
+		return lost && fault.Is(err, fault.Unavailable)
 	}}
 	return patience.RetryValue(ctx, retry, func() (fetched, error) { return c.getFromRing(ctx, h, r) })
 }

@@ -1,6 +1,8 @@
 package blockrpc_test
 
 import (
+	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,6 +47,49 @@ func TestGetSurvivesAReconnect(t *testing.T) {
 	}
 }
 
+// TestGetSurvivesALostRepeat has the reader fail over first, while the replica is still on the hung NATS
+// server. The repeated request is lost there too.
+func TestGetSurvivesALostRepeat(t *testing.T) {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c := newCluster(t, 1, 1, nil, blockrpc.Options{})
+		h := require.Value(c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)))(t)
+		c.loseRequests(t, 2)
+
+		read := make(chan error, 1)
+		go func() {
+			_, err := c.Get(t.Context(), h)
+			read <- err
+		}()
+		time.Sleep(4 * time.Second) // the longest failover, by docs/operations/geo.md
+		require.NoError(t, c.caller.NATS().ForceReconnect())
+		require.NoError(t, <-read)
+	})
+}
+
+// TestGetRepeatsALostRequest loses requests while the reader stays connected, as when only the replica's
+// NATS server hangs. One loss is survived, and a replica that never answers is asked only twice.
+func TestGetRepeatsALostRequest(t *testing.T) {
+	for name, losses := range map[string]int32{"one loss": 1, "no answer at all": 100} {
+		t.Run(name, func(t *testing.T) {
+			rpctest.OnFakeClock(t, func(t *testing.T) {
+				c := newCluster(t, 1, 1, nil, blockrpc.Options{})
+				h := require.Value(c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)))(t)
+				requests := c.loseRequests(t, losses)
+
+				_, err := c.Get(t.Context(), h)
+				if losses == 1 {
+					require.NoError(t, err)
+				} else if !fault.Is(err, fault.Unavailable) {
+					t.Errorf("the read ended with %v, want Unavailable", err)
+				}
+				if got := requests.Load(); got != 2 {
+					t.Errorf("the replica got %d requests, want 2", got)
+				}
+			})
+		})
+	}
+}
+
 func TestGetFailsWithoutNATS(t *testing.T) {
 	rpctest.OnFakeClock(t, func(t *testing.T) {
 		const timeout = 3 * time.Second
@@ -54,8 +99,20 @@ func TestGetFailsWithoutNATS(t *testing.T) {
 
 		began := time.Now()
 		_, err := c.Get(t.Context(), h)
-		if took := time.Since(began); !fault.Is(err, fault.Unavailable) || took > timeout {
-			t.Errorf("the read ended after %v with %v, want Unavailable within %v", took, err, timeout)
+		if took := time.Since(began); !fault.Is(err, fault.Unavailable) || took > 2*timeout {
+			t.Errorf("the read ended after %v with %v, want Unavailable within %v", took, err, 2*timeout)
 		}
 	})
+}
+
+// loseRequests makes the first node ignore its next n requests, and returns the count of all its requests.
+func (c *cluster) loseRequests(t *testing.T, n int32) *atomic.Int32 {
+	var requests atomic.Int32
+	c.nodes[c.ids[0]].Before(func(context.Context, string) error {
+		if requests.Add(1) <= n {
+			<-t.Context().Done()
+		}
+		return nil
+	})
+	return &requests
 }
