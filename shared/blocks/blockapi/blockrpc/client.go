@@ -28,7 +28,7 @@ type Options struct {
 	// it needs take nothing; 20 s by default. As long as they do, it may take its time.
 	WriteTimeout time.Duration
 	// AttemptTimeout is how long one try over NATS waits before the replica is
-	// asked again; 5 s by default. A read that NATS may have lost is repeated for twice as long.
+	// asked again; 5 s by default. A lost read starts no new attempt after twice this time.
 	AttemptTimeout time.Duration
 	// ReadTimeout is how long one replica may send nothing of a block past NATS, where it is
 	// not lost, only slow; four times AttemptTimeout by default.

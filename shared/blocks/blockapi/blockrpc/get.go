@@ -13,6 +13,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/outage"
 	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
@@ -64,12 +65,13 @@ type getRequest struct {
 }
 
 // get reads a block. A NATS failover of the reader or of a replica can lose a request. In that case get
-// repeats the read until twice AttemptTimeout has passed: a replica may fail over later than the reader,
-// so a repeated request can be lost too, and that costs a whole AttemptTimeout.
+// starts new attempts until twice AttemptTimeout has passed: a replica may fail over later than the reader,
+// so a repeated request can be lost too, and that costs a whole AttemptTimeout. It does not wait for the
+// end of a known network partition.
 func (c *Client) get(ctx context.Context, h object.Hash, r blockapi.Range) (fetched, error) {
 	lost := false
 	retry := patience.Retry{Delay: minRetry, MaxDelay: maxRetry, Jitter: true, Within: 2 * c.opts.AttemptTimeout, If: func(err error) bool {
-		lost = lost || rpc.MayBeLost(err)
+		lost = rpc.MayBeLost(err) || lost && outage.Of(err) == nil
 		return lost && fault.Is(err, fault.Unavailable)
 	}}
 	return patience.RetryValue(ctx, retry, func() (fetched, error) { return c.getFromRing(ctx, h, r) })

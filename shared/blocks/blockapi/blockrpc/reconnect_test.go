@@ -11,6 +11,8 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/outage"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
@@ -88,6 +90,36 @@ func TestGetRepeatsALostRequest(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestGetDoesNotWaitForAPartition loses a request to a network partition, which is then detected.
+func TestGetDoesNotWaitForAPartition(t *testing.T) {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		var partitioned atomic.Bool
+		c := newCluster(t, 1, 1, nil, blockrpc.Options{Away: func(object.NodeID) error {
+			if partitioned.Load() {
+				return fault.Wrap(fault.Unavailable, &outage.Outage{}, "")
+			}
+			return nil
+		}})
+		h := require.Value(c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)))(t)
+		c.loseRequests(t, 1)
+
+		read := make(chan error, 1)
+		go func() {
+			_, err := c.Get(t.Context(), h)
+			read <- err
+		}()
+		synctest.Wait()
+		partitioned.Store(true)
+
+		began := time.Now()
+		require.NoError(t, c.caller.NATS().ForceReconnect())
+		err := <-read
+		if took := time.Since(began); outage.Of(err) == nil || took > time.Second {
+			t.Errorf("the read ended after %v with %v, want the outage within a second", took, err)
+		}
+	})
 }
 
 func TestGetFailsWithoutNATS(t *testing.T) {
