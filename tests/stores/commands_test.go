@@ -189,7 +189,7 @@ func (s *store) testReplication(t *testing.T, source *harness.Server) {
 	require.NoError(t, err)
 	put(t, c, from, "tagged", []byte("changed"), func(in *s3.PutObjectInput) { in.Tagging = new("a=b&c=d") })
 	awaitReplication(t, source, from)
-	if out, err = s.try(t, source, s.url, "replicate", "compare", from); !strings.Contains(out, fmt.Sprintf(" %d repaired", s.resent)) {
+	if out, err = s.try(t, source, s.url, "replicate", "compare", from); !strings.Contains(out, " 0 repaired") {
 		t.Errorf("the comparison of equal buckets says %s%v", out, err)
 	}
 	s.sameObjects(t, c, from, to)
@@ -224,7 +224,7 @@ func (s *store) testImport(t *testing.T, source *harness.Server) {
 		t.Errorf("to the store: %+v", got)
 	}
 	s.sameObjects(t, c, bucket, bucket)
-	if got = s.runImport(t, source, bucket, "--back"); got.Copied != s.resent || got.ChangedInTarget != 0 || got.Failed != refused {
+	if got = s.runImport(t, source, bucket, "--back"); got.Copied != 0 || got.ChangedInTarget != 0 || got.Failed != refused {
 		t.Errorf("to the store again: %+v", got)
 	}
 

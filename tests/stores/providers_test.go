@@ -38,9 +38,6 @@ type provider struct {
 	// The flag `recuts` means that the store refuses parts of unequal size, so Hangar splits
 	// multipart objects differently.
 	recuts bool
-	// The field `resent` is the number of objects that every replication comparison sends again.
-	// SeaweedFS omits keys with a trailing slash from version listings.
-	resent int
 }
 
 var providers = []provider{
@@ -52,7 +49,7 @@ var providers = []provider{
 	{name: "careless", rules: carelessRules, mode: "latest", lacks: []string{"backslash", "digests", "dot-segments", "double-slash", "leading-slash", "locks", "tags", "versioning"}},
 	{name: "minio", start: startMinIO, versions: true, locks: true, mode: "replicas", lacks: []string{"leading-slash"}},
 	{name: "garage", start: startGarage, mode: "latest", lacks: []string{"leading-slash", "locks", "tags"}},
-	{name: "seaweedfs", start: startSeaweedFS, resent: 1, versions: true, locks: true, mode: "history", lacks: []string{"backslash", "checksums", "dot-segments", "double-slash", "leading-slash"}},
+	{name: "seaweedfs", start: startSeaweedFS, versions: true, locks: true, mode: "history", lacks: []string{"backslash", "double-slash", "leading-slash"}},
 }
 
 func (p *provider) keeps(feature string) bool { return !slices.Contains(p.lacks, feature) }
@@ -226,7 +223,7 @@ func startSeaweedFS(t *testing.T) *store {
 	program, dir, addr := peer(t, "weed"), t.TempDir(), harness.FreeAddr(t)
 	port := func(addr string) string { return addr[strings.LastIndexByte(addr, ':')+1:] }
 	args := []string{
-		"server", "-dir=" + dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3", "-s3.port=" + port(addr), "-s3.port.iceberg=0",
+		"server", "-dir=" + dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3", "-s3.port=" + port(addr), "-s3.port.iceberg=0", "-s3.port.lance=0",
 		"-master.telemetry=false", "-master.volumeSizeLimitMB=64", "-volume.max=200",
 		"-filer.localSocket=" + dir + "/f", "-s3.localSocket=" + dir + "/s",
 	}
