@@ -5,5 +5,5 @@
 //
 // With HANGAR_LONG=1 the tests also run against the real MinIO, Garage and SeaweedFS. The binaries
 // minio, garage and weed are taken from the directory $PEERS, or from the directory that `make
-// peers` installs them in. The expected features are those of the versions that `make peers` builds.
+// peers` installs them in. The tests expect the store versions that `make peers` builds.
 package stores

@@ -27,11 +27,7 @@ func TestGetSurvivesAReconnect(t *testing.T) {
 				h := require.Value(c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)))(t)
 
 				c.nodes[id].Before(down)
-				read := make(chan error, 1)
-				go func() {
-					_, err := c.Get(t.Context(), h)
-					read <- err
-				}()
+				read := c.startGet(t, h)
 				synctest.Wait()
 				c.nodes[id].Before(nil)
 
@@ -57,11 +53,7 @@ func TestGetSurvivesALostRepeat(t *testing.T) {
 		h := require.Value(c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)))(t)
 		c.loseRequests(t, 2)
 
-		read := make(chan error, 1)
-		go func() {
-			_, err := c.Get(t.Context(), h)
-			read <- err
-		}()
+		read := c.startGet(t, h)
 		time.Sleep(4 * time.Second) // the longest failover, by docs/operations/geo.md
 		require.NoError(t, c.caller.NATS().ForceReconnect())
 		require.NoError(t, <-read)
@@ -105,11 +97,7 @@ func TestGetDoesNotWaitForAPartition(t *testing.T) {
 		h := require.Value(c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)))(t)
 		c.loseRequests(t, 1)
 
-		read := make(chan error, 1)
-		go func() {
-			_, err := c.Get(t.Context(), h)
-			read <- err
-		}()
+		read := c.startGet(t, h)
 		synctest.Wait()
 		partitioned.Store(true)
 
@@ -147,4 +135,14 @@ func (c *cluster) loseRequests(t *testing.T, n int32) *atomic.Int32 {
 		return nil
 	})
 	return &requests
+}
+
+// startGet reads a block in the background. The channel receives the error of the read.
+func (c *cluster) startGet(t *testing.T, h object.Hash) <-chan error {
+	read := make(chan error, 1)
+	go func() {
+		_, err := c.Get(t.Context(), h)
+		read <- err
+	}()
+	return read
 }
