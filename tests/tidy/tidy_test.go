@@ -120,7 +120,7 @@ var layers = map[string][]string{
 	"shared/disk/datadir":      {"object", "fault", "atomicfile", "osfile"},
 	"shared/disk/freespace":    {},
 	"shared/disk/osfile":       {"patience"},
-	"shared/blocks/blockapi":   {"object", "fault", "layout", "outage", "rpc", "patience"},
+	"shared/blocks/blockapi":   {"object", "fault", "layout", "rpc", "patience"},
 	"shared/blocks/segment":    {"object", "fault", "blockapi", "atomicfile", "freespace", "osfile"},
 	"shared/rows/metaapi":      {"object", "fault", "layout", "outage", "register", "rpc", "patience"},
 	"shared/rows/record":       {"object", "fault", "causal", "metaapi", "blockapi"},

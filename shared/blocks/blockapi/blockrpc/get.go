@@ -3,6 +3,7 @@ package blockrpc
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,7 +14,6 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/outage"
 	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
@@ -27,6 +27,9 @@ const (
 	// waits for a repair or a move, and each hedge may transfer the block again.
 	fetchHedge = 5 * time.Second
 )
+
+// errAllAway means that no replica of a block was asked, because Options.Away ruled out all of them.
+var errAllAway = errors.New("no replica is reachable")
 
 // Get implements blockapi.Store. Replicas are asked best first; the next one
 // is asked when one fails or takes unusually long, and the first good answer
@@ -66,13 +69,13 @@ type getRequest struct {
 
 // get reads a block. A NATS failover of the reader or of a replica can lose a request. In that case get
 // starts new attempts until twice AttemptTimeout has passed: a replica may fail over later than the reader,
-// so a repeated request can be lost too, and that costs a whole AttemptTimeout. It does not wait for the
-// end of a known network partition.
+// so a repeated request can be lost too, and that costs a whole AttemptTimeout. The attempts end early
+// once every replica is known to be in an unreachable zone.
 func (c *Client) get(ctx context.Context, h object.Hash, r blockapi.Range) (fetched, error) {
 	lost := false
 	retry := patience.Retry{Delay: minRetry, MaxDelay: maxRetry, Jitter: true, Within: 2 * c.opts.AttemptTimeout, If: func(err error) bool {
-		lost = rpc.MayBeLost(err) || lost && outage.Of(err) == nil
-		return lost && fault.Is(err, fault.Unavailable)
+		lost = lost || rpc.MayBeLost(err)
+		return lost && fault.Is(err, fault.Unavailable) && !errors.Is(err, errAllAway)
 	}}
 	return patience.RetryValue(ctx, retry, func() (fetched, error) { return c.getFromRing(ctx, h, r) })
 }
@@ -155,7 +158,7 @@ type fetched struct {
 func (c *Client) fetch(ctx context.Context, nodes []object.NodeID, req getRequest, hedgeAfter time.Duration) (fetched, []error) {
 	nodes, away := c.present(nodes)
 	if len(nodes) == 0 {
-		return fetched{}, []error{away}
+		return fetched{}, []error{fmt.Errorf("%w: %w", errAllAway, away)}
 	}
 	got, errs := c.ask(ctx, nodes, req, hedgeAfter)
 	if len(errs) > 0 && away != nil {

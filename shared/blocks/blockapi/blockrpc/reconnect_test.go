@@ -84,6 +84,41 @@ func TestGetRepeatsALostRequest(t *testing.T) {
 	}
 }
 
+// TestGetSurvivesAReconnectWithOneZoneOffline restarts the NATS server of the reader and of two replicas,
+// while the third replica's zone is known to be offline. The replicas reconnect later than the reader.
+func TestGetSurvivesAReconnectWithOneZoneOffline(t *testing.T) {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		var offline atomic.Value
+		c := newCluster(t, 3, 3, nil, blockrpc.Options{Away: func(id object.NodeID) error {
+			if offline.Load() == id {
+				return fault.Wrap(fault.Unavailable, &outage.Outage{}, "")
+			}
+			return nil
+		}})
+		h := require.Value(c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)))(t)
+		synctest.Wait()
+
+		offline.Store(c.ids[2])
+		online := c.ids[:2]
+		for _, id := range online {
+			c.nodes[id].Before(down)
+		}
+		read := c.startGet(t, h)
+		synctest.Wait()
+
+		for _, id := range online {
+			c.nodes[id].Before(nil)
+			c.serves[id].Close()
+		}
+		require.NoError(t, c.caller.NATS().ForceReconnect())
+		time.Sleep(time.Second)
+		for _, id := range online {
+			require.Value(blockrpc.Serve(c.conns[id], id, c.nodes[id]))(t)
+		}
+		require.NoError(t, <-read)
+	})
+}
+
 // TestGetDoesNotWaitForAPartition loses a request to a network partition, which is then detected.
 func TestGetDoesNotWaitForAPartition(t *testing.T) {
 	rpctest.OnFakeClock(t, func(t *testing.T) {
