@@ -74,6 +74,7 @@ func (c *Coordinator) onPrepare(over bool) Effect {
 	needsBase := c.intent != put
 	if c.sent && !mine && !dead {
 		at, done, open := c.replacedAt()
+		open = open || c.mayBeCurrent(row)
 		switch {
 		case done:
 			return c.finish(OK, Row{Tag: at, Op: c.op, Value: c.value})

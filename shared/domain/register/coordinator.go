@@ -213,6 +213,8 @@ type Coordinator struct {
 
 	applies int // Applies of it so far
 	applied Tag // of the last of them
+	// acceptors are the replicas that have acknowledged an Apply of the operation.
+	acceptors Set
 	// heardOf is above whatever was committed when the operation began: so many members
 	// had answered by then that no quorum is without one. Zero until they have.
 	heardOf         Tag
@@ -434,6 +436,7 @@ func (c *Coordinator) read(from int) Effect {
 func (c *Coordinator) apply(p phase, row Row) Effect {
 	if !c.sent {
 		c.op, c.sent, c.first = row.Op, true, c.cfg.Epoch
+		c.acceptors = 0
 	}
 	c.applies++
 	c.applied = row.Tag
@@ -490,6 +493,9 @@ func (c *Coordinator) progress(over bool) Effect {
 
 func (c *Coordinator) onApply(over bool) Effect {
 	done := c.answered(Done)
+	if c.req.Own {
+		c.acceptors |= done
+	}
 	if !c.enough(done) {
 		untouched := c.firstApply() && c.heard == c.declined() // then all count
 		if over || !c.enough(^(c.heard&^done)) && !untouched {

@@ -14,7 +14,7 @@ func TestWriteJustBelowFutureLowMark(t *testing.T) {
 	clock.See(at(future))
 
 	c := NewPut(clock, DefaultTiming(), newValue("new"))
-	wantEnd(t, c, runAgainst(c, c.Start(three), make([]State, 3), low), OK)
+	wantEnd(t, c, runAgainst(c, c.Start(three), make([]State, 3), low, low, low), OK)
 }
 
 // The silent replica has accepted the write, and a reader's write-back has overtaken the other requests.
@@ -30,25 +30,107 @@ func TestOvertakenWriteBelowFutureTagsIsNotRepeated(t *testing.T) {
 		tag := at(future + i)
 		Handle(&replica, Tag{}, Request{Kind: Apply, Row: Row{Tag: tag, Op: tag, Value: newValue("other")}})
 	}
-	wantEnd(t, c, runAgainst(c, e, []State{replica, replica}, Tag{}), Indeterminate)
+	wantEnd(t, c, runAgainst(c, e, []State{replica, replica}, Tag{}, Tag{}), Indeterminate)
 }
 
-// runAgainst continues an operation on three replicas, of which only the given ones answer.
-func runAgainst(c *Coordinator, e Effect, replicas []State, low Tag) Effect {
-	for e.Do == Send {
-		round, request := e.Round, *e.Request
-		for i := range replicas {
-			reply, _, _ := Handle(&replicas[i], low, request)
-			if next := c.Answer(round, i, &reply); next.Do != Wait {
-				e = next
+// The collector has raised the low marks of two replicas. The third is slower: it accepts the write, and
+// is the last to answer each request.
+func TestWriteRacesWithFutureLowMark(t *testing.T) {
+	future := (365 * 24 * time.Hour).Microseconds()
+	for name, newWrite := range map[string]func(*Clock) *Coordinator{
+		"unconditional": func(clock *Clock) *Coordinator { return NewPut(clock, DefaultTiming(), newValue("new")) },
+		"conditional": func(clock *Clock) *Coordinator {
+			return NewUpdate(clock, DefaultTiming(), func(Row) (*Value, error) { return newValue("new"), nil })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clock := testClock()
+			clock.See(at(future))
+			c := newWrite(clock)
+			replicas := make([]State, 3)
+
+			e := c.Start(three)
+			if e.Request.Kind == Prepare {
+				e = runRound(c, e, replicas, make([]Tag, 3))
 			}
+			op := e.Request.Row.Op
+
+			wantEnd(t, c, runAgainst(c, e, replicas, at(future+100), at(future+100), Tag{}), OK)
+			for i, r := range replicas {
+				if r.Op != op {
+					t.Errorf("replica %d has the operation %v, want %v", i, r.Op, op)
+				}
+			}
+		})
+	}
+}
+
+// A competing write wins between a conditional write's Prepare and its Apply. Meanwhile the collection of
+// other rows raises the low marks above both.
+func TestOutbidWriteBelowFutureLowMark(t *testing.T) {
+	future := (365 * 24 * time.Hour).Microseconds()
+	replicas := make([]State, 3)
+	overwrite := func(tag Tag) {
+		for i := range replicas {
+			Handle(&replicas[i], Tag{}, Request{Kind: Apply, Row: Row{Tag: tag, Op: tag, Value: newValue("other")}})
 		}
-		if e.Do == Send && e.Round == round {
-			e = c.Timeout(round)
+	}
+	overwrite(at(future))
+
+	clock := testClock()
+	clock.See(at(future))
+	c := NewUpdate(clock, DefaultTiming(), func(Row) (*Value, error) { return newValue("new"), nil })
+	e := runRound(c, c.Start(three), replicas, make([]Tag, 3))
+
+	overwrite(at(future + 10))
+	e = runRound(c, e, replicas, make([]Tag, 3))
+	low := at(future + 100)
+	wantEnd(t, c, runAgainst(c, e, replicas, low, low, low), OK)
+}
+
+// A row that was collected and written again has lost its history, so it may have held the operation.
+func TestRecreatedRowDoubtsOperationsBelowItsLowMark(t *testing.T) {
+	var row State
+	write := func(low, tag Tag, v *Value) {
+		Handle(&row, low, Request{Kind: Apply, Row: Row{Tag: tag, Op: tag, Value: v}})
+	}
+	write(Tag{}, at(1), newValue("old"))
+	write(Tag{}, at(2), newValue("asked for"))
+	write(Tag{}, at(3), nil)
+	_, _, low := Handle(&row, Tag{}, Request{Kind: Forget, Row: Row{Tag: at(3)}, Low: at(3)})
+
+	// An old operation returns under a new tag, and is replaced.
+	Handle(&row, low, Request{Kind: Apply, Row: Row{Tag: at(4), Op: at(1), Value: newValue("old")}})
+	write(low, at(5), newValue("new"))
+
+	if reply, _, _ := Handle(&row, low, Request{Kind: Prepare, Ballot: at(6), AskOp: at(2)}); !reply.Seen {
+		t.Errorf("the reply is %+v, want the operation to count as seen", reply)
+	}
+}
+
+// runAgainst continues an operation on three replicas, of which only the given ones answer. Each has its
+// own low mark.
+func runAgainst(c *Coordinator, e Effect, replicas []State, lows ...Tag) Effect {
+	for e.Do == Send {
+		e = runRound(c, e, replicas, lows)
+	}
+	return e
+}
+
+// runRound delivers one request to the replicas in order, and returns the next request or the end.
+func runRound(c *Coordinator, e Effect, replicas []State, lows []Tag) Effect {
+	round, request := e.Round, *e.Request
+	for i := range replicas {
+		reply, _, _ := Handle(&replicas[i], lows[i], request)
+		if next := c.Answer(round, i, &reply); next.Do != Wait {
+			e = next
 		}
-		if e.Do == Pause {
-			e = c.Resume(three)
-		}
+	}
+	if e.Do == Send && e.Round == round {
+		e = c.Timeout(round)
+	}
+	if e.Do == Pause {
+		e = c.Resume(three)
 	}
 	return e
 }

@@ -1,5 +1,7 @@
 package register
 
+import "slices"
+
 // RingSize is how many superseded operations a row remembers.
 const RingSize = 8
 
@@ -247,7 +249,14 @@ func (st *State) seen(op, low Tag) (bool, Tag) {
 			return true, a.Tag
 		}
 	}
-	return op.Compare(st.Floor) <= 0 || op.Compare(low) <= 0, Tag{}
+	return op.Compare(st.Floor) <= 0 || op.Compare(low) <= 0 && !st.predates(op), Tag{}
+}
+
+// predates reports whether the row has held a value under a tag below op. The row was then not
+// collected after it accepted op, because it would have refused such tags ever since. So a low mark
+// above op comes from other rows, and casts no doubt on the row's own history.
+func (st *State) predates(op Tag) bool {
+	return !st.Tag.IsZero() && st.Tag.Less(op) || slices.ContainsFunc(st.Ring, func(a Accepted) bool { return a.Tag.Less(op) })
 }
 
 // remember pushes a superseded operation into the ring.
