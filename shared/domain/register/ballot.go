@@ -66,6 +66,9 @@ func (c *Coordinator) onPrepare(over bool) Effect {
 	if c.sent {
 		c.traces.record(c)
 	}
+	if over {
+		c.acceptors &= promised | c.answered(Refused)
+	}
 	mine := c.sent && row.Op == c.op
 	dead := c.sent && !mine && c.dead()
 	if c.without&ruleFate != 0 {

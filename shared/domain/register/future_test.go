@@ -65,6 +65,19 @@ func TestWriteRacesWithFutureLowMark(t *testing.T) {
 	}
 }
 
+// The only replica that has accepted a write stops answering. The write must not wait until its deadline.
+func TestWriteBelowFutureLowMarkWaitsOneRoundForItsAcceptor(t *testing.T) {
+	future := (365 * 24 * time.Hour).Microseconds()
+	clock := testClock()
+	clock.See(at(future))
+	c := NewUpdate(clock, DefaultTiming(), func(Row) (*Value, error) { return newValue("new"), nil })
+	replicas, lows := make([]State, 3), []Tag{at(future + 100), at(future + 100), {}}
+
+	e := runRound(c, c.Start(three), replicas, make([]Tag, 3))
+	e = runRound(c, e, replicas, lows)
+	wantEnd(t, c, runRound(c, e, replicas[:2], lows), Indeterminate)
+}
+
 // A competing write wins between a conditional write's Prepare and its Apply. Meanwhile the collection of
 // other rows raises the low marks above both.
 func TestOutbidWriteBelowFutureLowMark(t *testing.T) {

@@ -70,7 +70,7 @@ func (c *Coordinator) replacedAt() (at Tag, done, open bool) {
 
 // mayBeCurrent reports whether the coordinator's write is newer than the given row, which is the highest
 // among the promises, and a replica that has acknowledged the write has not promised yet. That replica's
-// promise would let the coordinator complete the write, even if all others doubt it because of a low mark.
+// promise may let the coordinator complete the write, even if all others doubt it because of a low mark.
 func (c *Coordinator) mayBeCurrent(row Row) bool {
 	return c.cfg.Epoch == c.first && row.Tag.Less(c.applied) && c.acceptors&^c.answered(Promised) != 0
 }
