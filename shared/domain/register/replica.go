@@ -254,7 +254,8 @@ func (st *State) seen(op, low Tag) (bool, Tag) {
 
 // predates reports whether the row has held a value under a tag below op. The row was then not
 // collected after it accepted op, because it would have refused such tags ever since. So a low mark
-// above op comes from other rows, and casts no doubt on the row's own history.
+// above op comes from other rows, and casts no doubt on the row's own history. A row that is refilled
+// below the mark has no history, and gets the mark as its Floor.
 func (st *State) predates(op Tag) bool {
 	return !st.Tag.IsZero() && st.Tag.Less(op) || slices.ContainsFunc(st.Ring, func(a Accepted) bool { return a.Tag.Less(op) })
 }

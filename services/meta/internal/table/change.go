@@ -159,9 +159,9 @@ func (t *Table) change(tx *ledger, c change) (reply register.Reply, held *record
 		low = register.Tag{}
 	}
 	if c.q.Chosen && fault.Is(err, fault.Corrupt) {
-		// Nobody rests on what was lost, since a quorum has taken this. Of older
-		// operations it is no longer known whether they were seen here.
-		row, err = &record.Row{State: register.State{Floor: c.q.Row.Tag}}, nil
+		// A quorum has accepted this value, so it may replace the lost one. The row's history is lost too:
+		// all operations below the value or the low mark count as possibly seen.
+		row, err = &record.Row{State: register.State{Floor: c.q.Row.Tag.Max(t.low(c.slice))}}, nil
 	}
 	if err != nil {
 		return reply, nil, err

@@ -49,4 +49,8 @@ func TestOnlyALostRowIsRefilledBelowTheLowMark(t *testing.T) {
 	if got := n.handle(t, lost, register.Request{Kind: register.Read}).Row; got.Tag != tag(10) || len(got.Value.Body) != len(large.Body) {
 		t.Errorf("got the row %v, want the refilled one with its body", got.Tag)
 	}
+
+	if got := n.handle(t, lost, register.Request{Kind: register.Prepare, Ballot: tag(2000), AskOp: tag(500)}); !got.Seen {
+		t.Errorf("got the reply %+v, want an operation below the low mark to count as seen", got)
+	}
 }
