@@ -184,11 +184,12 @@ func (w *world) purge(selected func(name) bool) {
 	}
 }
 
-var doubtfulObject = regexp.MustCompile(`(?m)^ +(?:revive|keep) +` + plainBucket + ` +(\S+)$`)
+var doubtfulObject = regexp.MustCompile(`(?m)^ +(revive|keep|doubtful) +` + plainBucket + ` +(\S+)$`)
 
 // mergeFormerData follows the advice for returned disks. The merge must need no decision, unless a clock
-// was ahead. In that case the clients must be paused, and the operator follows the runbook: a
-// deleted object may return, but only if the merge lists it.
+// was ahead. In that case the clients must be paused, and the operator follows the runbook: a deleted
+// object may return, and an overwrite may stay lost, but only if the merge lists the object. The operator
+// uploads the latter again, because the model's bucket cannot get versioning: see TestMergeAfterAClockWasAhead.
 func (w *world) mergeFormerData() {
 	w.t.Helper()
 	advice := w.awaitAdvice()
@@ -200,10 +201,25 @@ func (w *world) mergeFormerData() {
 	_, list := w.hangarStreams(w.servers[0], append(w.advisedArgs(advice), "--yes", "--revive", "--accept-loss")...)
 	wanted := w.buckets[plainBucket].Current()
 	for _, line := range doubtfulObject.FindAllStringSubmatch(list, -1) {
-		if key := line[1]; wanted[key] == deletion {
-			w.deleteObject(name{plainBucket, key})
+		action, n := line[1], name{plainBucket, line[2]}
+		switch want := wanted[n.key]; {
+		case want == deletion:
+			w.deleteObject(n)
+		case action == adminv2.MergeDoubtful:
+			w.repeatMissedOverwrite(n, want)
 		}
 	}
+}
+
+// repeatMissedOverwrite uploads an object again if the store has other content.
+func (w *world) repeatMissedOverwrite(n name, want content) {
+	w.t.Helper()
+	_, err := w.read(w.s3, n, nil, want)
+	if errors.Is(err, bucketmodel.ErrWrong) {
+		w.record("# upload %s/%s again", n.bucket, n.key)
+		err = w.write(n, want)
+	}
+	require.NoError(w.t, err)
 }
 
 // deleteFormerData frees the space of the directories that a recovery has merged.
