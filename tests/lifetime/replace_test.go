@@ -3,6 +3,7 @@ package lifetime
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
@@ -133,15 +134,16 @@ func (w *world) replaceDisk(f failure) {
 // addMachine joins a new machine, and follows the advice until it stores data.
 func (w *world) addMachine(d *drills.Disk) {
 	w.servers = append(w.servers, w.join(d))
-	// Until the others hear from it, the advice for offline machines names the new one.
-	w.awaitReport("the new machine is online", func(r report) bool {
+	// Until the others hear from it, the advice for offline machines names the new one. Until they know its
+	// nodes and their staged roles, the advice is still to invite a machine.
+	w.awaitReport("the others know the new machine", func(r report) bool {
 		online := 0
 		for _, m := range r.machines.Machines {
 			if m.Up {
 				online++
 			}
 		}
-		return online == len(w.servers)
+		return online == len(w.servers) && !strings.Contains(r.String(), "run: hangar invite")
 	})
 
 	w.await("the advice leads to three replicas, spread over all machines", func() error {
