@@ -26,7 +26,8 @@ func corruptAndScrub(t *testing.T, s *harness.Server, bodies ...[]byte) {
 	s.Stop()
 	segments, err := glob.In(s.Dir, "blocks", "segments", "*.seg")
 	require.NoError(t, err)
-	for _, path := range segments {
+	inline := require.Value(glob.In(s.Dir, "meta", "bodies", "*.seg"))(t)
+	for _, path := range append(segments, inline...) {
 		data, err := os.ReadFile(path)
 		require.NoError(t, err)
 		for _, body := range bodies {
@@ -144,6 +145,27 @@ func TestGivingUpLostVersionsKeepsLockedAndIntactOnes(t *testing.T) {
 	hangarOn(t, s, 0, "worker", "set", "accept-loss", "current")
 	awaitLossInHealth(ctx, t, s, false)
 	wantLost(t, s, held)
+}
+
+// A version without its inline content cannot become current, so it must be deleted before the one above it.
+func TestConsecutiveLostVersionsAreDeletedInOneRun(t *testing.T) {
+	t.Parallel()
+	s, ctx := harness.Start(t), harness.Context(t)
+	c, vault, key := harness.SDK(s.S3), new("vault"), new("report")
+	require.Value(c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: vault, ObjectLockEnabledForBucket: new(true)}))(t)
+	upload := func(body []byte) string {
+		return *require.Value(c.PutObject(ctx, &s3.PutObjectInput{Bucket: vault, Key: key, Body: bytes.NewReader(body)}))(t).VersionId
+	}
+	inline, large := content(1, 20_000), content(2, 100_000)
+	intact, older, current := upload(content(3, 100)), upload(inline), upload(large)
+	corruptAndScrub(t, s, inline, large)
+	wantLost(t, s, "vault/report "+current, "vault/report "+older)
+
+	hangarOn(t, s, 0, "object", "lost", "--delete", "--yes")
+	wantLost(t, s)
+	if got := *require.Value(c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: vault, Key: key}))(t).VersionId; got != intact {
+		t.Errorf("the current version is %s, want the intact one, %s", got, intact)
+	}
 }
 
 func TestConsoleListsLostObjectsUntilABackupIsRestored(t *testing.T) {

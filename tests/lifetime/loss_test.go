@@ -171,10 +171,13 @@ func (w *world) listedVersions(yield func(name, bucketmodel.Version) bool) {
 }
 
 // purge deletes all versions of some keys from the store and the model. It needs paused clients.
+// Current versions go last, because a lost version cannot become current: see docs/operations/recovery.md.
 func (w *world) purge(selected func(name) bool) {
-	for n, v := range w.listedVersions {
-		if selected(n) {
-			require.Value(w.s3.DeleteObject(w.t.Context(), &s3.DeleteObjectInput{Bucket: &n.bucket, Key: &n.key, VersionId: &v.ID}))(w.t)
+	for _, current := range []bool{false, true} {
+		for n, v := range w.listedVersions {
+			if selected(n) && v.Latest == current {
+				require.Value(w.s3.DeleteObject(w.t.Context(), &s3.DeleteObjectInput{Bucket: &n.bucket, Key: &n.key, VersionId: &v.ID}))(w.t)
+			}
 		}
 	}
 	for n := range w.versions {

@@ -116,9 +116,19 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 		return err
 	}
 
+	// Current versions go last, because their deletion must read the content row of the next older version.
+	var current, others []adminv2.LostObject
+	for _, o := range lost {
+		if o.IsLatest {
+			current = append(current, o)
+		} else {
+			others = append(others, o)
+		}
+	}
+
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	var refusal string
-	for i, o := range lost {
+	for i, o := range append(others, current...) {
 		reason, err := deleteLostVersion(c, cmd, o)
 		if err == nil && progress.Live() {
 			err = progress.Show(fmt.Sprintf("Deleting: %d of %d\n", i+1, len(lost)))
