@@ -171,7 +171,8 @@ func (w *world) listedVersions(yield func(name, bucketmodel.Version) bool) {
 }
 
 // purge deletes all versions of some keys from the store and the model. It needs paused clients.
-// Current versions go last, because a lost version cannot become current: see docs/operations/recovery.md.
+// Current versions go last, because a version without its content row cannot become current:
+// see docs/operations/recovery.md.
 func (w *world) purge(selected func(name) bool) {
 	for _, current := range []bool{false, true} {
 		for n, v := range w.listedVersions {
@@ -206,19 +207,20 @@ func (w *world) mergeFormerData() {
 	for _, line := range doubtfulObject.FindAllStringSubmatch(list, -1) {
 		action, n := line[1], name{plainBucket, line[2]}
 		switch want := wanted[n.key]; {
-		case want == deletion:
+		case action != adminv2.MergeDoubtful && want == deletion:
 			w.deleteObject(n)
-		case action == adminv2.MergeDoubtful:
+		case action == adminv2.MergeDoubtful && want != deletion:
 			w.repeatMissedOverwrite(n, want)
 		}
 	}
 }
 
-// repeatMissedOverwrite uploads an object again if the store has other content.
+// repeatMissedOverwrite uploads an object again if it was written since the replicas were last compared,
+// and the store has other content.
 func (w *world) repeatMissedOverwrite(n name, want content) {
 	w.t.Helper()
 	_, err := w.read(w.s3, n, nil, want)
-	if errors.Is(err, bucketmodel.ErrWrong) {
+	if _, recent := w.uncompared.Load(n); recent && errors.Is(err, bucketmodel.ErrWrong) {
 		w.record("# upload %s/%s again", n.bucket, n.key)
 		err = w.write(n, want)
 	}
