@@ -213,8 +213,8 @@ type Coordinator struct {
 
 	applies int // Applies of it so far
 	applied Tag // of the last of them
-	// acceptors are the replicas that have acknowledged an Apply of the operation, and have not been silent
-	// for a whole Prepare round since.
+	// acceptors are the replicas that have acknowledged an Apply of the operation, and have answered each
+	// Prepare round that has ended since.
 	acceptors Set
 	// heardOf is above whatever was committed when the operation began: so many members
 	// had answered by then that no quorum is without one. Zero until they have.

@@ -33,7 +33,8 @@ type State struct {
 	Promised Tag
 	// Ring holds the last RingSize superseded operations, ascending by Op.
 	Ring []Accepted
-	// Floor is the highest Op ever evicted from Ring.
+	// Floor is the highest Op ever evicted from Ring. For a refilled row, it starts at the row's tag or the
+	// low mark, whichever is higher.
 	Floor Tag
 	// evicted is what the last request did. It is not kept with the row.
 	evicted Accepted

@@ -13,8 +13,10 @@ import (
 // destroyed them. The new values are conservative. If the lowest accepted tag (low mark) or the
 // upper bound on Paxos promises is too high, the node only refuses more requests. A layout epoch
 // that is too low is raised again before the node serves. Digests and counters are treated as never
-// written until they are recomputed. The exception is a mark or bound that lay in the future because a
-// clock was ahead: its new value is lower.
+// written until they are recomputed.
+//
+// If a clock was ahead, a lost mark or bound may have been in the future. Its new value is then too low,
+// and the node may accept tags that it had refused.
 func RecreateLostRecords(store kv.Store, d record.Division, holdings []record.Holding, now time.Time) error {
 	low := record.EncodeTag(register.Tag{Time: now.UnixMicro()})
 	wanted := map[string][]byte{
