@@ -18,7 +18,7 @@ var errReadOnly = errors.New("nothing to write")
 
 // Delete permanently deletes a version, or the parts of an upload, if every replica confirms that the
 // content is lost. Errors: Invalid; Denied under Object Lock; Conflict or Unavailable while a node is
-// down; Corrupt if the object's row cannot be read.
+// down; Conflict if only the version history is incomplete; Corrupt if the object's row cannot be read.
 func (f *Finder) Delete(ctx context.Context, at versions.Location, versionID, uploadID string) (deleted bool, err error) {
 	name, isVersion := record.ParseVersionName(versionID)
 	upload, err := object.ParseVersionID(uploadID)
@@ -68,7 +68,10 @@ func (c checker) deleteVersion(ctx context.Context, at versions.Location, name r
 	if !errors.Is(err, errReadOnly) {
 		return false, unlessGone(err)
 	}
-	if err := c.checkVersion(ctx, at, &checked); !fault.Is(err, fault.Corrupt) {
+	switch err := c.checkVersion(ctx, at, &checked); {
+	case err == nil:
+		return false, c.checkHistory(ctx, at)
+	case !fault.Is(err, fault.Corrupt):
 		return false, err
 	}
 
@@ -85,6 +88,24 @@ func (c checker) deleteVersion(ctx context.Context, at versions.Location, name r
 
 	c.Blocks.Release(ctx, blockapi.Released{Bucket: at.Bucket, Key: at.Key, Version: checked.Version})
 	return true, c.store.Tidy(ctx, outcome)
+}
+
+// checkHistory fails if a page of an object's version history is lost. The scan then lists the latest version
+// in place of those that have no name left. Errors: Conflict, and those of Rows.
+func (c checker) checkHistory(ctx context.Context, at versions.Location) error {
+	for below, more := (*record.VersionName)(nil), true; more; {
+		var heads []record.ObjectHead
+		var err error
+		heads, more, err = c.store.List(ctx, at, below, scanPageObjects)
+		if fault.Is(err, fault.Corrupt) {
+			return fault.New(fault.Conflict, "the listed version of %q is intact, but a part of its version history is lost, and cannot be deleted", at.Key)
+		}
+		if err != nil || len(heads) == 0 {
+			return err
+		}
+		below = new(heads[len(heads)-1].Place())
+	}
+	return nil
 }
 
 func unlessGone(err error) error {

@@ -117,18 +117,19 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 	}
 
 	// Current versions go last, because their deletion must read the content row of the next older version.
-	var current, others []adminv2.LostObject
+	// So do the reports of block nodes: purging a block also deletes the current versions that share it.
+	var first, last []adminv2.LostObject
 	for _, o := range lost {
-		if o.IsLatest {
-			current = append(current, o)
+		if o.IsLatest || o.Node != "" {
+			last = append(last, o)
 		} else {
-			others = append(others, o)
+			first = append(first, o)
 		}
 	}
 
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	var refusal string
-	for i, o := range append(others, current...) {
+	for i, o := range append(first, last...) {
 		reason, err := deleteLostVersion(c, cmd, o)
 		if err == nil && progress.Live() {
 			err = progress.Show(fmt.Sprintf("Deleting: %d of %d\n", i+1, len(lost)))
@@ -136,7 +137,7 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 		if err != nil {
 			return err
 		}
-		refusal = cmp.Or(reason, refusal)
+		refusal = cmp.Or(refusal, reason) // the first one may have caused later ones
 	}
 
 	if err := progress.Clear(); err != nil {
