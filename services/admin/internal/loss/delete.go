@@ -90,8 +90,9 @@ func (c checker) deleteVersion(ctx context.Context, at versions.Location, name r
 	return true, c.store.Tidy(ctx, outcome)
 }
 
-// checkHistory fails if a page of an object's version history is lost. The scan then lists the latest version
-// in place of those that have no name left. Errors: Conflict, and those of Rows.
+// checkHistory fails if a page of an object's version history is lost. The ids of the versions on that page
+// are lost with it, so the scan lists the object's intact latest version instead. Errors: Conflict, or the
+// error of a failed read.
 func (c checker) checkHistory(ctx context.Context, at versions.Location) error {
 	for below, more := (*record.VersionName)(nil), true; more; {
 		var heads []record.ObjectHead
