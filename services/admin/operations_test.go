@@ -387,6 +387,8 @@ func walkBlocks(t *testing.T, do doing, all string, blocksID object.NodeID) {
 	do(400, "ListLostObjects", "?only=nonsense", nil)
 	do(400, "DeleteLostObject", "", m{"bucketId": object.BucketID{1}.Long(), "key": "k"})
 	do(200, "DeleteLostObject", "", m{"bucketId": object.BucketID{1}.Long(), "key": "k", "versionId": "null"})
+	do(400, "DeleteLostObject", "", m{"bucketId": object.BucketID{1}.Long(), "key": "k", "versionId": "null", "history": true})
+	do(200, "DeleteLostObject", "", m{"bucketId": object.BucketID{1}.Long(), "key": "k", "history": true})
 	a := do(200, "GetBlockInfo", all, m{"blockHash": hash})
 	if info, _ := a.multi(blocksID); info.(m)["refcount"] != 2.0 {
 		t.Errorf("%s", a.body)

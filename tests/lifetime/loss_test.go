@@ -116,6 +116,7 @@ func (w *world) acceptLoss(advice string, backedUp ...string) {
 	}
 
 	w.paused(func() {
+		w.dropLostHistories()
 		w.dropMissedWrites()
 		w.checkListing()
 		lost := w.checkLostList()
@@ -129,6 +130,32 @@ func (w *world) acceptLoss(advice string, backedUp ...string) {
 		w.purge(func(n name) bool { return lost[n] })
 	})
 	w.hangar("recover", "--accept-loss", "--yes")
+}
+
+// dropLostHistories gives up the history pages that the survivor has missed, without which the versions
+// cannot be listed, and purges their keys. The other lost versions must stay, so it uses the Admin API.
+func (w *world) dropLostHistories() {
+	affected := map[name]bool{}
+	for _, o := range w.lostObjects() {
+		if o.HistoryEntries == 0 {
+			continue
+		}
+
+		n := name{o.Bucket, o.Key}
+		if !w.writtenToday(n) {
+			w.t.Fatalf("the history of %v is lost, although the replicas were compared after its last write", n)
+		}
+		affected[n] = true
+		request := require.Value(json.Marshal(adminv2.LostObjectDeletion{BucketID: o.BucketID, Key: o.Key, History: true}))(w.t)
+		w.hangar("json-api", "DeleteLostObject", string(request))
+	}
+	w.purge(func(n name) bool { return affected[n] })
+}
+
+// writtenToday reports whether the survivor of a loss may have missed a write of the key.
+func (w *world) writtenToday(n name) bool {
+	written, recent := w.uncompared.Load(n)
+	return recent && written.(time.Time).After(w.lastNight)
 }
 
 // dropMissedWrites purges the keys of which the survivor has missed a recent write, and empties the
@@ -148,8 +175,7 @@ func (w *world) dropMissedWrites() {
 
 	missed := map[name]bool{}
 	for v, count := range surplus {
-		written, recent := w.uncompared.Load(v.name)
-		if count != 0 && recent && written.(time.Time).After(w.lastNight) {
+		if count != 0 && w.writtenToday(v.name) {
 			missed[v.name] = true
 		}
 	}
@@ -174,13 +200,21 @@ func (w *world) listedVersions(yield func(name, bucketmodel.Version) bool) {
 // Current versions go last, because a version without its content row cannot become current:
 // see docs/operations/recovery.md.
 func (w *world) purge(selected func(name) bool) {
-	for _, current := range []bool{false, true} {
-		for n, v := range w.listedVersions {
-			if selected(n) && v.Latest == current {
-				require.Value(w.s3.DeleteObject(w.t.Context(), &s3.DeleteObjectInput{Bucket: &n.bucket, Key: &n.key, VersionId: &v.ID}))(w.t)
-			}
+	var noncurrent, current []*s3.DeleteObjectInput
+	for n, v := range w.listedVersions {
+		request := &s3.DeleteObjectInput{Bucket: &n.bucket, Key: &n.key, VersionId: &v.ID}
+		switch {
+		case !selected(n):
+		case v.Latest:
+			current = append(current, request)
+		default:
+			noncurrent = append(noncurrent, request)
 		}
 	}
+	for _, request := range append(noncurrent, current...) {
+		require.Value(w.s3.DeleteObject(w.t.Context(), request))(w.t)
+	}
+
 	for n := range w.versions {
 		if selected(n) {
 			w.buckets[n.bucket].Forget(n.key)
@@ -235,15 +269,18 @@ func (w *world) deleteFormerData() {
 	}
 }
 
+func (w *world) lostObjects() []adminv2.LostObject {
+	var list adminv2.LostObjects
+	require.NoError(w.t, json.NewDecoder(strings.NewReader(w.hangar("object", "lost", "--json"))).Decode(&list))
+	return list.Objects
+}
+
 // checkLostList expects hangar object lost to list exactly the versions that cannot be read, and returns
 // their keys.
 func (w *world) checkLostList() (keys map[name]bool) {
-	var list struct{ Objects []adminv2.LostObject }
-	require.NoError(w.t, json.NewDecoder(strings.NewReader(w.hangar("object", "lost", "--json"))).Decode(&list))
-
 	keys = map[name]bool{}
 	listed := map[string]bool{}
-	for _, o := range list.Objects {
+	for _, o := range w.lostObjects() {
 		if o.UploadID == "" {
 			keys[name{o.Bucket, o.Key}] = true
 			listed[fmt.Sprint(name{o.Bucket, o.Key}, o.VersionID)] = true

@@ -96,8 +96,8 @@ type LostObjects struct {
 	Next   string   `json:"next,omitempty"`
 }
 
-// LostObject is an object version, or an unfinished multipart upload, with content that no replica
-// can read.
+// LostObject is an object version, an unfinished multipart upload, or a part of a version history
+// that no replica can read.
 type LostObject struct {
 	BucketID BucketID `json:"bucketId"`
 	// Bucket is the bucket's first global alias, or else its id.
@@ -106,20 +106,25 @@ type LostObject struct {
 	// VersionID is the S3 version id. An unfinished upload has an UploadID instead.
 	VersionID string `json:"versionId,omitempty"`
 	UploadID  string `json:"uploadId,omitempty"`
-	IsLatest  bool   `json:"isLatest"`
-	Size      int64  `json:"size"`
+	// HistoryEntries replaces both ids for a lost part of a version history. It is the number of versions
+	// and delete markers in that part, and Size is their total.
+	HistoryEntries int64 `json:"historyEntries,omitempty"`
+	IsLatest       bool  `json:"isLatest"`
+	Size           int64 `json:"size"`
 	// BlockHash is one of the lost blocks, and Node a node that lacks it, as PurgeBlocks takes them.
 	// Node is empty if no node has a record of the block, and both are empty if metadata is lost.
 	BlockHash string `json:"blockHash"`
 	Node      string `json:"node"`
 }
 
-// LostObjectDeletion names an entry of ListLostObjects, by either VersionID or UploadID.
+// LostObjectDeletion names an entry of ListLostObjects, by one of VersionID, UploadID and History.
 type LostObjectDeletion struct {
 	BucketID  BucketID `json:"bucketId"`
 	Key       string   `json:"key"`
 	VersionID string   `json:"versionId,omitempty"`
 	UploadID  string   `json:"uploadId,omitempty"`
+	// History selects the lost part of the object's version history.
+	History bool `json:"history,omitempty"`
 }
 
 // DeletedLostObject is the result of DeleteLostObject.

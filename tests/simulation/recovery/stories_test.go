@@ -2,14 +2,12 @@ package recovery
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
-	"hangar.example/hangar.git/tests/internal/simcli"
 	"hangar.example/hangar.git/tests/internal/simcluster"
 	"hangar.example/hangar.git/tests/internal/simnet"
 )
@@ -117,31 +115,6 @@ func TestLostPagesOfAHistoryReturn(t *testing.T) {
 		if _, err := (bucketmodel.Client{S3: s.s3, Bucket: versionedBucket}).List(s.t.Context()); err == nil {
 			s.t.Fatal("the survivor has all pages, so the story shows nothing")
 		}
-	})
-}
-
-// The same survivor, but the other machines do not return.
-func TestDeletingALostPageOfAHistoryIsRefused(t *testing.T) {
-	play(t, 3, func(s *story) {
-		const key, versionsWithPage = "long-history", 70
-		survivor := s.machines[2]
-		s.powerOff(survivor)
-		for range versionsWithPage {
-			s.putVersion(key, bucketmodel.Text("missed"))
-		}
-		s.inflict(dead, s.machines[0])
-		survivor.launch()
-		survivor.meta.Start()
-		newest := s.putVersion(key, bucketmodel.Text("newest"))
-		s.inflict(dead, s.machines[1])
-
-		time.Sleep(reactionTime)
-		s.expectExit(exitPartial)
-		output, code := simcli.Run(s.c, "object", "lost", "--delete", "--yes")
-		if code != exitPartial || !strings.Contains(output, "version history is lost") {
-			s.t.Errorf("got the exit code %d, want %d and the cause:\n%s", code, exitPartial, output)
-		}
-		s.expectVersion(key, newest, bucketmodel.Text("newest"))
 	})
 }
 

@@ -112,12 +112,20 @@ func listLostObjects(c call) (adminv2.LostObjects, error) {
 	return c.s.ops.Loss.List(c.ctx, c.Query("only"), c.Query("after"))
 }
 
-func deleteLostObject(c call, in adminv2.LostObjectDeletion) (adminv2.DeletedLostObject, error) {
+func deleteLostObject(c call, in adminv2.LostObjectDeletion) (out adminv2.DeletedLostObject, err error) {
 	id, err := parseBucket(string(in.BucketID))
 	if err != nil {
-		return adminv2.DeletedLostObject{}, err
+		return out, err
 	}
 
-	deleted, err := c.s.ops.Loss.Delete(c.ctx, versions.Location{Bucket: id, Key: in.Key}, in.VersionID, in.UploadID)
-	return adminv2.DeletedLostObject{Deleted: deleted}, err
+	at := versions.Location{Bucket: id, Key: in.Key}
+	switch {
+	case !in.History:
+		out.Deleted, err = c.s.ops.Loss.Delete(c.ctx, at, in.VersionID, in.UploadID)
+	case in.VersionID != "" || in.UploadID != "":
+		err = invalid("history cannot be combined with a version id or an upload id")
+	default:
+		out.Deleted, err = c.s.ops.Loss.DeleteHistory(c.ctx, at)
+	}
+	return out, err
 }

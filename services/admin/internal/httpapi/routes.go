@@ -99,7 +99,7 @@ func operations() []operation {
 		auditBody(write("SetWorkerVariable", tagWorker, "Changes a setting of background work, durably.", setWorkerVariable, nodeParam)),
 
 		slow(read("ListLostObjects", tagBlock, "Object versions with content that no replica can read. A page may be empty although others follow, and a version may appear on several pages.", listLostObjects, afterKey, onlyLost)),
-		auditBody(slow(write("DeleteLostObject", tagBlock, "Permanently deletes a version, or parts of an upload, if every replica confirms that the content is lost. An extension.", deleteLostObject))),
+		auditBody(slow(write("DeleteLostObject", tagBlock, "Permanently deletes a version, parts of an upload or a part of a version history, if every replica confirms that the content is lost. An extension.", deleteLostObject))),
 		read("ListBlockErrors", tagBlock, "Blocks that failed to resync.", listBlockErrors, nodeParam),
 		unaudited(write("GetBlockInfo", tagBlock, "The objects and uploads that reference a block.", getBlockInfo, nodeParam)),
 		auditBody(write("RetryBlockResync", tagBlock, "Retries the resync of failed blocks now.", retryBlockResync, nodeParam)),

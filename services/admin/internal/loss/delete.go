@@ -13,23 +13,20 @@ import (
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
-// errReadOnly ends an update that only looks up a version, whose content row may be missing.
+// errReadOnly ends an update without a write.
 var errReadOnly = errors.New("nothing to write")
 
 // Delete permanently deletes a version, or the parts of an upload, if every replica confirms that the
 // content is lost. Errors: Invalid; Denied under Object Lock; Conflict or Unavailable while a node is
-// down; Conflict if only the version history is incomplete; Corrupt if the object's row cannot be read.
+// down; Corrupt if the object's row or version history cannot be read.
 func (f *Finder) Delete(ctx context.Context, at versions.Location, versionID, uploadID string) (deleted bool, err error) {
 	name, isVersion := record.ParseVersionName(versionID)
 	upload, err := object.ParseVersionID(uploadID)
 	isUpload := err == nil
-	switch {
-	case isVersion == isUpload || at.Key == "" || len(at.Key) > object.MaxKeyBytes:
-		return false, fault.New(fault.Invalid, "specify a key, and either a version id or an upload id")
-	case !f.reachesStorage():
-		return false, fault.New(fault.NotImplemented, "this admin service has no connection to the storage services")
+	if isVersion == isUpload {
+		return false, fault.New(fault.Invalid, "specify either a version id or an upload id")
 	}
-	if err := f.checkMetadataUp(ctx); err != nil {
+	if err := f.checkDeletable(ctx, at); err != nil {
 		return false, err
 	}
 
@@ -39,9 +36,16 @@ func (f *Finder) Delete(ctx context.Context, at versions.Location, versionID, up
 	return f.strict().deleteVersion(ctx, at, name)
 }
 
-// checkMetadataUp fails unless every metadata node of the layout is up. A read fails as Corrupt once a
-// majority is corrupt, whatever the other replicas have.
-func (f *Finder) checkMetadataUp(ctx context.Context) error {
+// checkDeletable fails unless the key is valid, and every metadata node of the layout is up. A read fails
+// as Corrupt once a majority is corrupt, whatever the other replicas have.
+func (f *Finder) checkDeletable(ctx context.Context, at versions.Location) error {
+	switch {
+	case at.Key == "" || len(at.Key) > object.MaxKeyBytes:
+		return fault.New(fault.Invalid, "specify a key of up to %d bytes", object.MaxKeyBytes)
+	case !f.reachesStorage():
+		return fault.New(fault.NotImplemented, "this admin service has no connection to the storage services")
+	}
+
 	alive, err := f.Fleet.Confirm(ctx, nodeapi.Quiet)
 	if err != nil {
 		return err
@@ -68,10 +72,7 @@ func (c checker) deleteVersion(ctx context.Context, at versions.Location, name r
 	if !errors.Is(err, errReadOnly) {
 		return false, unlessGone(err)
 	}
-	switch err := c.checkVersion(ctx, at, &checked); {
-	case err == nil:
-		return false, c.checkHistory(ctx, at)
-	case !fault.Is(err, fault.Corrupt):
+	if err := c.checkVersion(ctx, at, &checked); !fault.Is(err, fault.Corrupt) {
 		return false, err
 	}
 
@@ -88,25 +89,6 @@ func (c checker) deleteVersion(ctx context.Context, at versions.Location, name r
 
 	c.Blocks.Release(ctx, blockapi.Released{Bucket: at.Bucket, Key: at.Key, Version: checked.Version})
 	return true, c.store.Tidy(ctx, outcome)
-}
-
-// checkHistory fails if a page of an object's version history is lost. The ids of the versions on that page
-// are lost with it, so the scan lists the object's intact latest version instead. Errors: Conflict, or the
-// error of a failed read.
-func (c checker) checkHistory(ctx context.Context, at versions.Location) error {
-	for below, more := (*record.VersionName)(nil), true; more; {
-		var heads []record.ObjectHead
-		var err error
-		heads, more, err = c.store.List(ctx, at, below, scanPageObjects)
-		if fault.Is(err, fault.Corrupt) {
-			return fault.New(fault.Conflict, "the listed version of %q is intact, but a part of its version history is lost, and cannot be deleted", at.Key)
-		}
-		if err != nil || len(heads) == 0 {
-			return err
-		}
-		below = new(heads[len(heads)-1].Place())
-	}
-	return nil
 }
 
 func unlessGone(err error) error {

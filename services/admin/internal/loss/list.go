@@ -21,6 +21,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/versions"
 )
 
 const (
@@ -129,9 +130,15 @@ func (c checker) listReported(ctx context.Context, l *catalog.Layout, after stri
 	for i, r := range page.references {
 		g.Go(func() error {
 			it := item{position: position{Bucket: r.Bucket, Key: []byte(r.Key)}, upload: r.Content, err: lostBlockError{r.Block, page.node}}
-			v, err := c.store.ByID(ctx, it.location(), r.Content)
+			var v *versions.Found
+			lost, err := c.readHistory(ctx, it.location(), func(s versions.Store) (err error) {
+				v, err = s.ByID(ctx, it.location(), r.Content)
+				return err
+			})
 			if v != nil {
 				it.head, it.latest = &v.ObjectHead, v.Latest
+			} else if len(lost) > 0 {
+				it = historyItem(it.position, lost)
 			}
 			page.list.Objects[i] = c.describe(it)
 			return err
@@ -205,11 +212,15 @@ func (f *Finder) name(bucket object.BucketID, key string) adminv2.LostObject {
 // describe gives a lost item the names that S3 clients use.
 func (f *Finder) describe(it item) adminv2.LostObject {
 	lost := f.name(it.Bucket, string(it.Key))
-	if it.head != nil {
+	switch {
+	case it.head != nil:
 		lost.VersionID = it.head.Name().String()
 		lost.IsLatest = it.latest
 		lost.Size = it.head.Size
-	} else {
+	case it.history.Count > 0:
+		lost.HistoryEntries = it.history.Count
+		lost.Size = it.history.Bytes
+	default:
 		lost.UploadID = it.upload.String()
 	}
 

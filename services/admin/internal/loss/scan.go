@@ -30,13 +30,15 @@ type position struct {
 	Done  bool                `json:"-"`
 }
 
-// item is a version or an unfinished upload.
+// item is a version, an unfinished upload, or the lost part of a version history.
 type item struct {
 	// position is where the scan continues after the item.
 	position
-	head   *record.ObjectHead // nil for an upload
+	head   *record.ObjectHead // nil unless the item is a version
 	latest bool
 	upload object.VersionID
+	// history counts the versions on lost pages.
+	history metaapi.Counters
 	// err is the result of the check: nil, Corrupt for lost content, or why the check failed.
 	err error
 }
@@ -110,7 +112,8 @@ func (c checker) listBatch(ctx context.Context, from position, limit int) (items
 	return items, position{Bucket: from.Bucket, InObjects: true}, nil
 }
 
-// itemsOfRow returns the upload in a row, or up to limit of its versions after the sort key below.
+// itemsOfRow returns the upload in a row, or up to limit of its versions after the sort key below. An
+// item for the lost part of the version history precedes them.
 func (c checker) itemsOfRow(ctx context.Context, row position, head []byte, below *record.VersionName, limit int) []item {
 	if !row.InObjects {
 		id, err := record.ParseUploadSub(string(row.Sub))
@@ -120,19 +123,27 @@ func (c checker) itemsOfRow(ctx context.Context, row position, head []byte, belo
 	latest, err := record.DecodeObjectHead(head)
 	heads := []record.ObjectHead{latest}
 	more := false
+	var lost versions.LostPages
 	if err == nil && metaapi.HasPast(head) {
-		heads, more, err = c.store.List(ctx, row.location(), below, limit)
+		lost, err = c.readHistory(ctx, row.location(), func(s versions.Store) (err error) {
+			heads, more, err = s.List(ctx, row.location(), below, limit)
+			return err
+		})
 	}
 	if err != nil { // only the latest version can be named
 		return []item{{position: row, head: &latest, latest: true, err: err}}
 	}
 
-	items := make([]item, len(heads))
+	var items []item
+	if len(lost) > 0 {
+		items = append(items, historyItem(row, lost))
+	}
 	for i := range heads {
-		items[i] = item{position: row, head: &heads[i], latest: i == 0 && below == nil}
+		it := item{position: row, head: &heads[i], latest: i == 0 && below == nil}
 		if more || i+1 < len(heads) {
-			items[i].Below = new(heads[i].Place())
+			it.Below = new(heads[i].Place())
 		}
+		items = append(items, it)
 	}
 	return items
 }

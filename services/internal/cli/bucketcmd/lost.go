@@ -88,17 +88,28 @@ func FetchLost(c *command.CLI, cmd *cobra.Command, only string) (all adminv2.Los
 	return all, nil
 }
 
+// CountLost returns the number of versions that a list stands for.
+func CountLost(lost []adminv2.LostObject) (versions int) {
+	for _, o := range lost {
+		versions += int(max(o.HistoryEntries, 1))
+	}
+	return versions
+}
+
 // PrintLost prints the lost versions, and unless they are being deleted, the next step.
 func PrintLost(p *terminal.Page, all adminv2.LostObjects, deleting bool) {
 	t := terminal.NewTable("BUCKET", "VERSION", "STATE", ">SIZE", "KEY")
 	for _, o := range all.Objects {
 		state := "noncurrent"
-		if o.IsLatest {
+		switch {
+		case o.IsLatest:
 			state = "current"
-		} else if o.UploadID != "" {
+		case o.UploadID != "":
 			state = "unfinished upload"
+		case o.HistoryEntries > 0:
+			state = "history of " + terminal.Plural(o.HistoryEntries, "version")
 		}
-		t.Row(o.Bucket, cmp.Or(o.VersionID, o.UploadID), state, terminal.Bytes(o.Size), o.Key)
+		t.Row(o.Bucket, cmp.Or(o.VersionID, o.UploadID, "unknown"), state, terminal.Bytes(o.Size), o.Key)
 	}
 
 	p.List(t, "No object is known to be lost.")
@@ -111,25 +122,29 @@ func PrintLost(p *terminal.Page, all adminv2.LostObjects, deleting bool) {
 // deleteLost deletes the versions, and continues after a refusal. The server checks again that no
 // replica can read them.
 func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) error {
-	question := fmt.Sprintf("Permanently delete %s? A disk that returns cannot bring them back then.", terminal.Plural(int64(len(lost)), "version"))
+	question := fmt.Sprintf("Permanently delete %s? A disk that returns cannot bring them back then.", terminal.Plural(int64(CountLost(lost)), "version"))
 	if err := c.Confirm(cmd, question); err != nil {
 		return err
 	}
 
+	// Histories go first, because the deletion of a version must read its object's whole history.
 	// Current versions go last, because their deletion must read the content row of the next older version.
 	// So do the reports of block nodes: purging a block also deletes the current versions that share it.
-	var first, last []adminv2.LostObject
+	var histories, noncurrent, last []adminv2.LostObject
 	for _, o := range lost {
-		if o.IsLatest || o.Node != "" {
+		switch {
+		case o.HistoryEntries > 0:
+			histories = append(histories, o)
+		case o.IsLatest || o.Node != "":
 			last = append(last, o)
-		} else {
-			first = append(first, o)
+		default:
+			noncurrent = append(noncurrent, o)
 		}
 	}
 
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	var refusal string
-	for i, o := range append(first, last...) {
+	for i, o := range slices.Concat(histories, noncurrent, last) {
 		reason, err := deleteLostVersion(c, cmd, o)
 		if err == nil && progress.Live() {
 			err = progress.Show(fmt.Sprintf("Deleting: %d of %d\n", i+1, len(lost)))
@@ -160,7 +175,9 @@ func deleteLostVersion(c *command.CLI, cmd *cobra.Command, o adminv2.LostObject)
 		return refusal, err
 	}
 
-	_, err = command.Fetch(c, cmd, adminclient.DeleteLostObject(adminv2.LostObjectDeletion{BucketID: o.BucketID, Key: o.Key, VersionID: o.VersionID, UploadID: o.UploadID}))
+	_, err = command.Fetch(c, cmd, adminclient.DeleteLostObject(adminv2.LostObjectDeletion{
+		BucketID: o.BucketID, Key: o.Key, VersionID: o.VersionID, UploadID: o.UploadID, History: o.HistoryEntries > 0,
+	}))
 	if refused, ok := errors.AsType[*adminclient.Error](err); ok {
 		return refused.Error(), nil
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/cli/bucketcmd"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -119,6 +120,6 @@ func (r *recoveryRun) leftOut() (all []string) {
 		advice = "If their bucket has no versioning, enable it and run hangar recover --revive, to restore objects beside the current ones"
 	}
 	add(r.result.Merged[adminv2.MergeDoubtful], " may have been deleted or overwritten on purpose. "+advice+". To leave them, use --accept-loss")
-	add(r.result.Merged[adminv2.MergeUnreadable]+len(r.result.Lost), " cannot be read from any attached disk or machine. Attach any others, and run hangar recover. If there are none, add --accept-loss")
+	add(r.result.Merged[adminv2.MergeUnreadable]+bucketcmd.CountLost(r.result.Lost), " cannot be read from any attached disk or machine. Attach any others, and run hangar recover. If there are none, add --accept-loss")
 	return all
 }

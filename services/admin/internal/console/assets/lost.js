@@ -7,6 +7,12 @@ const maxPages = 200;
 // The search reads every version, so the card shows the first findings after this time.
 const searchMillis = 5000;
 
+function version(o) {
+  if (o.uploadId) return 'unfinished upload';
+  if (o.historyEntries) return `unknown (${count(o.historyEntries)} in the history)`;
+  return `${o.versionId} (${o.isLatest ? 'current' : 'noncurrent'})`;
+}
+
 // lostObjects returns a card with the lost versions, or null if none is found.
 async function lostObjects() {
   const found = new Map();
@@ -21,7 +27,6 @@ async function lostObjects() {
     after = page.next;
   } while (after && found.size < maxRows && ++pages < maxPages && (found.size === 0 || Date.now() < deadline));
   if (found.size === 0) return null;
-  const version = (o) => o.uploadId ? 'unfinished upload' : `${o.versionId} (${o.isLatest ? 'current' : 'noncurrent'})`;
   const rows = [...found.keys()].sort().map((id) => found.get(id)).map((o) => [o.bucket, o.key, version(o), bytes(o.size)]);
   return el('section', { class: 'card', 'aria-label': 'Lost objects' }, el('h2', {}, 'Lost objects'),
     el('p', {}, 'No replica can read these versions. Restore a backup, upload them again, or attach a disk that has them and run hangar recover. To give them up, run ', el('code', {}, 'hangar object lost --delete'), '.'),

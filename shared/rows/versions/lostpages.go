@@ -1,0 +1,107 @@
+package versions
+
+import (
+	"context"
+	"slices"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/rows/record"
+)
+
+// LostPages is a set of history pages that an object references, but that are missing or corrupt.
+type LostPages map[record.PageID]record.PageRef
+
+// FindLostPages reads an object's whole version history, and returns its lost pages.
+func (s Store) FindLostPages(ctx context.Context, at Location) (LostPages, error) {
+	first, err := s.unreadablePages(ctx, at)
+	if err != nil || len(first) == 0 {
+		return nil, err
+	}
+
+	// A concurrent change deletes the pages that it replaces. A page is lost only if the object still
+	// references it after a failed read.
+	second, err := s.unreadablePages(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	lost := LostPages{}
+	for id, ref := range second {
+		if _, failedBefore := first[id]; failedBefore {
+			lost[id] = ref
+		}
+	}
+	return lost, nil
+}
+
+func (s Store) unreadablePages(ctx context.Context, at Location) (LostPages, error) {
+	c, err := s.read(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+
+	unreadable := LostPages{}
+	for pending := slices.Concat(c.older...); len(pending) > 0; {
+		batch := slices.Clone(pending[:min(len(pending), maxParallel)])
+		pending = pending[len(batch):]
+		err := each(batch, func(p **page) error {
+			*p = &page{PageRef: (*p).PageRef} // a copy, so that the history is never in memory as a whole
+			if err := s.load(ctx, at, *p); !fault.Is(err, fault.Corrupt) {
+				return err
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+
+		for _, p := range batch {
+			if p.loaded {
+				pending = append(pending, p.pages...)
+			} else {
+				unreadable[p.ID] = p.PageRef
+			}
+		}
+	}
+	return unreadable, nil
+}
+
+// DropPages permanently removes lost pages from the version history, and reports whether the object
+// referenced any of them. It cannot check the locks of their versions, and leaves the content rows of
+// these versions to Leftovers.
+func (c *Change) DropPages(lost LostPages) (dropped bool, _ error) {
+	for height, list := range c.older {
+		found, err := c.dropPages(list, height, lost)
+		if err != nil {
+			return false, err
+		}
+		dropped = dropped || found
+	}
+	return dropped, nil
+}
+
+// dropPages empties the lost pages in a list and below it. flushPages then omits them.
+func (c *Change) dropPages(list []*page, height int, lost LostPages) (dropped bool, err error) {
+	for _, p := range list {
+		_, changed := lost[p.ID]
+		switch {
+		case changed:
+			p.loaded, p.versions, p.pages = true, nil, nil
+			if c.s.Gaps != nil && c.s.Gaps() {
+				c.addGap(record.Gap{Oldest: p.Oldest, Newest: p.Newest, Deleted: uint64(c.s.Now().UnixMicro())})
+			}
+		case height > 0:
+			if err = c.s.load(c.ctx, c.at, p); err == nil {
+				changed, err = c.dropPages(p.pages, height-1, lost)
+			}
+		}
+		if err != nil {
+			return false, err
+		}
+
+		if changed {
+			c.rewrite(p)
+			dropped = true
+		}
+	}
+	return dropped, nil
+}
