@@ -87,7 +87,8 @@ func (c *Change) dropPages(list []*page, height int, lost LostPages) (dropped bo
 		case changed:
 			p.loaded, p.versions, p.pages = true, nil, nil
 			if c.s.Gaps != nil && c.s.Gaps() {
-				c.addGap(record.Gap{Oldest: p.Oldest, Newest: p.Newest, Deleted: uint64(c.s.Now().UnixMicro())})
+				// A merge would take the versions at the ends of the gap for deleted by a client.
+				c.addGap(record.Gap{Oldest: max(p.Oldest, 1) - 1, Newest: p.Newest + 1, Deleted: uint64(c.s.Now().UnixMicro())})
 			}
 		case height > 0:
 			if err = c.s.load(c.ctx, c.at, p); err == nil {

@@ -79,7 +79,11 @@ func (p *Purger) removeVersion(ctx context.Context, o blockapi.Owner) (bool, err
 		}
 		return err
 	})
-	if errors.Is(err, errStays) || errors.Is(err, ErrNoSuchVersion) {
+	if errors.Is(err, ErrNoSuchVersion) {
+		// A leftover content row would keep the lost block referenced.
+		return p.remove(ctx, record.ContentOf(o.Bucket, o.Key, o.Version), func(v *metaapi.Value) (bool, error) { return contentRefers(v, o) })
+	}
+	if errors.Is(err, errStays) {
 		return false, nil
 	}
 	if err != nil {

@@ -1,7 +1,9 @@
 package recovery
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +11,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -20,46 +24,59 @@ import (
 const (
 	historyKey                         = "long-history"
 	versionsBeforePage, versionsOnPage = 65, 49
-	rottenBesidePage                   = 59
 )
 
-// loseHistoryPage leaves a survivor that has missed only the write of an object's page, and returns the
-// ids of the object's versions, oldest first. Two versions on the page and one beside it have lost blocks.
-func (s *story) loseHistoryPage() (ids []string) {
-	survivor := s.machines[2]
-	put := func(content bucketmodel.Content) { ids = append(ids, *s.putVersion(historyKey, content)) }
+var inline = bucketmodel.Text("inline")
 
-	rotten := map[int]bucketmodel.Seeded{}
-	for _, i := range []int{0, 1, rottenBesidePage} {
-		rotten[i] = bucketmodel.Seeded{Seed: uint64(i), Size: blockBytes}
-	}
-	for i := range versionsBeforePage {
-		if content, ok := rotten[i]; ok {
-			put(content)
-		} else {
-			put(bucketmodel.Text("inline"))
+// putHistory adds versions, and returns their ids, oldest first. They are inline, except for the given ones.
+func (s *story) putHistory(count int, large map[int]bucketmodel.Seeded) (ids []string) {
+	for i := range count {
+		var content bucketmodel.Content = inline
+		if seeded, ok := large[i]; ok {
+			content = seeded
 		}
+		ids = append(ids, *s.putVersion(historyKey, content))
 	}
+	return ids
+}
+
+// missPage rebuilds from a survivor that has missed only a delete marker, whose write must create a page.
+// It returns the id of a version that follows the marker.
+func (s *story) missPage(f fault) (newest string) {
+	survivor := s.machines[2].meta
 	time.Sleep(replicationTime)
-	s.c.Crash(survivor.meta)
+	s.c.Crash(survivor)
 	require.Value(bucketmodel.Client{S3: s.s3, Bucket: versionedBucket}.Delete(s.t.Context(), historyKey))(s.t)
 
-	s.inflict(dead, s.machines[0])
-	survivor.meta.Launch()
-	survivor.meta.Start()
-	put(bucketmodel.Text("newest"))
-	s.inflict(dead, s.machines[1])
-
-	survivor.blocks.Stop()
-	for _, content := range rotten {
-		corruptContent(s.t, survivor.blocks.Dir, content.Bytes())
-	}
-	survivor.blocks.Launch()
+	s.inflict(f, s.machines[0])
+	survivor.Launch()
+	survivor.Start()
+	newest = *s.putVersion(historyKey, inline)
+	s.inflict(f, s.machines[1])
 
 	time.Sleep(reactionTime)
 	s.expectExit(exitPartial)
+	return newest
+}
+
+// rot corrupts the survivor's blocks of some versions, and lets a scrub find them.
+func (s *story) rot(contents map[int]bucketmodel.Seeded) {
+	survivor := s.machines[2].blocks
+	survivor.Stop()
+	for _, content := range contents {
+		corruptContent(s.t, survivor.Dir, content.Bytes())
+	}
+	survivor.Launch()
+	time.Sleep(reactionTime)
 	s.mustRun("repair", "scrub", "start", "--wait")
-	return ids
+}
+
+func largeVersions(positions ...int) map[int]bucketmodel.Seeded {
+	all := map[int]bucketmodel.Seeded{}
+	for _, i := range positions {
+		all[i] = bucketmodel.Seeded{Seed: uint64(i), Size: blockBytes}
+	}
+	return all
 }
 
 func (s *story) lostObjects(flags ...string) []adminv2.LostObject {
@@ -72,38 +89,129 @@ func (s *story) lostObjects(flags ...string) []adminv2.LostObject {
 	return list.Objects
 }
 
+// deleteLost expects one run of the command to leave nothing lost.
+func (s *story) deleteLost() {
+	s.t.Helper()
+	s.mustRun("object", "lost", "--delete", "--yes")
+	if lost := s.lostObjects(); len(lost) > 0 {
+		s.t.Errorf("after the deletion: got %+v, want nothing lost", lost)
+	}
+	time.Sleep(reactionTime)
+	if status := s.status(); strings.Contains(status, "lost-data") {
+		s.t.Errorf("expected no lost data, got:\n%s", status)
+	}
+}
+
+// expectHistory expects exactly these inline versions, oldest first, and ignores delete markers.
+func (s *story) expectHistory(want []string) {
+	s.t.Helper()
+	var listed []string
+	for _, v := range require.Value(bucketmodel.Client{S3: s.s3, Bucket: versionedBucket}.List(s.t.Context()))(s.t) {
+		if v.Key == historyKey && v.ETag != "" {
+			listed = append(listed, v.ID)
+			s.expectVersion(historyKey, &v.ID, inline)
+		}
+	}
+	slices.Reverse(listed)
+	if !slices.Equal(listed, want) {
+		s.t.Errorf("versions: got %v, want %v", listed, want)
+	}
+}
+
 func TestALostPageOfAHistoryCanBeGivenUp(t *testing.T) {
 	play(t, 3, func(s *story) {
-		ids := s.loseHistoryPage()
+		const besidePage = 59
+		large := largeVersions(0, 1, besidePage)
+		ids := append(s.putHistory(versionsBeforePage, large), s.missPage(dead))
+		s.rot(large)
+
 		for _, flags := range [][]string{nil, {"--quick"}} {
 			lost := s.lostObjects(flags...)
-			if len(lost) != 2 || lost[0].HistoryEntries != versionsOnPage || lost[0].VersionID != "" || lost[1].VersionID != ids[rottenBesidePage] {
-				s.t.Fatalf("%v: got %+v, want the page and version %s", flags, lost, ids[rottenBesidePage])
+			if len(lost) != 2 || lost[0].HistoryEntries != versionsOnPage || lost[0].VersionID != "" || lost[1].VersionID != ids[besidePage] {
+				s.t.Fatalf("%v: got %+v, want the page and version %s", flags, lost, ids[besidePage])
 			}
 		}
+		s.deleteLost()
+		s.expectHistory(slices.Concat(ids[versionsOnPage:besidePage], ids[besidePage+1:]))
+	})
+}
 
-		s.mustRun("object", "lost", "--delete", "--yes")
-		if lost := s.lostObjects(); len(lost) > 0 {
-			s.t.Errorf("after the deletion: got %+v, want nothing lost", lost)
-		}
+func TestABlockThatIsLostAfterItsPageCanBeGivenUp(t *testing.T) {
+	play(t, 3, func(s *story) {
+		large := largeVersions(0)
+		s.putHistory(versionsBeforePage, large)
+		s.missPage(dead)
+		s.deleteLost()
 
-		bucket := bucketmodel.Client{S3: s.s3, Bucket: versionedBucket}
-		var listed []string
-		for _, v := range require.Value(bucket.List(s.t.Context()))(s.t) {
-			if v.Key == historyKey && v.ETag != "" {
-				listed = append(listed, v.ID)
-				require.Value(bucket.Read(s.t.Context(), historyKey, &v.ID, bucketmodel.Text("inline"), bucketmodel.Text("newest")))(s.t)
-			}
+		s.rot(large)
+		if lost := s.lostObjects(); len(lost) != 1 {
+			s.t.Fatalf("got %+v, want the report of the block", lost)
 		}
-		slices.Reverse(listed)
-		if want := slices.Concat(ids[versionsOnPage:rottenBesidePage], ids[rottenBesidePage+1:]); !slices.Equal(listed, want) {
-			s.t.Errorf("versions: got %v, want %v", listed, want)
-		}
+		s.deleteLost()
+	})
+}
 
+func TestAPageThatWasGivenUpCanBeRevived(t *testing.T) {
+	play(t, 3, func(s *story) {
+		ids := append(s.putHistory(versionsBeforePage, nil), s.missPage(returns))
+		s.deleteLost()
+
+		s.machines[0].launch()
+		s.machines[1].launch()
 		time.Sleep(reactionTime)
-		if status := s.status(); strings.Contains(status, "lost-data") {
-			s.t.Errorf("expected no lost data, got:\n%s", status)
+		s.expectExit(exitPartial)
+		s.expectHistory(ids[versionsOnPage:])
+		s.expectExit(0, "--revive")
+		s.expectHistory(ids)
+	})
+}
+
+func TestABackupRestoresAPageThatWasGivenUp(t *testing.T) {
+	dir := t.TempDir()
+	play(t, 3, func(s *story) {
+		ids := s.putHistory(versionsBeforePage, nil)
+		s.mustRun("backup", dir, "--new")
+		ids = append(ids, s.missPage(dead))
+		if output, exitCode := simcli.Run(s.c, "backup", dir); exitCode != 1 || !strings.Contains(output, historyKey+`" in bucket versioned cannot be read`) {
+			s.t.Errorf("got the exit code %d, want 1 and the key:\n%s", exitCode, output)
 		}
+
+		s.deleteLost()
+		s.mustRun("restore", dir, "--bucket", versionedBucket, "--prefix", historyKey)
+		s.expectHistory(ids)
+		s.mustRun("backup", dir)
+	})
+}
+
+// putReplica adds a version with a UUID as its id, as MinIO's replication does.
+func (s *story) putReplica(n int) {
+	time.Sleep(time.Millisecond) // the modification time orders replicas
+	asReplica := middleware.BuildMiddlewareFunc("replica", func(ctx context.Context, in middleware.BuildInput, next middleware.BuildHandler) (middleware.BuildOutput, middleware.Metadata, error) {
+		if r, ok := in.Request.(*smithyhttp.Request); ok {
+			r.URL.RawQuery += fmt.Sprintf("&versionId=%08x-1111-4111-8111-111111111111", n+1)
+			r.Header.Set("X-Minio-Source-Replication-Request", "true")
+			r.Header.Set("X-Amz-Replication-Status", "REPLICA")
+			r.Header.Set("X-Minio-Source-Mtime", time.Now().UTC().Format(time.RFC3339Nano))
+		}
+		return next.HandleBuild(ctx, in)
+	})
+	request := &s3.PutObjectInput{Bucket: new(versionedBucket), Key: new(historyKey), Body: strings.NewReader("inline")}
+	require.Value(s.s3.PutObject(s.t.Context(), request, s3.WithAPIOptions(func(stack *middleware.Stack) error {
+		return stack.Build.Add(asReplica, middleware.After)
+	})))(s.t)
+}
+
+// The search for a UUID reads every page that has UUIDs.
+func TestIntactReplicasBelowALostPageAreNotListed(t *testing.T) {
+	play(t, 3, func(s *story) {
+		for n := range versionsBeforePage + versionsOnPage {
+			s.putReplica(n)
+		}
+		s.missPage(dead)
+		if lost := s.lostObjects(); len(lost) != 1 || lost[0].HistoryEntries != versionsOnPage {
+			s.t.Errorf("got %+v, want only the page", lost)
+		}
+		s.deleteLost()
 	})
 }
 
@@ -112,15 +220,16 @@ func TestALostPageIsKeptUnderObjectLock(t *testing.T) {
 		require.Value(s.s3.PutObjectLockConfiguration(s.t.Context(), &s3.PutObjectLockConfigurationInput{
 			Bucket: new(versionedBucket), ObjectLockConfiguration: &types.ObjectLockConfiguration{ObjectLockEnabled: types.ObjectLockEnabledEnabled},
 		}))(s.t)
-		ids := s.loseHistoryPage()
+		s.putHistory(versionsBeforePage, nil)
+		s.missPage(dead)
 
 		output, exitCode := simcli.Run(s.c, "object", "lost", "--delete", "--yes")
 		if exitCode != exitPartial || !strings.Contains(output, "may have locked versions") {
 			s.t.Errorf("got the exit code %d, want %d and the cause:\n%s", exitCode, exitPartial, output)
 		}
-		if lost := s.lostObjects(); len(lost) == 0 || lost[0].HistoryEntries != versionsOnPage {
+		if lost := s.lostObjects(); len(lost) != 1 || lost[0].HistoryEntries != versionsOnPage {
 			s.t.Errorf("got %+v, want the page", lost)
 		}
-		s.expectVersion(historyKey, &ids[len(ids)-1], bucketmodel.Text("newest"))
+		s.expectVersion(historyKey, nil, inline)
 	})
 }

@@ -151,6 +151,9 @@ func (s *Service) listObject(ctx context.Context, at versions.Location, head, pl
 	} else {
 		heads, more, err = s.versionReader().List(ctx, at, after, maxVersionsPerPage)
 	}
+	if fault.Is(err, fault.Corrupt) {
+		return l, fault.Wrap(fault.Conflict, err, "the versions of %q in bucket %s cannot be read: see hangar object lost", at.Key, s.View().BucketLabel(at.Bucket))
+	}
 	if err != nil {
 		return l, err
 	}

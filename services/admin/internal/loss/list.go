@@ -217,9 +217,11 @@ func (f *Finder) describe(it item) adminv2.LostObject {
 		lost.VersionID = it.head.Name().String()
 		lost.IsLatest = it.latest
 		lost.Size = it.head.Size
-	case it.history.Count > 0:
-		lost.HistoryEntries = it.history.Count
-		lost.Size = it.history.Bytes
+	case len(it.lostPages) > 0:
+		for _, page := range it.lostPages {
+			lost.HistoryEntries += page.Count
+			lost.Size += page.Bytes
+		}
 	default:
 		lost.UploadID = it.upload.String()
 	}

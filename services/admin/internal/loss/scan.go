@@ -37,8 +37,8 @@ type item struct {
 	head   *record.ObjectHead // nil unless the item is a version
 	latest bool
 	upload object.VersionID
-	// history counts the versions on lost pages.
-	history metaapi.Counters
+	// lostPages are those of the object. Without a head, the item stands for them.
+	lostPages versions.LostPages
 	// err is the result of the check: nil, Corrupt for lost content, or why the check failed.
 	err error
 }
@@ -64,7 +64,7 @@ func (c checker) checkBatch(ctx context.Context, from position, limit int) (item
 			case it.head == nil:
 				it.err = c.checkUpload(ctx, it.location(), it.upload, func(_ blockapi.Owner, lost error) error { return lost })
 			case !it.head.Marker:
-				it.err = c.checkVersion(ctx, it.location(), it.head)
+				it.err = c.skipping(it.location(), it.lostPages).checkVersion(ctx, it.location(), it.head)
 			}
 			return ctx.Err()
 		})
@@ -139,7 +139,7 @@ func (c checker) itemsOfRow(ctx context.Context, row position, head []byte, belo
 		items = append(items, historyItem(row, lost))
 	}
 	for i := range heads {
-		it := item{position: row, head: &heads[i], latest: i == 0 && below == nil}
+		it := item{position: row, head: &heads[i], latest: i == 0 && below == nil, lostPages: lost}
 		if more || i+1 < len(heads) {
 			it.Below = new(heads[i].Place())
 		}

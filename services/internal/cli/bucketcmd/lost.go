@@ -142,20 +142,11 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 		}
 	}
 
-	progress := terminal.NewProgress(cmd.ErrOrStderr())
-	var refusal string
-	for i, o := range slices.Concat(histories, noncurrent, last) {
-		reason, err := deleteLostVersion(c, cmd, o)
-		if err == nil && progress.Live() {
-			err = progress.Show(fmt.Sprintf("Deleting: %d of %d\n", i+1, len(lost)))
-		}
-		if err != nil {
-			return err
-		}
-		refusal = cmp.Or(refusal, reason) // the first one may have caused later ones
+	refusal, err := deleteEach(c, cmd, slices.Concat(histories, noncurrent, last))
+	if err == nil && refusal == "" && len(histories) > 0 {
+		refusal, err = deleteFormerVersions(c, cmd, histories)
 	}
-
-	if err := progress.Clear(); err != nil {
+	if err != nil {
 		return err
 	}
 	if refusal != "" {
@@ -163,6 +154,42 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "The lost versions are deleted.")
 	return nil
+}
+
+// deleteEach deletes the versions in order, and returns the first refusal, which may have caused later ones.
+func deleteEach(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) (refusal string, _ error) {
+	progress := terminal.NewProgress(cmd.ErrOrStderr())
+	for i, o := range lost {
+		reason, err := deleteLostVersion(c, cmd, o)
+		if err == nil && progress.Live() {
+			err = progress.Show(fmt.Sprintf("Deleting: %d of %d\n", i+1, len(lost)))
+		}
+		if err != nil {
+			return "", err
+		}
+		refusal = cmp.Or(refusal, reason)
+	}
+	return refusal, progress.Clear()
+}
+
+// deleteFormerVersions purges the lost blocks of the versions in deleted histories. Their reports were
+// part of the history's entry, and now have entries without a version id.
+func deleteFormerVersions(c *command.CLI, cmd *cobra.Command, histories []adminv2.LostObject) (refusal string, _ error) {
+	reported, err := FetchLost(c, cmd, "reported")
+	if err != nil {
+		return "", err
+	}
+	if len(reported.Errors) > 0 {
+		return reported.Errors[0], nil
+	}
+
+	deleted := map[[2]string]bool{}
+	for _, o := range histories {
+		deleted[[2]string{o.Bucket, o.Key}] = true
+	}
+	return deleteEach(c, cmd, slices.DeleteFunc(reported.Objects, func(o adminv2.LostObject) bool {
+		return o.UploadID == "" || !deleted[[2]string{o.Bucket, o.Key}]
+	}))
 }
 
 // deleteLostVersion deletes a version through the node that has reported it, or else by its name.
