@@ -37,7 +37,7 @@ type item struct {
 	head   *record.ObjectHead // nil unless the item is a version
 	latest bool
 	upload object.VersionID
-	// lostPages are those of the object. Without a head, the item stands for them.
+	// lostPages are the object's lost history pages. Without a head, the item stands for these pages.
 	lostPages versions.LostPages
 	// err is the result of the check: nil, Corrupt for lost content, or why the check failed.
 	err error
