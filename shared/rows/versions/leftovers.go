@@ -89,9 +89,13 @@ const (
 // deleted. The delete is conditional on the row still having the given head, because a content row
 // may just have been rewritten.
 func (l *Leftovers) Clear(ctx context.Context, key metaapi.RowKey, head []byte) (bool, error) {
+	return l.clear(ctx, key, head, minLeftoverAge)
+}
+
+func (l *Leftovers) clear(ctx context.Context, key metaapi.RowKey, head []byte, minAge time.Duration) (bool, error) {
 	written, _, err := record.ParseVersionsHead(head)
 	now := l.Now()
-	if err != nil || now.Sub(written) < minLeftoverAge {
+	if err != nil || now.Sub(written) < minAge {
 		return false, err
 	}
 

@@ -2,7 +2,9 @@ package versions
 
 import (
 	"context"
+	"math"
 	"slices"
+	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -76,7 +78,21 @@ func (c *Change) DropPages(lost LostPages) (dropped bool, _ error) {
 		}
 		dropped = dropped || found
 	}
+
+	if dropped && c.s.Gaps != nil && c.s.Gaps() {
+		c.addGap(lost.gap(c.s.Now()))
+	}
 	return dropped, nil
+}
+
+// gap returns one gap for all pages. It ends just outside them, because a merge takes the versions at
+// the ends of a gap for deleted by a client.
+func (l LostPages) gap(deleted time.Time) record.Gap {
+	g := record.Gap{Oldest: math.MaxUint64, Deleted: uint64(deleted.UnixMicro())}
+	for _, p := range l {
+		g = g.Union(record.Gap{Oldest: max(p.Oldest, 1) - 1, Newest: p.Newest + 1})
+	}
+	return g
 }
 
 // dropPages empties the lost pages in a list and below it. flushPages then omits them.
@@ -86,10 +102,6 @@ func (c *Change) dropPages(list []*page, height int, lost LostPages) (dropped bo
 		switch {
 		case changed:
 			p.loaded, p.versions, p.pages = true, nil, nil
-			if c.s.Gaps != nil && c.s.Gaps() {
-				// A merge would take the versions at the ends of the gap for deleted by a client.
-				c.addGap(record.Gap{Oldest: max(p.Oldest, 1) - 1, Newest: p.Newest + 1, Deleted: uint64(c.s.Now().UnixMicro())})
-			}
 		case height > 0:
 			if err = c.s.load(c.ctx, c.at, p); err == nil {
 				changed, err = c.dropPages(p.pages, height-1, lost)

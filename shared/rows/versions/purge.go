@@ -80,8 +80,7 @@ func (p *Purger) removeVersion(ctx context.Context, o blockapi.Owner) (bool, err
 		return err
 	})
 	if errors.Is(err, ErrNoSuchVersion) {
-		// A leftover content row would keep the lost block referenced.
-		return p.remove(ctx, record.ContentOf(o.Bucket, o.Key, o.Version), func(v *metaapi.Value) (bool, error) { return contentRefers(v, o) })
+		return false, p.clearLeftover(ctx, o)
 	}
 	if errors.Is(err, errStays) {
 		return false, nil
@@ -90,6 +89,30 @@ func (p *Purger) removeVersion(ctx context.Context, o blockapi.Owner) (bool, err
 		return false, err
 	}
 	return true, p.versions.Tidy(ctx, out)
+}
+
+// minPurgedLeftoverAge exceeds the time between the write of a content row and the commit of its version,
+// including clock skew. It can be far below minLeftoverAge, because the row's content is lost anyway.
+const minPurgedLeftoverAge = 15 * time.Minute
+
+// clearLeftover deletes the owner's content row, which no version uses, and which would keep the lost
+// block referenced. Errors: Conflict if the row may belong to a write in progress.
+func (p *Purger) clearLeftover(ctx context.Context, o blockapi.Owner) error {
+	key := record.ContentOf(o.Bucket, o.Key, o.Version)
+	row, err := p.versions.Rows.Get(ctx, key)
+	if err != nil || row.Value == nil {
+		return err
+	}
+	if needs, err := contentRefers(row.Value, o); !needs {
+		return err
+	}
+
+	leftovers := Leftovers{Store: p.versions}
+	cleared, err := leftovers.clear(ctx, key, row.Value.Head, minPurgedLeftoverAge)
+	if err == nil && !cleared {
+		return fault.New(fault.Conflict, "a write of %q may be in progress: try again in %.0f minutes", o.Key, minPurgedLeftoverAge.Minutes())
+	}
+	return err
 }
 
 // remove deletes a row if what it holds needs to go.

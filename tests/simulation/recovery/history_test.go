@@ -59,8 +59,10 @@ func (s *story) missPage(f fault) (newest string) {
 	return newest
 }
 
-// rot corrupts the survivor's blocks of some versions, and lets a scrub find them.
+// rot corrupts the survivor's blocks of some versions, and lets a scrub find them. Before that, it waits
+// until the versions cannot be taken for writes in progress.
 func (s *story) rot(contents map[int]bucketmodel.Seeded) {
+	time.Sleep(15 * time.Minute)
 	survivor := s.machines[2].blocks
 	survivor.Stop()
 	for _, content := range contents {
@@ -172,7 +174,7 @@ func TestABackupRestoresAPageThatWasGivenUp(t *testing.T) {
 		ids := s.putHistory(versionsBeforePage, nil)
 		s.mustRun("backup", dir, "--new")
 		ids = append(ids, s.missPage(dead))
-		if output, exitCode := simcli.Run(s.c, "backup", dir); exitCode != 1 || !strings.Contains(output, historyKey+`" in bucket versioned cannot be read`) {
+		if output, exitCode := simcli.Run(s.c, "backup", dir); exitCode != 1 || !strings.Contains(output, historyKey+`" in bucket versioned are missing`) {
 			s.t.Errorf("got the exit code %d, want 1 and the key:\n%s", exitCode, output)
 		}
 

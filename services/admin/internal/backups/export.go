@@ -152,7 +152,7 @@ func (s *Service) listObject(ctx context.Context, at versions.Location, head, pl
 		heads, more, err = s.versionReader().List(ctx, at, after, maxVersionsPerPage)
 	}
 	if fault.Is(err, fault.Corrupt) {
-		return l, fault.Wrap(fault.Conflict, err, "the versions of %q in bucket %s cannot be read: see hangar object lost", at.Key, s.View().BucketLabel(at.Bucket))
+		return l, fault.New(fault.Conflict, "the versions of %q in bucket %s are missing or corrupt: see hangar object lost", at.Key, s.View().BucketLabel(at.Bucket))
 	}
 	if err != nil {
 		return l, err

@@ -122,7 +122,7 @@ func PrintLost(p *terminal.Page, all adminv2.LostObjects, deleting bool) {
 // deleteLost deletes the versions, and continues after a refusal. The server checks again that no
 // replica can read them.
 func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) error {
-	question := fmt.Sprintf("Permanently delete %s? A disk that returns cannot bring them back then.", terminal.Plural(int64(CountLost(lost)), "version"))
+	question := fmt.Sprintf("Permanently delete %s? A disk that returns may not bring them back then.", terminal.Plural(int64(CountLost(lost)), "version"))
 	if err := c.Confirm(cmd, question); err != nil {
 		return err
 	}
@@ -180,7 +180,7 @@ func deleteFormerVersions(c *command.CLI, cmd *cobra.Command, histories []adminv
 		return "", err
 	}
 	if len(reported.Errors) > 0 {
-		return reported.Errors[0], nil
+		return "", command.PartialError(errors.New("some lost blocks may still be reported: " + reported.Errors[0]))
 	}
 
 	deleted := map[[2]string]bool{}
