@@ -235,3 +235,24 @@ func TestALostPageIsKeptUnderObjectLock(t *testing.T) {
 		s.expectVersion(historyKey, nil, inline)
 	})
 }
+
+// The survivor gets the object's row from a change of tags. That row has the content of the current
+// version only until the next write.
+func TestACurrentVersionWithoutItsContentRowSurvivesAnOverwrite(t *testing.T) {
+	play(t, 3, func(s *story) {
+		survivor := s.machines[2].meta
+		s.c.Crash(survivor)
+		id := s.putVersion(historyKey, inline)
+
+		s.inflict(dead, s.machines[0])
+		survivor.Launch()
+		survivor.Start()
+		s.setTag(versionedBucket, historyKey, "later")
+		s.inflict(dead, s.machines[1])
+		time.Sleep(reactionTime)
+		s.expectExit(0, "--accept-loss")
+
+		s.putVersion(historyKey, bucketmodel.Text("newer"))
+		s.expectVersion(historyKey, id, inline)
+	})
+}
