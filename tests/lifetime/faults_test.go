@@ -7,10 +7,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
@@ -45,7 +48,7 @@ func (w *world) rot() {
 	piece := c.Bytes()[1000:1064]
 	var intact []string
 	replicated := func() error {
-		intact = w.replicas(piece)
+		intact = w.withReference(n, w.replicas(piece))
 		return require.That(int64(len(intact)) == w.topology.copies(), "intact replicas are in %q", intact)
 	}
 	w.await("all replicas are written", replicated)
@@ -133,6 +136,22 @@ func (w *world) replicas(piece []byte) (dirs []string) {
 		}
 	}
 	return dirs
+}
+
+// withReference returns the directories of the nodes that reference an object's first block. A witness
+// that has handed the block over keeps an unreferenced copy until its next compaction.
+func (w *world) withReference(n name, dirs []string) []string {
+	var bucket adminv2.BucketInfo
+	w.callAdmin("GetBucketInfo", map[string]any{"globalAlias": n.bucket}, &bucket)
+	var inspected adminv2.InspectedObject
+	w.callAdmin("InspectObject", map[string]any{"bucketId": bucket.ID, "key": n.key}, &inspected)
+	var nodes struct{ Success map[string]adminv2.BlockInfo }
+	w.callAdmin("GetBlockInfo", map[string]any{"node": "*", "body": map[string]any{"blockHash": inspected.Versions[0].Blocks[0].Hash}}, &nodes)
+
+	return slices.DeleteFunc(dirs, func(dir string) bool {
+		idFile := strings.Fields(string(require.Value(os.ReadFile(filepath.Join(dir, "..", "node-id")))(w.t)))
+		return nodes.Success[require.Value(object.ParseNodeID(idFile[len(idFile)-1]))(w.t).Long()].RefCount == 0
+	})
 }
 
 func (w *world) unmount(d *drills.Disk) {

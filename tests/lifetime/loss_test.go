@@ -146,8 +146,7 @@ func (w *world) dropLostHistories() {
 			w.t.Fatalf("the history of %v is lost, although the replicas were compared after its last write", n)
 		}
 		affected[n] = true
-		request := require.Value(json.Marshal(adminv2.LostObjectDeletion{BucketID: o.BucketID, Key: o.Key, History: true}))(w.t)
-		w.hangar("json-api", "DeleteLostObject", string(request))
+		w.callAdmin("DeleteLostObject", adminv2.LostObjectDeletion{BucketID: o.BucketID, Key: o.Key, History: true}, new(adminv2.DeletedLostObject))
 	}
 	w.purge(func(n name) bool { return affected[n] })
 }

@@ -2,6 +2,7 @@ package lifetime
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -135,6 +136,13 @@ func (w *world) join(d *drills.Disk) *harness.Server {
 func (w *world) hangar(args ...string) string {
 	w.t.Helper()
 	return w.hangarOn(w.servers[0], args...)
+}
+
+// callAdmin calls an operation of the Admin API.
+func (w *world) callAdmin(operation string, request, response any) {
+	w.t.Helper()
+	output := w.hangar("json-api", operation, string(require.Value(json.Marshal(request))(w.t)))
+	require.NoError(w.t, json.Unmarshal([]byte(output), response))
 }
 
 func (w *world) hangarOn(s *harness.Server, args ...string) string {
