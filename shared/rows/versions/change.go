@@ -191,8 +191,9 @@ func (c *Change) setApart() {
 	if h == nil || h.Marker {
 		return
 	}
+	mayBeLost := h.Apart && (c.s.Complete == nil || !c.s.Complete())
 	switch {
-	case c.object.Content != nil && mayBeRestored(h):
+	case c.object.Content != nil && (mayBeLost || mayBeRestored(h)):
 		c.unproven = append(c.unproven, unprovenContent{*h, c.object.Content})
 	case !h.Apart:
 		c.writeContent(h, c.object.Content)

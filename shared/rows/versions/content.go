@@ -7,7 +7,9 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
@@ -98,7 +100,17 @@ type unprovenContent struct {
 	content []byte
 }
 
-// proveContent schedules writes of the content rows that restored versions lack. It does not
+// lacksContent reports whether a version's content row is missing, or dates from before the version was
+// encrypted. The opposite mismatch is a step of re-encryption.
+func lacksContent(h *record.ObjectHead, row *metaapi.Value) bool {
+	if row == nil {
+		return true
+	}
+	stored, _, err := record.DecodeContent(row)
+	return err == nil && stored.Seal == record.SealID{} && h.Seal != stored.Seal
+}
+
+// proveContent schedules writes of the content rows that unproven versions lack. It does not
 // overwrite a row that another version with the same content id uses, because that row may have
 // been encrypted in the meantime.
 func (c *Change) proveContent() error {
@@ -108,27 +120,56 @@ func (c *Change) proveContent() error {
 		}
 
 		row, err := c.s.Rows.Get(c.ctx, record.ContentOf(c.at.Bucket, c.at.Key, u.head.Version))
-		if err != nil {
+		if err != nil && !fault.Is(err, fault.Corrupt) { // a corrupt row is replaced
 			return err
 		}
 
 		users := 0
 		if row.Value != nil && !u.head.Apart {
-			err = c.eachContentID(func(id object.VersionID) {
+			err := c.eachContentID(func(id object.VersionID) {
 				if id == u.head.Version {
 					users++
 				}
 			})
+			if err != nil {
+				return err
+			}
 		}
 
-		if err != nil {
-			return err
-		}
-		if row.Value == nil || users == 1 { // a row that no other version uses is a leftover
+		if lacksContent(&u.head, row.Value) || users == 1 { // a row that no other version uses is a leftover
 			c.writeContent(&u.head, u.content)
 		}
 	}
 	return nil
+}
+
+// RepairContentRow writes the content row of the latest version again, if the version should have that
+// row but lacks it. Unlike an Update, it does not rewrite the object's row, whose age a merge relies on.
+func (s Store) RepairContentRow(ctx context.Context, at Location, latest *Found) error {
+	if !latest.Latest || !latest.Apart {
+		return nil
+	}
+
+	key := record.ContentOf(at.Bucket, at.Key, latest.Version)
+	row, err := s.Rows.Get(ctx, key)
+	if fault.Is(err, fault.Corrupt) {
+		return nil // the version is readable, and the metadata nodes report the row
+	}
+	if err != nil || !lacksContent(&latest.ObjectHead, row.Value) {
+		return err
+	}
+
+	// The row may have been deleted with its version.
+	if now, err := s.Latest(ctx, at); err != nil || now == nil || now.Version != latest.Version || now.Seal != latest.Seal {
+		return err
+	}
+	_, err = s.Rows.Update(ctx, key, func(current metaapi.Row) (*metaapi.Value, error) {
+		if !lacksContent(&latest.ObjectHead, current.Value) {
+			return current.Value, nil
+		}
+		return record.NewContent(s.Now(), &latest.ObjectHead, latest.Content), nil
+	})
+	return err
 }
 
 // WithContentRow is like Store.Version, but first writes the version's content row if the version

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
@@ -109,5 +110,46 @@ func TestDeletionsReadOtherPagesOnce(t *testing.T) {
 	w.remove(500)
 	if n := rows.reads.Load(); n != 1 {
 		t.Errorf("a deletion read %d rows, want only the page of its version", n)
+	}
+}
+
+// After a loss of replicas, the content row of the latest version can be missing or out of date.
+func TestTheContentRowOfTheLatestVersionIsRepaired(t *testing.T) {
+	repairs := map[string]func(*world){
+		"by the next write": func(w *world) { w.put(true, false) },
+		"on its own": func(w *world) {
+			require.NoError(w.t, w.s.RepairContentRow(w.t.Context(), w.at, require.Value(w.s.Latest(w.t.Context(), w.at))(w.t)))
+		},
+	}
+	plain, encrypted := record.SealID{}, record.SealID{1}
+	for _, c := range []struct {
+		name        string
+		version     record.SealID
+		row         *record.SealID
+		wantContent string
+	}{
+		{"missing", plain, nil, "current"},
+		{"from before the encryption", encrypted, &plain, "current"},
+		{"encrypted ahead of the version", plain, &encrypted, "other"},
+	} {
+		for how, repair := range repairs {
+			t.Run(c.name+"/"+how, func(t *testing.T) {
+				w := newWorld(t)
+				head, content := newVersion(true, "current")
+				head.Apart, head.Seal, head.Modified = true, c.version, w.now.UTC()
+				if c.row != nil {
+					other, otherContent := newVersion(true, "other")
+					other.Version, other.Seal = head.Version, *c.row
+					require.NoError(t, w.s.ContentRow(t.Context(), w.at, &other, otherContent))
+				}
+				w.update(func(c *versions.Change) error { return c.Put(head, content) })
+
+				repair(w)
+				row := require.Value(w.rows.Get(t.Context(), record.ContentOf(w.at.Bucket, w.at.Key, head.Version)))(t)
+				if _, want := newVersion(true, c.wantContent); row.Value == nil || !bytes.Equal(row.Value.Body, want) {
+					t.Errorf("content row: got %+v, want the content %q", row.Value, c.wantContent)
+				}
+			})
+		}
 	}
 }

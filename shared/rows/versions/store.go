@@ -26,6 +26,10 @@ type Store struct {
 	Identities func() bool
 	// Gaps reports whether the cluster has reached feature.Rewind. A nil function counts as false.
 	Gaps func() bool
+	// Complete reports whether no loss of replicas may have separated an object's row from its content
+	// row. A write then need not check the content row of the version that it replaces. A nil function
+	// counts as false.
+	Complete func() bool
 	// Pages is a cache that speeds up deletes from objects with many versions. The cache may be nil.
 	Pages *PageCache
 

@@ -64,10 +64,14 @@ func (u *upload) sendPart(content bucketmodel.Content) {
 }
 
 func (u *upload) complete() {
-	u.version = require.Value(u.s3.CompleteMultipartUpload(u.t.Context(), &s3.CompleteMultipartUploadInput{
+	u.version = require.Value(u.tryToComplete())(u.t).VersionId
+}
+
+func (u *upload) tryToComplete() (*s3.CompleteMultipartUploadOutput, error) {
+	return u.s3.CompleteMultipartUpload(u.t.Context(), &s3.CompleteMultipartUploadInput{
 		Bucket: &u.bucket, Key: &u.key, UploadId: u.id,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: new(int32(1)), ETag: u.etag}}},
-	}))(u.t).VersionId
+	})
 }
 
 func (u *upload) abort() {

@@ -43,18 +43,10 @@ func (s *story) putHistory(count int, large map[int]bucketmodel.Seeded) (ids []s
 // missPage rebuilds from a survivor that has missed only a delete marker, whose write must create a page.
 // It returns the id of a version that follows the marker.
 func (s *story) missPage(f fault) (newest string) {
-	survivor := s.machines[2].meta
-	time.Sleep(replicationTime)
-	s.c.Crash(survivor)
-	require.Value(bucketmodel.Client{S3: s.s3, Bucket: versionedBucket}.Delete(s.t.Context(), historyKey))(s.t)
-
-	s.inflict(f, s.machines[0])
-	survivor.Launch()
-	survivor.Start()
-	newest = *s.putVersion(historyKey, inline)
-	s.inflict(f, s.machines[1])
-
-	time.Sleep(reactionTime)
+	mark := func() {
+		require.Value(bucketmodel.Client{S3: s.s3, Bucket: versionedBucket}.Delete(s.t.Context(), historyKey))(s.t)
+	}
+	s.missPartly(f, mark, func() { newest = *s.putVersion(historyKey, inline) })
 	s.expectExit(exitPartial)
 	return newest
 }
@@ -233,26 +225,5 @@ func TestALostPageIsKeptUnderObjectLock(t *testing.T) {
 			s.t.Errorf("got %+v, want the page", lost)
 		}
 		s.expectVersion(historyKey, nil, inline)
-	})
-}
-
-// The survivor gets the object's row from a change of tags. That row has the content of the current
-// version only until the next write.
-func TestACurrentVersionWithoutItsContentRowSurvivesAnOverwrite(t *testing.T) {
-	play(t, 3, func(s *story) {
-		survivor := s.machines[2].meta
-		s.c.Crash(survivor)
-		id := s.putVersion(historyKey, inline)
-
-		s.inflict(dead, s.machines[0])
-		survivor.Launch()
-		survivor.Start()
-		s.setTag(versionedBucket, historyKey, "later")
-		s.inflict(dead, s.machines[1])
-		time.Sleep(reactionTime)
-		s.expectExit(0, "--accept-loss")
-
-		s.putVersion(historyKey, bucketmodel.Text("newer"))
-		s.expectVersion(historyKey, id, inline)
 	})
 }

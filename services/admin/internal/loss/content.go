@@ -23,8 +23,8 @@ func (c checker) checkVersion(ctx context.Context, at versions.Location, head *r
 	if before == nil {
 		return err
 	}
-	if before.Latest && before.Apart && !c.rescue {
-		if err := c.ensureContentRow(ctx, at, head); err != nil {
+	if !c.rescue { // writes trust this row again once the suspected loss is cleared
+		if err := c.strict().store.RepairContentRow(ctx, at, before); err != nil {
 			return err
 		}
 	}
@@ -40,32 +40,6 @@ func (c checker) checkVersion(ctx context.Context, at versions.Location, head *r
 		return err
 	}
 	return lost
-}
-
-// ensureContentRow writes the content row of a current version again if it is missing. The object's row has
-// the content too, but the next write of the object drops that copy without a check.
-func (c checker) ensureContentRow(ctx context.Context, at versions.Location, head *record.ObjectHead) error {
-	key := record.ContentOf(at.Bucket, at.Key, head.Version)
-	row, err := c.Rows.Get(ctx, key)
-	if fault.Is(err, fault.Corrupt) {
-		return nil // the version is readable, and the metadata nodes report the row
-	}
-	if err != nil || row.Value != nil {
-		return err
-	}
-
-	// The row may have been deleted with its version.
-	v, err := c.readVersion(ctx, at, head)
-	if v == nil {
-		return err
-	}
-	return c.fillRow(ctx, key, record.NewContent(c.store.Now(), &v.ObjectHead, v.Content))
-}
-
-// fillRow writes a row unless it exists.
-func (c checker) fillRow(ctx context.Context, key metaapi.RowKey, value *metaapi.Value) error {
-	_, err := c.Rows.Update(ctx, key, func(current metaapi.Row) (*metaapi.Value, error) { return cmp.Or(current.Value, value), nil })
-	return err
 }
 
 // readVersion reads a version with its inline content. It returns nil if the version is gone.

@@ -18,6 +18,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
@@ -126,7 +127,7 @@ func (c checker) restoreContentRow(ctx context.Context, at versions.Location, he
 			return false, err
 		}
 
-		err = c.fillRow(ctx, key, row.Value)
+		_, err = c.Rows.Update(ctx, key, func(current metaapi.Row) (*metaapi.Value, error) { return cmp.Or(current.Value, row.Value), nil })
 		if err == nil {
 			c.progress.Add(1)
 			c.Log.InfoContext(ctx, "restored the content of a version from former data", "source", source.String())

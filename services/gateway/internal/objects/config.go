@@ -86,6 +86,8 @@ type Config struct {
 	Replicas func() error
 	// Identities and Gaps are as in versions.Store.
 	Identities, Gaps func() bool
+	// LossSuspected reports whether rows may have been lost with their replicas; nil means never.
+	LossSuspected func() bool
 	// Erasures reports whether objects that lose all their versions are recorded; nil means never.
 	// ExactErasures reports whether each of them gets a record of its own.
 	Erasures, ExactErasures func() bool

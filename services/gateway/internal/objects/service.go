@@ -41,7 +41,10 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 	s.internal = storage{
 		settings: &s.settings,
 		uploads:  versions.Uploads{Now: cfg.Now},
-		versions: versions.Store{Now: cfg.Now, Confirm: cfg.Confirm, Identities: cfg.Identities, Gaps: cfg.Gaps, Pages: versions.NewPageCache()},
+		versions: versions.Store{
+			Now: cfg.Now, Confirm: cfg.Confirm, Identities: cfg.Identities, Gaps: cfg.Gaps, Pages: versions.NewPageCache(),
+			Complete: func() bool { return cfg.LossSuspected == nil || !cfg.LossSuspected() },
+		},
 		streams: *blockstream.New(rows, blocks, log, blockstream.Config{
 			BlockBytes: cfg.BlockBytes, PageBlocks: cfg.PageBlocks, WriteWindow: cfg.WriteWindow, ReadWindow: cfg.ReadWindow,
 			WriteMemory: cfg.WriteMemory, ReadMemory: cfg.ReadMemory, Spool: cfg.Spool, ClaimAfter: cfg.ClaimAfter, While: cfg.While, Now: cfg.Now,
