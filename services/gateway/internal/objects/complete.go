@@ -176,7 +176,7 @@ func (s *completer) complete(ctx context.Context, in CompleteInput, held version
 		info, err := s.repeated(in, f)
 		return info, nil, err
 	}
-	if f.madeOf(in.Upload) && held.Attributes.Replica { // of other parts
+	if f.madeOf(in.Upload) { // of other parts, whose content row a second version would replace
 		return Info{}, nil, noSuchUpload(in.Upload)
 	}
 	var as cipher
