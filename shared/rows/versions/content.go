@@ -100,19 +100,28 @@ type unprovenContent struct {
 	content []byte
 }
 
+// maxCommitDelay exceeds the time between the write of a content row and that of the object's row,
+// including clock skew.
+const maxCommitDelay = 15 * time.Minute
+
 // lacksContent reports whether a version's content row is missing, or dates from before the version was
-// encrypted. The opposite mismatch is a step of re-encryption.
-func lacksContent(h *record.ObjectHead, row *metaapi.Value) bool {
+// encrypted. A recent plaintext row may be a step of a restore, and the opposite mismatch is a step of
+// re-encryption.
+func (s Store) lacksContent(h *record.ObjectHead, row *metaapi.Value) bool {
 	if row == nil {
 		return true
 	}
 	stored, _, err := record.DecodeContent(row)
-	return err == nil && stored.Seal == record.SealID{} && h.Seal != stored.Seal
+	if err != nil || stored.Seal != (record.SealID{}) || h.Seal == stored.Seal {
+		return false
+	}
+	written, _, err := record.ParseVersionsHead(row.Head)
+	return err == nil && s.Now().Sub(written) >= maxCommitDelay
 }
 
-// proveContent schedules writes of the content rows that unproven versions lack. It does not
-// overwrite a row that another version with the same content id uses, because that row may have
-// been encrypted in the meantime.
+// proveContent schedules writes of the content rows that unproven versions lack. It keeps a valid
+// row that another version with the same content id uses, because that row may have been encrypted
+// in the meantime.
 func (c *Change) proveContent() error {
 	for _, u := range c.unproven {
 		if c.scheduled(u.head.Version) != nil {
@@ -136,7 +145,7 @@ func (c *Change) proveContent() error {
 			}
 		}
 
-		if lacksContent(&u.head, row.Value) || users == 1 { // a row that no other version uses is a leftover
+		if c.s.lacksContent(&u.head, row.Value) || users == 1 { // a row that no other version uses is a leftover
 			c.writeContent(&u.head, u.content)
 		}
 	}
@@ -144,7 +153,8 @@ func (c *Change) proveContent() error {
 }
 
 // RepairContentRow writes the content row of the latest version again, if the version should have that
-// row but lacks it. Unlike an Update, it does not rewrite the object's row, whose age a merge relies on.
+// row but lacks it. Unlike an Update, it leaves the object's row alone, because a merge relies on that
+// row's age.
 func (s Store) RepairContentRow(ctx context.Context, at Location, latest *Found) error {
 	if !latest.Latest || !latest.Apart {
 		return nil
@@ -152,10 +162,8 @@ func (s Store) RepairContentRow(ctx context.Context, at Location, latest *Found)
 
 	key := record.ContentOf(at.Bucket, at.Key, latest.Version)
 	row, err := s.Rows.Get(ctx, key)
-	if fault.Is(err, fault.Corrupt) {
-		return nil // the version is readable, and the metadata nodes report the row
-	}
-	if err != nil || !lacksContent(&latest.ObjectHead, row.Value) {
+	corrupt := fault.Is(err, fault.Corrupt)
+	if !corrupt && (err != nil || !s.lacksContent(&latest.ObjectHead, row.Value)) {
 		return err
 	}
 
@@ -163,8 +171,11 @@ func (s Store) RepairContentRow(ctx context.Context, at Location, latest *Found)
 	if now, err := s.Latest(ctx, at); err != nil || now == nil || now.Version != latest.Version || now.Seal != latest.Seal {
 		return err
 	}
+	if corrupt { // an update could not read the row
+		return s.ContentRow(ctx, at, &latest.ObjectHead, latest.Content)
+	}
 	_, err = s.Rows.Update(ctx, key, func(current metaapi.Row) (*metaapi.Value, error) {
-		if !lacksContent(&latest.ObjectHead, current.Value) {
+		if !s.lacksContent(&latest.ObjectHead, current.Value) {
 			return current.Value, nil
 		}
 		return record.NewContent(s.Now(), &latest.ObjectHead, latest.Content), nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
@@ -126,11 +127,13 @@ func TestTheContentRowOfTheLatestVersionIsRepaired(t *testing.T) {
 		name        string
 		version     record.SealID
 		row         *record.SealID
+		age         time.Duration
 		wantContent string
 	}{
-		{"missing", plain, nil, "current"},
-		{"from before the encryption", encrypted, &plain, "current"},
-		{"encrypted ahead of the version", plain, &encrypted, "other"},
+		{"missing", plain, nil, 0, "current"},
+		{"from before the encryption", encrypted, &plain, time.Hour, "current"},
+		{"from a restore in progress", encrypted, &plain, time.Second, "other"},
+		{"encrypted ahead of the version", plain, &encrypted, time.Hour, "other"},
 	} {
 		for how, repair := range repairs {
 			t.Run(c.name+"/"+how, func(t *testing.T) {
@@ -144,6 +147,7 @@ func TestTheContentRowOfTheLatestVersionIsRepaired(t *testing.T) {
 				}
 				w.update(func(c *versions.Change) error { return c.Put(head, content) })
 
+				w.now = w.now.Add(c.age)
 				repair(w)
 				row := require.Value(w.rows.Get(t.Context(), record.ContentOf(w.at.Bucket, w.at.Key, head.Version)))(t)
 				if _, want := newVersion(true, c.wantContent); row.Value == nil || !bytes.Equal(row.Value.Body, want) {
@@ -151,5 +155,38 @@ func TestTheContentRowOfTheLatestVersionIsRepaired(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// corruptRow fails reads of one row until it is written.
+type corruptRow struct {
+	metaapi.Rows
+	key metaapi.RowKey
+}
+
+func (c *corruptRow) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error) {
+	if key == c.key {
+		return metaapi.Row{}, fault.New(fault.Corrupt, "no replica can read the row")
+	}
+	return c.Rows.Get(ctx, key)
+}
+
+func (c *corruptRow) Put(ctx context.Context, key metaapi.RowKey, value *metaapi.Value) (metaapi.Written, error) {
+	if key == c.key {
+		c.key = metaapi.RowKey{}
+	}
+	return c.Rows.Put(ctx, key, value)
+}
+
+func TestACorruptContentRowOfTheLatestVersionIsReplaced(t *testing.T) {
+	w := newWorld(t)
+	w.put(true, false)
+	latest := require.Value(w.s.Latest(t.Context(), w.at))(t)
+	key := record.ContentOf(w.at.Bucket, w.at.Key, latest.Version)
+	w.s.Rows = &corruptRow{Rows: w.rows, key: key}
+
+	require.NoError(t, w.s.RepairContentRow(t.Context(), w.at, latest))
+	if row := require.Value(w.s.Rows.Get(t.Context(), key))(t); !bytes.Equal(row.Value.Body, latest.Content) {
+		t.Errorf("content row: got %q, want %q", row.Value.Body, latest.Content)
 	}
 }

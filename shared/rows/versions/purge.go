@@ -91,10 +91,6 @@ func (p *Purger) removeVersion(ctx context.Context, o blockapi.Owner) (bool, err
 	return true, p.versions.Tidy(ctx, out)
 }
 
-// minPurgedLeftoverAge exceeds the time between the write of a content row and the commit of its version,
-// including clock skew. It can be far below minLeftoverAge, because the row's content is lost anyway.
-const minPurgedLeftoverAge = 15 * time.Minute
-
 // clearLeftover deletes the owner's content row, which no version uses, and which would keep the lost
 // block referenced. Errors: Conflict if the row may belong to a write in progress.
 func (p *Purger) clearLeftover(ctx context.Context, o blockapi.Owner) error {
@@ -107,10 +103,11 @@ func (p *Purger) clearLeftover(ctx context.Context, o blockapi.Owner) error {
 		return err
 	}
 
+	// The age can be far below minLeftoverAge, because the row's content is lost anyway.
 	leftovers := Leftovers{Store: p.versions}
-	cleared, err := leftovers.clear(ctx, key, row.Value.Head, minPurgedLeftoverAge)
+	cleared, err := leftovers.clear(ctx, key, row.Value.Head, maxCommitDelay)
 	if err == nil && !cleared {
-		return fault.New(fault.Conflict, "a write of %q may be in progress: try again in %.0f minutes", o.Key, minPurgedLeftoverAge.Minutes())
+		return fault.New(fault.Conflict, "a write of %q may be in progress: try again in %.0f minutes", o.Key, maxCommitDelay.Minutes())
 	}
 	return err
 }
