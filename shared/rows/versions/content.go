@@ -154,12 +154,20 @@ func (c *Change) proveContent() error {
 
 // RepairContentRow writes the content row of the latest version again, if the version should have that
 // row but lacks it. Unlike an Update, it leaves the object's row alone, because a merge relies on that
-// row's age.
+// row's age. It never fails with Corrupt, because the version does not depend on the row yet.
 func (s Store) RepairContentRow(ctx context.Context, at Location, latest *Found) error {
 	if !latest.Latest || !latest.Apart {
 		return nil
 	}
 
+	err := s.rewriteContentRow(ctx, at, latest)
+	if fault.Is(err, fault.Corrupt) {
+		return fault.Wrap(fault.Unavailable, err, "the current version is readable, but its copy for the version history cannot be repaired")
+	}
+	return err
+}
+
+func (s Store) rewriteContentRow(ctx context.Context, at Location, latest *Found) error {
 	key := record.ContentOf(at.Bucket, at.Key, latest.Version)
 	row, err := s.Rows.Get(ctx, key)
 	corrupt := fault.Is(err, fault.Corrupt)

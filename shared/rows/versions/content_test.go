@@ -158,10 +158,11 @@ func TestTheContentRowOfTheLatestVersionIsRepaired(t *testing.T) {
 	}
 }
 
-// corruptRow fails reads of one row until it is written.
+// corruptRow fails reads of one row until it is written. In a corrupt table, the write fails too.
 type corruptRow struct {
 	metaapi.Rows
-	key metaapi.RowKey
+	key            metaapi.RowKey
+	inCorruptTable bool
 }
 
 func (c *corruptRow) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error) {
@@ -173,6 +174,9 @@ func (c *corruptRow) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, 
 
 func (c *corruptRow) Put(ctx context.Context, key metaapi.RowKey, value *metaapi.Value) (metaapi.Written, error) {
 	if key == c.key {
+		if c.inCorruptTable {
+			return metaapi.Written{}, fault.New(fault.Corrupt, "the row is in a corrupt table")
+		}
 		c.key = metaapi.RowKey{}
 	}
 	return c.Rows.Put(ctx, key, value)
@@ -188,5 +192,17 @@ func TestACorruptContentRowOfTheLatestVersionIsReplaced(t *testing.T) {
 	require.NoError(t, w.s.RepairContentRow(t.Context(), w.at, latest))
 	if row := require.Value(w.s.Rows.Get(t.Context(), key))(t); !bytes.Equal(row.Value.Body, latest.Content) {
 		t.Errorf("content row: got %q, want %q", row.Value.Body, latest.Content)
+	}
+}
+
+// The check for lost objects would take Corrupt for lost content, and offer to delete the version.
+func TestAFailedRepairDoesNotReportTheLatestVersionAsCorrupt(t *testing.T) {
+	w := newWorld(t)
+	w.put(true, false)
+	latest := require.Value(w.s.Latest(t.Context(), w.at))(t)
+	w.s.Rows = &corruptRow{Rows: w.rows, key: record.ContentOf(w.at.Bucket, w.at.Key, latest.Version), inCorruptTable: true}
+
+	if err := w.s.RepairContentRow(t.Context(), w.at, latest); !fault.Is(err, fault.Unavailable) {
+		t.Errorf("got %v (%s), want Unavailable", err, fault.KindOf(err))
 	}
 }

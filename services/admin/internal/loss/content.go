@@ -23,13 +23,11 @@ func (c checker) checkVersion(ctx context.Context, at versions.Location, head *r
 	if before == nil {
 		return err
 	}
-	if !c.rescue { // writes trust this row again once the suspected loss is cleared
-		if err := c.strict().store.RepairContentRow(ctx, at, before); err != nil {
-			return err
-		}
-	}
 
 	lost := c.checkBody(ctx, at, before)
+	if lost == nil && !c.rescue { // writes trust this row again once the suspected loss is cleared
+		return c.strict().store.RepairContentRow(ctx, at, before)
+	}
 	if !fault.Is(lost, fault.Corrupt) {
 		return lost
 	}
