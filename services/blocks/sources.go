@@ -23,7 +23,7 @@ func (s *Service) serveSources(g *lifecycle.Group) error {
 // node hands its blocks back on its own, but a recovery must not list them as lost meanwhile.
 func (s *Service) givenUpDirs() []string {
 	l := s.deps.Control.View().Layout
-	if l == nil || !slices.Contains(l.GivenUp, s.node) || l.Loss == nil && l.LossSuspected == l.LossCleared {
+	if !l.MayLackData() || !slices.Contains(l.GivenUp, s.node) {
 		return nil
 	}
 

@@ -261,10 +261,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 
 		// The sweep rewrites the rows of objects, and a merge would take its tombstones for deletions.
 		KeepManifests: func() bool { return g.deps.View().Layout.OpenLoss() != nil },
-		LossSuspected: func() bool {
-			l := g.deps.View().Layout
-			return l != nil && (l.Loss != nil || l.LossSuspected != l.LossCleared)
-		},
+		LossSuspected: func() bool { return g.deps.View().Layout.MayLackData() },
 
 		// An older process cannot read the tags and locks of an object.
 		Attributes: g.required(feature.Versions, "An object with tags or a lock"),

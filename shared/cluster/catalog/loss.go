@@ -57,6 +57,11 @@ func (l *Layout) OpenLoss() *Loss {
 	return l.Loss
 }
 
+// MayLackData reports whether a loss is open, or suspected and not yet disproved. The layout may be nil.
+func (l *Layout) MayLackData() bool {
+	return l != nil && (l.Loss != nil || l.LossSuspected != l.LossCleared)
+}
+
 // ErrOpenLoss is the error of CheckNoLoss.
 var ErrOpenLoss = fault.New(fault.Conflict, "this job is paused, because a recovery is not complete; run hangar recover")
 

@@ -1,13 +1,17 @@
 package recovery
 
 import (
+	"context"
+	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/tests/internal/simcli"
 )
 
 // corruptIndexes stops a metadata node, and makes each of its tables unreadable as a whole.
@@ -31,5 +35,41 @@ func TestMajorityLosesAllTables(t *testing.T) {
 		bringBack(s.machines[0].meta, s.machines[1].meta)
 		s.expectExit(exitPartial)
 		s.checkSurvivors()
+	})
+}
+
+// withoutLossCheck fails the last step of hangar recover, as an interrupt would.
+type withoutLossCheck struct{ http.RoundTripper }
+
+func (w withoutLossCheck) RoundTrip(r *http.Request) (*http.Response, error) {
+	if strings.HasSuffix(r.URL.Path, "/ListLostObjects") && r.URL.Query().Get("only") == "" {
+		return nil, context.Canceled
+	}
+	return w.RoundTripper.RoundTrip(r)
+}
+
+// Writes trust content rows once the loss is closed, so the repair must come first.
+func TestAnInterruptedRecoveryFromCorruptTablesRepairsAMissedContentRow(t *testing.T) {
+	play(t, 3, func(s *story) {
+		survivor := s.machines[2].meta
+		time.Sleep(replicationTime)
+		s.c.Crash(survivor)
+		id := s.putVersion(partialKey, inline)
+
+		s.corruptIndexes(s.machines[0])
+		survivor.Launch()
+		survivor.Start()
+		s.touchPartialKey()
+		s.corruptIndexes(s.machines[1])
+		bringBack(s.machines[0].meta, s.machines[1].meta)
+
+		interrupted := &http.Client{Transport: withoutLossCheck{s.c.HTTP.Transport}}
+		for _, args := range [][]string{{"recover", "--yes"}, {"recover", "--yes", "--accept-loss"}} {
+			if output, _ := simcli.RunWith(s.c, interrupted, args...); !strings.Contains(output, "not every object could be checked") {
+				s.t.Fatalf("%v did not reach its last step:\n%s", args, output)
+			}
+		}
+		s.expectToSurviveOverwrite(id, inline)
+		s.finishRecovery()
 	})
 }
