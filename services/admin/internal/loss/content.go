@@ -24,12 +24,16 @@ func (c checker) checkVersion(ctx context.Context, at versions.Location, head *r
 		return err
 	}
 
-	lost := c.checkBody(ctx, at, before)
-	if lost == nil && !c.rescue { // writes trust this row again once the suspected loss is cleared
-		return c.strict().store.RepairContentRow(ctx, at, before)
+	// Writes trust the content row again once the suspected loss is cleared. A version with lost blocks
+	// needs the row too, because they may return.
+	var repairErr error
+	if !c.rescue {
+		repairErr = c.strict().store.RepairContentRow(ctx, at, before)
 	}
+
+	lost := c.checkBody(ctx, at, before)
 	if !fault.Is(lost, fault.Corrupt) {
-		return lost
+		return cmp.Or(lost, repairErr)
 	}
 
 	// Deletion and re-encryption also remove manifests and blocks.
