@@ -57,10 +57,11 @@ func (l *Layout) OpenLoss() *Loss {
 	return l.Loss
 }
 
-// MayLackData reports whether a loss is open, or suspected and not yet disproved. The layout may be nil.
-func (l *Layout) MayLackData() bool {
-	return l != nil && (l.Loss != nil || l.LossSuspected != l.LossCleared)
-}
+// SuspectsLoss reports whether a check of all versions is due, or has found lost ones. The layout may be nil.
+func (l *Layout) SuspectsLoss() bool { return l != nil && l.LossSuspected != l.LossCleared }
+
+// MayLackData reports whether a loss is open or suspected. The layout may be nil.
+func (l *Layout) MayLackData() bool { return l.OpenLoss() != nil || l.SuspectsLoss() }
 
 // ErrOpenLoss is the error of CheckNoLoss.
 var ErrOpenLoss = fault.New(fault.Conflict, "this job is paused, because a recovery is not complete; run hangar recover")

@@ -56,8 +56,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 }
 
 func (m *Monitor) suspected() bool {
-	l := m.View().Layout
-	return l != nil && l.LossSuspected != l.LossCleared && m.reachesStorage()
+	return m.View().Layout.SuspectsLoss() && m.reachesStorage()
 }
 
 // advance scans up to the next lost version, or to the end.
@@ -91,7 +90,7 @@ func (m *Monitor) advance(ctx context.Context) error {
 
 // alertMonitors records a suspected loss, unless one is recorded already.
 func (f *Finder) alertMonitors(ctx context.Context) {
-	if l := f.View().Layout; l.LossSuspected != l.LossCleared {
+	if f.View().Layout.SuspectsLoss() {
 		return
 	}
 	if err := f.updateLayout(ctx, func(l *catalog.Layout) { l.LossSuspected++ }); err != nil {

@@ -125,7 +125,7 @@ func (m *merge) step(ctx context.Context) (done bool, err error) {
 		return true, nil
 	}
 
-	if len(m.sources) > 0 || m.layout.MayLackData() {
+	if len(m.sources) > 0 || m.layout.SuspectsLoss() {
 		next, err := m.Loss.RestorePage(ctx, m.at.Content)
 		if err != nil {
 			return false, err

@@ -135,7 +135,8 @@ func KeepEvidence(running []nodeapi.Node) bool {
 	return !slices.ContainsFunc(running, func(n nodeapi.Node) bool { return n.Level < feature.Choices })
 }
 
-// SetLoss replaces the layout's record of a loss. Errors: Conflict if the layout has another version.
+// SetLoss replaces the layout's record of a loss. A new record also starts a check of all versions.
+// Errors: Conflict if the layout has another version.
 func (o *Ops) SetLoss(ctx context.Context, version uint64, to *catalog.Loss) error {
 	l, expect, err := o.Store.Layout(ctx)
 	if err != nil {
@@ -146,6 +147,9 @@ func (o *Ops) SetLoss(ctx context.Context, version uint64, to *catalog.Loss) err
 	}
 
 	l.Loss = to
+	if to != nil {
+		l.LossSuspected++
+	}
 	revision, err := o.Store.ApplyLayout(ctx, *l, expect, 0)
 	if err != nil {
 		return err
