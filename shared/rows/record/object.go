@@ -232,8 +232,10 @@ func (m Metadata) Check() error {
 	return nil
 }
 
+func (m Metadata) hasKeyARN() bool { return strings.HasPrefix(m.KeyName, "arn:") }
+
 func (m Metadata) append(b []byte) []byte {
-	if !strings.HasPrefix(m.KeyName, "arn:") {
+	if !m.hasKeyARN() {
 		m.KeyName = ""
 	}
 	fields := m.fields()
@@ -297,6 +299,9 @@ func (d *decoder) metadata() (m Metadata) {
 			d.fail("empty metadata field %d", tag)
 		}
 		last = tag
+	}
+	if m.KeyName != "" && !m.hasKeyARN() {
+		d.fail("the stored key name is not an ARN")
 	}
 	n := d.uint(maxUserEntries)
 	if n == 0 || d.err != nil {

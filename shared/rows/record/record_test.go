@@ -177,6 +177,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(ManifestHead{Key: "k", Written: when}.Append(nil))
 	f.Add(Page{Hashes: make([]byte, 32)}.Append(nil))
 	f.Add(Claim{when}.Append(nil))
+	f.Add(bytes.Replace(AppendUploadBody(nil, Metadata{KeyName: "arn:key"}, Attributes{}), []byte("arn:"), []byte("not "), 1))
 	rows := someRows(f)
 	for _, v := range rows {
 		f.Add(v.Head)
