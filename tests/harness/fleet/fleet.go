@@ -159,8 +159,7 @@ func (f *Fleet) Start(name string) error {
 	if m.p != nil {
 		select {
 		case <-m.p.Done():
-			text := m.p.Output()
-			f.died = append(f.died, fmt.Sprintf("%s ended by itself: %s", name, text[max(0, len(text)-4096):]))
+			f.died = append(f.died, fmt.Sprintf("%s ended by itself: %s", name, crashReport(m.p.Output())))
 			if err := f.ended(m); err != nil {
 				return err
 			}
