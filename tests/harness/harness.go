@@ -161,8 +161,7 @@ func runLogged(t testing.TB, called string, cmd *exec.Cmd, start func(*exec.Cmd)
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
-			out := p.Output()
-			t.Logf("output of %s (last 8 KiB):\n%s", called, out[max(0, len(out)-8192):])
+			t.Logf("output of %s (its end, or the start of a crash):\n%s", called, CrashReport(p.Output()))
 		}
 	})
 	return p

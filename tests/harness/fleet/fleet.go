@@ -159,7 +159,7 @@ func (f *Fleet) Start(name string) error {
 	if m.p != nil {
 		select {
 		case <-m.p.Done():
-			f.died = append(f.died, fmt.Sprintf("%s ended by itself: %s", name, crashReport(m.p.Output())))
+			f.died = append(f.died, fmt.Sprintf("%s ended by itself: %s", name, harness.CrashReport(m.p.Output())))
 			if err := f.ended(m); err != nil {
 				return err
 			}

@@ -1,4 +1,4 @@
-package fleet
+package harness
 
 import (
 	"strings"
@@ -13,7 +13,7 @@ func TestACrashReportHasTheCause(t *testing.T) {
 		"panic: nil map":     "panic: nil map\n" + dump,
 		"cannot listen":      log + "cannot listen\n",
 	} {
-		if report := crashReport(output); !strings.Contains(report, cause) {
+		if report := CrashReport(output); !strings.Contains(report, cause) {
 			t.Errorf("the report lacks %q:\n%s", cause, report)
 		}
 	}

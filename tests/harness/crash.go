@@ -1,12 +1,12 @@
-package fleet
+package harness
 
 import "regexp"
 
 var crashStart = regexp.MustCompile(`(?m)^(unexpected fault address|fatal error:|panic:|SIG[A-Z]+:)`)
 
-// crashReport returns the part of a process's output that explains its exit. The cause of a crash
+// CrashReport returns the part of a process's output that explains its exit. The cause of a crash
 // precedes a dump of all goroutines, which can take megabytes.
-func crashReport(output string) string {
+func CrashReport(output string) string {
 	const before, length = 1024, 8192
 	start := len(output) - length
 	if found := crashStart.FindStringIndex(output); found != nil {
