@@ -7,10 +7,12 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/checksum"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 )
@@ -187,6 +189,34 @@ func TestConflictsOfConditionalUploads(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Requests that follow each other within one millisecond keep their order. The clock of synctest
+// stands still unless the gateway waits.
+func TestUploadsInQuickSuccession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, func(c *Config) { c.Now = time.Now })
+		var started []object.VersionID
+		for range 10 {
+			started = append(started, w.create(t, "k"))
+		}
+
+		listing, err := w.ListUploads(t.Context(), ListUploadsInput{Bucket: w.bucket, Limit: 100})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !slices.EqualFunc(listing.Uploads, started, func(u Upload, id object.VersionID) bool { return u.ID == id }) {
+			t.Errorf("listed %v, want the order %s", listing.Uploads, started)
+		}
+
+		last := started[len(started)-1]
+		part := w.part(t, "k", last, 1, content0(30), "")
+		w.put(t, "k", content0(5))
+		in := CompleteInput{Location: w.at("k"), Upload: last, Parts: []CompletePart{part}, Size: -1, If: WriteConditions{IfMatch: "*"}}
+		if _, err := w.CompleteUpload(t.Context(), in); !errors.Is(err, ErrConflict) {
+			t.Errorf("completing after a later write: %v, want %v", err, ErrConflict)
+		}
+	})
 }
 
 func etagOf(data []byte) string { return etag(md5.Sum(data), 0) }

@@ -2,7 +2,6 @@ package objects
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -30,8 +29,6 @@ type uploader struct {
 // uploadCache is the state of multipart uploads that all sessions of a process share.
 type uploadCache struct {
 	begun *lru.Cache[metaapi.RowKey, begun] // uploads, by their rows
-	// lastStart is when an upload was last begun here, in Unix milliseconds.
-	lastStart atomic.Int64
 }
 
 // CreateUpload implements Store.
@@ -67,7 +64,7 @@ func (s *uploader) CreateUpload(ctx context.Context, in CreateUploadInput) (obje
 		attributes = in.Replica.withIdentity(attributes)
 	}
 	head := record.UploadHead{
-		Started: s.startTime(), Initiator: in.Initiator, Checksum: algorithm, FullObject: in.FullObject,
+		Started: s.now(), Initiator: in.Initiator, Checksum: algorithm, FullObject: in.FullObject,
 	}
 	leave, err := s.fence.admit(in.Bucket)
 	if err != nil {
@@ -80,24 +77,20 @@ func (s *uploader) CreateUpload(ctx context.Context, in CreateUploadInput) (obje
 		Body:  record.AppendUploadBody(nil, as.metadata, attributes),
 		Count: 1,
 	})
-	if err == nil {
-		s.begun.Add(key, begun{UploadHead: head, lock: as.metadata.Lock, seal: as.metadata.Seal})
+	if err != nil {
+		return id, err
 	}
-	return id, err
+	s.begun.Add(key, begun{UploadHead: head, lock: as.metadata.Lock, seal: as.metadata.Seal})
+	s.awaitNextMillisecond(head.Started)
+	return id, nil
 }
 
-// startTime is when an upload begins: a stored millisecond later than any that began
-// here before, since listings are in that order.
-func (s *uploader) startTime() time.Time {
-	const most = int64(time.Second / time.Millisecond) // a clock that was set back counts
-	for {
-		last, next := s.lastStart.Load(), s.now().UnixMilli()
-		if last >= next && last-next < most {
-			next = last + 1
-		}
-		if s.lastStart.CompareAndSwap(last, next) {
-			return time.UnixMilli(next).UTC()
-		}
+// awaitNextMillisecond returns once the clock has left the millisecond in which an upload started.
+// Stored times have no finer resolution, and the client's next request must get a later time:
+// uploads are listed by their start, and a conditional completion conflicts with later writes.
+func (s *uploader) awaitNextMillisecond(started time.Time) {
+	if s.now().Equal(started) {
+		time.Sleep(time.Millisecond)
 	}
 }
 

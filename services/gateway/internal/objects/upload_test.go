@@ -332,6 +332,7 @@ func TestListUploads(t *testing.T) {
 	var all []made
 	for _, key := range []string{"a", "a", "a", "b/1", "b/2", "b/2", "c"} {
 		all = append(all, made{key, w.create(t, key)})
+		w.pass(time.Millisecond)
 	}
 	for limit := 1; limit <= 8; limit++ {
 		var got []made
