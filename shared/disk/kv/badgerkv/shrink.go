@@ -24,12 +24,9 @@ func (s *Store) Shrink() error {
 	defer s.using.RUnlock()
 
 	db := s.db.Load()
-	var all, last, firstStep int64
+	var all, last int64
 	for _, l := range db.Levels() {
 		all += l.Size
-		if l.Level == 0 || l.IsBaseLevel {
-			firstStep += l.Size
-		}
 		if l.Size > 0 && l.Level > 0 { // tables of level 0 overlap, so level 0 never counts as the last level
 			last = l.Size
 		}
@@ -39,12 +36,15 @@ func (s *Store) Shrink() error {
 		return nil
 	}
 
-	// Badger writes new tables before it deletes the old ones, and crashes if they do not fit. The
-	// first step merges level 0 into the base level. Each later step merges one table with those
-	// below it, which are fewer than shrinkDivisor on average.
-	laterStep := shrinkDivisor * db.Opts().BaseTableSize
-	if err := s.room(min(all, max(firstStep, laterStep))); err != nil {
-		return err
+	// Badger writes new tables before it deletes the old ones, and crashes if they do not fit. One
+	// table of scattered keys can make it rewrite the whole store in one step.
+	free, err := s.space.Free(all)
+	if err != nil {
+		return fault.Wrap(fault.Internal, err, "cannot determine the free space of %s", s.dir)
+	}
+	if free < all {
+		return fault.New(fault.StorageFull, "compacting %s may take %d MiB, but its disk has %d MiB free: make room on it",
+			s.dir, all>>20+1, free>>20)
 	}
 	return fault.Wrap(fault.Internal, db.Flatten(1), "shrink %s", s.dir)
 }

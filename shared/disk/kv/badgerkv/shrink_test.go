@@ -100,8 +100,17 @@ func TestShrinkWaitsForFreeSpace(t *testing.T) {
 	if err := os.WriteFile(filler, make([]byte, 128<<20), 0o600); !osfile.IsDiskFull(err) {
 		t.Fatalf("filling the disk: %v, want ENOSPC", err)
 	}
-	if err := s.Shrink(); !fault.Is(err, fault.StorageFull) {
-		t.Errorf("Shrink on a full disk: %v, want StorageFull", err)
+	filled, err := os.Stat(filler)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, free := range []int64{0, 28 << 20} { // the tables take 35 MiB
+		if err := os.Truncate(filler, filled.Size()-free); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.Shrink(); !fault.Is(err, fault.StorageFull) {
+			t.Errorf("Shrink with %d MiB free: %v, want StorageFull", free>>20, err)
+		}
 	}
 
 	if err := os.Remove(filler); err != nil {
