@@ -2,6 +2,7 @@ package consistency
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -55,7 +56,7 @@ func TestSeveralDisks(t *testing.T) {
 					t.Logf("%s: fault %d", time.Now().Format(time.TimeOnly), i)
 					faults[i](disks[random.IntN(n)])
 					if err := require.Poll(t.Context(), func() error { return drills.DisksRedundant(server.Admin) }, require.Within(2*time.Minute)); err != nil {
-						return err
+						return errors.Join(err, describeResync(t, server))
 					}
 				}
 				return nil
@@ -68,4 +69,16 @@ func TestSeveralDisks(t *testing.T) {
 			}
 		})
 	}
+}
+
+// describeResync logs the workers and the failed repairs, which the server's own log does not show.
+func describeResync(t *testing.T, server *harness.Server) error {
+	for _, command := range [][]string{{"worker", "list"}, {"block", "list-errors"}} {
+		out, err := harness.TryCommand(t, nil, harness.Bin(t, "hangar"), append([]string{"--data", server.Dir}, command...)...)
+		t.Logf("hangar %s:\n%s", strings.Join(command, " "), out)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
