@@ -6,6 +6,7 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/blocks"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -91,4 +92,27 @@ func TestRepairOnAFullDiskBacksOff(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A node offers a block that only it has, such as the leftover of a failed upload, and dies. The
+// repair waits for that node only while it is a replica. Otherwise the disk would be "syncing" forever.
+func TestRepairEndsWhenItsOnlySourceIsReplaced(t *testing.T) {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c := newCluster(t, 3, 2)
+		keeper, dead, replacement := c.ids[0], c.ids[1], c.ids[2]
+		c.stop(dead)
+		offer := []blockapi.Entry{{Hash: object.Hash{1}, Owners: []blockapi.Owner{blocktest.Owner()}}}
+		if lacking, err := c.At(keeper).Confirm(t.Context(), 1, dead, offer); err != nil || len(lacking) != 1 {
+			t.Fatalf("confirming an unknown block: got %v, %v, want it to be lacking", lacking, err)
+		}
+
+		ended := func() bool { return c.count(keeper, "hangar_blocks_resync_done_total") == 1 }
+		time.Sleep(sevenAttempts)
+		if ended() {
+			t.Fatal("the repair has ended, although an offline replica has the block")
+		}
+
+		c.ctl.set(everywhere(2, keeper, replacement))
+		require.Eventually(t, "the repair ends", func() error { return require.That(ended(), "it is still queued") }, require.Within(90*time.Second))
+	})
 }
