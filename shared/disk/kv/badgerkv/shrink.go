@@ -36,6 +36,10 @@ func (s *Store) Shrink() error {
 		return nil
 	}
 
+	if err := s.room(0); err != nil { // nothing is written after a failed commit
+		return err
+	}
+
 	// Badger writes new tables before it deletes the old ones, and crashes if they do not fit. One
 	// table of scattered keys can make it rewrite the whole store in one step.
 	free, err := s.space.Free(all)
