@@ -94,25 +94,45 @@ func TestRepairOnAFullDiskBacksOff(t *testing.T) {
 	}
 }
 
-// A node offers a block that only it has, such as the leftover of a failed upload, and dies. The
+// A node hands over a block that only it has, such as the leftover of a failed upload, and dies. The
 // repair waits for that node only while it is a replica. Otherwise the disk would be "syncing" forever.
 func TestRepairEndsWhenItsOnlySourceIsReplaced(t *testing.T) {
 	rpctest.OnFakeClock(t, func(t *testing.T) {
 		c := newCluster(t, 3, 2)
-		keeper, dead, replacement := c.ids[0], c.ids[1], c.ids[2]
+		receiver, dead, replacement := c.ids[0], c.ids[1], c.ids[2]
 		c.stop(dead)
 		offer := []blockapi.Entry{{Hash: object.Hash{1}, Owners: []blockapi.Owner{blocktest.Owner()}}}
-		if lacking, err := c.At(keeper).Confirm(t.Context(), 1, dead, offer); err != nil || len(lacking) != 1 {
+		if lacking, err := c.At(receiver).Confirm(t.Context(), 1, dead, offer); err != nil || len(lacking) != 1 {
 			t.Fatalf("confirming an unknown block: got %v, %v, want it to be lacking", lacking, err)
 		}
 
-		ended := func() bool { return c.count(keeper, "hangar_blocks_resync_done_total") == 1 }
+		ended := func() bool { return c.count(receiver, "hangar_blocks_resync_done_total") == 1 }
 		time.Sleep(sevenAttempts)
 		if ended() {
 			t.Fatal("the repair has ended, although an offline replica has the block")
 		}
 
-		c.ctl.set(everywhere(2, keeper, replacement))
+		c.ctl.set(everywhere(2, receiver, replacement))
 		require.Eventually(t, "the repair ends", func() error { return require.That(ended(), "it is still queued") }, require.Within(90*time.Second))
+	})
+}
+
+// The new replica has no reference to a block that it could not copy, so only the queue shows the loss.
+func TestCorruptBlockOfARemovedNodeStaysQueued(t *testing.T) {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c := newCluster(t, 2, 1)
+		removed, receiver := c.ids[0], c.ids[1]
+		c.put(blocktest.Owner(), blocktest.Random(5000))
+		c.stop(removed)
+		c.start(removed)
+		c.damage(removed)
+		c.change(nil, func(string) {}, receiver)
+		c.stop(removed)
+
+		time.Sleep(sevenAttempts)
+		failed, done := c.count(receiver, "hangar_blocks_resync_failed_total"), c.count(receiver, "hangar_blocks_resync_done_total")
+		if failed == 0 || done != 0 {
+			t.Errorf("got %v failed attempts and %v finished repairs, want only failures", failed, done)
+		}
 	})
 }

@@ -489,7 +489,7 @@ func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e block
 	case err == nil && !held:
 		m.Store.Writer.Inflow.Received(e.StoredBytes)
 	case fault.Is(err, fault.Corrupt):
-		return m.Store.Resync.Want(ctx, []index.Wanted{{Hash: e.Hash, From: n}})
+		return m.Store.Resync.Want(ctx, []index.Wanted{{Hash: e.Hash, From: n, Suspect: true}})
 	case fault.Is(err, fault.NotFound):
 		return nil
 	}
