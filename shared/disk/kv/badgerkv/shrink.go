@@ -13,7 +13,8 @@ const (
 
 // Shrink compacts the store to free the space of deleted and overwritten values. Badger compacts
 // only when many new tables accumulate, which may never happen after a deletion. Errors: StorageFull
-// if the new tables may not fit, Internal. After an error the store's content is unchanged.
+// if the new tables may not fit or an earlier commit failed, Internal. After an error the store's
+// content is unchanged.
 func (s *Store) Shrink() error {
 	if len(s.Damage()) > 0 {
 		return nil // a repair is in progress
@@ -36,7 +37,7 @@ func (s *Store) Shrink() error {
 		return nil
 	}
 
-	if err := s.room(0); err != nil { // nothing is written after a failed commit
+	if err := s.room(0); err != nil { // start no compaction after a failed commit
 		return err
 	}
 
