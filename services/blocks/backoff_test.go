@@ -118,11 +118,13 @@ func TestRepairEndsWhenItsOnlySourceIsReplaced(t *testing.T) {
 }
 
 // The new replica has no reference to a block that it could not copy, so only the queue shows the loss.
+// The repair ends when the same content is uploaded again.
 func TestCorruptBlockOfARemovedNodeStaysQueued(t *testing.T) {
 	rpctest.OnFakeClock(t, func(t *testing.T) {
 		c := newCluster(t, 2, 1)
 		removed, receiver := c.ids[0], c.ids[1]
-		c.put(blocktest.Owner(), blocktest.Random(5000))
+		content := blocktest.Random(5000)
+		c.put(blocktest.Owner(), content)
 		c.stop(removed)
 		c.start(removed)
 		c.damage(removed)
@@ -134,5 +136,10 @@ func TestCorruptBlockOfARemovedNodeStaysQueued(t *testing.T) {
 		if failed == 0 || done != 0 {
 			t.Errorf("got %v failed attempts and %v finished repairs, want only failures", failed, done)
 		}
+
+		c.put(blocktest.Owner(), content)
+		require.Eventually(t, "the repair ends", func() error {
+			return require.That(c.count(receiver, "hangar_blocks_resync_done_total") == 1, "it is still queued")
+		}, require.Within(90*time.Minute))
 	})
 }

@@ -18,7 +18,8 @@ type Wanted struct {
 	Hash object.Hash
 	// Due is when it is tried next, in running time.
 	Due time.Duration
-	// Suspect says that the copy here is to be read and checked.
+	// Suspect means that a copy may be corrupt. The local copy is verified, and without a good one the
+	// entry stays even if From has left the layout.
 	Suspect bool
 	// From is a node to ask besides the replicas; zero is none.
 	From object.NodeID
