@@ -43,6 +43,8 @@ func TestMain(m *testing.M) {
 type fixed struct {
 	// buffers are shared by all ends, as in a process that holds both.
 	buffers blockcodec.Buffers
+	// log, if set, is the logger of the nodes that start afterwards.
+	log *slog.Logger
 
 	mu      sync.Mutex
 	view    control.View
@@ -138,6 +140,9 @@ func startWith(t testing.TB, nats *natsd.Server, lane *rpc.Lane, ctl *fixed, dir
 	}
 	conn := rpctest.Connect(t, nats, rpc.Options{Node: id, Lane: lane})
 	n := &node{telemetry: newTelemetry()}
+	if ctl.log != nil {
+		n.telemetry.Logger = ctl.log
+	}
 	n.Service, err = blocks.New(cfg, blocks.Deps{
 		Server: conn, Caller: conn, Control: ctl, Verifier: v, Purger: v, Census: ctl, Telemetry: n.telemetry, Buffers: &ctl.buffers,
 	})

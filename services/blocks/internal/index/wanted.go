@@ -19,7 +19,7 @@ type Wanted struct {
 	// Due is when it is tried next, in running time.
 	Due time.Duration
 	// Suspect means that a copy may be corrupt. The local copy is verified, and without a good one the
-	// entry stays even if From has left the layout.
+	// entry stays even if From is no longer a replica and does not answer.
 	Suspect bool
 	// From is a node to ask besides the replicas; zero is none.
 	From object.NodeID
