@@ -14,16 +14,31 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
+	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
+	"hangar.example/hangar.git/shared/wire/rpc"
+	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
 func TestItemsOverNATS(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{1, 3} {
 		t.Run(fmt.Sprintf("%d nodes", n), func(t *testing.T) {
-			metatest.RunItems(t, func(t *testing.T) metaapi.ItemRows { return cluster(t, n) })
+			metatest.RunItems(t, func(t *testing.T) metaapi.ItemRows { return replicated(t, n) })
 		})
 	}
+}
+
+// replicated starts n nodes that all hold every row.
+func replicated(t *testing.T, n int) metatest.Replicated {
+	nats := rpctest.NATS(t)
+	c := startNodes(t, nats, n)
+	r := metatest.Replicated{ItemRows: client(t, nats, c), Epoch: 1, Factor: n}
+	caller := rpctest.Connect(t, nats, rpc.Options{})
+	for _, node := range c.View().Layout.Meta.Nodes {
+		r.Indexes = append(r.Indexes, metarpc.At(caller, node).Index)
+	}
+	return r
 }
 
 func itemKey(key, sub string) metaapi.RowKey {

@@ -154,6 +154,12 @@ func launchWith(t testing.TB, nats *natsd.Server, c meta.Control, cfg meta.Confi
 func cluster(t testing.TB, n int) *metaclient.Client {
 	t.Helper()
 	nats := rpctest.NATS(t)
+	return client(t, nats, startNodes(t, nats, n))
+}
+
+// startNodes starts n nodes that share a ring with epoch 1.
+func startNodes(t testing.TB, nats *natsd.Server, n int) *fixedControl {
+	t.Helper()
 	var nodes []object.NodeID
 	dirs := make([]string, n)
 	for i := range dirs {
@@ -169,7 +175,7 @@ func cluster(t testing.TB, n int) *metaclient.Client {
 	for _, dir := range dirs {
 		run(t, nats, c, settings(t, dir))
 	}
-	return client(t, nats, c)
+	return c
 }
 
 func client(t testing.TB, nats *natsd.Server, c *fixedControl) *metaclient.Client {

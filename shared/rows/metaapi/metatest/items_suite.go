@@ -437,6 +437,7 @@ func testIndex(t *testing.T, rows metaapi.ItemRows) {
 	mustPut(t, rows, metaapi.RowKey{Table: metaapi.Items, Bucket: object.BucketID{1}, Key: "p", Sub: "other"}, itemValue("x"))
 	check := func() {
 		t.Helper()
+		awaitIndex(t, rows, want)
 		from := want[len(want)/3].Key
 		for _, limit := range []int{1, 7, 1000} {
 			for _, test := range []struct {
@@ -479,13 +480,6 @@ func testIndex(t *testing.T, rows metaapi.ItemRows) {
 		}
 	}
 	want = slices.Delete(want, 1, 3)
-	settle(rows)
-	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); {
-		// A member that has not heard of a deletion yet may be asked.
-		if cmp.Equal(want, listIndex(t, rows, metaapi.IndexRange{Limit: 1000})) {
-			break
-		}
-	}
 	check()
 }
 
