@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
-	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 	"hangar.example/hangar.git/shared/wire/rpc"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
@@ -29,16 +29,20 @@ func TestItemsOverNATS(t *testing.T) {
 	}
 }
 
+// replicatedTable is a client whose nodes the conformance suite can ask directly.
+type replicatedTable struct {
+	*metaclient.Client
+	ring   layout.Ring
+	caller rpc.Caller
+}
+
+func (r replicatedTable) Nodes() (*layout.Ring, rpc.Caller) { return &r.ring, r.caller }
+
 // replicated starts n nodes that all hold every row.
-func replicated(t *testing.T, n int) metatest.Replicated {
+func replicated(t *testing.T, n int) replicatedTable {
 	nats := rpctest.NATS(t)
 	c := startNodes(t, nats, n)
-	r := metatest.Replicated{ItemRows: client(t, nats, c), Epoch: 1, Factor: n}
-	caller := rpctest.Connect(t, nats, rpc.Options{})
-	for _, node := range c.View().Layout.Meta.Nodes {
-		r.Indexes = append(r.Indexes, metarpc.At(caller, node).Index)
-	}
-	return r
+	return replicatedTable{client(t, nats, c), c.View().Layout.Meta, rpctest.Connect(t, nats, rpc.Options{})}
 }
 
 func itemKey(key, sub string) metaapi.RowKey {

@@ -19,7 +19,7 @@ func BenchmarkClient(b *testing.B) {
 		lane *rpc.Lane
 		rf   int
 	}{{"lane1", rpc.NewLane(), 1}, {"lane3", rpc.NewLane(), 3}, {"nats3", nil, 3}} {
-		b.Run(size.name, func(b *testing.B) { benchmarkClient(b, overRPC(b, nats, size.lane, size.rf, size.rf)) })
+		b.Run(size.name, func(b *testing.B) { benchmarkClient(b, overRPC(b, nats, size.lane, size.rf, size.rf).Client) })
 	}
 }
 

@@ -1,14 +1,12 @@
 package metaclient_test
 
 import (
-	"context"
 	"math/rand/v2"
 	"testing"
 
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
-	"hangar.example/hangar.git/shared/runtime/natsd"
 	"hangar.example/hangar.git/shared/wire/rpc"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
@@ -57,24 +55,12 @@ func TestItems(t *testing.T) {
 	}
 }
 
-// replicated is overRPC with access to the index of each node.
-func replicated(t *testing.T, nats *natsd.Server, lane *rpc.Lane, rf, nodes int) metatest.Replicated {
-	r := metatest.Replicated{Epoch: 1, Factor: rf}
-	client := overRPCWith(t, nats, lane, rf, nodes, func(node *metatest.Replica) {
-		r.Indexes = append(r.Indexes, func(ctx context.Context, q *metaapi.IndexRequest) (metaapi.IndexReply, error) {
-			return node.Index(ctx, *q)
-		})
-	})
-	r.ItemRows = client
-	return r
-}
-
 func TestItemsOverNATS(t *testing.T) {
 	nats := rpctest.NATS(t)
-	metatest.RunItems(t, func(t *testing.T) metaapi.ItemRows { return replicated(t, nats, nil, 3, 4) })
+	metatest.RunItems(t, func(t *testing.T) metaapi.ItemRows { return overRPC(t, nats, nil, 3, 4) })
 }
 
 func TestItemsInOneProcess(t *testing.T) {
 	nats := rpctest.NATS(t)
-	metatest.RunItems(t, func(t *testing.T) metaapi.ItemRows { return replicated(t, nats, rpc.NewLane(), 3, 3) })
+	metatest.RunItems(t, func(t *testing.T) metaapi.ItemRows { return overRPC(t, nats, rpc.NewLane(), 3, 3) })
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -18,14 +19,23 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
+// rpcTable is a client whose nodes the conformance suite can ask directly.
+type rpcTable struct {
+	*metaclient.Client
+	ring   *layout.Ring
+	caller rpc.Caller
+}
+
+func (r rpcTable) Nodes() (*layout.Ring, rpc.Caller) { return r.ring, r.caller }
+
 // overRPC is a client and some in-memory nodes on real connections.
-func overRPC(t testing.TB, nats *natsd.Server, lane *rpc.Lane, rf, nodes int) *metaclient.Client {
+func overRPC(t testing.TB, nats *natsd.Server, lane *rpc.Lane, rf, nodes int) rpcTable {
 	t.Helper()
 	return overRPCWith(t, nats, lane, rf, nodes, func(*metatest.Replica) {})
 }
 
 // overRPCWith is overRPC that shows each node.
-func overRPCWith(t testing.TB, nats *natsd.Server, lane *rpc.Lane, rf, nodes int, show func(*metatest.Replica)) *metaclient.Client {
+func overRPCWith(t testing.TB, nats *natsd.Server, lane *rpc.Lane, rf, nodes int, show func(*metatest.Replica)) rpcTable {
 	t.Helper()
 	var ids []object.NodeID
 	var servers []*metarpc.Server
@@ -49,7 +59,7 @@ func overRPCWith(t testing.TB, nats *natsd.Server, lane *rpc.Lane, rf, nodes int
 	}
 	clock := register.NewClock(register.NewNode(), time.Now)
 	caller := rpctest.Connect(t, nats, rpc.Options{Lane: lane})
-	return metaclient.New(caller, metatest.NewRings(ring), clock, metaclient.Options{})
+	return rpcTable{metaclient.New(caller, metatest.NewRings(ring), clock, metaclient.Options{}), ring, caller}
 }
 
 func TestClientOverNATS(t *testing.T) {

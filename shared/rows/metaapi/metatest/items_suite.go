@@ -437,7 +437,7 @@ func testIndex(t *testing.T, rows metaapi.ItemRows) {
 	mustPut(t, rows, metaapi.RowKey{Table: metaapi.Items, Bucket: object.BucketID{1}, Key: "p", Sub: "other"}, itemValue("x"))
 	check := func() {
 		t.Helper()
-		awaitIndex(t, rows, want)
+		settle(t, rows)
 		from := want[len(want)/3].Key
 		for _, limit := range []int{1, 7, 1000} {
 			for _, test := range []struct {
@@ -481,14 +481,6 @@ func testIndex(t *testing.T, rows metaapi.ItemRows) {
 	}
 	want = slices.Delete(want, 1, 3)
 	check()
-}
-
-// settle waits until a table that is replicated has no writes on their way: the
-// figures of the index may miss a deletion until then.
-func settle(rows metaapi.ItemRows) {
-	if s, ok := rows.(interface{ Settle() }); ok {
-		s.Settle()
-	}
 }
 
 // since asks for all that changed and returns it as texts, with the new mark.
@@ -539,7 +531,7 @@ func testSince(t *testing.T, rows metaapi.ItemRows, exact bool) {
 		}
 		round := fmt.Sprint("-", limit)
 		mustSet(t, rows, "k", round, "a", "b", "c", "d/1", "d/2", "e")
-		settle(rows)
+		settle(t, rows)
 		got, mark := since(t, rows, all, nil)
 		check("everything", got, []string{"a" + round, "b" + round, "c" + round, "d/1" + round, "d/2" + round, "e" + round})
 		part, partMark := since(t, rows, metaapi.SinceRange{Key: "k", Limit: limit, Prefix: "d/", To: "d/2"}, nil)
@@ -549,7 +541,7 @@ func testSince(t *testing.T, rows metaapi.ItemRows, exact bool) {
 		mustSet(t, rows, "k", "x", "b", "d/1")
 		mustSet(t, rows, "k", "y", "b", "e", "f")
 		mustSet(t, rows, "other", "y", "b", "e", "f")
-		settle(rows)
+		settle(t, rows)
 		got, next := since(t, rows, all, mark)
 		check("what changed, once", got, []string{"by", "d/1x", "ey", "fy"})
 		got, _ = since(t, rows, all, mark)
