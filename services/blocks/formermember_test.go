@@ -1,12 +1,11 @@
 package blocks_test
 
 import (
-	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/logtest"
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -14,40 +13,16 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
-// logLines collects the records of a slog.TextHandler.
-type logLines struct {
-	mu    sync.Mutex
-	lines []string
-}
-
-func (l *logLines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.lines = append(l.lines, string(p))
-	return len(p), nil
-}
-
-func (l *logLines) containing(text string) (found []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, line := range l.lines {
-		if strings.Contains(line, text) {
-			found = append(found, line)
-		}
-	}
-	return found
-}
-
 // A former member offers two blocks and goes offline. Both repairs end, and the receiver warns only
 // about the block of which it has no copy.
 func TestRepairThatEndsWithoutACopyLogsAWarning(t *testing.T) {
 	rpctest.OnFakeClock(t, func(t *testing.T) {
 		c := newCluster(t, 2, 1)
 		receiver, former := c.ids[0], c.ids[1]
-		var log logLines
+		var log logtest.Log
 		c.stop(former)
 		c.stop(receiver)
-		c.ctl.log = slog.New(slog.NewTextHandler(&log, nil))
+		c.ctl.log = log.Logger()
 		c.start(receiver)
 
 		absent, stored := object.Hash{1}, c.put(blocktest.Owner(), blocktest.Random(5000))
@@ -59,7 +34,7 @@ func TestRepairThatEndsWithoutACopyLogsAWarning(t *testing.T) {
 		if done := c.count(receiver, "hangar_blocks_resync_done_total"); done != 2 {
 			t.Errorf("got %v finished repairs, want 2", done)
 		}
-		warnings := log.containing("ending the repair of a block")
+		warnings := log.Containing("ending the repair of a block")
 		if len(warnings) != 1 {
 			t.Fatalf("got the warnings %q, want one", warnings)
 		}

@@ -5,16 +5,15 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"hangar.example/hangar.git/internal/logtest"
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 	"hangar.example/hangar.git/shared/runtime/natsd"
@@ -30,22 +29,10 @@ type broker struct {
 	addr  string // for other servers
 	relay *Relay
 	nc    *nats.Conn
-
-	mu  sync.Mutex
-	log bytes.Buffer
+	log   logtest.Log
 }
 
-func (b *broker) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.log.Write(p)
-}
-
-func (b *broker) logged(text string) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return strings.Contains(b.log.String(), text)
-}
+func (b *broker) logged(text string) bool { return len(b.log.Containing(text)) > 0 }
 
 // trust holds the credentials that the servers of a cluster present to each other.
 type trust struct{ secret, certificates string }
@@ -62,7 +49,7 @@ func (c trust) start(t *testing.T, name string, relayed bool, calls string) *bro
 	t.Helper()
 	b := &broker{name: name}
 	o := natsd.Options{
-		Dir: t.TempDir(), Listen: "127.0.0.1:0", Name: name, Logger: slog.New(slog.NewTextHandler(b, nil)),
+		Dir: t.TempDir(), Listen: "127.0.0.1:0", Name: name, Logger: b.log.Logger(),
 		Cluster: &natsd.Cluster{Name: "homes", Listen: "127.0.0.1:0", Routes: []string{calls}, Secret: c.secret},
 	}
 	if c.certificates != "" {
