@@ -272,7 +272,10 @@ func TestRowsWhileBehind(t *testing.T) {
 
 func behindOverRPC(t *testing.T, nats *natsd.Server) metaapi.Rows {
 	var replicas []*metatest.Replica
-	client := overRPCWith(t, nats, (*rpc.Lane)(nil), 3, 3, func(r *metatest.Replica) { replicas = append(replicas, r) })
+	client := overRPCWith(t, nats, (*rpc.Lane)(nil), 3, 3, func(r *metatest.Replica) metaapi.Replica {
+		replicas = append(replicas, r)
+		return r
+	})
 	for _, r := range replicas {
 		r.SetAccess(2)
 	}

@@ -1,9 +1,13 @@
 package metaclient_test
 
 import (
+	"context"
 	"math/rand/v2"
+	"sync"
 	"testing"
 
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
@@ -63,4 +67,50 @@ func TestItemsOverNATS(t *testing.T) {
 func TestItemsInOneProcess(t *testing.T) {
 	nats := rpctest.NATS(t)
 	metatest.RunItems(t, func(t *testing.T) metaapi.ItemRows { return overRPC(t, nats, rpc.NewLane(), 3, 3) })
+}
+
+// lossyReplica drops the first write of each value of a row, like a node that receives it too late.
+type lossyReplica struct {
+	*metatest.Replica
+	seen sync.Map // of rowValue
+}
+
+type rowValue struct {
+	key  metaapi.RowKey
+	head string
+}
+
+func (r *lossyReplica) Handle(ctx context.Context, key metaapi.RowKey, q register.Request) (register.Reply, error) {
+	if q.Kind.Writes() {
+		write := rowValue{key: key}
+		if q.Row.Value != nil {
+			write.head = string(q.Row.Value.Head)
+		}
+		if _, repeated := r.seen.LoadOrStore(write, true); !repeated {
+			return register.Reply{}, fault.New(fault.Unavailable, "the write was dropped")
+		}
+	}
+	return r.Replica.Handle(ctx, key, q)
+}
+
+func (r *lossyReplica) HandleMany(ctx context.Context, rows []metaapi.RowRequest) []metaapi.RowReply {
+	replies := make([]metaapi.RowReply, len(rows))
+	for i, row := range rows {
+		replies[i].Reply, replies[i].Err = r.Handle(ctx, row.Key, row.Request)
+	}
+	return replies
+}
+
+// A correct table passes the suite even if one of three replicas misses writes.
+func TestItemsWithALossyReplica(t *testing.T) {
+	nats := rpctest.NATS(t)
+	metatest.RunItems(t, func(t *testing.T) metaapi.ItemRows {
+		started := 0
+		return overRPCWith(t, nats, nil, 3, 3, func(r *metatest.Replica) metaapi.Replica {
+			if started++; started == 1 {
+				return &lossyReplica{Replica: r}
+			}
+			return r
+		})
+	})
 }

@@ -31,19 +31,17 @@ func (r rpcTable) Nodes() (*layout.Ring, rpc.Caller) { return r.ring, r.caller }
 // overRPC is a client and some in-memory nodes on real connections.
 func overRPC(t testing.TB, nats *natsd.Server, lane *rpc.Lane, rf, nodes int) rpcTable {
 	t.Helper()
-	return overRPCWith(t, nats, lane, rf, nodes, func(*metatest.Replica) {})
+	return overRPCWith(t, nats, lane, rf, nodes, func(r *metatest.Replica) metaapi.Replica { return r })
 }
 
-// overRPCWith is overRPC that shows each node.
-func overRPCWith(t testing.TB, nats *natsd.Server, lane *rpc.Lane, rf, nodes int, show func(*metatest.Replica)) rpcTable {
+// overRPCWith is overRPC that passes each node through wrap before it is served.
+func overRPCWith(t testing.TB, nats *natsd.Server, lane *rpc.Lane, rf, nodes int, wrap func(*metatest.Replica) metaapi.Replica) rpcTable {
 	t.Helper()
 	var ids []object.NodeID
 	var servers []*metarpc.Server
 	for range nodes {
 		conn := rpctest.Connect(t, nats, rpc.Options{Lane: lane})
-		replica := metatest.NewReplica()
-		show(replica)
-		srv, err := metarpc.Serve(conn, conn.Node(), replica)
+		srv, err := metarpc.Serve(conn, conn.Node(), wrap(metatest.NewReplica()))
 		if err != nil {
 			t.Fatal(err)
 		}

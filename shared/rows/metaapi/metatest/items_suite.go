@@ -425,11 +425,12 @@ func listIndex(t *testing.T, rows metaapi.ItemRows, r metaapi.IndexRange) (got [
 
 func testIndex(t *testing.T, rows metaapi.ItemRows) {
 	var want []metaapi.IndexEntry
+	var changes []metaapi.Change
 	for i := range 40 {
 		key := fmt.Sprintf("p%d/%02d\x00", i%2, i)
 		n := 1 + i%3
 		for j := range n {
-			mustSet(t, rows, key, "", fmt.Sprint(j))
+			changes = append(changes, setTo(itemKey(key, fmt.Sprint(j)), itemValue(fmt.Sprint(j))))
 		}
 		want = append(want, metaapi.IndexEntry{Key: key, ItemCounters: metaapi.ItemCounters{Entries: int64(n), Values: int64(n), Bytes: int64(n)}})
 	}
@@ -437,7 +438,6 @@ func testIndex(t *testing.T, rows metaapi.ItemRows) {
 	mustPut(t, rows, metaapi.RowKey{Table: metaapi.Items, Bucket: object.BucketID{1}, Key: "p", Sub: "other"}, itemValue("x"))
 	check := func() {
 		t.Helper()
-		settle(t, rows)
 		from := want[len(want)/3].Key
 		for _, limit := range []int{1, 7, 1000} {
 			for _, test := range []struct {
@@ -462,12 +462,13 @@ func testIndex(t *testing.T, rows metaapi.ItemRows) {
 			}
 		}
 	}
+	changeAllReplicas(t, rows, changes)
 	check()
 	// One grows and has a conflict, one loses an item, one is only a marker and
 	// one is gone: then they are no keys any more.
 	first := &want[0]
 	c := metaapi.ItemCounters{Entries: 1, Conflicts: 1, Values: 2, Bytes: 100}
-	mustChange(t, rows, setTo(itemKey(first.Key, "0"), &metaapi.Value{Head: metaapi.AppendItemCounters(nil, c)}))
+	changes = []metaapi.Change{setTo(itemKey(first.Key, "0"), &metaapi.Value{Head: metaapi.AppendItemCounters(nil, c)})}
 	first.Conflicts, first.Values, first.Bytes = 1, first.Values+1, first.Bytes+99
 	for i := range 2 {
 		e := &want[1+i]
@@ -476,10 +477,11 @@ func testIndex(t *testing.T, rows metaapi.ItemRows) {
 			if i == 1 {
 				v = nil
 			}
-			mustChange(t, rows, setTo(itemKey(e.Key, fmt.Sprint(j)), v))
+			changes = append(changes, setTo(itemKey(e.Key, fmt.Sprint(j)), v))
 		}
 	}
 	want = slices.Delete(want, 1, 3)
+	changeAllReplicas(t, rows, changes)
 	check()
 }
 
@@ -531,7 +533,7 @@ func testSince(t *testing.T, rows metaapi.ItemRows, exact bool) {
 		}
 		round := fmt.Sprint("-", limit)
 		mustSet(t, rows, "k", round, "a", "b", "c", "d/1", "d/2", "e")
-		settle(t, rows)
+		settle(rows)
 		got, mark := since(t, rows, all, nil)
 		check("everything", got, []string{"a" + round, "b" + round, "c" + round, "d/1" + round, "d/2" + round, "e" + round})
 		part, partMark := since(t, rows, metaapi.SinceRange{Key: "k", Limit: limit, Prefix: "d/", To: "d/2"}, nil)
@@ -541,7 +543,7 @@ func testSince(t *testing.T, rows metaapi.ItemRows, exact bool) {
 		mustSet(t, rows, "k", "x", "b", "d/1")
 		mustSet(t, rows, "k", "y", "b", "e", "f")
 		mustSet(t, rows, "other", "y", "b", "e", "f")
-		settle(t, rows)
+		settle(rows)
 		got, next := since(t, rows, all, mark)
 		check("what changed, once", got, []string{"by", "d/1x", "ey", "fy"})
 		got, _ = since(t, rows, all, mark)

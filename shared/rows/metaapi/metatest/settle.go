@@ -8,14 +8,17 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
-// simulated is a table on a simulated network, which knows when all messages are delivered.
-type simulated interface {
-	Settle()
+// settle waits until a table on a simulated network has delivered all messages.
+func settle(rows metaapi.ItemRows) {
+	if table, ok := rows.(interface{ Settle() }); ok {
+		table.Settle()
+	}
 }
 
 // networked is a table on a real transport. Nodes returns its ring, and a connection to the nodes.
@@ -23,20 +26,30 @@ type networked interface {
 	Nodes() (*layout.Ring, rpc.Caller)
 }
 
-// settle waits until no replica of the table lags behind. A write is acknowledged by a majority,
-// so one correct read does not prove that the next one, which may ask other replicas, is correct.
-// On a real transport it compares only the indexes, so it misses overwrites that keep the counters.
-func settle(t *testing.T, rows metaapi.ItemRows) {
+// changeAllReplicas applies idempotent changes, and waits until every replica's index has them.
+// One correct read would prove only a majority, and the next read may ask other replicas.
+//
+// A replica that is more than a round late drops a write, and anti-entropy does not run during
+// a test. The changes are therefore applied again if a replica still lacks them after a round.
+func changeAllReplicas(t *testing.T, rows metaapi.ItemRows, changes []metaapi.Change) {
 	t.Helper()
-	switch table := rows.(type) {
-	case simulated:
-		table.Settle()
-	case networked:
-		ring, caller := table.Nodes()
-		require.Eventually(t, "the replicas have the same index", func() error {
-			return compareIndexes(t.Context(), ring, caller)
-		}, require.Within(10*time.Second))
+	mustChange(t, rows, changes...)
+	settle(rows)
+	table, ok := rows.(networked)
+	if !ok {
+		return
 	}
+
+	ring, caller := table.Nodes()
+	applied := time.Now()
+	require.Eventually(t, "the replicas have the same index", func() error {
+		err := compareIndexes(t.Context(), ring, caller)
+		if err != nil && time.Since(applied) > register.DefaultTiming().Round {
+			mustChange(t, rows, changes...)
+			applied = time.Now()
+		}
+		return err
+	}, require.Within(10*time.Second))
 }
 
 // compareIndexes returns an error unless each entry with live items is identical on every replica.
