@@ -29,8 +29,8 @@ type networked interface {
 // changeAllReplicas applies idempotent changes, and waits until every replica's index has them.
 // One correct read would prove only a majority, and the next read may ask other replicas.
 //
-// A replica that is more than a round late drops a write, and anti-entropy does not run during
-// a test. The changes are therefore applied again if a replica still lacks them after a round.
+// A replica that is more than a round late drops a write, and the next anti-entropy pass is
+// minutes away. The changes are therefore applied again if a replica still lacks them after a round.
 func changeAllReplicas(t *testing.T, rows metaapi.ItemRows, changes []metaapi.Change) {
 	t.Helper()
 	mustChange(t, rows, changes...)
