@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -131,15 +130,10 @@ func TestRetries(t *testing.T) {
 
 // TestNobodyThere: without a connection nothing can have been written.
 func TestNobodyThere(t *testing.T) {
-	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
-	c := client(t, "http://"+l.Addr().String())
+	c := client(t, "http://127.0.0.1:1") // another test could listen on a port that was just closed
 	heard := 0
 	c.o.OnRetry = func(Retry) { heard++ }
-	err = c.InsertItem(t.Context(), "p", "s", "", nil)
+	err := c.InsertItem(t.Context(), "p", "s", "", nil)
 	if !errors.Is(err, ErrUnavailable) || errors.Is(err, ErrIndeterminate) || heard != 2 {
 		t.Errorf("%v after %d repetitions", err, heard)
 	}

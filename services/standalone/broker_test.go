@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -145,10 +144,7 @@ func launch[C any](t *testing.T, environ []string, run func(context.Context, C, 
 // with its own user, through what they do: layout changes, requests, repair.
 func TestServicesNeedNoMoreThanTheirRights(t *testing.T) {
 	g := newGuarded(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	addr := l.Addr().String()
-	l.Close()
+	addr := freePort(t)
 	storage := func(zone string) {
 		launch(t, g.environ("meta", zone, "HANGAR_DATA_DIR="+t.TempDir(), "HANGAR_META_REPAIR_INTERVAL=1s", "HANGAR_META_RESERVE_MIB=64"), meta.RunProcess)
 		launch(t, g.environ("blocks", zone, "HANGAR_DATA_DIR="+t.TempDir(), "HANGAR_BLOCKS_REPAIR_INTERVAL=1s", "HANGAR_BLOCKS_RESERVE_MIB=64"), blocks.RunProcess)

@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/runtime/natsd"
+	"hangar.example/hangar.git/shared/wire/freeport"
 )
 
 // broker is a real NATS server that a test may restart on its directory.
@@ -33,7 +34,7 @@ func startBroker(t testing.TB) *broker { return startBrokerThat(t, false) }
 
 func startBrokerThat(t testing.TB, hurries bool) *broker {
 	b := &broker{t: t, dir: t.TempDir(), hurried: hurries}
-	b.start("127.0.0.1:0")
+	b.start(require.Value(freeport.Addr(t.Context()))(t))
 	b.url = b.srv.ClientURL()
 	t.Cleanup(func() { b.srv.Shutdown() })
 	return b

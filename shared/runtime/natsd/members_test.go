@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/natsd"
+	"hangar.example/hangar.git/shared/wire/freeport"
 )
 
 // team is a NATS cluster whose servers start and stop.
@@ -32,12 +32,7 @@ func (x *team) start(name string, with ...string) {
 	var routes []string
 	for _, n := range append(slices.DeleteFunc(slices.Clone(with), func(n string) bool { return n == name }), name) {
 		if x.addrs[n] == "" {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				x.t.Fatal(err)
-			}
-			x.addrs[n], x.dirs[n] = l.Addr().String(), x.t.TempDir()
-			l.Close()
+			x.addrs[n], x.dirs[n] = require.Value(freeport.Addr(x.t.Context()))(x.t), x.t.TempDir()
 		}
 		routes = append(routes, x.addrs[n])
 	}

@@ -17,6 +17,7 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/natsd"
+	"hangar.example/hangar.git/shared/wire/freeport"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -175,12 +176,7 @@ func TestStartErrors(t *testing.T) {
 func TestCluster(t *testing.T) {
 	var ports []string
 	for range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		ports = append(ports, l.Addr().String())
-		l.Close()
+		ports = append(ports, require.Value(freeport.Addr(t.Context()))(t))
 	}
 	var servers []*natsd.Server
 	for i, addr := range ports {

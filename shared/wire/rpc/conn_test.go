@@ -17,9 +17,11 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.uber.org/goleak"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/natsd"
+	"hangar.example/hangar.git/shared/wire/freeport"
 	"hangar.example/hangar.git/shared/wire/rpc"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
@@ -59,7 +61,7 @@ func connect(t *testing.T, o rpc.Options) *rpc.Conn {
 // have happened, one made meanwhile has not, one made later works.
 func TestServerRestart(t *testing.T) {
 	dir := t.TempDir()
-	s, err := natsd.Start(natsd.Options{Dir: dir, Listen: "127.0.0.1:0"})
+	s, err := natsd.Start(natsd.Options{Dir: dir, Listen: require.Value(freeport.Addr(t.Context()))(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

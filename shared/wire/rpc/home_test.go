@@ -9,8 +9,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/natsd"
+	"hangar.example/hangar.git/shared/wire/freeport"
 )
 
 func TestHomeTriesServersInOrder(t *testing.T) {
@@ -53,7 +55,7 @@ func TestHome(t *testing.T) {
 		return s
 	}
 	dir := t.TempDir()
-	first, second := run(dir, "127.0.0.1:0"), run(t.TempDir(), "127.0.0.1:0")
+	first, second := run(dir, require.Value(freeport.Addr(t.Context()))(t)), run(t.TempDir(), "127.0.0.1:0")
 	defer second.Shutdown()
 	at := first.ClientURL()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
