@@ -68,7 +68,7 @@ require (
 	golang.org/x/time v0.16.0
 	google.golang.org/grpc v1.85.0
 	google.golang.org/protobuf v1.36.12
-	hangar.example/hangar.git/client v0.0.0-20261228124352-3046f872d2ec
+	hangar.example/hangar.git/client v0.0.0-20270105170113-3789963f9591
 )
 
 require (
