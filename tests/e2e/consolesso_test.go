@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/xml"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -61,7 +62,9 @@ type ssoSite struct {
 
 // startSSOSite registers a public client if the secret is empty.
 func startSSOSite(t *testing.T, secret string, env ...string) *ssoSite {
-	s := &ssoSite{t: t, browser: consoletest.Open(t), provider: httptest.NewUnstartedServer(nil)}
+	s := &ssoSite{t: t, browser: consoletest.Open(t)}
+	listener := require.Value(net.Listen("tcp", harness.FreeAddr(t)))(t) // reserved, so that a stopped provider stays unreachable
+	s.provider = &httptest.Server{Listener: listener, Config: &http.Server{}}
 	s.issuer = "http://" + s.provider.Listener.Addr().String() + "/"
 	s.Server = harness.Start(t, append(env, "HANGAR_OIDC_ISSUER="+s.issuer, "HANGAR_OIDC_CLIENT_ID="+openIDClient, "HANGAR_OIDC_CLIENT_SECRET="+secret)...)
 

@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/internal/tracequota"
+	"hangar.example/hangar.git/shared/wire/freeport"
 )
 
 func TestTracesAreKeptUpToTheRate(t *testing.T) {
@@ -37,9 +39,11 @@ func TestTracesAreKeptUpToTheRate(t *testing.T) {
 }
 
 func TestOptionalCollectorSwitchesTracing(t *testing.T) {
-	collector := httptest.NewServer(http.NotFoundHandler())
+	addr := require.Value(freeport.Addr(t.Context()))(t)
+	collector := &httptest.Server{Listener: require.Value(net.Listen("tcp", addr))(t), Config: &http.Server{Handler: http.NotFoundHandler()}}
+	collector.Start()
 	defer collector.Close()
-	t.Setenv("OTEL_OPTIONAL_COLLECTOR", collector.Listener.Addr().String())
+	t.Setenv("OTEL_OPTIONAL_COLLECTOR", addr)
 	instance := require.Value(New(t.Context(), Config{}, "gateway", "test"))(t)
 	recording := func() bool {
 		_, span := instance.Tracers.Tracer("test").Start(t.Context(), "request")

@@ -72,7 +72,7 @@ func TestClosedIdleConnectionIsNoFallback(t *testing.T) {
 	echo := func(_ context.Context, m rpc.Message) (rpc.Message, error) { return m, nil }
 	client := rpctest.Connect(t, nats, rpc.Options{})
 	srv := rpctest.Connect(t, nats, rpc.Options{})
-	require.NoError(t, srv.Open(t.Context(), rpc.Inlet{Listen: "127.0.0.1:0"}))
+	require.NoError(t, srv.Open(t.Context(), rpc.Inlet{Listen: require.Value(freeport.Addr(t.Context()))(t)}))
 	require.Value(srv.Handle(subject, echo))(t)
 
 	to := rpc.Target{Subject: subject, Nodes: []object.NodeID{srv.Node()}, Doors: []string{subject}}

@@ -75,8 +75,7 @@ func TestWebhooks(t *testing.T) {
 	if redirected.Load() {
 		t.Error("a redirect was followed")
 	}
-	s.Close()
-	if err := parseTarget(t, s.URL+"/?token=hidden").Send(t.Context(), Message{}); err == nil || strings.Contains(err.Error(), "hidden") {
+	if err := parseTarget(t, "http://127.0.0.1:1/?token=hidden").Send(t.Context(), Message{}); err == nil || strings.Contains(err.Error(), "hidden") {
 		t.Errorf("a target that is down: %v", err)
 	}
 }
