@@ -11,38 +11,19 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
-	"hangar.example/hangar.git/shared/wire/rpc"
-	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
 func TestItemsOverNATS(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{1, 3} {
 		t.Run(fmt.Sprintf("%d nodes", n), func(t *testing.T) {
-			metatest.RunItems(t, func(t *testing.T) metaapi.ItemRows { return replicated(t, n) })
+			metatest.RunItems(t, func(t *testing.T) metaapi.ItemRows { return cluster(t, n) })
 		})
 	}
-}
-
-// replicatedTable is a client whose nodes the conformance suite can ask directly.
-type replicatedTable struct {
-	*metaclient.Client
-	ring   layout.Ring
-	caller rpc.Caller
-}
-
-func (r replicatedTable) Nodes() (*layout.Ring, rpc.Caller) { return &r.ring, r.caller }
-
-// replicated starts n nodes that all hold every row.
-func replicated(t *testing.T, n int) replicatedTable {
-	nats := rpctest.NATS(t)
-	c := startNodes(t, nats, n)
-	return replicatedTable{client(t, nats, c), c.View().Layout.Meta, rpctest.Connect(t, nats, rpc.Options{})}
 }
 
 func itemKey(key, sub string) metaapi.RowKey {

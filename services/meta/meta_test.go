@@ -149,17 +149,20 @@ func launchWith(t testing.TB, nats *natsd.Server, c meta.Control, cfg meta.Confi
 	return &running{node: node, telemetry: tel, ready: s.Ready(), ended: ended, stop: stop}
 }
 
-// cluster starts n nodes that hold every partition together and returns the
-// table they make.
-func cluster(t testing.TB, n int) *metaclient.Client {
-	t.Helper()
-	nats := rpctest.NATS(t)
-	return client(t, nats, startNodes(t, nats, n))
+// replicatedTable is a client whose nodes the conformance suite can ask directly.
+type replicatedTable struct {
+	*metaclient.Client
+	ring   layout.Ring
+	caller rpc.Caller
 }
 
-// startNodes starts n nodes that share a ring with epoch 1.
-func startNodes(t testing.TB, nats *natsd.Server, n int) *fixedControl {
+func (r replicatedTable) Nodes() (*layout.Ring, rpc.Caller) { return &r.ring, r.caller }
+
+// cluster starts n nodes that hold every partition together and returns the
+// table they make.
+func cluster(t testing.TB, n int) replicatedTable {
 	t.Helper()
+	nats := rpctest.NATS(t)
 	var nodes []object.NodeID
 	dirs := make([]string, n)
 	for i := range dirs {
@@ -175,7 +178,7 @@ func startNodes(t testing.TB, nats *natsd.Server, n int) *fixedControl {
 	for _, dir := range dirs {
 		run(t, nats, c, settings(t, dir))
 	}
-	return c
+	return replicatedTable{client(t, nats, c), c.View().Layout.Meta, rpctest.Connect(t, nats, rpc.Options{})}
 }
 
 func client(t testing.TB, nats *natsd.Server, c *fixedControl) *metaclient.Client {

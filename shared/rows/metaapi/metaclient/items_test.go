@@ -80,25 +80,28 @@ type rowValue struct {
 	head string
 }
 
-func (r *lossyReplica) Handle(ctx context.Context, key metaapi.RowKey, q register.Request) (register.Reply, error) {
-	if q.Kind.Writes() {
-		write := rowValue{key: key}
-		if q.Row.Value != nil {
-			write.head = string(q.Row.Value.Head)
-		}
-		if _, repeated := r.seen.LoadOrStore(write, true); !repeated {
-			return register.Reply{}, fault.New(fault.Unavailable, "the write was dropped")
-		}
+// drop returns the reply to a request that is dropped, and nil for any other.
+func (r *lossyReplica) drop(q *metaapi.RowRequest) *metaapi.RowReply {
+	if !q.Kind.Writes() {
+		return nil
 	}
-	return r.Replica.Handle(ctx, key, q)
+	write := rowValue{key: q.Key}
+	if q.Row.Value != nil {
+		write.head = string(q.Row.Value.Head)
+	}
+	if _, repeated := r.seen.LoadOrStore(write, true); repeated {
+		return nil
+	}
+	return &metaapi.RowReply{Err: fault.New(fault.Unavailable, "the write was dropped")}
+}
+
+func (r *lossyReplica) Handle(ctx context.Context, key metaapi.RowKey, q register.Request) (register.Reply, error) {
+	reply := r.HandleMany(ctx, []metaapi.RowRequest{{Key: key, Request: q}})[0]
+	return reply.Reply, reply.Err
 }
 
 func (r *lossyReplica) HandleMany(ctx context.Context, rows []metaapi.RowRequest) []metaapi.RowReply {
-	replies := make([]metaapi.RowReply, len(rows))
-	for i, row := range rows {
-		replies[i].Reply, replies[i].Err = r.Handle(ctx, row.Key, row.Request)
-	}
-	return replies
+	return metaapi.Sift(rows, r.drop, func(rest []metaapi.RowRequest) []metaapi.RowReply { return r.Replica.HandleMany(ctx, rest) })
 }
 
 // A correct table passes the suite even if one of three replicas misses writes.
