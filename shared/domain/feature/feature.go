@@ -74,8 +74,11 @@ const (
 	// or would drop.
 	Choices Level = 20
 
-	// Newest is the highest level that this build of Hangar supports.
-	Newest = Choices
+	// Oldest is the lowest level at which this build serves, and the level of release 1.3. A store
+	// below it is migrated first.
+	Oldest Level = 20
+	// Newest is the highest level that this build supports. All new formats of release 1.4 share it.
+	Newest Level = 21
 )
 
 // Outgrown returns an error if this build of Hangar is too old for a cluster at level l.
