@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"fmt"
 	"net"
 	"net/url"
 	"strings"
@@ -9,8 +10,7 @@ import (
 )
 
 // Listen holds the listen addresses of a server, which default to loopback. The separate services
-// parse the same variables, but default to all interfaces. A server with a data directory from
-// before the loopback defaults keeps listening on all interfaces by default.
+// parse the same variables, but default to all interfaces.
 type Listen struct {
 	S3    string `env:"HANGAR_S3_ADDR" envDefault:"127.0.0.1:3900" desc:"Address of the S3 API. Set :3900 to let other machines connect."`
 	K2V   string `env:"HANGAR_K2V_ADDR" envDefault:"127.0.0.1:3904" empty:"true" desc:"Address of the K2V API, as for HANGAR_S3_ADDR; empty turns it off"`
@@ -20,10 +20,8 @@ type Listen struct {
 
 // listen chooses the listen addresses, and returns a one-line notice about them. If a variable is
 // set, c.Listen and the service's configuration have the same value.
-func (c *Config) listen() (notice string) {
-	before, err := datadir.ReadAccess(c.Dir)
-	old := err == nil && !before.Loopback // recall reports any error
-	var open, closed []string
+func (c *Config) listen() (notice string, _ error) {
+	var open, everywhere, loopback []string
 	for _, a := range []struct {
 		name, safe string
 		used       *string
@@ -35,13 +33,19 @@ func (c *Config) listen() (notice string) {
 		if a.safe == *a.used {
 			continue
 		}
-		closed = append(closed, a.name+"="+a.safe)
+		loopback = append(loopback, a.name+"="+a.safe)
+		everywhere = append(everywhere, a.name+"="+*a.used)
 		if a.used != &c.Admin.Addr {
 			open = append(open, a.name+"="+*a.used)
 		}
-		if !old {
-			*a.used = a.safe
-		}
+		*a.used = a.safe
+	}
+
+	// Loopback would silently cut off the clients of such a directory. recall reports a read error.
+	if before, err := datadir.ReadAccess(c.Dir); err == nil && !before.Loopback && len(loopback) > 0 {
+		return "", fmt.Errorf("%s was created by release 0.1, which listened on all interfaces by default, also for the Admin API: choose the addresses. "+
+			"To keep serving other machines, set %s. To allow only local connections, set %s",
+			c.Dir, strings.Join(everywhere, " "), strings.Join(loopback, " "))
 	}
 
 	if c.Gateway.WebAddr != c.Listen.Web { // HANGAR_WEB_ADDR is not set
@@ -58,14 +62,12 @@ func (c *Config) listen() (notice string) {
 	}
 
 	switch {
-	case old && len(closed) > 0:
-		return "Other machines can connect too, as before. To allow only local connections: " + strings.Join(closed, " ")
 	case len(open) > 0 && len(reachable) > 0:
-		return "Other machines can connect to " + strings.Join(reachable, " and ") + ". To open more: " + strings.Join(open, " ")
+		return "Other machines can connect to " + strings.Join(reachable, " and ") + ". To open more: " + strings.Join(open, " "), nil
 	case len(open) > 0:
-		return "Other machines cannot connect. To allow them: " + strings.Join(open, " ")
+		return "Other machines cannot connect. To allow them: " + strings.Join(open, " "), nil
 	}
-	return ""
+	return "", nil
 }
 
 // exposed reports whether other machines can connect to a listen address.

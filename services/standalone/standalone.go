@@ -134,7 +134,10 @@ func Run(ctx context.Context, c Config) (ended error) {
 	c.linkDataDir()
 	process.LimitMemory(ctx, c.memoryLimit())
 	process.ShareProcessors()
-	notice := c.listen()
+	notice, err := c.listen()
+	if err != nil {
+		return err
+	}
 	if err := c.prepare(ctx); err != nil {
 		return err
 	}
