@@ -40,6 +40,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey/keyservice"
 	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
@@ -64,7 +65,7 @@ type Config struct {
 	EventTargets    string `env:"HANGAR_EVENT_TARGETS" file:"true" desc:"Targets for event notifications and the audit log, each as NAME=ADDRESS, such as orders=https://example.org/hook or bus=nats://example.org:4222/subject (also kafka, amqp, mqtt and redis); separated by semicolons or lines. A token or a password may follow the address after a space"`
 	ControlReplicas int    `env:"HANGAR_CONTROL_REPLICAS" envDefault:"0" desc:"Number of NATS servers that replicate buckets, keys and layout: 1, 3 or 5. 0 changes nothing, and means 1 for a new cluster"`
 
-	MaxLevel feature.Level `env:"HANGAR_MAX_FEATURE_LEVEL" envDefault:"0" desc:"Feature level above which an upgraded cluster does not rise, so that it can be rolled back: 19 for release 1.2, 18 for 1.1, 17 for 1.0. 0 sets no limit"`
+	MaxLevel feature.Level `env:"HANGAR_MAX_FEATURE_LEVEL" envDefault:"0" desc:"Feature level above which an upgraded cluster does not rise, so that it can be rolled back: 20 for release 1.3. 0 sets no limit"`
 
 	UploadExpiry time.Duration `env:"HANGAR_UPLOAD_EXPIRY" envDefault:"0s" desc:"Abort multipart uploads that have had no new part for this long, unless a lifecycle rule covers them or they began before this was set. 0s keeps them, as AWS does"`
 
@@ -98,6 +99,9 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_UPLOAD_EXPIRY must not be less than 0s")
 	case c.MaxLevel < 0:
 		return errors.New("HANGAR_MAX_FEATURE_LEVEL must be a feature level, or 0 for no limit")
+	case c.MaxLevel != 0 && c.MaxLevel < feature.Oldest:
+		return fmt.Errorf("HANGAR_MAX_FEATURE_LEVEL is %d, but this version needs level %d, from which a store cannot return to a release before 1.3: "+
+			"set it to %[2]d to keep a rollback to 1.3 possible, or stay on your release", c.MaxLevel, feature.Oldest)
 	case c.ControlReplicas < 0 || c.ControlReplicas > 5 || c.ControlReplicas != 0 && c.ControlReplicas%2 == 0:
 		return errors.New("HANGAR_CONTROL_REPLICAS must be 0, 1, 3 or 5")
 	}
@@ -154,6 +158,11 @@ type Deps struct {
 	MinIOSettings map[string]string
 	// CheckMinIOConfig, unless nil, returns an error if a restart would change these settings.
 	CheckMinIOConfig func() error
+	// CheckMachines, unless nil, returns an error while a joined machine prevents the migration.
+	CheckMachines func(context.Context) error
+	// LiteralBuckets, unless nil, returns the buckets that keep leading slashes in their keys when a
+	// store of release 1.1 or earlier is migrated.
+	LiteralBuckets func(*control.View) ([]object.BucketID, error)
 	// Log defaults to slog.Default.
 	Log *slog.Logger
 	// Now is the wall clock; nil means time.Now.
@@ -263,9 +272,12 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 }
 
 // Bootstrap creates what a new cluster lacks (cluster, layout, first key and
-// bucket) and leaves alone what is there. It may run before Run, at every
-// start, and in several processes at once.
+// bucket) and leaves alone what is there. It first migrates an older store. It may
+// run before Run, at every start, and in several processes at once.
 func (s *Service) Bootstrap(ctx context.Context, in BootstrapInput) (Bootstrapped, error) {
+	if err := s.migrateAtStart(ctx); err != nil {
+		return Bootstrapped{}, err
+	}
 	return s.ops.Setup.Bootstrap(ctx, in)
 }
 

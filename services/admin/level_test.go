@@ -1,17 +1,20 @@
 package admin_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/services/admin"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/runtime/process"
 )
 
@@ -22,7 +25,7 @@ func TestFeatureLevel(t *testing.T) { onFakeClock(t, testFeatureLevel) }
 
 func testFeatureLevel(t *testing.T, s *site) {
 	s.boot()
-	s.setBack()
+	s.setLevel(feature.Oldest)
 	for _, r := range s.mirrors[0].View().Layout.Roles {
 		if r.Service == "meta" {
 			s.announce(r.Service, r.Node, feature.Newest)
@@ -30,7 +33,7 @@ func testFeatureLevel(t *testing.T, s *site) {
 	}
 
 	old := object.NewNodeID()
-	leave := s.announce("gateway", old, 0) // released versions announce no level
+	leave := s.announce("gateway", old, feature.Oldest)
 	outdated := func(want ...string) {
 		t.Helper()
 		require.Eventually(t, fmt.Sprintf("the status has %q", want), func() error {
@@ -44,14 +47,14 @@ func testFeatureLevel(t *testing.T, s *site) {
 		})
 	}
 
-	outdated("1", "gateway node "+old.String(), "is down")
+	outdated("20", "gateway node "+old.String(), "is down")
 	for _, r := range s.mirrors[0].View().Layout.Roles {
 		if r.Service == "blocks" {
 			s.announce(r.Service, r.Node, feature.Newest)
 		}
 	}
 
-	outdated("1", "gateway node "+old.String())
+	outdated("20", "gateway node "+old.String())
 	leave()
 	s.announce("gateway", old, feature.Newest)
 	outdated(fmt.Sprint(int(feature.Newest)))
@@ -62,54 +65,81 @@ func TestFeatureLevelIsHeld(t *testing.T) { onFakeClock(t, testFeatureLevelIsHel
 
 func testFeatureLevelIsHeld(t *testing.T, s *site) {
 	s.boot()
-	s.setBack()
 	held := process.Describe("admin", "v1", "a", object.NewNodeID())
-	held.MaxLevel = feature.MinIO
+	held.MaxLevel = feature.Oldest
 	leave := s.register(held)
 	for _, r := range s.mirrors[0].View().Layout.Roles {
 		s.announce(r.Service, r.Node, feature.Newest)
 	}
+	s.setLevel(feature.Oldest)
 
-	awaitRise := func(from, want feature.Level) {
-		t.Helper()
-		ctx, mirror := s.ctx(), s.mirrors[0]
-		for next := mirror.Updated(); mirror.View().Cluster.Level == from && ctx.Err() == nil; next = mirror.Updated() {
-			select {
-			case <-next:
-			case <-ctx.Done():
-			}
-		}
-		if got := mirror.View().Cluster.Level; got != want {
-			t.Fatalf("the feature level is %d, want %d", got, want)
-		}
+	time.Sleep(time.Minute) // on the fake clock
+	status := s.want(200, "GET", "/v2/GetClusterStatus", nil).json
+	if status["featureLevel"] != float64(feature.Oldest) || status["maxFeatureLevel"] != float64(feature.Oldest) {
+		t.Errorf("the status shows the level %v and the limit %v, want 20 for both", status["featureLevel"], status["maxFeatureLevel"])
 	}
 
-	awaitRise(feature.Released, feature.MinIO)
-	if got := s.want(200, "GET", "/v2/GetClusterStatus", nil).json["maxFeatureLevel"]; got != float64(feature.MinIO) {
-		t.Errorf("the status shows the limit %v", got)
-	}
 	leave()
-	awaitRise(feature.MinIO, feature.Newest)
+	s.awaitLevel(feature.Newest)
 }
 
-func TestKeyPolicyWorksRightAfterAnUpgrade(t *testing.T) {
-	onFakeClock(t, func(t *testing.T, s *site) {
-		s.boot()
-		s.setBack()
-		key := map[string]any{"policy": json.RawMessage(`{"Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"*"}]}`)}
-		if got := fmt.Sprint(s.want(501, "POST", "/v2/CreateKey", key).json); !strings.Contains(got, "which is down") {
-			t.Errorf("got %s, want the nodes that hold the level back", got)
+func TestLimitBelowOldestLevelIsRefused(t *testing.T) {
+	for level, refused := range map[feature.Level]bool{0: false, 1: true, 19: true, 20: false, 21: false} {
+		err := (&admin.Config{Token: token, MaxLevel: level}).Validate()
+		if got := err != nil && strings.Contains(err.Error(), "HANGAR_MAX_FEATURE_LEVEL"); got != refused {
+			t.Errorf("limit %d: got %v, want refused = %v", level, err, refused)
 		}
+	}
+}
 
-		for _, r := range s.mirrors[0].View().Layout.Roles {
-			s.announce(r.Service, r.Node, feature.Newest)
-		}
-		s.want(200, "POST", "/v2/CreateKey", key)
+// TestMigrationNamesObstacles checks that an older store stays untouched while an old process or a
+// limit is in the way, and that storage nodes which are down are no obstacle.
+func TestMigrationNamesObstacles(t *testing.T) {
+	for name, c := range map[string]struct {
+		level, limit feature.Level
+		advice       string
+	}{
+		"release 0.1":      {0, 0, "stop all of them"},
+		"release 1.2":      {19, 0, "stop all of them"},
+		"release 1.3 held": {20, 19, "HANGAR_MAX_FEATURE_LEVEL"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onFakeClock(t, func(t *testing.T, s *site) {
+				s.boot()
+				old := process.Describe("gateway", "v1", "a", object.NewNodeID())
+				old.Level = c.level
+				old.MaxLevel = c.limit
+				leave := s.register(old)
+				s.setLevel(19)
+
+				_, err := s.svc.Bootstrap(s.ctx(), bootInput())
+				if err == nil || !strings.Contains(err.Error(), "gateway node "+old.ID.String()) || !strings.Contains(err.Error(), c.advice) {
+					t.Errorf("got %v, want the node and %q", err, c.advice)
+				}
+				s.want(503, "POST", "/v2/CreateKey", map[string]any{"name": "too early"})
+				if got := s.mirrors[0].View().Cluster.Level; got != 19 {
+					t.Errorf("the level is %d after the refusal, want 19", got)
+				}
+
+				leave()
+				s.awaitLevel(feature.Oldest)
+				s.want(200, "POST", "/v2/CreateKey", map[string]any{"name": "in time"})
+			})
+		})
+	}
+}
+
+// awaitLevel waits until the store is migrated and has the given level.
+func (s *site) awaitLevel(want feature.Level) {
+	s.t.Helper()
+	require.Eventually(s.t, fmt.Sprint("feature level ", want), func() error {
+		c := s.mirrors[0].View().Cluster
+		return require.That(c.Level == want && !c.NeedsMigration(), "got %+v", c)
 	})
 }
 
-// setBack resets the cluster to the first feature level.
-func (s *site) setBack() {
+// setLevel lowers the feature level of a new cluster.
+func (s *site) setLevel(l feature.Level) {
 	s.t.Helper()
 	conn, mirror := s.connect(object.NewNodeID())
 	js, err := jetstream.New(conn.NATS())
@@ -127,7 +157,7 @@ func (s *site) setBack() {
 		s.t.Fatal(err)
 	}
 
-	old := strings.Replace(string(e.Value()), fmt.Sprintf(`"format":%d`, feature.Newest), `"format":1`, 1)
+	old := strings.Replace(string(e.Value()), fmt.Sprintf(`"format":%d`, feature.Newest), fmt.Sprintf(`"format":%d`, l), 1)
 	rev, err := kv.Update(s.ctx(), "cluster", []byte(old), e.Revision())
 	if err != nil {
 		s.t.Fatal(err)
@@ -160,4 +190,29 @@ func (s *site) register(n nodeapi.Node) (leave func()) {
 			s.t.Error(err)
 		}
 	}
+}
+
+// TestMigrationGivesOldPoliciesTheSemanticsOfMinIO starts from the policy that a release below level 17
+// stored for a user. In MinIO, a policy for a bucket's objects also allows listing them.
+func TestMigrationGivesOldPoliciesTheSemanticsOfMinIO(t *testing.T) {
+	onFakeClock(t, func(t *testing.T, plain *site) {
+		s := plain.withOwner()
+		text := strings.Replace(reading, "photos", "photos/*", 1)
+		s.manage("root", "PUT add-canned-policy", "name=reading", text, 200, "")
+		s.manage("root", "PUT add-user", "accessKey=amy", `{"secretKey":"a-secret","policy":"reading"}`, 200, "")
+		_, _, err := s.store.UpdateKey(s.ctx(), "amy", func(k *catalog.Key) (err error) {
+			k.Policy, err = policy.ForKey([]byte(text))
+			return err
+		})
+		require.NoError(t, err)
+		s.setLevel(16)
+		if s.may("amy", "photos", "s3:ListBucket") {
+			t.Fatal("the old policy already allows listing")
+		}
+
+		s.awaitLevel(feature.Oldest)
+		if !s.may("amy", "photos", "s3:ListBucket") {
+			t.Error("the migrated policy does not allow listing")
+		}
+	})
 }

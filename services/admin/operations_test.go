@@ -440,9 +440,4 @@ func TestSettingsOfABucket(t *testing.T) {
 	if got := fmt.Sprint(a.json["settings"]); got != "map[maxObjects:5]" {
 		t.Errorf("removed: %s", got)
 	}
-
-	// While a process is old, what it would drop is refused; the rest is not.
-	s.setBack()
-	s.want(501, "POST", update, m{"settings": m{"tags": tags}})
-	s.want(200, "POST", update, m{"settings": m{"maxObjects": 6}})
 }

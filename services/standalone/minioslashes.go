@@ -10,7 +10,7 @@ import (
 
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/takeover"
-	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -23,9 +23,8 @@ func (c *Config) hasOnlyLiteralKeys(saved datadir.Access) bool {
 
 // literalBuckets returns the buckets that keep leading slashes after an upgrade from 1.1 or earlier,
 // even if they are empty. The buckets of a takeover are excluded, because MinIO has dropped slashes there.
-func (s *server) literalBuckets() (ids []object.BucketID, _ error) {
-	v := s.mirror.View()
-	if !s.c.literalKeys || v.Cluster.Level > feature.Rewind {
+func (s *server) literalBuckets(v *control.View) (ids []object.BucketID, _ error) {
+	if !s.c.Owned || !s.c.literalKeys {
 		return nil, nil
 	}
 	imported, err := takeover.Buckets(cmp.Or(s.c.takeoverDir, s.c.Dir))

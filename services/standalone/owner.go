@@ -64,9 +64,6 @@ func (s *server) bootstrap(ctx context.Context, adm *admin.Service, before datad
 	if made, err = adm.Bootstrap(ctx, in); err != nil {
 		return made, err
 	}
-	if owner.KeepSlashes, err = s.literalBuckets(); err != nil {
-		return made, err
-	}
 	if root := s.c.disabledRoot; root != "" {
 		// The configured password may be the well-known default, so it is not stored.
 		if _, err := adm.Own(ctx, admin.Owner{ID: root, Secret: catalog.NewSecret(), Disabled: true}); err != nil {

@@ -103,8 +103,9 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 	if err != nil {
 		return err
 	}
+	nodes := sync.OnceValue(func() error { return s.storage(n, adm, clients.Quorum) })
 	storage := sync.OnceValue(func() error {
-		if err := s.storage(n, adm, clients.Quorum); err != nil {
+		if err := nodes(); err != nil {
 			return err
 		}
 		if s.c.disks != nil {
@@ -147,7 +148,7 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 	if !s.startup.Partitioned && (!s.member.InCluster() || s.mirror.Doubt() == nil) {
 		return finish(ctx)
 	}
-	return s.servePartitioned(storage, management, finish)
+	return s.servePartitioned(nodes, storage, management, finish)
 }
 
 // management starts the Admin API, and lets the control state move.
@@ -194,6 +195,8 @@ func (s *server) admin(ctx context.Context, n conns, clients process.Clients) (*
 	deps.Machines = s.member.Peers()
 	deps.MinIOSettings = s.c.minioSettings
 	deps.CheckMinIOConfig = s.c.checkMinIOConfig
+	deps.CheckMachines = s.member.CheckMigratable
+	deps.LiteralBuckets = s.literalBuckets
 	if s.c.disks != nil {
 		deps.UpdateDisks = s.c.disks.Update
 		deps.Disks = s.c.disks
@@ -218,6 +221,7 @@ func (s *server) complete(ctx context.Context, n conns, adm *admin.Service, befo
 		if made, err = s.bootstrap(ctx, adm, before, in); err != nil {
 			return err
 		}
+		s.member.MarkMigrated(ctx)
 		return s.member.ProposeRoles(ctx, adm, in.Roles)
 	})
 	return made, err

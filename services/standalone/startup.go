@@ -70,24 +70,32 @@ func (s *server) listenEarly(ctx context.Context) (err error) {
 }
 
 // servePartitioned starts the services that can safely run on this machine's copy of the control
-// state. Startup finishes in the background once the control state is reachable.
-func (s *server) servePartitioned(storage, management func() error, finish func(context.Context) error) error {
+// state. Startup finishes in the background once the control state is reachable. nodes starts the
+// storage nodes, and storage also the gateway.
+func (s *server) servePartitioned(nodes, storage, management func() error, finish func(context.Context) error) error {
 	// The local copy of the control state may be an old snapshot, in which a node has no other
 	// replicas and would acknowledge writes alone. An old snapshot is ruled out if NATS answers with
 	// an even older state. The storage nodes must then run, because restoring the control state needs
 	// them.
 	doubt := s.mirror.Doubt()
-	if s.startup.StaleReads || s.mirror.View().Copies() > 1 || doubt != nil && !fault.Is(doubt, fault.Unavailable) {
-		if err := storage(); err != nil {
-			return err
-		}
+	restoring := doubt != nil && !fault.Is(doubt, fault.Unavailable)
+	migrated := !s.mirror.View().Cluster.NeedsMigration()
+	var err error
+	switch {
+	case migrated && (restoring || s.startup.StaleReads || s.mirror.View().Copies() > 1):
+		err = storage()
+	case restoring:
+		err = nodes()
+	}
+	if err != nil {
+		return err
 	}
 
 	s.t.Health.Register("ready", func(context.Context) error { return errors.New("waiting for the other machines: see hangar status") })
 	if err := management(); err != nil {
 		return err
 	}
-	if s.startup.StaleReads {
+	if s.startup.StaleReads && migrated {
 		fmt.Fprintln(s.c.Out, "The other machines do not respond. Buckets with stale reads can be read meanwhile.")
 	}
 

@@ -40,6 +40,14 @@ type Cluster struct {
 	// Seals are the ids of all keys that gateways ever encrypted objects with. Without them
 	// those objects cannot be read.
 	Seals []string `json:"seals,omitempty"`
+	// MigratingFrom is the level that the cluster had before its unfinished migration, or 0.
+	MigratingFrom feature.Level `json:"migratingFrom,omitempty"`
+}
+
+// NeedsMigration reports whether the store is from before release 1.3, and has not been migrated
+// completely. No process serves clients in such a store.
+func (c Cluster) NeedsMigration() bool {
+	return c.ID != "" && (c.Level < feature.Oldest || c.MigratingFrom != 0)
 }
 
 // Consistency trades what a read may miss for availability.

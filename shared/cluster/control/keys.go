@@ -54,11 +54,10 @@ func (s *Store) SetConsistency(ctx context.Context, mode catalog.Consistency) (c
 	if err := mode.Validate(); err != nil {
 		return 0, err
 	}
-	_, rev, err := modify(ctx, s, keyCluster, fault.New(fault.NotFound, "there is no cluster yet"), func(c *catalog.Cluster) error {
+	return s.modifyCluster(ctx, func(c *catalog.Cluster) error {
 		c.Consistency = mode
 		return nil
 	})
-	return rev, err
 }
 
 func valueOf[T any](p *T) (v T) {

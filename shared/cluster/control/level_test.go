@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -25,10 +26,12 @@ func TestFeatureLevelRises(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := b.sync(s, m).Cluster
-	if err := c.Require(feature.Settings, "This"); c.Level != feature.Released || !fault.Is(err, fault.NotImplemented) {
+	if err := c.Require(feature.Newest, "This"); c.Level != 1 || !fault.Is(err, fault.NotImplemented) {
 		t.Errorf("got %+v: %v; want the released level and NotImplemented", c, err)
 	}
-	for _, l := range []feature.Level{feature.Settings, feature.Released} { // the level never decreases
+	require.Value(s.BeginMigration(ctx(t)))(t)
+	require.Value(s.FinishMigration(ctx(t)))(t)
+	for _, l := range []feature.Level{feature.Newest, feature.Oldest} { // the level never decreases
 		if _, err := s.RaiseLevel(ctx(t), l); err != nil {
 			t.Fatal(err)
 		}
@@ -37,8 +40,8 @@ func TestFeatureLevelRises(t *testing.T) {
 		t.Fatal(err)
 	}
 	c = b.sync(s, m).Cluster
-	if err := c.Require(feature.Settings, "This"); c.Level != feature.Settings || c.ID != "one" || err != nil {
-		t.Errorf("got %+v: %v; want cluster one at the level of settings", c, err)
+	if err := c.Require(feature.Newest, "This"); c.Level != feature.Newest || c.ID != "one" || err != nil {
+		t.Errorf("got %+v: %v; want cluster one at the newest level", c, err)
 	}
 	if err := m.Export(kept); err != nil {
 		t.Fatal(err)

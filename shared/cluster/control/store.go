@@ -200,6 +200,9 @@ func validRecordKey(key string) error {
 // recognises its own record; so it ends up knowing, unless time runs out or
 // somebody changed the record meanwhile.
 func (s *Store) write(ctx context.Context, key string, e entry, expect catalog.Revision) (catalog.Revision, error) {
+	if err := s.checkFormat(key); err != nil {
+		return 0, err
+	}
 	e, err := s.sign(key, e, expect)
 	if err != nil {
 		return 0, err

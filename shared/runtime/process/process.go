@@ -307,6 +307,9 @@ func (p *Process) checkControl(ctx context.Context) error {
 				return p.Refuse(ctx, fmt.Errorf("%s, which %s belongs to: %s; to join the other cluster begin with an empty directory",
 					control.Reason(doubt), p.id.DataDir, RestoreAdvice))
 			}
+			if err := p.awaitMigration(ctx); err != nil {
+				return err
+			}
 			if p.id.DataDir == "" {
 				return p.awaitLatest(ctx)
 			}

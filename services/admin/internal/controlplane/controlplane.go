@@ -69,7 +69,6 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p := &Plane{Cluster: c, Keys: &keys.Ops{Cluster: c}, Reports: &reports.Ops{Cluster: c, Rows: o.Rows}}
 	p.Seals = &keyring.Manager{Cluster: c}
 	p.IAM = &iam.Manager{Cluster: c, Keys: p.Keys}
-	c.RecomputePolicies = p.IAM.RecomputeAll
 	p.Notifications = &notifications.Ops{Cluster: c, Rows: o.Rows, Notify: o.Notify}
 	p.Remotes = &remotes.Ops{Cluster: c, Rows: o.Rows, Seals: p.Seals}
 	p.Buckets = buckets.New(c, o.Rows, o.ACLs, p.Notifications, p.Remotes)

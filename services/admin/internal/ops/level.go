@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/process"
 )
 
 // Laggards returns sorted descriptions of the processes that block the feature level l: running
@@ -27,7 +27,7 @@ func (o *Cluster) Laggards(l feature.Level) (names []string) {
 	for _, n := range o.Fleet.Cached() {
 		heard[n.ID] = true
 		if n.Level < l && (n.Up || roles[n.ID] != "") {
-			names = append(names, fmt.Sprintf("%s node %s on %s (%s)", n.Service, n.ID, n.Hostname, n.Version))
+			names = append(names, process.DescribeProcess(n.Node))
 		}
 	}
 
@@ -55,7 +55,7 @@ func (o *Cluster) LevelLimit() feature.Level {
 // RaiseLevel refreshes the list of processes, and raises the cluster's feature level to the highest
 // level that all processes support and allow.
 func (o *Cluster) RaiseLevel(ctx context.Context) error {
-	if o.View().Cluster.Level >= o.LevelLimit() {
+	if c := o.View().Cluster; c.NeedsMigration() || c.Level >= o.LevelLimit() {
 		return nil
 	}
 	if _, err := o.Fleet.Confirm(ctx, nodeapi.Window); err != nil {
@@ -76,10 +76,8 @@ func (o *Cluster) RaiseLevel(ctx context.Context) error {
 	}
 
 	o.Log.InfoContext(ctx, "raised the feature level of the cluster", "level", int(l))
-	if _, err = o.Settle(ctx, rev); err != nil || l < feature.MinIO {
-		return err
-	}
-	return o.RecomputePolicies(ctx)
+	_, err = o.Settle(ctx, rev)
+	return err
 }
 
 // KeepSeals records the ids of the root keys with which gateways encrypt objects, so that a gateway
@@ -98,7 +96,7 @@ func (o *Cluster) KeepSeals(ctx context.Context) error {
 		}
 	}
 
-	if len(ids) == 0 || known.Level < feature.Seals {
+	if len(ids) == 0 {
 		return nil
 	}
 	return o.Store.AddSeals(ctx, ids)
@@ -122,10 +120,5 @@ func (o *Cluster) Require(ctx context.Context, l feature.Level, what string) err
 	if o.View().Cluster.Level >= l || len(old) == 0 {
 		return o.View().Cluster.Require(l, what)
 	}
-
-	const most = 5
-	if more := len(old) - most; more > 0 {
-		old = append(old[:most], fmt.Sprintf("%d more", more))
-	}
-	return fault.New(fault.NotImplemented, "%s needs feature level %d, which these processes are too old for: %s. Upgrade them first.", what, l, strings.Join(old, "; "))
+	return fault.New(fault.NotImplemented, "%s needs feature level %d, which these processes are too old for: %s. Upgrade them first.", what, l, process.NameProcesses(old))
 }

@@ -68,8 +68,6 @@ type Cluster struct {
 	Host host.Host
 	// MaxLevel is this process's limit for the feature level; 0 means none.
 	MaxLevel feature.Level
-	// RecomputePolicies runs when the feature level begins to allow attached policies.
-	RecomputePolicies func(context.Context) error
 
 	// late counts changes that were not applied everywhere in time.
 	late atomic.Int64

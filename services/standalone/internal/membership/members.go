@@ -53,7 +53,7 @@ func (p peers) List(ctx context.Context) (all []admin.Machine, _ error) {
 			Here: m.ID == p.net.Self(), Up: isUp && !m.Removed, Starting: presence.Starting, Revision: presence.Revision, Control: group.Has(m.ID) && !m.Removed, Removed: m.Removed,
 		}
 		x.Joining = !x.Up && !x.Control && m.Unpublished()
-		x.ControlReady = x.Control && x.Up && (presence.Legacy || presence.HostedEdition == group.Edition) && slices.Contains(current, x.ID)
+		x.ControlReady = x.Control && x.Up && presence.HostedEdition == group.Edition && slices.Contains(current, x.ID)
 		for _, id := range up.Dependents(m.ID) {
 			x.Dependents = append(x.Dependents, id.String())
 		}

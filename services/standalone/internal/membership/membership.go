@@ -145,7 +145,7 @@ func (m *Member) access() machines.Access {
 
 // report returns this machine's answer to a ping.
 func (m *Member) report() machines.Report {
-	r := machines.Report{HostedEdition: m.host.HostedEdition()}
+	r := machines.Report{HostedEdition: m.host.HostedEdition(), Level: feature.Newest}
 	select {
 	case <-m.serving:
 		_, r.Revision = m.local.Mirror.Known()
@@ -217,26 +217,4 @@ func (m *Member) CheckReplicas(g *lifecycle.Group) {
 
 // Maintain starts a background task in g that moves the control state between machines when
 // necessary.
-func (m *Member) Maintain(g *lifecycle.Group) {
-	m.host.Maintain(g)
-	g.Go("machine list format", m.markUpgraded)
-}
-
-// markUpgraded makes release 1.0 refuse the data directory once the cluster has outgrown it.
-func (m *Member) markUpgraded(ctx context.Context) error {
-	for ctx.Err() == nil {
-		updated := m.local.Mirror.Updated()
-		changed := m.net.Changed()
-		if m.local.Mirror.View().Cluster.Level > feature.MinIO {
-			if err := m.net.MarkUpgraded(); err != nil { // a full disk must not stop the server
-				m.o.Telemetry.Logger.WarnContext(ctx, "cannot update the format of the machine list", "error", err)
-			}
-		}
-		select {
-		case <-updated:
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
-	return nil
-}
+func (m *Member) Maintain(g *lifecycle.Group) { m.host.Maintain(g) }

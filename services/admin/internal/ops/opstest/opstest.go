@@ -51,8 +51,7 @@ func New(t testing.TB) (*ops.Cluster, *rpc.Conn) {
 			t.Error(err)
 		}
 	})
-	return &ops.Cluster{Store: store, Mirror: mirror, Fleet: alone{mirror}, Self: conn.Node(), Log: quiet, Now: time.Now,
-		RecomputePolicies: func(context.Context) error { return nil }}, conn
+	return &ops.Cluster{Store: store, Mirror: mirror, Fleet: alone{mirror}, Self: conn.Node(), Log: quiet, Now: time.Now}, conn
 }
 
 // alone is the fleet of one process.

@@ -22,8 +22,6 @@ type Owner struct {
 	// Buckets are created with Settings, unless they exist or were deleted.
 	Buckets  []string
 	Settings []setting.Change
-	// KeepSlashes lists existing buckets that get setting.SlashKeep, unless they have a value.
-	KeepSlashes []object.BucketID
 }
 
 // Own creates or updates the root user's access key, and grants the key all permissions on all
@@ -60,11 +58,6 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *catalog.Key, err error) {
 
 	if err != nil {
 		return nil, err
-	}
-	for _, id := range in.KeepSlashes {
-		if _, err := o.Buckets.RecordLeadingSlash(ctx, id, setting.SlashKeep); err != nil && !fault.Is(err, fault.NotFound) {
-			return nil, err
-		}
 	}
 	for _, name := range in.Buckets {
 		if err := o.createBucketOnce(ctx, name, in.Settings); err != nil {
@@ -120,4 +113,23 @@ func (o *Ops) createBucketOnce(ctx context.Context, name string, settings []sett
 		return err
 	}
 	return o.Store.NoteDefaults(ctx, "", name)
+}
+
+// KeepSlashes gives setting.SlashKeep to the selected buckets that have no value yet. A nil
+// function selects none.
+func (o *Ops) KeepSlashes(ctx context.Context, selected func(*control.View) ([]object.BucketID, error)) error {
+	if selected == nil {
+		return nil
+	}
+	ids, err := selected(o.View())
+	if err != nil {
+		return err
+	}
+
+	for _, id := range ids {
+		if _, err := o.Buckets.RecordLeadingSlash(ctx, id, setting.SlashKeep); err != nil && !fault.Is(err, fault.NotFound) {
+			return err
+		}
+	}
+	return nil
 }

@@ -94,7 +94,7 @@ func (n *Network) introduce(ctx, dialing context.Context, m Machine) error {
 // still answers on its link. A link that stays silent is left over from a power cut, and is closed.
 func (n *Network) isClone(ctx context.Context, id ID, runID string) bool {
 	l := n.linkTo(id)
-	if runID == "" || l == nil || l.runID == "" || l.runID == runID {
+	if runID == "" || l == nil || l.runID == runID {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, cloneTimeout)

@@ -173,9 +173,7 @@ func (n *Network) dialLinked(ctx context.Context, to ID) (*tls.Conn, error) {
 		}
 	}
 
-	if l.runID != "" {
-		l.sendPing(false) // closes the link if the machine is dead, which ends the wait for the dial-back
-	}
+	l.sendPing(false) // closes the link if the machine is dead, which ends the wait for the dial-back
 	if l.outgoing && !known {
 		// A machine behind NAT gets no dial-back, so one failed or canceled dial must not end the direct ones.
 		return firstConn(ctx, []dialer{n.dialDirect, n.requestDialBack}, func(ctx context.Context, dial dialer) (*tls.Conn, error) { return dial(ctx, to) })

@@ -18,7 +18,7 @@ type link struct {
 	conn     *tls.Conn
 	ended    chan struct{} // closed when the link has ended
 	mu       sync.Mutex    // serializes writes
-	runID    string        // the run id of the other process; empty for earlier versions
+	runID    string        // the run id of the other process
 	outgoing bool          // the local machine has dialed the link
 	pings    sync.Map      // pendingPing by token
 }

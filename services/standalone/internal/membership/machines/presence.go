@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // A link stays open for minutes after a power cut, and a machine that is reached through a relay
@@ -26,16 +28,15 @@ type Report struct {
 	Revision uint64 `json:"revision,omitempty"`
 	// Starting is set while the machine's storage nodes do not serve yet.
 	Starting bool `json:"starting,omitempty"`
+	// Level is the highest feature level that the machine supports. It is 0 for release 1.3 and earlier.
+	Level feature.Level `json:"level,omitempty"`
 }
 
 // Presence describes a machine that is up.
 type Presence struct {
 	ID ID `json:"id"`
 	Report
-	// Legacy marks a machine with an earlier Hangar version, which answers no pings and counts as up
-	// while it has a link.
-	Legacy bool `json:"legacy,omitempty"`
-	links  []ID
+	links []ID
 }
 
 // Survey holds the machines that are up, including the local machine.
@@ -78,10 +79,12 @@ func (n *Network) Survey(ctx context.Context) Survey {
 	return found
 }
 
-// linked reports whether two machines have a direct link. Machines with earlier Hangar versions are
-// assumed to have a link.
+// HasLink reports whether a machine has a link to this one, even if it answers no ping.
+func (n *Network) HasLink(id ID) bool { return n.linkTo(id) != nil }
+
+// linked reports whether two machines have a direct link.
 func (s Survey) linked(a, b ID) bool {
-	return s[a].Legacy || s[b].Legacy || slices.Contains(s[a].links, b) || slices.Contains(s[b].links, a)
+	return slices.Contains(s[a].links, b) || slices.Contains(s[b].links, a)
 }
 
 // Dependents returns the machines that can reach some other machine only through the given relaying
@@ -125,13 +128,9 @@ func (n *Network) pingAll(ctx context.Context, survey bool) (answers [][]Presenc
 	var pinging sync.WaitGroup
 	var mu sync.Mutex // guards answers
 	n.mu.Lock()
-	for id, l := range n.links {
+	for _, l := range n.links {
 		pinging.Go(func() {
-			answer := []Presence{{ID: id, Legacy: true}}
-			if l.runID != "" {
-				answer = l.ping(ctx, survey)
-			}
-			if len(answer) > 0 {
+			if answer := l.ping(ctx, survey); len(answer) > 0 {
 				mu.Lock()
 				defer mu.Unlock()
 				answers = append(answers, answer)

@@ -111,21 +111,23 @@ type state struct {
 	Unproposed bool `json:"unproposed,omitempty"`
 }
 
-// Join servers, and the machines that join through them, write joinServerVersion as the format
-// version. Otherwise, earlier versions of Hangar would mistake the data directory of such a joined
-// machine for the directory of a full `hangar server`.
-const stateVersion, joinServerVersion = 1, 2
+// The format versions of File.
+const (
+	// firstVersion is read, and replaced by MarkMigrated.
+	firstVersion = 1
+	// joinServerVersion is written by join servers, and the machines that join through them.
+	joinServerVersion = 2
+	// stateVersion has the content of firstVersion. Release 1.0 refuses it, whereas it would hang on
+	// an unknown feature level.
+	stateVersion = 3
+)
 
-// upgradedVersion replaces stateVersion once release 1.0 is too old for the cluster. That release
-// refuses an unknown format version, but hangs on an unknown feature level.
-const upgradedVersion = 3
-
-// MarkUpgraded sets the format version of File to upgradedVersion.
-func (n *Network) MarkUpgraded() error {
-	if s := n.snapshot(); s == nil || s.Version != stateVersion {
+// MarkMigrated replaces firstVersion. Call it once the cluster has outgrown release 1.0.
+func (n *Network) MarkMigrated() error {
+	if s := n.snapshot(); s == nil || s.Version != firstVersion {
 		return nil
 	}
-	return n.update(func(s *state) error { s.Version = upgradedVersion; return nil })
+	return n.update(func(s *state) error { s.Version = stateVersion; return nil })
 }
 
 // readState reads File in a data directory. It returns nil if the file does not exist.
@@ -143,7 +145,7 @@ func readState(dir string) (*state, error) {
 	if err := json.Unmarshal(b, &s); err != nil {
 		return nil, fmt.Errorf("%s is corrupt: %w", path, err)
 	}
-	if s.Version < stateVersion || s.Version > upgradedVersion {
+	if s.Version < firstVersion || s.Version > stateVersion {
 		return nil, fmt.Errorf("%s was written by a newer version of Hangar", path)
 	}
 	return &s, nil
