@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/services/gateway"
 	"hangar.example/hangar.git/services/internal/backup/autobackup"
 	"hangar.example/hangar.git/services/meta"
+	"hangar.example/hangar.git/services/standalone/internal/natsserver"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 
@@ -42,7 +43,7 @@ func TestConfigDocumentationForCompose(t *testing.T) {
 		{"meta", meta.ProcessConfig{}, tracing},
 		{"blocks", blocks.ProcessConfig{}, tracing},
 		{"admin", admin.ProcessConfig{}, tracing},
-		{"nats", brokerConfig{}, nil},
+		{"nats", natsserver.Config{}, nil},
 		{"backup", autobackup.Config{}, []string{"HANGAR_MAINTENANCE_WINDOW"}},
 	} {
 		names := slices.Clone(service.others)

@@ -16,6 +16,7 @@ import (
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/services/standalone/internal/cli"
+	"hangar.example/hangar.git/services/standalone/internal/natsserver"
 	"hangar.example/hangar.git/services/standalone/internal/takeover"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
@@ -45,7 +46,7 @@ func TestConfigDocumentation(t *testing.T) {
 		{"meta", meta.ProcessConfig{}},
 		{"blocks", blocks.ProcessConfig{}},
 		{"admin", admin.ProcessConfig{}},
-		{"hangar nats", brokerConfig{}},
+		{"hangar nats", natsserver.Config{}},
 		{"hangar", config.CommandLine{}},
 	} {
 		b.WriteString("\n## `" + s.title + "`\n\n" + foldSharedSettings(settingsTable(t, s.cfg), server))

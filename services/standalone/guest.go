@@ -55,7 +55,7 @@ func (c *Config) startGuest(g *lifecycle.Group, notice string) (err error) {
 		return err
 	}
 
-	c.renewLocalCertificate(g, s.t.Jobs, s.t.Logger, nil)
+	c.localCA().Renew(g, s.t.Jobs, s.t.Logger, nil)
 	services := s.member.Services()
 	for i, service := range services {
 		if err := s.serve(service, i == len(services)-1); err != nil {
@@ -137,7 +137,7 @@ func (s *guest) announce(welcome, notice string) error {
 		return endpoint(s.c.Gateway.TLSCert != "", net.JoinHostPort(host, port))
 	}
 
-	a := datadir.Access{S3Endpoint: at(s.c.Gateway.S3Addr, gw.S3Addr), K2VEndpoint: at(s.c.Gateway.K2VAddr, gw.K2VAddr), CA: s.c.localCA(), Loopback: true, Guest: true}
+	a := datadir.Access{S3Endpoint: at(s.c.Gateway.S3Addr, gw.S3Addr), K2VEndpoint: at(s.c.Gateway.K2VAddr, gw.K2VAddr), CA: s.c.localCA().File(), Loopback: true, Guest: true}
 	if err := datadir.WriteAccess(s.c.Dir, a); err != nil {
 		return err
 	}

@@ -6,23 +6,22 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/banner"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
+	"hangar.example/hangar.git/services/standalone/internal/minioserver"
 	"hangar.example/hangar.git/services/standalone/internal/takeover"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/runtime/config"
-	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // MinIO runs a server from MinIO's arguments and variables, in the directories that MinIO would
@@ -52,7 +51,7 @@ func (c commands) MinIO(ctx context.Context, args []string) error {
 			return err
 		}
 		if job != nil || start.KeyName != "" || len(start.DefaultBuckets) > 0 {
-			cfg.setup = minioSetup(start, job)
+			cfg.setup = minioserver.NewSetup(start, job)
 		}
 
 		if err := Run(ctx, cfg); !errors.Is(err, takeover.ErrAgain) {
@@ -71,7 +70,7 @@ func (s *server) announceAsMinIO(a datadir.Access) {
 	line := "API: " + s.c.advertised(a).S3Endpoint
 	fmt.Fprintln(s.c.Out, line)
 	switch {
-	case isTerminal(os.Stderr):
+	case banner.IsTerminal(os.Stderr):
 	case s.c.LogFormat == "json":
 		slog.New(slog.NewJSONHandler(os.Stderr, nil)).Info(line) // at every log level
 	default:
@@ -122,10 +121,14 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 	}
 
 	v.Absent = absent
-	create, err := c.placeStore(&v, start.Drives, usable)
+	place := minioserver.Placement{DiskCopies: c.DiskCopies, DataDirs: c.Blocks.DataDirs, Disks: c.Disks}
+	create, err := place.Place(&v, start.Drives, usable)
 	if err != nil {
 		return nil, err
 	}
+	c.Dir, c.origin = place.Dir, place.Origin
+	c.Disks, c.Blocks.DataDirs = place.Disks, place.DataDirs
+	c.Notices = append(c.Notices, place.Notices...)
 
 	job, notice, err := takeover.Prepare(v)
 	c.Notices = append(c.Notices, notice)
@@ -140,43 +143,9 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 	}
 
 	c.volume, c.takeoverDir = usable[0], v.Store
-	c.Buckets, notice, err = c.bucketFolders()
+	c.Buckets, notice, err = c.minioVolume().Buckets()
 	c.Notices = append(c.Notices, notice)
 	return job, err
-}
-
-// bucketFolders lists the folders of the volume that become empty buckets. The folders of MinIO's
-// buckets are excluded, because the takeover imports them.
-func (c *Config) bucketFolders() (buckets []string, notice string, err error) {
-	taken, err := takeover.Buckets(c.takeoverDir)
-	if err != nil {
-		return nil, "", err
-	}
-	buckets, notice, err = minio.Buckets(c.volume)
-	return slices.DeleteFunc(buckets, func(name string) bool { return slices.Contains(taken, name) }), notice, err
-}
-
-// watchFolders creates a bucket for each folder that appears while the server runs, as init
-// containers expect of MinIO. Reading a cached folder does not wake its disk.
-func (s *server) watchFolders(ctx context.Context, adm *admin.Service) error {
-	var seen []string // the volume's folders at the last successful check
-	return s.t.Jobs.Repeat(ctx, "bucket-folders", work.Schedule{Period: time.Second, Retry: time.Minute}, func(ctx context.Context) error {
-		folders, _, err := minio.Buckets(s.c.volume)
-		if err == nil && slices.Equal(folders, seen) {
-			return nil
-		}
-
-		buckets, _, err := s.c.bucketFolders()
-		if err == nil && slices.ContainsFunc(buckets, func(name string) bool { return !slices.Contains(s.c.Buckets, name) }) {
-			_, err = adm.Own(ctx, admin.Owner{ID: s.c.AccessKey, Secret: s.c.SecretKey, Buckets: buckets, Settings: s.c.bucketSettings()})
-		}
-		if err == nil {
-			seen = folders
-		} else if ctx.Err() == nil {
-			s.t.Logger.WarnContext(ctx, "cannot create buckets for new directories", "error", err)
-		}
-		return err
-	})
 }
 
 // linkDataDir points the symbolic link of HANGAR_DATA_LINK at the data directory.
@@ -198,66 +167,41 @@ func (c *Config) linkDataDir() {
 	}
 }
 
-// minioSetup creates the named encryption key that MinIO's clients request, imports MinIO's data,
-// and creates the default buckets.
-func minioSetup(start *minio.Start, job *takeover.Job) setup {
-	return func(ctx context.Context, t takeover.Target, adm *admin.Service) (notices []string, err error) {
-		if err := ensureNamedKey(ctx, adm, start.KeyName); err != nil {
-			notices = append(notices, fmt.Sprintf("Clients cannot name the key %s for SSE-KMS: %s", start.KeyName, control.Reason(err)))
-		}
-
-		if job != nil {
-			more, err := job.Run(ctx, t)
-			notices = append(notices, more...)
-			if err != nil {
-				return nil, err
-			}
-		}
-
-		for _, b := range start.DefaultBuckets {
-			if err := createDefaultBucket(ctx, t, b); err != nil {
-				notices = append(notices, fmt.Sprintf("MINIO_DEFAULT_BUCKETS: %s: %v", b.Name, err))
-			}
-		}
-		return notices, nil
-	}
+func (c *Config) minioVolume() minioserver.Volume {
+	return minioserver.Volume{Dir: c.volume, TakeoverDir: c.takeoverDir}
 }
 
-// ensureNamedKey creates the named encryption key if it is missing. ensureNamedKey waits for the
-// keyring, which the admin service creates soon after its first start.
-func ensureNamedKey(ctx context.Context, adm *admin.Service, name string) error {
-	const poll = 100 * time.Millisecond
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	for name != "" {
-		if done, err := adm.EnsureNamedKey(ctx, name); done || err != nil {
-			return err
-		}
-		if patience.Sleep(ctx, poll) != nil {
-			return errors.New("there is no keyring yet: see hangar seal status")
-		}
+// root returns the owner key. Its buckets get the same settings as those that S3 clients create.
+func (c *Config) root() minioserver.Root {
+	r := minioserver.Root{ID: c.AccessKey, Secret: c.SecretKey, Disabled: c.disabledRoot, Buckets: c.Buckets}
+	if c.Gateway.IgnoreACLs && !c.Gateway.ACLs {
+		r.Settings = setting.IgnoredLists()
 	}
-	return nil
+	return r
 }
 
-// createDefaultBucket creates a bucket from MINIO_DEFAULT_BUCKETS. An existing bucket is left
-// unchanged, because its owner may have made it private.
-func createDefaultBucket(ctx context.Context, t takeover.Target, b minio.DefaultBucket) error {
-	bucket, err := t.S3.Open(b.Name)
-	if err != nil {
-		return err
+// literalBuckets implements admin.Deps.LiteralBuckets.
+func (c *Config) literalBuckets(v *control.View) ([]object.BucketID, error) {
+	if !c.Owned || !c.literalKeys {
+		return nil, nil
 	}
-	defer bucket.Close()
+	return minioserver.LiteralBuckets(cmp.Or(c.takeoverDir, c.Dir), v)
+}
 
-	resp, err := bucket.Raw(ctx, http.MethodHead, "", nil, nil)
+// bootstrap creates the cluster, the first access key and the first bucket, unless they already
+// exist. With Config.Owned, the key is an owner key.
+func (s *server) bootstrap(ctx context.Context, adm *admin.Service, before datadir.Access, in admin.BootstrapInput) (admin.Bootstrapped, error) {
+	if !s.c.Owned {
+		return adm.Bootstrap(ctx, in)
+	}
+	s.t.Health.Warn("minio-settings", func() []string { return s.c.minioProblems })
+
+	before.AdminToken = s.c.Admin.Token
+	made, err := s.c.root().Bootstrap(ctx, adm, s.c.Dir, before, in)
 	if err != nil {
-		return err
+		return made, err
 	}
-	if err := resp.Body.Close(); err != nil || resp.StatusCode != http.StatusNotFound {
-		return err
-	}
-	if err := takeover.Put(ctx, t.S3, b.Name, nil, nil); err != nil || b.Policy == "" {
-		return err
-	}
-	return takeover.Put(ctx, t.S3, b.Name, url.Values{"policy": {""}}, []byte(b.Policy))
+	warnings, err := takeover.Audit(cmp.Or(s.c.takeoverDir, s.c.Dir), s.mirror.View())
+	s.c.Notices = append(s.c.Notices, warnings...)
+	return made, err
 }

@@ -49,7 +49,7 @@ func (s *server) services(ctx context.Context, before datadir.Access, ready func
 	}
 	process.WarnOfDates(s.t.Health, s.now, s.c.Dir, s.c.Meta.Dir, s.c.Blocks.Dir)
 	s.clock = process.GuardClock(s.g, s.t, s.now, s.mirror, "meta", cmp.Or(n.meta, n.admin))
-	s.c.renewLocalCertificate(s.g, s.t.Jobs, s.t.Logger, s.clock)
+	s.c.localCA().Renew(s.g, s.t.Jobs, s.t.Logger, s.clock)
 	return s.serve(ctx, n, before, ready)
 }
 
@@ -134,7 +134,7 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 			return err
 		}
 		if s.c.volume != "" {
-			s.g.Go("folders", func(ctx context.Context) error { return s.watchFolders(ctx, adm) })
+			s.g.Go("folders", func(ctx context.Context) error { return s.c.minioVolume().Watch(ctx, s.t, adm, s.c.root()) })
 		}
 		if s.c.setup != nil {
 			return s.runSetup(adm, before, made, ready)
@@ -196,7 +196,7 @@ func (s *server) admin(ctx context.Context, n conns, clients process.Clients) (*
 	deps.MinIOSettings = s.c.minioSettings
 	deps.CheckMinIOConfig = s.c.checkMinIOConfig
 	deps.CheckMachines = s.member.CheckMigratable
-	deps.LiteralBuckets = s.literalBuckets
+	deps.LiteralBuckets = s.c.literalBuckets
 	if s.c.disks != nil {
 		deps.UpdateDisks = s.c.disks.Update
 		deps.Disks = s.c.disks

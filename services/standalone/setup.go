@@ -9,12 +9,9 @@ import (
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/internal/importer/migrate"
+	"hangar.example/hangar.git/services/standalone/internal/startapply"
 	"hangar.example/hangar.git/services/standalone/internal/takeover"
 )
-
-// setup populates a started server through the server's APIs, and returns notices for the operator.
-// While the setup runs, S3 clients wait and health checks pass. An error stops the server.
-type setup func(ctx context.Context, t takeover.Target, adm *admin.Service) ([]string, error)
 
 // runSetup runs Config.setup in the background as the last step of startup, and then runs the
 // callback.
@@ -56,4 +53,30 @@ func (s *server) runSetup(adm *admin.Service, before datadir.Access, made admin.
 		return ready(made)
 	})
 	return nil
+}
+
+// holdsClients reports whether S3 requests wait until startup has finished. A server that is
+// partitioned from the other machines cannot apply HANGAR_APPLY_FILE, and serves stale reads
+// meanwhile.
+func (s *server) holdsClients() bool {
+	return s.c.setup != nil || s.c.Apply.File != "" && !s.startup.Partitioned && s.mirror.Doubt() == nil
+}
+
+func (s *server) releaseClients() {
+	if s.hold != nil {
+		close(s.hold)
+	}
+}
+
+// applyAtStart applies HANGAR_APPLY_FILE, if it is set, and releases the S3 clients that wait.
+func (s *server) applyAtStart(ctx context.Context, adm *admin.Service) error {
+	if s.c.Apply.File == "" {
+		s.releaseClients()
+		return nil
+	}
+
+	applier := startapply.Applier{Config: &s.c.Apply, API: s.ownAPI(adm), Out: s.c.Out, Telemetry: s.t, Group: s.g}
+	notices, err := applier.Run(ctx, s.releaseClients)
+	s.c.Notices = append(s.c.Notices, notices...)
+	return err
 }

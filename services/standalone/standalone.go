@@ -20,18 +20,21 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/sdnotify"
-	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/gateway"
 	"hangar.example/hangar.git/services/internal/backup/autobackup"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/meta"
+	"hangar.example/hangar.git/services/standalone/internal/banner"
 	"hangar.example/hangar.git/services/standalone/internal/birth"
 	"hangar.example/hangar.git/services/standalone/internal/bridge"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
+	"hangar.example/hangar.git/services/standalone/internal/localca"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
+	"hangar.example/hangar.git/services/standalone/internal/minioserver"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
+	"hangar.example/hangar.git/services/standalone/internal/startapply"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -52,10 +55,10 @@ type Config struct {
 	Admin   admin.Config
 	Meta    meta.Config
 	Blocks  blocks.Config
-	Apply   ApplyConfig
+	Apply   startapply.Config
 	Backup  autobackup.Config
 
-	LocalTLS LocalTLS
+	LocalTLS localca.Config
 
 	Disks      []string `env:"HANGAR_DISKS" desc:"Directories on separate disks, comma separated. The store survives the loss of any one of them"`
 	DiskCopies int      `env:"HANGAR_DISK_COPIES" envDefault:"0" desc:"Number of disks in HANGAR_DISKS that hold each object: 1, 2 or 3. 0 changes nothing, and means 2 for a new store"`
@@ -96,7 +99,7 @@ type Config struct {
 	// openIDGrant is the result of minio.Start.OpenIDGrant.
 	openIDGrant string `env:"-"`
 	// setup, unless nil, runs before S3 clients are served.
-	setup setup `env:"-"`
+	setup minioserver.Setup `env:"-"`
 	// volume, unless empty, is the folder whose subfolders become buckets.
 	volume string `env:"-"`
 	// takeoverDir holds the state of a takeover, and dataLink is HANGAR_DATA_LINK.
@@ -108,7 +111,7 @@ type Config struct {
 	minioSettings map[string]string `env:"-"`
 	// checkMinIOConfig is minio.Start.CheckUnchanged.
 	checkMinIOConfig func() error `env:"-"`
-	// literalKeys is the result of hasOnlyLiteralKeys, from before this start changed any file.
+	// literalKeys is the result of minioserver.HasOnlyLiteralKeys, from before this start changed any file.
 	literalKeys bool `env:"-"`
 	// minioProblems describe the settings of MinIO that are not in effect.
 	minioProblems []string `env:"-"`
@@ -116,6 +119,10 @@ type Config struct {
 	origin string `env:"-"`
 	// disks is nil for a server with one data directory.
 	disks *disks.Set `env:"-"`
+}
+
+func (c *Config) localCA() localca.CA {
+	return localca.CA{Config: c.LocalTLS, Dir: c.Dir, Gateway: &c.Gateway, Admin: &c.Admin}
 }
 
 // mostMemory is what the Go runtime stays below, if it can.
@@ -154,7 +161,7 @@ func Run(ctx context.Context, c Config) (ended error) {
 			return err
 		}
 	}
-	https, err := c.useLocalCA()
+	https, err := c.localCA().Use()
 	if err != nil {
 		return err
 	}
@@ -195,7 +202,7 @@ func (c *Config) prepare(ctx context.Context) error {
 	case c.NATSListen != "" && c.NATSToken == "":
 		return errors.New("HANGAR_NATS_LISTEN exposes internal cluster traffic to the network: set HANGAR_NATS_TOKEN too")
 	}
-	if err := cmp.Or(c.validateBirth(), c.validateHTTPS()); err != nil {
+	if err := cmp.Or(c.validateBirth(), c.localCA().Validate()); err != nil {
 		return err
 	}
 	for _, a := range []struct{ name, addr string }{
@@ -271,7 +278,7 @@ func (c *Config) recall() (datadir.Access, error) {
 	case err != nil:
 		return a, err
 	}
-	c.literalKeys = c.hasOnlyLiteralKeys(a)
+	c.literalKeys = minioserver.HasOnlyLiteralKeys(c.Dir, a)
 	c.admitMinIOOpenID(&a)
 	c.Admin.Token = cmp.Or(c.Admin.Token, a.AdminToken, catalog.NewSecret())
 	return a, c.Admin.Validate()
@@ -292,7 +299,6 @@ type server struct {
 	clock   *process.ClockGuard
 	// failing are those of the storage nodes that run.
 	failing   []func() error
-	lacking   bool         // folders here hold nothing of what is stored
 	adminPort net.Listener // nil: the admin service opens its port itself
 	// consolePath makes a link that signs in at the console; nil before there is one.
 	consolePath func() string
@@ -351,15 +357,20 @@ func (s *server) ready(before datadir.Access, made admin.Bootstrapped, notice st
 	if err != nil {
 		return err
 	}
-	s.lacking = len(away) > 0 && (s.c.disks == nil || !s.c.disks.Available())
+	lacking := len(away) > 0 && (s.c.disks == nil || !s.c.disks.Available())
 	if welcome := s.member.Welcome(); welcome != "" {
-		away, s.lacking = []string{welcome}, false
+		away, lacking = []string{welcome}, false
 	}
-	if isTerminal(s.c.Out) { // a service has no terminal, nor has a container
+	if banner.IsTerminal(s.c.Out) { // a service has no terminal, nor has a container
 		away = append(away, shared.Lends(s.c.Dir))
 	}
 	s.announceAsMinIO(access)
-	s.announce(access, made.MadeCluster || made.MadeKey && s.c.AccessKey == "", slices.Concat(away, s.deleted(made), []string{notice}, s.c.Notices)...)
+	first := made.MadeCluster || made.MadeKey && s.c.AccessKey == ""
+	b := banner.Banner{
+		Access: s.c.advertised(access), Dir: s.c.Dir, First: first, ChosenSecret: s.c.SecretKey != "",
+		Lacking: lacking, Refusal: s.refusal(), ConsolePath: s.consolePath,
+	}
+	b.Print(s.c.Out, slices.Concat(away, s.deleted(made), []string{notice}, s.c.Notices)...)
 	sdnotify.Ready("serving")
 	return nil
 }
@@ -396,7 +407,7 @@ func (s *server) remember(before datadir.Access, made admin.Bootstrapped) (datad
 		S3Endpoint: endpoint(s.c.Gateway.TLSCert != "", s.c.Gateway.S3Addr), Region: made.Cluster.Region,
 		Bucket:        cmp.Or(s.c.Bucket, before.Bucket),
 		AdminEndpoint: endpoint(s.c.Admin.TLSCert != "", s.c.Admin.Addr), AdminToken: s.c.Admin.Token, Loopback: before.Loopback,
-		Owners: before.Owners, MinIOOpenID: before.MinIOOpenID, CA: s.c.localCA(),
+		Owners: before.Owners, MinIOOpenID: before.MinIOOpenID, CA: s.c.localCA().File(),
 	}
 	if addr := s.c.Gateway.K2VAddr; addr != "" {
 		a.K2VEndpoint = endpoint(s.c.Gateway.TLSCert != "", addr)
@@ -411,7 +422,7 @@ func (s *server) remember(before datadir.Access, made admin.Bootstrapped) (datad
 		a.Bucket = ""
 	}
 	if s.c.Owned {
-		a.Owners = s.c.owners() // the others have ended
+		a.Owners = s.c.root().Owners() // the others have ended
 		a.Certificate = s.c.Admin.TLSCert
 	}
 	if made.Key != nil {
@@ -477,70 +488,6 @@ func (s *server) refusal() error {
 		}
 	}
 	return nil
-}
-
-// announce says that the server is ready and how to use it, with notices of a line
-// each.
-func (s *server) announce(a datadir.Access, first bool, notices ...string) {
-	a = s.c.advertised(a)
-	bucket := cmp.Or(a.Bucket, "first-bucket")
-	w := s.c.Out
-	secret := a.SecretKey
-	if (!first || s.c.SecretKey != "") && !isTerminal(w) {
-		// Later starts write into somebody's log, and who chose a secret knows it.
-		secret = "in " + filepath.Join(s.c.Dir, datadir.AccessFile)
-	}
-	key := a.AccessKey
-	if key == "" {
-		key, secret = "not stored here", "not stored here: see hangar key info KEY --show-secret, or hangar key create"
-	}
-	ready := "Hangar is ready."
-	if s.lacking {
-		ready = "Hangar has started."
-	}
-	if err := s.refusal(); err != nil {
-		ready = fmt.Sprintf("Hangar is ready for reads, but refuses writes: %s.", err)
-	}
-	fmt.Fprintf(w, "\n%s\n\n  S3 endpoint   %s\n  K2V endpoint  %s\n  Region        %s\n  Access key    %s\n  Secret key    %s\n  Admin API     %s (token in %s)\n  Console       %s\n\n",
-		ready, cmp.Or(a.S3Endpoint, "none"), cmp.Or(a.K2VEndpoint, "none"), a.Region, key, secret, a.AdminEndpoint, filepath.Join(s.c.Dir, datadir.AccessFile), s.consoleLink(a.AdminEndpoint, w))
-	for _, notice := range notices {
-		if notice != "" {
-			fmt.Fprintf(w, "%s\n\n", notice)
-		}
-	}
-	if a.S3Endpoint == "" {
-		fmt.Fprint(w, "Ctrl-C stops it.\n")
-		return
-	}
-	fmt.Fprint(w, "Try:\n\n")
-	if secret == a.SecretKey {
-		fmt.Fprintf(w, "  export AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s AWS_DEFAULT_REGION=%s\n", shell.Quote(a.AccessKey), shell.Quote(a.SecretKey), shell.Quote(a.Region))
-	}
-	if a.CA != "" {
-		fmt.Fprintf(w, "  export AWS_CA_BUNDLE=%s\n", shell.Path(filepath.Join(s.c.Dir, a.CA)))
-	}
-	if a.Bucket == "" {
-		fmt.Fprintf(w, "  aws --endpoint-url %s s3 mb s3://%s\n", shell.Quote(a.S3Endpoint), bucket)
-	}
-	fmt.Fprintf(w, "  aws --endpoint-url %s s3 cp README.md s3://%s/\n\nCtrl-C stops it.\n", shell.Quote(a.S3Endpoint), bucket)
-}
-
-// consoleLink is where people manage the server. On a terminal it signs in, once; a log
-// may be read by others.
-func (s *server) consoleLink(endpoint string, w io.Writer) string {
-	if s.consolePath == nil || !isTerminal(w) {
-		return endpoint + "/console/"
-	}
-	return endpoint + s.consolePath() + "  (one-time sign-in link)"
-}
-
-func isTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
 // startTimeout bounds the wait for the built-in broker and the control state.

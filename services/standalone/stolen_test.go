@@ -18,6 +18,7 @@ import (
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
+	"hangar.example/hangar.git/services/standalone/internal/natsserver"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -290,10 +291,10 @@ func TestAKnownClusterIsNotMadeAnew(t *testing.T) {
 func TestUsersOfAnEarlierVersionAreRefused(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "users.conf")
 	require.NoError(t, os.WriteFile(file, []byte("# Who may say what: the users of Hangar and their permissions. Include this file\n"), 0o600))
-	if err := (&brokerConfig{Users: file}).checkUsers(); err == nil || !strings.Contains(err.Error(), "hangar init secrets") {
+	if err := (&natsserver.Config{Users: file}).CheckUsers(); err == nil || !strings.Contains(err.Error(), "hangar init secrets") {
 		t.Errorf("taken: %v", err)
 	}
-	if err := (&brokerConfig{Users: newGuarded(t).file("nats/users.conf")}).checkUsers(); err != nil {
+	if err := (&natsserver.Config{Users: newGuarded(t).file("nats/users.conf")}).CheckUsers(); err != nil {
 		t.Errorf("this version's: %v", err)
 	}
 }

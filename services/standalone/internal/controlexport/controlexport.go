@@ -1,4 +1,6 @@
-package standalone
+// Package controlexport writes the control state to a file and restores it, in a stopped server's
+// directory or in running NATS servers.
+package controlexport
 
 import (
 	"cmp"
@@ -25,8 +27,8 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
-// ControlExport writes the control state to a file.
-func (c commands) ControlExport(ctx context.Context, at cli.ControlAt, file string) error {
+// Write writes the control state to a file.
+func Write(ctx context.Context, at cli.ControlAt, file string) error {
 	return withControl(ctx, at, startTimeout, func(ctx context.Context, g *lifecycle.Group, conn *rpc.Conn) error {
 		if at.Dir != "" { // it may be of a version that mirrors cannot read
 			if _, err := control.OpenStore(ctx, conn.NATS(), control.StoreOptions{Existing: true}); err != nil {
@@ -37,9 +39,9 @@ func (c commands) ControlExport(ctx context.Context, at cli.ControlAt, file stri
 	})
 }
 
-// ControlRestore rebuilds the control state from the newest of the files, or of the data
+// Restore rebuilds the control state from the newest of the files, or of the data
 // directory's copies if there are no files. It returns a description of the copy that it has used.
-func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []string, force bool, out io.Writer) (string, error) {
+func Restore(ctx context.Context, at cli.ControlAt, files []string, force bool, out io.Writer) (string, error) {
 	if err := disks.CheckDataDir(at.Dir); err != nil {
 		return "", err
 	}
@@ -100,6 +102,9 @@ func takeOver(ctx context.Context, dir string, r membership.Restore, out io.Writ
 	defer cancel()
 	return membership.TakeOver(ctx, membership.Options{Dir: dir, Listen: network.Listen, Peers: network.Peers, Out: out}, r)
 }
+
+// startTimeout bounds the wait for NATS and the control state.
+const startTimeout = time.Minute
 
 // restoreTimeout bounds a restore: with hundreds of thousands of buckets it takes more
 // than seconds.

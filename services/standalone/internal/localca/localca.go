@@ -1,4 +1,5 @@
-package standalone
+// Package localca serves HTTPS with a certificate from a CA in the server's data directory.
+package localca
 
 import (
 	"context"
@@ -12,38 +13,49 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/admin"
+	"hangar.example/hangar.git/services/gateway"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
-// LocalTLS holds the settings of the local CA.
-type LocalTLS struct {
+// Config holds the settings of the local CA.
+type Config struct {
 	Enabled bool     `env:"HANGAR_TLS_LOCAL" envDefault:"false" desc:"Serve HTTPS with a certificate from a local CA, which the first start creates in the data directory"`
 	Names   []string `env:"HANGAR_TLS_LOCAL_NAMES" desc:"Host names and IP addresses for that certificate besides those of this machine, comma separated"`
+}
+
+// CA is the local CA of a server, with the settings of the services that use it.
+type CA struct {
+	Config
+	// Dir is the data directory.
+	Dir     string
+	Gateway *gateway.Config
+	Admin   *admin.Config
 }
 
 // localCADir is the directory of the local CA within the data directory.
 const localCADir = "tls"
 
-// localCA returns the path of the local CA's certificate within the data directory, or "" if the
+// File returns the path of the local CA's certificate within the data directory, or "" if the
 // server does not use a local CA. With HANGAR_TLS_DOMAIN, the server still uses the local CA for
 // all other host names. The command line and health checks connect to loopback, and must work while
 // there is no public certificate.
-func (c *Config) localCA() string {
-	if !c.LocalTLS.Enabled && len(c.Gateway.ACME.Names()) == 0 {
+func (c CA) File() string {
+	if !c.Enabled && len(c.Gateway.ACME.Names()) == 0 {
 		return ""
 	}
 	return filepath.Join(localCADir, secrets.LocalCAFile)
 }
 
-// validateHTTPS checks the settings of the local CA.
-func (c *Config) validateHTTPS() error {
+// Validate checks the settings of the local CA.
+func (c CA) Validate() error {
 	switch {
-	case c.localCA() == "" && len(c.LocalTLS.Names) > 0:
+	case c.File() == "" && len(c.Names) > 0:
 		return errors.New("HANGAR_TLS_LOCAL_NAMES needs HANGAR_TLS_LOCAL=true")
-	case c.localCA() == "":
+	case c.File() == "":
 		return nil
 	case c.Gateway.TLSCert+c.Admin.TLSCert != "":
 		return errors.New("HANGAR_TLS_DOMAIN and HANGAR_TLS_LOCAL replace HANGAR_TLS_CERT and HANGAR_ADMIN_TLS_CERT: set only one of the two kinds")
@@ -59,9 +71,9 @@ func (c *Config) validateHTTPS() error {
 
 // localNames returns the host names that the local certificate must cover, according to the
 // settings.
-func (c *Config) localNames() (names []string) {
+func (c CA) localNames() (names []string) {
 	add := func(name string) { names = append(names, strings.ToLower(name)) }
-	for _, name := range c.LocalTLS.Names {
+	for _, name := range c.Names {
 		add(strings.TrimSpace(name))
 	}
 
@@ -80,11 +92,11 @@ func (c *Config) localNames() (names []string) {
 	return names
 }
 
-// useLocalCA creates the local certificate if the settings require it, and configures the services
+// Use creates the local certificate if the settings require it, and configures the services
 // to use the certificate. The returned notice has the fingerprints and the command that trusts the
 // CA.
-func (c *Config) useLocalCA() (notice string, err error) {
-	if c.localCA() == "" {
+func (c CA) Use() (notice string, err error) {
+	if c.File() == "" {
 		return "", nil
 	}
 
@@ -101,7 +113,7 @@ func (c *Config) useLocalCA() (notice string, err error) {
 		notice = fmt.Sprintf("HTTPS uses ACME certificates for %s: hangar status warns while one is missing.\nOther names and addresses use a local CA.", strings.Join(names, ", "))
 	}
 
-	ca := filepath.Join(c.Dir, c.localCA())
+	ca := filepath.Join(c.Dir, c.File())
 	return fmt.Sprintf("%s\n\n  CA certificate  %s\n  CA SHA-256      %s\n  Server SHA-256  %s\n  To trust it     %s",
 		notice, ca, prints.CA, prints.Server, trustCommand(runtime.GOOS, ca)), nil
 }
@@ -121,11 +133,11 @@ func trustCommand(system, ca string) string {
 	return "sudo cp " + ca + " /usr/local/share/ca-certificates/hangar.crt && sudo update-ca-certificates"
 }
 
-// renewLocalCertificate checks whether the local certificate needs renewal: daily, and within a minute
+// Renew checks whether the local certificate needs renewal: daily, and within a minute
 // after the clock has been corrected. The services reload a changed certificate file by themselves.
 // Without a guard, the wall clock counts as certain.
-func (c *Config) renewLocalCertificate(g *lifecycle.Group, jobs *work.Set, log *slog.Logger, guard *process.ClockGuard) {
-	if c.localCA() == "" {
+func (c CA) Renew(g *lifecycle.Group, jobs *work.Set, log *slog.Logger, guard *process.ClockGuard) {
+	if c.File() == "" {
 		return
 	}
 

@@ -1,7 +1,6 @@
-package standalone
+package minioserver
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -14,20 +13,17 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// hasOnlyLiteralKeys reports whether the data directory has served as MinIO, but lacks both records
+// HasOnlyLiteralKeys reports whether the data directory has served as MinIO, but lacks both records
 // that a start of release 1.2 or later writes. Earlier releases never dropped a leading slash.
-func (c *Config) hasOnlyLiteralKeys(saved datadir.Access) bool {
-	_, err := os.Lstat(filepath.Join(c.Dir, "upload-expiry"))
+func HasOnlyLiteralKeys(dir string, saved datadir.Access) bool {
+	_, err := os.Lstat(filepath.Join(dir, "upload-expiry"))
 	return saved.Owners != "" && !saved.MinIOOpenID && errors.Is(err, fs.ErrNotExist)
 }
 
-// literalBuckets returns the buckets that keep leading slashes after an upgrade from 1.1 or earlier,
+// LiteralBuckets returns the buckets that keep leading slashes after an upgrade from 1.1 or earlier,
 // even if they are empty. The buckets of a takeover are excluded, because MinIO has dropped slashes there.
-func (s *server) literalBuckets(v *control.View) (ids []object.BucketID, _ error) {
-	if !s.c.Owned || !s.c.literalKeys {
-		return nil, nil
-	}
-	imported, err := takeover.Buckets(cmp.Or(s.c.takeoverDir, s.c.Dir))
+func LiteralBuckets(takeoverDir string, v *control.View) (ids []object.BucketID, _ error) {
+	imported, err := takeover.Buckets(takeoverDir)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package standalone
+package minioserver
 
 import (
 	"cmp"
@@ -19,10 +19,23 @@ import (
 // convertedSuffix extends the folder name of a disk that shares its drive with the converted store.
 const convertedSuffix = "-disk"
 
-// placeStore chooses Hangar's folders on MinIO's drives. Several drives become the disks of the
+// Placement holds the server's settings that depend on MinIO's drives. Place completes them.
+type Placement struct {
+	// DiskCopies is HANGAR_DISK_COPIES, DataDirs is HANGAR_BLOCKS_DATA_DIRS, and Disks is HANGAR_DISKS.
+	DiskCopies int
+	DataDirs   string
+	Disks      []string
+	// Dir is the data directory, unless the disks decide it.
+	Dir string
+	// Origin, unless empty, is the store that moves to Disks.
+	Origin  string
+	Notices []string
+}
+
+// Place chooses Hangar's folders on MinIO's drives. Several drives become the disks of the
 // server, but a store with one data directory stays as it is until the operator asks for more copies.
 // The result, unless nil, creates the block folders of such a store.
-func (c *Config) placeStore(v *takeover.Volume, named, usable []string) (create func() error, err error) {
+func (c *Placement) Place(v *takeover.Volume, named, usable []string) (create func() error, err error) {
 	folders := takeover.Folders(usable)
 	several := slices.ContainsFunc(folders, disks.IsMember)
 	if !several {
@@ -35,23 +48,23 @@ func (c *Config) placeStore(v *takeover.Volume, named, usable []string) (create 
 		}
 
 		_, unused := recovery.Find(place.Store)
-		if len(usable) == 1 || c.DiskCopies < 2 && (unused == nil || c.Blocks.DataDirs != "") {
+		if len(usable) == 1 || c.DiskCopies < 2 && (unused == nil || c.DataDirs != "") {
 			c.Dir = place.Store
 			if c.spreadBlocks(place.Blocks) {
 				create = place.Create
 				c.Notices = append(c.Notices, fmt.Sprintf("Hangar spreads one copy of the data over these %d drives, so a failed drive loses objects. For two copies, start with HANGAR_DISK_COPIES=2.", len(usable)))
 			}
-			v.Store, v.BlockFolders, v.DataDirs = c.Dir, place.Blocks, c.Blocks.DataDirs
+			v.Store, v.BlockFolders, v.DataDirs = c.Dir, place.Blocks, c.DataDirs
 			return create, nil
 		} else if unused == nil {
-			c.origin = place.Store
+			c.Origin = place.Store
 		}
 	}
 	return nil, c.placeDisks(v, named, usable)
 }
 
 // placeDisks makes a folder on each drive a disk of the server.
-func (c *Config) placeDisks(v *takeover.Volume, named, usable []string) error {
+func (c *Placement) placeDisks(v *takeover.Volume, named, usable []string) error {
 	var blockFolders []string // of a store that is being converted
 	folders := takeover.Folders(usable)
 	for _, folder := range takeover.Folders(named) {
@@ -62,8 +75,8 @@ func (c *Config) placeDisks(v *takeover.Volume, named, usable []string) error {
 		case slices.Contains(v.Absent, drive):
 			continue
 		case !slices.Contains(usable, drive): // it fails or hangs
-		case folder == c.origin || disks.IsMember(folder+convertedSuffix):
-			c.origin, folder = folder, folder+convertedSuffix
+		case folder == c.Origin || disks.IsMember(folder+convertedSuffix):
+			c.Origin, folder = folder, folder+convertedSuffix
 			folders = append(folders, folder)
 		case datadir.Holds(drive, minio.BlocksFolder):
 			blockFolders = append(blockFolders, filepath.Join(drive, minio.BlocksFolder))
@@ -79,10 +92,10 @@ func (c *Config) placeDisks(v *takeover.Volume, named, usable []string) error {
 }
 
 // spreadBlocks lets one block node use further folders, unless the operator has chosen others.
-func (c *Config) spreadBlocks(folders []string) bool {
-	if len(folders) == 0 || c.Blocks.DataDirs != "" {
+func (c *Placement) spreadBlocks(folders []string) bool {
+	if len(folders) == 0 || c.DataDirs != "" {
 		return false
 	}
-	c.Blocks.DataDirs = "main," + strings.Join(folders, ",")
+	c.DataDirs = "main," + strings.Join(folders, ",")
 	return true
 }

@@ -1,4 +1,4 @@
-package standalone
+package natsserver
 
 import (
 	"testing"
@@ -19,7 +19,7 @@ func TestBrokerConfig(t *testing.T) {
 		{"routes alone", []string{"HANGAR_NATS_ROUTES=b:6222"}, "HANGAR_NATS_ROUTES, HANGAR_NATS_CLUSTER_SECRET and HANGAR_NATS_CLUSTER_CA need HANGAR_NATS_CLUSTER_LISTEN"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var cfg brokerConfig
+			var cfg Config
 			got := ""
 			if err := config.Parse(&cfg, c.env); err != nil {
 				got = err.Error()

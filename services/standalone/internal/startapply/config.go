@@ -1,4 +1,4 @@
-package standalone
+package startapply
 
 import (
 	"fmt"
@@ -6,8 +6,8 @@ import (
 	"hangar.example/hangar.git/services/internal/apply/applyfile"
 )
 
-// ApplyConfig names the file of buckets and keys that a server applies at each start.
-type ApplyConfig struct {
+// Config names the file of buckets and keys that a server applies at each start.
+type Config struct {
 	File  string `env:"HANGAR_APPLY_FILE" desc:"YAML file of buckets, keys and policies that is applied at each start, before the server reports ready: see hangar apply"`
 	Prune bool   `env:"HANGAR_APPLY_PRUNE" envDefault:"false" desc:"Also remove the resources that this file created and no longer declares, as hangar apply --prune does"`
 
@@ -15,7 +15,7 @@ type ApplyConfig struct {
 }
 
 // Validate reads the file and its secrets.
-func (c *ApplyConfig) Validate() (err error) {
+func (c *Config) Validate() (err error) {
 	if c.File == "" {
 		return nil
 	}
