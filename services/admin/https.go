@@ -6,7 +6,6 @@ import (
 
 	"hangar.example/hangar.git/services/internal/certrenewal"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/wire/certificate"
 )
@@ -28,7 +27,6 @@ func (s *Service) withHTTPS(g *lifecycle.Group, l net.Listener, conf *tls.Config
 	if len(s.cfg.ACME.Names()) > 0 {
 		m := acmecert.New(acmecert.Options{
 			Config: s.cfg.ACME, Rows: s.deps.Rows, Keys: s.deps.Mirror.Seals, Log: s.deps.Log, Now: s.deps.Now,
-			Supported: func() error { return s.deps.Mirror.View().Cluster.Require(feature.Replicas, "HANGAR_TLS_DOMAIN") },
 		})
 		certrenewal.Start(g, s.deps.Jobs, m.Jobs())
 		s.deps.Warn("https", m.Warnings)

@@ -18,13 +18,15 @@ import (
 	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/internal/tracequota"
 	"hangar.example/hangar.git/services/gateway/internal/changes"
+	"hangar.example/hangar.git/services/gateway/internal/controlstate"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/items"
 	"hangar.example/hangar.git/services/gateway/internal/minioadmin"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
-	"hangar.example/hangar.git/services/gateway/internal/quota"
+	"hangar.example/hangar.git/services/gateway/internal/replicator"
 	"hangar.example/hangar.git/services/gateway/internal/requestlog"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
+	"hangar.example/hangar.git/services/gateway/internal/s3port"
 	"hangar.example/hangar.git/services/gateway/internal/seal"
 	"hangar.example/hangar.git/services/gateway/internal/spool"
 	"hangar.example/hangar.git/services/gateway/internal/trail"
@@ -38,13 +40,9 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/sealkey/keyservice"
-	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"
-	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
@@ -123,8 +121,8 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_K2V_MAX_POLLS must be at least 1")
 	case c.StallTimeout <= 0:
 		return errors.New("HANGAR_S3_STALL_TIMEOUT must be more than 0s")
-	case c.MinIOMetrics != "" && c.MinIOMetrics != metricsPublic && c.MinIOMetrics != metricsJWT:
-		return fmt.Errorf("HANGAR_S3_MINIO_METRICS must be %s, %s or empty", metricsPublic, metricsJWT)
+	case c.MinIOMetrics != "" && c.MinIOMetrics != s3port.MetricsPublic && c.MinIOMetrics != s3port.MetricsJWT:
+		return fmt.Errorf("HANGAR_S3_MINIO_METRICS must be %s, %s or empty", s3port.MetricsPublic, s3port.MetricsJWT)
 	case c.MinIODenyScope != "" && policy.DenyScope(c.MinIODenyScope).Description() == "":
 		return errors.New("HANGAR_S3_MINIO_DENY_SCOPE must be except-root, anonymous or everyone")
 	case c.BucketLogAfter < time.Second || c.BucketLogAfter > time.Hour:
@@ -194,6 +192,7 @@ type Deps struct {
 
 // Gateway serves the S3 and K2V APIs.
 type Gateway struct {
+	state    *controlstate.State
 	cfg      Config
 	deps     Deps
 	seals    *seal.Ring
@@ -210,7 +209,7 @@ type Gateway struct {
 	requests *requestlog.Recorder // set before the first request is served
 	workers  workers              // set before ready is closed
 
-	forwarding forwarding
+	forwarding s3port.Forwarding
 }
 
 // New makes a gateway. It starts nothing.
@@ -222,6 +221,7 @@ func New(cfg Config, deps Deps) (*Gateway, error) {
 		deps.Now = time.Now
 	}
 	g := &Gateway{cfg: cfg, deps: deps, ready: make(chan struct{}), watch: watch.NewHub(deps.Bus)}
+	g.state = &controlstate.State{View: deps.View, Guard: deps.Clock, WallClock: deps.Now, WhileWritable: deps.While}
 	g.seals = seal.Follow(g.keys)
 	g.trace.Node, _ = os.Hostname() // it is for people
 	return g, nil
@@ -253,58 +253,35 @@ func (g *Gateway) Run(ctx context.Context) error {
 	}
 	defer g.workers.Close()
 	copies := g.newReplicator()
-	store := objects.New(g.deps.Rows, g.deps.Blocks, log, g.withClockGuard(objects.Config{
-		InlineBytes: int64(g.cfg.InlineBytes), Witnessed: g.witnessed, BlockBytes: int64(g.cfg.BlockBytes),
+	store := objects.New(g.deps.Rows, g.deps.Blocks, log, objects.Config{
+		Buckets: g.state, Cluster: g.state, Clock: g.state, Events: eventSender(g.deps.Told), Remotes: copies, Watchers: g.watch,
+		InlineBytes: int64(g.cfg.InlineBytes), BlockBytes: int64(g.cfg.BlockBytes),
 		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory), Spool: g.cfg.newSpool(log),
-		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Seals: g.seals, While: g.deps.While,
-		Limits: g.limits, Notifications: g.notifications, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Jobs: g.workers.Set, Now: g.deps.Now,
-
-		// The sweep rewrites the rows of objects, and a merge would take its tombstones for deletions.
-		KeepManifests: func() bool { return g.deps.View().Layout.OpenLoss() != nil },
-		LossSuspected: func() bool { return g.deps.View().Layout.MayLackData() },
-
-		// An older process cannot read the tags and locks of an object.
-		Attributes: g.required(feature.Versions, "An object with tags or a lock"),
-		// An older process cannot read the version ids of replicas.
-		Replicas: g.required(feature.Replicas, "A replica"),
-		// An older gateway would serve the ciphertext as content.
-		Encryption: g.required(feature.ClientKeys, "Encryption with a customer-provided key (SSE-C)"),
-		// An older process cannot read that a legal hold was lifted.
-		Lifts: g.reached(feature.Holds),
-		// An older process cannot decrypt objects that are encrypted at rest.
-		Sealing: g.reached(feature.Seals),
-		// An older process cannot read when a replica arrived.
-		Identities: g.reached(feature.Identities),
-		// An older process cannot read the gaps in a version history.
-		Gaps: g.reached(feature.Rewind),
-		// An older admin process would not delete these records with their bucket.
-		Erasures: g.reached(feature.ProtectedHistory),
-		// An older gateway would rewind without reading these records.
-		ExactErasures: g.reached(feature.Choices),
-		// An older process cannot read block prefixes.
-		BlockPrefixes: g.storesBlockPrefixes,
-		// An older event sender does not read the outbox that several targets share.
-		CommonNotes: g.reached(feature.Replicas),
-	}))
+		Seals: g.seals, Jobs: g.workers.Set,
+	})
 	g.store.Store(store)
 	seen := newMetrics(g.deps.Telemetry.Registry, "s3")
 	defer seen.unregister()
-	seen.add(replicationMetrics{copies})
+	seen.add(replicator.Metrics{Replicator: copies})
 	if conf != nil {
 		seen.add(certificate.Expiry("HANGAR_TLS", conf))
 	}
 	cluster := g.deps.View().Cluster
+	port := &s3port.Port{
+		ConsolePort: g.cfg.ConsolePort, ConsoleURL: g.cfg.ConsoleURL, MinIOHealth: g.cfg.MinIOHealth, MinIOMetrics: g.cfg.MinIOMetrics, Hold: g.deps.Hold,
+		Forwarding: &g.forwarding, Store: store, View: g.deps.View, Fresh: g.deps.Fresh, Now: g.deps.Now, Telemetry: g.deps.Telemetry,
+	}
 	options := s3.Options{
 		Options: g.apiOptions(seen), Store: store, Buckets: g.deps.Buckets, Owner: cluster.ID, RootDomain: g.cfg.RootDomain,
 		SignatureV2: g.cfg.SignatureV2, DisksEncrypted: g.cfg.Encrypted, ACLs: g.cfg.ACLs,
-		IgnoreACLs: g.cfg.IgnoreACLs, Lenient: g.cfg.Lenient, MinIO: g.cfg.MinIORequests, DenyScope: policy.DenyScope(g.cfg.MinIODenyScope), Space: g.space,
+		IgnoreACLs: g.cfg.IgnoreACLs, Lenient: g.cfg.Lenient, MinIO: g.cfg.MinIORequests, DenyScope: policy.DenyScope(g.cfg.MinIODenyScope), Space: port.Space,
 		CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Replication: g.replicationStatus, Progress: copies.Progress, Unsealed: g.unsealed,
 	}
 	api := s3.New(options)
 	g.deps.Telemetry.Health.Register("s3", g.check)
-	g.deps.Telemetry.Health.Warn("seal", g.missingKeys)
-	g.deps.Telemetry.Health.Warn("uploads refused", g.clockRefusals)
-	for _, w := range g.missingKeys() {
+	g.deps.Telemetry.Health.Warn("seal", g.state.MissingKeys)
+	g.deps.Telemetry.Health.Warn("uploads refused", g.state.ClockRefusals)
+	for _, w := range g.state.MissingKeys() {
 		log.WarnContext(ctx, w)
 	}
 	defer context.AfterFunc(ctx, func() { g.trace.End(); g.watch.End() })()
@@ -318,10 +295,10 @@ func (g *Gateway) Run(ctx context.Context) error {
 			return errors.Join(err, ln.Close())
 		}
 		conf = g.manageCertificates(ctx, group, conf, seen)
-		handler := g.held(ctx, edge{api, g.tokens(seen), g, g.admin(seen), console{g.cfg.ConsolePort, g.cfg.ConsoleURL}})
+		port.API, port.Tokens, port.Admin = api, g.tokens(seen), g.admin(seen)
 		server := httpd.New(httpd.Config{
-			MaxRequests: g.cfg.MaxRequests, StallTimeout: g.cfg.StallTimeout, Grace: g.cfg.Grace, TLS: g.forwarding.start(conf),
-		}, pointInTimeEdge{forwardedEdge{handler, &g.forwarding}, g}, log)
+			MaxRequests: g.cfg.MaxRequests, StallTimeout: g.cfg.StallTimeout, Grace: g.cfg.Grace, TLS: g.forwarding.Start(conf),
+		}, port.Handler(ctx), log)
 		seen.track(server.Active)
 		group.Go("S3 API", func(ctx context.Context) error { return server.Serve(ctx, ln) })
 		g.addr = ln.Addr()
@@ -338,6 +315,15 @@ func (g *Gateway) Run(ctx context.Context) error {
 		log.InfoContext(ctx, "serving S3", "addr", ln.Addr().String(), "region", cluster.Region)
 		return nil
 	})
+}
+
+// eventSender adapts Deps.Told. Without it, the sender finds new events when it next polls.
+type eventSender func(object.BucketID)
+
+func (wake eventSender) Wake(b object.BucketID) {
+	if wake != nil {
+		wake(b)
+	}
 }
 
 // apiOptions is what each API is built of whose requests seen counts.
@@ -375,84 +361,6 @@ func (g *Gateway) Await(ctx context.Context, m *control.Mirror, rev catalog.Revi
 	return nil
 }
 
-// mayWrite is asked right before content becomes visible: the bucket may have
-// been shut since the request began.
-func (g *Gateway) mayWrite(id object.BucketID) error {
-	b := g.deps.View().Bucket(id)
-	switch {
-	case b == nil:
-		return fault.Wrap(fault.NotFound, access.ErrNoSuchBucket, "bucket %s", id)
-	case b.State != catalog.BucketActive:
-		return fault.Wrap(fault.Conflict, access.ErrBucketBusy, "bucket %s", id)
-	}
-	return nil
-}
-
-// versioning says what becomes of objects that are replaced or deleted.
-func (g *Gateway) versioning(id object.BucketID) objects.Versioning {
-	b := g.deps.View().Bucket(id)
-	switch {
-	case b == nil: // there are no writes then
-		return objects.Unversioned
-	case b.Versioning == setting.Enabled:
-		return objects.Enabled
-	case b.Versioning == setting.Suspended:
-		return objects.Suspended
-	case b.Guarded:
-		return objects.Guarded
-	}
-	return objects.Unversioned
-}
-
-// notifications say who is to hear of changes in a bucket.
-func (g *Gateway) notifications(id object.BucketID) setting.Notifications {
-	if b := g.deps.View().Bucket(id); b != nil {
-		return b.Notifications
-	}
-	return nil
-}
-
-// reached returns a function that reports whether every process can read the formats of level l.
-func (g *Gateway) reached(l feature.Level) func() bool {
-	return func() bool { return g.deps.View().Cluster.Level >= l }
-}
-
-// required returns a function that refuses a feature while some process would misread its data,
-// for example by taking ciphertext for content.
-func (g *Gateway) required(l feature.Level, title string) func() error {
-	return func() error { return g.deps.View().Cluster.Require(l, title) }
-}
-
-// retention is what a new version gets that does not ask for another.
-func (g *Gateway) retention(id object.BucketID, made time.Time) (record.Retention, error) {
-	b := g.deps.View().Bucket(id)
-	if b == nil || b.ObjectLock == nil || b.ObjectLock.Default == nil {
-		return record.Retention{}, nil
-	}
-	if b.ObjectLock.Default.Mode != setting.Compliance {
-		return record.Retention{Mode: record.Governance, Until: b.ObjectLock.Default.From(made)}, nil
-	}
-
-	// Nobody can shorten a compliance lock, so it must not start at a doubtful date.
-	if g.deps.Clock != nil {
-		now, err := g.deps.Clock.Certain()
-		if err != nil {
-			return record.Retention{}, err
-		}
-		made = now.Truncate(time.Millisecond).UTC()
-	}
-	return record.Retention{Mode: record.Compliance, Until: b.ObjectLock.Default.From(made)}, nil
-}
-
-// limits are those of a bucket's quota.
-func (g *Gateway) limits(id object.BucketID) quota.Limits {
-	b := g.deps.View().Bucket(id)
-	if b == nil {
-		return quota.Limits{} // and no writes
-	}
-	return quota.Limits{Objects: b.MaxObjects, Bytes: b.MaxBytes}
-}
-
 // check reports why requests would fail at present.
 func (g *Gateway) check(context.Context) error {
 	switch v := g.deps.View(); {
@@ -461,7 +369,7 @@ func (g *Gateway) check(context.Context) error {
 	case v.Layout == nil || len(v.Layout.Meta.Assign) == 0 || len(v.Layout.Blocks.Assign) == 0:
 		return errors.New("no layout has been applied")
 	}
-	return g.checkKeyring()
+	return g.state.CheckKeyring()
 }
 
 func (g *Gateway) listen(ctx context.Context) (ln net.Listener, conf *tls.Config, err error) {
@@ -487,12 +395,6 @@ func (g *Gateway) Drain(ctx context.Context) error {
 		g.deps.Telemetry.Logger.InfoContext(ctx, "about to stop: draining traffic from load balancers", "for", g.cfg.Drain)
 	}
 	return patience.Sleep(ctx, g.cfg.Drain)
-}
-
-// witnessed reports whether the layout has a dedicated witness, or is changing to have one.
-func (g *Gateway) witnessed() bool {
-	l := g.deps.View().Layout
-	return l != nil && (!l.Blocks.Witness.IsZero() || !l.Blocks.NextWitness.IsZero())
 }
 
 func (c *Config) newSpool(log *slog.Logger) *spool.Dir {

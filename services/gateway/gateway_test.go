@@ -25,13 +25,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
-	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 	"hangar.example/hangar.git/shared/runtime/config"
@@ -237,43 +235,4 @@ func upload(t *testing.T, c *sdk.Client, bucket, key string) string {
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(1), ETag: part.ETag}}}})
 	require.NoError(t, err)
 	return *out.Location
-}
-
-// TestHealthAsMinIO: what is said of how things are depends on who asks for what.
-func TestHealthAsMinIO(t *testing.T) {
-	tel, err := telemetry.New(t.Context(), telemetry.Config{LogLevel: slog.LevelError}, "gateway", "test")
-	require.NoError(t, err)
-	var cfg Config
-	defaults(t, &cfg)
-	if (&Gateway{cfg: cfg}).isMinIOHealth(&httpd.Request{Method: http.MethodGet, RawPath: "/minio/health/live"}) {
-		t.Error("it answers where nobody wants it")
-	}
-	defaults(t, &cfg, "HANGAR_S3_MINIO_HEALTH=true")
-	h := &Gateway{cfg: cfg, deps: Deps{Telemetry: tel}}
-	var state error
-	tel.Health.Register("disk", func(context.Context) error { return state })
-	for _, c := range []struct {
-		state error
-		want  map[string]int
-	}{
-		{nil, map[string]int{"live": 200, "ready": 200, "cluster": 200, "cluster/read": 200, "other": 404}},
-		{fault.New(fault.StorageFull, "full"), map[string]int{"live": 200, "ready": 200, "cluster": 503, "cluster/read": 200}},
-		{errors.New("broken"), map[string]int{"live": 200, "ready": 503, "cluster": 503, "cluster/read": 503}},
-	} {
-		state = c.state
-		for path, want := range c.want {
-			r := &httpd.Request{Method: http.MethodGet, RawPath: "/minio/health/" + path}
-			if !h.isMinIOHealth(r) {
-				t.Errorf("%s is no check", path)
-			}
-			if got := h.minioHealth(t.Context(), r).Status; got != want {
-				t.Errorf("%v: %s answers %d, want %d", state, path, got, want)
-			}
-		}
-	}
-	for _, r := range []*httpd.Request{{Method: http.MethodPut, RawPath: "/minio/health/live"}, {Method: http.MethodGet, RawPath: "/minio/healthy"}} {
-		if h.isMinIOHealth(r) {
-			t.Errorf("%s %s is for the bucket called minio", r.Method, r.RawPath)
-		}
-	}
 }

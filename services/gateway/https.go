@@ -7,7 +7,6 @@ import (
 
 	"hangar.example/hangar.git/services/internal/certrenewal"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
@@ -33,7 +32,6 @@ func (g *Gateway) manageCertificates(ctx context.Context, group *lifecycle.Group
 
 	m := acmecert.New(acmecert.Options{
 		Config: g.cfg.ACME, Rows: g.deps.Rows, Keys: g.keys, Methods: methods, Log: t.Logger, Now: g.deps.Now,
-		Supported: func() error { return g.deps.View().Cluster.Require(feature.Replicas, "HANGAR_TLS_DOMAIN") },
 	})
 	if challenges != nil {
 		group.Go("ACME challenges", func(ctx context.Context) error { return m.ServeChallenges(ctx, challenges) })

@@ -24,7 +24,7 @@ func (g *Gateway) serveK2V(ctx context.Context, group *lifecycle.Group, conf *tl
 	}
 	t := g.deps.Telemetry
 	hub := changes.NewHub(g.deps.Bus)
-	service := items.New(g.deps.Rows, hub, items.Config{MayWrite: g.mayWrite, Seals: g.seals, Now: g.deps.Now})
+	service := items.New(g.deps.Rows, hub, items.Config{MayWrite: g.state.CheckActive, Seals: g.seals, Now: g.deps.Now})
 	g.items.Store(service)
 	seen := newMetrics(t.Registry, "k2v")
 	api := k2v.New(k2v.Options{Options: g.apiOptions(seen), Items: service})

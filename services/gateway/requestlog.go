@@ -17,7 +17,7 @@ import (
 func (g *Gateway) startRequestLogs(group *lifecycle.Group, api *s3.API, seen *metrics) error {
 	g.requests = requestlog.New(requestlog.Options{
 		Rows: g.deps.Rows, View: g.deps.View, Audited: g.cfg.AuditRequests, Targets: g.cfg.AuditTargets, DeliverAfter: g.cfg.BucketLogAfter,
-		Now: g.dataTime, Log: g.deps.Telemetry.Logger,
+		Now: g.state.Now, Log: g.deps.Telemetry.Logger,
 	})
 	g.deps.Telemetry.Health.Warn("logs", g.requests.Warnings)
 	seen.add(prometheus.NewCounterFunc(prometheus.CounterOpts{

@@ -5,11 +5,9 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"net/http"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/minioadmin"
-	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/services/gateway/internal/site"
 	"hangar.example/hangar.git/services/gateway/internal/sts"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
@@ -48,53 +46,6 @@ func (g *Gateway) serveSites(ctx context.Context, group *lifecycle.Group, conf *
 	g.webAddr = ln.Addr()
 	t.Logger.InfoContext(ctx, "serving sites", "addr", ln.Addr().String())
 	return nil
-}
-
-// edge is the handler that routes the requests on the S3 port: to the S3 API, to STS, which SDKs
-// expect at the same address, and to the MinIO endpoints.
-type edge struct {
-	*s3.API
-	tokens *sts.Service
-	g      *Gateway
-	// admin serves the API that `mc admin` calls; nil if disabled.
-	admin *minioadmin.API
-	// console is the redirect target for browsers.
-	console console
-}
-
-// Serve implements httpd.Handler.
-func (e edge) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
-	if r.Method == http.MethodPost && r.RawPath == "/" && sts.Asked(r) {
-		return e.tokens.Serve(ctx, r)
-	}
-	if e.g.isMinIOHealth(r) {
-		return e.g.minioHealth(ctx, r)
-	}
-
-	if e.g.isMinIOMetrics(r) {
-		if e.g.cfg.MinIOMetrics == metricsPublic {
-			if _, err := r.Admit(ctx, ""); err != nil {
-				return e.Fail(r, httpd.Overloaded)
-			}
-		}
-		return e.g.minioMetrics(ctx, r)
-	}
-
-	if e.admin != nil && minioadmin.Asked(r) {
-		return e.admin.Serve(ctx, r)
-	}
-	if resp := e.console.redirect(r); resp != nil {
-		return resp
-	}
-	return e.console.isolate(r, e.API.Serve(ctx, r))
-}
-
-// Expect implements httpd.Handler.
-func (e edge) Expect(ctx context.Context, r *httpd.Request) *httpd.Response {
-	if e.admin != nil && minioadmin.Asked(r) {
-		return nil
-	}
-	return e.API.Expect(ctx, r)
 }
 
 // admin returns nil unless MinIO's admin API is enabled.

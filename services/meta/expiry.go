@@ -9,7 +9,6 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/versions"
 	"hangar.example/hangar.git/shared/runtime/process"
@@ -21,9 +20,8 @@ func (s *Service) checkNoLoss() error { return s.deps.Control.View().Layout.Chec
 // expiry creates the task that applies the lifecycle rules of buckets. The task runs when the node
 // first starts, once a day after that, and on an operator's request.
 func (s *Service) expiry(n node) (*work.Task, error) {
-	gaps := func() bool { return s.deps.Control.View().Cluster.Level >= feature.Rewind }
 	e := &expirer.Expirer{
-		Self: s.node, Rows: n.rows, Ring: s.ring, Versions: versions.Store{Rows: n.client, Now: s.deps.Now, Gaps: gaps},
+		Self: s.node, Rows: n.rows, Ring: s.ring, Versions: versions.Store{Rows: n.client, Now: s.deps.Now},
 		Meter: &outbox.Meter{Rows: n.client}, Paused: s.checkNoLoss,
 		// Refresh the control state first, so that a removed rule expires no objects.
 		Buckets: func(ctx context.Context) (expirer.Buckets, error) {

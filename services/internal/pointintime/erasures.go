@@ -45,7 +45,7 @@ func DecodeErasure(head []byte) (Erasure, error) {
 	return e, fault.Wrap(fault.Corrupt, err, "the record of an erased object")
 }
 
-// AddErasure stores an erasure. It is idempotent, and needs the level feature.Choices.
+// AddErasure stores an erasure. It is idempotent.
 func (r Records) AddErasure(ctx context.Context, key string, e Erasure) error {
 	head, err := json.Marshal(e)
 	if err != nil {

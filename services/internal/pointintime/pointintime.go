@@ -27,7 +27,7 @@ type Request struct {
 	DryRun bool `json:"dryRun,omitempty"`
 	// Quick checks only for known losses, and does not read the versions that a rewind brings back.
 	Quick bool `json:"quick,omitempty"`
-	// Job is stored in the versions that a rewind adds. It is 0 below feature.ProtectedHistory.
+	// Job is stored in the versions that a rewind adds.
 	Job JobID `json:"job,omitempty"`
 	// Undoes, unless 0, is the rewind to take back. At is then the time when that rewind was recorded.
 	Undoes JobID `json:"undoes,omitempty"`

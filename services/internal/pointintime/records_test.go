@@ -1,10 +1,7 @@
 package pointintime
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -14,60 +11,26 @@ import (
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
-func TestMergedErasuresStayBoundedAndWithinTheirFolder(t *testing.T) {
+func TestMergedErasuresOfRelease12AreRead(t *testing.T) {
 	r := Records{Rows: metatest.NewRows(), Bucket: object.NewBucketID()}
-	require.NoError(t, r.AddMergedErasure(t.Context(), "docs/old", record.Gap{Oldest: 1, Newest: 1, Deleted: 2}))
-	const purged = 1500
-	for i := range purged {
-		require.NoError(t, r.AddMergedErasure(t.Context(), "tmp/"+strconv.Itoa(i), record.Gap{Oldest: 1, Newest: 1, Deleted: 9}))
+	stored := []MergedErasure{
+		{Key: "docs/old", Gap: record.Gap{Oldest: 1, Newest: 1, Deleted: 2}},
+		{Key: "tmp/", IsPrefix: true, Gap: record.Gap{Oldest: 1, Newest: 1, Deleted: 9}},
 	}
+	require.NoError(t, updateList(t.Context(), r.Rows, r.erasureRow(63), func([]MergedErasure) []MergedErasure { return stored }))
 	under := func(prefix string) []MergedErasure {
-		found, err := r.MergedErasures(t.Context(), prefix, time.UnixMicro(5))
-		require.NoError(t, err)
-		return found
+		return require.Value(r.MergedErasures(t.Context(), prefix, time.UnixMicro(5)))(t)
 	}
 
-	all := under("")
-	if len(all) > erasureShards*erasuresPerShard || len(under("docs/")) > 0 {
-		t.Errorf("got %d erasures, and %v under docs/; want a bounded number, all under tmp/", len(all), under("docs/"))
-	}
-	for i := range purged {
-		key := "tmp/" + strconv.Itoa(i)
-		if !slices.ContainsFunc(all, func(e MergedErasure) bool { return e.Matches(key) }) {
-			t.Fatalf("want an erasure that covers %s", key)
+	for prefix, want := range map[string][]MergedErasure{"": stored[1:], "tmp/7": stored[1:], "docs/": nil} {
+		if got := under(prefix); !slices.Equal(got, want) {
+			t.Errorf("under %q: got %v, want %v", prefix, got, want)
 		}
 	}
 
 	require.NoError(t, r.Delete(t.Context()))
 	if left := under(""); len(left) > 0 {
 		t.Errorf("got %d erasures after Delete, want none", len(left))
-	}
-}
-
-func TestMergedErasuresCastNoDoubtOnTheTimeBetweenThem(t *testing.T) {
-	for name, c := range map[string]struct {
-		folder          string
-		lifetime, later uint64
-	}{
-		"two purges of one folder": {"tmp/", 5000, 1000},
-		"short-lived objects":      {"", 1, 60},
-	} {
-		r := Records{Rows: metatest.NewRows(), Bucket: object.NewBucketID()}
-		erase := func(from, count uint64) {
-			for i := range count {
-				written := from + 2*i
-				key := fmt.Sprintf("%s%.4x", c.folder, sha256.Sum256(fmt.Append(nil, written)))
-				require.NoError(t, r.AddMergedErasure(t.Context(), key, record.Gap{Oldest: written, Newest: written, Deleted: written + c.lifetime}))
-			}
-		}
-		erase(1, 1000)
-		erase(20_000, c.later)
-
-		found, err := r.MergedErasures(t.Context(), "", time.UnixMicro(10_000))
-		require.NoError(t, err)
-		if len(found) > 0 {
-			t.Errorf("%s: got %d erasures for a time without objects, want none", name, len(found))
-		}
 	}
 }
 

@@ -35,8 +35,6 @@ type Options struct {
 	Rows metaapi.Rows
 	// Keys returns the current encryption keys of the process.
 	Keys func() *sealkey.Ring
-	// Supported returns an error until all metadata nodes support the table that stores certificates.
-	Supported func() error
 	// Methods are the ACME challenge types that this process uses, in order of preference. If Methods
 	// is empty, the process only serves the certificates that other processes have ordered.
 	Methods []string

@@ -72,7 +72,7 @@ func newCluster(t *testing.T, intercept func(http.ResponseWriter, *http.Request)
 func (c *cluster) manager(methods ...string) *Manager {
 	return New(Options{
 		Config: Config{Domains: []string{testDomain}, Directory: c.pebble.Directory, CA: c.pebble.CAFile},
-		Rows:   c.rows, Keys: c.ring.Load, Supported: func() error { return nil }, Methods: methods, Log: slog.New(slog.DiscardHandler),
+		Rows:   c.rows, Keys: c.ring.Load, Methods: methods, Log: slog.New(slog.DiscardHandler),
 		Now: func() time.Time { return testEpoch.Add(time.Duration(c.elapsed.Load())) },
 	})
 }
@@ -345,15 +345,6 @@ func TestRootKeyProtectsTheRecords(t *testing.T) {
 			t.Errorf("a forged challenge with the head %s: %v, %v", h, forged, err)
 		}
 	}
-}
-
-func TestNothingIsStoredBeforeAllNodesSupportIt(t *testing.T) {
-	c := newCluster(t, nil)
-	m := c.manager(HTTP01)
-	m.o.Supported = func() error { return errors.New("upgrade the other nodes") }
-	c.refresh(m)
-	c.wantWarning(m, "upgrade the other nodes")
-	c.wantOrders(0)
 }
 
 func TestServeChallengesEndsWithItsContext(t *testing.T) {

@@ -68,9 +68,6 @@ func (m *Manager) associatedData(domain string) string { return "certificate " +
 
 // read returns the record of a domain, the zero record if it has none.
 func (m *Manager) read(ctx context.Context, scope metaapi.Scope, domain string) (record, error) {
-	if err := m.o.Supported(); err != nil {
-		return record{}, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, rowTimeout)
 	defer cancel()
 	row, err := scope.Bind(m.o.Rows).Get(ctx, m.rowKey(domain))

@@ -30,7 +30,7 @@ type Options struct {
 	Log  Log
 	// Targets are the names of the targets to which the entries are delivered.
 	Targets []string
-	// Ready returns an error until the Writer is allowed to store entries.
+	// Ready returns an error until the Writer is allowed to store entries. It may be nil.
 	Ready func() error
 	// Stored, if not nil, is called after pages were stored.
 	Stored func()
@@ -154,8 +154,10 @@ func (w *Writer) store(ctx context.Context, pages []Page) error {
 	if len(pages) == 0 {
 		return nil
 	}
-	if err := w.o.Ready(); err != nil {
-		return err
+	if w.o.Ready != nil {
+		if err := w.o.Ready(); err != nil {
+			return err
+		}
 	}
 
 	ctx = metaapi.WithAdmission(ctx, nil) // write the log even if the actor's permissions were revoked since

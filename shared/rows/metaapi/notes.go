@@ -82,7 +82,7 @@ type notesKey struct{}
 
 // WithNotes returns a context in which Put and Update also store outbox records when they write a
 // row of the Objects table. When Put or Update succeeds, the outbox records are as durable as the
-// row. All processes of the cluster must support feature.Events.
+// row.
 func WithNotes(ctx context.Context, n Notes) context.Context {
 	return context.WithValue(ctx, notesKey{}, n)
 }

@@ -28,8 +28,7 @@ type Reader struct {
 }
 
 // LeaveCommon returns a single outbox record for several readers. The change is encoded as JSON,
-// and n is the index of the change within its write. The cluster must be at feature level
-// feature.Replicas or later.
+// and n is the index of the change within its write.
 func LeaveCommon(readers []Reader, n int, change []byte) register.Note {
 	return register.Note{List: uint8(metaapi.CommonOutbox), Name: noteName(allReaders, n), Text: encodeCommon(readers, change)}
 }

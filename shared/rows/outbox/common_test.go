@@ -84,17 +84,15 @@ func TestOwnEntriesWaitForCommonEntries(t *testing.T) {
 }
 
 // TestFullCommonOutbox checks that writers fall back to one outbox record per reader when the
-// shared outbox is full or the feature level is too low.
+// shared outbox is full.
 func TestFullCommonOutbox(t *testing.T) {
 	rows := metatest.NewRows()
-	has := func(level bool) bool {
-		return (&outbox.Meter{Rows: rows, Most: 1, Common: func() bool { return level }}).HasCommon(t.Context(), bucket)
-	}
-	if has(false) || !has(true) {
-		t.Error("an empty common outbox is for the feature level")
+	has := func() bool { return (&outbox.Meter{Rows: rows, Most: 1}).HasCommon(t.Context(), bucket) }
+	if !has() {
+		t.Error("an empty common outbox takes no notes")
 	}
 	leave(t, rows, "k", forBoth)
-	if has(true) {
+	if has() {
 		t.Error("a full common outbox takes notes")
 	}
 }

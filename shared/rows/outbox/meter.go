@@ -48,9 +48,6 @@ type Meter struct {
 	Rows metaapi.Rows
 	// Most, if not 0, replaces the constant Most as the limit of pending changes.
 	Most int64
-	// Common reports whether writers may use the outbox that all readers of a bucket share. A nil
-	// function counts as false.
-	Common func() bool
 
 	mu   sync.Mutex
 	seen map[meterKey]*fullness // guarded by mu
@@ -112,7 +109,7 @@ func (m *Meter) Full(ctx context.Context, b object.BucketID, reader string) bool
 // share. If not, the writer stores a separate outbox record for each reader, so no change is
 // dropped.
 func (m *Meter) HasCommon(ctx context.Context, b object.BucketID) bool {
-	return m != nil && m.Common != nil && m.Common() && !m.Full(ctx, b, allReaders)
+	return m != nil && !m.Full(ctx, b, allReaders)
 }
 
 // allReaders is the reader name that stands for the outbox that all readers share.

@@ -36,9 +36,7 @@ type Meter struct {
 	AfterFlush func(ctx context.Context, now time.Time) error
 
 	rows metaapi.Rows
-	// ready returns an error until the Meter is allowed to write rows.
-	ready func() error
-	log   *slog.Logger
+	log  *slog.Logger
 	// The channels `counted` and `worthWriting` wake Run. Both channels have capacity 1.
 	counted, worthWriting chan struct{}
 
@@ -80,9 +78,9 @@ type periodTotals struct {
 }
 
 // NewMeter returns a Meter.
-func NewMeter(rows metaapi.Rows, ready func() error, log *slog.Logger) *Meter {
+func NewMeter(rows metaapi.Rows, log *slog.Logger) *Meter {
 	return &Meter{
-		rows: rows, ready: ready, log: log, counted: make(chan struct{}, 1), worthWriting: make(chan struct{}, 1),
+		rows: rows, log: log, counted: make(chan struct{}, 1), worthWriting: make(chan struct{}, 1),
 		pending: map[hourly]*Line{}, periods: map[period]*periodTotals{},
 	}
 }
@@ -151,9 +149,6 @@ func (m *Meter) Flush(ctx context.Context, now time.Time) error {
 
 	for p, s := range m.periods {
 		for n := range s.changed {
-			if err := m.ready(); err != nil {
-				return err
-			}
 			key := fmt.Sprintf("%s %s %04d", keyAt(p.start), s.id, n)
 			if err := put(ctx, m.rows, p.step.traffic(), key, s.lines[n*pageLines:min((n+1)*pageLines, len(s.lines))]); err != nil {
 				return err
@@ -162,7 +157,7 @@ func (m *Meter) Flush(ctx context.Context, now time.Time) error {
 		}
 	}
 
-	if m.AfterFlush != nil && m.ready() == nil {
+	if m.AfterFlush != nil {
 		return m.AfterFlush(ctx, now)
 	}
 	return nil

@@ -37,7 +37,7 @@ func (c *counted) Put(ctx context.Context, key metaapi.RowKey, v *metaapi.Value)
 }
 
 func meter(rows metaapi.Rows) *Meter {
-	return NewMeter(rows, func() error { return nil }, slog.New(slog.DiscardHandler))
+	return NewMeter(rows, slog.New(slog.DiscardHandler))
 }
 
 func want(t *testing.T, rows metaapi.Rows, q Query, lines ...string) {

@@ -134,7 +134,7 @@ func (c *Change) Put(head record.ObjectHead, content []byte) error {
 	if newest := c.Latest(); newest != nil {
 		head.Serial = max(head.Serial, newest.Serial+1)
 	}
-	if head.Serial > now && head.Named && c.s.Gaps != nil && c.s.Gaps() {
+	if head.Serial > now && head.Named && !c.s.Unversioned {
 		head.Arrived = now // the serial orders this version, but does not date it
 	}
 	if !head.Named {
@@ -227,7 +227,7 @@ func (c *Change) Remove(n record.VersionName, bypass bool) (record.ObjectHead, e
 	}
 
 	c.removed = append(c.removed, gone)
-	if c.s.Gaps != nil && c.s.Gaps() {
+	if !c.s.Unversioned {
 		now := c.s.Now()
 		c.addGap(record.Gap{Oldest: gone.HistoryMicros(now), Newest: gone.WrittenMicros(), Deleted: uint64(now.UnixMicro())})
 	}

@@ -79,7 +79,7 @@ func (c *Change) DropPages(lost LostPages) (dropped bool, _ error) {
 		dropped = dropped || found
 	}
 
-	if dropped && c.s.Gaps != nil && c.s.Gaps() {
+	if dropped && !c.s.Unversioned {
 		c.addGap(lost.gap(c.s.Now()))
 	}
 	return dropped, nil

@@ -58,7 +58,6 @@ func TestDroppingLostPagesKeepsAllOtherVersions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
-			w.s.Gaps = func() bool { return true }
 			w.putVersions(versionsWithTwoHeights)
 			pages := choose(w)
 			for _, p := range pages {

@@ -3,7 +3,6 @@ package versions
 import (
 	"context"
 	"errors"
-	"time"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -16,11 +15,6 @@ import (
 type Purger struct{ versions Store }
 
 var _ blockapi.Purger = (*Purger)(nil)
-
-// NewPurger returns a Purger. now is the wall clock, by which retentions end.
-func NewPurger(rows metaapi.Rows, now func() time.Time) *Purger {
-	return &Purger{versions: Store{Rows: rows, Now: now}}
-}
 
 // Purger returns a Purger that changes versions through s.
 func (s Store) Purger() *Purger { return &Purger{versions: s} }

@@ -74,9 +74,7 @@ func (c *Change) Insert(head record.ObjectHead, content []byte) error {
 // insert adds a version at its sorted position. It sets the version's arrival time, and gives a
 // null version an id if the object has a newer null version.
 func (c *Change) insert(head *record.ObjectHead, content []byte) error {
-	if c.s.Identities != nil && c.s.Identities() {
-		head.Arrived = uint64(c.s.Now().UnixMicro())
-	}
+	head.Arrived = uint64(c.s.Now().UnixMicro())
 
 	null, nullContent, err := c.takeNull(head.Named)
 	if err != nil {

@@ -53,9 +53,8 @@ type RestoreRules struct {
 	// Overwrite makes the backup's current version current again, with its tags, even if the object
 	// has changed since.
 	Overwrite bool
-	// MayShare returns an error while the cluster has a process of an older release, which could
-	// delete content that several versions share.
-	MayShare func() error
+	// RefuseSharing, unless nil, is returned instead of adding a version that shares stored content.
+	RefuseSharing error
 	// SameTags compares two sets of tags, either of which may be encrypted.
 	SameTags func(a, b record.Tags) bool
 }
@@ -383,8 +382,8 @@ func (r *restorer) makeCurrent(name record.VersionName, saved *Saved) (bool, err
 		return false, nil
 	}
 
-	if err := r.MayShare(); err != nil {
-		return false, err
+	if r.RefuseSharing != nil {
+		return false, r.RefuseSharing
 	}
 	content, err := r.contentOf(&head)
 	if err != nil {

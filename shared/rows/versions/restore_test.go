@@ -32,7 +32,7 @@ func (w *world) backup() (all []versions.Saved) {
 func restoreRules(versioned, overwrite bool) versions.RestoreRules {
 	return versions.RestoreRules{
 		Versioned: versioned, Enabled: versioned, Overwrite: overwrite,
-		MayShare: func() error { return nil }, SameTags: func(a, b record.Tags) bool { return a == b },
+		SameTags: func(a, b record.Tags) bool { return a == b },
 	}
 }
 
@@ -99,11 +99,11 @@ func TestRestoreKeepsNewerVersions(t *testing.T) {
 	w.wantResults(w.restore(restoreRules(true, false), saved...), versions.Superseded)
 	w.check(r)
 
-	early, old := restoreRules(true, true), errors.New("some process is old")
-	early.MayShare = func() error { return old }
+	early, old := restoreRules(true, true), errors.New("refused")
+	early.RefuseSharing = old
 	_, err := w.s.Update(t.Context(), w.at, func(c *versions.Change) error { _, _, err := c.Restore(saved, early); return err })
 	if !errors.Is(err, old) {
-		t.Errorf("during an upgrade: %v", err)
+		t.Errorf("with RefuseSharing: %v", err)
 	}
 	w.wantResults(w.restore(restoreRules(true, true), saved...), versions.Written)
 	w.wantResults(w.restore(restoreRules(true, true), saved...), versions.Present)

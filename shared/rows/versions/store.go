@@ -21,11 +21,8 @@ type Store struct {
 	// Confirm returns a time that is known to have passed, even if Now is wrong. Retention ends by
 	// that time. If Confirm is nil, Now is trusted.
 	Confirm func(context.Context) (time.Time, error)
-	// Identities reports whether the cluster has reached the feature level feature.Identities. A nil
-	// function counts as false.
-	Identities func() bool
-	// Gaps reports whether the cluster has reached feature.Rewind. A nil function counts as false.
-	Gaps func() bool
+	// Unversioned is set for a bucket that keeps no history, and therefore no gaps in it.
+	Unversioned bool
 	// Complete reports whether no loss of replicas may have separated an object's row from its content
 	// row. A write then need not check the content row of the version that it replaces. A nil function
 	// counts as false.

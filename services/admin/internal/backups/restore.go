@@ -17,7 +17,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/expiry"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -228,7 +227,6 @@ func (s *Service) restoreVersions(ctx context.Context, at versions.Location, sav
 
 	rules := versions.RestoreRules{
 		Versioned: b.Versioning != setting.Unversioned, Enabled: b.Versioning == setting.Enabled, Overwrite: overwrite,
-		MayShare: func() error { return v.Cluster.Require(feature.Identities, "Overwriting a version from a backup") },
 		SameTags: func(x, y record.Tags) bool {
 			return slices.Equal(plainTags(v.Seals(), b.ID, x), plainTags(v.Seals(), b.ID, y))
 		},
@@ -236,14 +234,10 @@ func (s *Service) restoreVersions(ctx context.Context, at versions.Location, sav
 
 	var copies replication.Teller // an overwrite in an unversioned bucket must not be replicated
 	if rules.Versioned {
-		if err := v.Cluster.Require(feature.Replicas, "Restoring versions"); err != nil {
-			return err
-		}
 		copies = replication.Tell(ctx, nil, b.RemotesOf(at.Key), at, s.Now)
 	}
 
-	store := versions.Store{Rows: s.Rows, Now: s.Now, Confirm: s.Confirm, Pages: s.Pages, Identities: func() bool { return v.Cluster.Level >= feature.Identities }}
-	store.Gaps = func() bool { return rules.Versioned && v.Cluster.Level >= feature.Rewind }
+	store := versions.Store{Rows: s.Rows, Now: s.Now, Confirm: s.Confirm, Pages: s.Pages, Unversioned: !rules.Versioned}
 	done, err := store.Update(copies.Context(ctx), at, copies.Deciding(func(c *versions.Change) error {
 		results, changed, err := c.Restore(saved, rules)
 		for i, r := range results {

@@ -146,7 +146,6 @@ func (o *Objects) undelete(ctx context.Context, at versions.Location) (bool, err
 	copies := replication.TellFrom(ctx, "", nil, b.RemotesOf(at.Key), at, o.Now)
 
 	store := o.versions()
-	store.Gaps = func() bool { return o.Mirror.View().Cluster.Level >= feature.Rewind }
 	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: copies.Notes(teller.Notes())}.Bind(store.Rows)
 
 	var last *versions.Change

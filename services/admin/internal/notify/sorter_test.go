@@ -100,9 +100,12 @@ func newFixture() *fixture {
 }
 
 // delete deletes several objects as a gateway would. It queues the events in the bucket's shared
-// outbox, or in one outbox per target as at feature level 12.
+// outbox, or in one outbox per target as when the shared one is full.
 func (a *fixture) delete(t *testing.T, common bool) {
-	meter := &outbox.Meter{Rows: a.rows, Common: func() bool { return common }}
+	var meter *outbox.Meter
+	if common {
+		meter = &outbox.Meter{Rows: a.rows}
+	}
 	for i := range objects {
 		at := versions.Location{Bucket: a.bucket.ID, Key: fmt.Sprint(i)}
 		teller := events.Tell(t.Context(), meter, a.bucket.Notifications, at, time.Now)

@@ -7,7 +7,6 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -205,8 +204,8 @@ func (r *rowMerge) write(ctx context.Context, change objectChange) error {
 	versioned := bucket.Versioning != setting.Unversioned
 	rules := versions.RestoreRules{
 		Versioned: versioned, Enabled: bucket.Versioning == setting.Enabled, Overwrite: !versioned,
-		MayShare: func() error { return errChanged }, // only a row with a new history would ask
-		SameTags: func(a, b record.Tags) bool { return a == b },
+		RefuseSharing: errChanged, // only a row with a new history would ask
+		SameTags:      func(a, b record.Tags) bool { return a == b },
 	}
 	for i := range change.add {
 		change.add[i].Current = !versioned // with versioning, that would remove later delete markers
@@ -217,9 +216,7 @@ func (r *rowMerge) write(ctx context.Context, change objectChange) error {
 	}
 
 	store := versions.Store{
-		Rows: r.Loss.WithAllPages(r.Loss.Rows), Now: r.DataTime, Confirm: r.ConfirmedTime,
-		Identities: func() bool { return view.Cluster.Level >= feature.Identities },
-		Gaps:       func() bool { return versioned && view.Cluster.Level >= feature.Rewind },
+		Rows: r.Loss.WithAllPages(r.Loss.Rows), Now: r.DataTime, Confirm: r.ConfirmedTime, Unversioned: !versioned,
 	}
 	done, err := store.Update(remotes.Context(ctx), r.location(), remotes.Deciding(func(c *versions.Change) error {
 		if c.Row.Op != r.store.op {

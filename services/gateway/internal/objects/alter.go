@@ -24,13 +24,8 @@ func (s *alterer) Alter(ctx context.Context, at Location, to Alteration) (Info, 
 	if err := checkKey(at.Key); err != nil {
 		return Info{}, err
 	}
-	if s.cfg.Attributes != nil {
-		if err := s.cfg.Attributes(); err != nil {
-			return Info{}, err
-		}
-	}
 	if to.Hold != nil {
-		to.Hold = new(s.legalHold(*to.Hold))
+		to.Hold = new(*to.Hold)
 	}
 
 	var tags record.Tags
@@ -124,10 +119,10 @@ func mayRetain(have, want Retention, now time.Time, bypass bool) bool {
 // which value is newer. It precedes the alteration. Tags that stay the same keep their timestamp,
 // because a rewind reports every later one.
 func (s *alterer) stampChanges(at Location, a *record.Attributes, to Alteration) {
-	if !s.versioning(at.Bucket).Visible() || s.cfg.Replicas != nil && s.cfg.Replicas() != nil {
+	if !s.versioning(at.Bucket).Visible() {
 		return
 	}
-	now := uint64(s.cfg.Now().UnixMicro())
+	now := uint64(s.wallClock().UnixMicro())
 	if to.Tags != nil && !s.hasTags(at, a, *to.Tags) {
 		a.Changed.Tags = max(now, a.Changed.Tags+1)
 	}

@@ -28,9 +28,6 @@ type changeRecorder struct {
 
 // remotes returns the ids of the object's current replication targets.
 func (t *changeRecorder) remotes() []string {
-	if t.s.cfg.Remotes == nil {
-		return nil
-	}
 	return t.s.cfg.Remotes.Of(t.at.Bucket, t.at.Key)
 }
 
@@ -72,19 +69,16 @@ func (t *changeRecorder) committed(ctx context.Context, tag register.Tag, again 
 		t.s.cfg.Remotes.Wake(t.at.Bucket)
 	}
 
-	if t.s.cfg.Notifications == nil {
-		return nil
-	}
-	if t.Teller != nil && t.s.cfg.Told != nil {
-		t.s.cfg.Told(t.at.Bucket)
+	if t.Teller != nil {
+		t.s.cfg.Events.Wake(t.at.Bucket)
 	}
 
-	now := t.s.cfg.Notifications(t.at.Bucket)
+	now := t.s.cfg.Buckets.Notifications(t.at.Bucket)
 	if len(now) == 0 || now.Equal(t.rules) {
 		return nil
 	}
 
-	late := events.TellOn(ctx, t.occasion, t.meter, now, t.at.object(), t.s.cfg.Now)
+	late := events.TellOn(ctx, t.occasion, t.meter, now, t.at.object(), t.s.wallClock)
 	if late == nil {
 		return nil
 	}
@@ -97,11 +91,11 @@ func (t *changeRecorder) committed(ctx context.Context, tag register.Tag, again 
 // notifyWatchers sends the write's changes to the clients that watch the bucket.
 func (t *changeRecorder) notifyWatchers(ctx context.Context, tag register.Tag, again func(*events.Teller) error) {
 	w := t.s.cfg.Watchers
-	if w == nil || !w.Watched(t.at.Bucket) {
+	if !w.Watched(t.at.Bucket) {
 		return
 	}
 
-	seen := events.WatchOn(t.occasion, t.at.object(), t.s.cfg.Now)
+	seen := events.WatchOn(t.occasion, t.at.object(), t.s.wallClock)
 	err := again(seen)
 	var changes []outbox.Entry
 	if err == nil {

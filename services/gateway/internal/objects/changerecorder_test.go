@@ -45,7 +45,7 @@ func (w *world) pendingEvents(t *testing.T) (names []string, versions []string) 
 // regardless of how many rules match.
 func TestOneEventPerChangeAndTarget(t *testing.T) {
 	var mode atomic.Uint32
-	w := newWorld(t, func(c *Config) {
+	w := newWorld(t, func(c *testConfig) {
 		c.Versioning = func(object.BucketID) Versioning { return Versioning(mode.Load()) }
 		c.Notifications = func(object.BucketID) setting.Notifications { return everything() }
 	})
@@ -83,7 +83,7 @@ func TestOneEventPerChangeAndTarget(t *testing.T) {
 func TestNotificationAddedDuringAWrite(t *testing.T) {
 	for _, mode := range []Versioning{Unversioned, Enabled} {
 		asked := 0
-		w := newWorld(t, func(c *Config) {
+		w := newWorld(t, func(c *testConfig) {
 			c.Versioning = func(object.BucketID) Versioning { return mode }
 			c.Notifications = func(object.BucketID) setting.Notifications {
 				asked++
@@ -110,7 +110,7 @@ func TestEventsOfEncryptedObjects(t *testing.T) {
 	small, large := []byte(mark), []byte(strings.Repeat(mark, 10_000))
 	for _, mode := range []Versioning{Unversioned, Enabled} {
 		for _, sealed := range []bool{true, false} {
-			w := newEncryptedWorld(t, func(c *Config) {
+			w := newEncryptedWorld(t, func(c *testConfig) {
 				c.Versioning = func(object.BucketID) Versioning { return mode }
 				c.Notifications = func(object.BucketID) setting.Notifications { return everything() }
 				if sealed {

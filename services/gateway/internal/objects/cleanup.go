@@ -178,7 +178,7 @@ func (s *collector) passHints(ctx context.Context, due chan<- waiting) error {
 			}
 			// A second more than the grace, so that the youngest row is past it.
 			select {
-			case due <- waiting{s.cfg.Now().Add(s.cfg.Grace + time.Second), h.Bucket, h.prefix()}:
+			case due <- waiting{s.wallClock().Add(s.cfg.Grace + time.Second), h.Bucket, h.prefix()}:
 			default: // Sweep finds them
 			}
 		}
@@ -196,7 +196,7 @@ func (s *collector) sweepWaiting(ctx context.Context, due <-chan waiting) {
 			return
 		case w := <-due:
 			// The wait is bounded, because the clock may have been set back.
-			if patience.Sleep(ctx, min(w.due.Sub(s.cfg.Now()), s.cfg.Grace+time.Second)) != nil {
+			if patience.Sleep(ctx, min(w.due.Sub(s.wallClock()), s.cfg.Grace+time.Second)) != nil {
 				return
 			}
 			s.sweepPrefix(ctx, w)
@@ -232,7 +232,7 @@ func (s *collector) sweep(ctx context.Context, bucket object.BucketID, prefix, a
 	if err != nil {
 		return after, false, err
 	}
-	if s.cfg.KeepManifests != nil && s.cfg.KeepManifests() { // only now, because the scan may have waited for a recovery
+	if s.cfg.Cluster.KeepManifests() { // only now, because the scan may have waited for a recovery
 		return after, false, nil
 	}
 
@@ -245,7 +245,7 @@ func (s *collector) sweep(ctx context.Context, bucket object.BucketID, prefix, a
 			return after, false, err
 		}
 		after = e.Key
-		if s.cfg.Confirmed().Sub(written) < age || live.Has(owner) {
+		if s.cfg.Clock.Confirmed().Sub(written) < age || live.Has(owner) {
 			continue
 		}
 		if n := len(owners); n == 0 || owners[n-1] != owner {

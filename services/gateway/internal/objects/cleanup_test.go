@@ -248,7 +248,7 @@ func TestStalledStreamFails(t *testing.T) {
 
 func TestRunPassesHintsOnAndRemovesManifests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, func(c *Config) { c.Now = time.Now })
+		w := newWorld(t, func(c *testConfig) { c.Now = time.Now })
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- w.Run(ctx) }()
@@ -278,7 +278,7 @@ func TestRunPassesHintsOnAndRemovesManifests(t *testing.T) {
 // gateway ends.
 func TestHintsGoTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, func(c *Config) { c.Now = time.Now })
+		w := newWorld(t, func(c *testConfig) { c.Now = time.Now })
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- w.Run(ctx) }()
@@ -312,7 +312,7 @@ func TestHintsGoTogether(t *testing.T) {
 // A read that lasts says so, until it has ended.
 func TestLongReadsAreAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, func(c *Config) { c.Now = time.Now })
+		w := newWorld(t, func(c *testConfig) { c.Now = time.Now })
 		w.put(t, "long", content0(500))
 		f, err := w.find(t.Context(), w.at("long"))
 		if err != nil {
@@ -409,8 +409,8 @@ func (z *zeros) Checksum() Checksum { return Checksum{} }
 
 // 20 GiB through one Put: memory must not follow.
 func TestLargeObjectInConstantMemory(t *testing.T) {
-	w := newWorld(t, func(c *Config) {
-		*c = Config{}
+	w := newWorld(t, func(c *testConfig) {
+		*c = testConfig{}
 	})
 	w.viaBlocks.Store = &dropping{Store: w.blocks}
 	var before, after runtime.MemStats
@@ -450,7 +450,7 @@ func (p *watchedZeros) Read(b []byte) (int, error) {
 }
 
 func TestTooLargeAPart(t *testing.T) {
-	w := newWorld(t, func(c *Config) { *c = Config{} })
+	w := newWorld(t, func(c *testConfig) { *c = testConfig{} })
 	w.viaBlocks.Store = &dropping{Store: w.blocks}
 	id := w.create(t, "k")
 	_, err := w.UploadPart(t.Context(), PartInput{Location: w.at("k"), Upload: id, Number: 1, Body: &zeros{MaxPartBytes + 1}})
@@ -460,7 +460,7 @@ func TestTooLargeAPart(t *testing.T) {
 }
 
 func BenchmarkPut4KiB(b *testing.B) {
-	w := newWorld(b, func(c *Config) { *c = Config{} })
+	w := newWorld(b, func(c *testConfig) { *c = testConfig{} })
 	data := bytes.Repeat([]byte("x"), 4096)
 	b.ReportAllocs()
 	for b.Loop() {
@@ -478,7 +478,7 @@ func (p *plainBody) MD5() (m [16]byte)  { return m }
 func (p *plainBody) Checksum() Checksum { return Checksum{} }
 
 func BenchmarkGet4KiB(b *testing.B) {
-	w := newWorld(b, func(c *Config) { *c = Config{} })
+	w := newWorld(b, func(c *testConfig) { *c = testConfig{} })
 	w.put(b, "k", bytes.Repeat([]byte("x"), 4096))
 	b.ReportAllocs()
 	for b.Loop() {

@@ -32,12 +32,61 @@ type Remotes interface {
 	Wake(object.BucketID)
 }
 
-// Config tunes a Service. Zero fields take the defaults.
+// Buckets gives the current settings of buckets. Its methods are called for each write, and must
+// not block.
+type Buckets interface {
+	// MayWrite returns an error if a bucket takes no writes. It is called right before an object or
+	// upload becomes visible.
+	MayWrite(object.BucketID) error
+	Versioning(object.BucketID) Versioning
+	// Retention returns the default retention of a version that is created at the given time.
+	Retention(b object.BucketID, made time.Time) (record.Retention, error)
+	Notifications(object.BucketID) setting.Notifications
+	Limits(object.BucketID) quota.Limits
+}
+
+// Cluster describes the storage nodes. Its methods must not block.
+type Cluster interface {
+	// Witnessed reports whether the layout has a witness, which lowers Config.InlineBytes.
+	Witnessed() bool
+	// KeepManifests reports whether the removal of manifest rows must pause.
+	KeepManifests() bool
+	// LossSuspected reports whether rows may have been lost with their replicas.
+	LossSuspected() bool
+	// BlockPrefixes reports whether new rows get record.ObjectHead.Prefixes.
+	BlockPrefixes() bool
+	// While returns a context for work that ends with a write of a row. It ends once the row is known
+	// to be unwritable, with the reason as its cause. done must follow.
+	While(context.Context, metaapi.RowKey) (_ context.Context, done func())
+}
+
+// Clock dates versions, and decides when they may be deleted.
+type Clock interface {
+	Now() time.Time
+	// Confirm is as in versions.Store.
+	Confirm(context.Context) (time.Time, error)
+	// Confirmed is the time by which the rows of abandoned writes age.
+	Confirmed() time.Time
+}
+
+// Events is the sender of event notifications.
+type Events interface {
+	// Wake signals that a bucket has new events. It must not block.
+	Wake(object.BucketID)
+}
+
+// Config holds the dependencies of a Service, and tunes it. The interfaces are mandatory. Other zero
+// fields take the defaults.
 type Config struct {
+	Buckets  Buckets
+	Cluster  Cluster
+	Clock    Clock
+	Events   Events
+	Remotes  Remotes
+	Watchers Watchers
+
 	// InlineBytes is the largest object kept in its row; 32 KiB.
 	InlineBytes int64
-	// Witnessed says whether the layout has a witness, which lowers InlineBytes; nil means never.
-	Witnessed func() bool
 	// BlockBytes is the size of the blocks larger objects are cut into; 1 MiB.
 	BlockBytes int64
 	// PageBlocks is how many blocks are listed in one row; 1,024.
@@ -64,65 +113,8 @@ type Config struct {
 	// hours. Their writers may still be at work and unclaimed, and have other
 	// clocks: by this much, less the stall limit, those may disagree.
 	SweepAge time.Duration
-	// KeepManifests pauses the removal of manifest rows while it returns true. It may be nil.
-	KeepManifests func() bool
-	// While returns a context for work that ends with a write of a row: it ends once it is
-	// known that the row cannot be written, with why as its cause. done must follow. Nil
-	// knows nothing of the kind.
-	While func(context.Context, metaapi.RowKey) (_ context.Context, done func())
-	// MayWrite says whether a bucket takes writes; nil means always. It is
-	// asked right before an object or upload becomes visible.
-	MayWrite func(object.BucketID) error
-	// Versioning says what becomes of objects of a bucket that are replaced or deleted;
-	// nil means that all buckets are Unversioned. It is looked up for each write, so it
-	// must not wait for anything.
-	Versioning func(object.BucketID) Versioning
-	// Attributes says whether objects may have tags and locks yet; nil means always.
-	Attributes func() error
-	// Lifts says whether it may be remembered yet that a legal hold was lifted; nil means
-	// always.
-	Lifts func() bool
-	// Replicas says whether versions may be replicas yet, and have stamps; nil means always.
-	Replicas func() error
-	// Identities and Gaps are as in versions.Store.
-	Identities, Gaps func() bool
-	// LossSuspected reports whether rows may have been lost with their replicas; nil means never.
-	LossSuspected func() bool
-	// Erasures reports whether objects that lose all their versions are recorded; nil means never.
-	// ExactErasures reports whether each of them gets a record of its own.
-	Erasures, ExactErasures func() bool
-	// BlockPrefixes reports whether new rows get record.ObjectHead.Prefixes; nil means never.
-	BlockPrefixes func() bool
-	// Encryption says whether content may be encrypted with keys of clients yet; nil means
-	// always.
-	Encryption func() error
-	// Seals are the keys by which new objects are sealed, and sealed ones opened; nil for
-	// none. Sealing says whether new objects may be sealed yet; nil means always.
-	Seals   *seal.Ring
-	Sealing func() bool
-	// Retention is that of a new version of a bucket, made at a time; nil means none.
-	Retention func(b object.BucketID, made time.Time) (record.Retention, error)
-	// Notifications say who is to hear of changes in a bucket; nil means nobody ever is. They
-	// are looked up for each write, so it must not wait for anything.
-	Notifications func(object.BucketID) setting.Notifications
-	// CommonNotes reports whether one note may be left for several targets; nil: never.
-	CommonNotes func() bool
-	// Told is called when there is something new to hear of in a bucket; nil: nobody hurries.
-	// It must not wait for anything.
-	Told func(object.BucketID)
-	// Remotes are the stores to which buckets are replicated; nil means there are none.
-	Remotes Remotes
-	// Watchers hear of changes as they happen; nil: nobody watches.
-	Watchers Watchers
-	// Limits are those of a bucket's quota; nil means that there are none. They
-	// are looked up for each write, so it must not wait for anything.
-	Limits func(object.BucketID) quota.Limits
-	// Now is the wall clock; time.Now.
-	Now func() time.Time
-	// Confirm is as in versions.Store.
-	Confirm func(context.Context) (time.Time, error)
-	// Confirmed is the time by which the rows of abandoned writes age; Now.
-	Confirmed func() time.Time
+	// Seals are the keys that encrypt new objects and decrypt stored ones; nil for none.
+	Seals *seal.Ring
 	// Jobs registers the periodic jobs. It may be nil.
 	Jobs *work.Set
 }
@@ -139,13 +131,6 @@ func (c Config) withDefaults() Config {
 	c.ClaimAfter = cmp.Or(c.ClaimAfter, time.Minute)
 	c.Grace = cmp.Or(c.Grace, 15*time.Minute)
 	c.SweepAge = cmp.Or(c.SweepAge, 48*time.Hour)
-	if c.Now == nil {
-		c.Now = time.Now
-	}
-
-	if c.Confirmed == nil {
-		c.Confirmed = c.Now
-	}
 	return c
 }
 

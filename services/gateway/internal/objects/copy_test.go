@@ -267,7 +267,7 @@ func (w *world) forge(t *testing.T, key string, size int64) {
 func TestCopyIntoABucketThatIsShut(t *testing.T) {
 	shut := fault.New(fault.NotFound, "no such bucket")
 	asked := 0
-	w := newWorld(t, func(c *Config) {
+	w := newWorld(t, func(c *testConfig) {
 		c.MayWrite = func(object.BucketID) error {
 			if asked++; asked > 1 {
 				return shut

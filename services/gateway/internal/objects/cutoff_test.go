@@ -23,7 +23,7 @@ func (hungBlocks) Write(ctx context.Context, _ blockapi.Owner, _ []byte, _ func(
 func TestUploadDuringNetworkPartition(t *testing.T) {
 	cut := errors.New("cut off")
 	line, end := context.WithCancelCause(t.Context())
-	w := newWorld(t, func(c *Config) {
+	w := newWorld(t, func(c *testConfig) {
 		c.WriteWindow = 1 // so that each block is stored before the next block is sent
 		c.While = func(context.Context, metaapi.RowKey) (context.Context, func()) { return line, func() {} }
 	})

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
@@ -19,33 +18,9 @@ type deleter struct {
 	committer *committer
 }
 
-// Delete implements Store.
-func (s *deleter) Delete(ctx context.Context, at Location, cond WriteConditions) (Deleted, error) {
-	if err := checkKey(at.Key); err != nil {
-		return Deleted{}, err
-	}
-	defer s.fence.writes.Enter().Leave() // before the look at the bucket
-
-	mode := s.versioning(at.Bucket)
-	if deletesRow(at, mode) {
-		err := s.committer.replace(ctx, at, nil, object.VersionID{}, cond)
-		return s.retryIfVersioned(ctx, at, cond, err)
-	}
-	return s.commitOne(ctx, s.removalOf(at, cond, mode))
-}
-
 // deletesRow reports whether a delete removes the object's row without regard to versions.
 func deletesRow(at Location, mode Versioning) bool {
 	return mode == Unversioned && (at.VersionID == "" || at.VersionID == record.NullVersion)
-}
-
-// retryIfVersioned takes the error from deleting a row, and repeats the delete if versioning was
-// enabled in the meantime.
-func (s *deleter) retryIfVersioned(ctx context.Context, at Location, cond WriteConditions, err error) (Deleted, error) {
-	if !errors.Is(err, errGuarded) {
-		return Deleted{}, err
-	}
-	return s.commitOne(ctx, s.latestRemoval(at, cond, s.versioning(at.Bucket)))
 }
 
 // removal is a delete that is expressed as a change to an object's versions.
@@ -78,13 +53,6 @@ func (s *deleter) finishRemoval(ctx context.Context, r *removal, err error) []De
 		r.results[i].Err = err
 	}
 	return r.results
-}
-
-// commitOne commits a removal with a single target.
-func (s *deleter) commitOne(ctx context.Context, r *removal) (Deleted, error) {
-	err := s.committer.change(ctx, r.at, r.decide)
-	d := s.finishRemoval(ctx, r, err)[0]
-	return Deleted{VersionID: d.VersionID, Marker: d.Marker}, d.Err
 }
 
 func (s *deleter) removalOf(at Location, cond WriteConditions, mode Versioning) *removal {

@@ -5,9 +5,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/internal/parallel"
-	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/rows/versions"
 )
 
 const (
@@ -89,66 +87,4 @@ func (s *deleter) admittedBy(a metaapi.Admission) *deleter {
 	own.committer.storage = new(*s.committer.storage)
 	own.committer.bind(*scope.Bind(&s.committer.rows))
 	return &own
-}
-
-// pendingDeletion is the state of a Deletion between the steps of its batch.
-type pendingDeletion struct {
-	*Deletion
-	s     *deleter
-	index int // in the arguments of DeleteMany
-
-	// row is set if the object's row is deleted as a whole. Otherwise the remaining fields are used.
-	row *replacement
-
-	removal *removal
-	change  *versionChange
-	outcome versions.Outcome
-	err     error
-}
-
-// plan returns the write of the object's row.
-func (d *pendingDeletion) plan(ctx context.Context) (write metaapi.Change, err error) {
-	at := d.Targets[0]
-	if err := checkKey(at.Key); err != nil {
-		return write, err
-	}
-
-	switch mode := d.s.versioning(at.Bucket); {
-	case len(d.Targets) > 1:
-		d.removal = d.s.versionsRemoval(ctx, d.Targets, d.If.Bypass)
-	case deletesRow(at, mode):
-		if d.row, err = d.s.committer.planReplacement(ctx, at, nil, object.VersionID{}, d.If); err != nil {
-			return write, err
-		}
-		return d.row.write, nil
-	default:
-		d.removal = d.s.removalOf(at, d.If, mode)
-	}
-
-	d.change = d.s.committer.planChange(ctx, d.removal.at, d.removal.decide)
-	return d.change.write(), nil
-}
-
-// cleanUp determines the outcome of a change to versions, and adds its cleanup to the batch.
-func (d *pendingDeletion) cleanUp(ctx context.Context, written metaapi.Changed, cleanup *cleanupBatch) {
-	if d.row != nil {
-		return
-	}
-	d.outcome, d.err = d.change.update.Finish(written)
-	if d.err == nil {
-		d.change.cleanUp(ctx, cleanup, d.outcome)
-	}
-}
-
-// finish announces the deletion, and returns the result of each target.
-func (d *pendingDeletion) finish(ctx context.Context, written metaapi.Changed) []Deleted {
-	switch {
-	case d.row != nil:
-		deleted, err := d.s.retryIfVersioned(ctx, d.Targets[0], d.If, d.row.finish(ctx, written))
-		deleted.Err = err
-		return []Deleted{deleted}
-	case d.err != nil:
-		return d.s.finishRemoval(ctx, d.removal, translateVersionError(d.removal.at, d.err))
-	}
-	return d.s.finishRemoval(ctx, d.removal, d.change.announce(ctx, d.outcome))
 }

@@ -24,8 +24,8 @@ func secret(t testing.TB, b byte) *clientkey.Key {
 }
 
 // newEncryptedWorld returns a test fixture whose blocks are large enough for encrypted content.
-func newEncryptedWorld(t testing.TB, change ...func(*Config)) *world {
-	return newWorld(t, append([]func(*Config){func(c *Config) {
+func newEncryptedWorld(t testing.TB, change ...func(*testConfig)) *world {
+	return newWorld(t, append([]func(*testConfig){func(c *testConfig) {
 		c.BlockBytes, c.InlineBytes, c.WriteMemory, c.ReadMemory, c.MinPartBytes = 64<<10, 1000, 8<<20, 8<<20, 1
 	}}, change...)...)
 }
@@ -117,13 +117,6 @@ func TestWrongEncryptionKeys(t *testing.T) {
 			t.Errorf("copy of %s: %v", c.key, err)
 		}
 	}
-
-	early := fault.New(fault.NotImplemented, "not all know it")
-	w = newEncryptedWorld(t, func(c *Config) { c.Encryption = func() error { return early } })
-	if _, err := w.Put(t.Context(), PutInput{Location: w.at("k"), Body: bodyOf(nil), Secret: k}); !errors.Is(err, early) {
-		t.Error(err)
-	}
-	w.put(t, "k", nil)
 }
 
 // An encrypted block decrypts only at its original position in the object.

@@ -195,7 +195,7 @@ func TestConflictsOfConditionalUploads(t *testing.T) {
 // stands still unless the gateway waits.
 func TestUploadsInQuickSuccession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, func(c *Config) { c.Now = time.Now })
+		w := newWorld(t, func(c *testConfig) { c.Now = time.Now })
 		var started []object.VersionID
 		for range 10 {
 			started = append(started, w.create(t, "k"))

@@ -18,11 +18,9 @@ type fence struct {
 // without losing a write: see Quiesce.
 func (s *fence) admit(b object.BucketID) (leave func(), err error) {
 	inside := s.writes.Enter()
-	if s.cfg.MayWrite != nil {
-		if err := s.cfg.MayWrite(b); err != nil {
-			inside.Leave()
-			return nil, err
-		}
+	if err := s.cfg.Buckets.MayWrite(b); err != nil {
+		inside.Leave()
+		return nil, err
 	}
 	return inside.Leave, nil
 }

@@ -14,12 +14,12 @@ import (
 func TestQuiesceWaitsForThoseInside(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shut := false
-		s := &fence{writes: turnstile.New(), settings: &settings{cfg: Config{MayWrite: func(object.BucketID) error {
+		s := &fence{writes: turnstile.New(), settings: &settings{cfg: testConfig{answers: answers{MayWrite: func(object.BucketID) error {
 			if shut {
 				return errors.New("shut")
 			}
 			return nil
-		}}}}
+		}}}.build()}}
 		leave, err := s.admit(object.BucketID{})
 		if err != nil {
 			t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 var fileOrder = strings.Fields(`
 	attributes api errors convert hashed config settings storage fence
 	encryption uploadid sealing sealtags info conditions cleanup quota streams changerecorder committer replacement versionchange commit
-	get original alter delete cleanupbatch deletemany replica put copy upload partcopy complete list listversions forcedelete
+	get original alter delete deletion cleanupbatch deletemany replica put copy upload partcopy complete list listversions forcedelete
 	reencrypt sealold pointintime rewind pointintimepage session service`)
 
 func TestFilesReferOnlyToEarlierFiles(t *testing.T) {

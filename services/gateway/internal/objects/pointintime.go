@@ -36,7 +36,7 @@ type pointInTime struct {
 
 // arrival returns when a version was committed in this store.
 func (p pointInTime) arrival(h *record.ObjectHead) time.Time {
-	return time.UnixMicro(int64(h.ArrivalMicros(p.cfg.Now())))
+	return time.UnixMicro(int64(h.ArrivalMicros(p.wallClock())))
 }
 
 // asOf reads an object's state at time t. It also reports a gap if the object was erased since, or
@@ -75,7 +75,7 @@ func (p pointInTime) addRemovals(state *versions.State, key string, t time.Time)
 	}
 
 	seemsNew := state.Latest != nil && state.Then == nil
-	discarded := seemsNew && (state.Null || t.Before(p.historyStart(key, p.cfg.Now())))
+	discarded := seemsNew && (state.Null || t.Before(p.historyStart(key, p.wallClock())))
 	merged := slices.ContainsFunc(p.merged, func(e pointintime.MergedErasure) bool {
 		// The times of a prefix are too coarse to doubt a version that exists.
 		return e.Matches(key) && hides(e.Gap) && (!e.IsPrefix || seemsNew)
@@ -107,7 +107,7 @@ func (p pointInTime) clone(ctx context.Context, at Location) (none ledger.Outcom
 			return none, err
 		case state.Latest == nil:
 			return outcomeWithoutRow(state), nil
-		case current && (state.Gap || p.arrival(state.Latest).After(p.cfg.Now())):
+		case current && (state.Gap || p.arrival(state.Latest).After(p.wallClock())):
 			// The state at the start is gone, or a wrong clock has dated the object: take it as it is.
 		case state.Gap:
 			return pointintime.Unknown, nil

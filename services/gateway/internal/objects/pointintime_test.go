@@ -26,7 +26,6 @@ type timeline struct {
 }
 
 func newTimeline(t *testing.T, w *world) *timeline {
-	w.storage.versions.Gaps = func() bool { return true }
 	return &timeline{world: w, t: t}
 }
 
@@ -200,7 +199,7 @@ func TestRewindKeepsConcurrentWritesAndResumes(t *testing.T) {
 }
 
 func TestRewindNeedsNoClientKeyAndIgnoresBackdating(t *testing.T) {
-	w := newTimeline(t, newEncryptedWorld(t, func(c *Config) { c.Versioning = func(object.BucketID) Versioning { return Enabled } }))
+	w := newTimeline(t, newEncryptedWorld(t, func(c *testConfig) { c.Versioning = func(object.BucketID) Versioning { return Enabled } }))
 	good := w.hide(t, "k", []byte(large), secret(t, 1)).Modified
 	w.moment()
 	if _, err := w.Put(t.Context(), PutInput{Location: w.at("k"), Body: bodyOf([]byte("ransom")), Modified: good}); err != nil {

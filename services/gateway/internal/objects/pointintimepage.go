@@ -139,7 +139,7 @@ func (p pointInTime) process(ctx context.Context, at Location, outcomes *ledger.
 // process reports a head that cannot be decoded.
 func (p pointInTime) writtenRecently(head []byte) bool {
 	h, err := record.DecodeObjectHead(head)
-	return err == nil && h.Rewind == 0 && p.cfg.Now().Sub(p.arrival(&h)) < pointintime.ActiveWindow
+	return err == nil && h.Rewind == 0 && p.wallClock().Sub(p.arrival(&h)) < pointintime.ActiveWindow
 }
 
 // reportMergedPrefixes records the erased objects of which only a prefix is known.

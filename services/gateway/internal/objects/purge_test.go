@@ -13,7 +13,7 @@ import (
 // TestPurge: what needs a lost block goes, what has taken its place stays.
 func TestPurge(t *testing.T) {
 	w := newWorld(t)
-	p := versions.NewPurger(w.rows, time.Now)
+	p := versions.Store{Rows: w.rows, Now: time.Now}.Purger()
 	purge := func(o blockapi.Owner, want blockapi.PurgeResult) {
 		t.Helper()
 		if got, err := p.Purge(t.Context(), o); err != nil || got != want {
@@ -37,7 +37,7 @@ func TestPurge(t *testing.T) {
 // uploaded again; once it is part of the object, that goes.
 func TestPurgeOfAnUpload(t *testing.T) {
 	w := newWorld(t)
-	p := versions.NewPurger(w.rows, time.Now)
+	p := versions.Store{Rows: w.rows, Now: time.Now}.Purger()
 	id := w.create(t, "k")
 	owner := func() blockapi.Owner {
 		t.Helper()

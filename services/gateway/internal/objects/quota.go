@@ -57,7 +57,7 @@ func (s *quotas) growth(key metaapi.RowKey, limits quota.Limits, size int64) quo
 // reserve lets a write of size bytes over a row in, if the bucket's quota has
 // room for what it adds. done must follow the write.
 func (s *quotas) reserve(ctx context.Context, key metaapi.RowKey, size int64) (done func(), err error) {
-	limits := s.limits(key.Bucket)
+	limits := s.cfg.Buckets.Limits(key.Bucket)
 	if limits.None() {
 		return func() {}, nil
 	}
@@ -67,7 +67,7 @@ func (s *quotas) reserve(ctx context.Context, key metaapi.RowKey, size int64) (d
 // foresee refuses a write early that reserve would refuse now. A negative size
 // is one that is not known.
 func (s *quotas) foresee(ctx context.Context, key metaapi.RowKey, size int64) error {
-	limits := s.limits(key.Bucket)
+	limits := s.cfg.Buckets.Limits(key.Bucket)
 	if limits.None() {
 		return nil
 	}

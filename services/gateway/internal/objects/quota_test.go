@@ -14,7 +14,7 @@ import (
 
 // limited is a world whose buckets have that quota.
 func limited(t *testing.T, objects, bytes int64) *world {
-	return newWorld(t, func(c *Config) {
+	return newWorld(t, func(c *testConfig) {
 		c.Limits = func(object.BucketID) quota.Limits { return quota.Limits{Objects: &objects, Bytes: &bytes} }
 	})
 }
@@ -109,7 +109,7 @@ func TestQuotaOfParts(t *testing.T) {
 
 // TestQuotaCostsNothingWithout: without a quota nothing is counted.
 func TestQuotaCostsNothingWithout(t *testing.T) {
-	w := newWorld(t, func(c *Config) { c.Limits = func(object.BucketID) quota.Limits { return quota.Limits{} } })
+	w := newWorld(t, func(c *testConfig) { c.Limits = func(object.BucketID) quota.Limits { return quota.Limits{} } })
 	w.rows.spoil(func(op string, _ metaapi.RowKey) error {
 		if op == "get" {
 			return errors.New("read for nothing")

@@ -109,7 +109,7 @@ func TestLostBlocks(t *testing.T) {
 }
 
 func TestReplacedBeforeTheFirstBlock(t *testing.T) {
-	w := newWorld(t, func(c *Config) { c.ReadWindow = 1 })
+	w := newWorld(t, func(c *testConfig) { c.ReadWindow = 1 })
 	w.put(t, "k", content0(100))
 	var collected atomic.Bool
 	w.blocks.FailWith(func(op string) error {
@@ -161,7 +161,7 @@ func TestReaderCloseAndCancel(t *testing.T) {
 
 // With little memory readers do without read-ahead, and wait for each other.
 func TestReadersShareLittleMemory(t *testing.T) {
-	w := newWorld(t, func(c *Config) { c.ReadMemory, c.WriteMemory = 2*testBlock, 2*testBlock })
+	w := newWorld(t, func(c *testConfig) { c.ReadMemory, c.WriteMemory = 2*testBlock, 2*testBlock })
 	data := content0(50 * testBlock)
 	w.put(t, "k", data)
 	failed := make(chan error, 6)

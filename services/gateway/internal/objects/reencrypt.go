@@ -139,7 +139,7 @@ func (j *reencryption) withWriter(ctx context.Context, version object.VersionID,
 	w := j.s.streamer.newWriter(ctx, j.at, version, part, as)
 	j.owners = append(j.owners, w.Owner())
 	if len(j.owners) == 1 {
-		j.claimed = j.s.cfg.Now()
+		j.claimed = j.s.wallClock()
 	}
 	defer w.Stop()
 	if err := write(w); err != nil {
@@ -154,7 +154,7 @@ func (j *reencryption) withWriter(ctx context.Context, version object.VersionID,
 // renewClaims renews the rows that protect the new blocks from garbage collection, if a renewal is
 // due. renewClaims fails if the protection may have expired.
 func (j *reencryption) renewClaims(ctx context.Context) error {
-	now := j.s.cfg.Now()
+	now := j.s.wallClock()
 	switch age := now.Sub(j.claimed); {
 	case len(j.owners) == 0 || age < blockstream.ClaimLife/48:
 		return nil

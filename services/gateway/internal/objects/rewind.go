@@ -108,7 +108,7 @@ func sameObject(a, b *record.ObjectHead) bool {
 // taggedAfter reports whether the tags of a version were set after time t, and not together with its
 // content.
 func (p pointInTime) taggedAfter(h *record.ObjectHead, t time.Time) bool {
-	return h.Changed.Tags > max(uint64(max(t.UnixMicro(), 0)), h.OriginMicros(p.cfg.Now()))
+	return h.Changed.Tags > max(uint64(max(t.UnixMicro(), 0)), h.OriginMicros(p.wallClock()))
 }
 
 // commit makes state.Then current again. Errors: errVersionChanged.

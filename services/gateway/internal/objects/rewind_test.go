@@ -40,7 +40,6 @@ func TestUndoTakesBackOnlyItsRewind(t *testing.T) {
 
 func TestRewindReportsErasedAndUndeletedObjects(t *testing.T) {
 	w := newTimeline(t, versioned(t, new(Enabled)))
-	w.storage.cfg.Erasures = func() bool { return true }
 	before := w.moment()
 	for _, key := range []string{"erased", "rewritten", "deleted first"} {
 		w.store(t, key, "old")
@@ -104,7 +103,6 @@ func TestRewindNeverMakesLostVersionCurrent(t *testing.T) {
 
 func TestRewindCountsImportsFromTheirArrival(t *testing.T) {
 	w := newTimeline(t, versioned(t, new(Enabled)))
-	w.storage.versions.Identities = func() bool { return true }
 	original := w.moment()
 	good := w.moment()
 

@@ -10,20 +10,11 @@ import (
 	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/versions"
 )
 
-// newExactTimeline returns a timeline at the newest feature level.
-func newExactTimeline(t *testing.T) *timeline {
-	always := func() bool { return true }
-	w := newTimeline(t, versioned(t, new(Enabled)))
-	w.storage.cfg.Erasures = always
-	w.storage.cfg.ExactErasures = always
-	w.storage.versions.Identities = always
-	return w
-}
-
 func TestRewindNamesExactlyTheErasedObjects(t *testing.T) {
-	w := newExactTimeline(t)
+	w := newTimeline(t, versioned(t, new(Enabled)))
 	const erased, planted = MaxListed + 100, MaxListed + 50
 	key := func(i int, kind string) string { return fmt.Sprintf("files/%04d-%s", i, kind) }
 	empty := w.moment()
@@ -50,7 +41,7 @@ func TestRewindNamesExactlyTheErasedObjects(t *testing.T) {
 
 func TestRewindKnowsWhenAPurgedObjectWasDeleted(t *testing.T) {
 	for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
-		w := newExactTimeline(t)
+		w := newTimeline(t, versioned(t, new(Enabled)))
 		ids := []string{w.store(t, "k", "first")}
 		first := w.moment()
 		ids = append(ids, require.Value(w.Delete(t.Context(), w.at("k"), WriteConditions{}))(t).VersionID)
@@ -69,7 +60,7 @@ func TestRewindKnowsWhenAPurgedObjectWasDeleted(t *testing.T) {
 
 func TestRewindIgnoresTheDatesThatAClientSupplies(t *testing.T) {
 	for _, year := range []int{2001, 2099} {
-		w := newExactTimeline(t)
+		w := newTimeline(t, versioned(t, new(Enabled)))
 		date := time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)
 		named := record.VersionName{Serial: uint64(date.UnixMicro())}
 		replicate := func(key string, id record.VersionName) {
@@ -121,7 +112,7 @@ func TestRewindIgnoresIdenticalTags(t *testing.T) {
 
 func TestRewindFindsTheVersionsBetweenManyDeletedOnes(t *testing.T) {
 	for seed := range uint64(10) {
-		w := newExactTimeline(t)
+		w := newTimeline(t, versioned(t, new(Enabled)))
 		var ids []string
 		var times []time.Time
 		for range 20 {
@@ -143,8 +134,11 @@ func TestRewindFindsTheVersionsBetweenManyDeletedOnes(t *testing.T) {
 		}
 
 		// A deletion whose record is missing must still count.
-		w.storage.cfg.Erasures = nil
-		w.deleteByID(t, "k", ids[kept[0]])
+		name, _ := record.ParseVersionName(ids[kept[0]])
+		require.Value(w.storage.versions.Update(t.Context(), w.at("k").object(), func(c *versions.Change) error {
+			_, err := c.Remove(name, false)
+			return err
+		}))(t)
 		w.run(pointintime.Request{At: times[kept[0]], DryRun: true}, outcomeCounts{pointintime.Unknown: 1})
 	}
 }

@@ -70,11 +70,11 @@ func onRowCluster(t *testing.T, mode Versioning, test func(*testing.T, *rowClust
 
 		c.world = newWorld(t)
 		c.rows.Rows = client
-		c.use(New(client, c.blocks, slog.New(slog.DiscardHandler), Config{
-			InlineBytes: inlineObject, BlockBytes: 64, Now: c.clock,
+		c.use(New(client, c.blocks, slog.New(slog.DiscardHandler), testConfig{Config{InlineBytes: inlineObject, BlockBytes: 64}, answers{
+			Now:           c.clock,
 			Versioning:    func(object.BucketID) Versioning { return mode },
 			Notifications: func(object.BucketID) setting.Notifications { return everything()[:1] },
-		}))
+		}}.build()))
 		test(t, c)
 		c.net.Settle()
 	})

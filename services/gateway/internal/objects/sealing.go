@@ -19,7 +19,7 @@ type sealer struct {
 
 // Seals reports whether new objects are encrypted at rest.
 func (s *sealer) Seals() bool {
-	return s.cfg.Seals.Keys().Seals() && (s.cfg.Sealing == nil || s.cfg.Sealing())
+	return s.cfg.Seals.Keys().Seals()
 }
 
 func objectRef(at Location, v object.VersionID) seal.ObjectRef {
@@ -33,9 +33,6 @@ func (s *sealer) planEncryption(at Location, v object.VersionID, m Metadata, cli
 	m.Lock = client.Lock()
 	m.Seal = ""
 	c = encryptionPlan{cipher{Key: client}, record.Metadata(m)}
-	if client != nil && s.cfg.Encryption != nil {
-		return c, s.cfg.Encryption()
-	}
 	if client != nil || m.KeyName == "" && !s.Seals() {
 		return c, nil
 	}
@@ -87,7 +84,7 @@ func (s *sealer) encodeRow(at Location, c cipher, head record.ObjectHead, body r
 	}
 
 	head.Prefixes = "" // the head may come from a version with other blocks
-	if body.Kind == record.Listed && s.cfg.BlockPrefixes != nil && s.cfg.BlockPrefixes() {
+	if body.Kind == record.Listed && s.cfg.Cluster.BlockPrefixes() {
 		head.Prefixes = blockapi.PrefixesOf(body.Hashes.List())
 	}
 	return head, body.Append(nil, head.Checksum), nil

@@ -82,7 +82,7 @@ func (w *world) stored(t *testing.T) []byte {
 }
 
 func TestEncryptedObjectsLeakNoPlaintext(t *testing.T) {
-	w := newEncryptedWorld(t, func(c *Config) { c.Seals = ring(t, sealkey.New()) })
+	w := newEncryptedWorld(t, func(c *testConfig) { c.Seals = ring(t, sealkey.New()) })
 	const mark = "nobody else may read this"
 	small, large := []byte(mark), []byte(strings.Repeat(mark, 10_000))
 	m := Metadata{ContentType: mark, User: map[string]string{"a": mark}}
@@ -129,7 +129,7 @@ func TestEncryptedObjectsLeakNoPlaintext(t *testing.T) {
 // missing key in errors, and deletes nothing.
 func TestMissingKey(t *testing.T) {
 	old, next := sealkey.New(), sealkey.New()
-	w := newEncryptedWorld(t, func(c *Config) { c.Seals = ring(t, old) })
+	w := newEncryptedWorld(t, func(c *testConfig) { c.Seals = ring(t, old) })
 	w.put(t, "k", content0(100_000))
 	upload := w.create(t, "u")
 	for _, keys := range [][]sealkey.Key{nil, {next}} {
@@ -178,7 +178,7 @@ func TestMissingKey(t *testing.T) {
 // An encrypted data key and its metadata decrypt only for the object version that they were created
 // for.
 func TestMovedCiphertextIsDetected(t *testing.T) {
-	w := newEncryptedWorld(t, func(c *Config) { c.Seals = ring(t, sealkey.New()) })
+	w := newEncryptedWorld(t, func(c *testConfig) { c.Seals = ring(t, sealkey.New()) })
 	for _, key := range []string{"a", "b"} {
 		w.put(t, key, content0(10))
 		w.put(t, key+"-large", content0(200_000))

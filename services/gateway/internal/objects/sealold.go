@@ -186,7 +186,7 @@ func (j *reencryption) prepare(ctx context.Context, name record.VersionName) err
 		if now.Value == nil || !bytes.Equal(now.Value.Body, before.Value.Body) {
 			return nil, errVersionChanged
 		}
-		return record.NewContent(j.s.cfg.Now(), &j.head, j.row), j.renewClaims(ctx)
+		return record.NewContent(j.s.wallClock(), &j.head, j.row), j.renewClaims(ctx)
 	})
 	return err
 }

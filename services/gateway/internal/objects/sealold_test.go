@@ -44,7 +44,7 @@ func keyring(t testing.TB) *seal.Ring {
 // oldWorld stores every kind of version in plaintext, and then adds a keyring.
 func oldWorld(t *testing.T, mode *Versioning, versions int) *world {
 	t.Helper()
-	w := newWorld(t, func(c *Config) {
+	w := newWorld(t, func(c *testConfig) {
 		c.BlockBytes, c.InlineBytes, c.WriteMemory, c.ReadMemory = 100, 20, 6400, 6400
 		c.Versioning = func(object.BucketID) Versioning { return *mode }
 	})

@@ -64,9 +64,6 @@ func hasPlainTags(a *record.Attributes) bool { return slices.ContainsFunc(a.Tags
 // Config.Attributes reports that the cluster cannot store attributes yet.
 func (s *sealer) encodeAttributes(b object.BucketID, a Attributes) (record.Attributes, error) {
 	tags, err := s.packTags(b, a.Tags)
-	r := record.Attributes{Tags: tags, Retention: a.Retention, Hold: s.legalHold(a.Hold), Readers: a.Readers}
-	if err == nil && r != (record.Attributes{}) && s.cfg.Attributes != nil {
-		err = s.cfg.Attributes()
-	}
+	r := record.Attributes{Tags: tags, Retention: a.Retention, Hold: a.Hold, Readers: a.Readers}
 	return r, err
 }

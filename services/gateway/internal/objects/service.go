@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
@@ -35,19 +36,23 @@ type Service struct {
 // New returns a Service; cfg must be valid. It works without Run, except for hints about what is
 // no longer needed: those wait in a bounded queue.
 func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config) *Service {
+	if slices.Contains([]any{cfg.Buckets, cfg.Cluster, cfg.Clock, cfg.Events, cfg.Remotes, cfg.Watchers}, nil) {
+		panic("objects: Config lacks a mandatory interface")
+	}
+
 	cfg = cfg.withDefaults()
-	s := &Service{settings: settings{cfg: cfg, log: log}}
+	s := &Service{settings: settings{cfg: cfg, log: log, wallClock: cfg.Clock.Now}}
 
 	s.internal = storage{
 		settings: &s.settings,
-		uploads:  versions.Uploads{Now: cfg.Now},
+		uploads:  versions.Uploads{Now: s.wallClock},
 		versions: versions.Store{
-			Now: cfg.Now, Confirm: cfg.Confirm, Identities: cfg.Identities, Gaps: cfg.Gaps, Pages: versions.NewPageCache(),
-			Complete: func() bool { return cfg.LossSuspected == nil || !cfg.LossSuspected() },
+			Now: s.wallClock, Confirm: cfg.Clock.Confirm, Pages: versions.NewPageCache(),
+			Complete: func() bool { return !cfg.Cluster.LossSuspected() },
 		},
 		streams: *blockstream.New(rows, blocks, log, blockstream.Config{
 			BlockBytes: cfg.BlockBytes, PageBlocks: cfg.PageBlocks, WriteWindow: cfg.WriteWindow, ReadWindow: cfg.ReadWindow,
-			WriteMemory: cfg.WriteMemory, ReadMemory: cfg.ReadMemory, Spool: cfg.Spool, ClaimAfter: cfg.ClaimAfter, While: cfg.While, Now: cfg.Now,
+			WriteMemory: cfg.WriteMemory, ReadMemory: cfg.ReadMemory, Spool: cfg.Spool, ClaimAfter: cfg.ClaimAfter, While: cfg.Cluster.While, Now: s.wallClock,
 		}),
 		blocks:   blocks,
 		internal: &s.internal,
@@ -58,10 +63,10 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 	s.sealer = sealer{settings: &s.settings}
 	s.describer = describer{settings: &s.settings, sealer: &s.sealer}
 	s.checker = checker{settings: &s.settings, sealer: &s.sealer}
-	s.collector = collector{storage: &s.internal, verifier: versions.NewVerifier(&s.internal.rows, cfg.Confirmed), hints: make(chan hint, maxHints)}
+	s.collector = collector{storage: &s.internal, verifier: versions.NewVerifier(&s.internal.rows, cfg.Clock.Confirmed), hints: make(chan hint, maxHints)}
 
-	s.ledger = quota.NewLedger(s.Used, cfg.Now)
-	s.meter = outbox.Meter{Rows: &s.internal.rows, Common: cfg.CommonNotes}
+	s.ledger = quota.NewLedger(s.Used, s.wallClock)
+	s.meter = outbox.Meter{Rows: &s.internal.rows}
 	s.uploadCache.begun, _ = lru.New[metaapi.RowKey, begun](mostBegun) // which only fails for a size of nothing
 	return s
 }

@@ -16,6 +16,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/services/gateway/internal/checksum"
+	"hangar.example/hangar.git/services/gateway/internal/objects/objectstest"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -48,25 +49,59 @@ type world struct {
 	now time.Time // guarded by mu
 }
 
-func newWorld(t testing.TB, change ...func(*Config)) *world {
+type answers = objectstest.Answers[Versioning]
+
+// testConfig is a Config with the answers of the stub behind its interfaces.
+type testConfig struct {
+	Config
+	answers
+}
+
+func (c testConfig) build() Config {
+	s := &objectstest.Stub[Versioning]{Answers: c.answers}
+	c.Buckets, c.Cluster, c.Clock = s, s, s
+	c.Events, c.Remotes, c.Watchers = s, s, s
+	return c.Config
+}
+
+func TestConfigNeedsEveryInterface(t *testing.T) {
+	for name, remove := range map[string]func(*Config){
+		"Buckets": func(c *Config) { c.Buckets = nil }, "Cluster": func(c *Config) { c.Cluster = nil }, "Clock": func(c *Config) { c.Clock = nil },
+		"Events": func(c *Config) { c.Events = nil }, "Remotes": func(c *Config) { c.Remotes = nil }, "Watchers": func(c *Config) { c.Watchers = nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			defer func() {
+				if recover() == nil {
+					t.Error("New accepts the configuration")
+				}
+			}()
+			cfg := testConfig{}.build()
+			remove(&cfg)
+			New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), cfg)
+		})
+	}
+}
+
+func newWorld(t testing.TB, change ...func(*testConfig)) *world {
 	t.Helper()
 	w := &world{
 		rows: &spoiledRows{Rows: metatest.NewRows(), gone: map[metaapi.RowKey]register.Tag{}}, blocks: blocktest.NewStore(),
 		bucket: object.NewBucketID(), now: time.Date(2026, 1, 2, 3, 4, 5, 678e6, time.UTC),
 	}
 	w.rows.now = w.clock
-	cfg := Config{
+	cfg := testConfig{Config: Config{
 		InlineBytes: testInline, BlockBytes: testBlock, PageBlocks: testPage,
-		WriteMemory: 64 * testBlock, ReadMemory: 64 * testBlock, MinPartBytes: 20, Now: w.clock,
-	}
+		WriteMemory: 64 * testBlock, ReadMemory: 64 * testBlock, MinPartBytes: 20,
+	}}
+	cfg.Now = w.clock
 	if sealWorlds {
-		cfg.BlockBytes += sealedBlock(t, &cfg)
+		cfg.BlockBytes += sealedBlock(t, &cfg.Config)
 	}
 	for _, f := range change {
 		f(&cfg)
 	}
 	w.viaBlocks.Store = w.blocks
-	w.use(New(w.rows, &w.viaBlocks, slog.New(slog.DiscardHandler), cfg))
+	w.use(New(w.rows, &w.viaBlocks, slog.New(slog.DiscardHandler), cfg.build()))
 	return w
 }
 

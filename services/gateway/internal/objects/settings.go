@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"time"
 
-	"hangar.example/hangar.git/services/gateway/internal/quota"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
 )
@@ -14,15 +13,8 @@ import (
 type settings struct {
 	cfg Config
 	log *slog.Logger
-}
-
-// legalHold returns the legal hold status to store. The status Lifted (off) is stored as Unheld
-// (never set) until every process can decode Lifted.
-func (s *settings) legalHold(h Hold) Hold {
-	if h == Lifted && s.cfg.Lifts != nil && !s.cfg.Lifts() {
-		return Unheld
-	}
-	return h
+	// wallClock is cfg.Clock.Now, bound once so that passing it on allocates nothing.
+	wallClock func() time.Time
 }
 
 // written is when a new object counts as written: now, unless it is a copy from another
@@ -41,22 +33,14 @@ const witnessedInlineBytes = 1 << 10
 
 // inlineBytes returns the size of the largest object that is currently stored inline in its row.
 func (s *settings) inlineBytes() int64 {
-	if s.cfg.Witnessed != nil && s.cfg.Witnessed() {
+	if s.cfg.Cluster.Witnessed() {
 		return min(s.cfg.InlineBytes, witnessedInlineBytes)
 	}
 	return s.cfg.InlineBytes
 }
 
-// limits of a bucket.
-func (s *settings) limits(b object.BucketID) quota.Limits {
-	if s.cfg.Limits == nil {
-		return quota.Limits{}
-	}
-	return s.cfg.Limits(b)
-}
-
-// checkReplicasAllowed rejects replicated versions unless versioning is enabled and every process
-// can decode them. Without versioning, a replicated version would replace other versions.
+// checkReplicasAllowed rejects replicated versions unless versioning is enabled.
+// Without versioning, a replicated version would replace other versions.
 func (s *settings) checkReplicasAllowed(at Location) error {
 	if err := checkKey(at.Key); err != nil {
 		return err
@@ -64,13 +48,10 @@ func (s *settings) checkReplicasAllowed(at Location) error {
 	if s.versioning(at.Bucket) != Enabled {
 		return invalid("Replicas need a bucket with versioning enabled.")
 	}
-	if s.cfg.Replicas != nil {
-		return s.cfg.Replicas()
-	}
 	return nil
 }
 
-func (s *settings) now() time.Time { return s.cfg.Now().Truncate(time.Millisecond).UTC() }
+func (s *settings) now() time.Time { return s.wallClock().Truncate(time.Millisecond).UTC() }
 
 // cleanupTime bounds work that goes on when a request has already failed, its
 // client has gone, or its answer is settled. Such work uses storage.internal.
@@ -87,17 +68,14 @@ func (s *settings) logCleanup(ctx context.Context, msg string, err error) {
 }
 
 func (s *settings) versioning(b object.BucketID) Versioning {
-	if s.cfg.Versioning == nil {
-		return Unversioned
-	}
-	return s.cfg.Versioning(b)
+	return s.cfg.Buckets.Versioning(b)
 }
 
 // applyDefaultRetention gives a new version its bucket's default retention, unless the version
 // already has a retention.
 func (s *settings) applyDefaultRetention(at Location, head *record.ObjectHead) (err error) {
-	if s.cfg.Retention != nil && head.Retention.Mode == record.Unlocked {
-		head.Retention, err = s.cfg.Retention(at.Bucket, s.now())
+	if head.Retention.Mode == record.Unlocked {
+		head.Retention, err = s.cfg.Buckets.Retention(at.Bucket, s.now())
 	}
 	return err
 }

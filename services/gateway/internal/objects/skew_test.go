@@ -16,7 +16,7 @@ import (
 // ahead is another gateway on the same rows and blocks, with another clock.
 func (w *world) ahead(by time.Duration) *world {
 	cfg := w.cfg
-	cfg.Now = func() time.Time { return w.clock().Add(by) }
+	cfg.Clock = testConfig{answers: answers{Now: func() time.Time { return w.clock().Add(by) }}}.build().Clock
 	other := &world{rows: w.rows, blocks: w.blocks, bucket: w.bucket}
 	return other.use(New(w.rows, w.blocks, slog.New(slog.DiscardHandler), cfg))
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestAnUploadWithoutItsKeyTakesNoParts(t *testing.T) {
-	w := newEncryptedWorld(t, func(c *Config) { c.Seals = ring(t, sealkey.New()) })
+	w := newEncryptedWorld(t, func(c *testConfig) { c.Seals = ring(t, sealkey.New()) })
 	id := w.create(t, "parts", func(*CreateUploadInput) {})
 	key := record.UploadKey(w.bucket, "parts", id)
 	row, err := w.rows.Get(t.Context(), key)

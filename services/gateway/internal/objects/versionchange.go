@@ -34,7 +34,7 @@ func (s *committer) planChange(ctx context.Context, at Location, decide func(*ve
 		}
 		err := decide(c)
 		if len(c.Removed()) > 0 {
-			v.removing = s.cfg.Now()
+			v.removing = s.wallClock()
 		}
 		return err
 	}))
@@ -67,21 +67,13 @@ func (v *versionChange) cleanUp(ctx context.Context, rows metaapi.Rows, out vers
 
 // recordErasure saves the facts that a rewind needs about the removed versions.
 func (v *versionChange) recordErasure(ctx context.Context, rows metaapi.Rows) error {
-	at, cfg := v.recorder.at, &v.s.cfg
-	if len(v.last.Removed()) == 0 || v.s.versioning(at.Bucket) != Enabled || cfg.Erasures == nil || !cfg.Erasures() {
+	at := v.recorder.at
+	if len(v.last.Removed()) == 0 || v.s.versioning(at.Bucket) != Enabled {
 		return nil
 	}
 
 	records := pointintime.Records{Rows: rows, Bucket: at.Bucket}
-	if cfg.ExactErasures != nil && cfg.ExactErasures() {
-		return records.RecordRemovals(ctx, at.Key, v.last, v.removing)
-	}
-
-	gap, erased, err := v.last.Erased()
-	if !erased {
-		return err
-	}
-	return records.AddMergedErasure(ctx, at.Key, gap)
+	return records.RecordRemovals(ctx, at.Key, v.last, v.removing)
 }
 
 // announce releases the content of removed versions, and reports the change to watchers,

@@ -18,7 +18,7 @@ import (
 
 // versioned returns a test fixture that reads its versioning state from the given pointer.
 func versioned(t *testing.T, mode *Versioning) *world {
-	return newWorld(t, func(c *Config) { c.Versioning = func(object.BucketID) Versioning { return *mode } })
+	return newWorld(t, func(c *testConfig) { c.Versioning = func(object.BucketID) Versioning { return *mode } })
 }
 
 // contentOf returns the content of an object or version, or the text of the error.
@@ -245,7 +245,7 @@ func TestQuotaCountsVersions(t *testing.T) {
 // TestDefaultRetention: each new version gets the bucket's default retention.
 func TestDefaultRetention(t *testing.T) {
 	mode := Enabled
-	w := newWorld(t, func(c *Config) {
+	w := newWorld(t, func(c *testConfig) {
 		c.Versioning = func(object.BucketID) Versioning { return mode }
 		c.Retention = func(_ object.BucketID, made time.Time) (record.Retention, error) {
 			return record.Retention{Mode: record.Compliance, Until: made.Add(time.Hour)}, nil

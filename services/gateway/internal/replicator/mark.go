@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/objects"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/wire/remote"
@@ -45,7 +44,7 @@ func (s *session) bucketTag() string { return s.route.Bucket.String()[:2*tagByte
 // unversioned target, the value also identifies the source bucket, so that two sources do not
 // overwrite each other's objects unnoticed.
 func (s *session) markFor(o *objects.Info) string {
-	if s.mode == replication.Latest && s.r.o.Cluster().Level >= feature.Identities {
+	if s.mode == replication.Latest {
 		return markOf(o) + "." + s.bucketTag()
 	}
 	return markOf(o)

@@ -1,6 +1,7 @@
 package replicator
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/xml"
@@ -20,6 +21,7 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/services/gateway/internal/objects/objectstest"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -133,7 +135,8 @@ func (g *fixture) replicator() *Replicator {
 }
 
 func (g *fixture) store(remotes objects.Remotes) *objects.Service {
-	return objects.New(g.rows, g.blocks, quiet, objects.Config{Remotes: remotes})
+	s := new(objectstest.Stub[objects.Versioning])
+	return objects.New(g.rows, g.blocks, quiet, objects.Config{Buckets: s, Cluster: s, Clock: s, Events: s, Watchers: s, Remotes: cmp.Or[objects.Remotes](remotes, s)})
 }
 
 // run runs the Replicator r until the test ends, and returns an object service whose writes are

@@ -20,7 +20,6 @@ import (
 	"hangar.example/hangar.git/services/internal/session"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/forward"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/usage"
@@ -60,12 +59,11 @@ func New(o Options) *Recorder {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	ready := func() error { return o.View().Cluster.Require(feature.Replicas, "Auditing of requests") }
-	changes := audit.NewWriter(audit.Options{Rows: o.Rows, Log: audit.Changes, Targets: o.Targets, Ready: ready, Logger: o.Log})
+	changes := audit.NewWriter(audit.Options{Rows: o.Rows, Log: audit.Changes, Targets: o.Targets, Logger: o.Log})
 	r := &Recorder{
 		refusals: audit.NewAttempts(changes, refusalLimits, o.Now),
-		o:        o, meter: usage.NewMeter(o.Rows, ready, o.Log), buckets: newBucketLogs(o),
-		audit: audit.NewWriter(audit.Options{Rows: o.Rows, Log: audit.Requests, Targets: o.Targets, Ready: ready, Logger: o.Log}),
+		o:        o, meter: usage.NewMeter(o.Rows, o.Log), buckets: newBucketLogs(o),
+		audit: audit.NewWriter(audit.Options{Rows: o.Rows, Log: audit.Requests, Targets: o.Targets, Logger: o.Log}),
 	}
 	r.meter.AfterFlush = func(ctx context.Context, now time.Time) error { return r.Keys.Flush(ctx, o.Rows, o.View().Key, now) }
 	return r

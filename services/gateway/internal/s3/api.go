@@ -21,8 +21,6 @@ import (
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/replication"
@@ -239,15 +237,3 @@ func (a *API) answer(x *exchange, err error) *httpd.Response {
 	x.refusal = e.Name
 	return errorResponse(x.req, e)
 }
-
-// require returns an error until the cluster has reached feature level l. The parameter `title`
-// names the feature in the error.
-func (a *API) require(l feature.Level, title string) error {
-	if v, ok := a.View().(*control.View); ok {
-		return v.Cluster.Require(l, title)
-	}
-	return nil
-}
-
-// reached reports whether every process of the cluster supports a feature level.
-func (a *API) reached(l feature.Level) bool { return a.require(l, "") == nil }

@@ -19,7 +19,7 @@ import (
 
 // versioned returns a test configuration with versioning enabled on all buckets.
 func versioned() setup {
-	return setup{store: objects.New(metatest.NewRows(), blocktest.NewStore(), slog.Default(), objects.Config{
+	return setup{store: newStore(metatest.NewRows(), blocktest.NewStore(), slog.Default(), storeConfig{
 		MinPartBytes: 1, Versioning: func(object.BucketID) objects.Versioning { return objects.Enabled },
 	})}
 }

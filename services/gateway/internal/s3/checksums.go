@@ -7,7 +7,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // The two types of a checksum of an object uploaded in parts.
@@ -73,23 +72,6 @@ func algorithm(name string) (objects.ChecksumAlgorithm, error) {
 		return "", fail(invalidRequest, "Checksum algorithm provided is unsupported. Please try again with any of the valid types: [%s]", checksum.Names)
 	}
 	return objects.ChecksumAlgorithm(a), nil
-}
-
-// checkAlgorithmLevel refuses a header that selects one of the algorithms of 2026 while some
-// process of the cluster could not decode an object with it. name is in lower case.
-func (a *API) checkAlgorithmLevel(name, value string) error {
-	named, _ := checksum.FromHeader(name)
-	switch name {
-	case hdrAlgorithm:
-		named, _ = checksum.Parse(value)
-	case "x-amz-trailer":
-		named, _ = checksum.FromHeader(strings.TrimSpace(value))
-	}
-	switch named {
-	case "", checksum.CRC32, checksum.CRC32C, checksum.CRC64NVME, checksum.SHA1, checksum.SHA256:
-		return nil
-	}
-	return a.require(feature.Checksums, "The checksum algorithm "+string(named))
 }
 
 // uploadChecksum reads which checksum an upload in parts shall have.

@@ -186,8 +186,8 @@ func (c conditionCase) variants() (all [][]string) {
 }
 
 func conditionEdge(t *testing.T) *edge {
-	cfg := objects.Config{MinPartBytes: 1, Versioning: func(object.BucketID) objects.Versioning { return objects.Enabled }}
-	e := start(t, setup{store: objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), cfg), behindTLS: true})
+	cfg := storeConfig{MinPartBytes: 1, Versioning: func(object.BucketID) objects.Versioning { return objects.Enabled }}
+	e := start(t, setup{store: newStore(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), cfg), behindTLS: true})
 	b := e.dir.buckets[bucket]
 	b.Versioning, b.ObjectLock = setting.Enabled, &setting.ObjectLock{}
 	e.wants("ACLs", e.request(owner, "PUT", "/photos?ownershipControls", []byte(`<OwnershipControls><Rule><ObjectOwnership>ObjectWriter</ObjectOwnership></Rule></OwnershipControls>`)), http.StatusOK)

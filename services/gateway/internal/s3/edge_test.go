@@ -191,7 +191,7 @@ func start(t *testing.T, with setup) *edge {
 	log := slog.New(slog.NewTextHandler(&logs{t: t}, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	e := &edge{t: t, dir: newDirectory(), store: with.store, seen: make(chan webapi.Outcome, 10_000)}
 	if e.store == nil {
-		e.store = objects.New(metatest.NewRows(), blocktest.NewStore(), log, objects.Config{MinPartBytes: 1})
+		e.store = newStore(metatest.NewRows(), blocktest.NewStore(), log, storeConfig{MinPartBytes: 1})
 	}
 	var origins []string
 	if with.lenient {

@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/seal"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -92,7 +91,7 @@ func (c *call) keyName() string {
 // keyID returns the ARN of a KMS key as the client wrote it, because clients compare their ARN with
 // the ARN in responses. A key id that is not an ARN is reduced to the key's name.
 func (a *API) keyID(id string) string {
-	if !strings.HasPrefix(id, "arn:") || len(id) > setting.MaxKeyIDBytes || !visible(id) || !a.reached(feature.Checksums) {
+	if !strings.HasPrefix(id, "arn:") || len(id) > setting.MaxKeyIDBytes || !visible(id) {
 		id = seal.KeyName(id)
 	}
 	return strings.Clone(id)
@@ -193,9 +192,6 @@ func (a *API) putEncryption(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if rule.Blocked == setting.BlockNone && rule.Algorithm != "" && !a.reached(feature.Checksums) {
-		rule.Blocked = "" // has the same effect, and older processes can store an empty value
-	}
 
 	change, err := setting.Of(encryptionSetting, rule)
 	if err == nil {
@@ -213,7 +209,7 @@ func (a *API) putEncryption(c *call) (*httpd.Response, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case rule.Algorithm == aes256 && rule.Blocked == "" && (!rule.BucketKey || !a.reached(feature.Replicas)): // this is the default anyway
+	case rule.Algorithm == aes256 && rule.Blocked == "" && !rule.BucketKey: // this is the default anyway
 		return a.unsetEncryption(c, http.StatusOK)
 	}
 	return a.applySettings(c, change, http.StatusOK)
@@ -237,8 +233,5 @@ func (a *API) deleteEncryption(c *call) (*httpd.Response, error) {
 }
 
 func (a *API) unsetEncryption(c *call, status int) (*httpd.Response, error) {
-	if !a.reached(feature.Replicas) {
-		return c.response(status, 0), nil
-	}
 	return a.applySettings(c, setting.Change{Name: encryptionSetting}, status)
 }

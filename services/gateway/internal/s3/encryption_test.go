@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/seal"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
@@ -19,22 +18,23 @@ import (
 func TestServerSideEncryption(t *testing.T) {
 	const name = "X-Amz-Server-Side-Encryption"
 	root := sealkey.New()
-	keys := sealkey.Open([]sealkey.Line{{ID: root.ID(), Key: &root}}, nil)
+	keys := sealkey.Open(nil, nil)
 	ring := seal.Follow(func() *sealkey.Ring { return keys })
-	late := fault.New(fault.NotImplemented, "some process is too old")
-	store := objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), objects.Config{
-		Seals: ring, Sealing: func() bool { return late == nil }, MinPartBytes: 1,
+	late := fault.New(fault.NotImplemented, "there is no root key")
+	store := newStore(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), storeConfig{
+		Seals: ring, MinPartBytes: 1,
 	})
 	e := start(t, setup{store: store, unsealed: func() error { return late }})
 	if a := e.request(owner, "PUT", "/photos/early", nil); a.StatusCode != http.StatusOK || a.Header.Get(name) != "" {
 		t.Errorf("stored as it is: %d %v", a.StatusCode, a.Header)
 	}
 
-	if a := e.request(owner, "PUT", "/photos/k", nil, name, "AES256"); a.StatusCode != http.StatusNotImplemented || !strings.Contains(a.body, "too old") {
-		t.Errorf("got %d %s; want status 501 about an old process", a.StatusCode, a.body)
+	if a := e.request(owner, "PUT", "/photos/k", nil, name, "AES256"); a.StatusCode != http.StatusNotImplemented || !strings.Contains(a.body, "no root key") {
+		t.Errorf("got %d %s; want status 501 about the root key", a.StatusCode, a.body)
 	}
 	e.request(owner, "GET", "/photos?encryption", nil).want(t, "no default yet", 404, "ServerSideEncryptionConfigurationNotFoundError")
 	late = nil
+	keys = sealkey.Open([]sealkey.Line{{ID: root.ID(), Key: &root}}, nil)
 
 	for _, c := range []struct{ method, path, source, want string }{
 		{"GET", "/photos/early", "", ""}, {"PUT", "/photos/k", "", "AES256"}, {"HEAD", "/photos/k", "", "AES256"},

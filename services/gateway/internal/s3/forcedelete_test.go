@@ -22,8 +22,8 @@ const forceDelete = "X-Minio-Force-Delete"
 // to upload, "-KEY" to delete, or "enable" or "suspend" for versioning.
 func startWithHistory(t *testing.T, steps string) (e *edge, version string) {
 	var mode atomic.Uint32
-	cfg := objects.Config{Versioning: func(object.BucketID) objects.Versioning { return objects.Versioning(mode.Load()) }}
-	e = start(t, setup{store: objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), cfg)})
+	cfg := storeConfig{Versioning: func(object.BucketID) objects.Versioning { return objects.Versioning(mode.Load()) }}
+	e = start(t, setup{store: newStore(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), cfg)})
 
 	for step := range strings.FieldsSeq(steps) {
 		switch {

@@ -20,7 +20,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/quota"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -345,7 +344,7 @@ func TestPostUploadResponsesHaveCORSHeaders(t *testing.T) {
 // A POST upload counts against the bucket's quota, although its size is not known in advance.
 func TestFormsWithinAQuota(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
-	e := start(t, setup{store: objects.New(metatest.NewRows(), blocktest.NewStore(), log, objects.Config{
+	e := start(t, setup{store: newStore(metatest.NewRows(), blocktest.NewStore(), log, storeConfig{
 		Limits: func(object.BucketID) quota.Limits { return quota.Limits{Bytes: new(int64(3 << 20))} },
 	})})
 	f := append(fields{"key", "k"}, signPolicy(owner, soon, inPhotos, `{"key": "k"}`)...)

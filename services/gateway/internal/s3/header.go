@@ -81,9 +81,6 @@ func (a *API) refuseUnbuilt(b *catalog.Bucket, headers sigv4.Headers) error {
 			}
 			continue
 		}
-		if err := a.checkAlgorithmLevel(name, value); err != nil {
-			return err
-		}
 		if isClientKeyHeader(name) || name == hdrKMSKey || name == hdrBucketKey {
 			continue
 		}

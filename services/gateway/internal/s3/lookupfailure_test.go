@@ -24,7 +24,7 @@ func (failingLookups) Head(context.Context, objects.Location) (objects.Info, err
 
 // denyByUnreadableTag stores the tagged object k, and denies an action on objects with its tag.
 func denyByUnreadableTag(t *testing.T, action string) *edge {
-	store := objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), objects.Config{})
+	store := newStore(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), storeConfig{})
 	e := start(t, setup{store: providerFunc(func(by objects.Caller) objects.Store {
 		return failingLookups{store.For(by)}
 	})})
@@ -72,7 +72,7 @@ func (s keptAdmissions) Put(ctx context.Context, in objects.PutInput) (objects.I
 }
 
 func TestFailedTagLookupEndsAnEarlierAdmission(t *testing.T) {
-	store := objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), objects.Config{})
+	store := newStore(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), storeConfig{})
 	kept := make(chan metaapi.Admission, 1)
 	e := start(t, setup{store: providerFunc(func(by objects.Caller) objects.Store {
 		return keptAdmissions{failingLookups{store.For(by)}, by, kept}

@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/internal/access"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
@@ -89,7 +88,7 @@ func (c *call) replica() (*objects.Replica, error) {
 	r := &objects.Replica{ETag: unquote(c.header(hdrSourceETag))}
 	r.Imported = c.header(hdrImport) != ""
 	// A sender chooses the time of its versions, and must not rewrite a protected history with it.
-	r.ByArrival = c.bucket.ProtectedHistory != nil || r.Imported && c.api.reached(feature.ProtectedHistory)
+	r.ByArrival = c.bucket.ProtectedHistory != nil || r.Imported
 	if r.Imported && !named {
 		id = c.header(hdrImport)
 	}

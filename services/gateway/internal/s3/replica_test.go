@@ -17,7 +17,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
@@ -30,12 +29,12 @@ const (
 )
 
 // replicaTarget returns a test server whose bucket has versioning and Object Lock enabled.
-func replicaTarget(t *testing.T, cfg objects.Config) *edge {
+func replicaTarget(t *testing.T, cfg storeConfig) *edge {
 	cfg.MinPartBytes = 1
 	if cfg.Versioning == nil {
 		cfg.Versioning = func(object.BucketID) objects.Versioning { return objects.Enabled }
 	}
-	e := start(t, setup{store: objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), cfg)})
+	e := start(t, setup{store: newStore(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), cfg)})
 	b := e.dir.buckets[bucket]
 	b.Versioning, b.ObjectLock = setting.Enabled, &setting.ObjectLock{}
 	return e
@@ -83,7 +82,7 @@ func (e *edge) inParts(id, body string, completer catalog.Key, header ...string)
 }
 
 func TestReplicasKeepIDsAndOrder(t *testing.T) {
-	e := replicaTarget(t, objects.Config{})
+	e := replicaTarget(t, storeConfig{})
 	const ofHangar, etag = "fffa64e3202e5fff" + "0123456789abcdef", "00112233445566778899aabbccddeeff" // the version id encodes 2 January
 	local := e.request(owner, "PUT", "/photos/k", []byte("local")).Header.Get("X-Amz-Version-Id")
 	for range 2 {
@@ -126,7 +125,7 @@ func TestReplicasKeepIDsAndOrder(t *testing.T) {
 }
 
 func TestReplicaSentConcurrentlyIsStoredOnce(t *testing.T) {
-	e := replicaTarget(t, objects.Config{})
+	e := replicaTarget(t, storeConfig{})
 	body := bytes.Repeat([]byte("long "), 20_000)
 	var senders sync.WaitGroup
 	for range 8 {
@@ -146,7 +145,7 @@ func TestReplicaSentConcurrentlyIsStoredOnce(t *testing.T) {
 
 func TestReplicasReplaceNoNullVersion(t *testing.T) {
 	var mode atomic.Int32
-	e := replicaTarget(t, objects.Config{Versioning: func(object.BucketID) objects.Versioning { return objects.Versioning(mode.Load()) }})
+	e := replicaTarget(t, storeConfig{Versioning: func(object.BucketID) objects.Versioning { return objects.Versioning(mode.Load()) }})
 	e.request(owner, "PUT", "/photos/k", []byte("ours"))
 	e.request(owner, "PUT", "/photos/k?versionId=null", []byte("theirs"), replicaOf(1)...).want(t, "without versioning", 400, "InvalidRequest")
 	mode.Store(int32(objects.Enabled))
@@ -160,7 +159,7 @@ func TestReplicasReplaceNoNullVersion(t *testing.T) {
 }
 
 func TestReplicasNeedReplicationPermission(t *testing.T) {
-	e := replicaTarget(t, objects.Config{})
+	e := replicaTarget(t, storeConfig{})
 	writer := catalog.Key{ID: "GKWRITER0001", Secret: "writer-secret"}
 	e.dir.keys[writer.ID] = &writer
 	e.dir.buckets[bucket].Keys[writer.ID] = catalog.Permission{Read: true, Write: true}
@@ -204,7 +203,7 @@ func TestReplicasNeedReplicationPermission(t *testing.T) {
 }
 
 func TestReplicasRespectLocksAndQuotas(t *testing.T) {
-	e := replicaTarget(t, objects.Config{Limits: func(object.BucketID) quota.Limits { return quota.Limits{Bytes: new(int64(100_000))} }})
+	e := replicaTarget(t, storeConfig{Limits: func(object.BucketID) quota.Limits { return quota.Limits{Bytes: new(int64(100_000))} }})
 	until := func(d time.Duration) []string {
 		return []string{"X-Amz-Object-Lock-Mode", "GOVERNANCE", "X-Amz-Object-Lock-Retain-Until-Date", time.Now().Add(d).UTC().Format(time.RFC3339)}
 	}
@@ -232,7 +231,7 @@ func TestReplicasRespectLocksAndQuotas(t *testing.T) {
 }
 
 func TestReplicasThatAreRefused(t *testing.T) {
-	e := replicaTarget(t, objects.Config{})
+	e := replicaTarget(t, storeConfig{})
 	for name, c := range map[string]struct {
 		query  string
 		header []string
@@ -248,12 +247,6 @@ func TestReplicasThatAreRefused(t *testing.T) {
 		"other source": {"?versionId=" + uuidA, replicaOf(1, "X-Amz-Copy-Source", "photos/other", "X-Amz-Tagging-Directive", "REPLACE"), 400, "InvalidRequest"},
 	} {
 		e.request(owner, "PUT", "/photos/k"+c.query, nil, c.header...).want(t, name, c.status, c.code)
-	}
-	e.wantVersions()
-
-	e = replicaTarget(t, objects.Config{Replicas: func() error { return fault.New(fault.Unavailable, "not at this level") }})
-	if a := e.request(owner, "PUT", "/photos/k?versionId="+uuidA, nil, replicaOf(1)...); a.StatusCode < 400 {
-		t.Errorf("before the feature level: %d", a.StatusCode)
 	}
 	e.wantVersions()
 }

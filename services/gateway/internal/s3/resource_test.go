@@ -75,8 +75,8 @@ type tagRace struct {
 
 func startTagRace(t *testing.T, mode objects.Versioning) *tagRace {
 	r := &tagRace{rows: &racingRows{Rows: metatest.NewRows()}}
-	cfg := objects.Config{MinPartBytes: 1, Versioning: func(object.BucketID) objects.Versioning { return mode }}
-	r.edge = start(t, setup{store: objects.New(r.rows, blocktest.NewStore(), slog.New(slog.DiscardHandler), cfg)})
+	cfg := storeConfig{MinPartBytes: 1, Versioning: func(object.BucketID) objects.Versioning { return mode }}
+	r.edge = start(t, setup{store: newStore(r.rows, blocktest.NewStore(), slog.New(slog.DiscardHandler), cfg)})
 
 	r.wants("put", r.request(owner, "PUT", "/photos/other", []byte("x")), http.StatusOK)
 	r.version = cmp.Or(r.overwrite("clean").Header.Get("X-Amz-Version-Id"), "null")

@@ -31,7 +31,7 @@ func (s failingOver) Put(ctx context.Context, in objects.PutInput) (objects.Info
 }
 
 func startFailover(t *testing.T) *edge {
-	store := objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), objects.Config{})
+	store := newStore(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), storeConfig{})
 	began := sync.OnceValue(time.Now)
 	return start(t, setup{store: providerFunc(func(by objects.Caller) objects.Store {
 		return failingOver{store.For(by), began}

@@ -8,7 +8,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
 	"hangar.example/hangar.git/services/internal/access"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/wire/remote"
@@ -65,13 +64,6 @@ func (a *API) putSetting(c *call) (*httpd.Response, error) {
 	if err == nil {
 		change, err = c.withLogWriter(change)
 	}
-
-	var accompanying []setting.Change
-	if a.reached(feature.Checksums) {
-		accompanying = setting.Accompanying(doc)
-	} else if err == nil {
-		change, err = change.Canonical()
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +77,7 @@ func (a *API) putSetting(c *call) (*httpd.Response, error) {
 		return nil, fail(aclWithOwnership, "")
 	}
 
-	resp, err := a.applySettings(c, change, c.settingStatus(), accompanying...)
+	resp, err := a.applySettings(c, change, c.settingStatus(), setting.Accompanying(doc)...)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -76,7 +75,7 @@ func (r *cutRows) Update(ctx context.Context, key metaapi.RowKey, decide metaapi
 // and marks their responses as stale. All other operations fail.
 func TestStaleReads(t *testing.T) {
 	rows := &cutRows{Rows: metatest.NewRows(), since: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
-	e := start(t, setup{store: objects.New(rows, blocktest.NewStore(), slog.New(slog.DiscardHandler), objects.Config{})})
+	e := start(t, setup{store: newStore(rows, blocktest.NewStore(), slog.New(slog.DiscardHandler), storeConfig{})})
 	const object = "/photos/cat"
 	if a := e.request(owner, http.MethodPut, object, []byte("meow"), "Cache-Control", "max-age=31536000"); a.StatusCode != http.StatusOK {
 		t.Fatalf("got %+v, want status 200", a)

@@ -13,7 +13,6 @@ import (
 // not make any noncurrent version expire early.
 func TestNoncurrentDaysCountFromArrival(t *testing.T) {
 	w := newWorld(t)
-	w.e.Versions.Identities = func() bool { return true }
 	b := w.bucket(setting.Enabled, setting.LifecycleRule{ID: "old", Enabled: true, NoncurrentDays: 30})
 	receive := func(key string, daysAgo int, marker bool) {
 		h := record.ObjectHead{Version: object.NewVersionID(), Modified: w.now.AddDate(0, 0, -daysAgo)}

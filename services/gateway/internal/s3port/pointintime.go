@@ -1,4 +1,4 @@
-package gateway
+package s3port
 
 import (
 	"context"
@@ -15,12 +15,12 @@ import (
 // pointInTimeEdge rewinds and clones buckets for admin processes, and passes other requests on.
 type pointInTimeEdge struct {
 	forwardedEdge
-	g *Gateway
+	g *Port
 }
 
 // Serve implements httpd.Handler.
 func (e pointInTimeEdge) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
-	if r.Host != forward.Host || !e.secret.IsCall(r.Header(forward.Header), r.RawQuery) {
+	if r.Host != forward.Host || !e.Secret.IsCall(r.Header(forward.Header), r.RawQuery) {
 		return e.forwardedEdge.Serve(ctx, r)
 	}
 	body, err := forward.ServeCall(ctx, r.RawQuery, e.g.pointInTime)
@@ -30,16 +30,16 @@ func (e pointInTimeEdge) Serve(ctx context.Context, r *httpd.Request) *httpd.Res
 	return e.addReceipt(r, &httpd.Response{Status: http.StatusOK, Body: body})
 }
 
-func (g *Gateway) pointInTime(ctx context.Context, r pointintime.Request) (pointintime.Page, error) {
-	if err := g.deps.Fresh(ctx); err != nil { // a clone has only just been created
+func (g *Port) pointInTime(ctx context.Context, r pointintime.Request) (pointintime.Page, error) {
+	if err := g.Fresh(ctx); err != nil { // a clone has only just been created
 		return pointintime.Page{}, err
 	}
-	b := g.deps.View().Bucket(r.Bucket)
+	b := g.View().Bucket(r.Bucket)
 	if b == nil {
 		return pointintime.Page{}, catalog.NoSuchBucket(r.Bucket.String())
 	}
 
 	by := objects.Internal()
 	by.Occasion = &events.Occasion{Event: events.Copy}
-	return g.store.Load().Session(by).PointInTime(ctx, r, b.HistoryStart)
+	return g.Store.Session(by).PointInTime(ctx, r, b.HistoryStart)
 }

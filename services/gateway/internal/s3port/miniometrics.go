@@ -1,4 +1,4 @@
-package gateway
+package s3port
 
 import (
 	"context"
@@ -20,19 +20,19 @@ const metricsPath, metricsPathV3 = "/minio/v2/metrics/", "/minio/metrics/v3"
 
 // The authentication modes for metrics on the S3 port.
 const (
-	metricsPublic = "public" // no authentication
-	metricsJWT    = "jwt"    // a token signed by an administrator, from `mc admin prometheus generate`
+	MetricsPublic = "public" // no authentication
+	MetricsJWT    = "jwt"    // a token signed by an administrator, from `mc admin prometheus generate`
 )
 
 // isMinIOMetrics reports whether MinIO's Prometheus metrics are enabled and r requests the metrics.
-func (g *Gateway) isMinIOMetrics(r *httpd.Request) bool {
-	return g.cfg.MinIOMetrics != "" && r.Method == http.MethodGet &&
+func (g *Port) isMinIOMetrics(r *httpd.Request) bool {
+	return g.MinIOMetrics != "" && r.Method == http.MethodGet &&
 		(strings.HasPrefix(r.RawPath, metricsPath) || r.RawPath == metricsPathV3 || strings.HasPrefix(r.RawPath, metricsPathV3+"/"))
 }
 
-func (g *Gateway) minioMetrics(ctx context.Context, r *httpd.Request) *httpd.Response {
-	view := g.deps.View()
-	if g.cfg.MinIOMetrics != metricsPublic && !g.mayScrape(view, r.Header("Authorization")) {
+func (g *Port) minioMetrics(ctx context.Context, r *httpd.Request) *httpd.Response {
+	view := g.View()
+	if g.MinIOMetrics != MetricsPublic && !g.mayScrape(view, r.Header("Authorization")) {
 		return &httpd.Response{Status: http.StatusForbidden, Body: []byte("Prometheus needs the bearer token of an administrator: mc admin prometheus generate ALIAS prints one.\n")}
 	}
 
@@ -46,7 +46,7 @@ func (g *Gateway) minioMetrics(ctx context.Context, r *httpd.Request) *httpd.Res
 		text, err = miniometrics.Text(families)
 	}
 	if err != nil {
-		g.deps.Telemetry.Logger.WarnContext(ctx, "cannot serve MinIO's metrics", "error", err)
+		g.Telemetry.Logger.WarnContext(ctx, "cannot serve MinIO's metrics", "error", err)
 		return &httpd.Response{Status: http.StatusServiceUnavailable}
 	}
 
@@ -56,7 +56,7 @@ func (g *Gateway) minioMetrics(ctx context.Context, r *httpd.Request) *httpd.Res
 }
 
 // mayScrape reports whether the header has a token that an administrator signed.
-func (g *Gateway) mayScrape(view *control.View, header string) bool {
+func (g *Port) mayScrape(view *control.View, header string) bool {
 	raw, ok := strings.CutPrefix(header, "Bearer ")
 	if !ok {
 		return false
@@ -64,16 +64,16 @@ func (g *Gateway) mayScrape(view *control.View, header string) bool {
 
 	var claims jwt.RegisteredClaims
 	_, err := jwt.ParseWithClaims(raw, &claims, func(*jwt.Token) (any, error) {
-		key, principal := view.UsableKey(claims.Subject, g.deps.Now())
+		key, principal := view.UsableKey(claims.Subject, g.Now())
 		if key == nil || key != principal && key.Policy != nil || !readsMetrics(view, principal) {
 			return nil, jwt.ErrTokenInvalidSubject
 		}
 		var secrets jwt.VerificationKeySet
-		for _, s := range key.ValidSecrets(g.deps.Now()) {
+		for _, s := range key.ValidSecrets(g.Now()) {
 			secrets.Keys = append(secrets.Keys, []byte(s.Text))
 		}
 		return secrets, nil
-	}, jwt.WithValidMethods([]string{jwt.SigningMethodHS512.Alg()}), jwt.WithIssuer("prometheus"), jwt.WithExpirationRequired(), jwt.WithTimeFunc(g.deps.Now))
+	}, jwt.WithValidMethods([]string{jwt.SigningMethodHS512.Alg()}), jwt.WithIssuer("prometheus"), jwt.WithExpirationRequired(), jwt.WithTimeFunc(g.Now))
 	return err == nil
 }
 
@@ -86,17 +86,16 @@ func readsMetrics(view *control.View, k *catalog.Key) bool {
 
 // minioFamilies returns the metrics of one of MinIO's Prometheus endpoints, or nil for an unknown
 // endpoint.
-func (g *Gateway) minioFamilies(ctx context.Context, page string, view *control.View, buckets []*catalog.Bucket) ([]*dto.MetricFamily, error) {
+func (g *Port) minioFamilies(ctx context.Context, page string, view *control.View, buckets []*catalog.Bucket) ([]*dto.MetricFamily, error) {
 	group, v3 := strings.CutPrefix(page, metricsPathV3)
 	if !v3 && page != "cluster" && page != "node" && page != "bucket" {
 		return nil, nil
 	}
 
 	held := make([]miniometrics.Bucket, 0, len(buckets))
-	store := g.store.Load()
 	for _, b := range buckets {
 		name := view.BucketLabel(b.ID)
-		used, err := store.Used(ctx, b.ID)
+		used, err := g.Store.Used(ctx, b.ID)
 		if err != nil {
 			return nil, err
 		}
@@ -106,7 +105,7 @@ func (g *Gateway) minioFamilies(ctx context.Context, page string, view *control.
 	if page == "bucket" {
 		return miniometrics.Buckets(held), nil
 	}
-	gathered, err := g.deps.Telemetry.Registry.Gather()
+	gathered, err := g.Telemetry.Registry.Gather()
 	if err != nil {
 		return nil, err
 	}
@@ -116,13 +115,13 @@ func (g *Gateway) minioFamilies(ctx context.Context, page string, view *control.
 	return miniometrics.Cluster(gathered, held), nil
 }
 
-// space implements s3.Options.Space. A gateway in its own process knows only the bucket's quota.
-func (g *Gateway) space(ctx context.Context, b *catalog.Bucket) (*s3.Space, error) {
-	used, err := g.store.Load().Used(ctx, b.ID)
+// Space implements s3.Options.Space. A gateway in its own process knows only the bucket's quota.
+func (g *Port) Space(ctx context.Context, b *catalog.Bucket) (*s3.Space, error) {
+	used, err := g.Store.Used(ctx, b.ID)
 	if err != nil {
 		return nil, err
 	}
-	gathered, err := g.deps.Telemetry.Registry.Gather()
+	gathered, err := g.Telemetry.Registry.Gather()
 	if err != nil {
 		return nil, err
 	}

@@ -1,59 +1,38 @@
-package gateway
+package s3port
 
 import (
 	"context"
 	"crypto/tls"
-	"net"
 	"net/http"
 	"net/netip"
-	"os"
-	"strconv"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/shared/cluster/forward"
 )
 
-// forwarding holds the gateway's state for the S3 requests that the web console forwards: see
+// Forwarding holds the gateway's state for the S3 requests that the web console forwards: see
 // package forward. The state is set before the first request is served.
-type forwarding struct {
-	secret forward.Secret
-	tls    bool
+type Forwarding struct {
+	Secret forward.Secret
+	TLS    bool
 }
 
-// start generates the secret that signs forwarded requests, and returns the TLS configuration of
+// Start generates the secret that signs forwarded requests, and returns the TLS configuration of
 // the S3 port. conf is nil for plain HTTP.
-func (f *forwarding) start(conf *tls.Config) *tls.Config {
-	f.secret = forward.NewSecret()
-	f.tls = conf != nil
+func (f *Forwarding) Start(conf *tls.Config) *tls.Config {
+	f.Secret = forward.NewSecret()
+	f.TLS = conf != nil
 	if conf == nil {
 		return nil
 	}
-	return f.secret.ServerTLS(conf)
-}
-
-// Endpoint returns the addresses at which admin processes reach this gateway. The result is valid
-// once the Ready channel is closed. The parameter `local` is the host:port from which the process
-// connects to NATS, or empty if the admin service runs in this process.
-func (g *Gateway) Endpoint(local string) forward.Endpoint {
-	hostname, _ := os.Hostname() // without a host name, other machines still try the IP address
-	e := forward.Endpoint{Addrs: []string{g.addr.String()}, Hostname: hostname, TLS: g.forwarding.tls, Secret: g.forwarding.secret}
-	if tcp, ok := g.addr.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
-		// The IP address comes first: the host names of pods and containers rarely resolve.
-		host, _, err := net.SplitHostPort(local)
-		if err != nil {
-			host = "127.0.0.1"
-		}
-		port := strconv.Itoa(tcp.Port)
-		e.Addrs = []string{net.JoinHostPort(host, port), net.JoinHostPort(hostname, port)}
-	}
-	return e
+	return f.Secret.ServerTLS(conf)
 }
 
 // forwardedEdge makes a forwarded request look as if the browser had sent it directly, so that
 // policies and the audit log see the browser's address and protocol.
 type forwardedEdge struct {
 	httpd.Handler
-	*forwarding
+	*Forwarding
 }
 
 // Serve implements httpd.Handler.
@@ -78,7 +57,7 @@ func (e forwardedEdge) restoreClient(r *httpd.Request) bool {
 	if value == "" {
 		return true
 	}
-	client, ok := e.secret.Verify(value, r.Method, r.RawPath+"?"+r.RawQuery)
+	client, ok := e.Secret.Verify(value, r.Method, r.RawPath+"?"+r.RawQuery)
 	if ok {
 		r.Remote = netip.AddrPortFrom(client.Addr, 0)
 		r.TLS = client.Secure
@@ -89,7 +68,7 @@ func (e forwardedEdge) restoreClient(r *httpd.Request) bool {
 
 func (e forwardedEdge) addReceipt(r *httpd.Request, resp *httpd.Response) *httpd.Response {
 	if value := r.Header(forward.Header); value != "" && resp != nil {
-		resp.Set(forward.Header, e.secret.Receipt(value))
+		resp.Set(forward.Header, e.Secret.Receipt(value))
 	}
 	return resp
 }
