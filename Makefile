@@ -100,7 +100,7 @@ FAULTS := tests:./consistency/...,./drills/...,./upgrade,./copies
 CORE_FILES := $(addprefix tests/,e2e/sdk_test.go e2e/k2vclient_test.go e2e/cluster_test.go e2e/durability_test.go upgrade/stored_test.go)
 CORE        = ^($(shell grep -ho '^func Test[A-Za-z0-9_]*' $(CORE_FILES) | cut -c6- | paste -sd'|' -))$$
 # Unit tests that skip in make test unless a message broker or a file system's tools are installed.
-WITH_PROGRAMS := .:./services/admin/internal/notify/target,./shared/disk/freespace
+WITH_PROGRAMS := .:./services/admin/internal/notify/target,./internal/freespace
 
 runner:
 	@$(GO) build -o $(RUNNER) ./tests/runner
@@ -145,7 +145,8 @@ stress: test-tools ## repeat tests in shuffled order under CPU load, and print f
 # With the race detector the tests are bound by CPU time, so each package runs one at a time. These
 # packages use the disk, because some of their tests need a real file system.
 RACE_ON_DISK  := ./shared/disk/... ./shared/blocks/segment/... ./services/blocks/internal/store ./services/meta/internal/journal \
-	./services/meta/internal/table ./services/gateway/internal/floor ./internal/blockdev ./internal/pagecache
+	./services/meta/internal/table ./services/gateway/internal/floor ./internal/blockdev ./internal/pagecache \
+	./internal/atomicfile ./internal/freespace ./internal/osfile ./internal/test/tmpfs
 directories    = $(patsubst $(CURDIR)/%,./%,$(shell $(GO) list -e -f '{{.Dir}}' $(1)))
 RACE_IN_MEMORY = $(filter-out $(call directories,$(RACE_ON_DISK)),$(call directories,$(PRODUCT)))
 race: runner ## unit tests with the race detector

@@ -32,7 +32,7 @@ fi
 plain=${version#v} described=$(deploy/packages/describe.sh)
 deploy/packages/version.sh deb "$version" >/dev/null # refuses a malformed version before the build
 if [[ -n $REGISTRY && ${plain%%-*} != "${described%%-*}" ]]; then
-	echo "This commit is version ${described%%-*}, and cannot be published as $plain. Correct the tag, or Release in shared/runtime/lifecycle/version.go." >&2
+	echo "This commit is version ${described%%-*}, and cannot be published as $plain. Correct the tag, or Release in internal/lifecycle/version.go." >&2
 	exit 1
 fi
 if [[ -n $REGISTRY && $plain =~ ^[0-9.]+-[0-9g] ]]; then

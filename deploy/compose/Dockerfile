@@ -13,7 +13,7 @@ COPY shared shared
 COPY services services
 # Without VERSION, the version is that of deploy/packages/describe.sh for a tree without git.
 ARG VERSION
-RUN VERSION=${VERSION:-$(sed -n 's/^const Release = "\(.*\)"$/\1-dev/p' shared/runtime/lifecycle/version.go)}; \
+RUN VERSION=${VERSION:-$(sed -n 's/^const Release = "\(.*\)"$/\1-dev/p' internal/lifecycle/version.go)}; \
     mkdir -p /out/data && CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /out/bin/ \
     ./services/standalone/cmd/hangar ./services/gateway/cmd/gateway ./services/meta/cmd/meta \
     ./services/blocks/cmd/blocks ./services/admin/cmd/admin

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Prints the version of this checkout. The number is the constant Release in
-# shared/runtime/lifecycle/version.go.
+# internal/lifecycle/version.go.
 #   1.2.3                      the commit that has the tag v1.2.3
 #   1.2.3-dev.1847-g9ffce6e3   any other commit: the number of commits, and the hash
 #   1.2.3-dev-g9ffce6e3        the same in a shallow clone, which cannot count commits
@@ -8,9 +8,9 @@
 # Uncommitted changes to tracked files add -dirty.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-release=$(sed -n 's/^const Release = "\(.*\)"$/\1/p' shared/runtime/lifecycle/version.go)
+release=$(sed -n 's/^const Release = "\(.*\)"$/\1/p' internal/lifecycle/version.go)
 if [ -z "$release" ]; then
-	echo 'shared/runtime/lifecycle/version.go does not define the constant Release.' >&2
+	echo 'internal/lifecycle/version.go does not define the constant Release.' >&2
 	exit 1
 fi
 if [ ! -e .git ] || ! commit=$(git rev-parse HEAD 2>/dev/null); then

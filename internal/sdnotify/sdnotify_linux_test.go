@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestWaitingServiceDoesNotBlockTheBoot(t *testing.T) {

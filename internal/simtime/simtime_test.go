@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestSkipEndsOnlyThePausesThatItReaches(t *testing.T) {

@@ -15,7 +15,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"hangar.example/hangar.git/internal/connlimit"
 	"hangar.example/hangar.git/internal/host"
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/admin/internal/alerts"
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
@@ -42,12 +44,10 @@ import (
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/certificate"
-	"hangar.example/hangar.git/shared/wire/connlimit"
 	"hangar.example/hangar.git/shared/wire/outage"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/admin/internal/alerts"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
 // Alerts returns the ids of the destinations to which this process can send alerts.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/host"
+	"hangar.example/hangar.git/internal/lifecycle/lifecycletest"
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/shared/runtime/lifecycle/lifecycletest"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 

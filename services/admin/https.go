@@ -4,9 +4,9 @@ import (
 	"crypto/tls"
 	"net"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/internal/certrenewal"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/wire/certificate"
 )
 

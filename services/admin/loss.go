@@ -1,8 +1,8 @@
 package admin
 
 import (
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/admin/internal/loss"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/services/internal/session"

@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/oauth2"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/shared/cluster/control"

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/admin/internal/ops/buckets"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/runtime/process"
 )
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/host"
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/services/internal/diskerrors"
@@ -30,7 +31,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/runtime/work"

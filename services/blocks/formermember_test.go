@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/logtest"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/logtest"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/object"

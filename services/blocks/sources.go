@@ -3,8 +3,8 @@ package blocks
 import (
 	"slices"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/internal/salvage"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
 // serveSources offers the data of former nodes in this node's directory, and on its disk.

@@ -5,9 +5,9 @@ import (
 	"crypto/tls"
 	"net"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/internal/certrenewal"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
 // manageCertificates starts ordering and renewing ACME certificates if HANGAR_TLS_DOMAIN is set. It

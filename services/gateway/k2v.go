@@ -5,11 +5,11 @@ import (
 	"crypto/tls"
 	"fmt"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/gateway/internal/changes"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/items"
 	"hangar.example/hangar.git/services/gateway/internal/k2v"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
 // serveK2V adds the K2V API to a gateway that is starting, if it is to have one.

@@ -7,9 +7,9 @@ import (
 	"os"
 	"strconv"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/shared/cluster/forward"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
 // PrivateAddr returns the loopback address that serves the S3 API until Deps.Hold is closed, or nil

@@ -5,10 +5,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/gateway/internal/requestlog"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/services/internal/activity"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
 // startRequestLogs starts recording usage, the audit log and bucket access logs. Call

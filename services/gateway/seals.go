@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/gateway/internal/items"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/reencrypt"
@@ -9,7 +10,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
 // keys returns the encryption keys that the process currently has.

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"net"
 
+	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/internal/neterr"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/minioadmin"
 	"hangar.example/hangar.git/services/gateway/internal/site"
 	"hangar.example/hangar.git/services/gateway/internal/sts"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/services/internal/openid"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
-	"hangar.example/hangar.git/shared/wire/neterr"
 )
 
 // UsualWebPort is the default port of HANGAR_WEB_ADDR.

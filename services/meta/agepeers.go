@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/meta/internal/rollback"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
@@ -18,8 +20,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
-	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"hangar.example/hangar.git/services/internal/rotation"
+	"hangar.example/hangar.git/internal/rotation"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
 )

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/meta/internal/rollback"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -18,7 +19,6 @@ import (
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 

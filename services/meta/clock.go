@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/meta/internal/antientropy"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/services/meta/internal/table"
@@ -17,7 +18,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (

@@ -17,6 +17,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"hangar.example/hangar.git/internal/host"
+	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/internal/diskerrors"
 	"hangar.example/hangar.git/services/meta/internal/admission"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
@@ -41,11 +43,9 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
 	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
 	"hangar.example/hangar.git/shared/rows/record"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 

@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )

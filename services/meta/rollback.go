@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/services/internal/salvage"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/process"

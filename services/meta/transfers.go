@@ -3,6 +3,7 @@ package meta
 import (
 	"context"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/meta/internal/membership"
 	"hangar.example/hangar.git/services/meta/internal/transfer"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -10,7 +11,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/work"
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/runtime/config"
 )

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/services/standalone/internal/bridge"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
@@ -16,7 +17,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Invited holds the arguments of `hangar join`.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 const root = "../.."

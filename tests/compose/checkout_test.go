@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // newDeployment reserves a directory and ports for a cluster, and deletes the cluster when the test

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/internal/child"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/consistency/workload"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/fleet"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/client/k2v"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 

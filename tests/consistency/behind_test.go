@@ -21,7 +21,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"hangar.example/hangar.git/client/k2v"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/natsproxy"
 )

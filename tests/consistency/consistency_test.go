@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/internal/child"
 	"hangar.example/hangar.git/tests/consistency/nemesis"
 	"hangar.example/hangar.git/tests/consistency/plan"
 	"hangar.example/hangar.git/tests/consistency/workload"

@@ -15,7 +15,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 const desktopWidth, desktopHeight, phoneWidth, phoneHeight = 1280, 900, 375, 812

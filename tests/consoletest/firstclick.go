@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 const (

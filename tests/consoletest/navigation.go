@@ -3,7 +3,7 @@ package consoletest
 import (
 	"github.com/chromedp/chromedp"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // Load opens a URL in a new document, and waits for an element.

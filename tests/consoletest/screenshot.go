@@ -3,7 +3,7 @@ package consoletest
 import (
 	"github.com/chromedp/chromedp"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // Screenshot returns a PNG of the top of the page, in a window of the given size.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/glob"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // CopyFolder replaces a folder by a copy of another folder. Sparse files, such as Badger's, stay

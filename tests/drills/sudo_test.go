@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // TestLogsOfRefusalsAndCopies checks that each denied change by an authenticated caller is audited

@@ -21,8 +21,8 @@ import (
 
 	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/internal/glob"
-	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/client/k2v"
-	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/internal/child"
 	"hangar.example/hangar.git/tests/harness"
 )
 

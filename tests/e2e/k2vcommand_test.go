@@ -19,7 +19,7 @@ import (
 
 	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/internal/glob"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 

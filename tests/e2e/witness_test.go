@@ -14,8 +14,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/disk/tmpfs"
+	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/internal/test/tmpfs"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/netns"
 )

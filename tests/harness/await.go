@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // readyMessage is printed by hangar server, join and dev of every release once they serve.

@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"testing"
 
+	"hangar.example/hangar.git/internal/child"
 	"hangar.example/hangar.git/internal/glob"
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // Cluster is a running `hangar dev`.

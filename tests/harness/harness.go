@@ -21,9 +21,9 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/runtime/child"
-	"hangar.example/hangar.git/shared/wire/freeport"
+	"hangar.example/hangar.git/internal/child"
+	"hangar.example/hangar.git/internal/freeport"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // Credentials every test server is born with.

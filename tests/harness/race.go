@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // RaceDetector reports whether the servers were built with the race detector, as by make race-faults.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -15,7 +15,7 @@ import (
 // release number.
 func TestVersionOfACheckout(t *testing.T) {
 	t.Parallel()
-	const script, source = "deploy/packages/describe.sh", "shared/runtime/lifecycle/version.go"
+	const script, source = "deploy/packages/describe.sh", "internal/lifecycle/version.go"
 	o := &outside{t: t, dir: t.TempDir(), env: []string{
 		"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1",
 		"GIT_AUTHOR_NAME=test", "GIT_AUTHOR_EMAIL=test@localhost", "GIT_COMMITTER_NAME=test", "GIT_COMMITTER_EMAIL=test@localhost",

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 

@@ -19,7 +19,7 @@ start_wine() {
 	trap 'wineserver --kill; wineserver --wait; rm -rf "$WINEPREFIX"' EXIT
 	wineserver --persistent
 	wine wineboot --init >/dev/null 2>&1
-	echo '{"Replace": {"shared/disk/osfile/oldwine.go": "tests/platforms/testdata/oldwine.go"}}' >"$WINEPREFIX/overlay.json"
+	echo '{"Replace": {"internal/osfile/oldwine.go": "tests/platforms/testdata/oldwine.go"}}' >"$WINEPREFIX/overlay.json"
 	# Go needs ProcessPrng, which Wine has since 8.15. For older versions, such as Debian 12's,
 	# a DLL without code forwards it to RtlGenRandom.
 	local dll=$WINEPREFIX/drive_c/windows/system32/bcryptprimitives.dll
@@ -30,12 +30,12 @@ start_wine() {
 }
 
 for platform in "$@"; do
-	unit=(./shared/disk/osfile ./shared/wire/neterr)
+	unit=(./internal/osfile ./internal/neterr)
 	case $platform in
 	windows)
 		start_wine
 		target=(GOOS=windows GOARCH=amd64) emulator=wine
-		unit=(-overlay "$WINEPREFIX/overlay.json" -ldflags=-checklinkname=0 "${unit[@]}" ./shared/disk/atomicfile)
+		unit=(-overlay "$WINEPREFIX/overlay.json" -ldflags=-checklinkname=0 "${unit[@]}" ./internal/atomicfile)
 		;;
 	arm64) target=(GOOS=linux GOARCH=arm64) emulator=qemu-aarch64 ;;
 	armv7) target=(GOOS=linux GOARCH=arm GOARM=7) emulator=qemu-arm ;;

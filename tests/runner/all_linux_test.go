@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // sampleRepository has a suite that passes with skips, one that runs $ACTION, and one that cannot run.

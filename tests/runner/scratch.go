@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"hangar.example/hangar.git/shared/disk/freespace"
+	"hangar.example/hangar.git/internal/freespace"
 )
 
 // scratchBytes is the free space that a file system needs to hold the temporary files of the tests.

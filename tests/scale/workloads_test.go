@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 )
 

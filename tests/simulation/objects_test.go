@@ -15,8 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/patience"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/tests/internal/simcluster"
 )
 

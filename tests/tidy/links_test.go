@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 var (

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/glob"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 const timerLoopsFile = "testdata/timerloops.txt"

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/disk/tmpfs"
+	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/internal/test/tmpfs"
 	"hangar.example/hangar.git/tests/harness"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 // disk is what the disk does for one program that does nothing else: no store

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/bench/load"
-	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/internal/child"
 )
 
 // fault is a failure that begin injects into a process. It lasts until end is called.

@@ -14,7 +14,7 @@ import (
 
 	"hangar.example/hangar.git/bench/internal/harddisk"
 	"hangar.example/hangar.git/bench/load"
-	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/internal/child"
 )
 
 // diskResult is the result of a diskRow, with the requests that reached the disks.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 // evictBinaries drops the files in dir from the page cache, so that each is read from disk as after

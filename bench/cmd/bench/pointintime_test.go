@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/bench/load"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // BenchmarkPointInTime compares rewind and clone with the PUTs that filled the bucket, on the binary

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/bench/load"
-	"hangar.example/hangar.git/shared/wire/connlimit"
+	"hangar.example/hangar.git/internal/connlimit"
 )
 
 const (

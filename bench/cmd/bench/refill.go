@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/internal/child"
 )
 
 const refillSection = "hard disk refill"

@@ -18,8 +18,8 @@ import (
 
 	"hangar.example/hangar.git/bench/internal/harddisk"
 	"hangar.example/hangar.git/bench/load"
-	"hangar.example/hangar.git/shared/runtime/child"
-	"hangar.example/hangar.git/shared/wire/freeport"
+	"hangar.example/hangar.git/internal/child"
+	"hangar.example/hangar.git/internal/freeport"
 )
 
 const (

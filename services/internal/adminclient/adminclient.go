@@ -18,9 +18,9 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
-	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
 
 // Client calls operations. It is safe for concurrent use.

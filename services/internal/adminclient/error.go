@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/neterr"
 	"hangar.example/hangar.git/shared/wire/certificate"
-	"hangar.example/hangar.git/shared/wire/neterr"
 )
 
 // Error is an operation that failed.

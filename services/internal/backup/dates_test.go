@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/ledger"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestAsOfPassesOverMisdatedBackups(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 	"syscall"
 	"testing"
 
-	"hangar.example/hangar.git/internal/faultsweep"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/faultsweep"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/backup"
 )

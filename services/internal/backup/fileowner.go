@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 // keepOwner gives a file that root has created, and the folders above it, to the user who initialized

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"hangar.example/hangar.git/shared/disk/atomicfile"
+	"hangar.example/hangar.git/internal/atomicfile"
 )
 
 // maxGroupFiles limits the files of one group. They stay open, and a crash loses them.

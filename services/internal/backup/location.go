@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/services/internal/datadir"
 	nodedir "hangar.example/hangar.git/shared/disk/datadir"
-	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
 // Locate returns the name under which a store records a destination: an absolute path, or an s3:// URL

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 const (

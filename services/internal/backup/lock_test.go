@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestLeaseIsExclusiveUntilItExpires(t *testing.T) {

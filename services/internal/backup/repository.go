@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
-	"hangar.example/hangar.git/shared/disk/atomicfile"
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/wire/remote"
 )
 

@@ -24,7 +24,7 @@ import (
 	"golang.org/x/crypto/poly1305" //nolint:staticcheck // restic's key files use the bare MAC
 	"golang.org/x/crypto/scrypt"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // restic runs the restic command against a REST repository in memory that counts its traffic.

@@ -9,8 +9,8 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/smallfile"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
 // InVolume is the data directory of `hangar minio server` within the volume that it is given.

@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
-	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
 // ClusterFile describes a cluster of separate processes that hangar dev runs; a

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 // KeepOwner runs a command that writes into a server's directory. If root runs it, the new files then

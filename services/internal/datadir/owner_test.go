@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestKeepOwnerStaysInTheDirectory(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 var update = flag.Bool("update", false, "write the manual's tables instead of comparing them")

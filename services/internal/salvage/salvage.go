@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"

@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
-	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

@@ -15,10 +15,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/freespace"
 	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
-	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

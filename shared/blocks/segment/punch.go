@@ -4,7 +4,7 @@ import (
 	"errors"
 	"log/slog"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 // pageBytes is the granularity of hole punching.

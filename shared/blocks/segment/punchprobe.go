@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"os"
 
-	"hangar.example/hangar.git/shared/disk/freespace"
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/freespace"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 // A file's allocated size does not prove that hole punching frees space. Some file systems report a

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 // A download reads several neighbouring records at once, slightly out of order, through a descriptor

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

@@ -3,7 +3,7 @@ package segment
 import (
 	"math"
 
-	"hangar.example/hangar.git/shared/disk/freespace"
+	"hangar.example/hangar.git/internal/freespace"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

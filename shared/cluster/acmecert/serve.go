@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
-	"hangar.example/hangar.git/shared/wire/connlimit"
+	"hangar.example/hangar.git/internal/connlimit"
 )
 
 // Limits of the listener for http-01 challenges.

@@ -12,8 +12,8 @@ import (
 	"os"
 	"slices"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/freeport"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/runtime/natsd"
-	"hangar.example/hangar.git/shared/wire/freeport"
 )
 
 // broker is a real NATS server that a test may restart on its directory.

@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // A follower is a Mirror that copies the views of another Mirror, its source, instead of reading

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func startFollower(t *testing.T, source *Mirror) *Mirror {

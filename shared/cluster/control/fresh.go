@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // minPollGap is the minimum time between two polls that Fresh triggers.

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
 // trustFileName is the name of the file in which the signature verifier saves its state. The file

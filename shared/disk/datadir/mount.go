@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
-	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

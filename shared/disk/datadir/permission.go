@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
 // Explain replaces a permission error with a message that gives the chown command to fix it, if

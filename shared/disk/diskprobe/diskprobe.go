@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/shared/domain/fuzztest"
+	"hangar.example/hangar.git/internal/test/fuzztest"
 )
 
 // FuzzPolicyCost parses a policy in each dialect, and evaluates it for a request with long values.

@@ -3,7 +3,7 @@ package policy
 import (
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestDenyScopeSelectsTheCallers(t *testing.T) {

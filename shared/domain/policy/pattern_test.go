@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/shared/domain/cputime"
+	"hangar.example/hangar.git/internal/test/cputime"
 )
 
 func TestPatterns(t *testing.T) {

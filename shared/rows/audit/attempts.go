@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 // OperationLeftOut is the operation name of an hourly audit entry that counts the sign-ins and

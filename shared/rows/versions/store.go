@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/parallel"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Store reads and changes the versions of objects. It is safe for concurrent use.

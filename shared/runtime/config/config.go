@@ -24,8 +24,8 @@ import (
 
 	"github.com/caarlos0/env/v11"
 
+	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/internal/smallfile"
-	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
 
 // Prefix of every variable of ours. One that carries it and is not known is an

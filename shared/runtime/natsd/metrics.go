@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"hangar.example/hangar.git/shared/disk/freespace"
+	"hangar.example/hangar.git/internal/freespace"
 	"hangar.example/hangar.git/shared/wire/certificate"
 )
 

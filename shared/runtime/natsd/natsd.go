@@ -20,8 +20,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/smallfile"
-	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/wire/certificate"
 )
 

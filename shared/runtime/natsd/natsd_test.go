@@ -15,9 +15,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/freeport"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/runtime/natsd"
-	"hangar.example/hangar.git/shared/wire/freeport"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"context"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 

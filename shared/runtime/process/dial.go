@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/blockdev"
+	"hangar.example/hangar.git/internal/freespace"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
-	"hangar.example/hangar.git/shared/disk/freespace"
-	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
 // Disk measures the file system that holds dir.

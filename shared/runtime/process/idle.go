@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 const (

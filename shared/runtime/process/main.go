@@ -9,8 +9,8 @@ import (
 
 	_ "golang.org/x/crypto/x509roots/fallback" // whom to trust where a machine does not say, as in a container
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/config"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 const (

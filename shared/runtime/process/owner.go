@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Data describes the contents of a storage node's data directory.

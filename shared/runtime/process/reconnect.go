@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 // WhileConnected runs a step of the startup, with a timeout. If the connection to NATS is lost

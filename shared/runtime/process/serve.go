@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/internal/lifecycle"
 )
 
 // Serve starts a service as a part of g and returns nil once it is ready, else

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/internal/lifecycle"
 )
 
 func TestServeSaysWhyAServiceIsNotReady(t *testing.T) {

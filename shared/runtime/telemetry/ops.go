@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"hangar.example/hangar.git/internal/connlimit"
 	"hangar.example/hangar.git/shared/wire/certificate"
-	"hangar.example/hangar.git/shared/wire/connlimit"
 )
 
 // Handler serves /health (200 while at least reads are served, else 503; the body says which),

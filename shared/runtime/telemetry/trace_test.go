@@ -10,9 +10,9 @@ import (
 
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/freeport"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/internal/tracequota"
-	"hangar.example/hangar.git/shared/wire/freeport"
 )
 
 func TestTracesAreKeptUpToTheRate(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/disk/atomicfile"
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/internal/patience"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // watchedSet is a Set with the warnings that it has registered.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/internal/lifecycle"
 )
 
 // TestPace simulates requests of which those that meet work take loud times as

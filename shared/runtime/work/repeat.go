@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/internal/simtime"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Schedule says when a periodic job runs.

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // maxRest bounds one rest.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestPlainHTTPGetsAnExplanation(t *testing.T) {

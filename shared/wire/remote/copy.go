@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 // Source is the content of a version that is copied.

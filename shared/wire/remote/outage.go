@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 // Outlast repeats a request while the store is unreachable, busy or failing, for up to the given

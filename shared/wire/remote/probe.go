@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 // A probe tests a feature of the store by writing a one-byte object, and then removes that object.

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestACancelledProbeRemovesItsObject(t *testing.T) {

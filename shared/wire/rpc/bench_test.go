@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"hangar.example/hangar.git/shared/domain/cputime"
+	"hangar.example/hangar.git/internal/test/cputime"
 	"hangar.example/hangar.git/shared/wire/rpc"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )

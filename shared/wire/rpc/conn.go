@@ -16,8 +16,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"go.opentelemetry.io/otel/trace"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Options say how to connect and how much work to accept.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // Widen waits until c has a multiplexed direct connection to each node of t, or ctx ends.

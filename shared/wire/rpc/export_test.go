@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // Settle waits until c has decided between a direct connection and NATS for the single node of t,

@@ -13,7 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 const (

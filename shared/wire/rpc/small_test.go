@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/freeport"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/freeport"
 	"hangar.example/hangar.git/shared/wire/rpc"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )

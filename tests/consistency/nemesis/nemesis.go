@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/child"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/child"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/tests/consistency/check"
 	"hangar.example/hangar.git/tests/consistency/plan"
 	"hangar.example/hangar.git/tests/harness/fleet"

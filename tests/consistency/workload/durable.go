@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 

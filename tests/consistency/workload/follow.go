@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/consistency/check"
 )
 

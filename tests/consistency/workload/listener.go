@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"sync"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/consistency/check"
 )
 

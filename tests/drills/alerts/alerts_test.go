@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/internal/test/tmpfs"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/disk/tmpfs"
 	"hangar.example/hangar.git/tests/harness"
 )
 

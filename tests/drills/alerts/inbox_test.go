@@ -26,10 +26,11 @@ import (
 	"time"
 
 	"encoding/json"
+
 	"github.com/emersion/go-sasl"
 	"github.com/emersion/go-smtp"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 const password = "p@ss/word"

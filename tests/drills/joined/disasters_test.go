@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/internal/child"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )

@@ -17,7 +17,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/signer"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // compareOutput compares the page's output with the output that reader.sh has saved in dir.

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"hangar.example/hangar.git/shared/disk/tmpfs"
+	"hangar.example/hangar.git/internal/test/tmpfs"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/netns"
 )

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/internal/child"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/fleet"
 )

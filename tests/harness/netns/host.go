@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/internal/child"
 )
 
 // Host is a network namespace with a loopback interface and eth0. It is safe

@@ -5,7 +5,7 @@ import (
 	"go/token"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestFoldedSteps(t *testing.T) {

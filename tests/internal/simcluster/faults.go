@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/internal/simdisk"
 	"hangar.example/hangar.git/tests/internal/simnet"
 )

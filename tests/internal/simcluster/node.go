@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/host"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/patience"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
-	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/tests/internal/simdisk"
 	"hangar.example/hangar.git/tests/internal/simnet"
 )

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/iolock"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/simdisk"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/host"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func newFile(t *testing.T, name string, seed uint64) (*Disk, host.File) {

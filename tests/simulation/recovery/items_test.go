@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/client/k2v"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/simcluster"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/glob"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/internal/simcli"
 )
 

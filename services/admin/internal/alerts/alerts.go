@@ -19,12 +19,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/admin/internal/notify/target"
 	"hangar.example/hangar.git/services/admin/internal/ops/problems"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestLongAlertFitsChatServices(t *testing.T) {

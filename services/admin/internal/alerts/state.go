@@ -10,8 +10,8 @@ import (
 
 	"encoding/json"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
 // reservedBytes is the least size of a state file, so that the alert about a full disk can be saved.

@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/fuzztest"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/domain/fuzztest"
 )
 
 // readAs decodes a request body in the same way as the function named `body`. The test measures

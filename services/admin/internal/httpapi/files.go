@@ -13,13 +13,13 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"hangar.example/hangar.git/internal/connlimit"
 	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/forward"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/wire/connlimit"
 )
 
 // forwardedHeaders are the headers of the browser's request that reach the gateway.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"hangar.example/hangar.git/internal/connlimit"
 	"hangar.example/hangar.git/internal/jsonerr"
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/fleet"
@@ -22,7 +23,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/connlimit"
 )
 
 // operation is an entry of the table of operations: what the document says of

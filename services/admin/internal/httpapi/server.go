@@ -23,6 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"hangar.example/hangar.git/internal/httpdeadline"
 	"hangar.example/hangar.git/services/admin/internal/alerts"
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
@@ -30,7 +31,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/sso"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
-	"hangar.example/hangar.git/shared/wire/httpdeadline"
 )
 
 const (

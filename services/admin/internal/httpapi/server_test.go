@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/lifecycle/lifecycletest"
 	"hangar.example/hangar.git/services/admin/internal/httpapi"
-	"hangar.example/hangar.git/shared/runtime/lifecycle/lifecycletest"
 )
 
 func TestShutdownBeforeFirstAccept(t *testing.T) {

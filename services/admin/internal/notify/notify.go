@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/admin/internal/notify/target"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -26,7 +27,6 @@ import (
 	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Options are the dependencies of a Sender. All except Audit are required.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -15,7 +16,6 @@ import (
 	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Route pairs a source of events, either a bucket or an audit log, with one target.

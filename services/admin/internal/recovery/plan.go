@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/services/internal/salvage"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -16,7 +17,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // survey is the state of the cluster from which one step is planned.

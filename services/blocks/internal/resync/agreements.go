@@ -3,7 +3,7 @@ package resync
 import (
 	"slices"
 
-	"hangar.example/hangar.git/services/internal/rotation"
+	"hangar.example/hangar.git/internal/rotation"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"

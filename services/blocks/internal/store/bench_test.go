@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/cputime"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
-	"hangar.example/hangar.git/shared/domain/cputime"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 

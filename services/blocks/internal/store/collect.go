@@ -12,12 +12,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/internal/iolock"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (

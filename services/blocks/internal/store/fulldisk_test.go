@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/tmpfs"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
-	"hangar.example/hangar.git/shared/disk/tmpfs"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )

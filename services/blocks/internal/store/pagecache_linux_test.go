@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/pagecache"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/blocks/segment"

@@ -5,11 +5,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // ResyncQueue is the persistent queue of blocks to fetch from other nodes, or to verify. Package

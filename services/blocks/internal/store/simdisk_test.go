@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/memkv"
-	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/disk/datadir"
-	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

@@ -16,14 +16,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/freespace"
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/internal/pagecache"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
-	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"net"
 	"os"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/gateway/internal/floor"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
 func main() {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"hangar.example/hangar.git/internal/test/fuzztest"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/fuzztest"
 )
 
 // drain reads all files of an archive, and returns the size of their contents.

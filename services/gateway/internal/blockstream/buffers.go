@@ -5,10 +5,10 @@ import (
 	"runtime"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/gateway/internal/fairshare"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // tokens is a semaphore that bounds the number of blocks in memory across all requests. Each token

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/iolock"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 

@@ -5,7 +5,7 @@ import (
 	"io"
 	"testing"
 
-	"hangar.example/hangar.git/shared/domain/fuzztest"
+	"hangar.example/hangar.git/internal/test/fuzztest"
 )
 
 func FuzzChunkCost(f *testing.F) {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/cputime"
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
-	"hangar.example/hangar.git/shared/domain/cputime"
 )
 
 func key(t testing.TB, b byte) *clientkey.Key {

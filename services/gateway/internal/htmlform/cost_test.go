@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/fuzztest"
 	"hangar.example/hangar.git/services/gateway/internal/htmlform"
-	"hangar.example/hangar.git/shared/domain/fuzztest"
 )
 
 func FuzzFormCost(f *testing.F) {

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 const (

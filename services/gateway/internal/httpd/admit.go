@@ -6,9 +6,9 @@ import (
 	"net"
 	"time"
 
+	"hangar.example/hangar.git/internal/connlimit"
 	"hangar.example/hangar.git/services/gateway/internal/fairshare"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/wire/connlimit"
 )
 
 const (

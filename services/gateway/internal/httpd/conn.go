@@ -9,7 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"hangar.example/hangar.git/shared/wire/connlimit"
+	"hangar.example/hangar.git/internal/connlimit"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle/lifecycletest"
+	"hangar.example/hangar.git/internal/lifecycle/lifecycletest"
 )
 
 // busy is a handler that, depending on the request, reads or rejects the body, delays, streams or

@@ -12,8 +12,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"hangar.example/hangar.git/internal/connlimit"
 	"hangar.example/hangar.git/services/gateway/internal/fairshare"
-	"hangar.example/hangar.git/shared/wire/connlimit"
 )
 
 // A parked request keeps its connection and one goroutine with the smallest

@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/runtime/lifecycle/lifecycletest"
+	"hangar.example/hangar.git/internal/lifecycle/lifecycletest"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // waits is a handler whose every request waits, and takes a while to answer when

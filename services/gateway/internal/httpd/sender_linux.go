@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"hangar.example/hangar.git/shared/wire/connlimit"
+	"hangar.example/hangar.git/internal/connlimit"
 )
 
 // control calls f with the descriptor of the socket under c, if there is one.

@@ -19,10 +19,10 @@ import (
 	"github.com/gofiber/fiber/v2"
 	"github.com/valyala/fasthttp"
 
+	"hangar.example/hangar.git/internal/connlimit"
+	"hangar.example/hangar.git/internal/httpdeadline"
 	"hangar.example/hangar.git/services/gateway/internal/fairshare"
 	"hangar.example/hangar.git/shared/wire/certificate"
-	"hangar.example/hangar.git/shared/wire/connlimit"
-	"hangar.example/hangar.git/shared/wire/httpdeadline"
 )
 
 // keepBytes is how much of an unread body fasthttp reads away to keep the

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle/lifecycletest"
+	"hangar.example/hangar.git/internal/lifecycle/lifecycletest"
 )
 
 func TestShutdownBeforeFirstAccept(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync"
 
-	"hangar.example/hangar.git/shared/wire/connlimit"
+	"hangar.example/hangar.git/internal/connlimit"
 )
 
 // errLong: a stream offered more than it had announced.

@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"hangar.example/hangar.git/internal/turnstile"
 	"hangar.example/hangar.git/services/gateway/internal/changes"
 	"hangar.example/hangar.git/services/gateway/internal/fairshare"
 	"hangar.example/hangar.git/services/gateway/internal/seal"
@@ -18,7 +19,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/runtime/turnstile"
 )
 
 // Limits. What passes them is refused as Invalid.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/fuzztest"
 	"hangar.example/hangar.git/services/gateway/internal/items"
-	"hangar.example/hangar.git/shared/domain/fuzztest"
 )
 
 func FuzzK2VJSONCost(f *testing.F) {

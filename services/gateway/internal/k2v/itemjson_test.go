@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"hangar.example/hangar.git/internal/allocs"
+	"hangar.example/hangar.git/internal/test/allocs"
 	"hangar.example/hangar.git/services/gateway/internal/items"
 	"hangar.example/hangar.git/shared/domain/causal"
 )

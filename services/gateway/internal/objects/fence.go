@@ -3,8 +3,8 @@ package objects
 import (
 	"context"
 
+	"hangar.example/hangar.git/internal/turnstile"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/turnstile"
 )
 
 // fence keeps writes out of a bucket that is being deleted, and tracks the writes in progress.

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hangar.example/hangar.git/internal/turnstile"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/turnstile"
 )
 
 func TestQuiesceWaitsForThoseInside(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hangar.example/hangar.git/internal/allocs"
 	"hangar.example/hangar.git/internal/parallel"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/allocs"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"

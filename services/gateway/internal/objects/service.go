@@ -7,6 +7,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"hangar.example/hangar.git/internal/turnstile"
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/services/gateway/internal/quota"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -14,7 +15,6 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/versions"
-	"hangar.example/hangar.git/shared/runtime/turnstile"
 )
 
 // Service holds the state that all sessions of a process share, and runs the background work.

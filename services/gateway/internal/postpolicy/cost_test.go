@@ -3,7 +3,7 @@ package postpolicy_test
 import (
 	"testing"
 
-	"hangar.example/hangar.git/shared/domain/fuzztest"
+	"hangar.example/hangar.git/internal/test/fuzztest"
 )
 
 func FuzzFormPolicyCost(f *testing.F) {

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/cluster/allowance"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 var errZeroLimit = errors.New("the bandwidth limit is 0 at this hour")

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/replication"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // drainOutbox replicates pending changes. drainOutbox returns errIdle once there has been no work

@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -25,7 +26,6 @@ import (
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/remote"
 )
 

@@ -7,12 +7,12 @@ import (
 	"reflect"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/replication"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // supervisor monitors one replication target of a bucket, and runs a replication session when there

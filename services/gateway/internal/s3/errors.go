@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/gateway/internal/content"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
@@ -23,7 +24,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/runtime/process"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 var code = webapi.NewCode

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // TestTooLargeIsRefusedAtOnce: an oversized upload is rejected before its body has been sent.

@@ -4,11 +4,11 @@ import (
 	"io"
 	"net/http"
 
+	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/services/gateway/internal/content"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
 
 const xmlType = "application/xml"

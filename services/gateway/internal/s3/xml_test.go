@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/fuzztest"
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
-	"hangar.example/hangar.git/shared/domain/fuzztest"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 

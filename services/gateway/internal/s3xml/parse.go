@@ -6,8 +6,8 @@ import (
 	"errors"
 	"io"
 
+	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/shared/domain/setting/s3document"
-	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
 
 // Limits of a document that a client sends.

@@ -24,8 +24,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"hangar.example/hangar.git/shared/disk/freespace"
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/freespace"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 // The spool may share its disk with stored data. It grows beyond guaranteedBytes only while the

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/allocs"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/allocs"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/services/internal/session"

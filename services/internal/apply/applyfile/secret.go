@@ -9,10 +9,10 @@ import (
 	"regexp"
 	"strings"
 
+	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
 
 // Secret refers to a secret outside the file.

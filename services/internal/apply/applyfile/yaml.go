@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"hangar.example/hangar.git/shared/runtime/config/charset"
+	"hangar.example/hangar.git/internal/charset"
 )
 
 // Limits of a file. After YAML aliases are expanded, each value counts as nodeBytes plus the length

@@ -10,12 +10,12 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/backup"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (

@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/backup"
 	"hangar.example/hangar.git/services/internal/backup/autobackup"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const jobPollInterval = 250 * time.Millisecond

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
 func (a *app) dump() *cobra.Command {

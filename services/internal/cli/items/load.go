@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
-	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
 
 func (a *app) load() *cobra.Command {

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/wire/remote"
 )
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"hangar.example/hangar.git/shared/domain/fuzztest"
+	"hangar.example/hangar.git/internal/test/fuzztest"
 )
 
 func FuzzMessagePackCost(f *testing.F) {

@@ -15,11 +15,11 @@ package admission
 import (
 	"context"
 
+	"hangar.example/hangar.git/internal/turnstile"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/runtime/turnstile"
 )
 
 // Gate stands before a replica: metaapi.Replica says what it refuses. Inventory

@@ -3,7 +3,7 @@ package antientropy
 import (
 	"context"
 
-	"hangar.example/hangar.git/services/internal/rotation"
+	"hangar.example/hangar.git/internal/rotation"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )

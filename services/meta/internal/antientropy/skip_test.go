@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hangar.example/hangar.git/services/internal/rotation"
+	"hangar.example/hangar.git/internal/rotation"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )

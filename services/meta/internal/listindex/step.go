@@ -3,11 +3,11 @@ package listindex
 import (
 	"bytes"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // stepRows is the maximum number of rows that one call of Step indexes, and also the maximum number

@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/iolock"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -36,7 +37,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (

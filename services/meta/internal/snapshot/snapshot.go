@@ -29,10 +29,10 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/domain/fault"

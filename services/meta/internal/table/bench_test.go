@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/test/cputime"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
-	"hangar.example/hangar.git/shared/domain/cputime"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"

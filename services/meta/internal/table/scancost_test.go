@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"hangar.example/hangar.git/internal/allocs"
+	"hangar.example/hangar.git/internal/test/allocs"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 

@@ -12,11 +12,11 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // nominalCapacity of every node: where all are alike only the ratios matter.

@@ -8,7 +8,7 @@ import (
 	"net"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // echoNetwork has a NATS server and one other machine, which both return their input.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/internal/smallfile"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/standalone"
 	"hangar.example/hangar.git/services/standalone/internal/cli"
 )

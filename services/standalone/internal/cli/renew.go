@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/kubesecrets"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 func initRenewCommand(c *command.CLI) *cobra.Command {

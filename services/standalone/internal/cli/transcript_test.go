@@ -18,7 +18,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/glob"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone"
 	"hangar.example/hangar.git/services/standalone/internal/cli"

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/cli"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
@@ -21,7 +22,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/config"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/wire/rpc"

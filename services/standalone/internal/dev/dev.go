@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/freeport"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/datadir"
@@ -21,7 +22,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/process"
-	"hangar.example/hangar.git/shared/wire/freeport"
 )
 
 // Options shape the cluster.

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/child"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/internal/datadir"
-	"hangar.example/hangar.git/shared/runtime/child"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // stopTimeout is how long a process may take to end after SIGTERM.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/child"
 	"hangar.example/hangar.git/services/standalone/internal/birth"
-	"hangar.example/hangar.git/shared/runtime/child"
 )
 
 // TestTheBrokerStopsLast checks that NATS stops after all other processes, even if NATS was

@@ -11,17 +11,17 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 func (d Disk) roles(zone string) []catalog.Role {

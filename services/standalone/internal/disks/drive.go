@@ -11,18 +11,18 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/freespace"
+	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
-	"hangar.example/hangar.git/shared/disk/freespace"
-	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // The server leaves the I/O on a disk to that disk's process. One thread that is stuck in the kernel

@@ -12,9 +12,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/runtime/process"
 )
 

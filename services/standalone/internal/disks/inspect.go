@@ -10,11 +10,11 @@ import (
 	"path/filepath"
 	"sync"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/runtime/process"
 )
 

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
 // checkMounted refuses a new disk that looks like a bare mount point: an empty directory of the file

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // inTempDir makes relative paths and the state directory those of the test.

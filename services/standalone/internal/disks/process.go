@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
-	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
 // ProcessName is the name of a disk's process, for subprocess.Main.

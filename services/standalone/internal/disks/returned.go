@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/internal/salvage"
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
 // returnCheckInterval is the time between two reads of a watched path.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/osfile"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
-	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
 // namesDir reports whether the operator has named a data directory outside the disks.

@@ -13,17 +13,17 @@ import (
 	"syscall"
 	"time"
 
+	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
-	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // checkInterval is the time between two checks of a disk. They only call stat, so it can sleep.

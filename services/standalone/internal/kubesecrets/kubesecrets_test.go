@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 )
 

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/gateway"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/work"
 )

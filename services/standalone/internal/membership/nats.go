@@ -6,11 +6,11 @@ import (
 	"net/netip"
 	"path/filepath"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/standalone/internal/membership/joinserver"
 	"hangar.example/hangar.git/services/standalone/internal/membership/relay"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )
 

@@ -11,12 +11,12 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership/controlgroup"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Restore is an operator's request to restore the control state on a joined machine.

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
 
 // readEnvFile adds the variables from the file that MINIO_CONFIG_ENV_FILE names. As in MinIO, the

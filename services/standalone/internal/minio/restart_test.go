@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestEditedFilesNeedARestart(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
@@ -17,7 +18,6 @@ import (
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/config"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"

@@ -12,8 +12,8 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/smallfile"
-	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
 // renewYears is how long before its expiry a certificate is renewed.

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )
 

@@ -28,12 +28,12 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
-	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
 // Options say what to make.

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/apply"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const firstApplyRetry, longestApplyRetry = time.Second, 5 * time.Minute

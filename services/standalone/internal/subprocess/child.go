@@ -11,7 +11,7 @@ import (
 	"sync"
 	"syscall"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/internal/lifecycle"
 )
 
 // childFlag is the first argument of a child process.

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/child"
+	"hangar.example/hangar.git/internal/child"
 )
 
 // The reasons for which Stop ends a process.

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/freespace"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
 	"hangar.example/hangar.git/services/internal/importer/diskstore"
 	"hangar.example/hangar.git/services/internal/importer/miniodisks"
-	"hangar.example/hangar.git/shared/disk/freespace"
-	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
 // inventory summarizes the metadata on the drives.

@@ -19,11 +19,11 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/internal/importer/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
 // Variable is the environment variable that controls a takeover.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/disk/freespace"
+	"hangar.example/hangar.git/internal/freespace"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hangar.example/hangar.git/shared/disk/freespace"
+	"hangar.example/hangar.git/internal/freespace"
 )
 
 func TestAddressSpaceLimitsFreeSpace(t *testing.T) {

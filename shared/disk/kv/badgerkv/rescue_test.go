@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/glob"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/disk/kv"
 )
 

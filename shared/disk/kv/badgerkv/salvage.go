@@ -18,7 +18,7 @@ import (
 	"github.com/dgraph-io/badger/v4/y"
 	"golang.org/x/sync/errgroup"
 
-	"hangar.example/hangar.git/shared/disk/atomicfile"
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv/badgerfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )

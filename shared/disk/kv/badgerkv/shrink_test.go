@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/test/tmpfs"
 	"hangar.example/hangar.git/shared/disk/kv"
-	"hangar.example/hangar.git/shared/disk/osfile"
-	"hangar.example/hangar.git/shared/disk/tmpfs"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func sizePollers() int {

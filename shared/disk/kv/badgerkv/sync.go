@@ -8,7 +8,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
-	"hangar.example/hangar.git/shared/disk/atomicfile"
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

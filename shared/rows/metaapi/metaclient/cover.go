@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/failednodes"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/wire/outage"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // coverPause is how long to wait before nodes that failed are asked again.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // A listing page is a single message, and the progress of a message cannot be observed. Pages from

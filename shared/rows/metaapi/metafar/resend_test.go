@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi/metafar"

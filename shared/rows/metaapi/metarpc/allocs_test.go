@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"hangar.example/hangar.git/internal/allocs"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/allocs"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"hangar.example/hangar.git/internal/race"
+	"hangar.example/hangar.git/internal/test/race"
 )
 
 // OnFakeClock runs a test and its NATS servers on the clock of testing/synctest, which advances

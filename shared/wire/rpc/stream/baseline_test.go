@@ -11,8 +11,8 @@ import (
 	"github.com/zeebo/blake3"
 	"github.com/zeebo/xxh3"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/domain/cputime"
+	"hangar.example/hangar.git/internal/test/cputime"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // BenchmarkDownloadBaseline measures the CPU time of each step that a block needs on its way from the

@@ -8,8 +8,8 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/shared/wire/freeport"
+	"hangar.example/hangar.git/internal/freeport"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestRabbitMQ(t *testing.T) {

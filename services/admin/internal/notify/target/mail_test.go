@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // postfixSettings offer STARTTLS with a self-signed certificate, as Debian's default does, and

@@ -5,7 +5,7 @@ import (
 	"os/user"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestMosquitto(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestRedis(t *testing.T) {

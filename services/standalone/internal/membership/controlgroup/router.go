@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/neterr"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/services/standalone/internal/membership/relay"
-	"hangar.example/hangar.git/shared/wire/neterr"
-	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc/stream"
 )
 

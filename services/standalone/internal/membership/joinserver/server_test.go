@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/shared/domain/fuzztest"
+	"hangar.example/hangar.git/internal/test/fuzztest"
 )
 
 // FuzzInvitationCost parses an invitation, and the first message of a joining machine.

@@ -3,7 +3,7 @@ package machines
 import (
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestNewMachineIsUnpublishedUntilBothEndsSeeEachOther(t *testing.T) {

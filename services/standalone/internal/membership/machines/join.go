@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 // joinRetryInterval is the time between two attempts to reach the inviter.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 // link is the long-lived connection between two machines. A link carries updates of the machine

@@ -16,7 +16,7 @@ import (
 	"time"
 	"weak"
 
-	"hangar.example/hangar.git/shared/wire/neterr"
+	"hangar.example/hangar.git/internal/neterr"
 )
 
 // Port is the default port for connections between machines.

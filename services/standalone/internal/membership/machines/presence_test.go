@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // joinSite starts a machine that has joined with an invitation from the given machine.

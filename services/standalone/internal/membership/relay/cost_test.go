@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"hangar.example/hangar.git/shared/domain/fuzztest"
+	"hangar.example/hangar.git/internal/test/fuzztest"
 )
 
 // FuzzRouteCost reads a stream as the handshake and messages of a NATS route, and as frames of

@@ -17,8 +17,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/runtime/natsd"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // A NATS route begins with three lines, each a keyword and a JSON object: the dialer's CONNECT, the

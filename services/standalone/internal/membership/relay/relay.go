@@ -11,8 +11,8 @@ import (
 	"net/url"
 	"sync"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/runtime/natsd"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // maxForwarders bounds the number of remote addresses that a relay dials.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"hangar.example/hangar.git/internal/logtest"
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/logtest"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )

@@ -23,8 +23,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/runtime/natsd/natsinternal"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"github.com/dgraph-io/badger/v4/y"
 	"google.golang.org/protobuf/proto"
 
-	"hangar.example/hangar.git/shared/disk/atomicfile"
+	"hangar.example/hangar.git/internal/atomicfile"
 )
 
 // manifestHeader is Badger's magic "Bdgr", an unset application magic, and format version 8.

@@ -17,7 +17,7 @@ import (
 	"github.com/klauspost/compress/snappy"
 	"google.golang.org/protobuf/proto"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 // Table reads a table file without Badger's reader, which drops errors, panics on some corruption,

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/simtime"
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
 const (

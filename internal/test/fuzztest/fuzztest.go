@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/race"
-	"hangar.example/hangar.git/shared/domain/cputime"
+	"hangar.example/hangar.git/internal/test/cputime"
+	"hangar.example/hangar.git/internal/test/race"
 )
 
 // Budget is the memory and CPU time that a parser may spend on one input. A zero field takes its

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 func TestWhileTimesOutOnlyWithoutProgress(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"hangar.example/hangar.git/shared/runtime/config/charset"
+	"hangar.example/hangar.git/internal/charset"
 )
 
 func TestTextEncodings(t *testing.T) {

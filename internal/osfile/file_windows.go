@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 // busyTimeout is how long an operation is retried on a file that is briefly open elsewhere. Windows

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/shared/domain/cputime"
+	"hangar.example/hangar.git/internal/test/cputime"
 )
 
 func TestCheckTellsLinearFromQuadratic(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/internal/osfile"
 )
 
 // tempSuffix is the suffix of temporary file names.

@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"hangar.example/hangar.git/shared/wire/freeport"
+	"hangar.example/hangar.git/internal/freeport"
 )
 
 func TestAddressesAreFreeAndDiffer(t *testing.T) {

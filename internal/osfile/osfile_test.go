@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // create returns an open file with synced content, in a directory of its own.

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"hangar.example/hangar.git/internal/require"
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 func TestFlushViewsFindsMappingsOfTheFile(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/turnstile"
+	"hangar.example/hangar.git/internal/turnstile"
 )
 
 func TestQuiesceWaitsForThoseInside(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"hangar.example/hangar.git/shared/disk/osfile"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/patience"
 )
 
 // lockTimeout bounds the wait for another process that is creating a file in the same directory.
