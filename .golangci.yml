@@ -61,7 +61,7 @@ linters:
       - path: _test\.go
         linters: [funlen, errcheck, noctx, bodyclose, unparam]
       # What is printed for a person is lost with the terminal.
-      - path: ^(services/standalone|services/internal/(cli|adminclient|apply|backup|importer)|bench|internal|cmd|commands|standalone)
+      - path: ^(services/standalone|bench|internal|cmd|commands|standalone)
         linters: [errcheck]
         text: fmt.Fprint
       # Processes that are stopped by a signal, not by a context.

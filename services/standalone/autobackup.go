@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/internal/adminclient"
-	"hangar.example/hangar.git/services/internal/backup/autobackup"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/backup/autobackup"
 )
 
 // ownAPI returns a client of this process's Admin API.

@@ -10,8 +10,8 @@ import (
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/gateway"
-	"hangar.example/hangar.git/services/internal/backup/autobackup"
 	"hangar.example/hangar.git/services/meta"
+	"hangar.example/hangar.git/services/standalone/internal/backup/autobackup"
 	"hangar.example/hangar.git/services/standalone/internal/natsserver"
 	"hangar.example/hangar.git/shared/runtime/config"
 )

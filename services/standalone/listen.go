@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 )
 
 // Listen holds the listen addresses of a server, which default to loopback. The separate services

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/test/require"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/banner"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
 	"hangar.example/hangar.git/services/standalone/internal/minioserver"

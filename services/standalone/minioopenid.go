@@ -1,8 +1,8 @@
 package standalone
 
 import (
-	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/internal/openid"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 )
 
 // admitMinIOOpenID keeps an upgrade from giving access to a provider's users. If a release that

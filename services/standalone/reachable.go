@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 )
 
 // Scripts wait for the S3 port and then run commands. The functions in this file make the server

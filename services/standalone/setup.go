@@ -7,8 +7,8 @@ import (
 
 	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/internal/datadir"
-	"hangar.example/hangar.git/services/internal/importer/migrate"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/importer/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/startapply"
 	"hangar.example/hangar.git/services/standalone/internal/takeover"
 )

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -144,11 +145,11 @@ var layers = map[string][]string{
 // them between processes is in their subfolders.
 var contracts = []string{"shared/rows/metaapi", "shared/blocks/blockapi"}
 
-// operatorTools are the command line and the jobs that it runs through the public APIs.
-var operatorTools = []string{
-	"services/internal/cli", "services/internal/adminclient", "services/internal/apply",
-	"services/internal/backup", "services/internal/importer",
-}
+// operatorTools matches the commands and jobs that reach a server only through its public APIs.
+var operatorTools = regexp.MustCompile(`^services/standalone/internal/(cli/|adminclient|apply|backup|importer)`)
+
+// serviceRoots matches the root packages of the services.
+var serviceRoots = regexp.MustCompile(`^services/[a-z]+$`)
 
 func TestLayers(t *testing.T) {
 	for _, p := range load(t) {
@@ -201,8 +202,8 @@ func forbidden(dir, own string) string {
 		}
 	case strings.HasSuffix(own, "/membership/machines") && !strings.Contains(dir, "/membership"):
 		return "package membership is the interface to the machines of a cluster"
-	case within(own, operatorTools) && !within(dir, operatorTools) && !strings.HasPrefix(dir, "services/standalone"):
-		return "the operator's tools are clients of the services, and only the hangar binary links them"
+	case operatorTools.MatchString(dir) && serviceRoots.MatchString(own):
+		return "the operator's tools are clients of the services"
 	case strings.HasPrefix(dir, "services/standalone"), strings.HasPrefix(own, "services/internal/"):
 		return ""
 	case strings.HasPrefix(dir, "services/"):
@@ -236,9 +237,9 @@ var homes = map[string][]string{
 	"github.com/gomodule/redigo":     {"services/admin/internal/notify/target"},
 	"github.com/letsencrypt/pebble":  {"shared/cluster/acmecert/acmetest"},
 	"github.com/miekg/dns":           {"shared/cluster/acmecert/acmetest"},
-	"github.com/tinylib/msgp":        {"services/internal/importer/miniodisks"},
+	"github.com/tinylib/msgp":        {"services/standalone/internal/importer/miniodisks"},
 	"github.com/caarlos0/env":        {"shared/runtime/config"},
-	"github.com/aws/aws-sdk-go-v2":   {"client/k2v", "shared/wire/remote", "services/admin/internal/console", "services/internal/importer/migrate", "tests", "bench/cmd/bench"},
+	"github.com/aws/aws-sdk-go-v2":   {"client/k2v", "shared/wire/remote", "services/admin/internal/console", "services/standalone/internal/importer/migrate", "tests", "bench/cmd/bench"},
 }
 
 func TestDependenciesStayAtHome(t *testing.T) {
@@ -292,9 +293,9 @@ func TestTheRulesBite(t *testing.T) {
 		{"services/meta", "services/metadata"},
 		{"client/k2v", "shared/domain/fault"},
 		{"internal/ledger", "shared/domain/fault"},
-		{"services/gateway", "services/internal/backup"},
-		{"services/internal/backup", "services/standalone"},
-		{"services/internal/cli/keycmd", "services/admin"},
+		{"services/gateway", "services/standalone/internal/backup"},
+		{"services/standalone/internal/backup", "services/standalone"},
+		{"services/standalone/internal/cli/keycmd", "services/admin"},
 		{"services/standalone", "services/standalone/internal/membership/machines"},
 	} {
 		if forbidden(c[0], c[1]) == "" {

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 )
 
 // Banner describes a server that has started.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 )
 
 // TestSecretsInTheLog: the log has a secret once, when it was just made up.

@@ -14,7 +14,7 @@ import (
 
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )

@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hangar.example/hangar.git/services/internal/adminclient"
-	"hangar.example/hangar.git/services/internal/apply"
-	"hangar.example/hangar.git/services/internal/apply/applyfile"
-	"hangar.example/hangar.git/services/internal/cli/command"
-	"hangar.example/hangar.git/services/internal/cli/terminal"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/apply"
+	"hangar.example/hangar.git/services/standalone/internal/apply/applyfile"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 

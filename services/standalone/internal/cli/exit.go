@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/client/k2v"
-	"hangar.example/hangar.git/services/internal/adminclient"
-	"hangar.example/hangar.git/services/internal/cli/command"
-	"hangar.example/hangar.git/services/internal/cli/terminal"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
 )
 
 const exitCodes = `Exit codes: 0 success; 1 failure; 2 usage error, or not confirmed; 3 the API is

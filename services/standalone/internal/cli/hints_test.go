@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/standalone"
 	"hangar.example/hangar.git/services/standalone/internal/cli"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
 )
 
 func TestMissingDataDirectoryIsAUsageError(t *testing.T) {

@@ -11,12 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/services/internal/cli/command"
-	"hangar.example/hangar.git/services/internal/cli/terminal"
-	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/birth"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/kubesecrets"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
 )
 
 func initCommand(c *command.CLI) *cobra.Command {

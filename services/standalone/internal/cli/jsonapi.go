@@ -15,8 +15,8 @@ import (
 
 	"hangar.example/hangar.git/internal/jsonerr"
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/internal/adminclient"
-	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
 )
 
 // maxJSONInputBytes limits the standard input of json-api. It is well above the largest body that

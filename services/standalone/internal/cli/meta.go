@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hangar.example/hangar.git/services/internal/cli/clustercmd"
-	"hangar.example/hangar.git/services/internal/cli/command"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/cli/clustercmd"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 )
 
 func metaCommand(c *command.CLI, s Servers) *cobra.Command {

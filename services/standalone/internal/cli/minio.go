@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
 )
 

@@ -11,14 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hangar.example/hangar.git/services/internal/adminclient"
-	"hangar.example/hangar.git/services/internal/cli/command"
-	"hangar.example/hangar.git/services/internal/cli/importcmd"
-	"hangar.example/hangar.git/services/internal/cli/terminal"
-	"hangar.example/hangar.git/services/internal/datadir"
-	"hangar.example/hangar.git/services/internal/importer/migrate"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/cli/importcmd"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/importer/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
 	"hangar.example/hangar.git/services/standalone/internal/takeover"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hangar.example/hangar.git/services/internal/adminclient"
-	"hangar.example/hangar.git/services/internal/cli/clustercmd"
-	"hangar.example/hangar.git/services/internal/cli/command"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/cli/clustercmd"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/internal/patience"
-	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/kubesecrets"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 )

@@ -16,17 +16,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hangar.example/hangar.git/services/internal/cli/backupcmd"
-	"hangar.example/hangar.git/services/internal/cli/bucketcmd"
-	"hangar.example/hangar.git/services/internal/cli/clustercmd"
-	"hangar.example/hangar.git/services/internal/cli/command"
-	"hangar.example/hangar.git/services/internal/cli/importcmd"
-	"hangar.example/hangar.git/services/internal/cli/items"
-	"hangar.example/hangar.git/services/internal/cli/keycmd"
-	"hangar.example/hangar.git/services/internal/cli/plancmd"
-	"hangar.example/hangar.git/services/internal/cli/replicatecmd"
-	"hangar.example/hangar.git/services/internal/cli/sealcmd"
-	"hangar.example/hangar.git/services/internal/cli/terminal"
+	"hangar.example/hangar.git/services/standalone/internal/cli/backupcmd"
+	"hangar.example/hangar.git/services/standalone/internal/cli/bucketcmd"
+	"hangar.example/hangar.git/services/standalone/internal/cli/clustercmd"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/cli/importcmd"
+	"hangar.example/hangar.git/services/standalone/internal/cli/items"
+	"hangar.example/hangar.git/services/standalone/internal/cli/keycmd"
+	"hangar.example/hangar.git/services/standalone/internal/cli/plancmd"
+	"hangar.example/hangar.git/services/standalone/internal/cli/replicatecmd"
+	"hangar.example/hangar.git/services/standalone/internal/cli/sealcmd"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
 )
 
 // Servers starts long-running processes; the commands only parse flags for it.

@@ -19,9 +19,9 @@ import (
 
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/test/require"
-	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone"
 	"hangar.example/hangar.git/services/standalone/internal/cli"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hangar.example/hangar.git/services/internal/adminclient"
-	"hangar.example/hangar.git/services/internal/cli/command"
-	"hangar.example/hangar.git/services/internal/cli/terminal"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"hangar.example/hangar.git/internal/freeport"
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/services/internal/adminclient"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/birth"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/runtime/config"

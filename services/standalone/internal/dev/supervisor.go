@@ -14,7 +14,7 @@ import (
 
 	"hangar.example/hangar.git/internal/child"
 	"hangar.example/hangar.git/internal/patience"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 )
 
 // stopTimeout is how long a process may take to end after SIGTERM.

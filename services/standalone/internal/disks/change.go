@@ -14,7 +14,7 @@ import (
 	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"

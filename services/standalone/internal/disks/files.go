@@ -13,7 +13,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/internal/atomicfile"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/runtime/process"
 )

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"hangar.example/hangar.git/internal/osfile"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	"hangar.example/hangar.git/shared/cluster/control"

@@ -15,7 +15,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 )
 
 // folders lists the Secrets in the order in which they are written. The CA's key is written first:

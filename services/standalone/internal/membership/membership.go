@@ -24,7 +24,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/lifecycle"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership/controlgroup"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/internal/patience"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership/controlgroup"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/shared/cluster/control"

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"strings"
 
-	"hangar.example/hangar.git/services/internal/importer/miniodisks"
 	"hangar.example/hangar.git/services/internal/minioconfig"
+	"hangar.example/hangar.git/services/standalone/internal/importer/miniodisks"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 )

@@ -12,7 +12,7 @@ import (
 
 	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/internal/smallfile"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 

@@ -18,8 +18,8 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/internal/smallfile"
-	"hangar.example/hangar.git/services/internal/importer/diskstore"
 	"hangar.example/hangar.git/services/internal/minioconfig"
+	"hangar.example/hangar.git/services/standalone/internal/importer/diskstore"
 )
 
 // ErrHelp is returned for a command line that asks for help.

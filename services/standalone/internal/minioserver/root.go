@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/setting"
 )

@@ -15,7 +15,7 @@ import (
 
 	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"

@@ -31,8 +31,8 @@ import (
 	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/smallfile"
-	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 

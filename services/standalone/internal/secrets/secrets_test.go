@@ -15,8 +15,8 @@ import (
 
 	"hangar.example/hangar.git/internal/freeport"
 	"hangar.example/hangar.git/internal/test/require"
-	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 	"hangar.example/hangar.git/shared/wire/rpc"

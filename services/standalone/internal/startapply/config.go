@@ -3,7 +3,7 @@ package startapply
 import (
 	"fmt"
 
-	"hangar.example/hangar.git/services/internal/apply/applyfile"
+	"hangar.example/hangar.git/services/standalone/internal/apply/applyfile"
 )
 
 // Config names the file of buckets and keys that a server applies at each start.

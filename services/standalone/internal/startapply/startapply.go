@@ -12,9 +12,9 @@ import (
 
 	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/internal/patience"
-	"hangar.example/hangar.git/services/internal/adminclient"
-	"hangar.example/hangar.git/services/internal/apply"
-	"hangar.example/hangar.git/services/internal/cli/terminal"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/apply"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 )
 

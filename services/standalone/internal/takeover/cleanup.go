@@ -20,12 +20,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/internal/ledger"
-	"hangar.example/hangar.git/services/internal/cli/terminal"
-	"hangar.example/hangar.git/services/internal/datadir"
-	"hangar.example/hangar.git/services/internal/importer/diskstore"
-	"hangar.example/hangar.git/services/internal/importer/migrate"
-	"hangar.example/hangar.git/services/internal/importer/miniodisks"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
+	"hangar.example/hangar.git/services/standalone/internal/importer/diskstore"
+	"hangar.example/hangar.git/services/standalone/internal/importer/migrate"
+	"hangar.example/hangar.git/services/standalone/internal/importer/miniodisks"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/wire/remote"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/services/internal/importer/diskstore"
 	"hangar.example/hangar.git/services/internal/minioconfig"
+	"hangar.example/hangar.git/services/standalone/internal/importer/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
 )
 

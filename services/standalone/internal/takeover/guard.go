@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
 	"hangar.example/hangar.git/shared/runtime/process"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 )
 
 func touch(t *testing.T, path ...string) {

@@ -14,9 +14,9 @@ import (
 
 	"hangar.example/hangar.git/internal/freespace"
 	"hangar.example/hangar.git/internal/osfile"
-	"hangar.example/hangar.git/services/internal/cli/terminal"
-	"hangar.example/hangar.git/services/internal/importer/diskstore"
-	"hangar.example/hangar.git/services/internal/importer/miniodisks"
+	"hangar.example/hangar.git/services/standalone/internal/importer/diskstore"
+	"hangar.example/hangar.git/services/standalone/internal/importer/miniodisks"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
 )
 
 // inventory summarizes the metadata on the drives.

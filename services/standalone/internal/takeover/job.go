@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/ledger"
-	"hangar.example/hangar.git/services/internal/cli/terminal"
-	"hangar.example/hangar.git/services/internal/importer/diskstore"
-	"hangar.example/hangar.git/services/internal/importer/migrate"
-	"hangar.example/hangar.git/services/internal/importer/miniousers"
+	"hangar.example/hangar.git/services/standalone/internal/importer/diskstore"
+	"hangar.example/hangar.git/services/standalone/internal/importer/migrate"
+	"hangar.example/hangar.git/services/standalone/internal/importer/miniousers"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )

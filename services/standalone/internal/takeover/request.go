@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"hangar.example/hangar.git/services/internal/importer/migrate"
+	"hangar.example/hangar.git/services/standalone/internal/importer/migrate"
 )
 
 // Put creates a bucket or, if the query names a subresource such as "policy", uploads the given

@@ -20,9 +20,9 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/atomicfile"
-	"hangar.example/hangar.git/services/internal/datadir"
-	"hangar.example/hangar.git/services/internal/importer/diskstore"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
+	"hangar.example/hangar.git/services/standalone/internal/importer/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
 )
 

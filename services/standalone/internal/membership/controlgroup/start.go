@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/shared/cluster/control"

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 

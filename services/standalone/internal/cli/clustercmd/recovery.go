@@ -1,0 +1,297 @@
+package clustercmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"hangar.example/hangar.git/internal/patience"
+	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/cli/bucketcmd"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+)
+
+// stallTimeout is how long hangar recover waits for a step that makes no progress.
+const stallTimeout = 3 * time.Minute
+
+// recoveryRun is one run of hangar recover.
+type recoveryRun struct {
+	c       *command.CLI
+	cmd     *cobra.Command
+	offline func(cmd *cobra.Command, paths []string, dryRun bool) (handled bool, err error)
+
+	request                              adminv2.RecoveryRequest
+	dryRun, revive, acceptLoss, readOnly bool
+	lost                                 string
+
+	result recoveryResult
+	shown  []string // the findings of the previous plan
+}
+
+// recoveryResult is the output of hangar recover.
+type recoveryResult struct {
+	// Merged counts the differences to returned disks and machines, by action.
+	Merged     map[string]int       `json:"merged"`
+	Lost       []adminv2.LostObject `json:"lost"`
+	Unresolved []string             `json:"unresolved"`
+}
+
+// RecoverCommand returns hangar recover. It first calls offline, which reports whether the next step was
+// one that needs no running server.
+func RecoverCommand(c *command.CLI, offline func(cmd *cobra.Command, paths []string, dryRun bool) (handled bool, err error)) *cobra.Command {
+	r := &recoveryRun{c: c, offline: offline}
+	r.cmd = &cobra.Command{
+		Use: "recover [PATH...]", GroupID: "cluster", Short: "Get back everything that survived a failure",
+		Long: `Survey the disks, machines and control state, show a plan, ask, and carry it out.
+The command rebuilds the store without the disks and machines that are down, fills
+their replacements, and merges the data of any that have returned. It never removes
+one that answers. Run it again after an interruption, and whenever something returns.
+
+Each PATH is a new or returned disk at a path that the server does not know. Versions
+that may have been deleted on purpose are listed, and restored only with --revive.
+The exit code is 6 while objects are lost or writes may be missing.`,
+		Example:           "  hangar recover --dry-run\n  hangar recover\n  hangar recover /mnt/old-disk\n  hangar recover --lost attic",
+		Args:              cobra.ArbitraryArgs,
+		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
+		RunE: func(_ *cobra.Command, args []string) error {
+			err := r.start(args)
+			if adminclient.HasStatus(err, http.StatusServiceUnavailable) { // a node can stop during any step
+				return fmt.Errorf("the command did not finish, and is safe to repeat: %w", err)
+			}
+			return err
+		},
+	}
+
+	flags := r.cmd.Flags()
+	flags.BoolVar(&r.dryRun, "dry-run", false, "only show the plan")
+	flags.BoolVar(&r.revive, "revive", false, "also restore versions and buckets that may have been deleted")
+	flags.BoolVar(&r.acceptLoss, "accept-loss", false, "stop waiting for data that has not returned, and clear its warnings")
+	flags.BoolVar(&r.readOnly, "read-only", false, "only make the surviving data readable, for a backup")
+	flags.StringVar(&r.lost, "lost", "", "first lock out this joined `machine`, which is gone permanently")
+	r.cmd.MarkFlagsMutuallyExclusive("read-only", "lost")
+	r.cmd.MarkFlagsMutuallyExclusive("read-only", "dry-run")
+	return c.Dangerous(r.cmd)
+}
+
+// start selects the kind of recovery, and carries it out.
+func (r *recoveryRun) start(paths []string) error {
+	if r.lost != "" {
+		return r.runWithoutMachine(paths)
+	}
+	for _, path := range paths {
+		absolute, err := filepath.Abs(path)
+		if err != nil {
+			return err
+		}
+		r.request.Disks = append(r.request.Disks, absolute)
+	}
+
+	if handled, err := r.offline(r.cmd, r.request.Disks, r.dryRun); handled || err != nil {
+		return err
+	}
+	if r.readOnly {
+		return askAndRescue(r.c, r.cmd)
+	}
+	return r.run()
+}
+
+func (r *recoveryRun) run() error {
+	r.result = recoveryResult{Merged: map[string]int{}, Lost: []adminv2.LostObject{}, Unresolved: []string{}}
+	if r.acceptLoss && !r.dryRun {
+		if err := r.c.Confirm(r.cmd, "Accept the loss of all data that no attached disk or machine has intact?"); err != nil {
+			return err
+		}
+		// This comes first, because corrupt rows can hold up a rebuild.
+		if err := r.setVariable("give-up-lost-rows", time.Now().Add(time.Second).UTC().Format(time.RFC3339)); err != nil {
+			return err
+		}
+	}
+
+	applied := map[string]bool{}
+	merged := false
+	for {
+		plan, err := r.nextPlan()
+		if err != nil {
+			return err
+		}
+		if err := r.show(plan); err != nil {
+			return err
+		}
+
+		actions := strings.Join(plan.Actions, " ")
+		switch {
+		case plan.Step == adminv2.StepControl && (r.lost == "" || !r.dryRun): // the lockout would move the control state
+			return errors.New("most hosts of buckets, keys and layout are down. Start every machine that still works. " +
+				"If that is not enough, stop Hangar on this machine only, and run: hangar --data " + shell.Path(cmp.Or(r.c.Dir(), "DIR")) + " recover")
+		case plan.Step == adminv2.StepMerge && !merged:
+			merged = true
+			err = r.merge()
+		case r.dryRun:
+		case plan.Step != adminv2.StepRebuild:
+			return r.finish(plan)
+		case applied[actions]:
+			return errors.New("this step was taken before, so a disk or machine keeps failing. Disconnect it, and run hangar recover again")
+		default:
+			applied[actions] = true
+			merged = false
+			err = r.rebuild(plan)
+		}
+
+		if err != nil {
+			return err
+		}
+		if r.dryRun {
+			return r.c.Print(r.cmd, plan, func(p *terminal.Page) {
+				printUnresolved(p, plan.Unresolved)
+				p.Line("Nothing was changed.")
+			})
+		}
+	}
+}
+
+// nextPlan shows the progress until the server has a step other than waiting. Each poll is a new survey,
+// so a further failure is noticed.
+func (r *recoveryRun) nextPlan() (plan adminv2.RecoveryPlan, err error) {
+	progress := terminal.NewProgress(r.cmd.ErrOrStderr())
+	defer func() { err = errors.Join(err, progress.Clear()) }()
+
+	poll := patience.NewBackoff(100*time.Millisecond, 2*time.Second)
+	last := ""
+	moved := time.Now()
+	for {
+		plan, err = command.Fetch(r.c, r.cmd, adminclient.PlanRecovery(r.request))
+		if err != nil || plan.Step != adminv2.StepWait {
+			return plan, err
+		}
+		l, err := command.Fetch(r.c, r.cmd, adminclient.GetClusterLayout)
+		if err != nil {
+			return plan, err
+		}
+
+		state := "Waiting for disks, machines and repairs\n"
+		text := state
+		if l.Change != nil {
+			text = changeText(l.Change, progress.Live(), time.Since(moved) > heldAfter)
+			for _, s := range l.Change.Services {
+				state += fmt.Sprintln(l.Version, s.Phase, s.PartitionsDone, s.ItemsDone, s.BytesDone)
+			}
+		}
+		if state != last {
+			last = state
+			moved = time.Now()
+		}
+
+		if r.dryRun || time.Since(moved) > stallTimeout {
+			plan.Findings = append(plan.Findings, strings.Split(strings.TrimSpace(text), "\n")...)
+			plan.Unresolved = append(plan.Unresolved, "a start or rebuild has not finished, and continues in the background. Run hangar recover again")
+			return plan, nil
+		}
+		if err := cmp.Or(progress.Show(text), poll.Sleep(r.cmd.Context())); err != nil {
+			return plan, err
+		}
+	}
+}
+
+func (r *recoveryRun) show(plan adminv2.RecoveryPlan) (err error) {
+	p := command.Warnings(r.cmd)
+	for _, finding := range plan.Findings {
+		if len(plan.Actions) > 0 || !slices.Contains(r.shown, finding) {
+			p.Line(finding)
+		}
+	}
+	r.shown = plan.Findings
+	if plan.LosesNames {
+		err = showOrphans(r.c, r.cmd, p)
+	}
+	if len(plan.Actions) > 0 {
+		p.Line("Plan:")
+	}
+	for _, action := range plan.Actions {
+		p.Line("  ", action)
+	}
+	return errors.Join(err, p.Flush())
+}
+
+func (r *recoveryRun) rebuild(plan adminv2.RecoveryPlan) error {
+	if err := r.c.Confirm(r.cmd, "Carry out this plan?"); err != nil {
+		return err
+	}
+	_, err := command.Fetch(r.c, r.cmd, adminclient.ApplyRecovery(adminv2.RecoveryRequest{Disks: r.request.Disks, ID: plan.ID}))
+	return err
+}
+
+// setVariable sets a worker variable. A node that fails keeps its warning, so only a complete failure is
+// an error.
+func (r *recoveryRun) setVariable(name, value string) error {
+	order := adminclient.SetWorkerVariable(adminv2.VariableChange{Variable: &name, Value: &value})
+	answers, err := command.Fetch(r.c, r.cmd, order.With("node", "*"))
+	if err != nil || len(answers.Success) > 0 {
+		return err
+	}
+	return failures(answers)
+}
+
+// finish checks every version, and prints the result.
+func (r *recoveryRun) finish(plan adminv2.RecoveryPlan) error {
+	lost, err := bucketcmd.FetchLost(r.c, r.cmd, "")
+	if err != nil {
+		lost.Errors = append(lost.Errors, err.Error())
+	}
+	if r.acceptLoss && len(lost.Objects) > 0 {
+		if err := r.setVariable("accept-loss", "current"); err != nil {
+			return err
+		}
+	}
+
+	out := &r.result
+	out.Lost = lost.Objects
+	out.Unresolved = append(out.Unresolved, plan.Unresolved...)
+	out.Unresolved = append(out.Unresolved, r.leftOut()...)
+	if len(lost.Errors) > 0 {
+		text := "not every object could be checked: " + lost.Errors[0]
+		if len(out.Unresolved) == 0 { // the survey did not know of this fault, so it has given no advice
+			text += ". Run hangar recover again. If the error persists, see hangar status"
+		}
+		out.Unresolved = append(out.Unresolved, text)
+	}
+
+	err = r.c.Print(r.cmd, out, func(p *terminal.Page) {
+		if len(lost.Objects) > 0 {
+			bucketcmd.PrintLost(p, lost, false)
+		} else if len(out.Unresolved) == 0 {
+			p.Line("The recovery is ", terminal.Good("complete"), ": every listed object has its content.")
+		}
+		if kept := out.Merged[adminv2.MergeKeep]; kept > 0 {
+			p.Line(terminal.Warn("Warning"), ": ", terminal.Plural(int64(kept), "version"),
+				` listed as "keep" may have been deleted on a returned disk or machine. Delete any that should be gone.`)
+		}
+		if differing := out.Merged[adminv2.MergeDiffers]; differing > 0 {
+			p.Line(terminal.Warn("Warning"), ": ", terminal.Plural(int64(differing), "version"),
+				` listed as "differs" may have missed a change of tags, locks or ACLs. Check these, and repeat any missing change.`)
+		}
+		if out.Merged[adminv2.MergeBucket] > 0 {
+			p.Line(`Each "bucket" above was created without permissions, policies or rules. Grant access with hangar bucket allow.`)
+		}
+		printUnresolved(p, out.Unresolved)
+	})
+	if err == nil && len(out.Unresolved) > 0 {
+		err = command.PartialError(errors.New("the recovery is not complete"))
+	}
+	return err
+}
+
+func printUnresolved(p *terminal.Page, all []string) {
+	for _, text := range all {
+		p.Line(terminal.Warn("Unresolved"), ": ", text)
+	}
+}

@@ -1,0 +1,35 @@
+package command
+
+import (
+	"os"
+	"path/filepath"
+
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
+)
+
+// hostDataDir is set if the command runs in a container, and its user outside: see config.CommandLine.
+const hostDataDir = "HANGAR_HOST_DATA_DIR"
+
+// UserPath returns the path at which the user finds a file of the data directory.
+func (c *CLI) UserPath(name string) (string, error) {
+	switch dir := os.Getenv(hostDataDir); {
+	case dir == "":
+		return filepath.Abs(filepath.Join(adminclient.DataDir(c.Dir(), os.Environ()), name))
+	case filepath.IsAbs(dir):
+		return filepath.Join(dir, name), nil
+	default:
+		return filepath.Join(os.Getenv("PWD"), dir, name), nil
+	}
+}
+
+// UserEndpoint returns the URL at which the user reaches the Admin API and the console.
+func (c *CLI) UserEndpoint() (string, error) {
+	if os.Getenv(hostDataDir) != "" {
+		published, err := datadir.ReadAccess(adminclient.DataDir(c.Dir(), os.Environ()))
+		return published.AdminEndpoint, err
+	}
+
+	access, err := adminclient.Find(c.given, os.Environ())
+	return access.Endpoint, err
+}

@@ -1,0 +1,90 @@
+package importcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+
+	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/internal/smallfile"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/importer/garage"
+	"hangar.example/hangar.git/services/standalone/internal/importer/migrate"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/wire/remote"
+)
+
+// unseenInGarage says what an import from Garage lacks without the admin token.
+const unseenInGarage = "without its admin token, only the buckets of this key are visible, and each alias becomes a separate bucket. " +
+	"Access keys, permissions, quotas and K2V items are not copied: see --garage-admin"
+
+var unseen = ledger.Outcome{Status: ledger.Skipped, Reason: "source is only partly visible"}
+
+// findBuckets returns the buckets to copy, and sets m.catalog and m.garage. With Garage's admin token
+// it also imports the access keys, and sets the credentials of the old store.
+func (m *importer) findBuckets(ctx context.Context, old *migrate.Store, hangar migrate.Store, names []string, progress func(string)) (buckets []adminv2.BucketInfo, err error) {
+	list := remote.BucketList{Garage: true}
+	if m.garageAdmin == "" {
+		if list, err = migrate.Buckets(ctx, *old); err != nil && (len(names) == 0 || remote.Transient(err)) {
+			return nil, fmt.Errorf("the buckets of the other store cannot be listed: %s", remote.Text(err))
+		}
+	}
+
+	// A token with the scope that release 1.0 needed still works, but the import then saves no notes.
+	m.catalog, err = migrate.ReadCatalog(ctx, m.api)
+	if e, ok := errors.AsType[*adminclient.Error](err); err != nil && (!ok || e.Unreachable() || list.Garage) {
+		return nil, err
+	}
+	if list.Garage {
+		m.garage = &garage.Import{
+			Hangar: m.catalog, From: *old, To: hangar, FromK2V: m.garageK2V, ToK2V: m.k2v,
+			Overwrite: m.overwrite, Delete: m.remove, Merge: m.merge, Back: m.back, Progress: progress,
+		}
+	}
+	if m.garageAdmin != "" {
+		if m.garage.Garage, err = garageClient(m.garageAdmin, old.Transport); err != nil {
+			return nil, command.UsageError(err)
+		}
+		buckets, err = m.garage.Begin(ctx, names)
+		*old = m.garage.From
+		return buckets, err
+	}
+
+	if list.Garage && !m.back {
+		m.rest.Record(unseen, ledger.Item{Name: "Garage", Detail: unseenInGarage})
+	}
+	if len(names) == 0 {
+		names = slices.Compact(slices.Sorted(slices.Values(list.Names)))
+	}
+
+	for _, name := range names {
+		buckets = append(buckets, adminv2.BucketInfo{GlobalAliases: []string{name}, Created: list.Created[name]})
+	}
+	return buckets, nil
+}
+
+// garageClient returns a client for Garage's Admin API, with the token from Garage's own variables.
+func garageClient(endpoint string, transport *http.Transport) (*adminclient.Client, error) {
+	client := &adminclient.Client{Access: adminclient.Access{Endpoint: endpoint, Token: os.Getenv("GARAGE_ADMIN_TOKEN")}, HTTP: http.DefaultClient}
+	if transport != nil {
+		client.HTTP = &http.Client{Transport: transport}
+	}
+
+	if file := os.Getenv("GARAGE_ADMIN_TOKEN_FILE"); file != "" && client.Token == "" {
+		text, err := smallfile.Read(file)
+		if err != nil {
+			return nil, fmt.Errorf("GARAGE_ADMIN_TOKEN_FILE: %w", err)
+		}
+		client.Token = strings.TrimSpace(string(text))
+	}
+
+	if client.Token == "" || !strings.Contains(endpoint, "://") {
+		return nil, errors.New("--garage-admin needs a URL such as http://garage:3903, and Garage's admin token in GARAGE_ADMIN_TOKEN")
+	}
+	return client, nil
+}

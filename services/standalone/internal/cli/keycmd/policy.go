@@ -1,0 +1,172 @@
+package keycmd
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"hangar.example/hangar.git/internal/jsonerr"
+	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/internal/smallfile"
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/policy"
+)
+
+// prefixGrant holds the flags that limit a new key to a bucket or a prefix. The flags are converted
+// to the key's policy.
+type prefixGrant struct {
+	bucket, prefix string
+	read, write    bool
+}
+
+func (f *prefixGrant) flags(c *command.CLI, cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.bucket, "bucket", "", "a bucket that the key may use")
+	cmd.Flags().StringVar(&f.prefix, "prefix", "", "limit the key to this prefix, such as incoming/")
+	cmd.Flags().BoolVar(&f.read, "read", false, "let the key list and read in that bucket or prefix")
+	cmd.Flags().BoolVar(&f.write, "write", false, "let the key list, write and delete in that bucket or prefix")
+	c.CompleteFlag(cmd, "bucket", command.BucketNames)
+}
+
+// addPolicy adds the policy to the request for a key.
+func (f *prefixGrant) addPolicy(c *command.CLI, cmd *cobra.Command, in *adminv2.KeyChange) error {
+	if f.bucket == "" {
+		if f.prefix != "" || f.read || f.write {
+			return command.UsageError(errors.New("--prefix, --read and --write need a --bucket"))
+		}
+		return nil
+	}
+
+	if !f.read && !f.write {
+		return command.UsageError(errors.New("specify the key's access to the bucket: --read, --write or both"))
+	}
+	if strings.ContainsAny(f.bucket+f.prefix, "*?$") {
+		return command.UsageError(errors.New("--bucket and --prefix take no wildcards: the prefix selects all keys that begin with it"))
+	}
+	if err := f.offerSlash(cmd); err != nil {
+		return err
+	}
+
+	// The policy names the bucket by id, because another bucket may get the name later. If the token
+	// may create keys but not read bucket information, the policy uses the name instead.
+	b, err := command.Fetch(c, cmd, adminclient.GetBucketInfo.With("globalAlias", f.bucket))
+	if adminclient.HasStatus(err, http.StatusNotFound, http.StatusBadRequest) {
+		return command.MissingError("there is no bucket with the name %q: see hangar bucket list", f.bucket)
+	} else if err == nil {
+		f.bucket = command.FullID(b.ID)
+	} else if !adminclient.HasStatus(err, http.StatusForbidden) {
+		return err
+	}
+	in.Policy, err = json.Marshal(policy.Folder{Part: policy.Part{Bucket: f.bucket, Prefix: f.prefix}, Read: f.read, Write: f.write}.Policy())
+	return err
+}
+
+// offerSlash offers to append a slash to the prefix, since "app" also matches "app-secret/".
+// Without a terminal, offerSlash only warns.
+func (f *prefixGrant) offerSlash(cmd *cobra.Command) error {
+	if f.prefix == "" || strings.HasSuffix(f.prefix, "/") {
+		return nil
+	}
+
+	others := fmt.Sprintf("The prefix %s also matches keys such as %[1]s-secret/.", f.prefix)
+	if !terminal.Is(cmd.InOrStdin()) {
+		_, err := fmt.Fprintf(cmd.ErrOrStderr(), "%s To match only the folder, pass --prefix %s\n", terminal.Clean(others), terminal.Clean(shell.Quote(f.prefix+"/")))
+		return err
+	}
+
+	err := terminal.Confirm(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), others+" Limit the key to the folder "+f.prefix+"/?")
+	switch {
+	case err == nil:
+		f.prefix += "/"
+	case !errors.Is(err, terminal.ErrDeclined) || cmd.Context().Err() != nil:
+		return err
+	}
+	return nil
+}
+
+func keyPolicy(c *command.CLI) *cobra.Command {
+	var remove bool
+	cmd := &cobra.Command{
+		Use: "policy KEY [FILE]", Short: "Show, set or remove the IAM policy of a key", Args: cobra.RangeArgs(1, 2),
+		Long: `Show the policy of a key, or set it from FILE, or from standard input for -. The
+policy adds to the key's bucket permissions (hangar bucket allow), and its Deny
+statements override them.`,
+		Example: "  hangar key policy app\n  hangar key policy app app-policy.json\n  hangar key policy app --remove",
+		PreRunE: func(_ *cobra.Command, args []string) error {
+			if remove && len(args) == 2 {
+				return command.UsageError(errors.New("--remove removes the whole policy and takes no FILE"))
+			}
+			return nil
+		},
+		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, args []string) (err error) {
+			if len(args) == 1 && !remove {
+				return showPolicy(c, cmd, id)
+			}
+			doc := json.RawMessage("null")
+			if !remove {
+				if doc, err = readJSON(cmd, args[1]); err != nil {
+					return err
+				}
+			}
+			return command.Run(c, cmd, adminclient.UpdateKey(adminv2.KeyChange{Policy: doc}).With("id", id).WithAccess(), printKey)
+		}),
+	}
+	cmd.Flags().BoolVar(&remove, "remove", false, "remove the policy")
+	return cmd
+}
+
+func showPolicy(c *command.CLI, cmd *cobra.Command, id string) error {
+	return command.Run(c, cmd, adminclient.GetKeyInfo.With("id", id), func(p *terminal.Page, k adminv2.KeyInfo) {
+		if len(k.Policy) == 0 {
+			p.Line("The key has no policy. For its bucket permissions, see hangar key info ", keyArgument(k))
+			return
+		}
+		indented, err := json.MarshalIndent(k.Policy, "", "  ")
+		if err != nil {
+			indented = k.Policy
+		}
+		p.Text(string(indented) + "\n")
+	})
+}
+
+// keyArgument returns a key as the last argument of a printed command.
+func keyArgument(k adminv2.KeyInfo) string {
+	name := cmp.Or(k.Name, k.AccessKeyID)
+	if k.Parent != "" { // users name their own service accounts, possibly after another key
+		name = k.AccessKeyID
+	}
+	if strings.HasPrefix(name, "-") {
+		return "-- " + shell.Quote(name)
+	}
+	return shell.Quote(name)
+}
+
+// readJSON reads a JSON document from a file, or from standard input for "-".
+func readJSON(cmd *cobra.Command, name string) (json.RawMessage, error) {
+	in := cmd.InOrStdin()
+	if name != "-" {
+		f, err := os.Open(name)
+		if err != nil {
+			return nil, command.UsageError(err)
+		}
+		defer f.Close()
+		in = f
+	}
+
+	text, err := smallfile.ReadAll(in, name)
+	if err != nil {
+		return nil, command.UsageError(err)
+	}
+	if err := jsonerr.Check(text); err != nil {
+		return nil, command.UsageError(fmt.Errorf("%s is not valid JSON: %w", name, err))
+	}
+	return text, nil
+}
