@@ -21,7 +21,7 @@ func TestUsageOfAKey(t *testing.T) {
 	}
 	first, second := createKey("backup"), createKey("backup")
 
-	meter := usage.NewMeter(s.rows, func() error { return nil }, quiet)
+	meter := usage.NewMeter(s.rows, quiet)
 	now := time.Now()
 	meter.Count(now, usage.Line{Key: first, Requests: 1, Writes: 1})
 	meter.Count(now, usage.Line{Key: second, Requests: 2, Writes: 2})

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/audit"
@@ -167,9 +166,6 @@ func (c *Client) Set(ctx context.Context, keyID string, bucket object.BucketID, 
 	op, q := opSet, setRequest{KeyID: keyID, Bucket: bucket, Settings: settings, Rules: ofSettings, origin: originOf(ctx)}
 	// While a cluster is upgraded an admin process of the first release may answer.
 	if len(settings) == 1 && (settings[0].Name == "cors" || settings[0].Name == "lifecycle") {
-		if l, _, err := settings[0].Needs(); err == nil && l == feature.Released {
-			q.Settings, q.Rules = nil, settings[0].Value
-		}
 		if settings[0].Name == "lifecycle" {
 			op = opLifecycle
 		}

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -20,9 +19,6 @@ type Backlog struct {
 	// Saved is when Progress last changed.
 	Saved time.Time `json:"saved"`
 }
-
-// ReadableFrom returns the feature level that a process must support to read the Backlog record.
-func (Backlog) ReadableFrom() feature.Level { return feature.Replicas }
 
 // Finished reports whether the last encryption pass left no plaintext objects.
 func (b *Backlog) Finished() bool { return b != nil && b.Progress.Done && b.Progress.Left == 0 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
@@ -26,14 +25,6 @@ const (
 type Grant struct {
 	Bucket object.BucketID `json:"bucket"`
 	Access GrantAccess     `json:"access"`
-}
-
-// ReadableFrom is the feature level that a reader of the record must know.
-func (g Group) ReadableFrom() feature.Level {
-	if g.ProviderGroup != "" {
-		return feature.Choices
-	}
-	return feature.Released
 }
 
 // Includes reports whether k is a member, by its id or by the groups of its person.

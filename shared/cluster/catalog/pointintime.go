@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -29,7 +28,7 @@ type CloneSource struct {
 	Names []string `json:"names,omitempty"`
 	// Policy is the bucket policy, of which only the Deny statements count.
 	Policy *policy.Document `json:"policy,omitempty"`
-	// DenialsOnly is set in clones from the level feature.Choices on. See Bucket.LimitsOlderKeys.
+	// DenialsOnly is set in clones since release 1.3. See Bucket.LimitsOlderKeys.
 	DenialsOnly bool `json:"denialsOnly,omitempty"`
 	// DenyScope is the scope that was recorded for Policy, if any.
 	DenyScope policy.DenyScope `json:"denyScope,omitempty"`
@@ -39,16 +38,6 @@ type CloneSource struct {
 // clone can read it through its own policy only if it can also read the source. These clones keep
 // that rule, so that an upgrade gives them no new reader.
 func (b *Bucket) LimitsOlderKeys() bool { return len(b.Sources) > 0 && !b.Sources[0].DenialsOnly }
-
-func (b *Bucket) sourcesLevel() feature.Level {
-	switch {
-	case len(b.Sources) == 0:
-		return feature.Released
-	case b.LimitsOlderKeys():
-		return feature.ProtectedHistory
-	}
-	return feature.Choices
-}
 
 // maxHistoryPrefixes bounds Bucket.PrefixHistoryFrom.
 const maxHistoryPrefixes = 32

@@ -9,7 +9,6 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -160,12 +159,4 @@ func (b *Bucket) ValidDestinations() error {
 		}
 	}
 	return nil
-}
-
-// remotesLevel returns the feature level that the bucket's replication targets require.
-func (b *Bucket) remotesLevel() feature.Level {
-	if len(b.Remotes) > 0 {
-		return feature.Replicas
-	}
-	return feature.Released
 }

@@ -129,21 +129,6 @@ type Key struct {
 	Token *Token `json:"-"`
 }
 
-// ReadableFrom is the feature level that a reader of the record must know.
-func (k Key) ReadableFrom() feature.Level {
-	switch {
-	case k.Holder() != nil:
-		return feature.Choices // older readers would let the key outlast its holder's access
-	case k.ID != "" && !PlainName(k.ID), k.Policy.MinIO():
-		return feature.MinIO
-	case k.Parent != "":
-		return feature.Accounts // others would take the limit for a right
-	case k.Policy != nil:
-		return feature.Policies
-	}
-	return feature.Released
-}
-
 // Expired reports whether the key may not be used at now: it is disabled, or past its expiration.
 func (k *Key) Expired(now time.Time) bool {
 	return k.Disabled() || k.Expiration != nil && !now.Before(*k.Expiration)
@@ -190,11 +175,6 @@ type Bucket struct {
 	// Applied lists the parts of the record that hangar apply created, each with the name of its file.
 	Applied map[string]string `json:"applied,omitempty"`
 	setting.Settings
-}
-
-// ReadableFrom is the feature level that a reader of the record must know.
-func (b Bucket) ReadableFrom() feature.Level {
-	return max(b.Settings.Level(), b.remotesLevel(), b.sourcesLevel())
 }
 
 // Role is what an operator says about a node.
@@ -338,8 +318,7 @@ type Ages struct {
 	Behind map[string]time.Time `json:"behind,omitempty"`
 }
 
-// Lines are the limits of background work, by zone. Processes of earlier versions do not look
-// at them, and work without.
+// Lines are the limits of background work, by zone.
 type Lines struct {
 	Zones map[string]allowance.Line `json:"zones,omitempty"`
 }

@@ -14,7 +14,6 @@ import (
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // A follower is a Mirror that copies the views of another Mirror, its source, instead of reading
@@ -36,9 +35,8 @@ type viewUpdate struct {
 	Changed          []packedRecord
 	Removed          []string
 	Revision, Access catalog.Revision
-	// The verifier may override these two fields of the cluster record.
+	// The verifier may override this field of the cluster record.
 	ClusterID string
-	Level     feature.Level
 	// Current is a lower bound of the source's Current, as the follower's uptime.
 	Current   time.Duration
 	PollError string
@@ -142,7 +140,7 @@ func (f *feed) send(ctx context.Context, out *gob.Encoder) error {
 
 // difference compares the records themselves, because the verifier may put an older one back.
 func difference(from, to *View) viewUpdate {
-	u := viewUpdate{Revision: to.Revision, Access: to.Access, ClusterID: to.Cluster.ID, Level: to.Cluster.Level}
+	u := viewUpdate{Revision: to.Revision, Access: to.Access, ClusterID: to.Cluster.ID}
 	if from == to {
 		return u
 	}
@@ -236,7 +234,6 @@ func (s *state) applyUpdate(u viewUpdate) {
 	s.revision = u.Revision
 	s.access = u.Access
 	s.cluster.ID = u.ClusterID
-	s.cluster.Level = u.Level
 }
 
 func (s *state) remove(key string) {

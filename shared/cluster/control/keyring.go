@@ -12,16 +12,12 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 const keyKeyring = "keyring"
 
 // keyringRecord is the stored record of the cluster's encryption keys.
 type keyringRecord struct{ sealkey.Keyring }
-
-// ReadableFrom returns the feature level that a process must support to read the keyring record.
-func (keyringRecord) ReadableFrom() feature.Level { return feature.Replicas }
 
 // keyring is one revision of the keyring record, shared by state and View values.
 type keyring struct {
@@ -82,15 +78,11 @@ func (s *Store) seals() *sealkey.Ring {
 }
 
 // ChangeKeyring changes the keyring in one write, and returns once the mirror shows the change.
-// Errors: any error of the callback except sealkey.ErrUnchanged; NotImplemented.
+// Errors: any error of the callback except sealkey.ErrUnchanged.
 func (s *Store) ChangeKeyring(ctx context.Context, change func(*sealkey.Draft) error) (catalog.Revision, error) {
 	var roots []sealkey.Line
 	if s.mirror != nil {
-		v := s.mirror.View()
-		if err := v.Cluster.Require(feature.Replicas, "A keyring"); err != nil {
-			return 0, err
-		}
-		roots = valueOf(v.roots.Load())
+		roots = valueOf(s.mirror.View().roots.Load())
 	}
 
 	rev, err := upsert(ctx, s, keyKeyring, func(k *keyringRecord) error {

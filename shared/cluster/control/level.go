@@ -55,7 +55,7 @@ func (s *Store) modifyCluster(ctx context.Context, change func(*catalog.Cluster)
 
 var errNotMigrated = fault.New(fault.Unavailable, "the store is from an earlier release, and has not been migrated yet")
 
-// checkFormat refuses to write a record until BeginMigration has locked out the processes that
+// checkFormat refuses to encode a record until BeginMigration has locked out the processes that
 // could not read it.
 func (s *Store) checkFormat(key string) error {
 	if s.mirror == nil || key == keyCluster {

@@ -12,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // Record is a record of the control state in its stored form. Records of access keys contain their
@@ -19,6 +20,14 @@ import (
 type Record struct {
 	Key   string          `json:"key"`
 	Value json.RawMessage `json:"value"`
+}
+
+// Level returns the feature level that a cluster needs to import the record.
+func (r Record) Level() feature.Level {
+	if e, ok := plainEnvelope(r.Value); ok {
+		return e.Format
+	}
+	return levelOf(r.Value)
 }
 
 // portable lists the kinds of records that can be imported into another cluster. Adopt writes the

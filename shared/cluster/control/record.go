@@ -30,7 +30,7 @@ type envelope struct {
 	Data   json.RawMessage `json:"data"`
 }
 
-// leveled records need more than the first level to be read, at times.
+// leveled is a record whose format is not always feature.Oldest.
 type leveled interface{ ReadableFrom() feature.Level }
 
 // The keys of the control state. Those that end in a dot are prefixes.
@@ -75,14 +75,10 @@ func encodeRecord(v any) ([]byte, error) {
 
 // formatOf is the feature level that is needed to read a record of v.
 func formatOf(v any) feature.Level {
-	level := feature.Released
-	if hasSealed(v) {
-		level = feature.Replicas // others would take the ciphertext for the secret
-	}
 	if l, ok := v.(leveled); ok {
-		return max(level, l.ReadableFrom())
+		return l.ReadableFrom()
 	}
-	return level
+	return feature.Oldest
 }
 
 // levelOf is the feature level that a stored record needs, 0 for what is none.
@@ -104,6 +100,13 @@ func plainEnvelope(b []byte) (e envelope, ok bool) {
 	ends := len(body) < len(b)
 	format, err := strconv.ParseUint(string(number), 10, 31)
 	return envelope{Format: feature.Level(format), Data: data}, begins && cut && ends && err == nil
+}
+
+// sameData reports whether two stored records differ at most in their format and signature.
+func sameData(a, b []byte) bool {
+	x, okA := plainEnvelope(a)
+	y, okB := plainEnvelope(b)
+	return okA && okB && bytes.Equal(x.Data, y.Data)
 }
 
 // decodeRecord reads a stored record into a value of type T.

@@ -11,7 +11,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // Once a cluster has a keyring, the Store encrypts the secrets in a record when it writes the
@@ -162,17 +161,11 @@ func (s *Store) createInitialKeyring(ctx context.Context) error {
 	if s.mirror == nil {
 		return nil
 	}
-	if v := s.mirror.View(); v.HadKeys || v.Cluster.Level < feature.Replicas || !v.Seals().Seals() || v.Seals().Begun() {
+	if v := s.mirror.View(); v.HadKeys || !v.Seals().Seals() || v.Seals().Begun() {
 		return nil
 	}
 	_, err := s.ChangeKeyring(ctx, func(d *sealkey.Draft) error { return d.Begin(false) })
 	return err
-}
-
-// hasSealed reports whether a record in its stored form has an encrypted secret.
-func hasSealed(record any) bool {
-	r, ok := record.(secretHolder)
-	return ok && slices.ContainsFunc(r.Secrets(), func(s *string) bool { return strings.HasPrefix(*s, sealedPrefix) })
 }
 
 // exposed reports whether a stored record has a secret that is plaintext, or encrypted with an old

@@ -76,7 +76,7 @@ func TestNewSecretsAreEncrypted(t *testing.T) {
 		t.Errorf("secrets are in %v", found)
 	}
 	record, _ := get(v.records, keyOfKey(first.ID))
-	if levelOf(record.value()) != feature.Replicas {
+	if levelOf(record.value()) != feature.Oldest {
 		t.Errorf("older processes would take the ciphertext for the secret: %s", record.value())
 	}
 

@@ -12,7 +12,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // In a cluster with a keyring, the records of access keys, buckets, aliases, admin tokens, policies
@@ -79,7 +78,7 @@ func verifyRecord(ring *sealkey.Ring, cluster string, r packedRecord) (stamp cat
 // signs reports whether records of the kinds in signedKinds are written with a signature. Signing
 // starts before signatures are required, so that no writer replaces a record with an unsigned
 // version after Authenticate has signed that record.
-func (v *View) signs() bool { return v.Seals().Begun() && v.Cluster.Level >= feature.Authenticated }
+func (v *View) signs() bool { return v.Seals().Begun() }
 
 // CheckSigning returns an error if this process lacks the root key that it needs to change signed
 // records. Errors: sealkey.ErrMissing.
@@ -144,7 +143,7 @@ func (s *Store) verified(ctx context.Context, key string, e entry) (entry, error
 }
 
 // Authenticate signs all existing records of the kinds in signedKinds, and then makes signatures
-// mandatory. All live processes must have the keyring and support feature.Authenticated.
+// mandatory. All live processes must have the keyring.
 // Authenticate is safe to interrupt and repeat. Errors: NotImplemented; sealkey.ErrMissing.
 func (s *Store) Authenticate(ctx context.Context) error {
 	for {
@@ -153,7 +152,7 @@ func (s *Store) Authenticate(ctx context.Context) error {
 			return err
 		}
 		if !v.signs() {
-			return fault.New(fault.NotImplemented, "signed records need a keyring and feature level %d", feature.Authenticated)
+			return fault.New(fault.NotImplemented, "signed records need a keyring")
 		}
 
 		complete := true

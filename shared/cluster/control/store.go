@@ -200,9 +200,6 @@ func validRecordKey(key string) error {
 // recognises its own record; so it ends up knowing, unless time runs out or
 // somebody changed the record meanwhile.
 func (s *Store) write(ctx context.Context, key string, e entry, expect catalog.Revision) (catalog.Revision, error) {
-	if err := s.checkFormat(key); err != nil {
-		return 0, err
-	}
 	e, err := s.sign(key, e, expect)
 	if err != nil {
 		return 0, err
@@ -316,6 +313,9 @@ func loadEntry[T any](ctx context.Context, s *Store, key string) (*T, entry, err
 
 // put writes v as what follows revision expect, whatever was there: see rewrite.
 func (s *Store) put(ctx context.Context, key string, v any, expect catalog.Revision) (catalog.Revision, error) {
+	if err := s.checkFormat(key); err != nil {
+		return 0, err
+	}
 	undo, err := s.sealSecrets(ctx, key, v)
 	if err != nil {
 		return 0, err
@@ -333,6 +333,9 @@ func rewrite[T any](ctx context.Context, s *Store, key string, v *T, e entry) (c
 	if e.marker {
 		return s.put(ctx, key, v, e.rev)
 	}
+	if err := s.checkFormat(key); err != nil {
+		return 0, err
+	}
 	undo, err := s.sealSecrets(ctx, key, v)
 	if err != nil {
 		return 0, err
@@ -343,7 +346,7 @@ func rewrite[T any](ctx context.Context, s *Store, key string, v *T, e entry) (c
 		return 0, err
 	}
 	// A process without the root key may confirm a record, as a start does.
-	if body, _ := cutAuth(e.value); isSigned(key) && s.mirror != nil && s.mirror.View().CheckSigning() != nil && string(body)+"}" == string(b) {
+	if isSigned(key) && s.mirror != nil && s.mirror.View().CheckSigning() != nil && sameData(e.value, b) {
 		return e.rev, nil
 	}
 	return s.write(ctx, key, entry{value: b}, e.rev)

@@ -10,7 +10,6 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -229,10 +228,8 @@ func (g *verifier) mayReplace(ring *sealkey.Ring, was, now packedRecord, floor c
 func (g *verifier) overlay(raw *View, refused map[string]Refusal) *View {
 	v := *raw
 	v.keyring, v.stream, v.refused = g.keyring, raw, refused
-	// An attacker must not change the cluster id or lower the feature level: a low level would turn
-	// encryption off.
-	if g.trustFile.bound {
-		v.Cluster.ID, v.Cluster.Level = g.trustFile.Cluster, max(v.Cluster.Level, feature.Authenticated)
+	if g.trustFile.bound { // an attacker must not change the cluster id
+		v.Cluster.ID = g.trustFile.Cluster
 	}
 	if len(refused) == 0 {
 		return &v

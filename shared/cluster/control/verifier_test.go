@@ -210,8 +210,8 @@ func TestAuthenticationCannotBeTurnedOff(t *testing.T) {
 	} {
 		c.overwrite(keyKeyring, e)
 		for range 2 {
-			if v := c.wantRefused(keyKeyring, keyOfKey(forged.ID)); v.Key(c.key.ID).Secret != c.key.Secret || v.Cluster.Level < feature.Authenticated {
-				t.Errorf("%s keyring: level %d", name, v.Cluster.Level)
+			if v := c.wantRefused(keyKeyring, keyOfKey(forged.ID)); v.Key(c.key.ID).Secret != c.key.Secret || !v.signs() {
+				t.Errorf("%s keyring: records are no longer signed, or the secret is lost", name)
 			}
 			c.restart()
 		}

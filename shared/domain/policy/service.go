@@ -16,12 +16,6 @@ const logService = "logging.s3.amazonaws.com"
 // service acts. Hangar's requests never have these keys.
 var sourceKeys = []string{"aws:sourcearn", "aws:sourceaccount", "aws:sourceorgid"}
 
-// NamesService reports whether a statement has a service principal, which earlier releases cannot
-// parse.
-func (d *Document) NamesService() bool {
-	return slices.ContainsFunc(d.statements, func(s statement) bool { return s.principals.service })
-}
-
 // parseService parses the Service member of a Principal.
 func (s *statement) parseService(text json.RawMessage) error {
 	names, err := parseStrings(text, false)

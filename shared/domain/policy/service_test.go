@@ -35,7 +35,7 @@ func TestLoggingServicePrincipal(t *testing.T) {
 	} {
 		text := fmt.Sprintf(`{"Statement":{"Effect":%q,%s,"Action":"s3:PutObject","Resource":"arn:aws:s3:::logs/*","Condition":%s}}`, c.effect, c.who, c.condition)
 		d, err := ForBucket([]byte(text), "logs")
-		if (err == nil) != c.accepted || err == nil && (!d.NamesService() || d.Public()) {
+		if (err == nil) != c.accepted || err == nil && d.Public() {
 			t.Errorf("%s: %v", text, err)
 		}
 		if err != nil {

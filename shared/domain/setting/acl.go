@@ -3,8 +3,6 @@ package setting
 import (
 	"encoding/json"
 	"slices"
-
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // ACL is a bucket's access control list. The ACL grants permissions to groups, in addition to the
@@ -76,14 +74,8 @@ func (l ACL) Gives(p Permission, hasKey bool) bool {
 // acl defines the bucket ACL setting. The definition has no XML document type, because the gateway
 // has separate handlers for GetBucketAcl and PutBucketAcl.
 var acl = &definition[ACL, struct{}]{
-	about: About{Name: "acl", Title: "An access control list", Level: feature.Policies},
+	about: About{Name: "acl"},
 	field: func(s *Settings) *ACL { return &s.ACL },
-	levelFor: func(l ACL) feature.Level {
-		if l.Names(LogDelivery) {
-			return feature.Checksums
-		}
-		return feature.Policies
-	},
 	valid: func(l ACL) error {
 		for i, g := range l {
 			if !g.Storable() || slices.Contains(l[:i], g) {

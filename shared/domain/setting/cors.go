@@ -47,7 +47,7 @@ type corsDocument struct {
 }
 
 var cors = &definition[CORS, corsDocument]{
-	about: About{Name: "cors", Title: "CORS", S3: S3{
+	about: About{Name: "cors", S3: S3{
 		Query: "cors", Root: "CORSConfiguration", Get: "GetBucketCors", Put: "PutBucketCors", Delete: "DeleteBucketCors", Status: 200,
 	}},
 	field: func(s *Settings) *CORS { return &s.CORS },

@@ -7,10 +7,8 @@ import (
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
-// denyScope needs no feature level: an older process ignores it, and applies the Deny to everyone.
-// policy.DenyScope.Extends describes the one exception.
 var denyScope = &definition[policy.DenyScope, struct{}]{
-	about: About{Name: "denyScope", Title: "The scope of a Deny for *"},
+	about: About{Name: "denyScope"},
 	field: func(s *Settings) *policy.DenyScope { return &s.DenyScope },
 	valid: func(scope policy.DenyScope) error {
 		if scope.Description() == "" {

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // Encryption is a bucket's default encryption, for requests without encryption headers. In a bucket
@@ -52,13 +51,7 @@ func (e *Encryption) validate() error {
 }
 
 var encryption = &definition[*Encryption, struct{}]{
-	about: About{Name: "encryption", Title: "Default encryption", Level: feature.Replicas},
+	about: About{Name: "encryption"},
 	field: func(s *Settings) **Encryption { return &s.Encryption },
 	valid: (*Encryption).validate,
-	levelFor: func(e *Encryption) feature.Level {
-		if e.Blocked != "" {
-			return feature.Checksums
-		}
-		return feature.Replicas
-	},
 }

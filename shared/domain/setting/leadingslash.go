@@ -17,9 +17,8 @@ const (
 	SlashFallback LeadingSlash = "fallback"
 )
 
-// leadingSlash needs no feature level, so that it is also recorded while a rollback is possible.
 var leadingSlash = &definition[LeadingSlash, struct{}]{
-	about: About{Name: "leadingSlash", Title: "The meaning of a leading slash"},
+	about: About{Name: "leadingSlash"},
 	field: func(s *Settings) *LeadingSlash { return &s.LeadingSlash },
 	valid: func(v LeadingSlash) error {
 		if v != SlashDrop && v != SlashKeep && v != SlashFallback {

@@ -3,13 +3,11 @@ package setting
 import (
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"slices"
 	"time"
 	"unicode/utf8"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/quantity"
 )
@@ -73,7 +71,6 @@ const (
 	formAnd    = "and"    // a Filter with several conditions
 	formBare   = "prefix" // a Prefix without a Filter
 	// formAndEmpty is a Filter with several conditions, one of which is an empty Prefix element.
-	// Storing formAndEmpty needs the feature level Checksums.
 	formAndEmpty = "andEmptyPrefix"
 )
 
@@ -81,35 +78,14 @@ const (
 func (r *LifecycleRule) Status() string { return writeSwitch(r.Enabled).Status }
 
 var lifecycle = &definition[Lifecycle, lifecycleDocument]{
-	about: About{Name: "lifecycle", Title: "This lifecycle rule", S3: S3{
+	about: About{Name: "lifecycle", S3: S3{
 		Query: "lifecycle", Root: "LifecycleConfiguration", Get: "GetBucketLifecycleConfiguration", Put: "PutBucketLifecycleConfiguration",
 		Delete: "DeleteBucketLifecycle", Status: 200,
 	}},
 	field: func(s *Settings) *Lifecycle { return &s.Lifecycle },
 	valid: validLifecycle,
-	levelFor: func(l Lifecycle) feature.Level {
-		if slices.ContainsFunc(l, func(r LifecycleRule) bool { return r.Form == formAndEmpty }) {
-			return feature.Checksums
-		}
-		for _, r := range l {
-			// Older processes may drop Form and TransitionSize, which only record how the client wrote
-			// the configuration.
-			r.Form, r.TransitionSize = "", ""
-			if !reflect.DeepEqual(r, LifecycleRule{ID: r.ID, Enabled: r.Enabled, Filter: Filter{Prefix: r.Prefix}, AbortUploadsAfterDays: r.AbortUploadsAfterDays}) {
-				return feature.Settings
-			}
-		}
-		return feature.Released
-	},
 	read:  func(d *lifecycleDocument) (Lifecycle, error) { return d.read() },
 	write: writeLifecycle,
-	canonicalize: func(l Lifecycle) {
-		for i := range l {
-			if l[i].Form == formAndEmpty {
-				l[i].Form = formAnd
-			}
-		}
-	},
 }
 
 // validLifecycle validates a bucket's lifecycle rules. Errors: Invalid, with S3's message where S3

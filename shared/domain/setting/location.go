@@ -12,7 +12,7 @@ const maxLocation = 64
 // location defines the setting for a bucket's region, which is set when the bucket is created. S3
 // has no operation that changes the region.
 var location = &definition[Location, struct{}]{
-	about: About{Name: "location", Title: "The location of a bucket"},
+	about: About{Name: "location"},
 	field: func(s *Settings) *Location { return &s.Location },
 	valid: func(l Location) error {
 		if len(l) > maxLocation {

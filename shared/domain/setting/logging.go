@@ -6,7 +6,6 @@ import (
 	"unicode/utf8"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // maxLogPrefix bounds the key prefix of log objects, to leave room for the rest of each object key.
@@ -71,20 +70,13 @@ const (
 const LoggingName = "logging"
 
 var logging = &definition[*Logging, loggingDocument]{
-	about: About{Name: LoggingName, Title: "Access logging", Level: feature.Replicas, S3: S3{
+	about: About{Name: LoggingName, S3: S3{
 		Query: "logging", Root: "BucketLoggingStatus", Get: "GetBucketLogging", Put: "PutBucketLogging", Status: 200,
 	}},
 	field: func(s *Settings) **Logging { return &s.Logging },
 	valid: (*Logging).validate,
 	read:  (*loggingDocument).read,
 	write: writeLogging,
-	levelFor: func(l *Logging) feature.Level {
-		if l.Simple || l.Grants != "" {
-			return feature.Checksums
-		}
-		return feature.Replicas
-	},
-	canonicalize: func(l *Logging) { l.Simple, l.Grants = false, "" },
 }
 
 func (l *Logging) validate() error {

@@ -10,7 +10,6 @@ import (
 	"unicode/utf8"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -63,11 +62,7 @@ const (
 	RedisTarget   = "redis"
 )
 
-// targetLevels is the feature level from which all processes queue events for each kind of target.
-var targetLevels = map[string]feature.Level{
-	WebhookTarget: feature.Events, NATSTarget: feature.Events,
-	KafkaTarget: feature.Replicas, AMQPTarget: feature.Replicas, MQTTTarget: feature.Replicas, RedisTarget: feature.Replicas,
-}
+var targetKinds = []string{WebhookTarget, NATSTarget, KafkaTarget, AMQPTarget, MQTTTarget, RedisTarget}
 
 // MinIO is the ARN partition that selects MinIO's event format for a target.
 const MinIO = "minio"
@@ -78,7 +73,7 @@ const MinIO = "minio"
 func ParseTarget(arn string) (t Target, form string, err error) {
 	parts := strings.Split(arn, ":")
 	if len(parts) != 6 || parts[0] != "arn" || parts[2] != "sqs" || parts[4] == "" || len(parts[4]) > maxTargetName ||
-		targetLevels[parts[5]] == 0 {
+		!slices.Contains(targetKinds, parts[5]) {
 		return t, "", unknownTarget(arn)
 	}
 	return Target{Kind: parts[5], Name: parts[4]}, parts[1], nil
@@ -162,35 +157,13 @@ func (n *Notification) names(event string) bool {
 }
 
 var notifications = &definition[Notifications, notificationDocument]{
-	about: About{Name: "notifications", Title: "Event notification", Level: feature.Events, S3: S3{
+	about: About{Name: "notifications", S3: S3{
 		Query: "notification", Root: "NotificationConfiguration", Get: "GetBucketNotificationConfiguration", Put: "PutBucketNotificationConfiguration", Status: 200,
 	}},
-	field:    func(s *Settings) *Notifications { return &s.Notifications },
-	valid:    validNotifications,
-	levelFor: notificationsLevel,
-	read:     func(d *notificationDocument) (Notifications, error) { return d.read() },
-	write:    writeNotifications,
-	canonicalize: func(all Notifications) {
-		for i := range all {
-			all[i].RuleNames = nil
-		}
-	},
-}
-
-func notificationsLevel(all Notifications) feature.Level {
-	level := feature.Events
-	for i := range all {
-		if slices.ContainsFunc(all[i].Events, func(e string) bool { return slices.Contains(minioOnlyEvents, e) }) {
-			return feature.MinIO
-		}
-		if len(all[i].RuleNames) > 0 {
-			level = max(level, feature.Checksums)
-		}
-		if t, _, err := ParseTarget(all[i].ARN); err == nil {
-			level = max(level, targetLevels[t.Kind])
-		}
-	}
-	return level
+	field: func(s *Settings) *Notifications { return &s.Notifications },
+	valid: validNotifications,
+	read:  func(d *notificationDocument) (Notifications, error) { return d.read() },
+	write: writeNotifications,
 }
 
 func validNotifications(all Notifications) error {

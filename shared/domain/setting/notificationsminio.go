@@ -19,8 +19,8 @@ var minioEvents = map[string]string{
 	"s3:LifecycleExpiration:DeleteMarkerCreated": "s3:ObjectRemoved:DeleteMarkerCreated",
 }
 
-// minioOnlyEvents are valid only for targets with MinIO's event format, and need the feature level
-// MinIO. Hangar emits only the first four events in the list.
+// minioOnlyEvents are valid only for targets with MinIO's event format.
+// Hangar emits only the first four events in the list.
 var minioOnlyEvents = []string{
 	"s3:ObjectCreated:PutTagging", "s3:ObjectCreated:DeleteTagging", RetentionEvent, LegalHoldEvent,
 	"s3:ObjectAccessed:GetRetention", "s3:ObjectAccessed:GetLegalHold", "s3:ObjectAccessed:Attributes",

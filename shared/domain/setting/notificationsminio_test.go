@@ -2,8 +2,6 @@ package setting
 
 import (
 	"testing"
-
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 func TestOnlyMinIOsFormHasItsFiltersAndEvents(t *testing.T) {
@@ -28,8 +26,8 @@ func TestOnlyMinIOsFormHasItsFiltersAndEvents(t *testing.T) {
 	}
 
 	own := Notifications{{ID: "1", ARN: "arn:minio:sqs::x:webhook", Events: []string{RetentionEvent}}}
-	if err := validNotifications(own); err != nil || notificationsLevel(own) != feature.MinIO {
-		t.Errorf("an event of MinIO: level %d, %v", notificationsLevel(own), err)
+	if err := validNotifications(own); err != nil {
+		t.Errorf("an event of MinIO: %v", err)
 	}
 
 	own[0].ARN = "arn:hangar:sqs::x:webhook"

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // ObjectLock is a bucket's Object Lock configuration. Once set, the configuration cannot be
@@ -91,7 +90,7 @@ type EventHoldDuration struct {
 var ErrEventHold = fault.New(fault.NotImplemented, "Event holds are not implemented: use a retention date or a legal hold.")
 
 var objectLock = &definition[*ObjectLock, lockDocument]{
-	about: About{Name: "objectLock", Title: "Object Lock", Level: feature.Versions, S3: S3{
+	about: About{Name: "objectLock", S3: S3{
 		Query: "object-lock", Root: "ObjectLockConfiguration", Get: "GetObjectLockConfiguration", Put: "PutObjectLockConfiguration", Status: 200,
 	}},
 	field: func(s *Settings) **ObjectLock { return &s.ObjectLock },

@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -14,14 +13,8 @@ var ErrPublic = errors.New("public access is blocked")
 // bucketPolicy defines the bucket policy setting. The definition has no XML document type, because
 // policies are JSON and the gateway has separate handlers for the policy operations.
 var bucketPolicy = &definition[*policy.Document, struct{}]{
-	about: About{Name: "policy", Title: "A policy", Level: feature.Policies},
+	about: About{Name: "policy"},
 	field: func(s *Settings) **policy.Document { return &s.Policy },
-	levelFor: func(d *policy.Document) feature.Level {
-		if d.NamesService() {
-			return feature.Replicas
-		}
-		return feature.Policies
-	},
 	checkState: func(d *policy.Document, s *Settings) error {
 		if d != nil && s.PublicAccessBlock != nil && s.PublicAccessBlock.BlockPublicPolicy && d.Public() {
 			return fault.Wrap(fault.Denied, ErrPublic, "The policy is public, which BlockPublicPolicy in the bucket's public access block forbids.")
@@ -43,7 +36,7 @@ type PublicAccessBlock struct {
 }
 
 var publicAccessBlock = &definition[*PublicAccessBlock, PublicAccessBlock]{
-	about: About{Name: "publicAccessBlock", Title: "A public access block", Level: feature.Policies, S3: S3{
+	about: About{Name: "publicAccessBlock", S3: S3{
 		Query: "publicAccessBlock", Root: "PublicAccessBlockConfiguration", Get: "GetPublicAccessBlock", Put: "PutPublicAccessBlock", Status: 200,
 	}},
 	field: func(s *Settings) **PublicAccessBlock { return &s.PublicAccessBlock },
@@ -85,7 +78,7 @@ type ownershipRule struct {
 }
 
 var ownership = &definition[Ownership, ownershipDocument]{
-	about: About{Name: "ownership", Title: "Ownership of objects", Level: feature.Policies, S3: S3{
+	about: About{Name: "ownership", S3: S3{
 		Query: "ownershipControls", Root: "OwnershipControls", Get: "GetBucketOwnershipControls", Put: "PutBucketOwnershipControls",
 		Status: 200,
 	}},

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // ProtectedHistory reserves the permanent deletion of versions for the bucket's owners, and keeps
@@ -36,7 +35,7 @@ func (p *ProtectedHistory) AllowsRetention(until, now time.Time) bool {
 }
 
 var protectedHistory = &definition[*ProtectedHistory, struct{}]{
-	about: About{Name: "protectedHistory", Title: "A protected history", Level: feature.ProtectedHistory},
+	about: About{Name: "protectedHistory"},
 	field: func(s *Settings) **ProtectedHistory { return &s.ProtectedHistory },
 	valid: func(p *ProtectedHistory) error {
 		if p.Days < 0 || p.Days > maxRetentionYears*365 {

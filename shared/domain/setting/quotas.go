@@ -5,12 +5,12 @@ import "hangar.example/hangar.git/shared/domain/fault"
 // The two quota settings, which gateways enforce. A nil quota means no limit.
 var (
 	maxBytes = &definition[*int64, struct{}]{
-		about: About{Name: "maxBytes", Title: "A quota"},
+		about: About{Name: "maxBytes"},
 		field: func(s *Settings) **int64 { return &s.MaxBytes },
 		valid: validQuota,
 	}
 	maxObjects = &definition[*int64, struct{}]{
-		about: About{Name: "maxObjects", Title: "A quota"},
+		about: About{Name: "maxObjects"},
 		field: func(s *Settings) **int64 { return &s.MaxObjects },
 		valid: validQuota,
 	}

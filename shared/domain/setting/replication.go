@@ -5,7 +5,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -96,7 +95,7 @@ func (all Replication) Prefix() (common string) {
 }
 
 var replication = &definition[Replication, replicationDocument]{
-	about: About{Name: "replication", Title: "Replication of a bucket", Level: feature.Replicas, S3: S3{
+	about: About{Name: "replication", S3: S3{
 		Query: "replication", Root: "ReplicationConfiguration",
 		Get: "GetBucketReplication", Put: "PutBucketReplication", Delete: "DeleteBucketReplication", Status: 200,
 	}},
@@ -104,17 +103,6 @@ var replication = &definition[Replication, replicationDocument]{
 	valid: validReplication,
 	read:  (*replicationDocument).read,
 	write: writeReplication,
-	levelFor: func(all Replication) feature.Level {
-		if slices.ContainsFunc(all, func(r ReplicationRule) bool { return r.Form != nil || r.SkipReplicaChanges || r.SkipKMS }) {
-			return feature.Checksums
-		}
-		return feature.Replicas
-	},
-	canonicalize: func(all Replication) {
-		for i := range all {
-			all[i].Form = nil
-		}
-	},
 }
 
 func validReplication(all Replication) error {

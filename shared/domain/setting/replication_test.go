@@ -54,7 +54,7 @@ func TestReplicationDocuments(t *testing.T) {
 			continue
 		}
 
-		replication.canonicalize(got)
+		dropForms(got)
 		want.ID, want.Destination = "rule-1", "arn:aws:s3:::b"
 		if err != nil || !reflect.DeepEqual(got, Replication{*want}) {
 			t.Errorf("%s is read as %+v, %v", rule, got, err)
@@ -62,10 +62,17 @@ func TestReplicationDocuments(t *testing.T) {
 		}
 
 		again, err := writeReplication(got).read()
-		replication.canonicalize(again)
+		dropForms(again)
 		if err != nil || !reflect.DeepEqual(again, got) {
 			t.Errorf("%s is written as %+v, %v", rule, again, err)
 		}
+	}
+}
+
+// dropForms removes the record of how each rule was written.
+func dropForms(rules Replication) {
+	for i := range rules {
+		rules[i].Form = nil
 	}
 }
 

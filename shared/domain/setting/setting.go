@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -69,11 +68,7 @@ func malformed(format string, args ...any) error {
 type About struct {
 	// Name is the JSON name of the setting's field in Settings.
 	Name string
-	// Title names the setting at the start of a message.
-	Title string
-	// Level is the minimum feature level for any value of the setting.
-	Level feature.Level
-	S3    S3
+	S3   S3
 }
 
 // S3 describes the S3 operations that get, put and delete a setting. The value is zero if the
@@ -102,10 +97,8 @@ type Kind interface {
 	// encoding is a valid Change.Value.
 	Value(s *Settings) any
 
-	needs(value json.RawMessage) (feature.Level, error)
+	validate(value json.RawMessage) error
 	apply(s *Settings, value json.RawMessage) error
-	level(s *Settings) feature.Level
-	canonical(value json.RawMessage) (json.RawMessage, error)
 }
 
 // Kinds lists all settings.
@@ -122,16 +115,11 @@ type definition[T, D any] struct {
 	// checkState rejects a value that conflicts with the bucket's current settings s. When the
 	// setting is removed, checkState is called with the zero value.
 	checkState func(v T, s *Settings) error
-	// levelFor returns the feature level that a value needs, for settings whose level depends on the
-	// value.
-	levelFor func(v T) feature.Level
 	// The functions `read` and `write` convert between S3 documents and values of the setting.
 	read  func(d *D) (T, error)
 	write func(v T) *D
 	// amend adds other settings of the bucket to an S3 document that the function `write` returned.
 	amend func(d *D, s *Settings)
-	// canonicalize removes the details that only record how a document was written: see Canonical.
-	canonicalize func(v T)
 }
 
 func (k *definition[T, D]) About() *About { return &k.about }
@@ -169,31 +157,9 @@ func (k *definition[T, D]) Value(s *Settings) any {
 	return nil
 }
 
-func (k *definition[T, D]) levelOf(v T) feature.Level {
-	switch {
-	case isUnset(v):
-		return feature.Released
-	case k.levelFor != nil:
-		return k.levelFor(v)
-	}
-	return max(k.about.Level, feature.Released)
-}
-
-func (k *definition[T, D]) level(s *Settings) feature.Level { return k.levelOf(*k.field(s)) }
-
-func (k *definition[T, D]) needs(value json.RawMessage) (feature.Level, error) {
-	v, err := k.decode(value)
-	return k.levelOf(v), err
-}
-
-func (k *definition[T, D]) canonical(value json.RawMessage) (json.RawMessage, error) {
-	v, err := k.decode(value)
-	if err != nil || k.canonicalize == nil || isUnset(v) {
-		return value, err
-	}
-	k.canonicalize(v)
-	value, err = json.Marshal(v)
-	return value, fault.Wrap(fault.Internal, err, "encode the setting %q", k.about.Name)
+func (k *definition[T, D]) validate(value json.RawMessage) error {
+	_, err := k.decode(value)
+	return err
 }
 
 func (k *definition[T, D]) apply(s *Settings, value json.RawMessage) error {
@@ -240,15 +206,6 @@ func isUnset(v any) bool {
 	return r.IsZero() || r.Kind() == reflect.Slice && r.Len() == 0
 }
 
-// Level returns the feature level that a process needs in order to honour all settings in s.
-func (s *Settings) Level() feature.Level {
-	l := feature.Released
-	for _, k := range kinds {
-		l = max(l, k.level(s))
-	}
-	return l
-}
-
 // Change sets one setting of a bucket. A null or missing value removes the setting.
 type Change struct {
 	Name  string          `json:"setting"`
@@ -272,26 +229,14 @@ func (c Change) kind() (Kind, error) {
 	return nil, fault.New(fault.Invalid, "a bucket has no setting %q; there are %s", c.Name, strings.Join(names, ", "))
 }
 
-// Needs returns the feature level that the change needs, and the setting's title for error
-// messages. Errors: Invalid, for an unknown setting or an invalid value.
-func (c Change) Needs() (l feature.Level, title string, err error) {
+// Validate checks the change regardless of a bucket's other settings. Errors: Invalid, for an
+// unknown setting or an invalid value.
+func (c Change) Validate() error {
 	k, err := c.kind()
 	if err != nil {
-		return 0, "", err
+		return err
 	}
-	l, err = k.needs(c.Value)
-	return l, k.About().Title, err
-}
-
-// Canonical returns an equivalent change without the details of how the client wrote the S3
-// document. Storing these details needs the feature level Checksums, and they must not make a
-// request fail that worked before an upgrade began. Canonical returns the same errors as Needs.
-func (c Change) Canonical() (Change, error) {
-	k, err := c.kind()
-	if err == nil {
-		c.Value, err = k.canonical(c.Value)
-	}
-	return c, err
+	return k.validate(c.Value)
 }
 
 // Apply applies changes in dependency order. After an error, s may be partly changed and must be

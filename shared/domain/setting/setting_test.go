@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // TestEverySettingIsAField checks that stored buckets and the Admin API have a field for each
@@ -21,7 +20,7 @@ func TestEverySettingIsAField(t *testing.T) {
 	}
 
 	for _, k := range Kinds() {
-		if !fields[k.About().Name] || k.About().Title == "" {
+		if !fields[k.About().Name] {
 			t.Errorf("got %+v, want a known name and a title", k.About())
 		}
 		delete(fields, k.About().Name)
@@ -78,8 +77,8 @@ func TestApply(t *testing.T) {
 		}
 	}
 
-	if s.Versioning != Enabled || s.ObjectLock == nil || s.ObjectLock.Default != nil || len(s.Tags) != 1 || *s.MaxBytes != 5 || s.Level() != feature.Versions {
-		t.Errorf("%+v at level %d", s, s.Level())
+	if s.Versioning != Enabled || s.ObjectLock == nil || s.ObjectLock.Default != nil || len(s.Tags) != 1 || *s.MaxBytes != 5 {
+		t.Errorf("settings after all changes: %+v", s)
 	}
 
 	// Versioning and Object Lock can be set together, in any order.
@@ -90,20 +89,3 @@ func TestApply(t *testing.T) {
 }
 
 var errInvalid = errors.New("invalid")
-
-// TestReleasedSettingsNeedNoFeatureLevel checks that settings that released versions support need no feature
-// level. With a feature level, such settings could not be used during a rolling upgrade.
-func TestReleasedSettingsNeedNoFeatureLevel(t *testing.T) {
-	for value, want := range map[string]feature.Level{
-		`cors [{"allowedOrigins":["*"],"allowedMethods":["GET"]}]`:                     feature.Released,
-		`lifecycle [{"id":"a","enabled":true,"prefix":"p","abortUploadsAfterDays":1}]`: feature.Released,
-		`lifecycle [{"id":"a","form":"empty","abortUploadsAfterDays":1}]`:              feature.Released,
-		`maxBytes 1`: feature.Released, `website {"indexDocument":"i"}`: feature.Released, `tags null`: feature.Released,
-		`tags [{"key":"k","value":"v"}]`: feature.Settings, `versioning "Enabled"`: feature.Versions,
-	} {
-		name, value, _ := strings.Cut(value, " ")
-		if l, _, err := (Change{name, json.RawMessage(value)}).Needs(); l != want || err != nil {
-			t.Errorf("%s %s: %d, %v", name, value, l, err)
-		}
-	}
-}

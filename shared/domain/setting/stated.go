@@ -1,7 +1,5 @@
 package setting
 
-import "hangar.example/hangar.git/shared/domain/feature"
-
 // The settings in this file have no effect. Each records that a client switched off a feature that
 // Hangar does not have. S3 reports "switched off" differently from "never configured", and tools
 // such as Terraform compare the result with their request.
@@ -19,13 +17,13 @@ const (
 )
 
 var acceleration = &definition[Acceleration, struct{}]{
-	about: About{Name: "acceleration", Title: "The status of Transfer Acceleration", Level: feature.Checksums},
+	about: About{Name: "acceleration"},
 	field: func(s *Settings) *Acceleration { return &s.Acceleration },
 	valid: only(AccelerationSuspended),
 }
 
 var mfaDelete = &definition[MFADelete, struct{}]{
-	about: About{Name: "mfaDelete", Title: "The status of MFA delete", Level: feature.Checksums},
+	about: About{Name: "mfaDelete"},
 	field: func(s *Settings) *MFADelete { return &s.MFADelete },
 	valid: only(mfaDisabled),
 }
@@ -40,7 +38,7 @@ func only[T ~string](allowed T) func(T) error {
 }
 
 // Accompanying returns the changes that an S3 document states in addition to the change that
-// Kind.Read returns. The additional changes have no effect and need the feature level Checksums.
+// Kind.Read returns. The additional changes have no effect.
 func Accompanying(document any) []Change {
 	if d, ok := document.(*versioningDocument); ok && d.MFADelete != "" {
 		return []Change{{Name: mfaDelete.about.Name, Value: []byte(`"` + mfaDisabled + `"`)}}

@@ -7,7 +7,6 @@ import (
 	"unicode/utf8"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // Tag is a tag of a bucket or an object.
@@ -127,7 +126,7 @@ func writeTags(tags []Tag) (elements []tagElement) {
 }
 
 var tags = &definition[Tags, TagDocument]{
-	about: About{Name: "tags", Title: "Tags of a bucket", Level: feature.Settings, S3: S3{
+	about: About{Name: "tags", S3: S3{
 		Query: "tagging", Root: "Tagging", Get: "GetBucketTagging", Put: "PutBucketTagging", Delete: "DeleteBucketTagging", Status: 204,
 	}},
 	field: func(s *Settings) *Tags { return &s.Tags },

@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // Versioning is a bucket's versioning status. It is empty if versioning was never enabled.
@@ -33,7 +32,7 @@ type excludedPrefix struct {
 }
 
 var versioning = &definition[Versioning, versioningDocument]{
-	about: About{Name: "versioning", Title: "Versioning", Level: feature.Versions, S3: S3{
+	about: About{Name: "versioning", S3: S3{
 		Query: "versioning", Root: "VersioningConfiguration", Get: "GetBucketVersioning", Put: "PutBucketVersioning", Status: 200,
 	}},
 	field: func(s *Settings) *Versioning { return &s.Versioning },

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -96,17 +95,11 @@ type redirectDocument struct {
 }
 
 var website = &definition[*Website, websiteDocument]{
-	about: About{Name: "website", Title: "A static site", S3: S3{
+	about: About{Name: "website", S3: S3{
 		Query: "website", Root: "WebsiteConfiguration", Get: "GetBucketWebsite", Put: "PutBucketWebsite", Delete: "DeleteBucketWebsite", Status: 200,
 	}},
 	field: func(s *Settings) **Website { return &s.Website },
 	valid: func(w *Website) error { return w.validate() },
-	levelFor: func(w *Website) feature.Level {
-		if w.RedirectAll != nil || len(w.Rules) > 0 {
-			return feature.Policies
-		}
-		return feature.Released
-	},
 	read:  func(d *websiteDocument) (*Website, error) { return d.read() },
 	write: writeWebsite,
 }

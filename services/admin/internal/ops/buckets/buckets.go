@@ -421,11 +421,7 @@ func (o *Ops) guard(ctx context.Context, id object.BucketID, change func(*catalo
 // heeded refuses settings that some process of the cluster would not heed.
 func (o *Ops) heeded(ctx context.Context, settings []setting.Change) error {
 	for _, c := range settings {
-		level, title, err := c.Needs()
-		if err == nil {
-			err = o.Require(ctx, level, title)
-		}
-		if err != nil {
+		if err := c.Validate(); err != nil {
 			return err
 		}
 	}

@@ -22,16 +22,7 @@ func (o *Ops) PortableRecords(ctx context.Context) ([]control.Record, error) {
 		o.Log.WarnContext(ctx, "after a restore of this backup, deleted versions may be reported as newer data of a replication target", "error", err)
 	}
 
-	records, err := o.Mirror.Portable()
-	if err != nil {
-		return nil, err
-	}
-	for i, r := range records {
-		if records[i], err = r.ForBackup(); err != nil {
-			return nil, err
-		}
-	}
-	return records, nil
+	return o.Mirror.Portable()
 }
 
 // AdoptRecords imports the control records of a backup: see control.Store.Adopt. Existing buckets
@@ -149,7 +140,7 @@ func (o *Ops) adoptSettings(ctx context.Context, k adminapi.KeptRecord, saved js
 	}
 
 	for _, name := range k.Fields { // fields that are not settings, such as permissions, still differ
-		if _, _, err := (setting.Change{Name: name}).Needs(); err != nil {
+		if err := (setting.Change{Name: name}).Validate(); err != nil {
 			left.Fields = append(left.Fields, name)
 		}
 	}

@@ -179,7 +179,7 @@ func (f *File) validateSetting(name string, value any, p Path) error {
 	check := func(value any) error {
 		change, err := setting.Of(name, value)
 		if err == nil {
-			_, _, err = change.Needs()
+			err = change.Validate()
 		}
 		return err
 	}
