@@ -135,10 +135,8 @@ func (t *backupRun) copyRows(ctx context.Context, rows []*adminapi.Row) (kept []
 
 		g.Go(func() error {
 			defer blocks.Release(weight)
-			copied, err := t.row(work, r)
-			if err == nil {
-				rows[i], err = t.downgradeRow(copied)
-			}
+			var err error
+			rows[i], err = t.row(work, r)
 			return err
 		})
 	}

@@ -12,18 +12,14 @@ import (
 // maxClockSkew is the difference between the clocks of two backups that does not count as an error.
 const maxClockSkew = time.Minute
 
-// followStoreClock makes the store's guarded clock date the run. Releases up to 1.2 do not report it.
+// followStoreClock makes the store's guarded clock date the run.
 func (t *backupRun) followStoreClock(store adminapi.ControlRecords) {
 	if store.TimeInDoubt {
 		t.log.Record(dateInDoubt, ledger.Item{Name: "see hangar status"})
 	}
 
-	switch {
-	case t.options.Now != nil:
-		t.now = t.options.Now
-	case store.Time.IsZero():
-		t.now = simtime.Now
-	default:
+	t.now = t.options.Now
+	if t.now == nil {
 		received := simtime.Now()
 		t.now = func() time.Time { return store.Time.Add(simtime.Since(received)) }
 	}

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -34,7 +33,7 @@ const (
 	listsFolder     = "lists"
 	blocksFolder    = "blocks"
 	suffix          = ".zst"
-	// hiddenSuffix ends the name of an index that releases up to 1.0 ignore.
+	// hiddenSuffix ends the name of an index that releases 1.1 to 1.3 have hidden from older ones.
 	hiddenSuffix = ".v2" + suffix
 )
 
@@ -109,13 +108,6 @@ type Backup struct {
 func (b Backup) Summary() *Backup {
 	b.Control, b.Buckets = nil, nil
 	return &b
-}
-
-// skipsRows reports whether b uses only a part of some row file.
-func (b Backup) skipsRows() bool {
-	return slices.ContainsFunc(b.Buckets, func(c Contents) bool {
-		return slices.ContainsFunc(c.Rows, func(f RowFile) bool { return f.skip != "" })
-	})
 }
 
 // Contents lists the row files of a bucket.

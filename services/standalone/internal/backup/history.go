@@ -18,8 +18,6 @@ type history struct {
 	backups []*index
 	// checkpoint is nil if checkpointFile is missing or damaged.
 	checkpoint *checkpoint
-	// guarded means that guardFile exists.
-	guarded bool
 }
 
 // index is the summary of a backup, with the names of its files.
@@ -48,6 +46,18 @@ func (x *index) String() string { return fmt.Sprint("backup ", x.Number) }
 // legacy reports whether release 1.0 or an earlier one wrote the index.
 func (x *index) legacy() bool { return x.Level == 0 }
 
+// hidden reports whether the index has the name that releases up to 1.0 ignore.
+func (x *index) hidden() bool { return x.file == hiddenBackupFile(x.Number) }
+
+// precedesRollback reports whether release 1.0 has made one of the backups after x. It numbered its
+// backups without regard to the hidden ones, so the dates decide, unless they lie in the future.
+func (x *index) precedesRollback(all []*index) bool {
+	now := simtime.Now()
+	return x.hidden() && slices.ContainsFunc(all, func(other *index) bool {
+		return other.legacy() && other.Began.After(x.Began) && other.Began.Before(now)
+	})
+}
+
 // regular reports whether the index is readable, and its store was not being restored.
 func (x *index) regular() bool { return x.err == nil && len(x.Restoring) == 0 }
 
@@ -67,7 +77,7 @@ func readHistory(ctx context.Context, p Repository) (*history, error) {
 		files = append(files, last.File)
 	}
 
-	h := &history{checkpoint: last, guarded: slices.Contains(files, guardFile)}
+	h := &history{checkpoint: last}
 	for _, file := range files {
 		if backupNumber(file) == 0 {
 			continue

@@ -69,10 +69,6 @@ func (t *backupRun) loadBaseline(ctx context.Context, id object.BucketID) (*base
 
 	var mu sync.Mutex
 	err := forEach(ctx, parallelBlocks, t.previous[id], func(ctx context.Context, f RowFile) (err error) {
-		if !chunks[f] && !t.maySkipRows() {
-			return nil
-		}
-
 		var sum *summary
 		complete := true
 		if !chunks[f] || !t.previousComplete {
@@ -87,7 +83,7 @@ func (t *backupRun) loadBaseline(ctx context.Context, id object.BucketID) (*base
 			return err
 		case chunks[f] && complete:
 			b.unchanged[f.Name] = true
-		case t.maySkipRows():
+		default:
 			b.add(f, sum, complete)
 		}
 		return nil
@@ -97,7 +93,7 @@ func (t *backupRun) loadBaseline(ctx context.Context, id object.BucketID) (*base
 
 // loadLateChanges adds the files of a chunk that clients have changed since loadBaseline listed it.
 func (t *backupRun) loadLateChanges(ctx context.Context, b *baseline, chunk []adminapi.Row) error {
-	if !t.maySkipRows() || len(b.unchanged) == 0 {
+	if len(b.unchanged) == 0 {
 		return nil
 	}
 

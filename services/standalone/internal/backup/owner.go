@@ -49,8 +49,7 @@ func (t *backupRun) predecessor(ctx context.Context, store adminapi.ControlRecor
 func (t *backupRun) restoredFrom(ctx context.Context, heads []*index, r *adminapi.Restores) (*index, error) {
 	for _, x := range heads {
 		restoring := func(r adminapi.Restore) bool { return r.Cluster == x.Cluster && r.Bucket == "" }
-		// An admin service of release 1.0 does not record restores.
-		if r == nil || r.From == x.Cluster || slices.ContainsFunc(r.Unfinished, restoring) {
+		if r.From == x.Cluster || slices.ContainsFunc(r.Unfinished, restoring) {
 			return x, nil
 		}
 		if !x.legacy() || t.options.New {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminapi"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 )
@@ -27,8 +26,6 @@ type Progress struct {
 // counters are a Progress that is safe for concurrent use.
 type counters struct {
 	objects, versions, bytes, copied, records atomic.Int64
-	// level is the rowLevel of the rows that need more than the first feature level.
-	level atomic.Int64
 }
 
 func (c *counters) progress() Progress {
@@ -45,9 +42,6 @@ func (c *counters) count(rows ...adminapi.Row) error {
 		head, err := record.DecodeObjectHead(rows[i].Head)
 		if err != nil {
 			return err
-		}
-		if l := rowLevel(&head); l > feature.Released {
-			c.level.Store(int64(l))
 		}
 
 		c.bytes.Add(head.Size)

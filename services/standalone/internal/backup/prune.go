@@ -97,12 +97,11 @@ func (s *session) expired(lineage int, keep time.Duration, confirmed time.Time) 
 	return drop
 }
 
-// confirmTime sets t.confirmed to the earlier of this machine's time and the store's confirmed time,
-// which older stores do not report.
-func (t *backupRun) confirmTime(local time.Time, store *time.Time) {
+// confirmTime sets t.confirmed to the earlier of this machine's time and the store's confirmed time.
+func (t *backupRun) confirmTime(local, store time.Time) {
 	t.confirmed = local
-	if store != nil && store.Before(local) {
-		t.confirmed = *store
+	if store.Before(local) {
+		t.confirmed = store
 	}
 
 	if t.confirmed.IsZero() && t.options.Keep > 0 {
@@ -212,12 +211,6 @@ func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error
 			s.log.Record(notPruned, failure("unused files", fmt.Errorf("%w; if %s stays unreadable, delete it with --forget %d", x.err, x, x.Number)))
 		}
 		return nil
-	}
-
-	if len(drop) > 0 {
-		if err := s.trimGuard(ctx); err != nil {
-			return err
-		}
 	}
 
 	due := thorough || len(drop) > 0

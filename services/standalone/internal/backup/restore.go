@@ -180,7 +180,7 @@ func (r *restoreRun) run(ctx context.Context) error {
 // Abandon declares a store's unfinished restores finished, and returns them.
 func Abandon(ctx context.Context, s Store) ([]adminapi.Restore, error) {
 	store, err := s.records(ctx, afterAllRecords)
-	if err != nil || store.Restores == nil {
+	if err != nil {
 		return nil, err
 	}
 	for _, r := range store.Restores.Unfinished {

@@ -17,7 +17,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -145,22 +144,6 @@ func roundTripBuckets(t testing.TB, count, padding int) {
 
 	if content, _ := s.request(t, lastKey, "GET", lastObject, ""); len(want) > 0 || content != "content" {
 		t.Errorf("%d records are missing, and the last bucket's object is %q", len(want), content)
-	}
-}
-
-func TestBackupForAnOlderRelease(t *testing.T) {
-	t.Parallel()
-	ctx, m, p := t.Context(), model{"photos/a": "a"}, directory(t)
-	s := startWith(t, m)
-	s.s3(t, "PUT", "photos?versioning", enabled)
-	s.s3(t, "PUT", "photos?accelerate", "<AccelerateConfiguration><Status>Suspended</Status></AccelerateConfiguration>")
-	taken, err := backup.Take(ctx, s.Store, p, backup.Options{New: true, Level: feature.Replicas})
-	wantFailure(t, cmp.Or(err, taken.Ledger.Err()), "acceleration of bucket photos")
-	s = start(t)
-	require.NoError(t, restore(ctx, s.Store, p, backup.RestoreOptions{}))
-	s.expect(t, m)
-	if versioning := s.s3(t, "GET", "photos?versioning", ""); taken.Backup.Level > feature.Replicas || !strings.Contains(versioning, "Enabled") {
-		t.Errorf("the backup needs level %d, and restores %s", taken.Backup.Level, versioning)
 	}
 }
 

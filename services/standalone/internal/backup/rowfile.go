@@ -17,8 +17,7 @@ type RowFile struct {
 	skip bitmap
 }
 
-// partialRowFile is the stored form of a RowFile that skips rows. Releases up to 1.1 fail to decode
-// it, so they neither restore the skipped rows nor prune the file.
+// partialRowFile is the stored form of a RowFile that skips rows.
 type partialRowFile struct {
 	Name string `json:"name"`
 	Skip []byte `json:"skip"`

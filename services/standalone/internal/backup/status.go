@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"math"
-	"net/http"
 	"strings"
 	"time"
 
@@ -20,12 +19,7 @@ func (s Store) Record(ctx context.Context, r adminv2.BackupReport) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 
-	err := adminclient.RecordBackup(r).Send(ctx, s.API)
-	if adminclient.HasStatus(err, http.StatusBadRequest) && r.Result != adminv2.BackupRunning {
-		r.BackupDetails = adminv2.BackupDetails{} // releases up to 1.1 refuse these fields
-		return adminclient.RecordBackup(r).Send(ctx, s.API)
-	}
-	return err
+	return adminclient.RecordBackup(r).Send(ctx, s.API)
 }
 
 // Status returns the store's records of all destinations.

@@ -64,18 +64,21 @@ const (
 	afterAllRecords  = "~"
 )
 
-// records reads the control state from a position on. Release 1.0 always returns all of it.
+// records reads the control state from a position on.
 func (s Store) records(ctx context.Context, after string) (adminapi.ControlRecords, error) {
 	var all []control.Record
 	for {
 		page, err := call(ctx, s, adminclient.ExportControlRecords.With("after", after))
-		if !page.More && page.Restores == nil {
+		if err != nil {
 			return page, err
 		}
 		all = append(all, page.Records...)
 		if !page.More || len(page.Records) == 0 {
+			if page.Restores == nil || page.ConfirmedTime == nil || page.Time.IsZero() {
+				return page, errors.New("the server is older than release 1.3: upgrade it, or use the hangar command of its own release")
+			}
 			page.Records = all
-			return page, err
+			return page, nil
 		}
 		after = all[len(all)-1].Key
 	}
@@ -85,9 +88,6 @@ func (s Store) importRecords(ctx context.Context, in adminapi.ControlRecords) (a
 	return call(ctx, s, adminclient.ImportControlRecords(in))
 }
 
-// errOldStore means that an admin service has ignored a request field that it does not know.
-var errOldStore = errors.New("an admin service is older than this command and cannot copy versions: finish the upgrade first, or use the hangar command of the cluster's release")
-
 // heads lists rows, without bodies, after a cursor. The returned cursor leads to the next page, and
 // is nil at the end of the listing.
 func (s Store) heads(ctx context.Context, after adminapi.RowName, versions bool) ([]adminapi.Row, *adminapi.RowName, error) {
@@ -96,7 +96,7 @@ func (s Store) heads(ctx context.Context, after adminapi.RowName, versions bool)
 	case err != nil:
 		return nil, nil, err
 	case versions && page.Next == nil:
-		return nil, nil, errOldStore
+		return nil, nil, errors.New("the store returned no position for the next page")
 	case !page.More || !versions && len(page.Rows) == 0:
 		return page.Rows, nil, nil
 	case versions:
@@ -140,7 +140,7 @@ func (s Store) match(ctx context.Context, rows []adminapi.Row) ([]adminapi.Versi
 			return nil, err
 		}
 		if len(got.Matches) == 0 || len(got.Matches) > len(some) {
-			return nil, errOldStore
+			return nil, errors.New("the store returned the wrong number of matches")
 		}
 		out = append(out, got.Matches...)
 	}
@@ -213,7 +213,7 @@ func (s Store) reference(ctx context.Context, o blockapi.Owner, hashes []object.
 	if err != nil || done.Complete {
 		return nil, err
 	}
-	if len(done.Missing) == 0 { // some blocks have too few replicas, or the admin service does not list the missing blocks
+	if len(done.Missing) == 0 { // some blocks have too few replicas
 		return hashes, nil
 	}
 	return done.Missing, nil

@@ -41,7 +41,7 @@ type Options struct {
 	Now func() time.Time
 	// CurrentOnly leaves out noncurrent versions and delete markers.
 	CurrentOnly bool
-	// Level, unless 0, is the feature level of an older release that must be able to restore the backup.
+	// Level, unless 0, is the feature level of the previous release, which must be able to restore the backup.
 	Level feature.Level
 	// Progress, if not nil, is called periodically. The callback must not block.
 	Progress func(Progress)
@@ -72,8 +72,6 @@ type backupRun struct {
 	previous map[object.BucketID][]RowFile
 	// previousComplete means that the repository is known to have all files of that backup.
 	previousComplete bool
-	// storeLevel is the store's feature level, or 0 for a release up to 1.1.
-	storeLevel feature.Level
 	// owner is the cluster that the repository belongs to, once that is known.
 	owner    string
 	verified verification
@@ -96,7 +94,6 @@ type backupRun struct {
 // Take backs up a store, prunes old backups, verifies files as the options say, and records the result
 // in the store. An error means that no backup was written; all other failures are in Taken.Ledger.
 func Take(ctx context.Context, from Store, to Repository, o Options) (out Taken, err error) {
-	o.CurrentOnly = o.CurrentOnly || o.Level != 0 && o.Level < feature.Identities
 	t := &backupRun{session: newSession(to), from: from, options: o, slots: semaphore.NewWeighted(parallelBlocks)}
 	t.pages = t.readPage
 	t.writesSummaries = true
@@ -242,9 +239,8 @@ func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
 	b.Began = t.now().UTC()
 	b.DateInDoubt = store.TimeInDoubt
 	b.Cluster, b.Region, b.Control = store.Cluster, store.Region, store.Records
-	t.storeLevel = store.FeatureLevel
 	b.noteRestores(store.Restores)
-	t.confirmTime(b.Began, store.ConfirmedTime)
+	t.confirmTime(b.Began, *store.ConfirmedTime)
 	b.Confirmed = new(t.confirmed)
 	if t.names, err = namesOf(b.Control); err != nil {
 		return nil, err
@@ -273,7 +269,7 @@ func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
 
 // noteRestores adds the store's unfinished restores to b.Restoring.
 func (b *Backup) noteRestores(r *adminapi.Restores) {
-	for _, restore := range cmp.Or(r, &adminapi.Restores{}).Unfinished {
+	for _, restore := range r.Unfinished {
 		if !slices.Contains(b.Restoring, restore) {
 			b.Restoring = append(b.Restoring, restore)
 		}
@@ -322,10 +318,10 @@ func (t *backupRun) warnOfDataDir() {
 	}
 }
 
-// loadPrevious reads the row files that the backup may reuse. A backup for an older release reuses none.
+// loadPrevious reads the row files that the backup may reuse.
 func (t *backupRun) loadPrevious(ctx context.Context) (err error) {
 	t.previous = map[object.BucketID][]RowFile{}
-	if t.last == nil || t.options.Level != 0 {
+	if t.last == nil {
 		return nil
 	}
 
@@ -396,11 +392,8 @@ func (t *backupRun) finishIndex(ctx context.Context, b *Backup) error {
 	b.Objects = t.objects.Load()
 	b.Versions = t.versions.Load()
 	b.Bytes = t.bytes.Load()
-	b.Level = max(feature.Released, feature.Level(t.level.Load()))
-	if b.Versions > 0 {
-		b.Level = max(b.Level, feature.Identities)
-	}
 
+	b.Level = feature.Oldest
 	for _, r := range b.Control {
 		b.Level = max(b.Level, r.Level())
 	}
@@ -409,7 +402,7 @@ func (t *backupRun) finishIndex(ctx context.Context, b *Backup) error {
 
 // commit writes the index, once the files that it refers to are durable.
 func (t *backupRun) commit(ctx context.Context, b *Backup) error {
-	// Earlier releases prune S3 locations without a lock, and lifecycle rules ignore it.
+	// Lifecycle rules of an S3 location ignore the lock.
 	_, missing := t.files.digest()
 	if err := t.listData(ctx, func(name string) {
 		if t.files.is(name, present) {
@@ -432,22 +425,22 @@ func (t *backupRun) commit(ctx context.Context, b *Backup) error {
 		}
 	}
 
-	file, err := t.indexFileFor(ctx, b, t.storeLevel)
-	if err != nil {
-		return err
+	if b.Versions > 0 {
+		if err := t.requireFormat(ctx, formatVersions); err != nil {
+			return err
+		}
 	}
 
-	x := newIndex(file, b)
-	all := append(slices.Clone(t.backups), x)
-	if err := cmp.Or(t.writeGuard(ctx, all), t.repository.Sync(ctx)); err != nil {
+	file := backupFile(b.Number)
+	if err := t.repository.Sync(ctx); err != nil {
 		return err
 	}
 	if err := cmp.Or(writeLines(ctx, t.session, file, b), t.repository.Sync(ctx)); err != nil {
 		return err
 	}
 
-	t.written = x
-	t.backups = all
+	t.written = newIndex(file, b)
+	t.backups = append(t.backups, t.written)
 	return nil
 }
 

@@ -42,8 +42,6 @@ type Runner struct {
 
 	workers []*worker
 	running sync.WaitGroup
-	// oldNext is the next backup by pollOldSchedule, also if a full store could not save it. Run owns it.
-	oldNext time.Time
 }
 
 // Register enters the destinations into the store without beginning a backup, so that commands know them
@@ -108,7 +106,7 @@ func (r *Runner) prepare(ctx context.Context) error {
 	}
 
 	for _, d := range all {
-		r.workers = append(r.workers, &worker{destination: d, self: r.Self, api: r.API, log: r.Log.With("destination", d.location())})
+		r.workers = append(r.workers, &worker{destination: d, api: r.API, log: r.Log.With("destination", d.location())})
 	}
 	return nil
 }
@@ -138,9 +136,6 @@ func (r *Runner) poll(ctx context.Context) (pause time.Duration, err error) {
 
 	asked := simtime.Now()
 	orders, err := adminclient.PollBackups(in).Fetch(ctx, r.API)
-	if isUnknownOperation(err) {
-		orders, err = r.pollOldSchedule(ctx, in)
-	}
 	if err != nil {
 		return 0, err
 	}

@@ -49,9 +49,8 @@ func (f failures) pause(now time.Time) time.Duration {
 // worker runs the backups of one destination, one at a time.
 type worker struct {
 	destination
-	self string
-	api  *adminclient.Client
-	log  *slog.Logger
+	api *adminclient.Client
+	log *slog.Logger
 
 	mu        sync.Mutex // guards the fields below
 	state     adminv2.BackupActivity
@@ -129,12 +128,6 @@ func (w *worker) run(ctx context.Context, order adminv2.BackupOrder) {
 	ended := simtime.Now()
 	next := w.next(order.Time.Add(ended.Sub(began)))
 	w.logResult(ctx, taken, err)
-
-	if err == nil && w.name == "" {
-		if err := w.updateOldSchedule(ctx, order.Time, next); err != nil && ctx.Err() == nil {
-			w.log.WarnContext(ctx, "cannot save the backup schedule", "error", err)
-		}
-	}
 
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -25,8 +25,8 @@ func Commands(c *command.CLI) []*cobra.Command {
 	return []*cobra.Command{backupCommand(c), restoreCommand(c), autobackupCommand(c)}
 }
 
-// releaseLevels holds the feature level of each release that --for-release accepts.
-var releaseLevels = map[string]feature.Level{"0.3": feature.Replicas, "1.0": feature.MinIO, "1.1": feature.Rewind, "1.2": feature.ProtectedHistory}
+// previousRelease is the only release to which a store can be rolled back. Its level is feature.Oldest.
+const previousRelease = "1.3"
 
 // backupFlags holds the flags of hangar backup.
 type backupFlags struct {
@@ -67,9 +67,11 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 				return command.UsageError(err)
 			}
 
-			o.Level = releaseLevels[o.release]
-			if o.Level == 0 && o.release != "" {
-				return command.UsageError(errors.New("--for-release must be 0.3, 1.0, 1.1 or 1.2"))
+			if o.release != "" {
+				if o.release != previousRelease {
+					return command.UsageError(errors.New("--for-release must be " + previousRelease + ": this version writes no backups for earlier releases"))
+				}
+				o.Level = feature.Oldest
 			}
 
 			if o.every != "" {
@@ -115,7 +117,7 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 	f.StringVar(&o.every, "expect-every", "", "declare that DEST gets a backup this often, such as 1d, and is otherwise overdue")
 	f.BoolVar(&o.retire, "retire", false, "only stop monitoring DEST, which gets no more backups; deletes no files")
 	f.BoolVar(&o.CurrentOnly, "current-only", false, "leave out noncurrent versions and delete markers")
-	f.StringVar(&o.release, "for-release", "", "for a rollback: leave out data that release 0.3, 1.0, 1.1 or 1.2 would refuse")
+	f.StringVar(&o.release, "for-release", "", "for a rollback: leave out data that release "+previousRelease+" would refuse")
 	f.String(backupKeyFlag, "", "encrypt the backups with the key in this file")
 	cmd.MarkFlagsMutuallyExclusive("verify", "verify-only", "prune-only", "forget", "retire")
 	cmd.MarkFlagsMutuallyExclusive("expect-every", "verify-only", "prune-only", "forget", "retire")
@@ -180,9 +182,6 @@ func (j *job) printBackup(location string, t backup.Taken, o backupFlags, err er
 		}
 		if t.Dropped > 0 {
 			p.Line(terminal.Plural(t.Dropped, "old backup"), " dropped")
-		}
-		if o.CurrentOnly && o.Level == 0 && t.Backup.Level > feature.Replicas {
-			p.Line(terminal.Warn("Warning"), ": a release below feature level ", int(t.Backup.Level), " refuses this backup. For a rollback, add --for-release")
 		}
 	})
 }
