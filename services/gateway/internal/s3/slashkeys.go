@@ -99,7 +99,7 @@ func (c *caller) decidedBucket(literal, dropped keyUse) (*catalog.Bucket, error)
 		keyID = c.key.ID
 	}
 	err = c.api.Buckets.Set(c.ctx, keyID, b.ID, setting.Change{Name: adminapi.DecideLeadingSlash})
-	if fault.Is(err, fault.Invalid) || fault.Is(err, fault.NotFound) { // an admin process of 1.2, or a deleted bucket
+	if fault.Is(err, fault.NotFound) { // the bucket was deleted
 		return b, nil
 	}
 	if err != nil {

@@ -29,7 +29,7 @@ func postBody[In, Out any](name string) func(In) Op[Out] {
 // With sets a query parameter.
 func (o Op[Out]) With(name, value string) Op[Out] { return o.WithQuery(url.Values{name: {value}}) }
 
-// WithAccess asks for the effective access of buckets and keys. Servers before 1.1 omit it.
+// WithAccess asks for the effective access of buckets and keys.
 func (o Op[Out]) WithAccess() Op[Out] { return o.With("access", "true") }
 
 // WithQuery sets several query parameters.

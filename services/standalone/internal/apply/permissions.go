@@ -61,7 +61,7 @@ func (b *bucketPlan) planPermissions() error {
 }
 
 // permissionBatch changes the permissions of several keys at once, because each request rewrites the
-// bucket's whole record. A server before 1.1 changes only the first key, and later rounds do the rest.
+// bucket's whole record.
 type permissionBatch struct {
 	phase   phase
 	request adminv2.PermissionBatch

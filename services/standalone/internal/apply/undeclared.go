@@ -21,7 +21,7 @@ func (p *planner) noticeUndeclaredAccess(ctx context.Context) {
 		}
 
 		list, err := adminclient.ListBucketAccess.With("bucket", string(b.Info.ID)).Fetch(ctx, p.api)
-		if err != nil { // an older server, or a token without this scope
+		if err != nil { // for example, a token without this scope
 			p.notice("Access that the file does not declare could not be listed: %v", err)
 			return
 		}

@@ -3,7 +3,6 @@ package bucketcmd
 import (
 	"cmp"
 	"encoding/json"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,20 +12,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
-
-// principalsOf returns who can access a bucket. A server before 1.1 reports only the configured
-// permissions.
-func principalsOf(b adminv2.BucketInfo) (all []adminv2.PrincipalAccess) {
-	if b.Access != nil {
-		return b.Access
-	}
-	for _, k := range slices.Concat(b.Keys, b.PolicyKeys) {
-		all = append(all, adminv2.PrincipalAccess{ID: k.AccessKeyID, Name: cmp.Or(k.Name, k.AccessKeyID), Grants: []adminv2.AccessGrant{
-			{Summary: command.AccessText(k.Permissions, k.Prefixes, k.Within), Rule: adminv2.AccessRule{Name: "(not analyzed)"}},
-		}})
-	}
-	return all
-}
 
 // changePermission grants or revokes a permission, and warns about access that outlasts a revocation.
 func changePermission(c *command.CLI, cmd *cobra.Command, op bucketOp) error {

@@ -81,7 +81,7 @@ func bucketSizes(c *command.CLI, cmd *cobra.Command) error {
 		t := terminal.NewTable("NAME", "OBJECTS", "SIZE", "OLD VERSIONS", "TOTAL", "ACCESS")
 		for _, b := range list {
 			var keys []string
-			for _, who := range principalsOf(b) {
+			for _, who := range b.Access {
 				if who.Kind == adminv2.PrincipalAnonymous && b.Public != nil {
 					who.Name += " (" + b.Public.Label + ")"
 				}
@@ -165,11 +165,11 @@ func printBucket(p *terminal.Page, b adminv2.BucketInfo) {
 	printSettings(t, &b.Settings)
 	p.Table(t)
 	p.Line()
-	if len(principalsOf(b)) == 0 {
+	if len(b.Access) == 0 {
 		p.Line("No key has access yet. Grant it with: hangar bucket allow ", command.BucketName(b.ID, b.GlobalAliases), " KEY --read --write")
 		return
 	}
-	p.Table(command.AccessTable(principalsOf(b)))
+	p.Table(command.AccessTable(b.Access))
 }
 
 // ofQuota says how much of a quota is used, in the units of format; nothing without a quota.

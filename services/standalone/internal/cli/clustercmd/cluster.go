@@ -173,7 +173,7 @@ func printNotes(p *terminal.Page, s adminv2.ClusterStatus) {
 	if s.SharedStorage != "" && s.Disks == nil { // the summary of the disks says it too
 		p.Line(terminal.Warn(s.SharedStorage))
 	}
-	printProblems(p, s.Problems, s.Warnings)
+	printProblems(p, s.Problems)
 }
 
 // duty says what a node is needed for.

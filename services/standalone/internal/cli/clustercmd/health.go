@@ -49,12 +49,12 @@ it serves requests, as a container health check needs.`,
 	return cmd
 }
 
-// healthError decides the exit code. Servers before 1.1 send a status and warnings, but no problems.
+// healthError decides the exit code.
 func healthError(h adminv2.ClusterHealth, strict bool) error {
 	switch {
 	case h.Status == "unavailable" || slices.ContainsFunc(h.Problems, func(p adminv2.Problem) bool { return p.Severity == adminv2.SeverityCritical }):
 		return errors.New("some data cannot be read or written")
-	case strict && (h.Status != "healthy" || len(h.Problems) > 0 || h.Problems == nil && len(h.Warnings) > 0):
+	case strict && (h.Status != "healthy" || len(h.Problems) > 0):
 		return errors.New("there are problems that need attention")
 	}
 	return nil
@@ -88,34 +88,13 @@ func printHealth(p *terminal.Page, h adminv2.ClusterHealth) {
 		t.Row("Layout", terminal.Warn("changing, see: hangar layout watch"))
 	}
 	p.Table(t)
-	printProblems(p, h.Problems, slices.Concat(h.Reasons, h.Warnings))
-	for _, advice := range adviceOf(h) {
+	printProblems(p, h.Problems)
+	for _, advice := range h.Advice {
 		p.Line(terminal.Warn("Advice: " + advice))
 	}
 }
 
-// adviceOf returns the advice for joined machines. Releases 1.1 and 1.2 send it only among the warnings,
-// which otherwise repeat the findings of the problems.
-func adviceOf(h adminv2.ClusterHealth) []string {
-	if h.Advice != nil || h.Problems == nil {
-		return h.Advice
-	}
-
-	var findings []string
-	for _, problem := range h.Problems {
-		findings = append(findings, strings.Split(problem.Message, "\n")...)
-	}
-	return slices.DeleteFunc(slices.Clone(h.Warnings), func(w string) bool { return slices.Contains(findings, w) })
-}
-
-// printProblems prints the problems, or the plain warnings of a server before 1.1, which sends none.
-func printProblems(p *terminal.Page, problems []adminv2.Problem, warnings []string) {
-	if problems == nil {
-		for _, warning := range warnings {
-			p.Line(terminal.Warn("Warning: " + warning))
-		}
-	}
-
+func printProblems(p *terminal.Page, problems []adminv2.Problem) {
 	for i, problem := range problems {
 		label := terminal.Warn("Warning")
 		switch problem.Severity {

@@ -75,7 +75,7 @@ func recoverCorruptRows(c *command.CLI, cmd *cobra.Command, dryRun bool) error {
 	}
 
 	switch {
-	case err != nil: // not wrapped, so that the exit code stays 1 with older servers and restricted tokens
+	case err != nil: // not wrapped, so that the exit code stays 1 with restricted tokens
 		return errors.New("every partition has a quorum, but the check for corrupt rows has failed: " + err.Error())
 	case plan.Step == adminv2.StepWait:
 		return errors.New("every partition has a quorum, but a layout change has not finished, and may still meet corrupt rows. To follow it, run: hangar recover")
@@ -207,7 +207,7 @@ func giveUpDisk(c *command.CLI, cmd *cobra.Command, change adminv2.DiskUpdate) e
 	}
 
 	r, err := showSurvival(c, cmd)
-	if _, refused := errors.AsType[*adminclient.Error](err); refused { // for example by release 1.1
+	if _, refused := errors.AsType[*adminclient.Error](err); refused { // for example, for a restricted token
 		fmt.Fprintln(cmd.ErrOrStderr(), "The server cannot show what survives:", terminal.Clean(err.Error()))
 	} else if err != nil {
 		return err

@@ -3,7 +3,6 @@ package command
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -35,28 +34,6 @@ func rightsText(p adminv2.BucketPerm) string {
 		}
 	}
 	return cmp.Or(strings.Join(s, "+"), "none")
-}
-
-// AccessText describes a key's access to a bucket. The arguments are the key's bucket permissions,
-// the object key prefixes that its policy covers, and the permissions under those prefixes. The
-// last argument is nil if the policy was not generated for a prefix.
-func AccessText(p adminv2.BucketPerm, prefixes []string, within *adminv2.BucketPerm) string {
-	if len(prefixes) == 0 {
-		return rightsText(p)
-	}
-
-	policy, where := "by policy", ": "
-	if within != nil {
-		policy = rightsText(*within)
-		where = " in "
-	}
-	if !slices.Contains(prefixes, "") {
-		policy += where + strings.Join(prefixes, ", ")
-	}
-	if p == (adminv2.BucketPerm{}) {
-		return policy
-	}
-	return rightsText(p) + ", " + policy
 }
 
 // RateText describes a bandwidth limit and its schedule.

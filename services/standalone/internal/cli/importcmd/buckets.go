@@ -35,9 +35,7 @@ func (m *importer) findBuckets(ctx context.Context, old *migrate.Store, hangar m
 		}
 	}
 
-	// A token with the scope that release 1.0 needed still works, but the import then saves no notes.
-	m.catalog, err = migrate.ReadCatalog(ctx, m.api)
-	if e, ok := errors.AsType[*adminclient.Error](err); err != nil && (!ok || e.Unreachable() || list.Garage) {
+	if m.catalog, err = migrate.ReadCatalog(ctx, m.api); err != nil {
 		return nil, err
 	}
 	if list.Garage {

@@ -44,8 +44,8 @@ type importer struct {
 
 	garageAdmin, garageK2V, k2v  string
 	acceptMissing, strict, merge bool
-	garage                       *garage.Import   // nil unless the source is Garage
-	catalog                      *migrate.Catalog // nil if the admin token may not read it
+	garage                       *garage.Import // nil unless the source is Garage
+	catalog                      *migrate.Catalog
 	// rest has the outcomes that belong to no bucket.
 	rest ledger.Ledger
 }

@@ -1,7 +1,6 @@
 package keycmd
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -22,9 +21,6 @@ func keySwitch(c *command.CLI, use, short string, disabled bool) *cobra.Command 
 			k, err := command.Fetch(c, cmd, adminclient.UpdateKey(adminv2.KeyChange{Disabled: &disabled}).With("id", id).WithAccess())
 			if err != nil {
 				return err
-			}
-			if k.Disabled != disabled {
-				return errors.New("the server did not " + use + " the key: it needs Hangar 1.1 or later")
 			}
 			if err := c.Print(cmd, k, func(p *terminal.Page) { printKey(p, k) }); err != nil || !disabled {
 				return err
@@ -90,8 +86,7 @@ func addUseRows(p *terminal.Page, t *terminal.Table, k adminv2.KeyInfo) {
 	}
 }
 
-// printBuckets lists the buckets that a key can access. A server before 1.1 reports only the
-// configured permissions.
+// printBuckets lists the buckets that a key can access.
 func printBuckets(p *terminal.Page, k adminv2.KeyInfo) {
 	t := terminal.NewTable("BUCKET", "NAME", "ACCESS", "GRANTED BY")
 	for _, b := range k.Access {
@@ -100,15 +95,7 @@ func printBuckets(p *terminal.Page, k adminv2.KeyInfo) {
 		}
 	}
 
-	var configured []adminv2.KeyInfoBucket
-	if k.Access == nil {
-		configured = slices.Concat(k.Buckets, k.PolicyBuckets)
-	}
-
-	for _, b := range configured {
-		t.Row(command.ShortID(b.ID), strings.Join(b.GlobalAliases, ", "), command.AccessText(b.Permissions, b.Prefixes, b.Within), "(not analyzed)")
-	}
-	if len(k.Access)+len(configured) > 0 {
+	if len(k.Access) > 0 {
 		p.Line()
 		p.Table(t)
 	}

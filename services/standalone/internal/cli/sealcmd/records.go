@@ -63,7 +63,7 @@ that a bucket is kept, without permissions and settings.`,
 // that failed verification.
 func printSignatures(p *terminal.Page, s adminv2.SealStatus) {
 	if !s.Authenticated {
-		p.Line("Access    ", terminal.Warn("not signed yet"), ": any machine can grant itself access. Signing begins once all processes are upgraded")
+		p.Line("Access    ", terminal.Warn("not signed yet"), ": any machine can grant itself access. Signing begins when an admin process can open the keyring")
 		return
 	}
 	if len(s.Refused) == 0 {

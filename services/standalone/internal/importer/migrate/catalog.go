@@ -72,11 +72,8 @@ func (c *Catalog) Find(matches func(*NotedBucket) bool) *NotedBucket {
 	return nil
 }
 
-// Notes returns the notes of the bucket with a global alias, which need not exist yet. c may be nil.
+// Notes returns the notes of the bucket with a global alias, which need not exist yet.
 func (c *Catalog) Notes(name string) *Notes {
-	if c == nil {
-		return nil
-	}
 	b := c.Find(func(b *NotedBucket) bool { return slices.Contains(b.GlobalAliases, name) })
 	if b == nil {
 		b = c.AddBucket(adminv2.ApplyBucket{Info: adminv2.BucketInfo{GlobalAliases: []string{name}}})
