@@ -1,16 +1,19 @@
 package objects
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/events"
+	"hangar.example/hangar.git/shared/rows/outbox"
 )
 
 var ordersTarget = setting.Target{Kind: setting.WebhookTarget, Name: "orders"}
@@ -22,15 +25,19 @@ func everything() setting.Notifications {
 	}
 }
 
+// queuedEvents distributes the common outbox, and returns the queue of the notification target.
+func (w *world) queuedEvents(t *testing.T) outbox.Batch {
+	t.Helper()
+	decline := func(_ context.Context, _ string, changes []outbox.Entry) []outbox.Entry { return changes }
+	_, _, err := outbox.Common{Rows: w.rows, Bucket: w.bucket}.Sort(t.Context(), "", decline)
+	require.NoError(t, err)
+	return require.Value(events.Queue(w.rows, w.bucket, ordersTarget).Next(t.Context(), ""))(t)
+}
+
 // pendingEvents lists the names and version ids of the events queued for the notification target.
 func (w *world) pendingEvents(t *testing.T) (names []string, versions []string) {
 	t.Helper()
-	b, err := events.Queue(w.rows, w.bucket, ordersTarget).Next(t.Context(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for _, e := range b.Entries {
+	for _, e := range w.queuedEvents(t).Entries {
 		var c events.Change
 		if err := json.Unmarshal(e.Change, &c); err != nil {
 			t.Fatal(err)
@@ -135,9 +142,9 @@ func TestEventsOfEncryptedObjects(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			waiting, err := events.Queue(w.rows, w.bucket, ordersTarget).Next(t.Context(), "")
-			if err != nil || len(waiting.Entries) != 7 {
-				t.Fatalf("%d events wait, %v", len(waiting.Entries), err)
+			waiting := w.queuedEvents(t)
+			if len(waiting.Entries) != 7 {
+				t.Fatalf("got %d events, want 7", len(waiting.Entries))
 			}
 
 			for _, e := range waiting.Entries {

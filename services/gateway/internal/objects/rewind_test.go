@@ -60,7 +60,7 @@ func TestRewindReportsErasedAndUndeletedObjects(t *testing.T) {
 	require.NoError(t, err)
 	deleted := w.moment()
 	w.deleteByID(t, "rewritten", marker.VersionID)
-	w.run(pointintime.Request{At: deleted}, outcomeCounts{pointintime.Unknown: 1})
+	w.run(pointintime.Request{At: deleted}, outcomeCounts{pointintime.Deleted: 1})
 }
 
 func TestRewindReportsLaterTags(t *testing.T) {
