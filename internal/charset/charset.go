@@ -3,56 +3,55 @@
 package charset
 
 import (
-	"bufio"
+	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
-// UTF8 removes a byte-order mark, and converts UTF-16 to UTF-8. Other text is returned unchanged.
-func UTF8(text []byte) []byte {
-	t := decoder(text)
-	if t == nil {
-		return text
-	}
-	decoded, _, err := transform.Bytes(t, text)
-	if err != nil {
-		return text // leave malformed text for the caller's parser to reject
-	}
-	return decoded
+// UTF8 removes a byte order mark, and converts text that it marks as UTF-16. Other text is returned
+// unchanged.
+func UTF8(text []byte) ([]byte, error) {
+	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), text)
+	return decoded, err
 }
 
 // Reader is the streaming form of UTF8.
 func Reader(text io.Reader) io.Reader {
-	r := bufio.NewReader(text)
-	head, _ := r.Peek(3) // a later read reports the error
-	if t := decoder(head); t != nil {
-		return transform.NewReader(r, t)
-	}
-	return r
+	return transform.NewReader(text, unicode.BOMOverride(transform.Nop))
 }
 
-// decoder detects the encoding from the first bytes, and returns nil for UTF-8 without a byte-order
-// mark. Every file that Hangar reads begins with an ASCII character, and the UTF-16 encoding of an
-// ASCII character contains a zero byte.
-func decoder(head []byte) transform.Transformer {
-	marked := func(mark string) bool { return len(head) >= len(mark) && string(head[:len(mark)]) == mark }
-	switch {
-	case marked("\xEF\xBB\xBF"), marked("\xFF\xFE"), marked("\xFE\xFF"):
-		return unicode.BOMOverride(transform.Nop)
-	case len(head) < 2:
-		return nil
-	case head[0] != 0 && head[1] == 0:
-		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewDecoder()
-	case head[0] == 0 && head[1] != 0:
-		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewDecoder()
+// ErrNotText means that a file is in a legacy encoding, is UTF-16 without a byte order mark, or is binary.
+var ErrNotText = errors.New("not UTF-8 text: save the file with the encoding UTF-8")
+
+// Valid reports whether text is UTF-8 without NUL bytes. UTF-16 without a byte order mark is often
+// valid UTF-8, but has NUL bytes.
+func Valid(text []byte) bool { return utf8.Valid(text) && bytes.IndexByte(text, 0) < 0 }
+
+// Decode is like UTF8, but refuses a result that is not Valid. The error names the first such line.
+func Decode(raw []byte) ([]byte, error) {
+	text, err := UTF8(raw)
+	if err != nil || Valid(text) {
+		return text, err
 	}
-	return nil
+
+	number := 0
+	for line := range strings.Lines(lineEnds.Replace(string(text))) {
+		number++
+		if !Valid([]byte(line)) {
+			break
+		}
+	}
+	return nil, fmt.Errorf("line %d: %w", number, ErrNotText)
 }
+
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
 // Named decodes text from the encoding that a document declares, as xml.Decoder.CharsetReader does.
 // Text declared as UTF-16 is passed through: it was either converted already, or is UTF-8 with a

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"hangar.example/hangar.git/internal/charset"
 )
 
 // MaxBytes is the size limit. It leaves room for a bundle of all public CAs.
@@ -33,6 +35,19 @@ func ReadAll(r io.Reader, name string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is larger than %d MiB: check that it is the right file", name, MaxBytes>>20)
 	}
 	return content, nil
+}
+
+// ReadText is like Read for a file that people edit. It converts the file with charset.Decode.
+func ReadText(path string) ([]byte, error) {
+	raw, err := Read(path)
+	if err != nil {
+		return nil, err
+	}
+	text, err := charset.Decode(raw)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
 }
 
 // KeyPair is like tls.LoadX509KeyPair, with the size limit of Read.

@@ -24,7 +24,6 @@ import (
 
 	"github.com/caarlos0/env/v11"
 
-	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/internal/smallfile"
 )
 
@@ -194,11 +193,11 @@ func readFiles(vars map[string]string, fields []Field) error {
 		if vars[f.Name] != "" {
 			return fmt.Errorf("both %s and %s%s are set: set only one", f.Name, f.Name, fileSuffix)
 		}
-		b, err := smallfile.Read(path)
+		b, err := smallfile.ReadText(path)
 		if err != nil {
 			return fmt.Errorf("%s%s: %w", f.Name, fileSuffix, err)
 		}
-		vars[f.Name] = smallfile.Secret(path, charset.UTF8(b), os.Stderr)
+		vars[f.Name] = smallfile.Secret(path, b, os.Stderr)
 	}
 	return nil
 }

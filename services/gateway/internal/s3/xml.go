@@ -60,7 +60,10 @@ func readDocument(src content.Source) ([]byte, error) {
 	if err == nil && int64(len(raw)) > src.Limit {
 		err = fail(malformedXML, "The document exceeds %d bytes.", src.Limit)
 	}
-	return charset.UTF8(raw), err
+	if err != nil {
+		return nil, err
+	}
+	return charset.UTF8(raw)
 }
 
 // parseXML is s3xml.Parse with its errors reported as MalformedXML.

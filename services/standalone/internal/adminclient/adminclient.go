@@ -48,11 +48,14 @@ func (a Access) Client() (*Client, error) {
 // Trusting returns an HTTP client that trusts only the certificates in a PEM file.
 func Trusting(file string) (*http.Client, error) {
 	b, err := smallfile.Read(file)
+	if err == nil {
+		b, err = charset.UTF8(b) // the comments of a CA bundle may be in any encoding
+	}
 	if err != nil {
 		return nil, err
 	}
 	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(charset.UTF8(b)) {
+	if !pool.AppendCertsFromPEM(b) {
 		return nil, fmt.Errorf("%s holds no certificate", file)
 	}
 	t := http.DefaultTransport.(*http.Transport).Clone()

@@ -56,7 +56,7 @@ func Encrypt(p Repository, keyFile string) (Repository, error) {
 }
 
 func readKey(file string) (*sealkey.Key, error) {
-	text, err := smallfile.Read(file)
+	text, err := smallfile.ReadText(file)
 	if err != nil {
 		return nil, err
 	}

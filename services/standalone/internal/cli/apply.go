@@ -68,16 +68,11 @@ func printSchema(cmd *cobra.Command) error {
 	return err
 }
 
-func loadApplyFile(cmd *cobra.Command, name string) (file *applyfile.File, err error) {
+func loadApplyFile(cmd *cobra.Command, name string) (*applyfile.File, error) {
 	if name == "-" {
-		file, err = applyfile.Parse(cmd.InOrStdin(), applyfile.Stdin, os.Getenv)
-	} else {
-		file, err = applyfile.Load(name)
+		return applyfile.Parse(cmd.InOrStdin(), applyfile.Stdin, os.Getenv)
 	}
-	if err == nil {
-		warn(cmd, file.Warnings)
-	}
-	return file, err
+	return applyfile.Load(name)
 }
 
 func warn(cmd *cobra.Command, lines []string) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/internal/jsonerr"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
@@ -47,6 +48,9 @@ parameters and a body, pass the body as the member "body".`,
 				}
 				if len(b) > maxJSONInputBytes {
 					return command.UsageError(fmt.Errorf("standard input is larger than %d MiB: check that it is the right file", maxJSONInputBytes>>20))
+				}
+				if b, err = charset.Decode(b); err != nil {
+					return command.UsageError(fmt.Errorf("standard input: %w", err))
 				}
 				text = string(b)
 			}

@@ -28,13 +28,16 @@ func (r *reader) readEnvFile() error {
 	if errors.Is(err, fs.ErrNotExist) && isOptional(file) {
 		return nil
 	}
+	if err == nil {
+		b, err = decodeEnvFile(b)
+	}
 	if err != nil {
 		return fmt.Errorf("MINIO_CONFIG_ENV_FILE: %w", err)
 	}
 
-	for line := range strings.FieldsFuncSeq(string(charset.UTF8(b)), func(c rune) bool { return c == '\n' || c == '\r' }) {
+	for line := range strings.FieldsFuncSeq(string(b), func(c rune) bool { return c == '\n' || c == '\r' }) {
 		name, value, ok := strings.Cut(strings.TrimPrefix(strings.TrimSpace(line), "export"), "=")
-		if name = strings.TrimSpace(name); strings.HasPrefix(name, "#") || !strings.Contains(name, "MINIO_") {
+		if name = strings.TrimSpace(name); !strings.Contains(name, "MINIO_") {
 			continue
 		}
 		if mentioned := variableName.FindString(name); !ok || name != mentioned { // ignoring the line could leave the default password
@@ -126,4 +129,16 @@ func Buckets(dir string) (names []string, notice string, err error) {
 		notice = "Skipped directories with invalid bucket names: " + strings.Join(others, ", ")
 	}
 	return names, notice, nil
+}
+
+var commentLine = regexp.MustCompile(`(?m)(^|\r)[ \t]*#[^\r\n]*`)
+
+// decodeEnvFile returns the text of a file of variables without its comments, which MinIO accepts in
+// any encoding.
+func decodeEnvFile(raw []byte) ([]byte, error) {
+	text, err := charset.UTF8(raw)
+	if err != nil {
+		return nil, err
+	}
+	return charset.Decode(commentLine.ReplaceAll(text, []byte("$1")))
 }

@@ -261,7 +261,7 @@ func (r *reader) lookup(s *minioconfig.Setting) (value, name string, err error) 
 		if file == "" || !s.Secret {
 			continue
 		}
-		b, err := smallfile.Read(secretFile(file))
+		b, err := smallfile.ReadText(secretFile(file))
 		if errors.Is(err, fs.ErrNotExist) && isOptional(file) {
 			continue
 		}

@@ -34,7 +34,7 @@ func (c *Config) run(ctx context.Context, api *adminclient.Client, out io.Writer
 
 // notices returns the lines that the operator should see after a run.
 func (c *Config) notices(result apply.Result) (lines []string) {
-	for _, line := range slices.Concat(c.loaded.Warnings, result.Notices, result.Failures) {
+	for _, line := range slices.Concat(result.Notices, result.Failures) {
 		lines = append(lines, terminal.Clean("HANGAR_APPLY_FILE: "+line))
 	}
 	return lines

@@ -25,9 +25,6 @@ type File struct {
 	Keys    map[string]*Key    `json:"keys" desc:"Access keys, by access key id"`
 	Buckets map[string]*Bucket `json:"buckets" desc:"Buckets, by name"`
 
-	// Warnings are about the file's formatting, and do not prevent applying the file.
-	Warnings []string `json:"-"`
-
 	source    string              // the file's name in messages
 	positions map[string]position // by path.key
 }

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"hangar.example/hangar.git/shared/domain/setting"
 )
@@ -78,8 +79,6 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 		"UTF-8 with a BOM":     encoded(unicode.UTF8BOM),
 		"UTF-16LE":             encoded(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)),
 		"UTF-16BE":             encoded(unicode.UTF16(unicode.BigEndian, unicode.UseBOM)),
-		"UTF-16 without a BOM": encoded(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)),
-		"Windows-1252":         encoded(charmap.Windows1252),
 		"CR":                   strings.ReplaceAll(text, "\n", "\r"),
 		"end-of-file mark":     text + "\x1a",
 		"tabs":                 tabs,
@@ -92,6 +91,19 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 				t.Errorf("got:\n%s", got)
 			}
 		})
+	}
+}
+
+func TestFilesInOtherEncodingsAreRefused(t *testing.T) {
+	const text = "buckets:\r\n  abc:\r\n    tags: {place: café}\r\n"
+	for want, e := range map[string]encoding.Encoding{
+		"line 3: not UTF-8": charmap.Windows1252,
+		"line 1: not UTF-8": unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+	} {
+		_, err := Parse(transform.NewReader(strings.NewReader(text), e.NewEncoder()), Stdin, os.Getenv)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", e, err, want)
+		}
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strings"
 
-	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -87,9 +86,9 @@ func readSecretFile(dir, name string) (string, error) {
 	if !filepath.IsAbs(name) {
 		name = filepath.Join(dir, name)
 	}
-	text, err := smallfile.Read(name)
+	text, err := smallfile.ReadText(name)
 	if err != nil {
 		return "", err
 	}
-	return smallfile.Secret(name, charset.UTF8(text), os.Stderr), nil
+	return smallfile.Secret(name, text, os.Stderr), nil
 }

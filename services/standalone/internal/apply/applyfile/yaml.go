@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -72,16 +71,9 @@ func estimateValues(text []byte) (n int) {
 
 // toUTF8 converts the file to UTF-8, normalizes line ends, and drops the DOS end-of-file mark.
 func (f *File) toUTF8(raw []byte) ([]byte, error) {
-	text := charset.UTF8(raw)
-	if !utf8.Valid(text) {
-		f.Warnings = append(f.Warnings, f.source+" is not UTF-8, and was read as Windows-1252")
-		r, err := charset.Named("windows-1252", bytes.NewReader(text))
-		if err != nil {
-			return nil, err
-		}
-		if text, err = io.ReadAll(r); err != nil {
-			return nil, err
-		}
+	text, err := charset.Decode(raw)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", f.source, err)
 	}
 	return []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimSuffix(string(text), "\x1a"))), nil
 }

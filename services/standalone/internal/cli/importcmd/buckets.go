@@ -74,7 +74,7 @@ func garageClient(endpoint string, transport *http.Transport) (*adminclient.Clie
 	}
 
 	if file := os.Getenv("GARAGE_ADMIN_TOKEN_FILE"); file != "" && client.Token == "" {
-		text, err := smallfile.Read(file)
+		text, err := smallfile.ReadText(file)
 		if err != nil {
 			return nil, fmt.Errorf("GARAGE_ADMIN_TOKEN_FILE: %w", err)
 		}

@@ -11,7 +11,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -162,8 +161,8 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 }
 
 func parse(text []byte) (wanted, error) {
-	if !utf8.Valid(text) {
-		return wanted{}, errors.New("not UTF-8 or UTF-16 text: save the file as UTF-8")
+	if !charset.Valid(text) {
+		return wanted{}, charset.ErrNotText
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/internal/jsonerr"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/internal/smallfile"
@@ -164,6 +165,9 @@ func readJSON(cmd *cobra.Command, name string) (json.RawMessage, error) {
 	text, err := smallfile.ReadAll(in, name)
 	if err != nil {
 		return nil, command.UsageError(err)
+	}
+	if text, err = charset.Decode(text); err != nil {
+		return nil, command.UsageError(fmt.Errorf("%s: %w", name, err))
 	}
 	if err := jsonerr.Check(text); err != nil {
 		return nil, command.UsageError(fmt.Errorf("%s is not valid JSON: %w", name, err))

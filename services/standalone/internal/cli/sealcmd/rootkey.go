@@ -110,7 +110,7 @@ func wrapRootsCommand() *cobra.Command {
 are rewrapped with the newest version of the service's key. FILE is not changed.`,
 		Example: "  hangar seal key wrap seal.key --vault hangar > wrapped.key",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			text, err := smallfile.Read(args[0])
+			text, err := smallfile.ReadText(args[0])
 			if err != nil {
 				return err
 			}
@@ -158,7 +158,7 @@ func printKeyAdvice(w io.Writer, k sealkey.Key, what string) error {
 // addSealKey appends a key to a key file, and reports whether the key is the first in the file.
 func addSealKey(path string, l sealkey.Line, now time.Time) (first bool, err error) {
 	const secret = 0o600
-	have, err := smallfile.Read(path)
+	have, err := smallfile.Read(path) // not converted, because UTF-8 is appended
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return false, err
 	}
