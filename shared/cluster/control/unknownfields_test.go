@@ -65,7 +65,7 @@ func TestUnknownFieldsStay(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if d := cmp.Diff(want, got.Data); d != "" || got.Format != 2 {
+		if d := cmp.Diff(want, got.Data); d != "" || got.Format != feature.Oldest {
 			t.Errorf("%s (format %d, -want +got):\n%s", c.what, got.Format, d)
 		}
 	}
