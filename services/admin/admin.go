@@ -355,7 +355,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return errors.Join(err, ln.Close())
 		}
 		g.Defer("requests of operators", func(context.Context) error { stopOperator(); return nil })
-		sealed := adminapi.SealedServerAt(s.deps.Conn, s.deps.Mirror.Seals, func() feature.Level { return s.ops.View().Cluster.Level })
+		sealed := adminapi.SealedServer(s.deps.Conn, s.deps.Mirror.Seals)
 		stop, err := adminapi.Serve(sealed, s.Buckets(), s.Management())
 		if err != nil {
 			return errors.Join(err, ln.Close())

@@ -32,7 +32,7 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 			return s.deps.Control.View(), err
 		},
 		Release: func(ctx context.Context, all ...blockapi.Released) {
-			blockrpc.Release(ctx, s.deps.Caller, process.Rings{Mirror: s.deps.Control}.HintsTogether(), all...)
+			blockrpc.Release(ctx, s.deps.Caller, all...)
 		},
 	}
 

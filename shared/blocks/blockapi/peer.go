@@ -70,7 +70,7 @@ type Listing struct {
 	// Bytes is about how large the page may be.
 	Bytes int64
 	// DiskOrder, unless empty, replaces Span: blocks of these partitions are listed as they lie on
-	// the disk. Such a listing may omit blocks and owners, and release 1.0 returns an empty one.
+	// the disk. Such a listing may omit blocks and owners.
 	DiskOrder Partitions
 }
 
@@ -144,7 +144,7 @@ type Peer interface {
 	// everything together is the same as known.
 	Digests(ctx context.Context, p layout.Partition, s Span, known Digest) (Digests, error)
 	// Sum sums up some partitions, and reads no disk unless something has changed. Errors:
-	// Invalid; NotImplemented from a node of an earlier version.
+	// Invalid.
 	Sum(ctx context.Context, of Partitions) (Digest, error)
 	// Confirm says which references (counted through the owners of all
 	// entries) the node does not hold durably as a member of the ring of epoch:

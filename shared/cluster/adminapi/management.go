@@ -51,11 +51,7 @@ var _ Management = (*Client)(nil)
 
 // Manage implements Management.
 func (c *Client) Manage(ctx context.Context, in ManagementCall) (a ManagementAnswer, err error) {
-	m, err := c.send(ctx, opSet, setRequest{KeyID: in.KeyID, Rules: ofSettings, Call: &in, origin: originOf(ctx)})
-	switch fault.KindOf(err) {
-	case fault.Invalid, fault.NotFound: // an earlier version of Hangar misreads the call as a change of bucket rules that names no bucket
-		return a, fault.New(fault.NotImplemented, "the admin service runs an earlier version, which does not support mc admin")
-	}
+	m, err := c.send(ctx, opSet, setRequest{KeyID: in.KeyID, Call: &in, origin: originOf(ctx)})
 	if err != nil {
 		return a, err
 	}

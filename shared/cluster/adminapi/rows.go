@@ -54,13 +54,13 @@ type (
 		// Restores accompanies the last page of a paginated export.
 		Restores *Restores `json:"restores,omitempty"`
 		// ConfirmedTime also accompanies the last page. It is the time by which backups may be pruned, or
-		// the zero time while the cluster's clocks are in doubt. Releases before 1.2 omit it.
+		// the zero time while the cluster's clocks are in doubt.
 		ConfirmedTime *time.Time `json:"confirmedTime,omitempty"`
 		// Time, on the last page, is the guarded time that dates a backup. TimeInDoubt means that the clock
-		// has made a jump that nobody has confirmed. Releases before 1.3 omit both.
+		// has made a jump that nobody has confirmed.
 		Time        time.Time `json:"time,omitzero"`
 		TimeInDoubt bool      `json:"timeInDoubt,omitempty"`
-		// FeatureLevel is the cluster's feature level, on the last page. Releases before 1.2 omit it.
+		// FeatureLevel is the cluster's feature level, on the last page.
 		FeatureLevel feature.Level `json:"featureLevel,omitempty"`
 	}
 	// Restores is a cluster's record of the restores into it.

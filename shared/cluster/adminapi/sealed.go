@@ -4,14 +4,12 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
-	"errors"
 	"maps"
 	"sync"
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -28,9 +26,8 @@ const (
 	// maxAge is the largest accepted difference between a request's time and the server's clock, as
 	// for S3 signatures.
 	maxAge = 15 * time.Minute
-	// keyless is the error message of an admin process without the root key. It must not change: see
-	// lacksRootKey. keylessTries bounds how often a request is sent in order to reach a process that
-	// has the key.
+	// keyless is the error message of an admin process without the root key. keylessTries bounds how
+	// often a request is sent in order to reach a process that has the key.
 	keyless      = "this admin process has no root key"
 	keylessTries = 20
 )
@@ -81,7 +78,7 @@ func (c sealedCaller) Call(ctx context.Context, t rpc.Target, m rpc.Message) (an
 	}
 
 	for range keylessTries {
-		if answer, err = c.Caller.Call(ctx, t, m); !lacksRootKey(err) {
+		if answer, err = c.Caller.Call(ctx, t, m); !fault.Is(err, fault.NoRootKey) {
 			break
 		}
 		err = fault.New(fault.Unavailable, keyless) // the client may retry
@@ -94,29 +91,15 @@ func (c sealedCaller) Call(ctx context.Context, t rpc.Target, m rpc.Message) (an
 	return answer, fault.Wrap(fault.Indeterminate, err, "answer of the admin service")
 }
 
-// lacksRootKey reports whether an admin process refused a request because it has no root key. Below
-// the level feature.Rewind, the refusal has the form of release 1.0: Unavailable with a fixed message.
-func lacksRootKey(err error) bool {
-	e, ok := errors.AsType[*fault.Error](err)
-	return ok && (e.Kind == fault.NoRootKey || e.Kind == fault.Unavailable && e.Msg == keyless)
-}
-
-// SealedServer is SealedServerAt for a cluster that may have gateways of release 1.0.
+// SealedServer returns a server for Serve. If the cluster requires signed control state records,
+// the server accepts only requests from a SealedCaller, and refuses replays.
 func SealedServer(s rpc.Server, keys Keys) rpc.Server {
-	return SealedServerAt(s, keys, func() feature.Level { return feature.Released })
-}
-
-// SealedServerAt returns a server for Serve. If the cluster requires signed control state records,
-// the server accepts only requests from a SealedCaller, and refuses replays. The last argument
-// returns the cluster's feature level.
-func SealedServerAt(s rpc.Server, keys Keys, level func() feature.Level) rpc.Server {
-	return &sealedServer{Server: s, keys: keys, level: level, seen: map[string]time.Time{}}
+	return &sealedServer{Server: s, keys: keys, seen: map[string]time.Time{}}
 }
 
 type sealedServer struct {
 	rpc.Server
-	keys  Keys
-	level func() feature.Level
+	keys Keys
 
 	mu sync.Mutex
 	// seen maps the nonce and timestamp of each recent request to the request's time. pruned is the
@@ -135,9 +118,6 @@ func (s *sealedServer) HandleQueue(subject string, h rpc.Handler) (stop func(), 
 		case !sealed: // the gateway's copy of the control state may just be behind, so the error lets the client retry
 			return rpc.Message{}, fault.New(fault.Unavailable, "the request does not prove that the gateway has the root key")
 		case !ring.Has(ring.Stored().Secrets):
-			if s.level() < feature.Rewind {
-				return rpc.Message{}, fault.New(fault.Unavailable, keyless)
-			}
 			return rpc.Message{}, fault.New(fault.NoRootKey, keyless)
 		}
 

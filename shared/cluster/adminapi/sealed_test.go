@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -51,27 +49,24 @@ func keyrings(t *testing.T) (with, without Keys) {
 
 func TestAdminWithoutRootKey(t *testing.T) {
 	with, without := keyrings(t)
-	for level, want := range map[feature.Level]fault.Kind{feature.MinIO: fault.Unavailable, feature.Rewind: fault.NoRootKey} {
-		link, to := new(tappedLink), rpc.Target{Subject: "subject"}
-		down := fault.New(fault.Unavailable, "no quorum")
-		serve := func(keys Keys) {
-			SealedServerAt(link, keys, func() feature.Level { return level }).HandleQueue(to.Subject,
-				func(context.Context, rpc.Message) (rpc.Message, error) { return rpc.Message{}, down })
-		}
-		serve(without)
-		_, err := SealedCaller(link, with).Call(t.Context(), to, rpc.Message{})
-		if !fault.Is(err, fault.Unavailable) || len(link.seen) != 2*keylessTries {
-			t.Errorf("level %d, no process has the key: %v after %d messages", level, err, len(link.seen))
-		}
+	link, to := new(tappedLink), rpc.Target{Subject: "subject"}
+	down := fault.New(fault.Unavailable, "no quorum")
+	serve := func(keys Keys) {
+		SealedServer(link, keys).HandleQueue(to.Subject, func(context.Context, rpc.Message) (rpc.Message, error) { return rpc.Message{}, down })
+	}
 
-		// Gateways of release 1.0 match this text.
-		if _, err = link.Call(t.Context(), to, link.seen[0]); !fault.Is(err, want) || !strings.HasSuffix(err.Error(), "this admin process has no root key") {
-			t.Errorf("level %d: the refusal is %v, want the kind %v", level, err, want)
-		}
-		serve(with)
-		if _, err = SealedCaller(link, with).Call(t.Context(), to, rpc.Message{}); !errors.Is(err, down) {
-			t.Errorf("level %d: got %v, want the error of the process that has the key", level, err)
-		}
+	serve(without)
+	_, err := SealedCaller(link, with).Call(t.Context(), to, rpc.Message{})
+	if !fault.Is(err, fault.Unavailable) || len(link.seen) != 2*keylessTries {
+		t.Errorf("no process has the key: %v after %d messages", err, len(link.seen))
+	}
+	if _, err = link.Call(t.Context(), to, link.seen[0]); !fault.Is(err, fault.NoRootKey) {
+		t.Errorf("the refusal is %v, want NoRootKey", err)
+	}
+
+	serve(with)
+	if _, err = SealedCaller(link, with).Call(t.Context(), to, rpc.Message{}); !errors.Is(err, down) {
+		t.Errorf("got %v, want the error of the process that has the key", err)
 	}
 }
 

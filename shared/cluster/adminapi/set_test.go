@@ -3,8 +3,11 @@ package adminapi
 import (
 	"context"
 	"encoding/json"
+	"reflect"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -27,58 +30,63 @@ func (h *recordingBuckets) Create(_ context.Context, _, name string, settings ..
 	return object.BucketID{}, nil
 }
 
-// sent records the last request of a client.
-type sent struct {
+// directLink connects a client to the handlers that Serve registers.
+type directLink struct {
 	rpc.Caller
-	op   string
-	body []byte
+	rpc.Server
+	handlers map[string]rpc.Handler
 }
 
-func (s *sent) Call(_ context.Context, t rpc.Target, m rpc.Message) (rpc.Message, error) {
-	s.op, s.body = t.Subject, m.Head
-	return rpc.Message{Head: []byte(`{}`)}, nil
+func (l directLink) HandleQueue(subject string, h rpc.Handler) (func(), error) {
+	l.handlers[subject] = h
+	return func() {}, nil
 }
 
-// TestSettingsBetweenVersions checks that gateways and admin processes of commit b78d760 accept the
-// settings that they support, and refuse other settings instead of misreading them as CORS rules.
-func TestSettingsBetweenVersions(t *testing.T) {
-	type released struct { // the request format of commit b78d760
-		KeyID  string          `json:"keyId"`
-		Bucket object.BucketID `json:"bucket"`
-		Rules  []struct {
-			ID string `json:"id"`
-		} `json:"rules"`
-	}
-	for _, c := range []struct {
-		change     setting.Change
-		op         string
-		understood bool
-	}{
-		{setting.Change{Name: "cors", Value: json.RawMessage(`[{"id":"a","allowedOrigins":["*"],"allowedMethods":["GET"]}]`)}, opSet, true},
-		{setting.Change{Name: "cors"}, opSet, true},
-		{setting.Change{Name: "lifecycle", Value: json.RawMessage(`[{"id":"a","abortUploadsAfterDays":1}]`)}, opLifecycle, true},
-		{setting.Change{Name: "tags", Value: json.RawMessage(`[{"key":"k","value":"v"}]`)}, opSet, false},
-		{setting.Change{Name: "tags"}, opSet, false},
+func (l directLink) Call(ctx context.Context, t rpc.Target, m rpc.Message) (rpc.Message, error) {
+	return l.handlers[t.Subject](ctx, m)
+}
+
+func serveRecording(t *testing.T) (*Client, *recordingBuckets) {
+	link := directLink{handlers: map[string]rpc.Handler{}}
+	buckets := new(recordingBuckets)
+	require.Value(Serve(link, buckets, nil))(t)
+	return NewClient(link), buckets
+}
+
+func TestSettingsArriveUnchanged(t *testing.T) {
+	client, buckets := serveRecording(t)
+	for _, change := range []setting.Change{
+		{Name: "cors", Value: json.RawMessage(`[{"id":"a","allowedOrigins":["*"],"allowedMethods":["GET"]}]`)},
+		{Name: "lifecycle", Value: json.RawMessage(`[{"id":"a","abortUploadsAfterDays":1}]`)},
+		{Name: "tags", Value: json.RawMessage(`[{"key":"k","value":"v"}]`)},
 	} {
-		var s sent
-		if err := NewClient(&s).Set(t.Context(), "k", object.NewBucketID(), c.change); err != nil {
-			t.Fatal(err)
+		require.NoError(t, client.Set(t.Context(), "k", object.NewBucketID(), change))
+		if want := []setting.Change{change}; !reflect.DeepEqual(buckets.settings, want) {
+			t.Errorf("got %s, want %s", buckets.settings, want)
 		}
+	}
+}
 
-		var old released
-		if err := json.Unmarshal(s.body, &old); (err == nil) != c.understood || s.op != rpc.AnySubject(service, c.op) {
-			t.Errorf("%+v is sent as %s %s, which released versions read as %+v, %v", c.change, s.op, s.body, old, err)
+func TestRulesOfRelease13AreAccepted(t *testing.T) {
+	client, buckets := serveRecording(t)
+	for op, name := range map[string]string{opSet: "cors", opLifecycle: "lifecycle"} {
+		for _, rules := range []string{`[{"id":"a"}]`, `null`} {
+			require.Value(client.send(t.Context(), op, json.RawMessage(`{"keyId":"k","rules":`+rules+`}`)))(t)
+			if want := []setting.Change{{Name: name, Value: json.RawMessage(rules)}}; !reflect.DeepEqual(buckets.settings, want) {
+				t.Errorf("got %s, want %s", buckets.settings, want)
+			}
 		}
+	}
+}
 
-		var q setRequest
-		if err := json.Unmarshal(s.body, &q); err != nil {
-			t.Fatal(err)
-		}
+func TestRequestWithoutSettingsDeletesNothing(t *testing.T) {
+	if err := NewClient(nil).Set(t.Context(), "k", object.NewBucketID()); !fault.Is(err, fault.Invalid) {
+		t.Errorf("client: got %v, want Invalid", err)
+	}
 
-		var h recordingBuckets
-		named := map[string]string{opSet: "cors", opLifecycle: "lifecycle"}[c.op]
-		if _, err := q.serve(t.Context(), &h, named); err != nil || len(h.settings) != 1 || h.settings[0].Name != c.change.Name || string(h.settings[0].Value) != string(c.change.Value) && string(h.settings[0].Value) != "null" {
-			t.Errorf("%+v arrives as %+v, %v", c.change, h.settings, err)
-		}
+	client, buckets := serveRecording(t)
+	_, err := client.send(t.Context(), opSet, setRequest{KeyID: "k"})
+	if !fault.Is(err, fault.Invalid) || buckets.settings != nil {
+		t.Errorf("server: got %v and the changes %s, want Invalid and none", err, buckets.settings)
 	}
 }

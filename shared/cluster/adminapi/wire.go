@@ -36,9 +36,9 @@ type (
 		// Name is that of a bucket to create.
 		Name     string           `json:"name,omitempty"`
 		Settings []setting.Change `json:"settings,omitempty"`
-		// Rules are those that the subject names, as processes of commit b78d760 send
-		// and take them. With Settings they are a text, which those refuse.
-		Rules json.RawMessage `json:"rules"`
+		// Rules replaces Settings in a gateway of release 1.3, for plain CORS and lifecycle rules. The
+		// subject names the setting.
+		Rules json.RawMessage `json:"rules,omitempty"`
 		// Call, if set, is all that is asked for.
 		Call *ManagementCall `json:"call,omitempty"`
 		origin
@@ -59,16 +59,16 @@ const maxRequest = 260 << 10
 const service = "admin"
 
 const (
-	opCreate    = "create-bucket"
-	opDelete    = "delete-bucket"
+	opCreate = "create-bucket"
+	opDelete = "delete-bucket"
+	// opLifecycle is used only by gateways of release 1.3.
 	opLifecycle = "set-lifecycle"
-	// opSet was for CORS rules only. Gateways have the right to it in every cluster, so it
-	// carries what else there is to ask for.
+	// opSet carries all settings and management calls, because every existing users.conf lets gateways
+	// publish on its subject.
 	opSet = "set-cors"
 )
 
-// ofSettings is what stands for Rules beside Settings.
-var ofSettings = json.RawMessage(`"see settings"`)
+var errNoSettings = fault.New(fault.Invalid, "the request changes no setting")
 
 // Serve answers requests of gateways with b and m until stop is called. Any one of
 // the admin processes that serve gets each request.
@@ -98,6 +98,9 @@ func Serve(srv rpc.Server, b Buckets, m Management) (stop func(), err error) {
 func (q *setRequest) serve(ctx context.Context, b Buckets, rules string) (a createAnswer, err error) {
 	ctx, settings := audit.From(ctx, q.Origin), q.Settings
 	if len(settings) == 0 {
+		if len(q.Rules) == 0 {
+			return a, errNoSettings
+		}
 		settings = []setting.Change{{Name: rules, Value: q.Rules}}
 	}
 	if q.Name != "" {
@@ -148,7 +151,7 @@ func NewClient(c rpc.Caller) *Client { return &Client{c} }
 // Create implements Buckets.
 func (c *Client) Create(ctx context.Context, keyID, name string, settings ...setting.Change) (object.BucketID, error) {
 	if len(settings) > 0 {
-		a, err := call[createAnswer](ctx, c.caller, opSet, setRequest{KeyID: keyID, Name: name, Settings: settings, Rules: ofSettings, origin: originOf(ctx)})
+		a, err := call[createAnswer](ctx, c.caller, opSet, setRequest{KeyID: keyID, Name: name, Settings: settings, origin: originOf(ctx)})
 		return a.Bucket, err
 	}
 	a, err := call[createAnswer](ctx, c.caller, opCreate, createRequest{keyID, name, originOf(ctx)})
@@ -163,14 +166,10 @@ func (c *Client) Delete(ctx context.Context, keyID string, bucket object.BucketI
 
 // Set implements Buckets.
 func (c *Client) Set(ctx context.Context, keyID string, bucket object.BucketID, settings ...setting.Change) error {
-	op, q := opSet, setRequest{KeyID: keyID, Bucket: bucket, Settings: settings, Rules: ofSettings, origin: originOf(ctx)}
-	// While a cluster is upgraded an admin process of the first release may answer.
-	if len(settings) == 1 && (settings[0].Name == "cors" || settings[0].Name == "lifecycle") {
-		if settings[0].Name == "lifecycle" {
-			op = opLifecycle
-		}
+	if len(settings) == 0 {
+		return errNoSettings // release 1.3 would delete the bucket's CORS rules
 	}
-	_, err := call[createAnswer](ctx, c.caller, op, q)
+	_, err := call[createAnswer](ctx, c.caller, opSet, setRequest{KeyID: keyID, Bucket: bucket, Settings: settings, origin: originOf(ctx)})
 	return err
 }
 

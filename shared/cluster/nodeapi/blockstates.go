@@ -48,14 +48,14 @@ type LossInspector interface {
 }
 
 // lossQuery is a request of BlockStates or, without hashes, of BlockOwners. Both use the subject of
-// LostBlocks, for which existing NATS users have permission. Release 1.1 refuses them as Invalid.
+// LostBlocks, for which existing NATS users have permission.
 type lossQuery struct {
 	Owner  OwnerRef      `json:"owner,omitzero"`
 	Hashes []object.Hash `json:"hashes,omitempty"`
 	Cursor []byte        `json:"cursor,omitempty"`
 }
 
-// ServeLossInspector answers the methods of LossInspector, in place of ServeLostBlocks.
+// ServeLossInspector answers the methods of LossInspector.
 func ServeLossInspector(srv rpc.Server, service string, self object.NodeID, node LossInspector) (stop func(), err error) {
 	lost := handler(node.LostBlocks)
 	others := handler(func(ctx context.Context, q lossQuery) (any, error) {

@@ -56,7 +56,7 @@ func ServeControlCopy(srv rpc.Server, service string, self object.NodeID, file s
 
 // ControlCopy fetches the node's export of the control state in parts. The node may replace the
 // file during the transfer, which the export's checksum reveals. Errors: NotFound (the node has no
-// export); Unavailable, also if the node runs an earlier version.
+// export); Unavailable.
 func (r Remote) ControlCopy(ctx context.Context) (whole []byte, err error) {
 	for int64(len(whole)) < maxControlCopyBytes {
 		head, err := json.Marshal(controlPart{Offset: int64(len(whole))})

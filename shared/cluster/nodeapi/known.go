@@ -64,8 +64,7 @@ func Appear(nc *nats.Conn, self Starting) (stop func() error, err error) {
 }
 
 // WhoKnows asks every process of a service, including starting processes, which control state it
-// has seen. An empty service name selects all services. Processes of earlier versions of Hangar
-// report no control state.
+// has seen. An empty service name selects all services.
 func WhoKnows(ctx context.Context, nc *nats.Conn, service string, silence time.Duration) (all []Starting, err error) {
 	_, err = listen(ctx, nc, service, silence, func(answer []byte) bool {
 		var s micro.Stats

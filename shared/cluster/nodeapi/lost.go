@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 const opLostBlocks = "lost-blocks"
@@ -27,13 +26,8 @@ type LostPage struct {
 	Next []byte `json:"next,omitempty"`
 }
 
-// ServeLostBlocks answers Remote.LostBlocks.
-func ServeLostBlocks(srv rpc.Server, service string, self object.NodeID, page func(ctx context.Context, cursor []byte) (LostPage, error)) (stop func(), err error) {
-	return serve(srv, service, self, offer{opLostBlocks, handler(page)})
-}
-
 // LostBlocks returns the page at the cursor, which is empty for the first page. Errors: Invalid;
-// Unavailable if a replica cannot be asked, or the node runs an earlier version.
+// Unavailable if a replica cannot be asked.
 func (r Remote) LostBlocks(ctx context.Context, cursor []byte) (LostPage, error) {
 	return query[LostPage](ctx, r, opLostBlocks, cursor)
 }

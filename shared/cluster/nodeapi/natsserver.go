@@ -13,8 +13,8 @@ import (
 // user data, and is not asked to confirm changes of the control state.
 const ServiceNATS = "nats"
 
-// natsServerName is the name of the NATS micro service. The name must not start with namePrefix, or
-// earlier versions of Hangar would wait for the NATS server to confirm control state changes.
+// natsServerName is the name of the NATS micro service. The name lacks namePrefix, which marks the
+// processes that follow the control state.
 const natsServerName = "nats-server-of-hangar"
 
 // RegisterNATS makes a NATS server visible to List, until the returned function is called or the

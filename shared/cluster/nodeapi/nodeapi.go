@@ -45,7 +45,7 @@ type Node struct {
 	// Service is "gateway", "meta", "blocks" or "admin", and "nats" for a NATS server.
 	Service string `json:"service"`
 	Version string `json:"version"`
-	// Level is the newest feature level that the process knows.
+	// Level is the newest feature level that the process knows. Release 0.1 announces none.
 	Level    feature.Level `json:"level,omitempty"`
 	Hostname string        `json:"hostname"`
 	Started  time.Time     `json:"started"`
@@ -97,7 +97,7 @@ type Status struct {
 	Clock time.Time `json:"clock,omitzero"`
 	// ClockJumped is set while the node has seen an unconfirmed jump of Clock.
 	ClockJumped bool `json:"clockJumped,omitempty"`
-	// ClockJump is the size of that jump. Releases before 1.3 do not report it.
+	// ClockJump is the size of that jump.
 	ClockJump time.Duration `json:"clockJump,omitempty"`
 	// Directories are those of a node that may have several.
 	Directories []Directory `json:"directories,omitempty"`
@@ -111,8 +111,7 @@ type Status struct {
 	WarningSources []string `json:"warningSources,omitempty"`
 	// OfflineNodes are the storage nodes of the disks that this server has taken offline.
 	OfflineNodes []object.NodeID `json:"offlineNodes,omitempty"`
-	// FailingRoutes describes the failing event deliveries of an admin process, by route id. It is nil
-	// up to release 1.2.
+	// FailingRoutes describes the failing event deliveries of an admin process, by route id.
 	FailingRoutes map[string]string `json:"failingRoutes,omitzero"`
 	// Ways are how blocks travel from here to the nodes that keep them.
 	Ways []rpc.Way `json:"ways,omitempty"`
@@ -182,7 +181,7 @@ type Disk struct {
 	// Unix seconds. It is 0 after a start.
 	ComparedAt int64 `json:"comparedAt,omitempty"`
 	// UnrestoredRows is set while a metadata node has yet to restore the rows of a corrupt table file.
-	// It serves other keys. Releases before 1.3 do not report it.
+	// It serves other keys.
 	UnrestoredRows bool `json:"unrestoredRows,omitempty"`
 	// ReserveBytes is the part of FreeBytes that the node does not fill; 0: unknown.
 	ReserveBytes int64 `json:"reserveBytes,omitempty"`
@@ -339,7 +338,6 @@ func parse(b []byte) (n Node, ok bool) {
 	if json.Unmarshal([]byte(s.Metadata[infoKey]), &n) != nil || n.ID.IsZero() {
 		return Node{}, false
 	}
-	n.Level = max(n.Level, feature.Released)
 	for _, e := range s.Endpoints {
 		var s Status
 		if e != nil && json.Unmarshal(e.Data, &s) == nil {

@@ -61,7 +61,6 @@ func TestList(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	g.Level = feature.Released // of one that announces none
 	b.Disk = &nodeapi.Disk{FreeBytes: 7, TotalBytes: 10}
 	expect(t, ask, []nodeapi.Node{b, g})
 	free.Store(3)

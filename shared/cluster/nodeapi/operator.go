@@ -59,7 +59,7 @@ type Worker struct {
 	Tranquility *int `json:"tranquility,omitempty"`
 	// NextRun is when work with a schedule begins by itself; zero for other work.
 	NextRun time.Time `json:"nextRun,omitzero"`
-	// Period, LastProgress and LastCompleted are as in work.JobStatus. Releases before 1.2 omit them.
+	// Period, LastProgress and LastCompleted are as in work.JobStatus.
 	Period        time.Duration `json:"period,omitempty"`
 	LastProgress  time.Time     `json:"lastProgress,omitzero"`
 	LastCompleted time.Time     `json:"lastCompleted,omitzero"`

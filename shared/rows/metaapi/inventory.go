@@ -100,7 +100,7 @@ type InventoryReply struct {
 	// written the node holds in the slices, forgotten ones left out.
 	Total uint64
 	// Recent reports that Rows is limited by LastCommits. It is false if the node has no more commits
-	// than that, or runs version 1.1 or older.
+	// than that.
 	Recent bool
 }
 

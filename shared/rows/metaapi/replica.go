@@ -57,8 +57,7 @@ type Replica interface {
 	Scan(ctx context.Context, q ScanRequest) (ScanReply, error)
 	// Counters returns what the node's rows of a table and bucket add up to,
 	// for each partition the node holds. The zero bucket stands for all buckets; then
-	// partitions that add up to nothing are named as well. An earlier version, which
-	// takes it for a bucket, names none.
+	// partitions that add up to nothing are named as well.
 	Counters(ctx context.Context, t Table, b object.BucketID) (PartitionCounters, error)
 	// Index lists the Keys of the node's live items.
 	Index(ctx context.Context, q IndexRequest) (IndexReply, error)

@@ -35,8 +35,8 @@ func ParseIdentity(text string) Identity {
 }
 
 // Replaces reports whether id and the given earlier identity are known to belong to different
-// buckets. During a rolling upgrade a store reports its bucket identities only intermittently, so
-// the identity Foreign never counts as different.
+// buckets. A remote store of an earlier release reports its bucket identities only intermittently
+// while it is upgraded, so the identity Foreign never counts as different.
 func (id Identity) Replaces(was Identity) bool {
 	return was != "" && was != Foreign && id != Foreign && id != was
 }

@@ -27,12 +27,6 @@ const (
 // AwaitOthers waits until, for each partition of the given metadata node, a majority of the
 // replicas responds without counting that node. The responding replicas then have every
 // acknowledged write. Errors: the error of ctx; Precondition if the replication factor is too low.
-func (p *Process) AwaitOthers(ctx context.Context, node object.NodeID) error {
-	return AwaitOthers(ctx, p.Conn, p.Mirror, node)
-}
-
-// AwaitOthers is like Process.AwaitOthers, for a service that shares its process with other
-// services.
 func AwaitOthers(ctx context.Context, conn rpc.Caller, m *control.Mirror, node object.NodeID) error {
 	for {
 		l := m.View().Layout

@@ -8,7 +8,6 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
@@ -50,9 +49,6 @@ func (r Rings) ReadOne() bool { return r.Mirror.View().Cluster.Consistency.Reads
 // WriteOne reports whether writes wait for one replica only at present.
 func (r Rings) WriteOne() bool { return r.Mirror.View().Cluster.Consistency.WritesOne() }
 
-// HintsTogether reports whether every block node understands several hints in one message.
-func (r Rings) HintsTogether() bool { return r.Mirror.View().Cluster.Level >= feature.ClientKeys }
-
 // Near returns what reports whether a node stands in a zone by the layout in
 // force. With no zone none does.
 func (r Rings) Near(zone string) func(object.NodeID) bool {
@@ -68,9 +64,6 @@ func (r Rings) Zone(n object.NodeID) string {
 	}
 	return ""
 }
-
-// Zones has a metaclient notice when other zones do not answer.
-func (p *Process) Zones() metaclient.Zones { return p.Runtime().zones() }
 
 // Far returns what reports whether a node stands in another zone than this one by the
 // layout in force. With no zone none does.

@@ -69,7 +69,7 @@ func (r Runtime) NewClients(g *lifecycle.Group, o ClientOptions) (c Clients, err
 	c.Quorum = metaclient.New(r.Conn, rings, clock, metaclient.Options{Near: o.Near, Zones: r.zones()})
 	c.Rows = metaclient.New(r.Conn, rings, clock, metaclient.Options{Near: o.Near, Zones: r.zones(), ReadOne: rings.ReadOne, WriteOne: rings.WriteOne})
 	c.Blocks, err = blockrpc.NewClient(r.Conn, rings.Blocks, blockrpc.Options{
-		Buffers: r.Buffers, WriteOne: rings.WriteOne, Together: rings.HintsTogether, Far: rings.Far(r.Zone),
+		Buffers: r.Buffers, WriteOne: rings.WriteOne, Far: rings.Far(r.Zone),
 		Away: c.Rows.Away, StragglerBytes: o.StragglerBytes,
 	})
 	if err != nil {

@@ -73,14 +73,14 @@ func (b *Bucket) Clock(ctx context.Context) (ahead time.Duration, err error) {
 	return ahead, err
 }
 
-// GreetTimeout bounds the total time of Examine, except that a running probe gets probeGrace to finish.
-const GreetTimeout = 20 * time.Second
+// examineTimeout bounds the total time of Examine, except that a running probe gets probeGrace to finish.
+const examineTimeout = 20 * time.Second
 
 // Examine finds out whether the bucket has versioning and accepts replicas, and checks that the
 // access key may write under the prefix. Examine leaves no objects in the bucket. If the access key
 // may not read the versioning state, hadVersions is used as that state.
 func (b *Bucket) Examine(ctx context.Context, prefix string, hadVersions bool) (can Abilities, err error) {
-	ctx, cancel := context.WithTimeout(ctx, GreetTimeout)
+	ctx, cancel := context.WithTimeout(ctx, examineTimeout)
 	defer cancel()
 
 	b.mu.Lock()

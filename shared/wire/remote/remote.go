@@ -139,7 +139,7 @@ func (b *Bucket) IsHangar() bool { return b.hangar.Load() }
 func (b *Bucket) IsMinIO() bool { return b.minio.Load() }
 
 // OverwritesNull reports whether the replica of a null version replaces the store's own null
-// version, as MinIO does. Hangar keeps both null versions. The result is valid only after Greet.
+// version, as MinIO does. Hangar keeps both null versions. The result is valid only after Examine.
 func (b *Bucket) OverwritesNull() bool { return b.replicas.Load() && !b.IsHangar() }
 
 // formatVersionID formats a version id as the store needs it. MinIO needs the UUID form with

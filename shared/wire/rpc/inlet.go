@@ -20,15 +20,11 @@ import (
 // therefore also apply to direct connections. See docs/adr/0027.
 
 // inviteHeader marks a NATS message as a request for direct connections. The header's value says
-// which kind of requests the connections will carry. Older releases ignore the header, and reject
-// the message as an empty request.
+// which kind of requests the connections will carry.
 const (
 	inviteHeader = "Hangar-Stream"
 	forBulk      = "1"
 	forPipeline  = "pipeline"
-	// forSmall is the value of inviteHeader that the first release with direct connections sends for
-	// small requests.
-	forSmall = "small"
 )
 
 const (
@@ -134,10 +130,7 @@ func (c *Conn) invite(msg *nats.Msg, e *endpoint) {
 
 	serve := in.serveBulk
 	purpose := header(msg.Header).Get(inviteHeader)
-	switch purpose {
-	case forSmall:
-		serve = in.serveSmall
-	case forPipeline:
+	if purpose == forPipeline {
 		serve = in.servePipeline
 	}
 

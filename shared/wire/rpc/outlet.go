@@ -37,13 +37,7 @@ const (
 	firstPause, lastPause = time.Second, 2 * time.Minute
 )
 
-// legacyBudget is the time budget sent to older releases for a request without a deadline. The
-// value is large because older releases count the transfer time against the budget.
-const legacyBudget = 5 * time.Minute
-
 var errStalled = fault.New(fault.Indeterminate, "the node neither accepts data nor answers")
-
-var errOldVersion = fault.New(fault.NotImplemented, "it runs an earlier version")
 
 // Way reports how bulk requests reach one node. If the field Why is empty, the requests use a
 // direct connection. If the requests use NATS, the field Why gives the reason.
@@ -285,19 +279,11 @@ func (o *outlet) requestInvitation(ctx context.Context) (v stream.Invitation, er
 
 	select {
 	case a := <-p.answers:
-		if fault.Is(a.Err, fault.Invalid) {
-			return v, errOldVersion
-		}
 		if a.Err != nil {
 			return v, a.Err
 		}
-		if err := json.Unmarshal(a.Head, &v); err != nil {
-			return v, err
-		}
-		if o.purpose == forPipeline && !v.Pipeline {
-			return v, errOldVersion
-		}
-		return v, nil
+		err := json.Unmarshal(a.Head, &v)
+		return v, err
 	case <-ctx.Done():
 		return v, fault.New(fault.Unavailable, "it does not answer")
 	}
@@ -406,15 +392,11 @@ func (o *outlet) closeIdle() {
 }
 
 // budget returns the time that the node may spend on a request.
-func budget(ctx context.Context, s *stream.Conn, t Target) time.Duration {
-	deadline, ok := ctx.Deadline()
-	switch {
-	case ok:
+func budget(ctx context.Context, t Target) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
 		return time.Until(deadline)
-	case s.Patient:
-		return t.Silence
 	}
-	return max(t.Silence, legacyBudget)
+	return t.Silence
 }
 
 // exchange sends a request and waits for the answer. The exchange fails when ctx ends or, if ctx
@@ -440,7 +422,7 @@ func (o *outlet) exchange(ctx context.Context, s *stream.Conn, t Target, m Messa
 		}
 	}()
 
-	err = s.Send(stream.Frame{Trace: trail(ctx), Budget: budget(ctx, s, t), Head: m.Head, Payload: m.Payload})
+	err = s.Send(stream.Frame{Trace: trail(ctx), Budget: budget(ctx, t), Head: m.Head, Payload: m.Payload})
 	if err != nil {
 		return a, err
 	}

@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"encoding/binary"
-	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -132,55 +131,6 @@ func (o *outlet) runPipeline(p *pipeline) {
 		err = nil // the next request reconnects at once, so there is no fallback to report yet
 	}
 	o.fallBack(err)
-}
-
-// serveSmall reads one small request and answers it. An error closes the connection.
-func (in *inlet) serveSmall(e *endpoint, s *stream.Conn) error {
-	c := e.conn
-	if err := s.SetDeadline(s.Until); err != nil {
-		return err
-	}
-
-	f, _, err := s.Receive()
-	if err != nil {
-		return err
-	}
-
-	received := time.Now()
-	m, err := unpack(f.Head)
-	if err != nil {
-		return err
-	}
-	if !c.serves(e) {
-		return errNobody
-	}
-	if err := s.SetDeadline(received.Add(f.Budget + answerGrace)); err != nil {
-		return err
-	}
-
-	size := int64(len(f.Head))
-	if err := c.work.admit(size); err != nil {
-		return sendSmall(s, Answer{Err: err})
-	}
-	defer c.work.done(size)
-
-	ctx := newRequestContext(c.ctx, received, f.Budget)
-	defer ctx.end()
-
-	a, began := e.serve(extract(ctx, f.Trace), m)
-	if !began {
-		return errNobody // the caller has timed out
-	}
-	return sendSmall(s, a)
-}
-
-func sendSmall(s *stream.Conn, a Answer) error {
-	status, m := smallAnswer(a)
-	f := stream.Frame{Status: status}
-	if n := packedBytes(m); n <= maxSmallBytes {
-		f.Head = appendPacked(make([]byte, 0, n), m)
-	}
-	return s.Send(f)
 }
 
 // smallAnswer converts an answer to the status and message of a frame.

@@ -10,11 +10,12 @@
 package blockpb
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -111,7 +112,6 @@ type PutRequest struct {
 	// XXH3-64 of the hash, seeded with the XXH3-64 of the payload. A node that finds the same
 	// checksum does not decode or hash the payload again. For a compressed block, the hash is followed by
 	// plain_bytes and encoding (8 bytes each, big endian), and the sender has decoded the payload once.
-	// Releases up to 1.2 send and use the checksum only for plain blocks.
 	Checksum *uint64 `protobuf:"fixed64,6,opt,name=checksum,proto3,oneof" json:"checksum,omitempty"`
 	// If the sender will commit the block: how many acknowledgements it needs. With two, or one in the
 	// sender's process, the node may answer before the block is durable.
@@ -204,7 +204,7 @@ type GetRequest struct {
 	Hash  []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
 	Epoch uint64                 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// The range of the decoded content that the caller needs, or a length of 0 for all of it. The node
-	// may send the whole block anyway, as releases up to 1.2 always do.
+	// may send the whole block anyway.
 	Offset        int64 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
 	Length        int64 `protobuf:"varint,4,opt,name=length,proto3" json:"length,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -348,11 +348,10 @@ type ReferenceRequest struct {
 	Owner  *Owner                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
 	Hashes []byte                 `protobuf:"bytes,2,opt,name=hashes,proto3" json:"hashes,omitempty"` // 32 bytes each
 	Epoch  uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// Instead of all that: writes have left the node out. Nodes that do not know this
-	// refer to nothing.
+	// Instead of all that: writes have left the node out.
 	Missed bool `protobuf:"varint,4,opt,name=missed,proto3" json:"missed,omitempty"`
 	// A node (16 bytes) that has the blocks: those that the receiver lacks it fetches from
-	// there by itself, and does not name as missing. Nodes that do not know this do.
+	// there by itself, and does not name as missing.
 	From []byte `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
 	// Makes the owner's staged blocks durable, instead of adding references.
 	Commit        bool `protobuf:"varint,6,opt,name=commit,proto3" json:"commit,omitempty"`
@@ -962,8 +961,7 @@ type DigestRequest struct {
 	Partition uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
 	Span      *Span                  `protobuf:"bytes,2,opt,name=span,proto3" json:"span,omitempty"`
 	Known     *Digest                `protobuf:"bytes,3,opt,name=known,proto3" json:"known,omitempty"`
-	// Asks for one digest of these partitions instead: a bit for each partition. Earlier versions
-	// answer about span.
+	// Asks for one digest of these partitions instead: a bit for each partition.
 	Among         []byte `protobuf:"bytes,4,opt,name=among,proto3" json:"among,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1032,7 +1030,7 @@ type DigestAnswer struct {
 	All           *Digest                `protobuf:"bytes,1,opt,name=all,proto3" json:"all,omitempty"`
 	Complete      bool                   `protobuf:"varint,2,opt,name=complete,proto3" json:"complete,omitempty"`
 	Leaves        []*Leaf                `protobuf:"bytes,3,rep,name=leaves,proto3" json:"leaves,omitempty"`  // none when all is as known
-	Summed        bool                   `protobuf:"varint,4,opt,name=summed,proto3" json:"summed,omitempty"` // all is that of the partitions in among
+	Summed        bool                   `protobuf:"varint,4,opt,name=summed,proto3" json:"summed,omitempty"` // all is that of the partitions in among; only release 1.3 checks it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

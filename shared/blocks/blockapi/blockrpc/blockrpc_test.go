@@ -384,21 +384,11 @@ type published struct {
 
 func (p *published) Publish(context.Context, string, rpc.Message) { p.messages++ }
 
-// Block nodes of an older version understand one hint in a message only.
-func TestOldBlockNodesAreToldOneByOne(t *testing.T) {
-	upgraded := false
+func TestHintsShareAMessage(t *testing.T) {
 	told := new(published)
-	c, err := blockrpc.NewClient(told, func() *layout.Ring { return nil }, blockrpc.Options{Together: func() bool { return upgraded }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	for _, want := range []int{10, 11} {
-		c.Release(t.Context(), make([]blockapi.Released, 10)...)
-		if told.messages != want {
-			t.Errorf("%d messages, want %d", told.messages, want)
-		}
-		upgraded = true
+	blockrpc.Release(t.Context(), told, make([]blockapi.Released, 10)...)
+	if told.messages != 1 {
+		t.Errorf("got %d messages, want 1", told.messages)
 	}
 }
 

@@ -49,9 +49,6 @@ type Options struct {
 	// Away says why a node cannot be asked at present, so that no read waits for it; nil if it
 	// can. Nil says that all can.
 	Away func(object.NodeID) error
-	// Together is asked whether all block nodes understand several hints in one message:
-	// older ones take the first alone. Nil says yes.
-	Together func() bool
 	// Turns, unless nil, are for background work: Fetch and the questions to a Peer wait.
 	Turns Turns
 }
@@ -80,9 +77,6 @@ func (o *Options) fill() {
 	}
 	if o.Far == nil {
 		o.Far = func(object.NodeID) bool { return false }
-	}
-	if o.Together == nil {
-		o.Together = func() bool { return true }
 	}
 }
 

@@ -24,9 +24,6 @@ const (
 	// A link to another zone counts as slow if transferring a block takes at least slowLinkTime. On
 	// faster links, all replicas get the block in parallel.
 	slowLinkTime = 100 * time.Millisecond
-	// oldVersionTTL is how long a node is assumed to run an older release after it rejected a request
-	// to fetch a block from a replica. The writer must send every block to such a node.
-	oldVersionTTL = 10 * time.Minute
 	// maxStallWait bounds the wait for a node that has stopped making progress on a block.
 	maxStallWait = 10 * time.Second
 	// unknownTransferTime is the assumed transfer time of a block on an unmeasured link, which may be
@@ -147,14 +144,14 @@ func (h *health) stalled(flying, others []object.NodeID, b blockapi.Block, cross
 }
 
 // selectRemote filters out the remote nodes that should fetch a block of n bytes from a replica
-// instead of receiving it from the writer. If a link is fast or no remote node supports such
-// fetching, all nodes are returned and crossOnce is false. The caller holds mu.
+// instead of receiving it from the writer. If a link is fast or no node is remote, all nodes are
+// returned and crossOnce is false. The caller holds mu.
 func (h *health) selectRemote(q *quorum, nodes []object.NodeID, n int64) (some []object.NodeID, crossOnce bool) {
 	var remote []object.NodeID
 	for _, node := range nodes {
 		r := h.record(node)
 		switch {
-		case !h.far(node) || time.Since(r.earlier) < oldVersionTTL:
+		case !h.far(node):
 			some = append(some, node)
 		case r.rate > 0 && float64(n)/r.rate < slowLinkTime.Seconds():
 			return nodes, false
@@ -184,8 +181,7 @@ func (h *health) selectRemote(q *quorum, nodes []object.NodeID, n int64) (some [
 }
 
 // sendFetchNotices asks the remote nodes that lack the block to fetch it from a remote replica.
-// Afterwards the writer only has to send the block to nodes that do not support such requests. A
-// node that cannot be reached now is notified later, as after any missed write.
+// A node that cannot be reached now is notified later, as after any missed write.
 func (w *write) sendFetchNotices(ctx context.Context) {
 	c, q := w.client, w.quorum
 	remote := slices.DeleteFunc(q.open(), func(n object.NodeID) bool { return !c.opts.Far(n) })
@@ -214,9 +210,6 @@ func (w *write) sendFetchNotices(ctx context.Context) {
 
 	for _, node := range remote {
 		i := slices.Index(present, node)
-		if i >= 0 && fault.Is(errs[i], fault.NotImplemented) {
-			continue
-		}
 		q.left = append(q.left, node)
 		if i < 0 || errs[i] != nil {
 			c.reportMissed([]object.NodeID{node})
@@ -241,23 +234,15 @@ func (h *health) reachable(nodes []object.NodeID) (some []object.NodeID) {
 func (h *health) recordNoticeReply(n object.NodeID, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r := h.record(n)
-	r.replied(err)
-	if fault.Is(err, fault.NotImplemented) {
-		r.earlier = time.Now()
-	}
+	h.record(n).replied(err)
 }
 
-// sendFetchNotice asks one node to fetch a block from a replica. The error is NotImplemented if the
-// node runs an older release.
+// sendFetchNotice asks one node to fetch a block from a replica.
 func (c *Client) sendFetchNotice(ctx context.Context, node object.NodeID, head []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.AttemptTimeout)
 	defer cancel()
 	c.health.asked(node)
-	missing, err := missingFromWire(c.caller.Call(ctx, target(opReference, 0, []object.NodeID{node}), rpc.Message{Head: head}))
-	if len(missing) > 0 {
-		err = fault.New(fault.NotImplemented, "node %s does not support fetch notices", node)
-	}
+	_, err := c.caller.Call(ctx, target(opReference, 0, []object.NodeID{node}), rpc.Message{Head: head})
 	c.health.recordNoticeReply(node, err)
 	return err
 }

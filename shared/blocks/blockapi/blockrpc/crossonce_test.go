@@ -7,11 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
-	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -63,23 +60,6 @@ func withRemoteZones(t *testing.T, c *cluster, caller func(rpc.Caller) rpc.Calle
 }
 
 func same(c rpc.Caller) rpc.Caller { return c }
-
-// oldVersionCaller simulates nodes of an older release, by removing the source replica from
-// requests to fetch a block.
-type oldVersionCaller struct{ rpc.Caller }
-
-func (e oldVersionCaller) Call(ctx context.Context, to rpc.Target, m rpc.Message) (rpc.Message, error) {
-	var w blockpb.ReferenceRequest
-	if strings.Contains(to.Subject, ".ref.") && proto.Unmarshal(m.Head, &w) == nil && w.GetFrom() != nil {
-		w.From = nil
-		head, err := proto.Marshal(&w)
-		if err != nil {
-			return rpc.Message{}, err
-		}
-		m.Head = head
-	}
-	return e.Caller.Call(ctx, to, m)
-}
 
 // putCounter counts the blocks that a client sends to each node. Counting at the receiving nodes
 // would include late copies of the setup blocks that opened the direct connections.
@@ -220,19 +200,17 @@ func TestForwardedBlocksReachAQuorumUnderFaults(t *testing.T) {
 	t.Parallel()
 	nothing := func(*cluster) {}
 	for name, test := range map[string]struct {
-		caller         func(rpc.Caller) rpc.Caller
 		spoil          func(c *cluster)
 		held, fetching int
 	}{
-		"nothing":              {same, nothing, 2, 1},
-		"an earlier version":   {func(c rpc.Caller) rpc.Caller { return oldVersionCaller{c} }, nothing, 3, 0},
-		"the own disk is full": {same, func(c *cluster) { c.nodes[c.ids[0]].Before(failing(fault.StorageFull)) }, 2, 0},
-		"a zone is away":       {same, func(c *cluster) { c.serves[c.ids[2]].Close() }, 2, 0},
-		"a zone hangs":         {same, func(c *cluster) { c.nodes[c.ids[2]].Before(down) }, 2, 0},
+		"nothing":              {nothing, 2, 1},
+		"the own disk is full": {func(c *cluster) { c.nodes[c.ids[0]].Before(failing(fault.StorageFull)) }, 2, 0},
+		"a zone is away":       {func(c *cluster) { c.serves[c.ids[2]].Close() }, 2, 0},
+		"a zone hangs":         {func(c *cluster) { c.nodes[c.ids[2]].Before(down) }, 2, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := threeZones(t, 500_000, test.caller)
+			c := threeZones(t, 500_000, same)
 			test.spoil(c)
 			for range 6 {
 				owner := blocktest.Owner()

@@ -69,8 +69,6 @@ type record struct {
 	// them it takes in a second, a moving average; 0 while nobody knows.
 	taken int64
 	rate  float64
-	// earlier is when the node showed that it fetches no blocks by itself.
-	earlier time.Time
 }
 
 // absent reports whether the node has answered nothing for a while.

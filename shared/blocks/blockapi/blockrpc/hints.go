@@ -11,9 +11,8 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
-// hintSubject reaches a single node with hints. It is among the subjects for references, because the
-// NATS users that earlier releases have created may publish there. Nodes of those releases do not
-// listen on it, but no row has block prefixes while such a node may run.
+// hintSubject reaches a single node with hints. It is among the subjects for references, because every
+// existing users.conf lets the services publish there.
 func hintSubject(n object.NodeID) string {
 	return rpc.NodeSubject(service, opReference, n) + "-" + opRelease
 }
@@ -33,9 +32,9 @@ func (c *Client) Release(ctx context.Context, all ...blockapi.Released) {
 		}
 	}
 
-	Release(ctx, c.caller, c.opts.Together(), broadcast...)
+	Release(ctx, c.caller, broadcast...)
 	for n, hints := range byNode {
-		publishReleased(ctx, c.caller, hintSubject(n), maxReleased, hints)
+		publishReleased(ctx, c.caller, hintSubject(n), hints)
 	}
 }
 
@@ -55,18 +54,13 @@ func replicasOf(ring *layout.Ring, blocks blockapi.Prefixes) map[object.NodeID]b
 	return nodes
 }
 
-// Release hints to all nodes that owners have died. It is for callers without a Client. together is
-// as in Options.Together.
-func Release(ctx context.Context, c rpc.Caller, together bool, all ...blockapi.Released) {
-	perMessage := maxReleased
-	if !together {
-		perMessage = 1
-	}
-	publishReleased(ctx, c, rpc.ServiceSubject(service, opRelease), perMessage, all)
+// Release hints to all nodes that owners have died. It is for callers without a Client.
+func Release(ctx context.Context, c rpc.Caller, all ...blockapi.Released) {
+	publishReleased(ctx, c, rpc.ServiceSubject(service, opRelease), all)
 }
 
-func publishReleased(ctx context.Context, c rpc.Caller, subject string, perMessage int, all []blockapi.Released) {
-	for some := range slices.Chunk(all, perMessage) {
+func publishReleased(ctx context.Context, c rpc.Caller, subject string, all []blockapi.Released) {
+	for some := range slices.Chunk(all, maxReleased) {
 		w := releaseToWire(some[0])
 		for _, r := range some[1:] {
 			w.More = append(w.More, releaseToWire(r))

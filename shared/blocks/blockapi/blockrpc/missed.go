@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/patience"
-	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -64,7 +63,7 @@ func (c *Client) sendMissed(node object.NodeID) error {
 		return nil
 	}
 
-	head, err := missedToWire(ring.Epoch)
+	head, err := marshal(&blockpb.ReferenceRequest{Missed: true})
 	if err != nil {
 		return err
 	}
@@ -79,16 +78,7 @@ func (c *Client) sendMissed(node object.NodeID) error {
 	defer cancel()
 
 	_, err = c.caller.Call(ctx, target(opReference, 0, []object.NodeID{node}), rpc.Message{Head: head})
-	if fault.Is(err, fault.OldEpoch) {
-		return nil // only older releases check the epoch of a notification
-	}
 	return err
-}
-
-// missedToWire encodes the notification that a node has missed writes. Older releases read the
-// message as a Reference request without any blocks.
-func missedToWire(epoch uint64) ([]byte, error) {
-	return marshal(&blockpb.ReferenceRequest{Owner: ownerToWire(blockapi.Owner{Key: "-"}), Epoch: epoch, Missed: true})
 }
 
 // recordMissed records that a write skipped a node. The result is true for the first skipped write

@@ -149,9 +149,6 @@ func (r remotePeer) Digests(ctx context.Context, p layout.Partition, s blockapi.
 func (r remotePeer) Sum(ctx context.Context, of blockapi.Partitions) (blockapi.Digest, error) {
 	var w blockpb.DigestAnswer
 	err := r.ask(ctx, opDigests, &blockpb.DigestRequest{Span: spanToWire(blockapi.Span{}), Among: of}, &w)
-	if err == nil && !w.GetSummed() {
-		err = fault.New(fault.NotImplemented, "node %s runs an earlier version", r.node)
-	}
 	if err != nil {
 		return blockapi.Digest{}, err
 	}

@@ -92,7 +92,7 @@ func (c *Client) group(hashes []object.Hash) (map[string]*placed, error) {
 }
 
 // referenceGroup references hashes at their nodes until each has a quorum. A
-// request with an old node's answer missing is sent again: it is idempotent.
+// request that a node has not answered is sent again: it is idempotent.
 func (c *Client) referenceGroup(ctx context.Context, owner blockapi.Owner, g *placed, hashes []object.Hash) error {
 	head, err := marshal(&blockpb.ReferenceRequest{
 		Owner: ownerToWire(owner), Hashes: hashesToWire(hashes), Epoch: g.epoch,

@@ -54,7 +54,7 @@ func TestRangeMovesAboutItsSize(t *testing.T) {
 	})
 }
 
-// Nodes of release 1.2 ignore the range, and send the whole block.
+// A node may ignore the range, and send the whole block.
 func TestStoreConformanceWithNodesWithoutRanges(t *testing.T) {
 	cl := newCluster(t, 1, 1, nil, blockrpc.Options{})
 	id := cl.ids[0]

@@ -172,7 +172,6 @@ func (u *upload) commitAll(ctx context.Context, blocks []*stagedBlock) []*staged
 func (u *upload) commitTimeout() time.Duration { return 3 * u.client.opts.WriteTimeout }
 
 // commitAt commits blocks of one epoch on a node, and returns the blocks that the node has lost.
-// Release 1.0 has synced each block, and gives the same answer by treating this as a Reference.
 func (u *upload) commitAt(ctx context.Context, node object.NodeID, blocks []*stagedBlock) ([]object.Hash, error) {
 	c := u.client
 	ctx, cancel := context.WithTimeout(ctx, u.commitTimeout())

@@ -56,7 +56,7 @@ func (n *stagingNode) Commit(ctx context.Context, epoch uint64, owner blockapi.O
 
 func TestUploadCommitsAtAQuorum(t *testing.T) {
 	for name, c := range map[string]struct {
-		// One letter per replica: healthy (.), slow (s), release 1.0 (o), or a witness (w). The others
+		// One letter per replica: healthy (.), slow (s), or a witness (w). The others
 		// crash (c), hang (h) or fail to sync (e) between the last block and the commit.
 		replicas string
 		blocks   int
@@ -66,10 +66,8 @@ func TestUploadCommitsAtAQuorum(t *testing.T) {
 		"healthy":                        {"...", 20, 3, 1},
 		"long":                           {"..w", 600, 2, 3},
 		"a replica lags behind":          {"..s", 5, 3, 1},
-		"mixed versions":                 {".oo", 5, 3, 1},
 		"one of three crashes":           {"..c", 5, 2, 1},
 		"two of three crash":             {".cc", 5, 3, 1},
-		"only an old node survives":      {"cco", 5, 3, 2},
 		"a keeper hangs":                 {".hw", 5, 2, 1},
 		"a keeper's disk fails":          {".ew", 5, 2, 1},
 		"a sole remote replica restarts": {"c", 5, 1, 1},
@@ -83,8 +81,6 @@ func TestUploadCommitsAtAQuorum(t *testing.T) {
 				for i, id := range cl.ids {
 					nodes = append(nodes, &stagingNode{Node: cl.nodes[id]})
 					switch c.replicas[i] {
-					case 'o':
-						continue
 					case 's':
 						nodes[i].delay = 500 * time.Millisecond
 					case 'w':

@@ -48,22 +48,6 @@ func TestWireRoundTrips(t *testing.T) {
 	}
 }
 
-// TestMissedToAnOldNode: what a node hears of writes that it missed is, to one that does
-// not know of that, a request to refer to nothing.
-func TestMissedToAnOldNode(t *testing.T) {
-	head, err := missedToWire(7)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var w blockpb.ReferenceRequest
-	if err := unmarshal(head, &w); err != nil || !w.GetMissed() || w.GetEpoch() != 7 || len(w.GetHashes()) > 0 {
-		t.Errorf("got %v, %v; want a notice of missed writes in epoch 7, without hashes", &w, err)
-	}
-	if _, err := ownerFromWire(w.GetOwner()); err != nil {
-		t.Errorf("an old node refuses it: %v", err)
-	}
-}
-
 func TestPagesRoundTrip(t *testing.T) {
 	one, two := blocktest.Owner(), blocktest.Owner()
 	want := []blockapi.Entry{
@@ -102,7 +86,7 @@ func TestWhatIsHashed(t *testing.T) {
 		"from within the process":          {near: true, want: true},
 		"from a file":                      {sum: &sum, fromFile: true, want: true},
 		"from a file that has other bytes": {sum: &wrong, fromFile: true},
-		"from a file of an earlier build":  {fromFile: true},
+		"from a file without a checksum":   {fromFile: true},
 		"sent":                             {sum: &sum},
 	} {
 		head, err := marshal(&blockpb.GetAnswer{PlainBytes: 1000, Checksum: c.sum})
@@ -128,12 +112,12 @@ func checkWhichPutsAreHashed(t *testing.T, encoding blockapi.Encoding) {
 		change  func(w *blockpb.PutRequest, payload []byte)
 		trusted bool
 	}{
-		"whole":                 {func(*blockpb.PutRequest, []byte) {}, true},
-		"from an earlier build": {change: func(w *blockpb.PutRequest, _ []byte) { w.Checksum = nil }},
-		"other content":         {change: func(_ *blockpb.PutRequest, payload []byte) { payload[500] ^= 1 }},
-		"another hash":          {change: func(w *blockpb.PutRequest, _ []byte) { w.Hash[3] ^= 1 }},
-		"another size":          {change: func(w *blockpb.PutRequest, _ []byte) { w.PlainBytes++ }},
-		"another encoding":      {change: func(w *blockpb.PutRequest, _ []byte) { w.Encoding ^= 1 }},
+		"whole":              {func(*blockpb.PutRequest, []byte) {}, true},
+		"without a checksum": {change: func(w *blockpb.PutRequest, _ []byte) { w.Checksum = nil }},
+		"other content":      {change: func(_ *blockpb.PutRequest, payload []byte) { payload[500] ^= 1 }},
+		"another hash":       {change: func(w *blockpb.PutRequest, _ []byte) { w.Hash[3] ^= 1 }},
+		"another size":       {change: func(w *blockpb.PutRequest, _ []byte) { w.PlainBytes++ }},
+		"another encoding":   {change: func(w *blockpb.PutRequest, _ []byte) { w.Encoding ^= 1 }},
 	} {
 		sent := blocktest.BlockOf(blocktest.Random(1000))
 		sent.Encoding = encoding
@@ -182,7 +166,7 @@ func TestSenderVouchesOnlyForBlocksThatDecompress(t *testing.T) {
 	}
 }
 
-// Release 1.2 computes this checksum, and would hash every block again if it differed.
+// Release 1.3 computes this checksum, and would hash every block again if it differed.
 func TestChecksumOfPlainPutsIsStable(t *testing.T) {
 	b := blocktest.BlockOf([]byte("content"))
 	if got, want := putSum(b, 7), xxh3.HashSeed(b.Hash[:], 7); got != want {

@@ -52,9 +52,6 @@ func (c *Client) askCounters(ctx context.Context, n *nodeCounters, t metaapi.Tab
 	if err != nil {
 		return &lostNode{n.node, err}
 	}
-	if b.IsZero() && len(n.sums) == 0 {
-		return &lostNode{n.node, fault.New(fault.NotImplemented, "the node runs an older release that cannot count all buckets at once")}
-	}
 	return nil
 }
 

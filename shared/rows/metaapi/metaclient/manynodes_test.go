@@ -25,8 +25,6 @@ const roundTrip = time.Millisecond
 type meteredNode struct {
 	*metatest.Replica
 	requests, rows atomic.Int64
-	// sendsFoldedHeads makes the node answer as release 1.1 does.
-	sendsFoldedHeads bool
 
 	mu sync.Mutex
 	// intercept, unless nil, delays or fails a request. Guarded by mu.
@@ -62,7 +60,7 @@ func (n *meteredNode) Scan(ctx context.Context, q metaapi.ScanRequest) (metaapi.
 	}
 	reply, err := n.Replica.Scan(ctx, q)
 	for i, row := range reply.Rows {
-		if row.Folded && !n.sendsFoldedHeads {
+		if row.Folded {
 			reply.Rows[i].Head = nil
 		}
 	}
@@ -107,8 +105,8 @@ type meteredCluster struct {
 func newMeteredCluster(t testing.TB, ring *layout.Ring) *meteredCluster {
 	t.Helper()
 	c := &meteredCluster{ring: ring, net: metatest.NewNetwork(), nodes: map[object.NodeID]*meteredNode{}}
-	for i, n := range ring.Nodes {
-		c.nodes[n] = &meteredNode{Replica: metatest.NewReplica(), sendsFoldedHeads: i%2 == 0}
+	for _, n := range ring.Nodes {
+		c.nodes[n] = &meteredNode{Replica: metatest.NewReplica()}
 		server := require.Value(metarpc.Serve(c.net.Server(n), n, c.nodes[n]))(t)
 		require.NoError(t, server.Follow(ring))
 	}

@@ -14,7 +14,7 @@ import (
 
 // The head of an envelope has this wire format:
 //
-//	1 byte    0; no plain request begins with 0, so older releases refuse an envelope as Invalid
+//	1 byte    0; no plain request begins with 0
 //	1 byte    encoding of the payload: 0 plain, 1 Zstandard
 //	4 bytes   CRC-32C of the payload, big-endian
 //	16 bytes  id of the recipient

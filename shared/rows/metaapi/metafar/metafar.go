@@ -38,9 +38,6 @@ const (
 	// reorderTolerance bounds the reordering of requests. A request counts as lost once the node has
 	// answered another request that was sent more than reorderTolerance later.
 	reorderTolerance = 500 * time.Millisecond
-	// legacyTTL is how long a node is assumed to run an older release after it has refused a request
-	// in the relay format (envelope).
-	legacyTTL = 10 * time.Minute
 )
 
 // TransitTime returns how long after a write a row of the given size may still be on its way to the
@@ -97,15 +94,14 @@ type Lines struct {
 
 // node holds the observed state of a replica in another zone.
 type node struct {
-	lastAnswer      time.Time // when the node last answered
-	newestAnswered  time.Time // send time of the newest request that the node has answered
-	lastProgress    time.Time // when the node last answered or accepted bytes
-	lastChosen      time.Time // when the node was last the first choice to relay a request
-	lastFastReply   time.Time // when the node last answered within fastReply
-	lastLegacyReply time.Time // when the node last refused the relay format as invalid
-	lastPage        time.Time // when the node's last listing page arrived
-	lastPageSent    time.Time // when that page was requested
-	pageBytes       int       // size of the next listing page to request
+	lastAnswer     time.Time // when the node last answered
+	newestAnswered time.Time // send time of the newest request that the node has answered
+	lastProgress   time.Time // when the node last answered or accepted bytes
+	lastChosen     time.Time // when the node was last the first choice to relay a request
+	lastFastReply  time.Time // when the node last answered within fastReply
+	lastPage       time.Time // when the node's last listing page arrived
+	lastPageSent   time.Time // when that page was requested
+	pageBytes      int       // size of the next listing page to request
 }
 
 // New returns a Lines that sends requests through the given caller. The function `far` reports
@@ -145,13 +141,13 @@ func (l *Lines) Heard() map[object.NodeID]time.Duration {
 // no progress for the duration r.Silence.
 func (l *Lines) Gather(ctx context.Context, r Round, each func(rpc.Answer) bool) error {
 	far := l.farOf(r.Target.Nodes)
-	slow, understood := l.classify(far)
+	slow := l.mayBeSlow(far)
 	var transit time.Duration
 	if slow {
 		transit = time.Duration(r.Bytes*len(far)) * time.Second / slowestLinkRate
 	}
 
-	relayed := slow && understood && (r.Bytes >= largeRequest || r.Fetches)
+	relayed := slow && (r.Bytes >= largeRequest || r.Fetches)
 	if !relayed {
 		return l.toAll(ctx, r, far, transit, each)
 	}
@@ -166,18 +162,11 @@ func (l *Lines) Gather(ctx context.Context, r Round, each func(rpc.Answer) bool)
 	return o.resend(ctx, far, transit, each)
 }
 
-// classify reports whether all the given remote nodes may be behind a slow link, and whether all of
-// them support the relay format (envelope).
-func (l *Lines) classify(far []object.NodeID) (slow, understood bool) {
+// mayBeSlow reports whether all the given remote nodes may be behind a slow link.
+func (l *Lines) mayBeSlow(far []object.NodeID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	slow, understood = true, true
-	for _, id := range far {
-		n := l.node(id)
-		slow = slow && time.Since(n.lastFastReply) > fastReplyTTL
-		understood = understood && time.Since(n.lastLegacyReply) > legacyTTL
-	}
-	return slow, understood
+	return !slices.ContainsFunc(far, func(id object.NodeID) bool { return time.Since(l.node(id).lastFastReply) <= fastReplyTTL })
 }
 
 // node returns the state of a node in another zone, and creates the state if necessary. The caller

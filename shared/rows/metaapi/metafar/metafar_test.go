@@ -74,8 +74,7 @@ type cluster struct {
 }
 
 type options struct {
-	legacy   []int // nodes that run an older release
-	indirect bool  // no node accepts direct connections
+	indirect bool // no node accepts direct connections
 }
 
 type counted struct {
@@ -117,13 +116,7 @@ func start(t *testing.T, o options) *cluster {
 		afar := metafar.NewServer(t.Context(), r.conn, r.conn, id, slog.Default())
 		t.Cleanup(afar.Close)
 
-		var on rpc.Server = afar
-		for _, legacy := range o.legacy {
-			if legacy == i {
-				on = r.conn
-			}
-		}
-		serve(t, on, r, ring)
+		serve(t, afar, r, ring)
 	}
 
 	h.conn, err = rpc.Connect(t.Context(), rpc.Options{URL: nats.ClientURL(), Node: object.NewNodeID(), Dial: func(ctx context.Context, addr string) (net.Conn, error) {
@@ -227,17 +220,11 @@ func TestBatchCrossesTheLinkOnce(t *testing.T) {
 	}
 }
 
-func TestRowReachesNodesOfAllVersions(t *testing.T) {
-	for name, o := range map[string]options{
-		"the first is earlier": {legacy: []int{0}}, "the second": {legacy: []int{1}}, "the third": {legacy: []int{2}}, "only NATS": {indirect: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			h := start(t, o)
-			for _, name := range []string{"a", "b"} {
-				h.put(name, random(100_000))
-				h.awaitAll(name, random(100_000))
-			}
-		})
+func TestRowReachesAllNodesWithoutDirectConnections(t *testing.T) {
+	h := start(t, options{indirect: true})
+	for _, name := range []string{"a", "b"} {
+		h.put(name, random(100_000))
+		h.awaitAll(name, random(100_000))
 	}
 }
 

@@ -43,7 +43,7 @@ type ticket struct {
 // for as long as one of the nodes in other zones answers or accepts bytes.
 func (l *Lines) Turn(ctx context.Context, nodes []object.NodeID, bytes int) (done func(), err error) {
 	far := l.farOf(nodes)
-	if slow, _ := l.classify(far); !slow {
+	if !l.mayBeSlow(far) {
 		return func() {}, nil
 	}
 

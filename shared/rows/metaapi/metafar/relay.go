@@ -233,11 +233,6 @@ func (o *relayRound) handleAnswer(a rpc.Answer, each func(rpc.Answer) bool) (don
 		return false, nil
 	case errors.Is(a.Err, rpc.ErrNoWay):
 		return true, errNoWay
-	case fault.Is(a.Err, fault.Invalid):
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		o.node(a.From).lastLegacyReply = time.Now()
-		return true, errNoWay
 	case o.Far(a.From):
 		return o.report(each, a) || o.reportHeld(each), nil
 	case !slices.ContainsFunc(o.reported, o.Far) && o.round.failed(a):

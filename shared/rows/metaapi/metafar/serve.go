@@ -130,8 +130,7 @@ func (s *Server) forward(p envelope, to address) {
 	})
 }
 
-// deliver sends a request to a node in the relay format (envelope). If the node runs an older
-// release and refuses that format, deliver sends the plain request instead.
+// deliver sends a request to a node in the relay format (envelope).
 func (s *Server) deliver(ctx context.Context, p envelope, to address) error {
 	t := rpc.Target{Subject: to.subject, Nodes: []object.NodeID{to.node}, Bulk: silenceTimeout, Silence: silenceTimeout, Direct: stallTimeout}
 	_, err := s.caller.Call(ctx, t, p.message(to.node, nil))
@@ -139,17 +138,6 @@ func (s *Server) deliver(ctx context.Context, p envelope, to address) error {
 		t.Direct = 0
 		_, err = s.caller.Call(ctx, t, p.message(to.node, nil))
 	}
-	if !fault.Is(err, fault.Invalid) {
-		return err
-	}
-
-	request, err := p.unwrap()
-	if err != nil {
-		return err
-	}
-
-	t.Direct = stallTimeout // never over NATS, where replicas of other partitions would receive the request
-	_, err = s.caller.Call(ctx, t, request)
 	return err
 }
 

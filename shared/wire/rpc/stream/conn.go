@@ -72,9 +72,6 @@ type Conn struct {
 	passesDescriptors bool
 	// Until is the time at which the Invitation expires and the listener closes the connection.
 	Until time.Time
-	// Patient is true if the peer starts a request's timeout when the last byte has arrived. Older
-	// releases start the timeout at the first byte.
-	Patient bool
 }
 
 // End closes the connection.

@@ -35,11 +35,10 @@ type Invitation struct {
 	Secret []byte `json:"secret"`
 	// Encrypted is true if the caller must use TLS.
 	Encrypted bool `json:"encrypted"`
-	// Pipeline is true if a connection may carry many requests at once. Older releases leave Pipeline
-	// false, because they grant only connections for bulk requests, even if asked for a multiplexed
-	// connection.
+	// Pipeline is true if a connection may carry many requests at once. Release 1.3 sends small
+	// requests over NATS unless it is set.
 	Pipeline bool `json:"pipeline,omitempty"`
-	// Patient is copied to Conn.Patient for connections made with the invitation.
+	// Patient is always true. It tells release 1.3 that a request's timeout starts with its last byte.
 	Patient bool `json:"patient,omitempty"`
 	// Lasts is the lifetime of the Invitation and its connections, counted from the time of issue.
 	Lasts time.Duration `json:"lasts"`
@@ -123,9 +122,7 @@ func Dial(ctx context.Context, v Invitation, invitedAt time.Time, way Way) (*Con
 		c, err := dial(attempt, v, way, addr)
 		cancel()
 		if err == nil {
-			s := newConn(c, invitedAt.Add(v.Lasts))
-			s.Patient = v.Patient
-			return s, nil
+			return newConn(c, invitedAt.Add(v.Lasts)), nil
 		}
 		failed = append(failed, err)
 	}
