@@ -342,7 +342,7 @@ func (s *Service) serve(g *lifecycle.Group, members *membership.Members, copier 
 	// What is passed on is the last copy of what a client has just written.
 	afar := metafar.NewServer(allowance.ForClient(g.Context()), s.deps.Server, s.deps.Caller, s.node, s.log)
 	g.Defer("rows to pass on", func(context.Context) error { afar.Close(); return nil })
-	server, err := metarpc.ServeWithSummaries(afar, s.node, s.ages.peers.gate(gate), record.Summarize)
+	server, err := metarpc.Serve(afar, s.node, s.ages.peers.gate(gate), record.Summarize)
 	if err != nil {
 		return nil, err
 	}

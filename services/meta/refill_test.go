@@ -32,7 +32,7 @@ func TestRefillNeedsAQuorumOfAnswers(t *testing.T) {
 		nats, self, other := rpctest.NATS(t), object.NewNodeID(), object.NewNodeID()
 		ring := &layout.Ring{Epoch: 1, Bits: 1, Nodes: []object.NodeID{self, other}, Assign: [][]uint16{{0, 1}, {0, 1}}}
 		conn := rpctest.Connect(t, nats, rpc.Options{Node: other})
-		server, err := metarpc.Serve(conn, other, emptyReplica{code: code})
+		server, err := metarpc.Serve(conn, other, emptyReplica{code: code}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

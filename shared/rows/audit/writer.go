@@ -160,7 +160,6 @@ func (w *Writer) store(ctx context.Context, pages []Page) error {
 		}
 	}
 
-	ctx = metaapi.WithAdmission(ctx, nil) // write the log even if the actor's permissions were revoked since
 	for _, p := range pages {
 		if err := w.o.Log.store(ctx, w.o.Rows, p, w.o.Targets); err != nil {
 			return err

@@ -52,13 +52,6 @@ type Occasion struct {
 	User, Agent, Endpoint string
 }
 
-type occasionKey struct{}
-
-// On returns a context in which object changes are attributed to the cause and client in o.
-func On(ctx context.Context, o *Occasion) context.Context {
-	return context.WithValue(ctx, occasionKey{}, o)
-}
-
 // Change is a pending event, as it is stored in the outbox until delivery. This is a stored format:
 // fields may only be added.
 type Change struct {
@@ -112,14 +105,9 @@ type subscription struct {
 	reader, form string
 }
 
-// Tell is like TellOn, with the occasion that On attached to ctx.
-func Tell(ctx context.Context, m *outbox.Meter, rules setting.Notifications, at versions.Location, now func() time.Time) *Teller {
-	return TellOn(ctx, occasion(ctx), m, rules, at, now)
-}
-
-// TellOn returns a Teller for an object, or nil if no notification rule matches the key or all
+// Tell returns a Teller for an object, or nil if no notification rule matches the key or all
 // matching targets have a full outbox. If m is nil, no outbox counts as full. The occasion may be nil.
-func TellOn(ctx context.Context, on *Occasion, m *outbox.Meter, rules setting.Notifications, at versions.Location, now func() time.Time) *Teller {
+func Tell(ctx context.Context, on *Occasion, m *outbox.Meter, rules setting.Notifications, at versions.Location, now func() time.Time) *Teller {
 	var subscriptions []subscription
 	for i := range rules {
 		if !rules[i].About(at.Key) {
@@ -146,19 +134,9 @@ func Several(rules setting.Notifications) bool {
 	return slices.ContainsFunc(rules, func(n setting.Notification) bool { return n.ARN != rules[0].ARN })
 }
 
-func occasion(ctx context.Context) *Occasion {
-	on, _ := ctx.Value(occasionKey{}).(*Occasion)
-	return on
-}
-
-// Watch is like WatchOn, with the occasion that On attached to ctx.
-func Watch(ctx context.Context, at versions.Location, now func() time.Time) *Teller {
-	return WatchOn(occasion(ctx), at, now)
-}
-
-// WatchOn returns a Teller that only collects events for Teller.Seen, and writes nothing to an
+// Watch returns a Teller that only collects events for Teller.Seen, and writes nothing to an
 // outbox. The occasion may be nil.
-func WatchOn(on *Occasion, at versions.Location, now func() time.Time) *Teller {
+func Watch(on *Occasion, at versions.Location, now func() time.Time) *Teller {
 	return &Teller{key: at.Key, now: now, on: cmp.Or(on, &Occasion{}), minio: true}
 }
 
@@ -184,15 +162,6 @@ func (t *Teller) Seen(tag register.Tag) (all []outbox.Entry, err error) {
 		all = append(all, outbox.Entry{Key: t.key, Sub: metaapi.NoteKey(metaapi.RowKey{}, tag, n).Sub, Change: text})
 	}
 	return all, nil
-}
-
-// Context returns a context in which the write of the object's row also stores the write's events
-// in the outboxes.
-func (t *Teller) Context(ctx context.Context) context.Context {
-	if t == nil {
-		return ctx
-	}
-	return metaapi.WithNotes(ctx, t.Notes())
 }
 
 // Notes returns the outbox records for the metaapi.Scope of the write, or nil if t is nil.

@@ -2,7 +2,7 @@ package metaapi
 
 import "context"
 
-// Admission is why somebody may do the operations of a context: requests of a
+// Admission is why somebody may do the operations of a Scope: requests of a
 // coordinator carry the revision of the control state that says so. A replica that
 // knows of a later change of access refuses them, so that a quorum never takes
 // part in what was let in by rights that have been withdrawn since. Safe for
@@ -17,14 +17,8 @@ type Admission interface {
 
 type admissionKey struct{}
 
-// WithAdmission returns a context for operations that a may refuse. With nil
-// they are the cluster's own work, which nobody refuses. New code uses a Scope.
-func WithAdmission(ctx context.Context, a Admission) context.Context {
-	return context.WithValue(ctx, admissionKey{}, a)
-}
-
-// AdmissionOf is what WithAdmission was called with; nil for the cluster's own
-// work.
+// AdmissionOf tells an implementation of Rows the Scope.Admission of a call, or nil for the
+// cluster's own work.
 func AdmissionOf(ctx context.Context) Admission {
 	a, _ := ctx.Value(admissionKey{}).(Admission)
 	return a

@@ -80,14 +80,7 @@ type Notes func(now *Value) []register.Note
 
 type notesKey struct{}
 
-// WithNotes returns a context in which Put and Update also store outbox records when they write a
-// row of the Objects table. When Put or Update succeeds, the outbox records are as durable as the
-// row.
-func WithNotes(ctx context.Context, n Notes) context.Context {
-	return context.WithValue(ctx, notesKey{}, n)
-}
-
-// NotesOf returns the function that was passed to WithNotes, or nil.
+// NotesOf tells an implementation of Rows the Scope.Notes of a call, or nil.
 func NotesOf(ctx context.Context) Notes {
 	n, _ := ctx.Value(notesKey{}).(Notes)
 	return n

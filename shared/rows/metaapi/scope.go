@@ -15,9 +15,11 @@ type Scope struct {
 	Admission Admission
 	// Stale, if not nil, allows stale reads and forbids writes.
 	Stale *Stale
-	// Quorum is as in WithQuorum.
+	// Quorum makes Get read from a quorum, even if the cluster's consistency mode lets reads use a single
+	// replica. It is for readers that would permanently lose a write if they missed it once.
 	Quorum bool
-	// Notes, if not nil, is as in WithNotes.
+	// Notes, if not nil, makes Put and Update also store outbox records when they write a row of the
+	// Objects table. After a successful write, the outbox records are as durable as the row.
 	Notes Notes
 	// Summaries allows Get and GetMany to return a summary in place of an object's body (see
 	// record.Summarize), and forbids writes.
@@ -80,8 +82,8 @@ func (s *ScopedRows) context(ctx context.Context) context.Context {
 	return &scopedContext{ctx, &s.scope}
 }
 
-// scopedContext passes a Scope to an implementation of Rows, for a single call. The released
-// interface has no parameter for it: implementations use AdmissionOf, StaleOf, NeedsQuorum and NotesOf.
+// scopedContext passes a Scope to an implementation of Rows, for a single call. Only ScopedRows
+// creates one. Implementations read it with AdmissionOf, StaleOf, NeedsQuorum and NotesOf.
 type scopedContext struct {
 	context.Context
 	scope *Scope

@@ -27,12 +27,12 @@ func TestOnlyTheLatestScopeCounts(t *testing.T) {
 	full := Scope{Admission: clientAdmission{}, Stale: new(Stale), Quorum: true, Notes: func(*Value) []register.Note { return nil }}
 	rows := new(scopeRecorder)
 
-	require.Value(full.Bind(rows).Get(WithAdmission(t.Context(), nil), RowKey{}))(t)
+	require.Value(full.Bind(rows).Get(t.Context(), RowKey{}))(t)
 	if s := rows.seen; s.Admission != full.Admission || s.Stale != full.Stale || !s.Quorum || s.Notes == nil {
 		t.Errorf("got the scope %+v, want %+v", s, full)
 	}
 
-	ctx, _ := WithStale(WithQuorum(WithNotes(WithAdmission(t.Context(), full.Admission), full.Notes)))
+	ctx := full.Bind(rows).context(t.Context())
 	for _, bound := range []Rows{full.Bind(rows), full.BindItems(rows)} {
 		require.Value(Scope{Admission: Internal}.Bind(bound).Get(ctx, RowKey{}))(t)
 		if s := rows.seen; s.Admission != nil || s.Stale != nil || s.Quorum || s.Notes != nil {
@@ -42,7 +42,7 @@ func TestOnlyTheLatestScopeCounts(t *testing.T) {
 }
 
 func TestScopeWithoutAdmissionRefusesEverything(t *testing.T) {
-	ctx := WithAdmission(t.Context(), clientAdmission{})
+	ctx := Scope{Admission: clientAdmission{}}.Bind(nil).context(t.Context())
 	rows := Scope{}.BindItems(new(scopeRecorder))
 	errOf := func(_ any, err error) error { return err }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Stale allows the reads of a context to fall back to the reachable replicas while there is no
+// Stale allows the reads of a Scope to fall back to the reachable replicas while there is no
 // quorum, for example in a site that has lost its uplink. Stale also records whether any read fell
 // back. A stale read may return a value that was since replaced or deleted elsewhere. The result of
 // a stale read is only for display to users: no decision and no write may depend on it. Stale is
@@ -19,14 +19,7 @@ type Stale struct {
 
 type staleKey struct{}
 
-// WithStale returns a context in which reads may be stale, and the Stale that records whether a
-// stale read happened.
-func WithStale(ctx context.Context) (context.Context, *Stale) {
-	s := new(Stale)
-	return context.WithValue(ctx, staleKey{}, s), s
-}
-
-// StaleOf returns the Stale that WithStale attached to ctx, or nil if reads must not be stale.
+// StaleOf tells an implementation of Rows the Scope.Stale of a call, or nil if reads must not be stale.
 func StaleOf(ctx context.Context) *Stale {
 	s, _ := ctx.Value(staleKey{}).(*Stale)
 	return s
@@ -57,12 +50,5 @@ func (s *Stale) Since() (since time.Time, partial bool) {
 
 type quorumKey struct{}
 
-// WithQuorum returns a context in which Get reads from a quorum, even if the cluster's consistency
-// mode lets reads use a single replica. WithQuorum is for readers that would permanently lose a
-// write if they missed the write once.
-func WithQuorum(ctx context.Context) context.Context {
-	return context.WithValue(ctx, quorumKey{}, true)
-}
-
-// NeedsQuorum reports whether ctx comes from WithQuorum.
+// NeedsQuorum tells an implementation of Rows whether Scope.Quorum applies to a call.
 func NeedsQuorum(ctx context.Context) bool { return ctx.Value(quorumKey{}) == true }

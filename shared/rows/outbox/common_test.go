@@ -14,8 +14,8 @@ import (
 
 func leave(t *testing.T, rows metaapi.Rows, key string, n register.Note) {
 	t.Helper()
-	ctx := metaapi.WithNotes(t.Context(), func(*metaapi.Value) []register.Note { return []register.Note{n} })
-	if _, err := rows.Put(ctx, objectRow(key), nil); err != nil {
+	scope := metaapi.Scope{Admission: metaapi.Internal, Notes: func(*metaapi.Value) []register.Note { return []register.Note{n} }}
+	if _, err := scope.Bind(rows).Put(t.Context(), objectRow(key), nil); err != nil {
 		t.Fatal(err)
 	}
 }

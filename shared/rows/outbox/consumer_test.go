@@ -45,9 +45,9 @@ func TestConsumer(t *testing.T) {
 		const changes = metaapi.MaxScanLimit + 10
 		q := &outbox.Queue{Rows: metatest.NewRows(), Bucket: bucket, Reader: reader}
 		note, err := outbox.Leave(reader, 0, "change")
-		ctx := metaapi.WithNotes(t.Context(), func(*metaapi.Value) []register.Note { return []register.Note{note} })
+		scope := metaapi.Scope{Admission: metaapi.Internal, Notes: func(*metaapi.Value) []register.Note { return []register.Note{note} }}
 		for i := 0; i < changes && err == nil; i++ {
-			_, err = q.Rows.Put(ctx, objectRow(fmt.Sprintf("%05d", i)), nil)
+			_, err = scope.Bind(q.Rows).Put(t.Context(), objectRow(fmt.Sprintf("%05d", i)), nil)
 		}
 
 		dropChange := func() bool { return (&outbox.Meter{Rows: q.Rows, Most: 1}).Full(t.Context(), bucket, reader) }

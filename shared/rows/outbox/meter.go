@@ -116,7 +116,7 @@ func (m *Meter) HasCommon(ctx context.Context, b object.BucketID) bool {
 const allReaders = ""
 
 func (m *Meter) check(ctx context.Context, k meterKey) (full bool, err error) {
-	ctx, cancel := context.WithTimeout(metaapi.WithAdmission(ctx, nil), checkTimeout)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 
 	most := cmp.Or(m.Most, Most)

@@ -16,19 +16,19 @@ func TestFullOutbox(t *testing.T) {
 	const most = 3
 	rows := metatest.NewRows()
 	q := outbox.Queue{Rows: rows, Bucket: bucket, Reader: reader}
-	ctx := metaapi.WithNotes(t.Context(), func(*metaapi.Value) []register.Note {
+	scope := metaapi.Scope{Admission: metaapi.Internal, Notes: func(*metaapi.Value) []register.Note {
 		n, err := outbox.Leave(reader, 0, "change")
 		if err != nil {
 			t.Error(err)
 		}
 		return []register.Note{n}
-	})
+	}}
 
 	for i := range most {
 		if m := (outbox.Meter{Rows: rows, Most: most}); m.Full(t.Context(), bucket, reader) {
 			t.Fatalf("%d changes are too many", i)
 		}
-		if _, err := rows.Put(ctx, objectRow(fmt.Sprint(i)), nil); err != nil {
+		if _, err := scope.Bind(rows).Put(t.Context(), objectRow(fmt.Sprint(i)), nil); err != nil {
 			t.Fatal(err)
 		}
 	}

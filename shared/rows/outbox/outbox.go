@@ -1,5 +1,5 @@
 // Package outbox implements a transactional outbox for changes of objects. A writer stores outbox
-// records, called notes, together with its write (see metaapi.WithNotes). A reader is a consumer of
+// records, called notes, together with its write (see metaapi.Scope.Notes). A reader is a consumer of
 // the outbox, such as a notification or replication target. The writer stores either one record in
 // each reader's private outbox, or a single record in an outbox that all readers share (see
 // Common). A reader deletes an outbox record after processing it. Outbox records survive process

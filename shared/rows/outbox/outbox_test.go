@@ -87,7 +87,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 	for range 6 {
 		n := object.NewNodeID()
 		w.nodes, w.replicas[n] = append(w.nodes, n), metatest.NewReplica()
-		srv, err := metarpc.Serve(w.net.Server(n), n, slowReplica{w.replicas[n], w})
+		srv, err := metarpc.Serve(w.net.Server(n), n, slowReplica{w.replicas[n], w}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -214,7 +214,7 @@ func (w *world) write(writer int) {
 
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		notes := w.notes(number, rng.IntN(4) > 0)
-		ctx = metaapi.WithNotes(ctx, func(*metaapi.Value) []register.Note { return notes })
+		scope := metaapi.Scope{Admission: metaapi.Internal, Notes: func(*metaapi.Value) []register.Note { return notes }}
 		var value *metaapi.Value // one write in five is a deletion
 		if rng.IntN(5) > 0 {
 			value = &metaapi.Value{Head: fmt.Append(nil, number), Count: 1}
@@ -222,9 +222,9 @@ func (w *world) write(writer int) {
 
 		var err error
 		if rng.IntN(2) == 0 {
-			_, err = w.client.Put(ctx, objectRow(key), value)
+			_, err = scope.Bind(w.client).Put(ctx, objectRow(key), value)
 		} else {
-			_, err = w.client.Update(ctx, objectRow(key), func(metaapi.Row) (*metaapi.Value, error) { return value, nil })
+			_, err = scope.Bind(w.client).Update(ctx, objectRow(key), func(metaapi.Row) (*metaapi.Value, error) { return value, nil })
 		}
 
 		cancel()

@@ -30,8 +30,8 @@ func TestNoteIsCopiedBeforeItArrives(t *testing.T) {
 					})
 				}
 
-				ctx := metaapi.WithNotes(context.Background(), func(*metaapi.Value) []register.Note { return w.notes(1, common) })
-				require.Value(w.client.Put(ctx, objectRow("photo"), &metaapi.Value{Head: []byte("1"), Count: 1}))(t)
+				scope := metaapi.Scope{Admission: metaapi.Internal, Notes: func(*metaapi.Value) []register.Note { return w.notes(1, common) }}
+				require.Value(scope.Bind(w.client).Put(context.Background(), objectRow("photo"), &metaapi.Value{Head: []byte("1"), Count: 1}))(t)
 				w.deliverAll()
 
 				for _, r := range readers {

@@ -22,7 +22,7 @@ func TestReadersShareAnOutbox(t *testing.T) {
 
 	rows := metatest.NewRows()
 	const changes = 3
-	ctx := metaapi.WithNotes(t.Context(), func(*metaapi.Value) (all []register.Note) {
+	scope := metaapi.Scope{Admission: metaapi.Internal, Notes: func(*metaapi.Value) (all []register.Note) {
 		for i := range changes {
 			for _, who := range []string{reader, other} {
 				n, err := outbox.Leave(who, i, i)
@@ -33,9 +33,9 @@ func TestReadersShareAnOutbox(t *testing.T) {
 			}
 		}
 		return all
-	})
+	}}
 
-	if _, err := rows.Put(ctx, objectRow("k"), nil); err != nil {
+	if _, err := scope.Bind(rows).Put(t.Context(), objectRow("k"), nil); err != nil {
 		t.Fatal(err)
 	}
 	for _, who := range []string{reader, other} {

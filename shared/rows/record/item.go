@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/shared/domain/causal"
-	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
@@ -224,22 +223,6 @@ func (h *ItemHead) fill(b []byte) {
 			}
 		}
 	}
-}
-
-// DecodeItem reads the row of an item; nil is one that nobody wrote. Values are
-// pieces of the row. Errors: Corrupt; Invalid, the values are sealed.
-func DecodeItem(v *metaapi.Value) (causal.Set, error) {
-	if v == nil {
-		return nil, nil
-	}
-	h, err := DecodeItemHead(v.Head)
-	if err != nil {
-		return nil, err
-	}
-	if h.Sealed {
-		return nil, fault.New(fault.Invalid, "the values of the item are encrypted")
-	}
-	return h.Set, h.AddBody(v.Body)
 }
 
 // AddBody reads the values in the body of the row, if they lie there: the head is

@@ -43,7 +43,7 @@ func TestItems(t *testing.T) {
 		if fmt.Sprint(head.Set.Context()) != fmt.Sprint(c.set.Context()) {
 			t.Errorf("%s: context %v", name, head.Set.Context())
 		}
-		got, err := record.DecodeItem(row)
+		got, err := decodeItem(row)
 		if err != nil || fmt.Sprint(got) != fmt.Sprint(c.set) {
 			t.Errorf("%s: got %v, %v", name, got, err)
 		}
@@ -51,14 +51,23 @@ func TestItems(t *testing.T) {
 			{Head: row.Head[:len(row.Head)-1], Body: row.Body}, {Head: append(bytes.Clone(row.Head), 0), Body: row.Body},
 			{Head: row.Head, Body: append(bytes.Clone(row.Body), 0)},
 		} {
-			if _, err := record.DecodeItem(&bad); !fault.Is(err, fault.Corrupt) {
+			if _, err := decodeItem(&bad); !fault.Is(err, fault.Corrupt) {
 				t.Errorf("%s: a damaged row is read: %v", name, err)
 			}
 		}
 	}
-	if set, err := record.DecodeItem(nil); set != nil || err != nil {
-		t.Errorf("no row: %v, %v", set, err)
+}
+
+// decodeItem reads both parts of an unencrypted item, as a gateway does.
+func decodeItem(v *metaapi.Value) (causal.Set, error) {
+	h, err := record.DecodeItemHead(v.Head)
+	if err != nil {
+		return nil, err
 	}
+	if h.Sealed {
+		return nil, fault.New(fault.Invalid, "the values of the item are encrypted")
+	}
+	return h.Set, h.AddBody(v.Body)
 }
 
 func FuzzDecodeItem(f *testing.F) {
@@ -69,11 +78,11 @@ func FuzzDecodeItem(f *testing.F) {
 	row = record.EncodeItem(s.Insert(2, nil, 1, causal.Value{Data: make([]byte, 5000)}))
 	f.Add(row.Head, row.Body)
 	f.Fuzz(func(t *testing.T, head, body []byte) {
-		set, err := record.DecodeItem(&metaapi.Value{Head: head, Body: body})
+		set, err := decodeItem(&metaapi.Value{Head: head, Body: body})
 		if err != nil {
 			return
 		}
-		again, err := record.DecodeItem(record.EncodeItem(set))
+		again, err := decodeItem(record.EncodeItem(set))
 		if err != nil || fmt.Sprint(again) != fmt.Sprint(set) {
 			t.Errorf("%v became %v, %v", set, again, err)
 		}

@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"context"
 	"strings"
 
 	"hangar.example/hangar.git/shared/domain/object"
@@ -46,16 +45,4 @@ func (id Identity) Replaces(was Identity) bool {
 func (id Identity) SameBucket(other Identity) bool {
 	_, ours, ok := strings.Cut(string(id), "/")
 	return ok && strings.HasSuffix(string(other), "/"+ours)
-}
-
-type originKey struct{}
-
-// WithOrigin returns a context that marks writes as replicated from the given bucket.
-func WithOrigin(ctx context.Context, origin Identity) context.Context {
-	return context.WithValue(ctx, originKey{}, origin)
-}
-
-func originOf(ctx context.Context) Identity {
-	origin, _ := ctx.Value(originKey{}).(Identity)
-	return origin
 }

@@ -84,14 +84,9 @@ type Teller struct {
 	value  *metaapi.Value
 }
 
-// Tell is like TellFrom, with the origin that WithOrigin attached to ctx.
-func Tell(ctx context.Context, m *outbox.Meter, targets []string, at versions.Location, now func() time.Time) Teller {
-	return TellFrom(ctx, originOf(ctx), m, targets, at, now)
-}
-
-// TellFrom returns a Teller for an object, given the ids of its replication targets. If m is nil, no
+// Tell returns a Teller for an object, given the ids of its replication targets. If m is nil, no
 // outbox counts as full. origin is the bucket from which the write is replicated, if any.
-func TellFrom(ctx context.Context, origin Identity, m *outbox.Meter, targets []string, at versions.Location, now func() time.Time) Teller {
+func Tell(ctx context.Context, origin Identity, m *outbox.Meter, targets []string, at versions.Location, now func() time.Time) Teller {
 	t := Teller{at: at, now: now, targetIDs: targets}
 	if len(targets) > 0 {
 		t.origin = origin
@@ -102,15 +97,6 @@ func TellFrom(ctx context.Context, origin Identity, m *outbox.Meter, targets []s
 		}
 	}
 	return t
-}
-
-// Context returns a context in which the write of the object's row also queues the change for the
-// replication targets. Outbox records that ctx already adds to the write are kept.
-func (t *Teller) Context(ctx context.Context) context.Context {
-	if len(t.readers) == 0 {
-		return ctx
-	}
-	return metaapi.WithNotes(ctx, t.Notes(metaapi.NotesOf(ctx)))
 }
 
 // Notes returns the outbox records for the metaapi.Scope of the write: the given ones, which may be

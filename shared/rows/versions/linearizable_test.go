@@ -135,7 +135,7 @@ func newCluster(t *testing.T) *cluster {
 	nodes := []object.NodeID{object.NewNodeID(), object.NewNodeID(), object.NewNodeID()}
 	ring := metatest.EvenRing(1, 3, nodes...)
 	for _, n := range nodes {
-		s, err := metarpc.Serve(c.net.Server(n), n, metatest.NewReplica())
+		s, err := metarpc.Serve(c.net.Server(n), n, metatest.NewReplica(), nil)
 		if err == nil {
 			err = s.Follow(ring)
 		}

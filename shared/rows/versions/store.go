@@ -218,16 +218,3 @@ func (s Store) ByID(ctx context.Context, at Location, id object.VersionID) (*Fou
 	}
 	return found, err
 }
-
-// Alone returns the row that an object would have if its current version were its only version,
-// stored as the null version. It returns nil if the latest version is a delete marker.
-func Alone(v *metaapi.Value) (*metaapi.Value, error) {
-	if !metaapi.HasPast(v.Head) {
-		return v, nil
-	}
-	o, err := record.DecodeObject(v)
-	if err != nil || o.Marker {
-		return nil, err
-	}
-	return o.Alone(o.Content), nil
-}

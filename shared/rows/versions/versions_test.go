@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -317,12 +318,8 @@ func TestAloneKeepsTagsLocksAndACL(t *testing.T) {
 
 	o := record.Object{ObjectHead: head, Content: content}
 	o.Recent = []record.ObjectHead{{Version: object.NewVersionID(), Modified: head.Modified, Attributes: record.Attributes{Serial: 3, Apart: true}}}
-	v, err := versions.Alone(o.Value())
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	got, err := record.DecodeObject(v)
+	stored := require.Value(record.DecodeObject(o.Value()))(t)
+	got, err := record.DecodeObject(stored.Alone(stored.Content))
 	if err != nil {
 		t.Fatal(err)
 	}

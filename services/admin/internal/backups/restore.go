@@ -234,11 +234,12 @@ func (s *Service) restoreVersions(ctx context.Context, at versions.Location, sav
 
 	var copies replication.Teller // an overwrite in an unversioned bucket must not be replicated
 	if rules.Versioned {
-		copies = replication.Tell(ctx, nil, b.RemotesOf(at.Key), at, s.Now)
+		copies = replication.Tell(ctx, "", nil, b.RemotesOf(at.Key), at, s.Now)
 	}
 
 	store := versions.Store{Rows: s.Rows, Now: s.Now, Confirm: s.Confirm, Pages: s.Pages, Unversioned: !rules.Versioned}
-	done, err := store.Update(copies.Context(ctx), at, copies.Deciding(func(c *versions.Change) error {
+	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: copies.Notes(nil)}.Bind(store.Rows)
+	done, err := store.Update(ctx, at, copies.Deciding(func(c *versions.Change) error {
 		results, changed, err := c.Restore(saved, rules)
 		for i, r := range results {
 			out[i] = outcomes[r]

@@ -142,8 +142,8 @@ func (o *Objects) undelete(ctx context.Context, at versions.Location) (bool, err
 	if b != nil {
 		rules = b.Notifications
 	}
-	teller := events.TellOn(ctx, &events.Occasion{Restored: true}, nil, rules, at, o.Now)
-	copies := replication.TellFrom(ctx, "", nil, b.RemotesOf(at.Key), at, o.Now)
+	teller := events.Tell(ctx, &events.Occasion{Restored: true}, nil, rules, at, o.Now)
+	copies := replication.Tell(ctx, "", nil, b.RemotesOf(at.Key), at, o.Now)
 
 	store := o.versions()
 	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: copies.Notes(teller.Notes())}.Bind(store.Rows)

@@ -63,15 +63,15 @@ func newBackloggedWorker(t *testing.T, taker target.Target) (*Sender, *routeWork
 	s.routes[r] = c
 
 	for _, event := range []string{events.Put, events.Copy} {
-		ctx := metaapi.WithNotes(t.Context(), func(*metaapi.Value) []register.Note {
+		scope := metaapi.Scope{Admission: metaapi.Internal, Notes: func(*metaapi.Value) []register.Note {
 			n, err := outbox.Leave(to.String(), 0, &events.Change{Event: event})
 			if err != nil {
 				t.Error(err)
 			}
 			return []register.Note{n}
-		})
+		}}
 		for i := range objects {
-			if _, err := rows.Put(ctx, metaapi.RowKey{Table: metaapi.Objects, Bucket: r.Bucket, Key: fmt.Sprint(i)}, nil); err != nil {
+			if _, err := scope.Bind(rows).Put(t.Context(), metaapi.RowKey{Table: metaapi.Objects, Bucket: r.Bucket, Key: fmt.Sprint(i)}, nil); err != nil {
 				t.Fatal(err)
 			}
 		}

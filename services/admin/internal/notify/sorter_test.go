@@ -108,10 +108,11 @@ func (a *fixture) delete(t *testing.T, common bool) {
 	}
 	for i := range objects {
 		at := versions.Location{Bucket: a.bucket.ID, Key: fmt.Sprint(i)}
-		teller := events.Tell(t.Context(), meter, a.bucket.Notifications, at, time.Now)
+		teller := events.Tell(t.Context(), nil, meter, a.bucket.Notifications, at, time.Now)
 		err := teller.Replaces(nil)
 		if err == nil {
-			_, err = a.rows.Put(teller.Context(t.Context()), metaapi.RowKey{Table: metaapi.Objects, Bucket: at.Bucket, Key: at.Key}, nil)
+			rows := metaapi.Scope{Admission: metaapi.Internal, Notes: teller.Notes()}.Bind(a.rows)
+			_, err = rows.Put(t.Context(), metaapi.RowKey{Table: metaapi.Objects, Bucket: at.Bucket, Key: at.Key}, nil)
 		}
 		if err != nil {
 			t.Fatal(err)

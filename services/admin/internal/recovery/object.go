@@ -9,6 +9,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/rows/versions"
@@ -212,13 +213,14 @@ func (r *rowMerge) write(ctx context.Context, change objectChange) error {
 	}
 	var remotes replication.Teller
 	if versioned {
-		remotes = replication.Tell(ctx, nil, bucket.RemotesOf(r.key.Key), r.location(), r.DataTime)
+		remotes = replication.Tell(ctx, "", nil, bucket.RemotesOf(r.key.Key), r.location(), r.DataTime)
 	}
 
 	store := versions.Store{
 		Rows: r.Loss.WithAllPages(r.Loss.Rows), Now: r.DataTime, Confirm: r.ConfirmedTime, Unversioned: !versioned,
 	}
-	done, err := store.Update(remotes.Context(ctx), r.location(), remotes.Deciding(func(c *versions.Change) error {
+	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: remotes.Notes(nil)}.Bind(store.Rows)
+	done, err := store.Update(ctx, r.location(), remotes.Deciding(func(c *versions.Change) error {
 		if c.Row.Op != r.store.op {
 			return errChanged
 		}

@@ -78,7 +78,7 @@ func (t *changeRecorder) committed(ctx context.Context, tag register.Tag, again 
 		return nil
 	}
 
-	late := events.TellOn(ctx, t.occasion, t.meter, now, t.at.object(), t.s.wallClock)
+	late := events.Tell(ctx, t.occasion, t.meter, now, t.at.object(), t.s.wallClock)
 	if late == nil {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (t *changeRecorder) notifyWatchers(ctx context.Context, tag register.Tag, a
 		return
 	}
 
-	seen := events.WatchOn(t.occasion, t.at.object(), t.s.wallClock)
+	seen := events.Watch(t.occasion, t.at.object(), t.s.wallClock)
 	err := again(seen)
 	var changes []outbox.Entry
 	if err == nil {

@@ -22,8 +22,8 @@ type committer struct {
 
 func (s *committer) newChangeRecorder(ctx context.Context, at Location) *changeRecorder {
 	t := &changeRecorder{s: s.storage, meter: s.meter, occasion: s.occasion, at: at}
-	t.replicas = replication.TellFrom(ctx, s.origin, s.meter, t.remotes(), at.object(), s.wallClock)
+	t.replicas = replication.Tell(ctx, s.origin, s.meter, t.remotes(), at.object(), s.wallClock)
 	t.rules = s.cfg.Buckets.Notifications(at.Bucket)
-	t.Teller = events.TellOn(ctx, s.occasion, s.meter, t.rules, at.object(), s.wallClock)
+	t.Teller = events.Tell(ctx, s.occasion, s.meter, t.rules, at.object(), s.wallClock)
 	return t
 }

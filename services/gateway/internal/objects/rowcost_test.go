@@ -63,7 +63,7 @@ func onRowCluster(t *testing.T, mode Versioning, test func(*testing.T, *rowClust
 		for _, n := range c.nodes {
 			replica := metatest.NewReplica()
 			c.replicas = append(c.replicas, replica)
-			server := require.Value(metarpc.ServeWithSummaries(c.net.Server(n), n, replica, record.Summarize))(t)
+			server := require.Value(metarpc.Serve(c.net.Server(n), n, replica, record.Summarize))(t)
 			require.NoError(t, server.Follow(ring))
 		}
 		client := metaclient.New(c.net, metatest.NewRings(ring), register.NewClock(1, time.Now), metaclient.Options{})

@@ -158,8 +158,8 @@ type updateMethod func(versions.Store, context.Context, versions.Location, func(
 // change updates an object, queues its events, and queues the blocks of deleted versions for release.
 func (e *Expirer) change(ctx context.Context, r rules, c *candidate, update updateMethod, decide func(*versions.Change) error) error {
 	at := versions.Location{Bucket: r.ID, Key: c.row.Key.Key}
-	notifier := events.TellOn(ctx, &events.Occasion{Expired: true}, e.Meter, r.Notifications, at, e.Versions.Now)
-	copies := replication.TellFrom(ctx, "", e.Meter, r.RemotesOf(at.Key), at, e.Versions.Now)
+	notifier := events.Tell(ctx, &events.Occasion{Expired: true}, e.Meter, r.Notifications, at, e.Versions.Now)
+	copies := replication.Tell(ctx, "", e.Meter, r.RemotesOf(at.Key), at, e.Versions.Now)
 	copies.KeepsRemoved = true // replication targets apply their own lifecycle rules
 
 	store := e.Versions

@@ -47,7 +47,7 @@ func newWorld(t *testing.T) *world {
 	var replicas []*metatest.Replica
 	for range 3 {
 		n, r := object.NewNodeID(), metatest.NewReplica()
-		server, err := metarpc.Serve(w.net.Server(n), n, r)
+		server, err := metarpc.Serve(w.net.Server(n), n, r, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -62,7 +61,7 @@ func (a *admission) Current(ctx context.Context, atLeast uint64) (uint64, error)
 }
 
 // operations are one of each kind, by name.
-func operations(c *metaclient.Client, key metaapi.RowKey) map[string]func(context.Context) error {
+func operations(c metaapi.Rows, key metaapi.RowKey) map[string]func(context.Context) error {
 	return map[string]func(context.Context) error{
 		"get": func(ctx context.Context) error { _, err := c.Get(ctx, key); return err },
 		"put": func(ctx context.Context) error { _, err := c.Put(ctx, key, val("new")); return err },
@@ -92,7 +91,7 @@ func TestBehindAndStillAdmitted(t *testing.T) {
 			c, a := newCluster(t, 3, 3), newAdmission(4)
 			c.setAccess(5, c.nodes...)
 			done := make(chan error, 1)
-			go func() { done <- operations(c.client, key("k"))[name](metaapi.WithAdmission(t.Context(), a)) }()
+			go func() { done <- operations(admittedRows(c.client, a), key("k"))[name](t.Context()) }()
 			if want := <-a.asked; want != 5 {
 				t.Errorf("it waits for revision %d", want)
 			}
@@ -120,7 +119,7 @@ func TestBehindAndRevoked(t *testing.T) {
 					c.net.Cut(c.nodes[2], true) // the one that would take it
 				}
 				done := make(chan error, 1)
-				go func() { done <- operations(c.client, key("k"))[name](metaapi.WithAdmission(t.Context(), a)) }()
+				go func() { done <- operations(admittedRows(c.client, a), key("k"))[name](t.Context()) }()
 				<-a.asked
 				a.set(5, 5)
 				if err := <-done; !errors.Is(err, errRevoked) {
@@ -142,9 +141,9 @@ func TestBehindAndRevoked(t *testing.T) {
 func TestRevokedBeforeItBegins(t *testing.T) {
 	c, a := newCluster(t, 3, 3), newAdmission(5)
 	a.set(5, 5)
-	for name, do := range operations(c.client, key("k")) {
+	for name, do := range operations(admittedRows(c.client, a), key("k")) {
 		calls := c.net.Calls()
-		if err := do(metaapi.WithAdmission(t.Context(), a)); !errors.Is(err, errRevoked) || c.net.Calls() != calls {
+		if err := do(t.Context()); !errors.Is(err, errRevoked) || c.net.Calls() != calls {
 			t.Errorf("%s: %v after %d exchanges", name, err, c.net.Calls()-calls)
 		}
 	}
@@ -159,7 +158,7 @@ func TestTakenByOneReplica(t *testing.T) {
 		c.setAccess(5, c.nodes[:2]...)
 		done := make(chan error, 1)
 		go func() {
-			_, err := c.client.Put(metaapi.WithAdmission(t.Context(), a), key("k"), val("new"))
+			_, err := admittedRows(c.client, a).Put(t.Context(), key("k"), val("new"))
 			done <- err
 		}()
 		<-a.asked
@@ -183,7 +182,7 @@ func TestQuorumWithoutRefusal(t *testing.T) {
 		c, a := newCluster(t, 3, 3), newAdmission(4)
 		c.setAccess(5, c.nodes[0])
 		a.set(4, 5) // it would be refused by a newer state
-		if err := operations(c.client, key("k"))[name](metaapi.WithAdmission(t.Context(), a)); err != nil {
+		if err := operations(admittedRows(c.client, a), key("k"))[name](t.Context()); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -196,7 +195,7 @@ func TestMirrorNeverCatchesUp(t *testing.T) {
 			c, a := newCluster(t, 3, 3), newAdmission(4)
 			c.setAccess(5, c.nodes...)
 			ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-			err := operations(c.client, key("k"))[name](metaapi.WithAdmission(ctx, a))
+			err := operations(admittedRows(c.client, a), key("k"))[name](ctx)
 			cancel()
 			if !fault.Is(err, fault.Unavailable) {
 				t.Errorf("%s: %v", name, err)
@@ -209,35 +208,17 @@ func TestMirrorNeverCatchesUp(t *testing.T) {
 func TestOwnWorkNeedsNoAdmission(t *testing.T) {
 	c, a := newCluster(t, 3, 3), newAdmission(4)
 	c.setAccess(5, c.nodes...)
-	ctx := metaapi.WithAdmission(metaapi.WithAdmission(t.Context(), a), nil)
-	for name, do := range operations(c.client, key("k")) {
-		if err := do(ctx); err != nil {
+	own := admittedRows(admittedRows(c.client, a), metaapi.Internal)
+	for name, do := range operations(own, key("k")) {
+		if err := do(t.Context()); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
-// admittedRows is a table whose caller always has an admission that the replicas
-// want renewed.
-type admittedRows struct {
-	metaapi.Rows
-	a metaapi.Admission
-}
-
-func (r admittedRows) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error) {
-	return r.Rows.Get(metaapi.WithAdmission(ctx, r.a), key)
-}
-
-func (r admittedRows) Put(ctx context.Context, key metaapi.RowKey, v *metaapi.Value) (metaapi.Written, error) {
-	return r.Rows.Put(metaapi.WithAdmission(ctx, r.a), key, v)
-}
-
-func (r admittedRows) Update(ctx context.Context, key metaapi.RowKey, decide metaapi.Update) (metaapi.Written, error) {
-	return r.Rows.Update(metaapi.WithAdmission(ctx, r.a), key, decide)
-}
-
-func (r admittedRows) Scan(ctx context.Context, q metaapi.Range) (metaapi.Page, error) {
-	return r.Rows.Scan(metaapi.WithAdmission(ctx, r.a), q)
+// admittedRows returns the rows under an admission.
+func admittedRows(rows metaapi.Rows, a metaapi.Admission) metaapi.Rows {
+	return metaapi.Scope{Admission: a}.Bind(rows)
 }
 
 // alwaysBehind is an admission whose first word is always too old.
@@ -253,7 +234,7 @@ func TestRowsWhileBehind(t *testing.T) {
 		metatest.RunRowsWith(t, runInBubble, func(t *testing.T) metaapi.Rows {
 			c := newCluster(t, 3, 3)
 			c.setAccess(2, c.nodes...)
-			return admittedRows{c.client, alwaysBehind{}}
+			return admittedRows(c.client, alwaysBehind{})
 		})
 	})
 	t.Run("some", func(t *testing.T) {
@@ -261,7 +242,7 @@ func TestRowsWhileBehind(t *testing.T) {
 			c := newCluster(t, 3, 3)
 			c.setAccess(2, c.nodes[0])
 			c.setAccess(3, c.nodes[1])
-			return admittedRows{c.client, alwaysBehind{}}
+			return admittedRows(c.client, alwaysBehind{})
 		})
 	})
 	nats := rpctest.NATS(t)
@@ -279,5 +260,5 @@ func behindOverRPC(t *testing.T, nats *natsd.Server) metaapi.Rows {
 	for _, r := range replicas {
 		r.SetAccess(2)
 	}
-	return admittedRows{client, alwaysBehind{}}
+	return admittedRows(client, alwaysBehind{})
 }

@@ -49,8 +49,8 @@ func benchmarkClient(b *testing.B, client *metaclient.Client) {
 			}
 		}
 	})
-	b.Run("get-admitted", func(b *testing.B) { // the context is made once per request of a client
-		ctx := metaapi.WithAdmission(ctx, newAdmission(1<<40))
+	b.Run("get-admitted", func(b *testing.B) { // the scope is bound once per request of a client
+		client := admittedRows(client, newAdmission(1<<40))
 		b.ReportAllocs()
 		for i := range b.N {
 			if _, err := client.Get(ctx, keys[i%1000]); err != nil {

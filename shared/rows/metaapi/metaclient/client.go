@@ -60,7 +60,7 @@ type Options struct {
 // says so, Put is durable at one replica of each set when it returns. Update
 // always waits for quorums.
 //
-// Operations whose context has an Admission fail with its error once it holds no
+// Operations whose Scope has an Admission fail with its error once it holds no
 // more; what a write then did is Indeterminate if some replicas took it.
 type Client struct {
 	caller rpc.Caller
@@ -213,6 +213,8 @@ type operation struct {
 	slot     *slot
 	err      error // the last that a member gave
 	admitted admitted
+	// authorized skips the admission, for the outbox records of a write that is already committed.
+	authorized bool
 	// answered holds the members whose latest reply was no error, and that have not timed out since.
 	// inRound holds the members that replied in the current round.
 	answered, inRound register.Set
@@ -289,8 +291,10 @@ func (o *operation) begin(ctx context.Context) (err error) {
 	if err := ctx.Err(); err != nil {
 		return fault.Wrap(fault.KindOf(err), err, "before anything was sent")
 	}
-	if o.admitted, err = admit(ctx); err != nil {
-		return err
+	if !o.authorized {
+		if o.admitted, err = admit(ctx); err != nil {
+			return err
+		}
 	}
 	o.deadline = newOpDeadline(ctx, o.key.Table)
 	return nil

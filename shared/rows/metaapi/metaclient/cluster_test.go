@@ -70,7 +70,7 @@ func (c *cluster) add(t testing.TB) object.NodeID {
 	n := object.NewNodeID()
 	c.nodes = append(c.nodes, n)
 	c.replicas[n] = metatest.NewReplica()
-	srv, err := metarpc.Serve(c.net.Server(n), n, c.replicas[n])
+	srv, err := metarpc.Serve(c.net.Server(n), n, c.replicas[n], nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -62,7 +62,7 @@ func TestOtherZonesUseAHungServer(t *testing.T) {
 	ids := []object.NodeID{object.NewNodeID(), object.NewNodeID(), object.NewNodeID()}
 	ring := metatest.EvenRing(1, 3, ids...)
 	for i, first := range []string{servers[0], hanging.Addr(), hanging.Addr()} {
-		srv, err := metarpc.Serve(connect(ids[i], first, servers[0]), ids[i], metatest.NewReplica())
+		srv, err := metarpc.Serve(connect(ids[i], first, servers[0]), ids[i], metatest.NewReplica(), nil)
 		if err == nil {
 			err = srv.Follow(ring)
 		}

@@ -107,7 +107,7 @@ func newMeteredCluster(t testing.TB, ring *layout.Ring) *meteredCluster {
 	c := &meteredCluster{ring: ring, net: metatest.NewNetwork(), nodes: map[object.NodeID]*meteredNode{}}
 	for _, n := range ring.Nodes {
 		c.nodes[n] = &meteredNode{Replica: metatest.NewReplica()}
-		server := require.Value(metarpc.Serve(c.net.Server(n), n, c.nodes[n]))(t)
+		server := require.Value(metarpc.Serve(c.net.Server(n), n, c.nodes[n], nil))(t)
 		require.NoError(t, server.Follow(ring))
 	}
 	c.restartClient()

@@ -12,10 +12,10 @@ import (
 // writes are needed if some replicas may have received the value from another coordinator, which
 // rewrites the value without its outbox records. Errors: Indeterminate.
 func (c *Client) writeNotes(ctx context.Context, key *metaapi.RowKey, row *register.Row, notes metaapi.Notes) error {
-	ctx = metaapi.WithAdmission(ctx, nil) // the original write was authorized, so skip the permission check
 	for _, n := range notes(row.Value) {
 		at, value := metaapi.NoteRow(*key, row.Tag, n)
-		if _, err := c.run(ctx, &at, register.NewPut(c.clock, c.timing, value)); err != nil {
+		o := &operation{Client: c, key: &at, co: register.NewPut(c.clock, c.timing, value), authorized: true}
+		if _, err := o.run(ctx); err != nil {
 			return fault.New(fault.Indeterminate, "the row was written, but its change could not be queued for event notification or replication: %v", err)
 		}
 	}

@@ -41,7 +41,7 @@ func overRPCWith(t testing.TB, nats *natsd.Server, lane *rpc.Lane, rf, nodes int
 	var servers []*metarpc.Server
 	for range nodes {
 		conn := rpctest.Connect(t, nats, rpc.Options{Lane: lane})
-		srv, err := metarpc.Serve(conn, conn.Node(), wrap(metatest.NewReplica()))
+		srv, err := metarpc.Serve(conn, conn.Node(), wrap(metatest.NewReplica()), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -103,7 +103,7 @@ func TestNodeThatRestarts(t *testing.T) {
 		if err := conn.Open(t.Context(), rpc.Inlet{Listen: "127.0.0.1:0"}); err != nil {
 			t.Error(err)
 		}
-		srv, err := metarpc.Serve(conn, id, r)
+		srv, err := metarpc.Serve(conn, id, r, nil)
 		if err == nil {
 			err = srv.Follow(ring)
 		}

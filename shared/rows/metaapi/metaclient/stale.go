@@ -18,7 +18,7 @@ import (
 // when there is no quorum.
 const staleReadTimeout = 2 * time.Second
 
-// errStaleWrite reports a programming error: a write in a context from metaapi.WithStale.
+// errStaleWrite reports a programming error: a write in a metaapi.Scope that allows stale reads.
 var errStaleWrite = fault.New(fault.Internal, "a write that may rest on a stale read")
 
 // staleReadOutage returns the zone outage that made a read fail with err. It returns nil if the

@@ -124,8 +124,10 @@ func TestStaleReadOnlyWithoutQuorum(t *testing.T) {
 		put("replaced", val("new"))
 		c.net.Cut(c.nodes[0], false)
 
-		ctx, stale := metaapi.WithStale(t.Context())
-		if row, err := client.Get(ctx, key("replaced")); err != nil || string(row.Value.Head) != "new" {
+		ctx := t.Context()
+		stale := new(metaapi.Stale)
+		rows := metaapi.Scope{Admission: metaapi.Internal, Stale: stale}.Bind(client)
+		if row, err := rows.Get(ctx, key("replaced")); err != nil || string(row.Value.Head) != "new" {
 			t.Fatalf("with a quorum: %+v, %v", row, err)
 		}
 		if since, _ := stale.Since(); !since.IsZero() {
@@ -135,7 +137,7 @@ func TestStaleReadOnlyWithoutQuorum(t *testing.T) {
 		c.replicas[c.nodes[0]].Revert(key("replaced"), val("old"))
 		cutOff(t, c, client)
 		for k, want := range map[string]string{"deleted": "", "kept": "old", "missed": "", "replaced": "old"} {
-			row, err := client.Get(ctx, key(k))
+			row, err := rows.Get(ctx, key(k))
 			if got := head(row); err != nil || got != want {
 				t.Errorf("%s reads %q, %v; want %q", k, got, err, want)
 			}
@@ -143,11 +145,11 @@ func TestStaleReadOnlyWithoutQuorum(t *testing.T) {
 		if since, partial := stale.Since(); since.IsZero() || partial {
 			t.Errorf("stale reads are told by %v, %v", since, partial)
 		}
-		page, err := client.Scan(ctx, metaapi.Range{Table: metaapi.Objects, Bucket: bucket, Limit: 10})
+		page, err := rows.Scan(ctx, metaapi.Range{Table: metaapi.Objects, Bucket: bucket, Limit: 10})
 		if got := keysOf(page.Entries); err != nil || page.More || !slices.Equal(got, []string{"kept", "replaced"}) {
 			t.Errorf("listed %v, %v", got, err)
 		}
-		if _, err := client.Put(ctx, key("kept"), nil); !fault.Is(err, fault.Internal) {
+		if _, err := rows.Put(ctx, key("kept"), nil); !fault.Is(err, fault.Internal) {
 			t.Errorf("a write that may rest on a stale read: %v", err)
 		}
 		if _, err := client.Get(t.Context(), key("kept")); outage.Of(err) == nil {
@@ -183,11 +185,12 @@ func TestStaleReadRespectsRevocation(t *testing.T) {
 
 		cutOff(t, c, client)
 		c.replicas[c.nodes[0]].SetAccess(8)
-		ctx, _ := metaapi.WithStale(metaapi.WithAdmission(t.Context(), staleAdmission{}))
-		if row, err := client.Get(ctx, key("k")); err == nil {
+		ctx := t.Context()
+		rows := metaapi.Scope{Admission: staleAdmission{}, Stale: new(metaapi.Stale)}.Bind(client)
+		if row, err := rows.Get(ctx, key("k")); err == nil {
 			t.Errorf("a withdrawn key reads %q", head(row))
 		}
-		if page, err := client.Scan(ctx, metaapi.Range{Table: metaapi.Objects, Bucket: bucket, Limit: 10}); err == nil {
+		if page, err := rows.Scan(ctx, metaapi.Range{Table: metaapi.Objects, Bucket: bucket, Limit: 10}); err == nil {
 			t.Errorf("a withdrawn key lists %v", keysOf(page.Entries))
 		}
 	})
@@ -218,12 +221,14 @@ func TestPartialStaleListingIsNotComplete(t *testing.T) {
 
 		c.net.Settle()
 		cutOff(t, c, client)
-		ctx, stale := metaapi.WithStale(t.Context())
+		ctx := t.Context()
+		stale := new(metaapi.Stale)
+		rows := metaapi.Scope{Admission: metaapi.Internal, Stale: stale}.Bind(client)
 		r := metaapi.Range{Table: metaapi.Objects, Bucket: bucket, Limit: 7}
 		seen := map[string]bool{}
 
 		for {
-			page, err := client.Scan(ctx, r)
+			page, err := rows.Scan(ctx, r)
 			if outage.Of(err) != nil {
 				break // end of the reachable rows
 			}
@@ -245,7 +250,7 @@ func TestPartialStaleListingIsNotComplete(t *testing.T) {
 
 		for i := range 40 {
 			k := fmt.Sprintf("k%02d", i)
-			if row, err := client.Get(ctx, key(k)); seen[k] != (err == nil && row.Value != nil) || !seen[k] && outage.Of(err) == nil {
+			if row, err := rows.Get(ctx, key(k)); seen[k] != (err == nil && row.Value != nil) || !seen[k] && outage.Of(err) == nil {
 				t.Errorf("%s is listed: %v; read: %+v, %v", k, seen[k], row, err)
 			}
 		}
@@ -274,9 +279,10 @@ func TestStaleReadsDoNotNeedNATS(t *testing.T) {
 			t.Fatal(err)
 		}
 		client := zonedClientOn(c, withoutNATS{c.net, c.nodes[0]})
-		ctx, _ := metaapi.WithStale(t.Context())
-		row, err := client.Get(ctx, key("k"))
-		for _, got := range []metaapi.Got{{Row: row, Err: err}, client.GetMany(ctx, []metaapi.RowKey{key("k"), key("l")})[0]} {
+		ctx := t.Context()
+		rows := metaapi.Scope{Admission: metaapi.Internal, Stale: new(metaapi.Stale)}.Bind(client)
+		row, err := rows.Get(ctx, key("k"))
+		for _, got := range []metaapi.Got{{Row: row, Err: err}, rows.GetMany(ctx, []metaapi.RowKey{key("k"), key("l")})[0]} {
 			if got.Err != nil || string(got.Value.Head) != "stored" {
 				t.Errorf("got %+v, want the stored value", got)
 			}

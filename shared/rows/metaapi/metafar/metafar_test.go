@@ -136,7 +136,7 @@ func start(t *testing.T, o options) *cluster {
 
 func serve(t *testing.T, on rpc.Server, r *replica, ring *layout.Ring) {
 	t.Helper()
-	srv, err := metarpc.Serve(on, r.id, r)
+	srv, err := metarpc.Serve(on, r.id, r, nil)
 	if err == nil {
 		err = srv.Follow(ring)
 	}

@@ -20,16 +20,12 @@ type Server struct {
 	stop       func() // removes the handlers that belong to no partition
 }
 
-// Serve starts to offer r as node self. It serves no partition yet: see Follow.
-func Serve(srv rpc.Server, self object.NodeID, r metaapi.Replica) (*Server, error) {
-	return ServeWithSummaries(srv, self, r, nil)
-}
-
 // Summarizer returns the summary of a row's body, or false if the row has none.
 type Summarizer func(metaapi.RowKey, *metaapi.Value) ([]byte, bool)
 
-// ServeWithSummaries is like Serve, but sends summaries to the reads that accept them.
-func ServeWithSummaries(srv rpc.Server, self object.NodeID, r metaapi.Replica, summarizer Summarizer) (*Server, error) {
+// Serve starts to offer r as node self. It serves no partition yet: see Follow. Unless the summarizer
+// is nil, reads that accept summaries get them.
+func Serve(srv rpc.Server, self object.NodeID, r metaapi.Replica, summarizer Summarizer) (*Server, error) {
 	s := &Server{self: self, replica: r, summarizer: summarizer}
 	s.partitions = rpc.NewPartitions(srv, service, map[string]rpc.Handler{opRow: s.row, opRows: s.rows})
 	handlers := map[string]rpc.Handler{

@@ -307,12 +307,19 @@ func testPast(t *testing.T, rows metaapi.Rows) {
 // testRowNotes: who asks for notes finds all of each write of an object, in their order.
 func testRowNotes(t *testing.T, rows metaapi.Rows) {
 	outbox := metaapi.OutboxOf("reader")
-	ctx := metaapi.WithNotes(t.Context(), func(now *metaapi.Value) []register.Note {
+	scope := metaapi.Scope{Admission: metaapi.Internal}
+	if bound, ok := rows.(*metaapi.ScopedRows); ok {
+		scope = bound.Scope()
+	}
+	scope.Notes = func(now *metaapi.Value) []register.Note {
 		if now == nil {
 			return []register.Note{{List: uint8(outbox), Name: "a", Text: []byte("gone")}, {List: uint8(outbox), Name: "b", Text: []byte("for good")}}
 		}
 		return []register.Note{{List: uint8(outbox), Text: now.Head}}
-	})
+	}
+	rows = scope.Bind(rows)
+
+	ctx := t.Context()
 	k := objectKey("k")
 	put := func(v *metaapi.Value) {
 		t.Helper()
