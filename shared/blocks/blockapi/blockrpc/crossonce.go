@@ -79,10 +79,10 @@ type remoteTarget struct {
 func (h *health) compareRemote(a, b object.NodeID) int {
 	silent := func(r *record) time.Duration {
 		switch {
-		case r.gone:
+		case r.Gone():
 			return math.MaxInt64
 		case r.absent():
-			return time.Since(r.asked)
+			return r.Silence()
 		}
 		return 0
 	}
@@ -139,7 +139,7 @@ func (h *health) stalled(flying, others []object.NodeID, b blockapi.Block, cross
 
 	return !slices.ContainsFunc(flying, func(n object.NodeID) bool {
 		r := h.record(n)
-		return !r.gone && !r.writesHang() && (r.asked.IsZero() || time.Since(r.asked) < timeout)
+		return !r.Gone() && !r.writesHang() && r.Silence() < timeout
 	})
 }
 

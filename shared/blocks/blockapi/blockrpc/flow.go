@@ -128,9 +128,7 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to selection, ok bool)
 		if r.unacked.IsZero() && len(q.standby) > 0 && !c.opts.Far(node) {
 			r.unacked = time.Now()
 		}
-		if r.asked.IsZero() {
-			r.asked = time.Now()
-		}
+		r.RecordRequest()
 	}
 
 	to.nodes = nodes
@@ -204,7 +202,7 @@ func (h *health) endTransfer(t transfer, err error) (heard bool) {
 
 	r.replied(err)
 	if err == nil {
-		r.took = r.heard
+		r.took = r.LastHeard()
 		r.updateRate(t, took)
 	}
 
@@ -216,7 +214,7 @@ func (h *health) endTransfer(t transfer, err error) (heard bool) {
 		r.narrowed = time.Now()
 	}
 	h.wakeWaiters()
-	return time.Since(r.heard) < silence
+	return time.Since(r.LastHeard()) < silence
 }
 
 // clearAwaited lets all writers use the flow control windows that the first blocked writer was

@@ -9,6 +9,7 @@ import (
 
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/peer"
 )
 
 const (
@@ -23,19 +24,17 @@ const (
 	silence = time.Second
 	// The bounds of the wait before a second replica is asked.
 	minHedge, maxHedge = 20 * time.Millisecond, time.Second
-	// hedgeShare of reads, and hedgeBurst on top, may ask a second replica
-	// because the first is slow: a cluster that is slow everywhere must not get
-	// twice the work.
-	hedgeShare, hedgeBurst = 0.1, 16
+	// hedgeBurst is how many reads in a row may ask a second replica because the first is slow.
+	hedgeBurst = 16
 )
 
 // health remembers how replicas answered lately. Safe for concurrent use.
 type health struct {
-	far   func(object.NodeID) bool // see Options
-	mu    sync.Mutex
-	nodes map[object.NodeID]*record
-	// hedges is how many may be made now.
-	hedges float64
+	far    func(object.NodeID) bool // see Options
+	peers  peer.Table
+	mu     sync.Mutex
+	nodes  map[object.NodeID]*record
+	hedges peer.HedgeBudget
 	// awaited are the nodes whose room somebody waits for; changed, unless nil, is
 	// closed when there is more.
 	awaited []object.NodeID
@@ -43,22 +42,17 @@ type health struct {
 	target  remoteTarget
 }
 
-// record is guarded by health.mu. mean and deviation are moving averages as
-// in TCP's retransmission timer (RFC 6298).
+// record adds the state of block transfers to a node's liveness. It is guarded by health.mu.
 type record struct {
-	mean, deviation time.Duration
-	failedAt        time.Time
-	// asked is when the first request was sent that the node has not answered since,
-	// zero if there is none; heard when it last answered; gone says that nobody
-	// listened there. probed is when a request was last sent although the node was
-	// absent, and read the same for reads.
-	asked, heard, probed, read time.Time
+	*peer.Liveness
+	latency peer.Latency // of reads
+	// probed is when a request was last sent although the node was absent, and read the same for reads.
+	probed, read time.Time
 	// took is when the node last took a block, or bytes of one.
 	took time.Time
 	// unacked is since when the node owes the answer to a write that a witness could take instead;
 	// zero if it owes none.
 	unacked time.Time
-	gone    bool
 	// missed is when a write last left the node out, zero if it was told since.
 	missed time.Time
 	// flying are bytes on their way to the node, and window is how many may be;
@@ -78,7 +72,7 @@ func (r *record) absent() bool { return r.goneOrSilentFor(silence) }
 func (r *record) offline() bool { return r.goneOrSilentFor(maxStallWait) }
 
 func (r *record) goneOrSilentFor(d time.Duration) bool {
-	return r.gone || !r.asked.IsZero() && time.Since(r.asked) >= d
+	return r.Gone() || r.Silence() >= d
 }
 
 // mayProbe lets a request go to an absent node now and then.
@@ -96,20 +90,13 @@ func oncePer(interval time.Duration, last *time.Time) bool {
 	return true
 }
 
-// answer notes that the node answered something.
-func (r *record) answer() {
-	r.asked = time.Time{}
-	r.heard = time.Now()
-	r.gone = false
-}
-
 // replied notes what came of a request: an answer, or that nobody is there.
 func (r *record) replied(err error) {
 	switch {
 	case !unanswered(err):
-		r.answer()
+		r.RecordAnswer()
 	case fault.Is(err, fault.Unavailable):
-		r.gone = true
+		r.RecordGone()
 	}
 }
 
@@ -124,13 +111,10 @@ func (h *health) moved(n object.NodeID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := h.record(n)
-	now := time.Now()
-	r.asked = now
-	r.heard = now
-	r.took = now
-	r.gone = false
+	r.RecordProgress()
+	r.took = r.LastHeard()
 	if !r.unacked.IsZero() {
-		r.unacked = now
+		r.unacked = r.took
 	}
 }
 
@@ -149,13 +133,13 @@ func (h *health) moving(q *quorum, limit time.Duration) bool {
 }
 
 func newHealth(far func(object.NodeID) bool) *health {
-	return &health{far: far, nodes: make(map[object.NodeID]*record), hedges: hedgeBurst}
+	return &health{far: far, nodes: make(map[object.NodeID]*record), hedges: peer.HedgeBudget{Burst: hedgeBurst}}
 }
 
 func (h *health) record(n object.NodeID) *record {
 	r := h.nodes[n]
 	if r == nil {
-		r = &record{window: firstWindow}
+		r = &record{Liveness: h.peers.Of(n), window: firstWindow}
 		h.nodes[n] = r
 	}
 	return r
@@ -166,30 +150,23 @@ func (h *health) answered(n object.NodeID, took time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := h.record(n)
-	r.answer()
-	r.failedAt = time.Time{}
-	if r.mean == 0 {
-		r.mean, r.deviation = took, took/2
-		return
-	}
-	r.deviation += ((took - r.mean).Abs() - r.deviation) / 4
-	r.mean += (took - r.mean) / 8
+	r.RecordAnswer()
+	r.ClearFailure()
+	r.latency.Add(took)
 }
 
 // failed notes that a node did not answer.
 func (h *health) failed(n object.NodeID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.record(n).failedAt = time.Now()
+	h.record(n).RecordFailure()
 }
 
 // asked notes that a request was sent to a node.
 func (h *health) asked(n object.NodeID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if r := h.record(n); r.asked.IsZero() {
-		r.asked = time.Now()
-	}
+	h.record(n).RecordRequest()
 }
 
 // absent reports whether all of the nodes are. It is true of no nodes.
@@ -206,7 +183,7 @@ func (h *health) order(nodes []object.NodeID, witnesses ...object.NodeID) (hedge
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
-	h.hedges = min(h.hedges+hedgeShare, hedgeBurst)
+	h.hedges.Earn()
 	scores := make(map[object.NodeID]float64, len(nodes))
 	for _, n := range nodes {
 		scores[n] = h.score(n)
@@ -217,10 +194,10 @@ func (h *health) order(nodes []object.NodeID, witnesses ...object.NodeID) (hedge
 
 	slices.SortFunc(nodes, func(a, b object.NodeID) int { return cmp.Compare(scores[a], scores[b]) })
 	r := h.nodes[nodes[0]]
-	if r == nil || r.mean == 0 {
+	if r == nil || r.latency.Mean() == 0 {
 		return maxHedge / 4
 	}
-	return min(max(r.mean+4*r.deviation, minHedge), maxHedge)
+	return min(max(r.latency.Bound(), minHedge), maxHedge)
 }
 
 // score is lower for better nodes. The caller holds mu.
@@ -230,8 +207,8 @@ func (h *health) score(n object.NodeID) float64 {
 	if h.far(n) {
 		unknown = slowLinkTime
 	}
-	s := cmp.Or(r.mean, unknown).Seconds() * (0.75 + rand.Float64()/2)
-	if !r.failedAt.IsZero() && time.Since(r.failedAt) < penalty || r.absent() && !r.mayRead() {
+	s := cmp.Or(r.latency.Mean(), unknown).Seconds() * (0.75 + rand.Float64()/2)
+	if r.FailedWithin(penalty) || r.absent() && !r.mayRead() {
 		s += penalty.Seconds()
 	}
 	return s
@@ -243,9 +220,9 @@ func (h *health) score(n object.NodeID) float64 {
 func (h *health) mayHedge(n object.NodeID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if r := h.record(n); h.hedges < 1 || h.far(n) && (r.mean >= slowLinkTime || r.mean == 0 && !r.mayRead()) {
+	if r := h.record(n); h.hedges.Exhausted() || h.far(n) && (r.latency.Mean() >= slowLinkTime || r.latency.Mean() == 0 && !r.mayRead()) {
 		return false
 	}
-	h.hedges--
+	h.hedges.Spend()
 	return true
 }

@@ -105,7 +105,7 @@ func (h *health) recordNotified(n object.NodeID, last time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := h.record(n)
-	r.answer()
+	r.RecordAnswer()
 	if !r.missed.Equal(last) {
 		return false
 	}

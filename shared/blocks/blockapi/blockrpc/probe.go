@@ -85,8 +85,8 @@ func (c *Client) probeTarget(t remoteTarget, others []object.NodeID) {
 func (h *health) markTargetLost(t remoteTarget) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if r := h.record(t.node); r.heard.Before(t.began) {
-		r.gone = true
+	if r := h.record(t.node); r.LastHeard().Before(t.began) {
+		r.RecordGone()
 		close(t.lost)
 	}
 }

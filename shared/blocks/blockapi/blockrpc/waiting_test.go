@@ -26,7 +26,8 @@ func TestBlockMayWaitForASlowLink(t *testing.T) {
 		t.Error("it is given up while the second zone takes the blocks before it")
 	}
 
-	h.record(home).gone, h.record(third).flying = true, 1<<20
+	h.record(home).RecordGone()
+	h.record(third).flying = 1 << 20
 	if h.moving(q, time.Minute) {
 		t.Error("it moves although two of three are silent")
 	}

@@ -55,7 +55,7 @@ func (h *health) quorumUnreachable(q *quorum) bool {
 	defer h.mu.Unlock()
 	return !q.enough(slices.DeleteFunc(q.open(), func(n object.NodeID) bool {
 		r := h.record(n)
-		return r.gone && q.failed[n] != nil || !r.asked.IsZero() && time.Since(r.asked) > maxStallWait && !r.gone
+		return r.Gone() && q.failed[n] != nil || r.Silence() > maxStallWait && !r.Gone()
 	}))
 }
 

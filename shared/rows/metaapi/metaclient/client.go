@@ -22,6 +22,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
 	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
 	"hangar.example/hangar.git/shared/wire/outage"
+	"hangar.example/hangar.git/shared/wire/peer"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -72,7 +73,7 @@ type Client struct {
 	readOne, writeOne func() bool
 
 	placed     atomic.Pointer[placement]
-	shunned    sync.Map // object.NodeID → time.Time until which
+	peers      peer.Table // shared with links
 	shuns      atomic.Int64
 	lastAbsent sync.Map // object.NodeID → time.Time at which it last failed a scan of all replicas
 	writers    rowLocks
@@ -100,12 +101,13 @@ func New(caller rpc.Caller, rings Rings, clock *register.Clock, o Options) *Clie
 			*one = func() bool { return false }
 		}
 	}
+	c.latencies.budget.Burst = maxHedgeBurst
 	c.watchZones(o.Zones)
 	if o.Far == nil && o.Zones.Home != "" {
 		o.Far = o.Zones.far
 	}
 	if o.Far != nil {
-		c.links = metafar.New(caller, o.Far)
+		c.links = metafar.New(caller, &c.peers, o.Far)
 	}
 	return c
 }
@@ -393,12 +395,7 @@ func (c *Client) pickNear(p *placement, nodes []object.NodeID) int {
 	}
 	for i := range nodes {
 		i = (start + i) % len(nodes)
-		until, ok := c.shunned.Load(nodes[i])
-		if !ok {
-			return i
-		}
-		if time.Now().After(until.(time.Time)) {
-			c.shunned.Delete(nodes[i])
+		if !c.peers.Of(nodes[i]).FailedWithin(shunTime) {
 			return i
 		}
 	}
@@ -407,19 +404,18 @@ func (c *Client) pickNear(p *placement, nodes []object.NodeID) int {
 
 // shun lets others than n be asked for a while.
 func (c *Client) shun(n object.NodeID) {
-	c.shunned.Store(n, time.Now().Add(shunTime))
+	c.peers.Of(n).RecordFailure()
 	c.shuns.Add(1)
 }
 
 // down returns the nodes that are shunned now.
 func (c *Client) down() map[object.NodeID]bool {
 	down := map[object.NodeID]bool{}
-	c.shunned.Range(func(n, until any) bool {
-		if time.Now().Before(until.(time.Time)) {
-			down[n.(object.NodeID)] = true
+	for n, l := range c.peers.All() {
+		if l.FailedWithin(shunTime) {
+			down[n] = true
 		}
-		return true
-	})
+	}
 	return down
 }
 

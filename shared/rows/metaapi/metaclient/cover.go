@@ -191,7 +191,7 @@ func fastCover(ring *layout.Ring, parts []layout.Partition, w wish, one bool) ([
 	var worst time.Duration
 	for _, n := range nodes {
 		if l := w.slow[n]; l.streak >= slowStreak {
-			worst = max(worst, l.took)
+			worst = max(worst, l.Mean())
 		}
 	}
 	if worst <= slowLatency {
@@ -200,7 +200,7 @@ func fastCover(ring *layout.Ring, parts []layout.Partition, w wish, one bool) ([
 
 	avoided := map[object.NodeID]bool{}
 	for _, n := range ring.Nodes {
-		avoided[n] = w.down[n] || w.slow[n].took > worst/2
+		avoided[n] = w.down[n] || w.slow[n].Mean() > worst/2
 	}
 	w.down = avoided
 	if faster, err := coverFor(ring, parts, w, one); err == nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/peer"
 )
 
 const (
@@ -21,8 +22,8 @@ const (
 	latencySamples = 64
 	// latencyTTL is how long a node's latency is remembered without a new sample.
 	latencyTTL = time.Minute
-	// The budget allows one futile hedge for queriesPerHedge queries, and maxHedgeBurst in a row.
-	queriesPerHedge, maxHedgeBurst = 10, 10
+	// maxHedgeBurst is how many futile hedges the budget allows in a row.
+	maxHedgeBurst = 10
 	// overBudgetFactor multiplies the hedge delay while the budget is used up. Overload is then hardly
 	// amplified, and a hung node is still replaced.
 	overBudgetFactor = 4
@@ -31,25 +32,25 @@ const (
 )
 
 // latencyTracker records the recent latencies of nodes, and derives the delay for hedged requests.
-// The zero value is ready to use. It is safe for concurrent use.
+// It is safe for concurrent use.
 type latencyTracker struct {
 	mu         sync.Mutex
 	took       [latencySamples]time.Duration // guarded by mu
 	answers    int                           // guarded by mu
 	hedgeDelay time.Duration                 // guarded by mu
-	spent      int                           // used part of the budget for hedges, counted in queries; guarded by mu
+	budget     peer.HedgeBudget              // guarded by mu
 	nodes      map[object.NodeID]nodeLatency // guarded by mu
 }
 
 // nodeLatency is the moving average of a node's latency.
 type nodeLatency struct {
-	took   time.Duration
+	peer.Latency
 	at     time.Time // time of the last sample
 	streak int       // consecutive samples above slowLatency
 }
 
 // rank returns the latency on a logarithmic scale, on which similar nodes are equal.
-func (l nodeLatency) rank() int { return bits.Len64(uint64(l.took / minHedgeDelay)) }
+func (l nodeLatency) rank() int { return bits.Len64(uint64(l.Mean() / minHedgeDelay)) }
 
 // slowNodes returns the latencies above minHedgeDelay. Nodes without a recent sample are omitted and
 // count as fast, so that they receive requests and are measured again.
@@ -61,7 +62,7 @@ func (p *latencyTracker) slowNodes() map[object.NodeID]nodeLatency {
 	for n, l := range p.nodes {
 		if time.Since(l.at) > latencyTTL {
 			delete(p.nodes, n)
-		} else if l.took > minHedgeDelay {
+		} else if l.Mean() > minHedgeDelay {
 			slow[n] = l
 		}
 	}
@@ -97,12 +98,9 @@ func (p *latencyTracker) updateAverage(n object.NodeID, took time.Duration) {
 	if p.nodes == nil {
 		p.nodes = map[object.NodeID]nodeLatency{}
 	}
-	l, known := p.nodes[n]
-	if !known {
-		l.took = took
-	}
 
-	l.took += (took - l.took) / 8
+	l := p.nodes[n]
+	l.Add(took)
 	l.at = time.Now()
 	l.streak++
 	if took <= slowLatency {
@@ -116,9 +114,9 @@ func (p *latencyTracker) beginQuery() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	p.spent = max(0, p.spent-1)
+	p.budget.Earn()
 	delay := cmp.Or(p.hedgeDelay, initialHedgeDelay)
-	if p.spent > (maxHedgeBurst-1)*queriesPerHedge {
+	if p.budget.Exhausted() {
 		return overBudgetFactor * delay
 	}
 	return delay
@@ -128,5 +126,5 @@ func (p *latencyTracker) beginQuery() time.Duration {
 func (p *latencyTracker) recordFutileHedge() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.spent = min(p.spent+queriesPerHedge, maxHedgeBurst*queriesPerHedge)
+	p.budget.Spend()
 }

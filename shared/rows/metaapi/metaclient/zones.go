@@ -55,7 +55,13 @@ func (c *Client) watchZones(z Zones) {
 // heard implements outage.Options.Heard. Any answer from a node counts as a sign of life, because a
 // ping may be queued behind many requests.
 func (c *Client) heard(z Zones) map[object.NodeID]time.Duration {
-	heard := c.links.Heard()
+	heard := map[object.NodeID]time.Duration{}
+	for n, l := range c.peers.All() {
+		if at := l.LastHeard(); !at.IsZero() {
+			heard[n] = time.Since(at)
+		}
+	}
+
 	if z.Heard != nil {
 		for n, ago := range z.Heard() {
 			if answered, known := heard[n]; !known || ago < answered {

@@ -22,6 +22,7 @@ import (
 
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/peer"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -84,6 +85,7 @@ func (r *Round) failed(a rpc.Answer) bool {
 type Lines struct {
 	caller rpc.Caller
 	far    func(object.NodeID) bool
+	peers  *peer.Table
 
 	mu    sync.Mutex
 	nodes map[object.NodeID]*node // only nodes in other zones; guarded by mu
@@ -92,11 +94,10 @@ type Lines struct {
 	small, large queue
 }
 
-// node holds the observed state of a replica in another zone.
+// node adds the state of its link to the liveness of a replica in another zone.
 type node struct {
-	lastAnswer     time.Time // when the node last answered
+	*peer.Liveness
 	newestAnswered time.Time // send time of the newest request that the node has answered
-	lastProgress   time.Time // when the node last answered or accepted bytes
 	lastChosen     time.Time // when the node was last the first choice to relay a request
 	lastFastReply  time.Time // when the node last answered within fastReply
 	lastPage       time.Time // when the node's last listing page arrived
@@ -104,10 +105,10 @@ type node struct {
 	pageBytes      int       // size of the next listing page to request
 }
 
-// New returns a Lines that sends requests through the given caller. The function `far` reports
-// whether a node is in another zone.
-func New(caller rpc.Caller, far func(object.NodeID) bool) *Lines {
-	return &Lines{caller: caller, far: far, nodes: map[object.NodeID]*node{}, small: queue{window: minWindow}, large: queue{window: minWindow}}
+// New returns a Lines that sends requests through the given caller, and records signs of life in the
+// given table. The function `far` reports whether a node is in another zone.
+func New(caller rpc.Caller, peers *peer.Table, far func(object.NodeID) bool) *Lines {
+	return &Lines{caller: caller, far: far, peers: peers, nodes: map[object.NodeID]*node{}, small: queue{window: minWindow}, large: queue{window: minWindow}}
 }
 
 // Far reports whether a node is in another zone.
@@ -121,20 +122,6 @@ func (l *Lines) Cross(nodes []object.NodeID) bool {
 
 func (l *Lines) farOf(nodes []object.NodeID) []object.NodeID {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n object.NodeID) bool { return !l.far(n) })
-}
-
-// Heard returns, for each node in another zone, how long ago the node last answered or accepted
-// bytes.
-func (l *Lines) Heard() map[object.NodeID]time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	heard := make(map[object.NodeID]time.Duration, len(l.nodes))
-	for id, n := range l.nodes {
-		if !n.lastProgress.IsZero() {
-			heard[id] = time.Since(n.lastProgress)
-		}
-	}
-	return heard
 }
 
 // Gather is like rpc.Caller.Gather. It also returns context.DeadlineExceeded if the request makes
@@ -174,7 +161,7 @@ func (l *Lines) mayBeSlow(far []object.NodeID) bool {
 func (l *Lines) node(id object.NodeID) *node {
 	n := l.nodes[id]
 	if n == nil {
-		n = new(node)
+		n = &node{Liveness: l.peers.Of(id)}
 		l.nodes[id] = n
 	}
 	return n
@@ -184,8 +171,8 @@ func (l *Lines) node(id object.NodeID) *node {
 // given time. The caller holds mu.
 func (l *Lines) recordAnswer(id object.NodeID, sent time.Time) {
 	n := l.node(id)
-	now := time.Now()
-	n.lastAnswer, n.lastProgress = now, now
+	n.RecordAnswer()
+	now := n.LastAnswer()
 	if sent.After(n.newestAnswered) {
 		n.newestAnswered = sent
 	}
@@ -204,7 +191,7 @@ func (l *Lines) toAll(ctx context.Context, r Round, far []object.NodeID, transit
 		l.mu.Lock()
 		queued := slices.ContainsFunc(waiting, func(id object.NodeID) bool {
 			n := l.node(id)
-			return time.Since(n.lastAnswer) < r.Silence+transit && n.newestAnswered.Sub(sent) < reorderTolerance
+			return time.Since(n.LastAnswer()) < r.Silence+transit && n.newestAnswered.Sub(sent) < reorderTolerance
 		})
 		l.mu.Unlock()
 		if queued {

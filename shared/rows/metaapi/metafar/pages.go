@@ -63,7 +63,7 @@ func (l *Lines) pageMayArrive(n object.NodeID, sent time.Time, limit time.Durati
 	known := l.node(n)
 	overtaken := known.newestAnswered.Sub(sent) > 2*limit
 	queued := time.Since(known.lastPage) < limit && known.lastPageSent.Sub(sent) < reorderTolerance
-	return time.Since(known.lastProgress) < limit && (queued || !overtaken)
+	return time.Since(known.LastHeard()) < limit && (queued || !overtaken)
 }
 
 // Paged reports whether a listing page has arrived from any node in another zone within the given

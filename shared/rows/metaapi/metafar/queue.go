@@ -86,7 +86,7 @@ func (l *Lines) While(ctx context.Context, far []object.NodeID, limit time.Durat
 // progressedSince reports whether any of the given nodes has answered or accepted bytes after the
 // given time. The caller holds mu.
 func (l *Lines) progressedSince(nodes []object.NodeID, at time.Time) bool {
-	return slices.ContainsFunc(nodes, func(n object.NodeID) bool { return l.node(n).lastProgress.After(at) })
+	return slices.ContainsFunc(nodes, func(n object.NodeID) bool { return l.node(n).LastHeard().After(at) })
 }
 
 // leave ends a write to the given remote nodes and adjusts the congestion window. If the write is

@@ -9,6 +9,7 @@ import (
 
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/peer"
 )
 
 // wire simulates a link to one node in another zone, which answers requests in the order of
@@ -23,7 +24,7 @@ type wire struct {
 }
 
 func newWire(mbit float64) *wire {
-	return &wire{Lines: New(nil, func(object.NodeID) bool { return true }), to: []object.NodeID{object.NewNodeID()}, rate: mbit * 1e6 / 8}
+	return &wire{Lines: New(nil, new(peer.Table), func(object.NodeID) bool { return true }), to: []object.NodeID{object.NewNodeID()}, rate: mbit * 1e6 / 8}
 }
 
 // carry sleeps until the bytes have crossed the link and a round trip has passed.

@@ -76,10 +76,10 @@ func (l *Lines) newRelayRound(r Round, far []object.NodeID) (*relayRound, error)
 	// share.
 	rank := func(id object.NodeID) time.Time {
 		n := l.node(id)
-		if time.Since(n.lastChosen) < stickyFor && time.Since(n.lastProgress) < stallTimeout {
+		if time.Since(n.lastChosen) < stickyFor && time.Since(n.LastHeard()) < stallTimeout {
 			return n.lastChosen.Add(2 * stickyFor)
 		}
-		return n.lastAnswer
+		return n.LastAnswer()
 	}
 
 	slices.SortStableFunc(o.far, func(a, b address) int {
@@ -193,7 +193,7 @@ func (o *relayRound) send(ctx context.Context, to address, onward []address) {
 	t.Moves = func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		o.node(to.node).lastProgress = time.Now()
+		o.node(to.node).RecordProgress()
 	}
 
 	o.sending.Go(func() {
@@ -274,7 +274,7 @@ func (o *relayRound) stalledFor() time.Duration {
 	o.mu.Lock()
 	moved := o.sent
 	for _, id := range o.inFlight {
-		if at := o.node(id).lastProgress; at.After(moved) {
+		if at := o.node(id).LastHeard(); at.After(moved) {
 			moved = at
 		}
 	}

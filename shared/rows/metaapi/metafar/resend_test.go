@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
+	"hangar.example/hangar.git/shared/wire/peer"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -53,7 +54,7 @@ func (b *brokenRelay) Gather(_ context.Context, to rpc.Target, _ rpc.Message, ea
 }
 
 func gather(ctx context.Context, network rpc.Caller, each func(rpc.Answer) bool) error {
-	lines := metafar.New(network, func(n object.NodeID) bool { return n != nearNode })
+	lines := metafar.New(network, new(peer.Table), func(n object.NodeID) bool { return n != nearNode })
 	round := metafar.Round{
 		Target: rpc.Target{Nodes: []object.NodeID{nearNode, {2}, {3}}}, Bytes: 32 << 10, Need: 2, Silence: time.Second,
 		Doors: func() []string { return []string{"a", "b", "c"} }, Moves: func() {},
