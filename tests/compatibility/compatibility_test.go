@@ -17,7 +17,7 @@ import (
 
 const root = "../.."
 
-var record = flag.String("record", "", "extend the lists in testdata from this released commit")
+var record = flag.String("record", "", "replace the lists in testdata with those of this released commit")
 
 // lister returns one entry for each interface of one kind in a source tree.
 type lister func(tree fs.FS) ([]string, error)
@@ -63,37 +63,37 @@ func treeAt(t *testing.T, commit string) fs.FS {
 	return tree
 }
 
-// extendList adds a release's entries to a list in testdata. The entries of earlier releases stay.
-func extendList(t *testing.T, file string, entries []string) {
+func writeList(t *testing.T, name string, entries []string) {
 	t.Helper()
-	text := require.Value(os.ReadFile(file))(t)
-	entries = append(entries, strings.Split(strings.TrimSpace(string(text)), "\n")[1:]...)
-	slices.Sort(entries)
+	text := "# " + *record + "\n" + strings.Join(entries, "\n") + "\n"
+	require.NoError(t, os.WriteFile("testdata/"+name+".txt", []byte(text), 0o644))
+}
 
-	lines := append([]string{"# " + *record}, slices.Compact(entries)...)
-	require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+// readList returns the lines of a file in testdata, without comments and empty lines.
+func readList(t *testing.T, name string) []string {
+	t.Helper()
+	text := require.Value(os.ReadFile("testdata/" + name + ".txt"))(t)
+	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
 }
 
 func TestNothingIsRemoved(t *testing.T) {
 	t.Parallel()
+	breaks := readList(t, "breaks")
+	var missing []string
 	for name, list := range listers {
-		t.Run(name, func(t *testing.T) {
-			file := "testdata/" + name + ".txt"
-			if *record != "" {
-				extendList(t, file, list.sorted(t, treeAt(t, *record)))
-			}
+		if *record != "" {
+			writeList(t, name, list.sorted(t, treeAt(t, *record)))
+		}
+		missing = append(missing, removed(readList(t, name), list.sorted(t, os.DirFS(root)))...)
+	}
+	slices.Sort(breaks)
+	slices.Sort(missing)
 
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-
-			lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-			release := strings.TrimPrefix(lines[0], "# ")
-			for _, entry := range removed(lines[1:], list.sorted(t, os.DirFS(root))) {
-				t.Errorf("release %s or an earlier one has %q, which was removed or changed: restore it (docs/compatibility.md)", release, entry)
-			}
-		})
+	for _, entry := range removed(missing, breaks) {
+		t.Errorf("the previous release has %q, which was removed or changed: restore it, or see testdata/breaks.txt", entry)
+	}
+	for _, entry := range removed(breaks, missing) {
+		t.Errorf("testdata/breaks.txt lists %q, which was not removed since the previous release: delete the line", entry)
 	}
 }
 
@@ -101,17 +101,20 @@ func TestNothingIsRemoved(t *testing.T) {
 // to be reported.
 func TestRemovalsAreFound(t *testing.T) {
 	t.Parallel()
-	const source = "package a\nconst Max = 1\nfunc Get(key, id string) error\nfunc helper()\n" +
-		"type Key struct { *b.Base; ID string `json:\"id,omitempty\"`; hidden int; Zone zoneName }\nfunc (k *Key) Valid() bool\n" +
+	const source = "package adminv2\nimport \"" + module + "shared/b\"\nconst Max = 1\nfunc Get(key, id string) error\nfunc helper()\n" +
+		"type Key struct { *b.Base; ID string `json:\"id,omitempty\"`; hidden b.Secret; Zone zoneName }\nfunc (k *Key) Valid() bool\n" +
 		"type Store interface { Put(k Key) }\n"
+	const exposed = "package b\ntype Base struct { Levels []Level; Next *Base }\ntype Level uint8\nfunc (Level) Needs()\ntype Secret struct{}\n"
 	files := map[string]string{
 		"docs/cli.md": "| `--json` | x |\n### `hangar key delete KEY`\n| `-y, --yes` | x |\n### `hangar status`\n| `--wait duration` | x |\n",
 		"docs/config.md": "## `gateway`\n| `HANGAR_A`<br>`HANGAR_A_FILE` | `1` | x |\n" +
 			"## `meta`\n| `HANGAR_A` | `2` | x |\n",
-		"docs/metrics.md":        "| `hangar_up` | gauge | `node` `zone` | x |\n",
-		"docs/openapi.json":      `{"components": {"schemas": {"Quota": {}}}, "paths": {"/v2/GetKey": {"get": {"parameters": [{"name": "search"}]}}}}`,
-		"shared/a/a.go":          source,
-		"shared/a/internal/b.go": "package b\nfunc Private()\n",
+		"docs/metrics.md":             "| `hangar_up` | gauge | `node` `zone` | x |\n",
+		"docs/openapi.json":           `{"components": {"schemas": {"Quota": {"properties": {"maxSize": {"type": "integer"}}}}}, "paths": {"/v2/GetKey": {"get": {"parameters": [{"name": "search"}]}}}}`,
+		"shared/cluster/adminv2/a.go": source,
+		"shared/b/b.go":               exposed,
+		"client/k2v/k2v.go":           "package k2v\nfunc Dial()\n",
+		"shared/c/c.go":               "package c\nfunc Private()\n",
 	}
 
 	entries := func(edit *strings.Replacer) (all []string) {
@@ -137,14 +140,18 @@ func TestRemovalsAreFound(t *testing.T) {
 		{"gauge", "counter", "hangar_up gauge"},
 		{" `zone`", "", "hangar_up{zone}"},
 		{`"get"`, `"post"`, "GET /v2/GetKey; GET /v2/GetKey?search"},
-		{"Quota", "Limit", "schema Quota"},
-		{"Max", "max", "shared/a Max"},
-		{"key, id string", "key string", "shared/a Get(string, string) (error)"},
-		{"*b.Base;", "", "shared/a Key.(embedded) *b.Base"},
-		{"ID string", "ID int", "shared/a Key.ID string"},
-		{"id,omitempty", "keyId", "shared/a Key.ID json:id"},
-		{"Valid() bool", "Valid() error", "shared/a Key.Valid() (bool)"},
-		{"Put(k Key)", "", "shared/a Store.Put(Key)"},
+		{"Quota", "Limit", "schema Quota; schema Quota.maxSize integer"},
+		{"integer", "string", "schema Quota.maxSize integer"},
+		{"Dial", "Open", "client/k2v Dial()"},
+		{"Levels []Level;", "", "shared/b Base.Levels []Level; shared/b Level; shared/b Level = uint8"},
+		{"uint8", "string", "shared/b Level = uint8"},
+		{"Max", "max", "shared/cluster/adminv2 Max"},
+		{"key, id string", "key string", "shared/cluster/adminv2 Get(string, string) (error)"},
+		{"*b.Base;", "Base *b.Base;", "shared/cluster/adminv2 Key.(embedded) *b.Base"},
+		{"ID string", "ID int", "shared/cluster/adminv2 Key.ID string"},
+		{"id,omitempty", "keyId", "shared/cluster/adminv2 Key.ID json:id"},
+		{"Valid() bool", "Valid() error", "shared/cluster/adminv2 Key.Valid() (bool)"},
+		{"Put(k Key)", "", "shared/cluster/adminv2 Store.Put(Key)"},
 		// Compatible edits.
 		{"delete KEY", "delete [KEY]", ""},
 		{"`zone`", "`zone` `role`", ""},
@@ -153,6 +160,8 @@ func TestRemovalsAreFound(t *testing.T) {
 		{"helper", "other", ""},
 		{"zoneName", "place", ""},
 		{"Private", "Other", ""},
+		{"Needs", "Wants", ""},
+		{"Secret", "Password", ""},
 	} {
 		if got := strings.Join(removed(released, entries(strings.NewReplacer(c.before, c.after))), "; "); got != c.want {
 			t.Errorf("%q to %q removes %q, want %q", c.before, c.after, got, c.want)

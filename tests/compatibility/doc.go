@@ -1,7 +1,9 @@
-// Package compatibility fails when a command, flag, setting, metric, Admin API operation or
-// exported Go name of the previous release is removed or changes its type.
+// Package compatibility fails when a command, flag, setting, metric, Admin API operation or public
+// Go name of the previous release is removed or changes its type.
 //
-// testdata lists these interfaces for that release. After a release, record the new lists:
+// testdata lists these interfaces for that release. A deliberate break needs an upgrade step in the
+// changelog, and a line in testdata/breaks.txt. After a release, record the new lists, and empty
+// that file:
 //
 //	go test ./tests/compatibility -run TestNothingIsRemoved -record COMMIT
 //

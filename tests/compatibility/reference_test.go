@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"path"
 	"regexp"
 	"strings"
 )
@@ -84,8 +85,30 @@ func listMetrics(tree fs.FS) (entries []string, err error) {
 	return entries, err
 }
 
+// schemaType names the type of an OpenAPI schema.
+func schemaType(schema any) string {
+	s, _ := schema.(map[string]any)
+	if ref, ok := s["$ref"].(string); ok {
+		return path.Base(ref)
+	}
+	if items, ok := s["items"]; ok {
+		return "[]" + schemaType(items)
+	}
+	if choices, ok := s["anyOf"].([]any); ok {
+		var names []string
+		for _, choice := range choices {
+			names = append(names, schemaType(choice))
+		}
+		return strings.Join(names, " or ")
+	}
+	if name, ok := s["type"]; ok {
+		return fmt.Sprint(name)
+	}
+	return "any"
+}
+
 // listOperations lists each operation of the Admin API, each of its parameters, and each schema,
-// after which generated clients name their types. listGoNames covers the JSON fields.
+// after which generated clients name their types, with its JSON fields.
 func listOperations(tree fs.FS) (entries []string, err error) {
 	text, err := fs.ReadFile(tree, "docs/openapi.json")
 	if err != nil {
@@ -94,18 +117,23 @@ func listOperations(tree fs.FS) (entries []string, err error) {
 
 	var document struct {
 		Paths      map[string]map[string]struct{ Parameters []struct{ Name string } }
-		Components struct{ Schemas map[string]any }
+		Components struct {
+			Schemas map[string]struct{ Properties map[string]any }
+		}
 	}
 	if err := json.Unmarshal(text, &document); err != nil {
 		return nil, fmt.Errorf("docs/openapi.json: %w", err)
 	}
 
-	for name := range document.Components.Schemas {
+	for name, s := range document.Components.Schemas {
 		entries = append(entries, "schema "+name)
+		for field, property := range s.Properties {
+			entries = append(entries, "schema "+name+"."+field+" "+schemaType(property))
+		}
 	}
-	for path, methods := range document.Paths {
+	for url, methods := range document.Paths {
 		for method, operation := range methods {
-			route := strings.ToUpper(method) + " " + path
+			route := strings.ToUpper(method) + " " + url
 			entries = append(entries, route)
 			for _, parameter := range operation.Parameters {
 				entries = append(entries, route+"?"+parameter.Name)
