@@ -27,7 +27,6 @@ import (
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -251,7 +250,6 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 	st, err = store.Open(s.cfg.Dir, idx, store.Options{
 		Damaged:      idx.damaged,
 		LossRecorded: s.lossRecorded,
-		RedoRecords:  func() bool { return s.deps.Control.View().Cluster.Level >= feature.RedoRecords },
 		Errors:       s.errors,
 		Node:         s.node,
 		Directories:  s.dirs,

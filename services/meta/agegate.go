@@ -23,9 +23,6 @@ type ageGate struct {
 
 // gate returns r behind an ageGate.
 func (o *agePeers) gate(r metaapi.Replica) metaapi.Replica {
-	if o == nil {
-		return r
-	}
 	return ageGate{r, o}
 }
 

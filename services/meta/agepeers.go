@@ -16,10 +16,8 @@ import (
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -50,8 +48,7 @@ var agesSubject = rpc.NodeSubject("meta", "digests", object.NodeID{})
 func agesSubjectOf(n object.NodeID) string { return rpc.NodeSubject("meta", "digests", n) + "-ages" }
 
 // agePeers exchanges age counters with the other metadata nodes of the layout, to detect a node
-// that was restored from an old copy. Each node remembers the counters of all its peers. A nil
-// *agePeers means that there are no peers.
+// that was restored from an old copy. Each node remembers the counters of all its peers.
 type agePeers struct {
 	*Service
 	persisted map[object.NodeID]nodeapi.Age // the peers' age counters as last written to disk
@@ -78,7 +75,7 @@ type ageSnapshot struct {
 // machine that resumes from a VM snapshot does not skip the exchange, because it must reconnect and
 // its clock jumps. A peer with changed rows starts an exchange itself.
 func (o *agePeers) canSkipExchange() bool {
-	if o == nil || o.agreed == nil || len(o.agreed.nodes) == 0 {
+	if o.agreed == nil || len(o.agreed.nodes) == 0 {
 		return false
 	}
 	was, is := o.agreed, o.snapshot()
@@ -95,14 +92,9 @@ func (o *agePeers) snapshot() *ageSnapshot {
 // recorded in the control state.
 //
 // start also waits for rolled-back peers to exit, because a quorum with such a peer could resurrect
-// deleted objects. The result `alone` is true if rows are replicated but no peer is reachable;
-// peers of older releases do not count as reachable. start returns a Precondition error if this
-// node's rows were rolled back.
+// deleted objects. The result `alone` is true if rows are replicated but no peer is reachable.
+// start returns a Precondition error if this node's rows were rolled back.
 func (o *agePeers) start(g *lifecycle.Group, known func() nodeapi.Age) (alone bool, err error) {
-	if o == nil {
-		return false, nil
-	}
-
 	stop, err := rpc.HandleEach(o.deps.Server.Handle, map[string]rpc.Handler{
 		agesSubject: o.ages.handleQuestion, agesSubjectOf(o.node): o.ages.handleQuestion,
 	})
@@ -159,7 +151,7 @@ func (o *agePeers) nodes() []object.NodeID {
 // ageStep returns the interval at which the node advances its age counter and sends it to its
 // peers.
 func (o *agePeers) ageStep() time.Duration {
-	if o == nil || o.rotates() {
+	if o.rotates() {
 		return nodeapi.AgeStep
 	}
 	return max(nodeapi.AgeStep, time.Duration(len(o.nodes()))*agesGapPerPeer)
@@ -168,7 +160,7 @@ func (o *agePeers) ageStep() time.Duration {
 // rotates reports whether routine exchanges involve only some of the peers: see ageRotation. The
 // nodes of `hangar server` skip their idle exchanges instead.
 func (o *agePeers) rotates() bool {
-	return o.deps.Stirred == nil && o.deps.Control.View().Cluster.Level >= feature.AgeRotation
+	return o.deps.Stirred == nil
 }
 
 func (o *agePeers) session() ageSession {
@@ -238,10 +230,6 @@ func ageTarget(n object.NodeID) rpc.Target {
 // acknowledged, and the age counter must not advance: this node may have been rolled back while the
 // peers that could prove the rollback are offline.
 func (o *agePeers) exchange(ctx context.Context) (alone bool) {
-	if o == nil {
-		return false
-	}
-
 	nodes := o.nodes()
 	o.agreed = nil
 	if o.deps.Stirred != nil {
@@ -258,6 +246,10 @@ func (o *agePeers) exchange(ctx context.Context) (alone bool) {
 		timeout = agesSlowLinkTimeout
 	}
 	answers, old := o.ask(ctx, timeout, ageTargets(asked, nodes)...)
+	if len(answers) == 0 && len(asked) < len(nodes) { // a few silent peers do not make the node alone
+		asked = nodes
+		answers, old = o.ask(ctx, timeout, ageTargets(asked, nodes)...)
+	}
 	o.rotation.record(asked, answers, old)
 	if len(answers) < len(nodes) || len(old) > 0 {
 		o.agreed = nil
@@ -269,17 +261,5 @@ func (o *agePeers) exchange(ctx context.Context) (alone bool) {
 			o.persisted = heard
 		}
 	}
-	ring := o.ring()
-	return len(answers) == 0 && isReplicated(ring) && !o.anyPeerAnswers(ctx, ring.Epoch, nodes)
-}
-
-// anyPeerAnswers reports whether any of the given nodes answers an anti-entropy request. Peers of
-// older releases answer that request, although they do not exchange age counters.
-func (o *agePeers) anyPeerAnswers(ctx context.Context, epoch uint64, nodes []object.NodeID) bool {
-	return slices.ContainsFunc(nodes, func(n object.NodeID) bool {
-		ctx, cancel := context.WithTimeout(ctx, agesTimeout)
-		defer cancel()
-		_, err := o.remote(n).Digests(ctx, metaapi.DigestsRequest{Epoch: epoch})
-		return err == nil
-	})
+	return len(answers) == 0 && isReplicated(o.ring())
 }

@@ -37,7 +37,7 @@ type ageTracker struct {
 	startAge nodeapi.Age // the age counter at startup
 	age      atomic.Uint64
 	memory   *rollback.Memory
-	peers    *agePeers // nil if there can be no other metadata nodes
+	peers    *agePeers
 	// changes returns the number of row changes since startup. changesAtAge is the number of row
 	// changes at the time when the age counter last advanced. skippedSteps counts the intervals (see
 	// ageStep) that have elapsed since the age counter last advanced.

@@ -89,8 +89,6 @@ type Deps struct {
 	// nil: it always does.
 	Fresh     func(context.Context) error
 	Telemetry *telemetry.Instance
-	// Others says that there may be other metadata nodes, which remember this one's past.
-	Others bool
 	// Stirred, unless nil, returns a time that changes soon after NATS has made a connection
 	// anew. With it, nodes whose rows stay as they are ask each other for their ages less often.
 	Stirred func() time.Time
@@ -184,9 +182,7 @@ func New(cfg Config, deps Deps) (*Service, error) {
 		errors: diskerrors.Open(cfg.Dir, deps.Telemetry.Logger),
 		disk:   diskprobe.New(cfg.Dir, diskprobe.On(deps.Host.Disk), deps.Telemetry.Logger),
 	}
-	if deps.Others {
-		ages.peers = &agePeers{Service: s}
-	}
+	ages.peers = &agePeers{Service: s}
 	return s, nil
 }
 

@@ -135,7 +135,6 @@ func launchWith(t testing.TB, nats *natsd.Server, c meta.Control, cfg meta.Confi
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.HaveOthers()
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() { err = s.Run(ctx); close(ended) }()

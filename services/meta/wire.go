@@ -11,7 +11,7 @@ import (
 func Wire(r process.Runtime) Deps {
 	return Deps{
 		Host: r.Host, Server: r.Conn, Caller: r.Conn, Control: r.Mirror, Fresh: r.Mirror.Fresh,
-		Telemetry: r.Telemetry, Now: r.Now, Clock: r.Clock, Others: true,
+		Telemetry: r.Telemetry, Now: r.Now, Clock: r.Clock,
 	}
 }
 

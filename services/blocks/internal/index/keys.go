@@ -106,7 +106,7 @@ type Block struct {
 	// Refs is how many owners refer to it; a block without any is dropped in
 	// the change that takes the last.
 	Refs uint32
-	// Defects is stored in an optional last byte, which older releases ignore.
+	// Defects is stored in an optional last byte.
 	Defects Defect
 }
 

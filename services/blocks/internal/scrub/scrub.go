@@ -185,8 +185,8 @@ func (t *Tasks) scrubNotes() []string {
 	return []string{fmt.Sprintf("latest run: %d blocks, %d MiB, %d corrupt", c.seen, c.bytes>>20, c.corrupt)}
 }
 
-// scrub verifies the next blocks in disk order. Its position follows a zero hash, so that it and
-// release 1.0, which scrubs in hash order, each take the other's cursor for the beginning.
+// scrub verifies the next blocks in disk order. Its position follows a zero hash, so that a
+// stored cursor of release 1.0, which is a hash, means the beginning.
 func (t *Tasks) scrub(ctx context.Context, cursor []byte) (work.Step, error) {
 	c, prefix := decodeTally(cursor), make([]byte, len(object.Hash{}))
 	if len(c.at) <= len(prefix) {

@@ -35,7 +35,7 @@ var noRedo segment.Location
 func (w *Writer) logRedo(lane segment.Lane, records ...pending) segment.Location {
 	first := records[0]
 	log := w.log.MainLog(first.Segment)
-	if log == nil || !log.Slow() || !w.opts.RedoRecords() || w.opts.Damaged() {
+	if log == nil || !log.Slow() || w.opts.Damaged() {
 		return noRedo
 	}
 

@@ -86,15 +86,6 @@ func TestConcurrentUploadsSurvivePowerLoss(t *testing.T) {
 	s.checkAfterPowerLoss()
 }
 
-// An older release must find every block in the index, also after a crash.
-func TestNoRedoRecordsBelowTheirFeatureLevel(t *testing.T) {
-	s := withRedoRecords(t, 0, func(s *simulation) { s.opts.RedoRecords = nil })
-	s.uploadOne()
-	if u := require.Value(s.Usage())(t); s.disk.commits != 1 || u.DeadBytes != 0 {
-		t.Errorf("got %d commits and %d bytes beside the blocks, want 1 and 0", s.disk.commits, u.DeadBytes)
-	}
-}
-
 func TestCloseFlushesTheIndexAndFreesTheZeros(t *testing.T) {
 	s := withRedoRecords(t, 0)
 	s.uploadOne()
@@ -120,9 +111,12 @@ func TestRedoRecordBehindTheIndexedEndIsCommitted(t *testing.T) {
 }
 
 func TestFirstRedoRecordOfASegmentIsCommitted(t *testing.T) {
-	allowed := false
-	s := withRedoRecords(t, 0, func(s *simulation) { s.opts.RedoRecords = func() bool { return allowed } })
-	allowed = true
+	s := newSimulation(t, 0, slowMainDirectory)
+	o, block := s.appendBlock(0) // without a redo record, as before the disk became slow
+	require.NoError(t, s.log.Sync(block.Location))
+	require.NoError(t, s.Writer.indexRecords(t.Context(), s.committer.Update, noRedo, block))
+	s.acknowledge(o)
+
 	s.uploadOne()
 	s.checkAfterPowerLoss()
 }

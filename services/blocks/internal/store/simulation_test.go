@@ -60,7 +60,6 @@ func TestSimulationOfASlowDisk(t *testing.T) {
 // slowMainDirectory makes a the main directory, and at first the only one that takes blocks.
 func slowMainDirectory(s *simulation) {
 	s.dir = s.path(0)
-	s.opts.RedoRecords = func() bool { return true }
 	s.opts.Segments.SlowSync = -1
 	s.opts.Segments.SegmentBytes = 120_000
 	require.NoError(s.t, s.open()) // a new directory cannot be drained

@@ -57,8 +57,6 @@ type Options struct {
 	// LossRecorded reports whether the metadata may lack writes. The Verifier then calls most dead owners
 	// alive, so their deletion hints stay queued. Nil: never.
 	LossRecorded func() bool
-	// RedoRecords reports whether the feature level allows redo records. Nil: never.
-	RedoRecords func() bool
 	// Errors, unless nil, counts the blocks that cannot be read.
 	Errors *diskerrors.Counter
 	// Verifier decides whether an owner lives.
@@ -101,9 +99,6 @@ func (o Options) withDefaults() Options {
 	}
 	if o.LossRecorded == nil {
 		o.LossRecorded = func() bool { return false }
-	}
-	if o.RedoRecords == nil {
-		o.RedoRecords = func() bool { return false }
 	}
 	if o.Buffers == nil {
 		o.Buffers = &blockcodec.Buffers{}

@@ -42,8 +42,6 @@ type Options struct {
 	// since the last Sync, in any order, a crash of the process does not. The caller
 	// brings them back: a damaged log of commits is cut, too, and newer ones dropped.
 	NoSync bool
-	// Isolated has no effect. A store that must fail alone needs a process of its own.
-	Isolated bool
 	// ReserveBytes is the free space below which commits are refused. 0 means
 	// 256 MiB.
 	ReserveBytes int64
