@@ -267,11 +267,6 @@ func (l *Log) reportOnce(at segment.Location, err error) {
 	}
 }
 
-// Parse returns the body in a record of the log, or false for a record of the journal.
-func Parse(name object.Hash, data []byte) (Body, bool) {
-	rk, body, err := split(data)
-	return Body{Row: rk, Data: body}, err == nil && recordOf(rk, data).Hash == name
-}
 
 // split takes the data of a record apart.
 func split(data []byte) (rk, body []byte, err error) {
