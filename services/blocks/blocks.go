@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/blocks/internal/store"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/services/internal/diskerrors"
 	"hangar.example/hangar.git/services/internal/salvage"
@@ -247,7 +248,7 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 	if err := idx.prepare(); err != nil {
 		return idx, nil, err
 	}
-	st, err = store.Open(s.cfg.Dir, idx, store.Options{
+	st, err = store.Open(s.cfg.Dir, idx, storage.Options{
 		Damaged:      idx.damaged,
 		LossRecorded: s.lossRecorded,
 		Errors:       s.errors,

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
-	"hangar.example/hangar.git/services/blocks/internal/store"
+	"hangar.example/hangar.git/services/blocks/internal/store/bookkeeping"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -77,7 +77,7 @@ func (c *commitCounter) recordCommit(b *kv.Batch) {
 }
 
 // openFiles opens commitsFile in the node's own directory and in each writable data directory.
-func (c *commitCounter) openFiles(dirs []store.Directory) error {
+func (c *commitCounter) openFiles(dirs []bookkeeping.Directory) error {
 	files := make(map[volume.Slot]*os.File)
 	for _, d := range dirs {
 		if d.Use != volume.Write && d.Slot != 0 {

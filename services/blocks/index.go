@@ -9,6 +9,7 @@ import (
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/store"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
@@ -28,7 +29,7 @@ type repairableIndex struct {
 // directories that the index lists.
 func (m repairableIndex) detectRollback() error {
 	dirs := []string{filepath.Dir(m.Dir())}
-	claimed, err := store.Claimed(m)
+	claimed, err := storage.Claimed(m)
 	if err == nil {
 		err = m.View(func(r kv.Reader) error {
 			further, _, err := index.Directories(r)
@@ -131,7 +132,7 @@ func (m *repairableIndex) prepare() error {
 	if err := errors.Join(m.detectRollback(), m.dropStaleKeys()); err != nil || !m.damaged() {
 		return err
 	}
-	return store.PrepareDamagedIndex(m)
+	return storage.PrepareDamagedIndex(m)
 }
 
 // clearDamage marks the given damage as repaired.

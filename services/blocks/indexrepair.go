@@ -7,6 +7,7 @@ import (
 	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/blocks/internal/resync"
 	"hangar.example/hangar.git/services/blocks/internal/store"
+	"hangar.example/hangar.git/services/blocks/internal/store/rebuild"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
@@ -47,7 +48,7 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 				return nil
 			}
 
-			known := store.Lost{Key: idx.Lost, RolledBack: idx.rolledBack(), Replicated: s.held, Sole: s.soleReplica, Census: s.deps.Census}
+			known := rebuild.Lost{Key: idx.Lost, RolledBack: idx.rolledBack(), Replicated: s.held, Sole: s.soleReplica, Census: s.deps.Census}
 			if len(lost) != searched {
 				if err := idx.dropStaleKeys(); err != nil {
 					return err

@@ -13,6 +13,8 @@ import (
 
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/blocks/internal/store"
+	"hangar.example/hangar.git/services/blocks/internal/store/requests"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/internal/synthetic"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
@@ -47,7 +49,7 @@ func fill(dir string, bucket object.BucketID, objects int) error {
 	}
 
 	// The clock stands still, so that the node finds all owners as old as itself.
-	s, err := store.Open(dir, index, store.Options{Node: node, Segments: segment.Options{NoSync: true}, Clock: func() time.Duration { return 0 }})
+	s, err := store.Open(dir, index, storage.Options{Node: node, Segments: segment.Options{NoSync: true}, Clock: func() time.Duration { return 0 }})
 	if err != nil {
 		return errors.Join(err, index.Close())
 	}
@@ -56,7 +58,7 @@ func fill(dir string, bucket object.BucketID, objects int) error {
 	ended := make(chan error, 1)
 	go func() { ended <- s.Run(ctx) }()
 
-	err = s.Writer.TakeMany(ctx, func(take store.TakeFunc) error {
+	err = s.Writer.TakeMany(ctx, func(take requests.TakeFunc) error {
 		for i := range objects {
 			o := synthetic.New(bucket, i)
 			if err := take(ctx, o.Owner, o.Block); err != nil {

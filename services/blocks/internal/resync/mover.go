@@ -14,7 +14,7 @@ import (
 	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/blocks/internal/index"
-	"hangar.example/hangar.git/services/blocks/internal/store"
+	"hangar.example/hangar.git/services/blocks/internal/store/requests"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -446,7 +446,7 @@ func (m *Mover) take(ctx context.Context, from origin, n object.NodeID, l blocka
 // takePage stores the blocks that node n has listed, and then rests. locate returns a block's
 // replicas, its partition, and the progress of the listing in that partition.
 func (m *Mover) takePage(ctx context.Context, n object.NodeID, page blockapi.Page, began time.Time, locate func(object.Hash) (origin, layout.Partition, *fill)) error {
-	err := m.Store.Writer.TakeMany(ctx, func(take store.TakeFunc) error {
+	err := m.Store.Writer.TakeMany(ctx, func(take requests.TakeFunc) error {
 		g, gctx := errgroup.WithContext(ctx)
 		g.SetLimit(max(m.Concurrency(), 1))
 		for _, e := range page.Entries {
@@ -473,7 +473,7 @@ func (m *Mover) takePage(ctx context.Context, n object.NodeID, page blockapi.Pag
 
 // bring takes one block over. One that was collected meanwhile is passed over,
 // and so is one that no node can read: it is queued, so that it shows.
-func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e blockapi.Entry, take store.TakeFunc) error {
+func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e blockapi.Entry, take requests.TakeFunc) error {
 	lacking, held, err := m.Store.Inventory.Lacking(e.Hash, e.Owners)
 	if err != nil {
 		return err

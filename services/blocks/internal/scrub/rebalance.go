@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"hangar.example/hangar.git/services/blocks/internal/store"
+	"hangar.example/hangar.git/services/blocks/internal/store/compaction"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/runtime/work"
@@ -32,7 +32,7 @@ func (t *Tasks) rebalanceNotes() []string {
 
 const rebalancedBytes = 1 + 3*8
 
-func encodeRebalanced(r store.Rebalanced) []byte {
+func encodeRebalanced(r compaction.Rebalanced) []byte {
 	b := append(make([]byte, 0, rebalancedBytes), cursorFormat)
 	for _, n := range []uint64{uint64(r.Segment), uint64(r.At), uint64(r.MovedBytes)} {
 		b = binary.BigEndian.AppendUint64(b, n)
@@ -41,7 +41,7 @@ func encodeRebalanced(r store.Rebalanced) []byte {
 }
 
 // decodeRebalanced takes what it cannot read for a beginning.
-func decodeRebalanced(b []byte) (r store.Rebalanced) {
+func decodeRebalanced(b []byte) (r compaction.Rebalanced) {
 	if len(b) != rebalancedBytes || b[0] != cursorFormat {
 		return r
 	}

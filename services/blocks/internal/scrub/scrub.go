@@ -24,6 +24,10 @@ import (
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/store"
+	"hangar.example/hangar.git/services/blocks/internal/store/bookkeeping"
+	"hangar.example/hangar.git/services/blocks/internal/store/gc"
+	"hangar.example/hangar.git/services/blocks/internal/store/rebuild"
+	"hangar.example/hangar.git/services/blocks/internal/store/requests"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -49,12 +53,12 @@ type Tasks struct {
 	Publish func(context.Context)
 
 	store   *store.Store
-	pass    *store.ScrubPass // only scrub uses it
+	pass    *requests.ScrubPass // only scrub uses it
 	compare func()
 	others  func(blockapi.Leaf) bool
 	log     *slog.Logger
 	tasks   map[nodeapi.RepairKind]*work.Task
-	sweep   *store.SweepPass // only verifyAll uses it
+	sweep   *gc.SweepPass // only verifyAll uses it
 }
 
 // New adds the tasks to a set. compare has what other nodes have looked for once
@@ -171,7 +175,7 @@ func (c tally) hash() (h object.Hash) { copy(h[:], c.at); return h }
 
 // step is c as a step of a run.
 func (c tally) step(done bool) work.Step {
-	s := work.Step{Cursor: c.encode(), Progress: store.Share(c.at), Done: done}
+	s := work.Step{Cursor: c.encode(), Progress: gc.Share(c.at), Done: done}
 	if done {
 		s.Progress = "100 %"
 	}
@@ -192,8 +196,8 @@ func (t *Tasks) scrub(ctx context.Context, cursor []byte) (work.Step, error) {
 	if len(c.at) <= len(prefix) {
 		c = tally{at: prefix}
 	}
-	at := store.DecodeCursor(c.at[len(prefix):])
-	if at == (store.Cursor{}) || t.pass == nil {
+	at := bookkeeping.DecodeCursor(c.at[len(prefix):])
+	if at == (bookkeeping.Cursor{}) || t.pass == nil {
 		t.pass = t.store.NewScrubPass()
 	}
 	more, err := t.pass.Step(ctx, &at, piece, func(n int64, err error) error {
@@ -295,7 +299,7 @@ func (t *Tasks) recount(ctx context.Context, cursor []byte) (work.Step, error) {
 		if err != nil {
 			return work.Step{}, err
 		}
-		if r != (store.Recounted{}) {
+		if r != (rebuild.Recounted{}) {
 			c.corrupt++
 		}
 		c.seen++

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -13,7 +14,7 @@ import (
 // to be completely written. If the manifest may still be written, they are collected after the full
 // grace period. In both cases, collection waits while the object version is being read.
 func TestCollectionWaitsForBlocksInUse(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.Settled = blockapi.ReadingTime })
+	w := newWorld(t, func(o *storage.Options) { o.Settled = blockapi.ReadingTime })
 	w.pass(grace) // let the startup period pass
 	owners, hashes := map[string]blockapi.Owner{}, map[string]object.Hash{}
 	for _, name := range []string{"settled", "replaced", "settled and read", "replaced and read"} {
@@ -24,7 +25,7 @@ func TestCollectionWaitsForBlocksInUse(t *testing.T) {
 
 	for name, o := range owners {
 		r := blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Settled: name[0] == 's'}
-		if err := w.Collector.suspectReleased(t.Context(), r); err != nil {
+		if err := w.Collector.SuspectReleased(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -56,12 +57,12 @@ func TestCollectionWaitsForBlocksInUse(t *testing.T) {
 // A node that has just started collects no garbage until gateways have had time to announce their
 // running reads.
 func TestCollectionWaitsForReadAnnouncementsAfterStart(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.Settled = blockapi.ReadingTime })
+	w := newWorld(t, func(o *storage.Options) { o.Settled = blockapi.ReadingTime })
 	w.pass(grace)
 	o := blocktest.Owner()
 	h := w.put(t, o, blocktest.Random(1000))
 	w.kill(o)
-	if err := w.Collector.suspectReleased(t.Context(), blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Settled: true}); err != nil {
+	if err := w.Collector.SuspectReleased(t.Context(), blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Settled: true}); err != nil {
 		t.Fatal(err)
 	}
 

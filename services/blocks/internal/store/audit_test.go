@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/store/rebuild"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/blocks/segment"
@@ -21,7 +23,7 @@ import (
 // spoil changes a byte, counted from the end, of a record of the index.
 func (w *world) spoil(t *testing.T, key []byte, at int) {
 	t.Helper()
-	err := w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+	err := w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error {
 		v, found, err := tx.Get(key)
 		if err != nil || !found {
 			t.Fatalf("key %x: %v, %v", key, found, err)
@@ -52,7 +54,7 @@ func TestRecount(t *testing.T) {
 		}
 		return d.All
 	}
-	recount := func(want Recounted) {
+	recount := func(want rebuild.Recounted) {
 		t.Helper()
 		if got, err := w.Auditor.Recount(t.Context(), leaf, true); err != nil || got != want {
 			t.Fatalf("%+v, %v", got, err)
@@ -65,15 +67,15 @@ func TestRecount(t *testing.T) {
 	if _, found, err := w.Auditor.NextLeaf(leaf + 1); found || err != nil {
 		t.Fatalf("a leaf after the only one, %v", err)
 	}
-	recount(Recounted{})
+	recount(rebuild.Recounted{})
 	w.spoil(t, []byte{'d', h[0], h[1]}, 1)  // its bytes
 	w.spoil(t, []byte{'d', h[0], h[1]}, 40) // its sum
 	w.spoil(t, append([]byte{'b'}, h[:]...), 1)
 	if digests() == before {
 		t.Fatal("nothing was spoiled")
 	}
-	recount(Recounted{Digest: true, Blocks: 1})
-	recount(Recounted{})
+	recount(rebuild.Recounted{Digest: true, Blocks: 1})
+	recount(rebuild.Recounted{})
 	if got := digests(); got != before {
 		t.Errorf("%+v, not %+v", got, before)
 	}
@@ -97,7 +99,7 @@ func TestRecountOfACrowdedLeaf(t *testing.T) {
 	first := w.put(t, owner, blocktest.Random(1000))
 	id := index.IDOf(owner)
 	for from := 0; from < blocks; from += 500 {
-		err := w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+		err := w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error {
 			for i := range 500 {
 				h := object.Hash{first[0], first[1], 2: byte((from + i) >> 8), 3: byte(from + i)}
 				if err := index.RestoreLocation(tx, segment.Entry{Location: segment.Location{Segment: 9, Offset: int64(from+i) << 10, StoredBytes: 1}, Hash: h, PlainBytes: 1}); err != nil {
@@ -116,7 +118,7 @@ func TestRecountOfACrowdedLeaf(t *testing.T) {
 	if err != nil || was.Blocks != blocks || !was.Digest {
 		t.Errorf("corrected: %+v, %v", was, err)
 	}
-	if again, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(first), false); err != nil || again != (Recounted{}) {
+	if again, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(first), false); err != nil || again != (rebuild.Recounted{}) {
 		t.Errorf("once more: %+v, %v", again, err)
 	}
 }
@@ -130,7 +132,7 @@ func TestRecountMendsReferencesToNothing(t *testing.T) {
 	h := w.put(t, owners[0], plain)
 	w.put(t, owners[1], plain)
 	other := w.put(t, owners[0], blocktest.Random(500))
-	err := w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+	err := w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error {
 		tx.Delete(append([]byte{'b'}, h[:]...))
 		return nil
 	})
@@ -143,10 +145,10 @@ func TestRecountMendsReferencesToNothing(t *testing.T) {
 	if _, err := list(); !fault.Is(err, fault.Corrupt) {
 		t.Fatalf("the index is whole: %v", err)
 	}
-	if got, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(h), true); err != nil || got != (Recounted{Digest: true, Dropped: 2}) {
+	if got, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(h), true); err != nil || got != (rebuild.Recounted{Digest: true, Dropped: 2}) {
 		t.Fatalf("%+v, %v", got, err)
 	}
-	if got, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(h), true); err != nil || got != (Recounted{}) {
+	if got, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(h), true); err != nil || got != (rebuild.Recounted{}) {
 		t.Errorf("a second time: %+v, %v", got, err)
 	}
 	if page, err := list(); err != nil || len(page.Entries) != 0 || w.Resync.Wanted() != 1 {
@@ -162,7 +164,7 @@ func TestRecountMendsReferencesToNothing(t *testing.T) {
 		}
 	}
 	for _, leaf := range []blockapi.Leaf{blockapi.LeafOf(h), blockapi.LeafOf(other)} {
-		if got, err := w.Auditor.Recount(t.Context(), leaf, true); err != nil || got != (Recounted{}) {
+		if got, err := w.Auditor.Recount(t.Context(), leaf, true); err != nil || got != (rebuild.Recounted{}) {
 			t.Errorf("after it came back: %+v, %v", got, err)
 		}
 	}
@@ -177,7 +179,7 @@ func TestRecountMendsLists(t *testing.T) {
 	first, second := w.put(t, dead, blocktest.Random(1000)), w.put(t, lost, blocktest.Random(1000))
 	remove := func(keys ...[]byte) {
 		t.Helper()
-		err := w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+		err := w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error {
 			for _, k := range keys {
 				if _, found, err := tx.Get(k); err != nil || !found {
 					t.Errorf("key %x: %v, %v", k, found, err)
@@ -190,7 +192,7 @@ func TestRecountMendsLists(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	recount := func(h object.Hash, others bool, want Recounted) {
+	recount := func(h object.Hash, others bool, want rebuild.Recounted) {
 		t.Helper()
 		if got, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(h), others); err != nil || got != want {
 			t.Errorf("%+v, not %+v, %v", got, want, err)
@@ -198,8 +200,8 @@ func TestRecountMendsLists(t *testing.T) {
 	}
 	id := index.IDOf(dead)
 	remove(slices.Concat([]byte{'l'}, id[:], first[:]))
-	recount(first, false, Recounted{Listed: 1})
-	recount(first, true, Recounted{})
+	recount(first, false, rebuild.Recounted{Listed: 1})
+	recount(first, true, rebuild.Recounted{})
 	w.kill(dead)
 	w.hint(t, dead)
 	w.pass(2 * grace)
@@ -210,22 +212,22 @@ func TestRecountMendsLists(t *testing.T) {
 
 	id = index.IDOf(lost)
 	remove(slices.Concat([]byte{'o'}, id[:]))
-	recount(second, false, Recounted{})
-	recount(second, true, Recounted{Digest: true, Blocks: 1, Dropped: 1})
-	recount(second, true, Recounted{})
+	recount(second, false, rebuild.Recounted{})
+	recount(second, true, rebuild.Recounted{Digest: true, Blocks: 1, Dropped: 1})
+	recount(second, true, rebuild.Recounted{})
 	if !w.has(t, second) || w.Resync.Wanted() != 1 {
 		t.Errorf("the block is gone, or not queued: %d", w.Resync.Wanted())
 	}
 	if held, err := w.Writer.Refer(t.Context(), second, []blockapi.Owner{lost}); err != nil || !held { // as the resynchronisation does
 		t.Errorf("%v, %v", held, err)
 	}
-	recount(second, true, Recounted{})
+	recount(second, true, rebuild.Recounted{})
 }
 
 // TestRecountLive: counts of what lives in segments become right, while blocks come
 // and go, and one that is too low gives nothing up meanwhile.
 func TestRecountLive(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.Segments.SegmentBytes = 100_000 })
+	w := newWorld(t, func(o *storage.Options) { o.Segments.SegmentBytes = 100_000 })
 	alive, _ := w.fill(t, 40, 2)
 	before, err := w.Usage()
 	if err != nil {
@@ -251,7 +253,7 @@ func TestRecountLive(t *testing.T) {
 	if err != nil || after.LiveBytes < before.LiveBytes+80_000 || after.LiveBytes > before.LiveBytes+90_000 {
 		t.Errorf("before %+v, after %+v, %v", before, after, err)
 	}
-	err = w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+	err = w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error {
 		for _, key := range [][]byte{first, second} {
 			v, _, err := tx.Get(key)
 			if err != nil {
@@ -283,7 +285,7 @@ func TestRecountLive(t *testing.T) {
 func TestVerify(t *testing.T) {
 	w := newWorld(t)
 	place := func(h object.Hash) int64 {
-		b, found, err := w.find(h)
+		b, found, err := w.storage.Find(h)
 		if err != nil || !found {
 			t.Fatal(found, err)
 		}

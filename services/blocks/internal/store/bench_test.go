@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/test/cputime"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -22,7 +23,7 @@ func BenchmarkNode(b *testing.B) {
 	for _, size := range []int{64 << 10, 1 << 20} {
 		for name, make := range map[string]func(int) []byte{"random": blocktest.Random, "text": blocktest.Text} {
 			b.Run(fmt.Sprintf("put/%s/%dKiB", name, size>>10), func(b *testing.B) {
-				w := newWorld(b, func(o *Options) { o.Segments.SegmentBytes = 1 << 30 })
+				w := newWorld(b, func(o *storage.Options) { o.Segments.SegmentBytes = 1 << 30 })
 				blocks := prepare(b.N, size, codec, make)
 				b.SetParallelism(4)
 				measure(b, size, func(i int) error {
@@ -30,7 +31,7 @@ func BenchmarkNode(b *testing.B) {
 				})
 			})
 			b.Run(fmt.Sprintf("get/%s/%dKiB", name, size>>10), func(b *testing.B) {
-				w := newWorld(b, func(o *Options) { o.Segments.SegmentBytes = 1 << 30 })
+				w := newWorld(b, func(o *storage.Options) { o.Segments.SegmentBytes = 1 << 30 })
 				var hashes []object.Hash
 				for _, x := range prepare(64, size, codec, make) {
 					if err := w.Put(context.Background(), epoch, blocktest.Owner(), x); err != nil {

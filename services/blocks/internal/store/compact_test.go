@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -33,7 +34,7 @@ func (w *world) fill(t *testing.T, n, dead int) (alive, gone []object.Hash) {
 }
 
 func TestCompactionReclaims(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.Segments.SegmentBytes = 100_000 })
+	w := newWorld(t, func(o *storage.Options) { o.Segments.SegmentBytes = 100_000 })
 	alive, _ := w.fill(t, 100, 5)
 	before, err := w.Usage()
 	if err != nil {
@@ -58,14 +59,14 @@ func TestCompactionReclaims(t *testing.T) {
 }
 
 // shortOfRoom makes a disk seem nearly full, however large it is.
-func shortOfRoom(o *Options) {
+func shortOfRoom(o *storage.Options) {
 	o.Segments.FreeBytes = func(string) (int64, error) { return 100 << 20, nil }
 }
 
 // On a full disk what is dead goes at once, without a copy of what lives, also from
 // the segment that is written to.
 func TestAFullDiskGetsBackWhatIsDead(t *testing.T) {
-	w := newWorld(t, shortOfRoom, func(o *Options) { o.Segments.SegmentBytes = 12_000_000 })
+	w := newWorld(t, shortOfRoom, func(o *storage.Options) { o.Segments.SegmentBytes = 12_000_000 })
 	const third = 3
 	var alive []object.Hash
 	for i := range 60 {
@@ -78,7 +79,7 @@ func TestAFullDiskGetsBackWhatIsDead(t *testing.T) {
 			alive = append(alive, h)
 		}
 	}
-	before := w.log.Statuses()[0].UsedBytes
+	before := w.storage.Volumes.Statuses()[0].UsedBytes
 	w.pass(2 * grace)
 	w.collect(t)
 	if err := w.Compactor.Compact(t.Context()); err != nil {
@@ -87,7 +88,7 @@ func TestAFullDiskGetsBackWhatIsDead(t *testing.T) {
 	check := func(when string) {
 		t.Helper()
 		u, err := w.Usage()
-		if used := w.log.Statuses()[0].UsedBytes; err != nil || used > before*3/4 || u.DeadBytes > before/10 {
+		if used := w.storage.Volumes.Statuses()[0].UsedBytes; err != nil || used > before*3/4 || u.DeadBytes > before/10 {
 			t.Errorf("%s: %d bytes used of %d before, %+v, %v", when, used, before, u, err)
 		}
 		for _, h := range alive {
@@ -106,13 +107,13 @@ func TestAFullDiskGetsBackWhatIsDead(t *testing.T) {
 
 // What an index does not know any more, though it counts it, is not taken for dead.
 func TestAFullDiskKeepsWhatTheIndexLost(t *testing.T) {
-	w := newWorld(t, shortOfRoom, func(o *Options) { o.Segments.SegmentBytes = 100_000 })
+	w := newWorld(t, shortOfRoom, func(o *storage.Options) { o.Segments.SegmentBytes = 100_000 })
 	alive, _ := w.fill(t, 40, 2)
-	lost, found, err := w.find(alive[0])
+	lost, found, err := w.storage.Find(alive[0])
 	if err != nil || !found {
 		t.Fatal(err)
 	}
-	err = w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+	err = w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error {
 		tx.Delete(append([]byte{'b'}, alive[0][:]...))
 		return nil
 	})
@@ -122,18 +123,18 @@ func TestAFullDiskKeepsWhatTheIndexLost(t *testing.T) {
 	if err := w.Compactor.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := w.log.Read(lost.Location, make([]byte, lost.StoredBytes)); err != nil {
+	if err := w.storage.Volumes.Read(lost.Location, make([]byte, lost.StoredBytes)); err != nil {
 		t.Errorf("its block: %v", err)
 	}
 }
 
 func TestCompactionUnderReadersAndWriters(t *testing.T) {
-	t.Run("with plenty of room", func(t *testing.T) { compactBesideRequests(t, func(*Options) {}) })
+	t.Run("with plenty of room", func(t *testing.T) { compactBesideRequests(t, func(*storage.Options) {}) })
 	t.Run("on a full disk", func(t *testing.T) { compactBesideRequests(t, shortOfRoom) })
 }
 
-func compactBesideRequests(t *testing.T, room func(*Options)) {
-	w := newWorld(t, room, func(o *Options) { o.Segments.SegmentBytes = 100_000 })
+func compactBesideRequests(t *testing.T, room func(*storage.Options)) {
+	w := newWorld(t, room, func(o *storage.Options) { o.Segments.SegmentBytes = 100_000 })
 	alive, _ := w.fill(t, 100, 4)
 	stop := make(chan struct{})
 	var wg sync.WaitGroup
@@ -169,9 +170,9 @@ func compactBesideRequests(t *testing.T, room func(*Options)) {
 }
 
 func TestCompactionKeepsWhatItCannotRead(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.Segments.SegmentBytes = 100_000 })
+	w := newWorld(t, func(o *storage.Options) { o.Segments.SegmentBytes = 100_000 })
 	alive, _ := w.fill(t, 40, 5)
-	b, found, err := w.find(alive[0])
+	b, found, err := w.storage.Find(alive[0])
 	if err != nil || !found {
 		t.Fatal(err)
 	}

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/blocks/internal/store/compaction"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/blocks/segment"
@@ -69,7 +71,7 @@ func writeUntilKilled(dir, dirs string) error {
 						return
 					}
 					w.kill(d)
-					if err := w.Collector.suspectReleased(context.Background(), blockapi.Released{Bucket: d.Bucket, Key: d.Key, Version: d.Version}); err != nil {
+					if err := w.Collector.SuspectReleased(context.Background(), blockapi.Released{Bucket: d.Bucket, Key: d.Key, Version: d.Version}); err != nil {
 						failed <- err
 						return
 					}
@@ -93,7 +95,7 @@ func writeUntilKilled(dir, dirs string) error {
 			if err := w.Balancer.Drain(ctx); err != nil {
 				failed <- err
 			}
-			for r := (Rebalanced{}); !r.Done; {
+			for r := (compaction.Rebalanced{}); !r.Done; {
 				var err error
 				if r, err = w.Balancer.Rebalance(ctx, r); err != nil {
 					failed <- err
@@ -105,8 +107,8 @@ func writeUntilKilled(dir, dirs string) error {
 	return <-failed
 }
 
-func crashOptions(w *world) Options {
-	o := Options{
+func crashOptions(w *world) storage.Options {
+	o := storage.Options{
 		Node: testNode, Grace: grace, Verifier: w, DeadShare: 0.2,
 		Clock:    func() time.Duration { return time.Duration(w.clock.Load()) },
 		Segments: testSegments(),
@@ -165,7 +167,7 @@ func killAndCheck(t *testing.T, dir, dirs string, n int, acked map[object.Hash]b
 	for h := range acked {
 		b, err := w.Get(t.Context(), h)
 		if err == nil {
-			err = w.codec.Verify(b)
+			err = w.storage.Codec.Verify(b)
 		}
 		if err != nil {
 			t.Fatalf("%q: an acknowledged block: %v", dirs, err)
@@ -184,18 +186,18 @@ func killAndCheck(t *testing.T, dir, dirs string, n int, acked map[object.Hash]b
 // files in use end with a whole record. Other files may keep a torn end as dead bytes.
 func checkSegments(t *testing.T, w *world) {
 	t.Helper()
-	usage, err := w.Inventory.usage()
+	usage, err := w.Inventory.UsageBySegment()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, s := range w.log.Segments() {
+	for _, s := range w.storage.Volumes.Segments() {
 		var end int64
-		err := w.log.ScanFrom(s.ID, 0, func(e segment.Entry) error {
+		err := w.storage.Volumes.ScanFrom(s.ID, 0, func(e segment.Entry) error {
 			end = e.End()
-			if os.Getenv(crashShort) != "" && !w.liesAt(e.Hash, e.Location) {
+			if os.Getenv(crashShort) != "" && !w.storage.LiesAt(e.Hash, e.Location) {
 				return nil
 			}
-			if err := w.log.Read(e.Location, make([]byte, e.StoredBytes)); err != nil {
+			if err := w.storage.Volumes.Read(e.Location, make([]byte, e.StoredBytes)); err != nil {
 				t.Errorf("segment %d: %v", s.ID, err)
 			}
 			return nil

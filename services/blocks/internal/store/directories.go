@@ -1,11 +1,11 @@
 package store
 
 import (
-	"context"
 	"log/slog"
 	"slices"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -18,7 +18,7 @@ import (
 // before a block is written to it; it detaches a lost one only once its blocks
 // are marked as missing. So a crash anywhere leaves what the next start
 // finishes.
-func directories(main string, idx Index, opts Options) ([]volume.Dir, error) {
+func directories(main string, idx storage.Index, opts storage.Options) ([]volume.Dir, error) {
 	var known []volume.Known
 	var highest volume.Slot
 	err := idx.View(func(r kv.Reader) (err error) {
@@ -50,7 +50,7 @@ func directories(main string, idx Index, opts Options) ([]volume.Dir, error) {
 	if err := reattach(idx, plan, assigned, opts.Log); err != nil {
 		return nil, err
 	}
-	if err := change(idx, func(c *kv.Committer) error { return detach(idx, c, plan, opts.Log) }); err != nil {
+	if err := storage.Update(idx, func(c *kv.Committer) error { return detach(idx, c, plan, opts.Log) }); err != nil {
 		return nil, err
 	}
 	if err := remember(idx, opts.Node, plan); err != nil {
@@ -98,31 +98,4 @@ func remember(idx kv.Store, node object.NodeID, plan volume.Plan) error {
 	}
 	index.SetHighest(&b, plan.Highest)
 	return idx.Commit(&b)
-}
-
-// change runs a committer for changes before the store has one.
-func change(idx kv.Store, do func(*kv.Committer) error) error {
-	c := kv.NewCommitterFor(idx, index.MaxChangeBytes)
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- c.Run(ctx) }()
-	err := do(c)
-	cancel()
-	if ended := <-done; err == nil {
-		err = ended
-	}
-	return err
-}
-
-func incomplete(idx kv.Store, c *kv.Committer) error {
-	return c.Update(context.Background(), func(tx *kv.Tx) error {
-		return idx.View(func(r kv.Reader) error {
-			held, err := index.Memberships(r)
-			for p, m := range held {
-				m.Complete = false
-				index.SetMembership(tx, p, m)
-			}
-			return err
-		})
-	})
 }

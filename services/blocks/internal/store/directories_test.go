@@ -12,7 +12,11 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/store/bookkeeping"
+	"hangar.example/hangar.git/services/blocks/internal/store/compaction"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -20,6 +24,7 @@ import (
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -27,20 +32,20 @@ var testNode = object.NodeID{7}
 
 // spread gives a store the directories of a configuration, in which %a, %b and
 // %c stand for three of the test.
-func spread(t testing.TB, config string) func(*Options) {
+func spread(t testing.TB, config string) func(*storage.Options) {
 	root := t.TempDir()
 	for _, name := range []string{"a", "b", "c"} {
 		if err := os.Mkdir(filepath.Join(root, name), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return func(o *Options) {
+	return func(o *storage.Options) {
 		o.Node = testNode
 		configure(t, o, root, config)
 	}
 }
 
-func configure(t testing.TB, o *Options, root, config string) {
+func configure(t testing.TB, o *storage.Options, root, config string) {
 	t.Helper()
 	specs, err := volume.Parse(strings.ReplaceAll(config, "%", root+"/"))
 	if err != nil {
@@ -84,7 +89,7 @@ func (w *world) refuse(t testing.TB, config, advice string) {
 }
 
 // directory is how the directory with a name fares.
-func (w *world) directory(t testing.TB, name string) Directory {
+func (w *world) directory(t testing.TB, name string) bookkeeping.Directory {
 	t.Helper()
 	all, err := w.Inventory.Directories()
 	if err != nil {
@@ -96,7 +101,7 @@ func (w *world) directory(t testing.TB, name string) Directory {
 		}
 	}
 	t.Fatalf("no directory %s among %+v", name, all)
-	return Directory{}
+	return bookkeeping.Directory{}
 }
 
 // contents puts n blocks of about 10 kB, each with an owner of its own.
@@ -119,7 +124,7 @@ func (w *world) all(t testing.TB, hashes []object.Hash) {
 	}
 }
 
-func smallSegments(o *Options) { o.Segments.SegmentBytes = 100_000 }
+func smallSegments(o *storage.Options) { o.Segments.SegmentBytes = 100_000 }
 
 func TestConformanceWithThreeDirectories(t *testing.T) {
 	blocktest.RunNode(t, func(t *testing.T) blockapi.Node {
@@ -280,7 +285,7 @@ func TestDrainKeepsWhatItCannotRead(t *testing.T) {
 	hashes := w.contents(t, 40)
 	var bad object.Hash
 	for _, h := range hashes {
-		if b, _, err := w.find(h); err != nil {
+		if b, _, err := w.storage.Find(h); err != nil {
 			t.Fatal(err)
 		} else if volume.SlotOf(b.Segment) == 1 {
 			bad = h
@@ -339,7 +344,7 @@ func TestRebalance(t *testing.T) {
 			}
 		}
 	})
-	var r Rebalanced
+	var r compaction.Rebalanced
 	for steps := 0; !r.Done; steps++ {
 		var err error
 		if r, err = w.Balancer.Rebalance(t.Context(), r); err != nil || steps > 100 {
@@ -359,20 +364,20 @@ func TestRebalance(t *testing.T) {
 	sums(t, w)
 	w.restart(t)
 	w.all(t, hashes)
-	if again, err := w.Balancer.Rebalance(t.Context(), Rebalanced{}); err != nil || !again.Done || again.MovedBytes > 0 {
+	if again, err := w.Balancer.Rebalance(t.Context(), compaction.Rebalanced{}); err != nil || !again.Done || again.MovedBytes > 0 {
 		t.Errorf("a second one: %+v, %v", again, err)
 	}
 }
 
 // TestRebalanceGoesOn in the middle of a segment, as after a restart.
 func TestRebalanceGoesOn(t *testing.T) {
-	w := newWorld(t, spread(t, "%a=4GB"), func(o *Options) { o.Segments.SegmentBytes = 48 << 20 })
+	w := newWorld(t, spread(t, "%a=4GB"), func(o *storage.Options) { o.Segments.SegmentBytes = 48 << 20 })
 	var hashes []object.Hash
 	for range 100 {
 		hashes = append(hashes, w.put(t, blocktest.Owner(), blocktest.Random(1<<20)))
 	}
 	w.reconfigure(t, "%a=4GB,%b=4GB")
-	r, err := w.Balancer.Rebalance(t.Context(), Rebalanced{})
+	r, err := w.Balancer.Rebalance(t.Context(), compaction.Rebalanced{})
 	if err != nil || r.At == 0 || r.MovedBytes < 16<<20 || r.MovedBytes > 18<<20 {
 		t.Fatalf("%+v, %v", r, err)
 	}
@@ -401,13 +406,13 @@ func TestLostDirectory(t *testing.T) {
 	}
 	lost := make(map[object.Hash]bool)
 	for _, h := range hashes {
-		b, _, err := w.find(h)
+		b, _, err := w.storage.Find(h)
 		if err != nil {
 			t.Fatal(err)
 		}
 		lost[h] = volume.SlotOf(b.Segment) == 2
 	}
-	err := w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+	err := w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error {
 		index.SetMembership(tx, 3, index.Membership{Since: 1, Complete: true})
 		return nil
 	})
@@ -435,7 +440,9 @@ func TestLostDirectory(t *testing.T) {
 	if p, err := w.Peer.List(t.Context(), blockapi.Listing{Span: blockapi.PartitionSpan(0, 0), Bytes: 1 << 20}); err != nil || len(p.Entries) == 0 {
 		t.Fatalf("a listing after the loss: %d entries, %v", len(p.Entries), err)
 	}
-	if m := w.Partitions.held[3]; m.Complete || m.Since != 1 {
+	ring := &layout.Ring{Epoch: 1, Bits: 2, Nodes: []object.NodeID{w.opts.Node}, Assign: [][]uint16{{0}, {0}, {0}, {0}}}
+	require.NoError(t, w.Partitions.Follow(t.Context(), ring, w.opts.Node))
+	if m, _ := w.Partitions.Held(3); m.Complete || m.Since != 1 {
 		t.Errorf("it still stands for a partition: %+v", m)
 	}
 	sums(t, w)
@@ -482,9 +489,9 @@ func TestLostDirectoryComesBack(t *testing.T) {
 func TestCrashWhileADirectoryIsGivenUp(t *testing.T) {
 	w := newWorld(t, spread(t, "%a,%b"), smallSegments)
 	w.contents(t, 60)
-	for batch, err := range index.Select(w.index, func(b index.Block) bool { return volume.SlotOf(b.Segment) == 2 }) {
+	for batch, err := range index.Select(w.storage.Index, func(b index.Block) bool { return volume.SlotOf(b.Segment) == 2 }) {
 		if err == nil {
-			err = w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+			err = w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error {
 				return index.SetDefect(tx, batch[0].Hash, batch[0].Location, index.Absent, true)
 			})
 		}
@@ -511,7 +518,7 @@ func TestCrashWhileADirectoryIsGivenUp(t *testing.T) {
 // blocks; only when none does is the store full.
 func TestFullAndFailingDirectories(t *testing.T) {
 	disks := &disks{free: make(map[string]int64), broken: make(map[string]bool)}
-	w := newWorld(t, spread(t, "%a,%b,%c"), smallSegments, func(o *Options) {
+	w := newWorld(t, spread(t, "%a,%b,%c"), smallSegments, func(o *storage.Options) {
 		o.Segments.ReserveBytes = 1 << 20
 		o.Segments.FreeBytes = disks.freeBytes
 		o.Segments.OpenFile = disks.open

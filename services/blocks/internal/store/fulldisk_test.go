@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/test/tmpfs"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -19,7 +20,7 @@ import (
 func TestARealFullDisk(t *testing.T) {
 	for name, reserve := range map[string]int64{"down to the reserve": 1 << 20, "to the last byte": 1} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, spread(t, "%a,%b=2MB,%c=2MB"), smallSegments, func(o *Options) {
+			w := newWorld(t, spread(t, "%a,%b=2MB,%c=2MB"), smallSegments, func(o *storage.Options) {
 				mountSmallDisk(t, filepath.Join(filepath.Dir(o.Directories[0].Path), "a"), 3<<20)
 				o.Segments.ReserveBytes, o.Segments.FreeBytes = reserve, nil // ask the real disk
 			})
@@ -69,7 +70,7 @@ func mountSmallDisk(t *testing.T, dir string, size int) {
 
 func TestLayoutChangeUsesAQuarterOfTheReserve(t *testing.T) {
 	for free, fits := range map[int64]bool{800_000: true, 750_000: false} {
-		w := newWorld(t, func(o *Options) {
+		w := newWorld(t, func(o *storage.Options) {
 			o.Segments.ReserveBytes = 1_000_000
 			o.Segments.FreeBytes = func(string) (int64, error) { return free, nil }
 		})

@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 func TestUploadsLeaveRoomForALayoutChange(t *testing.T) {
-	w := newWorld(t, func(o *Options) {
+	w := newWorld(t, func(o *storage.Options) {
 		o.Segments.ReserveBytes = 1 << 20
 		o.Segments.FreeBytes = func(string) (int64, error) { return 11 << 20, nil }
 	})

@@ -3,20 +3,22 @@ package store
 import (
 	"testing"
 
+	"hangar.example/hangar.git/services/blocks/internal/store/gc"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 )
 
 // Without its hint, only a sweep would find the owner, and many such owners need an operator's permission.
 func TestHintsOutlastARecordedLoss(t *testing.T) {
 	recorded := true
-	w := newWorld(t, func(o *Options) { o.LossRecorded = func() bool { return recorded } })
+	w := newWorld(t, func(o *storage.Options) { o.LossRecorded = func() bool { return recorded } })
 	deleted, alive := blocktest.Owner(), blocktest.Owner()
 	garbage, needed := w.put(t, deleted, blocktest.Random(1000)), w.put(t, alive, blocktest.Random(1000))
 	w.hint(t, deleted)
 	w.hint(t, alive)
 
 	for range 3 {
-		w.pass(maxBackoff)
+		w.pass(gc.MaxBackoff)
 		w.collect(t)
 	}
 
@@ -27,7 +29,7 @@ func TestHintsOutlastARecordedLoss(t *testing.T) {
 	if w.has(t, garbage) || !w.has(t, needed) {
 		t.Errorf("got the deleted block %t and the needed block %t, want only the needed one", w.has(t, garbage), w.has(t, needed))
 	}
-	if got := w.Collector.queued.Load(); got != 0 {
+	if got := w.Collector.Queued(); got != 0 {
 		t.Errorf("got %d queued owners after the recovery, want none", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -91,7 +92,7 @@ func markAbsent(idx kv.Store, c *kv.Committer, plan volume.Plan, log *slog.Logge
 // 1.0 deleted the entries of a lost directory, and a rebuild could not scan it. Then the index is
 // rebuilt, and nothing is deleted until that has finished. A directory beyond the highest assigned
 // number is accepted only by an index that is being rebuilt anyway.
-func reattach(idx Index, plan volume.Plan, assigned volume.Slot, log *slog.Logger) error {
+func reattach(idx storage.Index, plan volume.Plan, assigned volume.Slot, log *slog.Logger) error {
 	detached, err := detachedSlots(idx)
 	if err != nil {
 		return err
@@ -103,7 +104,7 @@ func reattach(idx Index, plan volume.Plan, assigned volume.Slot, log *slog.Logge
 		}
 		log.Warn("a data directory has returned: its blocks that are still needed are used again", slog.String("path", o.Path))
 		if !slices.Contains(detached, o.Slot) {
-			if err := errors.Join(idx.Distrust(o.Path+" has returned with blocks that are not indexed"), PrepareDamagedIndex(idx)); err != nil {
+			if err := errors.Join(idx.Distrust(o.Path+" has returned with blocks that are not indexed"), storage.PrepareDamagedIndex(idx)); err != nil {
 				return err
 			}
 		}
@@ -117,4 +118,17 @@ func detachedSlots(idx kv.Store) (slots []volume.Slot, err error) {
 		return err
 	})
 	return slots, err
+}
+
+func incomplete(idx kv.Store, c *kv.Committer) error {
+	return c.Update(context.Background(), func(tx *kv.Tx) error {
+		return idx.View(func(r kv.Reader) error {
+			held, err := index.Memberships(r)
+			for p, m := range held {
+				m.Complete = false
+				index.SetMembership(tx, p, m)
+			}
+			return err
+		})
+	})
 }

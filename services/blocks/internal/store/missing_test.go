@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
-	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -26,7 +25,7 @@ func (w *world) missing(t testing.TB) []object.Hash {
 }
 
 func (w *world) isDistrusted() bool {
-	return len(w.index.(bufferedIndex).Index.(*badgerkv.Store).Damage()) > 0
+	return len(w.idx.Damage()) > 0
 }
 
 // withSilentCorruption returns a store whose only block is corrupt, and has not been read since.
@@ -94,7 +93,7 @@ func TestPutDoesNotRelyOnAVanishedDirectory(t *testing.T) {
 	}
 
 	require.NoError(s.t, os.RemoveAll(s.path(1)))
-	if s.log.Rescue() == nil {
+	if s.storage.Volumes.Rescue() == nil {
 		t.Fatal("the loss of the directory was not noticed")
 	}
 
@@ -117,7 +116,7 @@ func TestReferenceDoesNotRelyOnAVanishedDirectory(t *testing.T) {
 		require.NoError(t, s.upload(s.newBlocks(1, 1000)))
 	}
 	require.NoError(t, os.RemoveAll(s.path(1)))
-	if s.log.Rescue() == nil {
+	if s.storage.Volumes.Rescue() == nil {
 		t.Fatal("the loss of the directory was not noticed")
 	}
 

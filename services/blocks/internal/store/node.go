@@ -34,29 +34,26 @@ func (s *Store) Missed(context.Context) { s.Resync.RequestComparison() }
 // Fetch implements blockapi.Node. The owner is believed for a while, for nothing refers to
 // the blocks before all of them are written.
 func (s *Store) Fetch(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash, from object.NodeID) error {
-	missing, err := s.Writer.reference(ctx, epoch, owner, hashes, true)
+	missing, err := s.Writer.ReferenceIntact(ctx, epoch, owner, hashes)
 	if err != nil || len(missing) == 0 {
 		return err
 	}
-	s.Collector.activity.recordWrite(owner.Version, s.now())
+	s.Collector.RecordWrite(owner.Version)
 	want := make([]index.Wanted, len(missing))
 	for i, h := range missing {
 		want[i] = index.Wanted{Hash: h, From: from}
 	}
-	return s.Resync.want(ctx, want, 0)
+	return s.Resync.WantAt(ctx, want, 0)
 }
 
 // Release implements blockapi.Node.
 func (s *Store) Release(_ context.Context, r blockapi.Released) {
-	if r.Manifest.IsZero() { // not only a part of an upload
-		s.Collector.activity.endWrite(r.Version)
-	}
-	s.Collector.hint(r)
+	s.Collector.Release(r)
 }
 
 // Reading implements blockapi.Node.
 func (s *Store) Reading(_ context.Context, versions []object.VersionID) {
-	s.Collector.activity.recordReads(versions, s.now())
+	s.Collector.RecordReads(versions)
 }
 
 // GetRange implements blockapi.RangeNode.

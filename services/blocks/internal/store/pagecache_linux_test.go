@@ -10,6 +10,8 @@ import (
 
 	"hangar.example/hangar.git/internal/pagecache"
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/services/blocks/internal/store/bookkeeping"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/blocks/segment"
@@ -29,10 +31,10 @@ func deviceReads(t *testing.T, read func()) int64 {
 
 func TestVerificationReadsTheDevice(t *testing.T) {
 	const size = 100_000
-	w := newWorld(t, spread(t, "%a"), func(o *Options) { o.Segments = segment.Options{ReserveBytes: 1} })
+	w := newWorld(t, spread(t, "%a"), func(o *storage.Options) { o.Segments = segment.Options{ReserveBytes: 1} })
 	plain := blocktest.Random(size)
 	h := w.put(t, blocktest.Owner(), plain)
-	known, _, err := w.find(h)
+	known, _, err := w.storage.Find(h)
 	require.NoError(t, err)
 
 	f := require.Value(os.Open(segment.Path(volume.SegmentsOf(filepath.Join(w.root(), "a")), known.Segment)))(t)
@@ -44,7 +46,7 @@ func TestVerificationReadsTheDevice(t *testing.T) {
 
 	scrub := func() {
 		pass := w.NewScrubPass()
-		var at Cursor
+		var at bookkeeping.Cursor
 		for more := true; more; {
 			more = require.Value(pass.Step(t.Context(), &at, time.Minute, func(_ int64, err error) error { return err }))(t)
 		}

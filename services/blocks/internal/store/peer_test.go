@@ -20,7 +20,7 @@ import (
 // sums compares the digests kept with those of the references themselves.
 func sums(t *testing.T, w *world) {
 	t.Helper()
-	err := w.index.View(func(r kv.Reader) error {
+	err := w.storage.Index.View(func(r kv.Reader) error {
 		want, err := index.Summed(r)
 		if err != nil {
 			return err
@@ -84,7 +84,7 @@ func TestDigestsOfAnOlderIndex(t *testing.T) {
 	for range 50 {
 		w.put(t, o, blocktest.Random(50))
 	}
-	err := w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+	err := w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error {
 		tx.Delete([]byte("mdigests"))
 		for leaf := range 1 << 16 { // what an interrupted migration left is wrong
 			if leaf%777 == 0 {

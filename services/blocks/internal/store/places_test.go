@@ -13,7 +13,7 @@ func TestPutHealsAnUnreadableBlock(t *testing.T) {
 	w := newWorld(t)
 	plain := blocktest.Random(5000)
 	h := w.put(t, blocktest.Owner(), plain)
-	b, found, err := w.find(h)
+	b, found, err := w.storage.Find(h)
 	if err != nil || !found {
 		t.Fatal(err)
 	}

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/blocks/internal/store/rebuild"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -21,7 +23,7 @@ import (
 // block that was deleted on a full disk and later written again has two records, and hole punching
 // has erased the data of the first record.
 func TestReindexFindsTheWholeCopy(t *testing.T) {
-	w := newWorld(t, shortOfRoom, func(o *Options) { o.Segments.SegmentBytes = 12_000_000 })
+	w := newWorld(t, shortOfRoom, func(o *storage.Options) { o.Segments.SegmentBytes = 12_000_000 })
 	contents := make(map[object.Hash][]byte)
 	for i := range 30 {
 		o, plain := blocktest.Owner(), blocktest.Random(500_000)
@@ -42,7 +44,7 @@ func TestReindexFindsTheWholeCopy(t *testing.T) {
 	for _, plain := range contents {
 		w.put(t, blocktest.Owner(), plain)
 	}
-	err := w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+	err := w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error {
 		for h := range contents {
 			tx.Delete(append([]byte{'b'}, h[:]...))
 		}
@@ -52,7 +54,7 @@ func TestReindexFindsTheWholeCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	lost := Lost{Key: func([]byte) bool { return true }, Replicated: func(blockapi.Leaf) bool { return false }}
+	lost := rebuild.Lost{Key: func([]byte) bool { return true }, Replicated: func(blockapi.Leaf) bool { return false }}
 	w.reindex(t, lost)
 	for h := range contents {
 		if !w.has(t, h) {
@@ -62,7 +64,7 @@ func TestReindexFindsTheWholeCopy(t *testing.T) {
 }
 
 // reindex runs a full repair of the index.
-func (w *world) reindex(t *testing.T, lost Lost) {
+func (w *world) reindex(t *testing.T, lost rebuild.Lost) {
 	t.Helper()
 	rest := func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 	if err := errors.Join(w.Rebuilder.Search(t.Context(), lost, rest), w.Rebuilder.Reindex(t.Context(), lost, rest)); err != nil {
@@ -73,7 +75,7 @@ func (w *world) reindex(t *testing.T, lost Lost) {
 // corruptAndForget corrupts a block in its segment, and deletes its index entry.
 func (w *world) corruptAndForget(t *testing.T, h object.Hash) {
 	t.Helper()
-	known, found, err := w.find(h)
+	known, found, err := w.storage.Find(h)
 	if err != nil || !found {
 		t.Fatal(found, err)
 	}
@@ -93,7 +95,7 @@ func (w *world) corruptAndForget(t *testing.T, h object.Hash) {
 // forget deletes a key from the index.
 func (w *world) forget(t *testing.T, key []byte) {
 	t.Helper()
-	err := w.committer.Update(t.Context(), func(tx *kv.Tx) error { tx.Delete(key); return nil })
+	err := w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error { tx.Delete(key); return nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,12 +105,12 @@ func (w *world) forget(t *testing.T, key []byte) {
 // has lost that segment's length. A corrupt block in the segment is reported as corrupt, and all
 // other blocks stay readable.
 func TestADamagedIndexCostsOneDamagedBlock(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.Damaged = func() bool { return true } })
+	w := newWorld(t, func(o *storage.Options) { o.Damaged = func() bool { return true } })
 	hashes := w.contents(t, 40)
 	w.corruptAndForget(t, hashes[3])
 	w.forget(t, []byte{'s', 0, 0, 0, 0, 0, 0, 0, 1})
 	w.restart(t)
-	lost := Lost{Key: func([]byte) bool { return true }, Replicated: func(blockapi.Leaf) bool { return false }}
+	lost := rebuild.Lost{Key: func([]byte) bool { return true }, Replicated: func(blockapi.Leaf) bool { return false }}
 	w.reindex(t, lost)
 	hashes = append(hashes, w.contents(t, 3)...)
 	for i, h := range hashes {
@@ -131,7 +133,7 @@ func TestIndexWithoutDigestsOpens(t *testing.T) {
 
 	for leaf := range 40_000 { // stale digests of hash ranges without blocks
 		if leaf%1000 == 0 {
-			err = w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+			err = w.storage.Committer.Update(t.Context(), func(tx *kv.Tx) error {
 				for i := range 1000 {
 					tx.Set([]byte{'d', byte((leaf + i) >> 8), byte(leaf + i)}, append([]byte{1}, make([]byte, 40)...))
 				}

@@ -10,6 +10,8 @@ import (
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/store/indexing"
+	"hangar.example/hangar.git/services/blocks/internal/store/rebuild"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/blocks/segment"
@@ -49,11 +51,11 @@ func (s *simulation) checkAfterPowerLoss() {
 }
 
 // appendBlock appends the only block of a new object.
-func (s *simulation) appendBlock(lane segment.Lane) (simObject, pending) {
+func (s *simulation) appendBlock(lane segment.Lane) (simObject, indexing.Pending) {
 	o := simObject{blocktest.Owner(), s.newBlocks(1, 20_000)}
-	at := require.Value(s.log.Append(o.blocks[0], volume.Placement{Lane: lane}))(s.t)
-	s.log.Settle(at)
-	return o, newPending(o.owner, o.blocks[0], at)
+	at := require.Value(s.storage.Volumes.Append(o.blocks[0], volume.Placement{Lane: lane}))(s.t)
+	s.storage.Volumes.Settle(at)
+	return o, indexing.NewPending(o.owner, o.blocks[0], at)
 }
 
 func TestUploadToASlowDiskTakesOneSync(t *testing.T) {
@@ -101,11 +103,11 @@ func TestCloseFlushesTheIndexAndFreesTheZeros(t *testing.T) {
 func TestRedoRecordBehindTheIndexedEndIsCommitted(t *testing.T) {
 	s := withRedoRecords(t, 0)
 	o, block := s.appendBlock(0)
-	redo := s.Writer.logRedo(0, block)
+	redo := s.indexer.LogRedo(0, block)
 	s.uploadOne() // overtakes it
-	require.NoError(t, s.saveClock(t.Context()))
+	require.NoError(t, s.storage.SaveClock(t.Context()))
 
-	require.NoError(t, s.Writer.indexRecords(t.Context(), s.committer.Update, redo, block))
+	require.NoError(t, s.indexer.IndexRecords(t.Context(), s.storage.Committer.Update, redo, block))
 	s.acknowledge(o)
 	s.checkAfterPowerLoss()
 }
@@ -113,8 +115,8 @@ func TestRedoRecordBehindTheIndexedEndIsCommitted(t *testing.T) {
 func TestFirstRedoRecordOfASegmentIsCommitted(t *testing.T) {
 	s := newSimulation(t, 0, slowMainDirectory)
 	o, block := s.appendBlock(0) // without a redo record, as before the disk became slow
-	require.NoError(t, s.log.Sync(block.Location))
-	require.NoError(t, s.Writer.indexRecords(t.Context(), s.committer.Update, noRedo, block))
+	require.NoError(t, s.storage.Volumes.Sync(block.Location))
+	require.NoError(t, s.indexer.IndexRecords(t.Context(), s.storage.Committer.Update, indexing.NoRedo, block))
 	s.acknowledge(o)
 
 	s.uploadOne()
@@ -178,7 +180,7 @@ func TestReplayIndexesOnlyDurableBlocks(t *testing.T) {
 		s.appendBlock(1) // Open itself checks and syncs only the last file
 		o, block := s.appendBlock(0)
 		s.disk.failAfter(1, []error{errHalted, errHalted, syscall.EIO}[seed%3]) // the sync
-		s.Writer.logRedo(0, block)
+		s.indexer.LogRedo(0, block)
 
 		s.stop(seed%3 == 0)
 		s.disk.failAfter(0, nil)
@@ -194,7 +196,7 @@ func TestUploadAfterTheGapOfAFailedSyncIsCommitted(t *testing.T) {
 	s := withRedoRecords(t, 0)
 	_, block := s.appendBlock(0)
 	s.disk.failAfter(0, syscall.EIO)
-	if err := s.log.Sync(block.Location); err == nil {
+	if err := s.storage.Volumes.Sync(block.Location); err == nil {
 		t.Fatal("the sync succeeded, want EIO")
 	}
 
@@ -208,7 +210,7 @@ func TestNoHoleIsPunchedBeforeANeededRedoRecord(t *testing.T) {
 	s := withRedoRecords(t, 0)
 	_, dead := s.appendBlock(0)
 	s.uploadOne()
-	require.NoError(t, s.Compactor.give(t.Context(), dead.Segment))
+	require.NoError(t, s.Compactor.Give(t.Context(), dead.Segment))
 
 	s.stop(false)
 	require.NoError(t, s.open())
@@ -247,7 +249,7 @@ func TestRebuildFindsUploadsAfterTheStartOfTheReplayIsLost(t *testing.T) {
 	require.NoError(t, s.idx.Commit(&b))
 	require.NoError(t, s.open())
 
-	lost := Lost{Key: func(key []byte) bool { return string(key) == usageOfFirstSegment }}
+	lost := rebuild.Lost{Key: func(key []byte) bool { return string(key) == usageOfFirstSegment }}
 	require.NoError(t, s.Rebuilder.Search(t.Context(), lost, func(context.Context, time.Duration) error { return nil }))
 	s.mustRead(s.objects[1].blocks[0])
 }
@@ -262,15 +264,15 @@ func TestRebuildCommitsUploadsInBatches(t *testing.T) {
 		hash := s.objects[len(s.objects)-1].blocks[0].Hash
 		b.Delete(append([]byte("b"), hash[:]...))
 	}
-	require.NoError(t, s.index.Commit(&b))
+	require.NoError(t, s.storage.Index.Commit(&b))
 
 	batches := 0
 	began := time.Now()
-	require.NoError(t, s.Rebuilder.Search(t.Context(), Lost{Key: func([]byte) bool { return true }}, func(context.Context, time.Duration) error {
+	require.NoError(t, s.Rebuilder.Search(t.Context(), rebuild.Lost{Key: func([]byte) bool { return true }}, func(context.Context, time.Duration) error {
 		batches++
 		return nil
 	}))
-	if want := len(s.log.Segments()) + int(time.Since(began)/searchSlice); batches > want {
+	if want := len(s.storage.Volumes.Segments()) + int(time.Since(began)/rebuild.SearchSlice); batches > want {
 		t.Errorf("got %d batches, want at most %d: one for each file and time slice", batches, want)
 	}
 	s.mustRead(s.objects[uploads].blocks[0])
@@ -288,9 +290,9 @@ func TestRebuildPrefersTheIntactCopyToATornOne(t *testing.T) {
 	require.NoError(t, s.Put(t.Context(), epoch, o.owner, block))
 	var b kv.Batch
 	b.Delete(append([]byte("b"), block.Hash[:]...))
-	require.NoError(t, s.index.Commit(&b))
+	require.NoError(t, s.storage.Index.Commit(&b))
 
-	lost := Lost{Key: func([]byte) bool { return true }}
+	lost := rebuild.Lost{Key: func([]byte) bool { return true }}
 	require.NoError(t, s.Rebuilder.Search(t.Context(), lost, func(context.Context, time.Duration) error { return nil }))
 	s.mustRead(block)
 }
@@ -299,7 +301,7 @@ func TestReplaySkipsTornBlocks(t *testing.T) {
 	s := withRedoRecords(t, 0)
 	s.appendBlock(1) // Open itself truncates only the last file
 	_, block := s.appendBlock(0)
-	s.Writer.logRedo(0, block)
+	s.indexer.LogRedo(0, block)
 	path, _ := s.locate(s.randomBlock())
 	s.disk.flipBit(path, block.Offset)
 
@@ -317,7 +319,7 @@ func TestCorruptRecordCostsNoLaterUpload(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := withRedoRecords(t, 0, largeSegments)
 			_, block := s.appendBlock(0)
-			s.Writer.logRedo(0, block)
+			s.indexer.LogRedo(0, block)
 			s.uploadOne()
 			s.uploadOne()
 
@@ -332,8 +334,8 @@ func TestReplayKeepsAnIndexedCopy(t *testing.T) {
 	s := withRedoRecords(t, 0)
 	block := s.objects[0].blocks[0]
 	_, want := s.locate(block.Hash)
-	again := require.Value(s.log.Append(block, volume.Placement{}))(t)
-	s.Writer.logRedo(0, newPending(blocktest.Owner(), block, again))
+	again := require.Value(s.storage.Volumes.Append(block, volume.Placement{}))(t)
+	s.indexer.LogRedo(0, indexing.NewPending(blocktest.Owner(), block, again))
 
 	s.checkAfterPowerLoss()
 	if _, got := s.locate(block.Hash); got != want {
@@ -346,10 +348,10 @@ func TestRedoRecordNeedsOneOwnerAndOneSegment(t *testing.T) {
 	_, first := s.appendBlock(0)
 	_, otherOwner := s.appendBlock(0)
 	_, otherSegment := s.appendBlock(1)
-	otherSegment.owner = first.owner
+	otherSegment.Owner = first.Owner
 
-	for i, records := range [][]pending{{first, otherOwner}, {first, otherSegment}, {otherSegment}} {
-		if got := s.Writer.logRedo(0, records...); got != noRedo {
+	for i, records := range [][]indexing.Pending{{first, otherOwner}, {first, otherSegment}, {otherSegment}} {
+		if got := s.indexer.LogRedo(0, records...); got != indexing.NoRedo {
 			t.Errorf("case %d: got a redo record at %v, want none", i, got)
 		}
 	}
@@ -358,8 +360,8 @@ func TestRedoRecordNeedsOneOwnerAndOneSegment(t *testing.T) {
 func TestRedoRecordIsSyncedAlthoughItsBlocksAreDurable(t *testing.T) {
 	s := withRedoRecords(t, 0)
 	_, block := s.appendBlock(0)
-	require.NoError(t, s.log.Sync(block.Location)) // as by a concurrent upload
-	s.Writer.logRedo(0, block)
+	require.NoError(t, s.storage.Volumes.Sync(block.Location)) // as by a concurrent upload
+	s.indexer.LogRedo(0, block)
 	if s.disk.syncs != 2 {
 		t.Errorf("got %d syncs, want 2", s.disk.syncs)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -75,7 +76,7 @@ func TestWantedQueue(t *testing.T) {
 }
 
 func TestWantedIsBounded(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.WantedLimit = 2 })
+	w := newWorld(t, func(o *storage.Options) { o.WantedLimit = 2 })
 	for i := range byte(3) {
 		err := w.Resync.Want(t.Context(), []index.Wanted{{Hash: object.Hash{i}}})
 		if full := i == 2; full != fault.Is(err, fault.Overloaded) {

@@ -18,6 +18,10 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/services/blocks/internal/store/compaction"
+	"hangar.example/hangar.git/services/blocks/internal/store/rebuild"
+	"hangar.example/hangar.git/services/blocks/internal/store/requests"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
@@ -118,7 +122,7 @@ func newSimulation(t *testing.T, seed uint64, options ...func(*simulation)) *sim
 	}
 
 	s.idx = &simIndex{disk: s.disk}
-	s.opts = Options{
+	s.opts = storage.Options{
 		Node: testNode, Buffers: &blockcodec.Buffers{}, Grace: grace, Verifier: s.world, DeadShare: 0.2,
 		Clock:   func() time.Duration { return time.Duration(s.clock.Load()) },
 		Damaged: func() bool { return s.idx.distrusted },
@@ -171,18 +175,18 @@ func (s *simulation) open() error {
 
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- st.committer.Run(ctx) }()
+	go func() { done <- st.storage.Committer.Run(ctx) }()
 	s.Store, s.close = st, sync.OnceFunc(func() {
 		cancel()
 		require.NoError(s.t, <-done)
-		s.disk.whileHalted(func() { require.NoError(s.t, st.log.Close()) }) // a crash tidies nothing
+		s.disk.whileHalted(func() { require.NoError(s.t, st.storage.Volumes.Close()) }) // a crash tidies nothing
 	})
 	if !s.idx.distrusted {
 		return nil
 	}
 
 	rest := func(context.Context, time.Duration) error { return nil }
-	lost := Lost{
+	lost := rebuild.Lost{
 		Key: func([]byte) bool { return true }, RolledBack: true, Census: s,
 		Replicated: func(blockapi.Leaf) bool { return false }, Sole: func(blockapi.Leaf) bool { return true },
 	}
@@ -363,7 +367,7 @@ func (s *simulation) commit() error {
 
 func (s *simulation) refill() error {
 	o := simObject{blocktest.Owner(), s.newBlocks(4, 5000)}
-	err := s.Writer.TakeMany(s.t.Context(), func(take TakeFunc) error {
+	err := s.Writer.TakeMany(s.t.Context(), func(take requests.TakeFunc) error {
 		for _, b := range o.blocks {
 			take(s.t.Context(), o.owner, b) // TakeMany must report the error too
 		}
@@ -411,23 +415,23 @@ func (s *simulation) delete() error {
 	o := s.objects[i].owner
 	s.objects = slices.Delete(s.objects, i, i+1)
 	s.kill(o)
-	err := s.Collector.suspectReleased(s.t.Context(), blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version})
+	err := s.Collector.SuspectReleased(s.t.Context(), blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version})
 	s.pass(2 * grace)
 	return errors.Join(err, s.Collector.Collect(s.t.Context()))
 }
 
 func (s *simulation) compact() error {
 	err := errors.Join(s.Compactor.Compact(s.t.Context()), s.Balancer.Drain(s.t.Context()))
-	_, rebalancing := s.Balancer.Rebalance(s.t.Context(), Rebalanced{})
+	_, rebalancing := s.Balancer.Rebalance(s.t.Context(), compaction.Rebalanced{})
 	return errors.Join(err, rebalancing)
 }
 
 // locate returns where a block is stored. The path is empty if the file is not in use.
 func (s *simulation) locate(h object.Hash) (path string, at segment.Location) {
-	known, _, err := s.find(h)
+	known, _, err := s.storage.Find(h)
 	require.NoError(s.t, err)
-	for _, d := range s.log.Statuses() {
-		if d.Slot == volume.SlotOf(known.Segment) && s.log.Has(known.Segment) {
+	for _, d := range s.storage.Volumes.Statuses() {
+		if d.Slot == volume.SlotOf(known.Segment) && s.storage.Volumes.Has(known.Segment) {
 			path = segment.Path(volume.SegmentsOf(d.Path), known.Segment)
 		}
 	}
@@ -445,7 +449,7 @@ func (s *simulation) randomBlock() object.Hash {
 func (s *simulation) corrupt() {
 	h := s.randomBlock()
 	if path, at := s.locate(h); path != "" {
-		require.NoError(s.t, s.buffer.Flush()) // a replay cannot tell corruption from a torn write
+		require.NoError(s.t, s.storage.Buffer.Flush()) // a replay cannot tell corruption from a torn write
 		s.disk.flipBit(path, at.Offset+s.rnd.Int64N(at.StoredBytes))
 		s.corrupted[h] = true
 		delete(s.absent, h) // the store may have recovered an absent block from an older copy
@@ -512,7 +516,7 @@ func (s *simulation) removeOpenFiles() {
 	}
 	require.NoError(s.t, os.RemoveAll(dir))
 	s.disk.dirs[dir] = &simDir{}
-	require.NoError(s.t, s.log.Rescue())
+	require.NoError(s.t, s.storage.Volumes.Rescue())
 }
 
 func (s *simulation) toggleDrain() {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/services/blocks/internal/store/rebuild"
+	"hangar.example/hangar.git/services/blocks/internal/store/requests"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -58,7 +60,7 @@ func TestUploadTakesOneSyncAndOneCommit(t *testing.T) {
 
 func TestRefillTakesOneSyncPerDiskAndBatch(t *testing.T) {
 	s := withLargeSegments(t)
-	require.NoError(s.t, s.Writer.TakeMany(t.Context(), func(take TakeFunc) error {
+	require.NoError(s.t, s.Writer.TakeMany(t.Context(), func(take requests.TakeFunc) error {
 		for _, b := range s.newBlocks(500, 100) {
 			o := simObject{blocktest.Owner(), []blockapi.Block{b}}
 			require.NoError(s.t, take(t.Context(), o.owner, b))
@@ -97,7 +99,7 @@ func TestConcurrentUploadsStayContiguous(t *testing.T) {
 	}
 
 	require.NoError(s.t, s.Compactor.Compact(t.Context()))
-	if s.counters.BytesMoved.Load() == 0 {
+	if s.storage.Counters.BytesMoved.Load() == 0 {
 		t.Fatal("nothing was compacted")
 	}
 
@@ -114,7 +116,7 @@ func TestPartsShareADiskUntilItIsFull(t *testing.T) {
 	var disks []volume.Slot
 	for range 20 {
 		part.Part++
-		b, _, err := w.find(w.put(t, part, blocktest.Random(1_000_000)))
+		b, _, err := w.storage.Find(w.put(t, part, blocktest.Random(1_000_000)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,8 +133,8 @@ func TestAbortedUploadIsCollected(t *testing.T) {
 	require.NoError(s.t, s.stage())
 	s.objects = s.staged
 	require.NoError(s.t, s.delete())
-	if u, err := s.Usage(); err != nil || u.Blocks != 3 || len(s.Stager.byOwner) > 0 {
-		t.Errorf("%d blocks and %d uploads are left: %v", u.Blocks, len(s.Stager.byOwner), err)
+	if u, err := s.Usage(); err != nil || u.Blocks != 3 || s.Stager.Uploads() > 0 {
+		t.Errorf("%d blocks and %d uploads are left: %v", u.Blocks, s.Stager.Uploads(), err)
 	}
 }
 
@@ -141,7 +143,7 @@ func TestRebuildDoesNotIndexUnsyncedRecords(t *testing.T) {
 	for range 6 {
 		require.NoError(s.t, s.stage())
 	}
-	require.NoError(s.t, s.Rebuilder.Search(t.Context(), Lost{Key: func([]byte) bool { return true }}, func(context.Context, time.Duration) error { return nil }))
+	require.NoError(s.t, s.Rebuilder.Search(t.Context(), rebuild.Lost{Key: func([]byte) bool { return true }}, func(context.Context, time.Duration) error { return nil }))
 	require.NoError(s.t, s.upload(s.staged[0].blocks))
 	s.reboot(true)
 	s.check()

@@ -12,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/internal/freespace"
 	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -32,7 +33,8 @@ const epoch = 1
 type world struct {
 	*Store
 	dir   string
-	opts  Options
+	idx   *badgerkv.Store
+	opts  storage.Options
 	clock atomic.Int64
 	close func()
 
@@ -83,9 +85,9 @@ func testSegments() segment.Options {
 	return segment.Options{SegmentBytes: 1 << 20, ReserveBytes: 1, FreeBytes: freespace.Size}
 }
 
-func newWorld(t testing.TB, change ...func(*Options)) *world {
+func newWorld(t testing.TB, change ...func(*storage.Options)) *world {
 	w := &world{dir: t.TempDir(), verdicts: make(map[blockapi.Owner]blockapi.Verdict)}
-	w.opts = Options{
+	w.opts = storage.Options{
 		Buffers:  &blockcodec.Buffers{},
 		Grace:    grace,
 		Verifier: w,
@@ -113,9 +115,10 @@ func (w *world) start(t testing.TB) {
 		t.Fatal(err)
 	}
 	w.Store = s
+	w.idx = idx
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- s.committer.Run(ctx) }()
+	go func() { done <- s.storage.Committer.Run(ctx) }()
 	w.close = sync.OnceFunc(func() {
 		cancel()
 		if err := errors.Join(<-done, s.Close(), idx.Close()); err != nil {
@@ -160,7 +163,7 @@ func (w *world) has(t testing.TB, h object.Hash) bool {
 		t.Fatal(err)
 	}
 	if err == nil {
-		if err := w.codec.Verify(b); err != nil {
+		if err := w.storage.Codec.Verify(b); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -178,7 +181,7 @@ func (w *world) collect(t testing.TB) {
 func (w *world) hint(t testing.TB, o blockapi.Owner) {
 	t.Helper()
 	r := blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version}
-	if err := w.Collector.suspectReleased(context.Background(), r); err != nil {
+	if err := w.Collector.SuspectReleased(context.Background(), r); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -186,7 +189,7 @@ func (w *world) hint(t testing.TB, o blockapi.Owner) {
 func (w *world) refs(t testing.TB, h object.Hash) int {
 	t.Helper()
 	var owners []index.OwnerID
-	err := w.index.View(func(r kv.Reader) (err error) {
+	err := w.storage.Index.View(func(r kv.Reader) (err error) {
 		owners, err = index.OwnersOf(r, h, 100)
 		b, found, ferr := index.FindBlock(r, h)
 		if found && int(b.Refs) != len(owners) {
@@ -290,7 +293,7 @@ func TestHintAboutLivingOwner(t *testing.T) {
 	w.hint(t, o)
 	w.pass(2 * grace)
 	w.collect(t)
-	if !w.has(t, h) || w.Collector.queued.Load() != 0 {
+	if !w.has(t, h) || w.Collector.Queued() != 0 {
 		t.Fatal("a living owner was dropped or is still suspected")
 	}
 }
@@ -304,7 +307,7 @@ func TestHintNarrowedToManifest(t *testing.T) {
 	w.kill(a)
 	w.kill(b)
 	r := blockapi.Released{Bucket: a.Bucket, Key: a.Key, Version: a.Version, Manifest: a.Manifest}
-	if err := w.Collector.suspectReleased(t.Context(), r); err != nil {
+	if err := w.Collector.SuspectReleased(t.Context(), r); err != nil {
 		t.Fatal(err)
 	}
 	w.pass(2 * grace)
@@ -332,7 +335,7 @@ func TestNoAnswerKeepsAndRetries(t *testing.T) {
 	w.restart(t) // the queue is persistent
 	w.pass(24 * time.Hour)
 	w.collect(t)
-	if w.has(t, h) || w.Collector.queued.Load() != 0 {
+	if w.has(t, h) || w.Collector.Queued() != 0 {
 		t.Fatal("not dropped once the verifier answered")
 	}
 }
@@ -506,23 +509,23 @@ func TestSweepFindsLostHints(t *testing.T) {
 			t.Fatal("a block was lost")
 		}
 	}
-	if due, err := w.Sweeper.sweepDue(); err != nil || due {
+	if due, err := w.Sweeper.Due(); err != nil || due {
 		t.Fatalf("a sweep is due right after one: %v", err)
 	}
 	w.pass(25 * time.Hour)
-	if due, err := w.Sweeper.sweepDue(); err != nil || !due {
+	if due, err := w.Sweeper.Due(); err != nil || !due {
 		t.Fatalf("no sweep is due after a day: %v", err)
 	}
 }
 
 func TestQueueIsBounded(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.QueueLimit = 3 })
+	w := newWorld(t, func(o *storage.Options) { o.QueueLimit = 3 })
 	for range 5 {
 		o := blocktest.Owner()
 		w.put(t, o, blocktest.Random(10))
 		w.hint(t, o)
 	}
-	if n := w.Collector.queued.Load(); n != 3 {
+	if n := w.Collector.Queued(); n != 3 {
 		t.Fatalf("%d queued, want 3", n)
 	}
 	if n := w.Counters().HintsLost.Load(); n != 2 {
@@ -567,7 +570,7 @@ func TestLargeOwnersAndReferences(t *testing.T) {
 func TestPutWhenDiskIsFull(t *testing.T) {
 	var free atomic.Int64
 	free.Store(1 << 40)
-	w := newWorld(t, func(o *Options) {
+	w := newWorld(t, func(o *storage.Options) {
 		o.Segments.ReserveBytes = 1 << 30
 		o.Segments.FreeBytes = func(string) (int64, error) { return free.Load(), nil }
 	})

@@ -6,6 +6,9 @@ import (
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/store/gc"
+	"hangar.example/hangar.git/services/blocks/internal/store/requests"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/internal/synthetic"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -16,15 +19,15 @@ import (
 )
 
 func TestSweepLooksUpOnlyDoubtfulOwners(t *testing.T) {
-	const objects, deleted = 2*collectPage + 10, 5
+	const objects, deleted = 2*gc.CollectPage + 10, 5
 	rows := metatest.NewRows()
-	w := newWorld(t, func(o *Options) {
+	w := newWorld(t, func(o *storage.Options) {
 		o.Rows = rows
 		o.Verifier = versions.NewVerifier(rows, time.Now)
 	})
 
 	bucket := object.BucketID{1}
-	require.NoError(t, w.Writer.TakeMany(t.Context(), func(take TakeFunc) error {
+	require.NoError(t, w.Writer.TakeMany(t.Context(), func(take requests.TakeFunc) error {
 		for i := range objects {
 			o := synthetic.New(bucket, i)
 			require.NoError(t, take(t.Context(), o.Owner, o.Block))
@@ -102,7 +105,7 @@ func TestGuardCountsOnlyOwnersWithoutHint(t *testing.T) {
 // putForgotten stores blocks of synthetic objects, and lets the metadata forget every step-th of them.
 func (w *world) putForgotten(t *testing.T, objects, step int) {
 	t.Helper()
-	require.NoError(t, w.Writer.TakeMany(t.Context(), func(take TakeFunc) error {
+	require.NoError(t, w.Writer.TakeMany(t.Context(), func(take requests.TakeFunc) error {
 		for i := range objects {
 			o := synthetic.New(object.BucketID{1}, i)
 			require.NoError(t, take(t.Context(), o.Owner, o.Block))
@@ -121,7 +124,7 @@ func (w *world) wantAllWithheld(t *testing.T, want int64) {
 	w.collect(t)
 
 	dropped := w.Counters().OwnersDropped.Load()
-	queued := w.Collector.queued.Load()
+	queued := w.Collector.Queued()
 	if got := w.Guard.Withheld(); got != want || queued != want || dropped != 0 {
 		t.Errorf("%d owners withheld, %d queued and %d dropped, want %d, %[4]d and 0", got, queued, dropped, want)
 	}
@@ -141,12 +144,12 @@ func TestGuardAwaitsTheEndOfASlowSweep(t *testing.T) {
 }
 
 func TestWithheldOwnersLeaveRoomForHints(t *testing.T) {
-	for _, objects := range []int{100, 2 * collectPage} {
-		w := newWorld(t, func(o *Options) { o.QueueLimit = 2*collectPage - 2 })
+	for _, objects := range []int{100, 2 * gc.CollectPage} {
+		w := newWorld(t, func(o *storage.Options) { o.QueueLimit = 2*gc.CollectPage - 2 })
 		w.putForgotten(t, objects, 1)
 		for range 3 {
 			require.NoError(t, w.Sweeper.Sweep(t.Context()))
-			w.wantAllWithheld(t, int64(min(objects, collectPage)))
+			w.wantAllWithheld(t, int64(min(objects, gc.CollectPage)))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/services/blocks/internal/store/bookkeeping"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -31,7 +32,7 @@ func TestWalkVisitsEachBlockOnce(t *testing.T) {
 
 			var order []segment.Location
 			visited := make(map[object.Hash]bool)
-			for c, more := (Cursor{}), true; more; c = DecodeCursor(c.Encode(nil)) {
+			for c, more := (bookkeeping.Cursor{}), true; more; c = bookkeeping.DecodeCursor(c.Encode(nil)) {
 				var err error
 				more, err = s.Scanner.Walk(&c, 0, func(e segment.Entry) error {
 					order, visited[e.Hash] = append(order, e.Location), true
