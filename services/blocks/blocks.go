@@ -14,6 +14,10 @@ import (
 
 	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/services/blocks/internal/gate"
+	"hangar.example/hangar.git/services/blocks/internal/indexrepair"
+	"hangar.example/hangar.git/services/blocks/internal/loss"
+	"hangar.example/hangar.git/services/blocks/internal/metrics"
 	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
@@ -141,7 +145,7 @@ func New(cfg Config, deps Deps) (*Service, error) {
 		deps.Now = time.Now
 	}
 	if deps.Verifier != nil && deps.Rows != nil {
-		deps.Verifier = lossVerifier{deps.Verifier, deps.Rows, deps.Control, deps.Now}
+		deps.Verifier = loss.NewVerifier(deps.Verifier, deps.Rows, deps.Control, deps.Now)
 	}
 	return &Service{
 		cfg: cfg, dirs: dirs, deps: deps, node: node, ready: make(chan struct{}),
@@ -159,7 +163,7 @@ func (s *Service) Ready() <-chan struct{} { return s.ready }
 // called once. An error is a data directory in use or damaged.
 func (s *Service) Run(ctx context.Context) error {
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
-		m := newMetrics()
+		m := metrics.New()
 		set, err := s.openWork(g)
 		if err != nil {
 			return err
@@ -181,20 +185,28 @@ func (s *Service) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := m.register(s.deps.Telemetry.Registry, st, r, s); err != nil {
+		sources := metrics.Sources{
+			Store: st, Resync: r.worker, Comparer: r.comparer, Mover: r.mover,
+			Probe: s.disk, Failing: s.Failing, Dir: s.cfg.Dir, ReserveBytes: s.cfg.ReserveMiB << 20,
+		}
+		if err := m.Register(s.deps.Telemetry.Registry, sources); err != nil {
 			return err
 		}
-		g.Defer("metrics", func(context.Context) error { m.unregister(s.deps.Telemetry.Registry); return nil })
-		if err := s.startIndexRepair(g, set, idx, st, r); err != nil {
+		g.Defer("metrics", func(context.Context) error { m.Unregister(s.deps.Telemetry.Registry); return nil })
+		err = indexrepair.Start(g, idx, indexrepair.Deps{
+			Store: st, Work: set, Replicated: s.held, Sole: s.soleReplica, Census: s.deps.Census, Repaired: r.mended,
+		})
+		if err != nil {
 			return err
 		}
-		requests := newGate(st, r.mover, set.Foreground())
-		g.Defer("requests", requests.drain)
+		s.deps.Telemetry.Health.Warn(service+" index", idx.Warnings)
+		requests := gate.New(st, r.mover, set.Foreground())
+		g.Defer("requests", requests.Drain)
 		endpoint, err := s.serve(g, requests)
 		if err != nil {
 			return err
 		}
-		if err := s.serveOperator(g, &operator{Set: set, service: s, gate: requests, store: st, repair: r}); err != nil {
+		if err := s.serveOperator(g, set, st, requests, r); err != nil {
 			return err
 		}
 		s.repair.Store(r)
@@ -210,7 +222,7 @@ func (s *Service) Run(ctx context.Context) error {
 }
 
 // serve answers requests of clients, of other nodes and of the layout's driver.
-func (s *Service) serve(g *lifecycle.Group, requests *gate) (*blockrpc.Endpoint, error) {
+func (s *Service) serve(g *lifecycle.Group, requests *gate.Gate) (*blockrpc.Endpoint, error) {
 	endpoint, err := blockrpc.Serve(s.deps.Server, s.node, requests)
 	if err != nil {
 		return nil, err
@@ -230,7 +242,7 @@ func (s *Service) serve(g *lifecycle.Group, requests *gate) (*blockrpc.Endpoint,
 }
 
 // open opens index and segments. The index comes first: it locks the directory.
-func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repairableIndex, st *store.Store, err error) {
+func (s *Service) open(g *lifecycle.Group, m *metrics.Metrics, set *work.Set) (idx indexrepair.Index, st *store.Store, err error) {
 	if err := data(s.cfg.Dir, s.node).Mark(s.deps.Control.View()); err != nil {
 		return idx, nil, err
 	}
@@ -245,11 +257,11 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 		return idx, nil, err
 	}
 	g.Defer("index", func(context.Context) error { return idx.Close() })
-	if err := idx.prepare(); err != nil {
+	if err := idx.Prepare(); err != nil {
 		return idx, nil, err
 	}
 	st, err = store.Open(s.cfg.Dir, idx, storage.Options{
-		Damaged:      idx.damaged,
+		Damaged:      idx.Damaged,
 		LossRecorded: s.lossRecorded,
 		Errors:       s.errors,
 		Node:         s.node,
@@ -258,7 +270,7 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 			SegmentBytes: s.cfg.SegmentMiB << 20,
 			ReserveBytes: s.cfg.ReserveMiB << 20,
 			SlowSync:     slowSync[s.cfg.SlowDisk],
-			OnSync:       m.observeSync,
+			OnSync:       m.ObserveSync,
 			OnWriteError: func(segments string, err error) { s.errors.WriteFailed(filepath.Dir(segments), err) },
 			Log:          s.log,
 		}.On(s.deps.Host.Disk),

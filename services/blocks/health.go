@@ -5,16 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/services/blocks/internal/diskspace"
 	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/services/internal/diskerrors"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
-	"hangar.example/hangar.git/shared/runtime/process"
 )
 
 // Failing says why this node is not to be relied on to store anything, nil while
@@ -129,20 +128,6 @@ func openErrorCounter(main string, dirs []volume.Spec, log *slog.Logger) *disker
 	return diskerrors.Open(main, log, inUse...)
 }
 
-// measure describes the file system of a directory. Sizes that cannot be determined are zero.
-func (s *Service) measure(dir string) nodeapi.Disk {
-	if h := s.deps.Host; h.Disk != nil {
-		free, total := h.Disk.Space()
-		return nodeapi.Disk{FreeBytes: free, TotalBytes: total, FileSystem: h.Name}
-	}
-
-	on, err := process.Disk(dir)
-	if err != nil || on.FileSystem == "" {
-		on.FileSystem = dir
-	}
-	return on
-}
-
 // look finds out what Disks says.
 func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 	s.opened.RLock()
@@ -154,41 +139,10 @@ func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 	if err != nil {
 		return all, nil // the index cannot be read: requests say so
 	}
+
+	all, dirs = diskspace.Report(s.deps.Host, list, s.cfg.ReserveMiB<<20)
 	if r := s.repair.Load(); r != nil && s.cfg.Disks > 0 {
 		all.ReleasedEpoch = r.mover.Released.Load()
-	}
-	disks := make(map[string]*nodeapi.Disk)
-	for _, d := range list {
-		on := s.measure(d.Path)
-		d.FreeBytes, d.SizeBytes = on.FreeBytes, on.TotalBytes
-		dirs = append(dirs, nodeapi.Directory{
-			Number: int(d.Slot), Path: d.Path, State: string(d.State), Why: d.Why,
-			CapacityBytes: d.CapacityBytes, UsedBytes: d.UsedBytes, LiveBytes: d.LiveBytes, LiveBlocks: d.LiveBlocks,
-			FreeBytes: d.FreeBytes, TotalBytes: d.SizeBytes,
-		})
-		if d.Use != volume.Write {
-			continue
-		}
-		free, size := d.FreeBytes, d.SizeBytes
-		if d.CapacityBytes > 0 {
-			free, size = max(min(free, d.CapacityBytes-d.UsedBytes), 0), min(size, d.CapacityBytes)
-		}
-		// Directories on one file system have no more room together than it has.
-		sum := disks[on.FileSystem]
-		if sum == nil {
-			sum = &nodeapi.Disk{FileSystem: on.FileSystem}
-			disks[on.FileSystem] = sum
-			all.Devices = strings.TrimSpace(all.Devices + " " + on.Devices)
-		}
-		sum.FreeBytes, sum.TotalBytes = min(sum.FreeBytes+free, d.FreeBytes), min(sum.TotalBytes+size, d.SizeBytes)
-		sum.ReserveBytes = sum.FreeBytes - min(sum.FreeBytes, max(d.FreeBytes-s.cfg.ReserveMiB<<20, 0))
-	}
-	for _, d := range disks {
-		all.ReserveBytes += d.ReserveBytes
-		all.FreeBytes, all.TotalBytes = all.FreeBytes+d.FreeBytes, all.TotalBytes+d.TotalBytes
-		if len(disks) == 1 {
-			all.FileSystem = d.FileSystem
-		}
 	}
 	return all, dirs
 }

@@ -134,3 +134,15 @@ func (s *Service) skip() []object.NodeID {
 	}
 	return nil
 }
+
+// soleReplica reports whether this node is the only replica of a leaf.
+func (s *Service) soleReplica(leaf blockapi.Leaf) bool {
+	ring := s.ring()
+	if ring == nil {
+		return false
+	}
+	peers, member := resync.Others(ring, leaf, s.node)
+	return member && len(peers) == 0
+}
+
+func (s *Service) lossRecorded() bool { return s.deps.Control.View().Layout.OpenLoss() != nil }

@@ -1,4 +1,6 @@
-package blocks
+// Package indexrepair detects a corrupt or rolled-back block index, keeps it usable, and runs its
+// repair.
+package indexrepair
 
 import (
 	"errors"
@@ -15,11 +17,11 @@ import (
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 )
 
-// repairableIndex wraps the block index, and treats lost index entries as never written. Ignoring
+// Index wraps the block index, and treats lost index entries as never written. Ignoring
 // lost entries is safe because blocks are content-addressed: an unknown block is simply fetched or
 // written again. Garbage collection and compaction pause until the lost entries have been
 // recovered.
-type repairableIndex struct {
+type Index struct {
 	*badgerkv.Store
 	commits *commitCounter
 }
@@ -27,7 +29,7 @@ type repairableIndex struct {
 // detectRollback marks the whole index as damaged if the index is missing or older than the data
 // directories. The commit counts are read from the node's own directory, and from all other
 // directories that the index lists.
-func (m repairableIndex) detectRollback() error {
+func (m Index) detectRollback() error {
 	dirs := []string{filepath.Dir(m.Dir())}
 	claimed, err := storage.Claimed(m)
 	if err == nil {
@@ -65,7 +67,7 @@ func (m repairableIndex) detectRollback() error {
 }
 
 // trackDirectories starts writing the commit count to the data directories of st.
-func (m repairableIndex) trackDirectories(st *store.Store) error {
+func (m Index) trackDirectories(st *store.Store) error {
 	dirs, err := st.Inventory.Directories()
 	if err != nil {
 		return err
@@ -74,10 +76,10 @@ func (m repairableIndex) trackDirectories(st *store.Store) error {
 }
 
 // View implements kv.Store.
-func (m repairableIndex) View(read func(kv.Reader) error) error { return m.ViewRest(read) }
+func (m Index) View(read func(kv.Reader) error) error { return m.ViewRest(read) }
 
 // Commit implements kv.Store.
-func (m repairableIndex) Commit(b *kv.Batch) error {
+func (m Index) Commit(b *kv.Batch) error {
 	m.commits.stamp(b)
 	err := m.Store.Commit(b)
 	if err == nil {
@@ -90,10 +92,10 @@ func (m repairableIndex) Commit(b *kv.Batch) error {
 const countBytes = 256
 
 // MaxBatchBytes implements kv.Store.
-func (m repairableIndex) MaxBatchBytes() int { return m.Store.MaxBatchBytes() - countBytes }
+func (m Index) MaxBatchBytes() int { return m.Store.MaxBatchBytes() - countBytes }
 
 // Close implements kv.Store.
-func (m repairableIndex) Close() error {
+func (m Index) Close() error {
 	var err error
 	if m.commits != nil {
 		err = m.commits.close()
@@ -101,19 +103,19 @@ func (m repairableIndex) Close() error {
 	return errors.Join(err, m.Store.Close())
 }
 
-// damaged reports whether the index may have lost entries.
-func (m repairableIndex) damaged() bool { return len(m.Damage()) > 0 }
+// Damaged reports whether the index may have lost entries.
+func (m Index) Damaged() bool { return len(m.Damage()) > 0 }
 
 // rolledBack reports whether the index was rolled back to an earlier state as a whole, rather than
 // being current but incomplete.
-func (m repairableIndex) rolledBack() bool {
+func (m Index) rolledBack() bool {
 	return slices.ContainsFunc(m.Damage(), func(d badgerkv.Damage) bool { return d.Whole() })
 }
 
 // dropStaleKeys deletes the surviving index entries in damaged key ranges, because such entries may
 // be outdated. The entries of an index that was rolled back as a whole are kept, because Search
 // verifies each block location.
-func (m repairableIndex) dropStaleKeys() error {
+func (m Index) dropStaleKeys() error {
 	for _, d := range m.Damage() {
 		if d.Whole() {
 			continue
@@ -125,18 +127,18 @@ func (m repairableIndex) dropStaleKeys() error {
 	return nil
 }
 
-// prepare detects a rollback, and readies a damaged index for store.Open. prepare must be called
+// Prepare detects a rollback, and readies a damaged index for store.Open. Prepare must be called
 // after opening the index.
-func (m *repairableIndex) prepare() error {
+func (m *Index) Prepare() error {
 	m.commits = new(commitCounter)
-	if err := errors.Join(m.detectRollback(), m.dropStaleKeys()); err != nil || !m.damaged() {
+	if err := errors.Join(m.detectRollback(), m.dropStaleKeys()); err != nil || !m.Damaged() {
 		return err
 	}
 	return storage.PrepareDamagedIndex(m)
 }
 
 // clearDamage marks the given damage as repaired.
-func (m repairableIndex) clearDamage(all []badgerkv.Damage) error {
+func (m Index) clearDamage(all []badgerkv.Damage) error {
 	for _, d := range all {
 		done := m.Mended
 		if d.Whole() {

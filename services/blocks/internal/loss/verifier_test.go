@@ -1,4 +1,4 @@
-package blocks
+package loss
 
 import (
 	"context"
@@ -89,7 +89,7 @@ func TestOnlyAReplacementSinceALossFreesBlocks(t *testing.T) {
 			}
 
 			now := func() time.Time { return written.Add(c.now) }
-			v := lossVerifier{versions.NewVerifier(rows, now), datedRows{rows, written}, state, now}
+			v := verifier{versions.NewVerifier(rows, now), datedRows{rows, written}, state, now}
 			owner := blockapi.Owner{Bucket: bucket, Key: key.Key, Version: object.NewVersionID()}
 			if got := require.Value(v.Verify(t.Context(), owner))(t); got != c.want {
 				t.Errorf("got verdict %v, want %v", got, c.want)

@@ -1,40 +1,54 @@
-package blocks
+package loss
 
 import (
 	"context"
 	"time"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
-// lossVerifier keeps the blocks of versions that only given-up metadata nodes may know: see
+// Control provides the control state. *control.Mirror implements it.
+type Control interface {
+	// View returns the current control state.
+	View() *control.View
+	// Changed is closed when the layout next changes.
+	Changed() <-chan struct{}
+}
+
+// NewVerifier wraps next, so that garbage collection keeps the blocks that a recovery may still need.
+func NewVerifier(next blockapi.Verifier, rows metaapi.Rows, state Control, now func() time.Time) blockapi.Verifier {
+	return verifier{next, rows, state, now}
+}
+
+// verifier keeps the blocks of versions that only given-up metadata nodes may know: see
 // catalog.Loss. It does not pass such owners on, because the next verifier would write a tombstone
 // that looks like a client's deletion.
 //
 // A deletion hint makes no difference, because its sender also lacks the lost rows. For example, the
 // store may have missed the completion of an aborted upload, or a rewind that reuses a deleted version's
 // content.
-type lossVerifier struct {
+type verifier struct {
 	next  blockapi.Verifier
 	rows  metaapi.Rows
 	state Control
 	now   func() time.Time
 }
 
-func (v lossVerifier) Verify(ctx context.Context, o blockapi.Owner) (blockapi.Verdict, error) {
+func (v verifier) Verify(ctx context.Context, o blockapi.Owner) (blockapi.Verdict, error) {
 	j := v.VerifyMany(ctx, []blockapi.Owner{o})[0]
 	return j.Verdict, j.Err
 }
 
-func (v lossVerifier) VerifyMany(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
+func (v verifier) VerifyMany(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
 	return v.verify(ctx, owners, v.next.VerifyMany)
 }
 
-func (v lossVerifier) VerifyReleased(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
+func (v verifier) VerifyReleased(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
 	if next, ok := v.next.(blockapi.ReleaseVerifier); ok {
 		return v.verify(ctx, owners, next.VerifyReleased)
 	}
@@ -43,7 +57,7 @@ func (v lossVerifier) VerifyReleased(ctx context.Context, owners []blockapi.Owne
 
 type verifyFunc func(context.Context, []blockapi.Owner) []blockapi.Judged
 
-func (v lossVerifier) verify(ctx context.Context, owners []blockapi.Owner, next verifyFunc) []blockapi.Judged {
+func (v verifier) verify(ctx context.Context, owners []blockapi.Owner, next verifyFunc) []blockapi.Judged {
 	loss := v.latestLoss()
 
 	// A request that waits for a quorum must not continue on the survivors of a recovery.
@@ -84,7 +98,7 @@ func (v lossVerifier) verify(ctx context.Context, owners []blockapi.Owner, next 
 
 // replacedSince reports whether an object without versioning was overwritten or deleted after the loss.
 // In every other case, a merge may restore a lost version of it.
-func (v lossVerifier) replacedSince(loss time.Time, id object.BucketID, row metaapi.Got) (bool, error) {
+func (v verifier) replacedSince(loss time.Time, id object.BucketID, row metaapi.Got) (bool, error) {
 	bucket := v.state.View().Bucket(id)
 	switch {
 	case row.Err != nil:
@@ -103,9 +117,9 @@ func (v lossVerifier) replacedSince(loss time.Time, id object.BucketID, row meta
 }
 
 // latestLoss returns zero unless a loss is recorded.
-func (v lossVerifier) latestLoss() time.Time { return v.state.View().Layout.OpenLoss().Latest() }
+func (v verifier) latestLoss() time.Time { return v.state.View().Layout.OpenLoss().Latest() }
 
-func (v lossVerifier) cancelOnLossAfter(ctx context.Context, known time.Time, cancel context.CancelFunc) {
+func (v verifier) cancelOnLossAfter(ctx context.Context, known time.Time, cancel context.CancelFunc) {
 	for ctx.Err() == nil {
 		changed := v.state.Changed()
 		if v.latestLoss().After(known) {

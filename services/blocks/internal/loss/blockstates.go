@@ -1,4 +1,4 @@
-package blocks
+package loss
 
 import (
 	"context"
@@ -11,19 +11,19 @@ import (
 )
 
 // BlockStates implements nodeapi.LossInspector.
-func (o *operator) BlockStates(_ context.Context, owner nodeapi.OwnerRef, hashes []object.Hash) ([]nodeapi.BlockState, error) {
-	if err := o.gate.enter(); err != nil {
+func (in *Inspector) BlockStates(_ context.Context, owner nodeapi.OwnerRef, hashes []object.Hash) ([]nodeapi.BlockState, error) {
+	if err := in.Gate.Enter(); err != nil {
 		return nil, err
 	}
-	defer o.gate.leave()
+	defer in.Gate.Leave()
 
-	if o.store.Damaged() {
+	if in.Store.Damaged() {
 		return nil, fault.New(fault.Unavailable, "the block index is being repaired")
 	}
 
 	states := make([]nodeapi.BlockState, len(hashes))
 	for i, h := range hashes {
-		state, err := o.blockState(blockapi.Owner(owner), h)
+		state, err := in.blockState(blockapi.Owner(owner), h)
 		if err != nil {
 			return nil, err
 		}
@@ -32,8 +32,8 @@ func (o *operator) BlockStates(_ context.Context, owner nodeapi.OwnerRef, hashes
 	return states, nil
 }
 
-func (o *operator) blockState(owner blockapi.Owner, h object.Hash) (nodeapi.BlockState, error) {
-	switch unreferenced, stored, err := o.store.Inventory.Lacking(h, []blockapi.Owner{owner}); {
+func (in *Inspector) blockState(owner blockapi.Owner, h object.Hash) (nodeapi.BlockState, error) {
+	switch unreferenced, stored, err := in.Store.Inventory.Lacking(h, []blockapi.Owner{owner}); {
 	case err != nil:
 		return nodeapi.BlockUnknown, err
 	case stored && len(unreferenced) > 0:
@@ -47,15 +47,15 @@ func (o *operator) blockState(owner blockapi.Owner, h object.Hash) (nodeapi.Bloc
 }
 
 // BlockOwners implements nodeapi.LossInspector. The cursor is the id of the last owner.
-func (o *operator) BlockOwners(_ context.Context, cursor []byte) (page nodeapi.LostPage, err error) {
-	if err := o.gate.enter(); err != nil {
+func (in *Inspector) BlockOwners(_ context.Context, cursor []byte) (page nodeapi.LostPage, err error) {
+	if err := in.Gate.Enter(); err != nil {
 		return page, err
 	}
-	defer o.gate.leave()
+	defer in.Gate.Leave()
 
 	var last index.OwnerID
 	copy(last[:], cursor)
-	owners, err := o.store.Inventory.Owners(last, lostPageOwners)
+	owners, err := in.Store.Inventory.Owners(last, lostPageOwners)
 	for _, owner := range owners {
 		page.References = append(page.References, nodeapi.LostReference{Bucket: owner.Bucket, Key: owner.Key, Content: owner.Version})
 		last = index.IDOf(owner.Owner)

@@ -1,11 +1,10 @@
-package blocks
+package indexrepair
 
 import (
 	"context"
 	"time"
 
 	"hangar.example/hangar.git/internal/lifecycle"
-	"hangar.example/hangar.git/services/blocks/internal/resync"
 	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/services/blocks/internal/store/rebuild"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -16,14 +15,33 @@ import (
 // failing, the delay grows up to indexRepairMaxDelay.
 const indexCheckInterval, indexRepairMaxDelay = time.Second, time.Minute
 
-// startIndexRepair starts the worker that recovers lost index entries from the segment files, the
+// Deps are the dependencies of the repair.
+type Deps struct {
+	Store *store.Store
+	Work  *work.Set
+	// Replicated, Sole and Census are the fields of rebuild.Lost.
+	Replicated, Sole func(blockapi.Leaf) bool
+	Census           blockapi.Census
+	// Repaired is called after each complete repair.
+	Repaired func()
+}
+
+// Warnings returns a health warning for each damaged key range.
+func (m Index) Warnings() (all []string) {
+	for _, d := range m.Damage() {
+		all = append(all, "the block index is being repaired: "+d.String())
+	}
+	return all
+}
+
+// Start starts the worker that recovers lost index entries from the segment files, the
 // metadata and other nodes. The worker runs until the lifecycle group stops.
-func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repairableIndex, st *store.Store, r *repair) error {
-	if err := idx.trackDirectories(st); err != nil {
+func Start(g *lifecycle.Group, idx Index, deps Deps) error {
+	if err := idx.trackDirectories(deps.Store); err != nil {
 		return err
 	}
 
-	w, err := set.Worker(work.WorkerOptions{Name: "mend", Notes: func() (all []string) {
+	w, err := deps.Work.Worker(work.WorkerOptions{Name: "mend", Notes: func() (all []string) {
 		for _, d := range idx.Damage() {
 			all = append(all, d.String())
 		}
@@ -33,13 +51,6 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 		return err
 	}
 
-	s.deps.Telemetry.Health.Warn(service+" index", func() (all []string) {
-		for _, d := range idx.Damage() {
-			all = append(all, "the block index is being repaired: "+d.String())
-		}
-		return all
-	})
-
 	var searched int // number of Damage entries at the last completed search
 	w.Go(g, func(ctx context.Context) error {
 		return w.Patiently(ctx, indexCheckInterval, indexRepairMaxDelay, func(ctx context.Context) error {
@@ -48,18 +59,18 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 				return nil
 			}
 
-			known := rebuild.Lost{Key: idx.Lost, RolledBack: idx.rolledBack(), Replicated: s.held, Sole: s.soleReplica, Census: s.deps.Census}
+			known := rebuild.Lost{Key: idx.Lost, RolledBack: idx.rolledBack(), Replicated: deps.Replicated, Sole: deps.Sole, Census: deps.Census}
 			if len(lost) != searched {
 				if err := idx.dropStaleKeys(); err != nil {
 					return err
 				}
-				if err := st.Rebuilder.Search(ctx, known, w.Rest); err != nil {
+				if err := deps.Store.Rebuilder.Search(ctx, known, w.Rest); err != nil {
 					return err
 				}
 				searched = len(lost)
 			}
 
-			if err := st.Rebuilder.Reindex(ctx, known, w.Rest); err != nil {
+			if err := deps.Store.Rebuilder.Reindex(ctx, known, w.Rest); err != nil {
 				return err
 			}
 			if err := idx.clearDamage(lost); err != nil {
@@ -67,19 +78,9 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 			}
 
 			searched = 0
-			r.mended()
+			deps.Repaired()
 			return nil
 		})
 	})
 	return nil
-}
-
-// soleReplica reports whether this node is the only replica of a leaf.
-func (s *Service) soleReplica(leaf blockapi.Leaf) bool {
-	ring := s.ring()
-	if ring == nil {
-		return false
-	}
-	peers, member := resync.Others(ring, leaf, s.node)
-	return member && len(peers) == 0
 }

@@ -1,4 +1,4 @@
-package blocks
+package loss
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -25,15 +26,20 @@ const (
 	lossCheckRest                           = 20
 	// maxCountedReferences ends a count early, because health needs no exact figure.
 	maxCountedReferences = 1000
+	// fingerprintPage is the number of missing blocks that a fingerprint reads at a time.
+	fingerprintPage = 1000
 	// refreshTimeout bounds a refresh, and resyncWait its wait for resync, whose queue may take hours.
 	refreshTimeout, resyncWait = 10 * time.Second, 5 * time.Second
 	// noLossAccepted is the default of the variable accept-loss.
 	noLossAccepted = "none"
 )
 
-// lossMonitor reports lost data in the node's health.
-type lossMonitor struct {
-	*operator
+// Monitor reports lost data in the node's health.
+type Monitor struct {
+	*Inspector
+	worker    *work.Worker
+	log       *slog.Logger
+	refreshed func()
 
 	mu       sync.Mutex
 	warnings []string  // guarded by mu
@@ -41,77 +47,72 @@ type lossMonitor struct {
 	accepted string    // guarded by mu: the fingerprint of the loss that an operator has accepted
 }
 
-// startLossMonitor serves the list of lost data, and keeps the health warning about it current.
-func (s *Service) startLossMonitor(g *lifecycle.Group, o *operator) error {
-	m := &lossMonitor{operator: o, accepted: noLossAccepted}
-	if err := o.Variable(work.Variable{Name: "accept-loss", Get: m.acceptedLoss, Set: m.accept}); err != nil {
-		return err
+// NewMonitor adds the monitor's worker and variable to a set. Each Refresh ends with a call of
+// refreshed.
+func NewMonitor(set *work.Set, inspector *Inspector, log *slog.Logger, refreshed func()) (m *Monitor, err error) {
+	m = &Monitor{Inspector: inspector, log: log, refreshed: refreshed, accepted: noLossAccepted}
+	if err := set.Variable(work.Variable{Name: "accept-loss", Get: m.acceptedLoss, Set: m.accept}); err != nil {
+		return nil, err
 	}
 
-	w, err := o.Worker(work.WorkerOptions{Name: "lost-data", Notes: m.current})
-	if err != nil {
-		return err
-	}
+	m.worker, err = set.Worker(work.WorkerOptions{Name: "lost-data", Notes: m.Warnings})
+	return m, err
+}
 
-	stop, err := nodeapi.ServeLossInspector(s.deps.Server, service, s.node, m)
-	if err != nil {
-		return err
-	}
-
-	g.Defer("lost data endpoint", func(context.Context) error { stop(); return nil })
-	s.deps.Telemetry.Health.Warn("lost-data", m.current)
-	o.repair.tasks.Publish = m.refresh
+// Start keeps the health warning current until g stops.
+func (m *Monitor) Start(g *lifecycle.Group) {
+	w := m.worker
 	when := work.Schedule{Period: maxLossCheckInterval, Prompt: true, Pause: func(took time.Duration) time.Duration {
 		return min(max(lossCheckInterval, lossCheckRest*took), maxLossCheckInterval)
 	}}
 	w.Go(g, func(ctx context.Context) error { return w.Repeat(ctx, when, w.Reporting(m.update)) })
-	return nil
 }
 
-func (m *lossMonitor) current() []string {
+// Warnings returns the health warning about lost data, if there is any.
+func (m *Monitor) Warnings() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.warnings
 }
 
 // LostBlocks refreshes the node's health before the first page, so that the two agree.
-func (m *lossMonitor) LostBlocks(ctx context.Context, cursor []byte) (nodeapi.LostPage, error) {
+func (m *Monitor) LostBlocks(ctx context.Context, cursor []byte) (nodeapi.LostPage, error) {
 	if len(cursor) == 0 {
-		m.refresh(ctx)
+		m.Refresh(ctx)
 	}
-	return m.operator.LostBlocks(ctx, cursor)
+	return m.Inspector.LostBlocks(ctx, cursor)
 }
 
-// refresh makes the node's health show the corruption found so far. If it cannot, for example because
+// Refresh makes the node's health show the corruption found so far. If it cannot, for example because
 // a replica is down, the periodic count reports the error and tries again.
-func (m *lossMonitor) refresh(ctx context.Context) {
-	if m.gate.enter() != nil {
+func (m *Monitor) Refresh(ctx context.Context) {
+	if m.Gate.Enter() != nil {
 		return // the node is stopping
 	}
-	defer m.gate.leave()
+	defer m.Gate.Leave()
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 
 	resyncErr := m.awaitResync(ctx)
 	countErr := m.update(ctx)
 	if err := errors.Join(resyncErr, countErr); err != nil {
-		m.service.log.InfoContext(ctx, "the count of lost data is not complete yet", "error", err)
+		m.log.InfoContext(ctx, "the count of lost data is not complete yet", "error", err)
 	}
-	m.service.disks.expire()
+	m.refreshed()
 }
 
 var errUntried = errors.New("resync has not tried to fetch all missing blocks")
 
 // awaitResync waits for the first attempt to replace the missing blocks, before which none counts as lost.
-func (m *lossMonitor) awaitResync(ctx context.Context) error {
-	missing, err := m.store.Inventory.Missing(object.Hash{}, maxCountedReferences)
+func (m *Monitor) awaitResync(ctx context.Context) error {
+	missing, err := m.Store.Inventory.Missing(object.Hash{}, maxCountedReferences)
 	if err != nil || len(missing) == 0 {
 		return err
 	}
 
 	poll := patience.Retry{Delay: 5 * time.Millisecond, MaxDelay: 200 * time.Millisecond, Within: resyncWait}
 	return poll.Do(ctx, func() error {
-		untried, err := m.store.Resync.Untried(missing)
+		untried, err := m.Store.Resync.Untried(missing)
 		if untried {
 			return errUntried
 		}
@@ -121,7 +122,7 @@ func (m *lossMonitor) awaitResync(ctx context.Context) error {
 
 // update counts the lost versions. If that fails before it finds one, the last result stays. Of
 // concurrent counts, the one that began last wins.
-func (m *lossMonitor) update(ctx context.Context) error {
+func (m *Monitor) update(ctx context.Context) error {
 	began := time.Now()
 	versions, complete, err := m.count(ctx)
 	if err != nil && versions == 0 {
@@ -148,7 +149,7 @@ func (m *lossMonitor) update(ctx context.Context) error {
 }
 
 // count returns the number of versions with lost blocks, or 0 if their loss was accepted.
-func (m *lossMonitor) count(ctx context.Context) (versions int, complete bool, err error) {
+func (m *Monitor) count(ctx context.Context) (versions int, complete bool, err error) {
 	if accepted := m.acceptedLoss(); accepted != noLossAccepted {
 		if now, err := m.fingerprint(); err != nil || now == accepted {
 			return 0, true, err
@@ -158,7 +159,7 @@ func (m *lossMonitor) count(ctx context.Context) (versions int, complete bool, e
 	seen := map[object.VersionID]bool{}
 	var page nodeapi.LostPage
 	for references := 0; references < maxCountedReferences; references += len(page.References) {
-		page, err = m.operator.LostBlocks(ctx, page.Next)
+		page, err = m.Inspector.LostBlocks(ctx, page.Next)
 		for _, r := range page.References {
 			seen[r.Content] = true
 		}
@@ -170,11 +171,11 @@ func (m *lossMonitor) count(ctx context.Context) (versions int, complete bool, e
 }
 
 // fingerprint identifies the set of missing blocks, so that accepting one loss does not hide the next.
-func (m *lossMonitor) fingerprint() (string, error) {
+func (m *Monitor) fingerprint() (string, error) {
 	sum := sha256.New()
 	last := (object.Hash{})
 	for {
-		hashes, err := m.store.Inventory.Missing(last, maxListed)
+		hashes, err := m.Store.Inventory.Missing(last, fingerprintPage)
 		if err != nil || len(hashes) == 0 {
 			return hex.EncodeToString(sum.Sum(nil)), err
 		}
@@ -184,14 +185,14 @@ func (m *lossMonitor) fingerprint() (string, error) {
 	}
 }
 
-func (m *lossMonitor) acceptedLoss() string {
+func (m *Monitor) acceptedLoss() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.accepted
 }
 
 // accept gives up lost data that cannot be deleted, such as versions under Object Lock.
-func (m *lossMonitor) accept(value string) (err error) {
+func (m *Monitor) accept(value string) (err error) {
 	if value == "current" {
 		if value, err = m.fingerprint(); err != nil {
 			return err

@@ -1,13 +1,20 @@
-package blocks
+// Package loss finds, reports and purges the blocks that no replica can read, and protects blocks
+// while the metadata may have lost rows.
+package loss
 
 import (
 	"context"
 	"slices"
+	"time"
 
+	"hangar.example/hangar.git/services/blocks/internal/gate"
+	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
@@ -22,17 +29,43 @@ const (
 	lostOwnersBytes = 16 << 10
 )
 
+// Network reaches the other block nodes. *blockrpc.Client implements it.
+type Network interface {
+	Fetch(ctx context.Context, epoch uint64, from []object.NodeID, h object.Hash) (blockapi.Block, error)
+	Recycle(data []byte)
+	Release(ctx context.Context, all ...blockapi.Released)
+}
+
+// Inspector lists and purges the lost blocks of one node. It is safe for concurrent use.
+type Inspector struct {
+	Self    object.NodeID
+	Store   *store.Store
+	Gate    *gate.Gate
+	Network Network
+	// Ring returns the current ring, or nil.
+	Ring func() *layout.Ring
+	// Replicated reports whether other nodes store a leaf too.
+	Replicated func(blockapi.Leaf) bool
+	// LossRecorded reports whether the metadata may lack writes.
+	LossRecorded func() bool
+	// Verifier, Rows and Purger are nil on a node without access to the metadata.
+	Verifier blockapi.Verifier
+	Rows     metaapi.Rows
+	Purger   blockapi.Purger
+	Now      func() time.Time
+}
+
 // LostBlocks returns a page of the live references to lost blocks. The cursor is the last block's
 // hash, or a position of Peer.List, which begins with the hash, if that block has more references.
-func (o *operator) LostBlocks(ctx context.Context, cursor []byte) (page nodeapi.LostPage, err error) {
-	if err := o.gate.enter(); err != nil {
+func (in *Inspector) LostBlocks(ctx context.Context, cursor []byte) (page nodeapi.LostPage, err error) {
+	if err := in.Gate.Enter(); err != nil {
 		return page, err
 	}
-	defer o.gate.leave()
+	defer in.Gate.Leave()
 
-	entries, next, err := o.missingPage(ctx, cursor)
+	entries, next, err := in.missingPage(ctx, cursor)
 	if err == nil {
-		entries, err = o.withoutReplica(ctx, entries)
+		entries, err = in.withoutReplica(ctx, entries)
 	}
 	if err != nil {
 		return page, err
@@ -49,7 +82,7 @@ func (o *operator) LostBlocks(ctx context.Context, cursor []byte) (page nodeapi.
 		}
 	}
 
-	judged := o.service.referenced(ctx, owners)
+	judged := in.Referenced(ctx, owners)
 	page.Next = next
 	for i, owner := range owners {
 		if judged[i].Verdict != blockapi.Dead { // without a verdict it may be needed
@@ -59,25 +92,23 @@ func (o *operator) LostBlocks(ctx context.Context, cursor []byte) (page nodeapi.
 	return page, nil
 }
 
-// referenced checks which owners the metadata refers to. While a loss is recorded, the collector's
+// Referenced checks which owners the metadata refers to. While a loss is recorded, the collector's
 // verifier cannot tell, because it also calls deleted owners alive.
-func (s *Service) referenced(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
+func (in *Inspector) Referenced(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
 	switch {
-	case s.deps.Verifier == nil, len(owners) == 0:
+	case in.Verifier == nil, len(owners) == 0:
 		return make([]blockapi.Judged, len(owners))
-	case s.deps.Rows != nil && s.lossRecorded():
-		return versions.NewVerifier(s.deps.Rows, s.deps.Now).Inspect(ctx, owners)
+	case in.Rows != nil && in.LossRecorded():
+		return versions.NewVerifier(in.Rows, in.Now).Inspect(ctx, owners)
 	}
-	return s.deps.Verifier.VerifyMany(ctx, owners)
+	return in.Verifier.VerifyMany(ctx, owners)
 }
 
-func (s *Service) lossRecorded() bool { return s.deps.Control.View().Layout.OpenLoss() != nil }
-
 // missingPage lists this node's missing blocks with their owners.
-func (o *operator) missingPage(ctx context.Context, cursor []byte) (entries []blockapi.Entry, next []byte, err error) {
+func (in *Inspector) missingPage(ctx context.Context, cursor []byte) (entries []blockapi.Entry, next []byte, err error) {
 	var last object.Hash
 	copy(last[:], cursor)
-	hashes, err := o.store.Inventory.Missing(last, lostPageOwners)
+	hashes, err := in.Store.Inventory.Missing(last, lostPageOwners)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -90,7 +121,7 @@ func (o *operator) missingPage(ctx context.Context, cursor []byte) (entries []bl
 
 	owners := 0
 	for _, h := range hashes {
-		page, err := o.store.Peer.List(ctx, blockapi.Listing{Span: blockapi.One(h), After: position, Bytes: lostOwnersBytes})
+		page, err := in.Store.Peer.List(ctx, blockapi.Listing{Span: blockapi.One(h), After: position, Bytes: lostOwnersBytes})
 		entries = append(entries, page.Entries...)
 		if err != nil || page.Next != nil {
 			return entries, page.Next, err
@@ -108,18 +139,18 @@ func (o *operator) missingPage(ctx context.Context, cursor []byte) (entries []bl
 
 // withoutReplica returns the missing blocks that no other replica can read. Errors: Unavailable if
 // a replica that may have one of them does not answer.
-func (o *operator) withoutReplica(ctx context.Context, missing []blockapi.Entry) (lost []blockapi.Entry, err error) {
+func (in *Inspector) withoutReplica(ctx context.Context, missing []blockapi.Entry) (lost []blockapi.Entry, err error) {
 	for _, e := range missing {
 		// Resync tries the other replicas first, so that refilling a disk fetches no block twice.
-		failed, err := o.store.Resync.ResyncFailed(e.Hash)
+		failed, err := in.Store.Resync.ResyncFailed(e.Hash)
 		if err != nil {
 			return nil, err
 		}
-		if !failed && o.service.held(blockapi.LeafOf(e.Hash)) {
+		if !failed && in.Replicated(blockapi.LeafOf(e.Hash)) {
 			continue
 		}
 
-		switch needed, err := o.lost(ctx, e.Hash); {
+		switch needed, err := in.lost(ctx, e.Hash); {
 		case fault.Is(err, fault.Conflict): // a replica can read it
 		case err != nil:
 			return nil, err
