@@ -18,12 +18,18 @@ import (
 
 	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/internal/lifecycle"
-	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/internal/diskerrors"
+	"hangar.example/hangar.git/services/internal/salvage"
 	"hangar.example/hangar.git/services/meta/internal/admission"
+	"hangar.example/hangar.git/services/meta/internal/age"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
+	"hangar.example/hangar.git/services/meta/internal/corruption"
 	"hangar.example/hangar.git/services/meta/internal/journal"
+	"hangar.example/hangar.git/services/meta/internal/maintenance"
 	"hangar.example/hangar.git/services/meta/internal/membership"
+	"hangar.example/hangar.git/services/meta/internal/metrics"
+	"hangar.example/hangar.git/services/meta/internal/recovery"
+	"hangar.example/hangar.git/services/meta/internal/rollback"
 	"hangar.example/hangar.git/services/meta/internal/snapshot"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/services/meta/internal/transfer"
@@ -116,17 +122,16 @@ type Service struct {
 	errors   *diskerrors.Counter
 	syncs    prometheus.Histogram
 	failing  atomic.Pointer[func() error] // set once the store is open
-	ages     *ageTracker
+	ages     *age.Tracker
 	// meter keeps what the node does by itself to what other uses of the lines leave.
 	meter *allowance.Meter
 
-	unrepaired unrepairedRows
-	compared   atomic.Pointer[atomic.Int64]       // see nodeapi.Disk.ComparedAt; nil before Run
-	corruption atomic.Pointer[corruptionRepairer] // nil before Run
+	compared   atomic.Pointer[atomic.Int64]        // see nodeapi.Disk.ComparedAt; nil before Run
+	corruption atomic.Pointer[corruption.Repairer] // nil before Run
 }
 
-// Age is how far the node's rows have come: see ageTracker.
-func (s *Service) Age() nodeapi.Age { return nodeapi.Age(s.ages.age.Load()) }
+// Age is how far the node's rows have come: see package age.
+func (s *Service) Age() nodeapi.Age { return s.ages.Age() }
 
 // Failing says why this node's disk is not to be relied on, nil while it takes
 // writes. It waits for no disk.
@@ -156,7 +161,7 @@ func New(cfg Config, deps Deps) (*Service, error) {
 	if err := data(cfg.Dir, node).Check(deps.Control.View()); err != nil {
 		return nil, err
 	}
-	if err := checkGivenUp(deps.Control.View().Layout, node); err != nil {
+	if err := recovery.CheckGivenUp(deps.Control.View().Layout, node); err != nil {
 		return nil, err
 	}
 	if deps.Now == nil {
@@ -167,7 +172,7 @@ func New(cfg Config, deps Deps) (*Service, error) {
 		deps.Now = deps.Clock.Now
 	}
 	rows := filepath.Join(cfg.Dir, rowsDir)
-	ages, err := openAgeTracker(deps.Control.View(), node, rows, deps.Now())
+	ages, err := age.Open(deps.Control.View(), node, rows, deps.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -178,11 +183,10 @@ func New(cfg Config, deps Deps) (*Service, error) {
 	s := &Service{
 		cfg: cfg, deps: deps, node: node, ages: ages, rows: rows, ready: make(chan struct{}), meter: meter,
 		log:    deps.Telemetry.Logger.With("node", node.String()),
-		syncs:  newSyncs(),
+		syncs:  metrics.NewSyncs(),
 		errors: diskerrors.Open(cfg.Dir, deps.Telemetry.Logger),
 		disk:   diskprobe.New(cfg.Dir, diskprobe.On(deps.Host.Disk), deps.Telemetry.Logger),
 	}
-	ages.peers = &agePeers{Service: s}
 	return s, nil
 }
 
@@ -197,8 +201,8 @@ func (s *Service) DescribeDisk(d *nodeapi.Disk) {
 	if at := s.compared.Load(); at != nil {
 		d.ComparedAt = at.Load()
 	}
-	if corruption := s.corruption.Load(); corruption != nil {
-		d.UnrestoredRows = corruption.lacksRows()
+	if repairer := s.corruption.Load(); repairer != nil {
+		d.UnrestoredRows = repairer.LacksRows()
 	}
 }
 
@@ -212,7 +216,7 @@ type node struct {
 	members *membership.Members
 	client  *metaclient.Client
 	set     *work.Set
-	count   *countWorker
+	count   *maintenance.Counter
 }
 
 // Run serves until ctx ends; then requests under way are finished. It is called
@@ -227,7 +231,11 @@ func (s *Service) Run(ctx context.Context) error {
 		if err := s.persistClock(g, n.set); err != nil {
 			return err
 		}
-		if err := s.ages.start(g, n.set, n.store.Changes, func() nodeapi.Age { return s.deps.Control.View().Age(s.node) }); err != nil {
+		err = s.ages.Start(g, age.Deps{
+			Server: s.deps.Server, Caller: s.deps.Caller, Ring: s.ring, Stirred: s.deps.Stirred, Jobs: n.set, Log: s.log,
+			Changes: n.store.Changes, Known: func() nodeapi.Age { return s.deps.Control.View().Age(s.node) },
+		})
+		if err != nil {
 			return err
 		}
 		copier, err := s.copier(n.set, n.store, n.writer, n.client)
@@ -238,21 +246,23 @@ func (s *Service) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		repair, err := s.repair(n.set, n.rows, n.members, n.writer, n.client)
+		compare, err := s.antiEntropy(n.set, n.rows, n.members, n.writer, n.client)
 		if err != nil {
 			return err
 		}
-		s.compared.Store(&repair.Stats().LastSuccess)
-		corruption, err := s.newCorruptionRepairer(n, repair)
+		s.compared.Store(&compare.Stats().LastSuccess)
+		repairer, err := corruption.NewRepairer(n.set, corruption.Deps{
+			Store: n.base, Rows: n.rows, Restore: compare.Restore, Checkpoint: n.store.Checkpoint, LayoutChanged: s.deps.Control.Changed,
+		})
 		if err != nil {
 			return err
 		}
-		s.corruption.Store(corruption)
-		listIndex, err := s.newListIndexWorker(n)
+		s.corruption.Store(repairer)
+		listIndex, err := maintenance.NewListIndexer(n.set, n.rows, s.ages)
 		if err != nil {
 			return err
 		}
-		orders, err := s.operations(n, repair)
+		orders, repairs, err := s.operator(n, compare)
 		if err != nil {
 			return err
 		}
@@ -260,10 +270,10 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Defer("rows", func(context.Context) error { n.rows.Close(); return nil })
 		g.Go("members", n.members.Run)
 		g.Go("copier", copier.Run)
-		if err := s.keepTidy(g, n.set, n.base, n.store, n.large); err != nil {
+		if err := maintenance.StartFileUpkeep(g, n.set, n.base, n.store, n.large); err != nil {
 			return err
 		}
-		listIndex.work.Go(g, listIndex.run)
+		listIndex.Start(g)
 		g.Go("disk probe", func(ctx context.Context) error {
 			return s.disk.Run(ctx, func() uint64 { return n.base.Changes() + n.store.Log().Writes() })
 		})
@@ -271,24 +281,24 @@ func (s *Service) Run(ctx context.Context) error {
 		s.failing.Store(&failing)
 		// Before the first request, so that none finds the health unknown.
 		s.deps.Telemetry.Health.Register("meta", func(context.Context) error { return s.check() })
-		s.deps.Telemetry.Health.Warn("absence", func() []string { return costOfAbsence(old.Retained()) })
-		s.deps.Telemetry.Health.Warn("meta", func() []string { return append(corruption.warnings(), s.unrepaired.warnings()...) })
+		s.deps.Telemetry.Health.Warn("absence", old.Warnings)
+		s.deps.Telemetry.Health.Warn("meta", func() []string { return append(repairer.Warnings(), repairs.Warnings()...) })
 		s.deps.Telemetry.Health.Warn("metadata size", n.base.AddressSpaceWarnings)
-		metrics := newMetrics(s.deps.Telemetry.Registry, n.rows, n.writer, n.large, old, repair)
-		metrics.held(n.rows)
-		metrics.disk(s, n.store)
-		metrics.changes(n.members, copier)
-		metrics.damage(n.base)
-		g.Defer("metrics", func(context.Context) error { metrics.unregister(); return nil })
+		unregister := metrics.Register(s.deps.Telemetry.Registry, metrics.Sources{
+			Store: n.base, Journal: n.store, Committer: n.writer, Bodies: n.large, Rows: n.rows, Members: n.members,
+			Copier: copier, Collector: old, AntiEntropy: compare,
+			Probe: s.disk, Syncs: s.syncs, Failing: s.Failing, Dir: s.cfg.Dir, ReserveBytes: s.cfg.ReserveMiB << 20,
+		})
+		g.Defer("metrics", func(context.Context) error { unregister(); return nil })
 
 		server, err := s.serve(g, n.members, copier)
 		if err != nil {
 			return err
 		}
-		n.count.work.Go(g, s.onceReady(n.count.run))
+		n.count.Work.Go(g, s.onceReady(n.count.Run))
 		old.Work.Go(g, s.onceReady(old.Run))
-		repair.Work.Go(g, s.onceReady(repair.Run))
-		corruption.work.Go(g, s.onceReady(corruption.run))
+		compare.Work.Go(g, s.onceReady(compare.Run))
+		repairer.Work.Go(g, s.onceReady(repairer.Run))
 		if err := s.operate(g, orders); err != nil {
 			return err
 		}
@@ -309,7 +319,7 @@ func (s *Service) load(g *lifecycle.Group) (n node, err error) {
 		return n, err
 	}
 	bits := s.deps.Control.View().Cluster.PartitionBits
-	once, err := incarnation(s.cfg.Dir)
+	once, err := recovery.Incarnation(s.cfg.Dir)
 	if err != nil {
 		return n, err
 	}
@@ -327,7 +337,7 @@ func (s *Service) load(g *lifecycle.Group) (n node, err error) {
 		return n, err
 	}
 	s.deps.Telemetry.Health.Warn(diskerrors.Source, s.errors.Warnings)
-	n.count, err = newCountWorker(n.set, n.rows)
+	n.count, err = maintenance.NewCounter(n.set, n.rows)
 	return n, err
 }
 
@@ -338,7 +348,7 @@ func (s *Service) serve(g *lifecycle.Group, members *membership.Members, copier 
 	// What is passed on is the last copy of what a client has just written.
 	afar := metafar.NewServer(allowance.ForClient(g.Context()), s.deps.Server, s.deps.Caller, s.node, s.log)
 	g.Defer("rows to pass on", func(context.Context) error { afar.Close(); return nil })
-	server, err := metarpc.Serve(afar, s.node, s.ages.peers.gate(gate), record.Summarize)
+	server, err := metarpc.Serve(afar, s.node, s.ages.Gate(gate), record.Summarize)
 	if err != nil {
 		return nil, err
 	}
@@ -352,6 +362,13 @@ func (s *Service) serve(g *lifecycle.Group, members *membership.Members, copier 
 		return nil, err
 	}
 	return server, s.serveTransfers(g, members, copier)
+}
+
+// serveSources offers the rows of this directory's former nodes.
+func (s *Service) serveSources(g *lifecycle.Group) error {
+	return salvage.Serve(g, s.deps.Server, s.deps.Telemetry, salvage.Options{
+		Service: catalog.ServiceMeta, Node: s.node, View: s.deps.Control.View, Roots: []string{s.cfg.Dir}, OpenRows: OpenFormerRows,
+	})
 }
 
 // Await returns once this node has applied the control state of a revision, and
@@ -388,8 +405,8 @@ func (s *Service) open(g *lifecycle.Group) (*badgerkv.Store, *journal.Store, err
 	}
 	g.Defer("store", func(context.Context) error { return base.Close() })
 	if len(base.Damage()) > 0 {
-		d := s.division()
-		if err := table.RecreateLostRecords(base, d, s.holdings(d.Bits), s.deps.Now()); err != nil {
+		born := s.deps.Control.View().Cluster.PartitionBits
+		if err := corruption.RecreateRecords(base, born, s.ring(), s.node, s.deps.Now()); err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", s.rows, err)
 		}
 	}
@@ -411,7 +428,7 @@ func (s *Service) open(g *lifecycle.Group) (*badgerkv.Store, *journal.Store, err
 		Log:      s.log,
 	})
 	if errors.Is(err, journal.ErrLacking) {
-		err = incomplete{fmt.Errorf("%w. The disk may be faulty, or the directory was copied while it was in use", err)}
+		err = rollback.IncompleteError{Err: fmt.Errorf("%w. The disk may be faulty, or the directory was copied while it was in use", err)}
 	}
 	if err != nil {
 		return nil, nil, err
@@ -432,14 +449,14 @@ func (s *Service) follow(ctx context.Context, server *metarpc.Server, n *node) e
 	var givenUp error
 	err := process.FollowLayout(ctx, s.log, s.deps.Control.Changed, s.ready, func(ctx context.Context) error {
 		l := s.deps.Control.View().Layout
-		if givenUp = checkGivenUp(l, s.node); givenUp != nil {
+		if givenUp = recovery.CheckGivenUp(l, s.node); givenUp != nil {
 			stop()
 			return givenUp
 		}
 		if err := n.members.Follow(ctx, l); err != nil || l == nil {
 			return err
 		}
-		patience.Wake(n.count.wake)
+		n.count.Wake()
 		if err := server.Follow(&l.Meta); err != nil {
 			return err
 		}

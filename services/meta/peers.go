@@ -2,14 +2,15 @@ package meta
 
 import (
 	"context"
-	"fmt"
 
 	"hangar.example/hangar.git/services/meta/internal/antientropy"
 	"hangar.example/hangar.git/services/meta/internal/collector"
+	"hangar.example/hangar.git/services/meta/internal/corruption"
 	"hangar.example/hangar.git/services/meta/internal/membership"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
@@ -49,14 +50,23 @@ func (s *Service) collector(set *work.Set, rows *table.Table, members *membershi
 	}, err
 }
 
-// repair makes the worker that compares rows with other nodes.
-func (s *Service) repair(set *work.Set, rows *table.Table, members *membership.Members, writer *kv.Committer, client *metaclient.Client) (*antientropy.Worker, error) {
+// collectorRing returns the ring in which tombstones are collected, or nil while they must be kept.
+func (s *Service) collectorRing() *layout.Ring {
+	l := s.deps.Control.View().Layout
+	if l == nil || l.Meta.Epoch == 0 || l.Loss != nil {
+		return nil
+	}
+	return &l.Meta
+}
+
+// antiEntropy makes the worker that compares rows with other nodes.
+func (s *Service) antiEntropy(set *work.Set, rows *table.Table, members *membership.Members, writer *kv.Committer, client *metaclient.Client) (*antientropy.Worker, error) {
 	w, err := set.Worker(work.WorkerOptions{Name: "anti-entropy", Tranquility: restful})
 	return &antientropy.Worker{
 		Self: s.node, Local: local{members, rows}, Ring: s.ring, Changed: s.deps.Control.Changed,
 		Remote: func(n object.NodeID) antientropy.Remote { return s.remote(n) },
 		Repair: client.Repair, Pending: members.Pending,
-		Refill: (&refiller{caller: s.deps.Caller, rows: members, repair: client.Repair}).refill,
+		Refill: corruption.NewRefill(s.deps.Caller, members, client.Repair),
 		Busy:   func() bool { return writer.Queued() > busyQueue || rows.Writable() != nil },
 		Await:  func(ctx context.Context, n object.NodeID) error { return s.meter.Await(ctx, n) },
 		Far:    s.isFar, Now: s.deps.Now, Interval: s.cfg.Repair, Work: w, Log: s.log,
@@ -73,25 +83,4 @@ func (s *Service) onceReady(run func(context.Context) error) func(context.Contex
 			return nil
 		}
 	}
-}
-
-const (
-	// fewKept rows without a value are nothing to speak of: a restart leaves as many.
-	fewKept = 1000
-	// manyKept slow listings that pass them down. A few times as many, and such
-	// listings fail.
-	manyKept = 1_000_000
-)
-
-// costOfAbsence says what it costs that another node is away.
-func costOfAbsence(rows int64, absent object.NodeID) []string {
-	switch {
-	case rows < fewKept:
-		return nil
-	case rows < manyKept:
-		return []string{fmt.Sprintf("%d tombstones must be kept while metadata node %s is offline; if it is still offline when there are %d, remove it: hangar layout remove %s",
-			rows, absent, manyKept, absent)}
-	}
-	return []string{fmt.Sprintf("%d tombstones must be kept while metadata node %s is offline, and listings get slow, then fail: bring it back or remove it now: hangar layout remove %s",
-		rows, absent, absent)}
 }

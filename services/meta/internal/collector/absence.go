@@ -2,6 +2,7 @@ package collector
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -77,4 +78,26 @@ func (a *absence) recordAnswer(n object.NodeID) {
 	if a.node == n {
 		a.node = object.NodeID{}
 	}
+}
+
+const (
+	// fewKept rows without a value are nothing to speak of: a restart leaves as many.
+	fewKept = 1000
+	// manyKept slow listings that pass them down. A few times as many, and such
+	// listings fail.
+	manyKept = 1_000_000
+)
+
+// Warnings returns a health warning if an offline node keeps many tombstones from being collected.
+func (c *Collector) Warnings() []string {
+	rows, absent := c.Retained()
+	switch {
+	case rows < fewKept:
+		return nil
+	case rows < manyKept:
+		return []string{fmt.Sprintf("%d tombstones must be kept while metadata node %s is offline; if it is still offline when there are %d, remove it: hangar layout remove %s",
+			rows, absent, manyKept, absent)}
+	}
+	return []string{fmt.Sprintf("%d tombstones must be kept while metadata node %s is offline, and listings get slow, then fail: bring it back or remove it now: hangar layout remove %s",
+		rows, absent, absent)}
 }

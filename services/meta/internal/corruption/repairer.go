@@ -1,4 +1,6 @@
-package meta
+// Package corruption restores the rows and records that a metadata node has lost to corrupt table
+// files.
+package corruption
 
 import (
 	"bytes"
@@ -16,7 +18,6 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
@@ -34,18 +35,18 @@ const (
 	unrestorableVariable = "unrestorable-rows"
 )
 
-// corruptionRepairer restores the rows of corrupt Badger table files from the other replicas. Until
+// Repairer restores the rows of corrupt Badger table files from the other replicas. Until
 // all rows are restored, this node does not vote on the lost rows, and refuses every request that
 // depends on them.
 //
 // Crash safety: the store lists a key range as corrupt until the range's rows are restored,
 // outdated rows in the range are removed, and all digests and counters are recomputed.
-type corruptionRepairer struct {
+type Repairer struct {
 	store      *badgerkv.Store
 	rows       *table.Table
 	restore    func(ctx context.Context, from, to []byte, acceptLoss bool) error
 	checkpoint func() error // keeps a journal replay from bringing removed rows back
-	work       *work.Worker
+	Work       *work.Worker
 	givenUp    atomic.Pointer[time.Time] // never nil
 	// unrestorable is set while the repair waits for the operator to accept a loss.
 	unrestorable atomic.Bool
@@ -54,14 +55,26 @@ type corruptionRepairer struct {
 	lossAccepted   chan struct{}
 }
 
-// newCorruptionRepairer registers the repair worker and its variables.
-func (s *Service) newCorruptionRepairer(n node, repair *antientropy.Worker) (*corruptionRepairer, error) {
-	m := &corruptionRepairer{
-		store: n.base, rows: n.rows, restore: repair.Restore, checkpoint: n.store.Checkpoint,
-		controlChanged: s.deps.Control.Changed, lossAccepted: make(chan struct{}, 1),
+// Deps are the dependencies of a Repairer.
+type Deps struct {
+	Store *badgerkv.Store
+	Rows  *table.Table
+	// Restore fetches the rows of a key range from the other replicas.
+	Restore func(ctx context.Context, from, to []byte, acceptLoss bool) error
+	// Checkpoint makes a checkpoint of the journal.
+	Checkpoint func() error
+	// LayoutChanged returns a channel that is closed when the layout next changes.
+	LayoutChanged func() <-chan struct{}
+}
+
+// NewRepairer registers the repair worker and its variables.
+func NewRepairer(set *work.Set, deps Deps) (*Repairer, error) {
+	m := &Repairer{
+		store: deps.Store, rows: deps.Rows, restore: deps.Restore, checkpoint: deps.Checkpoint,
+		controlChanged: deps.LayoutChanged, lossAccepted: make(chan struct{}, 1),
 	}
 	var err error
-	m.work, err = n.set.Worker(work.WorkerOptions{Name: "mend", Notes: m.notes})
+	m.Work, err = set.Worker(work.WorkerOptions{Name: "mend", Notes: m.notes})
 	if err != nil {
 		return nil, err
 	}
@@ -72,12 +85,12 @@ func (s *Service) newCorruptionRepairer(n node, repair *antientropy.Worker) (*co
 	}
 	m.givenUp.Store(new(time.Time))
 	return m, errors.Join(
-		n.set.Variable(work.Variable{Name: giveUpVariable, Get: m.getGiveUp, Set: m.setGiveUp}),
-		n.set.Variable(work.Variable{Name: unrestorableVariable, Get: m.getUnrestorable}),
+		set.Variable(work.Variable{Name: giveUpVariable, Get: m.getGiveUp, Set: m.setGiveUp}),
+		set.Variable(work.Variable{Name: unrestorableVariable, Get: m.getUnrestorable}),
 	)
 }
 
-func (m *corruptionRepairer) getUnrestorable() string {
+func (m *Repairer) getUnrestorable() string {
 	if !m.unrestorable.Load() {
 		return giveUpNothing
 	}
@@ -85,7 +98,7 @@ func (m *corruptionRepairer) getUnrestorable() string {
 }
 
 // giveUpValue returns the value of giveUpVariable that covers all known corruption.
-func (m *corruptionRepairer) giveUpValue() string {
+func (m *Repairer) giveUpValue() string {
 	var last time.Time
 	for _, d := range m.store.Damage() {
 		if d.Found.After(last) {
@@ -96,7 +109,7 @@ func (m *corruptionRepairer) giveUpValue() string {
 }
 
 // getGiveUp returns the time up to which the operator has accepted the loss of rows.
-func (m *corruptionRepairer) getGiveUp() string {
+func (m *Repairer) getGiveUp() string {
 	until := *m.givenUp.Load()
 	if until.IsZero() {
 		return giveUpNothing
@@ -105,7 +118,7 @@ func (m *corruptionRepairer) getGiveUp() string {
 }
 
 // setGiveUp parses and stores the time up to which the operator accepts the loss of rows.
-func (m *corruptionRepairer) setGiveUp(value string) error {
+func (m *Repairer) setGiveUp(value string) error {
 	var until time.Time
 	if value != giveUpNothing {
 		var err error
@@ -118,8 +131,8 @@ func (m *corruptionRepairer) setGiveUp(value string) error {
 	return nil
 }
 
-// run repairs corruption until ctx ends.
-func (m *corruptionRepairer) run(ctx context.Context) error {
+// Run repairs corruption until ctx ends.
+func (m *Repairer) Run(ctx context.Context) error {
 	when := work.Schedule{Period: corruptionPoll, Retry: 2 * corruptionPoll, MaxRetry: corruptionMaxBackoff}
 	when.Pause = func(time.Duration) time.Duration {
 		if m.unrestorable.Load() {
@@ -140,25 +153,25 @@ func (m *corruptionRepairer) run(ctx context.Context) error {
 		}
 		changed = m.controlChanged()
 	}
-	return m.work.Repeat(ctx, when, m.work.Reporting(m.repair))
+	return m.Work.Repeat(ctx, when, m.Work.Reporting(m.repair))
 }
 
 // notes lists the lost key ranges for the worker's status.
-func (m *corruptionRepairer) notes() (all []string) {
+func (m *Repairer) notes() (all []string) {
 	for _, d := range m.store.Damage() {
 		all = append(all, d.String())
 	}
 	return all
 }
 
-// lacksRows reports whether a lost key range may include rows. The node recomputes all other records itself.
-func (m *corruptionRepairer) lacksRows() bool {
+// LacksRows reports whether a lost key range may include rows. The node recomputes all other records itself.
+func (m *Repairer) LacksRows() bool {
 	return slices.ContainsFunc(m.store.Damage(), func(d badgerkv.Damage) bool { return overlapsPrefix(&d, record.RowPrefix()) })
 }
 
-// warnings returns the health warning that tells the operator which files are corrupt and how to
+// Warnings returns the health warning that tells the operator which files are corrupt and how to
 // recover.
-func (m *corruptionRepairer) warnings() []string {
+func (m *Repairer) Warnings() []string {
 	var files []string
 	for _, d := range m.store.Damage() {
 		if !slices.Contains(files, d.File) {
@@ -179,7 +192,7 @@ func (m *corruptionRepairer) warnings() []string {
 
 // repair restores the lost rows from other replicas. No key range is marked as repaired until all
 // ranges are restored, because digests and counters are recomputed from all rows.
-func (m *corruptionRepairer) repair(ctx context.Context) error {
+func (m *Repairer) repair(ctx context.Context) error {
 	lost := m.store.Damage()
 	if len(lost) == 0 {
 		return nil
@@ -207,7 +220,7 @@ func (m *corruptionRepairer) repair(ctx context.Context) error {
 	}
 
 	for _, what := range []table.Derived{table.Digests, table.Sums} {
-		if _, err := m.rows.RecountIn(ctx, m.store.ViewRest, what, m.work.Rest); err != nil {
+		if _, err := m.rows.RecountIn(ctx, m.store.ViewRest, what, m.Work.Rest); err != nil {
 			return err
 		}
 	}
@@ -221,10 +234,10 @@ func (m *corruptionRepairer) repair(ctx context.Context) error {
 
 	m.rows.Uncounted(false)
 	m.rows.InvalidateListIndex() // all rows are readable now, so the rebuild can succeed
-	return m.rows.Total(ctx, m.work.Rest)
+	return m.rows.Total(ctx, m.Work.Rest)
 }
 
-func (m *corruptionRepairer) restoreRanges(ctx context.Context, lost []badgerkv.Damage) error {
+func (m *Repairer) restoreRanges(ctx context.Context, lost []badgerkv.Damage) error {
 	for _, d := range lost {
 		if !overlapsPrefix(&d, record.RowPrefix()) {
 			continue
@@ -241,27 +254,4 @@ func (m *corruptionRepairer) restoreRanges(ctx context.Context, lost []badgerkv.
 // overlapsPrefix reports whether the lost key range may include keys with a one-byte prefix.
 func overlapsPrefix(d *badgerkv.Damage, prefix []byte) bool {
 	return (d.To == nil || bytes.Compare(d.To, prefix) >= 0) && (len(d.From) == 0 || d.From[0] <= prefix[0])
-}
-
-// division derives the number of partitions from the layout, for a store in which corruption has
-// destroyed that number. All counters of such a store are recomputed.
-func (s *Service) division() record.Division {
-	d := record.Undivided(s.deps.Control.View().Cluster.PartitionBits)
-	if ring := s.ring(); ring != nil && ring.Epoch > 0 {
-		d.Bits, d.Counted = ring.Bits, ring.Bits
-	}
-	return d
-}
-
-// holdings derives this node's membership in each partition from the layout, for a store that lost
-// its own membership record.
-func (s *Service) holdings(bits uint8) []record.Holding {
-	all := make([]record.Holding, 1<<bits)
-	for p := range all {
-		all[p].Since = 1
-		if ring := s.ring(); ring != nil && ring.Epoch > 0 {
-			all[p].Since, _ = ring.JoinedAt(layout.Partition(p), s.node)
-		}
-	}
-	return all
 }

@@ -1,4 +1,4 @@
-package meta
+package operator
 
 import (
 	"context"
@@ -18,15 +18,15 @@ var counted = []struct {
 }
 
 // Statistics implements nodeapi.Counter.
-func (o *operations) Statistics(ctx context.Context) (all nodeapi.Statistics, err error) {
-	sizes, err := o.node.rows.Sizes(ctx)
+func (o *Operator) Statistics(ctx context.Context) (all nodeapi.Statistics, err error) {
+	sizes, err := o.Rows.Sizes(ctx)
 	if err != nil {
 		return all, err
 	}
-	served, _, _ := o.node.members.Counts()
-	done := o.compare.Stats()
+	served, _, _ := o.Members.Counts()
+	done := o.Compare.Stats()
 	all.Rows = &nodeapi.RowStatistics{
-		Tables: byTable(sizes), Rows: sizes.Rows, DiskBytes: o.node.rows.DiskBytes(), Partitions: served,
+		Tables: byTable(sizes), Rows: sizes.Rows, DiskBytes: o.Rows.DiskBytes(), Partitions: served,
 		Comparing: nodeapi.Comparing{
 			Rounds: done.Rounds.Load(), FailedRounds: done.Failures.Load(), Differing: done.Differing.Load(),
 			Repaired: done.Repaired.Load(), LastSuccess: done.LastSuccess.Load(),

@@ -1,4 +1,5 @@
-package meta
+// Package metrics exports the counters and the disk usage of a metadata node to Prometheus.
+package metrics
 
 import (
 	"math"
@@ -13,11 +14,33 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/services/meta/internal/transfer"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/disk/diskprobe"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/process"
 )
+
+// Sources are the parts of a node that the metrics read.
+type Sources struct {
+	Store       *badgerkv.Store
+	Journal     *journal.Store
+	Committer   *kv.Committer
+	Bodies      *bodies.Log
+	Rows        *table.Table
+	Members     *membership.Members
+	Copier      *transfer.Worker
+	Collector   *collector.Collector
+	AntiEntropy *antientropy.Worker
+	Probe       *diskprobe.Probe
+	// Syncs is a histogram from NewSyncs.
+	Syncs prometheus.Histogram
+	// Failing returns an error while the node's disk is unreliable.
+	Failing func() error
+	// Dir is the data directory, and ReserveBytes the free space that writes leave.
+	Dir          string
+	ReserveBytes int64
+}
 
 // metrics are those of one running service.
 type metrics struct {
@@ -25,14 +48,25 @@ type metrics struct {
 	all      []prometheus.Collector
 }
 
-func newMetrics(registry prometheus.Registerer, rows *table.Table, writer *kv.Committer, large *bodies.Log, old *collector.Collector, repair *antientropy.Worker) *metrics {
+// Register adds a node's metrics to a registry, and returns the function that removes them.
+func Register(registry prometheus.Registerer, s Sources) (unregister func()) {
 	m := &metrics{registry: registry}
+	m.rows(s.Rows, s.Committer, s.Bodies, s.Collector)
+	m.repair(s.AntiEntropy.Stats())
+	m.held(s.Rows)
+	m.disk(s, s.Journal)
+	m.changes(s.Members, s.Copier)
+	m.damage(s.Store)
+	return m.unregister
+}
+
+// rows adds the metrics of commits, tombstones and bodies.
+func (m *metrics) rows(rows *table.Table, writer *kv.Committer, large *bodies.Log, old *collector.Collector) {
 	stats := writer.Stats()
 	m.counter("updates_total", "Requests that were committed.", stats.Updates.Load)
 	m.counter("commits_total", "Commits, each of a group of requests.", stats.Commits.Load)
 	m.counter("commit_failures_total", "Commits that failed, with every request in them.", stats.Failures.Load)
 	m.counter("forgotten_rows_total", "Tombstones that were collected.", old.Forgotten)
-	m.repair(repair.Stats())
 	c := large.Counters()
 	m.counter("corrupt_bodies_total", "Reads of bodies whose checksum was wrong.", c.CorruptReads.Load)
 	m.counter("compacted_segments_total", "Segments of bodies that compaction removed.", c.SegmentsRemoved.Load)
@@ -46,7 +80,6 @@ func newMetrics(registry prometheus.Registerer, rows *table.Table, writer *kv.Co
 		}
 		return 1
 	})
-	return m
 }
 
 // held adds what tells how much there is of objects and of their old versions, once that
@@ -69,7 +102,7 @@ func (m *metrics) held(rows *table.Table) {
 }
 
 // disk adds what tells how the disk fares.
-func (m *metrics) disk(s *Service, store *journal.Store) {
+func (m *metrics) disk(s Sources, store *journal.Store) {
 	is := func(err error) float64 {
 		if err != nil {
 			return 1
@@ -81,11 +114,11 @@ func (m *metrics) disk(s *Service, store *journal.Store) {
 	m.gauge("disk_failing", "1 while the disk is full, failing or stalled, else 0.",
 		func() float64 { return is(s.Failing()) })
 	m.gauge("disk_probe_seconds", "Duration of the last test write and its sync, or of the running one so far.",
-		func() float64 { return s.disk.Took().Seconds() })
-	m.counter("disk_probe_failures_total", "Small test writes to the disk that failed.", s.disk.Failures)
+		func() float64 { return s.Probe.Took().Seconds() })
+	m.counter("disk_probe_failures_total", "Small test writes to the disk that failed.", s.Probe.Failures)
 	space := func(pick func(nodeapi.Disk) int64) func() float64 {
 		return func() float64 {
-			d, err := process.Disk(s.cfg.Dir)
+			d, err := process.Disk(s.Dir)
 			if err != nil {
 				return math.NaN()
 			}
@@ -94,14 +127,16 @@ func (m *metrics) disk(s *Service, store *journal.Store) {
 	}
 	m.gauge("disk_free_bytes", "Free space of the file system with the data directory.", space(func(d nodeapi.Disk) int64 { return d.FreeBytes }))
 	m.gauge("disk_size_bytes", "Size of the file system with the data directory.", space(func(d nodeapi.Disk) int64 { return d.TotalBytes }))
-	m.gauge("disk_reserve_bytes", "Free space below which writes are refused.", func() float64 { return float64(s.cfg.ReserveMiB << 20) })
+	m.gauge("disk_reserve_bytes", "Free space below which writes are refused.", func() float64 { return float64(s.ReserveBytes) })
 	m.counter("journal_checkpoints_total", "Checkpoints of the journal.", store.Counters().Checkpoints.Load)
 	m.counter("written_bytes_total", "Bytes of bodies and of the journal that were written.", func() int64 { n, _ := store.Log().Traffic(); return n })
 	m.counter("read_bytes_total", "Bytes of bodies that were read.", func() int64 { _, n := store.Log().Traffic(); return n })
-	m.add(s.syncs)
+	m.add(s.Syncs)
 }
 
-func newSyncs() prometheus.Histogram {
+// NewSyncs returns the histogram of sync durations, which a node fills from the time that it opens
+// its journal.
+func NewSyncs() prometheus.Histogram {
 	return prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: "hangar", Subsystem: "meta", Name: "sync_duration_seconds",
 		Help:    "Duration of journal and body syncs.",

@@ -1,4 +1,4 @@
-package meta
+package recovery
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/meta/internal/journal"
+	"hangar.example/hangar.git/services/meta/internal/snapshot"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
@@ -18,8 +19,8 @@ import (
 func TestFormerRowsHaveTheCommitsBeforeACorruptRecord(t *testing.T) {
 	dir := t.TempDir()
 	commit := func(keys ...string) {
-		base := require.Value(badgerkv.Open(filepath.Join(dir, rowsDir), badgerkv.Options{ReserveBytes: 1, NoSync: true}))(t)
-		store := require.Value(journal.Open(filepath.Join(dir, bodiesDir), base, journal.Options{Segments: segment.Options{ReserveBytes: 1}}))(t)
+		base := require.Value(badgerkv.Open(filepath.Join(dir, snapshot.RowsDir), badgerkv.Options{ReserveBytes: 1, NoSync: true}))(t)
+		store := require.Value(journal.Open(filepath.Join(dir, snapshot.BodiesDir), base, journal.Options{Segments: segment.Options{ReserveBytes: 1}}))(t)
 		for _, key := range keys {
 			var b kv.Batch
 			b.Set([]byte(key), []byte("value"))
@@ -30,13 +31,13 @@ func TestFormerRowsHaveTheCommitsBeforeACorruptRecord(t *testing.T) {
 
 	// A power loss takes the commits from the rows.
 	commit()
-	rows, before := filepath.Join(dir, rowsDir), t.TempDir()
+	rows, before := filepath.Join(dir, snapshot.RowsDir), t.TempDir()
 	require.NoError(t, os.CopyFS(before, os.DirFS(rows)))
 	commit("r intact", "r corrupt", "r last")
 	require.NoError(t, os.RemoveAll(rows))
 	require.NoError(t, os.Rename(before, rows))
 
-	path := require.Value(glob.In(dir, bodiesDir, "*.seg"))(t)[0]
+	path := require.Value(glob.In(dir, snapshot.BodiesDir, "*.seg"))(t)[0]
 	data := require.Value(os.ReadFile(path))(t)
 	data[bytes.Index(data, []byte("r corrupt"))] ^= 0xff
 	require.NoError(t, os.WriteFile(path, data, 0o600))

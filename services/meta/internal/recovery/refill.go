@@ -1,17 +1,17 @@
-package meta
+// Package recovery handles the data directory of a metadata node that cannot serve its rows: it
+// sets outdated rows aside, reads the rows of former nodes, and restores snapshots.
+package recovery
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"time"
 
-	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/services/internal/salvage"
+	"hangar.example/hangar.git/services/meta/internal/rollback"
+	"hangar.example/hangar.git/services/meta/internal/snapshot"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -28,7 +28,7 @@ var (
 	ErrOthersOffline = errors.New("too few of the other metadata nodes answer")
 )
 
-// NeedsRefill reports whether an error of New or Run means that the node's rows are rolled back,
+// NeedsRefill reports whether an error of the service means that the node's rows are rolled back,
 // corrupt or missing.
 func NeedsRefill(err error) bool {
 	return fault.Is(err, fault.Precondition) || fault.Is(err, fault.Corrupt)
@@ -40,7 +40,7 @@ func NeedsRefill(err error) bool {
 // A node that was given up does not wait for the others. Errors: ErrTooFewCopies, ErrOthersOffline.
 func PrepareRefill(ctx context.Context, dir string, conn *rpc.Conn, m *control.Mirror, log *slog.Logger, why error) error {
 	if errors.Is(why, ErrGivenUp) {
-		aside, err := datadir.SetAside(dir, conn.Node(), rowsDir, bodiesDir, incarnationFile)
+		aside, err := datadir.SetAside(dir, conn.Node(), snapshot.RowsDir, snapshot.BodiesDir, incarnationFile)
 		if err == nil {
 			log.WarnContext(ctx, "this node was given up, and restarts empty. To merge its former rows, run: hangar recover", "kept", aside)
 			err = salvage.WriteState(aside, salvage.Unmerged)
@@ -59,7 +59,7 @@ func PrepareRefill(ctx context.Context, dir string, conn *rpc.Conn, m *control.M
 		return ErrOthersOffline
 	}
 
-	aside, err := datadir.SetAside(dir, conn.Node(), rowsDir, bodiesDir, incarnationFile)
+	aside, err := datadir.SetAside(dir, conn.Node(), snapshot.RowsDir, snapshot.BodiesDir, incarnationFile)
 	if err == nil {
 		log.WarnContext(ctx, "this node restarts empty, and the others refill it: keep its former rows until the layout change has finished and hangar health reports no problem", "kept", aside)
 		err = salvage.WriteState(aside, salvage.Outdated)
@@ -67,43 +67,18 @@ func PrepareRefill(ctx context.Context, dir string, conn *rpc.Conn, m *control.M
 	return err
 }
 
-// incomplete marks an error about rows that are readable but lack acknowledged changes.
-type incomplete struct{ error }
-
-// Unwrap returns the marked error.
-func (e incomplete) Unwrap() error { return e.error }
-
 // WithOverride extends an error about incomplete rows with the command that accepts these rows
 // anyway. Accepting incomplete rows resurrects deleted objects, so the command must not be offered
 // if a newer replica may exist.
 func WithOverride(dir string, err error) error {
-	e, ok := errors.AsType[incomplete](err)
+	e, ok := errors.AsType[rollback.IncompleteError](err)
 	if !ok {
 		return err
 	}
 	what := e.Error()
-	if f, ok := e.error.(*fault.Error); ok { //nolint:errorlint // only an unwrapped fault has the whole text in Msg
+	if f, ok := e.Err.(*fault.Error); ok { //nolint:errorlint // only an unwrapped fault has the whole text in Msg
 		what = f.Msg
 	}
 	return fault.New(fault.KindOf(err), "%s. Put the newest copy back. If another metadata node is intact, run hangar recover, and start this one again. If no copy and no other node has newer rows, confirm that with `echo restored > %s`: see docs/operations/recovery.md",
-		what, datadir.AgeFileIn(filepath.Join(dir, rowsDir)))
-}
-
-// incarnationFile, in the data directory, holds the incarnation of its store: 8
-// random bytes. It is in no snapshot, so that a store that was restored, and
-// numbers its changes from an earlier point on, is another incarnation.
-const incarnationFile = "incarnation"
-
-// incarnation returns the incarnation of the store in a data directory. Where
-// there is none, or none that can be read, there is a new one from now on, which
-// does no harm. Errors: Denied.
-func incarnation(dir string) (uint64, error) {
-	path := filepath.Join(dir, incarnationFile)
-	if b, err := os.ReadFile(path); err == nil && len(b) == 8 {
-		return binary.BigEndian.Uint64(b), nil
-	}
-	b := make([]byte, 8)
-	_, _ = rand.Read(b) // never fails
-	err := atomicfile.Write(path, b)
-	return binary.BigEndian.Uint64(b), fault.Wrap(fault.Denied, err, "cannot write in %s", dir)
+		what, datadir.AgeFileIn(filepath.Join(dir, snapshot.RowsDir)))
 }

@@ -1,9 +1,10 @@
-package meta
+package maintenance
 
 import (
 	"context"
 	"time"
 
+	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -14,25 +15,36 @@ import (
 // maintenance fails, the pause grows to listIndexMaxBackoff.
 const listIndexPause, listIndexMaxBackoff = 100 * time.Millisecond, time.Minute
 
-// listIndexWorker builds and compacts the listing index: see package listindex.
-type listIndexWorker struct {
+// Ages identifies the processes that have run on a node's rows. *age.Tracker implements it.
+type Ages interface {
+	// HasRunAge reports whether Age identifies this process yet.
+	HasRunAge() bool
+	Age() nodeapi.Age
+	IsPreviousRun(a nodeapi.Age) bool
+}
+
+// ListIndexer builds and compacts the listing index: see package listindex.
+type ListIndexer struct {
 	rows *table.Table
-	ages *ageTracker
+	ages Ages
 	work *work.Worker
 	// claimed is set once this process is recorded as the index's maintainer. pending is set while
 	// there may be maintenance work left.
 	claimed, pending bool
 }
 
-// newListIndexWorker registers the worker that maintains the listing index. Listings do not use the
+// NewListIndexer registers the worker that maintains the listing index. Listings do not use the
 // index until the worker has recorded this process as the index's maintainer.
-func (s *Service) newListIndexWorker(n node) (*listIndexWorker, error) {
-	n.rows.SuspendListIndex()
-	w, err := n.set.Worker(work.WorkerOptions{Name: "listings", Tranquility: restful})
-	return &listIndexWorker{rows: n.rows, ages: s.ages, work: w, pending: true}, err
+func NewListIndexer(set *work.Set, rows *table.Table, ages Ages) (*ListIndexer, error) {
+	rows.SuspendListIndex()
+	w, err := set.Worker(work.WorkerOptions{Name: "listings", Tranquility: "1"})
+	return &ListIndexer{rows: rows, ages: ages, work: w, pending: true}, err
 }
 
-func (r *listIndexWorker) run(ctx context.Context) error {
+// Start maintains the index until g stops.
+func (r *ListIndexer) Start(g *lifecycle.Group) { r.work.Go(g, r.run) }
+
+func (r *ListIndexer) run(ctx context.Context) error {
 	when := work.Schedule{
 		Period: listIndexMaxBackoff, Poll: listIndexPause, Prompt: true, Wait: r.wait,
 		Retry: 2 * listIndexPause, MaxRetry: listIndexMaxBackoff,
@@ -41,7 +53,7 @@ func (r *listIndexWorker) run(ctx context.Context) error {
 }
 
 // wait spends a pause, and then sleeps until there is work, or until the job's period has passed.
-func (r *listIndexWorker) wait(ctx context.Context, pause time.Duration) {
+func (r *ListIndexer) wait(ctx context.Context, pause time.Duration) {
 	patience.Doze(ctx, pause, nil)
 	if r.pending {
 		return
@@ -57,13 +69,13 @@ func (r *listIndexWorker) wait(ctx context.Context, pause time.Duration) {
 
 // maintain does all pending maintenance of the listing index. The first call also records this
 // process as the index's maintainer.
-func (r *listIndexWorker) maintain(ctx context.Context) error {
+func (r *ListIndexer) maintain(ctx context.Context) error {
 	if !r.claimed {
-		if !r.ages.hasRunAge() {
+		if !r.ages.HasRunAge() {
 			return nil // the age counter identifies this process, and is not set until a peer is reachable
 		}
-		last := func(maintainer uint64) bool { return r.ages.startAge.SameRun(nodeapi.Age(maintainer)) }
-		if err := r.rows.ClaimListIndex(ctx, last, r.ages.age.Load()); err != nil {
+		last := func(maintainer uint64) bool { return r.ages.IsPreviousRun(nodeapi.Age(maintainer)) }
+		if err := r.rows.ClaimListIndex(ctx, last, uint64(r.ages.Age())); err != nil {
 			return err
 		}
 		r.claimed = true

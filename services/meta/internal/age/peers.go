@@ -1,4 +1,4 @@
-package meta
+package age
 
 import (
 	"context"
@@ -23,7 +23,7 @@ import (
 
 const (
 	// agesTimeout is how long a node waits for its peers to report their age counters, which are used
-	// to detect a rollback (see ageTracker).
+	// to detect a rollback (see Tracker).
 	agesTimeout = 300 * time.Millisecond
 	// agesSlowLinkTimeout replaces agesTimeout in the routine exchanges of an unverified node. Behind a
 	// slow link, the node would otherwise stay unverified, and delay every request.
@@ -50,7 +50,10 @@ func agesSubjectOf(n object.NodeID) string { return rpc.NodeSubject("meta", "dig
 // agePeers exchanges age counters with the other metadata nodes of the layout, to detect a node
 // that was restored from an old copy. Each node remembers the counters of all its peers.
 type agePeers struct {
-	*Service
+	deps Deps
+	node object.NodeID
+	ages *Tracker
+
 	persisted map[object.NodeID]nodeapi.Age // the peers' age counters as last written to disk
 	// agreed is this node's state at the last exchange of age counters. The field is nil unless every
 	// peer answered that exchange and no peer was rolled back.
@@ -88,13 +91,12 @@ func (o *agePeers) snapshot() *ageSnapshot {
 }
 
 // start answers the peers' requests for age counters for as long as g runs, and returns once no
-// peer reports this node as rolled back. The function `known` returns this node's age counter as
-// recorded in the control state.
+// peer reports this node as rolled back.
 //
 // start also waits for rolled-back peers to exit, because a quorum with such a peer could resurrect
 // deleted objects. The result `alone` is true if rows are replicated but no peer is reachable.
 // start returns a Precondition error if this node's rows were rolled back.
-func (o *agePeers) start(g *lifecycle.Group, known func() nodeapi.Age) (alone bool, err error) {
+func (o *agePeers) start(g *lifecycle.Group) (alone bool, err error) {
 	stop, err := rpc.HandleEach(o.deps.Server.Handle, map[string]rpc.Handler{
 		agesSubject: o.ages.handleQuestion, agesSubjectOf(o.node): o.ages.handleQuestion,
 	})
@@ -106,13 +108,13 @@ func (o *agePeers) start(g *lifecycle.Group, known func() nodeapi.Age) (alone bo
 	for logged := false; ; logged = true {
 		nodes := o.nodes()
 		heard, old := o.ask(g.Context(), agesTimeout, ageTargets(nodes, nodes)...)
-		if err := o.ages.check(known()); err != nil || len(old) == 0 {
-			alone = len(nodes) > 0 && len(heard) == 0 && isReplicated(o.ring())
+		if err := o.ages.check(o.deps.Known()); err != nil || len(old) == 0 {
+			alone = len(nodes) > 0 && len(heard) == 0 && isReplicated(o.deps.Ring())
 			o.unverified.Store(alone)
 			return alone, err
 		}
 		if !logged {
-			o.log.Warn("other metadata nodes were rolled back to older rows; waiting for them to exit before serving", "nodes", old)
+			o.deps.Log.Warn("other metadata nodes were rolled back to older rows; waiting for them to exit before serving", "nodes", old)
 		}
 		if err := patience.Sleep(g.Context(), agesRetryInterval); err != nil {
 			return false, err
@@ -127,7 +129,7 @@ func isReplicated(ring *layout.Ring) bool {
 
 // handleQuestion records the age counter of the requesting peer. The reply holds this node's age
 // counter and the counter that this node remembers for the peer.
-func (p *ageTracker) handleQuestion(_ context.Context, m rpc.Message) (rpc.Message, error) {
+func (p *Tracker) handleQuestion(_ context.Context, m rpc.Message) (rpc.Message, error) {
 	var q rollback.Message
 	if err := json.Unmarshal(m.Head, &q); err != nil {
 		return rpc.Message{}, fault.Wrap(fault.Invalid, err, "decoding the age of a metadata node")
@@ -140,7 +142,7 @@ func (p *ageTracker) handleQuestion(_ context.Context, m rpc.Message) (rpc.Messa
 // nodes returns the other metadata nodes of the layout, or nil if this node is not in the layout.
 // The list begins after this node, so that the nodes' rotations do not all select the same peers.
 func (o *agePeers) nodes() []object.NodeID {
-	ring := o.ring()
+	ring := o.deps.Ring()
 	if ring == nil || !slices.Contains(ring.Nodes, o.node) {
 		return nil
 	}
@@ -164,7 +166,7 @@ func (o *agePeers) rotates() bool {
 }
 
 func (o *agePeers) session() ageSession {
-	s := ageSession{hasRunAge: o.ages.hasRunAge()}
+	s := ageSession{hasRunAge: o.ages.HasRunAge()}
 	if conn, ok := o.deps.Server.(*rpc.Conn); ok {
 		s.reconnects = conn.NATS().Stats().Reconnects
 	}
@@ -261,5 +263,5 @@ func (o *agePeers) exchange(ctx context.Context) (alone bool) {
 			o.persisted = heard
 		}
 	}
-	return len(answers) == 0 && isReplicated(o.ring())
+	return len(answers) == 0 && isReplicated(o.deps.Ring())
 }

@@ -1,4 +1,4 @@
-package meta
+package repair
 
 import (
 	"context"
@@ -8,13 +8,9 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/meta/internal/antientropy"
-	"hangar.example/hangar.git/services/meta/internal/leftovers"
 	"hangar.example/hangar.git/services/meta/internal/table"
-	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
@@ -42,7 +38,7 @@ type tables struct {
 
 	// Of the runs since the start.
 	looked, unreadable, damaged, mended, corrected, ruined atomic.Int64
-	unrepaired                                             *unrepairedRows
+	unrepaired                                             unrepairedRows
 }
 
 func (r *tables) notes() []string {
@@ -124,60 +120,4 @@ func (r *tables) examine(ctx context.Context, at []byte) (work.Step, error) {
 		Cursor:   append([]byte{examineRows}, found.Next...),
 		Progress: fmt.Sprintf("examining rows, %d since the start", r.looked.Load()),
 	}, nil
-}
-
-// tidying makes the step of a repair that removes left-overs from some tables.
-func (s *Service) tidying(n node, first, last metaapi.Table) func(context.Context, []byte) (work.Step, error) {
-	t := &leftovers.Tidier{
-		Self: s.node, Table: n.rows, Ring: s.ring, Rows: n.client, Now: s.confirmedTime,
-		Bucket: func(b object.BucketID) *catalog.Bucket { return s.deps.Control.View().Bucket(b) },
-		HasBucket: func(b object.BucketID) bool {
-			v := s.deps.Control.View()
-			return v.Bucket(b) != nil || v.WasDeleted(b)
-		},
-	}
-	var removed atomic.Int64 // since the start
-	return func(ctx context.Context, at []byte) (work.Step, error) {
-		if err := s.checkNoLoss(); err != nil {
-			return work.Step{Progress: err.Error(), Done: true}, nil
-		}
-
-		gone, next, end, err := t.Tidy(ctx, at, first, last)
-		return work.Step{Cursor: next, Progress: fmt.Sprintf("%d rows removed since the start", removed.Add(gone)), Done: end}, err
-	}
-}
-
-// repairTasks makes the repairs, which begin by themselves now and then and when
-// operators order them.
-func (s *Service) repairTasks(n node, compare *antientropy.Worker) (map[nodeapi.RepairKind]*work.Task, error) {
-	all := &tables{store: n.base, rows: n.rows, mend: n.client.Recommit, compare: compare, log: s.log, unrepaired: &s.unrepaired}
-	var counters *work.Task
-	tasks := map[nodeapi.RepairKind]*work.Task{}
-	for _, r := range []struct {
-		kind  nodeapi.RepairKind
-		name  string
-		notes func() []string
-		step  func(context.Context, []byte) (work.Step, error)
-		task  **work.Task
-	}{
-		{nodeapi.RepairTables, "tables", all.notes, all.step, &all.task},
-		{nodeapi.RepairCounters, "counters", nil, func(ctx context.Context, _ []byte) (work.Step, error) {
-			wrong, err := n.rows.Recount(ctx, table.Sums, counters.Rest)
-			return work.Step{Progress: fmt.Sprintf("%d counters corrected", wrong), Done: true}, err
-		}, &counters},
-		{nodeapi.RepairMultipartUploads, "uploads", nil, s.tidying(n, metaapi.Uploads, metaapi.Parts), nil},
-		{nodeapi.RepairVersions, "versions", nil, s.tidying(n, metaapi.Manifests, metaapi.Logs), nil},
-	} {
-		task, err := n.set.Task(work.TaskOptions{
-			WorkerOptions: work.WorkerOptions{Name: "repair-" + r.name, Tranquility: restful, Notes: r.notes},
-			Step:          r.step, Interval: work.Monthly,
-		})
-		if err != nil {
-			return nil, err
-		}
-		if tasks[r.kind] = task; r.task != nil {
-			*r.task = task
-		}
-	}
-	return tasks, nil
 }

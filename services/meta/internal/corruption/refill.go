@@ -1,4 +1,4 @@
-package meta
+package corruption
 
 import (
 	"context"
@@ -15,12 +15,21 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
+// RepairFunc is the signature of metaclient.Client.Repair.
+type RepairFunc func(ctx context.Context, key metaapi.RowKey, from, with object.NodeID) (metaclient.Repaired, error)
+
 // refiller restores rows that this node has lost. The replication protocol for rows cannot restore
 // lost rows by itself, because it treats a node that cannot report a row's state as offline.
 type refiller struct {
 	caller rpc.Caller
 	rows   metaapi.Replica
-	repair func(ctx context.Context, key metaapi.RowKey, from, with object.NodeID) (metaclient.Repaired, error)
+	repair RepairFunc
+}
+
+// NewRefill returns the function with which anti-entropy restores a lost row in rows. repair copies a row
+// between two other replicas.
+func NewRefill(caller rpc.Caller, rows metaapi.Replica, repair RepairFunc) func(context.Context, metaapi.RowKey, *antientropy.Sources) error {
+	return (&refiller{caller: caller, rows: rows, repair: repair}).refill
 }
 
 // refillTries is the number of attempts to restore a row. If the other replicas disagree on the

@@ -1,10 +1,13 @@
-package meta
+// Package age maintains the age counter of a metadata node, and exchanges it with the other nodes
+// to detect a rollback. Package rollback has the rules.
+package age
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,26 +21,45 @@ import (
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // ageCheckInterval is how often the node checks for a rollback, by comparing its age counter with
 // the values that its peers and the control state remember.
 const ageCheckInterval = time.Second
 
-// ageTracker maintains a node's age, a counter that grows while the node runs and its rows change.
+// Deps are the dependencies of a running Tracker.
+type Deps struct {
+	Server rpc.Server
+	Caller rpc.Caller
+	// Ring returns the current metadata ring, or nil.
+	Ring func() *layout.Ring
+	// Known returns this node's age counter as recorded in the control state.
+	Known func() nodeapi.Age
+	// Changes returns the number of row changes since startup.
+	Changes func() uint64
+	// Stirred, unless nil, returns a time that changes soon after NATS has reconnected. With it, an idle
+	// node skips exchanges.
+	Stirred func() time.Time
+	Jobs    *work.Set
+	Log     *slog.Logger
+}
+
+// Tracker maintains a node's age, a counter that grows while the node runs and its rows change.
 // A node restored from an old copy has forgotten Paxos promises and deletes. If such a node voted,
 // acknowledged writes could vanish and deleted objects could return. To detect such a rollback, the
 // control state and the other nodes record the last age counter that the node reported: see package
 // rollback.
-type ageTracker struct {
+type Tracker struct {
 	folder   string
 	node     object.NodeID
 	startAge nodeapi.Age // the age counter at startup
 	age      atomic.Uint64
 	memory   *rollback.Memory
-	peers    *agePeers
+	peers    *agePeers // nil before Start
 	// changes returns the number of row changes since startup. changesAtAge is the number of row
 	// changes at the time when the age counter last advanced. skippedSteps counts the intervals (see
 	// ageStep) that have elapsed since the age counter last advanced.
@@ -47,10 +69,10 @@ type ageTracker struct {
 	askedByPeer  atomic.Bool // a peer has asked for this node's age counter since the last exchange
 }
 
-// openAgeTracker reads the age counter stored with the rows in the given folder, and compares it
+// Open reads the age counter stored with the rows in the given folder, and compares it
 // with the counter that the control state records for the node. It returns a Precondition error if
 // the rows are an old copy or missing.
-func openAgeTracker(v *control.View, node object.NodeID, folder string, now time.Time) (*ageTracker, error) {
+func Open(v *control.View, node object.NodeID, folder string, now time.Time) (*Tracker, error) {
 	read, restored, err := datadir.ReadAge(folder)
 	if fault.Is(err, fault.Corrupt) {
 		restored, err = true, nil // a corrupt age file is no evidence of a rollback
@@ -59,7 +81,7 @@ func openAgeTracker(v *control.View, node object.NodeID, folder string, now time
 		return nil, err
 	}
 
-	p := &ageTracker{folder: folder, node: node, startAge: nodeapi.Age(read)}
+	p := &Tracker{folder: folder, node: node, startAge: nodeapi.Age(read)}
 	if restored {
 		p.startAge = nodeapi.RestoredAge(now)
 	}
@@ -85,17 +107,17 @@ func openAgeTracker(v *control.View, node object.NodeID, folder string, now time
 
 // rollbackError returns the error for rolled-back rows. The message names the peer or the control
 // state that remembers the given, higher age counter.
-func (p *ageTracker) rollbackError(who string, known nodeapi.Age) error {
+func (p *Tracker) rollbackError(who string, known nodeapi.Age) error {
 	newer := "newer ones"
 	if by := known.Ahead(p.startAge); by > 0 {
 		newer = fmt.Sprintf("rows that had run for %v longer", by)
 	}
-	return incomplete{fault.New(fault.Precondition, "%s is an old copy of the rows of metadata node %s: %s remembers %s", p.folder, p.node, who, newer)}
+	return rollback.IncompleteError{Err: fault.New(fault.Precondition, "%s is an old copy of the rows of metadata node %s: %s remembers %s", p.folder, p.node, who, newer)}
 }
 
 // check returns a Precondition error if a peer or the control state has shown, since startup, that
 // the node's rows were rolled back. The argument is the age counter recorded in the control state.
-func (p *ageTracker) check(known nodeapi.Age) error {
+func (p *Tracker) check(known nodeapi.Age) error {
 	if e, old := p.memory.RolledBack(); old {
 		return p.rollbackError("metadata node "+e.Peer.String(), e.Age)
 	}
@@ -106,7 +128,7 @@ func (p *ageTracker) check(known nodeapi.Age) error {
 }
 
 // setAge writes a new age counter to disk before it makes the counter visible to other nodes.
-func (p *ageTracker) setAge(to nodeapi.Age) error {
+func (p *Tracker) setAge(to nodeapi.Age) error {
 	err := datadir.WriteAge(p.folder, uint64(to))
 	if err == nil {
 		p.memory.SetAge(to)
@@ -115,14 +137,20 @@ func (p *ageTracker) setAge(to nodeapi.Age) error {
 	return err
 }
 
-// hasRunAge reports whether this process has advanced the node's age counter since it started.
-func (p *ageTracker) hasRunAge() bool { return p.age.Load() != 0 }
+// Age returns the node's age counter, or 0 until this process has advanced it.
+func (p *Tracker) Age() nodeapi.Age { return nodeapi.Age(p.age.Load()) }
+
+// IsPreviousRun reports whether a counter belongs to the process that last ran on these rows.
+func (p *Tracker) IsPreviousRun(a nodeapi.Age) bool { return p.startAge.SameRun(a) }
+
+// HasRunAge reports whether this process has advanced the node's age counter since it started.
+func (p *Tracker) HasRunAge() bool { return p.age.Load() != 0 }
 
 // step advances the node's age counter by one step, plus the steps skipped earlier. While the rows
 // do not change, the counter stays the same and nothing is written, because a copy of the rows made
 // during that time is up to date.
-func (p *ageTracker) step() error {
-	if !p.hasRunAge() {
+func (p *Tracker) step() error {
+	if !p.HasRunAge() {
 		return p.setAge(p.startAge.Begun())
 	}
 	p.skippedSteps++
@@ -137,17 +165,19 @@ func (p *ageTracker) step() error {
 	return err
 }
 
-// start waits until no peer reports the node's rows as rolled back, and then advances the age
-// counter for as long as g runs. The function `changes` returns the number of row changes. The rows
-// folder must exist. start returns a Precondition error if the rows were rolled back.
+// Start waits until no peer reports the node's rows as rolled back, and then advances the age
+// counter for as long as g runs. The rows folder must exist.
+// Start returns a Precondition error if the rows were rolled back.
 //
 // The node also exits if a rollback is detected later, because at startup the control state may
 // have been outdated, or the peers may have been offline. A node with replicated rows does not
 // advance its age counter until it reaches a peer. Otherwise a rolled-back node could overtake the
 // counter that its peers remember, just by restarting repeatedly.
-func (p *ageTracker) start(g *lifecycle.Group, jobs *work.Set, changes func() uint64, known func() nodeapi.Age) error {
-	p.changes = changes
-	alone, err := p.peers.start(g, known)
+func (p *Tracker) Start(g *lifecycle.Group, d Deps) error {
+	p.changes = d.Changes
+	p.peers = &agePeers{deps: d, node: p.node, ages: p}
+
+	alone, err := p.peers.start(g)
 	if err != nil {
 		return err
 	}
@@ -160,12 +190,12 @@ func (p *ageTracker) start(g *lifecycle.Group, jobs *work.Set, changes func() ui
 	g.Go("age", func(ctx context.Context) error {
 		var last time.Time // wall clock time, which jumps when a machine resumes from a snapshot
 		alone := true
-		return jobs.Repeat(ctx, "rollback-check", work.Schedule{Period: ageCheckInterval}, func(ctx context.Context) error {
-			if err := p.check(known()); err != nil {
+		return d.Jobs.Repeat(ctx, "rollback-check", work.Schedule{Period: ageCheckInterval}, func(ctx context.Context) error {
+			if err := p.check(d.Known()); err != nil {
 				return work.Fatal(err)
 			}
 
-			soon := !p.hasRunAge() && (!alone || p.askedByPeer.Load())
+			soon := !p.HasRunAge() && (!alone || p.askedByPeer.Load())
 			if !soon && simtime.Since(last).Abs() < p.peers.ageStep() {
 				return nil
 			}

@@ -1,4 +1,4 @@
-package meta
+package age
 
 import (
 	"context"
@@ -21,9 +21,9 @@ type ageGate struct {
 	peers *agePeers
 }
 
-// gate returns r behind an ageGate.
-func (o *agePeers) gate(r metaapi.Replica) metaapi.Replica {
-	return ageGate{r, o}
+// Gate returns r behind an ageGate. It must be called after Start.
+func (p *Tracker) Gate(r metaapi.Replica) metaapi.Replica {
+	return ageGate{r, p.peers}
 }
 
 // check returns Unavailable if the exchange shows that this node or a peer was rolled back, or if

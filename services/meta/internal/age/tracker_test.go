@@ -1,4 +1,4 @@
-package meta
+package age
 
 import (
 	"os"
@@ -42,7 +42,7 @@ func TestRolledBackNodeRefusesToStart(t *testing.T) {
 		{what: "rows that are gone", known: run(1), member: true, refused: true},
 		{what: "a member that has yet to begin", member: true},
 	} {
-		folder := filepath.Join(t.TempDir(), rowsDir)
+		folder := filepath.Join(t.TempDir(), "rows")
 		if c.rows {
 			if err := os.Mkdir(folder, 0o700); err != nil {
 				t.Fatal(err)
@@ -69,7 +69,7 @@ func TestRolledBackNodeRefusesToStart(t *testing.T) {
 			v.Ages.Nodes[node.String()] = c.known
 		}
 
-		p, err := openAgeTracker(v, node, folder, time.Now())
+		p, err := Open(v, node, folder, time.Now())
 		if refused := fault.Is(err, fault.Precondition); refused != c.refused || !refused && err != nil {
 			t.Errorf("%s: %v", c.what, err)
 		}
@@ -87,7 +87,7 @@ func TestRolledBackNodeRefusesToStart(t *testing.T) {
 func TestAgeFollowsChanges(t *testing.T) {
 	t.Parallel()
 	changes, folder := uint64(7), t.TempDir()
-	p := &ageTracker{folder: folder, startAge: run(3), memory: rollback.New(object.NewNodeID(), run(3), nil), changes: func() uint64 { return changes }}
+	p := &Tracker{folder: folder, startAge: run(3), memory: rollback.New(object.NewNodeID(), run(3), nil), changes: func() uint64 { return changes }}
 	for i, c := range []struct {
 		what    string
 		changes uint64
@@ -135,7 +135,7 @@ func run(steps int) nodeapi.Age {
 // receives its current or its initial counter.
 func TestRollbackDetectedAfterStart(t *testing.T) {
 	t.Parallel()
-	p := &ageTracker{folder: t.TempDir(), startAge: run(3), memory: rollback.New(object.NewNodeID(), run(3), nil)}
+	p := &Tracker{folder: t.TempDir(), startAge: run(3), memory: rollback.New(object.NewNodeID(), run(3), nil)}
 	for _, c := range []struct {
 		what  string
 		heard func(now nodeapi.Age) nodeapi.Age

@@ -1,4 +1,4 @@
-package meta
+package recovery
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"hangar.example/hangar.git/services/internal/salvage"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/record"
+	"hangar.example/hangar.git/services/meta/internal/snapshot"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
@@ -28,12 +29,12 @@ type formerRows struct {
 // If the journal is corrupt, the rows in the database are still read.
 func OpenFormerRows(dir string) (salvage.Rows, error) {
 	const reserve = 1 << 20 // nothing is written but the replay
-	base, err := badgerkv.Open(filepath.Join(dir, rowsDir), badgerkv.Options{CacheBytes: 4 << 20, ReserveBytes: reserve, NoSync: true})
+	base, err := badgerkv.Open(filepath.Join(dir, snapshot.RowsDir), badgerkv.Options{CacheBytes: 4 << 20, ReserveBytes: reserve, NoSync: true})
 	if err != nil {
 		return nil, err
 	}
 
-	files := filepath.Join(dir, bodiesDir)
+	files := filepath.Join(dir, snapshot.BodiesDir)
 	store, err := journal.Open(files, base, journal.Options{Segments: segment.Options{ReserveBytes: reserve, ZeroAhead: 1}})
 	if err == nil {
 		return &formerRows{base: base, log: store.Log(), closer: store}, nil

@@ -1,0 +1,90 @@
+// Package repair has the monthly tasks that verify a metadata node's rows, digests and counters,
+// and remove orphaned rows.
+package repair
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"sync/atomic"
+
+	"hangar.example/hangar.git/services/meta/internal/antientropy"
+	"hangar.example/hangar.git/services/meta/internal/leftovers"
+	"hangar.example/hangar.git/services/meta/internal/table"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/runtime/work"
+)
+
+// Deps are the dependencies of the repairs.
+type Deps struct {
+	Store *badgerkv.Store
+	Rows  *table.Table
+	// Recommit rewrites a row from an intact replica.
+	Recommit func(context.Context, metaapi.RowKey) error
+	Compare  *antientropy.Worker
+	// NewTidier returns the state of one task that removes orphaned rows.
+	NewTidier func() *leftovers.Tidier
+	// Paused returns an error while no row may be removed.
+	Paused func() error
+	Log    *slog.Logger
+}
+
+// Tasks are the repairs of one node.
+type Tasks struct {
+	ByKind map[nodeapi.RepairKind]*work.Task
+	tables *tables
+}
+
+// New adds the repairs to a set. They run monthly, and when an operator starts them.
+func New(set *work.Set, d Deps) (*Tasks, error) {
+	all := &tables{store: d.Store, rows: d.Rows, mend: d.Recommit, compare: d.Compare, log: d.Log}
+	tasks := map[nodeapi.RepairKind]*work.Task{}
+	recount := func(ctx context.Context, _ []byte) (work.Step, error) {
+		wrong, err := d.Rows.Recount(ctx, table.Sums, tasks[nodeapi.RepairCounters].Rest)
+		return work.Step{Progress: fmt.Sprintf("%d counters corrected", wrong), Done: true}, err
+	}
+
+	for _, r := range []struct {
+		kind  nodeapi.RepairKind
+		name  string
+		notes func() []string
+		step  func(context.Context, []byte) (work.Step, error)
+	}{
+		{nodeapi.RepairTables, "tables", all.notes, all.step},
+		{nodeapi.RepairCounters, "counters", nil, recount},
+		{nodeapi.RepairMultipartUploads, "uploads", nil, d.tidying(metaapi.Uploads, metaapi.Parts)},
+		{nodeapi.RepairVersions, "versions", nil, d.tidying(metaapi.Manifests, metaapi.Logs)},
+	} {
+		task, err := set.Task(work.TaskOptions{
+			WorkerOptions: work.WorkerOptions{Name: "repair-" + r.name, Tranquility: "1", Notes: r.notes},
+			Step:          r.step, Interval: work.Monthly,
+		})
+		if err != nil {
+			return nil, err
+		}
+		tasks[r.kind] = task
+	}
+
+	all.task = tasks[nodeapi.RepairTables]
+	return &Tasks{ByKind: maps.Clone(tasks), tables: all}, nil
+}
+
+// Warnings returns a health warning if some corrupt rows have no intact replica.
+func (t *Tasks) Warnings() []string { return t.tables.unrepaired.warnings() }
+
+// tidying makes the step of a repair that removes orphaned rows from some tables.
+func (d *Deps) tidying(first, last metaapi.Table) func(context.Context, []byte) (work.Step, error) {
+	t := d.NewTidier()
+	var removed atomic.Int64 // since the start
+	return func(ctx context.Context, at []byte) (work.Step, error) {
+		if err := d.Paused(); err != nil {
+			return work.Step{Progress: err.Error(), Done: true}, nil
+		}
+
+		gone, next, end, err := t.Tidy(ctx, at, first, last)
+		return work.Step{Cursor: next, Progress: fmt.Sprintf("%d rows removed since the start", removed.Add(gone)), Done: end}, err
+	}
+}
