@@ -169,7 +169,7 @@ func (c *Comparer) compareSums(ctx context.Context, ring *layout.Ring) (done out
 		}
 
 		theirs, err := c.Network.At(n).Sum(ctx, partitions)
-		if fault.Is(err, fault.NotImplemented) || err == nil && !c.agreed.record(with, mine, theirs) {
+		if err == nil && !c.agreed.record(with, mine, theirs) {
 			differ = append(differ, n)
 		}
 		done[n] = cmp.Or(done[n], err)
