@@ -116,7 +116,7 @@ func TestFirstRedoRecordOfASegmentIsCommitted(t *testing.T) {
 	s := newSimulation(t, 0, slowMainDirectory)
 	o, block := s.appendBlock(0) // without a redo record, as before the disk became slow
 	require.NoError(t, s.storage.Volumes.Sync(block.Location))
-	require.NoError(t, s.indexer.IndexRecords(t.Context(), s.storage.Committer.Update, indexing.NoRedo, block))
+	require.NoError(t, s.indexer.IndexRecords(t.Context(), s.Fence.Fenced(epoch), indexing.NoRedo, block))
 	s.acknowledge(o)
 
 	s.uploadOne()
