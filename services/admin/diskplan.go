@@ -1,14 +1,11 @@
 package admin
 
 import (
-	"bytes"
 	"context"
 
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/services/admin/internal/recovery"
-	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // DiskPlan is the part of the layout that a server with several disks wants.
@@ -44,27 +41,4 @@ type DiskSurvey = recovery.DiskSurvey
 // DiscardOutdated deletes the outdated former nodes on a block node's disk, if the store is intact.
 func (s *Service) DiscardOutdated(ctx context.Context, node object.NodeID) error {
 	return s.ops.Recovery.DiscardOutdated(ctx, node)
-}
-
-// StoresBlock reads a block from its replicas, and reports whether one of them is intact.
-func (s *Service) StoresBlock(ctx context.Context, h object.Hash) (bool, error) {
-	plain, err := s.deps.Blocks.Get(ctx, h)
-	switch {
-	case fault.Is(err, fault.NotFound), fault.Is(err, fault.Corrupt):
-		return false, nil
-	case err != nil:
-		return false, err
-	}
-
-	s.deps.Blocks.Recycle(plain)
-	return true, nil
-}
-
-// StoresBody reads a row from a quorum, and reports whether it has the given body.
-func (s *Service) StoresBody(ctx context.Context, key metaapi.RowKey, body []byte) (bool, error) {
-	row, err := s.deps.Rows.Get(ctx, key)
-	if fault.Is(err, fault.Corrupt) {
-		return false, nil
-	}
-	return err == nil && row.Value != nil && bytes.Equal(row.Value.Body, body), err
 }

@@ -77,7 +77,7 @@ type KeySecret struct {
 // PermissionBatch is the body of AllowBucketKey and DenyBucketKey.
 type PermissionBatch struct {
 	PermissionChange
-	MoreAccessKeyIDs []string `json:"moreAccessKeyIds,omitempty" jsonschema:"an extension: further keys that get the same change, which servers before 1.1 ignore"`
+	MoreAccessKeyIDs []string `json:"moreAccessKeyIds,omitempty" jsonschema:"an extension: further keys that get the same change"`
 }
 
 // Fits reports whether the batch is small enough for its audit entry to name every key.

@@ -57,7 +57,7 @@ type PointInTimePage struct {
 	// IncompleteBefore is set if the requested time is earlier.
 	IncompleteBefore time.Time `json:"incompleteBefore,omitzero" jsonschema:"present if the requested time is before the start of the bucket's complete history"`
 
-	Job           string   `json:"job,omitempty" jsonschema:"the id of the rewind; absent below feature level 19"`
+	Job           string   `json:"job,omitempty" jsonschema:"the id of the rewind"`
 	Undoes        string   `json:"undoes,omitempty" jsonschema:"the id of the rewind that this one takes back"`
 	NoMatch       bool     `json:"noMatch,omitempty" jsonschema:"no object or delete marker has the prefix"`
 	AddedVersions int64    `json:"addedVersions,omitempty" jsonschema:"the versions and delete markers that a rewind adds to the quota usage"`

@@ -23,7 +23,7 @@ import (
 // also at shutdown.
 func TestAttemptsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		view := &control.View{Cluster: catalog.Cluster{Level: feature.Replicas}, Layout: &catalog.Layout{Meta: layout.Ring{Assign: [][]uint16{{0}}}}}
+		view := &control.View{Cluster: catalog.Cluster{Level: feature.Oldest}, Layout: &catalog.Layout{Meta: layout.Ring{Assign: [][]uint16{{0}}}}}
 		rows := metatest.NewRows()
 		a := New(Options{Rows: rows, View: func() *control.View { return view }, Stored: func(object.BucketID) {}, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
 		ctx, stop := context.WithCancel(t.Context())

@@ -18,7 +18,6 @@ import (
 
 	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -96,9 +95,6 @@ func (a *Auditor) ready() error {
 	v := a.o.View()
 	if v.Layout == nil || len(v.Layout.Meta.Assign) == 0 {
 		return fmt.Errorf("%w: no layout has been applied", errNotReady)
-	}
-	if err := v.Cluster.Require(feature.Replicas, "The audit log"); err != nil {
-		return fmt.Errorf("%w: %w", errNotReady, err)
 	}
 	return nil
 }

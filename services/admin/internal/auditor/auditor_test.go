@@ -54,7 +54,7 @@ func TestChangesHaveNoSecrets(t *testing.T) {
 // TestEntriesOutliveTheProcess: a change made while the metadata service is unavailable is logged
 // exactly once after a crash, and the spool file is then removed.
 func TestEntriesOutliveTheProcess(t *testing.T) {
-	view := &control.View{Cluster: catalog.Cluster{Level: feature.Replicas}}
+	view := &control.View{Cluster: catalog.Cluster{Level: feature.Oldest}}
 	o := Options{
 		Rows: metatest.NewRows(), View: func() *control.View { return view }, Dir: t.TempDir(), Stored: func(object.BucketID) {},
 		Now: time.Now, Log: slog.New(slog.DiscardHandler),
@@ -82,7 +82,7 @@ func TestEntriesOutliveTheProcess(t *testing.T) {
 // entries.
 func TestPrunerSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		view := &control.View{Cluster: catalog.Cluster{Level: feature.Replicas}, Layout: &catalog.Layout{Meta: layout.Ring{Assign: [][]uint16{{0}}}}}
+		view := &control.View{Cluster: catalog.Cluster{Level: feature.Oldest}, Layout: &catalog.Layout{Meta: layout.Ring{Assign: [][]uint16{{0}}}}}
 		a := New(Options{
 			Rows: metatest.NewRows(), View: func() *control.View { return view }, Stored: func(object.BucketID) {}, Now: time.Now, Log: slog.New(slog.DiscardHandler),
 		})

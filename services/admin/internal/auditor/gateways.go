@@ -14,7 +14,7 @@ import (
 )
 
 // beginForwarded starts the audit entry of a request that a gateway forwarded. The given operation
-// name is a fallback for older gateways, which send no operation name.
+// name is used if the request carries none.
 func (a *Auditor) beginForwarded(ctx context.Context, via, operation, keyID string) (context.Context, *Request) {
 	o := audit.OriginOf(ctx)
 	e := audit.Entry{ID: o.ID, Via: via, Operation: cmp.Or(o.Operation, operation), Actor: audit.Actor{Key: keyID, Subject: o.Subject, Person: o.Person, Address: o.Address, Agent: o.Agent}}

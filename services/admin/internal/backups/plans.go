@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"hangar.example/hangar.git/internal/iolock"
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -71,7 +72,7 @@ func inheritedPlans(status adminv2.BackupStatus, schedule adminv2.BackupSchedule
 
 // loadPlans returns the plans in effect, and whether they have changes that the store lacks.
 func (s *Service) loadPlans(ctx context.Context) (all plans, unsaved bool, err error) {
-	if err := s.needBackupStatus(); err != nil {
+	if err := ops.NeedRows(s.Rows); err != nil {
 		return all, false, err
 	}
 	encoded := s.plans.encoded.Load()

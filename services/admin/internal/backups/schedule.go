@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -15,7 +16,7 @@ var scheduleDocument = document[adminv2.BackupSchedule]{"schedule", "the backup 
 
 // Schedule returns the state of scheduled backups.
 func (s *Service) Schedule(ctx context.Context) (none adminv2.BackupSchedule, _ error) {
-	if err := s.needBackupStatus(); err != nil {
+	if err := ops.NeedRows(s.Rows); err != nil {
 		return none, err
 	}
 	return scheduleDocument.decode(s.Rows.Get(ctx, scheduleDocument.row()))
@@ -24,7 +25,7 @@ func (s *Service) Schedule(ctx context.Context) (none adminv2.BackupSchedule, _ 
 // UpdateSchedule replaces the schedule by compare-and-set, and returns it with its new revision.
 // Errors: Conflict, Invalid.
 func (s *Service) UpdateSchedule(ctx context.Context, next adminv2.BackupSchedule) (adminv2.BackupSchedule, error) {
-	if err := s.needBackupStatus(); err != nil {
+	if err := ops.NeedRows(s.Rows); err != nil {
 		return next, err
 	}
 

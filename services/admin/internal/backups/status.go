@@ -8,7 +8,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // maxReportText is the length in bytes at which the texts of a backup report are truncated.
@@ -26,7 +25,7 @@ func (s *Service) Record(ctx context.Context, r adminv2.BackupReport) error {
 	if r.Destination == "" || r.Objects < 0 || r.Bytes < 0 || r.Damaged < 0 {
 		return fault.New(fault.Invalid, "a backup report needs a destination, and counts that are not negative")
 	}
-	if err := s.needBackupStatus(); err != nil {
+	if err := ops.NeedRows(s.Rows); err != nil {
 		return err
 	}
 
@@ -111,12 +110,4 @@ func (s *Service) Status(ctx context.Context) (adminv2.BackupStatus, error) {
 	status.Due = latest(schedule.Next, schedule.Renewed)
 	addPlans(&status, all, s.Now())
 	return status, err
-}
-
-// needBackupStatus checks that every metadata node knows the table of statusDocument.
-func (s *Service) needBackupStatus() error {
-	if err := ops.NeedRows(s.Rows); err != nil {
-		return err
-	}
-	return s.View().Cluster.Require(feature.Replicas, "The backup status")
 }

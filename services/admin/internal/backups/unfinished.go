@@ -8,7 +8,6 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // maxUnfinished limits the restores that are recorded as unfinished.
@@ -17,14 +16,9 @@ const maxUnfinished = 32
 // restoresDocument is not part of backups.
 var restoresDocument = document[adminapi.Restores]{"restores", "the record of restores"}
 
-// recordsRestores reports whether every metadata node knows the table of restoresDocument.
-func (s *Service) recordsRestores() bool {
-	return s.Rows != nil && s.View().Cluster.Level >= feature.Replicas
-}
-
 // Restores returns the cluster's record of the restores into it.
 func (s *Service) Restores(ctx context.Context) (*adminapi.Restores, error) {
-	if !s.recordsRestores() {
+	if s.Rows == nil {
 		return &adminapi.Restores{}, nil
 	}
 	all, err := restoresDocument.decode(s.SurvivingRows.Get(ctx, restoresDocument.row()))
@@ -34,7 +28,7 @@ func (s *Service) Restores(ctx context.Context) (*adminapi.Restores, error) {
 // TrackRestore records that a restore begins or has finished. Either argument may be nil. Errors: Invalid.
 func (s *Service) TrackRestore(ctx context.Context, begin, finish *adminapi.Restore) error {
 	this := cmp.Or(begin, finish)
-	if this == nil || !s.recordsRestores() {
+	if this == nil || s.Rows == nil {
 		return nil
 	}
 

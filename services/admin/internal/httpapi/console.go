@@ -29,7 +29,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 const (
@@ -114,7 +113,7 @@ func (s *Server) console() {
 	s.app.Post(consolePath+"preflight", s.preflight)
 	s.app.All(consolePath+"s3", s.forwardS3)
 
-	// Admin processes of release 1.1 drop If-Match and If-None-Match, but refuse this path.
+	// The console of release 1.3 sends conditional requests to this path.
 	s.app.All(consolePath+"s3-conditional", s.forwardS3)
 	s.app.Get(consolePath+"*", func(c *fiber.Ctx) error {
 		files, err := load()
@@ -258,9 +257,7 @@ func (s *Server) secretOf(session console.Session) string {
 			return v.SessionSecret(t) + " " + s.sessionKey()
 		}
 	case console.ByKey:
-		if k, _ := v.UsableKey(session.ID, now); k != nil && v.Cluster.Level < feature.Authenticated {
-			return k.Secret // admin processes of earlier versions read the cookie too
-		} else if k != nil {
+		if k, _ := v.UsableKey(session.ID, now); k != nil {
 			return fmt.Sprintf("%s %d", k.Secret, k.Generation())
 		}
 	}

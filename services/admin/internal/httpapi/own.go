@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/audit"
 )
 
@@ -86,7 +85,7 @@ type ownCredentials struct {
 	Links []adminv2.ShareLink `json:"links"`
 	// MaxSeconds is the longest life of a key or link that is created within choiceTime.
 	MaxSeconds int64 `json:"maxSeconds"`
-	// Available is false while the cluster's feature level allows neither.
+	// Available is always true. The console of release 1.3 reads it during an upgrade.
 	Available bool `json:"available"`
 }
 
@@ -97,7 +96,7 @@ func (s *Server) listOwn(c *fiber.Ctx) error {
 	}
 	return c.JSON(ownCredentials{
 		Keys: s.describeOwnKeys(own.record), Links: s.describeLinks(own.record),
-		MaxSeconds: own.maxSeconds(s.ops.Now().Add(choiceTime)), Available: s.ops.View().Cluster.Level >= feature.Choices,
+		MaxSeconds: own.maxSeconds(s.ops.Now().Add(choiceTime)), Available: true,
 	})
 }
 

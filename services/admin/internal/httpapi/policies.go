@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 func listPolicies(c call) (list []adminv2.NamedPolicy, _ error) {
@@ -16,7 +17,7 @@ func listPolicies(c call) (list []adminv2.NamedPolicy, _ error) {
 }
 
 func setPolicy(c call, in adminv2.NamedPolicy) (nothing, error) {
-	if _, err := c.s.ops.IAM.ReadPolicy(c.ctx, in.Document); err != nil {
+	if _, err := policy.OfMinIO(in.Document); err != nil {
 		return nothing{}, invalid("policy: " + message(err))
 	}
 	return nothing{}, c.s.ops.IAM.SetPolicy(c.ctx, in.Name, in.Document)

@@ -9,7 +9,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -30,9 +29,6 @@ func (m *Manager) SetGrant(ctx context.Context, group string, grant catalog.Gran
 		return fault.New(fault.Invalid, "the access must be read, write, folder or none, not %.40q", grant.Access)
 	}
 	if err := catalog.ValidName("group", group); err != nil {
-		return err
-	}
-	if err := m.Require(ctx, feature.Choices, "Access for a group of the identity provider"); err != nil {
 		return err
 	}
 

@@ -7,20 +7,12 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // UpdateGroup applies the given function to a group, and recomputes the policies of the group's
 // members. If `create` is true, a missing group is created. Errors: NotFound, also if a new member
 // does not exist.
 func (m *Manager) UpdateGroup(ctx context.Context, name string, create bool, change func(*catalog.Group) error) error {
-	if err := m.Require(ctx, feature.Policies, "A group"); err != nil {
-		return err
-	}
-	if err := m.RequireName(ctx, name); err != nil {
-		return err
-	}
-
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err != nil {
 		return err

@@ -13,7 +13,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -45,10 +44,6 @@ type userImport struct {
 // to an item that failed to import or has different content in this cluster. The reason is that a
 // user who lacks a denying policy could get more permissions than in MinIO.
 func (m *Manager) ImportUsers(ctx context.Context, in adminv2.UserImport) (adminv2.UsersImported, error) {
-	if err := m.Require(ctx, feature.Accounts, "An import of users"); err != nil {
-		return adminv2.UsersImported{}, err
-	}
-
 	run := &userImport{Manager: m.creating(), root: in.RootUser, present: map[importItem]bool{}}
 	for name := range builtin {
 		if _, redefined := in.Policies[name]; !redefined {
@@ -111,8 +106,8 @@ func (m *userImport) needs(kind string, names ...string) error {
 	return nil
 }
 
-func (m *userImport) parsePolicy(ctx context.Context, text json.RawMessage) (*policy.Document, error) {
-	d, err := m.ReadPolicy(ctx, text)
+func parsePolicy(text json.RawMessage) (*policy.Document, error) {
+	d, err := policy.OfMinIO(text)
 	if _, malformed := errors.AsType[*policy.Error](err); malformed {
 		return nil, fault.New(fault.Invalid, "%s", err)
 	}
@@ -129,7 +124,7 @@ func (m *userImport) importPolicy(ctx context.Context, v *control.View, name str
 			return false, fault.New(fault.Conflict, "a different policy has this name")
 		}
 	}
-	if _, err := m.parsePolicy(ctx, text); err != nil {
+	if _, err := parsePolicy(text); err != nil {
 		return false, err
 	}
 	return true, m.SetPolicy(ctx, name, text)
@@ -233,7 +228,7 @@ func (m *userImport) importAccount(ctx context.Context, v *control.View, in admi
 	var limit *policy.Document
 	var err error
 	if in.Policy != nil {
-		if limit, err = m.parsePolicy(ctx, in.Policy); err != nil {
+		if limit, err = parsePolicy(in.Policy); err != nil {
 			return false, err
 		}
 	}

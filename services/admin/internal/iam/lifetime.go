@@ -8,7 +8,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // The range of catalog.PeopleSettings.LifetimeSeconds, apart from 0.
@@ -22,9 +21,6 @@ const (
 func (m *Manager) SetLifetime(ctx context.Context, seconds int64) error {
 	if seconds != 0 && (seconds < minLifetimeSeconds || seconds > maxLifetimeSeconds) {
 		return fault.New(fault.Invalid, "the lifetime must be between an hour and ten years")
-	}
-	if err := m.Require(ctx, feature.Choices, "A lifetime for people's keys and links"); err != nil {
-		return err
 	}
 	rev, err := m.Store.SetPeopleSettings(ctx, catalog.PeopleSettings{LifetimeSeconds: seconds})
 	if err != nil {

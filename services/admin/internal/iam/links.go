@@ -8,7 +8,6 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // maxLinksBytes bounds the share links in the record of a person, to about 500 with usual file names.
@@ -19,10 +18,6 @@ var ErrNoSuchLink = fault.New(fault.Invalid, "This share link has expired or was
 
 // AddLink stores a new share link of the person with the given record, and drops the expired ones.
 func (m *Manager) AddLink(ctx context.Context, record *catalog.Key, link catalog.ShareLink) error {
-	if err := m.Require(ctx, feature.Choices, "A revocable share link"); err != nil {
-		return err
-	}
-
 	return m.creating().updatePerson(ctx, record.ID, func(k *catalog.Key, p *catalog.Person) error {
 		if k.Generation() != record.Generation() || p.Epoch != record.Person().Epoch {
 			return fault.New(fault.Denied, "Your access has changed. Sign in again.")

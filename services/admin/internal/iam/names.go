@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // Policies give folders by user name or email address, which people can change and providers reuse.
@@ -28,8 +27,8 @@ func NamesInUse(p *catalog.Person) []string {
 	return sortedSet(names)
 }
 
-// NameOwners returns the key ids of the owners of a name. A name without a record, as before
-// feature.Choices, belongs to the people who use it, or else to the person with that subject, because
+// NameOwners returns the key ids of the owners of a name. A name without a record, as in a backup
+// of release 1.2, belongs to the people who use it, or else to the person with that subject, because
 // policies also name folders by ${jwt:sub}.
 func NameOwners(v *control.View, name string) []string {
 	if n := v.PersonName(name); n != nil {
@@ -76,7 +75,7 @@ func (m *Manager) ReserveNames(ctx context.Context, v *control.View, id string, 
 	}
 
 	free := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return len(NameOwners(v, name)) > 0 })
-	if len(free) == 0 || v.Cluster.Level < feature.Choices {
+	if len(free) == 0 {
 		return v, nil
 	}
 	if len(v.NamesOf(id))+len(free) > maxNames {
@@ -101,10 +100,6 @@ func (m *Manager) ReserveNames(ctx context.Context, v *control.View, id string, 
 // recordExistingNames creates the missing records of names in use. Nothing tells which of several users
 // had a name first, so all of them keep it until the operator reassigns it.
 func (m *Manager) recordExistingNames(ctx context.Context, v *control.View) error {
-	if v.Cluster.Level < feature.Choices {
-		return nil
-	}
-
 	for name, users := range usersByName(v) {
 		if v.PersonName(name) != nil {
 			continue
@@ -126,9 +121,6 @@ func (m *Manager) recordExistingNames(ctx context.Context, v *control.View) erro
 // ReassignName makes the person with the given key id the only owner of a name. An empty id releases
 // the name. Former owners lose it at once, and the new owner can use it from the next sign-in.
 func (m *Manager) ReassignName(ctx context.Context, name, id string) error {
-	if err := m.Require(ctx, feature.Choices, "Reassigning a name"); err != nil {
-		return err
-	}
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err != nil {
 		return err
@@ -175,5 +167,5 @@ func (r *resolver) dropLostNames(k *catalog.Key) {
 	if isLost(p.Name) {
 		p.Name = DistinctName(p.Name, k.ID)
 	}
-	r.replacePerson(k, *k.Person(), p)
+	replacePerson(k, *k.Person(), p)
 }

@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -31,9 +30,6 @@ func (m *Manager) CreateOwnKey(ctx context.Context, record *catalog.Key, parent,
 	}
 	if len(m.OwnKeys(m.View(), record)) >= maxOwnKeys {
 		return nil, fault.New(fault.Invalid, "You can have at most %d access keys. Revoke one first.", maxOwnKeys)
-	}
-	if err := m.Require(ctx, feature.Choices, "A person's own access key"); err != nil {
-		return nil, err
 	}
 	if err := m.DeleteEndedKeys(ctx, m.View(), heldKeys(m.View(), record.ID, record.Person().Keys), m.Now()); err != nil {
 		return nil, err

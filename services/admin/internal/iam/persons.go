@@ -9,16 +9,11 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // SetPerson creates or updates the user record of an OpenID Connect user. It writes nothing if the
 // record is up to date. v must be fresh. Errors: Denied.
 func (m *Manager) SetPerson(ctx context.Context, v *control.View, id string, p catalog.Person) (*catalog.Key, error) {
-	if err := m.Require(ctx, feature.MinIO, "Single sign-on"); err != nil {
-		return nil, err
-	}
-
 	// A key that ended with a role must not return with it.
 	if err := m.DeleteEndedKeys(ctx, v, heldKeys(v, id, p.Keys), m.Now()); err != nil {
 		return nil, err
@@ -30,7 +25,7 @@ func (m *Manager) SetPerson(ctx context.Context, v *control.View, id string, p c
 		if k.Expired(m.Now()) {
 			return fault.New(fault.Denied, "An administrator has disabled the account of %s.", p.Name)
 		}
-		if err := r.applyPerson(k, p); err != nil {
+		if err := applyPerson(k, p); err != nil {
 			return err
 		}
 		changed = true
@@ -51,7 +46,7 @@ func (m *Manager) SetPerson(ctx context.Context, v *control.View, id string, p c
 		return nil, err
 	}
 
-	// An admin process of release 1.1 may have recomputed the policy without the claims.
+	// The stored policy can be outdated although the claims are unchanged, as after a restore.
 	if current, err := r.isCurrent(k); err == nil && current && !changed {
 		return k, m.Mirror.WaitRevision(ctx, rev)
 	}
@@ -60,7 +55,7 @@ func (m *Manager) SetPerson(ctx context.Context, v *control.View, id string, p c
 
 // applyPerson stores the result of a sign-in in a key. Policies that an administrator has attached
 // stay attached.
-func (r *resolver) applyPerson(k *catalog.Key, p catalog.Person) error {
+func applyPerson(k *catalog.Key, p catalog.Person) error {
 	if err := CheckUser(k); err != nil {
 		return err
 	}
@@ -83,7 +78,7 @@ func (r *resolver) applyPerson(k *catalog.Key, p catalog.Person) error {
 		return fault.New(fault.Denied, "A newer token of %s has other claims. Sign in again.", p.Name)
 	}
 
-	r.replacePerson(k, former, p)
+	replacePerson(k, former, p)
 	return nil
 }
 
@@ -97,11 +92,11 @@ func withCredentialsOf(former, p catalog.Person) catalog.Person {
 
 // replacePerson stores new claims in k. If a role is lost, the person's console sessions and the share
 // links of that role end permanently.
-func (r *resolver) replacePerson(k *catalog.Key, former, p catalog.Person) {
+func replacePerson(k *catalog.Key, former, p catalog.Person) {
 	p = withCredentialsOf(former, p)
 	lostAdmin := len(without(former.AdminGroups, p.AdminGroups)) > 0
 	lostKeys := without(former.Keys, p.Keys)
-	if (lostAdmin || len(lostKeys) > 0) && r.view.Cluster.Level >= feature.Choices { // older processes sign sessions without the epoch
+	if lostAdmin || len(lostKeys) > 0 {
 		p.Epoch++
 	}
 	p.Links = slices.DeleteFunc(slices.Clone(p.Links), func(l catalog.ShareLink) bool {

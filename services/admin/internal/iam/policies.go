@@ -1,7 +1,6 @@
 package iam
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -14,7 +13,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -62,25 +60,6 @@ func newResolver(v *control.View) resolver {
 // namedPolicy returns a stored policy, or else the built-in policy of that name, or else nil.
 func namedPolicy(v *control.View, name string) *catalog.NamedPolicy {
 	return cmp.Or(v.Policy(name), builtin[name])
-}
-
-// joinPolicies merges MinIO policies into one document that all processes at the feature level can
-// read.
-func joinPolicies(level feature.Level, texts ...[]byte) (*policy.Document, error) {
-	if level < feature.MinIO {
-		return policy.Translate(texts...)
-	}
-	return policy.OfMinIO(texts...)
-}
-
-// ReadPolicy parses a policy in MinIO's dialect.
-func (m *Manager) ReadPolicy(ctx context.Context, text []byte) (*policy.Document, error) {
-	if bytes.Contains(text, []byte(`"admin:`)) {
-		if err := m.Require(ctx, feature.MinIO, "A policy with admin: actions"); err != nil {
-			return nil, err
-		}
-	}
-	return joinPolicies(m.Mirror.View().Cluster.Level, text)
 }
 
 // NamedPolicies returns all policies that can be attached, including the built-in ones, by name.
@@ -143,7 +122,7 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 
 	k.Policy = nil
 	if governed {
-		d, err := joinPolicies(r.view.Cluster.Level, all...)
+		d, err := policy.OfMinIO(all...)
 		if err != nil {
 			return fault.New(fault.Invalid, "the policies %s of %s cannot be combined: %s", names, k.ID, err)
 		}
@@ -153,9 +132,7 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 	k.ChangeAccount(func(a *catalog.Account) {
 		a.Joined = governed
 		a.Administrator = slices.Contains(names, ConsoleAdmin)
-		if r.view.Cluster.Level >= feature.MinIO { // older processes would not update the list
-			a.Groups = groups
-		}
+		a.Groups = groups
 	})
 	return nil
 }
@@ -279,8 +256,8 @@ func (m *Manager) recomputeWithPeople(ctx context.Context, ids []string, rev cat
 }
 
 // RecomputeAll recomputes every user's policy. Recomputing completes changes that a crashed admin
-// process left unfinished, and replaces policies that were translated before the cluster reached
-// the feature level feature.MinIO. It first records the names of people from before feature.Choices.
+// process left unfinished, and replaces policies that were translated below feature level 17.
+// It first records the names of people from before level 20.
 func (m *Manager) RecomputeAll(ctx context.Context) error {
 	v := m.Mirror.View()
 	if err := m.recordExistingNames(ctx, v); err != nil {
@@ -305,14 +282,8 @@ func (m *Manager) SetPolicy(ctx context.Context, name string, text json.RawMessa
 	if name == ConsoleAdmin {
 		return fault.New(fault.Invalid, "the policy %s cannot be changed", name)
 	}
-	if err := m.Require(ctx, feature.Policies, "A policy"); err != nil {
-		return err
-	}
 	if strings.Contains(name, ",") { // commas separate the names in a list of attached policies
 		return fault.New(fault.Invalid, "a policy name cannot contain a comma")
-	}
-	if err := m.RequireName(ctx, name); err != nil {
-		return err
 	}
 
 	v, err := m.Store.Sync(ctx, m.Mirror)
@@ -381,10 +352,6 @@ func Entities(v *control.View, name string) (keys, groups []string) {
 
 // AttachTo changes which policies are attached to an access key. Errors: NotFound.
 func (m *Manager) AttachTo(ctx context.Context, keyID string, change func(names []string) []string) error {
-	if err := m.Require(ctx, feature.Policies, "The policy of a key"); err != nil {
-		return err
-	}
-
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err != nil {
 		return err

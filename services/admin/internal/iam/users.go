@@ -8,7 +8,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -46,19 +45,7 @@ func (m *Manager) CreateKey(ctx context.Context, v *control.View, k catalog.Key)
 	if others := v.KeysNamed(k.ID); len(others) > 0 {
 		return nil, 0, fault.New(fault.Invalid, "%q is the name of the access key %s: choose another one", k.ID, others[0])
 	}
-	if err := m.RequireName(ctx, k.ID); err != nil {
-		return nil, 0, err
-	}
 	return m.Store.CreateOwner(ctx, v, k)
-}
-
-// RequireName returns an error if some running process is too old to look up a user, group or
-// policy with this name.
-func (m *Manager) RequireName(ctx context.Context, name string) error {
-	if catalog.PlainName(name) {
-		return nil
-	}
-	return m.Require(ctx, feature.MinIO, "A name with other characters than letters, digits, dots, hyphens and underscores")
 }
 
 // UpdateUser sets the status of a user's access key, and its secret unless that is empty. Errors: NotFound.
@@ -136,10 +123,6 @@ func (c ServiceAccount) apply(k *catalog.Key, now time.Time) {
 // CreateServiceAccount creates a service account for the given parent user. A missing id or secret
 // is generated. Errors: NotFound if the parent does not exist; AlreadyExists.
 func (m *Manager) CreateServiceAccount(ctx context.Context, parent, id string, c ServiceAccount) (*catalog.Key, error) {
-	if err := m.Require(ctx, feature.Accounts, "An access key that acts as another one"); err != nil {
-		return nil, err
-	}
-
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err != nil {
 		return nil, err

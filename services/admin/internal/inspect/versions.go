@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/events"
@@ -175,11 +174,9 @@ func (o *Objects) undelete(ctx context.Context, at versions.Location) (bool, err
 		o.Log.WarnContext(ctx, "cannot remove the rows of delete markers; the versions repair will remove them", "error", err)
 	}
 
-	if o.Mirror.View().Cluster.Level >= feature.Choices {
-		records := pointintime.Records{Rows: o.Rows, Bucket: at.Bucket}
-		if err := records.RecordRemovals(ctx, at.Key, last, began); err != nil {
-			o.Log.WarnContext(ctx, "cannot record an undeletion; a rewind will report the object's history as incomplete", "error", err)
-		}
+	records := pointintime.Records{Rows: o.Rows, Bucket: at.Bucket}
+	if err := records.RecordRemovals(ctx, at.Key, last, began); err != nil {
+		o.Log.WarnContext(ctx, "cannot record an undeletion; a rewind will report the object's history as incomplete", "error", err)
 	}
 	return true, nil
 }

@@ -18,7 +18,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/runtime/lease"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
@@ -115,9 +114,6 @@ func (m *Manager) blockedBy(v *control.View) string {
 	root, err := ring.Root()
 	if err != nil {
 		return ring.Missing(root)
-	}
-	if v.Cluster.Level < feature.Replicas {
-		return fmt.Sprintf("the cluster is at feature level %d and needs %d: upgrade all of its processes", v.Cluster.Level, feature.Replicas)
 	}
 
 	all := ops.Live(m.Fleet)

@@ -9,13 +9,11 @@ import (
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
-// authenticate signs the existing control state records that need a signature, once all processes
-// can verify signatures.
+// authenticate signs the existing control state records that need a signature.
 func (m *Manager) authenticate(ctx context.Context, v *control.View) error {
-	if v.Seals().Stored().Authenticated || v.Cluster.Level < feature.Authenticated {
+	if v.Seals().Stored().Authenticated {
 		return nil
 	}
 	// Once all processes have applied this revision, each admin process either signs its changes or

@@ -88,7 +88,7 @@ type lostBlockError struct {
 func (e lostBlockError) Error() string { return "no replica has block " + e.hash.String() }
 
 // checkBlocks returns a Corrupt error with the first lost block. A read decides about each block that
-// no index lists, because the block may be moving, or on a node of an older release.
+// no index lists, because the block may be moving.
 func (c checker) checkBlocks(ctx context.Context, owner blockapi.Owner, hashes record.Hashes) error {
 	if c.reference {
 		return c.referenceBlocks(ctx, owner, hashes.List())

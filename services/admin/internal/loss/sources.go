@@ -16,7 +16,6 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -40,7 +39,7 @@ func (f *Finder) Sources(ctx context.Context) ([]salvage.Source, error) { return
 
 func (f *Finder) listSources(ctx context.Context, maxAge time.Duration) ([]salvage.Source, error) {
 	hosts := slices.DeleteFunc(slices.Clone(f.Fleet.Cached()), func(n fleet.Node) bool {
-		return !n.Up || n.Level < feature.Choices || !slices.Contains(ops.StorageServices, n.Service)
+		return !n.Up || !slices.Contains(ops.StorageServices, n.Service)
 	})
 
 	cache := &f.sources

@@ -56,12 +56,12 @@ func (c *call) accountOf(id string) (*catalog.Key, error) {
 
 // parseLimit parses the policy that restricts a service account. MinIO's clients send null, or a
 // policy without statements, for no restriction.
-func (c *call) parseLimit(text json.RawMessage) (*policy.Document, error) {
+func parseLimit(text json.RawMessage) (*policy.Document, error) {
 	var some struct{ Statement []json.RawMessage }
 	if text = bytes.TrimSpace(text); len(text) == 0 || string(text) == "null" || json.Unmarshal(text, &some) == nil && some.Statement == nil {
 		return nil, nil
 	}
-	return c.Ops.IAM.ReadPolicy(c.ctx, text)
+	return policy.OfMinIO(text)
 }
 
 // maxOwnAccounts bounds the service accounts that a user without administrative permissions can
@@ -98,7 +98,7 @@ func addAccount(c *call) (any, error) {
 		return nil, err
 	}
 
-	limit, err := c.parseLimit(in.Policy)
+	limit, err := parseLimit(in.Policy)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +160,7 @@ func updateAccount(c *call) (any, error) {
 	}
 
 	if len(in.NewPolicy) > 0 && string(in.NewPolicy) != "null" {
-		limit, err := c.parseLimit(in.NewPolicy)
+		limit, err := parseLimit(in.NewPolicy)
 		if err != nil {
 			return nil, err
 		}

@@ -11,10 +11,11 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/iam"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 func addPolicy(c *call) (any, error) {
-	_, err := c.Ops.IAM.ReadPolicy(c.ctx, c.in.Body)
+	_, err := policy.OfMinIO(c.in.Body)
 	if err == nil {
 		err = c.Ops.IAM.SetPolicy(c.ctx, c.arg("name"), c.in.Body)
 	}

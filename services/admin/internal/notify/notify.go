@@ -20,7 +20,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/audit"
@@ -202,7 +201,7 @@ func (s *Sender) start(ctx context.Context, working *sync.WaitGroup, r Route) {
 // Wake triggers an immediate poll of a bucket's outboxes. It does not block.
 func (s *Sender) Wake(id object.BucketID) {
 	b := s.bucket(id)
-	common := b != nil && events.Several(b.Notifications) && s.o.View().Cluster.Level >= feature.Replicas
+	common := b != nil && events.Several(b.Notifications)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch r := s.sorters[id]; {

@@ -17,7 +17,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/notify/target"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/events"
@@ -90,7 +89,6 @@ func newFixture() *fixture {
 
 	a.quick, a.slow, a.dead = add("quick", "hangar", 0), add("slow", "minio", 150*time.Millisecond), add("dead", "hangar", 1000*time.Hour)
 	view := new(control.View)
-	view.Cluster.Level = feature.Replicas
 	a.Sender = New(Options{
 		Rows: a.rows, Targets: targets, Log: slog.New(slog.DiscardHandler), View: func() *control.View { return view },
 		Mine: func(context.Context, ...setting.Target) bool { return true },
@@ -149,7 +147,7 @@ func TestTargetsAreIndependent(t *testing.T) {
 		for round := 1; round <= rounds; round++ {
 			a.delete(t, round != 3)
 			synctest.Wait()
-			if round == 3 { // gateways at feature level 12 do not wake the dispatcher (sorter)
+			if round == 3 { // the wake-up of the sorter was lost
 				a.delete(t, true)
 				round++
 				time.Sleep(maxPoll)

@@ -239,7 +239,7 @@ func AskOne[T any](ctx context.Context, o *Cluster, n Node, q Question, do func(
 		err = fault.New(fault.Indeterminate, "no response within %s; the request may still take effect", wait)
 	}
 	if fault.Is(err, fault.Unavailable) && n.Up && n.Service == ServiceGateway {
-		err = fault.New(fault.NotImplemented, "the gateway does not answer worker commands: it has just stopped, or it or the users.conf of NATS is from an older version (%v)", err)
+		err = fault.New(fault.NotImplemented, "the gateway does not answer worker commands: it has just stopped, or the users.conf of NATS is from an older version (%v)", err)
 	}
 	if (fault.Is(err, fault.Unavailable) || fault.Is(err, fault.Indeterminate)) && !n.Up {
 		err = fault.Wrap(fault.KindOf(err), err, "the node is down")

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -126,7 +125,7 @@ func (o *Ops) giveUpRows(ctx context.Context, s survey) error {
 		}
 	}
 	next.Tolerated = min(next.Tolerated, 0)
-	if len(next.Nodes) == 0 || len(s.stuck) > 1 || !layouts.KeepEvidence(s.nodes) {
+	if len(next.Nodes) == 0 || len(s.stuck) > 1 {
 		next.Tolerated = -1
 	}
 

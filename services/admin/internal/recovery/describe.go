@@ -11,10 +11,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// earlierRelease warns of the processes that know no sources.
-const earlierRelease = "Not every process is known to run this release. An earlier one offers no former data, and deletes its metadata " +
-	"when it returns after a rebuild. Upgrade each machine before you start it again."
-
 // name describes a node by its disk or machine.
 func (s survey) name(r catalog.Role) string {
 	for _, m := range s.machines {

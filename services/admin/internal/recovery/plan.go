@@ -15,7 +15,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -107,9 +106,6 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 	}
 	p.MayLackWrites = s.mayLackWrites()
 	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), s.offlineHosts(), o.lossWarnings(s.Current.Loss))
-	if o.View().Cluster.Level < feature.Choices && (len(s.Lost) > 0 || p.MayLackWrites) {
-		p.Findings = append(p.Findings, earlierRelease)
-	}
 	if p.Step == "" && !s.Needed && s.Current.Change == nil {
 		p.Findings = append(p.Findings, s.missingReplicas()...)
 		err = o.planMerge(ctx, s, &p)

@@ -16,7 +16,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -78,8 +77,5 @@ func (o *Ops) lossWarnings(open *catalog.Loss) []string {
 		text += fmt.Sprintf(", when a survivor had been behind since %s", open.BehindSince.Format(time.RFC3339))
 	}
 	text += ". Until the recovery is complete, deleting versions frees no space in buckets with versioning"
-	if o.View().Cluster.Level < feature.Choices {
-		text += ". Upgrade each machine before you start it again"
-	}
 	return []string{text + ". Attach every disk and machine that still works, and run hangar recover. If none is left, add --accept-loss"}
 }

@@ -8,7 +8,6 @@ import (
 	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -34,10 +33,8 @@ func (s *Service) describe(v *control.View, user *openid.Identity) catalog.Perso
 	user = user.WithoutNames(contested)
 
 	groups := user.Values(s.GroupsClaim)
-	if v.Cluster.Level >= feature.Choices { // older processes would not update these fields
-		p.Groups = slices.Compact(slices.Sorted(slices.Values(groups)))
-		p.Folders = folders(v, id, name)
-	}
+	p.Groups = slices.Compact(slices.Sorted(slices.Values(groups)))
+	p.Folders = folders(v, id, name)
 	for _, g := range s.AdminGroups() {
 		if slices.Contains(groups, g.Group) {
 			p.AdminGroups = append(p.AdminGroups, g.Group)

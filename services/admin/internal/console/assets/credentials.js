@@ -81,7 +81,7 @@ export function linkTable(links, actions) {
 
 /** @param {HTMLElement} place */
 export default async function show(place) {
-  const { keys, links, available } = await own("own");
+  const { keys, links } = await own("own");
   const refresh = () => show(place);
 
   /**
@@ -105,10 +105,9 @@ export default async function show(place) {
   fill(
     place,
     el("div", { class: "head" }, el("h1", {}, "My keys and links")),
-    !available && remark("Keys and revocable links become available when the operator finishes the upgrade."),
     section(
       "Access keys",
-      available && me.kind === "key" && button("New key", () => createKey(refresh), { class: "first" }),
+      me.kind === "key" && button("New key", () => createKey(refresh), { class: "first" }),
       remark(keyHint),
       keyTable(keys, (key) => revokeButton("key", key.id, key.name)),
     ),

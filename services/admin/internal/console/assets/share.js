@@ -144,6 +144,6 @@ async function showDialog(signer) {
 export function share(bucket, key) {
   return attempt(async () => {
     const limits = me.person && (await own("own"));
-    await showDialog(limits?.available ? personSigner(bucket, key, limits.maxSeconds) : sessionSigner(bucket, key));
+    await showDialog(limits ? personSigner(bucket, key, limits.maxSeconds) : sessionSigner(bucket, key));
   });
 }

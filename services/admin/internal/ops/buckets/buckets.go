@@ -16,7 +16,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -366,14 +365,10 @@ func (o *Ops) Configure(ctx context.Context, id object.BucketID, settings []sett
 			return err
 		}
 		before := b.Settings
-		err := b.ApplySettings(o.DataTime(), settings...)
-		if o.View().Cluster.Level < feature.ProtectedHistory {
-			b.MergeHistoryPrefixes()
-		}
-		if err != nil {
+		if err := b.ApplySettings(o.DataTime(), settings...); err != nil {
 			return err
 		}
-		return o.checkDenials(ctx, &before, &b.Settings)
+		return checkDenials(&before, &b.Settings)
 	}
 
 	if err := o.guard(ctx, id, change); err != nil {

@@ -12,7 +12,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/forward"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
@@ -63,11 +62,8 @@ func (o *Ops) createClone(ctx context.Context, source *catalog.Bucket, name stri
 	in := control.NewBucket{Name: name, Keys: o.ownedToo(nil), Settings: o.DefaultSettings(), Cloning: &cloning}
 	in.Settings.Encryption = source.Encryption
 	in.Settings.LeadingSlash = source.LeadingSlash
-	if v := o.View(); v.Cluster.Level >= feature.ProtectedHistory {
-		nearest := catalog.CloneSource{ID: source.ID, Names: v.GlobalAliases(source.ID), Policy: source.Policy, DenyScope: source.DenyScope}
-		nearest.DenialsOnly = v.Cluster.Level >= feature.Choices
-		in.Sources = append([]catalog.CloneSource{nearest}, source.Sources...)
-	}
+	nearest := catalog.CloneSource{ID: source.ID, Names: o.View().GlobalAliases(source.ID), Policy: source.Policy, DenyScope: source.DenyScope, DenialsOnly: true}
+	in.Sources = append([]catalog.CloneSource{nearest}, source.Sources...)
 	if len(in.Sources) > maxCloneDepth {
 		return nil, fault.New(fault.Invalid, "the source already inherits the denials of %d buckets: review its access, then run hangar bucket set --drop-source-denials on it", maxCloneDepth)
 	}
@@ -99,7 +95,7 @@ func (o *Ops) pointInTimeSource(ctx context.Context, r pointintime.Request) (*ca
 	case !r.At.IsZero() && b.Versioning != setting.Enabled:
 		return nil, fault.New(fault.Invalid, "the bucket keeps no history, because versioning is not enabled: see hangar bucket set --help")
 	}
-	return b, o.Require(ctx, feature.Rewind, "Rewinding or cloning a bucket")
+	return b, nil
 }
 
 // runPage leaves the work to a gateway, which has the code and the keys to write objects.

@@ -8,7 +8,6 @@ import (
 	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -75,9 +74,7 @@ func (o *Ops) rewindRequest(ctx context.Context, id object.BucketID, in adminv2.
 		}
 	}
 
-	if o.View().Cluster.Level >= feature.ProtectedHistory {
-		r.Job = pointintime.JobOf(r)
-	}
+	r.Job = pointintime.JobOf(r)
 	return r, nil
 }
 

@@ -3,14 +3,12 @@ package keys
 
 import (
 	"context"
-	"errors"
 	"reflect"
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -74,18 +72,10 @@ func (c KeyChange) revokes(k *catalog.Key, now time.Time) bool {
 	return disables || expires || forbidsBuckets || restricts
 }
 
-// mayHavePolicies refuses a policy while processes of an earlier release would ignore it.
-func (o *Ops) mayHavePolicies(ctx context.Context, c KeyChange) error {
-	if c.Policy == nil || *c.Policy == nil {
-		return nil
-	}
-	return o.Require(ctx, feature.Policies, "The policy of a key")
-}
-
 // CreateKey makes a key with a generated id and secret.
 func (o *Ops) CreateKey(ctx context.Context, c KeyChange) (*catalog.Key, ops.Receipt, error) {
 	k := catalog.Key{Created: o.Now().UTC()}
-	if err := errors.Join(o.mayHavePolicies(ctx, c), c.apply(&k, o.Now())); err != nil {
+	if err := c.apply(&k, o.Now()); err != nil {
 		return nil, ops.Receipt{}, err
 	}
 	if err := o.View().NewKeyName("", k.Name); err != nil {
@@ -132,9 +122,6 @@ func (o *Ops) UpdateKey(ctx context.Context, id string, c KeyChange) (ops.Receip
 			return ops.Receipt{}, err
 		}
 	}
-	if err := o.mayHavePolicies(ctx, c); err != nil {
-		return ops.Receipt{}, err
-	}
 
 	revokes := false
 	_, rev, err := o.Store.UpdateKey(ctx, id, func(k *catalog.Key) error {
@@ -163,14 +150,8 @@ func (o *Ops) DeleteKey(ctx context.Context, id string) (ops.Receipt, error) {
 }
 
 // RenewKey rotates the secret of an access key, and keeps the old secret valid for the given grace
-// period. A grace period above 0 requires that every gateway supports two secrets per key, because
-// an older gateway would refuse clients with the old secret.
+// period.
 func (o *Ops) RenewKey(ctx context.Context, id string, keep time.Duration) (*catalog.Key, ops.Receipt, error) {
-	if keep > 0 {
-		if err := o.Require(ctx, feature.Renewals, "Keeping the old secret of a key"); err != nil {
-			return nil, ops.Receipt{}, err
-		}
-	}
 	renewed, rev, err := o.Store.RenewKey(ctx, id, o.Now(), keep)
 	receipt, err := o.Done(ctx, rev, err)
 	return renewed, receipt, err

@@ -12,7 +12,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -22,7 +21,7 @@ import (
 // yet does not count as down.
 func (o *Ops) RecordBehind(ctx context.Context, starting bool) error {
 	v := o.View()
-	if v.Layout == nil || v.Cluster.Level < feature.Choices || o.Mirror.Doubt() != nil {
+	if v.Layout == nil || o.Mirror.Doubt() != nil {
 		return nil //nolint:nilerr // a doubted control state is not written to
 	}
 
@@ -103,9 +102,6 @@ func (o *Ops) lossOf(l *catalog.Layout, lost []object.NodeID, alive fleet.Confir
 		return nil, nil
 	}
 
-	if !KeepEvidence(alive.Nodes()) {
-		next.Tolerated = -1
-	}
 	if earlier := l.Loss; earlier != nil {
 		next.At = earlier.At
 		next.RenewedAt = earlier.RenewedAt
@@ -127,12 +123,6 @@ func (o *Ops) lossOf(l *catalog.Layout, lost []object.NodeID, alive fleet.Confir
 		}
 	}
 	return &next, behind
-}
-
-// KeepEvidence reports whether all given processes honor catalog.Loss. The cluster's feature level does
-// not tell, because nodes that were lost before an upgrade hold it down.
-func KeepEvidence(running []nodeapi.Node) bool {
-	return !slices.ContainsFunc(running, func(n nodeapi.Node) bool { return n.Level < feature.Choices })
 }
 
 // SetLoss replaces the layout's record of a loss. A new record also starts a check of all versions.

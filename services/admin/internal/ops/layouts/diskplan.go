@@ -12,7 +12,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -120,9 +119,6 @@ func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error)
 		}), nil
 	}
 
-	if err := o.Require(ctx, feature.Disks, "A server with several disks"); err != nil {
-		return false, err
-	}
 	l, expect, err := o.Store.Layout(ctx)
 	if err != nil || l.Change != nil || p.changes(l) == nil {
 		return false, err

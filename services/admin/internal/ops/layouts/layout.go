@@ -9,7 +9,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -82,15 +81,15 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (ops.
 	if p.ZoneRedundancy != nil && *p.ZoneRedundancy < 0 {
 		return ops.Receipt{}, fault.New(fault.Invalid, "zone redundancy must be at least 1, or maximum")
 	}
-	bits, err := o.morePartitions(ctx, current, p.Partitions)
+	bits, err := o.morePartitions(current, p.Partitions)
 	if err != nil {
 		return ops.Receipt{}, err
 	}
-	if err := o.otherCopies(ctx, p.Copies); err != nil {
+	if err := checkCopies(p.Copies); err != nil {
 		return ops.Receipt{}, err
 	}
 
-	if err := o.checkReplicaFeatures(ctx, staged.Changes, p.MetaCopies); err != nil {
+	if err := checkMetaCopies(p.MetaCopies); err != nil {
 		return ops.Receipt{}, err
 	}
 	rev, err := o.Store.StageLayout(ctx, func(s *catalog.StagedLayout) error {
@@ -202,7 +201,7 @@ func (o *Ops) serviceOf(l *catalog.Layout, node object.NodeID) string {
 }
 
 // morePartitions returns the bits to stage for so many partitions: 0 if there are as many.
-func (o *Ops) morePartitions(ctx context.Context, current *catalog.Layout, partitions int) (uint8, error) {
+func (o *Ops) morePartitions(current *catalog.Layout, partitions int) (uint8, error) {
 	now := o.View().Cluster.PartitionBits
 	if current != nil && current.Meta.Epoch > 0 {
 		now = min(current.Meta.Bits, current.Blocks.Bits)
@@ -213,20 +212,15 @@ func (o *Ops) morePartitions(ctx context.Context, current *catalog.Layout, parti
 	case partitions != 1<<layout.MaxBits:
 		return 0, fault.New(fault.Invalid, "cannot use %d partitions: the cluster has %d, and can be split into %d", partitions, 1<<now, 1<<layout.MaxBits)
 	}
-	return layout.MaxBits, o.Require(ctx, feature.Partitions, "Splitting partitions")
+	return layout.MaxBits, nil
 }
 
-// otherCopies refuses numbers of copies that cannot be.
-func (o *Ops) otherCopies(ctx context.Context, copies int) error {
-	switch {
-	case copies == 0:
-		return nil
-	case copies < 1 || copies > layout.MaxReplicationFactor:
+// checkCopies validates a replication factor. 0 keeps the current one.
+func checkCopies(copies int) error {
+	if copies < 0 || copies > layout.MaxReplicationFactor {
 		return fault.New(fault.Invalid, "invalid replication factor %d: the range is 1 to %d", copies, layout.MaxReplicationFactor)
-	case copies == o.View().Copies():
-		return nil
 	}
-	return o.Require(ctx, feature.Copies, "Changing the replication factor")
+	return nil
 }
 
 // spans refuses copies in more zones than there are copies.
@@ -457,7 +451,7 @@ func (o *Ops) assign(current *catalog.Layout, to *catalog.Placement, service str
 	disks := countDisks(to.Roles, service)
 	// The disks of one machine share its memory, and more partitions would cost each of them some.
 	oneMachine := disks > 0 && !slices.ContainsFunc(in.Nodes, func(n layout.Node) bool { return n.Zone != in.Nodes[0].Zone })
-	if o.View().Cluster.Level >= feature.Partitions && !oneMachine {
+	if !oneMachine {
 		in.Bits = max(in.Bits, layout.BitsFor(len(in.Nodes)))
 	}
 	if ring.Epoch > 0 {
@@ -479,7 +473,6 @@ func (o *Ops) assign(current *catalog.Layout, to *catalog.Placement, service str
 		a = a.WithWitness(witness[0].Node)
 	case copies == 2 && disks > 0 && len(in.Nodes) > copies:
 		a = a.WithPartitionWitnessesAfter(cmp.Or(in.Previous, ring), in.Nodes)
-		err = o.View().Cluster.Require(feature.Disks, "A server with several disks")
 	}
 	return a, err
 }

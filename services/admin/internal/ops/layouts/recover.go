@@ -11,7 +11,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -176,9 +175,6 @@ func (o *Ops) placeSurvivors(l, base *catalog.Layout, staged *catalog.StagedLayo
 // startRecovery publishes the layout of planRecovery. It first ends the reads from single replicas of
 // hangar layout rescue, because writes resume.
 func (o *Ops) startRecovery(ctx context.Context, next *catalog.Layout, expect, staged catalog.Revision) error {
-	if err := o.Require(ctx, feature.Copies, "A recovery in place"); err != nil {
-		return err
-	}
 	if o.View().Cluster.Consistency == catalog.Degraded {
 		if _, err := o.Store.SetConsistency(ctx, catalog.Consistent); err != nil {
 			return err

@@ -9,7 +9,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -36,17 +35,10 @@ func countDisks(roles []catalog.Role, service string) int {
 	return len(slices.DeleteFunc(slices.Clone(roles), func(r catalog.Role) bool { return r.Service != service || r.Disk == "" }))
 }
 
-// checkReplicaFeatures validates a separate replication factor for metadata, and checks that the
-// feature level allows that factor or a witness.
-func (o *Ops) checkReplicaFeatures(ctx context.Context, changes []catalog.RoleChange, metaCopies int) error {
+// checkMetaCopies validates a separate replication factor for metadata.
+func checkMetaCopies(metaCopies int) error {
 	if metaCopies < 0 || metaCopies > layout.MaxReplicationFactor {
 		return fault.New(fault.Invalid, "invalid metadata replication factor %d: the range is 1 to %d", metaCopies, layout.MaxReplicationFactor)
-	}
-	if slices.ContainsFunc(changes, func(c catalog.RoleChange) bool { return c.Role != nil && c.Role.Witness }) {
-		return o.Require(ctx, feature.Replicas, "A witness")
-	}
-	if metaCopies != 0 {
-		return o.Require(ctx, feature.Replicas, "A separate replication factor for metadata")
 	}
 	return nil
 }

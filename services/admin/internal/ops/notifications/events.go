@@ -17,7 +17,6 @@ import (
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/lease"
-	"hangar.example/hangar.git/shared/runtime/telemetry"
 )
 
 // Ops holds the dependencies of the use cases. It is safe for concurrent use.
@@ -146,23 +145,8 @@ func (o *Ops) EventRoutes(ctx context.Context) (adminv2.EventRoutes, error) {
 // problem returns the warning that the sending process reports for a route, or "".
 func (o *Ops) problem(r notify.Route) string {
 	for _, n := range o.Fleet.Cached() {
-		text := n.FailingRoutes[r.ID()]
-		if n.FailingRoutes == nil {
-			text = legacyProblem(n.Warnings, r)
-		}
-		if n.Up && text != "" {
+		if text := n.FailingRoutes[r.ID()]; n.Up && text != "" {
 			return text
-		}
-	}
-	return ""
-}
-
-// legacyProblem finds a route in the warnings of release 1.2 or earlier, which announces only text.
-func legacyProblem(warnings []string, r notify.Route) string {
-	for _, w := range warnings {
-		if rest, ok := strings.CutPrefix(w, r.About()); ok {
-			rest, _ = telemetry.CutTopic(rest)
-			return strings.TrimSpace(rest)
 		}
 	}
 	return ""

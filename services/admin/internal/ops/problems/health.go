@@ -18,7 +18,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/wire/outage"
 )
 
@@ -155,7 +154,7 @@ func (h *Health) checkProcess(n ops.Node, level feature.Level, skip []string) {
 
 	h.offlineNodes = append(h.offlineNodes, n.OfflineNodes...)
 	for i, w := range n.Warnings {
-		_, source := telemetry.CutTopic(w) // releases before 1.1 announce no sources
+		source := ""
 		if i < len(n.WarningSources) {
 			source = n.WarningSources[i]
 		}

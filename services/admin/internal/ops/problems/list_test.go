@@ -35,7 +35,7 @@ func TestWarningsBecomeProblems(t *testing.T) {
 	var h Health
 	for host, status := range map[string]nodeapi.Status{
 		"new": {Warnings: []string{"a [events]", "b", "c"}, WarningSources: []string{"events", "lost-data", "lost-data"}},
-		"old": {Warnings: []string{"a [events]", "d"}},
+		"odd": {Warnings: []string{"a [events]", "d"}, WarningSources: []string{"events", "unknown"}},
 	} {
 		h.checkProcess(ops.Node{Node: nodeapi.Node{Service: "admin", Hostname: host, Status: status}}, 0, nil)
 	}
@@ -47,7 +47,7 @@ func TestWarningsBecomeProblems(t *testing.T) {
 		got = append(got, p.Severity+" "+p.Name+" "+p.Subject)
 	}
 
-	if want := []string{"critical lost-data new", "warning events ", "warning other old"}; !slices.Equal(got, want) || h.Status != Degraded {
+	if want := []string{"critical lost-data new", "warning events ", "warning other odd"}; !slices.Equal(got, want) || h.Status != Degraded {
 		t.Errorf("got %s with %q, want degraded with %q", h.Status, got, want)
 	}
 }

@@ -19,7 +19,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -61,10 +60,6 @@ type RemoteSet struct {
 // used; NotFound.
 func (o *Ops) SetRemote(ctx context.Context, id object.BucketID, change adminv2.ReplicationTargetChange) (set RemoteSet, err error) {
 	in := remoteChange{ReplicationTargetChange: change}
-	if err := o.Require(ctx, feature.Replicas, "Replication of a bucket"); err != nil {
-		return set, err
-	}
-
 	b, _, err := o.Store.Bucket(ctx, id)
 	if err != nil {
 		return set, err
@@ -342,13 +337,7 @@ func (o *Ops) RemoveRemote(ctx context.Context, id object.BucketID, name string,
 // differences. Errors: NotFound, Conflict, Invalid.
 func (o *Ops) CompareRemote(ctx context.Context, id object.BucketID, order adminv2.ReplicationTargetName) (ops.Receipt, error) {
 	resolve := catalog.Resolution(order.Resolve)
-	switch resolve {
-	case "":
-	case catalog.Fetch, catalog.Force: // older gateways would run an ordinary comparison
-		if err := o.Require(ctx, feature.Identities, "Fetching or overwriting newer data of a target"); err != nil {
-			return ops.Receipt{}, err
-		}
-	default:
+	if resolve != "" && resolve != catalog.Fetch && resolve != catalog.Force {
 		return ops.Receipt{}, fault.New(fault.Invalid, "resolve must be %s, %s or absent", catalog.Fetch, catalog.Force)
 	}
 

@@ -37,7 +37,7 @@ func (o *Ops) queryGateways(ctx context.Context, q activity.Query) (all activity
 
 	for _, n := range gateways {
 		if _, ok := answers.Success[n.ID]; !ok {
-			warnings = append(warnings, fmt.Sprintf("gateway %.16s did not respond: it is down, or it or the users.conf of NATS is older than 1.1", n.ID))
+			warnings = append(warnings, fmt.Sprintf("gateway %.16s did not respond: it is down, or the users.conf of NATS is older than 1.1", n.ID))
 		}
 	}
 	return all, warnings

@@ -165,7 +165,7 @@ func (r *Recorder) sampleStorage(ctx context.Context) {
 		r.recordStorage(stats.Success, now)
 	}
 
-	sum, missed := r.ops.countAll(ctx, r.ops.View().BucketIDs())
+	sum, missed := r.ops.countAll(ctx)
 	if missed == nil {
 		r.Set(history.Whole, history.Objects, sum.Count, now)
 		r.Set(history.Whole, history.Stored, sum.Bytes, now)
@@ -198,8 +198,7 @@ func (r *Recorder) recordStorage(stats map[object.NodeID]nodeapi.Statistics, now
 	}
 }
 
-// mergePeerHistory merges the statistics of each other admin process, once per process. Processes
-// of earlier versions of Hangar have no statistics.
+// mergePeerHistory merges the statistics of each other admin process, once per process.
 func (r *Recorder) mergePeerHistory(ctx context.Context) {
 	for _, n := range r.ops.Fleet.Cached() {
 		if n.Service != ops.ServiceAdmin || !n.Up || r.asked[n.ID] || r.ops.Caller == nil {

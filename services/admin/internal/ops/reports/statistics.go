@@ -3,9 +3,6 @@ package reports
 import (
 	"cmp"
 	"context"
-	"sync"
-
-	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
@@ -26,15 +23,11 @@ type Statistics struct {
 	Incomplete bool
 }
 
-// countAtOnce bounds how many buckets are counted at the same time.
-const countAtOnce = 16
-
 // Statistics looks at all buckets and nodes, until ctx ends.
 func (o *Ops) Statistics(ctx context.Context) Statistics {
 	v := o.View()
-	ids := v.BucketIDs()
-	s := Statistics{Buckets: len(ids)}
-	if sum, err := o.countAll(ctx, ids); err == nil {
+	s := Statistics{Buckets: len(v.BucketIDs())}
+	if sum, err := o.countAll(ctx); err == nil {
 		s.Objects = &sum
 	} else {
 		o.Log.WarnContext(ctx, "counting all buckets", "error", err)
@@ -77,27 +70,9 @@ func (s *Statistics) room(ring *layout.Ring, nodes map[object.NodeID]ops.Node) (
 	return all
 }
 
-func (o *Ops) countAll(ctx context.Context, buckets []object.BucketID) (sum metaapi.Counters, err error) {
+func (o *Ops) countAll(ctx context.Context) (sum metaapi.Counters, err error) {
 	if err := ops.NeedRows(o.Rows); err != nil {
 		return sum, err
 	}
-	if sum, err = o.Rows.Counters(ctx, metaapi.Objects, object.BucketID{}); err == nil || ctx.Err() != nil {
-		return sum, err
-	}
-	// Nodes of an earlier version tell of one bucket at a time.
-	var mu sync.Mutex // guards sum
-	g, counting := errgroup.WithContext(ctx)
-	g.SetLimit(countAtOnce)
-	for i := 0; i < len(buckets) && counting.Err() == nil; i++ {
-		g.Go(func() error {
-			c, err := o.Rows.Counters(counting, metaapi.Objects, buckets[i])
-			mu.Lock()
-			defer mu.Unlock()
-			sum.Count += c.Count
-			sum.Bytes += c.Bytes
-			return err
-		})
-	}
-	err = g.Wait()
-	return sum, cmp.Or(err, context.Cause(ctx))
+	return o.Rows.Counters(ctx, metaapi.Objects, object.BucketID{})
 }

@@ -12,7 +12,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -29,16 +28,6 @@ func (o *Ops) PortableRecords(ctx context.Context) ([]control.Record, error) {
 // get the backup's settings only if in.Settings is true, because the backup's lifecycle rules may
 // have caused the data loss.
 func (o *Ops) AdoptRecords(ctx context.Context, in adminapi.ControlRecords) (out adminapi.ImportedRecords, r ops.Receipt, err error) {
-	// An older gateway would not enforce the protection.
-	for _, level := range []feature.Level{feature.Choices, feature.ProtectedHistory} {
-		if !slices.ContainsFunc(in.Records, func(r control.Record) bool { return control.IsBucket(r.Key) && r.Level() == level }) {
-			continue
-		}
-		if err := o.Require(ctx, level, "Restoring a clone, a protected history or an extended Deny"); err != nil {
-			return out, r, err
-		}
-	}
-
 	if out.Replaced, err = o.reclaimNames(ctx, in); err != nil {
 		return out, r, err
 	}

@@ -33,9 +33,6 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *catalog.Key, err error) {
 		return nil, err
 	}
 	if v.Key(in.ID) == nil {
-		if err := o.IAM.RequireName(ctx, in.ID); err != nil {
-			return nil, err
-		}
 		root := catalog.Key{ID: in.ID, Secret: in.Secret, Name: "owner", AllowCreateBucket: true, Created: o.Now().UTC(), Account: &catalog.Account{Owner: true}}
 		root.Disable(in.Disabled, o.Now())
 		k, _, err = o.Store.CreateOwner(ctx, v, root)
