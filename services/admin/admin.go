@@ -275,7 +275,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 // bucket) and leaves alone what is there. It first migrates an older store. It may
 // run before Run, at every start, and in several processes at once.
 func (s *Service) Bootstrap(ctx context.Context, in BootstrapInput) (Bootstrapped, error) {
-	if err := s.migrateAtStart(ctx); err != nil {
+	if err := s.migration().AtStart(ctx); err != nil {
 		return Bootstrapped{}, err
 	}
 	return s.ops.Setup.Bootstrap(ctx, in)
@@ -335,10 +335,9 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Go("replication", s.watchReplication)
 		s.watchProblems(g)
 		g.Go("places", s.trackAges)
-		g.Go("feature level", s.maintainLevel)
+		g.Go("feature level", s.migration().Maintain)
 		g.Go("keyring", s.ops.Seals.Run)
 		if s.sso != nil {
-			g.Go("single sign-on", s.sso.Run)
 			g.Go("ended credentials", s.sso.CleanUp)
 		}
 		if s.notify != nil {

@@ -17,6 +17,8 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 var builtinPolicies = []string{"consoleAdmin", "diagnostics", "readonly", "readwrite", "writeonly"}
@@ -75,8 +77,8 @@ func (a groupsAdmin) wantPolicies(name string, want ...string) *catalog.Key {
 	return k
 }
 
-// holders returns "POLICY: PEOPLE" for each ungranted-policy problem.
-func (a groupsAdmin) holders() (all []string) {
+// withdrawals returns "POLICY: PEOPLE" for each ungranted-policy problem.
+func (a groupsAdmin) withdrawals() (all []string) {
 	a.t.Helper()
 	r := require.Value(http.NewRequest(http.MethodGet, a.address+"/v2/GetClusterHealth", nil))(a.t)
 	r.Header.Set("Authorization", "Bearer "+token)
@@ -97,10 +99,10 @@ func (a groupsAdmin) holders() (all []string) {
 	return all
 }
 
-func (a groupsAdmin) awaitHolders(want ...string) {
+func (a groupsAdmin) awaitWithdrawals(want ...string) {
 	a.t.Helper()
-	require.Eventually(a.t, "the holders of ungranted policies", func() error {
-		got := a.holders()
+	require.Eventually(a.t, "the people who have lost a policy", func() error {
+		got := a.withdrawals()
 		return require.That(slices.Equal(got, want), "got %q, want %q", got, want)
 	})
 }
@@ -126,56 +128,87 @@ func TestSSOGroupGivesNoBuiltinPolicyWithoutGrant(t *testing.T) {
 	// The operator's own policy needs no grant, and must not turn into the built-in one.
 	s.setHomePolicy("readwrite")
 	a.enroll(http.StatusOK, "bob", "readwrite")
-	a.awaitHolders()
+	a.awaitWithdrawals()
 	s.url = a.address
 	s.want(http.StatusConflict, http.MethodPost, "/v2/DeletePolicy?name=readwrite", nil)
 }
 
-func TestSSOHoldersKeepBuiltinPoliciesUntilOperatorDecides(t *testing.T) {
+// storeHolders signs people in as release 1.2 did, which gave built-in policies without a grant. In
+// MinIO's place, a process still writes the same records.
+func storeHolders(t *testing.T) (_ *site, old groupsAdmin) {
 	s := start(t)
 	s.boot()
 	s.setHomePolicy("home")
-	issuer := startLenientProvider(t).URL
-
-	// In MinIO's place, a process writes the same records as release 1.2.
-	old := s.groupsAdmin(issuer, map[string]string{})
+	old = s.groupsAdmin(startLenientProvider(t).URL, map[string]string{})
 	old.enroll(http.StatusOK, "ann", "consoleAdmin", "home")
 	old.enroll(http.StatusOK, "bob", "readwrite")
 	old.enroll(http.StatusOK, "cat", "readonly")
 	old.enroll(http.StatusOK, "dan", "readonly")
-	old.awaitHolders()
+	old.awaitWithdrawals()
+	return s, old
+}
 
-	upgraded := s.groupsAdmin(issuer, nil)
-	bob := upgraded.signIn(http.StatusSeeOther, "bob", "readwrite", "consoleAdmin")
-	upgraded.wantPolicies("bob", "readwrite")
-	upgraded.enroll(http.StatusOK, "cat", "readonly")
-	upgraded.enroll(http.StatusForbidden, "eve", "readonly")
-	upgraded.awaitHolders(`consoleAdmin: "oidc:ann"`, `readonly: "oidc:cat", "oidc:dan"`, `readwrite: "oidc:bob"`)
+func TestSSOWithdrawsBuiltinPoliciesBeforeServing(t *testing.T) {
+	for _, level := range []feature.Level{19, feature.Oldest} {
+		s, old := storeHolders(t)
+		s.setLevel(level)
 
-	// A person who leaves the group and joins it again needs a grant.
-	upgraded.signIn(http.StatusSeeOther, "dan", "home")
-	upgraded.signIn(http.StatusForbidden, "dan", "readonly")
+		conn, mirror := s.join("admin", nil)
+		deps := admin.Deps{Conn: conn, Mirror: mirror, Rows: s.rows, Log: quiet}
+		upgraded := require.Value(admin.New(s.ctx(), ssoConfig(old.issuer, "groups"), deps))(t)
+		require.Value(upgraded.Bootstrap(s.ctx(), bootInput()))(t)
 
-	granted := s.groupsAdmin(issuer, nil, "readonly")
-	granted.awaitHolders()
-	if k := granted.wantPolicies("ann", "home"); k.Administrates() || k.Gives([]string{"other"}, "s3:DeleteObject") {
-		t.Errorf("ann still has the permissions of consoleAdmin: %s", k.Policy)
-	}
-	granted.wantPolicies("cat", "readonly")
-	bob.expect(http.StatusForbidden, "", granted.address+"/console/me", "")
-	granted.enroll(http.StatusOK, "eve", "readonly")
-	upgraded.signIn(http.StatusForbidden, "bob", "readwrite")
-
-	// A policy that an old process attaches after the decision is not kept.
-	old.enroll(http.StatusOK, "fay", "readwrite")
-	granted.enroll(http.StatusForbidden, "fay", "readwrite")
-
-	withdrawn := s.groupsAdmin(issuer, nil, "none")
-	withdrawn.enroll(http.StatusForbidden, "cat", "readonly")
-	withdrawn.awaitHolders()
-	for _, name := range []string{"bob", "cat", "eve", "fay"} {
-		if k := withdrawn.wantPolicies(name); k.Policy != nil {
-			t.Errorf("effective policy of %s: got %s, want none", name, k.Policy)
+		if k := old.wantPolicies("ann", "home"); k.Administrates() || k.Gives([]string{"other"}, "s3:DeleteObject") {
+			t.Errorf("level %d: ann still has the permissions of consoleAdmin: %s", level, k.Policy)
+		}
+		if k := old.wantPolicies("bob"); k.Policy != nil {
+			t.Errorf("level %d: effective policy of bob: got %s, want none", level, k.Policy)
 		}
 	}
+}
+
+func TestSSONamesPeopleWhoLostBuiltinPolicies(t *testing.T) {
+	s, old := storeHolders(t)
+	bob := old.signIn(http.StatusSeeOther, "bob", "readwrite")
+
+	upgraded := s.groupsAdmin(old.issuer, nil)
+	upgraded.awaitWithdrawals(`consoleAdmin: "oidc:ann"`, `readonly: "oidc:cat", "oidc:dan"`, `readwrite: "oidc:bob"`)
+	bob.expect(http.StatusForbidden, "", upgraded.address+"/console/me", "")
+
+	// A sign-in ends the report, unless it is refused.
+	upgraded.enroll(http.StatusOK, "ann", "consoleAdmin", "home")
+	upgraded.wantPolicies("ann", "home")
+	upgraded.signIn(http.StatusSeeOther, "dan", "home")
+	upgraded.signIn(http.StatusForbidden, "bob", "readwrite")
+	upgraded.enroll(http.StatusForbidden, "cat", "readonly")
+	upgraded.awaitWithdrawals(`readonly: "oidc:cat"`, `readwrite: "oidc:bob"`)
+
+	s.groupsAdmin(old.issuer, nil, "none").awaitWithdrawals()
+}
+
+func TestSSOKeepsGrantedBuiltinPolicies(t *testing.T) {
+	s, old := storeHolders(t)
+	granted := s.groupsAdmin(old.issuer, nil, "readonly")
+	require.Value(granted.service.Bootstrap(s.ctx(), bootInput()))(t)
+
+	granted.wantPolicies("ann", "home")
+	granted.wantPolicies("bob")
+	granted.wantPolicies("cat", "readonly")
+	granted.enroll(http.StatusOK, "eve", "readonly")
+	granted.awaitWithdrawals()
+}
+
+func TestSSOWithdrawsBuiltinPoliciesOfRestoredPeople(t *testing.T) {
+	source, old := storeHolders(t)
+	var backup adminapi.ControlRecords
+	require.Value(source.store.Sync(source.ctx(), source.mirrors[0]))(t)
+	read(t, source.want(http.StatusOK, http.MethodGet, "/v2/ExportControlRecords", nil), &backup)
+	backup.Records = slices.DeleteFunc(backup.Records, func(r control.Record) bool { return !strings.HasPrefix(r.Key, "key.oidc-") && r.Key != "policy.home" })
+
+	s := start(t)
+	s.boot()
+	restored := s.groupsAdmin(old.issuer, nil)
+	s.want(http.StatusOK, http.MethodPost, "/v2/ImportControlRecords", backup)
+	restored.awaitWithdrawals(`consoleAdmin: "oidc:ann"`, `readonly: "oidc:cat", "oidc:dan"`, `readwrite: "oidc:bob"`)
+	restored.wantPolicies("ann", "home")
 }

@@ -62,7 +62,7 @@ type ConsoleConfig struct {
 	GroupsClaim  string   `env:"HANGAR_OIDC_GROUPS_CLAIM" envDefault:"groups" desc:"Claim in the tokens that contains the groups, for hangar people grant, HANGAR_OIDC_ADMINS and HANGAR_OIDC_BUILTIN_POLICIES"`
 	Admins       []string `env:"HANGAR_OIDC_ADMINS" desc:"Groups whose members get the scope of an admin token in the console, each as GROUP=TOKEN with the token's name or id, comma separated"`
 
-	BuiltinPolicies []string `env:"HANGAR_OIDC_BUILTIN_POLICIES" desc:"Built-in policies, such as readonly, that HANGAR_OIDC_POLICY_CLAIM may give, comma separated, or none. People lose the others. Empty: a groups claim gives them to nobody new, except in hangar minio server, and another claim gives all"`
+	BuiltinPolicies []string `env:"HANGAR_OIDC_BUILTIN_POLICIES" desc:"Built-in policies, such as readonly, that HANGAR_OIDC_POLICY_CLAIM may give, comma separated, or none. People lose the others. Empty: a groups claim gives none, except in hangar minio server, and another claim gives all"`
 }
 
 // AdminGroup gives the members of a group the scope of the admin token with the given name or id.

@@ -33,6 +33,9 @@ type Person struct {
 	Folders []string `json:"folders,omitempty"`
 	// Contested are the names in the token that belong to another person, and so grant nothing.
 	Contested []string `json:"contested,omitempty"`
+	// Withdrawn are the built-in policies that the person has lost since the last sign-in, because the
+	// operator has not granted them. The list is only for reports.
+	Withdrawn []string `json:"withdrawn,omitempty"`
 
 	// Epoch is part of the signature of console sessions. Incrementing it ends all of them.
 	Epoch int64 `json:"epoch,omitempty"`

@@ -290,6 +290,9 @@ type Token struct {
 	Hash [32]byte `json:"hash"`
 	// Scope lists the Admin API operations it may call; "*" is all of them.
 	Scope []string `json:"scope"`
+	// ExactScope is set if Scope deliberately has UpdateBackupSchedule without PollBackups. Up to release
+	// 1.3 the first included the second, so the migration adds PollBackups to such a scope otherwise.
+	ExactScope bool `json:"exactScope,omitempty"`
 }
 
 // Expired reports whether the token may no longer be used at now.

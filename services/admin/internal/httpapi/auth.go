@@ -22,9 +22,6 @@ const (
 
 // allows reports whether a token, which may be nil, opens an operation.
 func allows(t *catalog.Token, operation string) bool {
-	if operation == "PollBackups" && allows(t, "UpdateBackupSchedule") { // a token of hangar autobackup from release 1.2
-		return true
-	}
 	return t != nil && (operation == ownToken || t.Allows(operation))
 }
 

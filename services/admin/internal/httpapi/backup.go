@@ -16,7 +16,7 @@ import (
 
 // backupStatusOperations record and show the outcome of backups.
 func backupStatusOperations() []operation {
-	poll := unaudited(write("PollBackups", tagBackup, "Reports the backup destinations of a process, and returns the backups that it must begin. The scope UpdateBackupSchedule includes it. An extension.", pollBackups))
+	poll := unaudited(write("PollBackups", tagBackup, "Reports the backup destinations of a process, and returns the backups that it must begin. An extension.", pollBackups))
 	poll.skipsSurvey = true
 
 	return []operation{

@@ -162,7 +162,7 @@ func (r *resolver) dropLostNames(k *catalog.Key) {
 	p := *k.Person()
 	p.Folders = slices.DeleteFunc(slices.Clone(p.Folders), isLost)
 	if slices.ContainsFunc(NamesInUse(&p), isLost) {
-		p = catalog.Person{Issuer: p.Issuer, Subject: p.Subject, Name: p.Name, Issued: p.Issued, Folders: p.Folders}
+		p = catalog.Person{Issuer: p.Issuer, Subject: p.Subject, Name: p.Name, Issued: p.Issued, Folders: p.Folders, Withdrawn: p.Withdrawn}
 	}
 	if isLost(p.Name) {
 		p.Name = DistinctName(p.Name, k.ID)

@@ -69,10 +69,12 @@ func applyPerson(k *catalog.Key, p catalog.Person) error {
 	}
 
 	outdated := p.Issued.Before(former.Issued)
+	clearsWithdrawn := !slices.Equal(former.Withdrawn, p.Withdrawn)
 	former.Issued = p.Issued
+	former.Withdrawn = p.Withdrawn
 	same := reflect.DeepEqual(former, withCredentialsOf(former, p))
 	switch {
-	case same && (outdated || len(without(p.Policies, k.Account.Policies)) == 0):
+	case same && (outdated || !clearsWithdrawn && len(without(p.Policies, k.Account.Policies)) == 0):
 		return catalog.ErrUnchanged
 	case outdated:
 		return fault.New(fault.Denied, "A newer token of %s has other claims. Sign in again.", p.Name)

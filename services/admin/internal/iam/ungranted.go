@@ -21,9 +21,8 @@ func (m *Manager) IsUngranted(v *control.View, name string) bool {
 	return slices.Contains(m.Ungranted, name) && v.Policy(name) == nil
 }
 
-// UngrantedOf returns the ungranted policies that an earlier sign-in has attached to k, which may be
-// nil.
-func (m *Manager) UngrantedOf(v *control.View, k *catalog.Key) (names []string) {
+// ungrantedOf returns the ungranted policies that an earlier sign-in has attached to k.
+func (m *Manager) ungrantedOf(v *control.View, k *catalog.Key) (names []string) {
 	for _, name := range m.Ungranted {
 		if attachedBySignIn(k, name) && m.IsUngranted(v, name) {
 			names = append(names, name)
@@ -38,27 +37,45 @@ func attachedBySignIn(k *catalog.Key, name string) bool {
 	return k.Person() != nil && slices.Contains(k.Person().Policies, name) && slices.Contains(k.Account.Policies, name)
 }
 
-// WithdrawUngranted detaches the ungranted policies from the people with the given key ids, which
-// also affects their sessions and temporary credentials. It continues after a failure.
-func (m *Manager) WithdrawUngranted(ctx context.Context, ids []string) error {
+// ungrantedHolders returns the key ids of the people who hold an ungranted policy.
+func (m *Manager) ungrantedHolders(v *control.View) (ids []string) {
+	if len(m.Ungranted) == 0 {
+		return nil
+	}
+	for _, k := range v.People() {
+		if len(m.ungrantedOf(v, k)) > 0 {
+			ids = append(ids, k.ID)
+		}
+	}
+	return ids
+}
+
+// HasUngranted reports whether WithdrawUngranted has a policy to withdraw.
+func (m *Manager) HasUngranted(v *control.View) bool { return len(m.ungrantedHolders(v)) > 0 }
+
+// WithdrawUngranted detaches the ungranted policies from all people, which also affects their sessions
+// and temporary credentials, and records that in catalog.Person.Withdrawn. It continues after a failure.
+func (m *Manager) WithdrawUngranted(ctx context.Context) error {
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err != nil {
 		return err
 	}
 
+	ids := m.ungrantedHolders(v)
 	r := newResolver(v)
 	var failures []error
 	var last catalog.Revision
 	for _, id := range ids {
 		var names []string
 		k, rev, err := m.Store.UpdateKey(ctx, id, func(k *catalog.Key) error {
-			names = m.UngrantedOf(v, k)
+			names = m.ungrantedOf(v, k)
 			if len(names) == 0 {
 				return catalog.ErrUnchanged
 			}
 
 			p := *k.Person()
 			p.Policies = without(p.Policies, names)
+			p.Withdrawn = sortedSet(slices.Concat(p.Withdrawn, names))
 			k.ChangeAccount(func(a *catalog.Account) {
 				a.Person = &p
 				a.Policies = without(a.Policies, names)
@@ -72,7 +89,7 @@ func (m *Manager) WithdrawUngranted(ctx context.Context, ids []string) error {
 			failures = append(failures, fmt.Errorf("%s: %w", id, err))
 		case len(names) > 0:
 			last = rev
-			m.Log.InfoContext(ctx, "withdrew built-in policies from a person", "key", id, "name", k.Name, "policies", names)
+			m.Log.WarnContext(ctx, "withdrew built-in policies that HANGAR_OIDC_BUILTIN_POLICIES does not grant from a person", "key", id, "name", k.Name, "policies", names)
 		}
 	}
 	return errors.Join(errors.Join(failures...), m.recompute(ctx, ids, last))

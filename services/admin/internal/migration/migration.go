@@ -4,10 +4,12 @@ package migration
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/feature"
 )
 
@@ -18,7 +20,10 @@ type Step struct {
 	// Below, unless 0, restricts the step to the migration of a store below that level. The other steps
 	// recognize their records, which a restore or a process of release 1.3 can also leave.
 	Below feature.Level
-	Run   func(context.Context) error
+	// Pending, unless nil, reports without I/O whether the step has a record to convert. The step then
+	// also runs at every start, and as soon as such a record appears.
+	Pending func(*control.View) bool
+	Run     func(context.Context) error
 }
 
 // Migration is safe for concurrent use.
@@ -54,8 +59,8 @@ func (m *Migration) Run(ctx context.Context) error {
 		if step.Below != 0 && (from == 0 || from >= step.Below) {
 			continue
 		}
-		if err := step.Run(ctx); err != nil {
-			return fmt.Errorf("migration: cannot %s: %w", step.Name, err)
+		if err := m.runStep(ctx, step); err != nil {
+			return err
 		}
 	}
 
@@ -63,6 +68,26 @@ func (m *Migration) Run(ctx context.Context) error {
 		return nil
 	}
 	return m.write(ctx, m.Store.FinishMigration)
+}
+
+// runPending runs the steps that have a Pending function. It continues after a failure.
+func (m *Migration) runPending(ctx context.Context) (err error) {
+	for _, step := range m.Steps {
+		if step.Pending != nil {
+			err = errors.Join(err, m.runStep(ctx, step))
+		}
+	}
+	return err
+}
+
+func (m *Migration) runStep(ctx context.Context, step Step) error {
+	if step.Pending != nil && !step.Pending(m.View()) {
+		return nil
+	}
+	if err := step.Run(ctx); err != nil {
+		return fmt.Errorf("migration: cannot %s: %w", step.Name, err)
+	}
+	return nil
 }
 
 // write changes the cluster record, and waits until the mirror shows the change.

@@ -1,22 +1,19 @@
 package sso
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/iam"
 	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 // A provider's groups are shared among applications, so a group named readwrite may have nothing to
 // do with this store. It gives the built-in policy only if HANGAR_OIDC_BUILTIN_POLICIES lists it.
-// Release 1.2 needed no grant. People who got a policy then keep it until that setting has a value.
+// Release 1.2 needed no grant, so the migration withdraws the policies that people got without one.
 
 // grantNone is the value of HANGAR_OIDC_BUILTIN_POLICIES that grants no policy.
 const grantNone = "none"
@@ -42,9 +39,6 @@ func trimAll(names []string) (trimmed []string) {
 	return trimmed
 }
 
-// decided reports whether the operator has chosen the built-in policies that the claim gives.
-func (s *Service) decided() bool { return len(s.BuiltinPolicies) > 0 }
-
 // isGroupsClaim reports whether a claim contains the provider's groups. Providers may nest that claim
 // or put it in a namespace, as in cognito:groups.
 func (s *Service) isGroupsClaim(claim string) bool {
@@ -55,7 +49,7 @@ func (s *Service) isGroupsClaim(claim string) bool {
 // Ungranted returns the built-in policies that the policy claim does not give. asMinIO is true in
 // `hangar minio server`, where every claim has MinIO's meaning by default.
 func (s *Service) Ungranted(asMinIO bool) []string {
-	if !s.decided() && (asMinIO || !s.isGroupsClaim(s.Provider.Options.PolicyClaim)) {
+	if len(s.BuiltinPolicies) == 0 && (asMinIO || !s.isGroupsClaim(s.Provider.Options.PolicyClaim)) {
 		return nil
 	}
 
@@ -65,74 +59,40 @@ func (s *Service) Ungranted(asMinIO bool) []string {
 
 // withheld returns the built-in policies that a user's claim names, but does not give.
 func (s *Service) withheld(v *control.View, user *openid.Identity) (names []string) {
-	var kept []string
-	if !s.decided() {
-		kept = s.IAM.UngrantedOf(v, v.Key(user.KeyID()))
-	}
-
 	for _, name := range user.PolicyNames() {
-		if s.IAM.IsUngranted(v, name) && !slices.Contains(kept, name) {
+		if s.IAM.IsUngranted(v, name) {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// holderCache is the result of UngrantedHolders for one view.
-type holderCache struct {
-	view    *control.View
-	holders map[string][]*catalog.Key
+// withdrawalCache is the result of Withdrawals for one view.
+type withdrawalCache struct {
+	view   *control.View
+	people map[string][]*catalog.Key
 }
 
-// UngrantedHolders returns the people who hold an ungranted built-in policy, by policy. The caller
-// must not modify the result, which is cached because every health check asks for it.
-func (s *Service) UngrantedHolders() map[string][]*catalog.Key {
-	if len(s.IAM.Ungranted) == 0 {
+// Withdrawals returns the people who have lost a built-in policy and have not signed in since, by
+// policy. It returns none if HANGAR_OIDC_BUILTIN_POLICIES is set, because the operator has then chosen
+// the policies. The caller must not modify the result, which is cached for the health checks.
+func (s *Service) Withdrawals() map[string][]*catalog.Key {
+	if len(s.BuiltinPolicies) > 0 || len(s.IAM.Ungranted) == 0 {
 		return nil
 	}
 	v := s.IAM.View()
-	if cached := s.holders.Load(); cached != nil && cached.view == v {
-		return cached.holders
+	if cached := s.withdrawals.Load(); cached != nil && cached.view == v {
+		return cached.people
 	}
 
-	holders := map[string][]*catalog.Key{}
-	for _, k := range v.Keys() {
-		for _, name := range s.IAM.UngrantedOf(v, k) {
-			holders[name] = append(holders[name], k)
+	people := map[string][]*catalog.Key{}
+	for _, k := range v.People() {
+		for _, name := range k.Person().Withdrawn {
+			if !slices.Contains(k.Account.Policies, name) { // an administrator may have attached it again
+				people[name] = append(people[name], k)
+			}
 		}
 	}
-	s.holders.Store(&holderCache{v, holders})
-	return holders
-}
-
-// Run withdraws the policies that the operator has decided against, until ctx ends. The withdrawal
-// repeats, because an admin process of release 1.2, or with an earlier setting, attaches them again.
-// Concurrent runs in several processes are harmless.
-func (s *Service) Run(ctx context.Context) error {
-	if !s.decided() {
-		<-ctx.Done()
-		return nil
-	}
-
-	when := work.Schedule{Prompt: true, Period: time.Minute, Retry: time.Second, MaxRetry: time.Minute}
-	return s.IAM.Jobs.Repeat(ctx, "ungranted-policies", when, s.withdraw)
-}
-
-func (s *Service) withdraw(ctx context.Context) error {
-	if err := s.IAM.Mirror.WaitSynced(ctx); err != nil {
-		return err
-	}
-
-	var ids []string
-	for _, holders := range s.UngrantedHolders() {
-		for _, k := range holders {
-			ids = append(ids, k.ID)
-		}
-	}
-	if len(ids) == 0 {
-		return nil
-	}
-
-	slices.Sort(ids)
-	return s.IAM.WithdrawUngranted(ctx, slices.Compact(ids))
+	s.withdrawals.Store(&withdrawalCache{v, people})
+	return people
 }

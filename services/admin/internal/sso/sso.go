@@ -23,7 +23,7 @@ type Service struct {
 	openid.Flow
 	IAM *iam.Manager
 
-	holders atomic.Pointer[holderCache]
+	withdrawals atomic.Pointer[withdrawalCache]
 }
 
 // Role is an access key or an admin token that a person may act as.
@@ -95,6 +95,7 @@ func (s *Service) SignIn(ctx context.Context, user *openid.Identity) (*catalog.K
 		p.Name = former.Name
 		p.Folders = former.Folders
 		p.Claims = former.Claims
+		p.Withdrawn = former.Withdrawn
 	}
 	if _, err := s.IAM.SetPerson(ctx, v, id, p); err != nil {
 		return nil, err

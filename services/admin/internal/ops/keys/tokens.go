@@ -21,7 +21,7 @@ func changeToken(c adminv2.TokenChange, t *catalog.Token) error {
 		t.Expiration = c.Expiration
 	}
 	if c.Scope != nil {
-		t.Scope = *c.Scope
+		setScope(t, *c.Scope)
 	}
 	return nil
 }
@@ -48,7 +48,9 @@ func mayGrant(caller, t *catalog.Token) error {
 func (o *Ops) CreateToken(ctx context.Context, caller *catalog.Token, c adminv2.TokenChange) (secret string, t *catalog.Token, r ops.Receipt, err error) {
 	next := catalog.Token{Name: "token made " + o.Now().UTC().Format("2006-01-02 15:04"), Scope: []string{"*"}}
 	if caller != nil {
-		next.Scope, next.Expiration = caller.Scope, caller.Expiration
+		next.Scope = caller.Scope
+		next.ExactScope = caller.ExactScope
+		next.Expiration = caller.Expiration
 	}
 	if err := changeToken(c, &next); err != nil {
 		return "", nil, r, err

@@ -31,9 +31,8 @@ type Ops struct {
 	BackupStatus func(context.Context) (adminv2.BackupStatus, error)
 	// Connected reports whether this process is connected to NATS.
 	Connected func() bool
-	// UngrantedHolders returns the people who hold each ungranted built-in policy; nil without single
-	// sign-on.
-	UngrantedHolders func() map[string][]*catalog.Key
+	// Withdrawals returns the people who have lost each built-in policy; nil without single sign-on.
+	Withdrawals func() map[string][]*catalog.Key
 
 	starts startTimes
 	// backups and overview cache the answers that need a request; nil before the first one.

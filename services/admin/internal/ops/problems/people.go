@@ -6,19 +6,18 @@ import (
 	"strings"
 )
 
-// checkPeople names the people who hold a built-in policy that the operator has not granted. This is
-// not a process warning, because an admin process of release 1.2 would publish the names on /health.
+// checkPeople names the people who have lost a built-in policy that the operator has not granted.
 func (o *Ops) checkPeople(h *Health) {
-	if o.UngrantedHolders == nil {
+	if o.Withdrawals == nil {
 		return
 	}
 
-	for policy, holders := range o.UngrantedHolders() {
+	for policy, people := range o.Withdrawals() {
 		var names []string
-		for _, k := range holders {
+		for _, k := range people {
 			names = append(names, strconv.Quote(k.Name)) // people choose their own names
 		}
 		slices.Sort(names)
-		h.add(UngrantedPolicy, policy, "these people hold the built-in policy %s only because their group at the identity provider has that name: %s", policy, strings.Join(names, ", "))
+		h.add(UngrantedPolicy, policy, "these people have lost the built-in policy %s, which they held only because their group at the identity provider has that name: %s", policy, strings.Join(names, ", "))
 	}
 }
