@@ -18,12 +18,16 @@ import (
 	"hangar.example/hangar.git/internal/connlimit"
 	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/services/admin/internal/ages"
 	"hangar.example/hangar.git/services/admin/internal/alerts"
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
+	"hangar.example/hangar.git/services/admin/internal/controlrestore"
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/httpapi"
+	"hangar.example/hangar.git/services/admin/internal/joinservers"
+	"hangar.example/hangar.git/services/admin/internal/metrics"
 	"hangar.example/hangar.git/services/admin/internal/minioapi"
 	"hangar.example/hangar.git/services/admin/internal/notify"
 	"hangar.example/hangar.git/services/admin/internal/ops"
@@ -31,6 +35,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops/reports"
 	"hangar.example/hangar.git/services/admin/internal/ops/setup"
 	"hangar.example/hangar.git/services/admin/internal/sso"
+	"hangar.example/hangar.git/services/admin/internal/uploadexpiry"
 	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
@@ -190,15 +195,15 @@ type Bootstrapped = setup.Bootstrapped
 
 // Service is one admin process. Methods are safe for concurrent use.
 type Service struct {
-	expiryStart expiryStart
-
-	cfg   Config
-	deps  Deps
-	fleet *fleet.Monitor
-	store *control.Store
-	drive *coordinator.Driver
-	ops   *controlplane.Plane
-	day   *reports.Recorder
+	cfg      Config
+	deps     Deps
+	fleet    *fleet.Monitor
+	store    *control.Store
+	drive    *coordinator.Driver
+	ops      *controlplane.Plane
+	day      *reports.Recorder
+	expiry   *uploadexpiry.Record
+	restorer *controlrestore.Restorer
 	// auditor records changes; nil without Deps.Rows.
 	auditor *auditor.Auditor
 	// notify sends events; nil without targets.
@@ -249,7 +254,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 		return nil, err
 	}
 	if deps.Machines == nil {
-		deps.Machines = joinServers{s.fleet, deps.Conn, deps.Mirror}
+		deps.Machines = joinservers.Machines{Fleet: s.fleet, Conn: deps.Conn, Mirror: deps.Mirror}
 	}
 	cluster := &ops.Cluster{Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now, Clock: deps.Clock, Jobs: deps.Jobs, MaxLevel: cfg.MaxLevel}
 	cluster.Host = deps.Host
@@ -259,11 +264,13 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	})
 	s.ops.Machines.UpdateDisks = deps.UpdateDisks
 	s.ops.Recovery.Disks = deps.Disks
-	s.ops.Buckets.UploadExpiry = s.uploadExpiry()
+	s.restorer = &controlrestore.Restorer{Conn: deps.Conn, Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Log: deps.Log, Jobs: deps.Jobs}
+	s.expiry = &uploadexpiry.Record{Buckets: s.ops.Buckets, Dir: deps.Dir}
+	s.ops.Buckets.UploadExpiry = s.expiry.Load(cfg.UploadExpiry)
 	deps.Warn("uploads", s.ops.Buckets.AbandonedUploads)
 	s.auditor = s.newAuditor()
 	s.day = reports.NewRecorder(s.ops.Reports, deps.Dir)
-	deps.Registry.MustRegister(layoutMetrics{s.drive, deps.Mirror}, clusterMetrics{s.ops})
+	deps.Registry.MustRegister(metrics.Layout{Driver: s.drive, Mirror: deps.Mirror}, metrics.Cluster{Ops: s.ops})
 	s.sso = s.newSSO()
 	s.http = httpapi.New(httpapi.Options{
 		Ops: s.ops, SSO: s.sso, Day: s.day, Alerts: s.alerts, Auditor: s.auditor, Proxies: cfg.Audit.Proxies, AdminToken: cfg.Token, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
@@ -317,7 +324,7 @@ func (s *Service) Run(ctx context.Context) error {
 			s.deps.Log.WarnContext(ctx, "cannot list the nodes yet", "error", err)
 		}
 		g.Go("presence", func(ctx context.Context) error { return s.fleet.Run(ctx, s.deps.Jobs) })
-		g.Go("limits of zones", s.applyZoneLimits)
+		g.Go("limits of zones", func(ctx context.Context) error { return s.ops.Setup.ApplyZoneLimits(ctx, s.cfg.ZoneLimits) })
 		g.Go("deletions", s.ops.Run)
 		stopStatus, err := s.drive.Serve(s.deps.Conn)
 		if err != nil {
@@ -331,10 +338,11 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 		g.Defer("statistics of the last day", func(context.Context) error { stopDay(); return nil })
 		g.Go("last day", s.day.Run)
-		g.Go("control state", s.watchControlState)
+		g.Go("control state", s.restorer.Run)
 		g.Go("replication", s.watchReplication)
 		s.watchProblems(g)
-		g.Go("places", s.trackAges)
+		tracker := &ages.Tracker{Cluster: s.ops.Cluster, Layouts: s.ops.Layouts}
+		g.Go("places", tracker.Run)
 		g.Go("feature level", s.migration().Maintain)
 		g.Go("keyring", s.ops.Seals.Run)
 		if s.sso != nil {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 
 	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/services/admin/internal/joinservers"
+	"hangar.example/hangar.git/services/admin/internal/replicationlag"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
@@ -44,7 +46,7 @@ func (s *Service) followRules(g *lifecycle.Group, set *work.Set) (*work.Task, er
 			return []string{fmt.Sprintf("%d uploads aborted since the start", s.ops.Buckets.AbortedUploads())}
 		}},
 		Step: func(ctx context.Context, cursor []byte) (work.Step, error) {
-			if err := s.correctUploadExpiry(ctx); err != nil {
+			if err := s.expiry.Correct(ctx); err != nil {
 				return work.Step{}, err
 			}
 			return s.ops.Buckets.LifecycleStep(ctx, cursor, func(err error) { task.Result(err) })
@@ -56,4 +58,27 @@ func (s *Service) followRules(g *lifecycle.Group, set *work.Set) (*work.Task, er
 	}
 	task.Go(g)
 	return task, nil
+}
+
+// watchReplication reports the backlog of bucket replication until ctx ends.
+func (s *Service) watchReplication(ctx context.Context) error {
+	m := &replicationlag.Monitor{Ops: s.ops}
+	s.deps.Registry.MustRegister(m)
+	defer s.deps.Registry.Unregister(m)
+
+	s.deps.Warn("replication", m.Warnings)
+	return m.Run(ctx)
+}
+
+// serveProposals stages the layout roles that machines propose after joining through a NATS server.
+func (s *Service) serveProposals(g *lifecycle.Group) error {
+	if s.deps.Machines != nil {
+		return nil
+	}
+
+	stop, err := joinservers.ServeProposals(s.deps.Conn, s.Propose)
+	if err == nil {
+		g.Defer("staged roles of machines", func(context.Context) error { stop(); return nil })
+	}
+	return err
 }

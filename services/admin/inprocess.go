@@ -17,3 +17,6 @@ func Operations() map[string]string { return httpapi.JSONMethods() }
 // UseGateway makes the console forward its S3 requests to a gateway in this process, instead of the
 // gateways that announce themselves.
 func (s *Service) UseGateway(e forward.Endpoint) { s.ops.UseGateway(e) }
+
+// BackupRequests returns the channel that signals a requested backup to the runner in this process.
+func (s *Service) BackupRequests() chan struct{} { return s.ops.Backups.Requested }

@@ -2,12 +2,10 @@ package admin
 
 import (
 	"context"
-	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/ops/setup"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
 
 // ImportUsers creates the policies, groups, users and service accounts exported from MinIO, like
@@ -19,16 +17,7 @@ func (s *Service) ImportUsers(ctx context.Context, in adminv2.UserImport) (admin
 // EnsureNamedKey creates a key for SSE-KMS unless it exists. It reports false while the cluster
 // has no keyring to hold the key.
 func (s *Service) EnsureNamedKey(ctx context.Context, name string) (bool, error) {
-	ring := s.ops.View().Seals()
-	if !ring.Begun() {
-		return false, nil
-	}
-	if slices.ContainsFunc(ring.Stored().Keys, func(e sealkey.Entry) bool { return e.Name == name }) {
-		return true, nil
-	}
-	rev, err := s.ops.Seals.ChangeKey(ctx, adminv2.SealKeyChange{Action: adminv2.CreateSealKey, Key: name})
-	_, err = s.ops.Done(ctx, rev, err)
-	return err == nil, err
+	return s.ops.Seals.EnsureNamedKey(ctx, name)
 }
 
 // Owner describes the root user, whose access key has all permissions: see Service.Own.

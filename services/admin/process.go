@@ -133,7 +133,7 @@ func (c *ProcessConfig) open(ctx context.Context, p *process.Process, deps Deps)
 			}
 		}
 
-		if err := s.Recall(ctx, c.Birth.ReplicationFactor); err != nil {
+		if err := s.restorer.Recall(ctx, c.Birth.ReplicationFactor); err != nil {
 			return err
 		}
 		_, err = s.Bootstrap(ctx, BootstrapInput{

@@ -25,7 +25,7 @@ const sourceQuery = ({ bucket, key, etag }) => ({
  */
 export async function copyFile(source, target, conditions, report) {
   if (source.size > maxCopyBytes) await copyInParts(source, target, conditions, report, partBytes);
-  else await s3Result({ method: 'PUT', ...target, query: sourceQuery(source), conditional: true }, { headers: conditions });
+  else await s3Result({ method: 'PUT', ...target, query: sourceQuery(source) }, { headers: conditions });
 }
 
 // startUpload starts a multipart upload with the metadata and tags of the source, and returns its id.
@@ -62,7 +62,7 @@ export async function copyInParts(source, target, conditions, report, size) {
     }
 
     const body = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`;
-    await s3Result({ method: 'POST', ...target, query: { uploadId }, conditional: true }, { body, headers: conditions });
+    await s3Result({ method: 'POST', ...target, query: { uploadId } }, { body, headers: conditions });
   } catch (e) {
     await s3({ method: 'DELETE', ...target, query: { uploadId } }).catch(() => { throw new Error(e.message + ' An incomplete multipart upload remains.'); });
     throw e;

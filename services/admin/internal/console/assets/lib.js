@@ -91,9 +91,8 @@ export const post = (operation, body, query) =>
 export const own = (path, body) => ask('./' + path, body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) });
 
 // s3URL is the address of an S3 request at the console's own origin. The admin service signs the
-// request and forwards it to a gateway. A conditional request fails at an admin process that would
-// ignore its preconditions.
-export const s3URL = ({ bucket, key = '', query = {}, conditional = false }, more) => (conditional ? './s3-conditional?' : './s3?') + new URLSearchParams({ bucket, key, query: new URLSearchParams(query), ...more });
+// request and forwards it to a gateway.
+export const s3URL = ({ bucket, key = '', query = {} }, more) => './s3?' + new URLSearchParams({ bucket, key, query: new URLSearchParams(query), ...more });
 
 // s3 sends one S3 request, and returns its response.
 export async function s3(request, options) {

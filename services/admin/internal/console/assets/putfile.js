@@ -91,7 +91,7 @@ function send({ signal, report }, url, body, headers) {
  */
 async function put(upload, query, body, headers) {
   const crc = await sum(body);
-  const url = s3URL({ bucket: upload.bucket, key: upload.key, query, conditional: "If-None-Match" in headers });
+  const url = s3URL({ bucket: upload.bucket, key: upload.key, query });
   const all = { ...headers, [consoleHeader]: "1", "x-amz-checksum-crc32": crc };
   return { size: body.size, crc, etag: await withRetries(upload, () => send(upload, url, body, all)) };
 }
@@ -234,7 +234,7 @@ async function putMultipart(upload, conditions) {
         `<Part><PartNumber>${i + 1}</PartNumber><ETag>${etag}</ETag><ChecksumCRC32>${crc}</ChecksumCRC32></Part>`,
     );
     const body = `<CompleteMultipartUpload>${list.join("")}</CompleteMultipartUpload>`;
-    const request = { method: "POST", bucket, key, query: { uploadId }, conditional: "If-None-Match" in conditions };
+    const request = { method: "POST", bucket, key, query: { uploadId } };
     await withRetries(upload, () => s3Result(request, { body, headers: conditions }));
   } catch (error) {
     if (upload.signal.aborted) await abandon(upload, uploadId);

@@ -72,7 +72,7 @@ async function undelete(bucket, file) {
     for (const versionId of file.markers.toReversed()) await s3({ method: 'DELETE', bucket, key: file.key, query: { versionId } });
   } catch (e) {
     if (e.status !== 403) throw e;
-    await s3Result({ method: 'PUT', bucket, key: file.key, query: { 'x-amz-copy-source': `${path(bucket, file.key)}?versionId=${file.content}` }, conditional: true }, { headers: { 'If-None-Match': '*' } });
+    await s3Result({ method: 'PUT', bucket, key: file.key, query: { 'x-amz-copy-source': `${path(bucket, file.key)}?versionId=${file.content}` } }, { headers: { 'If-None-Match': '*' } });
   }
 }
 

@@ -1,4 +1,5 @@
-package admin
+// Package metrics exports the state of the cluster, layout changes and event deliveries to Prometheus.
+package metrics
 
 import (
 	"context"
@@ -12,9 +13,9 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-// clusterMetrics shows the cluster as this admin process sees it: all of them
+// Cluster shows the cluster as this admin process sees it: all of them
 // see the same within a few seconds.
-type clusterMetrics struct{ ops *controlplane.Plane }
+type Cluster struct{ Ops *controlplane.Plane }
 
 var (
 	nodeLabels      = []string{"id", "service", "zone"}
@@ -44,7 +45,7 @@ func clusterDesc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 // Describe implements prometheus.Collector.
-func (clusterMetrics) Describe(to chan<- *prometheus.Desc) {
+func (Cluster) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descProblems, descProblem, descHealthy, descAvailable, descKnown, descConnected, descStorage, descStorageOK, descPartitions, descQuorum,
 		descAllOK, descFactor, descLate, descNodeInfo, descNodeUp, descNodeFailing, descNodeSilent, descNodeFree, descNodeSize,
@@ -54,13 +55,13 @@ func (clusterMetrics) Describe(to chan<- *prometheus.Desc) {
 }
 
 // Collect implements prometheus.Collector.
-func (m clusterMetrics) Collect(to chan<- prometheus.Metric) {
+func (m Cluster) Collect(to chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
-	m.ops.Fleet.Refresh(context.Background(), fleet.Recent) // which ends
+	m.Ops.Fleet.Refresh(context.Background(), fleet.Recent) // which ends
 	is := map[bool]float64{true: 1}
-	h := m.ops.Problems.Health()
+	h := m.Ops.Problems.Health()
 	counts := map[string]float64{adminv2.SeverityCritical: 0, adminv2.SeverityError: 0, adminv2.SeverityWarning: 0}
 	for _, p := range h.Problems {
 		counts[p.Severity]++
@@ -78,9 +79,9 @@ func (m clusterMetrics) Collect(to chan<- prometheus.Metric) {
 	gauge(descPartitions, float64(h.Partitions))
 	gauge(descQuorum, float64(h.PartitionsQuorum))
 	gauge(descAllOK, float64(h.PartitionsAllOK))
-	gauge(descFactor, float64(m.ops.View().Copies()))
-	to <- prometheus.MustNewConstMetric(descLate, prometheus.CounterValue, float64(m.ops.Late()))
-	for _, n := range m.ops.Fleet.Cached() {
+	gauge(descFactor, float64(m.Ops.View().Copies()))
+	to <- prometheus.MustNewConstMetric(descLate, prometheus.CounterValue, float64(m.Ops.Late()))
+	for _, n := range m.Ops.Fleet.Cached() {
 		labels := []string{n.ID.String(), n.Service, n.Zone}
 		gauge(descNodeInfo, 1, append(labels, n.Hostname)...)
 		gauge(descNodeUp, is[n.Up], labels...)

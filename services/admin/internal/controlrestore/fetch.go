@@ -1,4 +1,4 @@
-package admin
+package controlrestore
 
 import (
 	"bytes"
@@ -23,7 +23,7 @@ const fetchAttempts = 10
 
 // restoreFromStorageNode restores the control state from the storage node with the newest copy, if
 // that copy is certainly the latest.
-func (s *Service) restoreFromStorageNode(ctx context.Context, f *survey) (err error) {
+func (s *Restorer) restoreFromStorageNode(ctx context.Context, f *survey) (err error) {
 	from, err := f.bestSource()
 	if err != nil {
 		return err
@@ -35,9 +35,9 @@ func (s *Service) restoreFromStorageNode(ctx context.Context, f *survey) (err er
 		return err
 	}
 
-	s.deps.Log.WarnContext(ctx, "NATS held an old control state: the latest one is restored from the copy of a storage node",
+	s.Log.WarnContext(ctx, "NATS held an old control state: the latest one is restored from the copy of a storage node",
 		"node", from.ID.String(), "service", from.Service, "revision", rev)
-	return s.deps.Mirror.WaitRevision(ctx, rev)
+	return s.Mirror.WaitRevision(ctx, rev)
 }
 
 // bestSource returns a storage node that has seen the highest control state revision, if that
@@ -69,8 +69,8 @@ func (f *survey) bestSource() (from nodeapi.Starting, err error) {
 
 // restoreCopyOf restores a node's copy of the control state, unless another process may have seen a
 // later revision.
-func (s *Service) restoreCopyOf(ctx context.Context, f *survey, from nodeapi.Starting) (catalog.Revision, error) {
-	export, err := nodeapi.Remote{Caller: s.deps.Conn, Service: from.Service, Node: from.ID}.ControlCopy(ctx)
+func (s *Restorer) restoreCopyOf(ctx context.Context, f *survey, from nodeapi.Starting) (catalog.Revision, error) {
+	export, err := nodeapi.Remote{Caller: s.Conn, Service: from.Service, Node: from.ID}.ControlCopy(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -88,7 +88,7 @@ func (s *Service) restoreCopyOf(ctx context.Context, f *survey, from nodeapi.Sta
 			return 0, fault.New(fault.Unavailable, "storage node %s is unreachable and may have a newer copy", m)
 		}
 	}
-	return s.store.Restore(ctx, bytes.NewReader(export), false)
+	return s.Store.Restore(ctx, bytes.NewReader(export), false)
 }
 
 // answered reports whether a node has reported its revision of this cluster's control state.

@@ -1,4 +1,4 @@
-package admin
+package controlrestore
 
 import (
 	"testing"

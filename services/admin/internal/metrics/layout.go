@@ -1,4 +1,4 @@
-package admin
+package metrics
 
 import (
 	"context"
@@ -10,11 +10,11 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
-// layoutMetrics shows layout changes: of the one under way what its driver
+// Layout shows layout changes: of the one under way what its driver
 // says, which is empty in processes that do not drive it.
-type layoutMetrics struct {
-	drive  *coordinator.Driver
-	mirror *control.Mirror
+type Layout struct {
+	Driver *coordinator.Driver
+	Mirror *control.Mirror
 }
 
 var (
@@ -36,7 +36,7 @@ func layoutDesc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 // Describe implements prometheus.Collector.
-func (m layoutMetrics) Describe(to chan<- *prometheus.Desc) {
+func (m Layout) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descLeader, descChanging, descVersion, descTotal, descDone, descItems, descItemsTotal, descBytes, descBytesTotal,
 		descCompleted, descAborted,
@@ -46,20 +46,20 @@ func (m layoutMetrics) Describe(to chan<- *prometheus.Desc) {
 }
 
 // Collect implements prometheus.Collector.
-func (m layoutMetrics) Collect(to chan<- prometheus.Metric) {
+func (m Layout) Collect(to chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
 	is := map[bool]float64{true: 1}
-	view := m.mirror.View()
-	gauge(descLeader, is[m.drive.Leading()])
+	view := m.Mirror.View()
+	gauge(descLeader, is[m.Driver.Leading()])
 	gauge(descChanging, is[view.Layout != nil && view.Layout.Joint()])
 	if view.Layout != nil {
 		gauge(descVersion, float64(view.Layout.Version))
 	}
 	var services []adminv2.Service
-	if m.drive.Leading() {
-		if s := m.drive.Status(context.Background(), view); s != nil {
+	if m.Driver.Leading() {
+		if s := m.Driver.Status(context.Background(), view); s != nil {
 			services = s.Services
 		}
 	}
@@ -71,7 +71,7 @@ func (m layoutMetrics) Collect(to chan<- prometheus.Metric) {
 		gauge(descBytes, float64(s.BytesDone), s.Service)
 		gauge(descBytesTotal, float64(s.BytesTotal), s.Service)
 	}
-	counts := m.drive.Counts()
+	counts := m.Driver.Counts()
 	to <- prometheus.MustNewConstMetric(descCompleted, prometheus.CounterValue, float64(counts.Completed.Load()))
 	to <- prometheus.MustNewConstMetric(descAborted, prometheus.CounterValue, float64(counts.Aborted.Load()))
 }

@@ -1,4 +1,6 @@
-package admin
+// Package joinservers manages the machines that join a cluster of separate processes through its
+// NATS servers.
+package joinservers
 
 import (
 	"cmp"
@@ -7,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/admin/internal/fleet"
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -19,15 +21,15 @@ import (
 // joinServerTimeout bounds a request to one NATS server.
 const joinServerTimeout = 5 * time.Second
 
-// joinServers implements Machines for a cluster of separate processes. In such a cluster, the NATS
+// Machines implements ops.Machines for a cluster of separate processes. In such a cluster, the NATS
 // servers admit joining machines and store the list of joined machines: see docs/adr/0047.
-type joinServers struct {
-	fleet  *fleet.Monitor
-	conn   *rpc.Conn
-	mirror *control.Mirror
+type Machines struct {
+	Fleet  *fleet.Monitor
+	Conn   *rpc.Conn
+	Mirror *control.Mirror
 }
 
-var _ Machines = joinServers{}
+var _ ops.Machines = Machines{}
 
 // joinServer is a NATS server through which machines can join.
 type joinServer struct {
@@ -37,10 +39,10 @@ type joinServer struct {
 }
 
 // all returns the NATS servers through which machines can join, sorted by name.
-func (d joinServers) all() (all []joinServer) {
-	for _, s := range d.fleet.NATSServers() {
+func (d Machines) all() (all []joinServer) {
+	for _, s := range d.Fleet.NATSServers() {
 		if s.Door != nil {
-			all = append(all, joinServer{nodeapi.Remote{Caller: d.conn, Service: nodeapi.ServiceNATS, Node: s.ID}, *s.Door, s.Up})
+			all = append(all, joinServer{nodeapi.Remote{Caller: d.Conn, Service: nodeapi.ServiceNATS, Node: s.ID}, *s.Door, s.Up})
 		}
 	}
 	slices.SortFunc(all, func(a, b joinServer) int { return cmp.Compare(a.Name, b.Name) })
@@ -61,14 +63,14 @@ func (o joinServer) call(ctx context.Context, request func(context.Context) erro
 	return fault.Wrap(fault.KindOf(err), err, "NATS server %s", o.Name)
 }
 
-// Invite implements Machines. The first live NATS server issues the invitation, because the load
+// Invite implements ops.Machines. The first live NATS server issues the invitation, because the load
 // balancer in deploy/compose forwards to that server.
-func (d joinServers) Invite(ctx context.Context, addrs []string) (line string, err error) {
-	if _, err := d.fleet.Confirm(ctx, nodeapi.Window); err != nil {
+func (d Machines) Invite(ctx context.Context, addrs []string) (line string, err error) {
+	if _, err := d.Fleet.Confirm(ctx, nodeapi.Window); err != nil {
 		return "", err
 	}
 
-	order := nodeapi.InviteOrder{Cluster: d.mirror.View().Cluster.ID, Addrs: addrs}
+	order := nodeapi.InviteOrder{Cluster: d.Mirror.View().Cluster.ID, Addrs: addrs}
 	err = fault.New(fault.Precondition, "machines join through hangar nats, and no such server of this version runs, or all have HANGAR_CLUSTER_ADDR=off")
 	for _, o := range d.all() {
 		err = o.call(ctx, func(ctx context.Context) (err error) {
@@ -76,7 +78,7 @@ func (d joinServers) Invite(ctx context.Context, addrs []string) (line string, e
 			return err
 		})
 		if err == nil { // the join endpoints are open now, and List queries only servers with an open endpoint
-			_, err = d.fleet.Confirm(ctx, nodeapi.Window)
+			_, err = d.Fleet.Confirm(ctx, nodeapi.Window)
 			return line, err
 		}
 		if !fault.Is(err, fault.Unavailable) {
@@ -86,8 +88,8 @@ func (d joinServers) Invite(ctx context.Context, addrs []string) (line string, e
 	return "", err
 }
 
-// List implements Machines.
-func (d joinServers) List(ctx context.Context) (all []Machine, err error) {
+// List implements ops.Machines.
+func (d Machines) List(ctx context.Context) (all []ops.Machine, err error) {
 	answered := false
 	for _, o := range d.all() {
 		if !o.Open {
@@ -108,12 +110,12 @@ func (d joinServers) List(ctx context.Context) (all []Machine, err error) {
 }
 
 // mergeGuests merges one NATS server's list of joined machines into the combined list.
-func mergeGuests(all []Machine, guests []nodeapi.Guest) []Machine {
+func mergeGuests(all []ops.Machine, guests []nodeapi.Guest) []ops.Machine {
 	for _, g := range guests {
-		i := slices.IndexFunc(all, func(m Machine) bool { return m.ID == g.ID })
+		i := slices.IndexFunc(all, func(m ops.Machine) bool { return m.ID == g.ID })
 		if i < 0 {
 			i = len(all)
-			all = append(all, Machine{ID: g.ID, Name: g.Name, Zone: g.Zone})
+			all = append(all, ops.Machine{ID: g.ID, Name: g.Name, Zone: g.Zone})
 		}
 		m := &all[i]
 		if g.Up || len(m.Nodes) == 0 { // a connected machine reports to its own server first
@@ -124,9 +126,9 @@ func mergeGuests(all []Machine, guests []nodeapi.Guest) []Machine {
 	return all
 }
 
-// Remove implements Machines. A NATS server that misses the request learns of the removal from the
+// Remove implements ops.Machines. A NATS server that misses the request learns of the removal from the
 // other NATS servers.
-func (d joinServers) Remove(ctx context.Context, id string, _ bool) (unconfirmed []string, err error) {
+func (d Machines) Remove(ctx context.Context, id string, _ bool) (unconfirmed []string, err error) {
 	var confirmed []string
 	for _, o := range d.all() {
 		switch failed := o.call(ctx, func(ctx context.Context) error { return o.LockOut(ctx, id) }); {
@@ -146,21 +148,13 @@ func (d joinServers) Remove(ctx context.Context, id string, _ bool) (unconfirmed
 	return slices.DeleteFunc(slices.Compact(unconfirmed), func(name string) bool { return slices.Contains(confirmed, name) }), nil
 }
 
-// serveProposals stages the layout roles that machines propose after joining through a NATS server.
-func (s *Service) serveProposals(g *lifecycle.Group) error {
-	if s.deps.Machines != nil {
-		return nil
-	}
-
-	stop, err := nodeapi.ServeProposals(s.deps.Conn, func(ctx context.Context, all []nodeapi.Proposal) error {
+// ServeProposals passes the layout roles that machines propose after joining to stage.
+func ServeProposals(conn *rpc.Conn, stage func(context.Context, []catalog.Role) error) (stop func(), err error) {
+	return nodeapi.ServeProposals(conn, func(ctx context.Context, all []nodeapi.Proposal) error {
 		var roles []catalog.Role
 		for _, p := range all {
 			roles = append(roles, catalog.Role{Node: p.Node, Service: p.Service, Zone: p.Zone, CapacityBytes: p.CapacityBytes, Witness: p.Witness})
 		}
-		return s.Propose(ctx, roles)
+		return stage(ctx, roles)
 	})
-	if err == nil {
-		g.Defer("staged roles of machines", func(context.Context) error { stop(); return nil })
-	}
-	return err
 }

@@ -1,4 +1,5 @@
-package admin
+// Package replicationlag polls the backlog of bucket replication, for metrics and warnings.
+package replicationlag
 
 import (
 	"context"
@@ -20,10 +21,10 @@ import (
 // replication targets, a poll sends no requests.
 const replicationPollInterval = 15 * time.Second
 
-// replicationWatch caches the status of the replication targets for metrics and warnings. Safe for
+// Monitor caches the status of the replication targets for metrics and warnings. Safe for
 // concurrent use.
-type replicationWatch struct {
-	ops *controlplane.Plane
+type Monitor struct {
+	Ops *controlplane.Plane
 
 	mu       sync.Mutex
 	lags     map[string]lag // guarded by mu; by the name of the target
@@ -36,13 +37,8 @@ type lag struct {
 	behind                                       time.Duration
 }
 
-// watchReplication polls the status of the replication targets until ctx ends.
-func (s *Service) watchReplication(ctx context.Context) error {
-	w := &replicationWatch{ops: s.ops}
-	s.deps.Registry.MustRegister(w)
-	defer s.deps.Registry.Unregister(w)
-
-	s.deps.Warn("replication", w.warn)
+// Run polls the status of the replication targets until ctx ends.
+func (w *Monitor) Run(ctx context.Context) error {
 	var seen *control.View
 	var buckets []*catalog.Bucket
 	when := work.Schedule{Period: replicationPollInterval, Prompt: true, Pause: func(took time.Duration) time.Duration {
@@ -50,15 +46,15 @@ func (s *Service) watchReplication(ctx context.Context) error {
 		return max(replicationPollInterval, share*min(took, 5*time.Second))
 	}}
 
-	return s.deps.Jobs.Repeat(ctx, "replication-status", when, func(ctx context.Context) error {
-		if v := s.ops.View(); v != seen {
+	return w.Ops.Jobs.Repeat(ctx, "replication-status", when, func(ctx context.Context) error {
+		if v := w.Ops.View(); v != seen {
 			seen, buckets = v, v.Replicated()
 		}
 		return w.poll(ctx, seen, buckets)
 	})
 }
 
-func (w *replicationWatch) poll(ctx context.Context, v *control.View, buckets []*catalog.Bucket) error {
+func (w *Monitor) poll(ctx context.Context, v *control.View, buckets []*catalog.Bucket) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 
@@ -72,13 +68,13 @@ func (w *replicationWatch) poll(ctx context.Context, v *control.View, buckets []
 				continue
 			}
 
-			s, err := w.ops.Remotes.RemoteStatus(ctx, b, r)
+			s, err := w.Ops.Remotes.RemoteStatus(ctx, b, r)
 			if err != nil {
 				return err
 			}
 
-			unrecorded = errors.Join(unrecorded, w.ops.Remotes.RecordIdentity(ctx, b, r, &s))
-			lags[r.Name] = lags[r.Name].plus(&s, w.ops.Now())
+			unrecorded = errors.Join(unrecorded, w.Ops.Remotes.RecordIdentity(ctx, b, r, &s))
+			lags[r.Name] = lags[r.Name].plus(&s, w.Ops.Now())
 			name := v.BucketLabel(b.ID)
 			if s.Problem != "" {
 				warnings = append(warnings, fmt.Sprintf("bucket %s is not replicated to %s since %s: %s", name, r.Name, s.Since.Format(time.RFC3339), s.Problem))
@@ -106,7 +102,8 @@ func (l lag) plus(s *replication.Status, now time.Time) lag {
 	return l
 }
 
-func (w *replicationWatch) warn() []string {
+// Warnings describes the targets that are blocked or lack changes.
+func (w *Monitor) Warnings() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.warnings
@@ -126,14 +123,14 @@ func replicationDesc(name, help string) *prometheus.Desc {
 }
 
 // Describe implements prometheus.Collector.
-func (*replicationWatch) Describe(to chan<- *prometheus.Desc) {
+func (*Monitor) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descWaiting, descBehind, descAge, descUncompared, descRefused, descBlocked} {
 		to <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (w *replicationWatch) Collect(to chan<- prometheus.Metric) {
+func (w *Monitor) Collect(to chan<- prometheus.Metric) {
 	w.mu.Lock()
 	lags := w.lags
 	w.mu.Unlock()

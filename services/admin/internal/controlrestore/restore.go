@@ -1,12 +1,15 @@
-package admin
+// Package controlrestore restores the control state when NATS has lost it or holds a stale copy.
+package controlrestore
 
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"hangar.example/hangar.git/internal/patience"
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -14,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // NATS may have lost the control state, or hold a stale copy. The admin process then restores its
@@ -36,6 +40,16 @@ const (
 	// reported their control state revision.
 	lateNodesWait = time.Minute
 )
+
+// Restorer checks and restores the control state for one admin process.
+type Restorer struct {
+	Conn   *rpc.Conn
+	Store  *control.Store
+	Mirror *control.Mirror
+	Fleet  *fleet.Monitor
+	Log    *slog.Logger
+	Jobs   *work.Set
+}
 
 // survey holds the facts from which a process decides whether NATS has the latest control state.
 type survey struct {
@@ -130,23 +144,23 @@ func after(waited, patience time.Duration, v verdict) verdict {
 }
 
 // takeSurvey asks all processes which control state they have seen.
-func (s *Service) takeSurvey(ctx context.Context) (f survey, err error) {
-	f.self = s.deps.Conn.Node()
-	if f.others, err = nodeapi.WhoKnows(ctx, s.deps.Conn.NATS(), "", s.fleet.Silence()); err != nil {
+func (s *Restorer) takeSurvey(ctx context.Context) (f survey, err error) {
+	f.self = s.Conn.Node()
+	if f.others, err = nodeapi.WhoKnows(ctx, s.Conn.NATS(), "", s.Fleet.Silence()); err != nil {
 		return f, err
 	}
-	if f.hasCluster, err = s.store.Born(ctx); err != nil {
+	if f.hasCluster, err = s.Store.Born(ctx); err != nil {
 		return f, err
 	}
-	if f.hasCluster && s.deps.Mirror.Doubt() == nil {
-		if err := s.deps.Mirror.WaitSynced(ctx); err != nil {
+	if f.hasCluster && s.Mirror.Doubt() == nil {
+		if err := s.Mirror.WaitSynced(ctx); err != nil {
 			return f, err
 		}
 	}
 
-	f.doubt = s.deps.Mirror.Doubt() // read last, so that the mirror has had time to catch up with the other processes
-	f.cluster, f.revision = s.deps.Mirror.Known()
-	if l := s.deps.Mirror.View().Layout; l != nil {
+	f.doubt = s.Mirror.Doubt() // read last, so that the mirror has had time to catch up with the other processes
+	f.cluster, f.revision = s.Mirror.Known()
+	if l := s.Mirror.View().Layout; l != nil {
 		for _, r := range l.Roles {
 			f.members = append(f.members, r.Node)
 		}
@@ -157,7 +171,7 @@ func (s *Service) takeSurvey(ctx context.Context) (f survey, err error) {
 // Recall waits until NATS holds the latest control state, or until it is clear that no cluster
 // exists yet. The parameter `copies` is the replication factor of a new cluster. If Recall cannot
 // tell whether NATS has the latest control state, the error tells the operator how to recover.
-func (s *Service) Recall(ctx context.Context, copies int) error {
+func (s *Restorer) Recall(ctx context.Context, copies int) error {
 	began := time.Now()
 	for {
 		f, err := s.takeSurvey(ctx)
@@ -187,49 +201,49 @@ func (s *Service) Recall(ctx context.Context, copies int) error {
 
 // restore writes this process's copy of the control state to NATS. The next call of takeSurvey
 // shows whether the write succeeded.
-func (s *Service) restore(ctx context.Context, why string) {
-	rev, err := s.store.RestoreKnown(ctx, s.deps.Mirror)
+func (s *Restorer) restore(ctx context.Context, why string) {
+	rev, err := s.Store.RestoreKnown(ctx, s.Mirror)
 	if err != nil {
-		s.deps.Log.WarnContext(ctx, "the control state is not restored yet", "error", err)
+		s.Log.WarnContext(ctx, "the control state is not restored yet", "error", err)
 		return
 	}
-	s.deps.Log.WarnContext(ctx, "the control state is restored from this process's copy", "because", why, "revision", rev)
-	if err := s.deps.Mirror.WaitRevision(ctx, rev); err != nil {
-		s.deps.Log.WarnContext(ctx, "the restored control state is not visible yet", "error", err)
+	s.Log.WarnContext(ctx, "the control state is restored from this process's copy", "because", why, "revision", rev)
+	if err := s.Mirror.WaitRevision(ctx, rev); err != nil {
+		s.Log.WarnContext(ctx, "the restored control state is not visible yet", "error", err)
 	}
 }
 
 // askLateNodes repeats the check of Recall for storage nodes that were offline at startup. After a
 // restart of NATS, storage nodes may connect later than this process. askLateNodes reports whether
 // all storage nodes have answered and no node has seen a later revision than NATS holds.
-func (s *Service) askLateNodes(ctx context.Context, waited time.Duration) (agreed bool) {
+func (s *Restorer) askLateNodes(ctx context.Context, waited time.Duration) (agreed bool) {
 	f, err := s.takeSurvey(ctx)
 	if err != nil {
-		s.deps.Log.DebugContext(ctx, "cannot query the storage nodes for their control state yet", "error", err)
+		s.Log.DebugContext(ctx, "cannot query the storage nodes for their control state yet", "error", err)
 		return false
 	}
 	f.waited = waited
 	v, why := f.decide()
 	if v == refuse {
 		if err := s.restoreFromStorageNode(ctx, &f); err != nil {
-			s.deps.Log.DebugContext(ctx, "the control state is not restored", "because", why, "error", err) // the nodes have logged a warning
+			s.Log.DebugContext(ctx, "the control state is not restored", "because", why, "error", err) // the nodes have logged a warning
 		}
 	}
 	return v == proceed && !slices.ContainsFunc(f.members, func(m object.NodeID) bool { return !f.answered(m) })
 }
 
 // doubtPersists reports whether the control state is in doubt both now and after recoveryDelay.
-func (s *Service) doubtPersists(ctx context.Context) bool {
-	return s.deps.Mirror.Doubt() != nil && patience.Sleep(ctx, recoveryDelay) == nil && s.deps.Mirror.Doubt() != nil
+func (s *Restorer) doubtPersists(ctx context.Context) bool {
+	return s.Mirror.Doubt() != nil && patience.Sleep(ctx, recoveryDelay) == nil && s.Mirror.Doubt() != nil
 }
 
-// watchControlState restores the control state when NATS loses it while this process runs.
-func (s *Service) watchControlState(ctx context.Context) error {
+// Run restores the control state when NATS loses it while this process runs.
+func (s *Restorer) Run(ctx context.Context) error {
 	began := time.Now()
 	agreed := false
 	lastInSync := began
-	return s.deps.Jobs.Repeat(ctx, "control-recovery", work.Schedule{Period: recoveryDelay}, func(ctx context.Context) error {
-		if waited := time.Since(began); !agreed && waited < lateNodesWait && s.deps.Mirror.Doubt() == nil {
+	return s.Jobs.Repeat(ctx, "control-recovery", work.Schedule{Period: recoveryDelay}, func(ctx context.Context) error {
+		if waited := time.Since(began); !agreed && waited < lateNodesWait && s.Mirror.Doubt() == nil {
 			agreed = s.askLateNodes(ctx, waited)
 		}
 		if !s.doubtPersists(ctx) {
@@ -239,7 +253,7 @@ func (s *Service) watchControlState(ctx context.Context) error {
 
 		f, err := s.takeSurvey(ctx)
 		if err != nil {
-			s.deps.Log.WarnContext(ctx, "the control state is not restored yet", "error", err)
+			s.Log.WarnContext(ctx, "the control state is not restored yet", "error", err)
 			return err
 		}
 

@@ -1,4 +1,6 @@
-package admin
+// Package uploadexpiry records since when HANGAR_UPLOAD_EXPIRY applies, so that earlier multipart
+// uploads are kept.
+package uploadexpiry
 
 import (
 	"context"
@@ -23,16 +25,25 @@ type expiryStart struct {
 	earlier bool      // it was on before that
 }
 
-// uploadExpiry returns HANGAR_UPLOAD_EXPIRY with the time since which it has been on. If that time is
+// Record is the start of the expiry for one admin process.
+type Record struct {
+	Buckets *buckets.Ops
+	// Dir is the data directory. If it is empty, the expiry begins with each start of the process.
+	Dir string
+
+	expiryStart expiryStart
+}
+
+// Load returns HANGAR_UPLOAD_EXPIRY with the time since which it has been on. If that time is
 // unknown, it begins now, which only keeps more uploads.
-func (s *Service) uploadExpiry() buckets.UploadExpiry {
-	e := buckets.UploadExpiry{After: s.cfg.UploadExpiry, Since: s.deps.Now().Truncate(time.Millisecond)}
+func (s *Record) Load(after time.Duration) buckets.UploadExpiry {
+	e := buckets.UploadExpiry{After: after, Since: s.Buckets.Now().Truncate(time.Millisecond)}
 	s.expiryStart = expiryStart{process: simtime.Now()}
-	if s.deps.Dir == "" {
+	if s.Dir == "" {
 		return e
 	}
 
-	path := filepath.Join(s.deps.Dir, uploadExpiryFile)
+	path := filepath.Join(s.Dir, uploadExpiryFile)
 	text, err := os.ReadFile(path)
 	var saved time.Time
 	switch {
@@ -44,19 +55,19 @@ func (s *Service) uploadExpiry() buckets.UploadExpiry {
 		s.expiryStart.earlier = true
 		e.Since = saved
 	default:
-		err = s.saveUploadExpiry(e.Since)
+		err = s.save(e.Since)
 	}
 	if err != nil {
-		s.deps.Log.Warn("cannot record since when HANGAR_UPLOAD_EXPIRY applies", "error", err)
+		s.Buckets.Log.Warn("cannot record since when HANGAR_UPLOAD_EXPIRY applies", "error", err)
 	}
 	return e
 }
 
-func (s *Service) saveUploadExpiry(since time.Time) error {
-	if s.deps.Dir == "" {
+func (s *Record) save(since time.Time) error {
+	if s.Dir == "" {
 		return nil
 	}
-	return atomicfile.Write(filepath.Join(s.deps.Dir, uploadExpiryFile), since.UTC().AppendFormat(nil, time.RFC3339Nano))
+	return atomicfile.Write(filepath.Join(s.Dir, uploadExpiryFile), since.UTC().AppendFormat(nil, time.RFC3339Nano))
 }
 
 // correct returns since, or the start of the process if the confirmed time now shows that a wrong clock
@@ -70,14 +81,14 @@ func (e expiryStart) correct(since, now time.Time) time.Time {
 	return since
 }
 
-// correctUploadExpiry applies expiryStart.correct. It runs in the lifecycle task, the only reader.
-func (s *Service) correctUploadExpiry(ctx context.Context) error {
-	e := &s.ops.Buckets.UploadExpiry
+// Correct applies expiryStart.correct. It runs in the lifecycle task, the only reader.
+func (s *Record) Correct(ctx context.Context) error {
+	e := &s.Buckets.UploadExpiry
 	if e.After == 0 {
 		return nil
 	}
 
-	now, err := s.ops.ConfirmedTime(ctx)
+	now, err := s.Buckets.ConfirmedTime(ctx)
 	if errors.Is(err, process.ErrClockPaused) {
 		return nil // no upload expires meanwhile
 	}
@@ -90,5 +101,5 @@ func (s *Service) correctUploadExpiry(ctx context.Context) error {
 		return nil
 	}
 	e.Since = since
-	return s.saveUploadExpiry(since)
+	return s.save(since)
 }

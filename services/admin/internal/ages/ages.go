@@ -1,4 +1,6 @@
-package admin
+// Package ages records the logical clocks of storage nodes in the control state, so that a node that
+// returns with stale data is detected.
+package ages
 
 import (
 	"context"
@@ -9,6 +11,7 @@ import (
 
 	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/work"
@@ -25,13 +28,19 @@ const (
 	nodeStartTime = 30 * time.Second
 )
 
-// trackAges stores the logical clocks (nodeapi.Age) of metadata nodes in the control state. If a
-// node restarted with a new id, trackAges also gives the node the layout role of its predecessor.
-func (s *Service) trackAges(ctx context.Context) error {
+// Tracker is the job of one admin process.
+type Tracker struct {
+	*ops.Cluster
+	Layouts *layouts.Ops
+}
+
+// Run stores the logical clocks (nodeapi.Age) of metadata nodes in the control state. If a
+// node restarted with a new id, Run also gives the node the layout role of its predecessor.
+func (s *Tracker) Run(ctx context.Context) error {
 	stored, last := map[object.NodeID]time.Time{}, simtime.Now() // start time of each node whose logical clock is stored
 	highest := map[object.NodeID]nodeapi.Age{}
 	began := time.Now()
-	ended := s.deps.Jobs.Repeat(ctx, "node-ages", work.Schedule{Period: agesPollInterval}, func(ctx context.Context) error {
+	ended := s.Jobs.Repeat(ctx, "node-ages", work.Schedule{Period: agesPollInterval}, func(ctx context.Context) error {
 		if simtime.Since(last) > agesInterval {
 			last = simtime.Now()
 			clear(stored)
@@ -45,7 +54,7 @@ func (s *Service) trackAges(ctx context.Context) error {
 		if err != nil {
 			clear(stored)
 		}
-		return errors.Join(err, s.ops.Layouts.RecordBehind(ctx, time.Since(began) < nodeStartTime), s.ops.Layouts.TakePlaces(ctx))
+		return errors.Join(err, s.Layouts.RecordBehind(ctx, time.Since(began) < nodeStartTime), s.Layouts.TakePlaces(ctx))
 	})
 
 	// The other processes may be shutting down too, and then no process would record their logical
@@ -54,10 +63,10 @@ func (s *Service) trackAges(ctx context.Context) error {
 	defer cancel()
 
 	if err := s.storeAges(end, highest, func(ops.Node) bool { return true }); err != nil {
-		s.deps.Log.DebugContext(ctx, "cannot store the ages of nodes at shutdown", "error", err)
+		s.Log.DebugContext(ctx, "cannot store the ages of nodes at shutdown", "error", err)
 	}
-	if err := s.ops.Layouts.RecordBehind(end, time.Since(began) < nodeStartTime); err != nil {
-		s.deps.Log.DebugContext(ctx, "cannot record the nodes that are behind at shutdown", "error", err)
+	if err := s.Layouts.RecordBehind(end, time.Since(began) < nodeStartTime); err != nil {
+		s.Log.DebugContext(ctx, "cannot record the nodes that are behind at shutdown", "error", err)
 	}
 	return ended
 }
@@ -87,15 +96,15 @@ func keepHighestAges(last map[object.NodeID]nodeapi.Age, nodes []ops.Node, self 
 // storeAges stores the logical clocks (nodeapi.Age) that have advanced, for the nodes that the
 // given filter selects. The given map holds the highest clock value seen for each node: see
 // keepHighestAges.
-func (s *Service) storeAges(ctx context.Context, last map[object.NodeID]nodeapi.Age, which func(ops.Node) bool) error {
-	v := s.deps.Mirror.View()
-	trusted := s.deps.Mirror.Doubt() == nil
+func (s *Tracker) storeAges(ctx context.Context, last map[object.NodeID]nodeapi.Age, which func(ops.Node) bool) error {
+	v := s.Mirror.View()
+	trusted := s.Mirror.Doubt() == nil
 	if v.Layout == nil || !trusted {
 		return nil
 	}
 
-	nodes := s.fleet.Cached()
-	keepHighestAges(last, nodes, s.deps.Conn.Node())
+	nodes := s.Fleet.Cached()
+	keepHighestAges(last, nodes, s.Self)
 	highest := map[object.NodeID]nodeapi.Age{}
 	for _, n := range nodes {
 		if ops.HasRole(v.Layout.Roles, n.ID) && v.Age(n.ID).Before(n.Age) && which(n) {
@@ -111,6 +120,6 @@ func (s *Service) storeAges(ctx context.Context, last map[object.NodeID]nodeapi.
 	if change := v.Layout.Change; change != nil {
 		roles = slices.Concat(roles, change.RolesBefore)
 	}
-	_, err := s.store.NoteAges(ctx, highest, roles)
+	_, err := s.Store.NoteAges(ctx, highest, roles)
 	return err
 }

@@ -1,4 +1,5 @@
-package admin
+// Package unknowntargets reports the event targets that buckets use but no admin process has configured.
+package unknowntargets
 
 import (
 	"context"
@@ -10,15 +11,21 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/notify"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
-// unknownTargets reports event targets that a bucket notification uses but no running admin process
+// Monitor reports event targets that a bucket notification uses but no running admin process
 // has configured. No process delivers the events queued for such a target, so the backlog would
 // otherwise grow unnoticed. Safe for concurrent use.
-type unknownTargets struct {
-	s *Service
+type Monitor struct {
+	Mirror *control.Mirror
+	Fleet  *fleet.Monitor
+	Rows   metaapi.Rows
+	// Own returns the targets of this process.
+	Own func() []string
 
 	mu     sync.Mutex
 	view   *control.View             // guarded by mu
@@ -27,11 +34,11 @@ type unknownTargets struct {
 
 // find returns, for each unconfigured target, the routes (pairs of bucket and target) that lead to
 // it. find does no I/O.
-func (u *unknownTargets) find() map[string][]notify.Route {
+func (u *Monitor) find() map[string][]notify.Route {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 
-	if v := u.s.deps.Mirror.View(); v != u.view {
+	if v := u.Mirror.View(); v != u.view {
 		u.view, u.routes = v, map[string][]notify.Route{}
 		for _, b := range v.Notifying() {
 			for _, t := range notify.Targets(b) {
@@ -43,8 +50,8 @@ func (u *unknownTargets) find() map[string][]notify.Route {
 	if len(u.routes) == 0 {
 		return nil
 	}
-	known := u.s.Targets()
-	for _, n := range u.s.fleet.Cached() {
+	known := u.Own()
+	for _, n := range u.Fleet.Cached() {
 		if n.Up {
 			known = append(known, n.Targets...)
 		}
@@ -55,7 +62,8 @@ func (u *unknownTargets) find() map[string][]notify.Route {
 	return unknown
 }
 
-func (u *unknownTargets) warnings() (all []string) {
+// Warnings describes each unconfigured target.
+func (u *Monitor) Warnings() (all []string) {
 	unknown := u.find()
 	for _, target := range slices.Sorted(maps.Keys(unknown)) {
 		all = append(all, fmt.Sprintf("events for %s pile up, because no admin process knows that target: add it to HANGAR_EVENT_TARGETS, or remove the notifications that hangar events status lists", target))
@@ -64,12 +72,12 @@ func (u *unknownTargets) warnings() (all []string) {
 }
 
 var (
-	descUnknownBuckets = eventsDesc("unknown_target_buckets", "Buckets with a notification for a target that no running admin process knows.")
-	descUnknownWaiting = eventsDesc("unknown_target_waiting", "Events that wait for a target that no running admin process knows.")
+	descUnknownBuckets = prometheus.NewDesc("hangar_events_unknown_target_buckets", "Buckets with a notification for a target that no running admin process knows.", []string{"target"}, nil)
+	descUnknownWaiting = prometheus.NewDesc("hangar_events_unknown_target_waiting", "Events that wait for a target that no running admin process knows.", []string{"target"}, nil)
 )
 
 // Describe implements prometheus.Collector.
-func (*unknownTargets) Describe(to chan<- *prometheus.Desc) {
+func (*Monitor) Describe(to chan<- *prometheus.Desc) {
 	to <- descUnknownBuckets
 	to <- descUnknownWaiting
 }
@@ -78,7 +86,7 @@ func (*unknownTargets) Describe(to chan<- *prometheus.Desc) {
 const backlogTimeout = 2 * time.Second
 
 // Collect implements prometheus.Collector. A backlog that cannot be counted in time is left out.
-func (u *unknownTargets) Collect(to chan<- prometheus.Metric) {
+func (u *Monitor) Collect(to chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), backlogTimeout)
 	defer cancel()
 	for target, routes := range u.find() {
@@ -89,9 +97,9 @@ func (u *unknownTargets) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-func (u *unknownTargets) backlog(ctx context.Context, routes []notify.Route) (sum int64, err error) {
+func (u *Monitor) backlog(ctx context.Context, routes []notify.Route) (sum int64, err error) {
 	for _, r := range routes {
-		n, err := r.Queue(u.s.deps.Rows).Backlog(ctx)
+		n, err := r.Queue(u.Rows).Backlog(ctx)
 		if err != nil {
 			return 0, err
 		}
