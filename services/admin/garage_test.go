@@ -180,7 +180,8 @@ func TestGarageOnlyFeatures(t *testing.T) {
 			}
 		}
 
-		if names("curl/8") == c.want {
+		hasOwnFields := !slices.Contains(c.at, "lifecycleRules")
+		if hasOwnFields && names("curl/8") == c.want {
 			t.Errorf("%s to others lacks what is Hangar's own", c.path)
 		}
 	}

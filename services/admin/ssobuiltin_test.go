@@ -202,7 +202,7 @@ func TestSSOWithdrawsBuiltinPoliciesOfRestoredPeople(t *testing.T) {
 	source, old := storeHolders(t)
 	var backup adminapi.ControlRecords
 	require.Value(source.store.Sync(source.ctx(), source.mirrors[0]))(t)
-	read(t, source.want(http.StatusOK, http.MethodGet, "/v2/ExportControlRecords", nil), &backup)
+	read(t, source.want(http.StatusOK, http.MethodPost, "/v2/ExportControlRecords", nil), &backup)
 	backup.Records = slices.DeleteFunc(backup.Records, func(r control.Record) bool { return !strings.HasPrefix(r.Key, "key.oidc-") && r.Key != "policy.home" })
 
 	s := start(t)

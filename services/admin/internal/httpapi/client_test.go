@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-const clientFile = "../../../internal/adminclient/operations.go"
+const clientFile = "../../../standalone/internal/adminclient/operations.go"
 
 // The operations of package adminclient are generated from the server's declarations.
 func TestClientIsUpToDate(t *testing.T) {
