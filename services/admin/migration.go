@@ -9,6 +9,9 @@ import (
 	"hangar.example/hangar.git/shared/runtime/process"
 )
 
+// levelOfRelease12 is the feature level of release 1.2.
+const levelOfRelease12 feature.Level = 19
+
 // migration lists the conversions of records that earlier releases wrote.
 func (s *Service) migration() *migration.Migration {
 	return &migration.Migration{
@@ -19,7 +22,7 @@ func (s *Service) migration() *migration.Migration {
 			{Name: "add PollBackups to the scopes of admin tokens", Pending: keys.HasOldScopes, Run: s.ops.Keys.MigrateScopes},
 			{Name: "withdraw ungranted built-in policies", Pending: s.ops.IAM.HasUngranted, Run: s.ops.IAM.WithdrawUngranted},
 			{Name: "recompute the policies of users", Below: feature.Oldest, Run: s.ops.IAM.RecomputeAll},
-			{Name: "keep the leading slashes of buckets", Below: feature.ProtectedHistory, Run: func(ctx context.Context) error {
+			{Name: "keep the leading slashes of buckets", Below: levelOfRelease12, Run: func(ctx context.Context) error {
 				return s.ops.Setup.KeepSlashes(ctx, s.deps.LiteralBuckets)
 			}},
 		},

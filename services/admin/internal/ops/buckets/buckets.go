@@ -356,7 +356,7 @@ func (o *Ops) Set(ctx context.Context, id object.BucketID, settings []setting.Ch
 
 // Configure changes settings of a bucket, unless the function may refuses the change.
 func (o *Ops) Configure(ctx context.Context, id object.BucketID, settings []setting.Change, may func(*catalog.Bucket) error) (ops.Receipt, error) {
-	if err := o.heeded(ctx, settings); err != nil {
+	if err := validateSettings(settings); err != nil {
 		return ops.Receipt{}, err
 	}
 
@@ -413,8 +413,8 @@ func (o *Ops) guard(ctx context.Context, id object.BucketID, change func(*catalo
 	return err
 }
 
-// heeded refuses settings that some process of the cluster would not heed.
-func (o *Ops) heeded(ctx context.Context, settings []setting.Change) error {
+// validateSettings returns the error of the first invalid change.
+func validateSettings(settings []setting.Change) error {
 	for _, c := range settings {
 		if err := c.Validate(); err != nil {
 			return err

@@ -43,7 +43,7 @@ func (s S3Buckets) Create(ctx context.Context, keyID, name string, settings ...s
 	}
 
 	in.Keys = s.ownedToo(in.Keys)
-	if err := s.heeded(ctx, settings); err != nil {
+	if err := validateSettings(settings); err != nil {
 		return object.BucketID{}, err
 	}
 	if err := in.Settings.Apply(settings...); err != nil {
