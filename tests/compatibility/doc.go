@@ -8,5 +8,6 @@
 //	go test ./tests/compatibility -run TestNothingIsRemoved -record COMMIT
 //
 // The lists are read from the Go source and from the generated reference pages, which other
-// tests keep equal to the code. So neither release has to be built.
+// tests keep equal to the code. So neither release has to be built. Go's test cache does not
+// notice changes to these files, which lie in another module: run the tests with -count=1.
 package compatibility
