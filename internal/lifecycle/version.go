@@ -8,7 +8,7 @@ import (
 
 // Release is the version of this source tree, and is stated nowhere else:
 // deploy/packages/describe.sh reads this line for binaries, packages, images and the chart.
-const Release = "1.3.0"
+const Release = "1.4.0"
 
 // pseudoVersion matches the end of a Go pseudo-version, and captures the start of its commit hash.
 var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{8})[0-9a-f]{4}$`)
