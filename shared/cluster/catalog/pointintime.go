@@ -93,7 +93,7 @@ func (b *Bucket) advanceHistory(prefix string, to time.Time) {
 		return
 	}
 	if len(b.PrefixHistoryFrom) >= maxHistoryPrefixes {
-		b.MergeHistoryPrefixes()
+		b.mergeHistoryPrefixes()
 	}
 
 	all := map[string]time.Time{} // a copy of the bucket may share the old map
@@ -102,9 +102,8 @@ func (b *Bucket) advanceHistory(prefix string, to time.Time) {
 	b.PrefixHistoryFrom = all
 }
 
-// MergeHistoryPrefixes moves PrefixHistoryFrom into HistoryFrom, which is less precise, but known
-// to processes below the level feature.ProtectedHistory.
-func (b *Bucket) MergeHistoryPrefixes() {
+// mergeHistoryPrefixes moves PrefixHistoryFrom into HistoryFrom, which is less precise.
+func (b *Bucket) mergeHistoryPrefixes() {
 	for _, from := range b.PrefixHistoryFrom {
 		b.HistoryFrom = laterOf(b.HistoryFrom, from)
 	}

@@ -124,7 +124,7 @@ func decodeRecord[T any](b []byte) (*T, error) {
 }
 
 func openEnvelope[T any](e envelope) (*T, error) {
-	if e.Format < feature.Released {
+	if e.Format < 1 {
 		return nil, fault.New(fault.Corrupt, "control record of format %d", e.Format)
 	}
 	if err := e.Format.Outgrown(); err != nil {

@@ -14,7 +14,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -202,7 +201,7 @@ func TestAuthenticationCannotBeTurnedOff(t *testing.T) {
 	ring := sealkey.Open([]sealkey.Line{{ID: foreign.ID(), Key: &foreign}}, c.view().Seals().Stored())
 	reset := require.Value(ring.Change(time.Now(), (*sealkey.Draft).Reset))(t)
 	forged := newKey(t, c.keyless)
-	c.overwrite(keyCluster, entry{value: require.Value(encodeRecord(catalog.Cluster{ID: "c", Level: feature.Released}))(t)})
+	c.overwrite(keyCluster, entry{value: require.Value(encodeRecord(catalog.Cluster{ID: "c", Level: 1}))(t)})
 	for name, e := range map[string]entry{
 		"deleted":   {marker: true},
 		"unflagged": {value: bytes.Replace(valid.value, []byte(`"authenticated":true`), []byte(`"authenticated":false`), 1)},

@@ -63,9 +63,3 @@ func (d *Document) exempts(s *statement, r *Request) bool {
 	}
 	return s.anonymous
 }
-
-// Extends reports whether the scope applies a Deny of d to users whom d itself exempts. Releases up
-// to 1.2 ignore the scope, and would admit these users. d may be nil.
-func (s DenyScope) Extends(d *Document) bool {
-	return s != "" && s != DenyAnonymous && d.has(deniesAnonymous)
-}

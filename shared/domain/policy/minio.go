@@ -21,8 +21,7 @@ const maxJoinedBytes = 128 << 10
 const currentVersion = "2012-10-17"
 
 // OfMinIO merges MinIO policies into one policy for access keys that keeps MinIO's semantics.
-// Storing the merged policy needs the feature level MinIO: see Translate. All errors are of type
-// *Error.
+// All errors are of type *Error.
 func OfMinIO(texts ...[]byte) (*Document, error) {
 	text, err := join(texts, func(map[string]json.RawMessage) (bool, error) { return true, nil })
 	if err != nil {

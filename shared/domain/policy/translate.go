@@ -17,25 +17,6 @@ var versionedActions = map[string]string{
 	"s3:getobjectattributes": "s3:GetObjectVersionAttributes",
 }
 
-// Translate is used instead of OfMinIO in clusters below the feature level MinIO. Translate
-// rewrites MinIO policies into one policy with AWS's semantics, which allows less and lacks the
-// actions that only MinIO has. All errors are of type *Error.
-func Translate(texts ...[]byte) (*Document, error) {
-	kept := false
-	text, err := join(texts, func(s map[string]json.RawMessage) (bool, error) {
-		keep, err := translateStatement(s)
-		kept = kept || keep
-		return keep, err
-	})
-	if err != nil {
-		return nil, err
-	}
-	if !kept {
-		return nil, malformed("", "The policy has no statement with actions that Hangar supports")
-	}
-	return ForKey(text)
-}
-
 // translateStatement rewrites a statement's actions. It returns false if the statement has only
 // actions that are specific to MinIO.
 func translateStatement(s map[string]json.RawMessage) (keep bool, err error) {
