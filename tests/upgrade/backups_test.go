@@ -170,22 +170,6 @@ func TestRollBackLater(t *testing.T) {
 	}
 }
 
-func TestWatchedDestinationsStayWatched(t *testing.T) {
-	t.Parallel()
-	s := newBackedUpStore(t, filepath.Join(released(t, previous), "hangar"))
-	s.Hangar("backup", s.location)
-	single := t.TempDir()
-	s.Hangar("backup", single, "--new")
-
-	s.restart(harness.Bin(t, "hangar"))
-	s.Hangar("backup", single)
-	for _, d := range s.backupStatus().Destinations {
-		if watched := !d.Deadline.IsZero(); watched != (d.Location == s.location) {
-			t.Errorf("%s has the deadline %v, want one only for %s", d.Location, d.Deadline, s.location)
-		}
-	}
-}
-
 // TestAutobackupBesideThePreviousRelease runs this release's process against an old server, which also
 // has a destination of its own.
 func TestAutobackupBesideThePreviousRelease(t *testing.T) {

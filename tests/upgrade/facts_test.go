@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -62,7 +63,7 @@ func (f facts) differences(now facts) (wrong []string) {
 	for _, name := range slices.Sorted(maps.Keys(f)) {
 		var was, is any
 		if json.Unmarshal(f[name], &was) != nil || json.Unmarshal(now[name], &is) != nil || !covers(is, was) {
-			wrong = append(wrong, fmt.Sprintf("%s: %.300s instead of %.300s", name, now[name], f[name]))
+			wrong = append(wrong, fmt.Sprintf("%s: %.2000s instead of %.2000s", name, now[name], f[name]))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(now)) {
@@ -71,6 +72,37 @@ func (f facts) differences(now facts) (wrong []string) {
 		}
 	}
 	return wrong
+}
+
+// backedUpBy returns the part of f that a backup of the given release contains. No backup has
+// unfinished uploads or K2V causality tokens, and those before release 1.0 have only current versions.
+func (f facts) backedUpBy(t *testing.T, commit string) facts {
+	t.Helper()
+	currentOnly := commit == release02 || commit == release03
+	kept := facts{}
+	for name, value := range f {
+		switch kind, _, _ := strings.Cut(name, " "); kind {
+		case "upload":
+		case "bucket":
+			var info map[string]any
+			require.NoError(t, json.Unmarshal(value, &info))
+			maps.DeleteFunc(info, func(field string, _ any) bool {
+				return strings.HasPrefix(field, "unfinished") || currentOnly && strings.HasPrefix(field, "noncurrent")
+			})
+			kept.add(t, name, info)
+		case "item":
+			var valuesAndToken []any
+			require.NoError(t, json.Unmarshal(value, &valuesAndToken))
+			kept.add(t, name, valuesAndToken[0])
+		case "version", "delete":
+			if !currentOnly {
+				kept[name] = value
+			}
+		default:
+			kept[name] = value
+		}
+	}
+	return kept
 }
 
 // covers reports whether the first JSON value contains everything in the second JSON value. Bucket
@@ -129,25 +161,38 @@ func withXMLNames(v any) any {
 // written by store.load are skipped.
 func (s *store) look(ctx context.Context) facts {
 	s.t.Helper()
-	f := facts{}
-	var buckets []struct {
-		ID      string
-		Created any
-		Names   []string `json:"globalAliases"`
+	f := s.describeAccess()
+	for _, b := range s.listBuckets() {
+		s.lookInto(ctx, f, b.Names[0])
+		if b.Names[0] == versionedBucket {
+			s.describeVersions(ctx, f)
+		}
 	}
+	return f
+}
 
+type listedBucket struct {
+	ID    string
+	Names []string `json:"globalAliases"`
+}
+
+func (s *store) listBuckets() (buckets []listedBucket) {
+	s.t.Helper()
 	s.call(http.MethodGet, "ListBuckets", nil, &buckets)
-	for _, b := range buckets {
+	return buckets
+}
+
+// describeAccess describes the buckets, access keys and tokens, for which it needs no access key.
+func (s *store) describeAccess() facts {
+	s.t.Helper()
+	f := facts{}
+	for _, b := range s.listBuckets() {
 		var info map[string]any
 		s.call(http.MethodGet, "GetBucketInfo?id="+b.ID, nil, &info)
 		for _, counted := range []string{"objects", "bytes"} {
 			delete(info, counted)
 		}
 		f.add(s.t, "bucket "+b.Names[0], info)
-		s.lookInto(ctx, f, b.Names[0])
-		if b.Names[0] == versionedBucket {
-			s.describeVersions(ctx, f)
-		}
 	}
 
 	var keys []struct{ ID string }

@@ -99,6 +99,7 @@ func (s *store) fillUploads(ctx context.Context, c *s3.Client, bucket *string) {
 }
 
 func (s *store) fillSettings(ctx context.Context, c *s3.Client) {
+	s.call(http.MethodPost, "UpdateKey?id="+harness.AccessKey, map[string]any{"allow": map[string]any{"createBucket": true}}, nil)
 	second := aws.String("second")
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: second})
 	require.NoError(s.t, err)
@@ -124,10 +125,15 @@ func (s *store) fillSettings(ctx context.Context, c *s3.Client) {
 	s.call(http.MethodPost, "CreateAdminToken", map[string]any{"name": "reader", "scope": []string{"ListBuckets"}}, nil)
 }
 
-// load writes objects until ctx ends, and returns the sizes of the acknowledged objects by key. An
-// object's content is body(size, size).
-func (s *store) load(ctx context.Context) map[string]int {
+// load writes objects, calls kill in the middle of that, and returns the sizes of the acknowledged
+// objects by key. An object's content is body(size, size).
+func (s *store) load(ctx context.Context, kill func()) map[string]int {
+	const killAfter = 30
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+
 	acked := map[string]int{}
+	enough := make(chan struct{})
 	var mu sync.Mutex // guards acked
 	var wg sync.WaitGroup
 	for w := range 4 {
@@ -137,14 +143,27 @@ func (s *store) load(ctx context.Context) map[string]int {
 				key := fmt.Sprintf("%s%d/%d", loaded, w, i)
 				size := []int{100, 5_000, 60_000}[i%3]
 				_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: aws.String(harness.Bucket), Key: &key, Body: bytes.NewReader(body(size, size))})
-				if err == nil {
-					mu.Lock()
-					acked[key] = size
-					mu.Unlock()
+				if err != nil {
+					continue
 				}
+
+				mu.Lock()
+				acked[key] = size
+				if len(acked) == killAfter {
+					close(enough)
+				}
+				mu.Unlock()
 			}
 		})
 	}
+
+	select {
+	case <-enough:
+	case <-ctx.Done():
+		s.t.Fatal("too few writes were acknowledged")
+	}
+	kill()
+	stop()
 	wg.Wait()
 	return acked
 }

@@ -2,9 +2,7 @@ package upgrade
 
 import (
 	"context"
-	"encoding/json"
-	"os"
-	"path/filepath"
+	"fmt"
 	"testing"
 	"time"
 
@@ -15,29 +13,15 @@ import (
 // replication factor to 2, and removes the nodes again. All data must be intact after each change.
 func TestReleasedDataCanBeReplicated(t *testing.T) {
 	t.Parallel()
-	packed, responses := fixture(first)
-	var want said
-	b, err := os.ReadFile(responses)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := json.Unmarshal(b, &want); err != nil {
-		t.Fatal(err)
-	}
-
-	dir := t.TempDir()
-	if err := unpack(packed, filepath.Join(dir, "first")); err != nil {
-		t.Fatal(err)
-	}
-
+	want := readResponses(t, release01)
 	ctx := harness.Context(t)
 	nats := harness.FreeAddr(t)
-	server := harness.StartOn(t, filepath.Join(dir, "first"), "HANGAR_NATS_LISTEN="+nats, "HANGAR_NATS_TOKEN=secret")
-	s := &store{t: t, s3: server.S3, k2v: server.K2V, admin: server.Admin}
+	server := harness.StartOn(t, unpackFixture(t, release01), "HANGAR_NATS_LISTEN="+nats, "HANGAR_NATS_TOKEN=secret")
+	s := storeOf(t, server)
 	for _, service := range []string{"meta", "blocks"} {
 		ops := harness.FreeAddr(t)
 		p := harness.Run(t, []string{
-			"HANGAR_NATS_URL=nats://" + nats, "HANGAR_NATS_TOKEN=secret", "HANGAR_ZONE=second", "HANGAR_OPS_ADDR=" + ops, "HANGAR_DATA_DIR=" + filepath.Join(dir, service),
+			"HANGAR_NATS_URL=nats://" + nats, "HANGAR_NATS_TOKEN=secret", "HANGAR_ZONE=second", "HANGAR_OPS_ADDR=" + ops, "HANGAR_DATA_DIR=" + t.TempDir(),
 		}, harness.Bin(t, service))
 		t.Cleanup(p.Stop)
 	}
@@ -74,10 +58,7 @@ func TestReleasedDataCanBeReplicated(t *testing.T) {
 			pause(ctx, t)
 		}
 
-		for _, wrong := range want.Facts.differences(s.look(ctx)) {
-			t.Errorf("change %d: %s", i+1, wrong)
-		}
-		s.compareLoad(ctx, want.Load)
+		s.compare(ctx, fmt.Sprint("change ", i+1), want)
 	}
 }
 

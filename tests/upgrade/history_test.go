@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -12,35 +11,41 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"hangar.example/hangar.git/internal/test/require"
-	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/tests/harness"
 )
+
+// The feature levels of releases 1.1 and 1.2.
+const (
+	level11 = 18
+	level12 = 19
+)
+
+// historyFixtures maps each fixture to the levels of the releases that its store has run.
+var historyFixtures = map[string][]int{
+	release11 + "-history":                   {level11},
+	release12 + "-history":                   {level12},
+	release11 + "-" + release12 + "-history": {level11, level12},
+}
 
 // historyStore is a store whose application clones, erases and replicates under each release. The
 // buckets and folders of a release carry its feature level in their names.
 type historyStore struct {
 	*job
 	// good holds the time before the unwanted changes of each level.
-	good map[feature.Level]string
+	good map[int]string
 }
 
 func TestClonesAndHistoriesAcrossUpgrades(t *testing.T) {
 	t.Parallel()
-	for name, levels := range map[string][]feature.Level{
-		"1.1":         {feature.Rewind, feature.Newest},
-		"1.2":         {feature.ProtectedHistory, feature.Newest},
-		"1.1 and 1.2": {feature.Rewind, feature.ProtectedHistory, feature.Newest},
-	} {
+	for name, levels := range historyFixtures {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := historyStore{job: &job{t: t, dir: t.TempDir()}, good: map[feature.Level]string{}}
-			for _, level := range levels {
-				s.runRelease(level)
-				s.clone(level)
-				s.change(level)
-			}
-			for _, level := range levels {
+			s := historyStore{job: &job{t: t, dir: t.TempDir()}}
+			readFixture(t, name, &s.good)
+			s.start(harness.Bin(t, "hangar"), unpackFixture(t, name), newest)
+			s.use(newest)
+
+			for _, level := range append(levels, newest) {
 				s.checkClone(level)
 				s.checkRewind(level)
 			}
@@ -48,37 +53,42 @@ func TestClonesAndHistoriesAcrossUpgrades(t *testing.T) {
 	}
 }
 
-// runRelease starts or upgrades the store, and waits for the release's feature level.
-func (s historyStore) runRelease(level feature.Level) {
-	binary := map[feature.Level]string{
-		feature.Rewind:           filepath.Join(released(s.t, release11), "hangar"),
-		feature.ProtectedHistory: filepath.Join(released(s.t, previous), "hangar"),
-		feature.Newest:           harness.Bin(s.t, "hangar"),
-	}[level]
+// historyDuration keeps the versions of a fixture from expiring.
+const historyDuration = "36500d"
 
-	if s.server == nil {
-		s.server = startRelease(s.t, binary, s.t.TempDir())
-		s.other = s.server
-		s.run(0, `hangar key import staging-app "$SECRET" --name staging-app`)
-		s.run(0, `echo '{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"arn:aws:s3:::staging-*"}]}' >policy`)
-		s.run(0, "hangar key policy staging-app policy")
-		s.run(0, "hangar bucket set test-bucket --history 30d")
-		s.put("shared", "good")
-	} else {
+func makeHistory(t *testing.T, name string, levels []int) {
+	s := historyStore{job: &job{t: t, dir: t.TempDir()}, good: map[int]string{}}
+	dir := t.TempDir()
+	for i, level := range levels {
+		s.start(hangarOf(t, map[int]string{level11: release11, level12: release12}[level]), dir, level)
+		if i == 0 {
+			s.run(0, `hangar key import staging-app "$SECRET" --name staging-app`)
+			s.run(0, `echo '{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"arn:aws:s3:::staging-*"}]}' >policy`)
+			s.run(0, "hangar key policy staging-app policy")
+			s.run(0, "hangar bucket set test-bucket --history "+historyDuration)
+			s.put("shared", "good")
+		}
+		s.use(level)
 		s.server.Stop()
-		s.server.Binary = binary
-		s.server.Restart()
-		s.server.Process.AwaitReady()
 	}
+	writeFixture(t, name, s.good)
+	packFixture(t, name, dir)
+}
 
-	require.Until(s.t, "the feature level rises", func() bool {
-		var status adminv2.ClusterStatus
-		s.server.AdminCall("GET", "/v2/GetClusterStatus", nil, &status)
-		return status.FeatureLevel == level
-	}, require.Within(2*time.Minute))
-	if level >= feature.ProtectedHistory {
-		s.run(0, "hangar bucket set test-bucket --protected-history 30d")
+// start starts a release, and waits for its feature level.
+func (s historyStore) start(binary, dir string, level int) {
+	s.server = startRelease(s.t, binary, dir)
+	s.other = s.server
+	storeOf(s.t, s.server).awaitLevel(harness.Context(s.t), level)
+}
+
+// use does the application's work under one release.
+func (s historyStore) use(level int) {
+	if level >= level12 {
+		s.run(0, "hangar bucket set test-bucket --protected-history "+historyDuration)
 	}
+	s.clone(level)
+	s.change(level)
 }
 
 func (s historyStore) run(code int, command string) string {
@@ -95,16 +105,16 @@ func (s historyStore) put(key, content string) (versionID *string) {
 	return require.Value(harness.SDK(s.server.S3).PutObject(harness.Context(s.t), in))(s.t).VersionId
 }
 
-func (s historyStore) clone(level feature.Level) {
+func (s historyStore) clone(level int) {
 	output := s.run(0, fmt.Sprintf("plain bucket clone test-bucket staging-%d", level))
-	if level == feature.Newest && !strings.Contains(output, "staging-app") {
+	if level == newest && !strings.Contains(output, "staging-app") {
 		s.t.Errorf("want staging-app among the readers, got:\n%s", output)
 	}
 }
 
 // checkClone verifies that only the clone of release 1.2 refuses the key, as it did in that release.
-func (s historyStore) checkClone(level feature.Level) {
-	limited := level == feature.ProtectedHistory
+func (s historyStore) checkClone(level int) {
+	limited := level == level12
 	if r := s.request("staging-app", "GET", fmt.Sprintf("staging-%d/shared", level), ""); (r.code != 0) != limited {
 		s.t.Errorf("clone of level %d: got the status %d, want refused = %v", level, r.code, limited)
 	}
@@ -114,7 +124,7 @@ func (s historyStore) checkClone(level feature.Level) {
 }
 
 // change makes the changes that checkRewind takes back.
-func (s historyStore) change(level feature.Level) {
+func (s historyStore) change(level int) {
 	ctx, client, bucket := harness.Context(s.t), harness.SDK(s.server.S3), new(harness.Bucket)
 	remove := func(key string, id *string, options ...func(*s3.Options)) {
 		require.Value(client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: bucket, Key: &key, VersionId: id}, options...))(s.t)
@@ -130,7 +140,7 @@ func (s historyStore) change(level feature.Level) {
 
 	remove(erased+"file", id)
 	remove(docs+"scratch", s.put(docs+"scratch", "after"))
-	if level == feature.Newest { // earlier releases record too little about these changes
+	if level == newest { // earlier releases record too little about these changes
 		tags := &types.Tagging{TagSet: []types.Tag{{Key: new("a"), Value: new("1")}}}
 		require.Value(client.PutObjectTagging(ctx, &s3.PutObjectTaggingInput{Bucket: bucket, Key: new(docs + "report"), Tagging: tags}))(s.t)
 		s.run(0, "hangar object restore test-bucket "+docs+"trash")
@@ -145,7 +155,7 @@ func (s historyStore) change(level feature.Level) {
 	s.put(docs+"planted", "bad")
 }
 
-func (s historyStore) checkRewind(level feature.Level) {
+func (s historyStore) checkRewind(level int) {
 	rewind := "plain bucket rewind test-bucket --yes --to " + s.good[level] + " --prefix "
 	docs, erased := fmt.Sprintf("docs-%d/", level), fmt.Sprintf("erased-%d/", level)
 
@@ -156,7 +166,7 @@ func (s historyStore) checkRewind(level feature.Level) {
 		}
 	}
 
-	if level >= feature.ProtectedHistory { // release 1.1 does not record erased objects
+	if level >= level12 { // release 1.1 does not record erased objects
 		if output := s.run(6, rewind+erased); !strings.Contains(output, erased+"file") {
 			s.t.Errorf("want the name of the erased object, got:\n%s", output)
 		}

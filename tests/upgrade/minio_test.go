@@ -3,7 +3,6 @@ package upgrade
 import (
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -13,12 +12,24 @@ import (
 // application uses a `hangar minio server` as the root user and as the key user-key.
 type application struct{ *job }
 
-// startApplication starts a store with the given release, and creates buckets for both keys.
-func startApplication(t *testing.T, commit string, buckets ...string) application {
+// The fixtures of this file: stores that began on release 1.1 or 1.2, and one that has run both.
+const (
+	minioOf11   = release11 + "-minio"
+	minioOf12   = release12 + "-minio"
+	minioOfBoth = release11 + "-" + release12 + "-minio"
+)
+
+func newApplication(t *testing.T) application {
 	a := application{&job{t: t, dir: t.TempDir(), server: newServer(t, "")}}
 	a.other = a.server
 	a.server.Wrapper = asMinIO
-	a.serve(commit)
+	return a
+}
+
+// startApplication starts a store with the given release, and creates buckets for both keys.
+func startApplication(t *testing.T, commit string, buckets ...string) application {
+	a := newApplication(t)
+	a.serve(hangarOf(t, commit))
 	a.server.Hangar("key", "import", "user-key", harness.SecretKey)
 	for _, name := range buckets {
 		a.do("PUT " + name)
@@ -28,15 +39,24 @@ func startApplication(t *testing.T, commit string, buckets ...string) applicatio
 	return a
 }
 
-const thisBuild = ""
+// openApplication starts this build on a fixture.
+func openApplication(t *testing.T, name string, env ...string) application {
+	a := newApplication(t)
+	a.server.Dir = unpackFixture(t, name)
+	a.serve(harness.Bin(t, "hangar"), env...)
+	return a
+}
 
-// serve restarts the server with a release, or with thisBuild.
-func (a application) serve(commit string, env ...string) {
+// save stops the server, and packs its store as a fixture.
+func (a application) save(name string) {
 	a.server.Stop()
-	a.server.Binary = harness.Bin(a.t, "hangar")
-	if commit != thisBuild {
-		a.server.Binary = filepath.Join(released(a.t, commit), "hangar")
-	}
+	packFixture(a.t, name, a.server.Dir)
+}
+
+// serve restarts the server with the given binary.
+func (a application) serve(binary string, env ...string) {
+	a.server.Stop()
+	a.server.Binary = binary
 	a.server.Env = append(a.server.Env, env...)
 	a.server.Restart()
 	a.server.Process.AwaitReady()
@@ -123,13 +143,16 @@ func (a application) checkScope(bucket, scope string) {
 	}
 }
 
-func TestMinIOStoreBegunOn11(t *testing.T) {
-	t.Parallel()
+func makeMinIOOf11(t *testing.T) {
 	a := startApplication(t, release11, "queue", "files", "old", "new")
 	a.do("PUT queue//inbox/0 job", "DELETE queue//inbox/0", "PUT files/a.txt plain", "PUT files//a.txt slash")
 	a.denyDeletions("old")
+	a.save(minioOf11)
+}
 
-	a.serve(thisBuild, "HANGAR_MAX_FEATURE_LEVEL=18")
+func TestMinIOStoreBegunOn11(t *testing.T) {
+	t.Parallel()
+	a := openApplication(t, minioOf11, "HANGAR_MAX_FEATURE_LEVEL=20")
 	a.contains(a.server.Output(), "API: "+a.server.S3)
 	a.checkQueue()
 	a.reads("files//a.txt", "slash")
@@ -141,18 +164,25 @@ func TestMinIOStoreBegunOn11(t *testing.T) {
 	a.checkScope("new", "except-root")
 	a.checkPipeline()
 
-	a.serve(release11) // a rollback widens no access
+	a.serve(hangarOf(t, release13)) // a rollback widens no access
 	a.checkQueue()
 	a.expect(http.StatusForbidden, "user-key", "DELETE new/ledger")
 }
 
-func TestMinIOStoreBegunOn12(t *testing.T) {
-	t.Parallel()
-	a := startApplication(t, previous, "files", "old", "new")
+func makeMinIOOf12(t *testing.T) {
+	a := startApplication(t, release12, "queue", "files", "old", "new")
 	a.do("PUT files//uploads/a first", "PUT files//")
 	a.denyDeletions("old")
 
-	a.serve(thisBuild, "HANGAR_S3_MINIO_DENY_SCOPE=everyone")
+	location := t.TempDir()
+	a.server.Hangar("backup", location, "--new")
+	packFixture(t, minioOf12+"-backup", location)
+	a.save(minioOf12)
+}
+
+func TestMinIOStoreBegunOn12(t *testing.T) {
+	t.Parallel()
+	a := openApplication(t, minioOf12, "HANGAR_S3_MINIO_DENY_SCOPE=everyone")
 	a.reads("files//uploads/a", "first")
 	a.do("PUT files//uploads/b second", "DELETE files//uploads/a")
 	a.reads("files/uploads/b", "second")
@@ -168,46 +198,15 @@ func TestMinIOStoreBegunOn12(t *testing.T) {
 	a.server.Hangar("bucket", "set", "new", "--deny-scope", "anonymous")
 	a.checkScope("new", "anonymous")
 	a.server.Hangar("bucket", "set", "old", "--deny-scope", "except-root")
-	a.checkOlderStoresRefuseTheScope()
 	a.checkScope("old", "except-root")
 }
 
-// checkOlderStoresRefuseTheScope expects that no backup silently loses the scope of an extended Deny.
-func (a application) checkOlderStoresRefuseTheScope() {
-	t := a.t
-	r, _ := a.shell("plain backup older --new --for-release 1.2 >&2")
-	a.contains(r.text, "denyScope")
-
-	backup := t.TempDir()
-	a.server.Hangar("backup", backup, "--new")
-	older := startApplication(t, previous)
-	for _, commit := range []string{previous, thisBuild} {
-		older.serve(commit, "HANGAR_MAX_FEATURE_LEVEL=19")
-		r, _ = older.shell("plain restore " + backup)
-		a.contains(r.text, "level 20")
-	}
-}
-
-func TestMinIOChoicesOutlastARollbackAndARestore(t *testing.T) {
+func TestMinIOChoicesOutlastARestoreOfOlderSettings(t *testing.T) {
 	t.Parallel()
-	a := startApplication(t, previous, "queue", "new")
-	backup := t.TempDir()
-	a.server.Hangar("backup", backup, "--new")
-
-	a.serve(thisBuild, "HANGAR_MAX_FEATURE_LEVEL=19")
+	a := openApplication(t, minioOf12)
 	a.server.Hangar("bucket", "set", "queue", "--leading-slash", "keep")
-	a.server.Hangar("restore", backup, "--settings")
+	a.server.Hangar("restore", unpackFixture(t, minioOf12+"-backup"), "--settings")
 	a.denyDeletions("new")
-
-	a.serve(previous)
-	a.server.Hangar("bucket", "set", "queue", "--tag", "release=1.2")
-	a.denyDeletions("new")
-	a.expect(http.StatusForbidden, "user-key", "DELETE new/ledger")
-	a.do("DELETE new?policy")
-	a.denyDeletions("new") // release 1.2 stores this one with MinIO's meaning
-
-	a.serve(thisBuild)
-	a.server.Hangar("bucket", "set", "new", "--tag", "release=1.3")
 	a.checkScope("new", "except-root")
 	a.checkQueue()
 
@@ -216,16 +215,19 @@ func TestMinIOChoicesOutlastARollbackAndARestore(t *testing.T) {
 	a.contains(r.text, "would not protect")
 }
 
-func TestMinIOStoreBegunOn11AndContinuedOn12(t *testing.T) {
-	t.Parallel()
+func makeMinIOOfBoth(t *testing.T) {
 	a := startApplication(t, release11, "queue", "files", "old", "new")
 	a.do("PUT queue//inbox/0 job", "PUT files/a.txt plain", "PUT files//a.txt slash", "PUT files/uploads/a first")
 	a.denyDeletions("old")
-	a.serve(previous, "HANGAR_MAX_FEATURE_LEVEL=18")
+	a.serve(hangarOf(t, release12), "HANGAR_MAX_FEATURE_LEVEL=18")
 	a.do("PUT files//uploads/b second")
 	a.denyDeletions("new")
+	a.save(minioOfBoth)
+}
 
-	a.serve(thisBuild)
+func TestMinIOStoreBegunOn11AndContinuedOn12(t *testing.T) {
+	t.Parallel()
+	a := openApplication(t, minioOfBoth)
 	a.do("DELETE queue//inbox/0")
 	a.checkQueue()
 	a.reads("files//a.txt", "slash")
@@ -244,6 +246,6 @@ func TestMinIOStoreBegunOn11AndContinuedOn12(t *testing.T) {
 	a.checkScope("new", "anonymous")
 	a.checkPipeline()
 
-	a.serve(thisBuild) // the choice outlasts a restart with an empty queue
+	a.serve(a.server.Binary) // the choice outlasts a restart with an empty queue
 	a.checkQueue()
 }

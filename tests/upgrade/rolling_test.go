@@ -24,10 +24,9 @@ import (
 
 // The commits that the tests upgrade from.
 const (
-	first     = "b78d760"
-	release11 = "3e6f5fd"
+	first = release01
 	// previous is the newest release. tests/released.sh must build it.
-	previous = "2e5954f"
+	previous = release12
 )
 
 // released returns the directory with the binaries of a commit.

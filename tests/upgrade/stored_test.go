@@ -1,20 +1,18 @@
 package upgrade
 
 import (
-	"archive/tar"
 	"bytes"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -23,12 +21,33 @@ import (
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/harness/fleet"
 )
 
-// fixture returns the paths of a release's packed data directory and of its API responses.
-func fixture(commit string) (packed, responses string) {
-	return "testdata/" + commit + ".tar.gz", "testdata/" + commit + ".json"
-}
+// The commits of the releases, which also name their fixtures.
+const (
+	release01 = "b78d760"
+	release02 = "5c23a19"
+	release03 = "aa9e205"
+	release10 = "78a1c6f"
+	release11 = "3e6f5fd"
+	release12 = "2e5954f"
+	release13 = "b32bda5"
+)
+
+// Two stores of release 1.3 are still at feature level 19.
+const (
+	// heldStore is a single server with HANGAR_MAX_FEATURE_LEVEL=19.
+	heldStore = release13 + "-held"
+	// degradedCluster has separate processes. The storage nodes of its third zone died under release 1.2.
+	degradedCluster = release13 + "-degraded"
+)
+
+// releasesWithBackups lacks release 0.1, which had no backup command.
+var releasesWithBackups = []string{release02, release03, release10, release11, release12, release13}
+
+// betweenBackups is the object that only the second backup of a fixture has.
+var betweenBackups = map[string]int{loaded + "between-backups": 5000}
 
 // The type `said` holds a release's API responses about its stored data.
 type said struct {
@@ -37,47 +56,136 @@ type said struct {
 	Load map[string]int `json:"load"`
 }
 
+// unpackFixture extracts the files of a fixture into a new directory.
+func unpackFixture(t *testing.T, name string) (dir string) {
+	t.Helper()
+	dir = filepath.Join(t.TempDir(), "data")
+	require.NoError(t, unpack("testdata/"+name+".tar.gz", dir))
+	return dir
+}
+
+// readFixture decodes the JSON file of a fixture.
+func readFixture(t *testing.T, name string, into any) {
+	t.Helper()
+	require.NoError(t, json.Unmarshal(require.Value(os.ReadFile("testdata/"+name+".json"))(t), into))
+}
+
+func readResponses(t *testing.T, name string) (want said) {
+	t.Helper()
+	readFixture(t, name, &want)
+	if len(want.Facts) < 30 || len(want.Load) < 10 {
+		t.Fatalf("%s has %d facts and a load of %d", name, len(want.Facts), len(want.Load))
+	}
+	return want
+}
+
+func storeOf(t *testing.T, server *harness.Server) *store {
+	return &store{t: t, s3: server.S3, k2v: server.K2V, admin: server.Admin}
+}
+
 // TestReleasedDataOpens checks that a data directory left by a killed server of an earlier
 // release opens with all its data, on the first start and again on the second.
 func TestReleasedDataOpens(t *testing.T) {
 	t.Parallel()
-	for _, commit := range []string{first, release11, previous} {
-		t.Run(commit, func(t *testing.T) { openFixture(t, commit) })
+	for _, name := range append([]string{release01, heldStore}, releasesWithBackups...) {
+		t.Run(name, func(t *testing.T) {
+			want := readResponses(t, name)
+			ctx := harness.Context(t)
+			server := harness.StartOn(t, unpackFixture(t, name))
+			s := storeOf(t, server)
+			for _, start := range []string{"the first start", "the second start"} {
+				s.compare(ctx, start, want)
+				s.awaitLevel(ctx, newest) // the control state now has the current format
+				server.Kill()
+				server.Restart()
+			}
+			s.goOn(ctx)
+		})
 	}
 }
 
-func openFixture(t *testing.T, commit string) {
-	packed, responses := fixture(commit)
-	var want said
-	b, err := os.ReadFile(responses)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := json.Unmarshal(b, &want); err != nil {
-		t.Fatal(err)
-	}
-	if len(want.Facts) < 30 || len(want.Load) < 10 {
-		t.Fatalf("%s has %d facts and a load of %d", responses, len(want.Facts), len(want.Load))
-	}
+// TestReleasedBackupsRestore restores the second backup that each release made of its stored data into
+// a new store, which then continues these backups.
+func TestReleasedBackupsRestore(t *testing.T) {
+	t.Parallel()
+	for _, commit := range releasesWithBackups {
+		t.Run(commit, func(t *testing.T) {
+			want := readResponses(t, commit)
+			maps.Copy(want.Load, betweenBackups)
+			location := unpackFixture(t, commit+"-backup")
 
-	dir := filepath.Join(t.TempDir(), "data")
-	if err := unpack(packed, dir); err != nil {
-		t.Fatal(err)
+			server, got := restore(t, harness.Bin(t, "hangar"), location, want.Facts)
+			for _, wrong := range want.Facts.backedUpBy(t, commit).differences(got.backedUpBy(t, commit)) {
+				t.Error(wrong)
+			}
+			storeOf(t, server).compareLoad(harness.Context(t), want.Load)
+			server.Hangar("backup", location, "--verify")
+		})
 	}
+}
 
+// restore restores a backup into a new server. It describes the store, without the key, bucket and token
+// that this server created for itself, unless the source had them too.
+func restore(t *testing.T, binary, location string, source facts) (*harness.Server, facts) {
+	t.Helper()
+	server := harness.NewServer(t, t.TempDir(), "HANGAR_ADMIN_TOKEN="+harness.AdminToken)
+	server.Binary = binary
+	server.Launch(nil, "server").AwaitReady()
+	s := storeOf(t, server)
+	own := s.describeAccess()
+	server.Hangar("restore", location)
+
+	got := s.look(harness.Context(t))
+	maps.DeleteFunc(got, func(name string, _ json.RawMessage) bool { return own[name] != nil && source[name] == nil })
+	return server, got
+}
+
+// TestClusterWithDeadNodesOpens checks that nodes which will never return do not delay an upgrade.
+func TestClusterWithDeadNodesOpens(t *testing.T) {
+	t.Parallel()
 	ctx := harness.Context(t)
-	server := harness.StartOn(t, dir)
-	s := &store{t: t, s3: server.S3, k2v: server.K2V, admin: server.Admin}
-	for _, start := range []string{"the first", "the second"} {
-		for _, wrong := range want.Facts.differences(s.look(ctx)) {
-			t.Errorf("%s start: %s", start, wrong)
-		}
-		s.compareLoad(ctx, want.Load)
-		s.awaitLevel(ctx, newest) // the control state now has the current format
-		server.Kill()
-		server.Restart()
-	}
+	c := startDegradedCluster(t, filepath.Dir(harness.Bin(t, "hangar")), nil)
+	s := clusterStore(ctx, t, c)
+
+	s.compare(ctx, "the first start", readResponses(t, degradedCluster))
 	s.goOn(ctx)
+}
+
+// startDegradedCluster starts the surviving processes of degradedCluster, and does not wait for them.
+func startDegradedCluster(t *testing.T, bin string, env map[string][]string) *fleet.Fleet {
+	t.Helper()
+	c := fleet.New(t, fleet.Options{Bin: bin, Dir: unpackFixture(t, degradedCluster), Env: env})
+	require.NoError(t, c.Brokers("zone-1"))
+	for _, name := range []string{"admin-1", "meta-1", "meta-2", "blocks-1", "blocks-2", "gateway-1"} {
+		service, zone, _ := strings.Cut(name, "-")
+		require.NoError(t, c.Add(name, service, "zone-"+zone))
+	}
+	return c
+}
+
+// clusterStore waits until all processes serve, and returns the endpoints of the last gateway and admin process.
+func clusterStore(ctx context.Context, t *testing.T, c *fleet.Fleet) *store {
+	t.Helper()
+	s := &store{t: t}
+	for _, m := range c.Members() {
+		require.NoError(t, c.AwaitHealthy(ctx, m.Name))
+		switch m.Service {
+		case fleet.Admin:
+			s.admin = m.API
+		case fleet.Gateway:
+			s.s3, s.k2v = m.API, m.K2V
+		}
+	}
+	return s
+}
+
+// compare reports each difference between the store and a release's responses.
+func (s *store) compare(ctx context.Context, when string, want said) {
+	s.t.Helper()
+	for _, wrong := range want.Facts.differences(s.look(ctx)) {
+		s.t.Errorf("%s: %s", when, wrong)
+	}
+	s.compareLoad(ctx, want.Load)
 }
 
 func (s *store) compareLoad(ctx context.Context, load map[string]int) {
@@ -138,123 +246,5 @@ func (s *store) goOn(ctx context.Context) {
 	now := s.look(ctx)
 	if f := (facts{"parts": now["object "+*in.Bucket+"/parts"]}); !bytes.Contains(now["object "+*in.Bucket+"/unfinished"], []byte(`"size":5255225`)) || f["parts"] == nil {
 		s.t.Errorf("completed: %s", now["object "+*in.Bucket+"/unfinished"])
-	}
-}
-
-// TestMakeStored writes the testdata of TestReleasedDataOpens with the release whose seven-digit commit
-// hash is in HANGAR_TEST_MAKE_STORED.
-func TestMakeStored(t *testing.T) {
-	t.Parallel()
-	commit := os.Getenv("HANGAR_TEST_MAKE_STORED")
-	if commit == "" {
-		t.Skip("HANGAR_TEST_MAKE_STORED is not set")
-	}
-
-	packed, responses := fixture(commit)
-	ctx := harness.Context(t)
-	dir := filepath.Join(t.TempDir(), "data")
-	p := startRelease(t, filepath.Join(released(t, commit), "hangar"), dir)
-	s := &store{t: t, s3: p.S3, k2v: p.K2V, admin: p.Admin}
-	s.fill(ctx)
-	if commit != first {
-		s.fillVersions(ctx)
-	}
-
-	out := said{Facts: s.look(ctx)}
-	during, stop := context.WithCancel(ctx)
-	time.AfterFunc(time.Second/3, func() { p.Kill(); stop() }) // kills the server under load
-	out.Load = s.load(during)
-	b, err := json.MarshalIndent(out, "", " ")
-	if err == nil {
-		err = os.WriteFile(responses, append(b, '\n'), 0o644)
-	}
-	if err = errors.Join(err, pack(dir, packed)); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func pack(dir, file string) (err error) {
-	f, err := os.Create(file)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-
-	z, err := gzip.NewWriterLevel(f, gzip.BestCompression)
-	if err != nil {
-		return err
-	}
-
-	w := tar.NewWriter(z)
-	if err := w.AddFS(os.DirFS(dir)); err != nil {
-		return err
-	}
-	return errors.Join(w.Close(), z.Close())
-}
-
-// unpack extracts a tar.gz file into dir. The files are written as sparse files, because the
-// databases preallocate space.
-func unpack(file, dir string) error {
-	f, err := os.Open(file)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-
-	z, err := gzip.NewReader(f)
-	if err != nil {
-		return err
-	}
-
-	r := tar.NewReader(z)
-	for {
-		h, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-
-		path := filepath.Join(dir, filepath.FromSlash(h.Name))
-		if h.FileInfo().IsDir() {
-			err = os.MkdirAll(path, 0o700)
-		} else {
-			err = write(r, path, h.FileInfo().Mode(), h.Size)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-func write(r io.Reader, path string, mode fs.FileMode, size int64) (err error) {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-
-	page, nothing := make([]byte, 64<<10), make([]byte, 64<<10)
-	at := int64(0)
-	for {
-		n, err := io.ReadFull(r, page)
-		if n > 0 && !bytes.Equal(page[:n], nothing[:n]) {
-			if _, err := f.WriteAt(page[:n], at); err != nil {
-				return err
-			}
-		}
-
-		at += int64(n)
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return f.Truncate(size)
-		}
-		if err != nil {
-			return err
-		}
 	}
 }

@@ -32,6 +32,7 @@ func (s *store) fillVersions(ctx context.Context) {
 		{},
 	} {
 		in.Bucket, in.Key = bucket, key
+		in.ChecksumAlgorithm = types.ChecksumAlgorithmCrc32 // release 0.2 requires one with a lock
 		in.Body = bytes.NewReader(body(i, 100+i*20_000))
 		last = require.Value(c.PutObject(ctx, &in))(s.t).VersionId
 	}
