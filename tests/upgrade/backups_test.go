@@ -40,11 +40,9 @@ func (s *backedUpStore) put(key string, size int) {
 }
 
 // pruneFirstBackup makes backups with the shortest retention until backup 1 has expired.
-func (s *backedUpStore) pruneFirstBackup(mayFail bool) {
+func (s *backedUpStore) pruneFirstBackup() {
 	require.Until(s.t, "backup 1 is pruned", func() bool {
-		if out, err := s.TryHangar("backup", s.location, "--keep", "1s", "--verify"); err != nil && !mayFail {
-			s.t.Fatalf("want a backup, got: %v\n%s", err, out)
-		}
+		s.Hangar("backup", s.location, "--keep", "1s", "--verify")
 		_, err := os.Stat(filepath.Join(s.location, "backups", "00000001.zst"))
 		return os.IsNotExist(err)
 	})
@@ -61,66 +59,61 @@ func (s *backedUpStore) expectRestore(binary string, want *bucketmodel.Bucket, f
 	require.NoError(s.t, want.CheckObjects(s.t.Context(), harness.SDK(spare.S3)))
 }
 
-func TestBackupsAtAHeldLevelSuitTheOldRelease(t *testing.T) {
+func TestBackupsAtAHeldLevelSuitThePreviousRelease(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
-	for commit, level := range map[string]string{"78a1c6f": "17", release11: "18", previous: "19"} {
-		t.Run(commit, func(t *testing.T) {
-			old := filepath.Join(released(t, commit), "hangar")
-			s := newBackedUpStore(t, old)
-			s.restart(harness.Bin(t, "hangar"), "HANGAR_MAX_FEATURE_LEVEL="+level)
-			require.NoError(t, keepVersions(t.Context(), s.S3))
-			s.put("f", 100_000)
-			s.Hangar("backup", s.location)
-			s.expectRestore(old, s.objects)
+	old := hangarOf(t, previous)
+	s := newBackedUpStore(t, old)
+	s.restart(harness.Bin(t, "hangar"), holdLevel)
+	require.NoError(t, keepVersions(t.Context(), s.S3))
+	s.put("f", 100_000)
+	s.Hangar("backup", s.location)
+	s.expectRestore(old, s.objects)
 
-			s.restart(old)
-			s.pruneFirstBackup(false)
-		})
-	}
+	s.restart(old)
+	s.pruneFirstBackup()
 }
 
-func TestOldReleasesDoNotPruneNewBackups(t *testing.T) {
+func TestPreviousReleaseDoesNotPruneNewBackups(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
-	// Release 1.1 reports the backups that it cannot read.
-	for commit, mayFail := range map[string]bool{"78a1c6f": false, release11: true} {
-		t.Run(commit, func(t *testing.T) {
-			old := filepath.Join(released(t, commit), "hangar")
-			current := harness.Bin(t, "hangar")
-			s := newBackedUpStore(t, old)
-			first := s.objects.Clone()
+	old, current := hangarOf(t, previous), harness.Bin(t, "hangar")
+	s := newBackedUpStore(t, old)
+	first := s.objects.Clone()
 
-			s.restart(current)
-			for range 6 {
-				s.put("f", 100_000)
-				s.Hangar("backup", s.location)
-			}
-			seventh := s.objects.Clone()
-			s.expectRestore(current, first, "--backup", "1")
-
-			s.put("f", 100_000)
-			s.Binary = old
-			s.pruneFirstBackup(mayFail)
-
-			s.Binary = current
-			s.Hangar("backup", s.location, "--verify-only")
-			s.expectRestore(current, seventh, "--backup", "7")
-			s.expectRestore(current, s.objects)
-		})
+	s.restart(current)
+	for range 6 {
+		s.put("f", 100_000)
+		s.Hangar("backup", s.location)
 	}
+	s.expectRestore(current, first, "--backup", "1")
+
+	s.put("f", 100_000)
+	s.Binary = old
+	s.pruneFirstBackup()
+
+	s.Binary = current
+	s.Hangar("backup", s.location, "--verify-only")
+	s.expectRestore(current, s.objects)
 }
 
 func TestPreviousReleaseRestoresABackupMadeForIt(t *testing.T) {
 	t.Parallel()
-	harness.Long(t)
-	old := filepath.Join(released(t, previous), "hangar")
-	s := newBackedUpStore(t, harness.Bin(t, "hangar"))
-	s.put("f", 100_000)
+	old := hangarOf(t, previous)
+	ctx := harness.Context(t)
+	server := startRelease(t, harness.Bin(t, "hangar"), t.TempDir())
+	s := storeOf(t, server)
+	s.awaitLevel(ctx, newest)
+	s.fill(ctx)
+	s.fillVersions(ctx)
+	want := s.look(ctx)
+	location := t.TempDir()
+	server.Hangar("backup", location, "--new", "--for-release", "1.3")
 
-	s.location = t.TempDir()
-	s.Hangar("backup", s.location, "--new", "--for-release", "1.2")
-	s.expectRestore(old, s.objects)
+	_, got := restore(t, old, location, want)
+	for _, wrong := range got.backedUpBy(t, previous).differences(want.backedUpBy(t, previous)) {
+		t.Error(wrong)
+	}
 }
 
 func (s *backedUpStore) backupStatus() (status adminv2.BackupStatus) {
@@ -132,42 +125,38 @@ func (s *backedUpStore) backupStatus() (status adminv2.BackupStatus) {
 func TestRollBackLater(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
-	for release, commit := range map[string]string{"1.1": release11, "1.2": previous} {
-		t.Run(release, func(t *testing.T) {
-			old := filepath.Join(released(t, commit), "hangar")
-			s := newBackedUpStore(t, old)
-			settings := append(harness.DefaultKeyEnv(), "HANGAR_BACKUP_TO="+s.location)
-			s.Hangar("k2v", "insert", harness.Bucket, "p", "s", "before")
+	old := hangarOf(t, previous)
+	s := newBackedUpStore(t, old)
+	settings := append(harness.DefaultKeyEnv(), "HANGAR_BACKUP_TO="+s.location)
+	s.Hangar("k2v", "insert", harness.Bucket, "p", "s", "before")
 
-			s.restart(harness.Bin(t, "hangar"), settings...)
-			s.awaitLevel(feature.Newest, 0)
-			s.put("f", 100_000)
-			require.Value(s.objects.Write(t.Context(), harness.SDK(s.S3), "a", bucketmodel.Deletion))(t)
-			s.Hangar("k2v", "insert", harness.Bucket, "p", "s", "after", "--replace")
-			s.Hangar("backup", s.location)
+	s.restart(harness.Bin(t, "hangar"), settings...)
+	awaitUpgrade(t, s.Admin, feature.Newest, 0)
+	s.put("f", 100_000)
+	require.Value(s.objects.Write(t.Context(), harness.SDK(s.S3), "a", bucketmodel.Deletion))(t)
+	s.Hangar("k2v", "insert", harness.Bucket, "p", "s", "after", "--replace")
+	s.Hangar("backup", s.location)
 
-			carried := t.TempDir()
-			s.Hangar("backup", carried, "--new", "--for-release", release)
-			s.Stop()
-			for _, dir := range []string{s.Dir, s.location} {
-				require.NoError(t, os.Rename(dir, dir+".new"))
-			}
-			s.restart(old, settings...)
-			s.Hangar("restore", carried)
-			require.NoError(t, os.Mkdir(s.location, 0o700))
-
-			require.NoError(t, s.objects.CheckObjects(t.Context(), harness.SDK(s.S3)))
-			if item := s.Hangar("k2v", "get", harness.Bucket, "p", "s", "--raw"); item != "after" {
-				t.Errorf("got the item %q, want its new value", item)
-			}
-
-			s.restart(old, settings...)
-			require.Until(t, "the daily backup is complete", func() bool { return s.backupStatus().LastComplete != nil })
-			s.Hangar("backup", s.location, "--prune-only")
-			s.Hangar("health", "--strict")
-			s.expectRestore(old, s.objects)
-		})
+	carried := t.TempDir()
+	s.Hangar("backup", carried, "--new", "--for-release", "1.3")
+	s.Stop()
+	for _, dir := range []string{s.Dir, s.location} {
+		require.NoError(t, os.Rename(dir, dir+".new"))
 	}
+	s.restart(old, settings...)
+	s.Hangar("restore", carried)
+	require.NoError(t, os.Mkdir(s.location, 0o700))
+
+	require.NoError(t, s.objects.CheckObjects(t.Context(), harness.SDK(s.S3)))
+	if item := s.Hangar("k2v", "get", harness.Bucket, "p", "s", "--raw"); item != "after" {
+		t.Errorf("got the item %q, want its new value", item)
+	}
+
+	s.restart(old, settings...)
+	require.Until(t, "the daily backup is complete", func() bool { return s.backupStatus().LastComplete != nil })
+	s.Hangar("backup", s.location, "--prune-only")
+	s.Hangar("health", "--strict")
+	s.expectRestore(old, s.objects)
 }
 
 // TestAutobackupBesideThePreviousRelease runs this release's process against an old server, which also
@@ -176,7 +165,7 @@ func TestAutobackupBesideThePreviousRelease(t *testing.T) {
 	t.Parallel()
 	own := t.TempDir()
 	s := &backedUpStore{joinedMachine: newJoinedMachine(t)}
-	s.restart(filepath.Join(released(t, previous), "hangar"), "HANGAR_BACKUP_TO="+own)
+	s.restart(hangarOf(t, previous), "HANGAR_BACKUP_TO="+own)
 	scheduled := func() []string {
 		var schedule adminv2.BackupSchedule
 		s.AdminCall(http.MethodGet, "/v2/GetBackupSchedule", nil, &schedule)

@@ -1,8 +1,9 @@
-// Package upgrade checks that the data and the jobs of earlier releases keep working, and that old
-// and new processes can run side by side.
+// Package upgrade checks that the stored data of every release opens, and that this build runs beside
+// the previous release and keeps its jobs working.
 //
-// testdata holds the data directories of killed servers of releases 0.1, 1.1 and 1.2, with
-// their API responses. All other tests run binaries that tests/released.sh builds from the Git history.
+// testdata holds data directories and backups of all releases, most with their API responses: see
+// TestMakeStored. The only old binaries that the tests run are those of the previous release, which
+// tests/released.sh builds from the Git history.
 //
 // testdata/jobs holds operators' scripts. Each line is one of:
 //
@@ -16,7 +17,7 @@
 //	start [VARIABLE=VALUE]       restart the server with further settings, which may contain $PWD
 //	dev FLAGS                    also run hangar dev, on the directory dev
 //	tmpfs DIRECTORY SIZE         mount a small file system, which needs root
-//	upgrade                      the lines above always run with the earlier release
+//	upgrade                      the lines above always run with the previous release
 //	(empty, or the end)          compare keys, buckets, settings and object versions
 //
 // A line must succeed, or fail if it begins with "! ". If it begins with "~ ", its values vary between
@@ -26,8 +27,7 @@
 // it succeeds. Settings can use $WEBSITE and $MAIL, the addresses of a web server and a mail server.
 // The addresses $WEBHOOK and $SYSTEMD record their messages in the files alerts and notifications.
 //
-// A job must end as with at least one release, or else mark exactly the lines that differ, with a
-// suffix such as "# differs from 1.1 1.2". On a line of its own, that mark applies to the state. A job
-// with the line "# long form" runs only with HANGAR_LONG.
-// testdata/changes.md maps the changelog to these jobs.
+// A job must end as with the previous release, or else mark exactly the lines that differ, with the
+// suffix "# differs from 1.3". On a line of its own, that mark applies to the state. A job with the
+// line "# long form" runs only with HANGAR_LONG.
 package upgrade

@@ -4,9 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,35 +13,8 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// comparedReleases maps each release whose jobs must keep working to its commit.
-var comparedReleases = map[string]string{"1.0": "78a1c6f", "1.1": release11, "1.2": previous}
-
-// intendedDifferences gives the reason for each RELEASE/JOB that ends differently with this build,
-// unless the job marks the lines that differ.
-var intendedDifferences = map[string]string{
-	"1.2/apply-unrelated-1.1": "1.2 deleted the key of another piped file",
-	"1.2/minio-deny-1.1":      "1.2 applied the Deny to no user",
-	"1.2/minio-slashes-1.1":   "1.2 hid jobs from the listing, and destroyed another object",
-
-	"1.0/apply-two-files":      "1.0 deleted the keys of another file",
-	"1.0/apply-export":         "1.0 kept access that had left the file",
-	"1.0/undelete-key":         "1.0 also exposed other deleted objects with the prefix",
-	"1.0/backup-mistakes":      "1.0 reported success for a restore of nothing, and let any store displace the backups",
-	"1.1/apply-hand-made":      "1.1 removed protections that the file had not created",
-	"1.1/undelete-prefix":      "1.1 restored nothing",
-	"1.1/backup-append-only":   "1.1 was refused by the lock of its previous run",
-	"1.1/import-with-warnings": "1.1 failed although all data was copied",
-
-	"1.1/clone-denials-1.1":     "1.1 let a key read in the clone what the source denies",
-	"1.1/rewind-import-1.1":     "1.1 kept versions that were imported later",
-	"1.1/rewind-incomplete-1.1": "1.1 reported success although the earlier state was not restored",
-	"1.2/clone-own-key-1.1":     "1.2 refused reads that the key's policy allows and no policy denies",
-	"1.2/rewind-same-state-1.1": "1.2 failed although the bucket was as it had been",
-}
-
-// TestJobsKeepTheirEffects runs each script of testdata/jobs with an earlier release and with this
-// build, and compares exit codes, JSON output and the state of the store. A script whose name ends in
-// a release number needs at least that release.
+// TestJobsKeepTheirEffects runs each script of testdata/jobs with the previous release and with this
+// build, and compares exit codes, JSON output and the state of the store.
 func TestJobsKeepTheirEffects(t *testing.T) {
 	t.Parallel()
 	for _, file := range require.Value(os.ReadDir("testdata/jobs"))(t) {
@@ -54,41 +25,21 @@ func TestJobsKeepTheirEffects(t *testing.T) {
 			if strings.Contains(script, "\n# long form\n") {
 				harness.Long(t)
 			}
-			compareReleases(t, name, script)
+			compareReleases(t, script)
 		})
 	}
 }
 
-func compareReleases(t *testing.T, name, script string) {
-	current := harness.Bin(t, "hangar")
-	oldest := regexp.MustCompile(`\d\.\d+$`).FindString(name)
-	var got []result
-	matches := 0
-
-	for release, commit := range comparedReleases {
-		if release < oldest {
-			continue
-		}
-		old := filepath.Join(released(t, commit), "hangar")
-		if strings.Contains(script, "\nupgrade\n") {
-			got = runJob(t, script, old, current)
-		} else if got == nil {
-			got = runJob(t, script, current, current)
-		}
-
-		differences := compareResults(release, got, runJob(t, script, old, old))
-		switch reason := intendedDifferences[release+"/"+name]; {
-		case reason == "" && len(differences) > 0:
-			t.Errorf("this build differs from release %s:\n%s", release, strings.Join(differences, "\n"))
-		case reason == "":
-			matches++
-		case len(differences) == 0:
-			t.Errorf("this build behaves like release %s, but should not: %s", release, reason)
-		}
+func compareReleases(t *testing.T, script string) {
+	old, current := hangarOf(t, previous), harness.Bin(t, "hangar")
+	before := current
+	if strings.Contains(script, "\nupgrade\n") {
+		before = old
 	}
 
-	if matches == 0 {
-		t.Error("the job must end as with at least one release, or mark the lines that differ")
+	got := runJob(t, script, before, current)
+	if differences := compareResults(got, runJob(t, script, old, old)); len(differences) > 0 {
+		t.Errorf("this build differs from the previous release:\n%s", strings.Join(differences, "\n"))
 	}
 	for _, r := range got {
 		if (r.code != 0) != strings.HasPrefix(r.line, "! ") {
@@ -97,15 +48,15 @@ func compareReleases(t *testing.T, name, script string) {
 	}
 }
 
-// compareResults describes the lines that differ from a release without a mark, and the marked lines
-// that do not differ.
-func compareResults(release string, got, want []result) (differences []string) {
+// compareResults describes the lines that differ from the previous release without a mark, and the
+// marked lines that do not differ.
+func compareResults(got, want []result) (differences []string) {
 	for i, old := range want {
 		err := compareJSON(got[i].value, old.value, strings.HasPrefix(old.line, "~ "))
 		if got[i].code != old.code {
 			err = fmt.Errorf("got the code %d, want %d\n%s%s", got[i].code, old.code, got[i].text, old.text)
 		}
-		if slices.Contains(old.differsFrom, release) {
+		if old.changed {
 			err = require.That(err != nil, "the line is marked, but does not differ\n%s", old.text)
 		}
 		if err != nil {

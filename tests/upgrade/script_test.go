@@ -19,13 +19,13 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-const differenceMark = "# differs from "
+const differenceMark = "# differs from 1.3"
 
 // result is the outcome of one line of a script. The package comment describes the scripts.
 type result struct {
 	line string
-	// differsFrom lists the releases with which the line is meant to end differently.
-	differsFrom []string
+	// changed marks a line that is meant to end differently with the previous release.
+	changed bool
 	// code is the exit code, or the HTTP status of a failed request.
 	code int
 	// value is the JSON output or the state of the store, without values that vary between runs.
@@ -50,7 +50,7 @@ func startRelease(t *testing.T, binary, dir string, env ...string) *harness.Serv
 	s := harness.NewServer(t, dir, slices.Concat(harness.DefaultKeyEnv(), []string{"HANGAR_ADMIN_TOKEN=" + harness.AdminToken}, env)...)
 	s.Binary = binary
 	s.Restart()
-	s.Process.AwaitReady() // release 1.0 is healthy before its commands can find it
+	s.Process.AwaitReady()
 	return s
 }
 
@@ -66,7 +66,7 @@ func runJob(t *testing.T, script, before, after string) (results []result) {
 	}
 
 	for _, marked := range lines {
-		line, releases, _ := strings.Cut(marked, differenceMark)
+		line, changed := strings.CutSuffix(marked, differenceMark)
 		line = strings.TrimSpace(line)
 		command := strings.TrimLeft(line, "!~ ")
 		r, done := j.control(command)
@@ -87,7 +87,7 @@ func runJob(t *testing.T, script, before, after string) (results []result) {
 			r, _ = j.shell(command)
 		}
 		r.line = line
-		r.differsFrom = strings.Fields(releases)
+		r.changed = changed
 		results = append(results, r)
 	}
 
