@@ -203,20 +203,10 @@ consistency: runner build ## linearizability under faults (long form), then make
 		'-run=TestFaults|TestRegressions|TestEventsOfTwoAdmins|TestFence$$|EncryptionUnderFaults|TestAWitnessUnderFaults'
 	@$(MAKE) --no-print-directory upgrades
 
-# The commits of the releases after 0.1, which tests/upgrade itself names. Release 0.2 has no
-# event notifications. Add each new release to RELEASES.
-RELEASE_0_2 := 5c23a196f0a91b792b44027fff00d8fd11378abc
-RELEASES    := aa9e205f1dc763af9fa425a487de9960dd96565a 78a1c6f2f1812e1bd8e1a2fa607e73f0a8b59d16 3e6f5fdf40fd32b406d99b3484ad267b1ca2b709 \
-	2e5954fbbf7e09c4ecef947ab828bd37bc0c1fa8
 upgrades: export HANGAR_TEST_REQUIRE_RELEASED := yes
 upgrades: export HANGAR_LONG := 1
-upgrades: runner build ## rolling upgrades under load from every release
-	@GO=$(GO) HANGAR_TEST_UPGRADE_FROM='$(RELEASE_0_2) $(RELEASES) '"$$HANGAR_TEST_UPGRADE_FROM" tests/released.sh
-	$(SAY) "Upgrades from the first release"
+upgrades: runner build released ## rolling upgrades and rollbacks beside the previous release, and the stored data of all releases
 	@$(TEST) tests:./upgrade $(FRESH) -timeout=30m
-	@from() { printf '\033[1m==> Upgrades from %s\033[0m\n' "$${1:0:7}"; HANGAR_TEST_UPGRADE_FROM=$${1:0:7} $(TEST) tests:./upgrade $(FRESH) -timeout=30m "-run=$$2"; }; \
-		set -e; from $(RELEASE_0_2) TestRollingUpgradeKeepsVersions; \
-		for commit in $(RELEASES); do from $$commit 'TestRollingUpgradeKeepsVersions|TestRollingUpgradeDeliversEvents'; done
 
 durability: runner build ## ten thousand objects survive the loss of nodes, zones and disks
 	@HANGAR_LONG=1 $(TEST) tests:./consistency $(FRESH) -timeout=75m -run=TestDurability
@@ -236,12 +226,11 @@ clients-test: export HANGAR_TEST_ALL_CLIENTS := yes
 clients-test: runner build clients ## all real clients, also those too large for make test-full (installs 3 GB of them)
 	@$(TEST) tests:./e2e $(FRESH) -timeout=40m '-run=$(CLIENTS)'
 
-compose-test: runner compose-images clients ## the cluster of containers with a zone lost, gateways added and restarted, NATS emptied; containers that join; compose files of MinIO; Testcontainers
+compose-test: runner compose-images clients released ## the cluster of containers with a zone lost, gateways added and restarted, NATS emptied; containers that join; compose files of MinIO; Testcontainers
 	@GO=$(GO) VERSION=test OUT=$(BIN)/test-images deploy/images/build.sh $(DOCKER_ARCH)
 	@docker load -q -i $(BIN)/test-images/hangar-minio-image-test-$(DOCKER_ARCH).tar
 	@docker load -q -i $(BIN)/test-images/hangar-image-test-$(DOCKER_ARCH).tar
 	@GO=$(GO) tests/clients/mc/install.sh all
-	@GO=$(GO) HANGAR_TEST_UPGRADE_FROM='78a1c6f2f1812e1bd8e1a2fa607e73f0a8b59d16 3e6f5fdf40fd32b406d99b3484ad267b1ca2b709 2e5954fbbf7e09c4ecef947ab828bd37bc0c1fa8' tests/released.sh
 	$(SAY) "Containers"
 	@HANGAR_IMAGES_TAG=test $(TEST) tests:./compose $(FRESH) -tags=compose -timeout=90m '-run=TestDeployment|TestJoin|TestMinIOFiles|TestTestcontainers'
 
@@ -279,7 +268,7 @@ trace-test: runner build $(JAEGER) $(COLLECTOR) ## one request is one trace, as 
 
 kubernetes-test: build clients ## the Helm chart on the cluster in KUBECONFIG; its nodes get the images by PUSH=REGISTRY or IMPORT='kind load image-archive'
 	$(SAY) "Kubernetes"
-	@GO=$(GO) PUSH='$(PUSH)' IMPORT='$(IMPORT)' PREVIOUS=$(lastword $(RELEASES)) tests/helm/run.sh '-run=$(or $(RUN),TestSingle|TestCluster|TestRollback|TestGuide)'
+	@GO=$(GO) PUSH='$(PUSH)' IMPORT='$(IMPORT)' tests/helm/run.sh '-run=$(or $(RUN),TestSingle|TestCluster|TestRollback|TestGuide)'
 
 EMULATED ?= windows arm64 armv7
 emulator-test: build ## the Windows build under Wine, and the ARM builds under qemu-user: upload, kill, restart, back up, restore; EMULATED=windows for one only
@@ -301,7 +290,7 @@ clients: ## fetch the missing clients of the tests into .tools
 	$(SAY) "Clients that the tests use"
 	@tests/clients.sh
 
-released: ## build earlier releases from the history, for upgrade tests
+released: ## build the previous release from the history, for upgrade tests
 	@GO=$(GO) tests/released.sh
 
 COMPOSE_V2 := $(CURDIR)/.tools/docker/cli-plugins/docker-compose

@@ -44,7 +44,7 @@ jobs:
 
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # upgrade tests and linters read earlier releases
+          fetch-depth: 0 # upgrade tests build the previous release, and linters read the history
           persist-credentials: false
 
       - name: Test

@@ -58,12 +58,15 @@ func (d *deployment) checkOut() {
 	d.run("bash", "-eo", "pipefail", "-c", `cd "$0"; { git ls-files; ls -d bin/hangar bin/images; } | tar -cT - | tar -xC "$1"`, root, d.dir)
 }
 
-// checkOutRelease copies the deployment files and the binaries of release 1.1 or later.
+// previousRelease is the commit whose binaries tests/released.sh builds.
+const previousRelease = "b32bda5"
+
+// checkOutRelease copies the deployment files of release 1.1 or later, and the binaries of previousRelease.
 func (d *deployment) checkOutRelease(commit string) {
 	d.t.Helper()
 	d.run("bash", "-eo", "pipefail", "-c", `cd "$0"; git archive $2 Makefile deploy | tar -xC "$1"
 		rm -rf "$1/bin"; mkdir -p "$1"/bin/images/{bin,data}
-		cp .tools/$2/* "$1/bin/images/bin"; cp .tools/$2/hangar "$1/bin"`, root, d.dir, commit)
+		cp .tools/$3/* "$1/bin/images/bin"; cp .tools/$3/hangar "$1/bin"`, root, d.dir, commit, previousRelease)
 }
 
 // makeArgs turns the compiler off, because the checkout already has its binaries.

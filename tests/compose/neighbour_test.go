@@ -46,7 +46,8 @@ func (d *deployment) buildImages() {
 		printf 'FROM scratch\nCOPY root /\n' | docker build -t hangar-balancer:local -f - bin/balancer`, d.dir)
 }
 
-// startRelease11 starts release 1.1 with Compose alone, which names the project "compose".
+// startRelease11 starts the files of release 1.1 with Compose alone, which keeps the volumes in the
+// project "compose".
 func (d *deployment) startRelease11() {
 	d.t.Helper()
 	d.checkOutRelease(release11)

@@ -209,19 +209,17 @@ func (d *deployment) checkSize(want map[string]int) {
 
 func TestDeploymentUpgradeKeepsVolumes(t *testing.T) {
 	d := newDeployment(t)
-	const release = "78a1c6f" // 1.0
-	d.run("bash", "-eo", "pipefail", "-c", `cd "$0"; git archive $2 | tar -xC "$1"
-		mkdir -p "$1/bin/images"; cp .tools/$2/hangar "$1/bin"; cp .tools/$2/* "$1/bin/images"`, root, d.dir, release)
-	d.makeUp("ZONES=4", "HANGAR_BALANCER_IMAGE=") // Docker's legacy builder fails if 1.0 gets an image
+	d.checkOutRelease(previousRelease)
+	d.makeUp("ZONES=4")
 	d.connect()
 	check := d.seed()
 
 	d.checkOut()
-	d.makeUp("HANGAR_MAX_FEATURE_LEVEL=17")
+	d.makeUp("HANGAR_MAX_FEATURE_LEVEL=20")
 	check()
 	d.checkSize(map[string]int{"meta": 4, "blocks": 4, "gateway": 2})
-	if status := d.hangar("status"); strings.Contains(status, release) || !strings.Contains(status, "level 17") {
-		t.Errorf("want new processes at feature level 17:\n%s", status)
+	if status := d.hangar("status"); strings.Contains(status, previousRelease) || !strings.Contains(status, "level 20") {
+		t.Errorf("want new processes at feature level 20:\n%s", status)
 	}
 	d.underLoad("the feature level rises, and a zone leaves", func() { d.makeUp("HANGAR_MAX_FEATURE_LEVEL=", "ZONES=3", "DECOMMISSION=yes") })
 	check()

@@ -13,17 +13,16 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-const release12 = "2e5954f"
-
 func TestDeploymentUpgradeOfThreeHosts(t *testing.T) {
+	const published = "HANGAR_ZONE_PORTS=published"
 	hosts := newHosts(t, 3)
 	first := hosts[0]
 	for _, d := range hosts {
-		d.checkOutRelease(release12)
+		d.checkOutRelease(previousRelease)
 	}
-	first.makeUp(zoneHosts, "HANGAR_S3_BIND=0.0.0.0")
-	hosts[1].makeUp(joinOptions(first, 2)...)
-	hosts[2].makeUp(joinOptions(first, 3)...)
+	first.makeUp(zoneHosts, "HANGAR_S3_BIND=0.0.0.0", published)
+	hosts[1].makeUp(append(joinOptions(first, 2), published)...)
+	hosts[2].makeUp(append(joinOptions(first, 3), published)...)
 	for _, d := range hosts {
 		d.connect()
 	}

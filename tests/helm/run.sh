@@ -8,7 +8,7 @@ if [ -z "${PUSH:-}${IMPORT:-}" ]; then
 	echo "The nodes need the images. Set PUSH=REGISTRY, or a command such as IMPORT='kind load image-archive'." >&2
 	exit 2
 fi
-go=${GO:-go} out=$PWD/bin/helm-test
+go=${GO:-go} out=$PWD/bin/helm-test previous=b32bda5
 arch=$(kubectl get nodes -o 'jsonpath={.items[0].status.nodeInfo.architecture}')
 version=0.0.0-test.$(date +%s) # a new tag, because nodes cache images
 rm -rf "$out"
@@ -18,10 +18,10 @@ GOOS=linux GOARCH=$arch "$go" test -vet=off -c -ldflags '-s -w' -o "$out/client.
 
 # tests/released.sh builds for this machine only. For other nodes the rollback test is skipped.
 if [ "$("$go" env GOOS)/$("$go" env GOARCH)" = "linux/$arch" ]; then
-	HANGAR_TEST_UPGRADE_FROM=$PREVIOUS tests/released.sh
+	tests/released.sh
 	mkdir "$out/previous"
-	git archive "$PREVIOUS:deploy/helm" | tar -x -C "$out/previous"
-	ln -s "$PWD/.tools/${PREVIOUS:0:7}" "$out/previous/$arch"
+	git archive "$previous:deploy/helm" | tar -x -C "$out/previous"
+	ln -s "$PWD/.tools/$previous" "$out/previous/$arch"
 	sed -i "s/^appVersion: .*/appVersion: $version-previous/" "$out/previous/hangar/Chart.yaml"
 	GOWORK=off "$go" run -C deploy/images . -licence "$PWD/LICENSE" -programs "$out/previous" -version "$version-previous" -out "$out" ${PUSH:+-push "$PUSH"} "$arch"
 fi

@@ -43,7 +43,7 @@ var installations = map[string]string{
 failureDomain: zone
 copies: 5
 region: eu-1
-maxFeatureLevel: 17
+maxFeatureLevel: 20
 tls: true
 image: {registry: registry.example.org/hangar/, pullSecrets: [pull]}
 hosts: {s3: [s3.example.org, "*.s3.example.org"], k2v: [k2v.example.org], sites: ["*.web.example.org"], console: [hangar.example.org]}
@@ -57,7 +57,7 @@ blocks: {replicas: 6}
 nats: {replicas: 5}`,
 	"single, everything": `
 mode: single
-maxFeatureLevel: 17
+maxFeatureLevel: 20
 tls: true
 hosts: {s3: [s3.example.org], console: [hangar.example.org]}
 ingress: {enabled: true}

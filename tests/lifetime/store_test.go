@@ -20,7 +20,7 @@ import (
 )
 
 // previousRelease is a directory in .tools, which tests/released.sh fills.
-const previousRelease = "2e5954f"
+const previousRelease = "b32bda5"
 
 // diskSize leaves about 350 MiB above the default reserve.
 const diskSize = "1400M"

@@ -1,21 +1,20 @@
 #!/usr/bin/env bash
 # Tries the Debian package as somebody at home would, in a Debian that debootstrap
 # made, with its own systemd: installed, started, used by a real client, upgraded,
-# removed, purged, and put over the data of the first release. Needs root,
+# removed, purged, and put over the stored data of the first release. Needs root,
 # debootstrap and rclone. The network inside leads nowhere.
 #
-# PACKAGES is a folder with packages for this machine; BEFORE, a `hangar` of the
-# first release, is built where it is not given.
+# PACKAGES is a folder with packages for this machine.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 PACKAGES=${PACKAGES:-bin/packages} GO=${GO:-go}
-debian=$PWD/.tools/debian work=$(mktemp -d) first=b78d760
+debian=$PWD/.tools/debian work=$(mktemp -d) first=tests/upgrade/testdata/b78d760.tar.gz
 arch=$(dpkg --print-architecture)
 
 say() { printf '\n\033[1m--- %s\033[0m\n' "$*"; }
 die() {
 	echo "FAILED: $*" >&2
-	[ -z "${system:-}" ] || inside journalctl --no-pager -n 40 -u 'hangar*' -u before >&2 || true
+	[ -z "${system:-}" ] || inside journalctl --no-pager -n 40 -u 'hangar*' >&2 || true
 	exit 1
 }
 clean() {
@@ -28,7 +27,6 @@ clean() {
 		done
 		umount "$work/root"
 	fi
-	[ ! -d "$work/first" ] || git worktree remove --force "$work/first"
 	rm -rf "$work"
 }
 trap clean EXIT
@@ -38,12 +36,6 @@ if [ ! -e "$debian/etc/debian_version" ]; then
 	debootstrap --variant=minbase --include=systemd,systemd-sysv,iproute2 bookworm "$debian.new" >"$work/debootstrap.log" || { tail "$work/debootstrap.log"; exit 1; }
 	mv "$debian.new" "$debian"
 fi
-if [ -z "${BEFORE:-}" ]; then
-	say "The program of the first release, $first"
-	git worktree add --quiet --detach "$work/first" "$first"
-	BEFORE=$work/before
-	(cd "$work/first" && CGO_ENABLED=0 "$GO" build -trimpath -ldflags '-s -w' -o "$BEFORE" ./services/standalone/cmd/hangar)
-fi
 
 # What happens inside is written beside the Debian, not into it.
 mkdir "$work"/{root,changes,scratch}
@@ -52,7 +44,7 @@ mount -t overlay overlay -o "lowerdir=$debian,upperdir=$work/changes,workdir=$wo
 newest() { ls -t "$PACKAGES/$1"_*_"$arch".deb | head -1; }
 cp "$(newest hangar)" "$work/root/root/hangar.deb" || die "there is no package for $arch in $PACKAGES: make packages"
 cp "$(newest hangar-services)" "$work/root/root/services.deb"
-cp "$BEFORE" "$work/root/root/before"
+cp "$first" "$work/root/root/first.tar.gz"
 
 group=$(findmnt -n -t cgroup2 -o TARGET | head -1)/hangar-packages-$$
 mkdir "$group"
@@ -120,19 +112,22 @@ inside systemctl enable --quiet --now hangar
 healthy
 client check --download "$work/files" hangar:first-bucket/files
 
-say "Over the data of $first, which root ran by hand"
+say 'Over the data of release 0.1, which root ran by hand'
 inside systemctl stop hangar
 inside mv /var/lib/hangar /var/lib/hangar.new
-inside systemd-run --quiet --unit=before /root/before server --data /var/lib/hangar
-healthy
-client copy "$work/files" hangar:old-bucket/files
-inside systemctl stop before
+inside mkdir /var/lib/hangar
+inside tar -xzf /root/first.tar.gz --no-same-owner -C /var/lib/hangar
+! inside systemctl start hangar || die 'it starts although no addresses are chosen'
+inside journalctl --no-pager -o cat -u hangar | grep 'choose the addresses' || die 'it does not ask for the addresses'
+inside systemctl stop hangar
+inside cp /etc/hangar/hangar.env /root/hangar.env
+inside bash -c 'printf "HANGAR_%s\n" S3_ADDR=:3900 K2V_ADDR=:3904 ADMIN_ADDR=:3903 >>/etc/hangar/hangar.env'
 inside systemctl start hangar
 healthy
-client check --download "$work/files" hangar:old-bucket/files
-client copy "$work/files" hangar:old-bucket/more
+[ "$(client cat hangar:test-bucket/overwritten)" = new ] || die 'an object of the release is missing'
+client copy "$work/files" hangar:test-bucket/more
 [ "$(listens)" = '*:3900 *:3902 *:3903 *:3904' ] || die "it listens on $(listens), not as before"
-inside journalctl --no-pager -o cat -u hangar | grep 'To allow only local connections' || die 'it does not say how to close it'
+inside cp /root/hangar.env /etc/hangar/hangar.env
 
 say 'Joined to another machine by one line'
 inside systemctl disable --quiet --now hangar

@@ -709,7 +709,7 @@ page:guide/undo() {
 }
 
 page:guide/upgrade() {
-	# The service and its package are this test's server; tests/upgrade has the old versions.
+	# The service and its package are this test's server; tests/upgrade has the previous release.
 	systemctl() {
 		[ "$1" = start ] || stop
 		[ "$1" = stop ] || XDG_STATE_HOME=$data-state HANGAR_MAX_FEATURE_LEVEL=$(cut -d= -f2 ~/home/etc/hangar/hangar.env) start
@@ -722,8 +722,8 @@ page:guide/upgrade() {
 	buckets photos
 	s3 PUT photos/cat.jpg 'a cat'
 	photo photos/beach.jpg
-	repeat status 'Feature level'
-	prints 'Feature level 20'
+	repeat status 'Feature level 21'
+	prints 'Feature level 21'
 
 	if long 'starts a cluster'; then
 		machine cluster
