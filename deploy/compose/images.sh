@@ -7,7 +7,7 @@ export BUILDX_NO_DEFAULT_ATTESTATIONS=1
 
 public_balancer_image() { sed -n 's/.*HANGAR_BALANCER_IMAGE:-\([^}]*\)}.*/\1/p' compose.yaml; }
 
-# Release 1.0 accepted balancer images without bash, such as haproxy:alpine.
+# check_balancer_image refuses an image without bash, such as haproxy:alpine.
 check_balancer_image() {
 	local name status=0
 	name=$(setting HANGAR_BALANCER_IMAGE)
@@ -15,8 +15,7 @@ check_balancer_image() {
 
 	docker run --rm --network none --entrypoint bash "$name" -c : >/dev/null 2>&1 || status=$?
 	((status == 127)) || return 0
-	warn "$name has no bash, which the balancer needs. The default image is used instead."
-	store HANGAR_BALANCER_IMAGE ''
+	fail "$name has no bash, which the balancer needs. Choose another HANGAR_BALANCER_IMAGE, or remove it from .env."
 }
 
 build_images() {

@@ -122,7 +122,7 @@ remove_refused_start() {
 	remove_networks
 }
 
-# choose_subnet avoids a conflict of the default subnet, which release 1.0 did not need.
+# choose_subnet avoids a conflict of the default subnet.
 choose_subnet() {
 	local prefix id
 	[ -z "$(setting HANGAR_PROXY_NETWORK)" ] || return 0

@@ -67,8 +67,8 @@ identify() {
 	if has_secrets && ! has_volumes "$volumes"; then warn "There are secrets, but no volumes ${volumes}_*. The nodes start empty."; fi
 }
 
-# check_zones KIND NAME OPTION refuses to decommission nodes for a lower ZONES, which release 1.0
-# never did. META and BLOCKS have always asked for it.
+# check_zones KIND NAME OPTION refuses to decommission nodes for a lower ZONES without
+# DECOMMISSION=yes. META and BLOCKS ask for it explicitly.
 check_zones() {
 	local count
 	count=$(wanted "$1")
@@ -174,7 +174,7 @@ check_ports() {
 		if port_taken "$port"; then refuse "Port $port is in use. Choose another one with HANGAR_${entry%=*}_PORT."; fi
 	done
 
-	# Release 1.0 had no port for websites, so a conflict must not stop a cluster that ran before.
+	# Websites are optional, so a conflict of their default port must not stop the cluster.
 	[ -z "$(setting HANGAR_WEB_PORT)" ] || return 0
 	port=3902
 	while [[ $chosen == *" $port "* ]] || port_taken $port; do ((port += 10)); done

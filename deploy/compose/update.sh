@@ -115,7 +115,7 @@ update_gateways() {
 	for id in $(containers gateway); do if failed "$id"; then remove "$id"; fi; done
 	old=$(containers gateway)
 	balancer_id=$(containers balancer)
-	balancer resume >/dev/null 2>&1 || balancer_id= # it is stopped, or from release 1.0
+	balancer resume >/dev/null 2>&1 || balancer_id= # it is stopped
 	if [ -z "$old" ] || unchanged gateway; then return; fi
 
 	say "Updating the gateways"

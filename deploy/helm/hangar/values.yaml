@@ -21,7 +21,7 @@ sharedHosts: false
 copies: 3 # at the first start; 1 to 7
 region: hangar # at the first start
 
-# Holds the feature level during an upgrade, so that helm rollback works: 19 for release 1.2, 18 for 1.1, 17 for 1.0.
+# Holds the feature level during an upgrade, so that helm rollback works: 20 for release 1.3.
 # 0 lets it rise, which cannot be undone.
 maxFeatureLevel: 0
 
