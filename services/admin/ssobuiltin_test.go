@@ -167,6 +167,25 @@ func TestSSOWithdrawsBuiltinPoliciesBeforeServing(t *testing.T) {
 	}
 }
 
+func TestMigrationOutlivesAPolicyThatCannotBeComputed(t *testing.T) {
+	s, old := storeHolders(t)
+	old.enroll(http.StatusOK, "eve", "home")
+	require.Value(s.store.DeletePolicy(s.ctx(), "home"))(t)
+	s.setLevel(19)
+
+	conn, mirror := s.join("admin", nil)
+	deps := admin.Deps{Conn: conn, Mirror: mirror, Rows: s.rows, Log: quiet}
+	upgraded := require.Value(admin.New(s.ctx(), ssoConfig(old.issuer, "groups"), deps))(t)
+	require.Value(upgraded.Bootstrap(s.ctx(), bootInput()))(t)
+
+	if k := old.wantPolicies("ann", "home"); k.Administrates() || k.Gives([]string{"other"}, "s3:DeleteObject") {
+		t.Errorf("ann still has the permissions of consoleAdmin: %s", k.Policy)
+	}
+	if k := old.wantPolicies("eve", "home"); k.Policy == nil || k.Policy.HasDeny() {
+		t.Errorf("effective policy of eve: got %s, want the stored one", k.Policy)
+	}
+}
+
 func TestSSONamesPeopleWhoLostBuiltinPolicies(t *testing.T) {
 	s, old := storeHolders(t)
 	bob := old.signIn(http.StatusSeeOther, "bob", "readwrite")

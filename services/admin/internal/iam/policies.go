@@ -273,7 +273,21 @@ func (m *Manager) RecomputeAll(ctx context.Context) error {
 			ids = append(ids, k.ID)
 		}
 	}
-	return m.recompute(ctx, ids, 0)
+	return m.recompute(ctx, m.computable(ctx, ids), 0)
+}
+
+// computable leaves out, and logs, the keys whose policy cannot be computed. They must not stop a
+// migration, because the operator can repair them only through a running server.
+func (m *Manager) computable(ctx context.Context, ids []string) []string {
+	v := m.Mirror.View()
+	r := newResolver(v)
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
+		err := r.check(v, []string{id})
+		if err != nil {
+			m.Log.WarnContext(ctx, "cannot update the policy of a user", "key", id, "error", err)
+		}
+		return err != nil
+	})
 }
 
 // SetPolicy creates or replaces a named policy, and updates all users that have the policy. The

@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 // BuiltinNames returns the sorted names of the built-in policies.
@@ -80,7 +81,10 @@ func (m *Manager) WithdrawUngranted(ctx context.Context) error {
 				a.Person = &p
 				a.Policies = without(a.Policies, names)
 			})
-			return r.applyTo(k)
+			if r.applyTo(k) != nil && k.Account.Joined { // computable logs the cause
+				return denyEverything(k)
+			}
+			return nil
 		})
 
 		switch {
@@ -92,7 +96,14 @@ func (m *Manager) WithdrawUngranted(ctx context.Context) error {
 			m.Log.WarnContext(ctx, "withdrew built-in policies that HANGAR_OIDC_BUILTIN_POLICIES does not grant from a person", "key", id, "name", k.Name, "policies", names)
 		}
 	}
-	return errors.Join(errors.Join(failures...), m.recompute(ctx, ids, last))
+	return errors.Join(errors.Join(failures...), m.recompute(ctx, m.computable(ctx, ids), last))
+}
+
+// denyEverything replaces an outdated policy that cannot be computed again.
+func denyEverything(k *catalog.Key) (err error) {
+	k.ChangeAccount(func(a *catalog.Account) { a.Administrator = false })
+	k.Policy, err = policy.OfMinIO(builtinPolicy(`{"Effect":"Deny","Action":["s3:*"],"Resource":["arn:aws:s3:::*"]}`).Text)
+	return err
 }
 
 // checkFallback refuses to delete a stored policy if people would get the ungranted built-in policy
