@@ -75,7 +75,6 @@ func Make(ctx context.Context, c Cluster) (made Made, err error) {
 			made.Idle = append(made.Idle, n.ID)
 		}
 	}
-	// A cluster that lacks nothing is not asked: its admin processes may be of an earlier version.
 	keys, err := call(ctx, c.API, adminclient.ListKeys)
 	if err != nil {
 		return made, err

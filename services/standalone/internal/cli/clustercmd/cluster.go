@@ -32,7 +32,7 @@ func nodeState(p *terminal.Page, n adminv2.NodeStatus) terminal.Cell {
 // processOf is the id of the node's process on its host.
 func processOf(n adminv2.NodeStatus) string {
 	if n.PID == 0 {
-		return "" // of an earlier version
+		return ""
 	}
 	return strconv.Itoa(n.PID)
 }
@@ -118,9 +118,7 @@ func printStatus(p *terminal.Page, s adminv2.ClusterStatus) {
 	printFailing(p, s)
 	printTransports(p, s.Nodes)
 	p.Line("Layout version ", s.LayoutVersion)
-	if s.FeatureLevel > 0 { // the Admin API may be of an earlier version
-		p.Line("Feature level ", int(s.FeatureLevel))
-	}
+	p.Line("Feature level ", int(s.FeatureLevel))
 
 	printNotes(p, s)
 	if s.Overview != nil {
