@@ -111,7 +111,7 @@ type Config struct {
 	minioSettings map[string]string `env:"-"`
 	// checkMinIOConfig is minio.Start.CheckUnchanged.
 	checkMinIOConfig func() error `env:"-"`
-	// literalKeys is the result of minioserver.HasOnlyLiteralKeys, from before this start changed any file.
+	// literalKeys is datadir.Access.LiteralKeys.
 	literalKeys bool `env:"-"`
 	// minioProblems describe the settings of MinIO that are not in effect.
 	minioProblems []string `env:"-"`
@@ -278,7 +278,10 @@ func (c *Config) recall() (datadir.Access, error) {
 	case err != nil:
 		return a, err
 	}
-	c.literalKeys = minioserver.HasOnlyLiteralKeys(c.Dir, a)
+	if err := minioserver.NoteLiteralKeys(c.Dir, &a); err != nil {
+		return a, err
+	}
+	c.literalKeys = a.LiteralKeys
 	c.admitMinIOOpenID(&a)
 	c.Admin.Token = cmp.Or(c.Admin.Token, a.AdminToken, catalog.NewSecret())
 	return a, c.Admin.Validate()
@@ -408,6 +411,7 @@ func (s *server) remember(before datadir.Access, made admin.Bootstrapped) (datad
 		Bucket:        cmp.Or(s.c.Bucket, before.Bucket),
 		AdminEndpoint: endpoint(s.c.Admin.TLSCert != "", s.c.Admin.Addr), AdminToken: s.c.Admin.Token, Loopback: before.Loopback,
 		Owners: before.Owners, MinIOOpenID: before.MinIOOpenID, CA: s.c.localCA().File(),
+		LiteralKeys: before.LiteralKeys && made.Cluster.NeedsMigration(),
 	}
 	if addr := s.c.Gateway.K2VAddr; addr != "" {
 		a.K2VEndpoint = endpoint(s.c.Gateway.TLSCert != "", addr)

@@ -46,6 +46,8 @@ type Access struct {
 	// MinIOOpenID says that MINIO_IDENTITY_OPENID_ variables may grant policies. Releases up to 1.1
 	// ignored them, and did not write this field.
 	MinIOOpenID bool `json:"minioOpenId,omitempty"`
+	// LiteralKeys says that the migration has yet to record that the buckets keep leading slashes.
+	LiteralKeys bool `json:"literalKeys,omitempty"`
 	// Guest says that the machine has joined a cluster of separate processes, and has no Admin API.
 	Guest bool `json:"guest,omitempty"`
 }

@@ -13,11 +13,18 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// HasOnlyLiteralKeys reports whether the data directory has served as MinIO, but lacks both records
-// that a start of release 1.2 or later writes. Earlier releases never dropped a leading slash.
-func HasOnlyLiteralKeys(dir string, saved datadir.Access) bool {
-	_, err := os.Lstat(filepath.Join(dir, "upload-expiry"))
-	return saved.Owners != "" && !saved.MinIOOpenID && errors.Is(err, fs.ErrNotExist)
+// NoteLiteralKeys sets and saves saved.LiteralKeys if the data directory has served as MinIO, but lacks
+// both records that a start of release 1.2 or later writes. Earlier releases never dropped a leading
+// slash. Call it before this start writes those records, because the migration may be interrupted.
+func NoteLiteralKeys(dir string, saved *datadir.Access) error {
+	if saved.Owners == "" || saved.MinIOOpenID {
+		return nil
+	}
+	if _, err := os.Lstat(filepath.Join(dir, "upload-expiry")); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	saved.LiteralKeys = true
+	return datadir.WriteAccess(dir, *saved)
 }
 
 // LiteralBuckets returns the buckets that keep leading slashes after an upgrade from 1.1 or earlier,
