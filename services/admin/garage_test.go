@@ -180,8 +180,7 @@ func TestGarageOnlyFeatures(t *testing.T) {
 			}
 		}
 
-		hasOwnFields := !slices.Contains(c.at, "lifecycleRules")
-		if hasOwnFields && names("curl/8") == c.want {
+		if names("curl/8") == c.want {
 			t.Errorf("%s to others lacks what is Hangar's own", c.path)
 		}
 	}

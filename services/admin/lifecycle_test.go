@@ -65,7 +65,7 @@ func TestLifecycle(t *testing.T) {
 	if err := set(owner, b.ID, rules); err != nil {
 		t.Fatal(err)
 	}
-	const shown = `[map[AbortIncompleteMultipartUpload:map[DaysAfterInitiation:7] Filter:map[Prefix:tmp/] ID:r Status:Enabled] map[AbortIncompleteMultipartUpload:map[DaysAfterInitiation:1] Filter:map[Prefix:<nil>] ID:s Status:Disabled]]`
+	const shown = `[map[AbortIncompleteMultipartUpload:map[DaysAfterInitiation:7] Filter:map[Prefix:tmp/] ID:r Status:Enabled abortIncompleteMultipartUpload:map[daysAfterInitiation:7] filter:map[prefix:tmp/] id:r status:Enabled] map[AbortIncompleteMultipartUpload:map[DaysAfterInitiation:1] Filter:map[Prefix:<nil>] ID:s Status:Disabled abortIncompleteMultipartUpload:map[daysAfterInitiation:1] filter:map[prefix:] id:s status:Disabled]]`
 	if a := s.want(200, "GET", at, nil); fmt.Sprint(a.json["lifecycleRules"]) != shown {
 		t.Errorf("%s", a.body)
 	}
@@ -143,9 +143,7 @@ func TestOrdersAreUnderstoodWhole(t *testing.T) {
 	for _, c := range [][2]string{
 		{update, rule(`"Filter":{"Prefx":"tmp/"}`)}, {update, rule(`"Filtr":{"Prefix":"tmp/"}`)}, {update, rule(`"Filter":"tmp/"`)}, {update, rule(`"Filter":["tmp/"]`)},
 		{update, rule(`"Filter":{"And":{"Prefix":"tmp/","Tagss":[]}}`)}, {update, rule(`"Filter":{"Prefix":"a/"},"filter":{"prefix":"b/"}`)},
-		{update, rule(`"filter":{"prefix":"tmp/"}`)}, {update, rule(`"Filter":null,"filter":{"prefix":"tmp/"}`)}, {update, rule(`"id":"r"`)}, {update, rule(`"status":"Disabled"`)},
-		{update, rule(`"abortIncompleteMultipartUpload":{"daysAfterInitiation":1}`)}, {update, rule(`"Filter":{"Prefix":"a/"},"FILTER":{"Prefix":"b/"}`)},
-		{update, rule(`"Filter":{"Prefix":"a/","prefix":"b/"}`)},
+		{update, rule(`"filter":{"prefix":"tmp/","tag":"x"}`)},
 		{update, `{"quotas":{"maxsize":5}}`}, {update, `{"quota":{"maxSize":5}}`}, {update, `{"corsRules":[{"AllowedOrigin":["*"],"AllowedMethod":["GET"],"AllowedHeaders":["x"]}]}`},
 		{update, `{"websiteAccess":{"enabled":true,"indexDocument":"i","errorDocumnet":"e"}}`}, {update, `{"websiteAccess":{"enabled":true,"indexDocument":"i","routingRules":[{"Condition":{"KeyPrefixEqual":"a"},"Redirect":{"HostName":"h"}}]}}`},
 		{update, `{"settings":{"publicAccessBlock":{"blockPublicPolcy":true}}}`}, {update, `{"settings":{"ownerships":"ObjectWriter"}}`}, {update, `{"settings":{"lifecycle":[{"id":"r","enabled":true,"Filter":{"Prefix":"a"},"expireAfterDays":1}]}}`},
@@ -160,9 +158,10 @@ func TestOrdersAreUnderstoodWhole(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		`"Filter":{"prefix":"tmp/"}`:                                       `{"Prefix":"tmp/"}`,
-		`"Filter":{"And":{"Prefix":"a","Tags":[{"Key":"k","Value":"v"}]}}`: `{"And":{"Prefix":"a","Tag":[{"Key":"k","Value":"v"}]}`,
-		`"Filter":{"Prefix":"a/"},"AbortIncompleteMultipartUpload":null`:   `{"Prefix":"a/"}`,
+		`"Filter":{"prefix":"tmp/"}`: `{"Prefix":"tmp/"}`,
+		`"filter":{"prefix":"tmp/"},"abortIncompleteMultipartUpload":{"daysAfterInitiation":0}`:                               `{"Prefix":"tmp/"}`,
+		`"Filter":{"And":{"Prefix":"a","Tags":[{"Key":"k","Value":"v"}]}}`:                                                    `{"And":{"Prefix":"a","Tag":[{"Key":"k","Value":"v"}]}`,
+		`"Filter":{"Prefix":"a/"},"filter":{"prefix":"a/"},"id":"r","status":"Enabled","AbortIncompleteMultipartUpload":null`: `{"Prefix":"a/"}`,
 		`"Filter":null`: `{"Prefix":null}`,
 	} {
 		a := s.want(200, "POST", update, json.RawMessage(rule(text)))

@@ -115,9 +115,6 @@ func covers(is, was any) bool {
 	case map[string]any:
 		is, ok := is.(map[string]any)
 		for k, v := range was {
-			if k == "lifecycleRules" {
-				v = withXMLNames(v)
-			}
 			ok = ok && covers(is[k], v)
 		}
 		return ok
@@ -130,31 +127,6 @@ func covers(is, was any) bool {
 		return ok
 	}
 	return is == was
-}
-
-// withXMLNames renames the fields that lifecycle rules had in release 0.1, and repeated up to 1.3.
-func withXMLNames(v any) any {
-	switch v := v.(type) {
-	case []any:
-		renamed := make([]any, len(v))
-		for i, member := range v {
-			renamed[i] = withXMLNames(member)
-		}
-		return renamed
-	case map[string]any:
-		renamed := map[string]any{}
-		for name, value := range v {
-			current := strings.ToUpper(name[:1]) + name[1:]
-			if name == "id" {
-				current = "ID"
-			}
-			if _, repeated := v[current]; name == current || !repeated {
-				renamed[current] = withXMLNames(value)
-			}
-		}
-		return renamed
-	}
-	return v
 }
 
 // look describes all buckets, objects, uploads, K2V items, access keys and tokens. The objects

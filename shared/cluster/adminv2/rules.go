@@ -5,13 +5,38 @@ import (
 )
 
 // LifecycleRule is a lifecycle rule with the element names of S3's XML document, as in Garage.
+//
+// The XML element names differ from the JSON names in FirstNames only by case. Go's JSON decoder
+// ignores case and keeps the last value, so FirstNames is encoded first. FirstNames encodes some
+// fields even if the rule lacks them, and the same fields then follow as null under their XML
+// names.
 type LifecycleRule struct {
+	FirstNames
 	ID         string               `json:"ID"`
 	Status     string               `json:"Status" jsonschema:"Enabled or Disabled"`
 	Filter     *LifecycleFilter     `json:"Filter,omitempty"`
 	Expiration *LifecycleExpiration `json:"Expiration,omitempty"`
 	Noncurrent *NoncurrentLifecycle `json:"NoncurrentVersionExpiration,omitempty"`
 	Abort      *LifecycleAbort      `json:"AbortIncompleteMultipartUpload"`
+}
+
+// FirstNames holds a rule's fields under the JSON names of Hangar's first release, which existing
+// clients read.
+type FirstNames struct {
+	ID     string      `json:"id"`
+	Status string      `json:"status"`
+	Filter FirstFilter `json:"filter"`
+	Abort  FirstAbort  `json:"abortIncompleteMultipartUpload"`
+}
+
+// FirstFilter is a rule's filter under the JSON names of the first release.
+type FirstFilter struct {
+	Prefix string `json:"prefix"`
+}
+
+// FirstAbort is a LifecycleAbort under the JSON names of the first release.
+type FirstAbort struct {
+	DaysAfterInitiation int32 `json:"daysAfterInitiation"`
 }
 
 // LifecycleFilter selects the objects of a rule by one condition, or by several in And.

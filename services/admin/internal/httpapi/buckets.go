@@ -150,7 +150,11 @@ func parseWebsite(w adminv2.WebsiteAccess) (none setting.Change, _ error) {
 }
 
 func updateBucket(c call, id object.BucketID, in adminv2.BucketUpdate) (none adminv2.BucketInfo, _ error) {
-	settings, err := parseSettings(in)
+	var rules setting.Lifecycle
+	if b := c.s.ops.View().Bucket(id); b != nil {
+		rules = b.Lifecycle
+	}
+	settings, err := parseSettings(in, rules)
 	if err != nil {
 		return none, err
 	}
@@ -162,8 +166,8 @@ func updateBucket(c call, id object.BucketID, in adminv2.BucketUpdate) (none adm
 }
 
 // parseSettings finds the settings that an update is about: those that Garage has too
-// have names of their own.
-func parseSettings(in adminv2.BucketUpdate) (changes []setting.Change, err error) {
+// have names of their own. there are the lifecycle rules that the bucket has.
+func parseSettings(in adminv2.BucketUpdate, there setting.Lifecycle) (changes []setting.Change, err error) {
 	set := func(name string, value any) {
 		c, wrong := setting.Of(name, value)
 		changes, err = append(changes, c), errors.Join(err, wrong)
@@ -177,7 +181,7 @@ func parseSettings(in adminv2.BucketUpdate) (changes []setting.Change, err error
 	}
 	switch {
 	case len(in.LifecycleRules) > 0:
-		rules, wrong := lifecycleFrom(in.LifecycleRules)
+		rules, wrong := lifecycleFrom(in.LifecycleRules, there)
 		changes, err = append(changes, rules), errors.Join(err, wrong)
 	case in.LifecycleRules != nil:
 		set("lifecycle", nil)

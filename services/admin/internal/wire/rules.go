@@ -8,8 +8,13 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
+// FirstNamesOf returns the fields of a lifecycle rule under the names that the first release used.
+func FirstNamesOf(r *setting.LifecycleRule) adminv2.FirstNames {
+	return adminv2.FirstNames{ID: r.ID, Status: r.Status(), Filter: adminv2.FirstFilter{Prefix: r.Prefix}, Abort: adminv2.FirstAbort{DaysAfterInitiation: r.AbortUploadsAfterDays}}
+}
+
 func describeLifecycle(r *setting.LifecycleRule) adminv2.LifecycleRule {
-	out := adminv2.LifecycleRule{ID: r.ID, Status: r.Status()}
+	out := adminv2.LifecycleRule{ID: r.ID, Status: r.Status(), FirstNames: FirstNamesOf(r)}
 	f := adminv2.LifecycleConditions{Prefix: NilIfZero(r.Prefix), LargerThan: r.LargerThan, SmallerThan: r.SmallerThan}
 	conditions := len(r.Tags)
 	for _, t := range r.Tags {
