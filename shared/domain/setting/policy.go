@@ -26,8 +26,8 @@ var bucketPolicy = &definition[*policy.Document, struct{}]{
 // PublicAccessBlock prevents or overrides public access through a bucket's policy and ACLs. Without
 // a public access block, the policy and the ACLs apply in full.
 type PublicAccessBlock struct {
-	// Removed is set if a client deleted the public access block. Every new S3 bucket has a public
-	// access block, so "deleted" must be reported differently from "never set".
+	// Removed is set if a client deleted the public access block. That equals having none, except for
+	// gateways of release 1.3, which report a block for a bucket that never had one.
 	Removed               bool `json:"removed,omitempty" xml:"-"`
 	BlockPublicAcls       bool `json:"blockPublicAcls" xml:"BlockPublicAcls"`
 	IgnorePublicAcls      bool `json:"ignorePublicAcls" xml:"IgnorePublicAcls"`

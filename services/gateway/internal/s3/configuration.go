@@ -60,10 +60,8 @@ var configurations = map[string]configuration{
 	"object-lock": {Code: code("ObjectLockConfigurationNotFoundError", http.StatusNotFound,
 		"Object Lock configuration does not exist for this bucket")},
 
-	// What S3 has in every new bucket, and what is so as long as nobody says otherwise.
-	"publicAccessBlock": {root: "PublicAccessBlockConfiguration",
-		inner: "<BlockPublicAcls>true</BlockPublicAcls><IgnorePublicAcls>true</IgnorePublicAcls>" +
-			"<BlockPublicPolicy>true</BlockPublicPolicy><RestrictPublicBuckets>true</RestrictPublicBuckets>"},
+	// Unlike on AWS, a new bucket has no block: websites and public policies work without deleting one.
+	"publicAccessBlock": absent("NoSuchPublicAccessBlockConfiguration", "The public access block configuration was not found"),
 	// As long as nobody sets them access control lists do not count.
 	"ownershipControls": {root: "OwnershipControls", deletes: true,
 		inner: "<Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule>"},
@@ -83,8 +81,6 @@ func (a *API) getConfiguration(c *call) (*httpd.Response, error) {
 	name, conf := c.configuration()
 	b := c.bucket
 	switch {
-	case name == "publicAccessBlock" && (b.PublicAccessBlock != nil || b.Ownership.HasACLs() || b.Policy != nil && b.Policy.Public()):
-		return nil, fail(noAccessBlock, "")
 	case name == "acl":
 		return a.aclResponse(c, b.ACL), nil
 	case name == "accelerate" && b.Acceleration != "":

@@ -23,7 +23,6 @@ func TestUnconfiguredBucket(t *testing.T) {
 	for sub, want := range map[string]string{
 		"versioning":            `<VersioningConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/"></VersioningConfiguration>`,
 		"ownershipControls":     `<Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule>`,
-		"publicAccessBlock":     `<BlockPublicAcls>true</BlockPublicAcls><IgnorePublicAcls>true</IgnorePublicAcls><BlockPublicPolicy>true</BlockPublicPolicy><RestrictPublicBuckets>true</RestrictPublicBuckets>`,
 		"acl":                   `xsi:type="CanonicalUser"><ID>cluster</ID></Grantee><Permission>FULL_CONTROL</Permission>`,
 		"abac":                  `<Status>Disabled</Status>`,
 		"default-storage-class": `<DefaultStorageClass>STANDARD</DefaultStorageClass>`,
@@ -37,6 +36,7 @@ func TestUnconfiguredBucket(t *testing.T) {
 		}
 	}
 
+	e.request(owner, "GET", "/photos?publicAccessBlock", nil).want(t, "no block is enforced", 404, "NoSuchPublicAccessBlockConfiguration")
 	e.request(owner, "GET", "/photos?policyStatus", nil).want(t, "policy status", 404, "NoSuchBucketPolicy")
 	e.request(owner, "GET", "/photos?metadataConfiguration", nil).want(t, "metadata", 404, "MetadataConfigurationNotFound")
 	e.request(owner, "GET", "/photos?metrics&id=x", nil).want(t, "one of several", 404, "NoSuchConfiguration")

@@ -92,8 +92,6 @@ func (a *API) deletePolicy(c *call) (*httpd.Response, error) {
 	return a.applySettings(c, setting.Change{Name: "policy"}, http.StatusNoContent)
 }
 
-var noAccessBlock = code("NoSuchPublicAccessBlockConfiguration", http.StatusNotFound, "The public access block configuration was not found")
-
 func (a *API) deleteAccessBlock(c *call) (*httpd.Response, error) {
 	return a.storeSetting(c, "publicAccessBlock", setting.PublicAccessBlock{Removed: true}, http.StatusNoContent)
 }
