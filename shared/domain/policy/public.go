@@ -1,6 +1,9 @@
 package policy
 
-import "slices"
+import (
+	"encoding/json"
+	"slices"
+)
 
 // The shortest CIDR prefixes that count as a restriction of the source address.
 const (
@@ -16,6 +19,26 @@ func (d *Document) Public() bool { return slices.ContainsFunc(d.statements, stat
 // may be used only to call Judge and Explain.
 func (d *Document) WithoutPublic() *Document {
 	return &Document{bucket: d.bucket, text: d.text, statements: slices.DeleteFunc(slices.Clone(d.statements), statement.public)}
+}
+
+// PrivateText returns the text of d without the statements that grant public access, or nil if d has
+// no others.
+func (d *Document) PrivateText() ([]byte, error) {
+	texts := statementTexts(d.text)
+	var private []json.RawMessage
+	for _, s := range d.WithoutPublic().statements {
+		private = append(private, texts[s.index])
+	}
+	if len(private) == 0 {
+		return nil, nil
+	}
+
+	var top map[string]any
+	if err := json.Unmarshal([]byte(d.text), &top); err != nil {
+		return nil, err
+	}
+	top["Statement"] = private
+	return json.Marshal(top)
 }
 
 func (s statement) public() bool {

@@ -78,7 +78,7 @@ func (m *migration) copyPolicy(ctx context.Context) error {
 		text = nil
 	case m.from.IsMinIO():
 		text = m.convertPolicy(text)
-	case !m.from.IsHangar():
+	default:
 		text, err = m.unlessBlocked(ctx, text)
 	}
 	if err != nil {
@@ -121,17 +121,4 @@ func (m *migration) convertPolicy(text []byte) []byte {
 		}
 	}
 	return []byte(d.String())
-}
-
-// unlessBlocked returns no policy if the source's public access block suspends the given one.
-func (m *migration) unlessBlocked(ctx context.Context, text []byte) ([]byte, error) {
-	if d, _ := policy.ForBucket(text, m.done.Bucket); d == nil || !d.Public() { // the target rejects an invalid policy
-		return text, nil
-	}
-	block, err := m.sourceDocument(ctx, "publicAccessBlock")
-	if bytes.Contains(bytes.ToLower(block), []byte("<restrictpublicbuckets>true<")) {
-		m.recordSetting(SettingMissing, "policy", "it is public, and the source blocks public access")
-		return nil, nil
-	}
-	return text, err
 }

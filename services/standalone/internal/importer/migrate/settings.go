@@ -147,18 +147,6 @@ var settings = []bucketSetting{
 		_, err := c.PutBucketCors(ctx, &s3.PutBucketCorsInput{Bucket: bucket, CORSConfiguration: &types.CORSConfiguration{CORSRules: *rules}})
 		return err
 	}),
-	copiedSetting("website", "website", func(ctx context.Context, c *s3.Client, bucket *string) (*types.WebsiteConfiguration, error) {
-		out, err := c.GetBucketWebsite(ctx, &s3.GetBucketWebsiteInput{Bucket: bucket})
-		if err != nil || out.IndexDocument == nil && out.RedirectAllRequestsTo == nil { // some stores return an empty configuration instead of an error
-			return nil, err
-		}
-		return &types.WebsiteConfiguration{
-			IndexDocument: out.IndexDocument, ErrorDocument: out.ErrorDocument, RedirectAllRequestsTo: out.RedirectAllRequestsTo, RoutingRules: out.RoutingRules,
-		}, nil
-	}, func(ctx context.Context, c *s3.Client, bucket *string, w *types.WebsiteConfiguration) error {
-		_, err := c.PutBucketWebsite(ctx, &s3.PutBucketWebsiteInput{Bucket: bucket, WebsiteConfiguration: w})
-		return err
-	}),
 	{"excluded prefixes", (*migration).checkExclusions},
 	manualSetting("replication", "it names other stores: see hangar replicate add", func(ctx context.Context, c *s3.Client, bucket *string) (bool, error) {
 		out, err := c.GetBucketReplication(ctx, &s3.GetBucketReplicationInput{Bucket: bucket})
@@ -176,8 +164,8 @@ var notifications = manualSetting("notifications", "set them up again in the tar
 	return err == nil && len(out.QueueConfigurations)+len(out.TopicConfigurations)+len(out.LambdaFunctionConfigurations) > 0, err
 })
 
-// finalSettings are copied after the objects, because they would expire, lock, announce or refuse
-// the copies.
+// finalSettings are copied after the objects, because they would expire, lock, announce, refuse or
+// publish the copies. The public access block would refuse the policy, and must precede the website.
 var finalSettings = []bucketSetting{
 	{"lifecycle rules", (*migration).copyLifecycle},
 	copiedSetting("object lock", "object-lock", func(ctx context.Context, c *s3.Client, bucket *string) (*types.ObjectLockConfiguration, error) {
@@ -193,6 +181,8 @@ var finalSettings = []bucketSetting{
 	{"default encryption", (*migration).copyEncryption},
 	{notifications.name, (*migration).copyNotifications},
 	{"policy", (*migration).copyPolicy},
+	accessBlock,
+	{"website", (*migration).copyWebsite},
 }
 
 func (m *migration) copySettings(ctx context.Context, all []bucketSetting) {
