@@ -23,6 +23,7 @@ func TestKeyForAFolder(t *testing.T) {
 
 	for name, body := range map[string]m{
 		"no bucket": folder(m{"bucketId": "00"}), "nothing allowed": folder(m{"read": false}), "a pattern": folder(m{"prefix": "*"}),
+		"an id and a name": folder(m{"globalAlias": "photos"}), "an unknown name": folder(m{"bucketId": "", "globalAlias": "none"}),
 		"a policy too": {"folder": folder(nil)["folder"], "policy": m{"Version": "2012-10-17", "Statement": []m{{"Effect": "Allow", "Action": "*", "Resource": "*"}}}},
 	} {
 		if status := s.call("POST", "/v2/CreateKey", body).status; status != 400 && status != 404 {
@@ -30,7 +31,7 @@ func TestKeyForAFolder(t *testing.T) {
 		}
 	}
 
-	k := s.want(200, "POST", "/v2/CreateKey", folder(nil)).json
+	k := s.want(200, "POST", "/v2/CreateKey", folder(m{"bucketId": "", "globalAlias": "photos"})).json
 	part := k["policyBuckets"].([]any)[0].(m)
 	if within := part["within"].(m); part["prefixes"].([]any)[0] != "in/" || within["read"] != true || within["write"] != false {
 		t.Errorf("got %v, want read-only access to in/", part)

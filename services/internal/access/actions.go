@@ -15,7 +15,7 @@ type Action struct {
 	// OnObject is set if the action applies to an object or a K2V partition, and not to the bucket.
 	OnObject bool
 	// Class is read, list, write or administer. It is empty for actions that access lists omit,
-	// because they only read settings, need the id of a multipart upload, or need a listed action too.
+	// because they only read settings or the parts of a multipart upload, or need a listed action too.
 	Class string
 }
 
@@ -33,7 +33,8 @@ var Actions = slices.Concat(
 		s3:GetObjectVersionAcl s3:GetObjectRetention s3:GetObjectLegalHold k2v:ReadItem k2v:PollItem k2v:PollRange`),
 	actions("list", Read, false, "s3:ListBucket s3:ListBucketVersions s3:ListBucketMultipartUploads k2v:ReadIndex"),
 	actions("write", Write, true, `s3:PutObject s3:DeleteObject s3:DeleteObjectVersion s3:PutObjectAcl s3:PutObjectVersionAcl s3:PutObjectTagging
-		s3:PutObjectVersionTagging s3:DeleteObjectTagging s3:DeleteObjectVersionTagging s3:PutObjectRetention k2v:InsertItem k2v:DeleteItem`),
+		s3:PutObjectVersionTagging s3:DeleteObjectTagging s3:DeleteObjectVersionTagging s3:PutObjectRetention s3:AbortMultipartUpload
+		k2v:InsertItem k2v:DeleteItem`),
 	actions("administer", Own, false, `s3:PutBucketPolicy s3:DeleteBucket s3:DeleteBucketPolicy s3:PutBucketAcl s3:PutBucketCORS s3:PutBucketLogging
 		s3:PutBucketNotification s3:PutBucketObjectLockConfiguration s3:PutBucketOwnershipControls s3:PutBucketPublicAccessBlock
 		s3:PutBucketTagging s3:PutBucketVersioning s3:PutBucketWebsite s3:DeleteBucketWebsite s3:PutEncryptionConfiguration
@@ -41,7 +42,6 @@ var Actions = slices.Concat(
 	actions("administer", Lift, true, "s3:BypassGovernanceRetention s3:PutObjectLegalHold"),
 	actions("", Lift, true, "s3:ReplicateObject s3:ReplicateDelete s3:ReplicateTags"),
 	actions("", Read, true, "s3:ListMultipartUploadParts s3:GetObjectAttributes s3:GetObjectVersionAttributes"),
-	actions("", Write, true, "s3:AbortMultipartUpload"),
 	actions("", Any, false, "s3:HeadBucket s3:GetBucketLocation"),
 	actions("", See, false, `s3:GetBucketPolicy s3:GetBucketPolicyStatus s3:GetBucketCORS s3:GetBucketLogging s3:GetBucketNotification
 		s3:GetBucketObjectLockConfiguration s3:GetBucketOwnershipControls s3:GetBucketPublicAccessBlock s3:GetBucketTagging

@@ -97,10 +97,11 @@ type KeyChange struct {
 
 // KeyFolder grants access to the objects under a prefix in a bucket.
 type KeyFolder struct {
-	BucketID string `json:"bucketId"`
-	Prefix   string `json:"prefix"`
-	Read     bool   `json:"read,omitempty"`
-	Write    bool   `json:"write,omitempty"`
+	BucketID    string `json:"bucketId" jsonschema:"empty if globalAlias is given"`
+	GlobalAlias string `json:"globalAlias,omitempty" jsonschema:"the current name of the bucket, for a caller that cannot look up its id"`
+	Prefix      string `json:"prefix"`
+	Read        bool   `json:"read,omitempty"`
+	Write       bool   `json:"write,omitempty"`
 }
 
 // KeyImport is the body of ImportKey.

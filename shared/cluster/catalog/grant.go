@@ -55,7 +55,7 @@ func (g *Group) GrantPolicies(k *Key) (texts [][]byte) {
 	return texts
 }
 
-// readPolicy differs from a read-only policy.Folder, which may abort the multipart uploads of others.
+// readPolicy is the policy of ReadAccess.
 const readPolicy = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow",
 	"Action":["s3:HeadBucket","s3:GetBucketLocation","s3:ListBucket*","s3:GetObject*"],
 	"Resource":["arn:aws:s3:::%[1]s","arn:aws:s3:::%[1]s/*"]}]}`

@@ -28,6 +28,8 @@ type Document struct {
 	bucket string
 	// minio is set if the policy has MinIO's semantics: see OfMinIO.
 	minio bool
+	// folder, unless nil, is the folder from which the text was generated.
+	folder *Folder
 }
 
 type statement struct {
@@ -84,11 +86,12 @@ type stored struct {
 	Document json.RawMessage `json:"document"`
 	MinIO    bool            `json:"minio,omitempty"`
 	Written  string          `json:"written,omitempty"`
+	Folder   *Folder         `json:"folder,omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
 func (d *Document) MarshalJSON() ([]byte, error) {
-	return json.Marshal(stored{d.bucket, json.RawMessage(d.text), d.minio, d.written})
+	return json.Marshal(stored{d.bucket, json.RawMessage(d.text), d.minio, d.written, d.folder})
 }
 
 // UnmarshalJSON implements json.Unmarshaler. All errors are of type *Error.
@@ -110,6 +113,10 @@ func (d *Document) UnmarshalJSON(b []byte) error {
 
 	*d = *read
 	d.written = s.Written
+	// Release 1.3 keeps this field, which it does not know, when it replaces the text.
+	if s.Folder != nil && d.text == string(s.Folder.Policy()) {
+		d.folder = s.Folder
+	}
 	return nil
 }
 

@@ -1,48 +1,66 @@
 package policy
 
-import (
-	"encoding/json"
-	"reflect"
-	"slices"
-)
+import "encoding/json"
 
 // Folder is a bucket prefix to which an access key is restricted, and the key's permissions there.
 type Folder struct {
 	Part
-	Read, Write bool
+	Read  bool `json:"read,omitempty"`
+	Write bool `json:"write,omitempty"`
 }
 
-// The actions that grant write access to a folder. The wildcard in the list of earlier releases
-// includes legal holds, which now have a separate statement.
-var (
-	writeActions = []string{"s3:PutObject", "s3:PutObjectAcl", "s3:PutObjectVersionAcl", "s3:PutObjectTagging", "s3:PutObjectVersionTagging",
-		"s3:PutObjectRetention", "s3:DeleteObject*"}
-	legacyWriteActions = []string{"s3:PutObject*", "s3:DeleteObject*"}
-)
+// writeActions grant write access to a folder. Legal holds have a separate statement.
+var writeActions = []string{"s3:PutObject", "s3:PutObjectAcl", "s3:PutObjectVersionAcl", "s3:PutObjectTagging", "s3:PutObjectVersionTagging",
+	"s3:PutObjectRetention", "s3:DeleteObject*"}
 
-// Policy returns the policy that lets a key list the folder and access its objects.
-func (f Folder) Policy() json.RawMessage {
-	statements := f.statements(writeActions)
-	if f.Write {
-		statements = append(statements, map[string]any{"Effect": "Allow", "Action": "s3:PutObjectLegalHold", "Resource": f.content(),
-			"Condition": map[string]any{"StringEquals": map[string]any{"s3:object-lock-legal-hold": "ON"}}})
+// Document returns the key policy for the folder. The policy records the folder that it stands for.
+// All errors are of type *Error.
+func (f Folder) Document() (*Document, error) {
+	d, err := parse(f.Policy(), nil, false)
+	if err != nil {
+		return nil, err
 	}
-	return document(statements)
+	d.folder = &f
+	return d, nil
 }
 
-// legacyPolicy returns the policy that the release at commit 5c23a196 generated for the folder.
-func (f Folder) legacyPolicy() json.RawMessage { return document(f.statements(legacyWriteActions)) }
+// Folder returns the folder that d stands for. ok is false unless d comes from Folder.Document. d may
+// be nil.
+func (d *Document) Folder() (f Folder, ok bool) {
+	if d == nil || d.folder == nil {
+		return f, false
+	}
+	return *d.folder, true
+}
+
+// Policy returns the text of the policy that lets a key list the folder and access its objects.
+func (f Folder) Policy() json.RawMessage {
+	if !f.Write {
+		return document(f.statements([]string{"s3:ListMultipartUploadParts"}, nil))
+	}
+
+	hold := map[string]any{"Effect": "Allow", "Action": "s3:PutObjectLegalHold", "Resource": f.content(),
+		"Condition": map[string]any{"StringEquals": map[string]any{"s3:object-lock-legal-hold": "ON"}}}
+	return document(append(f.statements(uploadActions(), writeActions), hold))
+}
+
+func uploadActions() []string {
+	return []string{"s3:AbortMultipartUpload", "s3:ListMultipartUploadParts"}
+}
 
 func (f Folder) content() string { return resourcePrefix + f.Bucket + "/" + f.Prefix + "*" }
 
-func (f Folder) statements(changing []string) []any {
-	bucket, actions := resourcePrefix+f.Bucket, []string{"s3:AbortMultipartUpload", "s3:ListMultipartUploadParts"}
+// statements allows listing, the given actions, and what f.Read and f.Write add to them. The order of
+// the actions is part of the stored format.
+func (f Folder) statements(actions, writes []string) []any {
 	if f.Read {
 		actions = append(actions, "s3:GetObject*")
 	}
 	if f.Write {
-		actions = append(actions, changing...)
+		actions = append(actions, writes...)
 	}
+
+	bucket := resourcePrefix + f.Bucket
 	list := map[string]any{"Effect": "Allow", "Action": "s3:ListBucket*", "Resource": bucket}
 	if f.Prefix != "" {
 		list["Condition"] = map[string]any{"StringLike": map[string]any{"s3:prefix": f.Prefix + "*"}}
@@ -57,55 +75,4 @@ func document(statements []any) json.RawMessage {
 		panic(err) // cannot fail for strings
 	}
 	return text
-}
-
-// Folder returns the bucket prefix for which the policy d was generated. ok is false unless d is an
-// unmodified result of Folder.Policy in this or an earlier release.
-func (d *Document) Folder() (f Folder, ok bool) {
-	parts := d.Parts()
-	if len(parts) != 1 {
-		return f, false
-	}
-
-	all := []Folder{{parts[0], true, false}, {parts[0], false, true}, {parts[0], true, true}}
-	if i := slices.IndexFunc(all, func(f Folder) bool { return d.text == string(f.Policy()) }); i >= 0 { // fast path for the usual case
-		return all[i], true
-	}
-
-	for _, f := range all {
-		if equalJSON(d.text, f.Policy()) || equalJSON(d.text, f.legacyPolicy()) {
-			return f, true
-		}
-	}
-	return f, false
-}
-
-// equalJSON reports whether two texts encode the same JSON value.
-func equalJSON(a string, b json.RawMessage) bool {
-	var x, y any
-	return json.Unmarshal([]byte(a), &x) == nil && json.Unmarshal(b, &y) == nil && reflect.DeepEqual(x, y)
-}
-
-// folderWrites are the actions of the policies that `hangar key create --prefix --write` generated
-// in earlier releases. The wildcard s3:PutObject* unintentionally includes s3:PutObjectLegalHold,
-// which would let the key remove a legal hold and then delete the version.
-var folderWrites = []string{"s3:AbortMultipartUpload", "s3:ListMultipartUploadParts", "s3:PutObject*", "s3:DeleteObject*"}
-
-// isLegacyFolderPolicy reports whether a statement's actions are folderWrites, with or without read
-// access.
-func isLegacyFolderPolicy(names []string) bool {
-	return slices.Equal(folderWrites, slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "s3:GetObject*" }))
-}
-
-// splitLegalHold removes s3:PutObjectLegalHold from a statement that an earlier release generated
-// for a key restricted to a prefix. The result is a second statement that allows setting legal
-// holds, but not removing them.
-func (s *statement) splitLegalHold() (*statement, error) {
-	hold := *s
-	hold.actions, hold.conditions = actionSet{}, nil
-	hold.actions.add(actionIndex["s3:putobjectlegalhold"])
-	s.actions.remove(actionIndex["s3:putobjectlegalhold"])
-	return &hold, hold.parseConditions(map[string]json.RawMessage{
-		"Condition": json.RawMessage(`{"StringEquals":{"s3:object-lock-legal-hold":"ON"}}`),
-	}, nil, false)
 }

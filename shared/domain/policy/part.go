@@ -10,7 +10,8 @@ import (
 // bucket.
 type Part struct {
 	// Bucket is the bucket's name or id, as the policy spells it.
-	Bucket, Prefix string
+	Bucket string `json:"bucket"`
+	Prefix string `json:"prefix,omitempty"`
 }
 
 // Parts lists the bucket prefixes in which d, a policy for access keys, allows some action.

@@ -3,6 +3,7 @@ package policy
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 )
 
@@ -42,4 +43,10 @@ func statementTexts(document string) []json.RawMessage {
 		panic(err) // the text was parsed before
 	}
 	return asList(top.Statement)
+}
+
+// equalJSON reports whether two texts encode the same JSON value.
+func equalJSON(a string, b json.RawMessage) bool {
+	var x, y any
+	return json.Unmarshal([]byte(a), &x) == nil && json.Unmarshal(b, &y) == nil && reflect.DeepEqual(x, y)
 }

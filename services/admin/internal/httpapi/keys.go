@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -66,19 +65,41 @@ func findKey(v *control.View, pattern string) (found *catalog.Key, err error) {
 }
 
 // folderPolicy is the policy by which a key may use a folder.
-func folderPolicy(v *control.View, f adminv2.KeyFolder) (json.RawMessage, error) {
-	id, err := parseBucket(f.BucketID)
+func folderPolicy(v *control.View, f adminv2.KeyFolder) (*policy.Document, error) {
+	b, err := folderBucket(v, f)
 	switch {
 	case err != nil:
 		return nil, err
-	case v.Bucket(id) == nil:
-		return nil, catalog.NoSuchBucket(f.BucketID)
 	case !f.Read && !f.Write:
 		return nil, invalid("folder: specify read, write or both")
 	case strings.ContainsAny(f.Prefix, "*?$"):
 		return nil, invalid("folder: a prefix is not a pattern, and cannot contain * ? $")
 	}
-	return policy.Folder{Part: policy.Part{Bucket: id.Long(), Prefix: f.Prefix}, Read: f.Read, Write: f.Write}.Policy(), nil
+
+	d, err := policy.Folder{Part: policy.Part{Bucket: b.ID.String(), Prefix: f.Prefix}, Read: f.Read, Write: f.Write}.Document()
+	if err != nil {
+		return nil, invalid("folder: " + err.Error())
+	}
+	return d, nil
+}
+
+func folderBucket(v *control.View, f adminv2.KeyFolder) (*catalog.Bucket, error) {
+	b := v.Alias(f.GlobalAlias)
+	if f.BucketID != "" || f.GlobalAlias == "" {
+		id, err := parseBucket(f.BucketID)
+		if err != nil {
+			return nil, err
+		}
+		if f.GlobalAlias != "" {
+			return nil, invalid("folder: specify either bucketId or globalAlias")
+		}
+		b = v.Bucket(id)
+	}
+
+	if b == nil {
+		return nil, catalog.NoSuchBucket(f.BucketID + f.GlobalAlias)
+	}
+	return b, nil
 }
 
 func parseKeyChange(v *control.View, k adminv2.KeyChange) (keys.KeyChange, error) {
@@ -94,10 +115,11 @@ func parseKeyChange(v *control.View, k adminv2.KeyChange) (keys.KeyChange, error
 		if len(k.Policy) > 0 {
 			return c, invalid("specify either a folder or a policy")
 		}
-		var err error
-		if k.Policy, err = folderPolicy(v, *k.Folder); err != nil {
+		doc, err := folderPolicy(v, *k.Folder)
+		if err != nil {
 			return c, err
 		}
+		c.Policy = &doc
 	}
 	if len(k.Policy) > 0 {
 		c.Policy = new(*policy.Document)

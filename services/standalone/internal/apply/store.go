@@ -108,18 +108,16 @@ func (s *store) describeKey(k *adminv2.ApplyKey, folderBucket string) (*applyfil
 		return out, nil
 	}
 
-	document, err := policy.ForKey(k.Info.Policy)
-	if err != nil {
-		return nil, err
+	for _, b := range slices.Concat(k.Info.Buckets, k.Info.PolicyBuckets) {
+		if name := nameOf(s.bucketByID(string(b.ID)), folderBucket); b.Within != nil && name != "" {
+			out.Folder = &applyfile.Folder{Bucket: name, Prefix: b.Prefixes[0], Read: b.Within.Read, Write: b.Within.Write}
+			return out, nil
+		}
 	}
 
-	f, isFolder := document.Folder()
-	if name := nameOf(s.bucketByID(f.Bucket), folderBucket); isFolder && name != "" {
-		out.Folder = &applyfile.Folder{Bucket: name, Prefix: f.Prefix, Read: f.Read, Write: f.Write}
-	} else {
-		out.Policy = document
-	}
-	return out, nil
+	var err error
+	out.Policy, err = policy.ForKey(k.Info.Policy)
+	return out, err
 }
 
 // describeBucket returns the declaration of an existing bucket under the given name. If the

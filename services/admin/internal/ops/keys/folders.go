@@ -2,74 +2,101 @@ package keys
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
-// RevokeFolder removes permissions from the policy of a key, if that policy was generated for a
+// RevokeFolder removes permissions from the policy of a key, if that policy stands for a
 // folder of the bucket. Any other policy stays unchanged.
 func (o *Ops) RevokeFolder(ctx context.Context, keyID string, bucket object.BucketID, revoked catalog.Permission) (ops.Receipt, error) {
 	_, rev, err := o.Store.UpdateKey(ctx, keyID, func(k *catalog.Key) (err error) {
-		if k.Policy == nil || k.Parent != "" || k.Governed() { // without its policy, a service account would have more access
+		if k.Parent != "" { // without its policy, a service account would have more access
 			return catalog.ErrUnchanged
 		}
 
-		f, generated := k.Policy.Folder()
-		if b := o.View().Resolve(k, f.Bucket); !generated || b == nil || b.ID != bucket {
+		f, isFolder := k.Policy.Folder()
+		if b := o.View().Resolve(k, f.Bucket); !isFolder || b == nil || b.ID != bucket {
 			return catalog.ErrUnchanged
 		}
 
 		k.Policy = nil
 		f.Read, f.Write = f.Read && !revoked.Read, f.Write && !revoked.Write
 		if f.Read || f.Write {
-			k.Policy, err = policy.ForKey(f.Policy())
+			k.Policy, err = f.Document()
 		}
 		return err
 	})
 	return o.Done(ctx, rev, err)
 }
 
-// BindFolders rewrites the policies of folder keys, which are access keys limited to one prefix, to
-// refer to their bucket by id. Earlier versions of Hangar wrote the bucket's name into the policy,
-// so the access key would also have access to a later bucket with that name. Policies that a user
-// wrote or edited are not changed.
-func (o *Ops) BindFolders(ctx context.Context) error {
+// migratedFolder returns the folder that the policy of k must stand for, if the policy is outdated.
+func migratedFolder(v *control.View, k *catalog.Key) (f policy.Folder, outdated bool) {
+	if k.Policy == nil {
+		return f, false
+	}
+
+	f, recorded := k.Policy.Folder()
+	if !recorded {
+		if f, outdated = k.Policy.RecognizeFolder(); !outdated {
+			return f, false
+		}
+	}
+	if b := v.Alias(f.Bucket); b != nil && f.Bucket != b.ID.String() {
+		f.Bucket = b.ID.String()
+		return f, true
+	}
+	return f, outdated
+}
+
+// HasOldFolders reports whether MigrateFolders has a key to change.
+func HasOldFolders(v *control.View) bool {
+	return slices.ContainsFunc(v.Keys(), func(k *catalog.Key) bool {
+		_, outdated := migratedFolder(v, k)
+		return outdated
+	})
+}
+
+// MigrateFolders replaces the policies that earlier releases generated for folders. The new policy
+// records its folder, and aborts multipart uploads only with write access. It names the bucket by id,
+// because a later bucket may get the same name. Policies that a user wrote or edited are not changed.
+// It continues after a failure.
+func (o *Ops) MigrateFolders(ctx context.Context) error {
 	v, err := o.Store.Sync(ctx, o.Mirror)
 	if err != nil {
 		return err
 	}
 
+	var failures []error
+	var last catalog.Revision
 	for _, k := range v.Keys() {
-		if k.Policy == nil {
+		if _, outdated := migratedFolder(v, k); !outdated {
 			continue
 		}
 
-		f, ok := k.Policy.Folder()
-		b := v.Alias(f.Bucket)
-		if !ok || b == nil {
-			continue
-		}
-
-		f.Bucket = b.ID.String()
-		bound, err := policy.ForKey(f.Policy())
-		if err != nil {
-			return err
-		}
-
-		_, rev, err := o.Store.UpdateKey(ctx, k.ID, func(now *catalog.Key) error {
-			if now.Policy != nil && now.Policy.String() == k.Policy.String() {
-				now.Policy = bound
+		_, rev, err := o.Store.UpdateKey(ctx, k.ID, func(k *catalog.Key) (err error) {
+			f, outdated := migratedFolder(v, k)
+			if !outdated {
+				return catalog.ErrUnchanged
 			}
-			return nil
+			k.Policy, err = f.Document()
+			return err
 		})
 
-		if _, err := o.Done(ctx, rev, err); err != nil {
-			return err
+		switch {
+		case errors.Is(err, catalog.ErrNoSuchKey): // deleted concurrently
+		case err != nil:
+			failures = append(failures, fmt.Errorf("%s: %w", k.ID, err))
+		default:
+			last = max(last, rev)
+			o.Log.InfoContext(ctx, "regenerated the policy of a folder key", "key", k.ID)
 		}
-		o.Log.InfoContext(ctx, "the policy of a folder key now refers to its bucket by id instead of by name", "key", k.ID, "bucket", b.ID)
 	}
-	return nil
+	return errors.Join(errors.Join(failures...), o.Mirror.WaitRevision(ctx, last))
 }

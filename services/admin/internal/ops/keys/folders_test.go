@@ -4,15 +4,15 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/admin/internal/ops/opstest"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
-// TestBindFolders checks that prefix-limited access keys created by commit 5c23a196 are bound to
-// the id of their bucket, and can no longer remove legal holds.
-func TestBindFolders(t *testing.T) {
+// TestMigrateFolders checks the policies that commit 5c23a196 and release 1.3 generated.
+func TestMigrateFolders(t *testing.T) {
 	const (
 		made = `{"Statement":[{"Action":["s3:HeadBucket","s3:GetBucketLocation"],"Effect":"Allow","Resource":"arn:aws:s3:::BUCKET"},` +
 			`{"Action":"s3:ListBucket*","Condition":{"StringLike":{"s3:prefix":"in/*"}},"Effect":"Allow","Resource":"arn:aws:s3:::BUCKET"},` +
@@ -39,21 +39,38 @@ func TestBindFolders(t *testing.T) {
 		return k.ID
 	}
 
-	ofFolder := key(strings.ReplaceAll(made, "BUCKET", "photos"))
-	ofNothing := key(strings.ReplaceAll(made, "BUCKET", "none"))
-	own := key(written)
+	byID := policy.Part{Bucket: bucket.ID.String(), Prefix: "in/"}
+	writer := policy.Folder{Part: byID, Read: true, Write: true}
+	reader := strings.Replace(made, `,"s3:PutObject*","s3:DeleteObject*"`, "", 1)
+	folders := map[string]policy.Folder{
+		key(strings.ReplaceAll(made, "BUCKET", "photos")):      writer,
+		key(string(writer.Policy())):                           writer,
+		key(strings.ReplaceAll(reader, "BUCKET", byID.Bucket)): {Part: byID, Read: true},
+		key(strings.ReplaceAll(reader, "BUCKET", "none")):      {Part: policy.Part{Bucket: "none", Prefix: "in/"}, Read: true},
+	}
+	edited := strings.NewReplacer("BUCKET", "photos", "s3:GetObject*", "s3:GetObject").Replace(reader)
+	own := map[string]string{key(written): written, key(edited): edited}
+
+	if !HasOldFolders(require.Value(b.Store.Sync(t.Context(), b.Mirror))(t)) {
+		t.Error("the old policies are not found")
+	}
 	for range 2 {
-		if err := b.BindFolders(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		for id, want := range map[string]string{
-			ofFolder:  string(policy.Folder{Part: policy.Part{Bucket: bucket.ID.String(), Prefix: "in/"}, Read: true, Write: true}.Policy()),
-			ofNothing: strings.ReplaceAll(made, "BUCKET", "none"), own: written,
-		} {
-			k, err := b.Store.Key(t.Context(), id)
-			if err != nil || k.Policy.String() != want {
-				t.Errorf("%v, %v, want %s", k.Policy, err, want)
+		require.NoError(t, b.MigrateFolders(t.Context()))
+		v := b.View()
+		for id, want := range folders {
+			d := v.Key(id).Policy
+			if got, _ := d.Folder(); got != want || d.String() != string(want.Policy()) {
+				t.Errorf("got the folder %+v with %s, want %+v", got, d, want)
 			}
+		}
+		for id, want := range own {
+			d := v.Key(id).Policy
+			if _, isFolder := d.Folder(); isFolder || d.String() != want {
+				t.Errorf("a user's policy became %s (a folder: %t), want %s", d, isFolder, want)
+			}
+		}
+		if HasOldFolders(v) {
+			t.Error("the migration is still pending")
 		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 // reclaimNames gives restored buckets the global aliases that control.Store.Adopt would refuse or skip:
@@ -75,15 +74,12 @@ func (o *Ops) removePlaceholder(ctx context.Context, b *catalog.Bucket, name str
 
 	for _, id := range before.ByPolicy(b.ID) {
 		if _, _, err := o.Store.UpdateKey(ctx, id, func(k *catalog.Key) (err error) {
-			if k.Policy == nil || k.Applied["policy"] == "" {
-				return catalog.ErrUnchanged
-			}
 			folder, ok := k.Policy.Folder()
-			if !ok {
+			if !ok || k.Applied["policy"] == "" {
 				return catalog.ErrUnchanged
 			}
 			folder.Bucket = strings.Replace(folder.Bucket, b.ID.String(), successor.String(), 1)
-			k.Policy, err = policy.ForKey(folder.Policy())
+			k.Policy, err = folder.Document()
 			return err
 		}); err != nil {
 			return true, err

@@ -67,9 +67,9 @@ func (f *File) validateKey(id string, k *Key) error {
 	case k.Policy != nil && k.Folder != nil:
 		return f.Errorf(p.With("folder"), "give either a policy or a folder")
 	case k.Policy != nil:
-		// The store rewrites a folder policy to use the bucket's id, so the stored policy would never
-		// match the text in the file.
-		if folder, ok := k.Policy.Folder(); ok && catalog.ValidBucketName(folder.Bucket) == nil {
+		// The store migrates the generated policy of a folder, which would then never match the text in
+		// the file. So the file is migrated too.
+		if folder, ok := k.Policy.RecognizeFolder(); ok && catalog.ValidBucketName(folder.Bucket) == nil {
 			k.Policy, k.Folder = nil, &Folder{folder.Bucket, folder.Prefix, folder.Read, folder.Write}
 		}
 	case k.Folder == nil:

@@ -19,7 +19,6 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 // prefixGrant holds the flags that limit a new key to a bucket or a prefix. The flags are converted
@@ -37,7 +36,7 @@ func (f *prefixGrant) flags(c *command.CLI, cmd *cobra.Command) {
 	c.CompleteFlag(cmd, "bucket", command.BucketNames)
 }
 
-// addPolicy adds the policy to the request for a key.
+// addPolicy adds the folder to the request for a key.
 func (f *prefixGrant) addPolicy(c *command.CLI, cmd *cobra.Command, in *adminv2.KeyChange) error {
 	if f.bucket == "" {
 		if f.prefix != "" || f.read || f.write {
@@ -56,17 +55,16 @@ func (f *prefixGrant) addPolicy(c *command.CLI, cmd *cobra.Command, in *adminv2.
 		return err
 	}
 
-	// The policy names the bucket by id, because another bucket may get the name later. If the token
-	// may create keys but not read bucket information, the policy uses the name instead.
+	in.Folder = &adminv2.KeyFolder{Prefix: f.prefix, Read: f.read, Write: f.write}
 	b, err := command.Fetch(c, cmd, adminclient.GetBucketInfo.With("globalAlias", f.bucket))
-	if adminclient.HasStatus(err, http.StatusNotFound, http.StatusBadRequest) {
+	switch {
+	case adminclient.HasStatus(err, http.StatusNotFound, http.StatusBadRequest):
 		return command.MissingError("there is no bucket with the name %q: see hangar bucket list", f.bucket)
-	} else if err == nil {
-		f.bucket = command.FullID(b.ID)
-	} else if !adminclient.HasStatus(err, http.StatusForbidden) {
-		return err
+	case adminclient.HasStatus(err, http.StatusForbidden): // the token may create keys, but not read buckets
+		in.Folder.GlobalAlias = f.bucket
+		return nil
 	}
-	in.Policy, err = json.Marshal(policy.Folder{Part: policy.Part{Bucket: f.bucket, Prefix: f.prefix}, Read: f.read, Write: f.write}.Policy())
+	in.Folder.BucketID = string(b.ID)
 	return err
 }
 
