@@ -26,7 +26,7 @@ permissions, all kinds of policies, ACLs, websites and public access blocks.`,
 		Example: "  hangar access list photos\n  hangar access check phone write photos/2026/a.jpg",
 	}
 
-	cmd.AddCommand(accessCheck(c), accessDenials(c), &cobra.Command{
+	cmd.AddCommand(accessCheck(c), accessDenials(c), accessPreviewUpgrade(c), &cobra.Command{
 		Use: "list BUCKET", Short: "List everyone who can read, write or administer a bucket", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Example:           "  hangar access list photos\n  hangar access list photos --json",
