@@ -715,6 +715,7 @@ page:guide/upgrade() {
 		[ "$1" = stop ] || XDG_STATE_HOME=$data-state HANGAR_MAX_FEATURE_LEVEL=$(cut -d= -f2 ~/home/etc/hangar/hangar.env) start
 	}
 	apt() { :; }
+	leave preview-upgrade 'needs the previous release: tests/upgrade runs it'
 	leave docker 'needs Docker and a registry: make publish-test'
 	mkdir -p "$data-state" ~/home/etc/hangar
 	: >~/home/etc/hangar/hangar.env
