@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 
+	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 )
 
@@ -49,14 +50,14 @@ func (c *Config) listen() (notice string, _ error) {
 	}
 
 	if c.Gateway.WebAddr != c.Listen.Web { // HANGAR_WEB_ADDR is not set
-		host, _, _ := net.SplitHostPort(c.Gateway.S3Addr)
+		s3Host, _, _ := net.SplitHostPort(c.Gateway.S3Addr)
 		_, port, _ := net.SplitHostPort(c.Gateway.WebAddr)
-		c.Gateway.WebAddr = net.JoinHostPort(host, port)
+		c.Gateway.WebAddr = net.JoinHostPort(s3Host, port)
 	}
 
 	var reachable []string
 	for _, api := range [][2]string{{"S3", c.Gateway.S3Addr}, {"K2V", c.Gateway.K2VAddr}, {"websites", c.Gateway.WebAddr}, {"the Admin API", c.Admin.Addr}} {
-		if exposed(api[1]) {
+		if host.IsExposed(api[1]) {
 			reachable = append(reachable, api[0])
 		}
 	}
@@ -70,17 +71,12 @@ func (c *Config) listen() (notice string, _ error) {
 	return "", nil
 }
 
-// exposed reports whether other machines can connect to a listen address.
-func exposed(addr string) bool {
-	host, _, err := net.SplitHostPort(addr)
-	return err == nil && !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
-}
 
 // publicURL returns the URL of a listen address under the first name in HANGAR_TLS_DOMAIN. It
 // returns local if that is empty, if there is no such name, or if the name cannot lead to addr.
 func (c *Config) publicURL(addr, local string) string {
 	for _, name := range c.Gateway.ACME.Names() {
-		if u, err := url.Parse(local); err == nil && local != "" && exposed(addr) && !strings.HasPrefix(name, "*") {
+		if u, err := url.Parse(local); err == nil && local != "" && host.IsExposed(addr) && !strings.HasPrefix(name, "*") {
 			return "https://" + strings.TrimSuffix(net.JoinHostPort(name, u.Port()), ":443")
 		}
 	}

@@ -192,7 +192,11 @@ func (c *Config) literalBuckets(v *control.View) ([]object.BucketID, error) {
 // exist. With Config.Owned, the key is an owner key.
 func (s *server) bootstrap(ctx context.Context, adm *admin.Service, before datadir.Access, in admin.BootstrapInput) (admin.Bootstrapped, error) {
 	if !s.c.Owned {
-		return adm.Bootstrap(ctx, in)
+		made, err := adm.Bootstrap(ctx, in)
+		if err != nil {
+			return made, err
+		}
+		return made, s.checkStoredPassword(before)
 	}
 	s.t.Health.Warn("minio-settings", func() []string { return s.c.minioProblems })
 

@@ -41,6 +41,9 @@ func (c *Config) applyStoredSettings(start *minio.Start, v *takeover.Volume, job
 		c.Notices = append(c.Notices, "Warning: "+problem+".")
 	}
 
+	if start.DefaultPassword {
+		return c.checkDefaultPassword()
+	}
 	if start.RootDisabled {
 		c.disabledRoot = c.AccessKey
 		c.AccessKey = localRoot

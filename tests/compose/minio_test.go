@@ -34,7 +34,7 @@ var minioFiles = []struct{ file, user, password string }{
 	{"06-web-application", "application", "0123456789abcdef"},
 	{"07-monitored", "root", "rootroot"},
 	{"08-secrets-in-files", "filed", "filed-secret"},
-	{"09-no-credentials", "minioadmin", "minioadmin"},
+	{"09-default-credentials", "minioadmin", "minioadmin"},
 	{"10-lifecycle", "backup", "backup-secret"},
 	{"11-strict-shell", "traces", "traces-secret"},
 	{"12-mc-in-the-server", "site", "site-secret"},

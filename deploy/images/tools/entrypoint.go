@@ -49,12 +49,10 @@ func bitnami(root string) (args []string, err error) {
 		args = append(args, take("MINIO_DATA_DIR", dir))
 	}
 
-	if !anySet("MINIO_ROOT_USER", "MINIO_ACCESS_KEY", "HANGAR_DEFAULT_ACCESS_KEY", "MINIO_CONFIG_ENV") {
+	// Bitnami's default password is public, so only its default user applies.
+	hasPassword := anySet("MINIO_ROOT_PASSWORD", "MINIO_SECRET_KEY", "HANGAR_DEFAULT_SECRET_KEY")
+	if hasPassword && !anySet("MINIO_ROOT_USER", "MINIO_ACCESS_KEY", "HANGAR_DEFAULT_ACCESS_KEY", "MINIO_CONFIG_ENV") {
 		err = cmp.Or(err, os.Setenv("MINIO_ROOT_USER", "minio"))
-		if !anySet("MINIO_ROOT_PASSWORD", "MINIO_SECRET_KEY", "HANGAR_DEFAULT_SECRET_KEY") {
-			err = cmp.Or(err, os.Setenv("MINIO_ROOT_PASSWORD", "miniosecret"))
-			_, _ = os.Stderr.WriteString("User and password are minio and miniosecret, the well-known default. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.\n") // only a warning
-		}
 	}
 	return args, err
 }

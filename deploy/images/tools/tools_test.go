@@ -86,7 +86,7 @@ func TestScripts(t *testing.T) {
 func TestBitnami(t *testing.T) {
 	volume := t.TempDir()
 	for _, c := range []struct{ root, env, want string }{
-		{volume + "/none", "", "server --address :9000 --console-address :9001 /data minio miniosecret"},
+		{volume + "/none", "", "server --address :9000 --console-address :9001 /data  "},
 		{volume, "MINIO_ROOT_PASSWORD=mine MINIO_API_PORT_NUMBER=1", "server --address :1 --console-address :9001 " + volume + "/minio/data minio mine"},
 		{volume, "MINIO_ROOT_USER=me MINIO_DATA_DIR=/d MINIO_SCHEME=https", "server --address :9000 --console-address :9001 --certs-dir /certs /d me "},
 	} {

@@ -23,7 +23,7 @@ var translated = []Setting{
 	{Names: []string{"MINIO_ROOT_USER", "MINIO_ACCESS_KEY"}, Secret: true, Becomes: AccessKey, Default: DefaultCredential,
 		Note: "3 characters or more, no comma or equals sign. If you change it, the previous user loses access"},
 	{Names: []string{"MINIO_ROOT_PASSWORD", "MINIO_SECRET_KEY"}, Secret: true, Becomes: SecretKey, Default: DefaultCredential,
-		Note: "8 characters or more. A changed password takes effect at the next start"},
+		Note: "8 characters or more. The default works only on loopback. A changed password takes effect at the next start"},
 	{Stored: "api root_access", Default: "on", Restrictive: true, Note: "Any value but `on` disables the root user and its service accounts"},
 	{Names: []string{"MINIO_ADDRESS"}, Flags: []string{"address"}, Becomes: "HANGAR_S3_ADDR", Default: ":9000"},
 	{Names: []string{"MINIO_CONSOLE_ADDRESS"}, Flags: []string{"console-address"}, Becomes: "HANGAR_ADMIN_ADDR", Default: "127.0.0.1:0",

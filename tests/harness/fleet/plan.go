@@ -60,7 +60,7 @@ func (f *Fleet) Brokers(zones ...string) error {
 			m.env = append(m.env, "HANGAR_NATS_NAME="+m.Name, "HANGAR_NATS_CLUSTER_LISTEN="+f.brokers[i].routes,
 				"HANGAR_NATS_ROUTES="+strings.Join(others, ","), "HANGAR_NATS_CLUSTER_SECRET="+harness.AdminToken)
 		}
-		m.env = slices.Concat(m.env, f.o.Env[NATS], f.o.Env[m.Name])
+		m.env = slices.Concat(m.env, f.natsLogin(), f.o.Env[NATS], f.o.Env[m.Name])
 		f.mu.Lock()
 		f.members = append(f.members, m)
 		f.mu.Unlock()
@@ -69,6 +69,14 @@ func (f *Fleet) Brokers(zones ...string) error {
 		}
 	}
 	return nil
+}
+
+// natsLogin returns the setting that NATS servers and their clients need outside the loopback interface.
+func (f *Fleet) natsLogin() []string {
+	if f.o.Net == nil {
+		return nil
+	}
+	return []string{"HANGAR_NATS_TOKEN=" + harness.AdminToken}
 }
 
 func brokerName(i int) string { return fmt.Sprintf("%s-%d", NATS, i+1) }
@@ -143,6 +151,7 @@ func (f *Fleet) plan(name, service, zone string) (*member, error) {
 	m.Ops, m.clock = "http://"+ops, filepath.Join(f.o.Dir, name+".clock")
 	m.env = []string{"HANGAR_NATS_URL=" + f.servers(zone), "HANGAR_OPS_ADDR=" + ops, "HANGAR_ZONE=" + zone,
 		"HANGAR_LOG_LEVEL=WARN", "HANGAR_TEST_CLOCK_FILE=" + m.clock}
+	m.env = append(m.env, f.natsLogin()...)
 	if service != Gateway {
 		m.Dir = filepath.Join(f.o.Dir, name)
 		if f.o.Small[name] > 0 {

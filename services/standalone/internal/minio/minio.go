@@ -46,6 +46,8 @@ type Start struct {
 	InEffect minioconfig.Values
 	// RootDisabled is true if MinIO would refuse the root user and its service accounts.
 	RootDisabled bool
+	// DefaultPassword is true if the root user is enabled, and has MinIO's password because none is set.
+	DefaultPassword bool
 
 	// args and given are the arguments of Read.
 	args, given []string
@@ -225,7 +227,8 @@ func (r *reader) credentials() (err error) {
 		}
 	}
 
-	if by[0] == "" && !r.RootDisabled {
+	r.DefaultPassword = by[0] == "" && !r.RootDisabled
+	if r.DefaultPassword {
 		r.Notices = append(r.Notices, fmt.Sprintf("User and password are %s, the well-known default. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.", minioconfig.DefaultCredential))
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/internal/smallfile"
@@ -25,7 +26,7 @@ import (
 
 // Config are the settings of `hangar nats`.
 type Config struct {
-	Token   string `env:"HANGAR_NATS_TOKEN" file:"true" desc:"Token that clients must present"`
+	Token   string `env:"HANGAR_NATS_TOKEN" file:"true" desc:"Token that clients must present. Unless --listen is a loopback address, this, HANGAR_NATS_USERS or HANGAR_NATS_CA is required"`
 	TLSCert string `env:"HANGAR_NATS_CERT" desc:"File with the server's certificate; turns on TLS"`
 	TLSKey  string `env:"HANGAR_NATS_KEY" desc:"File with the private key of that certificate"`
 	TLSCA   string `env:"HANGAR_NATS_CA" desc:"File with CA certificates; clients must present a certificate signed by one of them"`
@@ -35,7 +36,7 @@ type Config struct {
 	Cluster string   `env:"HANGAR_NATS_CLUSTER" envDefault:"hangar" desc:"Name of the cluster of NATS servers, the same on all of them"`
 	Listen  string   `env:"HANGAR_NATS_CLUSTER_LISTEN" desc:"Address that the other NATS servers connect to; empty: no clustering"`
 	Routes  []string `env:"HANGAR_NATS_ROUTES" desc:"Addresses of the other NATS servers' HANGAR_NATS_CLUSTER_LISTEN, comma separated"`
-	Secret  string   `env:"HANGAR_NATS_CLUSTER_SECRET" file:"true" desc:"Shared secret with which the NATS servers authenticate each other"`
+	Secret  string   `env:"HANGAR_NATS_CLUSTER_SECRET" file:"true" desc:"Shared secret with which the NATS servers authenticate each other. Unless they are on loopback, this or HANGAR_NATS_CLUSTER_CA is required"`
 	PeersCA string   `env:"HANGAR_NATS_CLUSTER_CA" desc:"File with CA certificates; enables mutual TLS between the NATS servers, whose HANGAR_NATS_CERT must be signed by one of them"`
 	Quiet   bool     `env:"HANGAR_NATS_QUIET" envDefault:"true" desc:"Suppress the heartbeats on the links between NATS servers. false saves some CPU time if all servers are at one site"`
 
@@ -56,6 +57,20 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_NATS_CLUSTER_CA needs HANGAR_NATS_CERT")
 	case c.Listen != "" && (c.Name == "" || c.Cluster == ""):
 		return errors.New("HANGAR_NATS_CLUSTER_LISTEN needs HANGAR_NATS_NAME and HANGAR_NATS_CLUSTER")
+	}
+	return nil
+}
+
+// checkCredentials refuses to serve other machines without authentication, on the clients' address
+// listen or on the routes. Either port gives access to all data and secrets.
+func (c *Config) checkCredentials(listen string) error {
+	verifiesCertificates := c.TLSCA != "" && c.TLSCert != ""
+	if host.IsExposed(listen) && c.Token == "" && c.Users == "" && !verifiesCertificates {
+		return fmt.Errorf("--listen %s would admit any client on the network: set HANGAR_NATS_USERS (see hangar init secrets), "+
+			"or the same HANGAR_NATS_TOKEN here and on all services", listen)
+	}
+	if host.IsExposed(c.Listen) && c.Secret == "" && c.PeersCA == "" {
+		return fmt.Errorf("HANGAR_NATS_CLUSTER_LISTEN=%s would admit any NATS server on the network: set the same HANGAR_NATS_CLUSTER_SECRET on all NATS servers", c.Listen)
 	}
 	return nil
 }
@@ -90,6 +105,9 @@ func (c *Config) options(dir, listen string) natsd.Options {
 func Run(ctx context.Context, dir, listen, version string) error {
 	var cfg Config
 	if err := config.Parse(&cfg, os.Environ()); err != nil {
+		return err
+	}
+	if err := cfg.checkCredentials(listen); err != nil {
 		return err
 	}
 	if err := cfg.CheckUsers(); err != nil {

@@ -1,8 +1,10 @@
 package natsserver
 
 import (
+	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 
@@ -35,5 +37,36 @@ func TestBrokerConfig(t *testing.T) {
 				t.Errorf("routes %q", o.Cluster.Routes)
 			}
 		})
+	}
+}
+
+func TestNetworkNeedsCredentials(t *testing.T) {
+	const routes = "NAME=a TOKEN=t CLUSTER_LISTEN=:6222"
+	for _, c := range []struct{ listen, settings, advice string }{
+		{"127.0.0.1:4222", "", ""},
+		{"[::1]:4222", "", ""},
+		{"localhost:4222", "NAME=a CLUSTER_LISTEN=localhost:6222", ""},
+		{":4222", "", "HANGAR_NATS_TOKEN"},
+		{"192.0.2.1:4222", "", "HANGAR_NATS_TOKEN"},
+		{"nats.test:4222", "CERT=c KEY=k", "HANGAR_NATS_TOKEN"},
+		{":4222", "CA=ca", "HANGAR_NATS_TOKEN"}, // without TLS, no certificate is verified
+		{":4222", "CERT=c KEY=k CA=ca", ""},
+		{":4222", "TOKEN=t", ""},
+		{":4222", "USERS=u", ""},
+		{"127.0.0.1:4222", routes, "HANGAR_NATS_CLUSTER_SECRET"},
+		{":4222", routes + " CLUSTER_SECRET=s", ""},
+		{":4222", routes + " CERT=c KEY=k CLUSTER_CA=ca", ""},
+	} {
+		var environ []string
+		for setting := range strings.FieldsSeq(c.settings) {
+			environ = append(environ, "HANGAR_NATS_"+setting)
+		}
+		var cfg Config
+		require.NoError(t, config.Parse(&cfg, environ))
+
+		err := cfg.checkCredentials(c.listen)
+		if (err == nil) != (c.advice == "") || err != nil && !strings.Contains(err.Error(), c.advice) {
+			t.Errorf("%s with %q: got %v, want the advice %q", c.listen, c.settings, err, c.advice)
+		}
 	}
 }
