@@ -21,6 +21,8 @@ func (s *Service) migration() *migration.Migration {
 			{Name: "regenerate the policies of folder keys", Pending: keys.HasOldFolders, Run: s.ops.Keys.MigrateFolders},
 			{Name: "add PollBackups to the scopes of admin tokens", Pending: keys.HasOldScopes, Run: s.ops.Keys.MigrateScopes},
 			{Name: "withdraw ungranted built-in policies", Pending: s.ops.IAM.HasUngranted, Run: s.ops.IAM.WithdrawUngranted},
+			{Name: "withdraw ungranted access keys from people", Pending: s.sso.HasUngrantedKeys, Run: s.sso.WithdrawUngrantedKeys},
+			{Name: "bind the names in HANGAR_OIDC_ADMINS to admin tokens", Pending: s.sso.HasUnboundTokens, Run: s.sso.BindTokens},
 			{Name: "recompute the policies of users", Below: feature.Oldest, Run: s.ops.IAM.RecomputeAll},
 			{Name: "keep the leading slashes of buckets", Below: levelOfRelease12, Run: func(ctx context.Context) error {
 				return s.ops.Setup.KeepSlashes(ctx, s.deps.LiteralBuckets)

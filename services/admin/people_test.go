@@ -33,7 +33,7 @@ func startFamily(t *testing.T) *family {
 	s.boot()
 	issuer := startLenientProvider(t).URL
 	conn, mirror := s.join("admin", nil)
-	service := s.startAdminOn(conn, mirror, ssoConfig(issuer, ""), nil)
+	service := s.startAdminOn(conn, mirror, ssoConfig(issuer, ""))
 	s.url = "http://" + service.Addr().String()
 
 	f := &family{groupsAdmin: groupsAdmin{s, service, issuer, s.url}, mirror: mirror}
@@ -242,7 +242,7 @@ func TestPeopleEndedAccessStaysEnded(t *testing.T) {
 		}},
 		{"refused", nil, func() {
 			v := f.member("ann", nil)
-			v.expect(http.StatusForbidden, "has no access", v.callback(claims{"sub": "ann"}, nil), "")
+			v.expect(http.StatusForbidden, "has no access", v.callback(claims{"sub": "ann", "groups": []string{}}, nil), "")
 		}},
 	} {
 		t.Log(c.name)
@@ -295,6 +295,7 @@ func TestPeopleSignOut(t *testing.T) {
 	f.member("ann", nil).expect(http.StatusOK, "", f.address+"/console/me", "")
 	v.expect(http.StatusForbidden, "", f.address+"/console/me", "")
 	v.expect(http.StatusOK, "prompt=login", f.address+"/console/sso", begin)
+	v.expect(http.StatusOK, "max_age=", f.address+"/console/sso", begin)
 
 	// The provider ignores the prompt.
 	signedOut := v.cookies[marker]

@@ -56,7 +56,9 @@ func TestRevocationHoldsOnAnUnlistedProcess(t *testing.T) {
 	mirror := require.Value(control.NewMirror(conn.NATS(), control.MirrorOptions{Log: quiet}))(t)
 	s.run(mirror.Run)
 	issuer := startLenientProvider(t).URL
-	unlisted := "http://" + s.startAdminOn(conn, mirror, ssoConfig(issuer, "policy"), nil).Addr().String()
+	cfg := ssoConfig(issuer, "policy")
+	cfg.OIDCConsole.BuiltinPolicies = []string{"readonly"}
+	unlisted := "http://" + s.startAdminOn(conn, mirror, cfg).Addr().String()
 
 	stored := s.want(200, "POST", "/v2/CreateAdminToken", m{}).json
 	key := s.want(200, "POST", "/v2/CreateKey", m{}).json

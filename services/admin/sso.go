@@ -13,7 +13,7 @@ func (s *Service) newSSO() *sso.Service {
 
 	provider := &openid.Provider{Config: s.cfg.OIDC, Now: s.deps.Now}
 	service := &sso.Service{Flow: openid.Flow{Provider: provider, ConsoleConfig: s.cfg.OIDCConsole}, IAM: s.ops.IAM}
-	s.ops.IAM.Ungranted = service.Ungranted(s.deps.MinIOSettings != nil)
+	s.ops.IAM.Ungranted = service.Ungranted()
 	s.ops.Problems.Withdrawals = service.Withdrawals
 	s.deps.Warn("single sign-on", service.Warnings)
 	return service

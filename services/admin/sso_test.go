@@ -56,7 +56,9 @@ func startLenientProvider(t *testing.T) *httptest.Server {
 
 // ssoAdmin starts another admin process with single sign-on, and returns its URL.
 func (s *site) ssoAdmin(issuer, policyClaim string) string {
-	service := s.startAdmin(ssoConfig(issuer, policyClaim), nil)
+	cfg := ssoConfig(issuer, policyClaim)
+	cfg.OIDCConsole.BuiltinPolicies = []string{openid.AllBuiltinPolicies}
+	service := s.startAdmin(cfg)
 	return "http://" + service.Addr().String()
 }
 
@@ -69,13 +71,13 @@ func ssoConfig(issuer, policyClaim string) admin.Config {
 }
 
 // startAdmin starts another admin process, and waits until it is ready.
-func (s *site) startAdmin(cfg admin.Config, minioSettings map[string]string) *admin.Service {
+func (s *site) startAdmin(cfg admin.Config) *admin.Service {
 	conn, mirror := s.join("admin", nil)
-	return s.startAdminOn(conn, mirror, cfg, minioSettings)
+	return s.startAdminOn(conn, mirror, cfg)
 }
 
-func (s *site) startAdminOn(conn *rpc.Conn, mirror *control.Mirror, cfg admin.Config, minioSettings map[string]string) *admin.Service {
-	service := require.Value(admin.New(s.ctx(), cfg, admin.Deps{Conn: conn, Mirror: mirror, Rows: s.rows, Log: quiet, MinIOSettings: minioSettings}))(s.t)
+func (s *site) startAdminOn(conn *rpc.Conn, mirror *control.Mirror, cfg admin.Config) *admin.Service {
+	service := require.Value(admin.New(s.ctx(), cfg, admin.Deps{Conn: conn, Mirror: mirror, Rows: s.rows, Log: quiet}))(s.t)
 
 	s.run(service.Run)
 	select {
@@ -154,21 +156,21 @@ func TestSSORefusals(t *testing.T) {
 		claims claims
 		query  url.Values
 	}{
-		"wrong state":                   {query: url.Values{"state": {"other"}}},
-		"another issuer":                {query: url.Values{"iss": {"https://other.test"}}},
-		"HANGAR_OIDC_SCOPES":            {query: url.Values{"error": {"invalid_scope"}, "error_description": {"<img>"}}},
-		"wrong nonce":                   {claims: claims{"nonce": nil}},
-		"invalid_grant":                 {claims: claims{"challenge": "of another attempt"}},
-		"audience (aud)":                {claims: claims{"aud": "other"}},
-		"another client (azp)":          {claims: claims{"aud": []string{"hangar", "other"}, "azp": "other"}},
-		"token's issuer (iss)":          {claims: claims{"iss": "https://other.test"}},
-		"check the clocks":              {claims: claims{"exp": 1}},
-		"no subject":                    {claims: claims{"sub": ""}},
-		"<img> has no access":           {claims: claims{"policy": nil, "preferred_username": "<img>"}},
-		"HANGAR_OIDC_USERINFO=true":     {claims: claims{"policy": nil}},
-		"No policy matches":             {claims: claims{"policy": "unknown"}},
-		"No group of administrators":    {claims: claims{"policy": nil, "groups": "guests,ops"}},
-		"missing, expired or ambiguous": {claims: claims{"policy": nil, "groups": "lost"}},
+		"wrong state":                {query: url.Values{"state": {"other"}}},
+		"another issuer":             {query: url.Values{"iss": {"https://other.test"}}},
+		"HANGAR_OIDC_SCOPES":         {query: url.Values{"error": {"invalid_scope"}, "error_description": {"<img>"}}},
+		"wrong nonce":                {claims: claims{"nonce": nil}},
+		"invalid_grant":              {claims: claims{"challenge": "of another attempt"}},
+		"audience (aud)":             {claims: claims{"aud": "other"}},
+		"another client (azp)":       {claims: claims{"aud": []string{"hangar", "other"}, "azp": "other"}},
+		"token's issuer (iss)":       {claims: claims{"iss": "https://other.test"}},
+		"check the clocks":           {claims: claims{"exp": 1}},
+		"no subject":                 {claims: claims{"sub": ""}},
+		"<img> has no access":        {claims: claims{"policy": nil, "preferred_username": "<img>"}},
+		"HANGAR_OIDC_USERINFO=true":  {claims: claims{"policy": nil}},
+		"No policy matches":          {claims: claims{"policy": "unknown"}},
+		"No group of administrators": {claims: claims{"policy": nil, "groups": "guests,ops"}},
+		"missing or expired":         {claims: claims{"policy": nil, "groups": "lost"}},
 	} {
 		v.expect(http.StatusForbidden, want, v.callback(c.claims, c.query), "")
 		v.expect(http.StatusForbidden, "", v.second+"/console/me", "")

@@ -30,10 +30,10 @@ type groupsAdmin struct {
 	issuer, address string
 }
 
-func (s *site) groupsAdmin(issuer string, minioSettings map[string]string, granted ...string) groupsAdmin {
+func (s *site) groupsAdmin(issuer string, granted ...string) groupsAdmin {
 	cfg := ssoConfig(issuer, "groups")
 	cfg.OIDCConsole.BuiltinPolicies = granted
-	service := s.startAdmin(cfg, minioSettings)
+	service := s.startAdmin(cfg)
 	return groupsAdmin{s, service, issuer, "http://" + service.Addr().String()}
 }
 
@@ -116,7 +116,7 @@ func TestSSOGroupGivesNoBuiltinPolicyWithoutGrant(t *testing.T) {
 	s := start(t)
 	s.boot()
 	s.setHomePolicy("home")
-	a := s.groupsAdmin(startLenientProvider(t).URL, nil)
+	a := s.groupsAdmin(startLenientProvider(t).URL)
 
 	for _, name := range builtinPolicies {
 		a.signIn(http.StatusForbidden, "ann", name)
@@ -133,13 +133,12 @@ func TestSSOGroupGivesNoBuiltinPolicyWithoutGrant(t *testing.T) {
 	s.want(http.StatusConflict, http.MethodPost, "/v2/DeletePolicy?name=readwrite", nil)
 }
 
-// storeHolders signs people in as release 1.2 did, which gave built-in policies without a grant. In
-// MinIO's place, a process still writes the same records.
+// storeHolders signs people in as release 1.2 did, which gave built-in policies without a grant.
 func storeHolders(t *testing.T) (_ *site, old groupsAdmin) {
 	s := start(t)
 	s.boot()
 	s.setHomePolicy("home")
-	old = s.groupsAdmin(startLenientProvider(t).URL, map[string]string{})
+	old = s.groupsAdmin(startLenientProvider(t).URL, openid.AllBuiltinPolicies)
 	old.enroll(http.StatusOK, "ann", "consoleAdmin", "home")
 	old.enroll(http.StatusOK, "bob", "readwrite")
 	old.enroll(http.StatusOK, "cat", "readonly")
@@ -190,7 +189,7 @@ func TestSSONamesPeopleWhoLostBuiltinPolicies(t *testing.T) {
 	s, old := storeHolders(t)
 	bob := old.signIn(http.StatusSeeOther, "bob", "readwrite")
 
-	upgraded := s.groupsAdmin(old.issuer, nil)
+	upgraded := s.groupsAdmin(old.issuer)
 	upgraded.awaitWithdrawals(`consoleAdmin: "oidc:ann"`, `readonly: "oidc:cat", "oidc:dan"`, `readwrite: "oidc:bob"`)
 	bob.expect(http.StatusForbidden, "", upgraded.address+"/console/me", "")
 
@@ -202,12 +201,12 @@ func TestSSONamesPeopleWhoLostBuiltinPolicies(t *testing.T) {
 	upgraded.enroll(http.StatusForbidden, "cat", "readonly")
 	upgraded.awaitWithdrawals(`readonly: "oidc:cat"`, `readwrite: "oidc:bob"`)
 
-	s.groupsAdmin(old.issuer, nil, "none").awaitWithdrawals()
+	s.groupsAdmin(old.issuer, "none").awaitWithdrawals()
 }
 
 func TestSSOKeepsGrantedBuiltinPolicies(t *testing.T) {
 	s, old := storeHolders(t)
-	granted := s.groupsAdmin(old.issuer, nil, "readonly")
+	granted := s.groupsAdmin(old.issuer, "readonly")
 	require.Value(granted.service.Bootstrap(s.ctx(), bootInput()))(t)
 
 	granted.wantPolicies("ann", "home")
@@ -226,7 +225,7 @@ func TestSSOWithdrawsBuiltinPoliciesOfRestoredPeople(t *testing.T) {
 
 	s := start(t)
 	s.boot()
-	restored := s.groupsAdmin(old.issuer, nil)
+	restored := s.groupsAdmin(old.issuer)
 	s.want(http.StatusOK, http.MethodPost, "/v2/ImportControlRecords", backup)
 	restored.awaitWithdrawals(`consoleAdmin: "oidc:ann"`, `readonly: "oidc:cat", "oidc:dan"`, `readwrite: "oidc:bob"`)
 	restored.wantPolicies("ann", "home")

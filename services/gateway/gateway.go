@@ -91,7 +91,7 @@ type Config struct {
 	BehindTLS      bool            `env:"HANGAR_BEHIND_TLS" envDefault:"false" desc:"Set this if a proxy terminates TLS for all S3 and K2V clients. Requests that need a secure connection (SSE-C) are then accepted over plain HTTP"`
 	OIDCIssuer     string          `env:"HANGAR_OIDC_ISSUER" desc:"Issuer URL of an OpenID Connect provider, for single sign-on in the console and for AssumeRoleWithWebIdentity. Set the HANGAR_OIDC_ settings on gateways and admin processes"`
 	OIDCClient     string          `env:"HANGAR_OIDC_CLIENT_ID" desc:"Client id for which the provider issues tokens"`
-	OIDCClaim      string          `env:"HANGAR_OIDC_CLAIM" envDefault:"policy" desc:"Claim in the tokens that contains the names or ids of the access keys whose permissions a user gets; off: none"`
+	OIDCClaim      string          `env:"HANGAR_OIDC_CLAIM" envDefault:"off" desc:"Claim in the tokens that contains the names or ids of the access keys whose permissions a user gets; off: none"`
 	OIDC           openid.Options
 	AuditRequests  trail.Audited `env:"HANGAR_AUDIT_REQUESTS" envDefault:"off" desc:"Client requests to record in the audit log: off, writes or all"`
 	AuditTargets   []string      `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that receive the audit log, comma separated. Set it on gateways and admin processes"`

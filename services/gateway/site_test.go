@@ -204,7 +204,7 @@ func (p *provider) token(t *testing.T, claims map[string]any) string {
 func TestTemporaryCredentials(t *testing.T) {
 	c := newCluster(t)
 	idp := newProvider(t)
-	gw := c.serve(t, "HANGAR_OIDC_ISSUER="+idp.URL, "HANGAR_OIDC_CLIENT_ID=hangar")
+	gw := c.serve(t, "HANGAR_OIDC_ISSUER="+idp.URL, "HANGAR_OIDC_CLIENT_ID=hangar", "HANGAR_OIDC_CLAIM=policy")
 	endpoint := "http://" + gw.Addr().String()
 	tokens := sts.New(sts.Options{BaseEndpoint: &endpoint, Region: "hangar", Credentials: credentials.NewStaticCredentialsProvider(c.key.ID, c.key.Secret, ""), RetryMaxAttempts: 1})
 	list := func(id, secret, token *string) error {

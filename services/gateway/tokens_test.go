@@ -46,7 +46,7 @@ func ask(t *testing.T, endpoint string, parameters url.Values, inAddress bool, s
 // and send the parameters in the body or the query string.
 func TestTokensForMinIOsClients(t *testing.T) {
 	c, idp := newCluster(t), newProvider(t)
-	gw := c.serve(t, "HANGAR_OIDC_ISSUER="+idp.URL, "HANGAR_OIDC_CLIENT_ID=hangar")
+	gw := c.serve(t, "HANGAR_OIDC_ISSUER="+idp.URL, "HANGAR_OIDC_CLIENT_ID=hangar", "HANGAR_OIDC_CLAIM=policy")
 	endpoint := "http://" + gw.Addr().String()
 	sign := func(r *http.Request, body string) {
 		cred := aws.Credentials{AccessKeyID: c.key.ID, SecretAccessKey: c.key.Secret}
@@ -80,11 +80,22 @@ func TestTokensForMinIOsClients(t *testing.T) {
 	}
 }
 
+func TestClaimNamesNoKeyByDefault(t *testing.T) {
+	c, idp := newCluster(t), newProvider(t)
+	gw := c.serve(t, "HANGAR_OIDC_ISSUER="+idp.URL, "HANGAR_OIDC_CLIENT_ID=hangar")
+	token := idp.token(t, map[string]any{"aud": "hangar", "exp": time.Now().Add(time.Hour).Unix(), "policy": []string{c.key.Name, c.key.ID}})
+
+	status, answer := ask(t, "http://"+gw.Addr().String(), url.Values{"Action": {"AssumeRoleWithWebIdentity"}, "WebIdentityToken": {token}}, false, nil)
+	if status != http.StatusForbidden || !strings.Contains(answer, "only if HANGAR_OIDC_CLAIM is set") {
+		t.Errorf("got %d %s, want a refusal that names the setting", status, answer)
+	}
+}
+
 // TestUnreachableIdentityProvider checks that an unreachable identity provider yields an error that
 // SDKs retry, and that an invalid token yields an error that SDKs do not retry.
 func TestUnreachableIdentityProvider(t *testing.T) {
 	c, idp := newCluster(t), newProvider(t)
-	gw := c.serve(t, "HANGAR_OIDC_ISSUER="+idp.URL, "HANGAR_OIDC_CLIENT_ID=hangar")
+	gw := c.serve(t, "HANGAR_OIDC_ISSUER="+idp.URL, "HANGAR_OIDC_CLIENT_ID=hangar", "HANGAR_OIDC_CLAIM=policy")
 	token := idp.token(t, map[string]any{"aud": "hangar", "exp": time.Now().Add(time.Hour).Unix(), "policy": c.key.Name})
 	say := func(token, want string) {
 		t.Helper()

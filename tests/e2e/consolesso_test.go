@@ -152,7 +152,7 @@ const homePolicy = `{"Version":"2012-10-17","Statement":[
 
 func TestConsoleSingleSignOn(t *testing.T) {
 	t.Parallel()
-	s := startSSOSite(t, openIDSecret, "HANGAR_OIDC_POLICY_CLAIM=policy", "HANGAR_OIDC_ADMINS=ops=operators")
+	s := startSSOSite(t, openIDSecret, "HANGAR_OIDC_POLICY_CLAIM=policy", "HANGAR_OIDC_CLAIM=policy", "HANGAR_OIDC_ADMINS=ops=operators")
 	file := filepath.Join(t.TempDir(), "home.json")
 	require.NoError(t, os.WriteFile(file, []byte(homePolicy), 0o600))
 	hangarOn(t, s.Server, 0, "policy", "set", "home", file)
@@ -218,7 +218,7 @@ func TestConsoleSingleSignOn(t *testing.T) {
 
 func TestConsoleSignsInAsAPublicClientWithUserInfo(t *testing.T) {
 	t.Parallel()
-	s := startSSOSite(t, "", "HANGAR_OIDC_POLICY_CLAIM=extra", "HANGAR_OIDC_USERINFO=true")
+	s := startSSOSite(t, "", "HANGAR_OIDC_POLICY_CLAIM=extra", "HANGAR_OIDC_BUILTIN_POLICIES=readwrite", "HANGAR_OIDC_USERINFO=true")
 	putTexts(t, s.Server, harness.Bucket, map[string]string{"x": "shared"})
 	b := s.browser
 	b.Load(s.console, ".sign-in")

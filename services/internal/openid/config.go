@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // ClaimOff is the value of Config.KeyClaim with which no claim names access keys.
@@ -17,7 +19,7 @@ const ClaimOff = "off"
 type Config struct {
 	Issuer   string `env:"HANGAR_OIDC_ISSUER" desc:"Issuer URL of an OpenID Connect provider, for single sign-on in the console and for AssumeRoleWithWebIdentity. Set the HANGAR_OIDC_ settings on gateways and admin processes"`
 	ClientID string `env:"HANGAR_OIDC_CLIENT_ID" desc:"Client id for which the provider issues tokens"`
-	KeyClaim string `env:"HANGAR_OIDC_CLAIM" envDefault:"policy" desc:"Claim in the tokens that contains the names or ids of the access keys whose permissions a user gets; off: none"`
+	KeyClaim string `env:"HANGAR_OIDC_CLAIM" envDefault:"off" desc:"Claim in the tokens that contains the names or ids of the access keys whose permissions a user gets; off: none"`
 
 	Options Options
 }
@@ -32,6 +34,17 @@ type Options struct {
 
 // Enabled reports whether a provider is configured.
 func (c *Config) Enabled() bool { return c.Issuer != "" || c.Options.DiscoveryURL != "" }
+
+// GrantsKeys reports whether a claim names access keys.
+func (c *Config) GrantsKeys() bool { return c.KeyClaim != "" && c.KeyClaim != ClaimOff }
+
+// CanSelect reports whether a claim may give the permissions of k. It never gives the root user's key,
+// or a first key that still has the name that Hangar chose, because no operator meant that as a grant.
+func (c *Config) CanSelect(k *catalog.Key) bool {
+	isRoot := k.Account != nil && k.Account.Owner
+	isFirst := k.Name == catalog.ServerKeyName || k.Name == catalog.ClusterKeyName
+	return c.GrantsKeys() && k.Parent == "" && k.Person() == nil && !isRoot && !isFirst
+}
 
 // GrantsPolicies reports whether users can get named policies.
 func (c *Config) GrantsPolicies() bool {
@@ -60,10 +73,16 @@ type ConsoleConfig struct {
 	Scopes       []string `env:"HANGAR_OIDC_SCOPES" desc:"Scopes that the console requests besides openid, comma separated; empty: profile, email and, if that claim is used, groups, as far as the provider offers them"`
 	RedirectURL  string   `env:"HANGAR_OIDC_REDIRECT_URL" desc:"The only redirect URI of the console, such as https://hangar.example.org/oauth_callback; empty: it follows from the address in the browser"`
 	GroupsClaim  string   `env:"HANGAR_OIDC_GROUPS_CLAIM" envDefault:"groups" desc:"Claim in the tokens that contains the groups, for hangar people grant, HANGAR_OIDC_ADMINS and HANGAR_OIDC_BUILTIN_POLICIES"`
-	Admins       []string `env:"HANGAR_OIDC_ADMINS" desc:"Groups whose members get the scope of an admin token in the console, each as GROUP=TOKEN with the token's name or id, comma separated"`
+	Admins       []string `env:"HANGAR_OIDC_ADMINS" desc:"Groups whose members get the scope of an admin token in the console, each as GROUP=TOKEN with the token's name or id, comma separated. A name stays bound to the first token that had it"`
 
-	BuiltinPolicies []string `env:"HANGAR_OIDC_BUILTIN_POLICIES" desc:"Built-in policies, such as readonly, that HANGAR_OIDC_POLICY_CLAIM may give, comma separated, or none. People lose the others. Empty: a groups claim gives none, except in hangar minio server, and another claim gives all"`
+	BuiltinPolicies []string `env:"HANGAR_OIDC_BUILTIN_POLICIES" desc:"Built-in policies, such as readonly, that HANGAR_OIDC_POLICY_CLAIM may give, comma separated, or all or none. People lose the others. Empty: none, but all for a claim that MINIO_IDENTITY_OPENID_ variables select"`
 }
+
+// The values of ConsoleConfig.BuiltinPolicies that are not policy names.
+const (
+	AllBuiltinPolicies = "all"
+	NoBuiltinPolicies  = "none"
+)
 
 // AdminGroup gives the members of a group the scope of the admin token with the given name or id.
 type AdminGroup struct{ Group, Token string }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -57,13 +58,25 @@ func (f *Flow) Start(ctx context.Context, a Attempt) (string, error) {
 
 	options := []oauth2.AuthCodeOption{oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier)}
 	if a.Reauthenticate {
-		prompt := "login"
-		if keys.IssuerURL == "https://"+google { // Google does not offer login
-			prompt = "select_account"
-		}
-		options = append(options, oauth2.SetAuthURLParam("prompt", prompt))
+		options = append(options, f.reauthentication(keys.IssuerURL, a.SignedOut)...)
 	}
 	return f.client(&keys.discovery, a).AuthCodeURL(a.State, options...), nil
+}
+
+// reauthentication returns the parameters that make a provider ask for an account again.
+func (f *Flow) reauthentication(issuer string, signedOut time.Time) []oauth2.AuthCodeOption {
+	// Google cannot be made to authenticate again, so its auth_time would only lock people out.
+	if issuer == "https://"+google {
+		return []oauth2.AuthCodeOption{oauth2.SetAuthURLParam("prompt", "select_account")}
+	}
+
+	options := []oauth2.AuthCodeOption{oauth2.SetAuthURLParam("prompt", "login")}
+	if signedOut.Unix() > 0 {
+		// max_age obliges the provider to send auth_time. Some providers ignore the value 0.
+		seconds := max(f.Provider.Now().Unix()-signedOut.Unix(), 1)
+		options = append(options, oauth2.SetAuthURLParam("max_age", strconv.FormatInt(seconds, 10)))
+	}
+	return options
 }
 
 // SignOutURL returns the provider's sign-out page, or "" if it has none. The URL has no return address,

@@ -87,6 +87,18 @@ func (id *Identity) claim(name string) any {
 	return value
 }
 
+// Has reports whether the token contains a claim, even an empty one.
+func (id *Identity) Has(claim string) bool { return id.claim(claim) != nil }
+
+// Omits reports whether the token says that a claim has a value that it does not contain. Entra ID
+// does so if a person has too many groups, with a distributed claim (OpenID Connect Core, section
+// 5.6.2) or with hasgroups.
+func (id *Identity) Omits(claim string) bool {
+	distributed, _ := id.claims["_claim_names"].(map[string]any)
+	hasGroups := claim == "groups" && slices.Contains(id.Values("hasgroups"), "true")
+	return !id.Has(claim) && (distributed[claim] != nil || hasGroups)
+}
+
 // Values returns the text of a claim, or the texts in it if the claim is a list.
 func (id *Identity) Values(claim string) []string { return texts(id.claim(claim)) }
 
@@ -118,13 +130,13 @@ func names(claim any) []string {
 
 // Keys selects the usable access keys that the user's claim names, in the order of the claim.
 func (id *Identity) Keys(all []*catalog.Key, now time.Time) (named []*catalog.Key) {
-	if id.config.KeyClaim == ClaimOff {
+	if !id.config.GrantsKeys() {
 		return nil
 	}
 
 	for _, name := range names(id.claims[id.config.KeyClaim]) {
 		for _, k := range all {
-			if (k.ID == name || k.Name == name) && k.Parent == "" && k.Person() == nil && !k.Expired(now) && !slices.Contains(named, k) {
+			if (k.ID == name || k.Name == name) && id.config.CanSelect(k) && !k.Expired(now) && !slices.Contains(named, k) {
 				named = append(named, k)
 			}
 		}
@@ -149,8 +161,10 @@ func (id *Identity) PolicyNames() []string {
 // ExplainNoAccess tells a user why the claims name neither an access key nor a policy.
 func (id *Identity) ExplainNoAccess() string {
 	var reasons []string
-	if claim := id.config.KeyClaim; claim != ClaimOff {
-		reasons = append(reasons, id.ExplainClaim(claim, "HANGAR_OIDC_CLAIM", "access key"))
+	if id.config.GrantsKeys() {
+		reasons = append(reasons, id.ExplainClaim(id.config.KeyClaim, "HANGAR_OIDC_CLAIM", "access key that a claim may select"))
+	} else {
+		reasons = append(reasons, "A claim can name access keys only if HANGAR_OIDC_CLAIM is set.")
 	}
 	if claim := id.config.Options.PolicyClaim; claim != "" {
 		reasons = append(reasons, id.ExplainClaim(claim, "HANGAR_OIDC_POLICY_CLAIM", "policy"))

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -9,6 +10,9 @@ import (
 
 // PersonPrefix begins the name of a person's key, so that no user can choose the name of another key.
 const PersonPrefix = "oidc:"
+
+// ErrPersonDisabled is the cause of a refusal to delete the key of a disabled person.
+var ErrPersonDisabled = errors.New("the person is disabled")
 
 // Person marks an access key as the record of an OpenID Connect user. A sign-in creates and updates
 // the key. The person never learns its secret, and gets only temporary credentials, which end when
@@ -118,6 +122,8 @@ type PeopleSettings struct {
 	// LifetimeSeconds is the longest life of own keys and share links. With 0, they expire with the
 	// console session that created them.
 	LifetimeSeconds int64 `json:"lifetimeSeconds,omitempty"`
+	// AdminTokens maps each token name in HANGAR_OIDC_ADMINS to the id of the first admin token that had it.
+	AdminTokens map[string]string `json:"adminTokens,omitempty"`
 }
 
 // Person returns the OpenID Connect user that the key stands for, or nil. k may be nil.

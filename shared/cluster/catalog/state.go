@@ -134,6 +134,12 @@ func (k *Key) Expired(now time.Time) bool {
 	return k.Disabled() || k.Expiration != nil && !now.Before(*k.Expiration)
 }
 
+// The names of the first access key of a server, and of a cluster that the Admin API has initialized.
+const (
+	ServerKeyName  = "default"
+	ClusterKeyName = "first"
+)
+
 // BucketState says whether a bucket takes writes.
 type BucketState string
 

@@ -179,6 +179,7 @@ func (s *Store) WasKey(ctx context.Context, id string) (bool, error) {
 // DeleteKey removes a key, then its rights on buckets; v must be fresh (Sync).
 // From the first write on nobody gets in with it. Should the rest be cut
 // short, rights without a key remain, which ImportKey takes away.
+// The key of a disabled person is the only record of that, and cannot be deleted.
 func (s *Store) DeleteKey(ctx context.Context, v *View, id string) (catalog.Revision, error) {
 	if err := catalog.ValidOwnerID(id); err != nil {
 		return 0, catalog.NoSuchKey(id)
@@ -191,6 +192,10 @@ func (s *Store) DeleteKey(ctx context.Context, v *View, id string) (catalog.Revi
 		return 0, catalog.NoSuchKey(id)
 	}
 	for k != nil {
+		if k.Person() != nil && k.Expired(time.Now()) {
+			return 0, fault.Wrap(fault.Conflict, catalog.ErrPersonDisabled,
+				"deleting %s would let that person sign in again: keep the key, or remove the account at the identity provider, run hangar people enable, and then delete it", k.Name)
+		}
 		rev, err = s.remove(ctx, keyOfKey(id), rev)
 		if err == nil {
 			return rev, s.stripKey(ctx, v, id)

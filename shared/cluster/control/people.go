@@ -63,10 +63,10 @@ func (v *View) PeopleSettings() catalog.PeopleSettings {
 	return valueOf(recordByKey[catalog.PeopleSettings](v, keyPeopleSettings))
 }
 
-// SetPeopleSettings replaces the settings for all people.
-func (s *Store) SetPeopleSettings(ctx context.Context, settings catalog.PeopleSettings) (catalog.Revision, error) {
+// UpdatePeopleSettings applies change to the settings for all people.
+func (s *Store) UpdatePeopleSettings(ctx context.Context, change func(*catalog.PeopleSettings)) (catalog.Revision, error) {
 	return upsert(ctx, s, keyPeopleSettings, func(stored *catalog.PeopleSettings) error {
-		*stored = settings
+		change(stored)
 		return nil
 	})
 }

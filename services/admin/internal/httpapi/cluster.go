@@ -207,7 +207,7 @@ func initCluster(c call, in adminv2.Init) (out adminv2.Initialized, _ error) {
 	if in.AccessKeyID == "" || in.SecretAccessKey == "" {
 		return out, invalid("specify accessKeyId and secretAccessKey of the first key")
 	}
-	first := setup.BootstrapInput{AccessKey: in.AccessKeyID, SecretKey: in.SecretAccessKey, KeyName: "first", Bucket: in.Bucket}
+	first := setup.BootstrapInput{AccessKey: in.AccessKeyID, SecretKey: in.SecretAccessKey, KeyName: catalog.ClusterKeyName, Bucket: in.Bucket}
 	for _, n := range in.Nodes {
 		id, err := object.ParseNodeID(n.ID)
 		if err != nil {

@@ -22,7 +22,7 @@ func (m *Manager) SetLifetime(ctx context.Context, seconds int64) error {
 	if seconds != 0 && (seconds < minLifetimeSeconds || seconds > maxLifetimeSeconds) {
 		return fault.New(fault.Invalid, "the lifetime must be between an hour and ten years")
 	}
-	rev, err := m.Store.SetPeopleSettings(ctx, catalog.PeopleSettings{LifetimeSeconds: seconds})
+	rev, err := m.Store.UpdatePeopleSettings(ctx, func(settings *catalog.PeopleSettings) { settings.LifetimeSeconds = seconds })
 	if err != nil {
 		return err
 	}

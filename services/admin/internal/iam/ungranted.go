@@ -106,6 +106,35 @@ func denyEverything(k *catalog.Key) (err error) {
 	return err
 }
 
+// WithdrawKeys takes the access keys with the given ids from the roles of a person, which ends the
+// person's console sessions, and the own keys and share links of those roles.
+func (m *Manager) WithdrawKeys(ctx context.Context, personID string, ids []string) error {
+	k, rev, err := m.Store.UpdateKey(ctx, personID, func(k *catalog.Key) error {
+		if k.Person() == nil {
+			return catalog.ErrUnchanged
+		}
+		p := *k.Person()
+		p.Keys = without(p.Keys, ids)
+		if len(p.Keys) == len(k.Person().Keys) {
+			return catalog.ErrUnchanged
+		}
+
+		attached := k.Account.Policies // replacePerson would attach a detached policy again
+		replacePerson(k, *k.Person(), p)
+		k.Account.Policies = attached
+		return nil
+	})
+	if errors.Is(err, catalog.ErrNoSuchKey) { // deleted concurrently
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", personID, err)
+	}
+
+	m.Log.WarnContext(ctx, "withdrew access keys that HANGAR_OIDC_CLAIM does not grant from a person", "key", personID, "name", k.Name, "keys", ids)
+	return m.Mirror.WaitRevision(ctx, rev)
+}
+
 // checkFallback refuses to delete a stored policy if people would get the ungranted built-in policy
 // of the same name in its place.
 func (m *Manager) checkFallback(v *control.View, name string) error {

@@ -3,9 +3,11 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -34,7 +36,8 @@ func (m *merge) repeatRevocations(ctx context.Context) error {
 
 	for _, id := range distinct(revoked) {
 		if m.Apply {
-			if _, err := m.Keys.DeleteKey(ctx, id); err != nil && !fault.Is(err, fault.NotFound) {
+			_, err := m.Keys.DeleteKey(ctx, id)
+			if err != nil && !fault.Is(err, fault.NotFound) && !errors.Is(err, catalog.ErrPersonDisabled) { // such a key gives no access
 				return err
 			}
 		}

@@ -11,22 +11,19 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
-// A provider's groups are shared among applications, so a group named readwrite may have nothing to
-// do with this store. It gives the built-in policy only if HANGAR_OIDC_BUILTIN_POLICIES lists it.
-// Release 1.2 needed no grant, so the migration withdraws the policies that people got without one.
-
-// grantNone is the value of HANGAR_OIDC_BUILTIN_POLICIES that grants no policy.
-const grantNone = "none"
+// A provider's groups and roles are shared among applications, so one named readwrite may have nothing
+// to do with this store. It gives the built-in policy only if HANGAR_OIDC_BUILTIN_POLICIES lists it.
+// Earlier releases needed no grant, so the migration withdraws the policies that people got without one.
 
 // ValidateGrants checks the value of HANGAR_OIDC_BUILTIN_POLICIES.
 func ValidateGrants(names []string) error {
 	names = trimAll(names)
-	if slices.Equal(names, []string{grantNone}) {
+	if slices.Equal(names, []string{openid.NoBuiltinPolicies}) || slices.Equal(names, []string{openid.AllBuiltinPolicies}) {
 		return nil
 	}
 	for _, name := range names {
 		if !slices.Contains(iam.BuiltinNames(), name) {
-			return fmt.Errorf("HANGAR_OIDC_BUILTIN_POLICIES: %q is not a built-in policy: use %s alone, or any of %s", name, grantNone, strings.Join(iam.BuiltinNames(), ", "))
+			return fmt.Errorf("HANGAR_OIDC_BUILTIN_POLICIES: %q is not a built-in policy: use all or none alone, or any of %s", name, strings.Join(iam.BuiltinNames(), ", "))
 		}
 	}
 	return nil
@@ -39,17 +36,9 @@ func trimAll(names []string) (trimmed []string) {
 	return trimmed
 }
 
-// isGroupsClaim reports whether a claim contains the provider's groups. Providers may nest that claim
-// or put it in a namespace, as in cognito:groups.
-func (s *Service) isGroupsClaim(claim string) bool {
-	name := claim[strings.LastIndexAny(claim, ".:/")+1:]
-	return strings.EqualFold(name, "groups") || claim == s.GroupsClaim && claim != "policy"
-}
-
-// Ungranted returns the built-in policies that the policy claim does not give. asMinIO is true in
-// `hangar minio server`, where every claim has MinIO's meaning by default.
-func (s *Service) Ungranted(asMinIO bool) []string {
-	if len(s.BuiltinPolicies) == 0 && (asMinIO || !s.isGroupsClaim(s.Provider.Options.PolicyClaim)) {
+// Ungranted returns the built-in policies that the policy claim does not give.
+func (s *Service) Ungranted() []string {
+	if slices.Contains(trimAll(s.BuiltinPolicies), openid.AllBuiltinPolicies) {
 		return nil
 	}
 

@@ -43,6 +43,20 @@ func (s *Service) Enroll(ctx context.Context, user *openid.Identity) (*catalog.K
 	if err != nil {
 		return nil, err
 	}
+	if s.HasUnboundTokens(v) { // the migration may not have seen a new token yet
+		if err := s.BindTokens(ctx); err != nil {
+			return nil, err
+		}
+		v = s.IAM.View()
+	}
+
+	// An unknown value must neither revoke access nor skip a policy that denies it.
+	for _, claim := range s.claimsInUse(v) {
+		if user.Omits(claim) {
+			return nil, fault.New(fault.Denied, "The identity provider left the claim %q out of the token of %s, as Entra ID does for more than 200 groups. "+
+				"Ask its operator to send only the groups that are assigned to the application. Existing keys and links are not affected.", claim, user.Name())
+		}
+	}
 
 	id := user.KeyID()
 	if p := s.describe(v, user); len(s.roles(v, id, &p)) == 0 {
@@ -55,6 +69,20 @@ func (s *Service) Enroll(ctx context.Context, user *openid.Identity) (*catalog.K
 		}
 	}
 	return s.IAM.SetPerson(ctx, v, id, s.describe(v, user))
+}
+
+// claimsInUse returns the claims that can grant access.
+func (s *Service) claimsInUse(v *control.View) (claims []string) {
+	if len(s.Admins) > 0 || v.HasProviderGroups() {
+		claims = append(claims, s.GroupsClaim)
+	}
+	if claim := s.Provider.Options.PolicyClaim; claim != "" {
+		claims = append(claims, claim)
+	}
+	if s.Provider.GrantsKeys() {
+		claims = append(claims, s.Provider.KeyClaim)
+	}
+	return claims
 }
 
 // explainRefusal returns the error for a user whose claims, which p describes, grant nothing.
@@ -77,8 +105,8 @@ func (s *Service) explainRefusal(v *control.View, user *openid.Identity, p *cata
 	return fault.New(fault.Denied, "%s has no access to this store. Ask its operator for access, and pass on these details: %s", user.Name(), strings.Join(reasons, " "))
 }
 
-// SignIn is Enroll for the console, whose tokens are new and have all claims. If they grant nothing,
-// the person also loses the roles and credentials from earlier sign-ins.
+// SignIn is Enroll for the console, whose tokens are new. If their claims grant nothing, the person
+// also loses the roles from earlier sign-ins and, unless a claim is absent, all credentials.
 func (s *Service) SignIn(ctx context.Context, user *openid.Identity) (*catalog.Key, error) {
 	record, refusal := s.Enroll(ctx, user)
 	v := s.IAM.View()
@@ -88,17 +116,29 @@ func (s *Service) SignIn(ctx context.Context, user *openid.Identity) (*catalog.K
 	}
 
 	p := s.describe(v, user)
-	if len(s.roles(v, id, &p)) > 0 {
+	claims := s.claimsInUse(v)
+	if len(s.roles(v, id, &p)) > 0 || slices.ContainsFunc(claims, user.Omits) {
 		return nil, refusal
 	}
+	hadKeys := false
 	if former := v.Key(id).Person(); former != nil { // a refused sign-in has reserved no new name
 		p.Name = former.Name
 		p.Folders = former.Folders
 		p.Claims = former.Claims
 		p.Withdrawn = former.Withdrawn
+		hadKeys = len(former.Keys) > 0
 	}
-	if _, err := s.IAM.SetPerson(ctx, v, id, p); err != nil {
+	record, err := s.IAM.SetPerson(ctx, v, id, p)
+	if err != nil {
 		return nil, err
+	}
+
+	// Providers omit an empty list, but also a claim that is misconfigured. Credentials that now have no
+	// permissions therefore stay, and work again with the claim.
+	absent := slices.ContainsFunc(claims, func(claim string) bool { return !user.Has(claim) })
+	powerless := !hadKeys && record.Policy == nil && !record.AllowCreateBucket && len(v.Known(record)) == 0
+	if absent && powerless {
+		return nil, refusal
 	}
 	if err := s.IAM.EndCredentials(ctx, id); err != nil {
 		return nil, err
@@ -127,7 +167,7 @@ func (s *Service) roles(v *control.View, recordID string, p *catalog.Person) (ro
 	}
 
 	for _, id := range p.Keys {
-		if k, _ := v.UsableKey(id, s.IAM.Now()); k != nil && k.Parent == "" {
+		if k, _ := v.UsableKey(id, s.IAM.Now()); k != nil && s.Provider.CanSelect(k) {
 			roles = append(roles, Role{console.ByKey, k.ID, cmp.Or(k.Name, k.ID)})
 		}
 	}
@@ -160,25 +200,6 @@ func (s *Service) AdminReasons(v *control.View, record *catalog.Key) (reasons []
 		}
 	}
 	return reasons
-}
-
-// findToken returns the only unexpired admin token with the given id or name, or nil.
-func (s *Service) findToken(v *control.View, name string) (found *catalog.Token) {
-	for _, t := range v.Tokens() {
-		if t.ID != name && t.Name != name || t.Expired(s.IAM.Now()) {
-			continue
-		}
-		if found != nil {
-			return nil
-		}
-		found = t
-	}
-	return found
-}
-
-// unusableToken omits the configured name of the token, which may be its secret by mistake.
-func unusableToken(group string) string {
-	return fmt.Sprintf("HANGAR_OIDC_ADMINS gives the group %q an admin token that is missing, expired or ambiguous: use a name or id from hangar admin-token list", group)
 }
 
 // Warnings reports the known mistakes in the setup.

@@ -79,11 +79,13 @@ func (r *reader) translateProvider(suffix string) {
 		set("REDIRECT_URL", uri)
 	}
 
-	if option("ROLE_POLICY") == "" {
-		set("POLICY_CLAIM", option("CLAIM_PREFIX")+cmp.Or(option("CLAIM_NAME"), "policy"))
+	if option("ROLE_POLICY") != "" {
+		return
 	}
-	if r.vars["HANGAR_OIDC_ISSUER"] == "" {
-		set("CLAIM", openid.ClaimOff) // in MinIO, a claim with the name of a user grants nothing
+	claim := option("CLAIM_PREFIX") + cmp.Or(option("CLAIM_NAME"), "policy")
+	set("POLICY_CLAIM", claim)
+	if cmp.Or(r.vars["HANGAR_OIDC_POLICY_CLAIM"], claim) == claim {
+		set("BUILTIN_POLICIES", openid.AllBuiltinPolicies) // in MinIO, this claim names any policy
 	}
 }
 

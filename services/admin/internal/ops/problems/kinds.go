@@ -115,7 +115,7 @@ var kinds = map[Name]kind{
 	"audit-log":         {severity: warning, sources: []string{"audit", "logs"}, nextStep: "Check that the store accepts writes. See docs/audit.md."},
 	"encryption-key":    {severity: warning, sources: []string{"seal"}, nextStep: "Restart the process with the missing key. See docs/encryption.md."},
 	"openid":            {severity: warning, sources: []string{"openid", "single sign-on"}, nextStep: "Check the HANGAR_OIDC_ settings, and that gateways and admin processes can reach the identity provider."},
-	UngrantedPolicy:     {severity: warning, private: true, nextStep: "To confirm the withdrawal, set HANGAR_OIDC_BUILTIN_POLICIES=none. To grant the policy to every member of such a group from their next sign-in, list it in that setting instead. Restart all servers or admin processes with the same value. See docs/sso.md."},
+	UngrantedPolicy:     {severity: warning, private: true, nextStep: "To confirm the withdrawal, set HANGAR_OIDC_BUILTIN_POLICIES=none. To grant the policy to everybody with such a group or role from their next sign-in, list it in that setting instead. Restart all servers or admin processes with the same value. See docs/sso.md."},
 	"minio-settings":    {severity: warning, sources: []string{"minio-settings"}, private: true, nextStep: "Change the setting, or accept its loss with HANGAR_MINIO_IGNORE, and restart. See docs/operations/minio-settings.md."},
 	"old-uploads":       {severity: warning, sources: []string{"uploads"}, clusterWide: true, private: true, nextStep: "If no client will resume them, run: hangar bucket cleanup-incomplete-uploads BUCKET --older-than 7d"},
 	"apply-file":        {severity: warning, sources: []string{"apply"}, nextStep: "Read the server's log, and correct the file."},

@@ -18,6 +18,6 @@ func (o *Ops) checkPeople(h *Health) {
 			names = append(names, strconv.Quote(k.Name)) // people choose their own names
 		}
 		slices.Sort(names)
-		h.add(UngrantedPolicy, policy, "these people have lost the built-in policy %s, which they held only because their group at the identity provider has that name: %s", policy, strings.Join(names, ", "))
+		h.add(UngrantedPolicy, policy, "these people have lost the built-in policy %s, which they held only because their group or role at the identity provider has that name: %s", policy, strings.Join(names, ", "))
 	}
 }

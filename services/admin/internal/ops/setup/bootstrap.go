@@ -146,7 +146,7 @@ func (o *Ops) bootLayout(ctx context.Context, in BootstrapInput, out *Bootstrapp
 }
 
 func (o *Ops) bootKey(ctx context.Context, v *control.View, in BootstrapInput, out *Bootstrapped) (err error) {
-	k := catalog.Key{ID: in.AccessKey, Secret: in.SecretKey, Name: cmp.Or(in.KeyName, "default"), AllowCreateBucket: true, Created: o.Now().UTC()}
+	k := catalog.Key{ID: in.AccessKey, Secret: in.SecretKey, Name: cmp.Or(in.KeyName, catalog.ServerKeyName), AllowCreateBucket: true, Created: o.Now().UTC()}
 	switch {
 	case (in.AccessKey == "") != (in.SecretKey == ""):
 		return fault.New(fault.Invalid, "the default access key and its secret key must be set together")

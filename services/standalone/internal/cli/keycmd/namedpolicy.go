@@ -14,7 +14,7 @@ func PolicyCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "policy", GroupID: "use", Short: "Manage the named policies that users get by single sign-on",
 		Long: `Manage named policies. A user gets the policies that the claim in
-HANGAR_OIDC_POLICY_CLAIM names. A groups claim gives a built-in policy only if
+HANGAR_OIDC_POLICY_CLAIM names. The claim gives a built-in policy only if
 HANGAR_OIDC_BUILTIN_POLICIES lists it. mc admin policy manages the same policies.`,
 		Example: "  hangar policy set home home.json\n  hangar policy list",
 	}

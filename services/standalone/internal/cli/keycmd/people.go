@@ -193,6 +193,6 @@ func warnOfDeletedPerson(cmd *cobra.Command, id string) error {
 		return nil
 	}
 	p := command.Warnings(cmd)
-	p.Line("A person whose key is deleted can sign in again, even if it was disabled. To keep a person out, use hangar people disable.")
+	p.Line("A person whose key is deleted can sign in again. To keep a person out, use hangar people disable.")
 	return p.Flush()
 }
