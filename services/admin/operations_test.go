@@ -353,6 +353,12 @@ func walkWorkers(t *testing.T, do doing, all string, metaID, blocksID object.Nod
 	do(400, "GetWorkerInfo", all, m{})
 	do(200, "GetWorkerVariable", all, m{})
 	do(200, "CheckZone", "", nil)
+	do(400, "SetConsoleHost", "", m{"host": "https://s3.example.org"})
+	do(200, "SetConsoleHost", "", m{"host": "s3.example.org"})
+	do(200, "SetConsoleHost", "", m{"host": "s3.example.org"})
+	if a := do(200, "SetConsoleHost", "", m{"host": "S3.example.org", "remove": true}); len(a.json["hosts"].([]any)) != 0 {
+		t.Errorf("the host is not removed: %s", a.body)
+	}
 	do(200, "SetZoneLimit", "", m{"zone": "a", "timeZone": "UTC", "send": m{"bitsPerSecond": 5000000, "hours": []m{{"from": "01:00", "to": "06:00"}}}})
 	if a := do(200, "SetWorkerVariable", all, m{"variable": "gc", "value": "7"}); len(a.json["error"].(m)) != 0 {
 		t.Errorf("nodes without the variable are not left out: %s", a.body)

@@ -69,7 +69,7 @@ type Config struct {
 	MinIOMetrics   string          `env:"HANGAR_S3_MINIO_METRICS" desc:"Serve /minio/v2/metrics/cluster, /node and /bucket, and /minio/metrics/v3, on the S3 API, with MinIO's metric names. public: without authentication; jwt: with a token from mc admin prometheus generate; empty: disabled"`
 	MinIOAdmin     bool            `env:"HANGAR_S3_MINIO_ADMIN" envDefault:"false" desc:"Serve mc admin on the S3 API, as MinIO does, for the root user and users with the policy consoleAdmin. In a bucket named minio, keys that begin with admin/ become unreachable"`
 	ConsolePort    string          `env:"HANGAR_S3_CONSOLE_PORT" desc:"Port of the console, to which browsers that open the S3 address are redirected; empty: no redirect"`
-	ConsoleURL     string          `env:"HANGAR_S3_CONSOLE_URL" desc:"Redirect URL to use instead of HANGAR_S3_CONSOLE_PORT, for a console behind a proxy. If it is a path on the host of S3, objects on that host are sandboxed"`
+	ConsoleURL     string          `env:"HANGAR_S3_CONSOLE_URL" desc:"Redirect URL to use instead of HANGAR_S3_CONSOLE_PORT, for a console behind a proxy. If it is a path on the host of S3, objects on that host are sandboxed even before an administrator signs in there"`
 	TLSCert        string          `env:"HANGAR_TLS_CERT" desc:"File with the certificate of the S3 and the K2V API; empty serves plain HTTP"`
 	TLSKey         string          `env:"HANGAR_TLS_KEY" desc:"File with the private key of that certificate"`
 	MaxRequests    int             `env:"HANGAR_S3_MAX_REQUESTS" envDefault:"512" desc:"Maximum concurrent requests per access key, plus six times as many downloads; further requests get SlowDown. An additional third is reserved for other keys"`

@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/tests/consoletest"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -57,12 +58,12 @@ func checkForwarding(s minioServer, proxy string, roots *x509.CertPool) {
 	require.NoError(s.t, err)
 }
 
-// TestConsoleUnderASubPath runs the manual's nginx configuration for a console on the host of S3.
-func TestConsoleUnderASubPath(t *testing.T) {
-	t.Parallel()
-	addr := harness.FreeAddr(t)
+// startOnOneHost runs the manual's nginx configuration for a console on the host of S3, and uploads
+// the public page /pages/page.html.
+func startOnOneHost(t *testing.T, addr string, env ...string) *harness.Server {
+	t.Helper()
 	origin := "http://" + addr
-	s := startMinIOMode(t, "MINIO_BROWSER_REDIRECT_URL="+origin+"/minio/ui")
+	s := startMinIOMode(t, env...)
 	manual, err := os.ReadFile("../../docs/operations/proxies.md")
 	require.NoError(t, err)
 	location := bytes.Replace(regexp.MustCompile(`location /minio/ui/ {[^}]*}`).Find(manual), []byte("http://127.0.0.1:3903"), []byte(s.Admin), 1)
@@ -70,12 +71,21 @@ func TestConsoleUnderASubPath(t *testing.T) {
 	s.must(s.signed(minioRoot, "PUT", origin+"/pages", ""))
 	s.must(s.signed(minioRoot, "PUT", origin+"/pages/page.html", "<p>uploaded", "Content-Type", "text/html"))
 	s.must(s.signed(minioRoot, "PUT", origin+"/pages?policy", `{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::pages/*"}}`))
+	return s.Server
+}
+
+const useSession = `return (await fetch('/minio/ui/console/me', { headers: { 'X-Hangar-Console': '1' } })).status`
+
+func TestConsoleUnderASubPath(t *testing.T) {
+	t.Parallel()
+	addr := harness.FreeAddr(t)
+	origin := "http://" + addr
+	s := startOnOneHost(t, addr, "MINIO_BROWSER_REDIRECT_URL="+origin+"/minio/ui")
 
 	p := openConsole(t, &harness.Server{Admin: origin + "/minio/ui"})
 	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(origin), chromedp.WaitVisible("nav a")))
-	p.script(`location.hash = '#/buckets/` + bucketID(t, s.Server, "pages") + `/files'`)
+	p.script(`location.hash = '#/buckets/` + bucketID(t, s, "pages") + `/files'`)
 	p.shows("page.html")
-	const useSession = `return (await fetch('/minio/ui/console/me', { headers: { 'X-Hangar-Console': '1' } })).status`
 	if got := p.script(useSession); got != "200" {
 		t.Errorf("the console cannot use its session: %s", got)
 	}
@@ -83,6 +93,47 @@ func TestConsoleUnderASubPath(t *testing.T) {
 	p.shows("uploaded")
 	if p.script(useSession) == "200" {
 		t.Error("an uploaded page can use the console's session")
+	}
+}
+
+func TestConsoleDetectsThatItSharesItsHost(t *testing.T) {
+	t.Parallel()
+	addr := harness.FreeAddr(t)
+	origin := "http://" + addr
+	startOnOneHost(t, addr)
+	b := consoletest.Open(t)
+	signInWithKey := func() {
+		b.Load(origin+"/minio/ui/console/", "[name=id]")
+		b.Fill("Access key", minioRoot.AccessKeyID)
+		b.Fill("Secret key", minioRoot.SecretAccessKey)
+		b.Press("Sign in")
+	}
+	originOfPage := func(host string) string {
+		b.Load(host+"/pages/page.html", "p")
+		return b.Eval(`return origin;`)
+	}
+
+	signInWithKey()
+	b.Shows("Ask an administrator")
+	if got := b.Eval(useSession); got != "403" {
+		t.Errorf("a session beside pages without a sandbox: got status %s, want 403", got)
+	}
+
+	b.SignIn(origin+"/minio/ui", harness.AdminToken)
+	b.Press("Sign out")
+	b.Shows("Your files")
+	signInWithKey()
+	b.Shows("Signed in as")
+	if got := originOfPage(origin); got != "null" {
+		t.Errorf("an uploaded page on the console's host has the origin %s, want null", got)
+	}
+	if b.Eval(`try { `+useSession+` } catch { return 'blocked'; }`) == "200" {
+		t.Error("an uploaded page can use the console's session")
+	}
+
+	other := strings.Replace(origin, "127.0.0.1", "localhost", 1)
+	if got := originOfPage(other); got != other {
+		t.Errorf("an uploaded page on another host has the origin %s, want %s", got, other)
 	}
 }
 

@@ -40,6 +40,9 @@ type Cluster struct {
 	// Seals are the ids of all keys that gateways ever encrypted objects with. Without them
 	// those objects cannot be read.
 	Seals []string `json:"seals,omitempty"`
+	// ConsoleHosts are the host names, in lower case, that the console shares with S3. Gateways
+	// sandbox their responses there.
+	ConsoleHosts []string `json:"consoleHosts,omitempty"`
 	// MigratingFrom is the level that the cluster had before its unfinished migration, or 0.
 	MigratingFrom feature.Level `json:"migratingFrom,omitempty"`
 }

@@ -143,6 +143,7 @@ func operations() []operation {
 		auditBody(write("CreateAdminToken", tagToken, "Creates an admin token. Its secret is returned only once.", createAdminToken)),
 		auditBody(write("UpdateAdminToken", tagToken, "Changes an admin token.", updateAdminToken, idParam)),
 		write("CreateConsoleLink", tagToken, "Creates a one-time sign-in link for the console, with full access, valid for an hour. An extension.", createConsoleLink),
+		auditBody(write("SetConsoleHost", tagToken, "Records that a proxy serves the console and S3 on one host, so that gateways sandbox objects there. The console calls it when it finds that. An extension.", setConsoleHost)),
 		write("DeleteAdminToken", tagToken, "Revokes an admin token.", deleteAdminToken, idParam),
 
 		write("ExportControlRecords", tagBackup, "Exports the stored records of buckets, aliases, admin tokens, and keys with their secrets. hangar backup and hangar restore use this group of operations, which are extensions.", exportControlRecords, afterRecord),

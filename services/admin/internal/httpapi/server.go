@@ -163,6 +163,7 @@ func New(o Options) *Server {
 	s.app.Get("/health", s.health)
 	s.app.Get("/metrics", s.guardMetrics, adaptor.HTTPHandler(promhttp.HandlerFor(o.Registry, promhttp.HandlerOpts{EnableOpenMetrics: true})))
 	s.app.Get("/check", s.checkDomain)
+	s.app.Head(originProbePath, answerOriginProbe)
 	s.console()
 	s.routes()
 	httpdeadline.Renew(s.app.Server(), ioTimeout)

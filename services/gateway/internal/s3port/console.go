@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
@@ -14,17 +15,27 @@ import (
 // value means that there is no console.
 type console struct{ port, url string }
 
-// isolate sandboxes an S3 response if the console is served under a path of the same host. An
-// uploaded page could otherwise use the console session of whoever opens it.
-func (c console) isolate(r *httpd.Request, resp *httpd.Response) *httpd.Response {
-	if c.url == "" {
+// isolate sandboxes an S3 response if the console is served on the same host. An uploaded page could
+// otherwise use the console session of whoever opens it. sharedHosts are the hosts that the console
+// itself has reported.
+func (c console) isolate(r *httpd.Request, resp *httpd.Response, sharedHosts []string) *httpd.Response {
+	if c.url == "" && len(sharedHosts) == 0 {
 		return resp
 	}
-	u, err := url.Parse(c.url)
-	if err == nil && len(u.Path) > 1 && strings.EqualFold(u.Hostname(), (&url.URL{Host: r.Host}).Hostname()) {
+	host := (&url.URL{Host: r.Host}).Hostname()
+	if slices.Contains(sharedHosts, strings.ToLower(host)) || c.isPathOn(host) {
 		resp.Set("Content-Security-Policy", "sandbox allow-scripts allow-forms allow-popups allow-modals allow-downloads")
 	}
 	return resp
+}
+
+// isPathOn reports whether the console's configured URL is a path on a host.
+func (c console) isPathOn(host string) bool {
+	if c.url == "" {
+		return false
+	}
+	u, err := url.Parse(c.url)
+	return err == nil && len(u.Path) > 1 && strings.EqualFold(u.Hostname(), host)
 }
 
 // redirect sends a browser that opens the S3 endpoint to the web console. For any other request,

@@ -81,7 +81,7 @@ func (e edge) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if resp := e.console.redirect(r); resp != nil {
 		return resp
 	}
-	return e.console.isolate(r, e.API.Serve(ctx, r))
+	return e.console.isolate(r, e.API.Serve(ctx, r), e.g.View().Cluster.ConsoleHosts)
 }
 
 // Expect implements httpd.Handler.

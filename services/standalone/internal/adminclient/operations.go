@@ -84,6 +84,7 @@ var (
 	CreateAdminToken            = postBody[adminv2.TokenChange, adminv2.NewToken]("CreateAdminToken")
 	UpdateAdminToken            = postBody[adminv2.TokenChange, adminv2.TokenInfo]("UpdateAdminToken")
 	CreateConsoleLink           = post[adminv2.ConsoleLink]("CreateConsoleLink")
+	SetConsoleHost              = postBody[adminv2.ConsoleHost, adminv2.ConsoleHosts]("SetConsoleHost")
 	DeleteAdminToken            = post[struct{}]("DeleteAdminToken")
 	ExportControlRecords        = post[adminapi.ControlRecords]("ExportControlRecords")
 	ImportControlRecords        = postBody[adminapi.ControlRecords, adminapi.ImportedRecords]("ImportControlRecords")

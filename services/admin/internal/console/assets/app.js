@@ -3,6 +3,7 @@ import { Failure, el, fill, own, note } from './lib.js';
 import { transferList } from './transferlist.js';
 import { link } from './route.js';
 import { may, me, setUser } from './user.js';
+import { isolateUploads } from './origin.js';
 import { icon } from './chart.js';
 import { providerCard, personMenu, restorePage, nameConflict } from './sso.js';
 
@@ -124,10 +125,18 @@ async function signIn() {
   (provider ? provider.querySelector('button') : id).focus();
 }
 
+async function refuseSession(reason) {
+  await own('logout', {});
+  fill(document.body, el('main', { class: 'sign-in' }, el('h1', {}, 'You have been signed out'), el('p', { class: 'card bad', role: 'alert' }, reason),
+    el('button', { onclick: signIn }, 'Sign in again')));
+}
+
 async function begin() {
   setUser(await own('me'));
+  const unsafe = await isolateUploads();
+  if (unsafe) return refuseSession(unsafe);
   if (me.person) restorePage();
-  frame();
+  return frame();
 }
 
 begin().catch(signIn);
