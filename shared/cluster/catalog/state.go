@@ -366,6 +366,11 @@ func (c Cluster) Require(l feature.Level, what string) error {
 	return fault.New(fault.NotImplemented, "%s needs feature level %d and the cluster is at %d: upgrade all of its processes first; hangar status lists the outdated ones.", what, l, c.Level)
 }
 
+// ScopeReadOnly in the scope of an admin token stands for all operations that change nothing and
+// reveal no secret. The Admin API derives them from its routes. To Token.Allows, and so to gateways
+// and to release 1.3, it is the name of no operation.
+const ScopeReadOnly = "ReadOnly"
+
 // Names in the scope of an admin token that give access to objects in the console.
 const (
 	// ScopeReadObjects allows listing and downloading in all buckets.

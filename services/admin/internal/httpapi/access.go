@@ -18,7 +18,7 @@ var (
 
 func accessOperations() []operation {
 	return []operation{
-		unaudited(newest(write("CheckAccess", tagRights, "Decides a hypothetical request, and names the deciding rules. An extension.", checkAccess))),
+		newest(query("CheckAccess", tagRights, "Decides a hypothetical request, and names the deciding rules. An extension.", checkAccess)),
 		newest(read("ListBucketAccess", tagRights, "Everyone who can read, list, write or administer a bucket. An extension.", listBucketAccess,
 			openapi.Parameter{Name: "bucket", Required: true, Summary: "A global alias, the id, or a prefix of the id."})),
 		read("ListDenials", tagRights, "The latest denied requests, with their reasons. An extension.", listDenials,

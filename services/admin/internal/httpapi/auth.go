@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
@@ -21,8 +22,8 @@ const (
 )
 
 // allows reports whether a token, which may be nil, opens an operation.
-func allows(t *catalog.Token, operation string) bool {
-	return t != nil && (operation == ownToken || t.Allows(operation))
+func (s *Server) allows(t *catalog.Token, operation string) bool {
+	return t != nil && (operation == ownToken || t.Allows(operation) || slices.Contains(s.readOnlyScope(t), operation))
 }
 
 // bearer returns the token of a request, "" when there is none.
@@ -80,7 +81,7 @@ func (s *Server) admit(c *fiber.Ctx, operation string) (*catalog.Token, error) {
 	switch {
 	case unconfirmed != nil && t == nil:
 		return nil, unconfirmed
-	case !allows(t, operation):
+	case !s.allows(t, operation):
 		s.auditRefusal(c, operation, t)
 		return nil, accessDenied
 	case unconfirmed != nil && operation != scopeMetrics:
@@ -104,7 +105,7 @@ func (s *Server) admitSession(c *fiber.Ctx, operation string) (*catalog.Token, e
 	}
 
 	t := s.ops.View().Token(session.ID)
-	if !allows(t, operation) {
+	if !s.allows(t, operation) {
 		return nil, accessDenied
 	}
 	return t, nil

@@ -404,6 +404,8 @@ type identity struct {
 	Name  string       `json:"name"`
 	Scope []string     `json:"scope"`
 	S3    string       `json:"s3"`
+	// ReadOnly are the operations that Scope includes through catalog.ScopeReadOnly.
+	ReadOnly []string `json:"readOnly,omitempty"`
 	// Account is the same for all sessions of one person, key or token.
 	Account string `json:"account"`
 	// SharedS3 is the S3 address for other machines; empty if none is known.
@@ -465,6 +467,7 @@ func (s *Server) me(c *fiber.Ctx) error {
 		if t := v.Token(session.ID); t != nil {
 			me.Name = cmp.Or(t.Name, t.ID)
 			me.Scope = t.Scope
+			me.ReadOnly = s.readOnlyScope(t)
 			me.Expiration = t.Expiration
 		}
 	case console.ByKey:

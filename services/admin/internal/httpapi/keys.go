@@ -33,6 +33,9 @@ func getKeyInfo(c call) (info adminv2.KeyInfo, err error) {
 	if !secret && c.Query("showSecretKey", "false") != "false" {
 		return info, invalid("showSecretKey has to be true or false")
 	}
+	if secret && !mayRevealSecrets(c) {
+		return info, noSecretScope
+	}
 	v := c.s.ops.View()
 	k := v.Key(value)
 	if by == "search" {

@@ -37,6 +37,8 @@ type operation struct {
 	// audited gives each request an audit entry, and auditsBody adds the request body to it.
 	audited, auditsBody bool
 	serve               func(call) (any, error)
+	// changesNothing is set by read and query. See readOnlyOperations.
+	changesNothing bool
 	// skipsSurvey marks a periodic request, which must not make an idle cluster list its processes.
 	skipsSurvey bool
 }
@@ -51,8 +53,8 @@ func read[Out any](name, tag, summary string, do func(call) (Out, error), params
 			Name: name, Method: http.MethodGet, Path: "/v2/" + name, Tag: tag, Summary: summary,
 			Parameters: params, Out: typeOf[Out](), Failures: failures(params),
 		},
-		timeout: requestTimeout,
-		serve:   func(c call) (any, error) { return do(c) },
+		timeout: requestTimeout, changesNothing: true,
+		serve: func(c call) (any, error) { return do(c) },
 	}
 }
 
@@ -74,6 +76,13 @@ func write[In, Out any](name, tag, summary string, do func(call, In) (Out, error
 			return do(c, in)
 		},
 	}
+}
+
+// query is an operation that takes a body, and changes nothing.
+func query[In, Out any](name, tag, summary string, do func(call, In) (Out, error), params ...openapi.Parameter) operation {
+	o := unaudited(write(name, tag, summary, do, params...))
+	o.changesNothing = true
+	return o
 }
 
 // slow gives an operation the time that nodes may take for it.

@@ -102,6 +102,7 @@ type Server struct {
 	tickets      tickets
 	transfers    transfers
 	methods      map[string]string // see Methods
+	readOnly     []string          // see readOnlyOperations
 	log          *slog.Logger
 	requests     *prometheus.CounterVec
 	seconds      *prometheus.HistogramVec
@@ -123,6 +124,7 @@ func New(o Options) *Server {
 		s3Root:     o.S3RootDomain,
 		publicS3:   strings.TrimSuffix(o.PublicS3, "/"),
 		methods:    Methods(),
+		readOnly:   readOnlyOperations(operations()),
 		log:        cmp.Or(o.Log, slog.Default()),
 	}
 	if o.MetricsToken != "" {

@@ -11,7 +11,7 @@ import (
 )
 
 // scopeWords are what a scope may name besides the operations under /v2/.
-var scopeWords = []string{"*", scopeMetrics, "Health", "CheckDomain", catalog.ScopeReadObjects, catalog.ScopeWriteObjects, catalog.ScopeManageObjectLock}
+var scopeWords = []string{"*", catalog.ScopeReadOnly, scopeMetrics, "Health", "CheckDomain", catalog.ScopeReadObjects, catalog.ScopeWriteObjects, catalog.ScopeManageObjectLock}
 
 // checkScope refuses a scope that names an unknown operation.
 func checkScope(c call, scope *[]string) error {

@@ -2,10 +2,10 @@
 // to know of a row is asked for as it is shown.
 import { el, fill, redraw, count, table, attempt, get, own, s3, xml, textOf } from './lib.js';
 import { link } from './route.js';
-import { may, me } from './user.js';
+import { inScope, me } from './user.js';
 
 // The scope of an admin token gives access to files by these names. Gateways enforce it.
-export const mayReadFiles = () => me.kind === 'key' || may('ReadObjects') || may('GetKeyInfo');
+export const mayReadFiles = () => me.kind === 'key' || inScope('ReadObjects') || inScope('GetKeyInfo');
 
 // ownBuckets lists the buckets of an access key. S3 omits those in which a policy grants only a
 // folder, and refuses the listing if there are no others.

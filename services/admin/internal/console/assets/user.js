@@ -8,6 +8,7 @@
  * @property {string} account
  * @property {string} name
  * @property {string[]} scope
+ * @property {string[]} [readOnly]
  * @property {string} s3
  * @property {string} sharedS3
  * @property {string} region
@@ -30,7 +31,13 @@ export function setUser(identity) {
 }
 
 /**
+ * inScope reports whether the scope of the user's admin token has a name, other than through ReadOnly.
+ * @param {string} name
+ */
+export const inScope = (name) => me.kind !== "key" && (me.scope.includes("*") || me.scope.includes(name));
+
+/**
  * may reports whether the user may call an operation of the Admin API.
  * @param {string} operation
  */
-export const may = (operation) => me.kind !== "key" && (me.scope.includes("*") || me.scope.includes(operation));
+export const may = (operation) => inScope(operation) || Boolean(me.readOnly?.includes(operation));

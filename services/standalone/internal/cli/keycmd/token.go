@@ -18,7 +18,7 @@ import (
 // the operations of the Admin API.
 func TokenCommand(c *command.CLI, operations func() []string) *cobra.Command {
 	scopes := func(*command.CLI, *cobra.Command) ([]cobra.Completion, error) {
-		return slices.Concat([]string{"*", "Metrics"}, operations()), nil
+		return slices.Concat([]string{"*", "ReadOnly", "Metrics"}, operations()), nil
 	}
 
 	cmd := &cobra.Command{
@@ -36,7 +36,7 @@ func tokenCreate(c *command.CLI, scopes command.Completer) *cobra.Command {
 	var e expiry
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create a token and print it, once", Args: cobra.ExactArgs(1),
-		Example: "  hangar admin-token create monitoring --scope GetClusterHealth,GetClusterStatus --expires-in 1y\n  hangar admin-token create colleague --scope '*'",
+		Example: "  hangar admin-token create monitoring --scope GetClusterHealth,GetClusterStatus --expires-in 1y\n  hangar admin-token create on-call --scope ReadOnly\n  hangar admin-token create colleague --scope '*'",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			in := adminv2.TokenChange{Name: &args[0], Scope: &scope}
 			if in.Expiration, err = e.moment(time.Now()); err != nil {
@@ -45,7 +45,7 @@ func tokenCreate(c *command.CLI, scopes command.Completer) *cobra.Command {
 			return command.Run(c, cmd, adminclient.CreateAdminToken(in), printNewToken)
 		},
 	}
-	cmd.Flags().StringSliceVar(&scope, "scope", nil, "operations that the token authorizes, comma separated; '*' for all")
+	cmd.Flags().StringSliceVar(&scope, "scope", nil, "operations that the token authorizes, comma separated; ReadOnly for all that change nothing and reveal no secret; '*' for all")
 	c.CompleteFlag(cmd, "scope", scopes)
 	_ = cmd.MarkFlagRequired("scope") // fails only for a flag that does not exist
 	e.flags(cmd, false)
@@ -150,7 +150,7 @@ func tokenSet(c *command.CLI, scopes command.Completer) *cobra.Command {
 		}),
 	}
 	cmd.Flags().StringVar(&name, "name", "", "new name")
-	cmd.Flags().StringSliceVar(&scope, "scope", nil, "operations that the token authorizes, comma separated; '*' for all")
+	cmd.Flags().StringSliceVar(&scope, "scope", nil, "operations that the token authorizes, comma separated; ReadOnly for all that change nothing and reveal no secret; '*' for all")
 	c.CompleteFlag(cmd, "scope", scopes)
 	e.flags(cmd, true)
 	cmd.MarkFlagsOneRequired("name", "scope", "expires-in", "expires-at", "never-expires")
