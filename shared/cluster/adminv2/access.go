@@ -35,9 +35,10 @@ type AccessRule struct {
 
 // BucketAccess lists who can access a bucket.
 type BucketAccess struct {
-	BucketID   BucketID          `json:"bucketId"`
-	Name       string            `json:"name"`
-	Principals []PrincipalAccess `json:"principals"`
+	BucketID    BucketID          `json:"bucketId"`
+	Name        string            `json:"name"`
+	Principals  []PrincipalAccess `json:"principals"`
+	GroupGrants []GroupGrant      `json:"groupGrants,omitempty" jsonschema:"in ListBucketAccess: the grants to groups of the identity provider, whose members are principals only once they have signed in"`
 }
 
 // The values of PrincipalAccess.Kind.

@@ -62,8 +62,9 @@ type BucketInfo struct {
 	// DenyScope extends Garage's API. It is also present if only the bucket policy implies it.
 	DenyScope string `json:"denyScope,omitempty" jsonschema:"the callers to which a Deny for * applies: everyone, except-root or anonymous"`
 
-	Clone          *CloneInfo `json:"clone,omitempty" jsonschema:"an extension: present for a clone"`
-	HistoryErasers []string   `json:"historyErasers,omitzero" jsonschema:"with the parameter access, for a versioned bucket: who can delete unlocked versions permanently, apart from admin tokens"`
+	Clone          *CloneInfo   `json:"clone,omitempty" jsonschema:"an extension: present for a clone"`
+	GroupGrants    []GroupGrant `json:"groupGrants,omitempty" jsonschema:"with the parameter access: the grants to groups of the identity provider"`
+	HistoryErasers []string     `json:"historyErasers,omitzero" jsonschema:"with the parameter access, for a versioned bucket: who can delete unlocked versions permanently, apart from admin tokens"`
 }
 
 // TotalBytes is the size of the bucket's objects, old versions, incomplete uploads and K2V items.

@@ -6,9 +6,11 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/admin/internal/analyzer"
+	"hangar.example/hangar.git/services/admin/internal/iam"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
 )
 
 var (
@@ -53,7 +55,18 @@ func listBucketAccess(c call) (none adminv2.BucketAccess, _ error) {
 		return none, catalog.NoSuchBucket(c.Query("bucket"))
 	}
 	a := c.analyzer()
-	return a.Bucket(c.ctx, b, slices.Concat(a.Keys(), a.Tokens())...)
+	found, err := a.Bucket(c.ctx, b, slices.Concat(a.Keys(), a.Tokens())...)
+	found.GroupGrants = grantsByBucket(c.s.ops.View())[found.BucketID]
+	return found, err
+}
+
+func grantsByBucket(v *control.View) map[adminv2.BucketID][]adminv2.GroupGrant {
+	all := map[adminv2.BucketID][]adminv2.GroupGrant{}
+	for _, g := range iam.Grants(v) {
+		id := adminv2.BucketID(g.BucketID)
+		all[id] = append(all[id], g)
+	}
+	return all
 }
 
 func listDenials(c call) (adminv2.Denials, error) {
@@ -100,6 +113,7 @@ func extend[T any](o *operation, add func(call, []T) error) {
 func addBucketAccess(c call, infos []adminv2.BucketInfo) error {
 	a := c.analyzer()
 	a.Brief = true
+	groupGrants := grantsByBucket(c.s.ops.View())
 	for i := range infos {
 		if b := c.s.ops.View().Resolve(nil, string(infos[i].ID)); b != nil {
 			found, err := a.Bucket(c.ctx, b, a.Keys()...)
@@ -107,6 +121,7 @@ func addBucketAccess(c call, infos []adminv2.BucketInfo) error {
 				return err
 			}
 			infos[i].Access = found.Principals
+			infos[i].GroupGrants = groupGrants[found.BucketID]
 			infos[i].HistoryErasers = a.HistoryErasers(b, found.Principals)
 		}
 	}

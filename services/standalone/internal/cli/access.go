@@ -32,7 +32,7 @@ permissions, all kinds of policies, ACLs, websites and public access blocks.`,
 		Example:           "  hangar access list photos\n  hangar access list photos --json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return command.Run(c, cmd, adminclient.ListBucketAccess.With("bucket", args[0]), func(p *terminal.Page, b adminv2.BucketAccess) {
-				p.List(command.AccessTable(b.Principals), "The bucket is private, and no key has access.")
+				p.List(command.AccessTable(b.Principals, b.GroupGrants...), "The bucket is private, and no key has access.")
 				p.Line()
 				p.Line("HANGAR_ADMIN_TOKEN has full access. For other administrators, see hangar admin-token list.")
 			})

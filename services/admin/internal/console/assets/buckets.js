@@ -9,10 +9,11 @@ import { notifications } from './events.js';
 import { browse, bucketPage, mayReadFiles, ownBuckets } from './list.js';
 import { deleteBucket } from './deletebucket.js';
 import { settings, documents, setting, historyRule } from './settings.js';
-import { create as createKey, newKey, secret, label } from './keys.js';
+import { newKey, secret, label } from './keys.js';
 import { rewind, rewinds } from './rewind.js';
 import { shell } from './text.js';
-import { anonymousOf, checkAccess, grantLines, principalName, publicTag, showRemaining } from './access.js';
+import { anonymousOf, publicTag, showRemaining } from './access.js';
+import { accessCard } from './bucketaccess.js';
 
 export default async function buckets(place, parts, me) {
   if (parts[0] && (parts[1] === 'files' || me.kind === 'key')) {
@@ -43,8 +44,9 @@ async function mine(place, me) {
 // access says who may use a bucket, shortly.
 function access(info) {
   const keys = (info.access || []).filter((p) => p.kind !== 'anonymous' && !p.inactive);
+  const all = [...(info.groupGrants || []).filter((g) => !g.disabled).map((g) => ['group ', named(g.group)]), ...keys.map((k) => named(k.name))];
   return [info.settings.website && el('span', { class: 'tag' }, 'website'), ' ',
-    keys.slice(0, 2).map((k, i) => [i > 0 && ', ', named(k.name)]), keys.length > 2 && ` and ${count(keys.length - 2)} more`, keys.length === 0 && 'no key'];
+    all.slice(0, 2).map((who, i) => [i > 0 && ', ', who]), all.length > 2 && ` and ${count(all.length - 2)} more`, all.length === 0 && 'no key'];
 }
 
 const reload = () => dispatchEvent(new Event('hashchange'));
@@ -97,8 +99,6 @@ async function createOwn() {
   go('buckets', v.name, 'files');
 }
 
-const everything = { read: true, write: true, owner: true };
-
 // warnOfLockBypass names the keys that policies or ownership let administer a new, locked bucket.
 async function warnOfLockBypass(id) {
   const { access: all = [] } = await get('GetBucketInfo', { id, access: true });
@@ -111,8 +111,8 @@ const cloneTag = (b) => b.clone?.unfinished && el('span', { class: 'warn' }, ' u
 async function create() {
   const keys = may('ListKeys') && may('AllowBucketKey') ? await get('ListKeys') : [];
   const v = await form('New bucket', [nameField,
-    may('CreateKey') && may('AllowBucketKey') && ['make', 'Create a key for the bucket', { type: 'checkbox' }, 'The key gets the name of the bucket. The secret key is shown next.'],
-    keys.length > 0 && ['key', 'Access for an existing key', [['', 'None yet'], ...keys.filter((k) => !k.expired).map((k) => [k.id, label(k, keys)])], 'To read and write. Without a protected history or Object Lock, also to change settings.'],
+    may('CreateKey') && may('AllowBucketKey') && ['make', 'Create a key for the bucket', { type: 'checkbox' }, 'To read and write. The key gets the name of the bucket, and its secret is shown next.'],
+    keys.length > 0 && ['key', 'Access for an existing key', [['', 'None yet'], ...keys.filter((k) => !k.expired).map((k) => [k.id, label(k, keys)])], 'To read and write.'],
     ['history', 'Protected history: days for which the bucket can be rewound', { type: 'number', min: 1 }, 'Recommended against mistakes and ransomware, for example 30. The new key cannot erase old versions.'],
     ['versioning', 'Versioning', { type: 'checkbox' }, 'Overwritten and deleted files can be restored.'],
     ['lock', 'Object Lock: days for which new objects cannot be deleted', { type: 'number', min: 1 }, 'The new key cannot delete locked versions, so ransomware that steals it cannot either. Administrators and keys with the owner permission can. Empty for no lock.'],
@@ -134,7 +134,7 @@ async function create() {
   try {
     if (Object.keys(chosen).length) await post('UpdateBucket', { settings: chosen }, { id });
     const made = v.make && await post('CreateKey', { name: v.name });
-    for (const accessKeyId of [made?.accessKeyId, v.key].filter(Boolean)) await post('AllowBucketKey', { bucketId: id, accessKeyId, permissions: { ...everything, owner: !v.lock && !v.history } });
+    for (const accessKeyId of [made?.accessKeyId, v.key].filter(Boolean)) await post('AllowBucketKey', { bucketId: id, accessKeyId, permissions: { read: true, write: true } });
     if (made) await secret(made, v.name);
     if (v.lock && may('GetBucketInfo')) await warnOfLockBypass(id);
     note(['Bucket ', named(v.name), ' created.']);
@@ -143,39 +143,6 @@ async function create() {
     page = link('buckets', id);
   }
   location.hash = page;
-}
-
-// grants lists everyone with access to a bucket, and lets the user revoke the access of keys.
-function grants(b, id, again) {
-  const keys = b.access || [];
-  const revoke = async (k) => {
-    if (!await confirm('Revoke access?', [[named(k.name), ` loses its permissions on ${nameOf(b)} at once.`], 'Access that policies or ACLs still give is shown afterwards.'], 'Revoke', true)) return;
-    const { remainingAccess } = await post('DenyBucketKey', { bucketId: id, accessKeyId: k.id, permissions: everything }, { folderPolicy: true });
-    if (remainingAccess) showRemaining(remainingAccess); else note(['Access for ', named(k.name), ' revoked.']);
-    await again();
-  };
-  const check = async () => {
-    const all = may('ListKeys') ? await get('ListKeys') : [];
-    await checkAccess(id, all.map((k) => [k.id, label(k, all)]));
-  };
-  const columns = [{ title: 'Who', class: 'name narrow', cell: (k) => !k.id ? named(principalName(k)) : may('GetKeyInfo') ? el('a', { href: link('keys', k.id) }, k.name) : k.name, by: (k) => k.id ? k.name : '' },
-    { title: 'Access', class: 'name narrow', cell: grantLines },
-    { title: '', cell: (k) => may('DenyBucketKey') && k.id && el('button', { class: 'plain bad', 'aria-label': 'Revoke access of ' + k.name, onclick: () => attempt(() => revoke(k)) }, 'Revoke') }];
-  return el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Access'), el('span', { class: 'end row' }, may('CheckAccess') && el('button', { onclick: () => attempt(check) }, 'Check access'),
-    may('CreateKey') && may('AllowBucketKey') && el('button', { onclick: async () => { if (await createKey({ id, name: nameOf(b) })) again(); } }, 'New key'),
-    may('AllowBucketKey') && may('ListKeys') && el('button', { onclick: () => attempt(() => grant(b, again)) }, 'Grant access'))),
-  keys.length ? browse('keys of ' + id, keys, { columns, first: 0, found: (k) => [k.name, k.id || ''], none: 'No matching key.' }) : el('p', { class: 'dim' }, 'No key has access yet.'));
-}
-
-async function grant(b, again) {
-  const keys = (await get('ListKeys')).filter((k) => !k.expired);
-  if (keys.length === 0) { await confirm('There is no key yet', ['Choose New key to create a key.'], 'OK'); return; }
-  await form('Grant access', [['key', 'Key', keys.map((k) => [k.id, label(k, keys)])], ['read', 'Read', { type: 'checkbox', checked: true }, 'List and download.'],
-    ['write', 'Write', { type: 'checkbox', checked: true }, 'Upload and delete.'], ['owner', 'Owner', { type: 'checkbox' }, 'Change settings, delete the bucket, erase a protected history, and bypass Object Lock in governance mode.']], 'Grant', async (v) => {
-    await post('AllowBucketKey', { bucketId: b.id, accessKeyId: v.key, permissions: { read: v.read, write: v.write, owner: v.owner } });
-    note(['Access for ', named(keys.find((k) => k.id === v.key)?.name || v.key), ' granted.']);
-    again();
-  });
 }
 
 async function one(place, id, me) {
@@ -188,7 +155,7 @@ async function one(place, id, me) {
       may('RewindBucket') && b.settings.versioning === 'Enabled' && el('button', { onclick: () => rewind(id, nameOf(b), '', again) }, 'Rewind')),
     el('div', { class: 'grid' }, tile('Objects', count(b.objects)), tile('Size', bytes(b.bytes), b.settings.maxBytes && `of a quota of ${bytes(b.settings.maxBytes)}`), tile('Old versions', b.noncurrentVersions ? bytes(b.noncurrentBytes) : 'none', b.noncurrentVersions ? plural(b.noncurrentVersions, 'version') : ''),
       tile('Incomplete uploads', count(b.unfinishedUploads), b.unfinishedMultipartUploadBytes ? bytes(b.unfinishedMultipartUploadBytes) : '')),
-    grants(b, id, again), configured(b, again), jobs, encryption, notifications(b, again), replication(id), called(b, id, me, again));
+    accessCard(b, nameOf(b), again), configured(b, again), jobs, encryption, notifications(b, again), replication(id), called(b, id, me, again));
 }
 
 async function save(b, title, chosen, again) {

@@ -7,7 +7,7 @@ import { may } from "./user.js";
 /** @typedef {{ group: string, bucketId: string, bucket: string, access: string, disabled?: boolean }} Grant */
 
 /** @type {Record<string, string>} */
-const accessTitles = { read: "Read", write: "Read and write", folder: "A private folder per person" };
+export const accessTitles = { read: "Read", write: "Read and write", folder: "A private folder per person" };
 
 /**
  * askForGrant stores a grant, unless the operator cancels.
@@ -49,6 +49,22 @@ async function askForGrant(knownGroups, grants) {
 }
 
 /**
+ * removeGrant removes a grant, unless the operator cancels.
+ * @param {Grant} grant
+ * @param {() => unknown} refresh
+ */
+export async function removeGrant({ group, bucket, bucketId }, refresh) {
+  const effects = [
+    ["Members of ", named(group), " lose this access to ", named(bucket), " at once, and so do their keys and links."],
+    "Files are kept, and so is access from other groups or policies.",
+  ];
+  if (!(await confirm("Remove the access?", effects, "Remove", true))) return;
+  await post("SetGroupAccess", { group, bucketId, access: "none" });
+  note("The access is removed.");
+  await refresh();
+}
+
+/**
  * @param {Grant[]} grants
  * @param {import("./person.js").Person[]} people
  * @param {() => Promise<void>} refresh
@@ -59,30 +75,13 @@ export function grantSection(grants, people, refresh) {
     if (await askForGrant([...groups].sort(), grants)) await refresh();
   }
 
-  /** @param {Grant} grant */
-  async function remove({ group, bucket, bucketId }) {
-    const effects = [
-      [
-        "Members of ",
-        named(group),
-        " lose this access to ",
-        named(bucket),
-        " at once, and so do their keys and links.",
-      ],
-      "Files are kept, and so is access from other groups or policies.",
-    ];
-    if (!(await confirm("Remove the access?", effects, "Remove", true))) return;
-    await post("SetGroupAccess", { group, bucketId, access: "none" });
-    note("The access is removed.");
-    await refresh();
-  }
-
   const rows = grants.map((grant) => [
     [grant.group, grant.disabled && [" ", el("span", { class: "tag bad" }, "disabled")]],
     grant.bucket,
     accessTitles[grant.access],
     people.filter((p) => p.groups?.includes(grant.group)).length || "none yet",
-    may("SetGroupAccess") && rowButton("Remove", `${grant.group} from ${grant.bucket}`, () => remove(grant)),
+    may("SetGroupAccess") &&
+      rowButton("Remove", `${grant.group} from ${grant.bucket}`, () => removeGrant(grant, refresh)),
   ]);
   const heads = [["Group", "name"], ["Bucket", "name"], ["Access"], ["Members"], [""]];
   return section(

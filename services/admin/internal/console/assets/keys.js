@@ -87,6 +87,8 @@ export async function create(given) {
     if (v.days) body.expiration = until(v.days);
     if (bucket && v.folder) body.folder = { bucketId: bucket.id, prefix: v.folder, read: v.read, write: v.write };
     return { v, bucket, k: await post('CreateKey', body) };
+  }, undefined, ({ bucket, read, write, folder }) => {
+    if (bucket) for (const control of [read, write, folder]) control.show(Boolean(bucket.read()));
   });
   if (!made) return undefined;
   const { v, bucket, k } = made;

@@ -256,8 +256,10 @@ function complaint(input) {
 // form opens a dialog with fields: [name, label, attributes or options, hint]. submit is called with
 // the values while the dialog is still open, so the input is kept if submit throws or returns false.
 // The promise resolves to the result of submit, or to the values if there is no result.
-export const form = (title, fields, action, submit, before) => dialog(title, (close) => {
-  const reads = {};
+// adjust is called with the controls by name, at first and with the name of each field that changes.
+// A control that it hides has no value, so the form submits only what it shows.
+export const form = (title, fields, action, submit, before, adjust) => dialog(title, (close) => {
+  const controls = {};
   const refused = el('p', { class: 'bad', role: 'alert' });
   let sending = false;
   const f = el('form', { method: 'dialog', onsubmit: async (e) => {
@@ -266,7 +268,7 @@ export const form = (title, fields, action, submit, before) => dialog(title, (cl
     sending = true;
     fill(refused);
     try {
-      const values = Object.fromEntries(Object.entries(reads).map(([n, read]) => [n, read()]));
+      const values = Object.fromEntries(Object.entries(controls).filter(([, c]) => !c.input.disabled).map(([n, c]) => [n, c.read()]));
       const result = await submit?.(values);
       if (result !== false) close(result ?? values);
     } catch (failure) {
@@ -278,9 +280,12 @@ export const form = (title, fields, action, submit, before) => dialog(title, (cl
   for (const [name, label, more = {}, hint] of fields.filter(Boolean)) {
     const says = hint && el('span', { class: 'hint' }, hint);
     const [input, read, beside] = Array.isArray(more) ? choice(more) : typed(more);
-    reads[name] = read;
-    f.append(more.type === 'checkbox' ? el('label', { class: 'check' }, input, el('span', {}, label, says)) : el('label', {}, label, input, beside, says, complaint(input)));
+    const field = more.type === 'checkbox' ? el('label', { class: 'check' }, input, el('span', {}, label, says)) : el('label', {}, label, input, beside, says, complaint(input));
+    controls[name] = { input, read, show: (shown) => { field.hidden = !shown; input.disabled = !shown; } };
+    input.addEventListener('input', () => adjust?.(controls, name));
+    f.append(field);
   }
+  adjust?.(controls);
   f.append(refused, el('div', { class: 'row' }, el('button', { class: 'first' }, action), el('button', { type: 'button', onclick: () => close(undefined) }, 'Cancel')));
   return f;
 });

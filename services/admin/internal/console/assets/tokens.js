@@ -2,21 +2,20 @@
 import { el, fill, get, post, ago, form, confirm, dialog, attempt, copy, table, named } from './lib.js';
 import { may } from './user.js';
 
-// scopes are what people ask for; any list of operations will do.
-const watch = 'GetClusterHealth GetClusterStatus GetClusterStatistics GetClusterHistory GetClusterLayout ListBuckets ListBucketsInfo GetBucketInfo ListKeys ListKeysInfo ListWorkers ListBlockErrors PlanCluster Metrics';
-const scopes = [['*', 'Everything'], [watch, 'Read only, without files'], ['ListBuckets GetBucketInfo ReadObjects WriteObjects', 'Read and write files'], ['Metrics', 'Metrics only'], ['', 'Custom']];
-const words = (scope) => scope.includes('*') ? 'everything' : scope.join() === 'Metrics' ? 'metrics only' : scope.length > 0 && scope.every((s) => watch.split(' ').includes(s)) ? 'read only' : scope.join(', ');
+// scopes are what people ask for; any list of operations will do. The first is preselected.
+const scopes = [['ReadOnly', 'Read only, without secrets or files'], ['*', 'Everything'], ['ListBuckets GetBucketInfo ReadObjects WriteObjects', 'Read and write files'], ['Metrics', 'Metrics only'], ['', 'Custom']];
+const words = (scope) => scope.includes('*') ? 'everything' : scope.join() === 'Metrics' ? 'metrics only' : scope.join() === 'ReadOnly' ? 'read only' : scope.join(', ');
 
 export default async function tokens(place) {
   const all = await get('ListAdminTokens');
   const again = () => tokens(place);
   const create = async () => {
-    const t = await form('New admin token', [['name', 'Name', { required: true }, 'The person or script that uses the token.'], ['kind', 'Scope', scopes], ['scope', 'Operations of the Admin API', { spellcheck: 'false', placeholder: 'ListBuckets GetBucketInfo' }, 'Only for a custom scope: names separated by spaces. ReadObjects and WriteObjects give access to files.'],
+    const t = await form('New admin token', [['name', 'Name', { required: true }, 'The person or script that uses the token.'], ['kind', 'Scope', scopes], ['scope', 'Operations of the Admin API', { required: true, spellcheck: 'false', placeholder: 'ListBuckets GetBucketInfo' }, 'Names separated by spaces. ReadObjects and WriteObjects give access to files.'],
       ['days', 'Expires after days', { type: 'number', min: 1 }, 'Empty: never.']], 'Create', (v) => {
       const body = { name: v.name, scope: (v.kind || v.scope).split(/[\s,]+/).filter(Boolean) };
       if (v.days) body.expiration = new Date(Date.now() + v.days * 864e5).toISOString();
       return post('CreateAdminToken', body);
-    });
+    }, undefined, ({ kind, scope }) => scope.show(kind.read() === ''));
     if (!t) return;
     await dialog('Copy the token: it is shown only once', (close) => [el('pre', { tabindex: 0 }, t.secretToken), el('p', { class: 'dim' }, 'For the command line: HANGAR_ADMIN_TOKEN. The token also signs in at this console.'), el('div', { class: 'row' }, copy(t.secretToken), el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
     again();

@@ -165,11 +165,11 @@ func printBucket(p *terminal.Page, b adminv2.BucketInfo) {
 	printSettings(t, &b.Settings)
 	p.Table(t)
 	p.Line()
-	if len(b.Access) == 0 {
+	if len(b.Access)+len(b.GroupGrants) == 0 {
 		p.Line("No key has access yet. Grant it with: hangar bucket allow ", command.BucketName(b.ID, b.GlobalAliases), " KEY --read --write")
 		return
 	}
-	p.Table(command.AccessTable(b.Access))
+	p.Table(command.AccessTable(b.Access, b.GroupGrants...))
 }
 
 // ofQuota says how much of a quota is used, in the units of format; nothing without a quota.

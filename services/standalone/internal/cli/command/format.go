@@ -55,8 +55,11 @@ func limitText(bits *int64) string {
 	return fmt.Sprintf("at most %.4g Mbit/s", float64(*bits)/1e6)
 }
 
+// groupAccess describes the values of adminv2.GroupGrant.Access.
+var groupAccess = map[string]string{"read": "read, list", "write": "read, list, write", "folder": "read, list, write in a folder per person"}
+
 // AccessTable returns a table with a row for each grant.
-func AccessTable(all []adminv2.PrincipalAccess) *terminal.Table {
+func AccessTable(all []adminv2.PrincipalAccess, groups ...adminv2.GroupGrant) *terminal.Table {
 	t := terminal.NewTable("WHO", "ID", "ACCESS", "GRANTED BY")
 	for _, p := range all {
 		var who any = p.Name
@@ -69,6 +72,13 @@ func AccessTable(all []adminv2.PrincipalAccess) *terminal.Table {
 			who = p.Name + " (service account of " + p.Parent + ")"
 		}
 		AddGrants(t, p, who, p.ID)
+	}
+	for _, g := range groups {
+		if g.Disabled {
+			t.Row(g.Group+" (group)", "", "none", "(the group is disabled)")
+		} else {
+			t.Row(g.Group+" (group)", "", groupAccess[g.Access], "hangar people grant")
+		}
 	}
 	return t
 }
