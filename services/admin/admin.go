@@ -154,6 +154,8 @@ type Deps struct {
 	// Machines are those of a cluster of several hangar server; nil: the machines that have joined
 	// through NATS servers.
 	Machines Machines
+	// MachineID identifies a server across restarts. It is empty for a separate admin process.
+	MachineID string
 	// UpdateDisks changes the disks of this server; nil if it has one data directory.
 	UpdateDisks func(context.Context, adminv2.DiskUpdate) (adminv2.DiskUpdateState, error)
 	// Disks is set together with UpdateDisks.
@@ -273,7 +275,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	deps.Registry.MustRegister(metrics.Layout{Driver: s.drive, Mirror: deps.Mirror}, metrics.Cluster{Ops: s.ops})
 	s.sso = s.newSSO()
 	s.http = httpapi.New(httpapi.Options{
-		Ops: s.ops, SSO: s.sso, Day: s.day, Alerts: s.alerts, Auditor: s.auditor, Proxies: cfg.Audit.Proxies, AdminToken: cfg.Token, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
+		Ops: s.ops, SSO: s.sso, Day: s.day, Alerts: s.alerts, Auditor: s.auditor, Proxies: cfg.Audit.Proxies, AdminToken: cfg.Token, MachineID: deps.MachineID, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
 	})
 	return s, nil
 }
@@ -345,6 +347,7 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Go("places", tracker.Run)
 		g.Go("feature level", s.migration().Maintain)
 		g.Go("keyring", s.ops.Seals.Run)
+		s.revokeReplacedToken(ctx, g)
 		if s.sso != nil {
 			g.Go("ended credentials", s.sso.CleanUp)
 		}

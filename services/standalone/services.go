@@ -99,7 +99,7 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 	if err := s.member.AwaitCluster(ctx); err != nil {
 		return err
 	}
-	adm, err := s.admin(ctx, n, clients)
+	adm, err := s.admin(ctx, n, clients, self())
 	if err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func bound(configured string, chosen net.Addr) string {
 }
 
 // admin makes the admin service, without waiting for the control state.
-func (s *server) admin(ctx context.Context, n conns, clients process.Clients) (*admin.Service, error) {
+func (s *server) admin(ctx context.Context, n conns, clients process.Clients, machineID string) (*admin.Service, error) {
 	store, err := control.NewStore(n.admin.NATS(), s.mirror, s.member.ControlReplicas)
 	if err != nil {
 		return nil, err
@@ -193,6 +193,7 @@ func (s *server) admin(ctx context.Context, n conns, clients process.Clients) (*
 	deps.Listener = s.adminPort
 	deps.Health = s.t.Health
 	deps.Machines = s.member.Peers()
+	deps.MachineID = machineID
 	deps.MinIOSettings = s.c.minioSettings
 	deps.CheckMinIOConfig = s.c.checkMinIOConfig
 	deps.CheckMachines = s.member.CheckMigratable

@@ -284,7 +284,7 @@ func (c *Config) recall() (datadir.Access, error) {
 	c.literalKeys = a.LiteralKeys
 	c.admitMinIOOpenID(&a)
 	c.Admin.Token = cmp.Or(c.Admin.Token, a.AdminToken, catalog.NewSecret())
-	return a, c.Admin.Validate()
+	return a, cmp.Or(a.CheckAdminToken(c.Admin.Token), c.Admin.Validate())
 }
 
 // server is what start builds up.

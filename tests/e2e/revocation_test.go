@@ -66,7 +66,11 @@ func (u revocable) awaitRefusal() {
 var (
 	everyProbe = []string{""}
 	// A service account has a secret of its own.
-	ownSecret = []string{"service account"}
+	// Its console session also depends on the generation of its parent.
+	ownSecret = []string{
+		"service account: request", "service account: presigned", "service account: Prometheus", "service account: watch",
+		"service account: trace", "service account: K2V", "service account: upload",
+	}
 	// These credentials are signed with the password itself, so they are valid whenever the password
 	// is valid.
 	samePassword = []string{"key: request", "key: presigned URL", "key: Prometheus token"}
@@ -74,9 +78,9 @@ var (
 
 var revocations = []revocation{
 	{"nothing", func(revocable) {}, everyProbe},
-	{"rotation that keeps the old secret", func(u revocable) { u.change("RenewKey", anyJSON{}) }, []string{
-		"key: request", "key: presigned", "key: Prometheus", "key: watch", "key: trace", "key: K2V", "key: upload", "session", "chained", "service account",
-	}},
+	{"rotation that keeps the old secret", func(u revocable) { u.change("RenewKey", anyJSON{}) }, slices.Concat(ownSecret, []string{
+		"key: request", "key: presigned", "key: Prometheus", "key: watch", "key: trace", "key: K2V", "key: upload", "session", "chained",
+	})},
 	{"removal", revocable.remove, nil},
 	{"disabling", func(u revocable) { u.status("disabled") }, nil},
 	{"disabling around a new expiration", func(u revocable) { u.status("disabled"); u.expireIn(time.Hour); u.status("disabled") }, nil},

@@ -35,8 +35,7 @@ func (p PersonRef) Check(v Directory, now time.Time) error {
 		return err
 	}
 
-	firstGeneration := k.Generation() - k.Rotations
-	if cmp.Or(p.Generation, firstGeneration) != k.Generation() {
+	if cmp.Or(p.Generation, k.FirstGeneration()) != k.Generation() {
 		return WithReason(fault.Wrap(fault.NotFound, ErrNoSuchKey, "the session has ended"), "the sessions of "+k.Name+" were revoked")
 	}
 	if p.Link != "" && k.Person().Link(p.Link, now) == nil {

@@ -18,6 +18,14 @@ func lookup(v Directory, id string) *catalog.Key {
 	return v.Key(id)
 }
 
+// Incarnation returns catalog.Cluster.Incarnation, or 0 for a directory without a cluster.
+func Incarnation(v Directory) int64 {
+	if view, ok := v.(*control.View); ok {
+		return view.Cluster.Incarnation
+	}
+	return 0
+}
+
 // permits reports whether the access key k has the given permission on the bucket b, without
 // evaluating policies.
 func permits(v Directory, b *catalog.Bucket, k *catalog.Key, need Need) bool {

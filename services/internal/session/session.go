@@ -5,6 +5,7 @@
 package session
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -37,6 +38,8 @@ type Grant struct {
 	// Generation identifies the parent key's secret across rotations: see catalog.Key.Generation. The
 	// field is 0 in tokens that earlier releases issued.
 	Generation int64 `json:"generation,omitempty"`
+	// Incarnation is the cluster's at the time of issue: see catalog.Cluster.
+	Incarnation int64 `json:"incarnation,omitempty"`
 	// Name is the session name that the client chose.
 	Name string `json:"name,omitempty"`
 	User
@@ -168,7 +171,7 @@ func (t *Token) Expired(now time.Time) bool {
 // key's valid secrets signed it.
 func (t *Token) Origin(parent *catalog.Key, now time.Time) (catalog.Secret, bool) {
 	for _, s := range parent.ValidSecrets(now) {
-		if _, _, ok := t.Verify(s.Text); ok && (t.Generation == 0 || t.Generation == s.Generation) {
+		if _, _, ok := t.Verify(s.Text); ok && cmp.Or(t.Generation, parent.FirstGeneration()) == s.Generation {
 			return s, true
 		}
 	}

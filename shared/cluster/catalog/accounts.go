@@ -89,6 +89,12 @@ func (k *Key) setState(disabled bool, expires *time.Time, now time.Time) {
 		k.EndPersonCredentials()
 	}
 
+	// Both directions count, because release 1.3 or the clock may make the other change.
+	unusable := disabled || expires != nil && !now.Before(*expires)
+	if unusable != k.Expired(now) {
+		k.Rotations++
+	}
+
 	if disabled {
 		a := k.account()
 		a.Disabled = true

@@ -41,10 +41,7 @@ type Person struct {
 	// operator has not granted them. The list is only for reports.
 	Withdrawn []string `json:"withdrawn,omitempty"`
 
-	// Epoch is part of the signature of console sessions. Incrementing it ends all of them.
-	Epoch int64 `json:"epoch,omitempty"`
-	// SignedOut identifies the console sessions that were signed out, by their expiry in Unix seconds.
-	SignedOut []int64 `json:"signedOut,omitempty"`
+	Sessions
 	// Links are the share links that were not revoked.
 	Links []ShareLink `json:"links,omitempty"`
 }

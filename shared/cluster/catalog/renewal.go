@@ -22,10 +22,13 @@ func (k *Key) FormerAt(now time.Time) *FormerSecret {
 }
 
 // Generation returns a number that identifies the access key's current secret without revealing it.
-// The number changes with each new secret and when the key is re-created, even if an earlier secret
-// is reused. Credentials derived from the key carry this number, so that revoked credentials never
-// become valid again.
+// The number changes with each new secret, when the key is disabled or enabled, and when it is
+// re-created, even if an earlier secret is reused. Credentials derived from the key carry this number,
+// so that revoked credentials never become valid again.
 func (k *Key) Generation() int64 { return k.Created.UnixNano() + k.Rotations }
+
+// FirstGeneration returns the generation that the key had at its creation.
+func (k *Key) FirstGeneration() int64 { return k.Created.UnixNano() }
 
 // Secret is one secret of an access key, with its period of validity.
 type Secret struct {

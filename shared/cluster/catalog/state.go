@@ -45,6 +45,17 @@ type Cluster struct {
 	ConsoleHosts []string `json:"consoleHosts,omitempty"`
 	// MigratingFrom is the level that the cluster had before its unfinished migration, or 0.
 	MigratingFrom feature.Level `json:"migratingFrom,omitempty"`
+	// Incarnation is part of every session, sign-in link, link of a token or person, and set of temporary
+	// credentials. It is 0 until the first restore: see MarkRestored.
+	Incarnation int64 `json:"incarnation,omitempty"`
+}
+
+// MarkRestored ends all derived credentials, because restored records may lack their revocation. It
+// does nothing while processes of release 1.3 may run, whose credentials have no incarnation.
+func (c *Cluster) MarkRestored(now time.Time) {
+	if c.Level > feature.Oldest {
+		c.Incarnation = max(c.Incarnation+1, now.UnixMicro())
+	}
 }
 
 // NeedsMigration reports whether the store is from before release 1.3, and has not been migrated
@@ -112,8 +123,11 @@ type Key struct {
 	AllowCreateBucket bool       `json:"allowCreateBucket"`
 	// Renewed is when the key got its newest secret, zero if it still has its first one.
 	Renewed time.Time `json:"renewed,omitzero"`
-	// Rotations counts the changes of Secret. The Store maintains it: see Generation.
+	// Rotations counts the changes of Secret, and each time that the key is disabled or enabled: see
+	// Generation.
 	Rotations int64 `json:"rotations,omitempty"`
+	// Sessions are the sign-outs of console sessions that were started with the key.
+	Sessions Sessions `json:"sessions,omitzero"`
 	// Former is valid beside Secret for a time, nil for none: see FormerAt.
 	Former *FormerSecret `json:"former,omitempty"`
 	// Aliases are this key's own names of buckets.
@@ -302,6 +316,30 @@ type Token struct {
 	// ExactScope is set if Scope deliberately has UpdateBackupSchedule without PollBackups. Up to release
 	// 1.3 the first included the second, so the migration adds PollBackups to such a scope otherwise.
 	ExactScope bool `json:"exactScope,omitempty"`
+	// Generation is part of the signature of the token's sessions and links: see SetExpiration.
+	Generation int64 `json:"generation,omitempty"`
+	// Sessions are the sign-outs of console sessions that were started with the token.
+	Sessions Sessions `json:"sessions,omitzero"`
+	// Parents are the configured admin tokens that have signed with the token FileTokenID.
+	Parents []ConfiguredToken `json:"parents,omitempty"`
+}
+
+// ConfiguredToken identifies the admin token in the configuration of an admin process.
+type ConfiguredToken struct {
+	// Machine is the id of a server. It is empty for separate admin processes, which share one token.
+	Machine string `json:"machine,omitempty"`
+	// Fingerprint is a slow hash of the token.
+	Fingerprint string `json:"fingerprint"`
+}
+
+// SetExpiration changes the token's expiration, nil for never. Extending an expired token starts a
+// new generation, so that its earlier sessions and links stay invalid.
+func (t *Token) SetExpiration(at *time.Time, now time.Time) {
+	wasExpired := t.Expired(now)
+	t.Expiration = at
+	if t.Expired(now) != wasExpired {
+		t.Generation++
+	}
 }
 
 // Expired reports whether the token may no longer be used at now.

@@ -72,6 +72,7 @@ type Mirror struct {
 	polls      pollSchedule          // of the goroutine of Run
 	lastResult atomic.Pointer[pollResult]
 	lostKey    atomic.Pointer[string] // see VerifyLeader
+	replicated atomic.Bool            // several NATS servers hosted the stream at the last poll
 
 	current atomic.Pointer[time.Time] // see Current; nil before the first
 	view    atomic.Pointer[View]
@@ -250,6 +251,7 @@ func (m *Mirror) follow(ctx context.Context, at *reader) error {
 			return err
 		}
 		m.polls.recordPoll(asked, reconnects)
+		m.replicated.Store(end.replicated)
 		led := end.led
 		for more := true; more; {
 			if err := m.catchUp(ctx, at, end); err != nil {

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"sync"
+	"time"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -71,7 +73,7 @@ type Kept struct {
 }
 
 // incidental lists the bookkeeping fields that are ignored when two records are compared.
-var incidental = []string{"created", "state", "stateSince", "guarded", "ruleTags", "prefixHistoryFrom"}
+var incidental = []string{"created", "state", "stateSince", "guarded", "ruleTags", "prefixHistoryFrom", "sessions", "parents"}
 
 // differing returns the names of the fields in which two records differ.
 func differing(a, b json.RawMessage) (fields []string, err error) {
@@ -93,7 +95,7 @@ func differing(a, b json.RawMessage) (fields []string, err error) {
 // Existing records are not changed. Unless `revive` is true, records that were deleted in this
 // cluster stay deleted, so that an old backup does not bring back a revoked access key. The control
 // stream remembers deleted access keys forever, and deleted buckets for a week. Adopt is
-// idempotent.
+// idempotent. Importing a key or token ends all derived credentials: see catalog.Cluster.MarkRestored.
 //
 // Errors: Invalid (this version of Hangar cannot read a record), AlreadyExists (an alias belongs to
 // another bucket). After Invalid or AlreadyExists, nothing was written.
@@ -112,6 +114,7 @@ func (s *Store) Adopt(ctx context.Context, records []Record, revive bool) (out A
 		}
 	}
 
+	markRestored := sync.OnceValue(func() error { return s.markRestored(ctx) })
 	for _, r := range records {
 		if r.Key == keyKeyring { // the keyring is sorted first, because it decrypts the secrets of the other records
 			if out.Revision, err = s.adoptKeyring(ctx, r); err != nil {
@@ -141,6 +144,12 @@ func (s *Store) Adopt(ctx context.Context, records []Record, revive bool) (out A
 			continue
 		}
 
+		if kind, _ := kindAndName(r.Key); kind == "key" || kind == "token" {
+			if err := markRestored(); err != nil {
+				return out, err
+			}
+		}
+
 		rev, err := s.write(ctx, r.Key, entry{value: r.Value}, now.rev)
 		if err != nil {
 			return out, fault.Wrap(fault.KindOf(err), err, "take over %q", r.Key)
@@ -148,6 +157,18 @@ func (s *Store) Adopt(ctx context.Context, records []Record, revive bool) (out A
 		out.Written, out.Revision = out.Written+1, rev
 	}
 	return out, nil
+}
+
+// markRestored starts a new incarnation of the cluster, if there is a cluster.
+func (s *Store) markRestored(ctx context.Context) error {
+	_, err := s.modifyCluster(ctx, func(c *catalog.Cluster) error {
+		c.MarkRestored(time.Now())
+		return nil
+	})
+	if fault.Is(err, fault.NotFound) {
+		return nil
+	}
+	return err
 }
 
 // Stages groups records by kind. A caller that splits records over several calls of Adopt imports

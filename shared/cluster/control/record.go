@@ -44,6 +44,8 @@ const (
 	keyMarkers  = "markers"
 	keyDefaults = "defaults"
 	keyLines    = "lines"
+	keySignIns  = "sign-ins"
+	keyProbe    = "write-probe"
 	prefixKey   = "key."
 	prefixBkt   = "bucket."
 	prefixName  = "alias."

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -26,22 +27,51 @@ import (
 // revision, which makes the restored records newer than any revision that a process has seen. No
 // other process may write during Restore.
 func (s *Store) Restore(ctx context.Context, r io.Reader, force bool) (catalog.Revision, error) {
-	c, err := DecodeCopy(r) // verify the whole export before changing the stream
+	c, err := s.checkExport(ctx, r, force)
 	if err != nil {
 		return 0, err
 	}
-	if !force {
-		if err := s.replaceable(ctx, c); err != nil {
+	return s.replace(ctx, c.state.live(), c.Revision)
+}
+
+// RollBack is Restore for an export that may lack recent changes. It ends all derived credentials:
+// see catalog.Cluster.MarkRestored.
+func (s *Store) RollBack(ctx context.Context, r io.Reader, force bool) (catalog.Revision, error) {
+	c, err := s.checkExport(ctx, r, force)
+	if err != nil {
+		return 0, err
+	}
+	return s.rollBack(ctx, c, c.Revision)
+}
+
+// checkExport verifies a whole export and, unless force is true, that restoring it loses no data.
+func (s *Store) checkExport(ctx context.Context, r io.Reader, force bool) (*Copy, error) {
+	c, err := DecodeCopy(r)
+	if err != nil || force {
+		return c, err
+	}
+	return c, s.replaceable(ctx, c)
+}
+
+// rollBack is replace with the records of c, in a new incarnation.
+func (s *Store) rollBack(ctx context.Context, c *Copy, last catalog.Revision) (catalog.Revision, error) {
+	records := c.state.live()
+	cluster := c.state.cluster
+	cluster.MarkRestored(time.Now())
+	if cluster.Incarnation != c.state.cluster.Incarnation {
+		marked, err := rewriteRecord(records[keyCluster], &cluster)
+		if err != nil {
 			return 0, err
 		}
+		records[keyCluster] = marked
 	}
-	return s.replace(ctx, c.state.live(), c.Revision)
+	return s.replace(ctx, records, last)
 }
 
 // missedGenerations is the number of unseen restores that Supersede allows for.
 const missedGenerations = 1000
 
-// Supersede is a forced Restore for a caller that cannot reach every copy of the control state. An
+// Supersede is a forced RollBack for a caller that cannot reach every copy of the control state. An
 // unreachable copy may belong to a later generation than the export. Supersede skips generations, so
 // that such a copy does not count as newer and replace the restored state when it returns.
 func (s *Store) Supersede(ctx context.Context, r io.Reader) (catalog.Revision, error) {
@@ -49,7 +79,7 @@ func (s *Store) Supersede(ctx context.Context, r io.Reader) (catalog.Revision, e
 	if err != nil {
 		return 0, err
 	}
-	return s.replace(ctx, c.state.live(), c.Revision+missedGenerations<<generationBits)
+	return s.rollBack(ctx, c, c.Revision+missedGenerations<<generationBits)
 }
 
 // replaceable returns nil if replacing the stream with the export c loses no data. It creates
@@ -84,7 +114,7 @@ func (s *Store) replaceable(ctx context.Context, c *Copy) error {
 func untouched(subjects map[string]uint64) bool {
 	for subject := range subjects {
 		switch subject[len(subjectPrefix):] {
-		case keyCluster, keyStaged, keyHistory, keyLease, keyAges, keyMarkers, keyKeyring, keyBacklog, keyPadding:
+		case keyCluster, keyStaged, keyHistory, keyLease, keyAges, keyMarkers, keyKeyring, keyBacklog, keyPadding, keySignIns, keyProbe:
 		default:
 			return false
 		}

@@ -75,6 +75,10 @@ func (v *View) CheckSecret(secret string) error {
 // lacks the root key. In a cluster with a keyring, the session secret is the encrypted hash of the
 // token, because anyone with a copy of the control state can read the plain hash.
 func (v *View) SessionSecret(t *catalog.Token) string {
+	return catalog.BindSecret(catalog.BindSecret(v.tokenSecret(t), t.Generation), v.Cluster.Incarnation)
+}
+
+func (v *View) tokenSecret(t *catalog.Token) string {
 	ring := v.Seals()
 	if !ring.Begun() {
 		return hex.EncodeToString(t.Hash[:])

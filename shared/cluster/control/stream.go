@@ -60,6 +60,8 @@ type extent struct {
 	last     catalog.Revision
 	messages uint64 // records, with the markers of deleted ones
 	led      bool
+	// replicated is true if several NATS servers host the stream.
+	replicated bool
 }
 
 // errLeaderless is why a copy of the stream is not taken for the newest state.
@@ -113,7 +115,10 @@ func readAnswer(msg *nats.Msg, out any) error {
 func readExtent(ctx context.Context, nc *nats.Conn, subject string) (extent, error) {
 	var info struct {
 		Created time.Time `json:"created"`
-		State   struct {
+		Config  struct {
+			Replicas int `json:"num_replicas"`
+		} `json:"config"`
+		State struct {
 			Messages uint64           `json:"messages"`
 			LastSeq  catalog.Revision `json:"last_seq"`
 		} `json:"state"`
@@ -125,7 +130,7 @@ func readExtent(ctx context.Context, nc *nats.Conn, subject string) (extent, err
 		return extent{}, fault.Wrap(fault.Unavailable, err, "control stream")
 	}
 	led := info.Cluster == nil || info.Cluster.Leader != ""
-	return extent{info.Created, info.State.LastSeq, info.State.Messages, led}, nil
+	return extent{info.Created, info.State.LastSeq, info.State.Messages, led, info.Config.Replicas > 1}, nil
 }
 
 // readLast asks the leader for the record of a key: ErrMsgNotFound when there is

@@ -126,9 +126,20 @@ func (v *View) TokenKey(keyID string) *catalog.Key {
 // CreateFileToken stores the admin token that has the id catalog.FileTokenID. The token gets a new
 // hash at each creation, so presigned URLs of an earlier, deleted token with that id stay invalid.
 // Errors: AlreadyExists.
-func (s *Store) CreateFileToken(ctx context.Context) (catalog.Revision, error) {
+func (s *Store) CreateFileToken(ctx context.Context, parent catalog.ConfiguredToken) (catalog.Revision, error) {
 	return create(ctx, s, keyOfToken(catalog.FileTokenID), &catalog.Token{
 		ID: catalog.FileTokenID, Name: "file access of " + catalog.ConfiguredTokenName, Created: time.Now().UTC(), Hash: sha256.Sum256([]byte(catalog.NewSecret())),
-		Scope: []string{catalog.ScopeReadObjects, catalog.ScopeWriteObjects, catalog.ScopeManageObjectLock},
+		Scope:   []string{catalog.ScopeReadObjects, catalog.ScopeWriteObjects, catalog.ScopeManageObjectLock},
+		Parents: []catalog.ConfiguredToken{parent},
 	})
+}
+
+// SignIns returns the record of console sign-ins.
+func (v *View) SignIns() catalog.SignIns {
+	return valueOf(recordByKey[catalog.SignIns](v, keySignIns))
+}
+
+// UpdateSignIns applies change to the record of console sign-ins.
+func (s *Store) UpdateSignIns(ctx context.Context, change func(*catalog.SignIns) error) (catalog.Revision, error) {
+	return upsert(ctx, s, keySignIns, change)
 }

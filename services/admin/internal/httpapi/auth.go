@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -40,11 +41,30 @@ func equalToken(given string, want [32]byte) bool {
 	return given != "" && subtle.ConstantTimeCompare(sum[:], want[:]) == 1
 }
 
-// catchUp waits until the control state has every change that was complete when the request arrived.
-// It must precede the check of any revocable credential, because a revocation cannot wait for a process
-// that is disconnected. plausible says that the cached state accepts the credential. Other requests share
-// a rate-limited poll, so that strangers cannot load the control state's leader.
+// probeTimeout bounds a write of the control state that authentication waits for.
+const probeTimeout = 10 * time.Second
+
+// catchUp must precede the check of any revocable credential, because a revocation cannot wait for a
+// process that is disconnected. plausible says that the cached state accepts the credential. The poll
+// finds recent changes, and the probe finds a NATS server that answers polls from an outdated state.
 func (s *Server) catchUp(c *fiber.Ctx, plausible bool) error {
+	if err := s.poll(c, plausible); err != nil || !plausible || !confirmsCredentials {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+	defer cancel()
+	if err := s.prober().Confirm(ctx); err != nil {
+		s.log.WarnContext(ctx, "refusing revocable credentials, because the control state cannot be written", "error", err)
+		return cutOff
+	}
+	return nil
+}
+
+// poll waits until the control state has every change that was complete when the request arrived.
+// Requests without a plausible credential share a rate-limited poll, so that strangers cannot load the
+// control state's leader.
+func (s *Server) poll(c *fiber.Ctx, plausible bool) error {
 	if plausible && !confirmsCredentials {
 		return nil
 	}
@@ -76,7 +96,11 @@ func (s *Server) admit(c *fiber.Ctx, operation string) (*catalog.Token, error) {
 	}
 
 	lookUp := func() *catalog.Token { return s.ops.View().Authenticate(secret, s.ops.DataTime()) }
-	unconfirmed := s.catchUp(c, lookUp() != nil)
+	catchUp := s.catchUp
+	if operation == scopeMetrics { // a failed probe would not refuse it
+		catchUp = s.poll
+	}
+	unconfirmed := catchUp(c, lookUp() != nil)
 	t := lookUp()
 	switch {
 	case unconfirmed != nil && t == nil:

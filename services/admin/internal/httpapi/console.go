@@ -3,13 +3,10 @@ package httpapi
 import (
 	"cmp"
 	"crypto/pbkdf2"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
 	"encoding/json"
-	"fmt"
-	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -26,7 +23,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/sso"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/services/internal/openid"
-	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
@@ -46,48 +42,6 @@ func cookieName(c *fiber.Ctx) string {
 		return cookiePrefix + "-" + port
 	}
 	return cookiePrefix
-}
-
-// tickets remembers which one-time sign-in tickets this process has redeemed. Any admin process can
-// verify a ticket.
-type tickets struct {
-	mu   sync.Mutex
-	used map[string]time.Time // ticket id → expiration; guarded by mu
-}
-
-// ticketLifetime is how long a one-time sign-in link is valid.
-const ticketLifetime = time.Hour
-
-// markUsed marks a ticket as used, and reports whether it was unused before.
-func (t *tickets) markUsed(id string, end, now time.Time) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.used == nil {
-		t.used = map[string]time.Time{}
-	}
-	maps.DeleteFunc(t.used, func(_ string, end time.Time) bool { return now.After(end) })
-	_, before := t.used[id]
-	t.used[id] = end
-	return !before
-}
-
-// ConsolePath returns the path of a one-time sign-in link with all permissions.
-func (s *Server) ConsolePath() string { return s.consolePath("") }
-
-// consolePath returns the path of a one-time sign-in link for an admin token. An empty tokenID
-// means the configured token.
-func (s *Server) consolePath(tokenID string) string {
-	ticket := console.Session{Kind: console.ByTicket, ID: strings.TrimSpace(rand.Text() + " " + tokenID), Expires: s.ops.Now().Add(ticketLifetime)}
-	return consolePath + "enter?ticket=" + ticket.Encode(s.secretOf(ticket))
-}
-
-// issuerOf returns the session that a one-time sign-in ticket starts. The ticket's id is a random
-// word, followed by the id of the token that requested the ticket, if any.
-func issuerOf(ticket console.Session) console.Session {
-	if _, tokenID, ok := strings.Cut(ticket.ID, " "); ok {
-		return console.Session{Kind: console.ByToken, ID: tokenID}
-	}
-	return console.Session{Kind: console.ByConfigured}
 }
 
 // console registers the web interface.
@@ -237,33 +191,6 @@ func deriveSessionKey(adminToken string) func() string {
 	})
 }
 
-// secretOf returns the secret that signs a session, or "" if the session's token or key is no
-// longer valid.
-func (s *Server) secretOf(session console.Session) string {
-	if session.Person != "" {
-		return s.personSecret(session)
-	}
-
-	v := s.ops.View()
-	now := s.ops.Now()
-	switch session.Kind {
-	case console.ByTicket:
-		return s.secretOf(issuerOf(session))
-	case console.ByConfigured:
-		return hex.EncodeToString(s.adminToken[:])
-	case console.ByToken:
-		if t := v.Token(session.ID); t != nil && !t.Expired(now) && v.SessionSecret(t) != "" {
-			// Every node and every backup has the token's record, so that alone must not sign a session.
-			return v.SessionSecret(t) + " " + s.sessionKey()
-		}
-	case console.ByKey:
-		if k, _ := v.UsableKey(session.ID, now); k != nil {
-			return fmt.Sprintf("%s %d", k.Secret, k.Generation())
-		}
-	}
-	return ""
-}
-
 // session returns the console session of a request from the console's own pages, checked against the
 // current control state. Errors: sessionEnded, cutOff.
 func (s *Server) session(c *fiber.Ctx) (console.Session, error) {
@@ -273,8 +200,8 @@ func (s *Server) session(c *fiber.Ctx) (console.Session, error) {
 	return s.confirmedSession(c)
 }
 
-// confirmedSession is cachedSession after catchUp. A session of the configured token does not depend on
-// the control state, and so works during an outage.
+// confirmedSession is cachedSession after catchUp. A session of the configured token needs no
+// catchUp, so that it works during an outage. Its sign-out waits for all live processes instead.
 func (s *Server) confirmedSession(c *fiber.Ctx) (console.Session, error) {
 	if c.Cookies(cookieName(c)) == "" {
 		return console.Session{}, sessionEnded
@@ -300,38 +227,10 @@ func (s *Server) cachedSession(c *fiber.Ctx) (console.Session, bool) {
 	return session, ok && session.Kind != console.ByTicket
 }
 
-func (s *Server) startSession(c *fiber.Ctx, kind console.Kind, id string) {
-	session := console.Session{Kind: kind, ID: id, Expires: s.ops.Now().Add(console.SessionLifetime)}
-	s.setCookie(c, session.Encode(s.secretOf(session)), session.Expires)
-}
-
 func (s *Server) setCookie(c *fiber.Ctx, value string, expires time.Time) {
 	c.Cookie(&fiber.Cookie{
 		Name: cookieName(c), Value: value, Path: "/", Expires: expires, HTTPOnly: true, SameSite: fiber.CookieSameSiteStrictMode, Secure: s.browser(c).Secure,
 	})
-}
-
-// redeemTicket signs in the holder of a one-time link. The response is a self-refreshing page and
-// not a redirect, because browsers omit a SameSite=Strict cookie when a navigation starts on
-// another site.
-func (s *Server) redeemTicket(c *fiber.Ctx) error {
-	now := s.ops.Now()
-	ticket, ok := console.Open(c.Query("ticket"), now, s.secretOf)
-	ok = ok && ticket.Kind == console.ByTicket && s.tickets.markUsed(ticket.ID, ticket.Expires, now)
-	var issuer console.Session
-	if ok {
-		issuer = issuerOf(ticket)
-	}
-
-	s.auditSignIn(c, console.ByTicket, issuer.ID, ok)
-	if ok {
-		s.startSession(c, issuer.Kind, issuer.ID)
-	}
-
-	c.Set(fiber.HeaderCacheControl, "no-store")
-	c.Set("Referrer-Policy", "no-referrer")
-	c.Set(fiber.HeaderContentType, fiber.MIMETextHTMLCharsetUTF8)
-	return c.SendString(`<!DOCTYPE html><meta charset="utf-8"><meta http-equiv="refresh" content="0;url=./"><title>Hangar</title><link rel="icon" href="data:,">`)
 }
 
 type signIn struct {
@@ -360,7 +259,7 @@ func (s *Server) login(c *fiber.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s.startSession(c, kind, id)
+	s.startSession(c, console.Session{Kind: kind, ID: id})
 	return c.SendStatus(http.StatusNoContent)
 }
 
@@ -489,20 +388,4 @@ func (s *Server) me(c *fiber.Ctx) error {
 	}
 	c.Set(fiber.HeaderCacheControl, "no-store")
 	return c.JSON(me)
-}
-
-// createConsoleLink requires a token with all permissions.
-func createConsoleLink(c call, _ nothing) (adminv2.ConsoleLink, error) {
-	session, err := c.s.session(c.Ctx)
-	switch {
-	case err != nil && bearer(c.Ctx) == "":
-		return adminv2.ConsoleLink{}, err
-	case session.Person != "": // the link's session would neither name the person nor end with the person's access
-		return adminv2.ConsoleLink{}, accessDenied
-	case c.token == nil:
-		return adminv2.ConsoleLink{Path: c.s.ConsolePath()}, nil
-	case !c.token.Allows("*"):
-		return adminv2.ConsoleLink{}, accessDenied
-	}
-	return adminv2.ConsoleLink{Path: c.s.consolePath(c.token.ID)}, nil
 }

@@ -191,13 +191,14 @@ func (s *Server) browser(c *fiber.Ctx) forward.Client {
 // been revoked, or has a changed scope.
 func (s *Server) stillValid(session console.Session, k *catalog.Key) func() bool {
 	var checked *control.View
+	secret := s.secretOf(session)
 	return func() bool {
 		if v := s.ops.View(); v != checked {
 			now := keyOfSession(v, session)
 			if now == nil || now.Secret != k.Secret || k.Token != nil && !slices.Equal(now.Token.Scope, k.Token.Scope) {
 				return false
 			}
-			if session.Person != "" && s.personSecret(session) == "" {
+			if secret == "" || s.secretOf(session) != secret {
 				return false
 			}
 			checked, k = v, now

@@ -2,9 +2,7 @@ package httpapi
 
 import (
 	"context"
-	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/gofiber/fiber/v2"
@@ -19,30 +17,9 @@ import (
 
 var sessionEnded = &apiError{http.StatusForbidden, "AccessDenied", "the session has ended: reload the console and sign in"}
 
-// personSecret is secretOf for a single sign-on session, which is valid only while the person has
-// its role.
-func (s *Server) personSecret(session console.Session) string {
-	v := s.ops.View()
-	hasRole := slices.ContainsFunc(s.sso.Roles(v, session.Person), func(r sso.Role) bool { return r.Kind == session.Kind && r.ID == session.ID })
-	record := v.Key(session.Person)
-	if !hasRole || isSignedOut(record, session.Expires) {
-		return ""
-	}
-
-	roleSecret := s.secretOf(console.Session{Kind: session.Kind, ID: session.ID})
-	if roleSecret == "" {
-		return ""
-	}
-	secret := fmt.Sprintf("%s %d %s", roleSecret, record.Generation(), s.sessionKey())
-	if epoch := record.Person().Epoch; epoch > 0 {
-		secret += fmt.Sprint(" ", epoch)
-	}
-	return secret
-}
-
 func (s *Server) setPersonCookie(c *fiber.Ctx, session console.Session) error {
-	secret := s.personSecret(session)
-	if secret == "" {
+	secret := s.secretOf(session)
+	if secret == "" || session.Person == "" {
 		return &apiError{http.StatusForbidden, "AccessDenied", "you do not have this role"}
 	}
 	s.setCookie(c, session.Encode(secret), session.Expires)
@@ -104,7 +81,8 @@ func (s *Server) personCredentials(record, k *catalog.Key, expires time.Time, li
 	ref := access.RefTo(record)
 	ref.Link = linkID
 	made, err := sts.Issue(sts.Grant{
-		Parent: k.ID, Generation: k.Generation(), Name: "console", Expires: earliest(expires, k.Expiration, record.Expiration),
+		Parent: k.ID, Generation: k.Generation(), Incarnation: s.ops.View().Cluster.Incarnation,
+		Name: "console", Expires: earliest(expires, k.Expiration, record.Expiration),
 		User: sts.User{Subject: record.Person().Subject, Person: record.Person().Name}, Record: ref,
 	}, k.Secret)
 	return console.Credentials{AccessKeyID: made.KeyID, SecretAccessKey: made.Secret, SessionToken: made.Token, CanExpire: true, Expires: made.Expires}, err

@@ -7,6 +7,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gofiber/fiber/v2"
@@ -29,6 +31,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/services/admin/internal/ops/reports"
 	"hangar.example/hangar.git/services/admin/internal/sso"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 )
@@ -70,6 +73,8 @@ type Options struct {
 	Proxies config.Networks
 	// AdminToken gives access to everything; required.
 	AdminToken string
+	// MachineID is that of catalog.ConfiguredToken.
+	MachineID string
 	// MetricsToken guards /metrics; empty leaves it open.
 	MetricsToken string
 	// S3RootDomain is the domain whose subdomains are buckets, as the gateways
@@ -100,6 +105,9 @@ type Server struct {
 	s3Root       string
 	publicS3     string
 	tickets      tickets
+	localSecret  string // signs local tickets
+	machineID    string
+	prober       func() *control.Prober
 	transfers    transfers
 	methods      map[string]string // see Methods
 	readOnly     []string          // see readOnlyOperations
@@ -112,20 +120,23 @@ type Server struct {
 // if a type of the table of operations cannot be described.
 func New(o Options) *Server {
 	s := &Server{
-		ops:        o.Ops,
-		sso:        o.SSO,
-		day:        o.Day,
-		alerts:     o.Alerts,
-		auditor:    o.Auditor,
-		proxies:    o.Proxies,
-		adminToken: sha256.Sum256([]byte(o.AdminToken)),
-		sessionKey: deriveSessionKey(o.AdminToken),
-		checks:     o.Health,
-		s3Root:     o.S3RootDomain,
-		publicS3:   strings.TrimSuffix(o.PublicS3, "/"),
-		methods:    Methods(),
-		readOnly:   readOnlyOperations(operations()),
-		log:        cmp.Or(o.Log, slog.Default()),
+		ops:         o.Ops,
+		sso:         o.SSO,
+		day:         o.Day,
+		alerts:      o.Alerts,
+		auditor:     o.Auditor,
+		proxies:     o.Proxies,
+		adminToken:  sha256.Sum256([]byte(o.AdminToken)),
+		sessionKey:  deriveSessionKey(o.AdminToken),
+		localSecret: rand.Text(),
+		machineID:   o.MachineID,
+		prober:      sync.OnceValue(func() *control.Prober { return control.NewProber(o.Ops.Store, o.Ops.Mirror) }),
+		checks:      o.Health,
+		s3Root:      o.S3RootDomain,
+		publicS3:    strings.TrimSuffix(o.PublicS3, "/"),
+		methods:     Methods(),
+		readOnly:    readOnlyOperations(operations()),
+		log:         cmp.Or(o.Log, slog.Default()),
 	}
 	if o.MetricsToken != "" {
 		s.metricsToken = new(sha256.Sum256([]byte(o.MetricsToken)))

@@ -97,9 +97,13 @@ func (s *Server) beginConsoleEntry(ctx context.Context, c *fiber.Ctx, e audit.En
 // configured admin token, signingKey creates the stored token with catalog.FileTokenID if that
 // token is missing.
 func (s *Server) signingKey(ctx context.Context, c *fiber.Ctx, session console.Session) (*catalog.Key, error) {
-	if session.Kind == console.ByConfigured && s.ops.View().Token(catalog.FileTokenID) == nil {
-		ctx, entry := s.beginConsoleEntry(ctx, c, audit.Entry{Operation: "CreateAdminToken", Actor: audit.Actor{Name: catalog.ConfiguredTokenName}})
-		err := s.ops.EnsureFileToken(ctx)
+	if session.Kind == console.ByConfigured && !s.hasFileToken() {
+		operation := "CreateAdminToken"
+		if s.ops.View().Token(catalog.FileTokenID) != nil {
+			operation = "UpdateAdminToken"
+		}
+		ctx, entry := s.beginConsoleEntry(ctx, c, audit.Entry{Operation: operation, Actor: audit.Actor{Name: catalog.ConfiguredTokenName}})
+		err := s.ensureFileToken(ctx)
 		endEntry(ctx, entry, err)
 		if err != nil {
 			return nil, err

@@ -3,15 +3,12 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/gofiber/fiber/v2"
-
-	"hangar.example/hangar.git/services/admin/internal/console"
-	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // The session at the provider outlasts a sign-out if the provider has no sign-out page, or the person
@@ -23,20 +20,28 @@ const (
 	signedOutLifetime = 400 * 24 * time.Hour
 )
 
-// logout removes the session cookie. A person's session also ends for any copy of that cookie.
+var signOutUnrecorded = &apiError{http.StatusServiceUnavailable, "ServiceUnavailable",
+	"This browser is signed out. A copy of its cookie would work until the session expires, because the control state is unavailable."}
+
+// logout removes the session cookie, and ends the session for any copy of that cookie.
 func (s *Server) logout(c *fiber.Ctx) error {
+	session, err := s.confirmedSession(c)
 	s.setCookie(c, "", time.Unix(0, 0))
-	if s.sso == nil {
+	if s.sso != nil {
+		s.askForAccount(c, s.ops.Now().Unix())
+	}
+	if errors.Is(err, sessionEnded) {
 		return c.SendStatus(http.StatusNoContent)
 	}
-	s.askForAccount(c, s.ops.Now().Unix())
 
-	if session, ok := s.cachedSession(c); ok && session.Person != "" {
-		ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-		defer cancel()
-		if err := s.ops.IAM.SignOut(ctx, session.Person, session.Expires); err != nil {
-			return err
-		}
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+	defer cancel()
+	if err == nil {
+		err = s.endSession(ctx, session)
+	}
+	if err != nil {
+		s.log.WarnContext(ctx, "cannot record a sign-out", "error", err)
+		return signOutUnrecorded
 	}
 	return c.SendStatus(http.StatusNoContent)
 }
@@ -70,18 +75,4 @@ func (s *Server) lastSignOut(c *fiber.Ctx) (at time.Time, found bool) {
 		seconds = 0
 	}
 	return time.Unix(seconds, 0), err == nil
-}
-
-// isSignedOut reports whether the person has signed out of the session with the given expiry.
-func isSignedOut(record *catalog.Key, expires time.Time) bool {
-	return slices.Contains(record.Person().SignedOut, expires.Unix())
-}
-
-// newSessionExpiry returns an expiry that identifies no session that the person has signed out of.
-func (s *Server) newSessionExpiry(record *catalog.Key) time.Time {
-	expires := s.ops.Now().Add(console.SessionLifetime)
-	for isSignedOut(record, expires) {
-		expires = expires.Add(-time.Second)
-	}
-	return expires
 }

@@ -189,7 +189,7 @@ func (s *Server) startPersonSession(ctx context.Context, c *fiber.Ctx, user *ope
 	} else {
 		actor.Key = role.ID
 	}
-	return s.setPersonCookie(c, console.Session{Kind: role.Kind, ID: role.ID, Person: record.ID, Expires: s.newSessionExpiry(record)})
+	return s.setPersonCookie(c, s.withExpiry(console.Session{Kind: role.Kind, ID: role.ID, Person: record.ID}))
 }
 
 // signInError returns the error that the person sees.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"reflect"
 	"slices"
-	"time"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -86,8 +85,7 @@ func applyPerson(k *catalog.Key, p catalog.Person) error {
 
 // withCredentialsOf returns p with the fields of former that do not come from a token.
 func withCredentialsOf(former, p catalog.Person) catalog.Person {
-	p.Epoch = former.Epoch
-	p.SignedOut = former.SignedOut
+	p.Sessions = former.Sessions
 	p.Links = former.Links
 	return p
 }
@@ -127,23 +125,6 @@ func (m *Manager) updatePerson(ctx context.Context, id string, change func(*cata
 func (m *Manager) EndCredentials(ctx context.Context, id string) error {
 	return m.updatePerson(ctx, id, func(k *catalog.Key, _ *catalog.Person) error {
 		k.EndPersonCredentials()
-		return nil
-	})
-}
-
-// maxSignedOut bounds catalog.Person.SignedOut. One more sign-out ends all sessions of the person.
-const maxSignedOut = 100
-
-// SignOut ends the console session of a person that would expire at the given time.
-func (m *Manager) SignOut(ctx context.Context, id string, expires time.Time) error {
-	// Admin processes catch up before they accept a session, so this needs no survey.
-	return m.creating().updatePerson(ctx, id, func(_ *catalog.Key, p *catalog.Person) error {
-		p.SignedOut = slices.DeleteFunc(p.SignedOut, func(end int64) bool { return end < m.Now().Unix() })
-		p.SignedOut = append(p.SignedOut, expires.Unix())
-		if len(p.SignedOut) > maxSignedOut {
-			p.SignedOut = nil
-			p.Epoch++
-		}
 		return nil
 	})
 }

@@ -69,16 +69,3 @@ func (o *Cluster) gatewayEndpoints() (all []forward.Endpoint) {
 	}
 	return all
 }
-
-// EnsureFileToken returns once this process's copy of the control state has the admin token with
-// catalog.FileTokenID.
-func (o *Cluster) EnsureFileToken(ctx context.Context) error {
-	rev, err := o.Store.CreateFileToken(ctx)
-	if fault.Is(err, fault.AlreadyExists) {
-		return o.Fresh(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	return o.Mirror.WaitRevision(ctx, rev) // a gateway that is behind catches up before it refuses a key
-}

@@ -349,6 +349,7 @@ func (s *Service) issue(form url.Values, k *catalog.Key, held *session.Token, g 
 	if k.Expiration != nil && k.Expiration.Before(g.Expires) {
 		g.Expires = *k.Expiration
 	}
+	g.Incarnation = access.Incarnation(s.View())
 	made, err := session.Issue(g, k.Secret)
 	return credentials{made.KeyID, made.Secret, made.Token, made.Expires.Format(time.RFC3339)}, err
 }

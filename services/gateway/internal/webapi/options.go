@@ -160,6 +160,9 @@ func (o *Options) readSession(token string) (*session.Token, catalog.Secret, err
 			return invalid("the session token is malformed")
 		}
 	}
+	if t.Incarnation != access.Incarnation(o.View()) {
+		return invalid("the temporary credentials were issued before the last restore")
+	}
 	parent, err := access.Key(o.View(), t.Parent, o.Now())
 	if err == nil {
 		err = t.Record.Check(o.View(), o.Now())

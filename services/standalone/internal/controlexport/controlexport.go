@@ -80,7 +80,7 @@ func Restore(ctx context.Context, at cli.ControlAt, files []string, force bool, 
 		if err != nil {
 			return err
 		}
-		_, err = store.Restore(ctx, f, force)
+		_, err = store.RollBack(ctx, f, force)
 		if fault.Is(err, fault.AlreadyExists) && !at.KeepMembers {
 			return fmt.Errorf("%w: pass --force --yes to proceed", err)
 		}

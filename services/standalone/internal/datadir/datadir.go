@@ -29,6 +29,9 @@ type Access struct {
 	Bucket        string `json:"bucket,omitempty"`
 	AdminEndpoint string `json:"adminEndpoint"`
 	AdminToken    string `json:"adminToken"`
+	// ReplacedAdminToken is the SHA-256 of the token that RotateAdminToken has replaced, until the
+	// server's next start.
+	ReplacedAdminToken string `json:"replacedAdminToken,omitempty"`
 	// PublicS3 is the S3 endpoint under HANGAR_TLS_DOMAIN, if there is one. It needs no CA file.
 	PublicS3 string `json:"publicS3,omitempty"`
 	// CA is a file, from the directory on, with the certificate that the

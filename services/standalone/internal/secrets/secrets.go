@@ -234,7 +234,7 @@ func PasswordFile(u broker.User) string {
 // access makes the admin token, the first key, and the file that says how to
 // reach the cluster.
 func (m *maker) access() error {
-	token, err := m.once("admin/admin.token", catalog.NewSecret)
+	token, err := m.once(datadir.AdminTokenFile, catalog.NewSecret)
 	if err != nil {
 		return err
 	}

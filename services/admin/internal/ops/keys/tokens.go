@@ -3,6 +3,7 @@ package keys
 import (
 	"context"
 	"slices"
+	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -10,7 +11,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-func changeToken(c adminv2.TokenChange, t *catalog.Token) error {
+func changeToken(c adminv2.TokenChange, t *catalog.Token, now time.Time) error {
 	if c.NeverExpires && c.Expiration != nil {
 		return fault.New(fault.Invalid, "expiration and neverExpires are mutually exclusive")
 	}
@@ -18,7 +19,7 @@ func changeToken(c adminv2.TokenChange, t *catalog.Token) error {
 		t.Name = *c.Name
 	}
 	if c.Expiration != nil || c.NeverExpires {
-		t.Expiration = c.Expiration
+		t.SetExpiration(c.Expiration, now)
 	}
 	if c.Scope != nil {
 		setScope(t, *c.Scope)
@@ -52,7 +53,7 @@ func (o *Ops) CreateToken(ctx context.Context, caller *catalog.Token, c adminv2.
 		next.ExactScope = caller.ExactScope
 		next.Expiration = caller.Expiration
 	}
-	if err := changeToken(c, &next); err != nil {
+	if err := changeToken(c, &next, o.Now()); err != nil {
 		return "", nil, r, err
 	}
 	if err := mayGrant(caller, &next); err != nil {
@@ -80,7 +81,7 @@ func (o *Ops) UpdateToken(ctx context.Context, caller *catalog.Token, id string,
 				return err
 			}
 		}
-		if err := changeToken(c, t); err != nil {
+		if err := changeToken(c, t, o.Now()); err != nil {
 			return err
 		}
 		return mayGrant(caller, t)

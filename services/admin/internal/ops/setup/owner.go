@@ -45,7 +45,8 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *catalog.Key, err error) {
 				k.Policy = nil // drops the policy from the key's time as an ordinary user
 			}
 			k.AllowCreateBucket = true
-			k.Expiration = nil
+			k.Disable(false, o.Now())
+			k.SetExpiration(nil, o.Now())
 			k.Parent = ""
 			k.Account = &catalog.Account{Owner: true}
 			k.Disable(in.Disabled, o.Now())

@@ -1,7 +1,9 @@
 package keycmd
 
 import (
+	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
@@ -27,7 +30,7 @@ func TokenCommand(c *command.CLI, operations func() []string) *cobra.Command {
 its id, a prefix of its id, or its name if that is unique.`,
 		Example: "  hangar admin-token create monitoring --scope GetClusterHealth,GetClusterStatus --expires-in 1y\n  hangar admin-token list",
 	}
-	cmd.AddCommand(tokenCreate(c, scopes), tokenList(c), tokenShow(c), tokenCurrent(c), tokenRename(c), tokenSet(c, scopes), tokenDelete(c))
+	cmd.AddCommand(tokenCreate(c, scopes), tokenList(c), tokenShow(c), tokenCurrent(c), tokenRename(c), tokenSet(c, scopes), tokenDelete(c), tokenRotate(c))
 	return c.CompleteFirstArg(cmd, "TOKEN", tokenNames)
 }
 
@@ -167,6 +170,34 @@ func tokenDelete(c *command.CLI) *cobra.Command {
 			}
 			return command.Report(c, cmd, adminclient.DeleteAdminToken.With("id", id), "The admin token "+args[0]+" is deleted")
 		}),
+	})
+}
+
+func tokenRotate(c *command.CLI) *cobra.Command {
+	return c.Dangerous(&cobra.Command{
+		Use: "rotate --data DIR", Short: "Replace the admin token of a server's or cluster's configuration", Args: cobra.NoArgs,
+		Long: `Store a new admin token in the data directory of a server, or in the secrets
+directory of a cluster. Then restart the server, or every admin process. From then on
+the old token is refused, and so are its console sessions, sign-in links and share
+links. Tokens and keys that it has created stay valid: review hangar audit.`,
+		Example: "  hangar admin-token rotate --data ./data\n  hangar admin-token rotate --data ./secrets",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if c.Dir() == "" {
+				return command.UsageError(errors.New("specify the data directory of a server, or the secrets directory of a cluster: hangar admin-token rotate --data DIR"))
+			}
+			if err := c.Confirm(cmd, "Replace the admin token? Commands that read it from this directory fail until you restart."); err != nil {
+				return err
+			}
+			if err := datadir.RotateAdminToken(c.Dir()); err != nil {
+				return err
+			}
+
+			file := filepath.Join(c.Dir(), datadir.AccessFile)
+			return c.Print(cmd, map[string]string{"file": file}, func(p *terminal.Page) {
+				p.Line("The new admin token is in " + file + ".")
+				p.Line("The old one works until you restart the server, or every admin process of the cluster.")
+			})
+		},
 	})
 }
 
