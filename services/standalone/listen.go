@@ -71,7 +71,6 @@ func (c *Config) listen() (notice string, _ error) {
 	return "", nil
 }
 
-
 // publicURL returns the URL of a listen address under the first name in HANGAR_TLS_DOMAIN. It
 // returns local if that is empty, if there is no such name, or if the name cannot lead to addr.
 func (c *Config) publicURL(addr, local string) string {

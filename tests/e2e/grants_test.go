@@ -66,7 +66,8 @@ func (g *grantScenario) policy(owner string) anyJSON {
 func (g *grantScenario) createBucket() {
 	t, c := g.t, harness.SDK(g.s.S3)
 	in := &s3.CreateBucketInput{Bucket: &g.bucket}
-	if g.publicWrite = g.chance(4); g.publicWrite {
+	g.publicWrite = g.chance(4)
+	if g.publicWrite {
 		in.ObjectOwnership, in.ACL = types.ObjectOwnershipObjectWriter, types.BucketCannedACLPublicReadWrite
 	}
 	require.Value(c.CreateBucket(t.Context(), in))(t)
@@ -109,7 +110,8 @@ func (g *grantScenario) configure() {
 	if !g.chance(3) {
 		settings["policy"] = anyJSON{"bucket": g.bucket, "document": g.policy("")}
 	}
-	if g.website = g.chance(2); g.website {
+	g.website = g.chance(2)
+	if g.website {
 		settings["website"] = anyJSON{"indexDocument": "index.html"}
 	}
 	if g.chance(2) {

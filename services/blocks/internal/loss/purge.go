@@ -139,7 +139,8 @@ func (in *Inspector) owners(ctx context.Context, h object.Hash, visit func([]blo
 				return err
 			}
 		}
-		if l.After = slices.Clone(page.Next); l.After == nil {
+		l.After = slices.Clone(page.Next)
+		if l.After == nil {
 			return nil
 		}
 	}

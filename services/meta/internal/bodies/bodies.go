@@ -267,7 +267,6 @@ func (l *Log) reportOnce(at segment.Location, err error) {
 	}
 }
 
-
 // split takes the data of a record apart.
 func split(data []byte) (rk, body []byte, err error) {
 	n, w := binary.Uvarint(data)

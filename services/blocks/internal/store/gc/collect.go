@@ -201,7 +201,8 @@ func (c *Collector) SuspectReleased(ctx context.Context, hints ...blockapi.Relea
 			if err := flush(CollectPage); err != nil {
 				return err
 			}
-			if after = owners[len(owners)-1]; len(owners) < CollectPage {
+			after = owners[len(owners)-1]
+			if len(owners) < CollectPage {
 				break
 			}
 		}

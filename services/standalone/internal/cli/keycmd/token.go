@@ -97,7 +97,8 @@ func printNewToken(p *terminal.Page, k adminv2.NewToken) {
 	t.Row("Created", created(p, k.Created))
 	t.Row("State", expires(p, k.Expiration, k.Expired))
 	t.Row("Scope", strings.Join(k.Scope, ", "))
-	if p.Table(t); k.SecretToken != "" {
+	p.Table(t)
+	if k.SecretToken != "" {
 		p.Line()
 		p.Line("The secret is not shown again.")
 	}
