@@ -8,6 +8,7 @@ import (
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 func TestOnlyARollBackStartsAnIncarnation(t *testing.T) {
@@ -34,5 +35,26 @@ func TestOnlyARollBackStartsAnIncarnation(t *testing.T) {
 	second := b.sync(s, m).Cluster
 	if first.Incarnation == 0 || second.Incarnation <= first.Incarnation || second.Level != level {
 		t.Errorf("got %+v, then %+v; want rising incarnations at level %d", first, second, level)
+	}
+}
+
+func TestRollBackToAnExportOfTheOldestLevelStartsAnIncarnation(t *testing.T) {
+	t.Parallel()
+	b := startBroker(t)
+	s := b.store()
+	m := b.mirror(MirrorOptions{})
+	_, _, err := s.CreateCluster(ctx(t), catalog.Cluster{ID: "c", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8, Level: feature.Oldest})
+	require.NoError(t, err)
+	if got := b.sync(s, m).Cluster.Level; got != feature.Oldest {
+		t.Fatalf("level of the export: got %d, want %d", got, feature.Oldest)
+	}
+
+	file := filepath.Join(t.TempDir(), "export")
+	require.NoError(t, m.Export(file))
+	require.Value(s.RaiseLevel(ctx(t), feature.Newest))(t)
+
+	require.Value(s.RollBack(ctx(t), bytes.NewReader(require.Value(os.ReadFile(file))(t)), true))(t)
+	if b.sync(s, m).Cluster.Incarnation == 0 {
+		t.Error("got incarnation 0, with which revoked credentials would work again")
 	}
 }

@@ -58,6 +58,11 @@ func (s *Store) rollBack(ctx context.Context, c *Copy, last catalog.Revision) (c
 	records := c.state.live()
 	cluster := c.state.cluster
 	cluster.MarkRestored(time.Now())
+	// The export may be from before level 21. A restore must also work if the old state is unreadable.
+	if replaced, _, err := load[catalog.Cluster](ctx, s, keyCluster); err == nil && replaced != nil {
+		replaced.MarkRestored(time.Now())
+		cluster.Incarnation = max(cluster.Incarnation, replaced.Incarnation)
+	}
 	if cluster.Incarnation != c.state.cluster.Incarnation {
 		marked, err := rewriteRecord(records[keyCluster], &cluster)
 		if err != nil {
