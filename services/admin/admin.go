@@ -156,6 +156,8 @@ type Deps struct {
 	Machines Machines
 	// MachineID identifies a server across restarts. It is empty for a separate admin process.
 	MachineID string
+	// TokenReplaced says that the previous start is known to have had another admin token.
+	TokenReplaced bool
 	// UpdateDisks changes the disks of this server; nil if it has one data directory.
 	UpdateDisks func(context.Context, adminv2.DiskUpdate) (adminv2.DiskUpdateState, error)
 	// Disks is set together with UpdateDisks.
@@ -275,7 +277,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	deps.Registry.MustRegister(metrics.Layout{Driver: s.drive, Mirror: deps.Mirror}, metrics.Cluster{Ops: s.ops})
 	s.sso = s.newSSO()
 	s.http = httpapi.New(httpapi.Options{
-		Ops: s.ops, SSO: s.sso, Day: s.day, Alerts: s.alerts, Auditor: s.auditor, Proxies: cfg.Audit.Proxies, AdminToken: cfg.Token, MachineID: deps.MachineID, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
+		Ops: s.ops, SSO: s.sso, Day: s.day, Alerts: s.alerts, Auditor: s.auditor, Proxies: cfg.Audit.Proxies, AdminToken: cfg.Token, MachineID: deps.MachineID, TokenReplaced: deps.TokenReplaced, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
 	})
 	return s, nil
 }

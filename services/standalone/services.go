@@ -194,6 +194,7 @@ func (s *server) admin(ctx context.Context, n conns, clients process.Clients, ma
 	deps.Health = s.t.Health
 	deps.Machines = s.member.Peers()
 	deps.MachineID = machineID
+	deps.TokenReplaced = s.c.tokenReplaced
 	deps.MinIOSettings = s.c.minioSettings
 	deps.CheckMinIOConfig = s.c.checkMinIOConfig
 	deps.CheckMachines = s.member.CheckMigratable

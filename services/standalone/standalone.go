@@ -111,6 +111,8 @@ type Config struct {
 	minioSettings map[string]string `env:"-"`
 	// checkMinIOConfig is minio.Start.CheckUnchanged.
 	checkMinIOConfig func() error `env:"-"`
+	// tokenReplaced is admin.Deps.TokenReplaced.
+	tokenReplaced bool
 	// literalKeys is datadir.Access.LiteralKeys.
 	literalKeys bool `env:"-"`
 	// minioProblems describe the settings of MinIO that are not in effect.
@@ -284,6 +286,7 @@ func (c *Config) recall() (datadir.Access, error) {
 	c.literalKeys = a.LiteralKeys
 	c.admitMinIOOpenID(&a)
 	c.Admin.Token = cmp.Or(c.Admin.Token, a.AdminToken, catalog.NewSecret())
+	c.tokenReplaced = a.ReplacedAdminToken != "" || a.AdminToken != "" && a.AdminToken != c.Admin.Token
 	return a, cmp.Or(a.CheckAdminToken(c.Admin.Token), c.Admin.Validate())
 }
 

@@ -63,6 +63,9 @@ func (s *Server) HasReplacedToken() bool {
 		return false
 	}
 	own := s.configuredToken()
+	if s.tokenReplaced && !slices.Contains(t.Parents, own) { // release 1.3 records no parents
+		return true
+	}
 	return slices.ContainsFunc(t.Parents, func(p catalog.ConfiguredToken) bool { return p.Machine == own.Machine && p != own })
 }
 

@@ -75,6 +75,8 @@ type Options struct {
 	AdminToken string
 	// MachineID is that of catalog.ConfiguredToken.
 	MachineID string
+	// TokenReplaced says that the previous start is known to have had another AdminToken.
+	TokenReplaced bool
 	// MetricsToken guards /metrics; empty leaves it open.
 	MetricsToken string
 	// S3RootDomain is the domain whose subdomains are buckets, as the gateways
@@ -91,52 +93,54 @@ type Options struct {
 
 // Server is the HTTP server of the Admin API.
 type Server struct {
-	app          *fiber.App
-	ops          *controlplane.Plane
-	sso          *sso.Service
-	day          *reports.Recorder
-	alerts       *alerts.Sender
-	auditor      *auditor.Auditor
-	proxies      config.Networks
-	adminToken   [32]byte // SHA-256, so that comparing leaks no length
-	sessionKey   func() string
-	metricsToken *[32]byte
-	checks       *telemetry.Health
-	s3Root       string
-	publicS3     string
-	tickets      tickets
-	localSecret  string // signs local tickets
-	machineID    string
-	prober       func() *control.Prober
-	transfers    transfers
-	methods      map[string]string // see Methods
-	readOnly     []string          // see readOnlyOperations
-	log          *slog.Logger
-	requests     *prometheus.CounterVec
-	seconds      *prometheus.HistogramVec
+	app           *fiber.App
+	ops           *controlplane.Plane
+	sso           *sso.Service
+	day           *reports.Recorder
+	alerts        *alerts.Sender
+	auditor       *auditor.Auditor
+	proxies       config.Networks
+	adminToken    [32]byte // SHA-256, so that comparing leaks no length
+	sessionKey    func() string
+	metricsToken  *[32]byte
+	checks        *telemetry.Health
+	s3Root        string
+	publicS3      string
+	tickets       tickets
+	localSecret   string // signs local tickets
+	machineID     string
+	tokenReplaced bool
+	prober        func() *control.Prober
+	transfers     transfers
+	methods       map[string]string // see Methods
+	readOnly      []string          // see readOnlyOperations
+	log           *slog.Logger
+	requests      *prometheus.CounterVec
+	seconds       *prometheus.HistogramVec
 }
 
 // New makes a server. It panics if its metrics are in the registry already, or
 // if a type of the table of operations cannot be described.
 func New(o Options) *Server {
 	s := &Server{
-		ops:         o.Ops,
-		sso:         o.SSO,
-		day:         o.Day,
-		alerts:      o.Alerts,
-		auditor:     o.Auditor,
-		proxies:     o.Proxies,
-		adminToken:  sha256.Sum256([]byte(o.AdminToken)),
-		sessionKey:  deriveSessionKey(o.AdminToken),
-		localSecret: rand.Text(),
-		machineID:   o.MachineID,
-		prober:      sync.OnceValue(func() *control.Prober { return control.NewProber(o.Ops.Store, o.Ops.Mirror) }),
-		checks:      o.Health,
-		s3Root:      o.S3RootDomain,
-		publicS3:    strings.TrimSuffix(o.PublicS3, "/"),
-		methods:     Methods(),
-		readOnly:    readOnlyOperations(operations()),
-		log:         cmp.Or(o.Log, slog.Default()),
+		ops:           o.Ops,
+		sso:           o.SSO,
+		day:           o.Day,
+		alerts:        o.Alerts,
+		auditor:       o.Auditor,
+		proxies:       o.Proxies,
+		adminToken:    sha256.Sum256([]byte(o.AdminToken)),
+		sessionKey:    deriveSessionKey(o.AdminToken),
+		localSecret:   rand.Text(),
+		machineID:     o.MachineID,
+		tokenReplaced: o.TokenReplaced,
+		prober:        sync.OnceValue(func() *control.Prober { return control.NewProber(o.Ops.Store, o.Ops.Mirror) }),
+		checks:        o.Health,
+		s3Root:        o.S3RootDomain,
+		publicS3:      strings.TrimSuffix(o.PublicS3, "/"),
+		methods:       Methods(),
+		readOnly:      readOnlyOperations(operations()),
+		log:           cmp.Or(o.Log, slog.Default()),
 	}
 	if o.MetricsToken != "" {
 		s.metricsToken = new(sha256.Sum256([]byte(o.MetricsToken)))
