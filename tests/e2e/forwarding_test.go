@@ -114,7 +114,7 @@ func TestConsoleDetectsThatItSharesItsHost(t *testing.T) {
 	}
 
 	signInWithKey()
-	b.Shows("Ask an administrator")
+	b.Shows("an administrator must sign in")
 	if got := b.Eval(useSession); got != "403" {
 		t.Errorf("a session beside pages without a sandbox: got status %s, want 403", got)
 	}

@@ -29,7 +29,11 @@ export async function isolateUploads() {
 
   const danger = "This host also serves uploaded pages, which could use your session. ";
   if (!may("SetConsoleHost")) {
-    return danger + "Ask an administrator with full access to sign in here once: Hangar then sandboxes those pages.";
+    return (
+      danger +
+      "To sandbox them, an administrator must sign in here once with the admin token, " +
+      "or set HANGAR_S3_CONSOLE_URL."
+    );
   }
   try {
     await post("SetConsoleHost", { host: location.hostname });
