@@ -43,8 +43,8 @@ func TestRollBackToAnExportOfTheOldestLevelStartsAnIncarnation(t *testing.T) {
 	b := startBroker(t)
 	s := b.store()
 	m := b.mirror(MirrorOptions{})
-	_, _, err := s.CreateCluster(ctx(t), catalog.Cluster{ID: "c", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8, Level: feature.Oldest})
-	require.NoError(t, err)
+	held := catalog.Cluster{ID: "c", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8, Level: feature.Oldest}
+	require.Value(create(ctx(t), s, keyCluster, &held))(t)
 	if got := b.sync(s, m).Cluster.Level; got != feature.Oldest {
 		t.Fatalf("level of the export: got %d, want %d", got, feature.Oldest)
 	}
