@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,19 +15,20 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// awaitScheduled waits until the given number of scheduled backups have been written, and the last
-// run has ended with the given result.
-func (s *server) awaitScheduled(written int, result string) {
+// awaitScheduled waits until the last scheduled backup has ended with the given result, and checks the
+// number of backups on the disk.
+func (s *server) awaitScheduled(result, disk string, backups int) {
 	await("a scheduled backup", func() error {
 		var status adminv2.BackupStatus
-		var schedule adminv2.BackupSchedule
 		must(harness.AdminCall(s.adminURL, http.MethodGet, "/v2/GetBackupStatus", nil, &status))
-		must(harness.AdminCall(s.adminURL, http.MethodGet, "/v2/GetBackupSchedule", nil, &schedule))
-		if status.Last == nil || status.Last.Result != result || schedule.NextShare != written || schedule.Holder != "" {
-			return fmt.Errorf("%+v, %+v", status.Last, schedule)
+		if status.Last == nil || status.Last.Result != result {
+			return fmt.Errorf("the last run is %+v, want the result %s", status.Last, result)
 		}
 		return nil
 	})
+	if indexes := value(os.ReadDir(filepath.Join(disk, "backups"))); len(indexes) != backups {
+		failf("%s has %d backups, want %d", disk, len(indexes), backups)
+	}
 }
 
 // TestScheduledBackups lets hangar autobackup write the first backup. The server takes over on the
@@ -45,7 +47,7 @@ func TestScheduledBackups(t *testing.T) {
 		cmd.Env = s.environ(settings...)
 		separate := l.newServer("autobackup")
 		separate.process = value(harness.Launch(s.t, cmd, (*exec.Cmd).Start))
-		s.awaitScheduled(1, adminv2.BackupComplete)
+		s.awaitScheduled(adminv2.BackupComplete, disk, 1)
 		separate.signal(syscall.SIGTERM)
 
 		w.put(4)
@@ -60,18 +62,18 @@ func TestScheduledBackups(t *testing.T) {
 			return nil
 		})
 		s.restart(settings...)
-		s.awaitScheduled(1, adminv2.BackupFailed)
+		s.awaitScheduled(adminv2.BackupFailed, disk+".away", 1)
 		if out, _ := s.try("status"); !strings.Contains(out, "holds no backups") {
 			failf("the status does not show the failure:\n%s", out)
 		}
 		must(os.Remove(disk)) // fails if a new backup was begun on the mount point
 		must(os.Rename(disk+".away", disk))
-		s.awaitScheduled(2, adminv2.BackupComplete)
+		s.awaitScheduled(adminv2.BackupComplete, disk, 2)
 
 		s.wipe()
 		must(os.MkdirAll(s.disk(0), 0o700))
 		s.start(settings[:2]...)
-		s.awaitScheduled(0, adminv2.BackupFailed) // the empty store must not displace the backups
+		s.awaitScheduled(adminv2.BackupFailed, disk, 2) // the empty store must not displace the backups
 		s.restart()
 		s.hangar("restore", disk, "--key-file", key)
 		w.check()
