@@ -81,7 +81,7 @@ func (d *Deps) tidying(first, last metaapi.Table) func(context.Context, []byte) 
 	var removed atomic.Int64 // since the start
 	return func(ctx context.Context, at []byte) (work.Step, error) {
 		if err := d.Paused(); err != nil {
-			return work.Step{Progress: err.Error(), Done: true}, nil
+			return work.Step{Progress: err.Error(), Done: true}, nil //nolint:nilerr // a pause is no failure
 		}
 
 		gone, next, end, err := t.Tidy(ctx, at, first, last)

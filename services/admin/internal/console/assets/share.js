@@ -30,7 +30,11 @@ function signingCredential() {
     };
   }
   return {
-    endsIf: ["the token ", named("file access of HANGAR_ADMIN_TOKEN"), " is revoked, or HANGAR_ADMIN_TOKEN is replaced."],
+    endsIf: [
+      "the token ",
+      named("file access of HANGAR_ADMIN_TOKEN"),
+      " is revoked, or HANGAR_ADMIN_TOKEN is replaced.",
+    ],
     revocation: `${single}, or revoke that token on the Admin tokens page. That ends all links shared with the configured admin token; you stay signed in.`,
   };
 }

@@ -171,10 +171,10 @@ func (j *job) backUp(o backupFlags) error {
 			undeclared = command.PartialError(fmt.Errorf("the backup was written, but --expect-every is not recorded: %w", err))
 		}
 	}
-	return cmp.Or(j.printBackup(j.repository.String(), t, o, err), undeclared)
+	return cmp.Or(j.printBackup(j.repository.String(), t, err), undeclared)
 }
 
-func (j *job) printBackup(location string, t backup.Taken, o backupFlags, err error) error {
+func (j *job) printBackup(location string, t backup.Taken, err error) error {
 	return j.finish(t, t.Ledger, err, func(p *terminal.Page) {
 		p.Line("Backup ", t.Backup.Number, " is in ", location, ": ", objectsAndVersions(t.Progress), ", ", terminal.Bytes(t.Backup.Bytes), "; ", terminal.Bytes(t.Copied), " copied")
 		if t.FilesVerified > 0 {

@@ -115,7 +115,7 @@ func backUpOnServer(c *command.CLI, cmd *cobra.Command, arg string, o backupFlag
 	if d.named {
 		arg = d.Location
 	}
-	return true, j.printBackup(arg, taken, o, err)
+	return true, j.printBackup(arg, taken, err)
 }
 
 // request starts a backup on the server, and waits for its result.

@@ -1,9 +1,7 @@
 package command
 
 import (
-	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,20 +19,6 @@ func FullID[ID ~string](id ID) string { return string(id[:min(len(id), fullID)])
 
 // BucketName returns the first global alias of a bucket, or else its id.
 func BucketName(id adminv2.BucketID, aliases []string) string { return append(aliases, FullID(id))[0] }
-
-// rightsText lists the permissions that are set, such as "read+write".
-func rightsText(p adminv2.BucketPerm) string {
-	var s []string
-	for _, x := range []struct {
-		on   bool
-		name string
-	}{{p.Read, "read"}, {p.Write, "write"}, {p.Owner, "owner"}} {
-		if x.on {
-			s = append(s, x.name)
-		}
-	}
-	return cmp.Or(strings.Join(s, "+"), "none")
-}
 
 // RateText describes a bandwidth limit and its schedule.
 func RateText(l allowance.Rate) string {

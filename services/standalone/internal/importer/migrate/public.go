@@ -174,7 +174,7 @@ func (m *migration) checkSitePolicy(ctx context.Context) error {
 	case !m.from.IsHangar():
 		return unsupportedError("it would publish every object, which the source's policy does not: if all may be public, use hangar bucket website --allow")
 	case err != nil, invalid == nil && !d.HasDeny():
-		return nil
+		return nil //nolint:nilerr // the error says that the source has no policy
 	}
 
 	have, err := m.to.Document(ctx, http.MethodGet, name, nil)
