@@ -15,13 +15,14 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // TokenCommand returns hangar admin-token. The shell completes --scope from operations, which lists
 // the operations of the Admin API.
 func TokenCommand(c *command.CLI, operations func() []string) *cobra.Command {
 	scopes := func(*command.CLI, *cobra.Command) ([]cobra.Completion, error) {
-		return slices.Concat([]string{"*", "ReadOnly", "Metrics"}, operations()), nil
+		return slices.Concat([]string{"*", catalog.ScopeReadOnly, "Metrics"}, operations()), nil
 	}
 
 	cmd := &cobra.Command{
