@@ -30,7 +30,7 @@ type envelope struct {
 	Data   json.RawMessage `json:"data"`
 }
 
-// leveled is a record whose format is not always feature.Oldest.
+// leveled is implemented by records that choose their format, instead of using feature.Oldest.
 type leveled interface{ ReadableFrom() feature.Level }
 
 // The keys of the control state. Those that end in a dot are prefixes.

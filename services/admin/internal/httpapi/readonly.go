@@ -23,7 +23,7 @@ var harmlessFields = []string{
 }
 
 // readOnlyOperations returns the sorted names that the scope catalog.ScopeReadOnly stands for: the
-// metrics, and the operations that change nothing and whose response type cannot hold a secret.
+// metrics, and each operation that changes nothing and has no field for a secret in its response.
 func readOnlyOperations(all []operation) []string {
 	names := []string{scopeMetrics}
 	for _, o := range all {

@@ -106,8 +106,8 @@ func denyEverything(k *catalog.Key) (err error) {
 	return err
 }
 
-// WithdrawKeys takes the access keys with the given ids from the roles of a person, which ends the
-// person's console sessions, and the own keys and share links of those roles.
+// WithdrawKeys removes access keys from a person's roles. That ends the person's console sessions,
+// and the personal keys and share links that depend on the removed roles.
 func (m *Manager) WithdrawKeys(ctx context.Context, personID string, ids []string) error {
 	k, rev, err := m.Store.UpdateKey(ctx, personID, func(k *catalog.Key) error {
 		if k.Person() == nil {

@@ -62,8 +62,8 @@ type withdrawalCache struct {
 	people map[string][]*catalog.Key
 }
 
-// Withdrawals returns the people who have lost a built-in policy and have not signed in since, by
-// policy. It returns none if HANGAR_OIDC_BUILTIN_POLICIES is set, because the operator has then chosen
+// Withdrawals maps each withdrawn built-in policy to its former holders, until they sign in
+// again. It returns none if HANGAR_OIDC_BUILTIN_POLICIES is set, because the operator has then chosen
 // the policies. The caller must not modify the result, which is cached for the health checks.
 func (s *Service) Withdrawals() map[string][]*catalog.Key {
 	if len(s.BuiltinPolicies) > 0 || len(s.IAM.Ungranted) == 0 {

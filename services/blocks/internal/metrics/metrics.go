@@ -30,7 +30,7 @@ type Sources struct {
 	ReserveBytes int64
 }
 
-// Metrics are those of one running service.
+// Metrics holds the Prometheus collectors of one block service.
 type Metrics struct {
 	fsync prometheus.Histogram
 	all   []prometheus.Collector

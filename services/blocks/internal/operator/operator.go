@@ -86,7 +86,7 @@ func (o *Operator) BlockErrors(context.Context) ([]nodeapi.BlockError, error) {
 // leastOfHash is how many digits of a block's hash may stand for all of it.
 const leastOfHash = 4
 
-// theBlock finds the only block whose hash begins so.
+// theBlock finds the only block with the given hash prefix.
 func (o *Operator) theBlock(beginning string) (object.Hash, error) {
 	beginning = strings.ToLower(beginning)
 	h, err := object.ParseHash(beginning + strings.Repeat("0", max(0, 2*len(object.Hash{})-len(beginning))))

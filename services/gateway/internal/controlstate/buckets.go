@@ -40,7 +40,7 @@ func (s *State) MayWrite(id object.BucketID) error {
 
 func deletesByDate(b *catalog.Bucket) bool { return b.ObjectLock != nil || expiry.Objects(b.Lifecycle) }
 
-// Versioning says what becomes of objects that are replaced or deleted.
+// Versioning returns a bucket's versioning state.
 func (s *State) Versioning(id object.BucketID) objects.Versioning {
 	b := s.View().Bucket(id)
 	switch {
@@ -56,7 +56,7 @@ func (s *State) Versioning(id object.BucketID) objects.Versioning {
 	return objects.Unversioned
 }
 
-// Notifications say who is to hear of changes in a bucket.
+// Notifications returns a bucket's event notification rules.
 func (s *State) Notifications(id object.BucketID) setting.Notifications {
 	if b := s.View().Bucket(id); b != nil {
 		return b.Notifications
@@ -64,7 +64,7 @@ func (s *State) Notifications(id object.BucketID) setting.Notifications {
 	return nil
 }
 
-// Retention is what a new version gets that does not ask for another.
+// Retention returns the default Object Lock retention of a version created at the given time.
 func (s *State) Retention(id object.BucketID, made time.Time) (record.Retention, error) {
 	b := s.View().Bucket(id)
 	if b == nil || b.ObjectLock == nil || b.ObjectLock.Default == nil {
@@ -85,7 +85,7 @@ func (s *State) Retention(id object.BucketID, made time.Time) (record.Retention,
 	return record.Retention{Mode: record.Compliance, Until: b.ObjectLock.Default.From(made)}, nil
 }
 
-// Limits are those of a bucket's quota.
+// Limits returns a bucket's quota.
 func (s *State) Limits(id object.BucketID) quota.Limits {
 	b := s.View().Bucket(id)
 	if b == nil {

@@ -20,7 +20,7 @@ import (
 // upgradePreview is the output of hangar access preview-upgrade.
 type upgradePreview struct {
 	Losses []accessLoss `json:"losses"`
-	// Unchecked lists the changes whose effect the Admin API does not show.
+	// Unchecked lists the possible losses of access that the Admin API does not show.
 	Unchecked []string `json:"unchecked"`
 }
 

@@ -47,7 +47,7 @@ func (q *ResyncQueue) Want(ctx context.Context, blocks []index.Wanted) error {
 	return q.WantAt(ctx, blocks, q.storage.Now())
 }
 
-// WantAt is Want for what is due at a time.
+// WantAt is like Want, but queues the blocks for the given time.
 func (q *ResyncQueue) WantAt(ctx context.Context, blocks []index.Wanted, due time.Duration) error {
 	for len(blocks) > 0 {
 		n := min(len(blocks), index.MaxChange)

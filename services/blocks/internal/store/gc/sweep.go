@@ -36,7 +36,7 @@ func NewSweeper(st *storage.State, collector *Collector) *Sweeper {
 	return &Sweeper{storage: st, gc: collector}
 }
 
-// Register adds the sweeper's worker to a set, whose maintenance window it follows.
+// Register adds the sweeper's worker to a set. The sweeper follows the set's maintenance window.
 func (s *Sweeper) Register(set *work.Set) (err error) {
 	s.window = set.Window
 	s.worker, err = set.Worker(work.WorkerOptions{Name: "sweep", Tranquility: "1"})

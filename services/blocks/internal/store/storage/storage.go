@@ -21,7 +21,7 @@ type Index interface {
 	// Verify reads all of it and checks what the disk gives back. It calls rest
 	// between pieces of work. Errors: Corrupt; those of ctx and of rest.
 	Verify(ctx context.Context, rest func(ctx context.Context, took time.Duration) error) error
-	// Shrink frees the space of what was deleted, as far as that is not free already.
+	// Shrink frees the disk space that deleted entries still occupy.
 	Shrink() error
 	// Distrust has Options.Damaged report damage, until everything was looked at. what
 	// says for people what is missing.
