@@ -17,7 +17,7 @@ import (
 var useCases = []string{
 	"services/gateway/internal/objects", "services/gateway/internal/items", "services/internal/access",
 	"services/gateway/internal/quota", "services/gateway/internal/changes", "services/gateway/internal/watch",
-	"services/gateway/internal/seal", "services/gateway/internal/clientkey", "services/gateway/internal/blockstream",
+	"services/internal/seal", "services/internal/clientkey", "services/gateway/internal/blockstream",
 	"services/admin/internal/ops", "services/admin/internal/coordinator", "services/admin/internal/history",
 	"services/admin/internal/iam", "services/admin/internal/backups", "services/admin/internal/inspect",
 	"services/meta/internal", "services/blocks/internal",

@@ -13,6 +13,13 @@ import (
 // with all bodies: their ordered store would write them again and again.
 const ItemInlineBytes = 512
 
+// Limits for the writers of an item: the number of its concurrent values, including deletions, and
+// their total size.
+const (
+	MaxItemValues = 64
+	MaxItemBytes  = 4 << 20
+)
+
 // Bounds of one stored item, above what the gateway lets in.
 const (
 	maxItemNodes = 256

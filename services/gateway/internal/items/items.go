@@ -14,11 +14,12 @@ import (
 	"hangar.example/hangar.git/internal/turnstile"
 	"hangar.example/hangar.git/services/gateway/internal/changes"
 	"hangar.example/hangar.git/services/gateway/internal/fairshare"
-	"hangar.example/hangar.git/services/gateway/internal/seal"
+	"hangar.example/hangar.git/services/internal/seal"
 	"hangar.example/hangar.git/shared/domain/causal"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/record"
 )
 
 // Limits. What passes them is refused as Invalid.
@@ -30,8 +31,8 @@ const (
 	MaxValueBytes = 1 << 20
 	// MaxItemValues is how many concurrent values an item may have, deletions
 	// included, and MaxItemBytes what they may have together.
-	MaxItemValues = 64
-	MaxItemBytes  = 4 << 20
+	MaxItemValues = record.MaxItemValues
+	MaxItemBytes  = record.MaxItemBytes
 	// MaxBatchWrites is how many items one batch may write, MaxBatchSearches how
 	// many ranges one may read or delete.
 	MaxBatchWrites   = 10_000

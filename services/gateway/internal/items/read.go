@@ -30,7 +30,7 @@ func (s *Session) get(ctx context.Context, n Name) (causal.Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.decode(n.row(), row.Value)
+	return s.cfg.Seals.DecodeItem(n.row(), row.Value)
 }
 
 // Search selects items of a partition key, as K2V's batches do. Nil pointers are
@@ -231,7 +231,7 @@ func (s *Session) fetch(ctx context.Context, bucket object.BucketID, partition s
 			if got.Err != nil {
 				return nil, got.Err
 			}
-			set, err := s.decode(keys[i], got.Value)
+			set, err := s.cfg.Seals.DecodeItem(keys[i], got.Value)
 			if err != nil {
 				return nil, err
 			}
@@ -326,7 +326,7 @@ func (s *Service) entries(bucket object.BucketID, partition string, page []metaa
 	for i, e := range page {
 		head, err := record.DecodeItemHead(e.Head)
 		if err == nil && e.Body != nil {
-			err = s.addBody(Name{bucket, partition, e.Sub}.row(), &head, e.Head, e.Body)
+			err = s.cfg.Seals.AddItemBody(Name{bucket, partition, e.Sub}.row(), &head, e.Head, e.Body)
 		}
 		if err != nil {
 			return nil, err

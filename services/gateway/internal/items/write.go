@@ -61,7 +61,7 @@ func size(s causal.Set) (n int) {
 func (s *Service) update(writes []*Write, errs []error) metaapi.Update {
 	return func(row metaapi.Row) (*metaapi.Value, error) {
 		key := writes[0].row()
-		set, err := s.decode(key, row.Value)
+		set, err := s.cfg.Seals.DecodeItem(key, row.Value)
 		if err != nil {
 			return nil, err
 		}
@@ -75,7 +75,7 @@ func (s *Service) update(writes []*Write, errs []error) metaapi.Update {
 		if !written {
 			return nil, errs[0]
 		}
-		return s.encode(key, set)
+		return s.cfg.Seals.EncodeItem(key, set)
 	}
 }
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/quota"
-	"hangar.example/hangar.git/services/gateway/internal/seal"
 	"hangar.example/hangar.git/services/gateway/internal/spool"
+	"hangar.example/hangar.git/services/internal/seal"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"

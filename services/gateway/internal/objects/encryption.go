@@ -4,7 +4,7 @@ import (
 	"bufio"
 
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
-	"hangar.example/hangar.git/services/gateway/internal/clientkey"
+	"hangar.example/hangar.git/services/internal/clientkey"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
-	"hangar.example/hangar.git/services/gateway/internal/clientkey"
+	"hangar.example/hangar.git/services/internal/clientkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
-	"hangar.example/hangar.git/services/gateway/internal/clientkey"
+	"hangar.example/hangar.git/services/internal/clientkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"

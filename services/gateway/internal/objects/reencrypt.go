@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
-	"hangar.example/hangar.git/services/gateway/internal/clientkey"
+	"hangar.example/hangar.git/services/internal/clientkey"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"hangar.example/hangar.git/services/gateway/internal/clientkey"
-	"hangar.example/hangar.git/services/gateway/internal/seal"
+	"hangar.example/hangar.git/services/internal/clientkey"
+	"hangar.example/hangar.git/services/internal/seal"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/services/gateway/internal/clientkey"
-	"hangar.example/hangar.git/services/gateway/internal/seal"
+	"hangar.example/hangar.git/services/internal/clientkey"
+	"hangar.example/hangar.git/services/internal/seal"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/metaapi"

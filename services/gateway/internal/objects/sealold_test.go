@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
-	"hangar.example/hangar.git/services/gateway/internal/seal"
+	"hangar.example/hangar.git/services/internal/seal"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/cluster/sealkey"

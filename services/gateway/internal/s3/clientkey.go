@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
+	"hangar.example/hangar.git/services/internal/clientkey"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 

@@ -6,7 +6,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/objects/objectstest"
 	"hangar.example/hangar.git/services/gateway/internal/quota"
-	"hangar.example/hangar.git/services/gateway/internal/seal"
+	"hangar.example/hangar.git/services/internal/seal"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"

@@ -11,7 +11,7 @@ import (
 
 	streaming "github.com/tink-crypto/tink-go/v2/streamingaead/subtle"
 
-	"hangar.example/hangar.git/services/gateway/internal/clientkey"
+	"hangar.example/hangar.git/services/internal/clientkey"
 )
 
 // The sizes in docs/format/encryption.md.

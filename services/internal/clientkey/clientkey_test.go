@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/test/cputime"
-	"hangar.example/hangar.git/services/gateway/internal/clientkey"
+	"hangar.example/hangar.git/services/internal/clientkey"
 )
 
 func key(t testing.TB, b byte) *clientkey.Key {
