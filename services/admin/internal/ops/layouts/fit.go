@@ -44,6 +44,8 @@ type usage struct {
 	// mirrored is set if the next quorum of a row needs all its replicas. A metadata node must then store
 	// every row, and lends only about a fortieth of its reserve for that.
 	mirrored bool
+	// lost are the nodes that the change gives up. A partition that only they store has nothing to copy.
+	lost []object.NodeID
 }
 
 func (o *Ops) measure(ctx context.Context) usage {
@@ -92,8 +94,12 @@ func (u usage) inflows(current, next *catalog.Layout) map[string]inflow {
 		sizeOf := partitionSizer(current.Ring(service), u.held)
 		ring := next.Ring(service)
 		for p := range layout.Partition(len(ring.Assign)) {
+			sets, gained := keepers(ring, p)
+			if len(sets[0]) > 0 && len(survivors(sets[0], u.lost)) == 0 {
+				continue
+			}
+
 			size := sizeOf(p, ring)
-			_, gained := keepers(ring, p)
 			for _, n := range gained {
 				disk := cmp.Or(u.nodes[n].FileSystem, n.String())
 				in := all[disk]

@@ -48,3 +48,24 @@ func TestChangeUsesTheFreeSpaceOrIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// With two copies on three disks, a survivor lacks exactly the partitions that have no replica left.
+func TestRebuildNeedsRoomOnlyForSurvivingBlocks(t *testing.T) {
+	const reserve = 1 << 30
+	o := newOps(t)
+	three := require.Value(o.Place(&catalog.Layout{}, &catalog.StagedLayout{Changes: diskRoles(&catalog.Layout{}, 3), Copies: 2}))(t).Layout
+	one := require.Value(o.Place(&three, &catalog.StagedLayout{Changes: diskRoles(&three, 1), Copies: 1, MetaCopies: 1}))(t).Layout
+
+	survivor, second, third := object.NodeID{'b', 0}, object.NodeID{'b', 1}, object.NodeID{'b', 2}
+	full := ops.Node{Up: true, TotalBytes: 1 << 40, AvailableBytes: reserve}
+	full.Disk = &nodeapi.Disk{ReserveBytes: reserve}
+	u := usage{nodes: map[object.NodeID]ops.Node{survivor: full}, held: map[object.NodeID]int64{survivor: 120 << 30}}
+
+	u.lost = []object.NodeID{second, third}
+	require.NoError(t, u.checkFit(&three, &one))
+
+	u.lost = []object.NodeID{second}
+	if err := u.checkFit(&three, &one); !errors.As(err, new(*NoSpaceError)) {
+		t.Errorf("with blocks to copy from the third disk: got %v, want a NoSpaceError", err)
+	}
+}
