@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/meta"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
@@ -162,17 +163,15 @@ func TestRebuildEndsWithOneDeadAndOneCorruptNode(t *testing.T) {
 	damage(t, settings(t, f.dirs[corrupt]), 0.8)
 	f.start(corrupt)
 
-	operator := nodeapi.Remote{Caller: f.conn, Service: "meta", Node: f.nodes[corrupt]}
 	f.begin(f.even(0, 2, 3))
 	f.takeLows()
-	f.eventually("the node asks to accept a loss", func(ctx context.Context) error {
-		variables, err := operator.Variables(ctx)
-		value := variables["unrestorable-rows"]
-		if err != nil || value == "no" {
-			return errors.Join(err, errors.New("it does not ask"))
-		}
-		return operator.SetVariable(ctx, "give-up-lost-rows", value)
+	var disk nodeapi.Disk
+	require.Until(t, "the node asks to accept a loss", func() bool {
+		f.runs[corrupt].describeDisk(&disk)
+		return disk.CorruptRanges != ""
 	})
+	f.layout.Loss = &catalog.Loss{GivenUpRows: map[string]string{f.nodes[corrupt].String(): disk.CorruptRanges}}
+	f.announce()
 	f.copy(nil)
 	f.end(false)
 

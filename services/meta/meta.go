@@ -203,6 +203,7 @@ func (s *Service) DescribeDisk(d *nodeapi.Disk) {
 	}
 	if repairer := s.corruption.Load(); repairer != nil {
 		d.UnrestoredRows = repairer.LacksRows()
+		d.CorruptRanges = repairer.Unrestorable()
 	}
 }
 
@@ -253,6 +254,7 @@ func (s *Service) Run(ctx context.Context) error {
 		s.compared.Store(&compare.Stats().LastSuccess)
 		repairer, err := corruption.NewRepairer(n.set, corruption.Deps{
 			Store: n.base, Rows: n.rows, Restore: compare.Restore, Checkpoint: n.store.Checkpoint, LayoutChanged: s.deps.Control.Changed,
+			GivenUp: func() string { return s.deps.Control.View().Layout.OpenLoss().RowsGivenUpOn(s.node) },
 		})
 		if err != nil {
 			return err

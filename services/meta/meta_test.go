@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -94,6 +95,7 @@ type running struct {
 	telemetry    *telemetry.Instance
 	ready, ended <-chan struct{}
 	stop         func() error
+	describeDisk func(*nodeapi.Disk)
 }
 
 // run starts a service and waits until it is ready.
@@ -145,7 +147,7 @@ func launchWith(t testing.TB, nats *natsd.Server, c meta.Control, cfg meta.Confi
 		return err
 	})
 	t.Cleanup(func() { _ = stop() }) // whoever cares has asked before
-	return &running{node: node, telemetry: tel, ready: s.Ready(), ended: ended, stop: stop}
+	return &running{node: node, describeDisk: s.DescribeDisk, telemetry: tel, ready: s.Ready(), ended: ended, stop: stop}
 }
 
 // replicatedTable is a client whose nodes the conformance suite can ask directly.

@@ -70,7 +70,7 @@ func TestLostMachines(t *testing.T) {
 	there := &facts{t: t, Facts: c.Facts, s3: func() string { return s.S3 }, admin: func() string { return s.Admin }}
 	there.hold("everything is in a new store")
 
-	hangar(t, "--data", c.Dir, "layout", "recover", "--yes")
+	hangar(t, "--data", c.Dir, "recover", "--yes", "--accept-loss")
 	c.put("after", strings.Repeat("after", 300_000))
 	c.hold("the store is rebuilt in place")
 }

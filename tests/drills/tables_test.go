@@ -14,7 +14,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -190,8 +189,7 @@ func TestDamagedTableOfTheOnlyCopy(t *testing.T) {
 		return strings.Contains(strings.Join(status.Warnings, "\n"), ".sst")
 	})
 
-	order := map[string]string{"variable": "give-up-lost-rows", "value": time.Now().Add(time.Second).UTC().Format(time.RFC3339)}
-	s.AdminCall(http.MethodPost, "/v2/SetWorkerVariable?node=*", order, nil)
+	hangar(t, "--data", s.Dir, "recover", "--yes", "--accept-loss")
 	require.Until(t, "the repair ends", func() bool { return len(warnings(t, "http://"+ops+"/health")) == 0 })
 	if n, err := listSmall(t.Context(), c); err != nil || n != smallObjects-refused {
 		t.Errorf("%d objects are listed after %d of %d were given up: %v", n, refused, smallObjects, err)

@@ -18,12 +18,14 @@ type RecoveryRequest struct {
 	Disks []string `json:"disks,omitempty"`
 	// ID is that of the plan to carry out.
 	ID string `json:"id,omitempty"`
+	// AcceptLoss also plans to give up corrupt rows that have no replica, and to stop waiting for former nodes.
+	AcceptLoss bool `json:"acceptLoss,omitempty"`
 }
 
 // RecoveryPlan is the result of a survey, and the next step.
 type RecoveryPlan struct {
 	Step string `json:"step"`
-	// ID changes whenever the step would do something else.
+	// ID is the digest of the plan. It changes whenever the step would do something else.
 	ID       string   `json:"id,omitempty"`
 	Findings []string `json:"findings,omitempty"`
 	Actions  []string `json:"actions,omitempty"`
@@ -35,6 +37,8 @@ type RecoveryPlan struct {
 	MayLackWrites bool `json:"mayLackWrites,omitempty"`
 	// LosesNames is set if the step gives up all metadata replicas of some objects.
 	LosesNames bool `json:"losesNames,omitempty"`
+	// LacksQuorum is set while some partition has no quorum, so that its objects cannot be checked.
+	LacksQuorum bool `json:"lacksQuorum,omitempty"`
 }
 
 // MergeOrder compares a page of the data of former nodes with the store.

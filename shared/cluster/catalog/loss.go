@@ -1,10 +1,13 @@
 package catalog
 
 import (
+	"maps"
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // Loss records that metadata nodes were given up although they may have had the only copy of
@@ -21,6 +24,9 @@ type Loss struct {
 	Tolerated int `json:"tolerated"`
 	// BehindSince is the earliest time since which a surviving node is known to have missed writes.
 	BehindSince time.Time `json:"behindSince,omitzero"`
+	// GivenUpRows has, by node id, the digest of the corrupt key ranges that the node may replace with
+	// the rows of the remaining replicas: see nodeapi.Disk.CorruptRanges.
+	GivenUpRows map[string]string `json:"givenUpRows,omitempty"`
 }
 
 // Latest returns the time after which no write is missing. It is zero for a nil Loss.
@@ -34,11 +40,32 @@ func (l *Loss) Latest() time.Time {
 	return l.At
 }
 
-// Renew records a further loss. A clock that is behind does not move Latest back.
-func (l *Loss) Renew(now time.Time) {
-	if now.After(l.Latest()) {
-		l.RenewedAt = now
+// Extend returns the record to which a further loss is added: a copy of l, or a new one if l is nil. A
+// clock that is behind does not move Latest back.
+func (l *Loss) Extend(now time.Time) *Loss {
+	next := Loss{At: now, Nodes: map[string]nodeapi.Age{}, Tolerated: layout.MaxReplicationFactor, GivenUpRows: map[string]string{}}
+	if l == nil {
+		return &next
 	}
+
+	next.At = l.At
+	next.RenewedAt = l.RenewedAt
+	if now.After(l.Latest()) {
+		next.RenewedAt = now
+	}
+	next.Tolerated = l.Tolerated
+	next.BehindSince = l.BehindSince
+	maps.Copy(next.Nodes, l.Nodes)
+	maps.Copy(next.GivenUpRows, l.GivenUpRows)
+	return &next
+}
+
+// RowsGivenUpOn returns the node's entry in GivenUpRows, or "". The Loss may be nil.
+func (l *Loss) RowsGivenUpOn(node object.NodeID) string {
+	if l == nil {
+		return ""
+	}
+	return l.GivenUpRows[node.String()]
 }
 
 // Vacancies are the roles that a recovery has removed, and the replication factors before it. A later

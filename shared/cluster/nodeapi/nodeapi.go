@@ -183,6 +183,9 @@ type Disk struct {
 	// UnrestoredRows is set while a metadata node has yet to restore the rows of a corrupt table file.
 	// It serves other keys.
 	UnrestoredRows bool `json:"unrestoredRows,omitempty"`
+	// CorruptRanges is the digest of the corrupt key ranges while too few replicas are left to restore
+	// their rows for certain. The repair waits until a recovery gives up exactly these ranges.
+	CorruptRanges string `json:"corruptRanges,omitempty"`
 	// ReserveBytes is the part of FreeBytes that the node does not fill; 0: unknown.
 	ReserveBytes int64 `json:"reserveBytes,omitempty"`
 	// ReleasedEpoch is the last epoch in which a block node has freed the space of its former partitions.

@@ -132,7 +132,7 @@ func TestOnlyCopyIsGivenUp(t *testing.T) {
 	dead := holders(t, paths, block)[0]
 	unplug(t, dead)
 	m.refuses("no online disk has", "disk", "replace", dead)
-	m.hangar("disk", "replace", "--give-up", dead)
+	m.followAdvice("cannot be read from any attached disk")
 	m.wantProblem("data is lost")
 
 	m.Kill()
@@ -175,7 +175,6 @@ func TestTwoOfFourDisksAreRescuedAndRecovered(t *testing.T) {
 	t.Parallel()
 	m, paths := startArray(t, 4)
 	m.writeBlocks(32)
-	m.refuses("nothing to recover", "layout", "recover", "--yes")
 	m.awaitRedundant()
 	complete, rescued := filepath.Join(t.TempDir(), "complete"), filepath.Join(t.TempDir(), "rescued")
 	m.hangar("backup", complete, "--new")
@@ -196,8 +195,12 @@ func TestTwoOfFourDisksAreRescuedAndRecovered(t *testing.T) {
 	elsewhere.refuses("exit status 6", "restore", rescued)
 	require.NoError(t, m.facts.Check(t.Context(), elsewhere.client()))
 
-	m.refuses("pass --yes", "layout", "recover")
-	m.refuses("some objects are lost", "layout", "recover", "--yes")
+	m.refuses("pass --yes", "recover")
+	m.refuses("--plan does not name it", "recover", "--yes", "--plan", "0123456789abcdef")
+	var plan struct{ ID string }
+	out := m.hangar("recover", "--dry-run", "--json")
+	require.NoError(t, json.NewDecoder(strings.NewReader(out)).Decode(&plan))
+	m.refuses("the recovery is not complete", "recover", "--plan", plan.ID)
 	m.wantLost(lost)
 	m.awaitLossInHealth(true)
 	m.hangar("restore", complete)
@@ -209,6 +212,12 @@ func TestTwoOfFourDisksAreRescuedAndRecovered(t *testing.T) {
 	m.awaitLossInHealth(false)
 }
 
+// giveUpDisk replaces a lost disk through the Admin API, although it may have the only copy of some data.
+func (m *machine) giveUpDisk(path string) {
+	m.t.Helper()
+	m.AdminCall("POST", "/v2/UpdateDisks", map[string]any{"remove": path, "add": path, "giveUp": true}, new(any))
+}
+
 func TestThreeCopiesSurviveTwoDisks(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
@@ -216,11 +225,14 @@ func TestThreeCopiesSurviveTwoDisks(t *testing.T) {
 	m.write()
 	m.awaitRedundant()
 	m.restartWithout(paths[:2]...)
-	m.hangar("disk", "replace", "--give-up", paths[0])
+	m.giveUpDisk(paths[0])
 	m.Kill()
 	m.RestartFailing()
 	m.awaitStatus("is down too")
-	m.hangar("disk", "replace", "--give-up", paths[1])
+	m.giveUpDisk(paths[1])
+	m.awaitStatus("writes may be missing")
+	m.wantProblem("writes may be missing")
+	m.hangar("recover", "--yes", "--accept-loss")
 	m.write()
 	m.wantLost(nil)
 	m.checkWithoutEach(paths[2:])
@@ -234,9 +246,9 @@ func TestObjectsWithoutMetadataAreNamed(t *testing.T) {
 	m.awaitRedundant()
 	all := m.facts.Objects()
 	m.restartWithout(paths[:3]...)
-	out, err := m.try("layout", "recover", "--yes")
+	out, err := m.try("recover", "--yes")
 	report := fmt.Sprint(out, err)
-	if !strings.Contains(report, "metadata partitions are gone") {
+	if !strings.Contains(report, "have no metadata left") || !strings.Contains(report, "exit status 6") {
 		t.Fatalf("want a recovery with lost metadata, got: %s", report)
 	}
 
@@ -260,7 +272,7 @@ func TestSecondDiskDiesDuringARebuild(t *testing.T) {
 	m.awaitLayoutChange()
 
 	m.restartWithout(paths[1])
-	m.hangar("disk", "replace", "--give-up", paths[1])
+	m.hangar("recover", "--yes", "--accept-loss")
 	m.write()
 	m.checkWithoutEach(paths[2:])
 }
@@ -290,7 +302,7 @@ func TestCorruptInlineObjectIsLost(t *testing.T) {
 	}
 }
 
-func TestRecoveryCountsDisksThatHaveJustFailed(t *testing.T) {
+func TestAdminAPIRecordsTheLossOfDisksThatHaveJustFailed(t *testing.T) {
 	t.Parallel()
 	paths := directories(t, 3)
 	m := start(t, setting(paths))
@@ -301,7 +313,7 @@ func TestRecoveryCountsDisksThatHaveJustFailed(t *testing.T) {
 
 	var r struct {
 		Needed bool
-		Down   []struct{ Service, Disk string }
+		Down   []struct{ ID, Service, Disk string }
 	}
 	require.Until(t, "a recovery is needed", func() bool {
 		m.AdminCall("POST", "/v2/RecoverClusterLayout", struct{}{}, &r)
@@ -310,6 +322,13 @@ func TestRecoveryCountsDisksThatHaveJustFailed(t *testing.T) {
 	if len(r.Down) != 4 {
 		t.Errorf("nodes that are down: got %v, want both nodes of both disks", r.Down)
 	}
+
+	var down []string
+	for _, node := range r.Down {
+		down = append(down, node.ID)
+	}
+	m.AdminCall("POST", "/v2/RecoverClusterLayout", map[string]any{"giveUp": down}, &r)
+	m.wantProblem("writes may be missing")
 }
 
 func TestRecoveryCannotBeAborted(t *testing.T) {

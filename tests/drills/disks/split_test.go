@@ -43,7 +43,7 @@ func TestSplitMirrorKeepsBothSides(t *testing.T) {
 
 	m.Env = append(m.Env, setting(paths[:1]))
 	m.Restart()
-	m.hangar("disk", "add", "--give-up", paths[1])
+	m.refuses("exit status 6", "recover", "--yes", paths[1])
 	m.followAdvice("1 version may have been deleted") // its bucket is unknown here
 	m.hangar("recover", "--yes", "--revive")
 	m.hangar("bucket", "allow", "side-0", harness.AccessKey, "--read")

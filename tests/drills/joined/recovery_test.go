@@ -129,7 +129,11 @@ func TestTwoOfThreeAreLost(t *testing.T) {
 	fresh.Hangar("restore", backup)
 	fresh.s3("the restore", s.Check)
 
-	survivor.Hangar("layout", "recover", "--yes")
+	survivor.refuses("the recovery is not complete", "recover", "--yes")
+	if out, err := survivor.TryHangar("health", "--strict"); err == nil || !strings.Contains(out, "writes may be missing") {
+		t.Errorf("strict health: got %v, want a failure because writes may be missing:\n%s", err, out)
+	}
+	survivor.Hangar("recover", "--yes", "--accept-loss")
 	s.write(survivor)
 	s.verify("the recovery in place", survivor)
 }

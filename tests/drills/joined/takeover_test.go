@@ -57,21 +57,21 @@ func (m *machine) awaitRecordedAsBehind(stopped *machine) {
 	}, require.Within(timeout))
 }
 
-// recoverInPlace gives up the two lost machines, and checks the store on both survivors. If the first
-// survivor is behind, the command must say so, and must not report success.
+// recoverInPlace gives up the two lost machines, and checks the store on both survivors. The command
+// must not report success, and must say so if the first survivor is behind.
 func (s *store) recoverInPlace(at, other *machine, behind bool) {
 	s.t.Helper()
 	require.Until(s.t, "only the four nodes of the lost machines are down", func() bool {
 		var preview struct{ Down []any }
-		return at.decode(&preview, "layout", "recover", "--dry-run") == nil && len(preview.Down) == 4
+		return at.decode(&preview, "json-api", "RecoverClusterLayout", "{}") == nil && len(preview.Down) == 4
 	}, require.Within(timeout))
-	out, err := at.TryHangar("layout", "recover", "--yes")
+	out, err := at.TryHangar("recover", "--yes")
 	exit, failed := errors.AsType[*exec.ExitError](err)
 	switch {
-	case !behind && err != nil:
-		s.t.Fatalf("hangar layout recover: %v\n%s", err, out)
-	case behind && (!failed || exit.ExitCode() != 6 || !strings.Contains(out, "on "+at.name+" has been behind since")):
-		s.t.Fatalf("hangar layout recover: got %v, want exit code 6 and a warning about %s\n%s", err, at.name, out)
+	case !failed || exit.ExitCode() != 6 || !strings.Contains(out, "writes may be missing"):
+		s.t.Fatalf("hangar recover: got %v, want exit code 6 because writes may be missing\n%s", err, out)
+	case behind && !strings.Contains(out, "when a survivor had been behind since"):
+		s.t.Fatalf("hangar recover does not warn that %s was behind:\n%s", at.name, out)
 	}
 
 	s.verify("the recovery", at, other)

@@ -82,7 +82,7 @@ func clusterLayoutSkipDeadNodes(c call, in adminv2.SkipOrder) (none adminv2.Skip
 }
 
 func recoverClusterLayout(c call, in adminv2.RecoveryOrder) (adminv2.Recovery, error) {
-	return c.s.ops.Layouts.Recover(c.ctx, in.GiveUp)
+	return c.s.ops.Recovery.GiveUpNodes(c.ctx, in.GiveUp)
 }
 
 func abortClusterLayoutChange(c call, in adminv2.AtVersion) (none adminv2.ClusterLayout, _ error) {

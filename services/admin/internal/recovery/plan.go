@@ -24,7 +24,7 @@ type survey struct {
 	disks    DiskSurvey
 	nodes    []nodeapi.Node
 	machines []adminv2.Machine
-	stuck    []stuckRepair
+	request  adminv2.RecoveryRequest
 }
 
 // Plan surveys the cluster, and returns the next step. It changes nothing.
@@ -47,22 +47,64 @@ func (o *Ops) startRebuild(ctx context.Context, q adminv2.RecoveryRequest) (admi
 	case err != nil:
 		return p, err
 	case p.Step != adminv2.StepRebuild || p.ID != q.ID:
-		return p, fault.New(fault.Conflict, "disks or machines have come or gone since the plan, and nothing was changed: run hangar recover again")
+		return p, fault.New(fault.Conflict, "the plan is outdated, for example because a disk or machine has come or gone, and nothing was changed: run hangar recover again")
 	case p.GivesUpRows:
 		return p, o.giveUpRows(ctx, s)
-	case !s.onlyOwnDisks():
-		return p, o.Layouts.StartRebuild(ctx, s.Rebuild)
+	case s.onlyOwnDisks(): // the server updates its list of disks, and then starts the rebuild
+		return p, o.Disks.Recover(ctx, s.disks)
+	}
+	_, err = o.Layouts.StartRebuild(ctx, s.Rebuild)
+	return p, err
+}
+
+// GiveUpNodes describes the loss of the nodes that are down. If giveUp names exactly these nodes, it starts
+// the rebuild. Errors: Conflict if all partitions have a quorum or other nodes are down; Invalid if the
+// data does not fit.
+func (o *Ops) GiveUpNodes(ctx context.Context, giveUp []adminv2.NodeID) (adminv2.Recovery, error) {
+	s, err := o.surveyStorage(ctx, adminv2.RecoveryRequest{})
+	if err != nil {
+		return adminv2.Recovery{}, err
+	}
+	out := s.Recovery
+	if s.Err != nil {
+		out.Obstacle = s.Err.Error()
 	}
 
-	if s.Loss != nil { // first, so that no tombstone is collected without these disks
-		if err := o.Layouts.SetLoss(ctx, s.Current.Version, s.Loss); err != nil {
-			return p, err
-		}
+	switch {
+	case len(giveUp) == 0:
+		return out, nil
+	case !out.Needed:
+		return out, fault.New(fault.Conflict, "nothing to recover: every partition has a quorum")
+	case !slices.Equal(slices.Sorted(slices.Values(giveUp)), slices.Sorted(slices.Values(adminv2.Nodes(s.Lost)))):
+		return out, fault.New(fault.Conflict, "the nodes that are down differ from the named ones, and nothing was changed: assess the loss again")
 	}
-	return p, o.Disks.Recover(ctx, s.disks)
+	out.Version, err = o.Layouts.StartRebuild(ctx, s.Rebuild)
+	return out, err
+}
+
+// surveyStorage examines the nodes and disks, and plans a rebuild without the ones that are down.
+func (o *Ops) surveyStorage(ctx context.Context, q adminv2.RecoveryRequest) (s survey, err error) {
+	alive, err := o.Fleet.Confirm(ctx, nodeapi.Window)
+	if err != nil {
+		return s, err
+	}
+	s.request = q
+	s.nodes = alive.Nodes()
+
+	if o.Disks != nil {
+		s.disks, err = o.Disks.Survey(q.Disks)
+	} else if len(q.Disks) > 0 {
+		err = fault.New(fault.Invalid, "this server has no --disks. To read an old data directory, link it as before-NAME into the directory of a running server or node")
+	}
+	if err != nil {
+		return s, err
+	}
+	s.Rebuild, err = o.Layouts.PlanRebuild(ctx, alive, s.disks.Nodes)
+	return s, err
 }
 
 func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.RecoveryPlan, s survey, err error) {
+	var machines []adminv2.Machine
 	if o.Machines.Joined() {
 		overview, err := o.Machines.Overview(ctx)
 		if err != nil {
@@ -74,36 +116,18 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 		if overview.Pending != "" { // the move ends with a change of NATS servers, which would interrupt a step
 			return adminv2.RecoveryPlan{Step: adminv2.StepWait, Findings: []string{overview.Pending}, MayLackWrites: overview.MayLackWrites}, s, nil
 		}
-		s.machines = overview.Machines
+		machines = overview.Machines
 	}
-
-	alive, err := o.Fleet.Confirm(ctx, nodeapi.Window)
-	if err != nil {
+	if s, err = o.surveyStorage(ctx, q); err != nil {
 		return p, s, err
 	}
-	s.nodes = alive.Nodes()
-
-	if o.Disks != nil {
-		s.disks, err = o.Disks.Survey(q.Disks)
-	} else if len(q.Disks) > 0 {
-		err = fault.New(fault.Invalid, "this server has no --disks. To read an old data directory, link it as before-NAME into the directory of a running server or node")
-	}
-	if err != nil {
-		return p, s, err
-	}
-	if s.Rebuild, err = o.Layouts.PlanRebuild(ctx, alive, s.disks.Nodes); err != nil {
-		return p, s, err
-	}
-	if s.stuck, err = o.stuckRepairs(ctx, s); err != nil {
-		return p, s, err
-	}
+	s.machines = machines
 
 	p = s.nextStep()
 	if p.Step == "" {
-		if err := o.awaitAcceptedRepairs(ctx, s, &p); err != nil {
-			return p, s, err
-		}
+		s.awaitRepairs(&p)
 	}
+	p.LacksQuorum = s.Needed
 	p.MayLackWrites = s.mayLackWrites()
 	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), s.offlineHosts(), o.lossWarnings(s.Current.Loss))
 	if p.Step == "" && !s.Needed && s.Current.Change == nil {
@@ -115,9 +139,11 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 
 func (o *Ops) planMerge(ctx context.Context, s survey, p *adminv2.RecoveryPlan) error {
 	sources, err := o.Loss.Sources(ctx)
+	var unmerged []string
 	for _, source := range sources {
 		switch source.State {
 		case salvage.Unmerged:
+			unmerged = append(unmerged, source.String())
 			p.Findings = append(p.Findings, fmt.Sprintf("%s has former data.", source))
 		case salvage.Merged, salvage.Outdated:
 			p.Findings = append(p.Findings, fmt.Sprintf("%s is %s. Delete it once the store is whole.", source, source.State))
@@ -125,6 +151,10 @@ func (o *Ops) planMerge(ctx context.Context, s survey, p *adminv2.RecoveryPlan) 
 	}
 	if len(sources) > 0 || s.Current.Loss != nil {
 		p.Step = adminv2.StepMerge
+	}
+	if s.request.AcceptLoss && (len(unmerged) > 0 || s.Current.Loss != nil) {
+		p.Actions = []string{"Merge the former data that is attached, and accept the loss of all other missing writes."}
+		p.ID = fingerprint(p.Actions, s.Current.Loss, distinct(unmerged))
 	}
 	return err
 }
@@ -158,7 +188,7 @@ func (s survey) nextStep() (p adminv2.RecoveryPlan) {
 	}
 
 	switch {
-	case !starting && len(down) == 0 && len(s.stuck) > 0:
+	case !starting && len(down) == 0 && len(s.stuckRepairs()) > 0:
 		s.planGiveUpRows(&p)
 	case starting, len(down) == 0 && s.Current.Change != nil:
 		p.Step = adminv2.StepWait

@@ -5,6 +5,7 @@ package corruption
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,28 +13,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/meta/internal/antientropy"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
-	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
-const (
-	// corruptionPoll is the interval between checks for corrupt Badger table files. While repairs
-	// fail, the interval grows to corruptionMaxBackoff.
-	corruptionPoll, corruptionMaxBackoff = 2 * time.Second, time.Minute
-	// giveUpVariable names the worker setting with which an operator accepts the loss of rows that no
-	// other node has. The setting's value is a time, and applies to all corruption found up to that
-	// time.
-	giveUpVariable = "give-up-lost-rows"
-	giveUpNothing  = "no"
-	// unrestorableVariable is read-only. It holds the value that giveUpVariable needs for the repair to
-	// go on, or giveUpNothing.
-	unrestorableVariable = "unrestorable-rows"
-)
+// corruptionPoll is the interval between checks for corrupt Badger table files. While repairs
+// fail, the interval grows to corruptionMaxBackoff.
+const corruptionPoll, corruptionMaxBackoff = 2 * time.Second, time.Minute
 
 // Repairer restores the rows of corrupt Badger table files from the other replicas. Until
 // all rows are restored, this node does not vote on the lost rows, and refuses every request that
@@ -47,12 +36,11 @@ type Repairer struct {
 	restore    func(ctx context.Context, from, to []byte, acceptLoss bool) error
 	checkpoint func() error // keeps a journal replay from bringing removed rows back
 	Work       *work.Worker
-	givenUp    atomic.Pointer[time.Time] // never nil
+	givenUp    func() string
 	// unrestorable is set while the repair waits for the operator to accept a loss.
 	unrestorable atomic.Bool
-	// A layout change or an accepted loss ends the pause between two attempts.
+	// A change of the layout, which records an accepted loss, ends the pause between two attempts.
 	controlChanged func() <-chan struct{}
-	lossAccepted   chan struct{}
 }
 
 // Deps are the dependencies of a Repairer.
@@ -65,13 +53,15 @@ type Deps struct {
 	Checkpoint func() error
 	// LayoutChanged returns a channel that is closed when the layout next changes.
 	LayoutChanged func() <-chan struct{}
+	// GivenUp returns the value of Unrestorable for which a recovery has accepted the loss, or "".
+	GivenUp func() string
 }
 
-// NewRepairer registers the repair worker and its variables.
+// NewRepairer registers the repair worker.
 func NewRepairer(set *work.Set, deps Deps) (*Repairer, error) {
 	m := &Repairer{
 		store: deps.Store, rows: deps.Rows, restore: deps.Restore, checkpoint: deps.Checkpoint,
-		controlChanged: deps.LayoutChanged, lossAccepted: make(chan struct{}, 1),
+		controlChanged: deps.LayoutChanged, givenUp: deps.GivenUp,
 	}
 	var err error
 	m.Work, err = set.Worker(work.WorkerOptions{Name: "mend", Notes: m.notes})
@@ -83,52 +73,25 @@ func NewRepairer(set *work.Set, deps Deps) (*Repairer, error) {
 			m.rows.Uncounted(true)
 		}
 	}
-	m.givenUp.Store(new(time.Time))
-	return m, errors.Join(
-		set.Variable(work.Variable{Name: giveUpVariable, Get: m.getGiveUp, Set: m.setGiveUp}),
-		set.Variable(work.Variable{Name: unrestorableVariable, Get: m.getUnrestorable}),
-	)
+	return m, nil
 }
 
-func (m *Repairer) getUnrestorable() string {
+// Unrestorable returns the digest of the corrupt key ranges while too few replicas are left to restore
+// them, and otherwise "".
+func (m *Repairer) Unrestorable() string {
 	if !m.unrestorable.Load() {
-		return giveUpNothing
+		return ""
 	}
-	return m.giveUpValue()
+	return digest(m.store.Damage())
 }
 
-// giveUpValue returns the value of giveUpVariable that covers all known corruption.
-func (m *Repairer) giveUpValue() string {
-	var last time.Time
-	for _, d := range m.store.Damage() {
-		if d.Found.After(last) {
-			last = d.Found
-		}
+// digest identifies a list of corrupt key ranges, so that consent does not cover later corruption.
+func digest(lost []badgerkv.Damage) string {
+	var text []byte
+	for _, d := range lost {
+		text = fmt.Appendf(text, "%q %x %x %d\n", d.File, d.From, d.To, d.Found.UnixNano())
 	}
-	return last.Add(time.Second).UTC().Format(time.RFC3339)
-}
-
-// getGiveUp returns the time up to which the operator has accepted the loss of rows.
-func (m *Repairer) getGiveUp() string {
-	until := *m.givenUp.Load()
-	if until.IsZero() {
-		return giveUpNothing
-	}
-	return until.UTC().Format(time.RFC3339)
-}
-
-// setGiveUp parses and stores the time up to which the operator accepts the loss of rows.
-func (m *Repairer) setGiveUp(value string) error {
-	var until time.Time
-	if value != giveUpNothing {
-		var err error
-		if until, err = time.Parse(time.RFC3339, value); err != nil {
-			return fault.New(fault.Invalid, "%q is neither %q nor a time such as 2026-01-02T15:04:05Z", value, giveUpNothing)
-		}
-	}
-	m.givenUp.Store(&until)
-	patience.Wake(m.lossAccepted)
-	return nil
+	return fmt.Sprintf("%.8x", sha256.Sum256(text))
 }
 
 // Run repairs corruption until ctx ends.
@@ -149,7 +112,6 @@ func (m *Repairer) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-m.lossAccepted:
 		}
 		changed = m.controlChanged()
 	}
@@ -238,12 +200,12 @@ func (m *Repairer) repair(ctx context.Context) error {
 }
 
 func (m *Repairer) restoreRanges(ctx context.Context, lost []badgerkv.Damage) error {
+	acceptLoss := m.givenUp() == digest(lost)
 	for _, d := range lost {
 		if !overlapsPrefix(&d, record.RowPrefix()) {
 			continue
 		}
 
-		acceptLoss := !d.Found.After(*m.givenUp.Load())
 		if err := m.restore(ctx, d.From, d.To, acceptLoss); err != nil {
 			return err
 		}

@@ -10,7 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// dropGivenUp removes the offline disks that hangar layout recover has given up. The next layout would
+// dropGivenUp removes the offline disks that a rebuild has given up. The next layout would
 // otherwise include them again.
 func (s *Set) dropGivenUp() {
 	s.mu.Lock()

@@ -83,7 +83,7 @@ func caughtUp(n nodeapi.Node, since time.Time) bool {
 // also describes the survivors that are known to have missed some.
 func (o *Ops) lossOf(l *catalog.Layout, lost []object.NodeID, alive fleet.Confirmed) (_ *catalog.Loss, behind []string) {
 	v := o.View()
-	next := catalog.Loss{At: o.Now().UTC(), Nodes: map[string]nodeapi.Age{}, Tolerated: layout.MaxReplicationFactor}
+	next := l.Loss.Extend(o.Now().UTC())
 	survivor := map[object.NodeID]bool{}
 	for p := range layout.Partition(len(l.Meta.Assign)) {
 		if l.Meta.PartitionMargin(p, layout.AllUpExcept(lost...)).HasAllWrites() {
@@ -93,22 +93,13 @@ func (o *Ops) lossOf(l *catalog.Layout, lost []object.NodeID, alive fleet.Confir
 		next.Tolerated = min(next.Tolerated, set.Majority()-1)
 		for _, id := range set {
 			survivor[id] = !slices.Contains(lost, id)
-			if !survivor[id] {
+			if _, known := next.Nodes[id.String()]; !survivor[id] && !known {
 				next.Nodes[id.String()] = v.Age(id)
 			}
 		}
 	}
-	if len(next.Nodes) == 0 {
+	if len(survivor) == 0 {
 		return nil, nil
-	}
-
-	if earlier := l.Loss; earlier != nil {
-		next.At = earlier.At
-		next.RenewedAt = earlier.RenewedAt
-		next.Renew(o.Now().UTC())
-		next.BehindSince = earlier.BehindSince
-		next.Tolerated = min(next.Tolerated, earlier.Tolerated)
-		maps.Copy(next.Nodes, earlier.Nodes)
 	}
 
 	for _, n := range alive.Nodes() {
@@ -122,7 +113,7 @@ func (o *Ops) lossOf(l *catalog.Layout, lost []object.NodeID, alive fleet.Confir
 			next.BehindSince = since
 		}
 	}
-	return &next, behind
+	return next, behind
 }
 
 // SetLoss replaces the layout's record of a loss. A new record also starts a check of all versions.

@@ -15,6 +15,7 @@ import (
 )
 
 // Rebuild is a layout change that removes the nodes that are down, and gives their roles to unused nodes.
+// It is the only way to give up data, so every loss of writes is recorded with it.
 type Rebuild struct {
 	adminv2.Recovery
 	Current *catalog.Layout
@@ -49,7 +50,6 @@ func (o *Ops) PlanRebuild(ctx context.Context, alive fleet.Confirmed, managed []
 	r.Staged = staged != nil && (len(staged.Changes)+len(staged.Bystanders)+staged.Copies+staged.MetaCopies > 0 || staged.PartitionBits > 0 || staged.ZoneRedundancy != nil)
 
 	r.Recovery, r.Lost = assess(l, alive)
-	r.Loss, r.Behind = o.lossOf(l, r.Lost, alive)
 	r.Awaited = slices.DeleteFunc(slices.Clone(r.Lost), func(n object.NodeID) bool {
 		return !r.Needed && l.Change != nil && !ops.HasRole(l.Roles, n) && (slices.Contains(l.Change.Skip, n) || slices.Contains(l.Meta.Nodes, n))
 	})
@@ -62,31 +62,51 @@ func (o *Ops) PlanRebuild(ctx context.Context, alive fleet.Confirmed, managed []
 	changes := *cmp.Or(staged, new(catalog.StagedLayout))
 	r.Added = fillVacancies(&vacant, &changes, unused)
 
-	r.next, r.Err = o.planRecovery(ctx, l, &changes, r.Lost, alive)
-	if r.Err == nil {
-		r.finish(vacant)
+	o.completePlan(ctx, &r, &changes, alive)
+	if r.Err != nil {
+		return r, nil //nolint:nilerr // the plan describes its obstacle
 	}
-	return r, nil
-}
 
-// finish adds the records that a later recovery needs to the planned layout.
-func (r *Rebuild) finish(vacant catalog.Vacancies) {
-	r.Metadata.Copies = r.next.Meta.Copies()
-	r.Blocks.Copies = r.next.Blocks.Copies()
-
-	r.next.Loss = cmp.Or(r.Loss, r.Current.Loss)
 	r.next.Vacancies = nil
 	if len(vacant.Roles) > 0 {
 		r.next.Vacancies = &vacant
 	}
+	return r, nil
 }
 
-// StartRebuild publishes the change. Errors: r.Err; Conflict if the layout has changed since the plan.
-func (o *Ops) StartRebuild(ctx context.Context, r Rebuild) error {
+// completePlan computes the layout that gives up r.Lost and applies the changes, with its record of the loss.
+func (o *Ops) completePlan(ctx context.Context, r *Rebuild, changes *catalog.StagedLayout, alive fleet.Confirmed) {
+	r.Loss, r.Behind = o.lossOf(r.Current, r.Lost, alive)
+	r.next, r.Err = o.rebuildLayout(ctx, r.Current, changes, r.Lost, alive)
 	if r.Err != nil {
-		return r.Err
+		return
 	}
-	return o.startRecovery(ctx, r.next, r.expect, r.stagedRevision)
+
+	r.next.Loss = cmp.Or(r.Loss, r.Current.Loss)
+	r.Metadata.Copies = r.next.Meta.Copies()
+	r.Blocks.Copies = r.next.Blocks.Copies()
+}
+
+// StartRebuild stores the new layout and the record of the loss in one write, and returns the layout's
+// version. It first ends the reads from single replicas, because writes resume. Errors: r.Err; Conflict
+// if the layout has changed since the plan.
+func (o *Ops) StartRebuild(ctx context.Context, r Rebuild) (version uint64, err error) {
+	if r.Err != nil {
+		return 0, r.Err
+	}
+	if o.View().Cluster.Consistency == catalog.Degraded {
+		if _, err := o.Store.SetConsistency(ctx, catalog.Consistent); err != nil {
+			return 0, err
+		}
+	}
+
+	revision, err := o.Store.ApplyLayout(ctx, *r.next, r.expect, r.stagedRevision)
+	if err != nil {
+		return 0, err
+	}
+	o.Log.WarnContext(ctx, "lost nodes were given up, and the store is rebuilt from the surviving replicas", "version", r.next.Version)
+	o.RecordHistory(ctx, r.next)
+	return r.next.Version, o.Mirror.WaitRevision(ctx, revision)
 }
 
 // vacancies adds the roles of lost nodes to the vacancies of a layout.

@@ -14,48 +14,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// Recover assesses the loss of the nodes that are down. If giveUp names exactly these nodes, it starts a
-// layout change that rebuilds the store from the survivors, and applies the staged changes with it.
-// Errors: Conflict if all partitions have a quorum or other nodes are down; Invalid if the data does not
-// fit.
-func (o *Ops) Recover(ctx context.Context, giveUp []adminv2.NodeID) (out adminv2.Recovery, err error) {
-	alive, err := o.Fleet.Confirm(ctx, nodeapi.Window)
-	if err != nil {
-		return out, err
-	}
-	l, expect, err := o.Store.Layout(ctx)
-	if err != nil || l == nil {
-		return out, cmp.Or(err, fault.New(fault.Conflict, "there is no layout yet"))
-	}
-	staged, stagedRevision, err := o.Store.Staged(ctx)
-	if err != nil {
-		return out, err
-	}
-
-	out, lost := assess(l, alive)
-	_, out.Behind = o.lossOf(l, lost, alive)
-	next, err := o.planRecovery(ctx, l, staged, lost, alive)
-	if err != nil {
-		out.Obstacle = err.Error()
-	} else {
-		out.Metadata.Copies, out.Blocks.Copies = next.Meta.Copies(), next.Blocks.Copies()
-	}
-
-	switch {
-	case len(giveUp) == 0:
-		return out, nil
-	case !out.Needed:
-		return out, fault.New(fault.Conflict, "nothing to recover: every partition has a quorum")
-	case !slices.Equal(slices.Sorted(slices.Values(giveUp)), slices.Sorted(slices.Values(adminv2.Nodes(lost)))):
-		return out, fault.New(fault.Conflict, "the nodes that are down differ from the named ones, and nothing was changed: assess the loss again")
-	case err != nil:
-		return out, err
-	}
-
-	out.Version = next.Version
-	return out, o.startRecovery(ctx, next, expect, stagedRevision)
-}
-
 // assess describes the effect of losing the nodes of a layout that are not up.
 func assess(l *catalog.Layout, alive fleet.Confirmed) (r adminv2.Recovery, lost []object.NodeID) {
 	roles := l.Roles
@@ -79,9 +37,9 @@ func assess(l *catalog.Layout, alive fleet.Confirmed) (r adminv2.Recovery, lost 
 	return r, lost
 }
 
-// planRecovery returns the layout that rebuilds l without the lost nodes. It replaces a running change
+// rebuildLayout returns the layout that rebuilds l without the lost nodes. It replaces a running change
 // in the same step, because an abort would make the new replicas drop the rows that they have received.
-func (o *Ops) planRecovery(ctx context.Context, l *catalog.Layout, staged *catalog.StagedLayout, lost []object.NodeID, alive fleet.Confirmed) (*catalog.Layout, error) {
+func (o *Ops) rebuildLayout(ctx context.Context, l *catalog.Layout, staged *catalog.StagedLayout, lost []object.NodeID, alive fleet.Confirmed) (*catalog.Layout, error) {
 	base := *l
 	if l.Change != nil {
 		if err := base.Abort(l.Version); err != nil {
@@ -100,6 +58,7 @@ func (o *Ops) planRecovery(ctx context.Context, l *catalog.Layout, staged *catal
 	}
 	u := o.measure(ctx)
 	u.tight = true
+	u.lost = lost
 	if err := u.checkFit(&base, &p.Layout); err != nil {
 		return nil, err
 	}
@@ -118,9 +77,6 @@ func (o *Ops) planRecovery(ctx context.Context, l *catalog.Layout, staged *catal
 	}
 	next.GivenUp = slices.Concat(survivors(l.GivenUp, lost), lost)
 	next.LossSuspected++
-	if known, behind := o.lossOf(l, lost, alive); len(behind) > 0 || known != nil && l.Loss != nil {
-		next.Loss = known
-	}
 	return next, nil
 }
 
@@ -172,24 +128,6 @@ func (o *Ops) placeSurvivors(l, base *catalog.Layout, staged *catalog.StagedLayo
 	return to, err
 }
 
-// startRecovery publishes the layout of planRecovery. It first ends the reads from single replicas of
-// hangar layout rescue, because writes resume.
-func (o *Ops) startRecovery(ctx context.Context, next *catalog.Layout, expect, staged catalog.Revision) error {
-	if o.View().Cluster.Consistency == catalog.Degraded {
-		if _, err := o.Store.SetConsistency(ctx, catalog.Consistent); err != nil {
-			return err
-		}
-	}
-
-	revision, err := o.Store.ApplyLayout(ctx, *next, expect, staged)
-	if err != nil {
-		return err
-	}
-	o.Log.WarnContext(ctx, "lost nodes were given up, and the store is rebuilt from the surviving replicas", "version", next.Version)
-	o.RecordHistory(ctx, next)
-	return o.Mirror.WaitRevision(ctx, revision)
-}
-
 // awaitsRecovery reports whether the layout still depends on a disk that the operator has given up.
 func (p DiskPlan) awaitsRecovery(l *catalog.Layout) bool {
 	return slices.ContainsFunc(p.GivenUp, func(n object.NodeID) bool { return inRings(l, n) && !slices.Contains(l.GivenUp, n) })
@@ -199,7 +137,7 @@ func inRings(l *catalog.Layout, n object.NodeID) bool {
 	return slices.Contains(l.Meta.Nodes, n) || slices.Contains(l.Blocks.Nodes, n)
 }
 
-// recoverDisks starts the recovery for a server's given-up disks, together with its other changes.
+// recoverDisks starts the rebuild without a server's given-up disks, together with its other changes.
 func (o *Ops) recoverDisks(ctx context.Context, p DiskPlan) error {
 	alive, err := o.Fleet.Confirm(ctx, nodeapi.Window)
 	if err != nil {
@@ -210,12 +148,11 @@ func (o *Ops) recoverDisks(ctx context.Context, p DiskPlan) error {
 		return err
 	}
 
-	lost := slices.DeleteFunc(slices.Clone(p.Lost), func(n object.NodeID) bool { return !inRings(l, n) })
-	next, err := o.planRecovery(ctx, l, p.changes(l), lost, alive)
-	if err != nil {
-		return err
-	}
-	return o.startRecovery(ctx, next, expect, 0)
+	r := Rebuild{Current: l, expect: expect}
+	r.Lost = slices.DeleteFunc(slices.Clone(p.Lost), func(n object.NodeID) bool { return !inRings(l, n) })
+	o.completePlan(ctx, &r, p.changes(l), alive)
+	_, err = o.StartRebuild(ctx, r)
+	return err
 }
 
 // GivenUp reports whether a recovery has removed a node, which has had no role since.

@@ -25,20 +25,14 @@ the server completes the change on its own.`,
 		Example: "  hangar disk add /mnt/d\n  hangar disk replace /mnt/b",
 	}
 
-	var giveUp bool
 	replace := &cobra.Command{
 		Use: "replace PATH [NEW-PATH]", Short: "Fill a new disk in place of an old one", Args: cobra.RangeArgs(1, 2),
 		Example: "  hangar disk replace /mnt/b\n  hangar disk replace /mnt/b /mnt/larger",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			change := adminv2.DiskUpdate{Remove: args[0], Add: args[len(args)-1], GiveUp: giveUp}
-			if giveUp {
-				return giveUpDisk(c, cmd, change)
-			}
-			return updateDisks(c, cmd, change)
+			return updateDisks(c, cmd, adminv2.DiskUpdate{Remove: args[0], Add: args[len(args)-1]})
 		},
 	}
 
-	replace.Flags().BoolVar(&giveUp, "give-up", false, "replace a lost disk although it had the only copy of some objects")
 	list := statusCommand(c)
 	list.Use = "list"
 	list.GroupID = ""
@@ -49,10 +43,9 @@ the server completes the change on its own.`,
 	add := &cobra.Command{
 		Use: "add PATH", Short: "Add a disk, and move its share of the data to it", Args: cobra.ExactArgs(1), Example: "  hangar disk add /mnt/d",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return updateDisks(c, cmd, adminv2.DiskUpdate{Add: args[0], GiveUp: giveUp})
+			return updateDisks(c, cmd, adminv2.DiskUpdate{Add: args[0]})
 		},
 	}
-	add.Flags().BoolVar(&giveUp, "give-up", false, "add the other half of a split mirror, although it may have the only copy of some objects")
 
 	cmd.AddCommand(list, c.Dangerous(replace), add, c.Dangerous(&cobra.Command{
 		Use: "remove PATH", Short: "Drain a disk, or continue without a lost one", Args: cobra.ExactArgs(1), Example: "  hangar disk remove /mnt/b",

@@ -40,7 +40,7 @@ Data is then rebalanced while the cluster keeps serving; watch shows the progres
 		Example: "  hangar layout assign 8f3a --zone cellar --capacity 2T\n  hangar layout remove 51c0\n  hangar layout preview\n  hangar layout apply --wait",
 	}
 	cmd.AddCommand(layoutShow(c), layoutAssign(c), layoutRemove(c), layoutConfig(c), layoutPreviewCommand(c),
-		layoutApply(c), layoutRevert(c), layoutHistory(c), layoutWatch(c), layoutSkip(c), layoutAbort(c), layoutRescue(c), layoutRecover(c), layoutResize(c))
+		layoutApply(c), layoutRevert(c), layoutHistory(c), layoutWatch(c), layoutSkip(c), layoutAbort(c), layoutRescue(c), layoutResize(c))
 	return cmd
 }
 

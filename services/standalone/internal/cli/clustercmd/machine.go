@@ -249,8 +249,11 @@ func removeLostMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, gi
 		p.Line(m.Name, " is ", terminal.Good("locked out"), ".")
 		printUnreached(p, r)
 	})
-	if err != nil || m.OnlyCopies > 0 { // after data loss, only hangar layout rescue and recover help
+	switch {
+	case err != nil:
 		return err
+	case m.OnlyCopies > 0:
+		return command.PartialError(errors.New("the store lacks the data that only this machine had. Next, run: hangar recover"))
 	}
 	return replaceMachine(c, cmd, m, order)
 }

@@ -33,6 +33,7 @@ type recoveryRun struct {
 	request                              adminv2.RecoveryRequest
 	dryRun, revive, acceptLoss, readOnly bool
 	lost                                 string
+	consented                            []string // the unused digests of --plan
 
 	result recoveryResult
 	shown  []string // the findings of the previous plan
@@ -77,9 +78,11 @@ The exit code is 6 while objects are lost or writes may be missing.`,
 	flags.BoolVar(&r.revive, "revive", false, "also restore versions and buckets that may have been deleted")
 	flags.BoolVar(&r.acceptLoss, "accept-loss", false, "stop waiting for data that has not returned, and clear its warnings")
 	flags.BoolVar(&r.readOnly, "read-only", false, "only make the surviving data readable, for a backup")
+	flags.StringSliceVar(&r.consented, "plan", nil, "confirm the plan with this `digest`, which --dry-run shows, and refuse any other")
 	flags.StringVar(&r.lost, "lost", "", "first lock out this joined `machine`, which is gone permanently")
 	r.cmd.MarkFlagsMutuallyExclusive("read-only", "lost")
 	r.cmd.MarkFlagsMutuallyExclusive("read-only", "dry-run")
+	r.cmd.MarkFlagsMutuallyExclusive("read-only", "plan")
 	return c.Dangerous(r.cmd)
 }
 
@@ -107,15 +110,7 @@ func (r *recoveryRun) start(paths []string) error {
 
 func (r *recoveryRun) run() error {
 	r.result = recoveryResult{Merged: map[string]int{}, Lost: []adminv2.LostObject{}, Unresolved: []string{}}
-	if r.acceptLoss && !r.dryRun {
-		if err := r.c.Confirm(r.cmd, "Accept the loss of all data that no attached disk or machine has intact?"); err != nil {
-			return err
-		}
-		// This comes first, because corrupt rows can hold up a rebuild.
-		if err := r.setVariable("give-up-lost-rows", time.Now().Add(time.Second).UTC().Format(time.RFC3339)); err != nil {
-			return err
-		}
-	}
+	r.request.AcceptLoss = r.acceptLoss
 
 	applied := map[string]bool{}
 	merged := false
@@ -124,18 +119,25 @@ func (r *recoveryRun) run() error {
 		if err != nil {
 			return err
 		}
+		if plan.Step == adminv2.StepMerge && merged {
+			plan.Actions = nil
+		}
 		if err := r.show(plan); err != nil {
 			return err
 		}
 
+		// A failing disk gets new nodes each time, so only its actions repeat.
 		actions := strings.Join(plan.Actions, " ")
+		if plan.GivesUpRows {
+			actions = plan.ID
+		}
 		switch {
 		case plan.Step == adminv2.StepControl && (r.lost == "" || !r.dryRun): // the lockout would move the control state
 			return errors.New("most hosts of buckets, keys and layout are down. Start every machine that still works. " +
 				"If that is not enough, stop Hangar on this machine only, and run: hangar --data " + shell.Path(cmp.Or(r.c.Dir(), "DIR")) + " recover")
 		case plan.Step == adminv2.StepMerge && !merged:
 			merged = true
-			err = r.merge()
+			err = r.confirmAndMerge(plan)
 		case r.dryRun:
 		case plan.Step != adminv2.StepRebuild:
 			return r.finish(plan)
@@ -154,6 +156,9 @@ func (r *recoveryRun) run() error {
 			return r.c.Print(r.cmd, plan, func(p *terminal.Page) {
 				printUnresolved(p, plan.Unresolved)
 				p.Line("Nothing was changed.")
+				if plan.ID != "" {
+					p.Line("To confirm exactly this plan, replace --dry-run with --plan ", plan.ID)
+				}
 			})
 		}
 	}
@@ -222,12 +227,56 @@ func (r *recoveryRun) show(plan adminv2.RecoveryPlan) (err error) {
 	return errors.Join(err, p.Flush())
 }
 
-func (r *recoveryRun) rebuild(plan adminv2.RecoveryPlan) error {
-	if err := r.c.Confirm(r.cmd, "Carry out this plan?"); err != nil {
+// showOrphans names the objects that lose their metadata. That is possible only before the recovery.
+func showOrphans(c *command.CLI, cmd *cobra.Command, p *terminal.Page) error {
+	orphans, err := bucketcmd.FetchLost(c, cmd, "orphaned")
+	if err != nil {
 		return err
 	}
-	_, err := command.Fetch(r.c, r.cmd, adminclient.ApplyRecovery(adminv2.RecoveryRequest{Disks: r.request.Disks, ID: plan.ID}))
+
+	p.Line("The objects of lost metadata partitions vanish. Surviving blocks name these, so save the list now:")
+	t := terminal.NewTable("BUCKET", "KEY")
+	for _, o := range orphans.Objects {
+		t.Row(o.Bucket, o.Key)
+	}
+	p.List(t, "None can be named.")
+	for _, reason := range orphans.Errors {
+		p.Line(terminal.Warn("Warning"), ": the list may be incomplete: ", reason)
+	}
+	return nil
+}
+
+// confirm gets consent to the plan with a digest. While a digest of --plan is unused, no other plan is
+// accepted, even with --yes.
+func (r *recoveryRun) confirm(digest, question string) error {
+	if i := slices.Index(r.consented, digest); i >= 0 {
+		r.consented = slices.Delete(r.consented, i, i+1)
+		return nil
+	}
+	if len(r.consented) > 0 {
+		return fmt.Errorf("the plan above was not carried out, because --plan does not name it. To confirm it, add --plan %s", digest)
+	}
+	return r.c.Confirm(r.cmd, question)
+}
+
+func (r *recoveryRun) rebuild(plan adminv2.RecoveryPlan) error {
+	if err := r.confirm(plan.ID, "Carry out this plan?"); err != nil {
+		return err
+	}
+	request := r.request
+	request.ID = plan.ID
+	_, err := command.Fetch(r.c, r.cmd, adminclient.ApplyRecovery(request))
 	return err
+}
+
+// confirmAndMerge gets consent to the end of the recovery, if the plan accepts a loss, and merges.
+func (r *recoveryRun) confirmAndMerge(plan adminv2.RecoveryPlan) error {
+	if plan.ID != "" && !r.dryRun {
+		if err := r.confirm(plan.ID, "Accept the loss of all data that no attached disk or machine has intact?"); err != nil {
+			return err
+		}
+	}
+	return r.merge()
 }
 
 // setVariable sets a worker variable. A node that fails keeps its warning, so only a complete failure is
@@ -241,12 +290,22 @@ func (r *recoveryRun) setVariable(name, value string) error {
 	return failures(answers)
 }
 
-// finish checks every version, and prints the result.
-func (r *recoveryRun) finish(plan adminv2.RecoveryPlan) error {
+// findLost checks every version. Without a quorum, each read would only wait for its timeout.
+func (r *recoveryRun) findLost(plan adminv2.RecoveryPlan) adminv2.LostObjects {
+	if plan.LacksQuorum {
+		return adminv2.LostObjects{Objects: []adminv2.LostObject{}, Errors: []string{"some partitions have no quorum"}}
+	}
+
 	lost, err := bucketcmd.FetchLost(r.c, r.cmd, "")
 	if err != nil {
 		lost.Errors = append(lost.Errors, err.Error())
 	}
+	return lost
+}
+
+// finish checks every version, and prints the result.
+func (r *recoveryRun) finish(plan adminv2.RecoveryPlan) error {
+	lost := r.findLost(plan)
 	if r.acceptLoss && len(lost.Objects) > 0 {
 		if err := r.setVariable("accept-loss", "current"); err != nil {
 			return err
@@ -265,7 +324,7 @@ func (r *recoveryRun) finish(plan adminv2.RecoveryPlan) error {
 		out.Unresolved = append(out.Unresolved, text)
 	}
 
-	err = r.c.Print(r.cmd, out, func(p *terminal.Page) {
+	err := r.c.Print(r.cmd, out, func(p *terminal.Page) {
 		if len(lost.Objects) > 0 {
 			bucketcmd.PrintLost(p, lost, false)
 		} else if len(out.Unresolved) == 0 {
