@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/test/oidctest"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/services/internal/openid"
@@ -31,7 +32,7 @@ type family struct {
 func startFamily(t *testing.T) *family {
 	s := start(t)
 	s.boot()
-	issuer := startLenientProvider(t).URL
+	issuer := oidctest.Start(t).URL
 	conn, mirror := s.join("admin", nil)
 	service := s.startAdminOn(conn, mirror, ssoConfig(issuer, ""))
 	s.url = "http://" + service.Addr().String()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/oidctest"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -55,7 +56,7 @@ func TestRevocationHoldsOnAnUnlistedProcess(t *testing.T) {
 	t.Cleanup(conn.Close)
 	mirror := require.Value(control.NewMirror(conn.NATS(), control.MirrorOptions{Log: quiet}))(t)
 	s.run(mirror.Run)
-	issuer := startLenientProvider(t).URL
+	issuer := oidctest.Start(t).URL
 	cfg := ssoConfig(issuer, "policy")
 	cfg.OIDCConsole.BuiltinPolicies = []string{"readonly"}
 	unlisted := "http://" + s.startAdminOn(conn, mirror, cfg).Addr().String()

@@ -2,22 +2,16 @@ package admin_test
 
 import (
 	"cmp"
-	"crypto/ed25519"
-	"encoding/base64"
 	"encoding/json"
-	"fmt"
 	"html"
 	"io"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
-	"golang.org/x/oauth2"
-
+	"hangar.example/hangar.git/internal/test/oidctest"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/internal/openid"
@@ -28,31 +22,6 @@ import (
 const consoleOrigin = "https://hangar.test"
 
 type claims = map[string]any
-
-// startLenientProvider starts a provider that issues the wrong tokens that a real one never would.
-// A code is the JSON of the token's claims, and can be redeemed repeatedly.
-func startLenientProvider(t *testing.T) *httptest.Server {
-	public, private, err := ed25519.GenerateKey(nil)
-	require.NoError(t, err)
-	encode := base64.RawURLEncoding.EncodeToString
-
-	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		switch code := r.FormValue("code"); {
-		case r.URL.Path != "/token":
-			fmt.Fprintf(w, `{"issuer":"http://%s","jwks_uri":"http://%[1]s/keys","authorization_endpoint":"http://%[1]s/auth","token_endpoint":"http://%[1]s/token",
-				"id_token_signing_alg_values_supported":["EdDSA"],"keys":[{"kty":"OKP","crv":"Ed25519","x":%q}]}`, r.Host, encode(public))
-		case !strings.Contains(code, oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier"))):
-			w.WriteHeader(http.StatusBadRequest)
-			fmt.Fprint(w, `{"error":"invalid_grant"}`)
-		default:
-			text := encode([]byte(`{"alg":"EdDSA"}`)) + "." + encode([]byte(code))
-			fmt.Fprintf(w, `{"access_token":"unused","id_token":"%s.%s"}`, text, encode(ed25519.Sign(private, []byte(text))))
-		}
-	}))
-	t.Cleanup(provider.Close)
-	return provider
-}
 
 // ssoAdmin starts another admin process with single sign-on, and returns its URL.
 func (s *site) ssoAdmin(issuer, policyClaim string) string {
@@ -131,14 +100,10 @@ func (v *visitor) callback(given claims, parameters url.Values) string {
 	var started struct{ Location string }
 	response := v.expect(http.StatusOK, "code_challenge_method=S256", v.first+"/console/sso", `{"redirectUrl":"`+consoleOrigin+`/store/oauth_callback"}`)
 	require.NoError(v.t, json.Unmarshal([]byte(response), &started))
-	request := require.Value(url.Parse(started.Location))(v.t).Query()
 
-	all := claims{
-		"iss": v.issuer, "aud": "hangar", "sub": "1", "preferred_username": "ann", "policy": "readonly", "iat": time.Now().Unix(),
-		"exp": time.Now().Add(time.Hour).Unix(), "nonce": request.Get("nonce"), "challenge": request.Get("code_challenge"),
-	}
+	all := claims{"sub": "1", "preferred_username": "ann", "policy": "readonly"}
 	maps.Copy(all, given)
-	query := url.Values{"state": request["state"], "code": {string(require.Value(json.Marshal(all))(v.t))}}
+	query := oidctest.Callback(v.t, started.Location, all)
 	maps.Copy(query, parameters)
 	return v.second + "/oauth_callback?" + query.Encode()
 }
@@ -146,7 +111,7 @@ func (v *visitor) callback(given claims, parameters url.Values) string {
 func startSSO(t *testing.T, policyClaim string) (*site, *visitor) {
 	s := start(t)
 	s.boot()
-	issuer := startLenientProvider(t).URL
+	issuer := oidctest.Start(t).URL
 	return s, &visitor{t: t, issuer: issuer, first: s.ssoAdmin(issuer, policyClaim), second: s.ssoAdmin(issuer, policyClaim)}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/oauth2"
 
+	"hangar.example/hangar.git/internal/test/oidctest"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/internal/openid"
@@ -116,7 +117,7 @@ func TestSSOGroupGivesNoBuiltinPolicyWithoutGrant(t *testing.T) {
 	s := start(t)
 	s.boot()
 	s.setHomePolicy("home")
-	a := s.groupsAdmin(startLenientProvider(t).URL)
+	a := s.groupsAdmin(oidctest.Start(t).URL)
 
 	for _, name := range builtinPolicies {
 		a.signIn(http.StatusForbidden, "ann", name)
@@ -138,7 +139,7 @@ func storeHolders(t *testing.T) (_ *site, old groupsAdmin) {
 	s := start(t)
 	s.boot()
 	s.setHomePolicy("home")
-	old = s.groupsAdmin(startLenientProvider(t).URL, openid.AllBuiltinPolicies)
+	old = s.groupsAdmin(oidctest.Start(t).URL, openid.AllBuiltinPolicies)
 	old.enroll(http.StatusOK, "ann", "consoleAdmin", "home")
 	old.enroll(http.StatusOK, "bob", "readwrite")
 	old.enroll(http.StatusOK, "cat", "readonly")

@@ -28,21 +28,24 @@ const (
 	kindUnusedLink   = "unused sign-in link"
 	kindUsedLink     = "used sign-in link"
 	kindShareLink    = "share link"
+	kindOwnKey       = "own key of a person"
 )
 
 var (
 	sessionKinds = []string{kindLogin, kindLinkLogin, kindAccountLogin}
 	// derivedKinds have no record of their own, and are not signed with a key itself.
 	derivedKinds = append([]string{kindTemporary, kindUnusedLink, kindShareLink}, sessionKinds...)
-	allKinds     = append([]string{kindKey, kindPresigned, kindAccount, kindToken}, derivedKinds...)
+	allKinds     = append([]string{kindKey, kindPresigned, kindAccount, kindToken, kindOwnKey}, derivedKinds...)
 )
 
-// lineage is a key or token, and all credentials that derive from it.
+// lineage is a key, token or person, and all credentials that derive from it.
 type lineage struct {
 	name, id string
 	// entries has the entry points of each kind of credential.
 	entries map[string][]entryPoint
 	cookies []string
+	// claims are those of a person.
+	claims anyJSON
 	// ended are the kinds that must be refused.
 	ended []string
 }
@@ -88,20 +91,26 @@ var lineages = []struct {
 	{"token, expired", deriveFromToken, lineageSteps{change("UpdateAdminToken?id=", longAgo)}, allKinds},
 	{"token, extended after its expiry", deriveFromToken, lineageSteps{change("UpdateAdminToken?id=", longAgo), change("UpdateAdminToken?id=", neverExpire)}, derivedKinds},
 	{"token, deleted", deriveFromToken, lineageSteps{change("DeleteAdminToken?id=", nil)}, allKinds},
+	{"person", deriveFromPerson, lineageSteps{signInAgain}, nil},
+	{"person, signed out", deriveFromPerson, lineageSteps{signOut}, sessionKinds},
+	{"person, disabled", deriveFromPerson, lineageSteps{disableKey}, personKinds},
+	{"person, enabled again", deriveFromPerson, lineageSteps{disableKey, enableKey, signInAgain}, personKinds},
+	{"person, admitted again after a refusal", deriveFromPerson, lineageSteps{signInWithoutAccess, signInAgain}, personKinds},
+	{"person, admitted again after a deletion", deriveFromPerson, lineageSteps{change("DeleteKey?id=", nil), signInAgain}, personKinds},
 	{"configured token, signed out", deriveFromConfigured, lineageSteps{signOut}, sessionKinds},
 	{"configured token", deriveFromConfigured, nil, nil},
 }
 
 // TestDerivedCredentialsEndWithTheirParent revokes each kind of parent in each way. It tries every derived
 // credential at every entry point of two gateways and two admin processes, and again after each
-// event that could revive one. The tests of the admin service cover the credentials of people.
+// event that could revive one.
 func TestDerivedCredentialsEndWithTheirParent(t *testing.T) {
 	t.Parallel()
 	c := startPairs(t)
 
 	var all []*lineage
 	for _, row := range lineages {
-		l := &lineage{name: row.name, entries: map[string][]entryPoint{}, ended: []string{kindUsedLink}}
+		l := newLineage(row.name)
 		row.derive(c, l)
 		c.check("at first", l)
 		for _, step := range row.steps {
@@ -121,29 +130,50 @@ func TestDerivedCredentialsEndWithTheirParent(t *testing.T) {
 		if strings.HasPrefix(l.name, "configured token") {
 			l.ended = append(l.ended, allKinds...)
 		}
-		if strings.HasPrefix(l.name, "token") { // the configured token is part of their signature
+		if strings.HasPrefix(l.name, "token") || l.claims != nil { // the configured token is part of their signature
 			l.ended = append(l.ended, kindLogin, kindLinkLogin, kindUnusedLink)
 		}
 	}
 	c.check("after the admin token was replaced", all...)
 
-	// The backup has a key and a token that are revoked later.
-	key := &lineage{name: "restored key", entries: map[string][]entryPoint{}}
-	token := &lineage{name: "restored token", entries: map[string][]entryPoint{}, ended: []string{kindUsedLink}}
-	deriveFromKey(c, key)
-	deriveFromToken(c, token)
+	// Each copy has parents that are revoked later.
 	var backup anyJSON
-	c.call("ExportControlRecords", nil, &backup)
-	c.call("DeleteKey?id="+key.id, nil, nil)
-	c.call("DeleteAdminToken?id="+token.id, nil, nil)
+	restored := c.revokeAfter(func() { c.call("ExportControlRecords", nil, &backup) })
 	c.call("ImportControlRecords", anyJSON{"records": backup["records"], "revive": true}, nil)
-	c.allow(key.id)
-
-	all = append(all, key, token)
+	c.allow(restored[0].id)
+	restored[2].ended = append(restored[2].ended, kindOwnKey)
+	all = append(all, restored...)
 	for _, l := range all {
 		l.ended = append(l.ended, derivedKinds...)
 	}
 	c.check("after a restore", all...)
+
+	var export string
+	restored = c.revokeAfter(func() { export = c.saveControlState() })
+	harness.Command(t, nil, harness.Bin(t, "hangar"), "control", "restore", "--nats", c.cluster.NATS, export, "--force", "--yes")
+	c.restart()
+	for _, l := range restored {
+		l.ended = append(l.ended, derivedKinds...)
+	}
+	c.check("after a restore of the control state", slices.Concat(all, restored)...)
+}
+
+// revokeAfter creates a key, a token and a person, calls save, and then deletes them.
+func (c *pairs) revokeAfter(save func()) []*lineage {
+	key, token, person := newLineage("restored key"), newLineage("restored token"), newLineage("restored person")
+	deriveFromKey(c, key)
+	deriveFromToken(c, token)
+	deriveFromPerson(c, person)
+
+	save()
+	c.call("DeleteKey?id="+key.id, nil, nil)
+	c.call("DeleteAdminToken?id="+token.id, nil, nil)
+	c.call("DeleteKey?id="+person.id, nil, nil)
+	return []*lineage{key, token, person}
+}
+
+func newLineage(name string) *lineage {
+	return &lineage{name: name, entries: map[string][]entryPoint{}, ended: []string{kindUsedLink}}
 }
 
 func (c *pairs) check(when string, all ...*lineage) {
@@ -206,7 +236,7 @@ func (l *lineage) addToken(c *pairs, token string) {
 	l.entries[kindShareLink] = c.share(byLogin)
 	l.entries[kindUsedLink] = []entryPoint{func(s minioServer) *http.Request { return sessionEntry(enterConsole(s, used), "/console/me")(s) }}
 
-	const checks = 5 * 2 // each check on each side uses a link up
+	const checks = 6 * 2 // each check on each side uses a link up
 	var unused []string
 	for range checks {
 		unused = append(unused, c.signInLink(token))

@@ -1,9 +1,13 @@
 package e2e
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
+	"hangar.example/hangar.git/internal/test/oidctest"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -27,14 +32,17 @@ type pairs struct {
 	cluster *harness.Cluster
 	second  *harness.Process
 	admins  [2]string
-	counter int
+	// secondDir is the data directory of the second admin process.
+	secondDir string
+	provider  *oidctest.Provider
+	counter   int
 }
 
 // entryPoint builds a request with one credential for a gateway or an admin process.
 type entryPoint func(minioServer) *http.Request
 
 func startPairs(t *testing.T) *pairs {
-	c := &pairs{t: t, dir: t.TempDir(), token: harness.AdminToken}
+	c := &pairs{t: t, dir: t.TempDir(), token: harness.AdminToken, provider: oidctest.Start(t)}
 	c.start()
 
 	s := c.side(0)
@@ -43,12 +51,16 @@ func startPairs(t *testing.T) *pairs {
 }
 
 func (c *pairs) start() {
-	env := []string{"HANGAR_ADMIN_TOKEN=" + c.token}
+	env := []string{
+		"HANGAR_ADMIN_TOKEN=" + c.token, "HANGAR_OIDC_ISSUER=" + c.provider.URL, "HANGAR_OIDC_CLIENT_ID=" + oidctest.ClientID,
+		"HANGAR_OIDC_POLICY_CLAIM=policy", "HANGAR_OIDC_BUILTIN_POLICIES=readonly",
+	}
 	c.cluster = harness.StartClusterOn(c.t, c.dir, env, "--meta", "1", "--blocks", "1", "--gateways", "2", "--replication-factor", "1")
 
 	addr := harness.FreeAddr(c.t)
+	c.secondDir = c.t.TempDir()
 	env = append(env, "HANGAR_NATS_URL="+c.cluster.NATS, "HANGAR_ADMIN_ADDR="+addr, "HANGAR_OPS_ADDR="+harness.FreeAddr(c.t),
-		"HANGAR_REPLICATION_FACTOR=1", "HANGAR_DATA_DIR="+c.t.TempDir())
+		"HANGAR_REPLICATION_FACTOR=1", "HANGAR_DATA_DIR="+c.secondDir)
 	c.second = harness.Run(c.t, env, harness.Bin(c.t, "admin"))
 	c.admins = [2]string{c.cluster.Admin, "http://" + addr}
 	c.second.AwaitHealthy(c.admins[1] + "/health")
@@ -58,6 +70,21 @@ func (c *pairs) restart() {
 	c.second.Stop()
 	c.cluster.Stop()
 	c.start()
+}
+
+// saveControlState returns the path of a copy of the control state that has all changes so far.
+func (c *pairs) saveControlState() string {
+	marker := fmt.Sprint("marker-", c.next())
+	c.call("CreateBucket", anyJSON{"globalAlias": marker}, nil)
+
+	var export []byte
+	require.Eventually(c.t, "the export is current", func() (err error) {
+		export, err = os.ReadFile(filepath.Join(c.secondDir, "control.export"))
+		return errors.Join(err, require.That(bytes.Contains(export, []byte(marker)), "it lacks %s", marker))
+	})
+	path := filepath.Join(c.t.TempDir(), "saved.export")
+	require.NoError(c.t, os.WriteFile(path, export, 0o600))
+	return path
 }
 
 // side returns a client of one gateway and one admin process.
@@ -127,11 +154,15 @@ func (c *pairs) share(cookie string) []entryPoint {
 	request := []anyJSON{{"method": "GET", "bucket": harness.Bucket, "key": "file", "seconds": 3600, "endpoint": "http://" + balancedS3}}
 	c.decode(consoleRequest(c.side(1), cookie, http.MethodPost, "/console/sign", c.encode(request)), &links)
 
-	return []entryPoint{func(s minioServer) *http.Request {
-		r := s.request(http.MethodGet, s.S3+strings.TrimPrefix(links[0], "http://"+balancedS3), "")
+	return []entryPoint{linkEntry(links[0])}
+}
+
+func linkEntry(link string) entryPoint {
+	return func(s minioServer) *http.Request {
+		r := s.request(http.MethodGet, s.S3+strings.TrimPrefix(link, "http://"+balancedS3), "")
 		r.Host = balancedS3
 		return r
-	}}
+	}
 }
 
 // admits is minioServer.succeeds, but also knows K2V, which answers an invalid session token with 400.
