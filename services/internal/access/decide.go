@@ -122,13 +122,13 @@ func (ask *Ask) applyPolicy(why refusal, d *policy.Document, m Mechanism, r *pol
 
 	switch verdict, denying := d.Explain(r, collect); {
 	case verdict == policy.Denied:
-		why = refusal{cause: explicitDeny, rule: Rule{m, denying}}
+		why = refusal{cause: explicitDeny, rule: Rule{Mechanism: m, Statement: denying}}
 		if scope := d.DenyScopeOf(denying); m == BucketPolicy && scope != "" {
 			why.scope = cmp.Or(r.DenyScope, scope)
 		}
 	case verdict == policy.Allowed && void == "":
 		for _, s := range allowing {
-			*ask.allowedBy = append(*ask.allowedBy, Rule{m, s})
+			*ask.allowedBy = append(*ask.allowedBy, Rule{Mechanism: m, Statement: s})
 		}
 		return refusal{}
 	case verdict == policy.Allowed && why.refused():

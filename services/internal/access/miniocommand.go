@@ -1,19 +1,10 @@
-package adminapi
+package access
 
 import (
-	"hangar.example/hangar.git/shared/cluster/catalog"
+	"slices"
+	"strings"
+
 	"hangar.example/hangar.git/shared/domain/policy"
-)
-
-// Scope is the extent to which an access key may use a command of MinIO's admin API.
-type Scope uint8
-
-// The scopes.
-const (
-	NoScope Scope = iota
-	// OwnScope limits the command to the caller's own user and service accounts.
-	OwnScope
-	FullScope
 )
 
 // permission lists the actions that allow a command.
@@ -75,24 +66,79 @@ var permissions = map[string]permission{
 	"remove-remote-target": anyOf("SetBucketTarget"),
 }
 
-// ScopeOf returns the extent to which the access key k may use a command. An unknown command needs
-// admin:*. The callback returns the values of policy condition keys.
-func ScopeOf(k *catalog.Key, command string, facts func(key string) []string) Scope {
+// MinIOOperation is a request to MinIO's admin API.
+type MinIOOperation struct {
+	permission
+	// facts returns the values of policy condition keys, and may be nil.
+	facts func(key string) []string
+}
+
+// MinIOCommand returns the operation for a command of MinIO's admin API. An unknown command needs
+// admin:*.
+func MinIOCommand(command string, facts func(key string) []string) MinIOOperation {
 	p, known := permissions[command]
 	if !known {
 		p = anyOf("Unknown")
 	}
+	return MinIOOperation{p, facts}
+}
 
-	scope := NoScope
-	for _, action := range p.actions {
-		switch k.JudgeAdmin("admin:"+action, facts) {
+// MinIOAction returns the operation for an action name without the prefix "admin:", and false if no
+// command needs that action.
+func MinIOAction(name string, facts func(key string) []string) (op MinIOOperation, found bool) {
+	op.facts = facts
+	for _, p := range permissions {
+		i := slices.IndexFunc(p.actions, func(action string) bool { return strings.EqualFold(action, name) })
+		if i >= 0 {
+			op.permission = permission{actions: p.actions[i : i+1], own: op.own || p.own}
+			found = true
+		}
+	}
+	return op, found
+}
+
+func (o MinIOOperation) String() string { return "admin:" + strings.Join(o.actions, " or admin:") }
+
+func (o MinIOOperation) grants(c Caller) (d Decision, cause string) {
+	k := c.Key
+	switch {
+	case k == nil:
+		return d, "MinIO's admin API needs an access key"
+	case c.Limited:
+		return d, "credentials with a policy of their own cannot use MinIO's admin API"
+	}
+
+	for _, action := range o.actions {
+		switch k.JudgeAdmin("admin:"+action, o.facts) {
 		case policy.Allowed:
-			return FullScope
+			if k.IsOwner() {
+				return granted(RootUser), ""
+			}
+			return granted(AttachedPolicy), ""
 		case policy.Silent:
-			if p.own && k.Governed() && k.Policy.MinIO() {
-				scope = OwnScope
+			// A service account must not change its user's password, or create another service account,
+			// which could outlive the first.
+			if o.own && !c.ServiceAccount && k.Governed() && k.Policy.MinIO() {
+				d = granted(OwnAccount)
+				d.OwnOnly = true
 			}
 		}
 	}
-	return scope
+	return d, "no attached policy allows it"
+}
+
+// MinIOMetrics is a request for the Prometheus metrics on the S3 port.
+type MinIOMetrics struct {
+	// NoRootUser is set for a cluster that never ran in MinIO mode. Its administrators are the keys that
+	// may create buckets.
+	NoRootUser bool
+}
+
+func (MinIOMetrics) String() string { return "admin:Prometheus" }
+
+func (o MinIOMetrics) grants(c Caller) (Decision, string) {
+	if o.NoRootUser && c.Key != nil && !c.Limited && c.Key.AllowCreateBucket {
+		return granted(CreateBucketPermission), ""
+	}
+	return MinIOOperation{permission: anyOf("Prometheus")}.grants(c)
 }

@@ -24,19 +24,30 @@ const (
 	BucketACL      Mechanism = "bucket ACL"
 	ObjectACL      Mechanism = "object ACL"
 	Website        Mechanism = "website"
+
+	ConfiguredToken        Mechanism = "configured admin token"
+	RootUser               Mechanism = "root user"
+	CreateBucketPermission Mechanism = "permission to create buckets"
+	OwnAccount             Mechanism = "self-service of users with attached policies"
+	ValidCredential        Mechanism = "valid credential"
 )
 
 // Rule is a grant or a policy statement that decides a request.
 type Rule struct {
 	Mechanism Mechanism
 	Statement policy.Statement
+	// Scope is the entry of a token's scope that allows an AdminOperation.
+	Scope string
 }
 
 func (r Rule) String() string {
-	if r.Statement == (policy.Statement{}) {
-		return string(r.Mechanism)
+	switch {
+	case r.Scope != "":
+		return fmt.Sprintf("%s %s", r.Mechanism, r.Scope)
+	case r.Statement != (policy.Statement{}):
+		return fmt.Sprintf("%s, %s", r.Mechanism, r.Statement)
 	}
-	return fmt.Sprintf("%s, %s", r.Mechanism, r.Statement)
+	return string(r.Mechanism)
 }
 
 // The causes of a refusal.

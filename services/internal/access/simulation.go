@@ -27,6 +27,11 @@ func Simulate(v Directory, keyID string, now time.Time) (Simulation, error) {
 	return Simulation{v, s.key, s.limit, who.Child.ID != ""}, err
 }
 
+// Caller returns the simulated caller for Authorize.
+func (s Simulation) Caller() Caller {
+	return Caller{Key: s.Key, ServiceAccount: s.serviceAccount, Limited: s.limit != nil}
+}
+
 // PrincipalFact is like the function PrincipalFact, for the simulated caller.
 func (s Simulation) PrincipalFact(key string) ([]string, bool) {
 	if s.Key == nil {
@@ -50,8 +55,14 @@ func (s Simulation) Check(ask Ask) (rules []Rule, err error) {
 	}
 
 	why := decideService(s.Key, s.limit, &ask, &r)
-	if !why.refused() && ask.Action == "s3:CreateBucket" && !MayCreateBucket(s.Key, ask.Bucket) {
+	switch creates := ask.Action == "s3:CreateBucket"; {
+	case why.refused():
+	case creates && !MayCreateBucket(s.Key, ask.Bucket):
 		why.cause = "the key may not create buckets"
+	case creates && s.Key.AllowCreateBucket:
+		rules = append(rules, Rule{Mechanism: CreateBucketPermission})
+	case len(rules) == 0: // every key may list its own buckets
+		rules = append(rules, Rule{Mechanism: ValidCredential})
 	}
 
 	why.action = ask.Action

@@ -9,11 +9,12 @@ import (
 
 // AccessCheck is the body of CheckAccess.
 type AccessCheck struct {
-	AccessKeyID string              `json:"accessKeyId,omitempty" jsonschema:"absent for an anonymous request"`
-	Action      string              `json:"action" jsonschema:"a policy action such as s3:GetObject, or read, list, write, delete or administer"`
-	Bucket      string              `json:"bucket,omitempty" jsonschema:"a name or the id of the bucket"`
-	Object      string              `json:"object,omitempty" jsonschema:"the object key, the K2V partition key, or the prefix of a listing"`
-	Conditions  map[string][]string `json:"conditions,omitempty" jsonschema:"values of condition keys such as aws:SourceIp"`
+	AccessKeyID  string              `json:"accessKeyId,omitempty" jsonschema:"absent for an anonymous request"`
+	AdminTokenID string              `json:"adminTokenId,omitempty" jsonschema:"in place of accessKeyId: the id of an admin token, or HANGAR_ADMIN_TOKEN for the configured one"`
+	Action       string              `json:"action" jsonschema:"read, list, write, delete, administer, website, a policy action such as s3:GetObject, sts:AssumeRole or admin:ListUsers, or an operation of this API such as api:CreateKey"`
+	Bucket       string              `json:"bucket,omitempty" jsonschema:"a name or the id of the bucket"`
+	Object       string              `json:"object,omitempty" jsonschema:"the object key, the K2V partition key, or the prefix of a listing"`
+	Conditions   map[string][]string `json:"conditions,omitempty" jsonschema:"values of condition keys such as aws:SourceIp"`
 }
 
 // AccessDecision is the response of CheckAccess.

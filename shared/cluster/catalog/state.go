@@ -50,12 +50,9 @@ type Cluster struct {
 	Incarnation int64 `json:"incarnation,omitempty"`
 }
 
-// MarkRestored ends all derived credentials, because restored records may lack their revocation. It
-// does nothing while processes of release 1.3 may run, whose credentials have no incarnation.
+// MarkRestored ends all derived credentials, because restored records may lack their revocation.
 func (c *Cluster) MarkRestored(now time.Time) {
-	if c.Level > feature.Oldest {
-		c.Incarnation = max(c.Incarnation+1, now.UnixMicro())
-	}
+	c.Incarnation = max(c.Incarnation+1, now.UnixMicro())
 }
 
 // NeedsMigration reports whether the store is from before release 1.3, and has not been migrated
@@ -429,6 +426,11 @@ const ConfiguredTokenName = "HANGAR_ADMIN_TOKEN"
 // which do not know the configuration of admin processes. The stored token's secret is discarded at
 // creation.
 const FileTokenID = "000000000000000000000000"
+
+// FileTokenScope returns the scope of the token FileTokenID.
+func FileTokenScope() []string {
+	return []string{ScopeReadObjects, ScopeWriteObjects, ScopeManageObjectLock}
+}
 
 // AllowsObjects reports whether the token's scope gives any access to objects.
 func (t *Token) AllowsObjects() bool {

@@ -38,7 +38,7 @@ func TestOnlyARollBackStartsAnIncarnation(t *testing.T) {
 	}
 }
 
-func TestRollBackToAnExportOfTheOldestLevelStartsAnIncarnation(t *testing.T) {
+func TestRollBackAtTheOldestLevelStartsAnIncarnation(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t)
 	s := b.store()
@@ -51,7 +51,6 @@ func TestRollBackToAnExportOfTheOldestLevelStartsAnIncarnation(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "export")
 	require.NoError(t, m.Export(file))
-	require.Value(s.RaiseLevel(ctx(t), feature.Newest))(t)
 
 	require.Value(s.RollBack(ctx(t), bytes.NewReader(require.Value(os.ReadFile(file))(t)), true))(t)
 	if b.sync(s, m).Cluster.Incarnation == 0 {

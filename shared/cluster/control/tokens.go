@@ -129,7 +129,7 @@ func (v *View) TokenKey(keyID string) *catalog.Key {
 func (s *Store) CreateFileToken(ctx context.Context, parent catalog.ConfiguredToken) (catalog.Revision, error) {
 	return create(ctx, s, keyOfToken(catalog.FileTokenID), &catalog.Token{
 		ID: catalog.FileTokenID, Name: "file access of " + catalog.ConfiguredTokenName, Created: time.Now().UTC(), Hash: sha256.Sum256([]byte(catalog.NewSecret())),
-		Scope:   []string{catalog.ScopeReadObjects, catalog.ScopeWriteObjects, catalog.ScopeManageObjectLock},
+		Scope:   catalog.FileTokenScope(),
 		Parents: []catalog.ConfiguredToken{parent},
 	})
 }

@@ -23,8 +23,10 @@ import (
 type Analyzer struct {
 	// Brief omits the actions and the statement of each grant.
 	Brief bool
-	view  *control.View
-	now   time.Time
+	// Operations are those of the Admin API, by name.
+	Operations map[string]access.AdminOperation
+	view       *control.View
+	now        time.Time
 	// Keys returns the callers for all access keys.
 	Keys     func() []Caller
 	policies func() map[string]*catalog.NamedPolicy
@@ -195,7 +197,7 @@ func (a *Analyzer) describe(r access.Rule, k *catalog.Key) adminv2.AccessRule {
 	if !a.Brief {
 		out.Statement = r.Statement.JSON()
 	}
-	if r.Mechanism == access.AttachedPolicy {
+	if r.Mechanism == access.AttachedPolicy && r.Statement != (policy.Statement{}) {
 		id := keyRule{k.ID, r}
 		if _, known := a.origins[id]; !known {
 			a.origins[id] = a.originsOf(r, k)

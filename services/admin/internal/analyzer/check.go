@@ -21,9 +21,12 @@ import (
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
+// website is the action of a visitor who opens an object on the website of its bucket.
+const website = "website"
+
 // synonyms maps everyday words and common S3 operations to their policy actions.
 var synonyms = map[string]string{
-	"read": "GetObject", "list": "ListBucket", "write": "PutObject", "delete": "DeleteObject", "administer": "PutBucketPolicy",
+	"read": "GetObject", "list": "ListBucket", "write": "PutObject", "delete": "DeleteObject", "administer": "PutBucketPolicy", website: "GetObject",
 	"headobject": "GetObject", "listobjects": "ListBucket", "listobjectsv2": "ListBucket", "listobjectversions": "ListBucketVersions",
 	"listbuckets": "ListAllMyBuckets", "getbucketacl": "GetBucketPolicy",
 }
@@ -35,7 +38,7 @@ func findAction(name string) (access.Action, error) {
 			return a, nil
 		}
 	}
-	return access.Action{}, fault.New(fault.Invalid, "unknown action %.100q: use read, list, write, delete, administer, or a policy action such as s3:GetObject", name)
+	return access.Action{}, fault.New(fault.Invalid, "unknown action %.100q: use read, list, write, delete, administer, website, a policy action such as s3:GetObject, or an Admin API operation such as api:CreateKey", name)
 }
 
 // simulatedRequest provides the condition values of a request.
@@ -75,7 +78,7 @@ func (a *Analyzer) conditionValues(in adminv2.AccessCheck, action access.Action)
 		"aws:currenttime": {a.now.UTC().Format(time.RFC3339)}, "aws:epochtime": {strconv.FormatInt(a.now.Unix(), 10)},
 		"aws:securetransport": {"false"}, "aws:requestedregion": {a.view.Cluster.Region},
 	}
-	if in.AccessKeyID != "" {
+	if in.AccessKeyID != "" || in.AdminTokenID != "" {
 		values["s3:signatureversion"], values["s3:authtype"] = []string{"AWS4-HMAC-SHA256"}, []string{"REST-HEADER"}
 	}
 	if action.Name == "s3:PutObject" {
@@ -112,11 +115,22 @@ func (a *Analyzer) conditionValues(in adminv2.AccessCheck, action access.Action)
 }
 
 // Check decides a hypothetical request. It reads the object only if its tags or its ACL matter.
-// Errors: Invalid; NotFound for a missing bucket or key.
+// Errors: Invalid; NotFound for a missing bucket, key or token.
 func (a *Analyzer) Check(ctx context.Context, rows metaapi.Rows, in adminv2.AccessCheck) (out adminv2.AccessDecision, err error) {
+	if in.AccessKeyID != "" && in.AdminTokenID != "" {
+		return out, fault.New(fault.Invalid, "specify only one of accessKeyId and adminTokenId")
+	}
+	if a.namesOperation(in) {
+		return a.checkOperation(in)
+	}
+
 	action, err := findAction(in.Action)
 	if err != nil {
 		return out, err
+	}
+	visit := strings.EqualFold(in.Action, website)
+	if visit && in.AccessKeyID+in.AdminTokenID != "" {
+		return out, fault.New(fault.Invalid, "the visitors of a website are anonymous")
 	}
 
 	r := &simulatedRequest{evaluated: map[string][]string{}}
@@ -124,20 +138,24 @@ func (a *Analyzer) Check(ctx context.Context, rows metaapi.Rows, in adminv2.Acce
 		return out, err
 	}
 
-	s, unusable := access.Simulate(a.view, in.AccessKeyID, a.now)
+	s, err := a.simulate(in)
 	b := a.view.Resolve(s.Key, in.Bucket)
 	switch {
-	case unusable != nil && a.view.Key(in.AccessKeyID) == nil:
-		return out, fault.Wrap(fault.NotFound, catalog.ErrNoSuchKey, "%.100q", in.AccessKeyID)
-	case unusable != nil:
-		return a.decision(s, action, nil, unusable), nil
+	case access.Reason(err) != "":
+		return a.decision(s.Key, action.Name, nil, err), nil
+	case err != nil:
+		return out, err
+	case in.Bucket == "" && action.Need != access.Known:
+		return out, fault.New(fault.Invalid, "%s needs a bucket", action.Name)
 	case b == nil && action.Need != access.Known:
 		return out, fault.Wrap(fault.NotFound, catalog.ErrNoSuchBucket, "%.100q", in.Bucket)
 	case s.Key == nil && action.Signed():
 		return adminv2.AccessDecision{Reason: action.Name + " needs an access key"}, nil
+	case visit && b.Website == nil:
+		return adminv2.AccessDecision{Reason: "the bucket has no website"}, nil
 	}
 
-	ask := access.Ask{Bucket: in.Bucket, Need: action.Need, Action: action.Name, Facts: r.fact}
+	ask := access.Ask{Bucket: in.Bucket, Need: action.Need, Action: action.Name, Facts: r.fact, Site: visit}
 	if action.OnObject {
 		ask.Key = cmp.Or(in.Object, "*")
 	}
@@ -153,14 +171,14 @@ func (a *Analyzer) Check(ctx context.Context, rows metaapi.Rows, in adminv2.Acce
 	})
 
 	rules, err := s.Check(ask)
-	if byACL := ask; err != nil && action.ByObjectACL() {
+	if byACL := ask; err != nil && action.ByObjectACL() && !visit {
 		byACL.Listed = true
 		if more, refused := s.Check(byACL); refused == nil && access.ObjectACLAllows(r.object().Readers, s.Key) {
 			rules, err = more, nil
 		}
 	}
 
-	out = a.decision(s, action, rules, err)
+	out = a.decision(s.Key, action.Name, rules, err)
 	out.Conditions, out.Notes = r.evaluated, notes(s, b, ask, out.Allowed)
 	return out, r.readErr
 }
@@ -182,8 +200,8 @@ func notes(s access.Simulation, b *catalog.Bucket, ask access.Ask, allowed bool)
 	return all
 }
 
-func (a *Analyzer) decision(s access.Simulation, action access.Action, rules []access.Rule, err error) adminv2.AccessDecision {
-	out := adminv2.AccessDecision{Allowed: err == nil, Reason: action.Name + " is allowed"}
+func (a *Analyzer) decision(k *catalog.Key, action string, rules []access.Rule, err error) adminv2.AccessDecision {
+	out := adminv2.AccessDecision{Allowed: err == nil, Reason: action + " is allowed"}
 	if err != nil {
 		out.Reason = err.Error()
 		rules = nil
@@ -196,7 +214,7 @@ func (a *Analyzer) decision(s access.Simulation, action access.Action, rules []a
 	}
 
 	for _, r := range slices.Compact(rules) {
-		out.Rules = append(out.Rules, a.describe(r, s.Key))
+		out.Rules = append(out.Rules, a.describe(r, k))
 	}
 	return out
 }

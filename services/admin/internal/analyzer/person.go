@@ -1,7 +1,6 @@
 package analyzer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -10,23 +9,26 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
-// CheckPerson is Check for the record of an OpenID Connect user, who may act as any of the given
-// keys. It returns the first decision that allows the request, or else the last refusal.
-func (a *Analyzer) CheckPerson(ctx context.Context, rows metaapi.Rows, in adminv2.AccessCheck, record *catalog.Key, keys []*catalog.Key) (out adminv2.AccessDecision, err error) {
-	if len(keys) == 0 {
-		keys = append(keys, record)
+// Role is an access key or an admin token as which a person may act.
+type Role struct{ Name, AccessKeyID, AdminTokenID string }
+
+// CheckPerson is Check for the record of an OpenID Connect user. It returns the first decision that
+// allows the request in one of the roles, or else the last refusal.
+func (a *Analyzer) CheckPerson(ctx context.Context, rows metaapi.Rows, in adminv2.AccessCheck, record *catalog.Key, roles []Role) (out adminv2.AccessDecision, err error) {
+	if len(roles) == 0 {
+		roles = []Role{{AccessKeyID: record.ID}}
 	}
 
-	for _, k := range keys {
-		in.AccessKeyID = k.ID
+	for _, role := range roles {
+		in.AccessKeyID, in.AdminTokenID = role.AccessKeyID, role.AdminTokenID
 		out, err = a.Check(ctx, rows, in)
 		if err != nil {
 			return out, err
 		}
 
 		who := fmt.Sprintf("user %s (%s)", record.Person().Name, record.Person().Subject)
-		if k.ID != record.ID {
-			who += " as " + cmp.Or(k.Name, k.ID)
+		if role.AccessKeyID != record.ID {
+			who += " as " + role.Name
 		}
 		out.Reason = who + ": " + out.Reason
 		if out.Allowed {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/admin/internal/analyzer"
+	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/services/admin/internal/iam"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -33,17 +34,27 @@ func accessOperations() []operation {
 }
 
 func (c call) analyzer() *analyzer.Analyzer {
-	return analyzer.New(c.s.ops.View(), c.s.ops.Now(), c.s.ops.IAM.NamedPolicies)
+	a := analyzer.New(c.s.ops.View(), c.s.ops.Now(), c.s.ops.IAM.NamedPolicies)
+	a.Operations = c.s.operations
+	return a
 }
 
 func checkAccess(c call, in adminv2.AccessCheck) (adminv2.AccessDecision, error) {
 	v := c.s.ops.View()
 	record := v.Key(in.AccessKeyID)
-	if record.Person() == nil {
+	if record.Person() == nil || in.AdminTokenID != "" {
 		return c.analyzer().Check(c.ctx, c.s.ops.Reports.Rows, in)
 	}
 
-	return c.analyzer().CheckPerson(c.ctx, c.s.ops.Reports.Rows, in, record, c.s.roleKeys(v, record))
+	var roles []analyzer.Role
+	for _, r := range c.s.sso.Roles(v, record.ID) {
+		role := analyzer.Role{Name: r.Name, AccessKeyID: r.ID}
+		if r.Kind == console.ByToken {
+			role = analyzer.Role{Name: r.Name, AdminTokenID: r.ID}
+		}
+		roles = append(roles, role)
+	}
+	return c.analyzer().CheckPerson(c.ctx, c.s.ops.Reports.Rows, in, record, roles)
 }
 
 func listBucketAccess(c call) (none adminv2.BucketAccess, _ error) {

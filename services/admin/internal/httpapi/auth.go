@@ -5,27 +5,14 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/gofiber/fiber/v2"
 
-	"hangar.example/hangar.git/services/admin/internal/console"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
-
-const (
-	// scopeMetrics in a token's scope opens /metrics.
-	scopeMetrics = "Metrics"
-	// ownToken is an operation that needs no scope: who has a token may look at it.
-	ownToken = "GetCurrentAdminTokenInfo"
-)
-
-// allows reports whether a token, which may be nil, opens an operation.
-func (s *Server) allows(t *catalog.Token, operation string) bool {
-	return t != nil && (operation == ownToken || t.Allows(operation) || slices.Contains(s.readOnlyScope(t), operation))
-}
 
 // bearer returns the token of a request, "" when there is none.
 func bearer(c *fiber.Ctx) string {
@@ -105,7 +92,7 @@ func (s *Server) admit(c *fiber.Ctx, operation string) (*catalog.Token, error) {
 	switch {
 	case unconfirmed != nil && t == nil:
 		return nil, unconfirmed
-	case !s.allows(t, operation):
+	case !s.allows(access.Caller{Token: t}, operation):
 		s.auditRefusal(c, operation, t)
 		return nil, accessDenied
 	case unconfirmed != nil && operation != scopeMetrics:
@@ -122,17 +109,15 @@ func (s *Server) admitSession(c *fiber.Ctx, operation string) (*catalog.Token, e
 		return nil, err
 	case err != nil && operation == ownToken:
 		return nil, invalid("send the token to inspect: Authorization: Bearer TOKEN")
-	case err != nil || session.Kind == console.ByKey:
+	case err != nil:
 		return nil, accessDenied
-	case session.Kind == console.ByConfigured:
-		return nil, nil
 	}
 
-	t := s.ops.View().Token(session.ID)
-	if !s.allows(t, operation) {
+	caller := callerOf(s.ops.View(), session)
+	if !s.allows(caller, operation) {
 		return nil, accessDenied
 	}
-	return t, nil
+	return caller.Token, nil
 }
 
 func (s *Server) guardMetrics(c *fiber.Ctx) error {

@@ -303,8 +303,10 @@ type identity struct {
 	Name  string       `json:"name"`
 	Scope []string     `json:"scope"`
 	S3    string       `json:"s3"`
-	// ReadOnly are the operations that Scope includes through catalog.ScopeReadOnly.
-	ReadOnly []string `json:"readOnly,omitempty"`
+	// Operations are those of the Admin API that the session may call.
+	Operations []string `json:"operations"`
+	// SandboxedHosts are the hosts on which gateways sandbox objects, because the console shares them.
+	SandboxedHosts []string `json:"sandboxedHosts,omitempty"`
 	// Account is the same for all sessions of one person, key or token.
 	Account string `json:"account"`
 	// SharedS3 is the S3 address for other machines; empty if none is known.
@@ -361,12 +363,13 @@ func (s *Server) me(c *fiber.Ctx) error {
 	me := identity{Kind: session.Kind, Name: "administrator", Scope: []string{"*"}, S3: s.s3Endpoint(c), SharedS3: s.sharedS3(c), Region: v.Cluster.Region}
 	me.Account = cmp.Or(session.Person, string(session.Kind)+" "+session.ID)
 	me.URLToken = session.URLToken(s.secretOf(session))
+	me.Operations = s.allowedOperations(callerOf(v, session))
+	me.SandboxedHosts = v.Cluster.ConsoleHosts
 	switch session.Kind {
 	case console.ByToken:
 		if t := v.Token(session.ID); t != nil {
 			me.Name = cmp.Or(t.Name, t.ID)
 			me.Scope = t.Scope
-			me.ReadOnly = s.readOnlyScope(t)
 			me.Expiration = t.Expiration
 		}
 	case console.ByKey:

@@ -2,13 +2,10 @@ package httpapi
 
 import (
 	"encoding/json"
-	"net/http"
 	"reflect"
 	"regexp"
 	"slices"
 	"time"
-
-	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // secretField matches the names of response fields that may hold a secret. The headers of an object
@@ -74,16 +71,3 @@ func isFlagOrTime(t reflect.Type) bool {
 	}
 	return t.Kind() == reflect.Bool || t == reflect.TypeFor[time.Time]()
 }
-
-// readOnlyScope returns the operations that a token has through catalog.ScopeReadOnly.
-func (s *Server) readOnlyScope(t *catalog.Token) []string {
-	if !slices.Contains(t.Scope, catalog.ScopeReadOnly) {
-		return nil
-	}
-	return s.readOnly
-}
-
-var noSecretScope = &apiError{http.StatusForbidden, "AccessDenied", "this admin token cannot reveal secret keys: its scope needs " + catalog.ScopeKeySecrets}
-
-// mayRevealSecrets reports whether the caller may read the secrets of existing access keys.
-func mayRevealSecrets(c call) bool { return c.token == nil || c.token.Allows(catalog.ScopeKeySecrets) }

@@ -31,6 +31,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/services/admin/internal/ops/reports"
 	"hangar.example/hangar.git/services/admin/internal/sso"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -113,7 +114,7 @@ type Server struct {
 	prober        func() *control.Prober
 	transfers     transfers
 	methods       map[string]string // see Methods
-	readOnly      []string          // see readOnlyOperations
+	operations    map[string]access.AdminOperation
 	log           *slog.Logger
 	requests      *prometheus.CounterVec
 	seconds       *prometheus.HistogramVec
@@ -139,7 +140,7 @@ func New(o Options) *Server {
 		s3Root:        o.S3RootDomain,
 		publicS3:      strings.TrimSuffix(o.PublicS3, "/"),
 		methods:       Methods(),
-		readOnly:      readOnlyOperations(operations()),
+		operations:    adminOperations(operations()),
 		log:           cmp.Or(o.Log, slog.Default()),
 	}
 	if o.MetricsToken != "" {

@@ -79,7 +79,6 @@ func (s *Server) ticketSecret(ticket console.Session) string {
 	return secret
 }
 
-// createConsoleLink requires a token with all permissions.
 func createConsoleLink(c call, _ nothing) (adminv2.ConsoleLink, error) {
 	session, err := c.s.session(c.Ctx)
 	switch {
@@ -89,8 +88,6 @@ func createConsoleLink(c call, _ nothing) (adminv2.ConsoleLink, error) {
 		return adminv2.ConsoleLink{}, accessDenied
 	case c.token == nil:
 		return adminv2.ConsoleLink{Path: c.s.configuredTicketPath()}, nil
-	case !c.token.Allows("*"):
-		return adminv2.ConsoleLink{}, accessDenied
 	}
 	return adminv2.ConsoleLink{Path: c.s.ticketPath(rand.Text() + " " + c.token.ID)}, nil
 }

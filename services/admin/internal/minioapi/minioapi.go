@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/services/internal/minioconfig"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -102,14 +103,14 @@ func (a API) Manage(ctx context.Context, in adminapi.ManagementCall) (adminapi.M
 		return adminapi.ManagementAnswer{}, errDenied
 	}
 
-	scope := adminapi.ScopeOf(c.caller, in.Command, policy.AllJudged(c.caller.ID))
-	if scope == adminapi.NoScope {
+	allowed, err := access.Authorize(access.Caller{Key: c.caller}, access.MinIOCommand(in.Command, policy.AllJudged(c.caller.ID)))
+	if err != nil {
 		return adminapi.ManagementAnswer{}, errDenied
 	}
 
-	c.ownOnly = in.OwnOnly || scope == adminapi.OwnScope
+	c.ownOnly = in.OwnOnly || allowed.OwnOnly
 	out := any(nil)
-	err := unsupportedCommand(in.Method, in.Command)
+	err = unsupportedCommand(in.Method, in.Command)
 	if do := operations[in.Method+" "+in.Command]; do != nil {
 		out, err = do(c)
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -74,7 +74,8 @@ func addUser(c *call) (any, error) {
 	if err := c.mayManage(c.arg("accessKey")); err != nil {
 		return nil, err
 	}
-	if in.Policy != "" && (!c.caller.Administrates() || adminapi.ScopeOf(c.caller, "set-user-or-group-policy", nil) != adminapi.FullScope) {
+	_, cannotAttach := access.Authorize(access.Caller{Key: c.caller}, access.MinIOCommand("set-user-or-group-policy", nil))
+	if in.Policy != "" && (!c.caller.Administrates() || cannotAttach != nil) {
 		return nil, errDenied
 	}
 

@@ -4,6 +4,7 @@
 package minioadmin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -157,7 +158,7 @@ func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, err
 	}
 
 	ask := commandRequest{id: id, command: command, facts: func(keyID string) *webapi.Facts { return a.Facts(r, headers, id, keyID) }}
-	who, admission, scope, err := a.authorize(ctx, ask)
+	who, admission, allowed, err := a.authorize(ctx, ask)
 	if err != nil {
 		a.recordRefusal(r, command, id, who)
 		return nil, err
@@ -174,7 +175,7 @@ func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, err
 		return a.Trace.follow(ctx, r, query, func() bool { return a.stillAuthorized(ctx, admission, ask) })
 	}
 
-	call := adminapi.ManagementCall{KeyID: who.ID, OwnOnly: scope == adminapi.OwnScope, Method: r.Method, Command: command, Query: query}
+	call := adminapi.ManagementCall{KeyID: who.ID, OwnOnly: allowed.OwnOnly, Method: r.Method, Command: command, Query: query}
 	if call.Body, err = a.body(r, headers, id); err != nil {
 		return nil, err
 	}
@@ -193,31 +194,29 @@ type commandRequest struct {
 	facts   func(keyID string) *webapi.Facts
 }
 
-// authorize looks up the access key that signed the request, and the scope in which the key may use
+// authorize looks up the access key that signed the request, and its grants for
 // the command. Presigned URLs, temporary credentials and service accounts with a session policy may
 // use no command. If a valid key is denied, the key is returned with the error.
-func (a *API) authorize(ctx context.Context, ask commandRequest) (*catalog.Key, *access.Admission, adminapi.Scope, error) {
+func (a *API) authorize(ctx context.Context, ask commandRequest) (*catalog.Key, *access.Admission, access.Decision, error) {
 	who, err := a.Who(ask.id)
 	if err != nil {
-		return nil, nil, adminapi.NoScope, err
+		return nil, nil, access.Decision{}, err
 	}
 
 	admission := new(access.Admission)
 	k, err := admission.Admit(ctx, a.Source(), a.Now, a.View(), who)
 	if err != nil {
-		return nil, nil, adminapi.NoScope, err
+		return nil, nil, access.Decision{}, err
 	}
 
-	scope := adminapi.ScopeOf(k, ask.command, ask.facts(k.ID).Of)
-	// A service account must not change its user's password, or create another service account, which
-	// could outlive the first.
-	borrowed := scope == adminapi.OwnScope && who.Child.ID != ""
-	if ask.id.Presigned || ask.id.Token != "" || admission.Limited() || scope == adminapi.NoScope || borrowed {
-		reason := "the policies of " + k.ID + " lack the command's admin: action, or the request uses temporary, presigned or restricted credentials"
-		return k, nil, adminapi.NoScope, access.WithReason(fault.New(fault.Denied, "%s", accessDenied.Message), reason)
+	caller := access.Caller{Key: k, ServiceAccount: who.Child.ID != "", Limited: admission.Limited()}
+	allowed, denial := access.Authorize(caller, access.MinIOCommand(ask.command, ask.facts(k.ID).Of))
+	if ask.id.Presigned || ask.id.Token != "" || denial != nil {
+		reason := cmp.Or(access.Reason(denial), "temporary credentials and presigned URLs cannot use MinIO's admin API")
+		return k, nil, access.Decision{}, access.WithReason(fault.New(fault.Denied, "%s", accessDenied.Message), reason)
 	}
 	admission.Settle()
-	return k, admission, scope, nil
+	return k, admission, allowed, nil
 }
 
 // stillAuthorized repeats the authorization of a long-lived request.

@@ -11,9 +11,9 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/miniometrics"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 const metricsPath, metricsPathV3 = "/minio/v2/metrics/", "/minio/metrics/v3"
@@ -65,7 +65,7 @@ func (g *Port) mayScrape(view *control.View, header string) bool {
 	var claims jwt.RegisteredClaims
 	_, err := jwt.ParseWithClaims(raw, &claims, func(*jwt.Token) (any, error) {
 		key, principal := view.UsableKey(claims.Subject, g.Now())
-		if key == nil || key != principal && key.Policy != nil || !readsMetrics(view, principal) {
+		if key == nil || !readsMetrics(view, key, principal) {
 			return nil, jwt.ErrTokenInvalidSubject
 		}
 		var secrets jwt.VerificationKeySet
@@ -77,11 +77,11 @@ func (g *Port) mayScrape(view *control.View, header string) bool {
 	return err == nil
 }
 
-// readsMetrics reports whether the access key k is allowed the action admin:Prometheus. A cluster
-// that never ran in MinIO mode has no root user, so such a cluster accepts any key that may create
-// buckets.
-func readsMetrics(view *control.View, k *catalog.Key) bool {
-	return k.JudgeAdmin("admin:Prometheus", nil) == policy.Allowed || k.AllowCreateBucket && len(view.Owners()) == 0
+// readsMetrics reports whether a key that acts as principal is allowed the action admin:Prometheus.
+func readsMetrics(view *control.View, key, principal *catalog.Key) bool {
+	caller := access.Caller{Key: principal, ServiceAccount: key != principal, Limited: key != principal && key.Policy != nil}
+	_, err := access.Authorize(caller, access.MinIOMetrics{NoRootUser: len(view.Owners()) == 0})
+	return err == nil
 }
 
 // minioFamilies returns the metrics of one of MinIO's Prometheus endpoints, or nil for an unknown

@@ -4,6 +4,7 @@
 package sts
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -145,7 +146,7 @@ func (s *Service) serve(ctx context.Context, r *httpd.Request, out *webapi.Outco
 		return s.assumeWithWebIdentity(ctx, r, form, &out.About)
 	}
 
-	k, held, err := s.caller(ctx, r, body)
+	k, held, err := s.caller(ctx, r, body, access.STSOperation(out.Op))
 	if err != nil {
 		return nil, err
 	}
@@ -195,9 +196,9 @@ func readForm(r *httpd.Request) (body []byte, form url.Values, err error) {
 	return body, form, nil
 }
 
-// caller authenticates a request, and returns its access key and its session token, if any. For
+// caller authorizes a request, and returns its access key and its session token, if any. For
 // STS, SDKs sign the hash of the body without sending it as a header.
-func (s *Service) caller(ctx context.Context, r *httpd.Request, body []byte) (*catalog.Key, *session.Token, error) {
+func (s *Service) caller(ctx context.Context, r *httpd.Request, body []byte, op access.STSOperation) (*catalog.Key, *session.Token, error) {
 	const hashHeader = "x-amz-content-sha256"
 	signed := sigv4.Request{Method: r.Method, RawPath: r.RawPath, RawQuery: r.RawQuery, Host: r.Host, HTTP10: !r.Chunks}
 	for _, f := range r.Headers {
@@ -226,8 +227,9 @@ func (s *Service) caller(ctx context.Context, r *httpd.Request, body []byte) (*c
 	if err != nil {
 		return nil, nil, err
 	}
-	if k.Parent != "" {
-		return nil, nil, webapi.Fail(accessDenied, "This access key is a service account of %s, and cannot obtain temporary credentials: use the key of %s.", k.Parent, k.Parent)
+	caller := access.Caller{Key: cmp.Or(s.View().Key(k.Parent), k), ServiceAccount: k.Parent != ""}
+	if _, err := access.Authorize(caller, op); err != nil {
+		return nil, nil, webapi.Fail(accessDenied, "%s.", access.Reason(err))
 	}
 
 	who, err := s.Who(id)

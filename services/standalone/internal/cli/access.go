@@ -44,16 +44,24 @@ permissions, all kinds of policies, ACLs, websites and public access blocks.`,
 func accessCheck(c *command.CLI) *cobra.Command {
 	var conditions []string
 	cmd := &cobra.Command{
-		Use: "check KEY ACTION BUCKET[/OBJECT]", Short: "Simulate a request, and name the rule that decides it", Args: cobra.ExactArgs(3),
+		Use: "check KEY ACTION [BUCKET[/OBJECT]]", Short: "Simulate a request, and name the rule that decides it", Args: cobra.RangeArgs(2, 3),
 		Long: `Simulate a request, and name the grants or statements that decide it. KEY may be
-anonymous, or the name of a single sign-on user. ACTION is a policy action such as
-s3:GetObject, or read, list, write, delete or administer. For a listing, OBJECT is
-the prefix. The exit code is 0 only if the request is allowed.`,
-		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames, command.Words("read", "list", "write", "delete", "administer"), command.BucketNames),
-		Example:           "  hangar access check phone s3:PutObject photos/a.jpg\n  hangar access check anonymous read photos/a.jpg --condition aws:SourceIp=192.0.2.7",
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
+anonymous, the name of a single sign-on user, token:NAME for an admin token, or
+HANGAR_ADMIN_TOKEN. The exit code is 0 only if the request is allowed.
+
+ACTION is read, list, write, delete, administer, website, or a policy action such
+as s3:GetObject or k2v:ReadItem. For a listing, OBJECT is the prefix. No bucket is
+needed for STS (sts:AssumeRole), for mc admin (admin:ListUsers), or for an operation
+of the Admin API and the console (api:CreateKey).`,
+		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames, command.Words("read", "list", "write", "delete", "administer", "website"), command.BucketNames),
+		Example: `  hangar access check phone s3:PutObject photos/a.jpg
+  hangar access check anonymous read photos/a.jpg --condition aws:SourceIp=192.0.2.7
+  hangar access check token:on-call api:DeleteBucket`,
+		RunE: func(cmd *cobra.Command, args []string) error {
 			in := adminv2.AccessCheck{Action: args[1], Conditions: map[string][]string{}}
-			in.Bucket, in.Object, _ = strings.Cut(strings.TrimPrefix(args[2], "s3://"), "/")
+			if len(args) > 2 {
+				in.Bucket, in.Object, _ = strings.Cut(strings.TrimPrefix(args[2], "s3://"), "/")
+			}
 			for _, text := range conditions {
 				name, value, ok := strings.Cut(text, "=")
 				if !ok {
@@ -62,10 +70,8 @@ the prefix. The exit code is 0 only if the request is allowed.`,
 				in.Conditions[name] = append(in.Conditions[name], value)
 			}
 
-			if args[0] != adminv2.PrincipalAnonymous {
-				if in.AccessKeyID, err = findKeyOrPerson(c, cmd, args[0]); err != nil {
-					return err
-				}
+			if err := setCaller(c, cmd, &in, args[0]); err != nil {
+				return err
 			}
 
 			d, err := command.Fetch(c, cmd, adminclient.CheckAccess(in))
@@ -80,6 +86,20 @@ the prefix. The exit code is 0 only if the request is allowed.`,
 	}
 	cmd.Flags().StringArrayVar(&conditions, "condition", nil, "the value of a condition key, such as aws:SecureTransport=true (repeatable)")
 	return cmd
+}
+
+// setCaller resolves the argument KEY of a check.
+func setCaller(c *command.CLI, cmd *cobra.Command, in *adminv2.AccessCheck, word string) (err error) {
+	switch token, isToken := strings.CutPrefix(word, "token:"); {
+	case word == adminv2.PrincipalAnonymous:
+	case token == catalog.ConfiguredTokenName:
+		in.AdminTokenID = token
+	case isToken:
+		in.AdminTokenID, err = c.FindAdminToken(cmd, token)
+	default:
+		in.AccessKeyID, err = findKeyOrPerson(c, cmd, word)
+	}
+	return err
 }
 
 // findKeyOrPerson is like CLI.FindKey, and also accepts the plain name of a single sign-on user.

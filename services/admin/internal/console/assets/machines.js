@@ -141,7 +141,7 @@ export default async function machinesPage(place) {
   };
   // Stale advice on which machine may fail is worse than none.
   const refresh = () => draw().catch((e) => redraw(body, el('div', { class: 'banner bad' }, icon('bad'), el('div', {}, 'The machines cannot be listed: ', e.message))));
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Machines'), may('*') && el('button', { class: 'first end', onclick: invite }, 'Invite a machine')), body);
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Machines'), may('InviteMachine') && el('button', { class: 'first end', onclick: invite }, 'Invite a machine')), body);
   await draw();
   const timer = setInterval(() => { if (!document.hidden && !document.querySelector('dialog')) refresh(); }, 4000);
   return () => clearInterval(timer);

@@ -11,7 +11,7 @@ function words({ roles, safety }) {
   const keepers = roles.filter((r) => r.service === 'blocks' && r.capacity > 0 && !r.witness);
   if (!safety || keepers.length === 0 || keepers.some((r) => r.disk)) return null;
   if (keepers.length === 1) {
-    return ['One copy on one machine: a dead disk loses data.', 'A second machine would keep a second copy, and with a third, any one machine could be offline. ', may('*') ? [el('a', { href: link('machines') }, 'Invite a machine'), '.'] : [command('hangar invite'), ' prints the command to run there.']];
+    return ['One copy on one machine: a dead disk loses data.', 'A second machine would keep a second copy, and with a third, any one machine could be offline. ', may('InviteMachine') ? [el('a', { href: link('machines') }, 'Invite a machine'), '.'] : [command('hangar invite'), ' prints the command to run there.']];
   }
   if (safety.mayBeLost.nodes === 0) {
     return ['One copy of everything: a dead disk loses data.', 'More machines make the store larger, not safer. For more copies, choose Options on the Layout page.'];

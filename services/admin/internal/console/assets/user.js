@@ -8,7 +8,8 @@
  * @property {string} account
  * @property {string} name
  * @property {string[]} scope
- * @property {string[]} [readOnly]
+ * @property {string[]} operations
+ * @property {string[]} [sandboxedHosts]
  * @property {string} s3
  * @property {string} sharedS3
  * @property {string} region
@@ -40,4 +41,4 @@ export const inScope = (name) => me.kind !== "key" && (me.scope.includes("*") ||
  * may reports whether the user may call an operation of the Admin API.
  * @param {string} operation
  */
-export const may = (operation) => inScope(operation) || Boolean(me.readOnly?.includes(operation));
+export const may = (operation) => me.operations.includes(operation);

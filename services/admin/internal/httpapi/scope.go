@@ -1,0 +1,79 @@
+package httpapi
+
+import (
+	"net/http"
+	"slices"
+
+	"hangar.example/hangar.git/services/admin/internal/console"
+	"hangar.example/hangar.git/services/internal/access"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
+)
+
+const (
+	// scopeMetrics in a token's scope opens /metrics.
+	scopeMetrics = "Metrics"
+	// ownToken describes the token of the request.
+	ownToken = "GetCurrentAdminTokenInfo"
+)
+
+// fullScopeOperations need the scope "*". A joined machine and an added disk get all secrets, a recovery
+// adds disks and changes objects in every bucket, and a sign-in link has full access.
+var fullScopeOperations = []string{"InviteMachine", "UpdateDisks", "PlanRecovery", "ApplyRecovery", "MergeRecoverySources", "CreateConsoleLink"}
+
+// adminOperations describes each operation to package access, by name.
+func adminOperations(all []operation) map[string]access.AdminOperation {
+	names := []string{scopeMetrics}
+	for _, o := range all {
+		names = append(names, o.Name)
+	}
+
+	readOnly := readOnlyOperations(all)
+	described := map[string]access.AdminOperation{}
+	for _, name := range names {
+		described[name] = access.AdminOperation{
+			Name: name, ReadOnly: slices.Contains(readOnly, name), NeedsFullScope: slices.Contains(fullScopeOperations, name), NeedsNoScope: name == ownToken,
+		}
+	}
+	return described
+}
+
+// allows reports whether a caller has a grant for an operation.
+func (s *Server) allows(caller access.Caller, operation string) bool {
+	_, err := access.Authorize(caller, s.operations[operation])
+	return err == nil
+}
+
+// callerOf returns the credential as which a console session acts.
+func callerOf(v *control.View, session console.Session) access.Caller {
+	switch session.Kind {
+	case console.ByConfigured:
+		return access.Caller{Configured: true}
+	case console.ByToken:
+		return access.Caller{Token: v.Token(session.ID)}
+	case console.ByKey:
+		return access.Caller{Key: v.Key(session.ID)}
+	}
+	return access.Caller{}
+}
+
+// allowedOperations returns the sorted names of the operations that a caller may call.
+func (s *Server) allowedOperations(caller access.Caller) []string {
+	names := []string{}
+	for name := range s.operations {
+		if s.allows(caller, name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+var noSecretScope = &apiError{http.StatusForbidden, "AccessDenied", "this admin token cannot reveal secret keys: its scope needs " + catalog.ScopeKeySecrets}
+
+// mayRevealSecrets reports whether the caller may read the secrets of existing access keys. Unlike
+// GetKeyInfo without secrets, that is not read-only.
+func mayRevealSecrets(c call) bool {
+	_, err := access.Authorize(access.Caller{Configured: c.token == nil, Token: c.token}, access.AdminOperation{Name: catalog.ScopeKeySecrets})
+	return err == nil
+}
