@@ -137,6 +137,35 @@ func TestConsoleDetectsThatItSharesItsHost(t *testing.T) {
 	}
 }
 
+func TestConsoleDoesNotTrustAHostWhoseGatewayIsDown(t *testing.T) {
+	t.Parallel()
+	addr, gateway := harness.FreeAddr(t), harness.FreeAddr(t)
+	console := "http://" + addr + "/ui"
+	s := startMinIOMode(t)
+	startNginx(t, fmt.Sprintf("server { listen %s; location /ui/ { proxy_pass %s/; proxy_set_header Host $http_host; } location / { proxy_pass http://%s; } }", addr, s.Admin, gateway), addr)
+
+	b := consoletest.Open(t)
+	signInWithKey := func() {
+		b.Load(console+"/console/", "[name=id]")
+		b.Fill("Access key", minioRoot.AccessKeyID)
+		b.Fill("Secret key", minioRoot.SecretAccessKey)
+		b.Press("Sign in")
+	}
+	signInWithKey()
+	b.Shows("does not answer")
+
+	b.SignIn(console, harness.AdminToken)
+	b.Press("Sign out")
+	b.Shows("Your files")
+	signInWithKey()
+	b.Shows("Signed in as")
+
+	header, _ := s.must(s.signed(minioRoot, "GET", s.S3+"/", ""))
+	if got := header.Get("Content-Security-Policy"); !strings.HasPrefix(got, "sandbox") {
+		t.Errorf("the policy of the gateway on that host: got %q, want a sandbox", got)
+	}
+}
+
 func TestServiceAccountsShareTheirUsersConsoleTransfers(t *testing.T) {
 	t.Parallel()
 	s := startMinIOMode(t)
