@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -80,15 +81,12 @@ func TestTokensOpenWhatTheyShould(t *testing.T) {
 		}
 		for what, tok := range map[string]string{"the admin token": admin, "a token of its scope": right[name], "a token for everything": everything} {
 			s.token = tok
-			// Who has a link to the console may everything.
-			gives := name == "CreateConsoleLink" && what == "a token of its scope"
-			if a := s.call(o.method, o.path, nil); (a.status == http.StatusForbidden) != gives {
+			refused := slices.Contains(needsFullScope, name) && what == "a token of its scope"
+			if a := s.call(o.method, o.path, nil); (a.status == http.StatusForbidden) != refused {
 				t.Errorf("%s with %s: %s", name, what, a.body)
 			}
 		}
 	}
-	s.token = right["InviteMachine"] // a machine that joins may everything
-	s.want(403, "POST", "/v2/InviteMachine", m{})
 	for _, path := range []string{"/v2/Unknown", "/v2/ListKeys/"} {
 		s.token = ""
 		if a := s.call("GET", path, nil); a.status != http.StatusBadRequest {
