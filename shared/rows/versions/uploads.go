@@ -39,7 +39,13 @@ type HeldUpload struct {
 	Metadata record.Metadata
 	// Attributes are those that the object gets.
 	Attributes record.Attributes
+	// InDoubt is set if the write of an earlier completion may still take effect: see Store.Fence.
+	// GiveUp passes it on to the next holder.
+	InDoubt bool
 }
+
+// expiredHold marks an upload as in doubt, like the hold of a process that has crashed.
+var expiredHold = time.UnixMilli(1)
 
 // ErrHeld says that somebody else is ending the upload.
 var ErrHeld = errors.New("the upload is being completed or aborted; try again")
@@ -63,12 +69,22 @@ func (u Uploads) Hold(ctx context.Context, bucket object.BucketID, key string, i
 		if held.Metadata, held.Attributes, err = record.DecodeUploadBody(current.Value.Body); err != nil {
 			return nil, err
 		}
+		held.InDoubt = held.Head.Completing()
 		held.Head.CompletingUntil = now.Add(HoldTime)
 		value := *current.Value
 		value.Head = held.Head.Append(nil)
 		return &value, nil
 	})
 	return held, err
+}
+
+// Fence decides every earlier write of an object whose outcome is unknown: each has taken effect when
+// Fence returns, or never will. A read is not enough, because it can miss a write at a minority.
+func (s Store) Fence(ctx context.Context, at Location) error {
+	_, err := s.Rows.Update(ctx, record.ObjectKey(at.Bucket, at.Key), func(current metaapi.Row) (*metaapi.Value, error) {
+		return current.Value, nil
+	})
+	return err
 }
 
 // errNotHeld ends an attempt to give up what another holds by now.
@@ -88,6 +104,9 @@ func (u Uploads) GiveUp(ctx context.Context, held HeldUpload) error {
 			return nil, errNotHeld
 		}
 		head.CompletingUntil = time.Time{}
+		if held.InDoubt {
+			head.CompletingUntil = expiredHold
+		}
 		value := *current.Value
 		value.Head = head.Append(nil)
 		return &value, nil

@@ -91,8 +91,15 @@ func (s *completer) CompleteUpload(ctx context.Context, in CompleteInput) (Info,
 	if !in.If.IsZero() {
 		in.If.Since = held.Head.Started
 	}
+	if held.InDoubt { // both completions would share one content row
+		if err := s.internal.versions.Fence(ctx, in.object()); err != nil {
+			s.giveUp(ctx, held)
+			return Info{}, err
+		}
+	}
 	info, unused, err := s.complete(ctx, in, held)
 	if err != nil {
+		held.InDoubt = fault.Is(err, fault.Indeterminate)
 		s.giveUp(ctx, held)
 		return Info{}, err
 	}
