@@ -561,7 +561,8 @@ const farAhead = 60_000_000
 // report every operation below that mark as possibly seen. The refusals are then the only proof.
 //
 // Other refusals do not count, because they may answer the second delivery of an accepted request.
-// Below a low mark, that would need a tombstone to be written and collected between the deliveries.
+// Below a low mark, that would need a tombstone to be written and collected between the deliveries. A
+// request that is known to be resent therefore counts only below a mark that is far ahead.
 func (c *Coordinator) declined() Set {
 	s := c.idle
 	for i := range c.replies {
@@ -571,7 +572,12 @@ func (c *Coordinator) declined() Set {
 		}
 
 		belowFutureMark := r.Seen && r.High.InFuture(c.clock.now())
-		if belowFutureMark || r.High.Time-c.req.Row.Tag.Time > farAhead {
+		farBelow := r.High.Time-c.req.Row.Tag.Time > farAhead
+		proof := belowFutureMark || farBelow
+		if r.Resent {
+			proof = r.Seen && farBelow
+		}
+		if proof {
 			s |= 1 << i
 		}
 	}

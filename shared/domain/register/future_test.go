@@ -170,3 +170,37 @@ func TestRefusedDuplicateStaysUndecided(t *testing.T) {
 		wantEnd(t, c, c.Expire(), Indeterminate)
 	}
 }
+
+// A gateway whose clock is ahead overwrites the row between two deliveries of a write, so often that the
+// replicas no longer know the write.
+func TestResentWriteBelowFutureTagsIsNotRepeated(t *testing.T) {
+	future := time.Hour.Microseconds()
+	c := NewPut(testClock(), DefaultTiming(), newValue("new"))
+	e := want(t, c.Start(three), Send)
+	round, request := e.Round, *e.Request
+
+	replicas := make([]State, 3)
+	for member := range replicas {
+		Handle(&replicas[member], Tag{}, request) // the answer is lost
+		for i := range int64(RingSize + 1) {
+			tag := at(future + i)
+			Handle(&replicas[member], Tag{}, Request{Kind: Apply, Row: Row{Tag: tag, Op: tag, Value: newValue("other")}})
+		}
+
+		refusal, _, _ := Handle(&replicas[member], Tag{}, request)
+		refusal.Resent = true
+		if next := c.Answer(round, member, &refusal); next.Do != Wait {
+			e = next
+		}
+	}
+
+	if e.Do == Pause {
+		e = c.Resume(three)
+	}
+	runAgainst(c, e, replicas, Tag{}, Tag{}, Tag{})
+	for member, r := range replicas {
+		if got := string(r.Value.Head); got != "other" {
+			t.Errorf("replica %d: got the value %q, want the last overwrite", member, got)
+		}
+	}
+}

@@ -147,6 +147,8 @@ type Reply struct {
 	// A Refused Apply has Seen if its operation is below the low mark, and was never in the present row.
 	Seen   bool
 	SeenAt Tag
+	// Resent is set by the transport if the replica may have received the request before.
+	Resent bool
 	// Earlier has the tags that AskOp was accepted under before SeenAt, from the last one
 	// back as far as they are known. A zero Tag at the end says that there was none before.
 	Earlier []Tag

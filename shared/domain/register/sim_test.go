@@ -467,7 +467,7 @@ func (o *operation) send(e Effect) {
 					return // the first copy has the say
 				}
 				if handled && reply.Code == Refused {
-					reply.Seen = false // as metaclient does for a resent request
+					reply.Resent = true // as metaclient does
 				}
 				if handled = true; !ok {
 					failure = Absent // it serves nothing of the row yet

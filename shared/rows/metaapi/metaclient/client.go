@@ -540,7 +540,7 @@ func (o *operation) reply(round, member int, reply *register.Reply, err error, a
 		o.err = errBehind
 	case reply.Code == register.Refused && again:
 		refusal := *reply
-		refusal.Seen = false // the first delivery may have been in a row that was collected since
+		refusal.Resent = true
 		return o.co.Answer(round, member, &refusal)
 	default:
 		return o.co.Answer(round, member, reply)
