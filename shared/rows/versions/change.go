@@ -142,10 +142,14 @@ func (c *Change) Put(head record.ObjectHead, content []byte) error {
 			return err
 		}
 	}
+	c.putLatest(head, content)
+	return nil
+}
+
+func (c *Change) putLatest(head record.ObjectHead, content []byte) {
 	c.demoteLatest()
 	c.exists, c.object.ObjectHead, c.object.Content = true, head, content
 	c.made, c.content = &head, content
-	return nil
 }
 
 // Made reports whether the change adds a version. If the new version replaces a null version,

@@ -214,11 +214,13 @@ type WriteConditions struct {
 	newTags bool
 	// replica is no condition: it says that the write is of a replica.
 	replica *Replica
+	// early is no condition either: it may hold the id of the new version.
+	early *EarlyIDs
 }
 
 // IsZero reports whether there is no condition.
 func (c WriteConditions) IsZero() bool {
-	return c == WriteConditions{Bypass: c.Bypass, replica: c.replica}
+	return c == WriteConditions{Bypass: c.Bypass, replica: c.replica, early: c.early}
 }
 
 // Body is the content of a Put or part. Its Reader must return an error, not
@@ -305,6 +307,8 @@ type CopyInput struct {
 	Checksum ChecksumAlgorithm
 	// SourceSecret is the key that the source was encrypted with, Secret that for the copy.
 	SourceSecret, Secret *clientkey.Key
+	// Early may be nil.
+	Early *EarlyIDs
 	// modified is the modification time of a clone, or zero for now.
 	modified time.Time
 }
@@ -393,6 +397,8 @@ type PartCopyInput struct {
 	Range    *Range
 	// SourceSecret is the key that the source was encrypted with, Secret that of the upload.
 	SourceSecret, Secret *clientkey.Key
+	// Early may be nil.
+	Early *EarlyIDs
 }
 
 // PartInfo is a stored part.

@@ -109,7 +109,17 @@ func (s *committer) putVersion(ctx context.Context, at Location, head *record.Ob
 			return err
 		}
 	}
-	return s.addVersion(ctx, at, head, body, cond, func(c *versions.Change) error { return c.Put(*head, body) })
+
+	reserved, err := cond.early.beginCommit(head.Named)
+	if err != nil {
+		return err
+	}
+	return s.addVersion(ctx, at, head, body, cond, func(c *versions.Change) error {
+		if reserved.IsNull() {
+			return c.Put(*head, body)
+		}
+		return c.PutReserved(*head, body, reserved)
+	})
 }
 
 // addVersion adds a version to the object with the given callback, if the preconditions hold.

@@ -41,6 +41,7 @@ func (s *copier) Copy(ctx context.Context, in CopyInput) (Info, error) {
 	if err := checkNew(in.Target.Key, in.Metadata); err != nil {
 		return Info{}, err
 	}
+	in.If.early = in.Early
 	var last error
 	for range copyAttempts {
 		f, err := s.reader.find(ctx, in.Source)
@@ -57,6 +58,9 @@ func (s *copier) Copy(ctx context.Context, in CopyInput) (Info, error) {
 		}
 		if info.Size > MaxPartBytes {
 			return Info{}, invalid("The specified copy source is larger than the maximum allowable size for a copy source: %d", int64(MaxPartBytes))
+		}
+		if err := in.Early.beginTransfer(source, s.reserveID(in.Target)); err != nil {
+			return Info{}, err
 		}
 		metadata := in.Metadata
 		if !in.ReplaceMetadata {
@@ -94,6 +98,17 @@ func (s *copier) Copy(ctx context.Context, in CopyInput) (Info, error) {
 		return Info{}, fault.Wrap(fault.Conflict, last, "%q", in.Source.Key)
 	}
 	return Info{}, fault.Wrap(fault.Corrupt, last, "content of %q is missing", in.Source.Key)
+}
+
+// reserveID returns the function that reserves the id of the next version at a location, or nil if that
+// version gets none.
+func (s *copier) reserveID(at Location) func(context.Context) (record.VersionName, error) {
+	if s.versioning(at.Bucket) != Enabled {
+		return nil
+	}
+	return func(ctx context.Context) (record.VersionName, error) {
+		return s.internal.versions.Reserve(ctx, at.object())
+	}
 }
 
 // makeWhole makes the copy one piece, as S3's are: with the MD5 of its content and

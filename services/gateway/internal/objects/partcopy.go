@@ -21,6 +21,9 @@ func (s *uploader) UploadPartCopy(ctx context.Context, in PartCopyInput) (PartIn
 	target := PartInput{Location: in.Location, Upload: in.Upload, Number: in.Number, Secret: in.Secret}
 	for attempt := 1; ; attempt++ {
 		f, source, err := s.findCopySource(ctx, in)
+		if err == nil {
+			err = in.Early.beginTransfer(source.VersionID, nil)
+		}
 		if err != nil {
 			return PartInfo{}, err
 		}

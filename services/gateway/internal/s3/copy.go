@@ -132,7 +132,8 @@ func (a *API) copyObject(c *call) (*httpd.Response, error) {
 		return nil, err
 	}
 	c.recordEncryption(c.sseKey == nil && a.encryptsAtRest(), c.keyName()) // which an early answer tells too
-	return a.serveWithKeepAlive(c, func(ctx context.Context) (*httpd.Response, error) {
+	in.Early = new(objects.EarlyIDs)
+	return a.serveWithKeepAlive(c, in.Early, func(ctx context.Context) (*httpd.Response, error) {
 		info, err := c.store().Copy(ctx, in)
 		if err != nil {
 			return nil, c.sourceHidden(ofMarker(err))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -27,11 +28,11 @@ type slowResult struct {
 }
 
 // serveWithKeepAlive runs an operation and returns its response, if the operation finishes within
-// earlyResponseAfter. If the operation takes longer, the client gets status 200 and the XML
-// declaration at once, followed later by the result or an error document. S3 behaves the same way,
-// and S3 clients look for errors in responses with status 200. If the client disconnects, the
+// earlyResponseAfter. If the operation takes longer, the client gets status 200, the version ids from
+// early and the XML declaration at once, followed later by the result or an error document. S3 behaves the
+// same way, and S3 clients look for errors in responses with status 200. If the client disconnects, the
 // operation is canceled.
-func (a *API) serveWithKeepAlive(c *call, do slowOperation) (*httpd.Response, error) {
+func (a *API) serveWithKeepAlive(c *call, early *objects.EarlyIDs, do slowOperation) (*httpd.Response, error) {
 	if !c.req.Chunks {
 		return do(c.ctx)
 	}
@@ -46,7 +47,16 @@ func (a *API) serveWithKeepAlive(c *call, do slowOperation) (*httpd.Response, er
 	case <-time.After(earlyResponseAfter):
 	}
 
+	versionID, sourceVersionID, ok := early.Announce(ctx)
+	if !ok { // only the commit is left, or the metadata is unavailable
+		out := <-done
+		cancel()
+		return out.resp, out.err
+	}
+
 	resp := c.respondBody(xmlType, nil)
+	resp.Set(hdrVersion, versionID)
+	resp.Set(hdrFromVersion, sourceVersionID)
 	resp.Stream, resp.Length = &keepAliveReader{c: c, cancel: cancel, done: done, rest: []byte(s3xml.Declaration)}, -1
 	return resp, nil
 }

@@ -123,7 +123,8 @@ func (a *API) uploadPartCopy(c *call) (*httpd.Response, error) {
 			return nil, badArgument(hdrCopyRange, text, "The x-amz-copy-source-range value must be of the form bytes=first-last where first and last are the zero-based offsets of the first and last bytes to copy")
 		}
 	}
-	return a.serveWithKeepAlive(c, func(ctx context.Context) (*httpd.Response, error) {
+	in.Early = new(objects.EarlyIDs)
+	return a.serveWithKeepAlive(c, in.Early, func(ctx context.Context) (*httpd.Response, error) {
 		part, err := c.store().UploadPartCopy(ctx, in)
 		if err != nil {
 			return nil, c.sourceHidden(ofMarker(err))
@@ -257,7 +258,7 @@ func (a *API) serveCompletion(c *call, in *objects.CompleteInput) (*httpd.Respon
 	if c.bucket.Versioning == setting.Enabled {
 		return complete(c.ctx)
 	}
-	return a.serveWithKeepAlive(c, complete)
+	return a.serveWithKeepAlive(c, new(objects.EarlyIDs), complete)
 }
 
 // wholeSize is what the client says that an object in parts will have; -1 if it
