@@ -50,8 +50,9 @@ var cors = &definition[CORS, corsDocument]{
 	about: About{Name: "cors", S3: S3{
 		Query: "cors", Root: "CORSConfiguration", Get: "GetBucketCors", Put: "PutBucketCors", Delete: "DeleteBucketCors", Status: 200,
 	}},
-	field: func(s *Settings) *CORS { return &s.CORS },
-	valid: validCORS,
+	field:      func(s *Settings) *CORS { return &s.CORS },
+	valid:      validCORS,
+	checkState: checkNewOrigins,
 	read: func(d *corsDocument) (CORS, error) {
 		if len(d.Rules) == 0 {
 			return nil, malformed("there are no rules")

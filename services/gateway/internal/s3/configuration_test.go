@@ -14,7 +14,7 @@ func TestCORSConfiguration(t *testing.T) {
 	document := func(inner string) []byte {
 		return []byte(`<CORSConfiguration><CORSRule><AllowedMethod>GET</AllowedMethod>` + inner + `</CORSRule></CORSConfiguration>`)
 	}
-	rule := document(`<AllowedOrigin>https://a.test?&lt;</AllowedOrigin><MaxAgeSeconds>5</MaxAgeSeconds><ID>r</ID>`)
+	rule := document(`<AllowedOrigin>https://a.test</AllowedOrigin><MaxAgeSeconds>5</MaxAgeSeconds><ID>r&lt;</ID>`)
 	e.request(owner, "GET", target, nil).want(t, "nothing set", 404, "NoSuchCORSConfiguration")
 	for _, method := range []string{"PUT", "DELETE"} {
 		e.request(reader, method, target, rule).want(t, method+" by who does not own the bucket", 403, "AccessDenied")
@@ -33,7 +33,7 @@ func TestCORSConfiguration(t *testing.T) {
 	many := append(append(one[:from:from], bytes.Repeat(one[from:to], 101)...), one[to:]...)
 	e.request(owner, "PUT", target, many).want(t, "101 rules", 400, "InvalidRequest")
 
-	const want = `<CORSRule><ID>r</ID><AllowedMethod>GET</AllowedMethod><AllowedOrigin>https://a.test?&lt;</AllowedOrigin><MaxAgeSeconds>5</MaxAgeSeconds></CORSRule></CORSConfiguration>`
+	const want = `<CORSRule><ID>r&lt;</ID><AllowedMethod>GET</AllowedMethod><AllowedOrigin>https://a.test</AllowedOrigin><MaxAgeSeconds>5</MaxAgeSeconds></CORSRule></CORSConfiguration>`
 	if a := e.request(reader, "GET", target, nil); a.StatusCode != http.StatusOK || !strings.HasSuffix(a.body, want) {
 		t.Errorf("after refusals: %d %s", a.StatusCode, a.body)
 	}

@@ -131,7 +131,7 @@ func TestEachObjectIsItsOnlyVersion(t *testing.T) {
 // encodings, other namespaces and any order of elements.
 func TestHandwrittenDocuments(t *testing.T) {
 	e := start(t, setup{})
-	const inner = "<AllowedMethod>GET</AllowedMethod><AllowedOrigin>https://ä.test</AllowedOrigin><ID>ä</ID>"
+	const inner = "<AllowedMethod>GET</AllowedMethod><AllowedOrigin>https://a.test</AllowedOrigin><ID>ä</ID>"
 	const plain = "<CORSConfiguration><CORSRule>" + inner + "</CORSRule></CORSConfiguration>"
 	for name, doc := range map[string]string{
 		"no namespace":        plain,
@@ -142,14 +142,14 @@ func TestHandwrittenDocuments(t *testing.T) {
 		"another namespace":   strings.Replace(plain, "<CORSConfiguration", `<CORSConfiguration xmlns="https://s3.amazonaws.com/doc/2006-03-01"`, 1),
 		"a prefix":            `<s:CORSConfiguration xmlns:s="http://s3.amazonaws.com/doc/2006-03-01/"><s:CORSRule>` + strings.NewReplacer("</", "</s:", "<", "<s:").Replace(inner) + "</s:CORSRule></s:CORSConfiguration>",
 		"comments and spaces": "\r\n<!-- for the app -->\r\n" + strings.ReplaceAll(plain, "><", ">\r\n\t<!-- -->\r\n<") + "\r\n\r\n",
-		"CDATA":               strings.Replace(plain, "https://ä.test", "<![CDATA[https://ä.test]]>", 1),
-		"another order":       "<CORSConfiguration><CORSRule><ID>ä</ID><AllowedOrigin>https://ä.test</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>",
+		"CDATA":               strings.Replace(plain, "https://a.test", "<![CDATA[https://a.test]]>", 1),
+		"another order":       "<CORSConfiguration><CORSRule><ID>ä</ID><AllowedOrigin>https://a.test</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>",
 	} {
 		e.request(owner, "DELETE", "/photos?cors", nil)
 		if a := e.request(owner, "PUT", "/photos?cors", []byte(doc)); a.StatusCode != http.StatusOK {
 			t.Errorf("%s: %d %s", name, a.StatusCode, a.body)
 		}
-		const want = "<CORSRule><ID>ä</ID><AllowedMethod>GET</AllowedMethod><AllowedOrigin>https://ä.test</AllowedOrigin></CORSRule>"
+		const want = "<CORSRule><ID>ä</ID><AllowedMethod>GET</AllowedMethod><AllowedOrigin>https://a.test</AllowedOrigin></CORSRule>"
 		if a := e.request(owner, "GET", "/photos?cors", nil); !strings.Contains(a.body, want) {
 			t.Errorf("%s was read as %s", name, a.body)
 		}
