@@ -99,8 +99,10 @@ func exportRules(c *mcCall, t target) error {
 
 func importRules(c *mcCall, t target) error {
 	config := lifecycle.NewConfiguration()
-	if err := json.NewDecoder(os.Stdin).Decode(config); err != nil {
-		return fmt.Errorf("standard input: %w", err)
+	decoder := json.NewDecoder(os.Stdin)
+	decoder.DisallowUnknownFields() // a rule without its mistyped filter would expire the whole bucket
+	if err := decoder.Decode(config); err != nil {
+		return fmt.Errorf("standard input: %w: see the output of mc ilm rule export; a Filter has Prefix, Tag, And, ObjectSizeLessThan or ObjectSizeGreaterThan", err)
 	}
 	if config.Empty() {
 		return errors.New("standard input has no lifecycle rules")
