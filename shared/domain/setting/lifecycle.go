@@ -202,10 +202,22 @@ func ParseHistory(text string) (days int32, err error) {
 	return int32(d / day), nil
 }
 
+// SplitHistory returns the rule of WithHistory, if there is one, and all other rules.
+func (l Lifecycle) SplitHistory() (history, others Lifecycle) {
+	for _, r := range l {
+		if r.ID == historyRuleID {
+			history = append(history, r)
+		} else {
+			others = append(others, r)
+		}
+	}
+	return history, others
+}
+
 // WithHistory returns l with a rule that expires noncurrent versions after the given number of
 // days, or without that rule for 0. All other rules stay.
 func (l Lifecycle) WithHistory(days int32) Lifecycle {
-	l = slices.DeleteFunc(slices.Clone(l), func(r LifecycleRule) bool { return r.ID == historyRuleID })
+	_, l = l.SplitHistory()
 	if days == 0 {
 		return l
 	}

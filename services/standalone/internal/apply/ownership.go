@@ -49,7 +49,7 @@ func (r *resource) mayPrune(part string) bool {
 		return true
 	case !r.owns(adoptedPrefix + part):
 		return false
-	case part == "cors", part == "lifecycle":
+	case part == "cors", part == lifecyclePart, part == historyPart:
 		return r.file.Has(r.path) // a bucket that leaves the file keeps working as before
 	}
 	return grantsAccess(part)

@@ -133,14 +133,16 @@ func (s *server) post(operation string, query url.Values, body any) adminclient.
 // records returns all stored records of buckets and keys.
 func (s *server) records() string { return string(s.post("ExportControlRecords", nil, nil).JSON) }
 
-func (s *server) bucketID(name string) string {
+func (s *server) bucketID(name string) string { return string(s.bucket(name).ID) }
+
+func (s *server) bucket(name string) adminv2.BucketInfo {
 	s.t.Helper()
 	var info adminv2.BucketInfo
 	a, err := s.api.Call(s.t.Context(), adminclient.Request{Method: http.MethodGet, Operation: "GetBucketInfo", Query: url.Values{"globalAlias": {name}}})
 	if err := errors.Join(err, a.Decode(&info)); err != nil {
 		s.t.Fatal(err)
 	}
-	return string(info.ID)
+	return info
 }
 
 // s3 sends a request for "bucket/key?query", and returns the status and the body.

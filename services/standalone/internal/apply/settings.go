@@ -34,14 +34,20 @@ func (b *bucketPlan) planSettings() error {
 	values, result := map[string]any{}, b.stored.Info.Settings
 	for _, kind := range setting.Kinds() {
 		name, value := kind.About().Name, kind.Value(&want)
-		declared := b.file.Has(b.path.With(name)) || name == "lifecycle" && b.want.History != ""
+		declared := b.file.Has(b.path.With(name))
 		if name == applyfile.ReplicationSetting || name == "logging" && skipLogging || !declared && slices.Contains(permanentSettings, name) {
 			b.live[name] = true
 			continue
 		}
 
-		c, differs := b.diff(name, applyfile.Inline(name, kind.Value(&b.have.Settings)), applyfile.Inline(name, value), declared)
-		if !differs {
+		var found []Change
+		if name == lifecyclePart {
+			found, want.Lifecycle = b.diffLifecycle()
+			value = kind.Value(&want)
+		} else if c, differs := b.diff(name, applyfile.Inline(name, kind.Value(&b.have.Settings)), applyfile.Inline(name, value), declared); differs {
+			found = []Change{c}
+		}
+		if found == nil {
 			continue
 		}
 		if err := applyfile.Set(&result, name, value); err != nil {
@@ -50,7 +56,7 @@ func (b *bucketPlan) planSettings() error {
 		if err := b.checkSupport(name); err != nil {
 			return err
 		}
-		changes = append(changes, c)
+		changes = append(changes, found...)
 		values[name] = value
 	}
 	if len(changes) > 0 {
@@ -73,12 +79,6 @@ func (b *bucketPlan) updateSettings(values map[string]any) func(context.Context)
 // referenced keys and buckets. It returns errSkipped if logging refers to a missing one.
 func (b *bucketPlan) boundSettings() (s setting.Settings, err error) {
 	s = b.want.Settings
-	if b.want.History != "" {
-		if !b.file.Has(b.path.With("lifecycle")) {
-			s.Lifecycle = b.have.Lifecycle
-		}
-		s.Lifecycle = s.Lifecycle.WithHistory(b.want.HistoryDays)
-	}
 	if s.Policy != nil {
 		for _, id := range s.Policy.Principals() {
 			if b.isDeletedPrincipal(id) {
