@@ -48,6 +48,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/sealkey/keyservice"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/quantity"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -72,7 +73,7 @@ type Config struct {
 
 	MaxLevel feature.Level `env:"HANGAR_MAX_FEATURE_LEVEL" envDefault:"0" desc:"Feature level above which an upgraded cluster does not rise, so that it can be rolled back: 20 for release 1.3. 0 sets no limit"`
 
-	UploadExpiry time.Duration `env:"HANGAR_UPLOAD_EXPIRY" envDefault:"0s" desc:"Abort multipart uploads that have had no new part for this long, unless a lifecycle rule covers them or they began before this was set. 0s keeps them, as AWS does"`
+	UploadExpiry quantity.Retention `env:"HANGAR_UPLOAD_EXPIRY" envDefault:"0s" desc:"Abort multipart uploads that have had no new part for this long, unless a lifecycle rule covers them or they began before this was set. 0s keeps them, as AWS does"`
 
 	ACME acmecert.Config
 
@@ -100,8 +101,6 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_ADMIN_TOKEN (or HANGAR_ADMIN_TOKEN_FILE) must be set")
 	case len(c.Token) < minTokenBytes:
 		return fmt.Errorf("HANGAR_ADMIN_TOKEN must have at least %d characters", minTokenBytes)
-	case c.UploadExpiry < 0:
-		return errors.New("HANGAR_UPLOAD_EXPIRY must not be less than 0s")
 	case c.MaxLevel < 0:
 		return errors.New("HANGAR_MAX_FEATURE_LEVEL must be a feature level, or 0 for no limit")
 	case c.MaxLevel != 0 && c.MaxLevel < feature.Oldest:
@@ -270,7 +269,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	s.ops.Recovery.Disks = deps.Disks
 	s.restorer = &controlrestore.Restorer{Conn: deps.Conn, Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Log: deps.Log, Jobs: deps.Jobs}
 	s.expiry = &uploadexpiry.Record{Buckets: s.ops.Buckets, Dir: deps.Dir}
-	s.ops.Buckets.UploadExpiry = s.expiry.Load(cfg.UploadExpiry)
+	s.ops.Buckets.UploadExpiry = s.expiry.Load(time.Duration(cfg.UploadExpiry))
 	deps.Warn("uploads", s.ops.Buckets.AbandonedUploads)
 	s.auditor = s.newAuditor()
 	s.day = reports.NewRecorder(s.ops.Reports, deps.Dir)

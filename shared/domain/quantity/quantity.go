@@ -123,6 +123,9 @@ const longest = 100 * 365 * day
 // Span parses a duration of up to a hundred years, such as 90m, 1h30m, 1.5h, 30d, 2 weeks, P1DT12H, or 0.
 func Span(text string) (time.Duration, error) {
 	wrong := fmt.Errorf("time span %q: want a number with s, m, h, d, w or y, such as 12h or 30d", text)
+	if monthPosition.MatchString(text) {
+		return 0, monthsOrMinutes(text)
+	}
 	if d, err := time.ParseDuration(text); err == nil && d >= 0 && d <= longest { // handles 0 and 1m0.5s, among others
 		return d, nil
 	}

@@ -131,26 +131,10 @@ func (s *session) provenTime(head *index) time.Time {
 	return now
 }
 
-// KeepWarning returns a warning if a retention looks like a number of months with the unit m, or "".
-func KeepWarning(keep time.Duration) string {
-	if keep <= 0 || keep >= time.Hour || keep%time.Minute != 0 {
-		return ""
-	}
-	n := int(keep.Minutes())
-	return fmt.Sprintf("%dm means %d minutes; for %d months, set --keep or HANGAR_BACKUP_KEEP to %dd", n, n, n, 31*n)
-}
-
-func (s *session) checkRetention(keep time.Duration) {
-	if warning := KeepWarning(keep); warning != "" {
-		s.log.Record(shortRetention, ledger.Item{Name: "--keep", Detail: warning})
-	}
-}
-
 // Prune deletes the backups with the given numbers, the expired backups unless keep is 0, and all files
 // that no backup refers to. It needs neither a store nor free space.
 func Prune(ctx context.Context, p Repository, keep time.Duration, forget []int, onProgress func(Progress)) (ledger.Report, error) {
 	s := newSession(p)
-	s.checkRetention(keep)
 	defer report(reportEvery, onProgress, func() Progress { return s.withFileCounts(Progress{}) })()
 
 	err := s.exclusively(ctx, false, func() error {

@@ -3,10 +3,8 @@ package backup
 import (
 	"context"
 	"math"
-	"strings"
 	"time"
 
-	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
@@ -72,16 +70,8 @@ func (t *backupRun) finalReport(err error) adminv2.BackupReport {
 	r.CyclePercent = int(t.verified.Next / (math.MaxUint64 / 100))
 	r.CycleCompleted = t.verified.Completed
 
-	risks := []ledger.Outcome{insideStore}
-	if t.options.Scheduled {
-		risks = append(risks, shortRetention)
+	if items := outcomes.Of(insideStore).Items; len(items) > 0 {
+		r.Warning = "the " + insideStore.Reason + ": " + items[0].Detail
 	}
-	var warnings []string
-	for _, o := range risks {
-		if items := outcomes.Of(o).Items; len(items) > 0 {
-			warnings = append(warnings, "the "+o.Reason+": "+items[0].Detail)
-		}
-	}
-	r.Warning = strings.Join(warnings, "; ")
 	return r
 }

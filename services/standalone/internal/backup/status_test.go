@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/backup"
 	"hangar.example/hangar.git/services/standalone/internal/backup/autobackup"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/quantity"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
@@ -80,10 +81,9 @@ func TestEachDestinationHasItsOwnProblems(t *testing.T) {
 	require.NoError(t, take(ctx, s.Store, p, backup.Options{Verify: backup.Everything}))
 	s.expectBackupProblems(t)
 
-	require.NoError(t, take(ctx, s.Store, p, backup.Options{Scheduled: true, Keep: 6 * time.Minute}))
 	inside := require.Value(backup.OpenRepository(filepath.Join(s.dir, "backup"), nil))(t)
 	require.NoError(t, take(ctx, s.Store, inside, backup.Options{New: true}))
-	s.expectBackupProblems(t, "backup-unsafe", "backup-unsafe")
+	s.expectBackupProblems(t, "backup-unsafe")
 }
 
 func TestFullStoreIsBackedUp(t *testing.T) {
@@ -93,7 +93,7 @@ func TestFullStoreIsBackedUp(t *testing.T) {
 	s := start(t, fmt.Sprint("HANGAR_META_RESERVE_MIB=", 2*freeMiB))
 	p := directory(t)
 	r := autobackup.Runner{
-		Config: autobackup.Config{To: p.String(), Keep: time.Hour}, Self: "test", API: s.API,
+		Config: autobackup.Config{To: p.String(), Keep: quantity.Retention(time.Hour)}, Self: "test", API: s.API,
 		Window: require.Value(work.ParseWindow("03:00"))(t), Log: slog.New(slog.DiscardHandler),
 	}
 

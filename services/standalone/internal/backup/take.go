@@ -97,7 +97,6 @@ func Take(ctx context.Context, from Store, to Repository, o Options) (out Taken,
 	t := &backupRun{session: newSession(to), from: from, options: o, slots: semaphore.NewWeighted(parallelBlocks)}
 	t.pages = t.readPage
 	t.writesSummaries = true
-	t.checkRetention(o.Keep)
 
 	stopHeartbeat := t.startHeartbeat(ctx)
 	stop := report(reportEvery, o.Progress, func() Progress { return t.withFileCounts(t.progress()) })

@@ -33,8 +33,15 @@ func (p *Page) Ago(seconds int64) string {
 func ParseBytes(s string) (int64, error) { return quantity.Bytes(s) }
 
 // ParseDuration reads a time span of at least a second.
-func ParseDuration(s string) (time.Duration, error) {
-	d, err := quantity.Span(s)
+func ParseDuration(s string) (time.Duration, error) { return atLeastASecond(s, quantity.Span) }
+
+// ParseRetention is ParseDuration for a quantity.Retention.
+func ParseRetention(s string) (time.Duration, error) {
+	return atLeastASecond(s, quantity.ParseRetention)
+}
+
+func atLeastASecond(s string, parse func(string) (time.Duration, error)) (time.Duration, error) {
+	d, err := parse(s)
 	if err == nil && d < time.Second {
 		err = fmt.Errorf("time span %q: want at least a second, such as 12h or 30d", s)
 	}

@@ -13,7 +13,6 @@ import (
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
-	"hangar.example/hangar.git/services/standalone/internal/backup"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
@@ -96,9 +95,6 @@ func (r *Runner) prepare(ctx context.Context) error {
 	all, err := r.destinations(r.Window)
 	if err != nil {
 		return err
-	}
-	if warning := backup.KeepWarning(r.Keep); warning != "" && r.To != "" {
-		r.Log.WarnContext(ctx, "HANGAR_BACKUP_KEEP keeps only the last three backups", "reason", warning)
 	}
 
 	if r.Wake == nil {

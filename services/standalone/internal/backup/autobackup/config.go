@@ -29,11 +29,11 @@ var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,39}$`)
 
 // Config holds the settings of scheduled backups.
 type Config struct {
-	To           string        `env:"HANGAR_BACKUP_TO" desc:"Destination of daily backups: an existing directory, or s3://BUCKET/FOLDER with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_ENDPOINT_URL"`
-	Keep         time.Duration `env:"HANGAR_BACKUP_KEEP" envDefault:"1y" desc:"How long daily backups are kept, as with hangar backup --keep"`
-	Verify       string        `env:"HANGAR_BACKUP_VERIFY" envDefault:"2%" desc:"How much of the destination is read back after each daily backup: a percentage of its files, a size such as 500MB, or 0"`
-	KeyFile      string        `env:"HANGAR_BACKUP_KEY_FILE" desc:"File with the key that encrypts daily backups, from hangar seal key new"`
-	Destinations string        `env:"HANGAR_BACKUP_DESTINATIONS" file:"true" desc:"Named backup destinations in YAML, each with its own schedule, retention and credentials: see docs/guide/backup.md"`
+	To           string             `env:"HANGAR_BACKUP_TO" desc:"Destination of daily backups: an existing directory, or s3://BUCKET/FOLDER with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_ENDPOINT_URL"`
+	Keep         quantity.Retention `env:"HANGAR_BACKUP_KEEP" envDefault:"1y" desc:"How long daily backups are kept, as with hangar backup --keep"`
+	Verify       string             `env:"HANGAR_BACKUP_VERIFY" envDefault:"2%" desc:"How much of the destination is read back after each daily backup: a percentage of its files, a size such as 500MB, or 0"`
+	KeyFile      string             `env:"HANGAR_BACKUP_KEY_FILE" desc:"File with the key that encrypts daily backups, from hangar seal key new"`
+	Destinations string             `env:"HANGAR_BACKUP_DESTINATIONS" file:"true" desc:"Named backup destinations in YAML, each with its own schedule, retention and credentials: see docs/guide/backup.md"`
 }
 
 // IsSet reports whether the settings ask for backups.
@@ -71,7 +71,7 @@ func (c *Config) destinations(window work.Window) ([]destination, error) {
 
 // unnamed returns the destination of HANGAR_BACKUP_TO.
 func (c *Config) unnamed(window work.Window) (d destination, err error) {
-	d = destination{to: c.To, env: os.Getenv, every: day, at: window, keep: c.Keep, keyFile: c.KeyFile}
+	d = destination{to: c.To, env: os.Getenv, every: day, at: window, keep: time.Duration(c.Keep), keyFile: c.KeyFile}
 	switch {
 	case c.Keep <= 0:
 		return d, errors.New("HANGAR_BACKUP_KEEP must be a duration such as 30d or 1y")
@@ -168,8 +168,8 @@ func (e entry) parse(window work.Window) (d destination, err error) {
 	if d.at, err = work.ParseWindow(cmp.Or(e["at"], window.String())); err != nil {
 		return d, fmt.Errorf("at: %w", err)
 	}
-	if d.keep, err = quantity.Span(cmp.Or(e["keep"], "1y")); err != nil || d.keep < time.Hour {
-		return d, errors.New("keep: must be at least an hour, such as 30d or 1y; the unit m means minutes")
+	if d.keep, err = quantity.ParseRetention(cmp.Or(e["keep"], "1y")); err != nil || d.keep < time.Hour {
+		return d, errors.New("keep: must be at least an hour, such as 30d or 1y; write months as days, because m can also mean minutes")
 	}
 	if d.budget, err = backup.ParseBudget(cmp.Or(e["verify"], defaultVerify)); err != nil {
 		return d, fmt.Errorf("verify: %w", err)

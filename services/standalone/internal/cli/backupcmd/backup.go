@@ -63,7 +63,7 @@ seal key new FILE, and pass --key-file FILE from the first backup on. To restore
 backup, use hangar restore; see docs/operations/backup.md.`,
 		Example: "  hangar backup /mnt/usb/hangar --new\n  hangar backup /mnt/usb/hangar\n  hangar backup /mnt/usb/hangar --verify\n  hangar backup offsite",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if o.Keep, err = terminal.ParseDuration(o.keep); err != nil {
+			if o.Keep, err = terminal.ParseRetention(o.keep); err != nil {
 				return command.UsageError(err)
 			}
 

@@ -153,7 +153,7 @@ func bucketCleanup(c *command.CLI) *cobra.Command {
 		Use: "cleanup-incomplete-uploads BUCKET", Short: "Delete unfinished multipart uploads", Args: cobra.ExactArgs(1),
 		Example: "  hangar bucket cleanup-incomplete-uploads photos --older-than 1d",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := terminal.ParseDuration(older)
+			d, err := terminal.ParseRetention(older)
 			if err != nil {
 				return command.UsageError(err)
 			}

@@ -238,7 +238,7 @@ with the secret that they were issued for. If the secret has leaked, revoke it a
 once with --keep 0.`,
 		Example: "  hangar key rotate phone\n  hangar key rotate phone --keep 1d\n  hangar key rotate phone --finish",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := quantity.Span(keep)
+			d, err := quantity.ParseRetention(keep)
 			if err != nil {
 				return command.UsageError(err)
 			}
