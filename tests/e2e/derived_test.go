@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -137,11 +138,10 @@ func TestDerivedCredentialsEndWithTheirParent(t *testing.T) {
 	c.check("after the admin token was replaced", all...)
 
 	// Each copy has parents that are revoked later.
-	var backup anyJSON
+	var backup struct{ Records json.RawMessage } // a float64 would round the generations
 	restored := c.revokeAfter(func() { c.call("ExportControlRecords", nil, &backup) })
-	c.call("ImportControlRecords", anyJSON{"records": backup["records"], "revive": true}, nil)
+	c.call("ImportControlRecords", anyJSON{"records": backup.Records, "revive": true}, nil)
 	c.allow(restored[0].id)
-	restored[2].ended = append(restored[2].ended, kindOwnKey)
 	all = append(all, restored...)
 	for _, l := range all {
 		l.ended = append(l.ended, derivedKinds...)
