@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/test/oidctest"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
@@ -83,6 +84,9 @@ func TestAccessCheckOfEachEntryPoint(t *testing.T) {
 	f.post("UpdateBucket?id="+site, m{"websiteAccess": m{"enabled": true, "indexDocument": "index.html"}})
 	f.member("ann", claims{"groups": []string{"family", "ops"}})
 	f.member("bob", nil)
+	f.post("UpdateBucket?id="+site, m{"settings": m{"policy": m{"bucket": "site", "document": m{"Version": "2012-10-17", "Statement": []m{
+		{"Effect": "Deny", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::site/drafts/index.html"},
+	}}}}})
 
 	for _, c := range []struct {
 		check m
@@ -105,10 +109,15 @@ func TestAccessCheckOfEachEntryPoint(t *testing.T) {
 		{m{"accessKeyId": "clerk-app", "action": "admin:CreateServiceAccount"}, "", "no attached policy"},
 		{m{"accessKeyId": "clerk", "action": "sts:AssumeRole"}, "valid credential", ""},
 		{m{"accessKeyId": "clerk-app", "action": "sts:AssumeRole"}, "", "use the key of clerk"},
+		{m{"accessKeyId": f.id("bob"), "action": "sts:GetCallerIdentity"}, "valid credential", ""},
+		{m{"accessKeyId": f.id("bob"), "action": "sts:GetSessionToken"}, "", "temporary credentials"},
+		{m{"accessKeyId": f.id("bob"), "action": "admin:CreateServiceAccount"}, "", "temporary credentials"},
+		{m{"action": "api:Health"}, "open endpoint", ""},
 		{m{"action": "sts:GetSessionToken"}, "", "needs an access key"},
 		{m{"accessKeyId": creator, "action": "CreateBucket", "bucket": "new"}, "permission to create buckets", ""},
 		{m{"accessKeyId": creator, "action": "ListBuckets"}, "valid credential", ""},
 		{m{"action": "website", "bucket": "site", "object": "index.html"}, "website", ""},
+		{m{"action": "website", "bucket": "site", "object": "drafts/"}, "", "explicit Deny"},
 		{m{"action": "website", "bucket": "homes", "object": "index.html"}, "", "no website"},
 	} {
 		rules, reason := f.decide(c.check)
@@ -123,6 +132,39 @@ func TestAccessCheckOfEachEntryPoint(t *testing.T) {
 	} {
 		for _, check := range checks {
 			f.want(status, http.MethodPost, "/v2/CheckAccess", check)
+		}
+	}
+}
+
+func TestAccessCheckAgreesWithRequestsOfAnAdministratorBySSO(t *testing.T) {
+	t.Parallel()
+	f := startFamily(t)
+	f.post("CreateAdminToken", m{"name": "viewers", "scope": []string{"*"}})
+	ann := f.member("ann", claims{"groups": []string{"ops"}})
+
+	for operation, status := range map[string]int{"CreateKey": http.StatusOK, "CreateConsoleLink": http.StatusForbidden} {
+		ann.expect(status, "", f.address+"/v2/"+operation, "{}")
+		rules, reason := f.decide(m{"accessKeyId": f.id("ann"), "action": "api:" + operation})
+		if (rules != nil) != (status == http.StatusOK) {
+			t.Errorf("check of %s: got %q (%s), but the request gets %d", operation, rules, reason, status)
+		}
+	}
+}
+
+func TestAccessCheckKnowsWhetherMetricsAreOpen(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.boot()
+
+	guarded, open := s.url, s.ssoAdmin(oidctest.Start(t).URL, "") // the second has no metrics token
+	for url, status := range map[string]int{guarded: http.StatusForbidden, open: http.StatusOK} {
+		s.url, s.token = url, ""
+		s.want(status, http.MethodGet, "/metrics", nil)
+
+		s.token = token
+		rules, reason := s.decide(m{"action": "api:Metrics"})
+		if slices.Equal(rules, []string{"open endpoint"}) != (status == http.StatusOK) {
+			t.Errorf("got %q (%s), but an anonymous request gets %d", rules, reason, status)
 		}
 	}
 }

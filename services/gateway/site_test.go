@@ -226,6 +226,13 @@ func TestTemporaryCredentials(t *testing.T) {
 		t.Errorf("without a duration it ends in %s", left)
 	}
 
+	_, err = tokens.GetSessionToken(t.Context(), nil, func(o *sts.Options) {
+		o.Credentials = credentials.NewStaticCredentialsProvider(*session.Credentials.AccessKeyId, *session.Credentials.SecretAccessKey, *session.Credentials.SessionToken)
+	})
+	if err == nil || !strings.Contains(err.Error(), "AccessDenied") {
+		t.Errorf("GetSessionToken with temporary credentials: got %v, want AccessDenied", err)
+	}
+
 	role, err := tokens.AssumeRole(t.Context(), &sts.AssumeRoleInput{RoleArn: aws.String("arn:aws:iam::000000000000:role/any"), RoleSessionName: aws.String("build"), DurationSeconds: aws.Int32(900),
 		Policy: aws.String(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:GetObject","Resource":"*"}]}`)})
 	require.NoError(t, err)

@@ -104,6 +104,8 @@ func (o MinIOOperation) grants(c Caller) (d Decision, cause string) {
 	switch {
 	case k == nil:
 		return d, "MinIO's admin API needs an access key"
+	case c.Temporary:
+		return d, "temporary credentials cannot use MinIO's admin API"
 	case c.Limited:
 		return d, "credentials with a policy of their own cannot use MinIO's admin API"
 	}
@@ -137,7 +139,7 @@ type MinIOMetrics struct {
 func (MinIOMetrics) String() string { return "admin:Prometheus" }
 
 func (o MinIOMetrics) grants(c Caller) (Decision, string) {
-	if o.NoRootUser && c.Key != nil && !c.Limited && c.Key.AllowCreateBucket {
+	if o.NoRootUser && c.Key != nil && !c.Limited && !c.Temporary && c.Key.AllowCreateBucket {
 		return granted(CreateBucketPermission), ""
 	}
 	return MinIOOperation{permission: anyOf("Prometheus")}.grants(c)

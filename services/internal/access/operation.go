@@ -18,6 +18,10 @@ type Caller struct {
 	// ServiceAccount is set if a service account of Key has signed, and Limited if that or a session has
 	// a policy of its own.
 	ServiceAccount, Limited bool
+	// Temporary is set for temporary credentials of Key.
+	Temporary bool
+	// Person is set for a single sign-on user who has Token as a role.
+	Person bool
 }
 
 func (c Caller) String() string {
@@ -70,12 +74,20 @@ type AdminOperation struct {
 	NeedsFullScope bool
 	// NeedsNoScope is set if the operation only describes the caller's own token.
 	NeedsNoScope bool
+	// Open is set if the operation needs no credential.
+	Open bool
+	// NotForPeople is set if the result would neither name a person nor end with the person's access.
+	NotForPeople bool
 }
 
 func (o AdminOperation) String() string { return o.Name }
 
 func (o AdminOperation) grants(c Caller) (d Decision, cause string) {
 	switch {
+	case o.Open:
+		return granted(OpenEndpoint), ""
+	case o.NotForPeople && c.Person:
+		return d, "single sign-on users cannot call it"
 	case c.Configured:
 		return granted(ConfiguredToken), ""
 	case c.Token == nil:
@@ -112,6 +124,8 @@ func (o STSOperation) grants(c Caller) (none Decision, cause string) {
 		return none, "STS needs an access key"
 	case c.ServiceAccount:
 		return none, "it cannot obtain temporary credentials, so use the key of " + c.Key.ID
+	case c.Temporary && o == "GetSessionToken":
+		return none, "temporary credentials cannot call it"
 	}
 	return granted(ValidCredential), ""
 }

@@ -30,6 +30,7 @@ const (
 	CreateBucketPermission Mechanism = "permission to create buckets"
 	OwnAccount             Mechanism = "self-service of users with attached policies"
 	ValidCredential        Mechanism = "valid credential"
+	OpenEndpoint           Mechanism = "open endpoint"
 )
 
 // Rule is a grant or a policy statement that decides a request.

@@ -116,12 +116,17 @@ func (a *Analyzer) conditionValues(in adminv2.AccessCheck, action access.Action)
 
 // Check decides a hypothetical request. It reads the object only if its tags or its ACL matter.
 // Errors: Invalid; NotFound for a missing bucket, key or token.
-func (a *Analyzer) Check(ctx context.Context, rows metaapi.Rows, in adminv2.AccessCheck) (out adminv2.AccessDecision, err error) {
+func (a *Analyzer) Check(ctx context.Context, rows metaapi.Rows, in adminv2.AccessCheck) (adminv2.AccessDecision, error) {
+	return a.check(ctx, rows, in, false)
+}
+
+// check is Check. With byPerson, a single sign-on user has the key or token as a role.
+func (a *Analyzer) check(ctx context.Context, rows metaapi.Rows, in adminv2.AccessCheck, byPerson bool) (out adminv2.AccessDecision, err error) {
 	if in.AccessKeyID != "" && in.AdminTokenID != "" {
 		return out, fault.New(fault.Invalid, "specify only one of accessKeyId and adminTokenId")
 	}
 	if a.namesOperation(in) {
-		return a.checkOperation(in)
+		return a.checkOperation(in, byPerson)
 	}
 
 	action, err := findAction(in.Action)
@@ -153,6 +158,8 @@ func (a *Analyzer) Check(ctx context.Context, rows metaapi.Rows, in adminv2.Acce
 		return adminv2.AccessDecision{Reason: action.Name + " needs an access key"}, nil
 	case visit && b.Website == nil:
 		return adminv2.AccessDecision{Reason: "the bucket has no website"}, nil
+	case visit && (in.Object == "" || strings.HasSuffix(in.Object, "/")):
+		in.Object += b.Website.IndexDocument
 	}
 
 	ask := access.Ask{Bucket: in.Bucket, Need: action.Need, Action: action.Name, Facts: r.fact, Site: visit}

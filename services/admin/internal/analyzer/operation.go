@@ -76,8 +76,8 @@ func (a *Analyzer) findOperation(action string, facts func(string) []string) (ac
 	}
 }
 
-// checkOperation is Check for the Admin API, MinIO's admin API and STS.
-func (a *Analyzer) checkOperation(in adminv2.AccessCheck) (out adminv2.AccessDecision, err error) {
+// checkOperation is check for the Admin API, MinIO's admin API and STS.
+func (a *Analyzer) checkOperation(in adminv2.AccessCheck, byPerson bool) (out adminv2.AccessDecision, err error) {
 	r := &simulatedRequest{evaluated: map[string][]string{}}
 	r.values, err = a.conditionValues(in, access.Action{})
 	if err != nil {
@@ -96,6 +96,7 @@ func (a *Analyzer) checkOperation(in adminv2.AccessCheck) (out adminv2.AccessDec
 		return out, err
 	}
 
+	caller.Person, caller.Temporary = byPerson, byPerson // a person never gets the secret of a role
 	r.caller.Key = caller.Key
 	r.object = func() (none record.Attributes) { return none }
 	allowed, err := access.Authorize(caller, op)

@@ -21,7 +21,7 @@ func (a *Analyzer) CheckPerson(ctx context.Context, rows metaapi.Rows, in adminv
 
 	for _, role := range roles {
 		in.AccessKeyID, in.AdminTokenID = role.AccessKeyID, role.AdminTokenID
-		out, err = a.Check(ctx, rows, in)
+		out, err = a.check(ctx, rows, in, true)
 		if err != nil {
 			return out, err
 		}

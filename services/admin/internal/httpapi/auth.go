@@ -121,7 +121,7 @@ func (s *Server) admitSession(c *fiber.Ctx, operation string) (*catalog.Token, e
 }
 
 func (s *Server) guardMetrics(c *fiber.Ctx) error {
-	if s.metricsToken == nil || equalToken(bearer(c), *s.metricsToken) {
+	if s.allows(access.Caller{}, scopeMetrics) || s.metricsToken != nil && equalToken(bearer(c), *s.metricsToken) {
 		return c.Next()
 	}
 	if _, err := s.admit(c, scopeMetrics); err != nil {

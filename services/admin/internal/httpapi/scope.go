@@ -15,24 +15,28 @@ const (
 	scopeMetrics = "Metrics"
 	// ownToken describes the token of the request.
 	ownToken = "GetCurrentAdminTokenInfo"
+	// consoleLink creates a sign-in link.
+	consoleLink = "CreateConsoleLink"
 )
 
 // fullScopeOperations need the scope "*". A joined machine and an added disk get all secrets, a recovery
 // adds disks and changes objects in every bucket, and a sign-in link has full access.
-var fullScopeOperations = []string{"InviteMachine", "UpdateDisks", "PlanRecovery", "ApplyRecovery", "MergeRecoverySources", "CreateConsoleLink"}
+var fullScopeOperations = []string{"InviteMachine", "UpdateDisks", "PlanRecovery", "ApplyRecovery", "MergeRecoverySources", consoleLink}
 
-// adminOperations describes each operation to package access, by name.
-func adminOperations(all []operation) map[string]access.AdminOperation {
-	names := []string{scopeMetrics}
+// adminOperations describes each operation to package access, by name. The metrics are open unless a
+// metrics token is configured.
+func adminOperations(all []operation, openMetrics bool) map[string]access.AdminOperation {
+	documented := slices.Clone(special)
 	for _, o := range all {
-		names = append(names, o.Name)
+		documented = append(documented, o.Operation)
 	}
 
 	readOnly := readOnlyOperations(all)
 	described := map[string]access.AdminOperation{}
-	for _, name := range names {
-		described[name] = access.AdminOperation{
-			Name: name, ReadOnly: slices.Contains(readOnly, name), NeedsFullScope: slices.Contains(fullScopeOperations, name), NeedsNoScope: name == ownToken,
+	for _, o := range documented {
+		described[o.Name] = access.AdminOperation{
+			Name: o.Name, ReadOnly: slices.Contains(readOnly, o.Name), NeedsFullScope: slices.Contains(fullScopeOperations, o.Name),
+			NeedsNoScope: o.Name == ownToken, Open: o.Open || o.Name == scopeMetrics && openMetrics, NotForPeople: o.Name == consoleLink,
 		}
 	}
 	return described
@@ -50,7 +54,7 @@ func callerOf(v *control.View, session console.Session) access.Caller {
 	case console.ByConfigured:
 		return access.Caller{Configured: true}
 	case console.ByToken:
-		return access.Caller{Token: v.Token(session.ID)}
+		return access.Caller{Token: v.Token(session.ID), Person: session.Person != ""}
 	case console.ByKey:
 		return access.Caller{Key: v.Key(session.ID)}
 	}

@@ -140,7 +140,7 @@ func New(o Options) *Server {
 		s3Root:        o.S3RootDomain,
 		publicS3:      strings.TrimSuffix(o.PublicS3, "/"),
 		methods:       Methods(),
-		operations:    adminOperations(operations()),
+		operations:    adminOperations(operations(), o.MetricsToken == ""),
 		log:           cmp.Or(o.Log, slog.Default()),
 	}
 	if o.MetricsToken != "" {

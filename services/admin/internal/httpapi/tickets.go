@@ -80,13 +80,7 @@ func (s *Server) ticketSecret(ticket console.Session) string {
 }
 
 func createConsoleLink(c call, _ nothing) (adminv2.ConsoleLink, error) {
-	session, err := c.s.session(c.Ctx)
-	switch {
-	case err != nil && bearer(c.Ctx) == "":
-		return adminv2.ConsoleLink{}, err
-	case session.Person != "": // the link's session would neither name the person nor end with the person's access
-		return adminv2.ConsoleLink{}, accessDenied
-	case c.token == nil:
+	if c.token == nil {
 		return adminv2.ConsoleLink{Path: c.s.configuredTicketPath()}, nil
 	}
 	return adminv2.ConsoleLink{Path: c.s.ticketPath(rand.Text() + " " + c.token.ID)}, nil

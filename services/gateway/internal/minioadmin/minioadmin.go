@@ -209,10 +209,10 @@ func (a *API) authorize(ctx context.Context, ask commandRequest) (*catalog.Key, 
 		return nil, nil, access.Decision{}, err
 	}
 
-	caller := access.Caller{Key: k, ServiceAccount: who.Child.ID != "", Limited: admission.Limited()}
+	caller := access.Caller{Key: k, ServiceAccount: who.Child.ID != "", Limited: admission.Limited(), Temporary: ask.id.Token != ""}
 	allowed, denial := access.Authorize(caller, access.MinIOCommand(ask.command, ask.facts(k.ID).Of))
-	if ask.id.Presigned || ask.id.Token != "" || denial != nil {
-		reason := cmp.Or(access.Reason(denial), "temporary credentials and presigned URLs cannot use MinIO's admin API")
+	if ask.id.Presigned || denial != nil {
+		reason := cmp.Or(access.Reason(denial), "presigned URLs cannot use MinIO's admin API")
 		return k, nil, access.Decision{}, access.WithReason(fault.New(fault.Denied, "%s", accessDenied.Message), reason)
 	}
 	admission.Settle()

@@ -160,7 +160,7 @@ func (s *Service) serve(ctx context.Context, r *httpd.Request, out *webapi.Outco
 	case "AssumeRole":
 		return s.assumeRole(r, form, k, held)
 	case "GetSessionToken":
-		return s.sessionToken(r, form, k, held)
+		return s.sessionToken(r, form, k)
 	case "GetCallerIdentity":
 		return callerIdentity{Namespace: namespace, ARN: arnOf(k, held), Account: account, UserID: k.ID, RequestID: r.ID}, nil
 	default:
@@ -227,7 +227,7 @@ func (s *Service) caller(ctx context.Context, r *httpd.Request, body []byte, op 
 	if err != nil {
 		return nil, nil, err
 	}
-	caller := access.Caller{Key: cmp.Or(s.View().Key(k.Parent), k), ServiceAccount: k.Parent != ""}
+	caller := access.Caller{Key: cmp.Or(s.View().Key(k.Parent), k), ServiceAccount: k.Parent != "", Temporary: held != nil}
 	if _, err := access.Authorize(caller, op); err != nil {
 		return nil, nil, webapi.Fail(accessDenied, "%s.", access.Reason(err))
 	}
@@ -280,10 +280,7 @@ func (s *Service) assumeRole(r *httpd.Request, form url.Values, k *catalog.Key, 
 	return assumedRole{Namespace: namespace, Credentials: c, ARN: arnOf(k, &session.Token{Grant: session.Grant{Name: name}}), ID: k.ID + ":" + name, RequestID: r.ID}, nil
 }
 
-func (s *Service) sessionToken(r *httpd.Request, form url.Values, k *catalog.Key, held *session.Token) (any, error) {
-	if held != nil {
-		return nil, webapi.Fail(accessDenied, "Cannot call GetSessionToken with session credentials")
-	}
+func (s *Service) sessionToken(r *httpd.Request, form url.Values, k *catalog.Key) (any, error) {
 	form.Del("Policy")
 	c, err := s.issue(form, k, nil, session.Grant{}, sessionLifetime)
 	if err != nil {
