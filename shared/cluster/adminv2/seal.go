@@ -27,6 +27,7 @@ type OldData struct {
 	Finished    bool   `json:"finished" jsonschema:"whether the last round left nothing in plaintext"`
 	Paused      bool   `json:"paused"`
 	Waiting     bool   `json:"waiting" jsonschema:"whether data remains for the next round"`
+	Held        string `json:"held,omitempty" jsonschema:"the reason why the work waits by itself, such as a metadata node that is down"`
 	Tranquility int    `json:"tranquility" jsonschema:"throttling: sleep time as a multiple of work time"`
 	Round       int    `json:"round"`
 	Buckets     int    `json:"buckets"`

@@ -130,6 +130,9 @@ func (m *Manager) Status(ctx context.Context) (out adminv2.SealStatus, err error
 			Finished: b.Finished(), Paused: b.Paused, Waiting: b.Progress.Done && !b.Finished(), Tranquility: b.Tranquility, Round: p.Round,
 			Buckets: len(ids), BucketsDone: len(ids), Seen: p.Seen, Sealed: p.Sealed, Bytes: p.Bytes, Left: p.Left, Problem: p.Problem,
 		}
+		if !b.Finished() {
+			out.OldData.Held = m.holdReason(v)
+		}
 		if !p.Done {
 			out.OldData.BucketsDone, _ = slices.BinarySearchFunc(ids, p.Bucket, func(a, b object.BucketID) int { return bytes.Compare(a[:], b[:]) })
 		}

@@ -2,6 +2,7 @@ package keyring
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -55,7 +56,7 @@ func (m *Manager) nextRound(b *catalog.Backlog) {
 func (m *Manager) driveReencryption(ctx context.Context, v *control.View) error {
 	now := v.Backlog
 	switch {
-	case now == nil || now.Progress.Done && !now.Finished() && !now.Paused && m.repeatDue(now):
+	case m.needsNewRound(v):
 		_, err := m.Store.ChangeBacklog(ctx, func(b *catalog.Backlog) bool {
 			due := b.Progress.Round == 0 || now != nil && b.Progress.Round == now.Progress.Round
 			if due {
@@ -68,6 +69,9 @@ func (m *Manager) driveReencryption(ctx context.Context, v *control.View) error 
 		return nil
 	}
 
+	if now.Gateway.IsZero() && m.holdReason(v) != "" { // a long wait needs no surveys
+		return nil
+	}
 	if _, err := m.Fleet.Confirm(ctx, nodeapi.Window); err != nil {
 		return err
 	}
@@ -96,14 +100,45 @@ func (m *Manager) driveReencryption(ctx context.Context, v *control.View) error 
 	return err
 }
 
+// needsNewRound reports whether the scan must start from its beginning.
+func (m *Manager) needsNewRound(v *control.View) bool {
+	b := v.Backlog
+	switch {
+	case b == nil:
+		return true
+	case v.Layout.OpenLoss() != nil: // the merge may restore plaintext rows that the scan has passed
+		p := m.progress(b)
+		return p.Done || p.Steps > 0
+	}
+	return b.Progress.Done && !b.Finished() && !b.Paused && m.repeatDue(b)
+}
+
+// holdReason returns the reason why re-encryption waits by itself, or "". It also covers a metadata
+// node that is down and not yet recorded as behind.
+func (m *Manager) holdReason(v *control.View) string {
+	if v.Layout != nil && v.Layout.OpenLoss() == nil {
+		live := ops.Live(m.Fleet)
+		for _, id := range v.Layout.Meta.Nodes {
+			if !slices.ContainsFunc(live, func(p nodeapi.Node) bool { return p.ID == id }) {
+				return fmt.Sprintf("metadata node %s is down: bring it back, or replace it with hangar recover", id)
+			}
+		}
+	}
+	return v.ReencryptionHold()
+}
+
 func (m *Manager) repeatDue(b *catalog.Backlog) bool {
 	return m.Now().Sub(b.Saved).Abs() > patience.BackoffDelay(firstRepeat, longestRepeat, b.Progress.Round-1)
 }
 
 // assignee returns the gateway that should re-encrypt existing data, and keeps the current gateway
 // while that gateway is up. Before choosing a new gateway, assignee waits until all processes have
-// the keyring, so that no process writes plaintext that the scan would miss.
+// the keyring, so that no process writes plaintext that the scan would miss. The result is zero while
+// re-encryption must wait.
 func (m *Manager) assignee(ctx context.Context, v *control.View) (object.NodeID, error) {
+	if m.holdReason(v) != "" {
+		return object.NodeID{}, nil
+	}
 	candidates := lease.Reencryption(keyIDs(v.Seals().Roots())).Candidates(ops.Live(m.Fleet))
 	if len(candidates) == 0 || slices.Contains(candidates, v.Backlog.Gateway) {
 		return v.Backlog.Gateway, nil

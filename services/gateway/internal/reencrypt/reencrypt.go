@@ -65,7 +65,7 @@ const (
 )
 
 // errStopped ends a step when the re-encryption is no longer assigned to this gateway.
-var errStopped = errors.New("the work was paused or given to another gateway")
+var errStopped = errors.New("the work was paused, held or given to another gateway")
 
 // Run performs each round of re-encryption that the control state assigns to this gateway, until
 // ctx ends.
@@ -110,6 +110,9 @@ func (w *Worker) assignment() *catalog.Backlog {
 	v := w.View()
 	b := v.Backlog
 	if b == nil || b.Gateway != w.Self || b.Paused || b.Progress.Round != w.state.Round || !v.Seals().Begun() {
+		return nil
+	}
+	if v.ReencryptionHold() != "" { // the admin service also withdraws the assignment, but later
 		return nil
 	}
 	return b

@@ -134,6 +134,9 @@ func printSealStatus(p *terminal.Page, s adminv2.SealStatus) {
 		p.Line("Old data  ", terminal.Good("encrypted"))
 	case old.Paused:
 		p.Line("Old data  ", terminal.Warn("paused"), ": ", done)
+	case old.Held != "":
+		p.Line("Old data  ", terminal.Warn("waiting"), ": ", done)
+		p.Line("          Waits because ", old.Held)
 	case old.Waiting:
 		p.Line("Old data  ", terminal.Warn("waiting for the next round"), ": ", done)
 	default:
