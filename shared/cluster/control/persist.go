@@ -102,6 +102,13 @@ func (s *exportFile) put(v *View, changed []string, all bool) error {
 			s.file, s.cluster, s.revision, v.Cluster.ID, v.Revision)
 	}
 
+	if generation(v.Revision) != generation(s.revision) {
+		if err := s.keepAsFork(); err != nil {
+			return fault.Wrap(fault.Denied, err, "keep the copy of the control state from before a restore")
+		}
+		all = true
+	}
+
 	var aside bool
 	var err error
 	washes := v.Seals().Stored().Washes
@@ -110,6 +117,9 @@ func (s *exportFile) put(v *View, changed []string, all bool) error {
 		err = s.removeOlderCopies()
 	} else {
 		aside, err = s.rotate(v.Revision)
+	}
+	if err == nil && (aside || washes > s.washes) {
+		err = pruneForkCopies(filepath.Dir(s.file), v.Lineage(), washes, v.Layout)
 	}
 
 	if err != nil {
@@ -130,6 +140,23 @@ func (s *exportFile) put(v *View, changed []string, all bool) error {
 	s.size = was + n
 	s.cluster, s.revision, s.washes = v.Cluster.ID, v.Revision, washes
 	return nil
+}
+
+// keepAsFork keeps the current export, if there is one, as a fork copy.
+func (s *exportFile) keepAsFork() error {
+	c, err := readIntactCopy(s.file)
+	if c == nil {
+		return err
+	}
+	return c.keepAsFork()
+}
+
+// ForkCopies lists the fork copies beside the mirror's export.
+func (m *Mirror) ForkCopies() ([]ForkCopy, error) {
+	if m.exportFile == nil || m.exportFile.file == "" {
+		return nil, nil
+	}
+	return ForkCopies(filepath.Dir(m.exportFile.file))
 }
 
 // rotate keeps the current export as an older export, by a hard link. It makes the link if

@@ -31,7 +31,7 @@ func (s *Store) Restore(ctx context.Context, r io.Reader, force bool) (catalog.R
 	if err != nil {
 		return 0, err
 	}
-	return s.replace(ctx, c.state.live(), c.Revision)
+	return s.replace(ctx, c.state.live(), c.Revision, c.Lineage())
 }
 
 // RollBack is Restore for an export that may lack recent changes. It ends all derived credentials:
@@ -54,14 +54,23 @@ func (s *Store) checkExport(ctx context.Context, r io.Reader, force bool) (*Copy
 }
 
 // rollBack is replace with the records of c, in a new incarnation.
-func (s *Store) rollBack(ctx context.Context, c *Copy, last catalog.Revision) (catalog.Revision, error) {
+func (s *Store) rollBack(ctx context.Context, c *Copy, last catalog.Revision, undone ...*Copy) (catalog.Revision, error) {
 	records := c.state.live()
 	cluster := c.state.cluster
 	cluster.MarkRestored(time.Now())
+	included := []Lineage{c.Lineage()}
+	for _, other := range undone {
+		included = append(included, other.Lineage())
+	}
+
 	// The export may be from before level 21. A restore must also work if the old state is unreadable.
 	if replaced, _, err := load[catalog.Cluster](ctx, s, keyCluster); err == nil && replaced != nil {
 		replaced.MarkRestored(time.Now())
 		cluster.Incarnation = max(cluster.Incarnation, replaced.Incarnation)
+		// The operator undoes the changes in the stream on purpose, so no merge may bring them back.
+		if present, err := s.streamLineage(ctx); err == nil && replaced.ID == c.Cluster {
+			included = append(included, present)
+		}
 	}
 	if cluster.Incarnation != c.state.cluster.Incarnation {
 		marked, err := rewriteRecord(records[keyCluster], &cluster)
@@ -70,7 +79,7 @@ func (s *Store) rollBack(ctx context.Context, c *Copy, last catalog.Revision) (c
 		}
 		records[keyCluster] = marked
 	}
-	return s.replace(ctx, records, last)
+	return s.replace(ctx, records, last, included...)
 }
 
 // missedGenerations is the number of unseen restores that Supersede allows for.
@@ -78,13 +87,14 @@ const missedGenerations = 1000
 
 // Supersede is a forced RollBack for a caller that cannot reach every copy of the control state. An
 // unreachable copy may belong to a later generation than the export. Supersede skips generations, so
-// that such a copy does not count as newer and replace the restored state when it returns.
-func (s *Store) Supersede(ctx context.Context, r io.Reader) (catalog.Revision, error) {
+// that such a copy does not count as newer and replace the restored state when it returns. The changes
+// in the undone copies are discarded on purpose, and are never merged.
+func (s *Store) Supersede(ctx context.Context, r io.Reader, undone ...*Copy) (catalog.Revision, error) {
 	c, err := DecodeCopy(r)
 	if err != nil {
 		return 0, err
 	}
-	return s.rollBack(ctx, c, c.Revision+missedGenerations<<generationBits)
+	return s.rollBack(ctx, c, c.Revision+missedGenerations<<generationBits, undone...)
 }
 
 // replaceable returns nil if replacing the stream with the export c loses no data. It creates
@@ -139,8 +149,9 @@ func (s *state) live() map[string][]byte {
 }
 
 // replace purges the control stream and writes the given records to it. The parameter `last` is the
-// newest revision seen outside the stream, and the new records get higher revisions.
-func (s *Store) replace(ctx context.Context, records map[string][]byte, last catalog.Revision) (catalog.Revision, error) {
+// newest revision seen outside the stream, and the new records get higher revisions. They start a new
+// branch, which includes the given lineages.
+func (s *Store) replace(ctx context.Context, records map[string][]byte, last catalog.Revision, included ...Lineage) (catalog.Revision, error) {
 	var info *jetstream.StreamInfo
 	err := boundedAttempts(ctx, func(ctx context.Context) (err error) {
 		info, err = s.stream.Info(ctx)
@@ -150,6 +161,9 @@ func (s *Store) replace(ctx context.Context, records map[string][]byte, last cat
 		return 0, unavailable(err)
 	}
 	if err := s.mergeKeyrings(ctx, records); err != nil {
+		return 0, err
+	}
+	if err := startBranch(records, included); err != nil {
 		return 0, err
 	}
 
@@ -249,6 +263,10 @@ func (s *Store) Recover(ctx context.Context, c *Copy) (why, err error) {
 	}
 
 	records := c.state.live()
+	included := []Lineage{c.Lineage()}
+	if now.cluster.ID == c.Cluster && now.revision > c.Revision {
+		included = append(included, now.lineage())
+	}
 	for r := range under(now.records, "") {
 		switch {
 		case now.cluster.ID != c.Cluster || r.rev() <= c.Revision:
@@ -258,7 +276,7 @@ func (s *Store) Recover(ctx context.Context, c *Copy) (why, err error) {
 			records[r.key()] = r.value()
 		}
 	}
-	_, err = s.replace(ctx, records, c.Revision)
+	_, err = s.replace(ctx, records, c.Revision, included...)
 	return why, err
 }
 
@@ -301,11 +319,12 @@ func (s *Store) RestoreKnown(ctx context.Context, m *Mirror) (catalog.Revision, 
 	}
 	records := known.live()
 	last := known.revision
+	lineage := known.lineage()
 	m.mu.Unlock()
 	if err := s.ensureStream(ctx); err != nil {
 		return 0, err
 	}
-	return s.replace(ctx, records, last)
+	return s.replace(ctx, records, last, lineage)
 }
 
 // ensureStream creates the control stream again if NATS has lost it since the Store was opened.

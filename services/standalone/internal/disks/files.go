@@ -70,6 +70,8 @@ func copyFiles(from, to string, copied map[string]stamp) error {
 		case was == now:
 		case name == process.ControlCopy && was.head == now.head && was.size < now.size:
 			err = appendFile(target, io.NewSectionReader(f, was.size, now.size-was.size))
+		case name == process.ControlCopy:
+			err = replaceExport(target, f, now.size, was == stamp{})
 		default:
 			err = replaceFile(target, io.NewSectionReader(f, 0, now.size))
 		}
@@ -79,6 +81,19 @@ func copyFiles(from, to string, copied map[string]stamp) error {
 		}
 		return err
 	})
+}
+
+// replaceExport replaces a copy of the control state, and first keeps any changes that only it has. Such
+// changes exist only before the first copy to a directory. Later copies prune the kept files.
+func replaceExport(target string, source *os.File, size int64, first bool) error {
+	forks, err := control.ForkCopies(filepath.Dir(target))
+	if err == nil && (first || len(forks) > 0) {
+		err = control.PrepareToReplace(target, source.Name())
+	}
+	if err != nil {
+		return err
+	}
+	return replaceFile(target, io.NewSectionReader(source, 0, size))
 }
 
 func appendFile(path string, content io.Reader) error {

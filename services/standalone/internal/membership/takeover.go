@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -17,6 +18,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/process"
 )
 
 // Restore is an operator's request to restore the control state on a joined machine.
@@ -89,6 +91,14 @@ type takeover struct {
 	up  machines.Survey // every machine that has answered at least once, and this one
 }
 
+// undone returns this machine's copy of the control state if the operator replaces it on purpose.
+func (t takeover) undone() []*control.Copy {
+	if own, err := control.ReadCopy(filepath.Join(t.o.Dir, process.ControlCopy)); err == nil && t.Named {
+		return []*control.Copy{own}
+	}
+	return nil
+}
+
 func (t takeover) run(ctx context.Context) (source string, err error) {
 	if err := t.survey(ctx); err != nil {
 		return "", err
@@ -105,7 +115,7 @@ func (t takeover) run(ctx context.Context) (source string, err error) {
 	cluster, _ := t.net.Cluster()
 	plan := planTakeover(t.net.Machines(), cluster.Control, t.up, state.Layout(), t.KeepMembers)
 	err = t.net.TakeOver(ctx, plan.lockOut, func(group machines.Group) error {
-		return controlgroup.Restore(ctx, t.o.Dir, group, bytes.NewReader(export))
+		return controlgroup.Restore(ctx, t.o.Dir, group, bytes.NewReader(export), t.undone()...)
 	})
 	if err != nil {
 		return "", err

@@ -247,8 +247,9 @@ func (h *Host) replaceGroup(ctx context.Context, group machines.Group, fill func
 }
 
 // Restore creates the NATS directory for a control group with a single host, from a copy of the
-// control state. The machine that owns the data directory must not be running.
-func Restore(ctx context.Context, dir string, group machines.Group, from io.Reader) error {
+// control state. The machine that owns the data directory must not be running. The changes in the
+// undone copies are never merged.
+func Restore(ctx context.Context, dir string, group machines.Group, from io.Reader, undone ...*control.Copy) error {
 	dir = serverDir(dir, group.Generation())
 	if err := os.RemoveAll(dir); err != nil {
 		return err
@@ -265,6 +266,6 @@ func Restore(ctx context.Context, dir string, group machines.Group, from io.Read
 		return err
 	}
 	defer end()
-	_, err = store.Supersede(ctx, from)
+	_, err = store.Supersede(ctx, from, undone...)
 	return err
 }
