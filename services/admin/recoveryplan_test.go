@@ -47,6 +47,7 @@ func walkRecovery(t *testing.T, c *contract) {
 	}
 	require.Value(s.svc.Bootstrap(s.ctx(), admin.BootstrapInput{Region: "hangar", ReplicationFactor: 3, Roles: roles}))(t)
 
+	do(200, "MergeControlState", m{})
 	do(200, "MergeRecoverySources", m{})
 	plan := do(200, "PlanRecovery", m{})
 	if plan.json["step"] != adminv2.StepRebuild {

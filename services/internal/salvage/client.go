@@ -29,11 +29,11 @@ const (
 )
 
 type request struct {
-	Op         string      `json:"op"`
-	Path       string      `json:"path,omitempty"`
-	Key        Key         `json:"key,omitzero"`
-	Hash       object.Hash `json:"hash,omitzero"`
-	AccessKeys []string    `json:"accessKeys,omitempty"`
+	Op     string      `json:"op"`
+	Path   string      `json:"path,omitempty"`
+	Key    Key         `json:"key,omitzero"`
+	Hash   object.Hash `json:"hash,omitzero"`
+	Offset int64       `json:"offset,omitempty"`
 }
 
 // subject matches the NATS permission for repairs, which existing clusters give to admin processes only.
@@ -108,13 +108,12 @@ func (s Source) Block(ctx context.Context, h object.Hash, progress func()) ([]by
 
 // Control is an extract of a source's copy of the control state.
 type Control struct {
-	Bucket      *control.FormerBucket `json:"bucket,omitempty"`
-	DeletedKeys []string              `json:"deletedKeys,omitempty"`
+	Bucket *control.FormerBucket `json:"bucket,omitempty"`
 }
 
-// Control looks up a bucket, and selects the access keys that the source knows as deleted.
-func (s Source) Control(ctx context.Context, bucket object.BucketID, accessKeys []string) (Control, error) {
-	return ask[Control](ctx, s, request{Op: opControl, Key: Key{Bucket: bucket}, AccessKeys: accessKeys})
+// Control looks up a bucket.
+func (s Source) Control(ctx context.Context, bucket object.BucketID) (Control, error) {
+	return ask[Control](ctx, s, request{Op: opControl, Key: Key{Bucket: bucket}})
 }
 
 // MarkMerged durably sets the state Merged.

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -48,6 +47,8 @@ type server struct {
 	open    map[string]io.Closer // Rows or *blockFiles, by path
 	idle    *time.Timer
 	stopped bool
+	// controlFiles is the result of the last search for copies of the control state.
+	controlFiles []ControlFile
 }
 
 // Serve offers a node's sources to the admin service until the group stops, and warns of unmerged ones.
@@ -75,7 +76,7 @@ func (s *server) warnings() (all []string) {
 			all = append(all, info.Path+" has data of a former node, which the store may lack")
 		}
 	}
-	return all
+	return append(all, s.controlWarnings()...)
 }
 
 // list searches for sources, and closes the open sources that no longer exist.
@@ -154,9 +155,15 @@ func (s *server) handle(ctx context.Context, m rpc.Message) (rpc.Message, error)
 }
 
 func (s *server) execute(q request) (any, error) {
-	if q.Op == opList {
+	switch q.Op {
+	case opList:
 		return s.list(), nil
+	case opListControl:
+		return s.listControl()
+	case opReadControl:
+		return s.readControlPart(q)
 	}
+
 	info, found := s.lookUp(q.Path)
 	if !found || !isDir(q.Path) {
 		return nil, fault.New(fault.NotFound, "the directory is gone")
@@ -232,7 +239,6 @@ func readControl(q request) (out Control, err error) {
 		return out, err
 	}
 
-	out.DeletedKeys = slices.DeleteFunc(q.AccessKeys, func(id string) bool { return !state.DeletedKey(id) })
 	out.Bucket, err = state.Bucket(q.Key.Bucket)
 	return out, err
 }

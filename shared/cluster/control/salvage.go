@@ -37,12 +37,6 @@ func (c *Copy) Bucket(id object.BucketID) (*FormerBucket, error) {
 	return former, nil
 }
 
-// DeletedKey reports whether the copy records the deletion of an access key.
-func (c *Copy) DeletedKey(id string) bool {
-	r, found := get(c.state.records, keyOfKey(id))
-	return found && r.is(isMarker)
-}
-
 // ReviveBucket creates a bucket with its former id, unless it exists, and gives it the name.
 func (s *Store) ReviveBucket(ctx context.Context, former FormerBucket, now time.Time) (catalog.Revision, error) {
 	b := catalog.Bucket{ID: former.ID, Created: now.UTC(), HistoryFrom: now.UTC(), Guarded: former.Versioning != setting.Unversioned}

@@ -53,15 +53,16 @@ func TestLostMachinesReturnToAStaleSurvivor(t *testing.T) {
 	barn.start()
 	survivor.says(filepath.Join(attic.Dir, "meta", "before-"))
 	survivor.says(filepath.Join(barn.Dir, "meta", "before-"))
-	survivor.refuses("run hangar recover --revive", "recover", "--yes")
+	out, err := survivor.TryHangar("recover", "--yes")
+	consent := regexp.MustCompile(`run hangar recover --plan (\w+)`).FindStringSubmatch(out)
+	if err == nil || consent == nil {
+		t.Fatalf("hangar recover: got %v, want a request for consent to the bucket's permission:\n%s", err, out)
+	}
 	s.verify("the merge")
 
-	merged := survivor.Hangar("recover", "--yes", "--revive")
-	t.Log(merged)
-	revived := regexp.MustCompile(`recovered-\w+|` + missedBucket).FindString(merged)
-	survivor.Hangar("bucket", "allow", revived, harness.AccessKey, "--read")
-	survivor.s3("the revived bucket", func(ctx context.Context, c *s3.Client) error {
-		_, err := bucketmodel.Client{S3: c, Bucket: revived}.Read(ctx, "photo", nil, content)
+	survivor.Hangar("recover", "--yes", "--plan", consent[1])
+	survivor.s3("the recovered bucket", func(ctx context.Context, c *s3.Client) error {
+		_, err := bucketmodel.Client{S3: c, Bucket: missedBucket}.Read(ctx, "photo", nil, content)
 		return err
 	})
 	survivor.says("Any one machine may fail")

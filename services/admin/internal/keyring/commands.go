@@ -44,6 +44,12 @@ func (m *Manager) ChangeKey(ctx context.Context, in adminv2.SealKeyChange) (cata
 	return m.Store.ChangeKeyring(ctx, change)
 }
 
+// RetireRoot retires a root key as the operator's command does.
+func (m *Manager) RetireRoot(ctx context.Context, root sealkey.ID) error {
+	_, err := m.ChangeKey(ctx, adminv2.SealKeyChange{Action: adminv2.RetireSealKey, Key: root.String()})
+	return err
+}
+
 // checkRetirable refuses to retire a root key if some process has no other root key.
 func (m *Manager) checkRetirable(ctx context.Context, root sealkey.ID) error {
 	if _, err := m.Store.ChangeKeyring(ctx, (*sealkey.Draft).Tend); err != nil {

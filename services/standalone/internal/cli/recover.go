@@ -41,7 +41,7 @@ func recoverCommand(c *command.CLI, s Servers) *cobra.Command {
 		default:
 			cmd.PrintErrln("Plan:\n  If NATS has lost buckets, keys and layout, restore them from the newest copy.")
 		}
-		cmd.PrintErrln("Changes that only the lost disks or hosts had are undone, so repeat recent revocations.")
+		cmd.PrintErrln("Changes that only the lost disks or hosts had are undone until these return and are merged. Until then, repeat recent revocations.")
 		if dryRun {
 			return true, nil
 		}
