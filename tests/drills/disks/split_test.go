@@ -44,9 +44,7 @@ func TestSplitMirrorKeepsBothSides(t *testing.T) {
 	m.Env = append(m.Env, setting(paths[:1]))
 	m.Restart()
 	m.refuses("exit status 6", "recover", "--yes", paths[1])
-	m.followAdvice("1 version may have been deleted") // its bucket is unknown here
-	m.hangar("recover", "--yes", "--revive")
-	m.hangar("bucket", "allow", "side-0", harness.AccessKey, "--read")
+	m.grantAfterMerge(func() {}) // for the permission on the bucket that only the other side has
 	require.Value(m.client().HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: new("side-0"), Key: new("side-0")}))(t)
 	if list := m.hangar("key", "list"); strings.Contains(list, "revoked") {
 		t.Errorf("the key that the other side has deleted is still there:\n%s", list)

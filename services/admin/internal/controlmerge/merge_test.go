@@ -182,7 +182,9 @@ var edits = []struct {
 		}
 	}, []string{"sub is unlimited"}, nil},
 	{"detach an Allow", func(s state) { s.key("app").Account.Policies = minus(s.key("app").Account.Policies, []string{"open"}) }, []string{"app has open"}, nil},
-	{"detach a Deny", func(s state) { s.key("app").Account.Policies = minus(s.key("app").Account.Policies, []string{"strict"}) }, nil, []string{"app lacks strict"}},
+	{"detach a Deny", func(s state) {
+		s.key("app").Account.Policies = minus(s.key("app").Account.Policies, []string{"strict"})
+	}, nil, []string{"app lacks strict"}},
 	{"narrow a named policy", func(s state) { s.set("policy", "open", &catalog.NamedPolicy{Text: document(allowSome)}) }, []string{"open allows all"}, nil},
 	{"leave a group", func(s state) { s.group().Members = nil }, []string{"app in staff"}, nil},
 	{"disable a group", func(s state) { s.group().Disabled = true }, []string{"app in staff"}, nil},

@@ -86,6 +86,7 @@ func operations() []operation {
 		auditBody(slow(write("RecoverClusterLayout", tagLayout, "Gives up the nodes that are down after a quorum is lost, and rebuilds from the surviving replicas. An empty request only shows what survives. An extension.", recoverClusterLayout))),
 		unaudited(slow(write("PlanRecovery", tagLayout, "Surveys disks, machines and the control state, and returns the next step of a recovery. An extension.", planRecovery))),
 		auditBody(slow(write("ApplyRecovery", tagLayout, "Starts the rebuild of a plan. Fails if a new survey leads to another plan. An extension.", applyRecovery))),
+		auditBody(slow(write("MergeControlState", tagLayout, "Lists the changes of keys, buckets and permissions that returned disks and machines have and the store lacks. To make them, send the `plan` of that preview, and for those that may widen access its `consent` too. Call it before MergeRecoverySources. An extension.", mergeControlState))),
 		auditBody(slow(largeChecked(write("MergeRecoverySources", tagLayout, "Compares a page of the data of returned disks and machines with the store, and optionally merges it. To revive versions, send as `confirmed` the `revival` ids of the same page of a preview, counting only pages that have compared rows. An extension.", mergeRecoverySources)))),
 
 		read("GetNodeInfo", tagNode, "The software versions of nodes.", getNodeInfo, nodeParam),

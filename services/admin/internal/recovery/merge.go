@@ -103,7 +103,7 @@ func (o *Ops) resumeMerge(ctx context.Context, q adminv2.MergeOrder) (m *merge, 
 	found := fingerprint(m.layout.Version, m.layout.Loss, m.sources)
 	if q.Cursor == "" {
 		m.at = cursor{Survey: found, After: salvage.Key{Table: metaapi.Objects}}
-		return m, m.repeatRevocations(ctx)
+		return m, nil
 	}
 
 	text, err := base64.RawURLEncoding.DecodeString(q.Cursor)

@@ -10,7 +10,6 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/loss"
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/services/admin/internal/ops/keys"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/services/admin/internal/ops/machines"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -24,7 +23,6 @@ type Ops struct {
 	*ops.Cluster
 	Layouts  *layouts.Ops
 	Machines *machines.Ops
-	Keys     *keys.Ops
 	Loss     *loss.Finder
 	// MissingKey returns "" if the cluster can decrypt data with the given key.
 	MissingKey func(sealkey.ID) string

@@ -34,6 +34,7 @@ var (
 	RecoverClusterLayout        = postBody[adminv2.RecoveryOrder, adminv2.Recovery]("RecoverClusterLayout")
 	PlanRecovery                = postBody[adminv2.RecoveryRequest, adminv2.RecoveryPlan]("PlanRecovery")
 	ApplyRecovery               = postBody[adminv2.RecoveryRequest, adminv2.RecoveryPlan]("ApplyRecovery")
+	MergeControlState           = postBody[adminv2.ControlMergeOrder, adminv2.ControlMerge]("MergeControlState")
 	MergeRecoverySources        = postBody[adminv2.MergeOrder, adminv2.MergePage]("MergeRecoverySources")
 	GetNodeInfo                 = get[adminv2.PerNode[adminv2.NodeInfo]]("GetNodeInfo")
 	GetNodeStatistics           = get[adminv2.PerNode[adminv2.NodeStatistics]]("GetNodeStatistics")

@@ -114,6 +114,7 @@ func (r *recoveryRun) run() error {
 
 	applied := map[string]bool{}
 	merged := false
+	var openControl []string
 	for {
 		plan, err := r.nextPlan()
 		if err != nil {
@@ -125,6 +126,13 @@ func (r *recoveryRun) run() error {
 		if err := r.show(plan); err != nil {
 			return err
 		}
+
+		if !merged {
+			if openControl, err = r.mergeControl(plan); err != nil {
+				return err
+			}
+		}
+		plan.Unresolved = append(plan.Unresolved, openControl...)
 
 		// A failing disk gets new nodes each time, so only its actions repeat.
 		actions := strings.Join(plan.Actions, " ")
