@@ -6,12 +6,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-// inviteMachine requires a token with all permissions, because a joined machine gets full access to
-// the cluster.
 func inviteMachine(c call, in adminv2.Invite) (adminv2.Invitation, error) {
-	if c.token != nil && !c.token.Allows("*") {
-		return adminv2.Invitation{}, accessDenied
-	}
 	line, err := c.s.ops.Machines.Members.Invite(c.ctx, in.Addresses)
 	return adminv2.Invitation{Line: line}, err
 }
@@ -34,11 +29,7 @@ func removeMachine(c call, in adminv2.MachineRemoval) (adminv2.RemovedMachine, e
 	return out, err
 }
 
-// updateDisks requires a token with all permissions, because each disk gets a copy of all secrets.
 func updateDisks(c call, in adminv2.DiskUpdate) (none adminv2.DiskUpdateState, _ error) {
-	if c.token != nil && !c.token.Allows("*") {
-		return none, accessDenied
-	}
 	if update := c.s.ops.Machines.UpdateDisks; update != nil {
 		state, err := update(c.ctx, in)
 		if err == nil && state.Done {
