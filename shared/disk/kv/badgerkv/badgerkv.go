@@ -1,9 +1,9 @@
 // Package badgerkv keeps a kv.Store in a directory, in Badger. It is the only
 // package that knows Badger.
 //
-// Badger maps its write-ahead log into memory as a sparse file. On a full disk
-// a write to such a page kills the process instead of returning an error, so
-// the store stops taking commits while some space is still left (ReserveBytes).
+// Badger drops read errors, and crashes on a full disk. So the store verifies the
+// tables that a read or a compaction uses, and refuses commits while some space is
+// still left (ReserveBytes).
 package badgerkv
 
 import (
@@ -111,8 +111,17 @@ type Store struct {
 	containments atomic.Int64
 	// committing serializes commits. Badger replaces its memtable only during a commit.
 	committing iolock.Mutex
-	// advisedLog is the last log whose read-ahead was turned off; guarded by committing.
-	advisedLog *z.MmapFile
+	// log is the memtable's log as of the last commit, logBytes bounds its content, and logAllocated is
+	// its allocated length. They are guarded by committing.
+	log                    *z.MmapFile
+	logBytes, logAllocated int64
+	// compactingBytes is the size of the running compactions. held is set while one waits.
+	compactingBytes atomic.Int64
+	held            atomic.Pointer[error]
+	// checker belongs to db, and is set before it.
+	checker atomic.Pointer[crossChecker]
+	// suspect is set from a failed read until the next scan for corruption.
+	suspect atomic.Bool
 
 	// damage is what was lost, nil for nothing; stored under damaging.
 	damage     atomic.Pointer[damages]
@@ -173,6 +182,9 @@ func (s *Store) commitLocked(b *kv.Batch) error {
 			return fault.Wrap(fault.Invalid, err, "batch refused")
 		}
 	}
+	if err := s.allocateLog(int64(b.Bytes())); err != nil {
+		return err
+	}
 	s.changes.Add(1)
 	defer s.changes.Add(1)
 	began := b.Clock()
@@ -186,7 +198,7 @@ func (s *Store) commitLocked(b *kv.Batch) error {
 		s.failed.CompareAndSwap(nil, &err)
 		return err
 	}
-	s.disableLogReadAhead()
+	s.followLog(int64(b.Bytes()))
 	return nil
 }
 
@@ -213,7 +225,7 @@ func (s *Store) room(reserve int64) error {
 	if free < reserve {
 		return fault.New(fault.StorageFull, "%s", freespace.Lack(s.dir, free, reserve))
 	}
-	return nil
+	return s.backlogError()
 }
 
 // taken is how much space a store took when its files were last counted.

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/y"
 
 	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/disk/kv/badgerkv/badgerfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -139,6 +139,9 @@ func readJSON(path string, v any) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	if badgerfile.Inaccessible(err) {
+		return openError(filepath.Dir(path), err)
+	}
 	if err == nil {
 		err = json.Unmarshal(b, v)
 	}
@@ -202,17 +205,18 @@ func (s *Store) forget(d *Damage, keys [][]byte) error {
 	s.committing.Lock()
 	defer s.committing.Unlock()
 
-	err := s.db.Load().Update(func(txn *badger.Txn) error {
+	err := s.update(func(r *reader) (bytes int, err error) {
 		for _, key := range keys {
-			item, err := txn.Get(key)
-			if err == nil && d.mayHaveLost(key, item.Version()) {
-				err = txn.Delete(key)
+			item, err := r.item(key)
+			if item != nil && d.mayHaveLost(key, item.Version()) {
+				bytes += len(key) + 128
+				err = r.txn.Delete(key)
 			}
-			if err != nil && !errors.Is(err, badger.ErrKeyNotFound) {
-				return err
+			if err != nil {
+				return 0, err
 			}
 		}
-		return nil
+		return bytes, nil
 	})
 	if err != nil {
 		return err

@@ -98,7 +98,7 @@ func TestDroppedReadErrorsAreRecorded(t *testing.T) {
 	}
 }
 
-// Badger's reader drops this error without a trace, so only Verify can find it.
+// Badger's reader drops this error without a trace.
 func TestVerifyFindsACorruptChecksumLength(t *testing.T) {
 	s := openForFlush(t, t.TempDir())
 	commitKey(t, s, "key")

@@ -24,17 +24,26 @@ func (r *reader) IterateChanged(prefix []byte, commits uint64) (kv.Iterator, boo
 
 // iterateSince iterates over the keys with a version above the given one.
 func (r *reader) iterateSince(prefix []byte, version uint64) kv.Iterator {
-	it := r.txn.NewIterator(badger.IteratorOptions{Prefix: prefix, SinceTs: version})
-	i := &iterator{reader: r, it: it, prefix: prefix, last: prefix}
-	i.mover = &forwardMover{it: it, prefix: prefix}
+	i := r.newIterator(prefix, badger.IteratorOptions{Prefix: prefix, SinceTs: version})
+	i.mover = &forwardMover{it: i.it, prefix: prefix}
 	return i
 }
 
 // IterateReverse implements kv.Reader.
 func (r *reader) IterateReverse(prefix []byte) kv.Iterator {
-	it := r.txn.NewIterator(badger.IteratorOptions{Reverse: true})
-	i := &iterator{reader: r, it: it, prefix: prefix, reverse: true, last: prefixEnd(prefix)}
-	i.mover = &reverseMover{forwardMover{it: it, prefix: prefix}}
+	i := r.newIterator(prefix, badger.IteratorOptions{Reverse: true})
+	i.mover = &reverseMover{forwardMover{it: i.it, prefix: prefix}}
+	return i
+}
+
+func (r *reader) newIterator(prefix []byte, opt badger.IteratorOptions) *iterator {
+	i := &iterator{reader: r, prefix: prefix, end: prefixEnd(prefix), reverse: opt.Reverse}
+	i.check = scanCheck{checker: r.checker, misses: r.checker.misses.Load(), since: opt.SinceTs, reverse: opt.Reverse}
+	i.it = r.txn.NewIterator(opt)
+	i.last = bytes.Clone(prefix)
+	if opt.Reverse {
+		i.last = bytes.Clone(i.end)
+	}
 	return i
 }
 
@@ -51,6 +60,8 @@ type iterator struct {
 	reader  *reader
 	it      *badger.Iterator
 	prefix  []byte
+	end     []byte // prefixEnd(prefix)
+	check   scanCheck
 	reverse bool
 	last    []byte // the previous position or seek target; nil means after all keys
 	ended   bool
@@ -60,13 +71,15 @@ type iterator struct {
 func (i *iterator) Next() bool { return !i.ended && i.move(nil, false) }
 
 func (i *iterator) Seek(key []byte) bool {
-	if i.reader.lost != nil {
-		i.last = bytes.Clone(key)
-		if end := prefixEnd(i.prefix); bytes.Compare(key, i.prefix) < 0 {
-			i.last = i.prefix
-		} else if end != nil && bytes.Compare(key, end) > 0 {
-			i.last = end
-		}
+	start := key
+	if bytes.Compare(key, i.prefix) < 0 {
+		start = i.prefix
+	} else if i.end != nil && bytes.Compare(key, i.end) > 0 {
+		start = i.end
+	}
+	i.last = append(i.last[:0], start...)
+	if i.last == nil {
+		i.last = []byte{}
 	}
 	return i.move(key, true)
 }
@@ -93,30 +106,35 @@ func (i *iterator) move(key []byte, seek bool) (valid bool) {
 		return false
 	}
 	i.ended = !valid
-	return (i.reader.lost == nil || i.checkIntact(valid)) && valid
+	i.err = i.checkMove(valid, seek)
+	return valid && i.err == nil
 }
 
-// checkIntact reports whether the range between the previous and the current position is free of
-// damage. If the range is damaged, checkIntact sets i.err.
-func (i *iterator) checkIntact(valid bool) bool {
+// checkMove verifies the range between the previous and the current position.
+func (i *iterator) checkMove(valid, seek bool) error {
 	at := i.prefix
 	switch {
 	case valid:
-		at = bytes.Clone(i.Key())
+		at = i.Key()
 	case !i.reverse:
-		at = prefixEnd(i.prefix)
+		at = i.end
 	}
 
 	from, to := i.last, at
 	if i.reverse {
 		from, to = at, i.last
 	}
-
-	i.last = at
 	if d := i.reader.lost.between(from, to); d != nil {
-		i.err = i.reader.store.lostError(d)
+		return i.reader.store.lostError(d)
 	}
-	return i.err == nil
+
+	if seek || i.check.set == nil || i.check.reaches(at) {
+		if err := i.check.cross(from, to); err != nil {
+			return i.reader.checkFailed(err)
+		}
+	}
+	i.last = append(i.last[:0], at...)
+	return nil
 }
 
 func (i *iterator) Key() []byte            { return i.it.Item().Key() }

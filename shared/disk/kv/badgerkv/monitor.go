@@ -2,7 +2,7 @@ package badgerkv
 
 import (
 	"bytes"
-	"errors"
+	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -18,6 +18,7 @@ import (
 
 // requestScan asks the monitor goroutine, without blocking, to scan the tables for corruption.
 func (s *Store) requestScan() {
+	s.suspect.Store(true)
 	select {
 	case s.scanRequests <- struct{}{}:
 	default: // a scan is already pending
@@ -63,6 +64,7 @@ func (s *Store) monitor() {
 func (s *Store) containDamage() (damaged bool) {
 	s.containing.Lock()
 	defer s.containing.Unlock()
+	s.suspect.Store(false)
 
 	tables, err := s.tables()
 	if err != nil { // reopening the store finds out which table is corrupt
@@ -78,7 +80,11 @@ func (s *Store) containDamage() (damaged bool) {
 		}
 
 		path := table.NewFilename(t.ID, s.dir)
-		file, err := badgerfile.OpenTable(path, options.Snappy)
+		file, err := s.openTable(t)
+		if badgerfile.Inaccessible(err) {
+			s.opt.Log.Error("a table cannot be checked", "error", err)
+			continue
+		}
 		if err != nil {
 			if s.hasTable(t.ID) {
 				s.opt.Log.Error("a table cannot be read: its keys are lost until they are recovered from other nodes", "file", path, "error", err)
@@ -94,7 +100,7 @@ func (s *Store) containDamage() (damaged bool) {
 			// Record the whole rest of the table as lost first, and narrow the range only after the
 			// rewrite has succeeded.
 			s.recordLoss(path, Damage{From: found[0].From, To: y.ParseKey(t.Right), Version: t.MaxVersion})
-			if s.rewriteTail(file, bad, found) {
+			if s.rewriteFrom(file, slices.Min(slices.Collect(maps.Keys(bad))), bad, found) {
 				s.recordLoss(path, found...)
 			}
 		}
@@ -107,6 +113,10 @@ func (s *Store) containDamage() (damaged bool) {
 		s.containments.Add(1)
 	}
 	return damaged
+}
+
+func (s *Store) openTable(t badger.TableInfo) (*badgerfile.Table, error) {
+	return badgerfile.OpenTable(table.NewFilename(t.ID, s.dir), options.Snappy)
 }
 
 // tables lists Badger's tables, and may be called while Badger is closing. The call fails if the
@@ -145,21 +155,20 @@ func (s *Store) recordLoss(path string, found ...Damage) {
 // wait during a batch.
 const rewriteBatchKeys = 128
 
-// rewriteTail commits and syncs the current values of all keys that follow the first corrupt block
-// of a table. The result is true on success.
-func (s *Store) rewriteTail(t *badgerfile.Table, bad map[int]bool, lost damages) (done bool) {
+// rewriteFrom commits and syncs the current values of the keys in a table's intact blocks, beginning
+// with the given block. The result is true on success.
+func (s *Store) rewriteFrom(t *badgerfile.Table, first int, bad map[int]bool, lost damages) (done bool) {
 	if s.nearWriteStall() {
 		return false
 	}
 
 	var (
-		keys     [][]byte
-		afterBad bool
-		err      error
+		keys [][]byte
+		err  error
 	)
 
-	for i := range t.Blocks() {
-		if afterBad = afterBad || bad[i]; !afterBad || bad[i] {
+	for i := first; i < t.Blocks(); i++ {
+		if bad[i] {
 			continue
 		}
 
@@ -211,20 +220,16 @@ func (s *Store) rewrite(keys [][]byte, lost damages) error {
 	defer s.committing.Unlock()
 
 	for len(keys) > 0 {
-		before := failedReads.count.Load()
 		n := 0
-		err := s.db.Load().Update(func(txn *badger.Txn) (err error) {
-			for size := 0; n < len(keys) && size < s.MaxBatchBytes()/2 && err == nil; n++ {
+		err := s.update(func(r *reader) (size int, err error) {
+			for ; n < len(keys) && size < s.MaxBatchBytes()/2 && err == nil; n++ {
 				if lost.between(keys[n], keys[n]) == nil {
 					var wrote int
-					wrote, err = rewriteKey(txn, keys[n])
+					wrote, err = rewriteKey(r, keys[n])
 					size += wrote
 				}
 			}
-			if err == nil && failedReads.failedSince(before) {
-				err = errUnread
-			}
-			return err
+			return size, err
 		})
 		if err != nil {
 			return err
@@ -234,24 +239,43 @@ func (s *Store) rewrite(keys [][]byte, lost damages) error {
 	return nil
 }
 
-// errUnread means that a block read failed during a batch, so the batch's values cannot be trusted.
-var errUnread = errors.New("another table cannot be read")
+// update commits the changes of a repair, which reads and writes in r.txn and returns a bound of the
+// bytes that it wrote. The caller holds committing.
+func (s *Store) update(repair func(r *reader) (bytes int, err error)) error {
+	if err := s.needRoom(min(s.opt.MemTableBytes, s.opt.ReserveBytes/4)); err != nil {
+		return err
+	}
+
+	r := s.newReader(true)
+	defer r.txn.Discard()
+	bytes, err := repair(r)
+	if err == nil {
+		err = s.allocateLog(int64(bytes))
+	}
+	if err == nil {
+		err = r.txn.Commit()
+	}
+	if err == nil {
+		s.followLog(int64(bytes))
+	}
+	return err
+}
 
 // rewriteKey writes the current value of a key again, or a tombstone if the key does not exist. The
 // result is an estimate of the bytes written.
-func rewriteKey(txn *badger.Txn, key []byte) (wrote int, err error) {
-	item, err := txn.Get(key)
-	if errors.Is(err, badger.ErrKeyNotFound) {
-		return len(key) + 128, txn.Delete(key)
-	}
+func rewriteKey(r *reader, key []byte) (wrote int, err error) {
+	item, err := r.item(key)
 	if err != nil {
 		return 0, err
+	}
+	if item == nil {
+		return len(key) + 128, r.txn.Delete(key)
 	}
 	value, err := item.ValueCopy(nil)
 	if err != nil {
 		return 0, err
 	}
-	return len(key) + len(value) + 128, txn.Set(key, value)
+	return len(key) + len(value) + 128, r.txn.Set(key, value)
 }
 
 // openTries limits the attempts to reopen a damaged store.
@@ -260,13 +284,18 @@ const openTries = 3
 // reopen closes Badger and opens it again, which replaces corrupt tables. Other calls wait
 // meanwhile, and running iterators fail. The callback, if not nil, runs while Badger is closed.
 func (s *Store) reopen(whileClosed func() error) {
+	if err := s.needRoom(s.opt.openBytes()); err != nil {
+		s.opt.Log.Error("a damaged store cannot be opened again", "dir", s.dir, "error", err)
+		return
+	}
+
 	s.closing.Store(true)
 	defer s.closing.Store(false)
 
 	s.using.Lock()
 	defer s.using.Unlock()
 
-	err := s.closeBadger()
+	err := s.closeBadger(true)
 	if err != nil {
 		s.opt.Log.Warn("closing a damaged store", "dir", s.dir, "error", err)
 	}

@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/internal/freespace"
 	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/disk/kv/badgerkv/badgerfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -24,6 +25,9 @@ const (
 	blockBytes = 4 << 10
 	bloomFalse = 0.01
 )
+
+// compactors is the number of Badger's background compactors, which are numbered from 0.
+const compactors = 2
 
 // Open opens the store in dir, and creates the store if necessary. A store with corrupt files opens
 // without the lost data, and Store.Damage lists the lost key ranges. A store with less free space
@@ -53,11 +57,12 @@ func Open(dir string, opt Options) (*Store, error) {
 	if s.lock, err = lock(dir); err != nil {
 		return nil, err
 	}
+	stores.Store(s, nil)
 	if err := s.openBadger(); err != nil {
+		stores.Delete(s)
 		return nil, errors.Join(err, s.lock.Close())
 	}
 
-	stores.Store(s, nil)
 	go s.monitor()
 	return s, nil
 }
@@ -92,7 +97,7 @@ func (s *Store) badgerOptions() badger.Options {
 		WithValueLogFileSize(1 << 20).
 		WithBaseTableSize(s.opt.tableBytes(diskBytes(s.dir))).
 		WithBaseLevelSize(32 << 20).
-		WithNumCompactors(2).
+		WithNumCompactors(compactors).
 		WithBlockCacheSize(s.opt.CacheBytes).
 		WithBlockSize(blockBytes).
 		WithBloomFalsePositive(bloomFalse).
@@ -148,6 +153,8 @@ func (s *Store) openBadger() error {
 	// make the whole empty memtable resident at once.
 	debug.FreeOSMemory()
 
+	opening.Add(1)
+	defer opening.Add(-1)
 	db, err := badger.Open(bo)
 	if err != nil {
 		return openError(s.dir, err)
@@ -159,6 +166,7 @@ func (s *Store) openBadger() error {
 	}
 
 	s.damaged = make(map[uint64]bool)
+	s.checker.Store(newCrossChecker(db, s.dir))
 	s.db.Store(db)
 	return nil
 }
@@ -181,18 +189,18 @@ func (s *Store) finishOpen(db *badger.DB, lost damages) error {
 	return writeTablesList(s.dir, db.Opts(), db.Tables(), nil, true)
 }
 
-// closeBadger closes Badger, and records the intact tables in tablesFile.
-func (s *Store) closeBadger() error {
+// closeBadger closes Badger. If the tables are trusted, it records the intact ones in tablesFile.
+func (s *Store) closeBadger(trusted bool) error {
 	db := s.db.Load()
 	if db == nil {
 		return nil
 	}
 
 	tables, unreadable := s.tables()
-	if err := db.Close(); err != nil {
+	if err := errors.Join(s.checker.Load().close(), db.Close()); err != nil {
 		return fault.Wrap(fault.Internal, err, "close %s", s.dir)
 	}
-	if unreadable != nil {
+	if unreadable != nil || !trusted {
 		return nil // tablesFile still marks the store as open, so the next Open verifies all tables
 	}
 
@@ -203,10 +211,16 @@ func (s *Store) closeBadger() error {
 
 // Close implements kv.Store.
 func (s *Store) Close() error {
-	stores.Delete(s)
 	close(s.stop)
 	<-s.stopped
-	return errors.Join(s.closeBadger(), s.lock.Close())
+	s.closing.Store(true)
+	if err := s.roomToClose(); err != nil {
+		return s.abandon(err)
+	}
+
+	defer stores.Delete(s)
+	// A caller that gives up after a failed read must not meet the same corruption after its next start.
+	return errors.Join(s.closeBadger(!s.suspect.Load()), s.lock.Close())
 }
 
 // writable creates dir, and checks that files can be created in it and mapped into memory.
@@ -257,6 +271,8 @@ func openError(dir string, err error) error {
 		return err
 	case errors.Is(err, fs.ErrPermission):
 		return fault.Wrap(fault.Denied, err, "cannot open the store in %s", dir)
+	case badgerfile.Inaccessible(err):
+		return fault.Wrap(fault.Internal, err, "cannot open the store in %s", dir)
 	case strings.Contains(msg, "manifest"), strings.Contains(msg, "checksum"), strings.Contains(msg, "corrupt"),
 		strings.Contains(msg, "file does not exist"):
 		return fault.Wrap(fault.Corrupt, err, "the store in %s is damaged", dir)

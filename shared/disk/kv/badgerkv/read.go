@@ -9,6 +9,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/disk/kv/badgerkv/badgerfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -32,10 +33,8 @@ func (s *Store) view(read func(kv.Reader) error, rest bool) error {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 
 	before := s.containments.Load()
-	txn := s.db.Load().NewTransaction(false)
-	defer txn.Discard()
-
-	r := &reader{txn: txn, store: s}
+	r := s.newReader(false)
+	defer r.txn.Discard()
 	if l := s.damage.Load(); l != nil && !rest {
 		r.lost = *l
 	}
@@ -76,10 +75,23 @@ func (s *Store) enter() error {
 
 // reader reads one snapshot.
 type reader struct {
-	txn    *badger.Txn
-	store  *Store
-	lost   damages
-	failed error // the first read error
+	txn     *badger.Txn
+	store   *Store
+	checker *crossChecker
+	lost    damages
+	failed  error // the first read error
+}
+
+func (s *Store) newReader(update bool) *reader {
+	return &reader{txn: s.db.Load().NewTransaction(update), store: s, checker: s.checker.Load()}
+}
+
+// checkFailed records and returns the error for a read that could not be verified.
+func (r *reader) checkFailed(err error) error {
+	if badgerfile.Inaccessible(err) {
+		return r.fail(fault.Wrap(fault.Unavailable, err, "cannot verify a read"))
+	}
+	return r.fail(r.store.unreadableTable())
 }
 
 // fail records the first read error, and returns err.
@@ -97,28 +109,40 @@ func (r *reader) recoverPanic(err *error) {
 	}
 }
 
-func (r *reader) Get(key []byte) (value []byte, found bool, err error) {
+// item returns the newest entry of a key, or nil if the store has none. It ignores damaged ranges.
+func (r *reader) item(key []byte) (item *badger.Item, err error) {
 	defer r.recoverPanic(&err)
-	before := failedReads.count.Load()
-	item, err := r.txn.Get(key)
+	before, misses := failedReads.count.Load(), r.checker.misses.Load()
+	found, err := r.txn.Get(key)
 	if failedReads.failedSince(before) {
-		return nil, false, r.fail(r.store.unreadableTable())
+		return nil, r.fail(r.store.unreadableTable())
 	}
 	if err != nil && !errors.Is(err, badger.ErrKeyNotFound) {
-		return nil, false, r.fail(fault.Wrap(fault.Internal, err, "get"))
+		return nil, r.fail(fault.Wrap(fault.Internal, err, "get"))
 	}
-
-	if r.lost != nil {
-		version := uint64(0)
-		if err == nil {
-			version = item.Version()
-		}
-		if d := r.lost.at(key, version); d != nil {
-			return nil, false, r.store.lostError(d)
-		}
+	if err := r.checker.get(key, versionOf(found), misses); err != nil {
+		return nil, r.checkFailed(err)
 	}
+	return found, nil
+}
 
+// versionOf returns the version of an entry, or 0 for nil.
+func versionOf(item *badger.Item) uint64 {
+	if item == nil {
+		return 0
+	}
+	return item.Version()
+}
+
+func (r *reader) Get(key []byte) (value []byte, found bool, err error) {
+	item, err := r.item(key)
 	if err != nil {
+		return nil, false, err
+	}
+	if d := r.lost.at(key, versionOf(item)); d != nil {
+		return nil, false, r.store.lostError(d)
+	}
+	if item == nil {
 		return nil, false, nil
 	}
 	v, err := valueOf(item)

@@ -83,6 +83,9 @@ func (v *salvage) run() (damages, error) {
 	}
 
 	err := v.readManifest()
+	if badgerfile.Inaccessible(err) {
+		return nil, err
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		tables, listErr := filesWithSuffix(v.dir, ".sst")
 		if len(tables) == 0 && len(v.known) == 0 {
@@ -179,6 +182,9 @@ func (v *salvage) checkTable(id uint64, m badger.TableManifest) error {
 			}
 			return v.salvageTable(path, t, was.To)
 		}
+	}
+	if badgerfile.Inaccessible(err) {
+		return err
 	}
 
 	v.log.Error("a table cannot be read: its keys are lost until they are recovered from other nodes", "file", path, "error", err)

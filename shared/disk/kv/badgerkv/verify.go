@@ -62,6 +62,9 @@ type verifier struct {
 // table reads all of a table.
 func (v *verifier) table(path string) error {
 	t, err := badgerfile.OpenTable(path, options.Snappy)
+	if badgerfile.Inaccessible(err) {
+		return fault.Wrap(fault.Internal, err, "cannot verify a table")
+	}
 	if err != nil {
 		return fault.Wrap(fault.Corrupt, err, "%s is damaged", path)
 	}

@@ -48,41 +48,55 @@ func OpenTable(path string, compression options.CompressionType) (t *Table, err 
 // Close closes the file.
 func (t *Table) Close() error { return t.file.Close() }
 
+// readFooter returns the position of a table's index, and its encoded checksum.
+func readFooter(f *os.File) (offset, length int64, sum []byte, err error) {
+	info, err := f.Stat()
+	if err != nil {
+		return 0, 0, nil, err
+	}
+
+	offset, length, err = partBefore(f, info.Size())
+	if err != nil {
+		return 0, 0, nil, err
+	}
+	sum = make([]byte, length)
+	if _, err := f.ReadAt(sum, offset); err != nil {
+		return 0, 0, nil, err
+	}
+
+	offset, length, err = partBefore(f, offset)
+	if err == nil && length == 0 {
+		err = errors.New("it is empty")
+	}
+	return offset, length, sum, err
+}
+
+// partBefore locates the part of a file that is followed by its length, and with it ends at end.
+func partBefore(f *os.File, end int64) (offset, length int64, err error) {
+	var n [4]byte
+	if end < int64(len(n)) {
+		return 0, 0, io.ErrUnexpectedEOF
+	}
+	end -= int64(len(n))
+	if _, err := f.ReadAt(n[:], end); err != nil {
+		return 0, 0, err
+	}
+
+	length = int64(binary.BigEndian.Uint32(n[:]))
+	if length > end {
+		return 0, 0, io.ErrUnexpectedEOF
+	}
+	return end - length, length, nil
+}
+
 func (t *Table) readIndex() error {
-	info, err := t.file.Stat()
+	offset, length, sum, err := readFooter(t.file)
 	if err != nil {
 		return err
 	}
 
-	end := info.Size()
-	part := func() (b []byte, err error) {
-		var n [4]byte
-		end -= 4
-		if end < 0 {
-			return nil, io.ErrUnexpectedEOF
-		}
-		if _, err := t.file.ReadAt(n[:], end); err != nil {
-			return nil, err
-		}
-
-		size := int64(binary.BigEndian.Uint32(n[:]))
-		end -= size
-		if end < 0 {
-			return nil, io.ErrUnexpectedEOF
-		}
-
-		b = make([]byte, size)
-		_, err = t.file.ReadAt(b, end)
-		return b, err
-	}
-
-	sum, err := part()
-	if err != nil {
-		return err
-	}
-
-	index, err := part()
-	if err != nil {
+	index := make([]byte, length)
+	if _, err := t.file.ReadAt(index, offset); err != nil {
 		return err
 	}
 	if err := checkSum(index, sum); err != nil {
