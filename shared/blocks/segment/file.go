@@ -57,6 +57,8 @@ type file struct {
 	written atomic.Int64
 	// tornBytes follow written until Log.TruncateTorn has removed them.
 	tornBytes int64
+	// rot is the corruption that inspectTail has found beyond the remembered records, or nil.
+	rot error
 	// padded says that zeros may follow the last record; zeroed is where those
 	// that were written end. The log's append lock guards zeroed.
 	padded bool

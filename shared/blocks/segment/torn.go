@@ -16,6 +16,10 @@ import (
 // Corrupt data may be a torn write or bit rot, so later records may have been acknowledged. They are kept,
 // and their readers verify them. In an Ordered log, a record is valid only if all earlier ones are intact.
 func (l *Log) findTornEnd(s *file, from, size int64) error {
+	if err := l.inspectTail(s, from, size); err != nil {
+		return err
+	}
+
 	end := from
 	buf := make([]byte, 0, 64<<10)
 	_, err := scan(s, from, size, func(e Entry) error {

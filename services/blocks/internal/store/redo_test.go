@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"sync"
 	"syscall"
@@ -56,6 +57,18 @@ func (s *simulation) appendBlock(lane segment.Lane) (simObject, indexing.Pending
 	at := require.Value(s.storage.Volumes.Append(o.blocks[0], volume.Placement{Lane: lane}))(s.t)
 	s.storage.Volumes.Settle(at)
 	return o, indexing.NewPending(o.owner, o.blocks[0], at)
+}
+
+// overwrite changes durable bytes of a file.
+func (s *simulation) overwrite(path string, offset int64, data []byte) {
+	n := s.disk.inode(path)
+	copy(n.durable[offset:], data)
+	require.Value(n.pin.WriteAt(data, offset))(s.t)
+}
+
+// tearOff loses the last sector of a record, as a power loss does before the record is synced.
+func (s *simulation) tearOff(path string, at segment.Location) {
+	s.overwrite(path, at.End()-512, make([]byte, 512))
 }
 
 func TestUploadToASlowDiskTakesOneSync(t *testing.T) {
@@ -283,7 +296,7 @@ func TestRebuildPrefersTheIntactCopyToATornOne(t *testing.T) {
 	o, torn := s.appendBlock(0)
 	s.uploadOne()
 	path, _ := s.locate(s.randomBlock())
-	s.disk.flipBit(path, torn.Offset)
+	s.tearOff(path, torn.Location)
 	s.checkAfterPowerLoss()
 
 	block := o.blocks[0]
@@ -303,7 +316,7 @@ func TestReplaySkipsTornBlocks(t *testing.T) {
 	_, block := s.appendBlock(0)
 	s.indexer.LogRedo(0, block)
 	path, _ := s.locate(s.randomBlock())
-	s.disk.flipBit(path, block.Offset)
+	s.tearOff(path, block.Location)
 
 	s.checkAfterPowerLoss()
 	if u := require.Value(s.Usage())(t); u.Blocks != 1 {
@@ -311,22 +324,57 @@ func TestReplaySkipsTornBlocks(t *testing.T) {
 	}
 }
 
-func TestCorruptRecordCostsNoLaterUpload(t *testing.T) {
-	for name, offset := range map[string]func(block segment.Location) int64{
-		"block":       func(block segment.Location) int64 { return block.Offset },
-		"redo record": func(block segment.Location) int64 { return block.Offset + block.RecordBytes() },
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := withRedoRecords(t, 0, largeSegments)
-			_, block := s.appendBlock(0)
-			s.indexer.LogRedo(0, block)
-			s.uploadOne()
-			s.uploadOne()
+// recordParts are offsets in an upload of one block, which its redo record follows.
+var recordParts = map[string]func(block segment.Location) int64{
+	"block header": func(block segment.Location) int64 { return block.Offset - 20 },
+	"block":        func(block segment.Location) int64 { return block.Offset },
+	"redo header":  func(block segment.Location) int64 { return block.End() + 20 },
+	"redo record":  func(block segment.Location) int64 { return block.Offset + block.RecordBytes() + 10 },
+}
 
-			path, _ := s.locate(s.randomBlock())
-			s.disk.flipBit(path, offset(block.Location))
-			s.checkAfterPowerLoss()
-		})
+func TestFlippedBitCostsNoUpload(t *testing.T) {
+	for name, offset := range recordParts {
+		for _, later := range []int{0, 2} {
+			t.Run(fmt.Sprintf("%s before %d uploads", name, later), func(t *testing.T) {
+				s := withRedoRecords(t, 0, largeSegments)
+				s.uploadOne()
+				path, block := s.locate(s.objects[1].blocks[0].Hash)
+				for range later {
+					s.uploadOne()
+				}
+
+				s.disk.flipBit(path, offset(block))
+				s.checkAfterPowerLoss()
+			})
+		}
+	}
+}
+
+func TestCorruptionIsNotSkippedAsTorn(t *testing.T) {
+	for name, offset := range recordParts {
+		for _, lanes := range []int{1, 2} {
+			t.Run(fmt.Sprintf("%s in one of %d files", name, lanes), func(t *testing.T) {
+				s := withRedoRecords(t, 0, largeSegments)
+				s.uploadOne()
+				hash := s.objects[1].blocks[0].Hash
+				path, block := s.locate(hash)
+				if lanes > 1 {
+					s.appendBlock(1) // Open itself truncates only the last file
+				}
+				s.overwrite(path, offset(block), []byte("bit rot"))
+
+				for start := range 2 {
+					s.stop(true)
+					require.NoError(t, s.open())
+					if s.idx.rebuilds != 1 {
+						t.Fatalf("got %d rebuilds after start %d, want 1", s.idx.rebuilds, start+1)
+					}
+				}
+				if known := require.Value(s.Inventory.Describe(hash, 0))(t); known.References != 1 {
+					t.Errorf("got %d references to the acknowledged block, want 1", known.References)
+				}
+			})
+		}
 	}
 }
 

@@ -94,6 +94,22 @@ func TestCorruptionIsNotTruncatedAsTorn(t *testing.T) {
 	}
 }
 
+func TestFlippedBitInTheLastCommitIsCorrected(t *testing.T) {
+	for name, c := range map[string]struct {
+		record int
+		offset int64
+	}{"body": {2, 0}, "body's header": {2, -20}, "record": {3, 0}, "record's header": {3, -60}} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			path, records := commitAndLoseRows(t, dir, func(p *powered, r *rand.Rand) { p.commitAll(t, r, 1, 2) })
+			data := require.Value(os.ReadFile(path))(t)
+			data[records[c.record].Offset+c.offset] ^= 4
+			require.NoError(t, os.WriteFile(path, data, 0o600))
+			checkOpen(t, dir, path, false, 2)
+		})
+	}
+}
+
 // The last intact commit may lie in an earlier file than the torn end, and the rows may not have it yet.
 func TestTornEndOfANewFile(t *testing.T) {
 	for _, refused := range []bool{false, true} {
