@@ -29,6 +29,13 @@ func (s *Service) Failing() error {
 	return diskprobe.Explain(s.cfg.Dir, cmp.Or(st.Writable(), s.disk.Failing(), st.DiskFailing()))
 }
 
+// restoring reports whether the index is being rebuilt.
+func (s *Service) restoring() bool {
+	s.opened.RLock()
+	defer s.opened.RUnlock()
+	return s.store != nil && s.store.Damaged()
+}
+
 // show makes the state of an open store visible to Failing and Disks, nil hides
 // it: then nobody looks at it any more.
 func (s *Service) show(st *store.Store) {

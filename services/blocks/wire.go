@@ -23,5 +23,6 @@ func Wire(r process.Runtime, rows metaapi.Rows) Deps {
 func (s *Service) Describe(id *process.Identity) {
 	id.Log = s.deps.Telemetry.Logger
 	id.Failing = s.Failing
+	id.Restoring = s.restoring
 	id.Disks = s.Disks
 }

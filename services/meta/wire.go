@@ -19,7 +19,13 @@ func Wire(r process.Runtime) Deps {
 func (s *Service) Describe(r process.Runtime, id *process.Identity) {
 	id.Log = r.Telemetry.Logger
 	id.Failing = s.Failing
+	id.Restoring = s.restoring
 	id.Age = s.Age
 	id.DescribeDisk = s.DescribeDisk
 	id.Await = func(ctx context.Context, rev catalog.Revision) error { return s.Await(ctx, r.Mirror, rev) }
+}
+
+func (s *Service) restoring() bool {
+	repairer := s.corruption.Load()
+	return repairer != nil && repairer.LacksRows()
 }

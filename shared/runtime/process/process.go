@@ -119,6 +119,9 @@ type Identity struct {
 	// Failing says why the node should not be relied on to store anything; it
 	// does not wait. Nil: there is nothing to say.
 	Failing func() error
+	// Restoring, unless nil, reports whether the node has yet to restore the entries of a corrupt
+	// database. It does not wait.
+	Restoring func() bool
 	// Log hears when the node ceases to take writes, and when it takes them again.
 	// Nil: nobody does.
 	Log *slog.Logger
@@ -347,8 +350,10 @@ func (p *Process) Announce(g *lifecycle.Group, id Identity) error {
 	switch rings := (Rings{p.Mirror}); id.Node.Service {
 	case "meta":
 		p.Telemetry.Health.RegisterStrict("replica", p.replicaCheck(rings.Ring))
+		p.Telemetry.Health.RegisterStrict("restored", restoredCheck(id, rings.Ring))
 	case "blocks":
 		p.Telemetry.Health.RegisterStrict("replica", p.replicaCheck(rings.Blocks))
+		p.Telemetry.Health.RegisterStrict("restored", restoredCheck(id, rings.Blocks))
 	}
 	p.Telemetry.Health.Register("ready", func(context.Context) error { return nil })
 	if p.ready != nil {

@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -49,5 +50,18 @@ func (p *Process) replicaCheck(current func() *layout.Ring) telemetry.Check {
 			logged.Do(func() { p.Telemetry.Logger.WarnContext(ctx, "not ready", "reason", err) })
 		}
 		return err
+	}
+}
+
+// restoredCheck returns a check that fails while this storage node restores a corrupt database, for
+// which it needs the other replicas. The check passes if there are none: failing would protect no
+// quorum, and the node still serves all other keys.
+func restoredCheck(id Identity, current func() *layout.Ring) telemetry.Check {
+	return func(context.Context) error {
+		ring := current()
+		if ring == nil || ring.Copies() <= 1 || id.Restoring == nil || !id.Restoring() {
+			return nil
+		}
+		return errors.New("the node's database is corrupt, and is being restored: keep the other replicas running, and see hangar status")
 	}
 }

@@ -88,8 +88,8 @@ HANGAR_NATS_INBOX: _INBOX_{{ .service }}
       {{- end }}
 {{- end -}}
 
-{{/* The strict check keeps a pod on a replaced volume out of the disruption budget until it holds
-data. There is no liveness probe: a process exits on a fatal error, and must not be killed while it
+{{/* The strict check keeps a pod with a replaced volume or a corrupt database out of the disruption
+budget until it holds its data. There is no liveness probe: a process exits on a fatal error, and must not be killed while it
 waits for other processes. */}}
 {{- define "hangar.probes" -}}
 readinessProbe:
