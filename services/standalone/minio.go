@@ -19,6 +19,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/minioserver"
 	"hangar.example/hangar.git/services/standalone/internal/takeover"
 	"hangar.example/hangar.git/shared/cluster/control"
+	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/runtime/config"
@@ -48,7 +49,7 @@ func (c commands) MinIO(ctx context.Context, args []string) error {
 		cfg.openIDGrant = start.OpenIDGrant()
 		job, err := cfg.onDrives(start)
 		if err != nil {
-			return err
+			return explainOwner(start.Drives, err)
 		}
 		if job != nil || start.KeyName != "" || len(start.DefaultBuckets) > 0 {
 			cfg.setup = minioserver.NewSetup(start, job)
@@ -58,6 +59,14 @@ func (c commands) MinIO(ctx context.Context, args []string) error {
 			return start.Explain(err)
 		}
 	}
+}
+
+// explainOwner adds the advice for a permission error, if files on a drive belong to another user.
+func explainOwner(drives []string, err error) error {
+	for _, drive := range drives {
+		err = shared.Explain(drive, err)
+	}
+	return err
 }
 
 // announceAsMinIO prints the line for which test fixtures wait. Some read stdout, where older releases

@@ -1,7 +1,10 @@
 package takeover
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -71,7 +74,10 @@ func holdsStore(dir string) bool {
 // is an error if the volume has a second store, because either may hold the data that clients need.
 func IsPlainStore(volume string) (bool, error) {
 	inner := filepath.Join(volume, datadir.InVolume)
-	if holdsStore(volume) && holdsStore(inner) {
+	if holdsStore(volume) && holdsStore(inner) { // or they cannot be examined
+		if _, err := os.Lstat(filepath.Join(inner, datadir.AccessFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return false, err
+		}
 		return false, fmt.Errorf("there are two stores: one of hangar minio server in %s, and one of hangar server in %s. To serve the first, move %s and %s out of %[2]s. "+
 			"To serve the second, rename %[1]s", inner, volume, datadir.AccessFile, process.ControlCopy)
 	}

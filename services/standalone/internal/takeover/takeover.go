@@ -135,9 +135,11 @@ func readState(store string) (s state, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	}
-	if err == nil {
-		err = json.Unmarshal(text, &s)
+	if err != nil {
+		return s, err
 	}
+
+	err = json.Unmarshal(text, &s)
 	if err != nil || s.Format != stateFormat || s.Phase == "" {
 		return s, errors.Join(fmt.Errorf("%s is corrupt, or from a newer release", path), err)
 	}
