@@ -116,30 +116,3 @@ func TestRepairEndsWhenItsOnlySourceIsReplaced(t *testing.T) {
 		require.Eventually(t, "the repair ends", func() error { return require.That(ended(), "it is still queued") }, require.Within(90*time.Second))
 	})
 }
-
-// The new replica has no reference to a block that it could not copy, so only the queue shows the loss.
-// The repair ends when the same content is uploaded again.
-func TestCorruptBlockOfARemovedNodeStaysQueued(t *testing.T) {
-	rpctest.OnFakeClock(t, func(t *testing.T) {
-		c := newCluster(t, 2, 1)
-		removed, receiver := c.ids[0], c.ids[1]
-		content := blocktest.Random(5000)
-		c.put(blocktest.Owner(), content)
-		c.stop(removed)
-		c.start(removed)
-		c.damage(removed)
-		c.change(nil, func(string) {}, receiver)
-		c.stop(removed)
-
-		time.Sleep(sevenAttempts)
-		failed, done := c.count(receiver, "hangar_blocks_resync_failed_total"), c.count(receiver, "hangar_blocks_resync_done_total")
-		if failed == 0 || done != 0 {
-			t.Errorf("got %v failed attempts and %v finished repairs, want only failures", failed, done)
-		}
-
-		c.put(blocktest.Owner(), content)
-		require.Eventually(t, "the repair ends", func() error {
-			return require.That(c.count(receiver, "hangar_blocks_resync_done_total") == 1, "it is still queued")
-		}, require.Within(90*time.Minute))
-	})
-}

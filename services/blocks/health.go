@@ -119,7 +119,7 @@ func (s *Service) addBacklog(d *nodeapi.Disk) {
 		return
 	}
 
-	d.PendingBlocks = s.store.Resync.Wanted() + r.mover.Witnessed.Load()
+	d.PendingBlocks = s.store.Resync.Pending() + r.mover.Witnessed.Load()
 	d.Unfilled, d.FillPercent = r.mover.Unfilled()
 	d.Uncompared = !r.comparer.Current.Load() || s.store.Damaged()
 }

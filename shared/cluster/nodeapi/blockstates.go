@@ -36,23 +36,27 @@ type OwnerRef struct {
 // MaxBlockStates bounds the hashes in one call of BlockStates.
 const MaxBlockStates = 512
 
-// LossInspector is the part of a block node that helps to name lost objects. It changes nothing, and
-// is safe for concurrent use.
+// LossInspector is the part of a block node that helps to name lost objects. It is safe for
+// concurrent use.
 type LossInspector interface {
 	// LostBlocks is described at Remote.LostBlocks.
 	LostBlocks(ctx context.Context, cursor []byte) (LostPage, error)
 	// BlockStates returns the state of each block, from the index alone.
 	BlockStates(ctx context.Context, owner OwnerRef, hashes []object.Hash) ([]BlockState, error)
+	// RecordMissing adds the owner to blocks that belong on the node, and records the unknown ones as
+	// missing. Release 1.3 ignores the request.
+	RecordMissing(ctx context.Context, owner OwnerRef, hashes []object.Hash) error
 	// BlockOwners lists the owners of all blocks, without hashes. The first cursor is empty.
 	BlockOwners(ctx context.Context, cursor []byte) (LostPage, error)
 }
 
-// lossQuery is a request of BlockStates or, without hashes, of BlockOwners. Both use the subject of
-// LostBlocks, for which existing NATS users have permission.
+// lossQuery is a request of BlockStates, RecordMissing or, without hashes, BlockOwners. All use the
+// subject of LostBlocks, for which existing NATS users have permission.
 type lossQuery struct {
-	Owner  OwnerRef      `json:"owner,omitzero"`
-	Hashes []object.Hash `json:"hashes,omitempty"`
-	Cursor []byte        `json:"cursor,omitempty"`
+	Owner   OwnerRef      `json:"owner,omitzero"`
+	Hashes  []object.Hash `json:"hashes,omitempty"`
+	Cursor  []byte        `json:"cursor,omitempty"`
+	Missing bool          `json:"missing,omitempty"`
 }
 
 // ServeLossInspector answers the methods of LossInspector.
@@ -61,6 +65,9 @@ func ServeLossInspector(srv rpc.Server, service string, self object.NodeID, node
 	others := handler(func(ctx context.Context, q lossQuery) (any, error) {
 		if len(q.Hashes) > MaxBlockStates {
 			return nil, fault.New(fault.Invalid, "name at most %d blocks, not %d", MaxBlockStates, len(q.Hashes))
+		}
+		if q.Missing {
+			return []BlockState{}, node.RecordMissing(ctx, q.Owner, q.Hashes)
 		}
 		if len(q.Hashes) > 0 {
 			return node.BlockStates(ctx, q.Owner, q.Hashes)
@@ -83,6 +90,12 @@ func (r Remote) BlockStates(ctx context.Context, owner OwnerRef, hashes []object
 		return nil, fault.New(fault.Internal, "node %s returned %d states for %d blocks", r.Node, len(states), len(hashes))
 	}
 	return states, err
+}
+
+// RecordMissing implements LossInspector, for 1 to MaxBlockStates hashes.
+func (r Remote) RecordMissing(ctx context.Context, owner OwnerRef, hashes []object.Hash) error {
+	_, err := query[[]BlockState](ctx, r, opLostBlocks, lossQuery{Owner: owner, Hashes: hashes, Missing: true})
+	return err
 }
 
 // BlockOwners implements LossInspector.

@@ -12,7 +12,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/rows/record"
 )
 
 // statesTimeout bounds one lookup of blocks in a node's index.
@@ -89,12 +88,12 @@ func (e lostBlockError) Error() string { return "no replica has block " + e.hash
 
 // checkBlocks returns a Corrupt error with the first lost block. A read decides about each block that
 // no index lists, because the block may be moving.
-func (c checker) checkBlocks(ctx context.Context, owner blockapi.Owner, hashes record.Hashes) error {
+func (c checker) checkBlocks(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) error {
 	if c.reference {
-		return c.referenceBlocks(ctx, owner, hashes.List())
+		return c.referenceBlocks(ctx, owner, hashes)
 	}
 
-	for some := range slices.Chunk(hashes.List(), nodeapi.MaxBlockStates) {
+	for some := range slices.Chunk(hashes, nodeapi.MaxBlockStates) {
 		found := c.locate(ctx, owner, some)
 		for _, h := range some {
 			if found[h].stored && !c.readAll {

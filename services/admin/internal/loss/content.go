@@ -41,6 +41,9 @@ func (c checker) checkVersion(ctx context.Context, at versions.Location, head *r
 	if after == nil || !bytes.Equal(after.Content, before.Content) {
 		return err
 	}
+	if _, ok := errors.AsType[lostBlockError](lost); ok && !c.rescue {
+		c.recordLostBlocks(ctx, at, before)
+	}
 	return lost
 }
 
@@ -60,6 +63,14 @@ func (c checker) readVersion(ctx context.Context, at versions.Location, head *re
 }
 
 func (c checker) checkBody(ctx context.Context, at versions.Location, v *versions.Found) error {
+	return c.eachBlockList(ctx, at, v, c.checkBlocks)
+}
+
+// visitBlocks is called with a list of blocks of one owner.
+type visitBlocks func(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) error
+
+// eachBlockList visits all blocks of a version, and stops at the first error.
+func (c checker) eachBlockList(ctx context.Context, at versions.Location, v *versions.Found, visit visitBlocks) error {
 	body, err := v.Body()
 	if err != nil {
 		return err
@@ -67,19 +78,23 @@ func (c checker) checkBody(ctx context.Context, at versions.Location, v *version
 
 	owner := blockapi.Owner{Bucket: at.Bucket, Key: at.Key, Version: v.Version, Manifest: body.Manifest.ID}
 	if body.Kind == record.Paged {
-		return c.checkManifest(ctx, owner, body.Manifest)
+		return c.eachPage(ctx, owner, body.Manifest, visit)
 	}
 
 	for _, part := range body.Parts {
 		owner.Manifest, owner.Part = part.Manifest.ID, int32(part.Number)
-		if err := c.checkManifest(ctx, owner, part.Manifest); err != nil {
+		if err := c.eachPage(ctx, owner, part.Manifest, visit); err != nil {
 			return err
 		}
 	}
-	return c.checkBlocks(ctx, owner, body.Hashes)
+	return visit(ctx, owner, body.Hashes.List())
 }
 
 func (c checker) checkManifest(ctx context.Context, owner blockapi.Owner, m record.Manifest) error {
+	return c.eachPage(ctx, owner, m, c.checkBlocks)
+}
+
+func (c checker) eachPage(ctx context.Context, owner blockapi.Owner, m record.Manifest, visit visitBlocks) error {
 	for number := range m.Pages() {
 		key := record.ManifestKey(owner.Bucket, m.ID, number)
 		row, err := c.store.Rows.Get(ctx, key)
@@ -97,7 +112,7 @@ func (c checker) checkManifest(ctx context.Context, owner blockapi.Owner, m reco
 		if err != nil {
 			return err
 		}
-		if err := c.checkBlocks(ctx, owner, page.Hashes); err != nil {
+		if err := visit(ctx, owner, page.Hashes.List()); err != nil {
 			return err
 		}
 	}

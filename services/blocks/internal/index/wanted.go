@@ -18,9 +18,10 @@ type Wanted struct {
 	Hash object.Hash
 	// Due is when it is tried next, in running time.
 	Due time.Duration
-	// Suspect means that a copy may be corrupt. The local copy is verified, and without a good one the
-	// entry stays even if From is no longer a replica and does not answer.
+	// Suspect means that a copy may be corrupt. The local copy is verified.
 	Suspect bool
+	// Lost means that all replicas answered the last attempt, and none had an intact copy.
+	Lost bool
 	// From is a node to ask besides the replicas; zero is none.
 	From object.NodeID
 	// Tries that failed; FirstFailed and LastFailed by the wall clock, and why
@@ -41,7 +42,10 @@ func (w Wanted) encode() []byte {
 	v := append(make([]byte, 0, wantedValueBytes+len(w.Error)), formatVersion)
 	v = binary.BigEndian.AppendUint64(v, uint64(w.Due))
 	suspect := byte(0)
-	if w.Suspect {
+	switch {
+	case w.Lost: // only a suspect block can be lost
+		suspect = 2
+	case w.Suspect:
 		suspect = 1
 	}
 	v = append(append(v, suspect), w.From[:]...)
@@ -58,6 +62,7 @@ func decodeWanted(h object.Hash, v []byte) (w Wanted, err error) {
 	w.Hash = h
 	w.Due = time.Duration(binary.BigEndian.Uint64(v[1:]))
 	w.Suspect = v[9] != 0
+	w.Lost = v[9] == 2
 	copy(w.From[:], v[10:])
 	w.Tries = binary.BigEndian.Uint32(v[26:])
 	w.FirstFailed = fromUnixNano(binary.BigEndian.Uint64(v[30:]))
@@ -204,21 +209,24 @@ func WantedAfter(r kv.Reader, after object.Hash, failed bool, limit int) ([]Want
 	return all, it.Err()
 }
 
-// CountWanted counts the entries, and those whose last try failed.
-func CountWanted(r kv.Reader) (all, failed int64, err error) {
+// CountWanted counts the entries, the failed ones, and the lost blocks among them.
+func CountWanted(r kv.Reader) (all, failed, lost int64, err error) {
 	it := r.Iterate([]byte{keyWanted})
 	defer it.Close()
 	for it.Next() {
 		w, err := decodeValue(it, func(v []byte) (Wanted, error) { return decodeWanted(object.Hash{}, v) })
 		if err != nil {
-			return 0, 0, err
+			return 0, 0, 0, err
 		}
 		all++
 		if w.Tries > 0 {
 			failed++
 		}
+		if w.Lost {
+			lost++
+		}
 	}
-	return all, failed, it.Err()
+	return all, failed, lost, it.Err()
 }
 
 // DropRef takes one reference away as DropRefs does, in a change that demands

@@ -2,11 +2,13 @@ package loss
 
 import (
 	"context"
+	"slices"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -44,6 +46,22 @@ func (in *Inspector) blockState(owner blockapi.Owner, h object.Hash) (nodeapi.Bl
 		return nodeapi.BlockMissing, nil
 	}
 	return nodeapi.BlockUnknown, nil
+}
+
+// RecordMissing implements nodeapi.LossInspector. A witness records nothing, because it could never
+// hand the blocks over.
+func (in *Inspector) RecordMissing(ctx context.Context, owner nodeapi.OwnerRef, hashes []object.Hash) error {
+	if err := in.Gate.Enter(); err != nil {
+		return err
+	}
+	defer in.Gate.Leave()
+
+	ring := in.Ring()
+	if ring == nil || in.Store.Damaged() {
+		return fault.New(fault.Unavailable, "the node has no layout yet, or its block index is being repaired")
+	}
+	hashes = slices.DeleteFunc(hashes, func(h object.Hash) bool { return ring.StandsBy(layout.OfHash(h, ring.Bits), in.Self) })
+	return in.Store.RecordMissing(ctx, []blockapi.Owner{blockapi.Owner(owner)}, hashes)
 }
 
 // BlockOwners implements nodeapi.LossInspector. The cursor is the id of the last owner.

@@ -185,10 +185,46 @@ func (m *Mover) confirm(ctx context.Context, epoch uint64, members []object.Node
 			}
 		}
 		for _, e := range chunk {
+			adopted, err := m.adoptedAsMissing(ctx, members, e)
+			if err != nil {
+				return nil, err
+			}
+			for i := 0; adopted && i < len(e.Owners); i++ {
+				delete(lacking, first+i)
+			}
 			first += len(e.Owners)
 		}
 	}
 	return lacking, nil
+}
+
+// adoptedAsMissing reports whether this node has only the references of a block, and all members have
+// them too. The members cannot confirm such a block, but dropping it here loses nothing.
+func (m *Mover) adoptedAsMissing(ctx context.Context, members []object.NodeID, e blockapi.Entry) (bool, error) {
+	if !m.Store.Inventory.HasGaps() {
+		return false, nil
+	}
+	if unlocated, err := m.Store.Inventory.Unlocated(e.Hash); err != nil || !unlocated {
+		return false, err
+	}
+
+	for _, n := range members {
+		absent := slices.Clone(e.Owners)
+		l := blockapi.Listing{Span: blockapi.One(e.Hash), Bytes: ownersBytes}
+		for len(absent) > 0 {
+			page, err := m.Network.At(n).List(ctx, l)
+			if err != nil {
+				return false, err
+			}
+			known := ownersOf(page.Entries)
+			absent = slices.DeleteFunc(absent, func(o blockapi.Owner) bool { return slices.Contains(known, o) })
+			if len(absent) > 0 && page.Next == nil {
+				return false, nil
+			}
+			l.After = page.Next
+		}
+	}
+	return true, nil
 }
 
 // ownersOf lists the owners in entries once each.

@@ -472,7 +472,7 @@ func (m *Mover) takePage(ctx context.Context, n object.NodeID, page blockapi.Pag
 }
 
 // bring takes one block over. One that was collected meanwhile is passed over,
-// and so is one that no node can read: it is queued, so that it shows.
+// and one that no node can read is recorded as missing.
 func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e blockapi.Entry, take requests.TakeFunc) error {
 	lacking, held, err := m.Store.Inventory.Lacking(e.Hash, e.Owners)
 	if err != nil {
@@ -488,7 +488,7 @@ func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e block
 	switch {
 	case err == nil && !held:
 		m.Store.Writer.Inflow.Received(e.StoredBytes)
-	case fault.Is(err, fault.Corrupt):
+	case fault.Is(err, fault.Corrupt): // the source's error may be transient, so the repair asks it too
 		return m.Store.Resync.Want(ctx, []index.Wanted{{Hash: e.Hash, From: n, Suspect: true}})
 	case fault.Is(err, fault.NotFound):
 		return nil

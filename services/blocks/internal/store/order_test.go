@@ -16,7 +16,7 @@ func TestFilesReferOnlyToEarlierFiles(t *testing.T) {
 		"gc":          "activity suspects unexplained collect sweeppass sweep",
 		"compaction":  "mover compact spread",
 		"rebuild":     "audit search recovery",
-		".":           "store node lostdisk directories run open",
+		".":           "store node missing lostdisk directories run open",
 	} {
 		fileorder.Check(t, dir, strings.Fields(order))
 	}

@@ -45,7 +45,7 @@ func TestWantedQueue(t *testing.T) {
 	if err := w.Resync.Settle(ctx, first[0]); err != nil || w.Resync.Wanted() != 1 {
 		t.Fatalf("settled although wanted anew: %d left, %v", w.Resync.Wanted(), err)
 	}
-	if err := w.Resync.Postpone(ctx, due(t, w)[0], time.Minute, errors.New(strings.Repeat("x", 1000))); err != nil {
+	if err := w.Resync.Postpone(ctx, due(t, w)[0], time.Minute, errors.New(strings.Repeat("x", 1000)), false); err != nil {
 		t.Fatal(err)
 	}
 	if n := len(due(t, w)); n != 0 {

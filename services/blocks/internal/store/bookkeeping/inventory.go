@@ -106,6 +106,12 @@ func (inv *Inventory) Lacking(h object.Hash, owners []blockapi.Owner) (lacking [
 	return lacking, held, err
 }
 
+// Unlocated reports whether the index has references to a block, but no record of its content.
+func (inv *Inventory) Unlocated(h object.Hash) (bool, error) {
+	b, found, err := inv.storage.Find(h)
+	return found && b.Segment == index.Nowhere, err
+}
+
 // Owner reads one owner of a block here, if there is one.
 func (inv *Inventory) Owner(h object.Hash) (o blockapi.Owner, found bool, err error) {
 	var p blockapi.Page

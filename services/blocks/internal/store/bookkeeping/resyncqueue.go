@@ -19,8 +19,8 @@ type ResyncQueue struct {
 	storage   *storage.State
 	inventory *Inventory
 
-	// count of all entries, and of those whose last try failed.
-	count, failed atomic.Int64
+	// The numbers of all entries, of the failed ones, and of the lost blocks among them.
+	count, failed, lost atomic.Int64
 	// wake has a token when something may have become due.
 	wake chan struct{}
 	// missed has a token when others say that the node may lack blocks.
@@ -35,9 +35,10 @@ func NewResyncQueue(st *storage.State, inventory *Inventory) *ResyncQueue {
 
 // Load counts the entries in the index.
 func (q *ResyncQueue) Load(r kv.Reader) error {
-	all, failed, err := index.CountWanted(r)
+	all, failed, lost, err := index.CountWanted(r)
 	q.count.Store(all)
 	q.failed.Store(failed)
+	q.lost.Store(lost)
 	return err
 }
 
@@ -98,6 +99,9 @@ func (q *ResyncQueue) Wake() <-chan struct{} { return q.wake }
 // Wanted is how many blocks wait to be resynchronised.
 func (q *ResyncQueue) Wanted() int64 { return q.count.Load() }
 
+// Pending is Wanted without the blocks that no replica has, for which waiting does not help.
+func (q *ResyncQueue) Pending() int64 { return max(0, q.count.Load()-q.lost.Load()) }
+
 // Failed is how many of them could not be at the last try.
 func (q *ResyncQueue) Failed() int64 { return q.failed.Load() }
 
@@ -142,13 +146,17 @@ func (q *ResyncQueue) Settle(ctx context.Context, w index.Wanted) error {
 		if w.Tries > 0 {
 			q.failed.Add(-1)
 		}
+		if w.Lost {
+			q.lost.Add(-1)
+		}
 	}
 	return err
 }
 
-// Postpone notes that a try failed, to be repeated after a wait.
-func (q *ResyncQueue) Postpone(ctx context.Context, w index.Wanted, wait time.Duration, why error) error {
+// Postpone notes that a try failed, to be repeated after a wait. See index.Wanted for lost.
+func (q *ResyncQueue) Postpone(ctx context.Context, w index.Wanted, wait time.Duration, why error, lost bool) error {
 	to, now := w, time.Now()
+	to.Lost = lost
 	to.Due, to.LastFailed, to.Error = q.storage.Now()+wait, now, why.Error()
 	to.Tries++
 	if to.Tries == 1 {
@@ -159,10 +167,20 @@ func (q *ResyncQueue) Postpone(ctx context.Context, w index.Wanted, wait time.Du
 		replaced, err = index.Postpone(tx, w, to)
 		return err
 	})
-	if err == nil && replaced && to.Tries == 1 {
+	if err != nil || !replaced {
+		return err
+	}
+
+	if to.Tries == 1 {
 		q.failed.Add(1)
 	}
-	return err
+	switch {
+	case to.Lost && !w.Lost:
+		q.lost.Add(1)
+	case w.Lost && !to.Lost:
+		q.lost.Add(-1)
+	}
+	return nil
 }
 
 // Failing lists up to limit wanted blocks whose last try failed, after a hash.
