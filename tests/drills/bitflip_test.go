@@ -233,6 +233,13 @@ func TestNodeIsNotReadyWhileItRestoresRows(t *testing.T) {
 	cluster.Signal(node.Name, syscall.SIGKILL) // the restart flushes the node's memtable to table files
 	require.Until(t, "tables", func() bool { _, size := findTable(rows); return size > 0 })
 	require.Eventually(t, "the node is ready", probe("/health?strict", http.StatusOK))
+	cluster.Reload()
+	resume := func() {
+		for _, other := range others {
+			cluster.Signal(other.Name, child.Resume)
+		}
+	}
+	defer resume()
 	for _, other := range others {
 		cluster.Signal(other.Name, child.Pause)
 	}
@@ -245,8 +252,6 @@ func TestNodeIsNotReadyWhileItRestoresRows(t *testing.T) {
 	})
 	require.NoError(t, probe("/health?strict", http.StatusServiceUnavailable)())
 
-	for _, other := range others {
-		cluster.Signal(other.Name, child.Resume)
-	}
+	resume()
 	require.Eventually(t, "the node is ready again", probe("/health?strict", http.StatusOK))
 }

@@ -66,7 +66,8 @@ func (l *Log) inspectTail(s *file, from, size int64) error {
 			return nil
 		}
 
-		if err := l.inspectData(s, e.Location); err != nil {
+		bad, err := l.inspectData(s, e.Location)
+		if err != nil || bad && l.opts.Ordered { // an Ordered log ends at its first bad record
 			return err
 		}
 		from = e.End()
@@ -74,24 +75,28 @@ func (l *Log) inspectTail(s *file, from, size int64) error {
 	return nil
 }
 
-func (l *Log) inspectData(s *file, at Location) error {
+// inspectData corrects the data of a small record, and reports whether it remains bad.
+func (l *Log) inspectData(s *file, at Location) (bad bool, err error) {
 	if at.StoredBytes > maxCorrectedBytes {
-		return nil
+		return false, nil
 	}
 	data := make([]byte, at.StoredBytes)
 	if err := readFull(s, data, at.Offset); err != nil {
-		return err
+		return false, err
 	}
 	intact := func() bool { return Checksum(data) == at.Checksum }
-	if intact() || bytes.Contains(data, zeros[:sectorBytes]) {
-		return nil
+	if intact() {
+		return false, nil
+	}
+	if !l.opts.Ordered && bytes.Contains(data, zeros[:sectorBytes]) {
+		return true, nil // many records may be torn, and searching them all would delay the start
 	}
 
 	corrected, err := l.correct(s, at.Offset, data, intact)
 	if !corrected && !LooksTorn(data) {
 		s.rot = fault.New(fault.Corrupt, "%s at %d: a record is corrupt", s.path, at.Offset)
 	}
-	return err
+	return !corrected, err
 }
 
 // correct searches for one bit whose inversion makes data intact, and corrects it in data and,
