@@ -90,7 +90,6 @@ func (s *story) inflict(f fault, m *machine) {
 		if m.meta.Corrupt(simcluster.Tables) == 0 || m.blocks.Corrupt(simcluster.Segments) == 0 {
 			s.t.Fatalf("%s has no files to corrupt", m)
 		}
-		exposeHiddenRot(s.t, m.meta)
 		m.lostUntil = s.batches
 	case full:
 		m.full = true
