@@ -22,6 +22,7 @@ const (
 // runs it.
 func (s *Service) background(g *lifecycle.Group) (*work.Set, *work.Task, error) {
 	o := work.Options{Service: "admin", Window: s.cfg.Window, Registry: s.deps.Registry, Log: s.deps.Log, Warn: s.deps.Warn}
+	o.Hold = work.Hold{Reason: func() error { return s.deps.Mirror.View().Layout.CheckNoLoss() }, Changed: s.deps.Mirror.Changed}
 	if s.deps.Dir != "" {
 		o.File = filepath.Join(s.deps.Dir, workFile)
 	}

@@ -15,7 +15,7 @@ func Wire(r process.Runtime, c process.Clients, buckets adminapi.Buckets, manage
 	return Deps{
 		Host: r.Host, Bus: r.Conn, Conn: r.Conn, Telemetry: r.Telemetry, Now: r.Now, Clock: r.Clock,
 		Rows: c.Rows, While: c.Rows.While, Blocks: c.Blocks, Buckets: buckets, Management: management,
-		View:  r.Mirror.View,
+		View: r.Mirror.View, LayoutChanged: r.Mirror.Changed,
 		Await: r.Mirror.WaitRevision,
 		Fresh: func(ctx context.Context) error { return c.Rows.Outages().Explain(ctx, r.Mirror.Fresh) },
 	}

@@ -34,7 +34,10 @@ func (workers) Snapshot(context.Context) error {
 // returned work.Set.
 func (g *Gateway) openWorkers() (w workers, err error) {
 	t := g.deps.Telemetry
-	w.Set, err = work.Open(work.Options{Service: "gateway", Window: g.cfg.Window, Registry: t.Registry, Log: t.Logger, Warn: t.Health.Warn})
+	w.Set, err = work.Open(work.Options{
+		Service: "gateway", Window: g.cfg.Window, Registry: t.Registry, Log: t.Logger, Warn: t.Health.Warn,
+		Hold: work.Hold{Reason: func() error { return g.deps.View().Layout.CheckNoLoss() }, Changed: g.deps.LayoutChanged},
+	})
 	if err != nil || g.cfg.RequestsOnly {
 		return w, err
 	}

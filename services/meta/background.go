@@ -20,6 +20,7 @@ func (s *Service) background(g *lifecycle.Group) (*work.Set, error) {
 	set, err := work.Open(work.Options{
 		Service: "meta", Window: s.cfg.Window, File: filepath.Join(s.cfg.Dir, workFile),
 		Registry: s.deps.Telemetry.Registry, Log: s.log, Warn: s.deps.Telemetry.Health.Warn,
+		Hold: work.Hold{Reason: func() error { return s.deps.Control.View().Layout.CheckNoLoss() }, Changed: s.deps.Control.Changed},
 	})
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
+	"time"
 
 	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/meta/internal/antientropy"
@@ -31,7 +32,7 @@ func (s *Service) operator(n node, compare *antientropy.Worker) (*operator.Opera
 	}
 
 	repairs, err := repair.New(n.set, repair.Deps{
-		Store: n.base, Rows: n.rows, Recommit: n.client.Recommit, Compare: compare, Paused: s.checkNoLoss, Log: s.log,
+		Store: n.base, Rows: n.rows, Recommit: n.client.Recommit, Compare: compare, Log: s.log,
 		NewTidier: func() *leftovers.Tidier { return s.tidier(n) },
 	})
 	if err != nil {
@@ -58,6 +59,7 @@ func (s *Service) snapshotMaker(n node) *snapshot.Maker {
 	dir := cmp.Or(s.cfg.SnapshotDir, filepath.Join(s.cfg.Dir, snapshotsDir))
 	return &snapshot.Maker{
 		Dir: dir, Store: n.store, Bodies: n.large, ReserveBytes: s.cfg.ReserveMiB << 20, Now: s.deps.Now,
+		LatestLoss: func() time.Time { return s.deps.Control.View().Layout.OpenLoss().Latest() },
 		About: func() snapshot.About {
 			v := s.deps.Control.View()
 			copies := v.Cluster.ReplicationFactor

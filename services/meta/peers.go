@@ -50,10 +50,10 @@ func (s *Service) collector(set *work.Set, rows *table.Table, members *membershi
 	}, err
 }
 
-// collectorRing returns the ring in which tombstones are collected, or nil while they must be kept.
+// collectorRing returns the ring in which tombstones are collected, or nil before the first layout.
 func (s *Service) collectorRing() *layout.Ring {
 	l := s.deps.Control.View().Layout
-	if l == nil || l.Meta.Epoch == 0 || l.Loss != nil {
+	if l == nil || l.Meta.Epoch == 0 {
 		return nil
 	}
 	return &l.Meta

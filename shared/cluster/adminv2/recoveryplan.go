@@ -8,6 +8,8 @@ const (
 	StepWait = "wait"
 	// StepRebuild is carried out by ApplyRecovery.
 	StepRebuild = "rebuild"
+	// StepFreeSpace is carried out by ApplyRecovery too.
+	StepFreeSpace = "free-space"
 	// StepMerge is carried out by MergeRecoverySources. It is the last step.
 	StepMerge = "merge"
 )
@@ -20,6 +22,8 @@ type RecoveryRequest struct {
 	ID string `json:"id,omitempty"`
 	// AcceptLoss also plans to give up corrupt rows that have no replica, and to stop waiting for former nodes.
 	AcceptLoss bool `json:"acceptLoss,omitempty"`
+	// FreeSpace first plans to free the blocks of deleted versions, which are kept while writes may be missing.
+	FreeSpace bool `json:"freeSpace,omitempty"`
 }
 
 // RecoveryPlan is the result of a survey, and the next step.

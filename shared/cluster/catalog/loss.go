@@ -10,9 +10,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// Loss records that metadata nodes were given up although they may have had the only copy of
-// acknowledged writes. While it exists, tombstones and the blocks of unknown objects are kept and expiry
-// is paused, so that the rows of a returning node can be told from deleted ones. See docs/adr/0066.
+// Loss records that metadata was given up although it may have been the only copy of acknowledged
+// writes, so that the store's history has forked. While it exists, the jobs that destroy evidence are
+// held, so that the rows of a returning node can be told from deleted ones. See docs/adr/0066.
 type Loss struct {
 	// At is when the first of the nodes was given up.
 	At time.Time `json:"at"`
@@ -27,6 +27,9 @@ type Loss struct {
 	// GivenUpRows has, by node id, the digest of the corrupt key ranges that the node may replace with
 	// the rows of the remaining replicas: see nodeapi.Disk.CorruptRanges.
 	GivenUpRows map[string]string `json:"givenUpRows,omitempty"`
+	// FreeDeleted is the operator's consent to free the blocks of the versions that clients have deleted
+	// since Latest, although a missing write may share them. A further loss withdraws it.
+	FreeDeleted bool `json:"freeDeleted,omitempty"`
 }
 
 // Latest returns the time after which no write is missing. It is zero for a nil Loss.
@@ -90,14 +93,13 @@ func (l *Layout) SuspectsLoss() bool { return l != nil && l.LossSuspected != l.L
 // MayLackData reports whether a loss is open or suspected. The layout may be nil.
 func (l *Layout) MayLackData() bool { return l.OpenLoss() != nil || l.SuspectsLoss() }
 
-// ErrOpenLoss is the error of CheckNoLoss.
-var ErrOpenLoss = fault.New(fault.Conflict, "this job is paused, because a recovery is not complete; run hangar recover")
+var errOpenLoss = fault.New(fault.Conflict, "this job is paused, because a recovery is not complete; run hangar recover")
 
-// CheckNoLoss returns ErrOpenLoss while rows may lack acknowledged writes. A job would then delete by
-// outdated rows, and a merge would take its tombstones for the deletions of clients.
+// CheckNoLoss returns a Conflict while rows may lack acknowledged writes. It is the reason of work.Hold:
+// a job would delete by outdated rows, and a merge would take its tombstones for the deletions of clients.
 func (l *Layout) CheckNoLoss() error {
 	if l.OpenLoss() != nil {
-		return ErrOpenLoss
+		return errOpenLoss
 	}
 	return nil
 }

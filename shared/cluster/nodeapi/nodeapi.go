@@ -186,6 +186,8 @@ type Disk struct {
 	// CorruptRanges is the digest of the corrupt key ranges while too few replicas are left to restore
 	// their rows for certain. The repair waits until a recovery gives up exactly these ranges.
 	CorruptRanges string `json:"corruptRanges,omitempty"`
+	// HeldBytes are the blocks of deleted versions that a block node keeps because a loss is open.
+	HeldBytes int64 `json:"heldBytes,omitempty"`
 	// ReserveBytes is the part of FreeBytes that the node does not fill; 0: unknown.
 	ReserveBytes int64 `json:"reserveBytes,omitempty"`
 	// ReleasedEpoch is the last epoch in which a block node has freed the space of its former partitions.

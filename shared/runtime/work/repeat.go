@@ -62,7 +62,10 @@ func (s *Set) Repeat(ctx context.Context, name string, when Schedule, run func(c
 // Repeat is Set.Repeat for the job of a worker. The job reports the worker's state and errors by
 // itself, or through Reporting.
 func (w *Worker) Repeat(ctx context.Context, when Schedule, run func(context.Context) error) error {
-	return w.job.repeat(ctx, when, run)
+	return w.job.repeat(ctx, when, func(ctx context.Context) error {
+		w.awaitRelease(ctx)
+		return w.hold.guard(ctx, run)
+	})
 }
 
 // Reporting wraps a job so that the worker is busy during each run, and shows its result.

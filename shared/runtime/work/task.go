@@ -3,6 +3,7 @@ package work
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -214,8 +215,11 @@ func (t *Task) notes() (notes []string) {
 }
 
 // Start begins a run; that is durable when it returns nil. Errors: Conflict (one
-// is under way or paused), StorageFull.
+// is under way or paused), StorageFull, the reason of the Hold.
 func (t *Task) Start() error {
+	if err := t.hold.reason(); err != nil {
+		return err
+	}
 	return t.order(func(k *keptTask) error {
 		if k.Running && t.postponed() == 0 {
 			return fault.New(fault.Conflict, "%s is under way", t.opts.Name)
@@ -304,6 +308,11 @@ func (t *Task) schedule(k *keptTask) { k.Next = t.interval.next(simtime.Now()) }
 func (t *Task) Go(g *lifecycle.Group) {
 	t.Worker.Go(g, func(ctx context.Context) error {
 		for ctx.Err() == nil {
+			if t.hold.reason() != nil {
+				t.awaitRelease(ctx)
+				continue
+			}
+
 			now := simtime.Now()
 			run, cursor, wait, wake := t.due()
 			if wait > 0 {
@@ -377,7 +386,14 @@ func (t *Task) step(ctx context.Context, run uint64, cursor []byte) {
 	}
 	t.Busy()
 	began := time.Now()
-	next, err := t.opts.Step(ctx, cursor)
+	var next Step
+	err := t.hold.guard(ctx, func(ctx context.Context) (err error) {
+		next, err = t.opts.Step(ctx, cursor)
+		return err
+	})
+	if errors.Is(err, ErrNotDue) { // the step is repeated after the hold
+		return
+	}
 	took := time.Since(began)
 	wait := t.advance(ctx, run, next, err)
 	switch {

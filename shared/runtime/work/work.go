@@ -13,6 +13,9 @@
 // therefore knows its period, its progress and its last completion, and health reports a job that is
 // stuck or overdue (see Options.Warn).
 //
+// Every job declares in evidence.go whether it destroys the evidence that a recovery needs. A Hold
+// stops the jobs that do.
+//
 // Work rests after each piece (Worker.Rest) by its tranquility: a multiple of
 // the time that the piece took, or as much as it takes to keep requests as fast
 // as they are without it (see Foreground).
@@ -54,6 +57,8 @@ type Options struct {
 	// Warn, unless nil, registers the health warnings about stuck and overdue jobs, under the name
 	// "SERVICE jobs".
 	Warn func(name string, warnings func() []string)
+	// Hold stops the jobs that destroy evidence while a loss is open.
+	Hold Hold
 }
 
 // Set is the background work of a service: it implements the half of
@@ -65,6 +70,7 @@ type Set struct {
 	registry   prometheus.Registerer
 	metrics    *metrics
 	window     window
+	hold       Hold
 
 	mu           sync.Mutex
 	workers      []*Worker           // guarded by mu; the place is the id, from 1
@@ -84,7 +90,7 @@ func Open(o Options) (*Set, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &Set{
 		log: o.Log, memory: openMemory(o.File, o.Log), foreground: newForeground(),
-		registry: o.Registry, variables: make(map[string]Variable),
+		hold: o.Hold, registry: o.Registry, variables: make(map[string]Variable),
 	}
 	s.window.now.Store(&o.Window)
 	err := s.Variable(Variable{Name: windowName, Get: func() string { return s.Window().String() }, Set: s.setWindow})
@@ -117,7 +123,7 @@ func (s *Set) Foreground() *Foreground { return s.foreground }
 // Worker adds a worker. Errors: Invalid (the default of its tranquility),
 // AlreadyExists (a variable of that name).
 func (s *Set) Worker(o WorkerOptions) (*Worker, error) {
-	w := &Worker{opts: o, set: s, job: newJob(o.Name), state: nodeapi.Idle, created: time.Now(), since: time.Now(), changed: make(chan struct{})}
+	w := &Worker{opts: o, set: s, job: newJob(o.Name), hold: s.hold.forJob(o.Name), state: nodeapi.Idle, created: time.Now(), since: time.Now(), changed: make(chan struct{})}
 	if o.Tranquility != "" {
 		if err := w.setTranquility(o.Tranquility); err != nil {
 			return nil, err

@@ -49,6 +49,7 @@ type Worker struct {
 	id      uint64
 	results Results
 	job     *job
+	hold    Hold
 	created time.Time
 
 	mu          sync.Mutex
@@ -184,6 +185,9 @@ func (w *Worker) Status() nodeapi.Worker {
 	}
 	if w.opts.Notes != nil {
 		s.Notes = w.opts.Notes()
+	}
+	if err := w.hold.reason(); err != nil {
+		s.Notes = append(s.Notes, err.Error())
 	}
 	ordered := false
 	if w.opts.task != nil {

@@ -33,7 +33,7 @@ func (o *Ops) Plan(ctx context.Context, q adminv2.RecoveryRequest) (adminv2.Reco
 	return p, err
 }
 
-// StartRebuild starts the rebuild that q.ID names. Errors: Conflict if a new survey leads to another plan.
+// StartRebuild starts the step that q.ID names. Errors: Conflict if a new survey leads to another plan.
 func (o *Ops) StartRebuild(ctx context.Context, q adminv2.RecoveryRequest) (adminv2.RecoveryPlan, error) {
 	return patience.RetryValue(ctx, layoutWrite, func() (adminv2.RecoveryPlan, error) { return o.startRebuild(ctx, q) })
 }
@@ -46,8 +46,10 @@ func (o *Ops) startRebuild(ctx context.Context, q adminv2.RecoveryRequest) (admi
 	switch {
 	case err != nil:
 		return p, err
-	case p.Step != adminv2.StepRebuild || p.ID != q.ID:
+	case p.Step != adminv2.StepRebuild && p.Step != adminv2.StepFreeSpace, p.ID != q.ID:
 		return p, fault.New(fault.Conflict, "the plan is outdated, for example because a disk or machine has come or gone, and nothing was changed: run hangar recover again")
+	case p.Step == adminv2.StepFreeSpace:
+		return p, o.freeSpace(ctx, s)
 	case p.GivesUpRows:
 		return p, o.giveUpRows(ctx, s)
 	case s.onlyOwnDisks(): // the server updates its list of disks, and then starts the rebuild
@@ -124,7 +126,9 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 	s.machines = machines
 
 	p = s.nextStep()
-	if p.Step == "" {
+	if s.wantsSpace() { // first, because a rebuild may wait for that space
+		p = o.planFreeSpace(s)
+	} else if p.Step == "" {
 		s.awaitRepairs(&p)
 	}
 	p.LacksQuorum = s.Needed

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"hangar.example/hangar.git/services/admin/internal/loss"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
@@ -54,7 +56,7 @@ type DiskSurvey struct {
 	Obstacle string
 }
 
-// CheckRepair refuses a repair that the nodes would skip because of a recorded loss.
+// CheckRepair refuses a repair that the nodes hold because of a recorded loss.
 func (o *Ops) CheckRepair(kind nodeapi.RepairKind) error {
 	if kind == nodeapi.RepairLifecycle || kind == nodeapi.RepairMultipartUploads || kind == nodeapi.RepairVersions {
 		return o.View().Layout.CheckNoLoss()
@@ -74,6 +76,12 @@ func (o *Ops) lossWarnings(open *catalog.Loss) []string {
 	if !open.BehindSince.IsZero() {
 		text += fmt.Sprintf(", when a survivor had been behind since %s", open.BehindSince.Format(time.RFC3339))
 	}
-	text += ". Until the recovery is complete, deleting versions frees no space in buckets with versioning"
+	text += ". Until the recovery is complete, objects and backups do not expire"
+	if held := heldBytes(o.Fleet.Cached()); held > 0 {
+		text += fmt.Sprintf(", and deleted versions still take %s on the disks", humanize.IBytes(held))
+		if !open.FreeDeleted {
+			text += ", which hangar recover --free-space releases"
+		}
+	}
 	return []string{text + ". Attach every disk and machine that still works, and run hangar recover. If none is left, add --accept-loss"}
 }

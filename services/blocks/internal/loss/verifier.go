@@ -31,7 +31,7 @@ func NewVerifier(next blockapi.Verifier, rows metaapi.Rows, state Control, now f
 //
 // A deletion hint makes no difference, because its sender also lacks the lost rows. For example, the
 // store may have missed the completion of an aborted upload, or a rewind that reuses a deleted version's
-// content.
+// content. Only the operator can accept that risk: see catalog.Loss.FreeDeleted.
 type verifier struct {
 	next  blockapi.Verifier
 	rows  metaapi.Rows
@@ -45,20 +45,21 @@ func (v verifier) Verify(ctx context.Context, o blockapi.Owner) (blockapi.Verdic
 }
 
 func (v verifier) VerifyMany(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
-	return v.verify(ctx, owners, v.next.VerifyMany)
+	return v.verify(ctx, owners, false, v.next.VerifyMany)
 }
 
 func (v verifier) VerifyReleased(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
 	if next, ok := v.next.(blockapi.ReleaseVerifier); ok {
-		return v.verify(ctx, owners, next.VerifyReleased)
+		return v.verify(ctx, owners, true, next.VerifyReleased)
 	}
-	return v.VerifyMany(ctx, owners)
+	return v.verify(ctx, owners, true, v.next.VerifyMany)
 }
 
 type verifyFunc func(context.Context, []blockapi.Owner) []blockapi.Judged
 
-func (v verifier) verify(ctx context.Context, owners []blockapi.Owner, next verifyFunc) []blockapi.Judged {
-	loss := v.latestLoss()
+func (v verifier) verify(ctx context.Context, owners []blockapi.Owner, hinted bool, next verifyFunc) []blockapi.Judged {
+	open := v.state.View().Layout.OpenLoss()
+	loss := open.Latest()
 
 	// A request that waits for a quorum must not continue on the survivors of a recovery.
 	ctx, cancel := context.WithCancel(ctx)
@@ -78,7 +79,7 @@ func (v verifier) verify(ctx context.Context, owners []blockapi.Owner, next veri
 	var passed []blockapi.Owner
 	var positions []int
 	for i, row := range v.rows.GetMany(ctx, keys) {
-		replaced, err := v.replacedSince(loss, owners[i].Bucket, row)
+		replaced, err := v.replacedSince(loss, hinted && open.FreeDeleted, owners[i].Bucket, row)
 		switch {
 		case err != nil:
 			judged[i].Err = err
@@ -97,15 +98,18 @@ func (v verifier) verify(ctx context.Context, owners []blockapi.Owner, next veri
 }
 
 // replacedSince reports whether an object without versioning was overwritten or deleted after the loss.
-// In every other case, a merge may restore a lost version of it.
-func (v verifier) replacedSince(loss time.Time, id object.BucketID, row metaapi.Got) (bool, error) {
+// In every other case, a merge may restore a lost version of it. With consent, any write after the loss
+// suffices. An older row does not, because the next verifier would make it look like a later write.
+func (v verifier) replacedSince(loss time.Time, consent bool, id object.BucketID, row metaapi.Got) (bool, error) {
 	bucket := v.state.View().Bucket(id)
 	switch {
 	case row.Err != nil:
 		return false, row.Err
-	case bucket == nil, bucket.Versioning != setting.Unversioned: // a merge can revive a deleted bucket
-		return false, nil
 	case row.Op.Time < loss.UnixMicro(), row.Op.InFuture(v.now()): // a future tag may precede the loss
+		return false, nil
+	case consent:
+		return true, nil
+	case bucket == nil, bucket.Versioning != setting.Unversioned: // a merge can revive a deleted bucket
 		return false, nil
 	case row.Value == nil:
 		return true, nil

@@ -21,7 +21,7 @@ import (
 )
 
 // stateWithLoss returns a control state with a recorded loss and one bucket.
-func stateWithLoss(t *testing.T, loss time.Time, versioning setting.Versioning) (*control.Mirror, object.BucketID) {
+func stateWithLoss(t *testing.T, loss catalog.Loss, versioning setting.Versioning) (*control.Mirror, object.BucketID) {
 	nats := rpctest.Connect(t, rpctest.NATS(t), rpc.Options{Node: object.NewNodeID()}).NATS()
 	store := require.Value(control.OpenStore(t.Context(), nats, control.StoreOptions{}))(t)
 	mirror := require.Value(control.NewMirror(nats, control.MirrorOptions{Log: slog.New(slog.DiscardHandler)}))(t)
@@ -36,7 +36,7 @@ func stateWithLoss(t *testing.T, loss time.Time, versioning setting.Versioning) 
 
 	bucket, _, err := store.CreateBucket(ctx, control.NewBucket{Name: "photos", Settings: setting.Settings{Versioning: versioning}})
 	require.NoError(t, err)
-	require.Value(store.ApplyLayout(ctx, catalog.Layout{Version: 1, Loss: &catalog.Loss{At: loss}}, 0, 0))(t)
+	require.Value(store.ApplyLayout(ctx, catalog.Layout{Version: 1, Loss: &loss}, 0, 0))(t)
 	require.Value(store.Sync(ctx, mirror))(t)
 	return mirror, bucket.ID
 }
@@ -62,21 +62,24 @@ func TestOnlyAReplacementSinceALossFreesBlocks(t *testing.T) {
 		loss, now, modified time.Duration // relative to the row's tag
 		versioning          setting.Versioning
 		tombstone, noBucket bool
+		consent, hintFrees  bool
 		want                blockapi.Verdict
 	}{
-		"an overwrite follows the loss":  {loss: before, now: after, want: blockapi.Dead},
-		"a deletion follows the loss":    {loss: before, now: after, tombstone: true, want: blockapi.Dead},
-		"its gateway is a little ahead":  {loss: before, now: -time.Second, want: blockapi.Dead},
-		"the row precedes the loss":      {loss: after, now: 2 * after, want: blockapi.Alive},
-		"the row's tag is in the future": {loss: 2 * before, now: before, want: blockapi.Alive},
-		"an older version is rewritten":  {loss: before, now: after, modified: 2 * before, want: blockapi.Alive},
-		"a deletion with versioning":     {loss: before, now: after, versioning: setting.Enabled, tombstone: true, want: blockapi.Alive},
-		"versioning is suspended":        {loss: before, now: after, versioning: setting.Suspended, want: blockapi.Alive},
-		"the bucket is deleted":          {loss: before, now: after, tombstone: true, noBucket: true, want: blockapi.Alive},
+		"an overwrite follows the loss":   {loss: before, now: after, want: blockapi.Dead},
+		"a deletion follows the loss":     {loss: before, now: after, tombstone: true, want: blockapi.Dead},
+		"its gateway is a little ahead":   {loss: before, now: -time.Second, want: blockapi.Dead},
+		"the row precedes the loss":       {loss: after, now: 2 * after, want: blockapi.Alive},
+		"the row's tag is in the future":  {loss: 2 * before, now: before, want: blockapi.Alive},
+		"an older version is rewritten":   {loss: before, now: after, modified: 2 * before, want: blockapi.Alive},
+		"a deletion with versioning":      {loss: before, now: after, versioning: setting.Enabled, tombstone: true, want: blockapi.Alive},
+		"versioning is suspended":         {loss: before, now: after, versioning: setting.Suspended, want: blockapi.Alive},
+		"the bucket is deleted":           {loss: before, now: after, tombstone: true, noBucket: true, want: blockapi.Alive},
+		"consent frees a deleted version": {loss: before, now: after, versioning: setting.Enabled, consent: true, want: blockapi.Alive, hintFrees: true},
+		"consent spares an older row":     {loss: after, now: 2 * after, versioning: setting.Enabled, consent: true, want: blockapi.Alive},
 	} {
 		t.Run(name, func(t *testing.T) {
 			written := time.Now()
-			state, bucket := stateWithLoss(t, written.Add(c.loss), c.versioning)
+			state, bucket := stateWithLoss(t, catalog.Loss{At: written.Add(c.loss), FreeDeleted: c.consent}, c.versioning)
 			if c.noBucket {
 				bucket = object.NewBucketID()
 			}
@@ -93,6 +96,9 @@ func TestOnlyAReplacementSinceALossFreesBlocks(t *testing.T) {
 			owner := blockapi.Owner{Bucket: bucket, Key: key.Key, Version: object.NewVersionID()}
 			if got := require.Value(v.Verify(t.Context(), owner))(t); got != c.want {
 				t.Errorf("got verdict %v, want %v", got, c.want)
+			}
+			if c.hintFrees {
+				c.want = blockapi.Dead
 			}
 			if got := v.VerifyReleased(t.Context(), []blockapi.Owner{owner})[0]; got != (blockapi.Judged{Verdict: c.want}) {
 				t.Errorf("after a deletion hint: got %v, want verdict %v", got, c.want)

@@ -22,6 +22,10 @@ func TestHintsOutlastARecordedLoss(t *testing.T) {
 		w.collect(t)
 	}
 
+	if got := w.Collector.HeldBytes(); got != 2000 {
+		t.Errorf("got %d held bytes, want the 2000 of both hints", got)
+	}
+
 	recorded = false
 	w.kill(deleted)
 	w.pass(grace) // however long the loss has lasted
@@ -31,5 +35,8 @@ func TestHintsOutlastARecordedLoss(t *testing.T) {
 	}
 	if got := w.Collector.Queued(); got != 0 {
 		t.Errorf("got %d queued owners after the recovery, want none", got)
+	}
+	if got := w.Collector.HeldBytes(); got != 0 {
+		t.Errorf("got %d held bytes after the recovery, want none", got)
 	}
 }

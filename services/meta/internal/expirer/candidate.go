@@ -164,12 +164,7 @@ func (e *Expirer) change(ctx context.Context, r rules, c *candidate, update upda
 
 	store := e.Versions
 	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: copies.Notes(notifier.Notes())}.Bind(store.Rows)
-	out, err := update(store, ctx, at, copies.Deciding(notifier.Deciding(func(change *versions.Change) error {
-		if err := e.paused(); err != nil { // the pause may have begun while the write waited for a quorum
-			return err
-		}
-		return decide(change)
-	})))
+	out, err := update(store, ctx, at, copies.Deciding(notifier.Deciding(decide)))
 	if err != nil {
 		return err
 	}

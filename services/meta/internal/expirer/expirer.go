@@ -74,8 +74,6 @@ type Expirer struct {
 	Buckets func(ctx context.Context) (Buckets, error)
 	// Release tells the block nodes that the blocks of deleted versions may no longer be needed.
 	Release func(context.Context, ...blockapi.Released)
-	// Paused, if set, returns an error while nothing may be deleted.
-	Paused func() error
 
 	// The state of the current run.
 	buckets []object.BucketID // sorted
@@ -110,9 +108,6 @@ func (e *Expirer) Step(ctx context.Context, cursor []byte) (next []byte, end boo
 		return cursor, false, fault.New(fault.Unavailable, "no layout is known yet")
 	}
 
-	if err := e.paused(); err != nil {
-		return cursor, false, err
-	}
 	v, err := e.Buckets(ctx)
 	if err != nil {
 		return cursor, false, err
@@ -139,13 +134,6 @@ func (e *Expirer) Step(ctx context.Context, cursor []byte) (next []byte, end boo
 	}
 	e.endRun()
 	return nil, true, nil
-}
-
-func (e *Expirer) paused() error {
-	if e.Paused == nil {
-		return nil
-	}
-	return e.Paused()
 }
 
 // beginRun prepares a new run, or one that resumes after a restart.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
@@ -37,7 +36,7 @@ func (e *Expirer) Task(set *work.Set, clock *process.ClockGuard, blocksStarted <
 			}
 
 			next, end, err := e.Step(ctx, cursor)
-			if errors.Is(err, process.ErrClockPaused) || errors.Is(err, catalog.ErrOpenLoss) {
+			if errors.Is(err, process.ErrClockPaused) {
 				return work.Step{Progress: err.Error(), Done: true}, nil
 			}
 			if end && clock != nil {

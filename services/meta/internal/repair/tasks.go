@@ -27,9 +27,7 @@ type Deps struct {
 	Compare  *antientropy.Worker
 	// NewTidier returns the state of one task that removes orphaned rows.
 	NewTidier func() *leftovers.Tidier
-	// Paused returns an error while no row may be removed.
-	Paused func() error
-	Log    *slog.Logger
+	Log       *slog.Logger
 }
 
 // Tasks are the repairs of one node.
@@ -48,20 +46,17 @@ func New(set *work.Set, d Deps) (*Tasks, error) {
 	}
 
 	for _, r := range []struct {
-		kind  nodeapi.RepairKind
-		name  string
-		notes func() []string
-		step  func(context.Context, []byte) (work.Step, error)
+		kind   nodeapi.RepairKind
+		worker work.WorkerOptions
+		step   func(context.Context, []byte) (work.Step, error)
 	}{
-		{nodeapi.RepairTables, "tables", all.notes, all.step},
-		{nodeapi.RepairCounters, "counters", nil, recount},
-		{nodeapi.RepairMultipartUploads, "uploads", nil, d.tidying(metaapi.Uploads, metaapi.Parts)},
-		{nodeapi.RepairVersions, "versions", nil, d.tidying(metaapi.Manifests, metaapi.Logs)},
+		{nodeapi.RepairTables, work.WorkerOptions{Name: "repair-tables", Notes: all.notes}, all.step},
+		{nodeapi.RepairCounters, work.WorkerOptions{Name: "repair-counters"}, recount},
+		{nodeapi.RepairMultipartUploads, work.WorkerOptions{Name: "repair-uploads"}, d.tidying(metaapi.Uploads, metaapi.Parts)},
+		{nodeapi.RepairVersions, work.WorkerOptions{Name: "repair-versions"}, d.tidying(metaapi.Manifests, metaapi.Logs)},
 	} {
-		task, err := set.Task(work.TaskOptions{
-			WorkerOptions: work.WorkerOptions{Name: "repair-" + r.name, Tranquility: "1", Notes: r.notes},
-			Step:          r.step, Interval: work.Monthly,
-		})
+		r.worker.Tranquility = "1"
+		task, err := set.Task(work.TaskOptions{WorkerOptions: r.worker, Step: r.step, Interval: work.Monthly})
 		if err != nil {
 			return nil, err
 		}
@@ -80,10 +75,6 @@ func (d *Deps) tidying(first, last metaapi.Table) func(context.Context, []byte) 
 	t := d.NewTidier()
 	var removed atomic.Int64 // since the start
 	return func(ctx context.Context, at []byte) (work.Step, error) {
-		if err := d.Paused(); err != nil {
-			return work.Step{Progress: err.Error(), Done: true}, nil //nolint:nilerr // a pause is no failure
-		}
-
 		gone, next, end, err := t.Tidy(ctx, at, first, last)
 		return work.Step{Cursor: next, Progress: fmt.Sprintf("%d rows removed since the start", removed.Add(gone)), Done: end}, err
 	}

@@ -81,6 +81,8 @@ type Maker struct {
 	// About describes the node; Format and Made are filled in.
 	About func() About
 	Now   func() time.Time
+	// LatestLoss, unless nil, returns the time of an open loss, or zero.
+	LatestLoss func() time.Time
 
 	making iolock.Mutex
 }
@@ -194,9 +196,15 @@ func (m *Maker) Newest() (when time.Time, err error) {
 	return when, err
 }
 
-// prune removes all but the newest.
+// prune removes all but the newest. Snapshots from before an open loss stay too, because they may have
+// rows that the store has lost.
 func (m *Maker) prune() error {
 	names, err := m.list()
+	if m.LatestLoss != nil {
+		loss := m.LatestLoss().UTC().Format(nameForm)
+		names = slices.DeleteFunc(names, func(name string) bool { return name <= loss })
+	}
+
 	for ; err == nil && len(names) > kept; names = names[1:] {
 		err = os.RemoveAll(filepath.Join(m.Dir, names[0]))
 	}

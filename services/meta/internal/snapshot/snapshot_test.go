@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"hangar.example/hangar.git/internal/test/require"
 )
 
 // A snapshot made while the clock was ahead must not count as the newest. Snapshots made after the
@@ -46,5 +48,28 @@ func TestSnapshotsFromTheFutureGoFirst(t *testing.T) {
 	}
 	if when, err := m.Newest(); err != nil || !when.Equal(now) {
 		t.Errorf("the newest is of %v, %v", when, err)
+	}
+}
+
+func TestSnapshotsFromBeforeAnOpenLossAreKept(t *testing.T) {
+	now := time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)
+	loss := now.Add(-210 * time.Minute)
+	m := &Maker{Dir: t.TempDir(), Now: func() time.Time { return now }, LatestLoss: func() time.Time { return loss }}
+	var names []string
+	for hours := 5; hours > 0; hours-- {
+		name := now.Add(-time.Duration(hours) * time.Hour).Format(nameForm)
+		require.NoError(t, os.Mkdir(filepath.Join(m.Dir, name), 0o700))
+		names = append(names, name)
+	}
+
+	require.NoError(t, m.prune())
+	if got, want := require.Value(m.list())(t), slices.Concat(names[:2], names[3:]); !slices.Equal(got, want) {
+		t.Errorf("during the loss: got %v, want %v", got, want)
+	}
+
+	loss = time.Time{}
+	require.NoError(t, m.prune())
+	if got, want := require.Value(m.list())(t), names[3:]; !slices.Equal(got, want) {
+		t.Errorf("after the recovery: got %v, want %v", got, want)
 	}
 }

@@ -80,9 +80,6 @@ func (o *Ops) LifecycleStep(ctx context.Context, cursor []byte, note func(error)
 		}
 
 		scanned, err := o.expireUploads(ctx, b, &at, budget, now, note)
-		if errors.Is(err, catalog.ErrOpenLoss) {
-			return work.Step{Progress: err.Error(), Done: true}, nil
-		}
 		if err != nil {
 			return work.Step{}, err
 		}
@@ -100,10 +97,6 @@ func (o *Ops) expireUploads(ctx context.Context, b *catalog.Bucket, at *lifecycl
 		FromKey: string(at.Key), FromSub: string(at.Sub), FromExcluded: len(at.Sub) > 0,
 	}
 	page, err := o.dropUploads(ctx, r, func(u upload) (bool, error) {
-		if err := o.View().Layout.CheckNoLoss(); err != nil { // the store may have missed the upload's completion
-			return false, err
-		}
-
 		due, size, err := o.judgeUpload(ctx, b, u, now)
 		at.IdleBytes += size
 		return due, err

@@ -155,24 +155,6 @@ func TestLifecycleGoesByTheRulesOfTheMoment(t *testing.T) {
 	}
 }
 
-func TestUploadsDoNotExpireWhileALossIsRecorded(t *testing.T) {
-	b := newBench(t)
-	b.Rows = metatest.NewRows()
-	id := b.bucketWith("ruled", setting.LifecycleRule{ID: "r", Enabled: true, AbortUploadsAfterDays: 1})
-	b.upload(id, "completed-elsewhere", record.UploadHead{Started: b.time.Add(-49 * time.Hour)})
-
-	revision := require.Value(b.Store.ApplyLayout(t.Context(), catalog.Layout{Version: 1, Loss: &catalog.Loss{At: b.time}}, 0, 0))(t)
-	if _, _, last := b.runLifecycle(nil); b.AbortedUploads() != 0 || !strings.Contains(last.Progress, "hangar recover") {
-		t.Errorf("got %d aborted uploads and the progress %q, want none and the reason", b.AbortedUploads(), last.Progress)
-	}
-
-	require.Value(b.Store.ApplyLayout(t.Context(), catalog.Layout{Version: 2}, revision, 0))(t)
-	b.runLifecycle(nil)
-	if got := b.AbortedUploads(); got != 1 {
-		t.Errorf("got %d aborted uploads after the recovery, want 1", got)
-	}
-}
-
 // company is a fleet of given nodes.
 type company struct {
 	ops.Fleet

@@ -71,6 +71,7 @@ type Collector struct {
 	queued         atomic.Int64
 	cachedNonEmpty kv.Seen[bool]
 	activity       activity
+	held           heldOwners
 
 	// checking serializes passes over the queue; it guards from, before which
 	// the queue is known to be empty.
@@ -308,13 +309,16 @@ func (c *Collector) check(ctx context.Context, queue []index.Queued) error {
 		}
 		ask, ripe, found = append(ask, o.Owner), append(ripe, e), append(found, o)
 	}
-	released := !slices.ContainsFunc(ripe, func(e index.Queued) bool { return e.Unexplained || e.Tries > 0 })
 	provisional := c.storage.Options.LossRecorded() // before the verdicts, because the loss may end meanwhile
+	// During a loss, only a hint lets the verifier free a version, so a repeated check must mention it too.
+	released := !slices.ContainsFunc(ripe, func(e index.Queued) bool { return e.Unexplained || e.Tries > 0 && !provisional })
 	for i, verdict := range c.verify(ctx, ask, released) {
 		e := ripe[i]
 		if provisional && verdict == blockapi.Alive && !e.Unexplained {
 			// Keep the hint, or a sweep after the recovery would count the owner as unexplained.
-			g.Go(func() error { return c.requeue(ctx, e, c.storage.Now()+c.storage.Options.Grace, e.Tries) })
+			g.Go(func() error {
+				return errors.Join(c.countHeld(e.Owner), c.requeue(ctx, e, c.storage.Now()+c.storage.Options.Grace, e.Tries))
+			})
 			continue
 		}
 		g.Go(func() error { return c.settle(ctx, e, found[i], verdict) })
@@ -352,8 +356,8 @@ func (c *Collector) owner(id index.OwnerID) (o index.Owner, found bool, err erro
 	return o, found, err
 }
 
-// verify asks about owners, all at once; no answer is Unknown. released says that this is the first
-// check after a hint for each of them.
+// verify asks about owners, all at once; no answer is Unknown. released says that each of them
+// has a hint, and is probably dead.
 func (c *Collector) verify(ctx context.Context, owners []blockapi.Owner, released bool) []blockapi.Verdict {
 	verdicts := make([]blockapi.Verdict, len(owners))
 	if c.storage.Options.Verifier == nil || len(owners) == 0 {
@@ -436,6 +440,7 @@ func (c *Collector) dequeued(e index.Queued) {
 	c.queued.Add(-1)
 	c.activity.forget(e.Owner)
 	c.guard.forget(e.Owner)
+	c.held.remove(e.Owner)
 }
 
 func (c *Collector) requeue(ctx context.Context, e index.Queued, due time.Duration, tries uint32) error {

@@ -77,12 +77,14 @@ The exit code is 6 while objects are lost or writes may be missing.`,
 	flags.BoolVar(&r.dryRun, "dry-run", false, "only show the plan")
 	flags.BoolVar(&r.revive, "revive", false, "also restore versions and buckets that may have been deleted")
 	flags.BoolVar(&r.acceptLoss, "accept-loss", false, "stop waiting for data that has not returned, and clear its warnings")
+	flags.BoolVar(&r.request.FreeSpace, "free-space", false, "free the blocks of deleted versions, although missing writes may need them")
 	flags.BoolVar(&r.readOnly, "read-only", false, "only make the surviving data readable, for a backup")
 	flags.StringSliceVar(&r.consented, "plan", nil, "confirm the plan with this `digest`, which --dry-run shows, and refuse any other")
 	flags.StringVar(&r.lost, "lost", "", "first lock out this joined `machine`, which is gone permanently")
 	r.cmd.MarkFlagsMutuallyExclusive("read-only", "lost")
 	r.cmd.MarkFlagsMutuallyExclusive("read-only", "dry-run")
 	r.cmd.MarkFlagsMutuallyExclusive("read-only", "plan")
+	r.cmd.MarkFlagsMutuallyExclusive("read-only", "free-space")
 	return c.Dangerous(r.cmd)
 }
 
@@ -147,7 +149,7 @@ func (r *recoveryRun) run() error {
 			merged = true
 			err = r.confirmAndMerge(plan)
 		case r.dryRun:
-		case plan.Step != adminv2.StepRebuild:
+		case plan.Step != adminv2.StepRebuild && plan.Step != adminv2.StepFreeSpace:
 			return r.finish(plan)
 		case applied[actions]:
 			return errors.New("this step was taken before, so a disk or machine keeps failing. Disconnect it, and run hangar recover again")
