@@ -40,7 +40,7 @@ func TestFaultDuringTheFinalCheckHasAdvice(t *testing.T) {
 }
 
 // A node can stop between the survey and the next request, for example when it restarts after being given
-// up. That request asks for corrupt rows if any node reports them, and otherwise for former data.
+// up. That request asks for former data, or confirms the plan to give up corrupt rows, which is then outdated.
 func TestNodeStopsDuringTheSurvey(t *testing.T) {
 	for name, corruptNodes := range map[string]int{"healthy": 0, "corrupt": 2} {
 		t.Run(name, func(t *testing.T) {
@@ -54,9 +54,13 @@ func TestNodeStopsDuringTheSurvey(t *testing.T) {
 				}
 
 				node := s.machines[0].meta
-				output := s.expectAdviceAfterFault("PlanRecovery", exitUnavailable, func() { time.AfterFunc(nodeapi.Window/2, node.Stop) })
-				if !strings.Contains(output, ": "+node.Dir+" on ") {
-					s.t.Fatalf("the error does not name %s", node.Dir)
+				exitCode, reason := exitUnavailable, ": "+node.Dir+" on "
+				if corruptNodes > 0 {
+					exitCode, reason = 1, "the plan is outdated"
+				}
+				output := s.expectAdviceAfterFault("PlanRecovery", exitCode, func() { time.AfterFunc(nodeapi.Window/2, node.Stop) })
+				if !strings.Contains(output, reason) {
+					s.t.Fatalf("the error does not contain %q", reason)
 				}
 				bringBack(node)
 			})
