@@ -329,6 +329,12 @@ func TestAdminAPIRecordsTheLossOfDisksThatHaveJustFailed(t *testing.T) {
 	}
 	m.AdminCall("POST", "/v2/RecoverClusterLayout", map[string]any{"giveUp": down}, &r)
 	m.wantProblem("writes may be missing")
+
+	m.refuses("exit status 6", "recover", "--yes")
+	out, err := m.try("backup", filepath.Join(t.TempDir(), "backup"), "--new", "--keep", "1d")
+	if report := fmt.Sprint(out, err); !strings.Contains(report, "pruning skipped") {
+		t.Errorf("a backup must not prune while writes may be missing:\n%s", report)
+	}
 }
 
 func TestRecoveryCannotBeAborted(t *testing.T) {
