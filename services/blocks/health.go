@@ -148,6 +148,7 @@ func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 	}
 
 	all, dirs = diskspace.Report(s.deps.Host, list, s.cfg.ReserveMiB<<20)
+	all.HeldBytes = s.store.Collector.HeldBytes()
 	if r := s.repair.Load(); r != nil && s.cfg.Disks > 0 {
 		all.ReleasedEpoch = r.mover.Released.Load()
 	}

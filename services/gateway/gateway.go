@@ -174,6 +174,8 @@ type Deps struct {
 	// View returns the control state as it is now. It must hold a cluster once
 	// Run is called.
 	View func() *control.View
+	// LayoutChanged returns a channel that is closed when the layout next changes. It is nil if that never happens.
+	LayoutChanged func() <-chan struct{}
 	// Await returns once View shows a revision, or with ctx's error: requests
 	// wait for it that metadata nodes found admitted by an older one.
 	Await func(ctx context.Context, rev catalog.Revision) error

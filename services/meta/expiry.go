@@ -11,13 +11,11 @@ import (
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
-func (s *Service) checkNoLoss() error { return s.deps.Control.View().Layout.CheckNoLoss() }
-
 // expiry creates the task that applies the lifecycle rules of buckets.
 func (s *Service) expiry(n node) (*work.Task, error) {
 	e := &expirer.Expirer{
 		Self: s.node, Rows: n.rows, Ring: s.ring, Versions: versions.Store{Rows: n.client, Now: s.deps.Now},
-		Meter: &outbox.Meter{Rows: n.client}, Paused: s.checkNoLoss,
+		Meter: &outbox.Meter{Rows: n.client},
 		// Refresh the control state first, so that a removed rule expires no objects.
 		Buckets: func(ctx context.Context) (expirer.Buckets, error) {
 			if s.deps.Fresh == nil {

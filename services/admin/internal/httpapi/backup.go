@@ -76,9 +76,13 @@ func exportControlRecords(c call, _ nothing) (out adminapi.ControlRecords, err e
 	return out, err
 }
 
-// pruningTime returns the confirmed time, or the zero time: a doubtful clock must not prevent a backup.
+// pruningTime returns the confirmed time, or the zero time, by which no backup expires. A doubtful clock
+// must not prevent a backup. During a recovery, old backups may have the only copy of missing writes.
 func pruningTime(c call) time.Time {
 	now, err := c.s.ops.ConfirmedTime(c.ctx)
+	if err == nil {
+		err = c.s.ops.View().Layout.CheckNoLoss()
+	}
 	if err != nil {
 		c.s.ops.Log.WarnContext(c.ctx, "old backups are not pruned", "error", err)
 		return time.Time{}

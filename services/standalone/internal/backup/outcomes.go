@@ -25,7 +25,7 @@ var (
 	notPermitted  = skipped("optional step left out, since the location does not permit it")
 	verifyPaused  = skipped("verification paused, since the provider's download cap is reached")
 	notRecorded   = skipped("result not recorded")
-	clockInDoubt  = skipped("pruning skipped, since the store cannot confirm the time")
+	clockInDoubt  = skipped("pruning skipped, since the store cannot confirm the time or is being recovered")
 	dateInDoubt   = skipped("date in doubt, so restore --as-of passes over this backup")
 	fileVerified  = done("of the files verified")
 	fileDamaged   = skipped("of the files damaged; a backup replaces them if the store still has their data")

@@ -123,7 +123,7 @@ func (s *session) provenTime(head *index) time.Time {
 	if head.Confirmed == nil {
 		proven = cmp.Or(s.lease.repositoryTime(), now)
 	} else if proven.IsZero() {
-		s.log.Record(clockInDoubt, ledger.Item{Name: "correct its clocks and make a backup, or use --forget"})
+		s.log.Record(clockInDoubt, ledger.Item{Name: "follow hangar status and make a backup, or use --forget"})
 	}
 	if proven.Before(now) {
 		return proven
