@@ -53,6 +53,8 @@ type Copied struct {
 	Verified bool
 	// Encrypted says that the store has encrypted the copy at rest.
 	Encrypted bool
+	// VersionID and ETag are those of the copy, as far as the store reports them.
+	VersionID, ETag string
 }
 
 var (
@@ -90,7 +92,8 @@ func (b *Bucket) Copy(ctx context.Context, o *Object, src *Source) (Copied, erro
 			b.RemoveDuplicate(ctx, o.Key, id)
 		}
 	}
-	return Copied{Verified: c.verified, Encrypted: c.stored.Encrypted()}, c.ensureAttributes(ctx, top)
+	copied := Copied{Verified: c.verified, Encrypted: c.stored.Encrypted(), VersionID: c.stored.Header.Get(headerVersionID), ETag: c.stored.ETag}
+	return copied, c.ensureAttributes(ctx, top)
 }
 
 // RemoveDuplicate removes the redundant version after a copy had to be written a second time. If

@@ -18,6 +18,8 @@ type Query struct {
 	After string
 	// Versions lists all versions instead of the current objects.
 	Versions bool
+	// Attributes asks MinIO and Hangar to list tags and locks: see Version.Listed.
+	Attributes bool
 	// FirstPage limits the number of entries on the first page. If FirstPage is 0, the store chooses
 	// the limit.
 	FirstPage int
@@ -43,7 +45,20 @@ func (p *Pages) More() bool { return !p.ended }
 // error, Next can be called again.
 // If the store lists versions without their ids, the error satisfies Unsupported.
 func (p *Pages) Next(ctx context.Context) ([]Version, error) {
-	out, err := p.b.call(ctx, &request{method: http.MethodGet, query: p.query()})
+	if p.q.Attributes && (p.b.IsMinIO() || p.b.IsHangar()) {
+		query := p.query()
+		query.Set("metadata", "true")
+		// One unreadable object fails such a page, but not the plain one.
+		if page, err := p.fetch(ctx, query); err == nil {
+			return page, nil
+		}
+	}
+	return p.fetch(ctx, p.query())
+}
+
+// fetch requests one page, and advances the position.
+func (p *Pages) fetch(ctx context.Context, query url.Values) ([]Version, error) {
+	out, err := p.b.call(ctx, &request{method: http.MethodGet, query: query})
 	if err != nil {
 		return nil, err
 	}
@@ -63,6 +78,12 @@ func (p *Pages) Next(ctx context.Context) ([]Version, error) {
 		return nil, &Error{Status: http.StatusNotImplemented, Code: "NotImplemented", Message: "versions are not listed in the format of S3"}
 	case got.more && (after == p.q.After && position == p.position || got.token == "" && got.nextKey == ""):
 		return nil, &Error{Message: "the listing does not advance"}
+	}
+
+	for i, v := range got.versions {
+		if v.Listed != nil && !v.Listed.HasLock && !fromHangar(out.header) { // an older MinIO, which may not list tags
+			got.versions[i].Listed = nil
+		}
 	}
 
 	p.q.After = after

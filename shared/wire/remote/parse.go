@@ -30,7 +30,7 @@ type page struct {
 // parsePage reads the response to ListObjectsV2 or ListObjectVersions.
 func parsePage(text []byte) (p page, err error) {
 	var one Version
-	const root, entry, property = 1, 2, 3
+	const root, entry, property, metadata = 1, 2, 3, 4
 	err = elements(text, func(depth int, name, content string) (err error) {
 		switch {
 		case depth == root && strings.HasPrefix(name, "List"):
@@ -44,6 +44,8 @@ func parsePage(text []byte) (p page, err error) {
 			err = p.set(name, content)
 		case depth == property:
 			err = one.set(name, content)
+		case depth == metadata:
+			err = one.setMetadata(name, content)
 		}
 		return err
 	})
@@ -84,8 +86,35 @@ func (v *Version) set(name, content string) (err error) {
 		v.Size, err = strconv.ParseInt(content, 10, 64)
 	case "LastModified":
 		v.Modified, err = time.Parse(time.RFC3339, content)
+	case "UserMetadata":
+		v.listed()
+	case "UserTags":
+		v.listed().Tags = content
+	case "Internal": // MinIO has added this element after it began to list tags
+		v.listed().HasLock = true
 	}
 	return err
+}
+
+// setMetadata reads a child of the element UserMetadata.
+func (v *Version) setMetadata(name, content string) (err error) {
+	switch {
+	case content == "": // MinIO keeps the entries of a removed retention
+	case strings.EqualFold(name, headerLockMode):
+		v.listed().Lock.Mode = content
+	case strings.EqualFold(name, headerLockUntil):
+		v.listed().Lock.Until, err = time.Parse(time.RFC3339, content)
+	case strings.EqualFold(name, headerLockHold):
+		v.listed().Lock.Hold = content
+	}
+	return err
+}
+
+func (v *Version) listed() *Listed {
+	if v.Listed == nil {
+		v.Listed = &Listed{}
+	}
+	return v.Listed
 }
 
 // decode undoes the URL encoding of keys.

@@ -84,8 +84,19 @@ func (h *Head) Described() http.Header {
 			kept[name] = values
 		}
 	}
+
+	if h.Header.Get("X-Goog-Generation") != "" || h.Header.Get("X-Guploader-Uploadid") != "" {
+		kept.Del("Expires")
+		if slices.Contains(googleCacheDefaults, kept.Get("Cache-Control")) {
+			kept.Del("Cache-Control")
+		}
+	}
 	return kept
 }
+
+// googleCacheDefaults are the values of Cache-Control that Google Cloud Storage sends for an object
+// that has none. Google stores no Expires, and computes that header for each response.
+var googleCacheDefaults = []string{"public, max-age=3600", "private, max-age=0", "no-cache, no-store, max-age=0, must-revalidate"}
 
 // Span is a piece of an object: one of its parts if Part is set, else Length bytes from Offset.
 // The zero Span is the whole object.

@@ -17,6 +17,18 @@ type Version struct {
 	// ETag has no quotes.
 	ETag     string
 	Modified time.Time
+	// Listed is nil unless the store has answered Query.Attributes for this version.
+	Listed *Listed
+}
+
+// Listed holds the attributes of a version that a listing of MinIO or Hangar shows. Both stores omit
+// attributes that the access key may not read.
+type Listed struct {
+	// Tags is in the form of a URL query.
+	Tags string
+	// Lock is valid if HasLock is set. Hangar does not list locks.
+	Lock    Lock
+	HasLock bool
 }
 
 // SameWrite reports whether two versions agree in kind (object or delete marker), size and time, as
