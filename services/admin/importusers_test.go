@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestImportUsers: an import changes no existing record, and creates no access key with a missing
-// policy.
+// TestImportUsers: an import without an agreed state changes no existing record, and creates no access
+// key with a missing policy.
 func TestImportUsers(t *testing.T) {
 	t.Parallel()
 	s := start(t)

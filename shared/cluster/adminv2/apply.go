@@ -27,6 +27,7 @@ const (
 
 // ApplyState is a consistent snapshot of all buckets and access keys. It holds no secrets.
 type ApplyState struct {
+	ClusterID    string        `json:"clusterId,omitempty"`
 	Buckets      []ApplyBucket `json:"buckets"`
 	Keys         []ApplyKey    `json:"keys"`
 	EventTargets []string      `json:"eventTargets,omitempty" jsonschema:"the configured targets of event notifications, as KIND:NAME"`

@@ -15,6 +15,39 @@ type UserImport struct {
 	ServiceAccounts []ImportedServiceAccount   `json:"serviceAccounts,omitempty"`
 	// RootUser is the name of MinIO's root user, which is not imported itself.
 	RootUser string `json:"rootUser,omitempty"`
+	// Agreed holds values of UsersImported.Agreed from earlier imports. An item that is unchanged in this
+	// cluster since then follows the request.
+	Agreed map[string]string `json:"agreed,omitempty"`
+	// Overwrite makes items follow the request although they were changed in this cluster.
+	Overwrite bool `json:"overwrite,omitempty"`
+	// All, if set, names every item of the MinIO server. The other items in Agreed are then deleted.
+	All *[]string `json:"all,omitempty"`
+}
+
+// The kinds of item in a UserImport. An item is named by its kind, a colon, and its own name.
+const (
+	ItemPolicy  = "policy"
+	ItemGroup   = "group"
+	ItemUser    = "user"
+	ItemAccount = "service account"
+)
+
+// Items returns the names of the items in the request.
+func (in *UserImport) Items() []string {
+	items := []string{}
+	for name := range in.Policies {
+		items = append(items, ItemPolicy+":"+name)
+	}
+	for _, g := range in.Groups {
+		items = append(items, ItemGroup+":"+g.Name)
+	}
+	for _, u := range in.Users {
+		items = append(items, ItemUser+":"+u.AccessKeyID)
+	}
+	for _, a := range in.ServiceAccounts {
+		items = append(items, ItemAccount+":"+a.AccessKeyID)
+	}
+	return items
 }
 
 // ImportedGroup is a group of users. Membership is listed in ImportedUser.Groups.
@@ -50,6 +83,14 @@ type ImportedServiceAccount struct {
 type UsersImported struct {
 	Created  int `json:"created"`
 	Existing int `json:"existing"`
+	Updated  int `json:"updated,omitempty"`
+	Deleted  int `json:"deleted,omitempty"`
+	// Agreed has a digest of each item that now equals its original, and "" for an item that both lack.
+	Agreed map[string]string `json:"agreed,omitempty"`
+	// Complete confirms that the cluster was compared with UserImport.All.
+	Complete bool `json:"complete,omitempty"`
+	// Newer names the items that were created, changed or deleted in this cluster alone, and are kept so.
+	Newer []string `json:"newer,omitempty"`
 	// Failures name each item that was not imported, with the reason.
 	Failures []string `json:"failures,omitempty"`
 	// Warnings name items that differ from their originals.

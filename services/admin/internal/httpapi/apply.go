@@ -51,6 +51,7 @@ func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyStat
 	}
 
 	out := adminv2.ApplyState{Buckets: []adminv2.ApplyBucket{}, Keys: []adminv2.ApplyKey{}, EventTargets: s.EventTargets, HasRootKey: s.HasRootKey}
+	out.ClusterID = s.View.Cluster.ID
 	out.Grants = iam.Grants(s.View)
 	for _, k := range s.View.Keys() {
 		out.Keys = append(out.Keys, adminv2.ApplyKey{

@@ -1,8 +1,8 @@
 package iam
 
 import (
-	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,24 +14,22 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
-)
-
-// The kinds of item in an import of MinIO users.
-const (
-	itemPolicy  = "policy"
-	itemGroup   = "group"
-	itemUser    = "user"
-	itemAccount = "service account"
+	"hangar.example/hangar.git/shared/domain/threeway"
 )
 
 // importItem identifies an item of an import.
 type importItem struct{ kind, name string }
 
+// id is the item's name in the API.
+func (i importItem) id() string { return i.kind + ":" + i.name }
+
 // userImport is the state of one call of ImportUsers.
 type userImport struct {
+	// Manager waits until a revocation has taken effect. The faster `creator` only adds records.
 	*Manager
-	root string
-	out  adminv2.UsersImported
+	creator *Manager
+	in      *adminv2.UserImport
+	out     adminv2.UsersImported
 	// present marks the items that exist in this cluster with the same content as in MinIO. An
 	// imported item may refer only to marked items.
 	present map[importItem]bool
@@ -39,67 +37,134 @@ type userImport struct {
 	abort error
 }
 
-// ImportUsers creates the policies, groups, users and service accounts of a MinIO server.
-// ImportUsers changes no existing item, so it is idempotent. An item is not imported if it refers
-// to an item that failed to import or has different content in this cluster. The reason is that a
-// user who lacks a denying policy could get more permissions than in MinIO.
+// comparison is an item in MinIO and in this cluster.
+type comparison struct {
+	// want and have are digests, and are empty for an item that is absent.
+	want, have string
+	// apply gives this cluster MinIO's item.
+	apply func() error
+}
+
+// digestOf identifies the values that make up an item. They must be strings, numbers, flags, or lists.
+func digestOf(values ...any) string {
+	text, _ := json.Marshal(values) // cannot fail for such values
+	return fmt.Sprintf("%.16x", sha256.Sum256(text))
+}
+
+// ImportUsers gives this cluster the policies, groups, users and service accounts of a MinIO server.
+// It changes an existing item only if that is as the last import has left it, or with Overwrite.
+//
+// An item is not imported if it refers to an item that failed to import or has different content in
+// this cluster. The reason is that a user who lacks a denying policy could get more permissions than
+// in MinIO.
 func (m *Manager) ImportUsers(ctx context.Context, in adminv2.UserImport) (adminv2.UsersImported, error) {
-	run := &userImport{Manager: m.creating(), root: in.RootUser, present: map[importItem]bool{}}
+	run := &userImport{Manager: m, creator: m.creating(), in: &in, present: map[importItem]bool{}}
+	run.out.Agreed = map[string]string{}
 	for name := range builtin {
 		if _, redefined := in.Policies[name]; !redefined {
-			run.present[importItem{itemPolicy, name}] = m.Mirror.View().Policy(name) == nil
+			run.present[importItem{adminv2.ItemPolicy, name}] = m.Mirror.View().Policy(name) == nil
 		}
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(in.Policies)) {
-		run.add(ctx, itemPolicy, name, func(v *control.View) (bool, error) { return run.importPolicy(ctx, v, name, in.Policies[name]) })
+		run.sync(ctx, importItem{adminv2.ItemPolicy, name}, func(v *control.View) (comparison, error) {
+			return run.comparePolicy(ctx, v, name, in.Policies[name]), nil
+		})
 	}
 	for _, g := range in.Groups {
-		run.add(ctx, itemGroup, g.Name, func(v *control.View) (bool, error) { return run.importGroup(ctx, v, g) })
+		run.sync(ctx, importItem{adminv2.ItemGroup, g.Name}, func(v *control.View) (comparison, error) { return run.compareGroup(ctx, v, g), nil })
+		if run.needs(adminv2.ItemPolicy, g.Policies, nil) != nil { // new members would get this cluster's policy of that name
+			run.present[importItem{adminv2.ItemGroup, g.Name}] = false
+		}
 	}
 
 	for _, u := range in.Users {
-		run.add(ctx, itemUser, u.AccessKeyID, func(v *control.View) (bool, error) { return run.importUser(ctx, v, u) })
+		run.sync(ctx, importItem{adminv2.ItemUser, u.AccessKeyID}, func(v *control.View) (comparison, error) { return run.compareUser(ctx, v, u) })
 	}
 	for _, a := range in.ServiceAccounts {
-		run.add(ctx, itemAccount, a.AccessKeyID, func(v *control.View) (bool, error) { return run.importAccount(ctx, v, a) })
+		run.sync(ctx, importItem{adminv2.ItemAccount, a.AccessKeyID}, func(v *control.View) (comparison, error) { return run.compareAccount(ctx, v, a) })
+	}
+
+	if in.All != nil {
+		run.finish(ctx, *in.All)
 	}
 	return run.out, run.abort
 }
 
-// add imports one item and records the result.
-func (m *userImport) add(ctx context.Context, kind, name string, create func(*control.View) (created bool, err error)) {
+var errBothChanged = fault.New(fault.Conflict, "it differs in Hangar, and is kept unless you pass --overwrite")
+
+// sync compares one item with its last agreed state, applies a change in MinIO, and records the result.
+func (m *userImport) sync(ctx context.Context, item importItem, compare func(*control.View) (comparison, error)) {
 	if m.abort != nil {
 		return
 	}
 
-	created := false
+	var c comparison
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err == nil {
-		created, err = create(v)
+		c, err = compare(v)
 	}
 
-	m.present[importItem{kind, name}] = err == nil
+	m.present[item] = false
+	switch verdict := threeway.Compare(threeway.Agreed(m.in.Agreed[item.id()]), c.want, c.have); {
+	case err != nil, verdict == threeway.Equal:
+	case verdict.FollowsSource() || m.in.Overwrite:
+		err = c.apply()
+	case verdict == threeway.DestinationDeleted:
+		m.keep(item, "deleted in Hangar")
+		return
+	case verdict == threeway.DestinationWrote:
+		m.keep(item, "changed in Hangar")
+		return
+	case c.want == "":
+		err = fault.New(fault.Conflict, "it was deleted in MinIO but changed in Hangar, and is kept unless you pass --overwrite")
+	default:
+		err = errBothChanged
+	}
+
 	switch {
-	case created && err == nil:
-		m.out.Created++
 	case err == nil:
-		m.out.Existing++
-	case slices.Contains([]fault.Kind{fault.Invalid, fault.Conflict, fault.NotFound, fault.AlreadyExists}, fault.KindOf(err)):
-		m.out.Failures = append(m.out.Failures, fmt.Sprintf("%s %s: %s", kind, name, control.Reason(err)))
+		m.present[item], m.out.Agreed[item.id()] = true, c.want
+		m.count(c)
+	case slices.Contains([]fault.Kind{fault.Invalid, fault.Conflict, fault.NotFound, fault.AlreadyExists, fault.NotEmpty}, fault.KindOf(err)):
+		m.out.Failures = append(m.out.Failures, fmt.Sprintf("%s %s: %s", item.kind, item.name, control.Reason(err)))
 	default:
 		m.abort = err
 	}
 }
 
-func (m *userImport) warn(kind, name, text string) {
-	m.out.Warnings = append(m.out.Warnings, fmt.Sprintf("%s %s: %s", kind, name, text))
+func (m *userImport) count(c comparison) {
+	switch {
+	case c.want == "" && c.have == "":
+	case c.want == c.have:
+		m.out.Existing++
+	case c.have == "":
+		m.out.Created++
+	case c.want == "":
+		m.out.Deleted++
+	default:
+		m.out.Updated++
+	}
 }
 
-// needs returns an error unless all named items are present.
-func (m *userImport) needs(kind string, names ...string) error {
-	for _, name := range names {
-		if !m.present[importItem{kind, name}] {
+// keep reports a change that was made in this cluster alone.
+func (m *userImport) keep(item importItem, how string) {
+	m.out.Newer = append(m.out.Newer, fmt.Sprintf("%s %s: %s", item.kind, item.name, how))
+}
+
+// writer returns the Manager for applying an item, given its digest in this cluster.
+func (m *userImport) writer(have string) *Manager {
+	if have == "" {
+		return m.creator
+	}
+	return m.Manager
+}
+
+// needs returns an error unless all wanted items are present, or are referred to already. A revocation
+// must not wait for an item that it does not add.
+func (m *userImport) needs(kind string, wanted, already []string) error {
+	for _, name := range wanted {
+		if !m.present[importItem{kind, name}] && !slices.Contains(already, name) {
 			return fault.New(fault.NotFound, "its %s %s was not imported", kind, name)
 		}
 	}
@@ -114,175 +179,48 @@ func parsePolicy(text json.RawMessage) (*policy.Document, error) {
 	return d, err
 }
 
-func (m *userImport) importPolicy(ctx context.Context, v *control.View, name string, text json.RawMessage) (bool, error) {
-	if have := namedPolicy(v, name); have != nil {
-		if policy.Canonical(have.Text) == policy.Canonical(text) {
-			return false, nil
-		}
-		// MinIO lets operators redefine a built-in policy.
-		if users, groups := Entities(v, name); v.Policy(name) != nil || len(users)+len(groups) > 0 {
-			return false, fault.New(fault.Conflict, "a different policy has this name")
+func policyDigest(p *catalog.NamedPolicy) string {
+	if p == nil {
+		return ""
+	}
+	return digestOf(policy.Canonical(p.Text))
+}
+
+func (m *userImport) comparePolicy(ctx context.Context, v *control.View, name string, text json.RawMessage) comparison {
+	c := comparison{want: policyDigest(&catalog.NamedPolicy{Text: text}), have: policyDigest(namedPolicy(v, name))}
+	_, agreed := m.in.Agreed[importItem{adminv2.ItemPolicy, name}.id()]
+	if c.have != c.want && c.have != "" && v.Policy(name) == nil && !agreed { // MinIO lets operators redefine a built-in policy
+		if users, groups := Entities(v, name); len(users)+len(groups) == 0 {
+			c.have = ""
 		}
 	}
-	if _, err := parsePolicy(text); err != nil {
-		return false, err
+
+	c.apply = func() error {
+		if _, err := parsePolicy(text); err != nil {
+			return err
+		}
+		return m.writer(c.have).SetPolicy(ctx, name, text)
 	}
-	return true, m.SetPolicy(ctx, name, text)
+	return c
 }
 
 func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
-func (m *userImport) importGroup(ctx context.Context, v *control.View, in adminv2.ImportedGroup) (bool, error) {
-	if err := m.needs(itemPolicy, in.Policies...); err != nil {
-		return false, err
+func groupDigest(g *catalog.Group) string {
+	if g == nil {
+		return ""
 	}
-	if have := v.Group(in.Name); have != nil {
-		if have.Disabled != in.Disabled || !slices.Equal(sortedSet(have.Policies), sortedSet(in.Policies)) {
-			return false, fault.New(fault.Conflict, "a group of this name has other policies or another status")
-		}
-		return false, nil
-	}
-
-	err := m.UpdateGroup(ctx, in.Name, true, func(g *catalog.Group) error {
-		g.Policies = sortedSet(in.Policies)
-		g.Disabled = in.Disabled
-		return nil
-	})
-	return true, err
+	return digestOf(sortedSet(g.Policies), g.Disabled)
 }
 
-var errOtherKey = fault.New(fault.Conflict, "a different access key has this id")
-
-// unfinishedUser is the name of an imported access key until the key has all its groups and
-// policies. An unfinished key is disabled, and the next import completes it.
-const unfinishedUser = "import not finished"
-
-func (m *userImport) importUser(ctx context.Context, v *control.View, in adminv2.ImportedUser) (bool, error) {
-	have := v.Key(in.AccessKeyID)
-	switch {
-	case have == nil:
-	case have.Secret != in.SecretAccessKey || CheckUser(have) != nil:
-		return false, errOtherKey
-	case have.Name != unfinishedUser:
-		if have.Account == nil || have.Disabled() != in.Disabled || !slices.Equal(have.Account.Policies, sortedSet(in.Policies)) ||
-			!slices.Equal(sortedSet(v.GroupsOf(have.ID)), sortedSet(in.Groups)) {
-			m.warn(itemUser, have.ID, "exists with other policies, groups or status, and keeps them")
-		}
-		return false, nil
-	}
-
-	if err := cmp.Or(m.needs(itemPolicy, in.Policies...), m.needs(itemGroup, in.Groups...)); err != nil {
-		return false, err
-	}
-
-	if have == nil {
-		k := catalog.Key{ID: in.AccessKeyID, Secret: in.SecretAccessKey, Name: unfinishedUser, Created: m.Now().UTC()}
-		k.Disable(true, m.Now())
-		if _, _, err := m.CreateKey(ctx, v, k); err != nil {
-			return false, err
-		}
-	}
-	return true, m.finishUser(ctx, in)
-}
-
-func (m *userImport) finishUser(ctx context.Context, in adminv2.ImportedUser) error {
-	for _, name := range in.Groups {
-		_, err := m.Store.UpdateGroup(ctx, name, false, func(g *catalog.Group) error {
-			g.Members = sortedSet(append(g.Members, in.AccessKeyID))
-			return nil
-		})
-		if err != nil {
+func (m *userImport) compareGroup(ctx context.Context, v *control.View, in adminv2.ImportedGroup) comparison {
+	c := comparison{want: groupDigest(&catalog.Group{Policies: in.Policies, Disabled: in.Disabled}), have: groupDigest(v.Group(in.Name))}
+	c.apply = func() error {
+		return m.writer(c.have).UpdateGroup(ctx, in.Name, true, func(g *catalog.Group) error {
+			err := m.needs(adminv2.ItemPolicy, in.Policies, g.Policies)
+			g.Policies, g.Disabled = sortedSet(in.Policies), in.Disabled
 			return err
-		}
+		})
 	}
-
-	v, err := m.Store.Sync(ctx, m.Mirror)
-	if err != nil {
-		return err
-	}
-
-	r := newResolver(v)
-	_, rev, err := m.Store.UpdateKey(ctx, in.AccessKeyID, func(k *catalog.Key) error {
-		k.Name = ""
-		k.Disable(in.Disabled, m.Now())
-		k.ChangeAccount(func(a *catalog.Account) { a.Policies = sortedSet(in.Policies) })
-		return r.applyTo(k)
-	})
-	if err == nil {
-		err = m.recompute(ctx, []string{in.AccessKeyID}, rev)
-	}
-	return err
-}
-
-func (m *userImport) importAccount(ctx context.Context, v *control.View, in adminv2.ImportedServiceAccount) (bool, error) {
-	if have := v.Key(in.AccessKeyID); have != nil {
-		if have.Secret != in.SecretAccessKey {
-			return false, errOtherKey
-		}
-		if have.Disabled() != in.Disabled {
-			m.warn(itemAccount, in.AccessKeyID, "exists with another status, and keeps it")
-		}
-		return false, nil
-	}
-
-	var limit *policy.Document
-	var err error
-	if in.Policy != nil {
-		if limit, err = parsePolicy(in.Policy); err != nil {
-			return false, err
-		}
-	}
-
-	if in.Parent == m.root {
-		owners := v.Owners()
-		if len(owners) == 0 {
-			return true, m.accountAsUser(ctx, in)
-		}
-		if same := v.Key(m.root); same == nil || !same.IsOwner() { // a disabled root user is one of two owners
-			in.Parent = owners[0]
-		}
-	} else if !m.present[importItem{itemUser, in.Parent}] {
-		return false, fault.New(fault.NotFound, "its user %s was not imported. If that is MinIO's root user, set MINIO_ROOT_USER", in.Parent)
-	}
-
-	if v.NewKeyName(in.AccessKeyID, in.Name) != nil { // MinIO allows the id of another key as a name
-		in.Name = ""
-	}
-	_, err = m.CreateServiceAccount(ctx, in.Parent, in.AccessKeyID, ServiceAccount{
-		Secret: &in.SecretAccessKey, Name: &in.Name, Description: &in.Description, Disabled: &in.Disabled, Expiration: in.Expiration, Limit: &limit,
-	})
-	return true, err
-}
-
-// accountAsUser imports a service account of MinIO's root user as an ordinary user, for a cluster
-// that has no root user. MinIO's root user may access all buckets, so the account's own policy is
-// its effective policy.
-func (m *userImport) accountAsUser(ctx context.Context, in adminv2.ImportedServiceAccount) error {
-	name, text := "readwrite", builtin["readwrite"].Text
-	if in.Policy != nil {
-		name, text = "service-account-"+in.AccessKeyID, in.Policy
-	}
-	if _, err := m.importPolicy(ctx, m.Mirror.View(), name, text); err != nil {
-		return err
-	}
-
-	k := catalog.Key{ID: in.AccessKeyID, Secret: in.SecretAccessKey, Created: m.Now().UTC(), Account: &catalog.Account{Policies: []string{name}}}
-	k.SetExpiration(in.Expiration, m.Now())
-	k.Disable(in.Disabled, m.Now())
-	v, err := m.Store.Sync(ctx, m.Mirror)
-	if err != nil {
-		return err
-	}
-
-	r := newResolver(v)
-	if err := r.applyTo(&k); err != nil {
-		return err
-	}
-
-	_, rev, err := m.CreateKey(ctx, v, k)
-	if err = m.done(ctx, rev, err); err != nil {
-		return err
-	}
-	m.warn(itemAccount, k.ID, "belonged to MinIO's root user, and is now a user with the policy "+name)
-	return nil
+	return c
 }
