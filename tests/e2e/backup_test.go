@@ -30,7 +30,7 @@ import (
 func hangarOn(t *testing.T, s *harness.Server, want int, args ...string) string {
 	t.Helper()
 	p := harness.Run(t, append(harness.ClientEnv(t.TempDir(), sharedServer(t).S3), // the endpoint of s3:// destinations
-		"HANGAR_ADMIN_ENDPOINT="+s.Admin, "HANGAR_ADMIN_TOKEN="+harness.AdminToken), harness.Bin(t, "hangar"), args...)
+		"HANGAR_ADMIN_ENDPOINT="+s.Admin, "HANGAR_ADMIN_TOKEN="+harness.AdminToken, importState(s)), harness.Bin(t, "hangar"), args...)
 	exit, err := p.Wait(time.Minute)
 	if err != nil || exit != want {
 		t.Fatalf("hangar %v: exit %d, want %d, %v\n%s", args, exit, want, err, p.Output())

@@ -128,7 +128,7 @@ func TestImport(t *testing.T) {
 	put(old, "new", "1")
 	put(now, "deleted", "here")
 	put(now, "mine", "1")
-	if got := moveIn(t, to, bucket); got != (moved{Objects: 10, Copied: 2, AlreadyThere: 8, ChangedInTarget: 1, OnlyInTarget: 1}) {
+	if got := moveIn(t, to, bucket, "--accept-newer"); got != (moved{Objects: 10, Copied: 2, AlreadyThere: 8, ChangedInTarget: 1, OnlyInTarget: 1}) {
 		t.Errorf("the last pass: %+v", got)
 	}
 	if got := moveIn(t, to, bucket, "--back"); got.Failed != 0 || got.Copied != 2 {
@@ -204,7 +204,7 @@ func TestImportResumes(t *testing.T) {
 		_, err := now.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("changed here")})
 		require.NoError(t, err)
 	}
-	if got := moveIn(t, to, bucket); got != (moved{Objects: 1, ChangedInTarget: 1, OnlyInTarget: 1}) {
+	if got := moveFrom(t, source, to, partial, bucket, "--s3", to.S3, "--delete"); got != (moved{Objects: 1, ChangedInTarget: 1, OnlyInTarget: 1}) {
 		t.Errorf("what was changed in the target: %+v", got)
 	}
 	report := filepath.Join(t.TempDir(), "report.csv")
@@ -254,7 +254,7 @@ func TestImportKeepsConcurrentWrites(t *testing.T) {
 	_, err = now.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("new")})
 	require.NoError(t, err)
 	close(written)
-	if exit, err := p.Wait(time.Minute); err != nil || exit != 0 {
+	if exit, err := p.Wait(time.Minute); err != nil || exit != 6 || !strings.Contains(p.Output(), "changed on both sides") {
 		t.Errorf("exit %d, %v\n%s", exit, err, p.Output())
 	}
 

@@ -37,7 +37,10 @@ func TestImportReportsDecryptedObjects(t *testing.T) {
 	const warning = "without the encryption that the source had: "
 	plain := harness.Start(t)
 	sealed := harness.Start(t, "HANGAR_SEAL_KEY_FILE="+key)
-	if out := hangarOn(t, plain, 0, "import", source.S3, bucket, "--s3", plain.S3); !strings.Contains(out, warning+"3 objects") {
+	if got := moveFrom(t, source.S3, plain, 6, bucket, "--s3", plain.S3); got != (moved{Objects: 3, Failed: 3}) {
+		t.Errorf("into a store without a key, unasked: got %+v, want nothing copied", got)
+	}
+	if out := hangarOn(t, plain, 0, "import", source.S3, bucket, "--s3", plain.S3, "--accept-plaintext"); !strings.Contains(out, warning+"3 objects") {
 		t.Errorf("into a store without a key:\n%s", out)
 	}
 	if out := hangarOn(t, sealed, 0, "import", source.S3, bucket, "--s3", sealed.S3); strings.Contains(out, warning) {

@@ -63,7 +63,7 @@ func importDrives(t *testing.T, program string, drives int, lost []int) {
 
 	copyAll := func(exit int, why string) (all []moved) {
 		t.Helper()
-		out := hangarOn(t, to, exit, "import", from, plain, locked, "--s3", to.S3, "--json")
+		out := hangarOn(t, to, exit, "import", from, plain, locked, "--s3", to.S3, "--json", "--accept-plaintext")
 		out, _, _ = strings.Cut(out, "\nhangar: ")
 		if err := json.Unmarshal([]byte(out), &all); err != nil || len(all) != 2 || !strings.Contains(out, why) {
 			t.Fatalf("%s: %v", out, err)

@@ -182,7 +182,7 @@ func TestImportFromGarage(t *testing.T) {
 		t.Helper()
 		script = strings.NewReplacer("http://garage:3900", g.s3, "http://garage:3903", g.admin, "http://garage:3904", g.k2v).Replace(script)
 		cmd := exec.CommandContext(ctx, "sh", "-ec", `hangar() { "$BINARY" --data "$DIR" "$@"; }; `+script)
-		cmd.Env = append(harness.Environ(), "BINARY="+harness.Bin(t, "hangar"), "DIR="+on.Dir, "GARAGE_ADMIN_TOKEN="+harness.AdminToken)
+		cmd.Env = append(harness.Environ(), "BINARY="+harness.Bin(t, "hangar"), "DIR="+on.Dir, importState(on), "GARAGE_ADMIN_TOKEN="+harness.AdminToken)
 		if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != exit || !strings.Contains(string(out), want) {
 			t.Fatalf("%s: %v, want exit code %d and %q:\n%s", script, err, exit, want, out)
 		}
@@ -217,7 +217,7 @@ func TestImportFromGarage(t *testing.T) {
 	run(to, 6, "1 K2V items differ", steps[0][1])
 	const withoutK2V = "hangar import http://garage:3900 --garage-admin http://garage:3903"
 	run(to, 6, "--garage-k2v", withoutK2V)
-	run(to, 0, "Differs: permission write for "+anna.AccessKeyID, withoutK2V+" --accept-missing")
+	run(to, 0, "Differs: permission write for "+anna.AccessKeyID, withoutK2V+" --accept-missing --accept-newer")
 	run(to, 4, "GARAGE_ADMIN_TOKEN", "export GARAGE_ADMIN_TOKEN=wrong; "+withoutK2V)
 	var keys []garageRecord
 	require.NoError(t, harness.AdminCall(g.admin, "GET", "/v2/ListKeys", nil, &keys))

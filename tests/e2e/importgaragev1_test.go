@@ -65,7 +65,7 @@ func TestImportFromGarage1SkipsUnacceptableItems(t *testing.T) {
 	run := func(exit int, want string, args ...string) {
 		t.Helper()
 		cmd := exec.CommandContext(ctx, harness.Bin(t, "hangar"), append([]string{"--data", to.Dir, "import", g.s3}, args...)...)
-		cmd.Env = append(harness.Environ(), "GARAGE_ADMIN_TOKEN="+harness.AdminToken, "AWS_ACCESS_KEY_ID="+k.AccessKeyID, "AWS_SECRET_ACCESS_KEY="+k.SecretAccessKey)
+		cmd.Env = append(harness.Environ(), importState(to), "GARAGE_ADMIN_TOKEN="+harness.AdminToken, "AWS_ACCESS_KEY_ID="+k.AccessKeyID, "AWS_SECRET_ACCESS_KEY="+k.SecretAccessKey)
 		if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != exit || !strings.Contains(string(out), want) {
 			t.Fatalf("import %s: %v, want exit code %d and %q:\n%s", args, err, exit, want, out)
 		}

@@ -61,8 +61,8 @@ func TestImportOfTheSameContent(t *testing.T) {
 			if got := head.Metadata["colour"]; got != c.colour {
 				t.Errorf("%s: the copy is %s, want %s", c.name, got, c.colour)
 			}
-			if got, want := strings.Contains(history(ctx, t, target, bucket), "write=first"), c.copied == 0; got != want {
-				t.Errorf("%s: the target has the first write: got %t, want %t", c.name, got, want)
+			if got := history(ctx, t, target, bucket); strings.Contains(got, "write=first") {
+				t.Errorf("%s: the target still has the tag of the first write:\n%s", c.name, got)
 			}
 		}
 	}

@@ -54,7 +54,7 @@ func TestImportMadeUpETags(t *testing.T) {
 			hangarOn(t, to, 0, "bucket", "allow", bucket, harness.AccessKey, "--write")
 			put(to, "b", "third", time.Hour)
 		}
-		if got := moveFrom(t, source, to, 0, bucket, "--s3", to.S3); got != step.want {
+		if got := moveFrom(t, source, to, 0, bucket, "--s3", to.S3, "--accept-plaintext", "--accept-newer"); got != step.want {
 			t.Errorf("%+v, want %+v", got, step.want)
 		}
 	}

@@ -47,7 +47,7 @@ func TestImportFaultSweep(t *testing.T) {
 
 		proxy := func(side, endpoint string) string { return faultyProxy(t, in, side, endpoint, kill) }
 		first := exec.CommandContext(running, harness.Bin(t, "hangar"), "import", proxy("source", from.S3), bucket, "--s3", proxy("target", to.S3), "--data", to.Dir)
-		first.Env = append(harness.Environ(), "AWS_ACCESS_KEY_ID="+harness.AccessKey, "AWS_SECRET_ACCESS_KEY="+harness.SecretKey)
+		first.Env = append(harness.Environ(), importState(to), "AWS_ACCESS_KEY_ID="+harness.AccessKey, "AWS_SECRET_ACCESS_KEY="+harness.SecretKey)
 		out, err := first.CombinedOutput()
 		if err != nil {
 			moveFrom(t, from.S3, to, 0, bucket, "--s3", to.S3)

@@ -100,7 +100,7 @@ func TestImportAsksForVersions(t *testing.T) {
 		t.Errorf("without what the key may not read: %+v", got)
 	}
 	refuse.Store(0)
-	if got := moveFrom(t, source, to, 0, bucket, "--s3", to.S3); got != (moved{Objects: 3, Copied: 3, OnlyInTarget: 1}) {
+	if got := moveFrom(t, source, to, 6, bucket, "--s3", to.S3); got != (moved{Objects: 3, Copied: 3, OnlyInTarget: 1}) {
 		t.Errorf("once it tells: %+v", got)
 	}
 	moveFrom(t, source, to, 0, bucket, "--s3", to.S3, "--delete")
@@ -158,15 +158,19 @@ func TestImportComparesHistories(t *testing.T) {
 	old, now := harness.SDK(from.S3), harness.SDK(to.S3)
 	keepVersions(ctx, t, old, bucket)
 
+	erased := map[string]string{}
 	for key, gone := range map[string]int{"first": 0, "middle": 2, "newest": 3} {
 		ids := letters(ctx, t, old, bucket, key, "ab-d")
-		moveIn(t, to, bucket)
-		_, err := old.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key, VersionId: &ids[gone]})
+		erased[key] = ids[gone]
+	}
+	moveIn(t, to, bucket)
+	for key, id := range erased {
+		_, err := old.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key, VersionId: &id})
 		require.NoError(t, err)
 		letters(ctx, t, old, bucket, key, "e-")
 	}
 
-	if got := moveIn(t, to, bucket); got.Failed != 0 || got.ChangedInTarget != 0 || got.OnlyInTarget != 3 {
+	if got := moveFrom(t, from.S3, to, 6, bucket, "--s3", to.S3); got.Failed != 0 || got.ChangedInTarget != 0 || got.OnlyInTarget != 3 {
 		t.Errorf("got %+v, want no failed or changed objects, and 3 only in the target", got)
 	}
 	moveIn(t, to, bucket, "--delete")

@@ -355,7 +355,7 @@ func (v *minioVolume) importUsers(from string) {
 	v.t.Helper()
 	to := harness.Start(v.t)
 	defer to.Stop()
-	v.hangar(0, "9 imported", "import", from, "--data", to.Dir, "--accept-missing") // the server has no key for the default encryption
+	v.hangar(0, "9 imported", "import", from, "--data", to.Dir, "--accept-missing", "--accept-plaintext") // the server has no root key
 	if got := v.rights(to.S3); got != wantRights {
 		v.t.Errorf("imported from %s: got %s, want %s", from, got, wantRights)
 	}

@@ -26,7 +26,7 @@ import (
 func (s *store) try(t *testing.T, on *harness.Server, url string, args ...string) (string, error) {
 	t.Helper()
 	return harness.TryCommand(t, []string{
-		"HANGAR_ADMIN_ENDPOINT=" + on.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken, "AWS_ENDPOINT_URL=" + url, "AWS_ENDPOINT_URL_S3=",
+		"HANGAR_ADMIN_ENDPOINT=" + on.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken, "XDG_STATE_HOME=" + on.Dir + "-client", "AWS_ENDPOINT_URL=" + url, "AWS_ENDPOINT_URL_S3=",
 		"AWS_ACCESS_KEY_ID=" + s.key.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + s.key.SecretAccessKey, "AWS_SESSION_TOKEN=", "AWS_REGION=", "AWS_DEFAULT_REGION=",
 	}, harness.Bin(t, "hangar"), args...)
 }
@@ -204,7 +204,7 @@ type imported struct {
 
 func (s *store) runImport(t *testing.T, on *harness.Server, bucket string, more ...string) imported {
 	t.Helper()
-	out, err := s.try(t, on, s.url, append([]string{"import", s.url, bucket, "--s3", on.S3, "--json", "--accept-missing"}, more...)...)
+	out, err := s.try(t, on, s.url, append([]string{"import", s.url, bucket, "--s3", on.S3, "--json", "--accept-missing", "--accept-newer"}, more...)...)
 	var all []imported
 	if json.Unmarshal([]byte(out), &all) != nil || len(all) != 1 || (err != nil) != (all[0].Failed > 0) {
 		t.Fatalf("hangar import %v: %s%v", more, out, err)

@@ -54,7 +54,7 @@ func TestImportFromUnusualSource(t *testing.T) {
 	source := standIn(t, from.S3, listsMarkersLast, archivesAndTranscodes)
 	old := harness.SDK(from.S3)
 	makeBucket(t, old, bucket, true, false)
-	env := []string{"AWS_ACCESS_KEY_ID=" + harness.AccessKey, "AWS_SECRET_ACCESS_KEY=" + harness.SecretKey}
+	env := []string{"AWS_ACCESS_KEY_ID=" + harness.AccessKey, "AWS_SECRET_ACCESS_KEY=" + harness.SecretKey, "XDG_STATE_HOME=" + t.TempDir()}
 
 	// Each write is KEY=CONTENT, or a bare key for a delete marker.
 	for _, round := range []struct {

@@ -2,6 +2,7 @@ package importcmd
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/http"
@@ -42,6 +43,9 @@ func (m *importer) findBuckets(ctx context.Context, old *migrate.Store, hangar m
 		m.garage = &garage.Import{
 			Hangar: m.catalog, From: *old, To: hangar, FromK2V: m.garageK2V, ToK2V: m.k2v,
 			Overwrite: m.overwrite, Delete: m.remove, Merge: m.merge, Back: m.back, Progress: progress,
+			Claim: func(ctx context.Context, id adminv2.BucketID) error {
+				return m.key.claim(ctx, adminclient.GetBucketInfo.With("id", string(id)))
+			},
 		}
 	}
 	if m.garageAdmin != "" {
@@ -58,12 +62,36 @@ func (m *importer) findBuckets(ctx context.Context, old *migrate.Store, hangar m
 	}
 	if len(names) == 0 {
 		names = slices.Compact(slices.Sorted(slices.Values(list.Names)))
+		m.reportDeletedBuckets(*old, names)
 	}
 
 	for _, name := range names {
 		buckets = append(buckets, adminv2.BucketInfo{GlobalAliases: []string{name}, Created: list.Created[name]})
 	}
 	return buckets, nil
+}
+
+// sourceNote holds the sourceView of the last import into a bucket.
+const sourceNote = "source"
+
+// sourceView identifies the other store together with the access key, which decides the visible buckets.
+func (m *importer) sourceView(old migrate.Store) string {
+	if old.Token != "" { // the id of temporary credentials changes
+		old.KeyID = ""
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(m.sourceID()+old.KeyID)))
+}
+
+// reportDeletedBuckets names the buckets that came from the source, and that it no longer lists.
+func (m *importer) reportDeletedBuckets(old migrate.Store, listed []string) {
+	for _, b := range m.catalog.Buckets {
+		kept := slices.ContainsFunc(b.GlobalAliases, func(name string) bool { return slices.Contains(listed, name) })
+		if !kept && b.Notes.Get(sourceNote) == m.sourceView(old) {
+			m.rest.Record(migrate.ResultSourceDeleted.Outcome(), ledger.Item{
+				Name: "bucket " + garage.Name(&b.BucketInfo), Detail: "see hangar bucket delete, or name the buckets to import",
+			})
+		}
+	}
 }
 
 // garageClient returns a client for Garage's Admin API, with the token from Garage's own variables.

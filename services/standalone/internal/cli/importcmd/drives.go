@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/importer/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/threeway"
 )
 
 // openDrives opens the drives of a stopped MinIO as an S3 store.
@@ -41,7 +43,7 @@ func (m *importer) openDrives(folders []string) (s migrate.Store, err error) {
 
 // finishBucket copies the quota of a MinIO bucket. For drives, it also reports lost objects and files
 // that belong to no object.
-func (m *importer) finishBucket(c *command.CLI, cmd *cobra.Command, from migrate.Store, b *migrate.Copied) {
+func (m *importer) finishBucket(c *command.CLI, cmd *cobra.Command, from migrate.Store, notes *migrate.Notes, b *migrate.Copied) {
 	if m.drives != nil {
 		for _, lost := range m.drives.Lost {
 			b.Record(migrate.SettingUnread, "objects", lost)
@@ -52,13 +54,15 @@ func (m *importer) finishBucket(c *command.CLI, cmd *cobra.Command, from migrate
 	}
 
 	size, err := m.readQuota(cmd.Context(), from, b.Bucket)
-	if err == nil && size > 0 {
-		err = m.setQuota(c, cmd, b.Bucket, size)
+	if err == nil && (size > 0 || notes.Get(quotaNote) != "") {
+		err = m.setQuota(c, cmd, b.Bucket, notes, size)
 	}
 
 	switch {
 	case errors.Is(err, errQuotaHidden):
 		b.Record(migrate.SettingDiffers, "quota", err.Error())
+	case errors.Is(err, migrate.ErrTargetChanged):
+		b.Record(migrate.SettingChanged, "quota", err.Error())
 	case errors.Is(err, migrate.ErrTargetDiffers):
 		b.Record(migrate.SettingMissing, "quota", err.Error())
 	case err != nil:
@@ -102,18 +106,37 @@ func (m *importer) readQuota(ctx context.Context, from migrate.Store, bucket str
 	return max(q.Quota, q.Size), err
 }
 
-// setQuota sets the size quota of a bucket. Only --overwrite replaces another one.
-func (m *importer) setQuota(c *command.CLI, cmd *cobra.Command, name string, size int64) error {
+// quotaNote holds the size quota that the last import has copied.
+const quotaNote = "quota"
+
+// setQuota makes the size quota of a bucket follow MinIO's, which is 0 for none.
+func (m *importer) setQuota(c *command.CLI, cmd *cobra.Command, name string, notes *migrate.Notes, size int64) error {
 	b, err := c.FindBucket(cmd, name)
 	if err != nil {
 		return err
 	}
-	if have := b.Quotas.MaxSize; have != nil && *have != size && !m.overwrite {
-		return migrate.ErrTargetDiffers
+	var want, have string
+	if b.Quotas.MaxSize != nil {
+		have = strconv.FormatInt(*b.Quotas.MaxSize, 10)
 	}
-	b.Quotas.MaxSize = &size
-	_, err = c.Call(cmd, adminclient.UpdateBucket(adminv2.BucketUpdate{Quotas: new(adminv2.QuotaUpdate(b.Quotas))}).With("id", string(b.ID)).Request)
-	return err
+	b.Quotas.MaxSize = nil
+	if size > 0 {
+		want, b.Quotas.MaxSize = strconv.FormatInt(size, 10), &size
+	}
+
+	switch verdict := threeway.Compare(threeway.Agreed(notes.Get(quotaNote)), want, have); {
+	case verdict == threeway.Equal:
+	case verdict.FollowsSource() || m.overwrite:
+		_, err = c.Call(cmd, adminclient.UpdateBucket(adminv2.BucketUpdate{Quotas: new(adminv2.QuotaUpdate(b.Quotas))}).With("id", string(b.ID)).Request)
+	case verdict.OnlyDestination():
+		err = migrate.ErrTargetChanged
+	default:
+		err = migrate.ErrTargetDiffers
+	}
+	if err != nil {
+		return err
+	}
+	return notes.Set(cmd.Context(), quotaNote, want)
 }
 
 // estimate returns a function that formats the progress and the remaining time of a copy, given the

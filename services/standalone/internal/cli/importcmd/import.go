@@ -4,9 +4,6 @@ package importcmd
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -14,8 +11,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,43 +30,55 @@ import (
 
 // importer holds the flags and the state of hangar import.
 type importer struct {
-	s3, report              string
-	back, overwrite, remove bool
-	partial, users          bool
-	parallel                int
-	api                     *adminclient.Client // set by createTemporaryKey
-	drives                  *diskstore.Store    // nil unless the source is MinIO's drives
+	s3, report                   string
+	back, overwrite, remove      bool
+	partial, users               bool
+	parallel                     int
+	acceptNewer, acceptPlaintext bool
+	follow                       bool
+	pause                        time.Duration
+
+	at       string // identifies the other store
+	stateDir string // empty if there is none
+	api      *adminclient.Client
+	key      *temporaryKey
+	drives   *diskstore.Store // nil unless the source is MinIO's drives
 
 	garageAdmin, garageK2V, k2v  string
 	acceptMissing, strict, merge bool
 	garage                       *garage.Import // nil unless the source is Garage
 	catalog                      *migrate.Catalog
-	// rest has the outcomes that belong to no bucket.
-	rest ledger.Ledger
+	// rest has the outcomes of the current pass that belong to no bucket.
+	rest *ledger.Ledger
 }
 
 // Command returns hangar import.
 func Command(c *command.CLI) *cobra.Command {
+	const defaultPause = 5 * time.Second
 	m := &importer{}
 	cmd := &cobra.Command{
 		Use: "import FROM... [BUCKET...]", GroupID: "care", Short: "Import buckets from MinIO, Garage, Amazon S3, any other S3 store, or MinIO's drives", Args: cobra.MinimumNArgs(1),
 		Long: `Copy the named buckets, or all buckets, from the S3 store at the URL FROM; "aws"
 means Amazon S3. Credentials are read from AWS_ACCESS_KEY_ID and
 AWS_SECRET_ACCESS_KEY. Settings, metadata, times, tags, versions, retention and
-legal holds are copied too, and each copy is compared with its original. Objects
-that are already copied are skipped: repeat the command after an interruption, and
-once more after clients have stopped writing to the old store. Nothing is deleted on
-either side unless you pass --delete. --back copies from Hangar to the other store.
+legal holds are copied too, and each copy is compared with its original. --back
+copies from Hangar to the other store.
+
+Repeat the command after an interruption, and once more after clients have stopped
+writing to the old store; --follow repeats it until it is stopped. Each run copies
+the source's changes since the last run on this machine, and keeps the changes that
+were made in the target. No object is deleted unless you pass --delete.
 
 From MinIO, users, groups, policies and service accounts are imported too, with
-their secrets, unless buckets are named. Users that exist in Hangar are not changed.
+their secrets, unless buckets are named. Later runs also apply their revocation.
 
 From Garage, --garage-admin and its admin token in GARAGE_ADMIN_TOKEN replace the
 credentials, and also bring keys, permissions, aliases and quotas. --garage-k2v adds
 K2V items. See docs/operations/garage.md.
 
-The exit code is 6 if data, a user, a policy, Object Lock or default encryption was
-not copied. Other settings that the target lacks are listed; see --strict.
+The exit code is 0 if the target equals the source, and 6 if data, a user, a policy,
+Object Lock or default encryption differs. Other settings that the target lacks are
+listed; see --strict.
 
 If MinIO no longer runs, FROM lists its drives: the directories that it was started
 on. They are only read, and some may be missing. Encrypted objects need
@@ -84,14 +91,20 @@ docs/operations/minio-disks.md.`,
 	cmd.Flags().StringVar(&m.s3, "s3", "", "URL of Hangar's S3 endpoint (default from --data, else http://127.0.0.1:3900)")
 	cmd.Flags().BoolVar(&m.back, "back", false, "copy from Hangar to the other store")
 	cmd.Flags().StringVar(&m.report, "report", "", "write the result for each object to this CSV file")
-	cmd.Flags().BoolVar(&m.overwrite, "overwrite", false, "overwrite objects and settings that were changed in the target; also reads all earlier copies, and replaces unreadable ones")
-	cmd.Flags().BoolVar(&m.remove, "delete", false, "delete objects that the source lacks, even new ones, and such versions permanently: check --report first")
+	cmd.Flags().BoolVar(&m.overwrite, "overwrite", false, "overwrite objects, settings and users that were changed in the target; also reads all earlier copies, and replaces unreadable ones")
+	cmd.Flags().BoolVar(&m.remove, "delete", false, "delete the copies of objects and versions that were deleted in the source; with --overwrite, all that the source lacks")
 	cmd.Flags().BoolVar(&m.partial, "partial", false, "skip noncurrent versions, tags, locks and settings that the key may not read; the report lists them")
 	cmd.Flags().BoolVar(&m.users, "users", false, "import MinIO's users, groups, policies and service accounts (default: if no bucket is named)")
 	cmd.Flags().IntVar(&m.parallel, "parallel", 0, "how many objects are copied at once (default 16)")
 	cmd.Flags().BoolVar(&m.acceptMissing, "accept-missing", false, "exit with 0 even if the target cannot have some settings; --partial implies it")
 	cmd.Flags().BoolVar(&m.strict, "strict", false, "exit with 6 if the target lacks any setting, such as a replication rule; --garage-admin implies it")
 	cmd.MarkFlagsMutuallyExclusive("strict", "accept-missing")
+	cmd.Flags().BoolVar(&m.acceptNewer, "accept-newer", false, "exit with 0 even if the target has changes of its own, as it does after the switch")
+	cmd.Flags().BoolVar(&m.acceptPlaintext, "accept-plaintext", false, "copy encrypted objects even if the target does not encrypt them")
+	cmd.Flags().BoolVar(&m.follow, "follow", false, "repeat until stopped, and show how far the target is behind")
+	cmd.Flags().DurationVar(&m.pause, "pause", defaultPause, "the time between two passes of --follow")
+	cmd.MarkFlagsMutuallyExclusive("follow", "overwrite")
+	cmd.MarkFlagsMutuallyExclusive("follow", "report")
 	cmd.Flags().StringVar(&m.garageAdmin, "garage-admin", "", "URL of Garage's Admin API; the token is read from GARAGE_ADMIN_TOKEN or GARAGE_ADMIN_TOKEN_FILE")
 	cmd.Flags().StringVar(&m.garageK2V, "garage-k2v", "", "URL of Garage's K2V API")
 	cmd.Flags().StringVar(&m.k2v, "k2v", "", "URL of Hangar's K2V endpoint (default from --data)")
@@ -134,6 +147,9 @@ func (m *importer) source(args []string) (s migrate.Store, at string, buckets []
 	}
 
 	if folders, buckets := diskstore.Folders(args); len(folders) > 0 && m.garageAdmin == "" {
+		if m.follow {
+			return s, "", nil, command.UsageError(errors.New("--follow needs the URL of a running store"))
+		}
 		s, err = m.openDrives(folders)
 		if err != nil {
 			return s, "", nil, err
@@ -146,6 +162,9 @@ func (m *importer) source(args []string) (s migrate.Store, at string, buckets []
 
 func (m *importer) run(c *command.CLI, cmd *cobra.Command, args []string) (err error) {
 	log.SetOutput(io.Discard) // net/http writes unsolicited responses to the standard logger
+	if m.follow && c.JSON() {
+		return command.UsageError(errors.New("--follow and --json are mutually exclusive"))
+	}
 	old, at, buckets, err := m.source(args)
 	if err != nil {
 		return err
@@ -154,27 +173,67 @@ func (m *importer) run(c *command.CLI, cmd *cobra.Command, args []string) (err e
 		defer func() { err = errors.Join(err, m.drives.Close()) }()
 	}
 
+	m.at = at
+	hangar, err := m.connect(c, cmd, buckets)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, m.key.delete(cmd.Context())) }()
+
 	report, err := newCSVReport(m.report)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, report.close()) }()
 
-	hangar, end, err := m.createTemporaryKey(c, cmd, at, buckets)
-	if err != nil {
+	pass := func() (passResult, error) { return m.pass(c, cmd, old, hangar, buckets, report) }
+	if m.follow {
+		return m.followSource(cmd, pass)
+	}
+	result, err := pass()
+	if err = cmp.Or(err, m.verdict(result)); err != nil || c.JSON() {
 		return err
 	}
+	p := c.Page(cmd)
+	p.Line(result.proof())
+	return p.Flush()
+}
 
+// connect creates the temporary key, and returns Hangar's S3 API.
+func (m *importer) connect(c *command.CLI, cmd *cobra.Command, buckets []string) (s migrate.Store, err error) {
+	if m.api, err = c.API(); err != nil {
+		return s, err
+	}
+	if m.stateDir, err = makeStateDir(); err != nil {
+		cmd.PrintErrf("%s (%v).\n", withoutState, err)
+	}
+	if m.key, err = createTemporaryKey(cmd.Context(), m.api, m.stateDir, m.at, buckets); err != nil {
+		return s, err
+	}
+
+	kept, _ := datadir.ReadAccess(adminclient.DataDir(c.Dir(), os.Environ())) // absent when run on another machine
+	s = migrate.Store{Endpoint: cmp.Or(m.s3, kept.S3Endpoint, "http://127.0.0.1:3900"), Region: kept.Region, KeyID: m.key.id, Secret: m.key.secret}
+	m.k2v = cmp.Or(m.k2v, kept.K2VEndpoint)
+	s.Transport, _ = m.api.HTTP.Transport.(*http.Transport)
+	return s, nil
+}
+
+// pass compares and copies everything once, and prints the report.
+func (m *importer) pass(c *command.CLI, cmd *cobra.Command, old, hangar migrate.Store, buckets []string, report *csvReport) (passResult, error) {
+	m.rest, m.garage = &ledger.Ledger{}, nil
 	done, err := m.copy(c, cmd, old, hangar, buckets, report)
 	if m.garage != nil {
 		err = errors.Join(err, m.garage.End(cmd.Context()))
 		m.rest.Add(m.garage.Ledger.Report()...)
 	}
-	if err = errors.Join(err, end()); len(done) > 0 || err == nil { // print the results even after an interruption
+	if len(done) > 0 || err == nil { // print the results even after an interruption
 		err = errors.Join(err, c.Print(cmd, done, func(p *terminal.Page) { printImported(p, done, m) }))
 	}
 	if cmd.Context().Err() != nil {
-		return cmp.Or(err, cmd.Context().Err())
+		return passResult{}, cmp.Or(err, cmd.Context().Err())
+	}
+	if errors.Is(err, errOtherImport) {
+		return passResult{}, err
 	}
 
 	err = errors.Join(err, m.importRest(c, cmd, old, len(buckets) == 0))
@@ -184,62 +243,7 @@ func (m *importer) run(c *command.CLI, cmd *cobra.Command, args []string) (err e
 	for _, b := range done {
 		all.Add(b.Report...)
 	}
-	return cmp.Or(err, m.verdict(all.Report(), done))
-}
-
-// verdict derives the exit code from the ledger of the whole import.
-func (m *importer) verdict(r ledger.Report, buckets []migrate.Copied) error {
-	// With --back, the other store's lack of a feature is expected.
-	essential := m.garageAdmin != "" || !m.back && slices.ContainsFunc(buckets, migrate.LacksEssentials)
-	accepted := m.acceptMissing || m.partial
-
-	switch missing := r.Of(migrate.SettingMissing).Count; {
-	case r.Count(ledger.Failed) > missing:
-		return command.PartialError(errors.New("not everything was copied: see above, and repeat the command"))
-	case missing > 0 && m.strict:
-		return command.PartialError(errors.New("some settings or data were not taken over: see above"))
-	case missing > 0 && essential && !accepted:
-		return command.PartialError(errors.New("some settings or data were not taken over: see above. If you do not need them, pass --accept-missing"))
-	}
-	return nil
-}
-
-// createTemporaryKey creates the access key with which the import accesses Hangar. The returned
-// function deletes the key. Runs with the same source and buckets get the same key id, so that a
-// run can resume the multipart uploads of an interrupted run.
-func (m *importer) createTemporaryKey(c *command.CLI, cmd *cobra.Command, at string, buckets []string) (s migrate.Store, end func() error, err error) {
-	const longest = 30 * 24 * time.Hour // the key expires even if this process is killed
-	sum := sha256.Sum256([]byte(strings.Join(append([]string{at}, buckets...), "\n")))
-	const idBytes = 12
-	id := "GK" + hex.EncodeToString(sum[:idBytes])
-	secret := rand.Text() + rand.Text()
-	if m.api, err = c.API(); err != nil {
-		return s, nil, err
-	}
-
-	end = func() error {
-		ctx, done := context.WithTimeout(context.WithoutCancel(cmd.Context()), time.Minute)
-		defer done()
-		return adminclient.DeleteKey.With("id", id).Send(ctx, m.api)
-	}
-
-	if err := end(); err != nil && !adminclient.HasStatus(err, http.StatusNotFound) { // delete the key that a killed run has left
-		return s, nil, err
-	}
-	if _, err := c.Call(cmd, adminclient.ImportKey(adminv2.KeyImport{AccessKeyID: id, SecretAccessKey: secret, Name: new("hangar import")}).Request); err != nil {
-		return s, nil, err
-	}
-	if _, err := c.Call(cmd, adminclient.UpdateKey(adminv2.KeyChange{
-		Allow: &adminv2.KeyPermChange{CreateBucket: true}, Expiration: new(time.Now().Add(longest).UTC().Truncate(time.Second)),
-	}).With("id", id).Request); err != nil {
-		return s, nil, errors.Join(err, end())
-	}
-
-	kept, _ := datadir.ReadAccess(adminclient.DataDir(c.Dir(), os.Environ())) // absent when run on another machine
-	s = migrate.Store{Endpoint: cmp.Or(m.s3, kept.S3Endpoint, "http://127.0.0.1:3900"), Region: kept.Region, KeyID: id, Secret: secret}
-	m.k2v = cmp.Or(m.k2v, kept.K2VEndpoint)
-	s.Transport, _ = m.api.HTTP.Transport.(*http.Transport)
-	return s, end, nil
+	return passResult{done, all.Report()}, err
 }
 
 // copy copies the named buckets, or all buckets.
@@ -254,7 +258,7 @@ func (m *importer) copy(c *command.CLI, cmd *cobra.Command, old, hangar migrate.
 		return nil, errors.Join(err, progress.Clear())
 	}
 
-	o := migrate.Options{Parallel: m.parallel, Overwrite: m.overwrite, Delete: m.remove, Partial: m.partial, OnOutcome: report.add}
+	o := migrate.Options{Parallel: m.parallel, Overwrite: m.overwrite, Delete: m.remove, Partial: m.partial, AcceptPlaintext: m.acceptPlaintext, OnOutcome: report.add}
 	if !m.back {
 		o.KeyID, o.KeepIDs = hangar.KeyID, true
 	}
@@ -282,7 +286,7 @@ func (m *importer) copy(c *command.CLI, cmd *cobra.Command, old, hangar migrate.
 		report.addOthers(one.Bucket, one.Report)
 		done = append(done, one)
 		failed = errors.Join(failed, err)
-		if cmd.Context().Err() != nil {
+		if cmd.Context().Err() != nil || errors.Is(err, errOtherImport) {
 			break
 		}
 	}
@@ -292,13 +296,18 @@ func (m *importer) copy(c *command.CLI, cmd *cobra.Command, old, hangar migrate.
 func (m *importer) copyBucket(c *command.CLI, cmd *cobra.Command, old, hangar migrate.Store, b *adminv2.BucketInfo, o migrate.Options) (one migrate.Copied, err error) {
 	ctx := cmd.Context()
 	name := garage.Name(b)
+	lookup := adminclient.GetBucketInfo.With("globalAlias", name)
 	var paired *migrate.NotedBucket
 	if m.garage == nil || b.ID == "" && b.Created.IsZero() { // Garage lists every bucket that the key can use
 		o.Notes = m.catalog.Notes(name)
-		err = grantBucket(c, cmd, hangar.KeyID, name, m.back)
+		if err = m.key.claim(ctx, lookup); adminclient.HasStatus(err, http.StatusNotFound) && !m.back {
+			err = nil // the import creates the bucket
+		}
 	} else if paired, err = m.garage.Pair(ctx, b); err == nil {
 		o.Notes, o.SourceName, o.TargetName = paired.Notes, string(b.ID), string(paired.ID)
+		lookup = adminclient.GetBucketInfo.With("id", string(paired.ID))
 	}
+	o.OpenState = func(ctx context.Context) (*migrate.State, error) { return m.openState(ctx, lookup) }
 
 	switch {
 	case err != nil:
@@ -312,8 +321,11 @@ func (m *importer) copyBucket(c *command.CLI, cmd *cobra.Command, old, hangar mi
 	case err != nil:
 	case paired != nil:
 		m.garage.Finish(ctx, b, paired, &one)
-	case one.FromMinIO:
-		m.finishBucket(c, cmd, old, &one)
+	default:
+		if one.FromMinIO {
+			m.finishBucket(c, cmd, old, o.Notes, &one)
+		}
+		err = o.Notes.Set(ctx, sourceNote, m.sourceView(old))
 	}
 	return one, err
 }
@@ -333,18 +345,4 @@ func throttle[T any](pause time.Duration, show func(T)) func(T) {
 	limit := &rate.Sometimes{Interval: pause}
 	limit.Do(func() {}) // the first call would always pass
 	return func(b T) { limit.Do(func() { show(b) }) }
-}
-
-// grantBucket gives the key all permissions on an existing bucket. A missing bucket is an error
-// only if the parameter `needed` is true.
-func grantBucket(c *command.CLI, cmd *cobra.Command, key, name string, needed bool) error {
-	b, err := command.Fetch(c, cmd, adminclient.GetBucketInfo.With("globalAlias", name))
-	if adminclient.HasStatus(err, http.StatusNotFound) && !needed {
-		return nil // the import creates the bucket
-	}
-	if err != nil {
-		return err
-	}
-	_, err = c.Call(cmd, adminclient.AllowBucketKey(adminclient.Permissions(b.ID, key, adminv2.BucketPermChange{Read: true, Write: true, Owner: true})).Request)
-	return err
 }

@@ -39,7 +39,7 @@ func (r *csvReport) add(o migrate.Outcome) {
 // addOthers adds the settings of a bucket, or the items that belong to no bucket, as rows without a key.
 func (r *csvReport) addOthers(bucket string, outcomes ledger.Report) {
 	for _, g := range outcomes {
-		if bucket == "" || slices.Contains([]ledger.Outcome{migrate.SettingUnread, migrate.SettingMissing, migrate.SettingDiffers}, g.Outcome) {
+		if bucket == "" || slices.Contains([]ledger.Outcome{migrate.SettingUnread, migrate.SettingMissing, migrate.SettingChanged, migrate.SettingDiffers}, g.Outcome) {
 			for _, item := range g.Items {
 				r.write(bucket, "", "", "0", "", g.Reason, item.String())
 			}
@@ -110,7 +110,7 @@ func printImportedBucket(p *terminal.Page, b *migrate.Copied) {
 		p.Line(terminal.Bad("Not taken over"), ": ", s.Name, " of ", b.Bucket, ": ", s.Detail)
 	}
 
-	for _, s := range b.Report.Of(migrate.SettingDiffers).Items {
+	for _, s := range slices.Concat(b.Report.Of(migrate.SettingChanged).Items, b.Report.Of(migrate.SettingDiffers).Items) {
 		p.Line(terminal.Warn("Differs"), ": ", s.Name, " of ", b.Bucket, ": ", s.Detail)
 	}
 	if g := b.Report.Of(migrate.ResultExpired.Outcome()); g.Count > 0 {
@@ -120,11 +120,11 @@ func printImportedBucket(p *terminal.Page, b *migrate.Copied) {
 	for _, s := range b.Unread {
 		p.Line(terminal.Bad("Failed"), ": ", s.What, " of ", b.Bucket, ": ", s.Why)
 	}
-	if b.ChangedInTarget > 0 {
-		p.Line(terminal.Plural(b.ChangedInTarget, "object"), " of ", b.Bucket, " changed in the target, and not overwritten (--overwrite takes the source's):", FirstKeys(b.Changed))
+	for _, d := range differences {
+		printDifference(p, b, d.result, d.text)
 	}
-	if b.Extra > 0 {
-		p.Line(terminal.Plural(b.Extra, "object"), " of ", b.Bucket, " only in the target (--delete removes them):", FirstKeys(b.Extras))
+	if b.Updated > 0 {
+		p.Line(terminal.Plural(b.Updated, "object"), " of ", b.Bucket, " got the source's new tags, retention or legal hold")
 	}
 	if b.Deleted > 0 {
 		p.Line(terminal.Plural(b.Deleted, "object"), " of ", b.Bucket, " deleted, since the source does not have it")
@@ -136,6 +136,37 @@ func printImportedBucket(p *terminal.Page, b *migrate.Copied) {
 	if b.Decrypted > 0 {
 		p.Line(terminal.Warn("Copied without the encryption that the source had: "), terminal.Plural(b.Decrypted, "object"), " of ", b.Bucket,
 			". Enable encryption in the target: for Hangar, see hangar seal --help")
+	}
+}
+
+// differences are the results that leave an object different in the two stores, with their remedies.
+var differences = []struct {
+	result migrate.Result
+	text   string
+}{
+	{migrate.ResultConflict, "changed on both sides, and not overwritten (--overwrite takes the source's, also for other changes in the target)"},
+	{migrate.ResultSourceDeleted, "deleted in the source (--delete removes the copies)"},
+	{migrate.ResultChanged, "changed in the target, and not overwritten"},
+	{migrate.ResultTargetDeleted, "deleted in the target, and not copied again"},
+	{migrate.ResultExtra, "only in the target, and not known as copies"},
+}
+
+func printDifference(p *terminal.Page, b *migrate.Copied, result migrate.Result, text string) {
+	g := b.Report.Of(result.Outcome())
+	if g.Count == 0 {
+		return
+	}
+
+	p.Line(terminal.Plural(g.Count, "object"), " of ", b.Bucket, " ", text, ":")
+	lines := make([]string, len(g.Items))
+	for i, item := range g.Items {
+		lines[i] = ledger.Item{Name: strconv.Quote(item.Name), Detail: item.Detail}.String()
+	}
+	for _, line := range slices.Compact(slices.Sorted(slices.Values(lines))) {
+		p.Line("  ", line)
+	}
+	if more := g.Count - int64(len(g.Items)); more > 0 {
+		p.Line("  and ", terminal.Count(more), " more: --report FILE lists all")
 	}
 }
 

@@ -45,6 +45,9 @@ func (m *importer) importRest(c *command.CLI, cmd *cobra.Command, from migrate.S
 		}
 	}
 
+	if m.catalog == nil { // the pass has failed before it reached Hangar
+		return nil
+	}
 	if !m.users && (!whole || m.back || m.garage != nil || cmd.Flags().Changed("users")) {
 		return nil
 	}
@@ -91,16 +94,25 @@ func (m *importer) readUsers(ctx context.Context, from migrate.Store) (_ *miniou
 var userFailed = ledger.Outcome{Status: ledger.Failed, Reason: "not imported"}
 
 func (m *importer) importUsers(c *command.CLI, cmd *cobra.Command, p *terminal.Page, users miniousers.Import) error {
-	done, err := users.Submit(cmd.Context(), func(_ context.Context, batch adminv2.UserImport) (adminv2.UsersImported, error) {
+	agreed, err := m.loadAgreedUsers()
+	if err != nil {
+		return fmt.Errorf("users: %w", err)
+	}
+
+	users.Request.Overwrite = m.overwrite
+	done, err := users.Sync(cmd.Context(), agreed, func(_ context.Context, batch adminv2.UserImport) (adminv2.UsersImported, error) {
 		return command.Fetch(c, cmd, adminclient.ImportUsers(batch))
 	})
-	if err != nil {
+	if err = errors.Join(err, m.saveAgreedUsers(agreed)); err != nil {
 		return fmt.Errorf("users: %w", err)
 	}
 
 	p.Line(miniousers.Summary(done))
 	for _, text := range done.Failures {
 		m.rest.Record(userFailed, ledger.Item{Name: text})
+	}
+	for _, text := range done.Newer {
+		m.rest.Record(migrate.SettingChanged, ledger.Item{Name: text})
 	}
 
 	for _, text := range done.Warnings { // all of them, which is more than a ledger names

@@ -64,7 +64,7 @@ func (g *Import) Pair(ctx context.Context, source *adminv2.BucketInfo) (b *migra
 		}
 	}
 
-	err = allow(ctx, g.Hangar.API, b.ID, g.To.KeyID, adminv2.BucketPermChange{Read: true, Write: true, Owner: true})
+	err = g.Claim(ctx, b.ID)
 	if err == nil && source.ID != "" { // only an owner may read the website and CORS settings
 		err = explain(allow(ctx, g.Garage, source.ID, g.From.KeyID, adminv2.BucketPermChange{Read: true, Owner: true}))
 	}

@@ -33,6 +33,8 @@ type Import struct {
 	Merge bool
 	// Back says that objects are copied from Hangar to Garage.
 	Back bool
+	// Claim gives the key of To all permissions on a bucket of Hangar, unless another import uses it.
+	Claim func(context.Context, adminv2.BucketID) error
 	// Progress shows a line of progress.
 	Progress func(line string)
 	// Ledger has the outcomes that belong to no bucket.
@@ -81,7 +83,7 @@ func (g *Import) Begin(ctx context.Context, names []string) ([]adminv2.BucketInf
 	g.importKeys(ctx, keys, buckets, len(names) == 0)
 	for _, b := range g.Hangar.Buckets {
 		if id := b.Notes.Get(idNote); id != "" && len(names) == 0 && !slices.ContainsFunc(buckets, func(s adminv2.BucketInfo) bool { return string(s.ID) == id }) {
-			g.Ledger.Record(migrate.SettingDiffers, ledger.Item{Name: "bucket " + Name(&b.BucketInfo), Detail: "this Garage does not have it any more"})
+			g.Ledger.Record(migrate.ResultSourceDeleted.Outcome(), ledger.Item{Name: "bucket " + Name(&b.BucketInfo), Detail: "this Garage does not have it any more: see hangar bucket delete"})
 		}
 	}
 

@@ -28,9 +28,14 @@ var (
 	itemCopied  = ledger.Outcome{Status: ledger.Done, Reason: "K2V items copied"}
 	itemSame    = ledger.Outcome{Status: ledger.Done, Reason: "K2V items already present"}
 	itemDeleted = ledger.Outcome{Status: ledger.Done, Reason: "K2V items deleted"}
-	itemExtra   = ledger.Outcome{Status: ledger.Skipped, Reason: "K2V items only in Hangar (--delete removes them)"}
 	itemDiffers = ledger.Outcome{Status: ledger.Failed, Reason: "K2V items differ, and Hangar's may be newer (--overwrite takes Garage's)"}
 	itemFailed  = ledger.Outcome{Status: ledger.Failed, Reason: "K2V items not copied"}
+)
+
+// The outcomes of a K2V item that only Hangar has.
+var (
+	ItemSourceDeleted = ledger.Outcome{Status: ledger.Skipped, Reason: "K2V items deleted in Garage (--delete removes them)"}
+	ItemExtra         = ledger.Outcome{Status: ledger.Skipped, Reason: "K2V items only in Hangar, which may be new (--delete --overwrite removes them)"}
 )
 
 // itemsNote holds the fingerprint of the items that the last import has left in a bucket. Items have
@@ -203,11 +208,11 @@ func (c *itemCopy) copyItem(ctx context.Context, want, have k2v.Item) error {
 	switch {
 	case len(values)+len(have.Values) == 0:
 		return nil
-	case len(values) == 0 && !c.Delete:
-		if c.untouched {
-			c.imported.add(have)
-		}
-		return c.record(itemExtra, write, nil)
+	case len(values) == 0 && c.untouched && !c.Delete:
+		c.imported.add(have)
+		return c.record(ItemSourceDeleted, write, nil)
+	case len(values) == 0 && !c.untouched && (!c.Delete || !c.Overwrite):
+		return c.record(ItemExtra, write, nil)
 	case len(values) == 0:
 		write.Delete = true
 		return c.record(itemDeleted, write, c.to.InsertBatch(ctx, []k2v.Insert{write}))

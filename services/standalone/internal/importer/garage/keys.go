@@ -49,7 +49,7 @@ func (g *Import) importKeys(ctx context.Context, keys []adminv2.KeyItem, buckets
 
 	for id, notes := range g.Hangar.Keys {
 		if all && !exists[id] && notes.Get(originNote) != "" {
-			g.Ledger.Record(migrate.SettingDiffers, ledger.Item{Name: "key " + id, Detail: "this Garage does not have it any more. To remove it: hangar key delete " + shell.Quote(id)})
+			g.Ledger.Record(migrate.ResultSourceDeleted.Outcome(), ledger.Item{Name: "key " + id, Detail: "this Garage does not have it any more. To remove it: hangar key delete " + shell.Quote(id)})
 		}
 	}
 }
@@ -96,9 +96,11 @@ func (g *Import) importKey(ctx context.Context, id string, record recorder) erro
 	return notes.Set(ctx, originNote, yes)
 }
 
+const bucketCreation = "bucket creation"
+
 func keyParts(k *adminv2.KeyInfo) parts {
 	p := parts{}
-	p.flag("bucket creation", k.Permissions.CreateBucket)
+	p.flag(bucketCreation, k.Permissions.CreateBucket)
 	if k.Expiration != nil {
 		p["expiry"] = k.Expiration.UTC().Format(time.RFC3339)
 	}

@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/importer/migrate"
+	"hangar.example/hangar.git/shared/domain/threeway"
 )
 
 // parts holds the properties of a bucket or key that can be set one by one. A default has no entry.
@@ -39,6 +40,12 @@ func outcomeOf(err error) ledger.Outcome {
 	return migrate.SettingUnread
 }
 
+// grantsImportedKey reports whether a part gives one of Garage's keys a right.
+func (g *Import) grantsImportedKey(part string) bool {
+	_, key, _ := strings.Cut(part, " for ")
+	return part == bucketCreation || strings.HasPrefix(part, "permission ") && g.imported[key]
+}
+
 // reconcile is a three-way merge of Garage's parts into Hangar's. The notes hold the values of the
 // last import, so a permission that was revoked on either side since then ends up revoked.
 func (g *Import) reconcile(ctx context.Context, notes *migrate.Notes, want, have parts, record recorder, set func(part, value string) error) {
@@ -51,14 +58,20 @@ func (g *Import) reconcile(ctx context.Context, notes *migrate.Notes, want, have
 		}
 	}
 
+	for _, part := range slices.Sorted(maps.Keys(have)) {
+		if want[part] == "" && notes.Get(prefix+part) == "" && g.grantsImportedKey(part) {
+			all = append(all, part)
+		}
+	}
+
 	for _, part := range all {
 		var err error
-		switch last := notes.Get(prefix + part); {
-		case have[part] == want[part]:
-		case have[part] == last || g.Overwrite:
+		switch verdict := threeway.Compare(threeway.Agreed(notes.Get(prefix+part)), want[part], have[part]); {
+		case verdict == threeway.Equal:
+		case verdict.FollowsSource() || g.Overwrite:
 			err = set(part, want[part])
-		case want[part] == last:
-			record(migrate.SettingDiffers, part, migrate.ErrTargetChanged.Error())
+		case verdict.OnlyDestination():
+			record(migrate.SettingChanged, part, migrate.ErrTargetChanged.Error())
 		default:
 			err = conflictError(migrate.ErrTargetDiffers.Error())
 		}

@@ -11,9 +11,10 @@ import (
 
 // Catalog holds Hangar's buckets and keys with their notes, as of the start of an import.
 type Catalog struct {
-	API     *adminclient.Client
-	Buckets []*NotedBucket
-	Keys    map[string]*Notes
+	API       *adminclient.Client
+	ClusterID string
+	Buckets   []*NotedBucket
+	Keys      map[string]*Notes
 }
 
 // NotedBucket is a bucket of Hangar.
@@ -28,7 +29,7 @@ func ReadCatalog(ctx context.Context, hangar *adminclient.Client) (*Catalog, err
 	if err != nil {
 		return nil, err
 	}
-	c := &Catalog{API: hangar, Keys: map[string]*Notes{}}
+	c := &Catalog{API: hangar, ClusterID: state.ClusterID, Keys: map[string]*Notes{}}
 	for _, b := range state.Buckets {
 		c.AddBucket(b)
 	}

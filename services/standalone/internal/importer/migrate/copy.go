@@ -43,6 +43,9 @@ type versionCopy struct {
 	upload string
 	// sum, if set, replaces the source's ETag as the check of the copy.
 	sum remote.Checksum
+	// stored and guards describe the copy, once it is written.
+	stored remote.Copied
+	guards guards
 }
 
 // copy makes one attempt to copy the version. The result bySize is true if the copy could be
@@ -137,6 +140,11 @@ func (c *versionCopy) describe(ctx context.Context) (o *remote.Object, err error
 		}
 	}
 
+	if c.head.Encrypted() && !c.o.Takeover { // a takeover encrypts with MinIO's key
+		if err := c.keepEncrypted(ctx, o); err != nil {
+			return nil, err
+		}
+	}
 	if o.Tags, err = c.tags(ctx); err != nil {
 		return nil, err
 	}
@@ -149,8 +157,11 @@ func (c *versionCopy) describe(ctx context.Context) (o *remote.Object, err error
 // conclude reports the object tags, locks and encryption that the target has not kept, and aborts
 // the multipart upload after a failure.
 func (c *versionCopy) conclude(ctx context.Context, o *remote.Object, copied remote.Copied, err error) (bySize bool, _ error) {
+	c.stored, c.guards = copied, lockDigests(o.Lock)
+	c.guards.Tags = tagDigest(o.Tags)
 	if missing, ok := errors.AsType[*remote.IncompleteError](err); ok {
-		c.recordSetting(SettingMissing, map[bool]string{true: hiddenLocks, false: hiddenTags}[missing.Lock], missing.Reason)
+		c.recordIncomplete(missing)
+		c.guards = guards{}
 		err = nil
 	}
 
@@ -166,7 +177,8 @@ func (c *versionCopy) conclude(ctx context.Context, o *remote.Object, copied rem
 	}
 
 	if len(o.Tags) > 0 && c.to.Lacks(remote.Tags) {
-		c.recordSetting(SettingMissing, hiddenTags, "the target keeps none")
+		c.recordIncomplete(errKeepsNoTags)
+		c.guards.Tags = 0
 	}
 	if c.head.Encrypted() && !copied.Encrypted {
 		c.update(func(c *Copied) { c.Decrypted++ })
@@ -184,6 +196,7 @@ func (c *versionCopy) resolve(ctx context.Context) (bySize bool, err error) {
 	case there == nil:
 		return false, errChanged
 	case c.copiedAs(version{Version: there.Version}):
+		c.stored.ETag = there.ETag
 		return there.ETag != c.ETag, nil
 	case c.over != nil && there.ETag == c.over.ETag:
 		return false, errChanged

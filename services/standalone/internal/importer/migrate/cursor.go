@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"time"
 
@@ -26,8 +27,8 @@ type listed struct {
 	err  error
 }
 
-func newCursor(ctx context.Context, b *remote.Bucket, versioned bool) *cursor {
-	pages := b.Pages(remote.Query{Versions: versioned})
+func newCursor(ctx context.Context, b *remote.Bucket, versioned, attributes bool) *cursor {
+	pages := b.Pages(remote.Query{Versions: versioned, Attributes: attributes})
 	list := histories(ctx, pages, versioned)
 	c := &cursor{list: func() ([]history, error) { return retry(ctx, list) }, more: pages.More}
 	c.prefetch()
@@ -67,7 +68,7 @@ func histories(ctx context.Context, pages *remote.Pages, versioned bool) func() 
 				flush()
 			}
 			open.key = v.Key
-			open.versions = append(open.versions, version{Version: v})
+			open.versions = append(open.versions, newVersion(v))
 		}
 
 		if !versioned || !pages.More() {
@@ -126,6 +127,41 @@ func (c *cursor) rest(passed func(history)) error {
 			return err
 		}
 		passed(h)
+	}
+}
+
+// keyCursor follows a listing through the keys of the agreed state.
+type keyCursor struct {
+	next   func() (string, error, bool)
+	stop   func()
+	passed func(key string)
+	ahead  string // read, but not reached yet
+}
+
+// newKeyCursor returns a cursor that calls passed for each key that the listing lacks.
+func newKeyCursor(keys iter.Seq2[string, error], passed func(key string)) *keyCursor {
+	c := &keyCursor{passed: passed}
+	c.next, c.stop = iter.Pull2(keys)
+	return c
+}
+
+// skipTo advances beyond a key of the listing, or to the end if the key is empty.
+func (c *keyCursor) skipTo(key string) error {
+	for {
+		if c.ahead == "" {
+			next, err, ok := c.next()
+			if err != nil || !ok {
+				return err
+			}
+			c.ahead = next
+		}
+		if key != "" && c.ahead > key {
+			return nil
+		}
+		if c.ahead != key {
+			c.passed(c.ahead)
+		}
+		c.ahead = ""
 	}
 }
 

@@ -10,7 +10,8 @@ import (
 // version is an object version from a listing.
 type version struct {
 	remote.Version
-	opaqueETag bool // the ETag looks like an MD5 of the content, but is not
+	stamp      uint64 // of the version as it was listed
+	opaqueETag bool   // the ETag looks like an MD5 of the content, but is not
 	// order is the position of the copy among the target's versions, if the copy keeps its version
 	// id. If order is 0, the copy gets a new id and becomes the current version.
 	order uint64
@@ -18,16 +19,20 @@ type version struct {
 	staleUntil time.Time
 }
 
+func newVersion(v remote.Version) version { return version{Version: v, stamp: stamp(&v)} }
+
 // history is an object with its versions, the oldest first.
 type history struct {
 	key      string
 	versions []version
 }
 
-// exists reports whether the object has a current version that is not a delete marker.
-func (h history) exists() bool {
-	n := len(h.versions)
-	return n > 0 && !h.versions[n-1].Marker
+// newest returns the current version, or nil if there are no versions.
+func (h history) newest() *version {
+	if len(h.versions) == 0 {
+		return nil
+	}
+	return &h.versions[len(h.versions)-1]
 }
 
 // difference is the result of comparing an object's versions in the source and in the target.

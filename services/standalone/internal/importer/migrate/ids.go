@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"slices"
@@ -106,69 +105,58 @@ func (h history) differenceByID(have history, expiresNoncurrent bool, now time.T
 	return d, true
 }
 
-// objectByID copies the versions of an object that the target lacks, and keeps their ids. The
+// syncByID copies the versions of an object that the target lacks, and keeps their ids. The
 // target orders versions by time, so a newer write to the target stays current. If the ids cannot
-// be kept, objectByID does nothing and returns false.
-func (m *migration) objectByID(ctx context.Context, old, have history) bool {
-	expired := m.expired(old, have)
+// be kept, syncByID does nothing and returns false.
+func (o *objectSync) syncByID(ctx context.Context, old, have history) bool {
+	expired := o.expired(old, have)
 	now := time.Now()
 	d, ok := old.differenceByID(have, len(expired) > 0, now)
 	if ok && len(d.extra) > 0 { // replication may have copied the extra versions since the source was listed
-		source, target, err := m.rereadHistories(ctx, old.key)
+		source, target, err := o.reread(ctx)
 		if err != nil {
-			m.fail(old.key, old.versions[0], err)
+			o.fail(o.key, old.versions[0], err)
 			return true
 		}
-		if len(source.versions) == 0 { // deleted in the source; the next run handles it as an extra object
+		if len(source.versions) == 0 { // deleted in the source since it was listed
+			o.extraVersions(ctx, difference{extra: target.versions}, false)
 			return true
 		}
-		old, expired = source, m.expired(source, target)
+		old, have, expired = source, target, o.expired(source, target)
 		d, ok = old.differenceByID(target, len(expired) > 0, now)
 	}
 
 	if !ok {
 		return false
 	}
-	m.count(old)
+	o.count(old)
 	complete, missing := true, d.missing
 	all, _ := old.ordered(now) // differenceByID has checked that the versions can be ordered
 
 	for _, v := range all {
 		if len(missing) == 0 || missing[0].ID != v.ID {
-			m.reportPresent(ctx, old.key, v, have, cmp.Or(expired[v.ID], ResultSame))
+			o.reportMatched(ctx, v, have, expired)
 			continue
 		}
-		done, _ := m.copyVersion(ctx, old.key, missing[0], nil)
+		done, _ := o.copyVersion(ctx, missing[0], nil)
 		complete, missing = complete && done, missing[1:]
 	}
 
-	if complete {
-		m.handleExtraVersions(ctx, old, d)
+	d.missing = nil
+	switch {
+	case !complete:
+	case d.changed && o.o.Overwrite && !o.o.Delete: // a second copy, with a new id, becomes the current version
+		newest := *old.newest()
+		newest.Modified = have.newest().Modified.Add(time.Millisecond)
+		o.copyVersion(ctx, newest, nil)
+		d.changed = false
+		o.extraVersions(ctx, d, false)
+	case slices.ContainsFunc(d.extra, isNull):
+		o.prune(ctx)
+	default:
+		o.extraVersions(ctx, d, o.o.Delete)
 	}
 	return true
-}
-
-// handleExtraVersions reports the versions that only the target has. With Options.Delete, the extra
-// versions are deleted. With Options.Overwrite, the source's newest version becomes the target's
-// current version.
-func (m *migration) handleExtraVersions(ctx context.Context, old history, d difference) {
-	for i, w := range d.extra {
-		switch top := d.changed && i == len(d.extra)-1; {
-		case m.o.Delete && w.ID == record.NullVersion: // by now this id may refer to the copy of the source's null version
-			defer m.prune(ctx, old.key)
-		case m.o.Delete:
-			m.reportDeletion(old.key, w, m.to.Delete(ctx, old.key, w.ID))
-		case top && !m.o.Overwrite:
-			m.report(old.key, w, ResultChanged, "")
-		case top: // write a second copy, with a new id, as the current version
-			newest := old.versions[len(old.versions)-1]
-			newest.Modified = w.Modified.Add(time.Millisecond)
-			m.copyVersion(ctx, old.key, newest, nil)
-			fallthrough
-		default:
-			m.report(old.key, w, ResultExtra, "")
-		}
-	}
 }
 
 // rereadHistories reads an object's versions from both stores. The target is read first, so that a
@@ -178,13 +166,4 @@ func (m *migration) rereadHistories(ctx context.Context, key string) (old, have 
 		old, err = m.readHistory(ctx, m.from, key)
 	}
 	return old, have, err
-}
-
-// reportDeletion reports the result of deleting an object or a version in the target.
-func (m *migration) reportDeletion(key string, v version, err error) {
-	if err != nil {
-		m.fail(key, v, err)
-		return
-	}
-	m.report(key, v, ResultDeleted, "")
 }

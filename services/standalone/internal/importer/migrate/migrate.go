@@ -36,15 +36,20 @@ type Options struct {
 	KeepIDs bool
 	// Overwrite replaces objects and settings that differ in the target, and objects that it cannot read.
 	Overwrite bool
-	// Delete deletes objects and versions that exist only in the target.
+	// Delete deletes the copies of objects and versions that were deleted in the source. With Overwrite,
+	// it deletes everything that exists only in the target.
 	Delete bool
+	// AcceptPlaintext copies encrypted objects into a target that does not encrypt them.
+	AcceptPlaintext bool
 	// Partial skips the versions, tags, locks and settings that the source's access key may not read,
 	// instead of failing.
 	Partial bool
 	// SourceName and TargetName address the bucket in each store, if not by its name.
 	SourceName, TargetName string
-	// Notes is the state that earlier runs have saved. It may be nil.
+	// Notes holds the settings that earlier runs have agreed on. It may be nil.
 	Notes *Notes
+	// OpenState, unless nil, is called once the target bucket exists. It may return nil.
+	OpenState func(context.Context) (*State, error)
 	// Takeover leaves the settings that must follow the objects to Finish, and copies notifications.
 	Takeover bool
 	// Progress is called periodically, and OnOutcome is called once for each version. Either callback
@@ -61,10 +66,13 @@ type migration struct {
 	from, to                           *remote.Bucket
 	versioned                          bool
 	keepsIDs                           bool // the target preserves version ids
-	locked                             bool // the source bucket has Object Lock
+	locked, targetLocked               bool // the buckets have Object Lock
+	state                              *State
+	encryption                         targetEncryption
 	targetRules                        setting.Lifecycle
 	sourceVersioning, targetVersioning types.BucketVersioningStatus // as they were before the copy
 	visibility                         visibility
+	sourceShortcuts, targetShortcuts   visibility    // see guards.go
 	suspend                            bool          // versioning is enabled in the target only for the copy
 	skew                               time.Duration // how far the target's clock is ahead of the source's clock
 	o                                  Options
@@ -73,7 +81,7 @@ type migration struct {
 	progress                           rate.Sometimes // limits the calls of o.Progress
 	opaqueETag                         atomic.Bool    // the source has ETags that only look like an MD5
 	inventedETags                      atomic.Int64   // counts the objects for which MinIO has made an ETag up
-	failuresInRow                      atomic.Int64   // consecutive transient or errHidden failures
+	failuresInRow                      atomic.Int64   // consecutive failures that are not specific to an object
 	ledger                             ledger.Ledger
 	recorded                           sync.Map // the settings in the ledger
 
@@ -96,7 +104,7 @@ func Buckets(ctx context.Context, of Store) (remote.BucketList, error) {
 func Bucket(ctx context.Context, from, to Store, name string, o Options) (Copied, error) {
 	return run(ctx, from, to, name, o, func(ctx context.Context, m *migration) error {
 		m.copySettings(ctx, settings)
-		err := m.objects(ctx)
+		err := m.objectsWithState(ctx)
 		if err == nil && !o.Takeover {
 			m.copySettings(ctx, finalSettings)
 		}
@@ -168,24 +176,43 @@ func (m *migration) update(change func(*Copied)) {
 func (m *migration) fail(key string, v version, err error) {
 	const enough = 100
 	m.report(key, v, ResultFailed, errorText(err))
-	if !remote.Transient(err) && !errors.Is(err, errHidden) {
+	if !remote.Transient(err) && !errors.Is(err, errHidden) && !errors.Is(err, errPlaintext) {
 		m.failuresInRow.Store(0)
 	} else if m.failuresInRow.Add(1) == enough {
 		m.cancel(fmt.Errorf("%d objects in a row could not be copied, the last one because of: %s", enough, errorText(err)))
 	}
 }
 
+// objectsWithState copies the objects while the agreed state is open.
+func (m *migration) objectsWithState(ctx context.Context) (err error) {
+	if m.o.OpenState != nil {
+		if m.state, err = m.o.OpenState(ctx); err != nil {
+			return err
+		}
+	}
+	if err = m.objects(ctx); err == nil && m.ledger.Report().Of(ResultFailed.Outcome()).Count == 0 {
+		err = m.state.markComplete()
+	}
+	return errors.Join(err, m.state.close())
+}
+
 // objects merges the listings of both buckets in key order, and copies or reports each difference.
 func (m *migration) objects(ctx context.Context) error {
 	var work errgroup.Group
 	work.SetLimit(smallFactor * m.o.Parallel)
-	there := newCursor(ctx, m.to, m.versioned)
-	here := newCursor(ctx, m.from, m.versioned)
+	there := newCursor(ctx, m.to, m.versioned, !m.o.Takeover)
+	here := newCursor(ctx, m.from, m.versioned, !m.o.Takeover)
 	passed := func(h history) {
-		if h.exists() {
-			work.Go(func() error { m.handleExtraObject(ctx, h); return nil })
-		}
+		work.Go(func() error {
+			m.withObject(h.key, history{}, h, func(o *objectSync) { o.extraObject(ctx, h) })
+			return nil
+		})
 	}
+
+	recorded := newKeyCursor(m.state.keys(), func(key string) {
+		work.Go(func() error { m.forgetIfGone(ctx, key); return nil })
+	})
+	defer recorded.stop()
 
 	walk := func() error {
 		for ctx.Err() == nil {
@@ -194,7 +221,7 @@ func (m *migration) objects(ctx context.Context) error {
 				return err
 			}
 			have, err := there.find(old.key, passed)
-			if err != nil {
+			if err = cmp.Or(err, recorded.skipTo(old.key)); err != nil {
 				return err
 			}
 			unsure := len(have.versions) == 0 && (here.unordered || there.unordered)
@@ -205,252 +232,9 @@ func (m *migration) objects(ctx context.Context) error {
 
 	err := walk()
 	if err == nil {
-		err = there.rest(passed)
+		err = cmp.Or(there.rest(passed), recorded.skipTo(""))
 	}
 	return errors.Join(err, work.Wait(), ctx.Err())
-}
-
-// object copies the versions of one object that the target lacks. If the parameter `unsure` is
-// true, the target may have the object although the target's listing did not show it.
-func (m *migration) object(ctx context.Context, old, have history, unsure bool) {
-	release, err := m.to.Reserve(ctx, old.key)
-	if err != nil {
-		m.count(old)
-		m.fail(old.key, old.versions[len(old.versions)-1], err)
-		return
-	}
-	defer release()
-
-	if unsure {
-		if have, err = m.readHistory(ctx, m.to, old.key); err != nil {
-			m.fail(old.key, old.versions[0], err)
-			return
-		}
-	}
-
-	if m.keepsIDs && m.objectByID(ctx, old, have) {
-		return
-	}
-	m.count(old)
-	if err := m.excludeStaleCopies(ctx, old, have); err != nil {
-		m.fail(old.key, old.versions[len(old.versions)-1], err)
-		return
-	}
-	d := m.compare(ctx, old, have)
-
-	for d.rewrite { // newer versions are written again only for an old version that can be read
-		v := d.missing[0]
-		if _, err = m.gone(ctx, old.key, v.ID); v.Marker || !isRefusal(err) {
-			break
-		}
-		m.fail(old.key, v, err)
-		old.versions = slices.DeleteFunc(slices.Clone(old.versions), func(w version) bool { return w == v })
-		if len(old.versions) == 0 {
-			return
-		}
-		d = m.compare(ctx, old, have)
-	}
-
-	expired := m.expired(old, have)
-	for _, v := range old.versions[:len(old.versions)-len(d.missing)] {
-		m.reportPresent(ctx, old.key, v, have, cmp.Or(expired[v.ID], ResultSame))
-	}
-
-	switch prune := m.versioned && m.o.Delete; {
-	case !d.changed || prune:
-	case !m.o.Overwrite:
-		m.reportChanged(old.key, d)
-		return
-	case len(d.missing) == 0:
-		d.missing = old.versions[len(old.versions)-1:]
-	}
-
-	if !m.write(ctx, old, have, d) || !m.versioned || len(d.extra) == 0 {
-		return
-	}
-	if m.o.Delete {
-		m.prune(ctx, old.key)
-		return
-	}
-
-	for _, v := range d.extra {
-		m.report(old.key, v, ResultExtra, "")
-	}
-}
-
-// count adds the versions of an object to the totals of the source.
-func (m *migration) count(old history) {
-	m.update(func(c *Copied) {
-		for _, v := range old.versions {
-			c.Objects++
-			c.Bytes += v.Size
-		}
-	})
-}
-
-// reportChanged reports an object that has changed in the target and is not overwritten.
-func (m *migration) reportChanged(key string, d difference) {
-	for _, v := range d.missing {
-		m.report(key, v, ResultChanged, "")
-	}
-	if !m.versioned {
-		return
-	}
-	for i, v := range d.extra {
-		if i == len(d.extra)-1 && len(d.missing) == 0 {
-			m.report(key, v, ResultChanged, "")
-		} else {
-			m.report(key, v, ResultExtra, "")
-		}
-	}
-}
-
-// write copies the missing versions in order, and reports whether it reached the end of the list.
-func (m *migration) write(ctx context.Context, old, have history, d difference) bool {
-	var over *version
-	if n := len(have.versions); n > 0 {
-		over = &have.versions[n-1]
-	}
-
-	for i, v := range d.missing {
-		later := over != nil && !v.Modified.After(over.Modified)
-		if m.versioned && later && (i > 0 || !d.rewrite) {
-			v.Modified = over.Modified.Add(time.Millisecond) // some S3 servers order versions by their times
-		}
-
-		done, lost := m.copyVersion(ctx, old.key, v, over)
-		if lost && (i > 0 || !d.rewrite) {
-			continue
-		}
-		if !done {
-			if i > 0 && d.rewrite { // the newest version was current in the target, so make that version current again
-				ctx, done := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
-				defer done()
-				m.copyVersion(ctx, old.key, d.missing[len(d.missing)-1], over)
-			}
-			for _, later := range d.missing[i+1:] {
-				if ctx.Err() == nil && !d.rewrite {
-					m.report(old.key, later, ResultFailed, "an older version must be copied first")
-				}
-			}
-			return false
-		}
-		over = &v
-	}
-	return true
-}
-
-// prune permanently deletes the target's versions that the source does not have. The versions are
-// first read again from both stores, because the listings may be stale.
-func (m *migration) prune(ctx context.Context, key string) {
-	old, have, err := m.rereadHistories(ctx, key)
-	if err != nil {
-		m.fail(key, version{}, err)
-		return
-	}
-	if len(old.versions) == 0 { // treat the object as missing from the source's listing
-		m.handleExtraObject(ctx, have)
-		return
-	}
-
-	d, err := m.compareForDeletion(ctx, old, have)
-	if err != nil {
-		m.fail(key, version{}, err)
-		return
-	}
-	if len(d.missing) > 0 {
-		return // the object is still changing; leave it to the next run
-	}
-
-	for _, v := range d.extra {
-		m.reportDeletion(key, v, m.to.Delete(ctx, key, v.ID))
-	}
-}
-
-// compareForDeletion matches versions by id if the target has them all under their ids. Nothing else
-// distinguishes writes of the same content within one second.
-func (m *migration) compareForDeletion(ctx context.Context, old, have history) (difference, error) {
-	if m.keepsIDs {
-		d, ok := old.differenceByID(have, len(m.expired(old, have)) > 0, time.Now())
-		if ok && len(d.missing) == 0 {
-			return d, nil
-		}
-	}
-
-	if err := m.excludeStaleCopies(ctx, old, have); err != nil {
-		return difference{}, err
-	}
-	return m.compare(ctx, old, have), nil
-}
-
-// compare wraps history.diff. If the newest versions differ only in their ETags, compare checks
-// whether the source's ETag is opaque (not an MD5 of the content). After finding one opaque ETag,
-// the migration treats all ETags of the source as opaque.
-func (m *migration) compare(ctx context.Context, old, have history) difference {
-	for i := range old.versions {
-		old.versions[i].opaqueETag = m.opaqueETag.Load()
-	}
-
-	d := old.diff(have, len(m.expired(old, have)) > 0, m.skew)
-	if !d.changed || m.opaqueETag.Load() {
-		return d
-	}
-
-	v, w := old.versions[len(old.versions)-1], have.versions[len(have.versions)-1]
-	if v.Marker || !v.SameWrite(&w.Version) {
-		return d
-	}
-	if head, err := m.from.Head(ctx, old.key, ""); err != nil || head == nil || !head.OpaqueETag() {
-		return d
-	}
-	m.opaqueETag.Store(true)
-	return m.compare(ctx, old, have)
-}
-
-// copyVersion copies a version, with retries. The result `done` is true if the next version may be
-// copied. The result `lost` is true if the source cannot deliver the given version.
-func (m *migration) copyVersion(ctx context.Context, key string, v version, over *version) (done, lost bool) {
-	c := &versionCopy{migration: m, key: key, version: v, over: over}
-	bySize, err := retry(ctx, func() (bool, error) { return c.copy(ctx) })
-	switch {
-	case errors.Is(err, errGone):
-		m.update(func(c *Copied) { c.Objects--; c.Bytes -= v.Size })
-		return true, false
-	case errors.Is(err, errWritten):
-		m.report(key, v, ResultChanged, "")
-		return true, false
-	case err != nil:
-		if ctx.Err() == nil {
-			m.fail(key, v, err)
-		}
-		_, lost = errors.AsType[refusedError](err)
-		return false, lost
-	case bySize:
-		m.report(key, v, ResultBySize, "")
-	default:
-		m.report(key, v, ResultCopied, "")
-	}
-	m.failuresInRow.Store(0)
-	return true, false
-}
-
-// refusedError is a source's refusal that concerns one version, and that a retry would meet again:
-// the version is lost, archived, or encrypted with a key that is not available.
-type refusedError struct{ error }
-
-func (e refusedError) Unwrap() error { return e.error }
-
-// isRefusal reports whether a store has rejected this particular request, and would do so again.
-func isRefusal(err error) bool {
-	return remote.Status(err) != 0 && !remote.General(err) && !remote.Transient(err)
-}
-
-// markRefusal wraps the error of a request for a source version, if it is a refusal.
-func markRefusal(err error) error {
-	if isRefusal(err) {
-		return refusedError{err}
-	}
-	return err
 }
 
 // readHistory reads the versions of one object from a store.
@@ -460,7 +244,7 @@ func (m *migration) readHistory(ctx context.Context, in *remote.Bucket, key stri
 		if err != nil || head == nil {
 			return h, err
 		}
-		return history{key, []version{{Version: head.Version}}}, nil
+		return history{key, []version{newVersion(head.Version)}}, nil
 	}
 
 	pages := in.Pages(remote.Query{Prefix: key, Versions: true})
@@ -475,22 +259,4 @@ func (m *migration) readHistory(ctx context.Context, in *remote.Bucket, key stri
 		}
 	}
 	return h, nil
-}
-
-// handleExtraObject reports or deletes a target object that was missing from the source's listing.
-func (m *migration) handleExtraObject(ctx context.Context, h history) {
-	newest := h.versions[len(h.versions)-1]
-	gone, err := m.gone(ctx, h.key, "")
-	switch {
-	case ctx.Err() != nil:
-	case err != nil:
-		m.fail(h.key, newest, err)
-	case !gone: // the object was just written to the source, or the source lists keys in another order
-	case !m.o.Delete:
-		m.report(h.key, newest, ResultExtra, "")
-	case m.versioned:
-		m.reportDeletion(h.key, newest, m.to.Delete(ctx, h.key, ""))
-	default:
-		m.reportDeletion(h.key, newest, m.to.DeleteIf(ctx, h.key, newest.ETag))
-	}
 }

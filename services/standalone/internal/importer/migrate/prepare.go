@@ -63,6 +63,13 @@ func (m *migration) prepare(ctx context.Context) error {
 	if m.skew.Abs() < exact {
 		m.skew = 0
 	}
+	if m.locked {
+		config, err := m.to.ObjectLock(ctx)
+		if err != nil && !isRefusal(err) {
+			return errors.New("cannot read the target's Object Lock configuration: " + remote.Text(err))
+		}
+		m.targetLocked = config.Enabled
+	}
 	if m.versioned {
 		if err := m.prepareVersioning(ctx); err != nil {
 			return err

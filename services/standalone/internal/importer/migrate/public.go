@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/xml"
+	"errors"
 	"net/http"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -18,7 +19,10 @@ import (
 
 const blockSubresource = "publicAccessBlock"
 
-var accessBlock = bucketSetting{"public access block", (*migration).copyAccessBlock}
+// The names of two items in reports. staleWebsite is a website that the target keeps against the source.
+const accessBlockName, staleWebsite = "public access block", "earlier website"
+
+var accessBlock = bucketSetting{accessBlockName, (*migration).copyAccessBlock}
 
 // blockDocument is a public access block as XML.
 type blockDocument struct {
@@ -116,7 +120,7 @@ func (m *migration) copyWebsite(ctx context.Context) error {
 		return &readError{name, err}
 	}
 
-	return m.applySetting(ctx, name, want, func() (any, error) { return readWebsite(ctx, m.to) }, func() error {
+	err = m.applySetting(ctx, name, want, func() (any, error) { return readWebsite(ctx, m.to) }, func() error {
 		if want.RedirectAllRequestsTo == nil {
 			if err := m.checkWebsite(ctx); err != nil {
 				return err
@@ -125,6 +129,11 @@ func (m *migration) copyWebsite(ctx context.Context) error {
 		_, err := m.to.Settings().PutBucketWebsite(ctx, &s3.PutBucketWebsiteInput{Bucket: anyBucket, WebsiteConfiguration: want})
 		return err
 	})
+	if want == nil && errors.Is(err, ErrTargetDiffers) {
+		m.recordSetting(SettingMissing, staleWebsite, "the source has closed it, but "+ErrTargetChanged.Error())
+		return nil
+	}
+	return err
 }
 
 // checkWebsite returns an error if a website in the target would serve objects that the source's does not.

@@ -20,13 +20,19 @@ type Copied struct {
 	Same int64 `json:"alreadyThere"`
 	// SameBytes is the total size of the versions that the target already had.
 	SameBytes int64 `json:"-"`
-	// ChangedInTarget counts the versions that were not copied because the object has changed in the
-	// target.
+	// Updated counts the versions in Same that got the source's new tags, retention or legal hold.
+	Updated int64 `json:"updated,omitempty"`
+	// ChangedInTarget counts the versions that differ because of a change in the target. Conflicts counts
+	// those among them that have changed in the source too.
 	ChangedInTarget int64 `json:"changedInTarget"`
-	// Extra counts the objects and versions that only the target has. Deleted counts the extra
-	// objects and versions that Options.Delete has removed.
-	Extra   int64 `json:"onlyInTarget"`
-	Deleted int64 `json:"deleted"`
+	Conflicts       int64 `json:"conflicts,omitempty"`
+	// DeletedInTarget counts the versions that were copied, and then deleted in the target.
+	DeletedInTarget int64 `json:"deletedInTarget,omitempty"`
+	// Extra counts the objects and versions that only the target has. DeletedInSource counts the copies
+	// among them, and Deleted those that Options.Delete has removed.
+	Extra           int64 `json:"onlyInTarget"`
+	DeletedInSource int64 `json:"deletedInSource,omitempty"`
+	Deleted         int64 `json:"deleted"`
 	// BySize counts the copies that were verified only by size, because the source has no MD5 for
 	// them.
 	BySize int64 `json:"comparedBySize"`
@@ -59,7 +65,7 @@ type Outcome struct {
 	Bucket, Key, VersionID, ETag string
 	Bytes                        int64
 	Result                       Result
-	Why                          string // the reason for ResultFailed
+	Why                          string // the reason for ResultFailed, or the attributes that differ
 }
 
 // Result classifies an Outcome.
@@ -67,14 +73,18 @@ type Result string
 
 // The values of Result.
 const (
-	ResultCopied  Result = "copied"
-	ResultBySize  Result = "copied, compared by size"
-	ResultSame    Result = "there before"
-	ResultChanged Result = "changed in the target"
-	ResultExtra   Result = "only in the target"
-	ResultDeleted Result = "deleted from the target"
-	ResultExpired Result = "expired by a lifecycle rule of the target"
-	ResultFailed  Result = "failed"
+	ResultCopied        Result = "copied"
+	ResultBySize        Result = "copied, compared by size"
+	ResultSame          Result = "there before"
+	ResultChanged       Result = "changed in the target"
+	ResultUpdated       Result = "tags or lock updated"
+	ResultConflict      Result = "changed on both sides"
+	ResultTargetDeleted Result = "deleted in the target"
+	ResultSourceDeleted Result = "deleted in the source"
+	ResultExtra         Result = "only in the target"
+	ResultDeleted       Result = "deleted from the target"
+	ResultExpired       Result = "expired by a lifecycle rule of the target"
+	ResultFailed        Result = "failed"
 )
 
 // Outcomes of a setting, or of a kind of data such as the tags of objects.
@@ -83,12 +93,14 @@ var (
 	SettingUnread = ledger.Outcome{Status: ledger.Failed, Reason: "not read or not saved"}
 	// SettingMissing means that the target cannot have the setting, or has another value.
 	SettingMissing = ledger.Outcome{Status: ledger.Failed, Reason: "not taken over"}
-	// SettingDiffers is a difference that the user has chosen, or that loses nothing.
+	// SettingChanged is a difference that was made in the target alone.
+	SettingChanged = ledger.Outcome{Status: ledger.Skipped, Reason: "set in the target"}
+	// SettingDiffers is a difference that loses nothing, and grants nothing.
 	SettingDiffers = ledger.Outcome{Status: ledger.Skipped, Reason: "different in the target"}
 )
 
 // essentials names the items of SettingMissing that are data, or that protect data.
-var essentials = []string{hiddenVersions, hiddenTags, hiddenLocks, hiddenMetadata, "object lock", "default encryption", "policy"}
+var essentials = []string{hiddenVersions, hiddenTags, hiddenLocks, hiddenMetadata, "object lock", "default encryption", "policy", accessBlockName, staleWebsite}
 
 // LacksEssentials reports whether the target lacks data or a protection that the source bucket has.
 // An item that the report counts but does not name may be one.
@@ -98,11 +110,21 @@ func LacksEssentials(c Copied) bool {
 		slices.ContainsFunc(missing.Items, func(item ledger.Item) bool { return slices.Contains(essentials, item.Name) })
 }
 
+// Newer returns the number of differences in a report that were made in the target alone.
+func Newer(r ledger.Report) int64 {
+	return r.Of(ResultChanged.Outcome()).Count + r.Of(ResultExtra.Outcome()).Count + r.Of(ResultTargetDeleted.Outcome()).Count + r.Of(SettingChanged).Count
+}
+
+// Unapplied returns the number of changes in the source that the target has not followed.
+func Unapplied(r ledger.Report) int64 {
+	return r.Of(ResultConflict.Outcome()).Count + r.Of(ResultSourceDeleted.Outcome()).Count
+}
+
 // Outcome returns the ledger's form of r.
 func (r Result) Outcome() ledger.Outcome {
 	o := ledger.Outcome{Status: ledger.Done, Reason: string(r)}
 	switch r {
-	case ResultChanged, ResultExtra, ResultExpired:
+	case ResultChanged, ResultExtra, ResultExpired, ResultConflict, ResultTargetDeleted, ResultSourceDeleted:
 		o.Status = ledger.Skipped
 	case ResultFailed:
 		o.Status = ledger.Failed
@@ -121,7 +143,9 @@ func (c *Copied) Record(o ledger.Outcome, name, detail string) {
 // derive computes the counts and lists of c from the ledger.
 func (c *Copied) derive(r ledger.Report) {
 	of := func(result Result) ledger.Group { return r.Of(result.Outcome()) }
-	keys := func(result Result) []string { return slices.Compact(slices.Sorted(slices.Values(of(result).Names()))) }
+	keys := func(a, b Result) []string {
+		return slices.Compact(slices.Sorted(slices.Values(append(of(a).Names(), of(b).Names()...))))
+	}
 	failures := func(o ledger.Outcome) (all []Failure) {
 		for _, item := range r.Of(o).Items {
 			all = append(all, Failure{item.Name, item.Detail})
@@ -131,11 +155,13 @@ func (c *Copied) derive(r ledger.Report) {
 
 	c.Report, c.BySize, c.Deleted = r, of(ResultBySize).Count, of(ResultDeleted).Count
 	c.New, c.NewBytes = of(ResultCopied).Count+c.BySize, of(ResultCopied).Bytes+of(ResultBySize).Bytes
-	c.Same, c.SameBytes = of(ResultSame).Count, of(ResultSame).Bytes
-	c.ChangedInTarget, c.Changed = of(ResultChanged).Count, keys(ResultChanged)
-	c.Extra, c.Extras = of(ResultExtra).Count, keys(ResultExtra)
+	c.Updated, c.Conflicts = of(ResultUpdated).Count, of(ResultConflict).Count
+	c.DeletedInTarget, c.DeletedInSource = of(ResultTargetDeleted).Count, of(ResultSourceDeleted).Count
+	c.Same, c.SameBytes = of(ResultSame).Count+c.Updated, of(ResultSame).Bytes+of(ResultUpdated).Bytes
+	c.ChangedInTarget, c.Changed = of(ResultChanged).Count+c.Conflicts, keys(ResultChanged, ResultConflict)
+	c.Extra, c.Extras = of(ResultExtra).Count+c.DeletedInSource, keys(ResultExtra, ResultSourceDeleted)
 	c.Failed, c.Failures = of(ResultFailed).Count, failures(ResultFailed.Outcome())
-	c.Settings, c.Unread = append(failures(SettingMissing), failures(SettingDiffers)...), failures(SettingUnread)
+	c.Settings, c.Unread = slices.Concat(failures(SettingMissing), failures(SettingChanged), failures(SettingDiffers)), failures(SettingUnread)
 }
 
 // result returns the result so far. The caller must hold m.mu.

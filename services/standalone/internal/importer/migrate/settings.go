@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/shared/domain/threeway"
 	"hangar.example/hangar.git/shared/wire/remote"
 )
 
@@ -31,7 +32,7 @@ type bucketSetting struct {
 // Reasons for which the target keeps its own value of a setting.
 var (
 	ErrTargetDiffers = errors.New("the target has a different setting, which is kept unless you pass --overwrite")
-	ErrTargetChanged = errors.New("it was changed in the target since the last import, and is kept unless you pass --overwrite")
+	ErrTargetChanged = errors.New("it was changed in the target, and is kept unless you pass --overwrite")
 )
 
 // unsupportedError says why the target cannot have a setting.
@@ -58,18 +59,20 @@ func copiedSetting[T any](name, subresource string, read func(context.Context, *
 func (m *migration) applySetting(ctx context.Context, subresource string, value any, read func() (any, error), write func() error) error {
 	lastSource, lastTarget, _ := strings.Cut(m.o.Notes.Get(subresource), " ")
 	want, err := digest(value, nil)
-	if err != nil || want == "" && lastSource == "" {
+	// Other settings that only the target has cannot make it more open than the source.
+	grants := m.o.Notes != nil && (subresource == "policy" || subresource == "website")
+	if err != nil || want == "" && lastSource == "" && !grants {
 		return err
 	}
 
 	have, err := digest(read())
-	switch own := have != lastTarget && !m.o.Overwrite; {
+	switch verdict := threeway.Compare(threeway.Base[string]{Source: lastSource, Destination: lastTarget}, want, have); {
 	case err != nil:
 		return err
-	case have == want, have == lastTarget && want == lastSource:
-	case own && want == lastSource:
+	case verdict == threeway.Equal:
+	case verdict.OnlyDestination() && !m.o.Overwrite:
 		return ErrTargetChanged
-	case own:
+	case verdict == threeway.Conflict && !m.o.Overwrite:
 		return ErrTargetDiffers
 	case want == "":
 		_, err = m.to.Document(ctx, http.MethodDelete, subresource, nil)
@@ -199,7 +202,7 @@ func (m *migration) outcomeOf(err error) ledger.Outcome {
 	_, unsupported := errors.AsType[unsupportedError](err)
 	switch {
 	case errors.Is(err, ErrTargetChanged):
-		return SettingDiffers
+		return SettingChanged
 	case unread && (!m.o.Partial || remote.Status(err) != http.StatusForbidden):
 	case unsupported, errors.Is(err, ErrTargetDiffers), isRefusal(err):
 		return SettingMissing

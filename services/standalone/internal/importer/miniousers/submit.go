@@ -3,7 +3,9 @@ package miniousers
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,9 +15,51 @@ import (
 // batchItems keeps a request of the largest policies below the Admin API's limits on size and time.
 const batchItems = 200
 
+// Sender calls ImportUsers.
+type Sender = func(context.Context, adminv2.UserImport) (adminv2.UsersImported, error)
+
+// Sync is Submit for a repeated import: it also applies changes and deletions in MinIO. It updates
+// `agreed`, which holds adminv2.UserImport.Agreed, even if it fails.
+func (i Import) Sync(ctx context.Context, agreed map[string]string, send Sender) (adminv2.UsersImported, error) {
+	remember := func(ctx context.Context, in adminv2.UserImport) (adminv2.UsersImported, error) {
+		done, err := send(ctx, in)
+		for item, digest := range done.Agreed {
+			agreed[item] = digest
+			if digest == "" {
+				delete(agreed, item)
+			}
+		}
+		return done, err
+	}
+
+	sum, err := i.Submit(ctx, func(ctx context.Context, in adminv2.UserImport) (adminv2.UsersImported, error) {
+		in.Agreed = map[string]string{}
+		for _, item := range in.Items() {
+			if digest, ok := agreed[item]; ok {
+				in.Agreed[item] = digest
+			}
+		}
+		return remember(ctx, in)
+	})
+	if err != nil {
+		return sum, err
+	}
+
+	all, removed := i.Request.Items(), maps.Clone(agreed)
+	for _, item := range all {
+		delete(removed, item)
+	}
+	done, err := remember(ctx, adminv2.UserImport{RootUser: i.Request.RootUser, Overwrite: i.Request.Overwrite, Agreed: removed, All: &all})
+	if err == nil && !done.Complete {
+		err = errors.New("the server is too old to apply MinIO's revocations: upgrade it, and repeat the command")
+	}
+	sum.Deleted, sum.Failures, sum.Newer = done.Deleted, append(sum.Failures, done.Failures...), append(sum.Newer, done.Newer...)
+	return sum, err
+}
+
 // Submit imports the identities in batches, and sums up the responses. The server accepts an item
 // only together with the items that it refers to, so a batch repeats those.
-func (i Import) Submit(ctx context.Context, send func(context.Context, adminv2.UserImport) (adminv2.UsersImported, error)) (adminv2.UsersImported, error) {
+func (i Import) Submit(ctx context.Context, send Sender) (adminv2.UsersImported, error) {
 	sum := adminv2.UsersImported{Failures: slices.Clone(i.Failures), Warnings: slices.Clone(i.Warnings)}
 	all := i.Request
 	b := &batch{all: all}
@@ -39,7 +83,7 @@ func (i Import) Submit(ctx context.Context, send func(context.Context, adminv2.U
 	}
 
 	for rest := steps; len(rest) > 0; {
-		b.UserImport = adminv2.UserImport{RootUser: all.RootUser, Policies: map[string]json.RawMessage{}}
+		b.UserImport = adminv2.UserImport{RootUser: all.RootUser, Overwrite: all.Overwrite, Policies: map[string]json.RawMessage{}}
 		for ; len(rest) > 0 && len(b.Policies)+len(b.Groups)+len(b.Users)+len(b.ServiceAccounts) < batchItems; rest = rest[1:] {
 			rest[0]()
 		}
@@ -47,7 +91,8 @@ func (i Import) Submit(ctx context.Context, send func(context.Context, adminv2.U
 		if err != nil {
 			return sum, err
 		}
-		sum.Created = sum.Created + done.Created
+		sum.Created, sum.Updated = sum.Created+done.Created, sum.Updated+done.Updated
+		sum.Newer = append(sum.Newer, done.Newer...)
 		sum.Failures = append(sum.Failures, done.Failures...)
 		sum.Warnings = append(sum.Warnings, done.Warnings...)
 	}
@@ -55,7 +100,8 @@ func (i Import) Submit(ctx context.Context, send func(context.Context, adminv2.U
 	slices.Sort(sum.Failures)
 	slices.Sort(sum.Warnings)
 	sum.Failures, sum.Warnings = slices.Compact(sum.Failures), slices.Compact(sum.Warnings)
-	sum.Existing = len(steps) + len(i.Failures) - sum.Created - len(sum.Failures)
+	sum.Newer = slices.Compact(slices.Sorted(slices.Values(sum.Newer)))
+	sum.Existing = len(steps) + len(i.Failures) - sum.Created - sum.Updated - len(sum.Failures) - len(sum.Newer)
 	return sum, nil
 }
 
@@ -96,5 +142,9 @@ func (b *batch) addUser(id string) {
 
 // Summary describes the result of an import of users in one line.
 func Summary(done adminv2.UsersImported) string {
-	return fmt.Sprintf("Users, groups, policies and service accounts: %d imported, %d already present, %d failed", done.Created, done.Existing, len(done.Failures))
+	line := fmt.Sprintf("Users, groups, policies and service accounts: %d imported, %d already present, %d failed", done.Created, done.Existing, len(done.Failures))
+	if done.Updated+done.Deleted > 0 {
+		line += fmt.Sprintf("; %d updated and %d deleted as in MinIO", done.Updated, done.Deleted)
+	}
+	return line
 }
