@@ -372,7 +372,12 @@ func (w *world) importBucket(int) {
 
 	// S3 lists times in whole seconds, so an import cannot order two writes within one second.
 	time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
-	to.hangar("import", from.s3URL, bucketName, "--accept-missing") // replication rules are not imported
+	// Without the state of earlier runs, an import also copies the versions that the target has deleted.
+	must(os.RemoveAll(to.path("state") + "/hangar/imports"))
+	out, err := to.try("import", from.s3URL, bucketName, "--accept-missing", "--accept-newer") // replication rules are not imported
+	if err != nil && !strings.Contains(out, "has not followed every change") {                 // conflicts are checked below
+		failf("import into %s: %w\n%s", to.name, err, out)
+	}
 	for _, v := range from.versions {
 		if v.ID != null && !slices.ContainsFunc(to.versions, v.is) {
 			to.versions = append(to.versions, v)

@@ -111,7 +111,7 @@ func operations() []operation {
 		newest(read("GetKeyInfo", tagKey, "One access key.", getKeyInfo, findByID, findByName, withSecret)),
 		auditBody(write("CreateKey", tagKey, "Creates an access key and returns its secret. Otherwise only RenewKey, and GetKeyInfo on request, return a secret.", createKey)),
 		write("ImportKey", tagKey, "Imports an access key with a given id and secret.", importKey),
-		slow(large(write("ImportUsers", tagKey, "Creates the policies, groups, users and service accounts of a MinIO. Changes nothing that exists. An extension.", importUsers))),
+		slow(large(write("ImportUsers", tagKey, "Imports the policies, groups, users and service accounts of a MinIO. Changes an existing one only with agreed or overwrite. An extension.", importUsers))),
 		auditBody(write("UpdateKey", tagKey, "Changes an access key.", updateKey, idParam)),
 		write("RenewKey", tagKey, "Rotates the secret of an access key and returns the new one. The old secret stays valid for a grace period. An extension.", renewKey, idParam),
 		write("EndOldSecret", tagKey, "Revokes the old secret of a rotated access key. An extension.", endOldSecret, idParam),
