@@ -23,6 +23,7 @@ func (s *Service) watchProblems(g *lifecycle.Group) {
 	g.Go("alerts", func(ctx context.Context) error {
 		return s.alerts.Run(ctx, alerts.Source{
 			Problems: func() []adminv2.Problem { return list.Health().Problems }, Sends: list.SendsAlerts, Dir: s.deps.Dir, Log: s.deps.Log, Jobs: s.deps.Jobs,
+			Standby: func() bool { return s.deps.Mirror.View().Cluster.InStandby() },
 		})
 	})
 }

@@ -32,6 +32,7 @@ func (g *Gateway) manageCertificates(ctx context.Context, group *lifecycle.Group
 
 	m := acmecert.New(acmecert.Options{
 		Config: g.cfg.ACME, Rows: g.deps.Rows, Keys: g.keys, Methods: methods, Log: t.Logger, Now: g.deps.Now,
+		Standby: func() bool { return g.deps.View().Cluster.InStandby() },
 	})
 	if challenges != nil {
 		group.Go("ACME challenges", func(ctx context.Context) error { return m.ServeChallenges(ctx, challenges) })

@@ -6,10 +6,23 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/expirer"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/versions"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
+
+// activeBuckets hides the buckets in standby from the lifecycle rules.
+type activeBuckets struct{ *control.View }
+
+func (v activeBuckets) Bucket(id object.BucketID) *catalog.Bucket {
+	if v.Cluster.BucketInStandby(id) {
+		return nil
+	}
+	return v.View.Bucket(id)
+}
 
 // expiry creates the task that applies the lifecycle rules of buckets.
 func (s *Service) expiry(n node) (*work.Task, error) {
@@ -19,10 +32,10 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 		// Refresh the control state first, so that a removed rule expires no objects.
 		Buckets: func(ctx context.Context) (expirer.Buckets, error) {
 			if s.deps.Fresh == nil {
-				return s.deps.Control.View(), nil
+				return activeBuckets{s.deps.Control.View()}, nil
 			}
 			err := s.deps.Fresh(ctx)
-			return s.deps.Control.View(), err
+			return activeBuckets{s.deps.Control.View()}, err
 		},
 		Release: func(ctx context.Context, all ...blockapi.Released) {
 			blockrpc.Release(ctx, s.deps.Caller, all...)

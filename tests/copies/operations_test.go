@@ -335,19 +335,12 @@ func (w *world) newStore(int) {
 		s.lost = nil // no replication target is left to report the lost versions
 	}
 
-	// In a two-way replication, a newer delete marker may arrive during the restore, and the restore
-	// removes that marker.
-	for _, t := range w.stores {
-		for i := 0; t != nil && w.linked(1, 0) && i < len(t.versions); i++ {
-			t.versions[i].Optional = t.versions[i].Optional || t.versions[i].marker()
-		}
-	}
-
 	s.deleted, w.clones = nil, slices.Clone(w.backup.clones)
 	s.wipe()
 	s.useDisk(w.disk)
 	s.start()
 	s.hangar("restore", s.path("backup"))
+	s.hangar("promote")
 	s.kind, s.versions = w.backup.kind, slices.Clone(w.backup.versions)
 	w.checked = false
 	w.check()

@@ -46,6 +46,7 @@ func TestFetchOrdersByArrival(t *testing.T) {
 
 	s := harness.Start(t)
 	hangarOn(t, s, 0, "restore", location)
+	hangarOn(t, s, 0, "promote")
 	for _, from := range sources {
 		from = from.on(s)
 		from.awaitState("ahead")
@@ -78,6 +79,7 @@ func TestRestoreKeepsARollbackAtTheTarget(t *testing.T) {
 
 			s := harness.Start(t)
 			hangarOn(t, s, 0, "restore", location)
+			hangarOn(t, s, 0, "promote")
 			from = from.on(s)
 			from.awaitState("ahead")
 			from.says("Fetched 1 change", "fetch")
@@ -116,6 +118,7 @@ func TestFetchOfANullVersionFromTheSameSecond(t *testing.T) {
 
 	s := harness.Start(t)
 	hangarOn(t, s, 0, "restore", location)
+	hangarOn(t, s, 0, "promote")
 	from = from.on(s)
 	from.awaitState("ahead")
 	from.keepVersions()
@@ -171,6 +174,7 @@ func TestFetchKeepsTheTimesOfVersions(t *testing.T) {
 
 	s := harness.Start(t)
 	hangarOn(t, s, 0, "restore", location)
+	hangarOn(t, s, 0, "promote")
 	from = from.on(s)
 	from.awaitState("ahead")
 	from.says("Fetched 4 changes", "fetch")

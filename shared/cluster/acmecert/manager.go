@@ -38,6 +38,9 @@ type Options struct {
 	// Methods are the ACME challenge types that this process uses, in order of preference. If Methods
 	// is empty, the process only serves the certificates that other processes have ordered.
 	Methods []string
+	// Standby, if set, reports whether the store is a standby. Its orders would use up the original's
+	// rate limits at the CA.
+	Standby func() bool
 	Log     *slog.Logger
 	// Now is the wall clock; nil means time.Now.
 	Now func() time.Time
@@ -126,6 +129,10 @@ func (m *Manager) refresh(ctx context.Context, d *domain) (time.Duration, error)
 
 	d.markLoaded()
 	if err == nil && len(m.o.Methods) > 0 && r.mayOrder(d.name, m.o.Now()) {
+		if m.o.Standby != nil && m.o.Standby() {
+			d.problem.Store(new("the store is in standby, and orders no certificates until you run hangar promote"))
+			return duePoll, nil
+		}
 		if r, err = m.attempt(ctx, d.name); err == nil {
 			m.install(d, r)
 		}

@@ -53,6 +53,9 @@ type (
 		More bool `json:"more,omitempty"`
 		// Restores accompanies the last page of a paginated export.
 		Restores *Restores `json:"restores,omitempty"`
+		// Standby and Replaced accompany Restores, and are as in catalog.Cluster.
+		Standby  bool     `json:"standby,omitempty"`
+		Replaced []string `json:"replaced,omitempty"`
 		// ConfirmedTime also accompanies the last page. It is the time by which backups may be pruned, or
 		// the zero time while the cluster's clocks are in doubt.
 		ConfirmedTime *time.Time `json:"confirmedTime,omitempty"`
@@ -175,6 +178,8 @@ type (
 		Outcomes []Outcome `json:"outcomes"`
 		// Unnamed lists the buckets of a RestoreNotice that have no global or local alias.
 		Unnamed []object.BucketID `json:"unnamed,omitempty"`
+		// Standby means that the store, or a bucket of the notice, is in standby.
+		Standby bool `json:"standby,omitempty"`
 	}
 
 	// BlocksReference asks to add a manifest's reference to blocks that the cluster may still have.

@@ -44,7 +44,7 @@ type BackupRequest struct {
 	Host     string `json:"host,omitempty" jsonschema:"only a runner on this host may write the backup"`
 	Verify   bool   `json:"verify,omitempty" jsonschema:"as hangar backup --verify"`
 	New      bool   `json:"new,omitempty" jsonschema:"as hangar backup --new"`
-	TakeOver bool   `json:"takeOver,omitempty" jsonschema:"continue the backups of the store that this one was restored from"`
+	TakeOver bool   `json:"takeOver,omitempty" jsonschema:"continue the backups of the store from which release 1.3 or older restored this one; a store in standby needs PromoteStore instead"`
 }
 
 // The states of a BackupJob.

@@ -78,7 +78,7 @@ type ReplicationStatuses struct {
 // ReplicationStatus describes the replication lag and the failures of one target.
 type ReplicationStatus struct {
 	Target ReplicationTarget `json:"target"`
-	State  ReplicationState  `json:"state" jsonschema:"current, copying, comparing, paused by the limit, blocked by the problem, incomplete because of refusals, ahead of a restored bucket, or off without rules"`
+	State  ReplicationState  `json:"state" jsonschema:"current, copying, comparing, paused by the limit, blocked by the problem, incomplete because of refusals, ahead of a restored bucket, standby until PromoteStore, or off without rules"`
 	Mode   string            `json:"mode,omitempty" jsonschema:"how the target stores versions. replicas: versions with their ids and times; history: versions under its own ids; latest: current objects"`
 	Mutual bool              `json:"mutual" jsonschema:"whether the target replicates back"`
 
@@ -118,6 +118,7 @@ const (
 	ReplicationBlocked    ReplicationState = "blocked"
 	ReplicationIncomplete ReplicationState = "incomplete"
 	ReplicationAhead      ReplicationState = "ahead"
+	ReplicationStandby    ReplicationState = "standby"
 	ReplicationOff        ReplicationState = "off"
 )
 

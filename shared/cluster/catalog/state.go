@@ -48,6 +48,10 @@ type Cluster struct {
 	// Incarnation is part of every session, sign-in link, link of a token or person, and set of temporary
 	// credentials. It is 0 until the first restore: see MarkRestored.
 	Incarnation int64 `json:"incarnation,omitempty"`
+	// Standby lists the restored data that awaits promotion, and Replaced the clusters whose place this
+	// one has taken.
+	Standby  Standby  `json:"standby,omitzero"`
+	Replaced []string `json:"replaced,omitempty"`
 }
 
 // MarkRestored ends all derived credentials, because restored records may lack their revocation.

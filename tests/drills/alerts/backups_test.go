@@ -143,9 +143,10 @@ offsite: {to: %q, at: %[2]q, every: 7d, keyFile: %[4]q, endpoint: %q, accessKey:
 		out := harness.Command(t, credentials, harness.Bin(t, "hangar"), append([]string{"--data", spare.Dir, "restore"}, source...)...)
 		require.NoError(t, objects.CheckObjects(t.Context(), harness.SDK(spare.S3)))
 
-		if !strings.Contains(out, "  hangar backup "+name+" --data ") {
+		if !strings.Contains(out, "  hangar promote --data ") {
 			t.Errorf("want the restore to say how backups resume, got:\n%s", out)
 		}
+		spare.Hangar("promote")
 		if out := spare.Hangar("backup", name, "--verify"); !strings.Contains(out, "files verified") {
 			t.Errorf("want a verified backup, got:\n%s", out)
 		}

@@ -184,6 +184,9 @@ type Source struct {
 	Problems func() []adminv2.Problem
 	// Sends refreshes the list of processes, and reports whether this one sends to a destination.
 	Sends func(ctx context.Context, id string) bool
+	// Standby, if set, reports whether the store is a standby, whose heartbeats would hide an outage of
+	// the original.
+	Standby func() bool
 	// Dir is the data directory; if it is empty, nothing is saved.
 	Dir string
 	Log *slog.Logger
@@ -203,6 +206,10 @@ func (s *Sender) Run(ctx context.Context, from Source) error {
 	if d := s.heartbeat; d != nil {
 		jobs.Go(func() error {
 			return from.Jobs.Repeat(ctx, "heartbeat", work.Schedule{Period: heartbeatInterval, Prompt: true}, func(ctx context.Context) error {
+				if from.Standby != nil && from.Standby() {
+					d.recordResult(nil)
+					return nil
+				}
 				err := d.deliver(ctx, target.Message{})
 				d.recordResult(err)
 				return err

@@ -37,6 +37,7 @@ func backupStatusOperations() []operation {
 				return nothing{}, c.s.ops.Backups.Declare(c.ctx, in)
 			}),
 		poll,
+		write("PromoteStore", tagBackup, "Ends the standby of a restored store, or of restored buckets, which then replace their originals. An extension.", promoteStore),
 		read("GetBackupSchedule", tagBackup, "When the next backup to HANGAR_BACKUP_TO is due, and which process runs it. An extension.",
 			func(c call) (adminv2.BackupSchedule, error) { return c.s.ops.Backups.Schedule(c.ctx) }),
 		write("UpdateBackupSchedule", tagBackup, "Replaces the backup schedule by compare-and-set; processes with HANGAR_BACKUP_TO call it. An extension.",
@@ -44,6 +45,11 @@ func backupStatusOperations() []operation {
 				return c.s.ops.Backups.UpdateSchedule(c.ctx, in)
 			}),
 	}
+}
+
+func promoteStore(c call, _ nothing) (adminv2.Promotion, error) {
+	out, receipt, err := c.s.ops.Setup.Promote(c.ctx)
+	return out, c.applied(receipt, err)
 }
 
 func pollBackups(c call, in adminv2.BackupPoll) ([]adminv2.BackupOrder, error) {
@@ -65,6 +71,8 @@ func exportControlRecords(c call, _ nothing) (out adminapi.ControlRecords, err e
 		out.Records, out.More = backups.RecordsAfter(out.Records, after)
 		if !out.More {
 			out.Restores, err = c.s.ops.Backups.Restores(c.ctx)
+			out.Standby = cluster.InStandby()
+			out.Replaced = cluster.Replaced
 			out.ConfirmedTime = new(pruningTime(c))
 			out.FeatureLevel = cluster.Level
 			now, certain := c.s.ops.Backups.Time()
@@ -137,6 +145,11 @@ func importRows(c call, in adminapi.RowsImport) (out adminapi.ImportedRows, err 
 	if err := c.s.ops.Backups.TrackRestore(c.ctx, in.Begin, in.Finish); err != nil {
 		return out, err
 	}
+	if in.Begin != nil {
+		if err := enterStandby(c, *in.Begin); err != nil {
+			return out, err
+		}
+	}
 	if len(in.Rows) > 0 {
 		defer c.s.ops.Seals.Imported()
 	}
@@ -144,7 +157,17 @@ func importRows(c call, in adminapi.RowsImport) (out adminapi.ImportedRows, err 
 		return out, err
 	}
 	out.Unnamed = c.s.ops.Backups.Unnamed(in.Notice.Buckets)
+	cluster := c.s.ops.View().Cluster
+	out.Standby = cluster.InStandby() || slices.ContainsFunc(in.Notice.Buckets, cluster.BucketInStandby)
 	return out, c.s.ops.Remotes.NoteRestore(c.ctx, *in.Notice)
+}
+
+func enterStandby(c call, r adminapi.Restore) error {
+	earlier, err := c.s.ops.Backups.Restores(c.ctx)
+	if err != nil {
+		return err
+	}
+	return c.s.ops.Setup.EnterStandby(c.ctx, r, earlier)
 }
 
 // ownerParams are the query parameters that identify the manifest that references a block. The

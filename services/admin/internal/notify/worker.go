@@ -109,7 +109,7 @@ func (c *routeWorker) run(ctx context.Context) {
 			asked = time.Now()
 		}
 
-		if !mine {
+		if !mine || c.s.o.View().Cluster.BucketInStandby(c.Bucket) { // in standby, events stay queued
 			c.unavailable.Store(true)
 			c.setStatus(0, nil)
 			if !c.wanted() && c.routeDeleted(ctx) && c.s.removeWorker(c) {

@@ -51,6 +51,8 @@ func DescribeReplication(v *control.View, b *catalog.Bucket, r *catalog.Remote, 
 	switch busy := s.Pending || out.Waiting > 0 || out.Overflowed; {
 	case len(out.Target.Rules) == 0:
 		out.State = adminv2.ReplicationOff
+	case v.Cluster.BucketInStandby(b.ID):
+		out.State = adminv2.ReplicationStandby
 	case out.Problem != "":
 		out.State = adminv2.ReplicationBlocked
 	case busy && rate != nil && *rate == 0:

@@ -45,6 +45,8 @@ type targetConfig struct {
 	// The field `versions` means that versioning is enabled or suspended on the bucket. The field
 	// `enabled` means that versioning is enabled.
 	versions, enabled bool
+	// standby means that the bucket is a restored copy, which must not write to the target yet.
+	standby bool
 }
 
 // currentConfig returns the target's current configuration, or nil if the target or the bucket was
@@ -59,7 +61,8 @@ func (c *supervisor) currentConfig() *targetConfig {
 		return nil
 	}
 	o := &targetConfig{remote: *remote, rules: b.RulesFor(remote.ID), versions: b.Versioning != setting.Unversioned, enabled: b.Versioning == setting.Enabled}
-	o.remote.Identity = "" // Identity only mirrors State.Target, so a change of Identity must not end a session
+	o.standby = c.r.o.Cluster().BucketInStandby(b.ID) // read after the bucket, whose restore follows the start of the standby
+	o.remote.Identity = ""                            // Identity only mirrors State.Target, so a change of Identity must not end a session
 	return o
 }
 
@@ -89,7 +92,7 @@ func (c *supervisor) run(ctx context.Context) {
 // poll runs a replication session if one is due, and returns the delay until the next poll.
 func (c *supervisor) poll(ctx context.Context, o *targetConfig) (time.Duration, error) {
 	t := c.r.timing
-	if len(o.rules) == 0 || isZeroLimit(o.remote.Limit.Sends(time.Now())) {
+	if len(o.rules) == 0 || o.standby || isZeroLimit(o.remote.Limit.Sends(time.Now())) {
 		return t.idle, nil
 	}
 

@@ -309,6 +309,7 @@ func (w *sweep) expectRestorable(t *testing.T, p backup.Repository) {
 func (w *sweep) restore(ctx context.Context, t *testing.T, f *faulty) {
 	s := start(t)
 	scheduled := func() {
+		s.admin(t, "POST", "PromoteStore", nil, nil)
 		if take(t.Context(), s.Store, f.Repository, nightly) == nil && len(s.lacks(t, w.saved)) > 0 {
 			t.Error("the backup of a half-restored store has succeeded")
 		}

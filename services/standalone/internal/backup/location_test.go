@@ -36,6 +36,7 @@ func TestUnfinishedRestoreMarksBackupsUntilAbandoned(t *testing.T) {
 	require.NoError(t, flip(ctx, p, files(t, p, "blocks")[0]))
 	s = start(t)
 	wantFailure(t, restore(ctx, s.Store, p, backup.RestoreOptions{}), "photos/a")
+	s.admin(t, "POST", "PromoteStore", nil, nil)
 	wantFailure(t, take(ctx, s.Store, p, nightly), "--backup 1")
 	var status adminv2.BackupStatus
 	s.admin(t, "GET", "GetBackupStatus", nil, &status)

@@ -12,7 +12,7 @@ import (
 
 // predecessor returns the backup that the store's next backup continues, or nil if it begins a lineage.
 // A lineage belongs to the cluster that made its newest backup. A store that was restored from it takes
-// it over, except in a scheduled run: the store may be a drill beside the real one.
+// it over after its promotion: until then, the store may be a drill beside the real one.
 func (t *backupRun) predecessor(ctx context.Context, store adminapi.ControlRecords) (*index, error) {
 	heads := lineageHeads(t.backups)
 	t.owner = store.Cluster
@@ -24,7 +24,7 @@ func (t *backupRun) predecessor(ctx context.Context, store adminapi.ControlRecor
 	if err != nil {
 		return nil, err
 	}
-	if source != nil && (!t.options.Scheduled || t.options.TakeOver) {
+	if source != nil && t.replaces(source.Cluster, store) {
 		if source.legacy() {
 			t.log.Record(inherited, ledger.Item{Name: source.String(), Detail: fmt.Sprint("once you know that all its data was restored, delete it with --forget ", source.Number)})
 		}
@@ -37,12 +37,21 @@ func (t *backupRun) predecessor(ctx context.Context, store adminapi.ControlRecor
 	t.owner = heads[0].Cluster
 	location := quoted(t.repository.String())
 	advice := "restore them with hangar restore " + location + ", choose another location, or pass --new to keep the backups of both stores there"
-	if source != nil {
+	if source != nil && store.Standby {
+		advice = "this store was restored from them, and is in standby. If it replaces that store, run hangar promote. In a drill, do not back up to this destination"
+	} else if source != nil {
 		advice = "this store was restored from them. If it replaces that store permanently, run hangar backup " + location + " once on the server. In a drill, remove the destination from the settings"
 	} else if slices.ContainsFunc(t.backups, func(x *index) bool { return x.Cluster == store.Cluster }) {
 		advice = "it has taken them over from this store. If it was a drill, find its backups with hangar restore " + location + " --list, and delete them with --forget. Or pass --new to keep the backups of both stores there"
 	}
 	return nil, fmt.Errorf("%s holds the backups of another store (cluster %s): %s", t.repository, t.owner, advice)
+}
+
+// replaces reports whether the store has taken the place of the cluster that it was restored from. A
+// store that an earlier release has restored has no standby, and needs one backup on request instead.
+func (t *backupRun) replaces(original string, store adminapi.ControlRecords) bool {
+	requested := !t.options.Scheduled || t.options.TakeOver
+	return slices.Contains(store.Replaced, original) || requested && !store.Standby
 }
 
 // restoredFrom returns the head of the lineage from which the whole store was restored, or nil.

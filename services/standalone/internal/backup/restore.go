@@ -65,8 +65,8 @@ type Restored struct {
 	Deleted []string
 	// Set lists the buckets and access keys with settings that still differ from the backup.
 	Set []Differing
-	// OtherStore means that another cluster made the backup.
-	OtherStore bool `json:"-"`
+	// Standby means that the restored data awaits hangar promote.
+	Standby bool
 }
 
 // Differing names a bucket or an access key, and the fields in which it differs from the backup. If
@@ -89,6 +89,7 @@ type restoreRun struct {
 
 	counters
 	written atomic.Int64
+	standby bool
 
 	mu sync.Mutex
 	// absent holds the keys of the records that the store has refused or deleted. Guarded by mu while
@@ -128,9 +129,7 @@ func Restore(ctx context.Context, from Repository, to Store, o RestoreOptions) (
 	stop := report(reportEvery, o.Progress, r.progress)
 	err = r.run(ctx)
 	stop()
-	out = r.result()
-	out.OtherStore = r.backup.Cluster != store.Cluster
-	return out, err
+	return r.result(), err
 }
 
 func (r *restoreRun) run(ctx context.Context) error {
@@ -266,6 +265,7 @@ func (r *restoreRun) notify(ctx context.Context, buckets []Contents, ended bool)
 			return err
 		}
 
+		r.standby = answer.Standby
 		for _, id := range answer.Unnamed {
 			if name := r.names.shown[id]; ended && name != "" {
 				r.log.Record(bucketUnnamed, ledger.Item{Name: name, Detail: "name it with hangar bucket alias " + id.String() + " NAME"})
@@ -291,7 +291,7 @@ func (r *restoreRun) result() Restored {
 
 	out := Restored{
 		Backup: r.backup.Summary(), Progress: r.progress(), Ledger: l, Written: r.written.Load(), Mended: l.Of(rowRepaired).Count,
-		Unversioned: l.Of(rowUnversioned).Count, Deleted: append([]string{}, r.deleted...), Set: r.differing,
+		Unversioned: l.Of(rowUnversioned).Count, Deleted: append([]string{}, r.deleted...), Set: r.differing, Standby: r.standby,
 	}
 	out.Kept, out.KeptCount = keys(rowChanged, itemChanged, rowNotReplaced, rowUnreadable)
 	out.Unreadable, _ = keys(rowUnreadable)

@@ -37,7 +37,7 @@ func (s *server) expectBackupProblems(t *testing.T, want ...string) {
 	}
 }
 
-func TestSchedulerDoesNotTakeOver(t *testing.T) {
+func TestOnlyAPromotedStoreTakesOver(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	scheduled := backup.Options{Init: true, Scheduled: true}
@@ -47,12 +47,14 @@ func TestSchedulerDoesNotTakeOver(t *testing.T) {
 	require.NoError(t, restore(ctx, spare.Store, p, backup.RestoreOptions{}))
 
 	unlock := require.Value(p.Lock())(t) // the spare must not even ask for the lock
-	wantFailure(t, take(ctx, spare.Store, p, scheduled), "If it replaces that store")
+	wantFailure(t, take(ctx, spare.Store, p, scheduled), "run hangar promote")
 	unlock()
+	wantFailure(t, take(ctx, spare.Store, p, backup.Options{}), "run hangar promote") // as from a copied cron job
 	require.NoError(t, take(ctx, original.Store, p, scheduled))
 
-	require.NoError(t, take(ctx, spare.Store, p, backup.Options{}))
+	spare.admin(t, "POST", "PromoteStore", nil, nil)
 	require.NoError(t, take(ctx, spare.Store, p, scheduled))
+	require.NoError(t, take(ctx, spare.Store, p, backup.Options{}))
 	wantFailure(t, take(ctx, original.Store, p, scheduled), "delete them with --forget")
 	require.Value(backup.Prune(ctx, p, 0, []int{3, 4}, nil))(t)
 	require.NoError(t, take(ctx, original.Store, p, scheduled))

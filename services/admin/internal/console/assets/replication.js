@@ -3,7 +3,7 @@ import { el, fill, get, post, bytes, count, ago, span, plural, form, confirm, at
 import { may } from './user.js';
 
 const refreshMs = 3000;
-const tones = { blocked: 'tag bad', incomplete: 'tag warn', ahead: 'tag warn', off: 'tag warn' };
+const tones = { blocked: 'tag bad', incomplete: 'tag warn', ahead: 'tag warn', standby: 'tag warn', off: 'tag warn' };
 const keeps = {
   replicas: 'keeps every version, under the same id', history: 'keeps versions, under ids of its own',
   latest: 'has no versioning: overwriting an object here also overwrites its copy',

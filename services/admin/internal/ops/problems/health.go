@@ -98,6 +98,7 @@ func (o *Ops) Health() Health {
 	h.checkStorage(v.Layout, byID, joined)
 	o.checkGateways(&h, nodes)
 	o.checkPeople(&h)
+	h.checkStandby(v)
 	h.checkBackups(o.backups.load(), o.DataTime())
 	for _, w := range o.Layouts.WitnessWarnings(v.Layout) {
 		h.add(DiskSpace, "witness", "%s", w)

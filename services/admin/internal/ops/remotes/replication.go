@@ -341,6 +341,10 @@ func (o *Ops) CompareRemote(ctx context.Context, id object.BucketID, order admin
 		return ops.Receipt{}, fault.New(fault.Invalid, "resolve must be %s, %s or absent", catalog.Fetch, catalog.Force)
 	}
 
+	if order.RestoredFrom.IsZero() && o.View().Cluster.BucketInStandby(id) {
+		return ops.Receipt{}, fault.New(fault.Conflict, "the bucket was restored from another store, and is in standby: if it replaces the original, run hangar promote")
+	}
+
 	_, rev, err := o.Store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
 		r, err := findRemote(b, order.Name)
 		if err != nil {

@@ -23,7 +23,7 @@ func addressOf(r *catalog.Remote) remote.Address {
 // reports the comparison as pending.
 func (o *Ops) CheckedRemoteStatus(ctx context.Context, b *catalog.Bucket, r *catalog.Remote, deadline time.Time) (replication.Status, error) {
 	s, err := o.RemoteStatus(ctx, b, r)
-	idle := !s.Pending && s.Problem == "" && s.Waiting.Changes == 0 && len(b.RulesFor(r.ID)) > 0
+	idle := !s.Pending && s.Problem == "" && s.Waiting.Changes == 0 && len(b.RulesFor(r.ID)) > 0 && !o.View().Cluster.BucketInStandby(b.ID)
 	if err != nil || !idle || !o.targetReplaced(ctx, r, s.Target, deadline) {
 		return s, err
 	}

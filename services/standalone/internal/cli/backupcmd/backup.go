@@ -22,7 +22,7 @@ import (
 
 // Commands returns hangar backup and hangar restore.
 func Commands(c *command.CLI) []*cobra.Command {
-	return []*cobra.Command{backupCommand(c), restoreCommand(c), autobackupCommand(c)}
+	return []*cobra.Command{backupCommand(c), restoreCommand(c), promoteCommand(c), autobackupCommand(c)}
 }
 
 // previousRelease is the only release to which a store can be rolled back. Its level is feature.Oldest.

@@ -36,6 +36,9 @@ Versions are restored with their ids, times and order. Newer versions are kept:
 --overwrite adds the backup's content on top of them. A deleted object is restored
 by removing the delete markers that are newer than the backup.
 
+After a restore from another store's backup, the store, or the new bucket, is in
+standby and changes nothing outside itself: see hangar promote.
+
 A damaged file costs only the objects that need it. The exit code is 6 unless all of
 the selected data is back.`,
 		Example: "  hangar restore /mnt/usb/hangar\n  hangar restore /mnt/usb/hangar --list\n  hangar restore /mnt/usb/hangar --bucket photos --prefix holidays/ --as-of 2d",
@@ -98,8 +101,8 @@ func (j *job) restore(o backup.RestoreOptions) error {
 	}
 	o.Progress = j.showProgress
 	r, err := backup.Restore(j.cmd.Context(), j.repository, store, o)
-	if r.OtherStore && o.Bucket == "" {
-		j.nextSteps = j.printResumption
+	if r.Standby {
+		j.nextSteps = func(p *terminal.Page) { j.printStandby(p, o.Bucket) }
 	}
 	return j.finish(r, r.Ledger, err, func(p *terminal.Page) {
 		p.Line("Restored from backup ", r.Backup.Number, " of ", r.Backup.Began.Local().Format(time.DateTime), ": ",

@@ -59,7 +59,7 @@ func replicationCell(s adminv2.ReplicationState) terminal.Cell {
 	switch s {
 	case adminv2.ReplicationBlocked:
 		return terminal.Bad(string(s))
-	case adminv2.ReplicationIncomplete, adminv2.ReplicationAhead, adminv2.ReplicationOff:
+	case adminv2.ReplicationIncomplete, adminv2.ReplicationAhead, adminv2.ReplicationStandby, adminv2.ReplicationOff:
 		return terminal.Warn(string(s))
 	}
 	return terminal.Good(string(s))
@@ -99,6 +99,10 @@ func printLag(p *terminal.Page, s *adminv2.ReplicationStatus) {
 	}
 	if s.State == adminv2.ReplicationOff {
 		p.Line(terminal.Warn("No rule of the bucket names the target"), ": nothing is copied")
+		return
+	}
+	if s.State == adminv2.ReplicationStandby {
+		p.Line(terminal.Warn("The bucket is a restored copy in standby"), ": nothing is copied. If it replaces the original, run hangar promote")
 		return
 	}
 	if s.Problem != "" {

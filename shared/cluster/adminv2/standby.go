@@ -1,0 +1,7 @@
+package adminv2
+
+// Promotion is the response of PromoteStore. Both lists are empty if nothing was in standby.
+type Promotion struct {
+	Clusters []string `json:"clusters" jsonschema:"the ids of the clusters that this store now replaces"`
+	Buckets  []string `json:"buckets" jsonschema:"the singly restored buckets that have left the standby"`
+}
