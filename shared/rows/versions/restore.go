@@ -53,6 +53,10 @@ type RestoreRules struct {
 	// Overwrite makes the backup's current version current again, with its tags, even if the object
 	// has changed since.
 	Overwrite bool
+	// KeepReplicated protects the delete markers that another store has replicated to this one. A bucket
+	// that is restored into a new store can only have received them since the restore began, so they are
+	// newer state, and not the loss that the restore undoes.
+	KeepReplicated bool
 	// RefuseSharing, unless nil, is returned instead of adding a version that shares stored content.
 	RefuseSharing error
 	// SameTags compares two sets of tags, either of which may be encrypted.
@@ -354,6 +358,9 @@ func tightens(want, have record.Retention, now time.Time) bool {
 // than the given sort key.
 func (r *restorer) undelete(place record.VersionName) error {
 	for h := r.Latest(); h != nil && h.Marker && h.Place().Above(place); h = r.Latest() {
+		if h.Replica && r.KeepReplicated && !r.Overwrite {
+			return nil
+		}
 		r.steps++
 		if _, err := r.Remove(h.Name(), false); err != nil {
 			return err

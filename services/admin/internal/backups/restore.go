@@ -227,6 +227,7 @@ func (s *Service) restoreVersions(ctx context.Context, at versions.Location, sav
 
 	rules := versions.RestoreRules{
 		Versioned: b.Versioning != setting.Unversioned, Enabled: b.Versioning == setting.Enabled, Overwrite: overwrite,
+		KeepReplicated: v.Cluster.BucketInStandby(b.ID),
 		SameTags: func(x, y record.Tags) bool {
 			return slices.Equal(plainTags(v.Seals(), b.ID, x), plainTags(v.Seals(), b.ID, y))
 		},
