@@ -141,4 +141,5 @@ type ReplicationComparison struct {
 	Refused  int64     `json:"refused"`
 	Extra    int64     `json:"extra" jsonschema:"objects that only the target has; they stay"`
 	Fetched  int64     `json:"fetched" jsonschema:"versions, markers, tags and locks that were copied from the target"`
+	Erased   int64     `json:"erased,omitempty" jsonschema:"versions that were not sent because a client of a two-way target has deleted them there"`
 }

@@ -72,7 +72,7 @@ const (
 // Count reads an outbox and returns its summary.
 func Count(ctx context.Context, q *outbox.Queue) (b Backlog, err error) {
 	pages := 0
-	whole, err := walk(ctx, q, func(page []outbox.Entry) (bool, error) {
+	whole, err := walk(ctx, q, "", func(page []outbox.Entry) (bool, error) {
 		for i := range page {
 			c, err := Read(&page[i])
 			if err != nil {
@@ -105,10 +105,10 @@ func Count(ctx context.Context, q *outbox.Queue) (b Backlog, err error) {
 	return b, err
 }
 
-// walk calls visit for each page of an outbox until visit returns false. It reports whether it
-// reached the end of the outbox.
-func walk(ctx context.Context, q *outbox.Queue, visit func([]outbox.Entry) (more bool, err error)) (whole bool, err error) {
-	from := metaapi.Range{Table: metaapi.OutboxOf(q.Reader), Bucket: q.Bucket, Limit: metaapi.MaxScanLimit}
+// walk calls visit for each page of an outbox, or of one object's changes unless the key is empty,
+// until visit returns false. It reports whether it reached the end.
+func walk(ctx context.Context, q *outbox.Queue, key string, visit func([]outbox.Entry) (more bool, err error)) (whole bool, err error) {
+	from := metaapi.Range{Table: metaapi.OutboxOf(q.Reader), Bucket: q.Bucket, Key: key, Limit: metaapi.MaxScanLimit}
 	for {
 		page, err := q.Rows.Scan(ctx, from)
 		if err != nil {
@@ -133,9 +133,12 @@ func walk(ctx context.Context, q *outbox.Queue, visit func([]outbox.Entry) (more
 // Forget deletes all rows of a target that has been removed.
 func (r Route) Forget(ctx context.Context) error {
 	for _, q := range []*outbox.Queue{r.Waiting(), r.Refused()} {
-		if _, err := walk(ctx, q, func(page []outbox.Entry) (bool, error) { return true, q.Take(ctx, page) }); err != nil {
+		if _, err := walk(ctx, q, "", func(page []outbox.Entry) (bool, error) { return true, q.Take(ctx, page) }); err != nil {
 			return err
 		}
+	}
+	if err := r.PruneErasures(ctx, func(all []Listed) ([]Listed, error) { return all, nil }); err != nil {
+		return err
 	}
 	_, err := r.Rows.Put(ctx, r.stateKey(), nil)
 	return err

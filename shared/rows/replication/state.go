@@ -115,6 +115,8 @@ type Comparison struct {
 	// counts the versions that were copied back from the target.
 	Ahead   int64 `json:"ahead,omitempty"`
 	Fetched int64 `json:"fetched,omitempty"`
+	// Erased counts the versions that were not sent because a client of the target has deleted them.
+	Erased int64 `json:"erased,omitempty"`
 }
 
 // Upload is an unfinished multipart upload at the target.

@@ -75,5 +75,5 @@ func describeComparison(c *replication.Comparison) *adminv2.ReplicationCompariso
 	if c == nil {
 		return nil
 	}
-	return &adminv2.ReplicationComparison{Began: c.Began, Ended: c.Ended, Versions: c.Versions, Bytes: c.Bytes, Mended: c.Mended, Refused: c.Refused, Extra: c.Extra, Fetched: c.Fetched}
+	return &adminv2.ReplicationComparison{Began: c.Began, Ended: c.Ended, Versions: c.Versions, Bytes: c.Bytes, Mended: c.Mended, Refused: c.Refused, Extra: c.Extra, Fetched: c.Fetched, Erased: c.Erased}
 }

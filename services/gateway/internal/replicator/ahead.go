@@ -153,6 +153,9 @@ func (j *job) reconcileVersion(ctx context.Context, c replication.Change) error 
 	if has, err := j.hasOriginal(ctx, atTarget, from); err != nil || has {
 		return err
 	}
+	if erased, err := j.route.Erased(ctx, j.key, replication.ErasureName(from.id, from.modified)); err != nil || erased {
+		return err // deleted here since the restore
+	}
 	if !known {
 		return errUndated
 	}

@@ -66,6 +66,9 @@ func (s *session) compare(ctx context.Context) error {
 	if err := s.retry(ctx); err != nil { // clears the recorded failures that the comparison has resolved
 		return err
 	}
+	if err := s.pruneErasures(ctx); err != nil {
+		return err
+	}
 	s.withState(func(state *replication.State) {
 		if state.Comparing == c {
 			c.After = ""
@@ -153,6 +156,7 @@ func (s *session) runCompared(ctx context.Context, c *replication.Comparison, jo
 		s.withState(func(*replication.State) {
 			c.Bytes, c.Mended, c.Refused = c.Bytes+j.bytes, c.Mended+j.writes, c.Refused+int64(len(j.refused))
 			c.Ahead, c.Fetched = c.Ahead+j.ahead, c.Fetched+j.fetched
+			c.Erased += j.erased
 			if j.extra && j.fetched > 0 {
 				c.Extra--
 			}

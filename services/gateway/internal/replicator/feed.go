@@ -61,10 +61,12 @@ func (s *session) Deliver(ctx context.Context, entries []outbox.Entry) outbox.Ou
 
 // maxProbeAge returns how old the last query of the target's capabilities (the probe) may be before
 // jobs run. A change that was replicated from another store requires a fresh probe, because the
-// change may be the first sign that the target has started to replicate to the local bucket.
+// change may be the first sign that the target has started to replicate to the local bucket. So does
+// a deletion, which needs an erasure in that case.
 func (s *session) maxProbeAge(jobs []*job) time.Duration {
-	replica := func(c replication.Change) bool { return c.Replica }
-	if !s.mutual() && slices.ContainsFunc(jobs, func(j *job) bool { return slices.ContainsFunc(j.changes, replica) }) {
+	mayErase := s.mode == replication.Replicas && s.target.IsHangar()
+	concerned := func(c replication.Change) bool { return c.Replica || mayErase && c.Kind == replication.Removed }
+	if !s.mutual() && slices.ContainsFunc(jobs, func(j *job) bool { return slices.ContainsFunc(j.changes, concerned) }) {
 		return s.timing.busy
 	}
 	return probeValidity

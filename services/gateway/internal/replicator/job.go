@@ -46,6 +46,8 @@ type job struct {
 	// The field `ahead` counts the changes that were not replicated because the target has newer
 	// data. The field `fetched` counts the versions copied back from the target.
 	ahead, fetched int64
+	// erased counts the versions that were not sent because the target has erased them.
+	erased int64
 }
 
 // runJobs runs jobs concurrently, and calls the given callback for each job that succeeds. The

@@ -8,6 +8,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/threeway"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/wire/remote"
@@ -35,10 +36,17 @@ func (j *job) replica(ctx context.Context, c replication.Change) error {
 	}
 
 	atTarget, err := j.target.Head(ctx, j.key, o.VersionID)
+	if err != nil {
+		return err
+	}
+	verdict, err := j.compareVersion(ctx, o, atTarget)
 	switch {
 	case err != nil:
 		return err
-	case atTarget != nil && isReplicaOf(&atTarget.Version, &o.Info):
+	case verdict == threeway.DestinationDeleted:
+		j.erased++
+		return nil
+	case verdict == threeway.Equal:
 		if o.DeleteMarker || rule.SkipReplicaChanges && o.Replica {
 			return nil
 		}
@@ -72,6 +80,9 @@ func isReplicaOf(atTarget *remote.Version, o *objects.Info) bool {
 // removeReplica deletes the replica of a deleted version, if the rule replicates deletions.
 func (j *job) removeReplica(ctx context.Context, c replication.Change) error {
 	if rule := j.rules.ForKey(j.key); rule == nil || !rule.Deletes && (!c.Marker || !rule.Markers) {
+		if j.sharesErasures() {
+			return j.route.RecordErasure(ctx, j.key, c)
+		}
 		return nil
 	}
 	atTarget, err := j.target.Head(ctx, j.key, c.Version)

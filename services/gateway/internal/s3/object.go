@@ -126,7 +126,7 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 		return a.veeamFile(c)
 	}
 	if err != nil {
-		return nil, c.readFailed(err, &info)
+		return nil, c.reportErasure(c.readFailed(err, &info))
 	}
 	c.recordEncryption(info.Sealed, info.Metadata.KeyName)
 	resp := c.response(http.StatusOK, 9+len(info.Metadata.User))

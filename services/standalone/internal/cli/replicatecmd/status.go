@@ -157,9 +157,10 @@ func replicateCompare(c *command.CLI) *cobra.Command {
 		Use: "compare BUCKET [TARGET]", Short: "Compare a target with its bucket, and send the missing changes", Args: cobra.RangeArgs(1, 2),
 		Long: `Compare the versions, delete markers, tags, retention and legal holds of both
 buckets, and send the ones that the target lacks. Versions that only the target has
-are kept. The comparison continues if you interrupt the command. The command fails
-if the target is unreachable, if a change cannot be copied, or if the target has
-newer data than a restored bucket.`,
+are kept, and versions that were deleted at a two-way target are not sent again.
+The comparison continues if you interrupt the command. The command fails if the
+target is unreachable, if a change cannot be copied, or if the target has newer data
+than a restored bucket.`,
 		Example: "  hangar replicate compare photos",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if force {
@@ -170,7 +171,7 @@ newer data than a restored bucket.`,
 	}
 
 	cmd.Flags().BoolVar(&background, "no-wait", false, "start the comparison, and do not wait for it")
-	cmd.Flags().BoolVar(&force, "force", false, "overwrite newer copies and copies from other buckets; a target without versioning loses them permanently")
+	cmd.Flags().BoolVar(&force, "force", false, "resend deleted versions, and overwrite newer copies and copies from other buckets; a target without versioning loses them permanently")
 	return cmd
 }
 
@@ -256,6 +257,9 @@ func printCompared(p *terminal.Page, s *adminv2.ReplicationStatus) {
 	p.Line("Compared ", terminal.Plural(c.Versions, "version"), " (", terminal.Bytes(c.Bytes), ") with ", s.Target.Name, ": ", terminal.Count(c.Mended), " repaired")
 	if c.Fetched > 0 {
 		p.Line("Fetched ", terminal.Plural(c.Fetched, "change"), " from the target")
+	}
+	if c.Erased > 0 {
+		p.Line("Clients of the target have deleted ", terminal.Plural(c.Erased, "version"), " that this bucket keeps; nothing was sent back")
 	}
 	if c.Extra > 0 {
 		p.Line("Only the target has ", terminal.Plural(c.Extra, "object"), "; nothing was deleted")
