@@ -75,8 +75,8 @@ type Teller struct {
 	now    func() time.Time
 	origin Identity
 	// targetIDs lists all replication targets of the object. The field `readers` lists the outbox
-	// reader names of the targets that have room in their outbox.
-	targetIDs, readers []string
+	// reader names of the targets that have room in their outbox, and `full` those of the others.
+	targetIDs, readers, full []string
 
 	// These fields describe the latest attempt at the write: either a change to the object's
 	// versions, or a value that replaces the whole row.
@@ -92,7 +92,10 @@ func Tell(ctx context.Context, origin Identity, m *outbox.Meter, targets []strin
 		t.origin = origin
 	}
 	for _, id := range targets {
-		if reader := waitingReader(id); !m.Full(ctx, at.Bucket, reader) {
+		reader := waitingReader(id)
+		if m.Full(ctx, at.Bucket, reader) {
+			t.full = append(t.full, reader)
+		} else {
 			t.readers = append(t.readers, reader)
 		}
 	}
@@ -102,7 +105,7 @@ func Tell(ctx context.Context, origin Identity, m *outbox.Meter, targets []strin
 // Notes returns the outbox records for the metaapi.Scope of the write: the given ones, which may be
 // nil, and those for the replication targets.
 func (t *Teller) Notes(others metaapi.Notes) metaapi.Notes {
-	if len(t.readers) == 0 {
+	if len(t.readers)+len(t.full) == 0 {
 		return others
 	}
 	return func(now *metaapi.Value) []register.Note {
@@ -131,7 +134,7 @@ func (t *Teller) Deciding(decide func(*versions.Change) error) func(*versions.Ch
 // committed. Errors: Indeterminate.
 func (t *Teller) Late(ctx context.Context, rows metaapi.Rows, targets []string, tag register.Tag) error {
 	late := *t
-	late.readers = nil
+	late.readers, late.full = nil, nil
 	for _, id := range targets {
 		if !slices.Contains(t.targetIDs, id) {
 			late.readers = append(late.readers, waitingReader(id))
@@ -149,12 +152,16 @@ func (t *Teller) Late(ctx context.Context, rows metaapi.Rows, targets []string, 
 }
 
 func (t *Teller) notes() (all []register.Note) {
-	if len(t.readers) == 0 {
+	if len(t.readers)+len(t.full) == 0 {
 		return nil
 	}
 	for i, c := range t.changes() {
 		c.Time = t.now().UTC()
-		for _, reader := range t.readers {
+		readers := t.readers
+		if c.Kind == Removed { // the comparison that follows an overflow finds every other kind of change
+			readers = slices.Concat(readers, t.full)
+		}
+		for _, reader := range readers {
 			if note, err := outbox.Leave(reader, i, &c); err == nil { // encoding strings and numbers cannot fail
 				all = append(all, note)
 			}
