@@ -121,7 +121,7 @@ func copiesLatest(t *testing.T, from, to *side) {
 	from.put("b", "b")
 	from.remove("b", nil)
 	from.put("c", "c")
-	w := from.replicateCounted(to)
+	w := from.replicate(to)
 	if status := from.awaitState("current"); status.Mode != "latest" || status.CopiedVersions != 2 {
 		t.Errorf("got %+v, want mode latest with 2 copied versions", status)
 	}
@@ -264,7 +264,7 @@ func copiesManyPages(t *testing.T, from, to *side) {
 	}
 
 	from.put("next", "x")
-	from.replicateCounted(to)
+	from.replicate(to)
 	if status := from.awaitState("current"); status.CopiedVersions != 1011 {
 		t.Errorf("got %+v, want 1011 copied versions", status)
 	}
@@ -272,7 +272,7 @@ func copiesManyPages(t *testing.T, from, to *side) {
 }
 
 func namesWhatCannotBeCopied(t *testing.T, from, to *side) {
-	from.replicateCounted(to)
+	from.replicate(to)
 	secret := content(3, 32)
 	digest := md5.Sum(secret)
 	private := from.put("private", "x", func(in *s3.PutObjectInput) {

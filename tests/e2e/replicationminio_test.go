@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -78,14 +77,13 @@ func replicatesByMC(t *testing.T, from, to *side, home string) {
 	from.keepVersions()
 	from.put("there", "1")
 	mc("applied", "replicate add "+ours+" --id all --priority 1 --bandwidth 100M --remote-bucket "+remote(to))
-	existing := from.awaitState("current").CopiedVersions // may lack cancelled uploads: see replicateCounted
 	from.put("there", "2", func(in *s3.PutObjectInput) { in.Tagging = aws.String("a=b") })
 	from.remove("there", nil)
 	from.agree(to, true, "after mc replicate add")
 	mc("applied", "replicate add "+ours+"/docs --id tagged --priority 2 --tags a=b --replicate existing-objects --remote-bucket "+remote(to))
 	mc("Tags: a=b", "replicate ls "+ours)
-	from.await("counted", func(s targetStatus) bool { return s.CopiedVersions == existing+1 })
-	mc(fmt.Sprint(existing+1, " objects"), "replicate status "+ours)
+	from.await("counted", func(s targetStatus) bool { return s.CopiedVersions == 3 })
+	mc("3 objects", "replicate status "+ours)
 	mc("online", "replicate status "+ours)
 	mc("applied", "replicate update "+ours+" --id tagged --state disable")
 	mc("removed", "replicate rm "+ours+" --id tagged")

@@ -235,16 +235,6 @@ func (s *side) replicate(to *side, args ...string) *wire {
 	return w
 }
 
-// replicateCounted is replicate for tests that count the copied versions. Adding a target changes its
-// configuration twice, which cancels the uploads that have begun in between, and a cancelled upload is
-// not counted even if it has arrived. So this adds the target paused.
-func (s *side) replicateCounted(to *side) *wire {
-	s.t.Helper()
-	w := s.replicatePaused(to)
-	s.says("Replication of "+s.bucket+" sends", "limit", "off")
-	return w
-}
-
 // replicatePaused sets up replication with a bandwidth limit of 0 for this hour and the next.
 func (s *side) replicatePaused(to *side) *wire {
 	s.t.Helper()

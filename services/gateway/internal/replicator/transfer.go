@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/wire/remote"
@@ -33,7 +34,10 @@ func (j *job) send(ctx context.Context, o *objects.Original, d *remote.Object) e
 		}
 	}
 
+	ctx, meter, done := j.uploadContext(ctx)
+	defer done()
 	src := j.contentOf(ctx, o)
+	src.Meter = meter
 	_, err := j.target.Copy(ctx, d, src)
 	if remote.WrongDigest(err) && src.ETag != "" { // a replica keeps the ETag of its original, which need not be an MD5
 		src.ETag = ""
@@ -48,6 +52,38 @@ func (j *job) send(ctx context.Context, o *objects.Original, d *remote.Object) e
 	j.writes++
 	j.recovered()
 	return err
+}
+
+// uploadContext returns the context of an upload, and the wrapper for its content. When a change of the
+// configuration ends the session, no more content is sent, but a request that was sent completely may
+// await its response. The target stores that version anyway, and only the response lets it be counted.
+func (s *session) uploadContext(work context.Context) (_ context.Context, meter func(io.Reader) io.Reader, done func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(work))
+	stop := context.AfterFunc(work, func() {
+		if errors.Is(context.Cause(work), errChanged) {
+			patience.Doze(ctx, s.timing.lease/2, nil) // the lease is no longer renewed
+		}
+		cancel()
+	})
+
+	meter = func(r io.Reader) io.Reader { return &abortingReader{s.limitBandwidth(work, r), work, cancel} }
+	return ctx, meter, func() { stop(); cancel() }
+}
+
+// abortingReader calls abort instead of returning content once its context has ended.
+type abortingReader struct {
+	r     io.Reader
+	ctx   context.Context
+	abort func()
+}
+
+func (a *abortingReader) Read(p []byte) (int, error) {
+	n, err := a.r.Read(p)
+	if n > 0 && a.ctx.Err() != nil {
+		a.abort()
+		return 0, a.ctx.Err()
+	}
+	return n, err
 }
 
 func incomplete(err error) bool {
@@ -65,7 +101,6 @@ func (j *job) contentOf(ctx context.Context, o *objects.Original) *remote.Source
 			}
 			return j.read(ctx, o, s, func(r io.Reader) error { return use(r, s.Length) })
 		},
-		Meter: func(r io.Reader) io.Reader { return j.limitBandwidth(ctx, r) },
 		// A multipart upload keeps the tags and locks that it was created with, so an upload may be
 		// resumed only for the same tags and locks.
 		Uploads: uploads{j, fmt.Sprint(markOf(&o.Info), o.Modified.UnixMilli(), o.Changed, o.Tags)},
