@@ -145,7 +145,10 @@ func (j *job) reconcileVersion(ctx context.Context, c replication.Change) error 
 	}
 
 	atTarget.Modified = c.Time // the time from the listing is more precise
-	from := j.originalOf(atTarget)
+	from, err := j.provenanceOf(ctx, atTarget)
+	if err != nil {
+		return err
+	}
 	late, known := j.arrivedSinceBackup(atTarget)
 	if known && !late {
 		return nil
@@ -252,19 +255,9 @@ func (j *job) hasEqualVersion(ctx context.Context, atTarget *remote.Head, theirs
 		}
 		var o *objects.Original
 		o, readErr = j.original(ctx, v.VersionID) // a listing has no metadata
-		return readErr == nil && o != nil && sameMetadata(&o.Metadata, &theirs)
+		return readErr == nil && o != nil && sameMetadata(&o.Metadata, theirs, atTarget)
 	})
 	return found != nil, errors.Join(err, readErr)
-}
-
-// sameMetadata compares the metadata of a local version with that of a version at the target. It
-// allows for stores that add a default Content-Type, or drop Expires and redirects.
-func sameMetadata(ours, theirs *objects.Metadata) bool {
-	if ours.ContentType != "" && ours.ContentType != theirs.ContentType {
-		return false
-	}
-	return maps.Equal(ours.User, theirs.User) && ours.CacheControl == theirs.CacheControl && ours.ContentDisposition == theirs.ContentDisposition &&
-		ours.ContentEncoding == theirs.ContentEncoding && ours.ContentLanguage == theirs.ContentLanguage
 }
 
 func withoutHyphens(id string) string { return strings.ReplaceAll(id, "-", "") }
@@ -313,7 +306,18 @@ func (j *plainJob) checkOverwrite(ctx context.Context, latest *objects.Original)
 		return nil
 	}
 
-	from := j.originalOf(atTarget)
+	from, err := j.provenanceOf(ctx, atTarget)
+	if err != nil {
+		return err
+	}
+	rollback, err := j.rolledBack(ctx, atTarget, latest)
+	if err != nil {
+		return err
+	}
+	if rollback {
+		from = provenance{modified: atTarget.Modified}
+	}
+
 	newer := j.isNewer(atTarget, from, latest)
 	// An older object that arrived late has either replaced the local one, or was delayed on its way.
 	undated := !newer && latest != nil && j.restored() && atTarget.Modified.After(j.remote.RestoredFrom) && atTarget.Modified.After(latest.Modified)
@@ -337,14 +341,14 @@ func (j *plainJob) hasCurrent(ctx context.Context, atTarget *remote.Head, from p
 		return j.hasOriginal(ctx, atTarget, from)
 	}
 	theirs := j.metadataOf(atTarget, from)
-	return latest != nil && latest.Size == atTarget.Size && latest.ETag == atTarget.ETag && sameMetadata(&latest.Metadata, &theirs), nil
+	return latest != nil && latest.Size == atTarget.Size && latest.ETag == atTarget.ETag && sameMetadata(&latest.Metadata, theirs, atTarget), nil
 }
 
 // isNewer reports whether the target's current object was written after the latest local version.
 // Unless the bucket was restored, the only evidence is the original's time that replication stored
 // in the copy's metadata (see mark.go).
 func (j *job) isNewer(atTarget *remote.Head, from provenance, latest *objects.Original) bool {
-	switch marked := !markIn(atTarget).made().IsZero(); {
+	switch marked := from.id != "" && !markIn(atTarget).made().IsZero(); {
 	case latest == nil:
 		return j.restored() && (j.sinceBackup(from.modified) || j.sinceBackup(atTarget.Modified))
 	case marked:

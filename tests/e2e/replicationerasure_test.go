@@ -1,0 +1,108 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// TestTwoWayReplicationKeepsErasures deletes versions by their ids at one of two sites that do not
+// replicate permanent deletions.
+func TestTwoWayReplicationKeepsErasures(t *testing.T) {
+	t.Parallel()
+	a, b := sideOn(t, harness.Start(t), "files", withoutVersions), sideOn(t, harness.Start(t), "files", withVersions)
+	a.put("null", "from before versioning")
+	a.keepVersions()
+	a.put("own", "stays")
+	own, theirs, queued := a.put("own", "secret"), b.put("theirs", "secret"), a.put("queued", "secret")
+	toB := a.replicate(b)
+	b.replicate(a)
+	b.awaitState("current")
+	a.agree(b, true, "at first")
+
+	a.remove("null", new("null"))
+	a.remove("own", own)
+	a.remove("theirs", theirs)
+	a.awaitState("current")
+	toB.cut()
+	a.remove("queued", queued)
+	want := a.inventory(true)
+
+	b.tag("theirs", theirs, "changed")
+	b.says("have deleted 4 versions", "compare")
+	a.wantInventory(want, "after a comparison")
+
+	toB.join()
+	a.says(" 0 repaired", "compare")
+	b.says("have deleted 4 versions", "compare")
+	a.wantInventory(want, "after comparisons at both sites")
+	if keys := b.keys(); keys != "null own queued theirs" {
+		t.Errorf("the other site has %q, want all objects", keys)
+	}
+
+	b.says(" 4 repaired", "compare", "--force")
+	a.agree(b, true, "after a forced comparison")
+}
+
+// While the source is down, clients change objects at the target in ways that keep the metadata by which
+// a copy names its original.
+func TestRestoreKeepsEditsAtTheTarget(t *testing.T) {
+	t.Parallel()
+	old, target, location := harness.Start(t), harness.Start(t), t.TempDir()
+	var sources, targets []*side
+	for name, kinds := range map[string][2]int{"history": {withVersions, withVersions}, "latest": {withVersions, withoutVersions}, "plain": {withoutVersions, withoutVersions}} {
+		from, to := sideOn(t, old, name, kinds[0]), sideOn(t, target, name, kinds[1])
+		w := newWire(t, to.endpoint())
+		w.plain.Store(true)
+		from.replicateOver(w, to)
+		from.put("rollback", "good")
+		from.awaitState("current")
+		for _, key := range []string{"content", "header", "rollback"} {
+			from.put(key, "old")
+		}
+		from.awaitState("current")
+		sources, targets = append(sources, from), append(targets, to)
+	}
+	hangarOn(t, old, 0, "backup", location, "--new")
+	old.Stop()
+
+	for _, to := range targets {
+		keepMark := func(in *s3.PutObjectInput) {
+			in.Metadata = require.Value(to.HeadObject(to.ctx, &s3.HeadObjectInput{Bucket: in.Bucket, Key: in.Key}))(t).Metadata
+		}
+		to.put("content", "new", keepMark)
+		to.put("header", "old", keepMark, func(in *s3.PutObjectInput) { in.CacheControl = new("no-store") })
+		if to.bucket == "history" {
+			versions := require.Value(to.ListObjectVersions(to.ctx, &s3.ListObjectVersionsInput{Bucket: &to.bucket, Prefix: new("rollback")}))(t).Versions
+			source := "history/rollback?versionId=" + *versions[1].VersionId
+			require.Value(to.CopyObject(to.ctx, &s3.CopyObjectInput{Bucket: &to.bucket, Key: new("rollback"), CopySource: &source, MetadataDirective: types.MetadataDirectiveCopy}))(t)
+		}
+	}
+	current := func(s *side) string {
+		return strings.Join([]string{s.describe(new("content"), nil), s.describe(new("header"), nil), s.describe(new("rollback"), nil)}, "\n")
+	}
+
+	var wanted []string
+	for _, to := range targets {
+		wanted = append(wanted, current(to))
+	}
+	s := harness.Start(t)
+	hangarOn(t, s, 0, "restore", location)
+	hangarOn(t, s, 0, "promote")
+	for i, from := range sources {
+		from = from.on(s)
+		from.awaitState("ahead")
+		from.says("Fetched", "fetch")
+		from.awaitState("current")
+		for name, bucket := range map[string]*side{"source": from, "target": targets[i]} {
+			if got := current(bucket); got != wanted[i] {
+				t.Errorf("%s: the %s has\n%s\nwant\n%s", from.bucket, name, got, wanted[i])
+			}
+		}
+	}
+}
