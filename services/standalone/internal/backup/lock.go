@@ -31,8 +31,9 @@ var ErrLocked = errors.New("another backup or prune is running")
 
 var errLockLost = errors.New("this run was paused for so long that another one has taken over its lock: run it again")
 
-// lockName matches the name of a lock file: the id of its run, and a serial number or the suffix of endMarker.
-var lockName = regexp.MustCompile(`^` + locksFolder + `/([A-Z2-7]+)-(\d+|ended)$`)
+// lockName matches the name of a lock file: the id of its run, and a serial number, which in a
+// read lock follows readerMark, or the suffix of endMarker.
+var lockName = regexp.MustCompile(`^` + locksFolder + `/([A-Z2-7]+)-(` + readerMark + `?\d+|ended)$`)
 
 // endMarker names the file that declares the lock files of a run stale. It sorts after them.
 func endMarker(id string) string { return locksFolder + "/" + id + "-ended" }
@@ -90,9 +91,8 @@ func (l *lease) hold(ctx context.Context) error {
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// The monotonic clock stops while a machine is suspended, and the wall clock can be set back.
 	now := time.Now()
-	if max(now.Sub(l.renewed), now.Round(0).Sub(l.renewed)) < lockRenewal {
+	if l.fresh(now) {
 		return nil
 	}
 
@@ -131,9 +131,23 @@ func (l *lease) hold(ctx context.Context) error {
 	return nil
 }
 
-func (l *lease) list(ctx context.Context) (map[string]File, error) {
+// fresh reports whether the lock file needs no renewal yet. The caller holds l.mu.
+func (l *lease) fresh(now time.Time) bool {
+	// The monotonic clock stops while a machine is suspended, and the wall clock can be set back.
+	return max(now.Sub(l.renewed), now.Round(0).Sub(l.renewed)) < lockRenewal
+}
+
+// timeLeft returns how long the lock file of a run stays valid. The result is not positive if it is stale.
+func timeLeft(locks map[string]File, name, id string, now time.Time) time.Duration {
+	if _, ended := locks[endMarker(id)]; ended || hasExited(id) {
+		return 0
+	}
+	return lockTTL - now.Sub(locks[name].Modified)
+}
+
+func listLocks(ctx context.Context, p Repository) (map[string]File, error) {
 	locks := map[string]File{}
-	err := l.repository.List(ctx, locksFolder, func(f File) { locks[f.Name] = f })
+	err := p.List(ctx, locksFolder, func(f File) { locks[f.Name] = f })
 	return locks, err
 }
 
@@ -150,7 +164,7 @@ func (l *lease) repositoryTime() time.Time {
 
 // checkOthers fails if another run holds the lease or has held it meanwhile. It removes stale locks.
 func (l *lease) checkOthers(ctx context.Context, next string) error {
-	locks, err := l.list(ctx)
+	locks, err := listLocks(ctx, l.repository)
 	var holder string
 	if _, exists := locks[sharedLock]; exists && err == nil {
 		holder, err = l.sharedHolder(ctx)
@@ -179,11 +193,12 @@ func (l *lease) checkOthers(ctx context.Context, next string) error {
 			continue
 		}
 
-		_, ended := locks[endMarker(id)]
-		if left := lockTTL - now.Sub(locks[name].Modified); left > 0 && !ended && !hasExited(id) {
+		left := timeLeft(locks, name, id, now)
+		if left <= 0 {
+			stale = append(stale, name)
+		} else if !isReadLock(name) {
 			return fmt.Errorf("%s: %w; if it has crashed, its lock expires in %s", l.repository, ErrLocked, left.Round(time.Second))
 		}
-		stale = append(stale, name)
 	}
 
 	// One refusal ends the cleanup, which keeps a marker as long as its lock files.

@@ -156,6 +156,9 @@ func Prune(ctx context.Context, p Repository, keep time.Duration, forget []int, 
 		}
 		return cmp.Or(s.prune(ctx, drop, true), s.saveDamage(ctx))
 	})
+	if err == nil && s.log.Report().Of(pruningPostponed).Count > 0 {
+		err = errRestoring
+	}
 	return s.log.Report(), err
 }
 
@@ -183,6 +186,12 @@ func (s *session) unreadIndex() *index {
 // prune deletes backups, and then the files that no other backup refers to. Finding these files is
 // costly, so without the flag thorough it is done only if a row has become unreferenced.
 func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error {
+	if len(drop) > 0 { // a restore may have to be repeated, so its index stays too
+		if postponed, err := s.postponePruning(ctx); err != nil || postponed {
+			return err
+		}
+	}
+
 	before := rowFilesOf(s.backups)
 	for _, x := range drop {
 		if err := s.recordDeletion(backupPruned, s.dropIndex(ctx, x)); err != nil {
@@ -254,6 +263,12 @@ func (s *session) sweep(ctx context.Context, due bool) error {
 		}
 	}); err != nil {
 		return err
+	}
+
+	if len(unused) > 0 {
+		if postponed, err := s.postponePruning(ctx); err != nil || postponed {
+			return err
+		}
 	}
 
 	err := forEach(ctx, parallelBlocks, unused, func(ctx context.Context, name string) error {

@@ -80,6 +80,7 @@ type Differing struct {
 // restoreRun is the state of one call of Restore.
 type restoreRun struct {
 	from    Repository
+	lock    *readLock
 	to      Store
 	options RestoreOptions
 	backup  *Backup
@@ -104,7 +105,15 @@ type restoreRun struct {
 // the store's backups are marked, so that they do not take the place of the real one.
 func Restore(ctx context.Context, from Repository, to Store, o RestoreOptions) (out Restored, err error) {
 	s := newSession(from)
-	if err := s.open(ctx); err != nil {
+	if s.format, err = checkRepository(ctx, from); err != nil {
+		return out, err
+	}
+
+	raw, _ := unwrap(from)
+	lock := &readLock{lease: newLease(raw), log: &s.log}
+	defer lock.release(ctx)
+	lock.renew(ctx)
+	if s.history, err = readHistory(ctx, from); err != nil {
 		return out, err
 	}
 
@@ -118,7 +127,7 @@ func Restore(ctx context.Context, from Repository, to Store, o RestoreOptions) (
 		return out, err
 	}
 
-	r := &restoreRun{from: from, to: to, options: o, log: &s.log, slots: semaphore.NewWeighted(parallelBlocks), absent: map[string]bool{}}
+	r := &restoreRun{from: from, lock: lock, to: to, options: o, log: &s.log, slots: semaphore.NewWeighted(parallelBlocks), absent: map[string]bool{}}
 	if r.backup, _, err = s.read(ctx, from, x.file); err != nil {
 		return out, err
 	}

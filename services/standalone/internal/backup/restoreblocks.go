@@ -73,6 +73,7 @@ func (r *restoreRun) readable(ctx context.Context, lists []list) (bool, error) {
 				return false, err
 			}
 			for some := range slices.Chunk(p.all(), referenceBatch) {
+				r.lock.renew(ctx)
 				if missing, err := r.to.reference(ctx, lists[i].owner, some); err != nil || len(missing) > 0 {
 					return false, err
 				}
@@ -115,6 +116,7 @@ func (r *restoreRun) content(ctx context.Context, lists []list) (sent bool, err 
 // manifest references them. Only the blocks that the store cannot read are sent.
 func (r *restoreRun) blocks(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) (sent bool, err error) {
 	for some := range slices.Chunk(hashes, referenceBatch) {
+		r.lock.renew(ctx)
 		missing, err := r.to.reference(ctx, owner, some)
 		if err != nil {
 			return sent, err

@@ -31,6 +31,7 @@ func (r *restoreRun) importRecords(ctx context.Context, records []control.Record
 }
 
 func (r *restoreRun) importBatch(ctx context.Context, records []control.Record) error {
+	r.lock.renew(ctx)
 	whole := r.options.Bucket == ""
 	answer, err := r.to.importRecords(ctx, adminapi.ControlRecords{
 		Cluster: r.backup.Cluster, Records: records, Revive: r.options.Revive || !whole, Settings: r.options.Settings,

@@ -59,6 +59,7 @@ func plainRows(pending []*pendingRow) (rows []adminapi.Row) {
 
 // file restores the selected rows of one row file.
 func (r *restoreRun) file(ctx context.Context, bucket object.BucketID, versioned bool, f RowFile) error {
+	r.lock.renew(ctx)
 	all, err := readLines[adminapi.Row](ctx, r.from, rowsFile(f.Name))
 	if err != nil {
 		return r.recordFailure(r.names.bucket(bucket)+"/"+rowsFile(f.Name), err)
@@ -153,6 +154,7 @@ func (r *restoreRun) restoreVersions(ctx context.Context, rows []*pendingRow) er
 // plan decides whether a row must be written, and which manifests and blocks must be sent first. It
 // records the outcome of a row that needs no write.
 func (r *restoreRun) plan(ctx context.Context, row *pendingRow) (write bool, send []list, err error) {
+	r.lock.renew(ctx)
 	m := row.match
 	if m.Obstacle == adminapi.RowUnversioned || m.Obstacle == adminapi.RowKept && !r.options.Overwrite {
 		return false, nil, r.recordOutcome(ctx, row, m.Obstacle)

@@ -17,7 +17,7 @@ const sharedLock = locksFolder + "/SHARED-0"
 
 // chooseFile selects sharedLock if an ended run has left a lock file that this run cannot delete either.
 func (l *lease) chooseFile(ctx context.Context) error {
-	locks, err := l.list(ctx)
+	locks, err := listLocks(ctx, l.repository)
 	if err != nil {
 		return err
 	}
