@@ -151,6 +151,8 @@ type (
 		MissingKey string `json:"missingKey,omitempty"`
 		// Expiring is true if the bucket's lifecycle rules are about to delete the version.
 		Expiring bool `json:"expiring,omitempty"`
+		// Deleting is true if the version was deleted, and its content may be about to be removed.
+		Deleting bool `json:"deleting,omitempty"`
 	}
 
 	// RowsImport is the request to write rows of a backup.

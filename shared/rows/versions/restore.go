@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
 )
@@ -71,11 +72,35 @@ type Match struct {
 	Lost bool
 	// Occupied is set if the bucket is not versioned, and has a different object under the key.
 	Occupied bool
+	// Written is set if the version is absent, but its object exists or has left a tombstone.
+	Written bool
 }
 
 // Match looks up the store's counterpart of a version in a backup.
 func (s Store) Match(ctx context.Context, at Location, saved *Saved, versioned bool) (Match, error) {
 	return s.match(ctx, at, versioned, func(c *Change) (*record.ObjectHead, error) { return c.counterpart(saved, versioned) })
+}
+
+// AwaitsTidy reports whether a content row exists that no version uses. The deletion of its version may
+// then still remove it, also after a restore has written it again: see Tidy.
+func (s Store) AwaitsTidy(ctx context.Context, at Location, content object.VersionID) (bool, error) {
+	row, err := s.Rows.Get(ctx, record.ContentOf(at.Bucket, at.Key, content))
+	if fault.Is(err, fault.Corrupt) { // a restore replaces it
+		return false, nil
+	}
+	if err != nil || row.Value == nil {
+		return false, err
+	}
+
+	return retryIfMissing(func() (bool, error) {
+		c, err := s.read(ctx, at)
+		if err != nil {
+			return false, err
+		}
+		used := false
+		err = c.eachContentID(func(id object.VersionID) { used = used || id == content })
+		return !used, err
+	})
 }
 
 // Export looks up a version by its id. Unlike Store.Version, Export reports a missing content row
@@ -92,7 +117,7 @@ func (s Store) match(ctx context.Context, at Location, versioned bool, find func
 		}
 		head, err := find(c)
 		if err != nil || head == nil {
-			return Match{Occupied: !versioned && c.exists}, err
+			return Match{Occupied: !versioned && c.exists, Written: !c.Row.Tag.IsZero()}, err
 		}
 		m.Found = &Found{Row: c.Row, ObjectHead: *head, Latest: head == c.Latest()}
 		m.Found.Content, err = c.contentOf(head)

@@ -53,6 +53,9 @@ func (s *Service) MatchVersions(ctx context.Context, rows []adminapi.Row) ([]adm
 		if m.Occupied {
 			out.Obstacle = adminapi.RowKept
 		}
+		if err == nil && m.Written && versioned && !saved.Marker {
+			out.Deleting, err = s.versionReader().AwaitsTidy(ctx, locationOf(row.RowName), saved.Version)
+		}
 		return out, rowSize(out.Row), err
 	})
 }
@@ -183,14 +186,40 @@ func (s *Service) RestoreRows(ctx context.Context, rows []adminapi.Row, overwrit
 			if isObject(from) {
 				return s.restoreVersions(ctx, at, saved[from:to], overwrite, out[from:to])
 			}
-			out[from], err = s.restoreRow(ctx, &rows[from], overwrite)
+			if metaapi.Table(rows[from].Table) == metaapi.Manifests {
+				out[from], err = s.restoreManifest(ctx, &rows[from])
+			} else {
+				out[from], err = s.restoreRow(ctx, &rows[from], overwrite)
+			}
 			return err
 		})
 	}
 	return out, g.Wait()
 }
 
-// restoreRow writes a row of a table other than Objects.
+// restoreManifest writes a page of a manifest, or keeps the stored one, because manifests are immutable.
+// Either way the row is dated now, as in an upload: a sweep spares young manifests that have no version yet.
+func (s *Service) restoreManifest(ctx context.Context, r *adminapi.Row) (out adminapi.Outcome, err error) {
+	head, err := record.DecodeManifestHead(r.Head)
+	if err != nil {
+		return out, err
+	}
+	head.Written = s.Now()
+
+	_, err = s.Rows.Update(ctx, RowKey(r.RowName), func(current metaapi.Row) (*metaapi.Value, error) {
+		next := metaapi.Value{Body: r.Body, Count: r.Count, Bytes: r.Bytes}
+		out = adminapi.RowWritten
+		if current.Value != nil {
+			next = *current.Value
+			out = adminapi.RowThere
+		}
+		next.Head = head.Append(nil)
+		return &next, nil
+	})
+	return out, err
+}
+
+// restoreRow writes a row of a table other than Objects and Manifests.
 func (s *Service) restoreRow(ctx context.Context, r *adminapi.Row, overwrite bool) (out adminapi.Outcome, err error) {
 	_, err = s.Rows.Update(ctx, RowKey(r.RowName), func(current metaapi.Row) (*metaapi.Value, error) {
 		out = adminapi.RowWritten
@@ -199,7 +228,7 @@ func (s *Service) restoreRow(ctx context.Context, r *adminapi.Row, overwrite boo
 		case bytes.Equal(current.Value.Head, r.Head):
 			out = adminapi.RowThere
 			return nil, errUnchanged
-		case !overwrite || metaapi.Table(r.Table) == metaapi.Manifests: // manifests are immutable
+		case !overwrite:
 			out = adminapi.RowKept
 			return nil, errUnchanged
 		}

@@ -252,8 +252,13 @@ func (s *collector) sweep(ctx context.Context, bucket object.BucketID, prefix, a
 			owners = append(owners, owner)
 		}
 		rows = append(rows, metaapi.Change{
-			Key:    metaapi.RowKey{Table: metaapi.Manifests, Bucket: bucket, Key: e.Key},
-			Decide: func(metaapi.Row) (*metaapi.Value, error) { return nil, nil },
+			Key: metaapi.RowKey{Table: metaapi.Manifests, Bucket: bucket, Key: e.Key},
+			Decide: func(now metaapi.Row) (*metaapi.Value, error) {
+				if now.Value != nil && !bytes.Equal(now.Value.Head, e.Head) { // a restore has written it again
+					return now.Value, nil
+				}
+				return nil, nil
+			},
 		})
 		of = append(of, len(owners)-1)
 	}

@@ -3,11 +3,14 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -124,7 +127,7 @@ func (r *restoreRun) compareItems(ctx context.Context, items []*pendingRow) erro
 func (r *restoreRun) restoreVersions(ctx context.Context, rows []*pendingRow) error {
 	var matched, ready []*pendingRow // ready rows can be written without sending blocks first
 	err := isolate(rows, func(some []*pendingRow) error {
-		matches, err := r.to.match(ctx, plainRows(some))
+		matches, err := r.match(ctx, plainRows(some))
 		for i, m := range matches {
 			some[i].match, matched = m, append(matched, some[i])
 		}
@@ -149,6 +152,28 @@ func (r *restoreRun) restoreVersions(ctx context.Context, rows []*pendingRow) er
 		}
 	}
 	return r.write(ctx, ready...)
+}
+
+// maxTidyDelay exceeds the time in which a deletion removes the content row of its version.
+const maxTidyDelay = 30 * time.Second
+
+var errDeleting = errors.New("a version is being deleted")
+
+// match looks up the store's copies of versions. It waits for deletions of these versions to finish,
+// because they would remove the restored content. Content that stays longer is the leftover of a crash.
+func (r *restoreRun) match(ctx context.Context, rows []adminapi.Row) (matches []adminapi.VersionMatch, err error) {
+	wait := patience.Retry{Delay: 50 * time.Millisecond, MaxDelay: 5 * time.Second, Within: maxTidyDelay, If: func(err error) bool { return errors.Is(err, errDeleting) }}
+	err = wait.Do(ctx, func() (err error) {
+		matches, err = r.to.match(ctx, rows)
+		if err == nil && slices.ContainsFunc(matches, func(m adminapi.VersionMatch) bool { return m.Deleting }) {
+			return errDeleting
+		}
+		return err
+	})
+	if errors.Is(err, errDeleting) {
+		err = ctx.Err()
+	}
+	return matches, err
 }
 
 // plan decides whether a row must be written, and which manifests and blocks must be sent first. It
