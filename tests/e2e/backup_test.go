@@ -201,7 +201,8 @@ func TestBackup(t *testing.T) {
 	}
 	hangarOn(t, s, 0, "restore", elsewhere, "--bucket", harness.Bucket, "--prefix", "in/") // one prefix from the S3 backup
 	hangarOn(t, s, 0, "restore", place)                                                    // the rest from the local backup
-	s.AdminCall("POST", "/v2/DeleteKey?id="+born, nil, nil)                                // the new cluster's initial key
+	hangarOn(t, s, 0, "promote")
+	s.AdminCall("POST", "/v2/DeleteKey?id="+born, nil, nil) // the new cluster's initial key
 	sameObjects(t, "after the restore", everything(ctx, t, c, harness.Bucket), want)
 	if now := settings(t, s); now != set {
 		t.Errorf("buckets and keys are\n%s\nwere\n%s", now, set)

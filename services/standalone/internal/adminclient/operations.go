@@ -114,6 +114,7 @@ var (
 	StartBackup                 = postBody[adminv2.BackupRequest, adminv2.BackupJob]("StartBackup")
 	DeclareBackupDestination    = postBody[adminv2.BackupDeclaration, struct{}]("DeclareBackupDestination")
 	PollBackups                 = postBody[adminv2.BackupPoll, []adminv2.BackupOrder]("PollBackups")
+	PromoteStore                = post[adminv2.Promotion]("PromoteStore")
 	GetBackupSchedule           = get[adminv2.BackupSchedule]("GetBackupSchedule")
 	UpdateBackupSchedule        = postBody[adminv2.BackupSchedule, adminv2.BackupSchedule]("UpdateBackupSchedule")
 	GetApplyState               = postBody[adminv2.ApplyStateRequest, adminv2.ApplyState]("GetApplyState")

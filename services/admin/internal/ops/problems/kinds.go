@@ -92,6 +92,7 @@ var kinds = map[Name]kind{
 	BackupStalled:       {severity: warning, private: true, nextStep: "Check the destination's disk or mount, then restart the backup or its server."},
 	BackupDamaged:       {severity: warning, private: true, nextStep: "Check the destination's disk, and run hangar backup DEST --verify until it finds no damage. If it keeps finding some, back up to a new disk."},
 	BackupUnsafe:        {severity: warning, private: true, nextStep: "Correct the backup's settings. After a move, run: hangar backup OLD-DEST --retire"},
+	Standby:             {severity: warning, private: true, nextStep: "In a restore drill, do nothing. If this store replaces the original, stop that one, and run: hangar promote"},
 	"disk-errors":       {severity: warning, sources: []string{diskerrors.Source}, nextStep: "Check the disk's cable and SMART data, and replace the disk unless you find another cause. To clear the counts, use: hangar worker set disk-errors 0"},
 	DiskSpace:           {severity: warning, nextStep: "Add capacity or delete objects. See docs/operations/disks.md."},
 	NodeRefusingToStart: {severity: warning, nextStep: "Follow the steps in the node's log."},

@@ -63,6 +63,7 @@ func rescueLayout(c *command.CLI, cmd *cobra.Command) error {
 		p.Line()
 		p.Line("  hangar backup /mnt/usb --new       # here")
 		p.Line("  hangar restore /mnt/usb            # there")
+		p.Line("  hangar promote                     # there, once this store is stopped")
 		p.Line()
 		p.Line("Or, after the backup, rebuild this store in place: hangar recover")
 	})
