@@ -117,9 +117,9 @@ func (m *Manager) needsNewRound(v *control.View) bool {
 // node that is down and not yet recorded as behind.
 func (m *Manager) holdReason(v *control.View) string {
 	if v.Layout != nil && v.Layout.OpenLoss() == nil {
-		live := ops.Live(m.Fleet)
+		nodes := m.Fleet.Cached()
 		for _, id := range v.Layout.Meta.Nodes {
-			if !slices.ContainsFunc(live, func(p nodeapi.Node) bool { return p.ID == id }) {
+			if !slices.ContainsFunc(nodes, func(n ops.Node) bool { return n.ID == id && n.Up }) {
 				return fmt.Sprintf("metadata node %s is down: bring it back, or replace it with hangar recover", id)
 			}
 		}
