@@ -13,6 +13,7 @@ func TestHeldSpaceIsShownAndFreedWithConsent(t *testing.T) {
 		const held = "deleted versions still take"
 		content := bucketmodel.Seeded{Seed: 1, Size: blockBytes}
 		var missed *string
+		time.Sleep(collectionTime) // deletions from before the rebuild would stay held
 		first, second := s.machines[0].meta, s.machines[1].meta
 		s.giveUp(first, second, func() { missed = s.putVersion("missed", content) })
 

@@ -32,7 +32,7 @@ func (o *Ops) planFreeSpace(s survey) adminv2.RecoveryPlan {
 		Step: adminv2.StepFreeSpace,
 		ID:   fingerprint(adminv2.StepFreeSpace, s.Current.Loss.Latest().UnixNano()),
 		Findings: []string{
-			fmt.Sprintf("Deleted versions and aborted uploads take %s on the disks.", humanize.IBytes(heldBytes(o.Fleet.Cached()))),
+			fmt.Sprintf("Deleted versions and aborted uploads take %s on the disks. Those from before the rebuild stay until the recovery is complete.", humanize.IBytes(heldBytes(o.Fleet.Cached()))),
 			"A missing write, such as a rewind or the completion of an upload, may need their content. A merge could then not restore it.",
 		},
 		Actions: []string{"Free the blocks of all versions that clients have deleted since the rebuild, or delete from now on."},

@@ -80,7 +80,7 @@ func (o *Ops) lossWarnings(open *catalog.Loss) []string {
 	if held := heldBytes(o.Fleet.Cached()); held > 0 {
 		text += fmt.Sprintf(", and deleted versions still take %s on the disks", humanize.IBytes(held))
 		if !open.FreeDeleted {
-			text += ", which hangar recover --free-space releases"
+			text += " (hangar recover --free-space releases the ones deleted since the rebuild)"
 		}
 	}
 	return []string{text + ". Attach every disk and machine that still works, and run hangar recover. If none is left, add --accept-loss"}
