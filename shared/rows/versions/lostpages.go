@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
@@ -33,6 +34,47 @@ func (s Store) FindLostPages(ctx context.Context, at Location) (LostPages, error
 		}
 	}
 	return lost, nil
+}
+
+// ReadIntact calls read with the store. If that fails because of lost pages, it calls read again with a
+// store that skips them, and returns them.
+func (s Store) ReadIntact(ctx context.Context, at Location, read func(Store) error) (LostPages, error) {
+	err := read(s)
+	if !fault.Is(err, fault.Corrupt) {
+		return nil, err
+	}
+
+	lost, err := s.FindLostPages(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	return lost, read(s.Skipping(at, lost))
+}
+
+// Skipping returns a store that reads the lost pages as empty. It must not change versions.
+func (s Store) Skipping(at Location, lost LostPages) Store {
+	if len(lost) == 0 {
+		return s
+	}
+
+	rows := emptyPages{Rows: s.Rows, keys: map[metaapi.RowKey]bool{}}
+	for id := range lost {
+		rows.keys[record.PageKey(at.Bucket, at.Key, id)] = true
+	}
+	s.Rows = rows
+	return s
+}
+
+type emptyPages struct {
+	metaapi.Rows
+	keys map[metaapi.RowKey]bool
+}
+
+func (e emptyPages) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error) {
+	if e.keys[key] {
+		return metaapi.Row{Value: &metaapi.Value{Body: new(record.HistoryPage).Append(nil)}}, nil
+	}
+	return e.Rows.Get(ctx, key)
 }
 
 func (s Store) unreadablePages(ctx context.Context, at Location) (LostPages, error) {

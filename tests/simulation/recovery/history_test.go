@@ -166,12 +166,18 @@ func TestABackupRestoresAPageThatWasGivenUp(t *testing.T) {
 		ids := s.putHistory(versionsBeforePage, nil)
 		s.mustRun("backup", dir, "--new")
 		ids = append(ids, s.missPage(dead))
-		if output, exitCode := simcli.Run(s.c, "backup", dir); exitCode != 1 || !strings.Contains(output, historyKey+`" in bucket versioned are missing`) {
-			s.t.Errorf("got the exit code %d, want 1 and the key:\n%s", exitCode, output)
+
+		// Further backups have everything else, and name the loss.
+		s.putVersion("beside", inline)
+		if output, exitCode := simcli.Run(s.c, "backup", dir); exitCode != exitPartial || !strings.Contains(output, historyKey+" (version history)") {
+			s.t.Errorf("got the exit code %d, want %d and the key:\n%s", exitCode, exitPartial, output)
 		}
+		require.Value(bucketmodel.Client{S3: s.s3, Bucket: versionedBucket}.Delete(s.t.Context(), "beside"))(s.t)
+		simcli.Run(s.c, "restore", dir, "--bucket", versionedBucket, "--prefix", "beside")
+		s.expectContent(versionedBucket, "beside", inline)
 
 		s.deleteLost()
-		s.mustRun("restore", dir, "--bucket", versionedBucket, "--prefix", historyKey)
+		s.mustRun("restore", dir, "--backup", "1", "--bucket", versionedBucket, "--prefix", historyKey)
 		s.expectHistory(ids)
 		s.mustRun("backup", dir)
 	})

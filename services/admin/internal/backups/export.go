@@ -82,7 +82,14 @@ func (s *Service) exportRow(ctx context.Context, name adminapi.RowName) (*admina
 	if !ok {
 		return nil, fault.New(fault.Invalid, "%.64q is not a version id", name.Sub)
 	}
-	m, err := s.versionReader().Export(ctx, at, id)
+	var m versions.Match
+	lost, err := s.versionReader().ReadIntact(ctx, at, func(store versions.Store) (err error) {
+		m, err = store.Export(ctx, at, id)
+		return err
+	})
+	if err == nil && m.Found == nil && len(lost) > 0 {
+		err = fault.New(fault.Corrupt, "version %s of %q may be in a lost part of the version history", id, at.Key)
+	}
 	return s.matchedRow(at, m), err
 }
 
@@ -94,7 +101,8 @@ type objectListing struct {
 }
 
 // VersionHeads lists the versions and delete markers of a bucket, without bodies. The cursor's Sub
-// is the position of the last listed version, or empty once all versions of the object are listed.
+// is the position of the last listed version, or empty once all versions of the object are listed. A row
+// with Lost stands for the versions in a lost part of a history.
 func (s *Service) VersionHeads(ctx context.Context, after adminapi.RowName) (out adminapi.Heads, err error) {
 	if metaapi.Table(after.Table) != metaapi.Objects {
 		return out, fault.New(fault.Invalid, "only objects have versions")
@@ -146,10 +154,14 @@ func (s *Service) listObject(ctx context.Context, at versions.Location, head, pl
 	}
 
 	heads, more := make([]record.ObjectHead, 1), false
+	var lost versions.LostPages
 	if after == nil && past.Count == 0 {
 		heads[0], err = record.DecodeObjectHead(head)
 	} else {
-		heads, more, err = s.versionReader().List(ctx, at, after, maxVersionsPerPage)
+		lost, err = s.versionReader().ReadIntact(ctx, at, func(store versions.Store) (err error) {
+			heads, more, err = store.List(ctx, at, after, maxVersionsPerPage)
+			return err
+		})
 	}
 	if fault.Is(err, fault.Corrupt) {
 		return l, fault.New(fault.Conflict, "the versions of %q in bucket %s are missing or corrupt: see hangar object lost", at.Key, s.View().BucketLabel(at.Bucket))
@@ -158,6 +170,10 @@ func (s *Service) listObject(ctx context.Context, at versions.Location, head, pl
 		return l, err
 	}
 
+	if len(lost) > 0 {
+		name := adminapi.RowName{Table: uint8(metaapi.Objects), Bucket: at.Bucket, Key: []byte(at.Key), Sub: []byte("history")}
+		l.rows = append(l.rows, adminapi.Row{RowName: name, Lost: true})
+	}
 	for i := range heads {
 		row := s.versionRow(at, &heads[i], nil, i == 0 && after == nil)
 		l.rows = append(l.rows, adminapi.Row{RowName: row.RowName, Head: row.Head, Version: row.Version})

@@ -5,8 +5,6 @@ import (
 	"errors"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
@@ -15,45 +13,10 @@ import (
 
 var errLostHistory = fault.New(fault.Corrupt, "a part of the version history is lost")
 
-// readHistory calls read with the checker's store. If that fails because of lost pages, it calls read
-// again with a store that skips them, and returns them.
-func (c checker) readHistory(ctx context.Context, at versions.Location, read func(versions.Store) error) (versions.LostPages, error) {
-	err := read(c.store)
-	if !fault.Is(err, fault.Corrupt) {
-		return nil, err
-	}
-
-	lost, err := c.store.FindLostPages(ctx, at)
-	if err != nil {
-		return nil, err
-	}
-	return lost, read(c.skipping(at, lost).store)
-}
-
 // skipping returns a checker that reads the lost pages as empty. It must not change versions.
 func (c checker) skipping(at versions.Location, lost versions.LostPages) checker {
-	if len(lost) == 0 {
-		return c
-	}
-
-	rows := emptyPages{Rows: c.store.Rows, keys: map[metaapi.RowKey]bool{}}
-	for id := range lost {
-		rows.keys[record.PageKey(at.Bucket, at.Key, id)] = true
-	}
-	c.store.Rows = rows
+	c.store = c.store.Skipping(at, lost)
 	return c
-}
-
-type emptyPages struct {
-	metaapi.Rows
-	keys map[metaapi.RowKey]bool
-}
-
-func (e emptyPages) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error) {
-	if e.keys[key] {
-		return metaapi.Row{Value: &metaapi.Value{Body: new(record.HistoryPage).Append(nil)}}, nil
-	}
-	return e.Rows.Get(ctx, key)
 }
 
 func historyItem(row position, lost versions.LostPages) item {

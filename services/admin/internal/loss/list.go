@@ -131,7 +131,7 @@ func (c checker) listReported(ctx context.Context, l *catalog.Layout, after stri
 		g.Go(func() error {
 			it := item{position: position{Bucket: r.Bucket, Key: []byte(r.Key)}, upload: r.Content, err: lostBlockError{r.Block, page.node}}
 			var v *versions.Found
-			lost, err := c.readHistory(ctx, it.location(), func(s versions.Store) (err error) {
+			lost, err := c.store.ReadIntact(ctx, it.location(), func(s versions.Store) (err error) {
 				v, err = s.ByID(ctx, it.location(), r.Content)
 				return err
 			})

@@ -125,7 +125,7 @@ func (c checker) itemsOfRow(ctx context.Context, row position, head []byte, belo
 	more := false
 	var lost versions.LostPages
 	if err == nil && metaapi.HasPast(head) {
-		lost, err = c.readHistory(ctx, row.location(), func(s versions.Store) (err error) {
+		lost, err = c.store.ReadIntact(ctx, row.location(), func(s versions.Store) (err error) {
 			heads, more, err = s.List(ctx, row.location(), below, limit)
 			return err
 		})

@@ -71,7 +71,8 @@ func (t *backupRun) bucket(ctx context.Context, id object.BucketID) (Contents, e
 }
 
 // walk lists the objects and K2V items of a bucket, in the chunks that a first backup stores as files.
-func (t *backupRun) walk(ctx context.Context, id object.BucketID, each func([]adminapi.Row) error) error {
+// It passes the lost parts of version histories to onLost, unless that is nil.
+func (t *backupRun) walk(ctx context.Context, id object.BucketID, onLost func(adminapi.Row, error), each func([]adminapi.Row) error) error {
 	var failed error
 	chunks := packer{write: func(rows []adminapi.Row) { failed = cmp.Or(failed, each(rows)) }}
 	for _, table := range []metaapi.Table{metaapi.Objects, metaapi.Items} {
@@ -80,7 +81,13 @@ func (t *backupRun) walk(ctx context.Context, id object.BucketID, each func([]ad
 			if err := cmp.Or(failed, err, t.advance(ctx)); err != nil {
 				return err
 			}
-			chunks.add(page...)
+			for _, r := range page {
+				if !r.Lost {
+					chunks.add(r)
+				} else if onLost != nil {
+					onLost(r, errors.New("a part of the version history is lost: see hangar object lost"))
+				}
+			}
 			at = next
 		}
 	}

@@ -57,7 +57,7 @@ func (t *backupRun) loadBaseline(ctx context.Context, id object.BucketID) (*base
 	}
 
 	chunks := map[RowFile]bool{}
-	if err := t.walk(ctx, id, func(rows []adminapi.Row) error {
+	if err := t.walk(ctx, id, nil, func(rows []adminapi.Row) error {
 		name := nameOfRows(rows)
 		chunks[RowFile{Name: name}] = true
 		b.edges[idOfRow(rows[0])] = name
@@ -235,7 +235,7 @@ func (t *backupRun) diff(ctx context.Context, id object.BucketID, write func([]a
 	}
 
 	fresh := packer{write: write}
-	err = t.walk(ctx, id, func(chunk []adminapi.Row) error {
+	err = t.walk(ctx, id, t.recordLost, func(chunk []adminapi.Row) error {
 		if name := nameOfRows(chunk); base.unchanged[name] {
 			reused = append(reused, RowFile{Name: name})
 			return t.recordSaved(chunk)
