@@ -71,8 +71,7 @@ func TestMergeAfterAClockWasAhead(t *testing.T) {
 	require.Value(w.s3.PutBucketVersioning(t.Context(), &s3.PutBucketVersioningInput{
 		Bucket: &overwritten.bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
 	}))(t)
-	w.hangarFails("exit status 6", "recover", "--yes", "--revive")
-	w.hangar("recover", "--yes", "--accept-loss")
+	w.reviveAll("recover")
 	require.Value(w.read(w.s3, overwritten, nil, missed))(t)
 	checkLatest()
 }

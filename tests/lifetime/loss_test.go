@@ -221,7 +221,22 @@ func (w *world) purge(selected func(name) bool) {
 	}
 }
 
-var doubtfulObject = regexp.MustCompile(`(?m)^ +(revive|keep|doubtful) +` + plainBucket + ` +(\S+)$`)
+var (
+	conflictLine = regexp.MustCompile(`(?m)^ +(revive|conflict) +` + plainBucket + ` +(\S+) +\((\S+) `)
+	planDigest   = regexp.MustCompile(`To confirm .* --plan (\w+)`)
+)
+
+// reviveAll restores the versions that a dry run lists, drops the other conflicts, and returns the list.
+func (w *world) reviveAll(command ...string) string {
+	w.t.Helper()
+	args := append(command, "--revive", "--accept-loss")
+	plan, list := w.hangarStreams(w.servers[0], append(slices.Clip(args), "--dry-run")...)
+	for _, match := range planDigest.FindAllStringSubmatch(plan+list, -1) {
+		args = append(args, "--plan", match[1])
+	}
+	w.hangar(append(args, "--yes")...)
+	return list
+}
 
 // mergeFormerData follows the advice for returned disks. The merge must need no decision, unless a clock
 // was ahead. In that case the clients must be paused, and the operator follows the runbook: a deleted
@@ -235,14 +250,15 @@ func (w *world) mergeFormerData() {
 		return
 	}
 
-	_, list := w.hangarStreams(w.servers[0], append(w.advisedArgs(advice), "--yes", "--revive", "--accept-loss")...)
+	list := w.reviveAll(w.advisedArgs(advice)...)
 	wanted := w.buckets[plainBucket].Current()
-	for _, line := range doubtfulObject.FindAllStringSubmatch(list, -1) {
-		action, n := line[1], name{plainBucket, line[2]}
+	for _, line := range conflictLine.FindAllStringSubmatch(list, -1) {
+		n := name{plainBucket, line[2]}
+		inStore := line[1] == adminv2.MergeRevive || line[3] == adminv2.ConflictDeletedThere
 		switch want := wanted[n.key]; {
-		case action != adminv2.MergeDoubtful && want == deletion:
+		case inStore && want == deletion:
 			w.deleteObject(n)
-		case action == adminv2.MergeDoubtful && want != deletion:
+		case !inStore && want != deletion:
 			w.repeatMissedOverwrite(n, want)
 		}
 	}

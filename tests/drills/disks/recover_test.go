@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -32,6 +33,16 @@ func (m *machine) followAdvice(want string) {
 	} else if !strings.Contains(report, want) || !strings.Contains(report, "exit status 6") {
 		m.t.Fatalf("hangar recover: want exit status 6 and %q", want)
 	}
+}
+
+// revive restores the versions that a first run lists, if there are any.
+func (m *machine) revive() {
+	m.t.Helper()
+	_, err := m.try("recover", "--yes", "--revive")
+	if digest := regexp.MustCompile(`add --plan (\w+)`).FindStringSubmatch(fmt.Sprint(err)); digest != nil {
+		_, err = m.try("recover", "--yes", "--revive", "--plan", digest[1])
+	}
+	require.NoError(m.t, err)
 }
 
 // reboot restarts the server after some changes to its disks.
@@ -124,7 +135,7 @@ func TestEnclosureReturnsInParts(t *testing.T) {
 	require.NoError(t, m.facts.Check(t.Context(), m.client()))
 
 	m.delete("photo-002")
-	m.hangar("recover", "--yes", "--revive")
+	m.revive()
 	m.check()
 	m.awaitLossInHealth(false)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 	"hangar.example/hangar.git/tests/internal/simcli"
@@ -33,15 +34,6 @@ func (s *story) loseChanges(missed, later func()) {
 	s.machines[0].launch()
 	s.machines[1].launch()
 	time.Sleep(reactionTime)
-}
-
-// expectLine runs a merge that must list an object, and leave the recovery incomplete.
-func (s *story) expectLine(action, bucket, key string) {
-	s.t.Helper()
-	r := s.runRecover()
-	if want := strings.Join([]string{action, bucket, key}, " "); r.exitCode != exitPartial || !strings.Contains(strings.Join(strings.Fields(r.output), " "), want) {
-		s.t.Fatalf("got exit code %d, want %d and the line %q", r.exitCode, exitPartial, want)
-	}
 }
 
 // upload is a multipart upload with one part.
@@ -114,8 +106,8 @@ func TestUploadThatIsCompletedOnBothSides(t *testing.T) {
 		s.loseChanges(finishWith(bucketmodel.Seeded{Seed: 1, Size: blockBytes}), finishWith(latest))
 		r := s.runRecover()
 		s.expectContent(u.bucket, u.key, latest)
-		if !strings.Contains(r.output, "Merged: doubtful 1\n") || r.exitCode != exitPartial {
-			s.t.Errorf("got exit code %d, want %d and one doubtful version", r.exitCode, exitPartial)
+		if !strings.Contains(r.output, "1 conflict (same-upload)") || r.exitCode != exitPartial {
+			s.t.Errorf("got exit code %d, want %d and one conflict", r.exitCode, exitPartial)
 		}
 		s.expectExit(0, "--accept-loss")
 	})
@@ -225,9 +217,10 @@ func TestTagsOfUnknownOrderAreListed(t *testing.T) {
 
 				tag := func(value string) func() { return func() { s.setTag(bucket, "retagged", value) } }
 				s.loseChanges(tag("trash"), tag("keep"))
-				s.expectLine("differs", bucket, "retagged")
-				s.expectExit(0, "--accept-loss")
+				id := s.expectConflict(bucket, "retagged", adminv2.ConflictAttributes)
 				s.expectTag(bucket, "retagged", "keep")
+				s.expectExit(0, "--select", id)
+				s.expectTag(bucket, "retagged", "trash")
 			})
 		})
 	}

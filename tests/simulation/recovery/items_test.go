@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/internal/test/require"
@@ -23,17 +24,17 @@ func (s *story) k2v(bucket string) *k2v.Client {
 func TestMergeOfItems(t *testing.T) {
 	const deleted = "deleted"
 	// Each item has a value from before the survivor's outage, from during it, and from after the loss.
-	// An empty one is not written.
-	histories := map[string][3]string{
-		"missed insert":                 {"", "missed", ""},
-		"missed overwrite":              {"old", "missed", ""},
-		"missed deletion":               {"old", deleted, ""},
-		"missed insert after deletion":  {deleted, "missed", ""},
-		"overwritten since":             {"old", "", "new"},
-		"deleted since":                 {"old", "", deleted},
-		"missed, and overwritten since": {"old", "missed", "new"},
-		"missed, and deleted since":     {"old", "missed", deleted},
-		"deleted, and written since":    {"old", deleted, "new"},
+	// An empty one is not written. The merge must give the values in the last column.
+	histories := map[string][4]string{
+		"missed insert":                 {"", "missed", "", "missed"},
+		"missed overwrite":              {"old", "missed", "", "missed"},
+		"missed deletion":               {"old", deleted, "", deleted},
+		"missed insert after deletion":  {deleted, "missed", "", "missed"},
+		"overwritten since":             {"old", "", "new", "new"},
+		"deleted since":                 {"old", "", deleted, deleted},
+		"missed, and overwritten since": {"old", "missed", "new", "new,missed"},
+		"missed, and deleted since":     {"old", "missed", deleted, "missed"},
+		"deleted, and written since":    {"old", deleted, "new", "new"},
 	}
 
 	for _, padding := range []int{0, 2000} {
@@ -41,13 +42,11 @@ func TestMergeOfItems(t *testing.T) {
 			play(t, 3, func(s *story) {
 				ctx, items := s.t.Context(), s.k2v(harness.Bucket)
 				pad := strings.Repeat(" ", padding)
-				want := map[string]string{}
 				writePhase := func(phase int) {
 					for key, values := range histories {
 						if value := values[phase]; value != "" {
 							require.NoError(s.t, items.InsertItem(ctx, "p", key, "", []byte("superseded")))
 							token := require.Value(items.ReadItem(ctx, "p", key))(s.t).Token
-							want[key] = value
 							if value == deleted {
 								require.NoError(s.t, items.DeleteItem(ctx, "p", key, token))
 							} else {
@@ -58,16 +57,21 @@ func TestMergeOfItems(t *testing.T) {
 				}
 
 				writePhase(0)
-				s.loseChanges(func() { writePhase(1) }, func() { writePhase(2) })
+				time.Sleep(replicationTime)
+				require.NoError(s.t, items.InsertItem(ctx, "p", "common to both sides", "", []byte("value")))
+				s.loseChanges(func() {
+					time.Sleep(reactionTime) // until the survivor is known to be behind
+					writePhase(1)
+				}, func() { writePhase(2) })
 				s.expectExit(0)
-				for key, value := range want {
+				for key, values := range histories {
 					item := require.Value(items.ReadItem(ctx, "p", key))(s.t)
 					got := deleted
 					if len(item.Values) > 0 {
-						got = strings.TrimSpace(string(bytes.Join(item.Values, []byte(","))))
+						got = strings.ReplaceAll(string(bytes.Join(item.Values, []byte(","))), " ", "")
 					}
-					if got != value {
-						s.t.Errorf("%s: got %q, want %q", key, got, value)
+					if got != values[3] {
+						s.t.Errorf("%s: got %q, want %q", key, got, values[3])
 					}
 				}
 			})

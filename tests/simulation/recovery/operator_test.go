@@ -33,6 +33,7 @@ var (
 	adviceSpace   = regexp.MustCompile(`(?i)free space`)
 	adviceAttach  = regexp.MustCompile(`Attach (every|any)`)
 	adviceReplace = regexp.MustCompile(`(replace the|Add a) disk or machine`)
+	advicePlan    = regexp.MustCompile(`To confirm .* --plan (\w+)`)
 	adviceRepeat  = regexp.MustCompile(`(?i)run hangar recover again|is safe to repeat`)
 )
 
@@ -65,10 +66,22 @@ func (s *story) await(command <-chan result) result {
 	return <-command
 }
 
+// withPlans adds the digests that a dry run with the same flags shows.
+func (s *story) withPlans(flags ...string) []string {
+	output, _ := simcli.Run(s.c, append([]string{"recover", "--dry-run"}, flags...)...)
+	for _, match := range advicePlan.FindAllStringSubmatch(output, -1) {
+		flags = append(slices.Clip(flags), "--plan", match[1])
+	}
+	return flags
+}
+
 // runRecover runs hangar recover, and checks the promises that hold after every run.
 func (s *story) runRecover(flags ...string) result {
 	s.noteMembers()
 	r := s.await(s.startRecover(flags...))
+	if strings.Contains(r.output, "Read the list above, and add --plan") {
+		r = s.await(s.startRecover(s.withPlans(flags...)...))
+	}
 	s.checkMembers()
 	if s.keyWorks() {
 		s.t.Fatal("VIOLATION: a revoked key is accepted")
@@ -76,7 +89,7 @@ func (s *story) runRecover(flags ...string) result {
 
 	s.lossAccepted = s.lossAccepted || slices.Contains(flags, "--accept-loss")
 	if slices.Contains(flags, "--revive") {
-		s.allowRevival(r.output, adminv2.MergeRevive)
+		s.allowRevival(r.output)
 	}
 	if r.exitCode == 0 {
 		if s.lossAccepted { // the user has then agreed that deletions may be undone
@@ -107,7 +120,7 @@ func (s *story) followAdvice() (lastOutput string) {
 			time.Sleep(reactionTime)
 		case strings.Contains(r.output, "--revive") && !revived:
 			s.checkDeletions()
-			s.allowRevival(r.output, adminv2.MergeDoubtful)
+			s.allowRevival(r.output)
 			flags = []string{"--revive"}
 		case strings.Contains(r.output, "has no versioning, enable it") && s.lossAccepted: // an open loss keeps the evidence
 			s.enableVersioning(harness.Bucket)
@@ -123,10 +136,10 @@ func (s *story) followAdvice() (lastOutput string) {
 	return ""
 }
 
-// listed returns the records that a merge has listed with an action.
-func (s *story) listed(output, action string) (all []*record) {
+// listed returns the records that a merge has listed for a reason.
+func (s *story) listed(output, reason string) (all []*record) {
 	for _, r := range s.records {
-		line := regexp.MustCompile(fmt.Sprintf(`(?m)%s +%s +%s *%s$`, action, r.bucket, r.key, aws.ToString(r.version)))
+		line := regexp.MustCompile(fmt.Sprintf(` %s +%s *%s +\(%s `, r.bucket, r.key, aws.ToString(r.version), reason))
 		if line.MatchString(output) {
 			all = append(all, r)
 		}
@@ -136,8 +149,8 @@ func (s *story) listed(output, action string) (all []*record) {
 
 // repeatDeletions deletes the kept versions that should be gone, and reports whether there were any.
 func (s *story) repeatDeletions(output string) (deleted bool) {
-	for _, r := range s.listed(output, adminv2.MergeKeep) {
-		if r.deleted() && strings.Contains(output, "Delete any that should be gone") {
+	for _, r := range s.listed(output, adminv2.ConflictDeletedThere) {
+		if r.deleted() {
 			require.NoError(s.t, s.send(r, bucketmodel.Deletion))
 			deleted = true
 		}
@@ -145,9 +158,9 @@ func (s *story) repeatDeletions(output string) (deleted bool) {
 	return deleted
 }
 
-// allowRevival records that the operator agrees to the versions listed with an action, even if they were deleted.
-func (s *story) allowRevival(output, action string) {
-	for _, r := range s.listed(output, action) {
+// allowRevival records that the operator agrees to the listed versions, even if they were deleted.
+func (s *story) allowRevival(output string) {
+	for _, r := range s.listed(output, adminv2.ConflictMaybeDeleted) {
 		if !r.deleted() {
 			continue
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 	"hangar.example/hangar.git/tests/internal/simcli"
@@ -81,15 +82,22 @@ func TestOnlyConfirmedVersionsAreRevived(t *testing.T) {
 			require.Value(kept.Delete(ctx, deletedKey))(s.t)
 			require.Until(s.t, "the deletion is doubtful", func() bool {
 				preview, _ := simcli.Run(s.c, "recover", "--dry-run")
-				return strings.Contains(preview, deletedKey)
+				return strings.Contains(preview, deletedKey+"  ("+adminv2.ConflictMaybeDeleted)
 			}, require.Every(20*time.Second), require.Within(15*time.Minute))
 		}
 		client := &http.Client{Transport: &slowConfirmation{next: s.c.HTTP.Transport, meanwhile: deleteMeanwhile}}
-		output, exitCode := simcli.RunWith(s.c, client, "recover", "--yes", "--revive", "--accept-loss")
+		if output, exitCode := simcli.Run(s.c, "recover", "--yes", "--revive"); exitCode == 0 || strings.Contains(output, "Merged:") {
+			s.t.Fatalf("got exit code %d, want a refusal of --revive without --plan:\n%s", exitCode, output)
+		}
+		confirmed := append([]string{"recover", "--yes"}, s.withPlans("--revive", "--accept-loss")...)
+		output, exitCode := simcli.RunWith(s.c, client, confirmed...)
 
-		want := fmt.Sprintf("Found: revive %d\n  unlisted    %s  %s\nMerged: restore %[1]d, unlisted 1\n", severalPages, kept.Bucket, deletedKey)
+		want := fmt.Sprintf("Merged: conflict 1, restore %d\n", severalPages)
 		if !strings.Contains(output, want) || exitCode != exitPartial {
 			s.t.Fatalf("got exit code %d, want %d and the summary %q", exitCode, exitPartial, want)
+		}
+		if output, exitCode := simcli.Run(s.c, confirmed...); exitCode == 0 || strings.Contains(output, "Merged:") {
+			s.t.Fatalf("got exit code %d, want a refusal of the outdated digest:\n%s", exitCode, output)
 		}
 		s.expectExit(exitPartial) // the sources do not count as merged
 		if _, _, err := kept.Get(ctx, deletedKey, nil); bucketmodel.ErrorCode(err) != "NoSuchKey" {
@@ -122,7 +130,7 @@ func TestOnlyConfirmedItemsAreRevived(t *testing.T) {
 		client := &http.Client{Transport: &slowConfirmation{next: s.c.HTTP.Transport, meanwhile: deleteBucket}}
 		output, exitCode := simcli.RunWith(s.c, client, "recover", "--yes", "--revive", "--accept-loss")
 
-		const want = "Merged: unlisted 1\n"
+		const want = "Merged: conflict 1\n"
 		if !strings.Contains(output, want) || exitCode != exitPartial {
 			s.t.Fatalf("got exit code %d, want %d and the summary %q", exitCode, exitPartial, want)
 		}

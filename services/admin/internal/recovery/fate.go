@@ -12,9 +12,10 @@ import (
 
 // fate is the evidence of the sources about a version of the store.
 type fate struct {
-	// attributes are the tags, locks and ACL that the version is to have. With differs, they may be outdated.
+	// attributes are the tags, locks and ACL that the version is to have.
 	attributes record.Attributes
-	differs    bool
+	// rival, unless nil, has other attributes of a source, which may be the right ones.
+	rival *record.Attributes
 
 	deleted, maybeDeleted bool
 }
@@ -29,17 +30,48 @@ func (h *history) fateOf(v *record.ObjectHead, sources []*history, added []versi
 		case theirs != nil:
 			merged, certain := source.mergeAttributes(f.attributes, theirs.Attributes, h, now)
 			f.attributes = merged
-			f.differs = f.differs || !certain
+			if !certain {
+				f.rival = &theirs.Attributes
+			}
 			f.maybeDeleted = f.maybeDeleted || f.deleted
 			f.deleted = false
-		case h.staysUntilReplaced(v, source, added):
+		case source.followsLoss(v), h.staysUntilReplaced(v, source, added):
 		case source.deletes(v, h) && !versions.Locked(&record.ObjectHead{Attributes: f.attributes}, now):
-			f.deleted = true
+			f.deleted = f.deleted || source.hasReceived(v, h)
+			f.maybeDeleted = f.maybeDeleted || !f.deleted
 		case !source.op.IsZero() && source.judge(v, h) != missed:
 			f.maybeDeleted = true
 		}
 	}
 	return f
+}
+
+// withRival returns the attributes with the rival's tags and ACL, and with its locks if they are stricter.
+func (f *fate) withRival(versioned bool, now time.Time) record.Attributes {
+	a := f.attributes
+	stamp := func(changed *uint64) { // lets replication pass the change on
+		if versioned {
+			*changed = max(uint64(now.UnixMicro()), *changed+1)
+		}
+	}
+
+	a.Readers = f.rival.Readers
+	if a.Tags != f.rival.Tags {
+		a.Tags = f.rival.Tags
+		stamp(&a.Changed.Tags)
+	}
+	if f.rival.Hold == record.Held && a.Hold != record.Held {
+		a.Hold = record.Held
+		stamp(&a.Changed.Hold)
+	}
+
+	have, other := a.Retention, f.rival.Retention
+	weakens := have.Until.After(now) && (other.Mode < have.Mode || other.Until.Before(have.Until))
+	if other != have && other.Until.After(now) && !weakens {
+		a.Retention = other
+		stamp(&a.Changed.Retention)
+	}
+	return a
 }
 
 // staysUntilReplaced reports whether a version must not be deleted, because a source has overwritten it, and

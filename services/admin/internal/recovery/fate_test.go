@@ -28,6 +28,43 @@ func TestOnlyProvenDeletionsAreRepeated(t *testing.T) {
 	}
 }
 
+func TestDeletionOfAVersionThatItsSideMayLackIsAConflict(t *testing.T) {
+	store := row(50, null(50))
+	for name, c := range map[string]struct {
+		fork fork
+		want fate
+	}{
+		"written before the split": {fork{split: true, common: 55}, fate{deleted: true}},
+		"written after the split":  {fork{split: true, common: 45}, fate{maybeDeleted: true}},
+		// The source's timestamps were ahead, and their date has passed.
+		"written after the loss": {fork{common: 40, lostAt: 45}, fate{}},
+	} {
+		source := exact(row(60))
+		source.fork = c.fork
+		if got := store.fateOf(&store.versions[0], []*history{&source}, nil, time.Time{}); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestChosenAttributesWeakenNoLock(t *testing.T) {
+	until := func(mode record.LockMode, second int64) record.Retention {
+		return record.Retention{Mode: mode, Until: time.Unix(second, 0)}
+	}
+	own := record.Attributes{Hold: record.Held, Retention: until(record.Compliance, 100)}
+	for rival, want := range map[record.Retention]record.Retention{
+		{}:                            own.Retention,
+		until(record.Compliance, 50):  own.Retention,
+		until(record.Governance, 200): own.Retention,
+		until(record.Compliance, 200): until(record.Compliance, 200),
+	} {
+		f := fate{attributes: own, rival: &record.Attributes{Retention: rival, Readers: 1}}
+		if got := f.withRival(true, time.Unix(1, 0)); got.Retention != want || got.Hold != record.Held || got.Readers != 1 {
+			t.Errorf("rival %+v: got %+v, want the retention %+v, the legal hold and the rival's ACL", rival, got, want)
+		}
+	}
+}
+
 func TestMissedAlterations(t *testing.T) {
 	locked := func(until int64, stamp uint64) record.Attributes {
 		return record.Attributes{Retention: record.Retention{Mode: record.Compliance, Until: time.Unix(until, 0)}, Changed: record.Stamps{Retention: stamp}}

@@ -2,85 +2,98 @@ package recovery
 
 import (
 	"context"
-	"slices"
-	"time"
+	"errors"
 
+	"hangar.example/hangar.git/services/internal/seal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/causal"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/rows/record"
 )
 
-// readItem dates a K2V item by the latest write of a client. The operation id of its row is no such date,
-// because encryption and earlier merges rewrite the row.
-func (h *history) readItem(value *metaapi.Value) error {
-	head, err := record.DecodeItemHead(value.Head)
-	if err != nil {
-		return err
-	}
+// ring returns the cluster's current encryption keys.
+func (o *Ops) ring() *seal.Ring { return seal.Follow(o.View().Seals) }
 
-	var latest uint64
-	for _, seen := range head.Set.Context() {
-		latest = max(latest, seen.Time)
+// decodeItem returns the values of a K2V item. Errors: Corrupt, also if the store lacks the item's key.
+func decodeItem(ring *seal.Ring, key metaapi.RowKey, value *metaapi.Value) (causal.Set, error) {
+	set, err := ring.DecodeItem(key, value)
+	if errors.Is(err, seal.ErrNoKey) {
+		err = fault.New(fault.Corrupt, "the K2V item cannot be decrypted: %v", err)
 	}
-	h.item = true
-	h.versions = []record.ObjectHead{{Modified: time.UnixMicro(int64(latest))}}
-	return nil
+	return set, err
 }
 
-// mergeItem takes over the newest state of a K2V item.
+// mergeItem adds the values that the store has missed to a K2V item, as siblings of its own values.
 func (r *rowMerge) mergeItem(ctx context.Context) error {
-	copies := slices.DeleteFunc(slices.Clone(r.copies), func(c *sourceRow) bool { return !c.item })
-	if len(copies) == 0 {
-		return nil
-	}
-	newest := slices.MaxFunc(copies, func(a, b *sourceRow) int { return a.versions[0].Modified.Compare(b.versions[0].Modified) })
-	item := &newest.versions[0]
-	if r.store.find(item) != nil {
-		return nil
+	var sources []*history
+	for _, c := range r.copies {
+		sources = append(sources, &c.history)
 	}
 
-	result := r.verdict(item, newest)
-	if !r.wanted(result, item, newest, r.store.item) {
-		return nil
+	merged := r.store.values
+	action := ""
+	offered := map[string]bool{}
+	for _, c := range r.copies {
+		missing, result := r.store.missingValues(&c.history, sources)
+		result = r.qualify(result, c)
+		if len(missing) == 0 || result == obsolete {
+			continue
+		}
+
+		replaced := c.replacedValues(&r.store)
+		joined, fits := withSiblings(merged, replaced, missing)
+		if !fits || result == doubtful {
+			conflict := r.itemConflict(c, fits)
+			if offered[conflict.ID] {
+				continue
+			}
+			offered[conflict.ID] = true
+			if !fits || !r.chosen(conflict) {
+				r.report(conflict)
+				continue
+			}
+		}
+
+		merged = joined
+		if len(replaced) > 0 {
+			action = adminv2.MergeReplace
+		} else if action == "" {
+			action = adminv2.MergeRestore
+		}
 	}
-	intact := slices.IndexFunc(copies, func(c *sourceRow) bool { return c.find(item) != nil && r.canReadItem(c) })
-	if intact < 0 {
-		return fault.New(fault.Corrupt, "no source has a readable copy of the item")
-	}
-	if r.unconfirmed(result, item, r.store.item) {
-		r.reportVersion(adminv2.MergeUnlisted, item)
+	if action == "" {
 		return nil
 	}
 
 	if r.Apply {
-		if err := r.writeItem(ctx, copies[intact].row.Value); err != nil {
+		if err := r.writeItem(ctx, merged); err != nil {
 			return err
 		}
 	}
-	r.report(r.restoreItem(result, item, r.store.item))
+	r.reportVersion(action, nil)
 	return nil
 }
 
-// canReadItem reports whether the store could read a source's item. Encrypted values begin with their key id.
-func (r *rowMerge) canReadItem(c *sourceRow) bool {
-	head, err := record.DecodeItemHead(c.row.Value.Head)
-	if err != nil || c.row.BodyLost {
-		return false
+func (r *rowMerge) itemConflict(c *sourceRow, fits bool) adminv2.MergeItem {
+	reason := adminv2.ConflictMaybeDeleted
+	if !fits {
+		reason = adminv2.ConflictItemFull
 	}
-	if !head.Sealed {
-		return true
-	}
-	body := c.row.Value.Body
-	return len(body) >= len(record.SealID{}) && !r.lacksKey(record.SealID(body))
+	conflict := r.conflict(reason, nil, c.values.Context())
+	conflict.Content = r.contentRef(c, nil)
+	return conflict
 }
 
-func (r *rowMerge) writeItem(ctx context.Context, value *metaapi.Value) error {
+func (r *rowMerge) writeItem(ctx context.Context, set causal.Set) error {
 	if err := r.ensureBucket(ctx, r.key.Bucket); err != nil {
 		return err
 	}
+	value, err := r.ring().EncodeItem(r.key, set)
+	if err != nil {
+		return err
+	}
 
-	_, err := r.Loss.Rows.Update(ctx, r.key, func(current metaapi.Row) (*metaapi.Value, error) {
+	_, err = r.Loss.Rows.Update(ctx, r.key, func(current metaapi.Row) (*metaapi.Value, error) {
 		if current.Op != r.store.op {
 			return nil, errChanged
 		}

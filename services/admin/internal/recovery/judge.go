@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/shared/domain/causal"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -21,12 +22,15 @@ const (
 	missed verdict = iota
 	// doubtful means that the version may have been deleted or overwritten.
 	doubtful
-	// obsolete means that it was.
+	// superseded means that it was, by a client's later write, although the store may never have received it.
+	superseded
+	// obsolete means that it was, by a side that had received it.
 	obsolete
 )
 
 // history is the state of one object in the store or in a source.
 type history struct {
+	fork
 	// op wrote the row or its tombstone. It is zero if there is neither.
 	op register.Tag
 	// low is above every tombstone that was collected in the object's partition.
@@ -36,8 +40,8 @@ type history struct {
 	gaps     []record.Gap
 	// versioned is set if the bucket has versioning, or does not exist.
 	versioned bool
-	// item is set if the row has a K2V item. It counts as one version, dated by its latest write.
-	item bool
+	// values are those of a K2V item, which has no versions.
+	values causal.Set
 	// unreadable is set if the versions are unknown.
 	unreadable bool
 	// beforeLoss is set if the row dates from before a recorded loss, on a node that was a replica then.
@@ -94,7 +98,30 @@ func (h *history) succeeds(other *history) bool {
 	return h.beforeLoss && other.beforeLoss && other.op.Less(h.op)
 }
 
-// judge returns the evidence of h about a version of a source.
+// weigh returns the evidence of h about a version of a source. The null version is replaced without being
+// named, so a later write makes it obsolete only if that write's side had received it.
+func (h *history) weigh(v *record.ObjectHead, source *history) verdict {
+	result := h.judge(v, source)
+	switch {
+	case result != obsolete, v.Named, h.hasDeleted(v), h.succeeds(source), source.changedAt(v) <= source.common:
+		return result
+	case h.split, source.split, source.followsLoss(v):
+		return doubtful // both sides have accepted writes
+	case h.op.Seq != 1:
+		return doubtful // the write may have depended on the outdated row
+	}
+	return superseded // it would have replaced the version without the failure too
+}
+
+// hasDeleted reports whether a gap of h names a version, which has not been restored since.
+func (h *history) hasDeleted(v *record.ObjectHead) bool {
+	written := v.WrittenMicros()
+	return slices.ContainsFunc(h.gaps, func(gap record.Gap) bool {
+		return (gap.Oldest == written || gap.Newest == written) && v.Arrived <= gap.Deleted
+	})
+}
+
+// judge is weigh by the order of the writes alone.
 func (h *history) judge(v *record.ObjectHead, source *history) verdict {
 	written := min(int64(v.WrittenMicros()), source.op.Time)
 	switch {
@@ -105,9 +132,7 @@ func (h *history) judge(v *record.ObjectHead, source *history) verdict {
 		return doubtIf(h.low >= written && collectedSince)
 	case register.Tag{Time: written}.InFuture(time.UnixMicro(source.now)):
 		return doubtful
-	case h.item && h.versions[0].Modified.After(v.Modified):
-		return obsolete
-	case h.item, source.succeeds(h), h.op.Time < written:
+	case source.succeeds(h), h.op.Time < written:
 		return missed
 	case h.unreadable:
 		return doubtful
@@ -124,15 +149,13 @@ func (h *history) judge(v *record.ObjectHead, source *history) verdict {
 // judgeByVersions is judge for an object that exists, and has changed since v was written.
 func (h *history) judgeByVersions(v *record.ObjectHead, source *history) verdict {
 	written := v.WrittenMicros()
-	inGap := false
-	for _, gap := range h.gaps {
-		atEnd := gap.Oldest == written || gap.Newest == written
-		if atEnd && v.Arrived <= gap.Deleted { // otherwise it was restored since
-			return obsolete
-		}
-		inGap = inGap || atEnd || gap.Oldest < written && written < gap.Newest
+	if h.hasDeleted(v) {
+		return obsolete
 	}
-	if inGap {
+	inGap := func(gap record.Gap) bool {
+		return gap.Oldest == written || gap.Newest == written || gap.Oldest < written && written < gap.Newest
+	}
+	if slices.ContainsFunc(h.gaps, inGap) {
 		return doubtful
 	}
 
@@ -152,6 +175,9 @@ func (h *history) judgeByVersions(v *record.ObjectHead, source *history) verdict
 // judgeDeletionByID weighs the tombstone that a client's deletion of an absent version leaves, or its
 // lack. The request was not checked against the version's locks and tags, so it only raises doubt.
 func (h *history) judgeDeletionByID(tombstone register.Tag, v *record.ObjectHead, source *history) verdict {
+	if v.Hold == record.Held || v.Retention.Mode == record.Compliance && v.Retention.Until.UnixMicro() > source.now {
+		return missed // no client could have deleted it
+	}
 	if v.Named && !tombstone.IsZero() { // only the null id is reused, so wrong clocks do not matter
 		return doubtful
 	}

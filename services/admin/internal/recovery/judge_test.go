@@ -79,6 +79,51 @@ func TestWhyTheStoreLacksAVersion(t *testing.T) {
 	}
 }
 
+func TestLaterWriteProvesNothingAboutAVersionThatItsSideMayLack(t *testing.T) {
+	overwrite := row(60, null(60))
+	blind := overwrite
+	blind.op.Seq = 1
+	for name, c := range map[string]struct {
+		fork  fork
+		store history
+		want  verdict
+	}{
+		"both sides had it":                   {fork{split: true, common: 50}, blind, obsolete},
+		"both sides of a split have written":  {fork{split: true, common: 40}, blind, doubtful},
+		"the lost nodes have run on":          {fork{common: 40, lostAt: 45}, blind, doubtful},
+		"a PUT has followed the loss":         {fork{common: 40, lostAt: 55}, blind, superseded},
+		"a conditional PUT has followed it":   {fork{common: 40, lostAt: 55}, overwrite, doubtful},
+		"its lost predecessor was given up":   {fork{common: 40, lostAt: 55}, exact(row(60)), doubtful},
+		"the lost object itself was given up": {fork{common: 50, lostAt: 55}, exact(row(60)), obsolete},
+	} {
+		source := row(50, null(50))
+		source.fork = c.fork
+		if got := c.store.weigh(&source.versions[0], &source); got != c.want {
+			t.Errorf("%s: got verdict %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestDeletionOfAnAbsentVersionDoesNotApplyToALockedOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		lock record.Attributes
+		want verdict
+	}{
+		"compliance":         {record.Attributes{Retention: record.Retention{Mode: record.Compliance, Until: time.UnixMicro(200)}}, missed},
+		"expired compliance": {record.Attributes{Retention: record.Retention{Mode: record.Compliance, Until: time.UnixMicro(80)}}, doubtful},
+		"governance":         {record.Attributes{Retention: record.Retention{Mode: record.Governance, Until: time.UnixMicro(200)}}, doubtful},
+		"legal hold":         {record.Attributes{Hold: record.Held}, missed},
+	} {
+		v := named(50)
+		v.Hold, v.Retention = c.lock.Hold, c.lock.Retention
+		source := row(50, v)
+		source.now = 100
+		if got := new(history).judgeDeletionByID(register.Tag{Time: 60}, &v, &source); got != c.want {
+			t.Errorf("%s: got verdict %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestDeletionOfAnAbsentVersionRaisesDoubt(t *testing.T) {
 	source := row(50, named(50), named(10))
 	for name, c := range map[string]struct {

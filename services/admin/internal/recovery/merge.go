@@ -22,20 +22,29 @@ import (
 // pageTimeout ends a page that is still fetching content. The caller then repeats the page.
 const pageTimeout = time.Minute
 
-// cursor is the position of a merge. It compares objects, then K2V items, and then checks the content
-// of all versions.
+// cursor is the position of a merge. It first dates the forks, then compares the tables, and then checks
+// the content of all versions.
 type cursor struct {
 	// Survey identifies the sources and the layout, which must not change during a merge.
 	Survey string `json:"survey"`
+	// Sources has an element for each source.
+	Sources []sourceState `json:"sources"`
+	// Dating is set during the first scan of the rows, which only finds the forks.
+	Dating bool `json:"dating,omitempty"`
 	// After is the last compared row. Its table is 0 during the check, which has reached Content.
 	After   salvage.Key `json:"after"`
 	Content string      `json:"content,omitempty"`
-	// Skipped is set if a version was left in a source, or a loss may have undone its deletion. Incomplete
-	// is set if given-up nodes are missing.
+	// Skipped is set if a conflict is open, or a version is unreadable. Incomplete is set if given-up
+	// nodes are missing.
 	Skipped    bool `json:"skipped,omitempty"`
 	Incomplete bool `json:"incomplete,omitempty"`
-	// Unlisted is set if a version was skipped about which the operator has not decided.
-	Unlisted bool `json:"unlisted,omitempty"`
+}
+
+// sourceState is what the scans have learned about a source.
+type sourceState struct {
+	// Common is fork.common.
+	Common  int64 `json:"common,omitempty"`
+	Damaged bool  `json:"damaged,omitempty"`
 }
 
 // merge is the work on one page.
@@ -45,8 +54,9 @@ type merge struct {
 	at      cursor
 	layout  *catalog.Layout
 	sources []salvage.Source
-	// readable are the sources with rows that have answered the scan.
+	// readable are the sources with rows that have answered the scan, and scanned has their indexes.
 	readable []salvage.Source
+	scanned  map[int]bool
 	// discarding demands proof for each version of an outdated source, because the store may have lost
 	// rows in ways that leave no record, such as a restored snapshot.
 	discarding bool
@@ -63,20 +73,19 @@ func (o *Ops) Merge(ctx context.Context, q adminv2.MergeOrder) (adminv2.MergePag
 }
 
 func (o *Ops) mergePage(ctx context.Context, q adminv2.MergeOrder, discarding bool) (adminv2.MergePage, error) {
-	m, err := o.resumeMerge(ctx, q)
+	m, err := o.resumeMerge(ctx, q, discarding)
 	if err != nil {
 		return adminv2.MergePage{}, err
 	}
-	m.discarding = discarding
 
 	ctx, cancel := context.WithTimeout(ctx, pageTimeout)
 	defer cancel()
 	progress := o.Loss.Progress()
-	unlisted := m.at.Unlisted
 	done, err := m.step(ctx)
 	if err != nil && ctx.Err() != nil && o.Loss.Progress() > progress {
-		m.page.Items = slices.DeleteFunc(m.page.Items, skipped) // the repetition reports them
-		m.at.Unlisted = unlisted
+		m.page.Items = slices.DeleteFunc(m.page.Items, func(item adminv2.MergeItem) bool { // the repetition reports them
+			return skipped(item) || item.Action == adminv2.MergeSuperseded
+		})
 	} else if err != nil || done {
 		return m.page, err
 	}
@@ -86,12 +95,12 @@ func (o *Ops) mergePage(ctx context.Context, q adminv2.MergeOrder, discarding bo
 	return m.page, err
 }
 
-func (o *Ops) resumeMerge(ctx context.Context, q adminv2.MergeOrder) (m *merge, err error) {
+func (o *Ops) resumeMerge(ctx context.Context, q adminv2.MergeOrder, discarding bool) (m *merge, err error) {
 	if err := cmp.Or(ops.NeedRows(o.Loss.Rows), o.Fresh(ctx)); err != nil {
 		return nil, err
 	}
 	slices.Sort(q.Confirmed)
-	m = &merge{Ops: o, MergeOrder: q, layout: o.View().Layout}
+	m = &merge{Ops: o, MergeOrder: q, layout: o.View().Layout, discarding: discarding, scanned: map[int]bool{}}
 	if m.layout == nil || m.layout.Change != nil {
 		return nil, fault.New(fault.Conflict, "the layout is not in place yet: run hangar recover again")
 	}
@@ -102,15 +111,16 @@ func (o *Ops) resumeMerge(ctx context.Context, q adminv2.MergeOrder) (m *merge, 
 
 	found := fingerprint(m.layout.Version, m.layout.Loss, m.sources)
 	if q.Cursor == "" {
-		m.at = cursor{Survey: found, After: salvage.Key{Table: metaapi.Objects}}
+		m.at = cursor{Survey: found, Sources: make([]sourceState, len(m.sources)), After: salvage.Key{Table: metaapi.Objects}}
+		m.at.Dating = slices.ContainsFunc(m.sources, func(s salvage.Source) bool { return s.HasRows && !m.storeHadAll(s) })
 		return m, nil
 	}
 
 	text, err := base64.RawURLEncoding.DecodeString(q.Cursor)
-	if err != nil || json.Unmarshal(text, &m.at) != nil || !slices.Contains([]metaapi.Table{0, metaapi.Objects, metaapi.Items}, m.at.After.Table) {
+	if err != nil || json.Unmarshal(text, &m.at) != nil || !slices.Contains(tableOrder, m.at.After.Table) {
 		return nil, fault.New(fault.Invalid, "the cursor is malformed")
 	}
-	if m.at.Survey != found {
+	if m.at.Survey != found || len(m.at.Sources) != len(m.sources) {
 		return nil, fault.New(fault.Conflict, "disks or machines have come or gone during the merge: run hangar recover again")
 	}
 	return m, nil
@@ -140,7 +150,7 @@ func (m *merge) step(ctx context.Context) (done bool, err error) {
 
 // finish records that nothing is left to get back, if that is so or the operator accepts the rest.
 func (m *merge) finish(ctx context.Context) error {
-	if m.at.Unlisted || (m.at.Skipped || m.at.Incomplete) && !m.AcceptLoss {
+	if (m.at.Skipped || m.at.Incomplete) && !m.AcceptLoss {
 		return nil
 	}
 
@@ -170,16 +180,14 @@ func (m *merge) settled(s salvage.Source) bool {
 }
 
 func skipped(item adminv2.MergeItem) bool {
-	return item.Action == adminv2.MergeDoubtful || item.Action == adminv2.MergeUnlisted || item.Action == adminv2.MergeUnreadable
+	return item.Action == adminv2.MergeConflict || item.Action == adminv2.MergeUnreadable
 }
 
 func (m *merge) report(item adminv2.MergeItem) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.page.Items = append(m.page.Items, item)
-	mayBeOutdated := item.Action == adminv2.MergeKeep || item.Action == adminv2.MergeDiffers
-	m.at.Skipped = m.at.Skipped || skipped(item) || mayBeOutdated && m.layout.Loss != nil
-	m.at.Unlisted = m.at.Unlisted || item.Action == adminv2.MergeUnlisted
+	m.at.Skipped = m.at.Skipped || skipped(item)
 }
 
 // DiscardOutdated deletes the outdated sources that a block node offers, to make room on its disk. It

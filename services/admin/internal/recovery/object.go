@@ -4,14 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/register"
-	"hangar.example/hangar.git/shared/domain/setting"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
-	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
@@ -20,63 +16,41 @@ type objectChange struct {
 	add []versions.Saved
 	// alter has versions with the tags, locks and ACL that they are to get.
 	alter, remove []record.ObjectHead
+	// deletions has the store's tombstone of versions.Store.DeleteAbsent for each version in add, or zero.
+	deletions []register.Tag
+	// offered is set once a version is added, or listed for --revive.
+	offered bool
 }
 
 // mergeObject writes the content of missed versions first, and then the object's row in one
 // compare-and-set. After a crash in between, the content is garbage or is used by the next attempt.
 func (r *rowMerge) mergeObject(ctx context.Context) error {
-	versioned := r.store.versioned
-	overwrites := !versioned && len(r.store.versions) > 0
-
 	var change objectChange
-	var added []adminv2.MergeItem
-	seen := history{versioned: versioned}
+	seen := history{versioned: r.store.versioned}
 	for _, c := range r.copies {
 		for i, v := range c.versions {
 			if r.store.find(&v) != nil || seen.find(&v) != nil {
 				continue
 			}
 			seen.versions = append(seen.versions, v)
-			result := r.verdict(&v, c)
-			if result == missed && versioned {
-				deletion, err := r.lastDeletionByID(ctx, &v)
-				if err != nil {
-					return err
-				}
-				result = r.store.judgeDeletionByID(deletion, &v, &c.history)
-			}
-			if !r.wanted(result, &v, c, overwrites) {
-				continue
-			}
-			needsVersioning := !versioned && (i > 0 || v.Marker || len(change.add) > 0)
-			if needsVersioning || versioned && r.store.conflicts(&v) {
-				r.reportVersion(adminv2.MergeDoubtful, &v)
-				continue
-			}
-
-			unconfirmed := r.unconfirmed(result, &v, overwrites)
-			switch saved, err := r.fetch(ctx, &v, r.Apply && !unconfirmed); {
-			case fault.Is(err, fault.Corrupt):
-				r.reportVersion(adminv2.MergeUnreadable, &v)
-			case err != nil:
+			if err := r.mergeVersion(ctx, &change, c, &c.versions[i]); err != nil {
 				return err
-			case unconfirmed:
-				r.reportVersion(adminv2.MergeUnlisted, &v)
-			default:
-				change.add = append(change.add, saved)
-				added = append(added, r.restoreItem(result, &v, overwrites))
 			}
 		}
 	}
 	r.repeatChanges(&change)
 
 	if r.Apply && len(change.add)+len(change.alter)+len(change.remove) > 0 {
-		if err := r.write(ctx, change); err != nil {
+		if err := r.commit(ctx, change); err != nil {
 			return err
 		}
 	}
-	for _, item := range added {
-		r.report(item)
+	for _, v := range change.add {
+		if r.occupant() != nil {
+			r.reportVersion(adminv2.MergeReplace, &v.ObjectHead)
+		} else {
+			r.reportVersion(adminv2.MergeRestore, &v.ObjectHead)
+		}
 	}
 	for _, v := range change.alter {
 		r.reportVersion(adminv2.MergeRestore, &v)
@@ -87,45 +61,120 @@ func (r *rowMerge) mergeObject(ctx context.Context) error {
 	return nil
 }
 
-// lastDeletionByID returns the newest tombstone of versions.Store.DeleteAbsent in the store and the
-// sources, or zero.
-func (r *rowMerge) lastDeletionByID(ctx context.Context, v *record.ObjectHead) (register.Tag, error) {
-	key := versions.AbsentKey(r.location(), v.Name())
-	stored, err := r.Loss.Rows.Get(ctx, key)
+// occupant returns the object that a restored version would replace, or nil.
+func (r *rowMerge) occupant() *record.ObjectHead {
+	if r.store.versioned || len(r.store.versions) == 0 {
+		return nil
+	}
+	return &r.store.versions[0]
+}
+
+// mergeVersion adds a version that the store lacks to the change, lists it, or skips it as obsolete.
+func (r *rowMerge) mergeVersion(ctx context.Context, change *objectChange, from *sourceRow, v *record.ObjectHead) error {
+	result := r.verdict(v, from)
+	if result == obsolete {
+		return nil
+	}
+	stored, latest, err := r.deletionsByID(ctx, v)
 	if err != nil {
-		return register.Tag{}, err
+		return err
+	}
+	if result == missed && r.store.versioned {
+		result = r.store.judgeDeletionByID(latest, v, &from.history)
 	}
 
-	all := []register.Tag{stored.Op}
+	reason, possible := r.obstacle(result, from, v)
+	if !r.store.versioned && change.offered && possible { // the key has room for one write, and a newer source has another
+		reason, possible = adminv2.ConflictBothWritten, len(change.add) == 0
+	}
+	conflict := r.conflict(reason, v, identity(r.occupant()))
+	restore := possible && (reason == "" || r.chosen(conflict))
+
+	saved, err := r.fetch(ctx, v, r.Apply && restore)
+	unreadable := fault.Is(err, fault.Corrupt)
+	change.offered = change.offered || !unreadable && (restore || reason == adminv2.ConflictMaybeDeleted)
+	switch {
+	case err != nil && !unreadable:
+		return err
+	case restore && unreadable, unreadable && result != superseded:
+		r.reportVersion(adminv2.MergeUnreadable, v)
+	case restore:
+		change.add = append(change.add, saved)
+		change.deletions = append(change.deletions, stored)
+	default:
+		if result == superseded {
+			conflict.Action = adminv2.MergeSuperseded
+		}
+		if !v.Marker {
+			conflict.Content = r.contentRef(from, v)
+		}
+		r.report(conflict)
+	}
+	return nil
+}
+
+// obstacle returns the reason why a version needs the operator's decision, or "". It also reports
+// whether the store can take the version at all.
+func (r *rowMerge) obstacle(result verdict, from *sourceRow, v *record.ObjectHead) (reason string, possible bool) {
+	occupant := r.occupant()
+	switch {
+	case !r.store.versioned && (v != &from.versions[0] || v.Marker):
+		return adminv2.ConflictNeedsVersioning, false
+	case r.store.versioned && r.store.conflicts(v):
+		return adminv2.ConflictSameUpload, false
+	case result == superseded:
+		return adminv2.ConflictBothWritten, true
+	case occupant != nil && !from.succeeds(&r.store) && (result == doubtful || !from.hasReceived(occupant, &r.store)):
+		return adminv2.ConflictBothWritten, true
+	case result == doubtful:
+		return adminv2.ConflictMaybeDeleted, true
+	}
+	return "", true
+}
+
+// deletionsByID returns the tombstone of versions.Store.DeleteAbsent in the store, and the newest one in
+// the store and the sources. They are zero if there is none.
+func (r *rowMerge) deletionsByID(ctx context.Context, v *record.ObjectHead) (stored, latest register.Tag, err error) {
+	if !r.store.versioned {
+		return stored, latest, nil
+	}
+	key := versions.AbsentKey(r.location(), v.Name())
+	own, err := r.Loss.Rows.Get(ctx, key)
+	if err != nil {
+		return stored, latest, err
+	}
+
+	latest = own.Op
 	for _, c := range r.copies {
 		row, err := c.source.Get(ctx, key)
 		if err != nil {
-			return register.Tag{}, err
+			return stored, latest, err
 		}
-		all = append(all, row.Op)
+		latest = latest.Max(row.Op)
 	}
-	return slices.MaxFunc(all, register.Tag.Compare), nil
+	return own.Op, latest, nil
 }
 
 // repeatChanges adds the deletions and the changes of attributes that the store has missed.
 func (r *rowMerge) repeatChanges(change *objectChange) {
 	sources := r.unmergedStates()
+	now := r.DataTime()
 	for _, v := range r.store.versions {
-		f := r.store.fateOf(&v, sources, change.add, r.DataTime())
-		if f.deleted && r.postponesDeletions() {
-			r.reportVersion(adminv2.MergeKeep, &v)
-			continue
+		f := r.store.fateOf(&v, sources, change.add, now)
+		if f.deleted && r.postponesDeletions() || !f.deleted && f.maybeDeleted {
+			conflict := r.conflict(adminv2.ConflictDeletedThere, &v)
+			f.deleted = r.chosen(conflict) && !versions.Locked(&record.ObjectHead{Attributes: f.attributes}, now)
+			if !f.deleted {
+				r.report(conflict)
+			}
 		}
 		if f.deleted {
 			change.remove = append(change.remove, v)
 			continue
 		}
 
-		if f.maybeDeleted {
-			r.reportVersion(adminv2.MergeKeep, &v)
-		}
-		if f.differs {
-			r.reportVersion(adminv2.MergeDiffers, &v)
+		if f.rival != nil && r.resolve(r.conflict(adminv2.ConflictAttributes, &v, f.attributes.Own(), f.rival.Own())) {
+			f.attributes = f.withRival(r.store.versioned, now)
 		}
 		if f.attributes.Tags != v.Tags && r.lacksKey(f.attributes.Tags.Seal()) {
 			r.reportVersion(adminv2.MergeUnreadable, &v)
@@ -190,73 +239,4 @@ func (r *rowMerge) fetch(ctx context.Context, v *record.ObjectHead, restoreConte
 		return saved, err
 	}
 	return saved, fault.New(fault.Corrupt, "no source has a readable copy of the version")
-}
-
-func (r *rowMerge) write(ctx context.Context, change objectChange) error {
-	if err := r.ensureBucket(ctx, r.key.Bucket); err != nil {
-		return err
-	}
-	view := r.View()
-	bucket := view.Bucket(r.key.Bucket)
-	if bucket == nil {
-		return errChanged
-	}
-
-	versioned := bucket.Versioning != setting.Unversioned
-	rules := versions.RestoreRules{
-		Versioned: versioned, Enabled: bucket.Versioning == setting.Enabled, Overwrite: !versioned,
-		RefuseSharing: errChanged, // only a row with a new history would ask
-		SameTags:      func(a, b record.Tags) bool { return a == b },
-	}
-	for i := range change.add {
-		change.add[i].Current = !versioned // with versioning, that would remove later delete markers
-	}
-	var remotes replication.Teller
-	if versioned {
-		remotes = replication.Tell(ctx, "", nil, bucket.RemotesOf(r.key.Key), r.location(), r.DataTime)
-	}
-
-	store := versions.Store{
-		Rows: r.Loss.WithAllPages(r.Loss.Rows), Now: r.DataTime, Confirm: r.ConfirmedTime, Unversioned: !versioned,
-	}
-	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: remotes.Notes(nil)}.Bind(store.Rows)
-	done, err := store.Update(ctx, r.location(), remotes.Deciding(func(c *versions.Change) error {
-		if c.Row.Op != r.store.op {
-			return errChanged
-		}
-		return change.applyTo(c, rules)
-	}))
-	if err != nil {
-		return err
-	}
-
-	for _, h := range done.Removed {
-		if h.Blocks {
-			r.Loss.Blocks.Release(ctx, blockapi.Released{Bucket: r.key.Bucket, Key: r.key.Key, Version: h.Version})
-		}
-	}
-	return store.Tidy(ctx, done)
-}
-
-func (change objectChange) applyTo(c *versions.Change, rules versions.RestoreRules) error {
-	for _, v := range change.alter {
-		err := c.Alter(v.Name(), func(a *record.Attributes) error {
-			*a = v.Attributes
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	for _, v := range change.remove {
-		if _, err := c.Remove(v.Name(), false); err != nil {
-			return err
-		}
-	}
-
-	results, _, err := c.Restore(change.add, rules)
-	if slices.Contains(results, versions.Superseded) {
-		return errChanged
-	}
-	return err
 }

@@ -32,7 +32,6 @@ type rowMerge struct {
 type sourceRow struct {
 	history
 	source salvage.Source
-	row    salvage.Row
 }
 
 // sourceRows lets versions.Store read from a source. Reading needs only Get.
@@ -66,7 +65,7 @@ func (m *merge) mergeRow(ctx context.Context, key metaapi.RowKey, stored metaapi
 
 	switch {
 	case errors.Is(err, errChanged), errors.Is(err, versions.ErrLocked):
-		r.reportVersion(adminv2.MergeDoubtful, nil)
+		r.report(r.conflict(adminv2.ConflictChanged, nil))
 	case fault.Is(err, fault.Corrupt):
 		r.reportVersion(adminv2.MergeUnreadable, nil)
 	default:
@@ -108,14 +107,17 @@ func (r *rowMerge) load(ctx context.Context, stored metaapi.Row, lows []int64) e
 		return err
 	}
 
-	for _, source := range r.readable {
+	for i, source := range r.sources {
+		if !r.scanned[i] {
+			continue
+		}
 		row, err := source.Get(ctx, r.key)
 		if err != nil {
 			return err
 		}
-		c := &sourceRow{source: source, row: row}
+		c := &sourceRow{source: source}
 		c.history = history{
-			op: row.Op, low: row.Low.Time, versioned: versioned,
+			fork: r.forkOf(i), op: row.Op, low: row.Low.Time, versioned: versioned,
 			beforeLoss: r.inLoss(source) && !source.Split && beforeLoss(row.Op), exact: exact(row.Op), now: now.UnixMicro(),
 		}
 
@@ -138,12 +140,13 @@ func (r *rowMerge) onlyDeletionsLeaveTombstones() bool {
 	return !r.store.versioned && r.layout.Loss.Tolerated >= 0
 }
 
-func (r *rowMerge) readVersions(ctx context.Context, h *history, rows metaapi.Rows, value *metaapi.Value) error {
+func (r *rowMerge) readVersions(ctx context.Context, h *history, rows metaapi.Rows, value *metaapi.Value) (err error) {
 	switch {
 	case value == nil:
 		return nil
 	case r.key.Table == metaapi.Items:
-		return h.readItem(value)
+		h.values, err = decodeItem(r.ring(), r.key, value)
+		return err
 	case !metaapi.HasPast(value.Head):
 		head, err := record.DecodeObjectHead(value.Head)
 		if err == nil {
@@ -164,54 +167,20 @@ func (r *rowMerge) readVersions(ctx context.Context, h *history, rows metaapi.Ro
 
 // verdict combines the evidence of the store and all sources about a version that the store lacks.
 func (r *rowMerge) verdict(v *record.ObjectHead, from *sourceRow) verdict {
-	result := r.store.judge(v, &from.history)
+	result := r.store.weigh(v, &from.history)
 	for _, c := range r.copies {
-		result = max(result, c.judge(v, &from.history))
+		result = max(result, c.weigh(v, &from.history))
 	}
+	return r.qualify(result, from)
+}
 
+// qualify adds the evidence that is not in the row to a verdict.
+func (r *rowMerge) qualify(result verdict, from *sourceRow) verdict {
 	settled := r.settled(from.source)
 	if settled && result == doubtful && r.layout.Loss == nil {
 		return obsolete // the store had the version, and has lost nothing since
 	}
 	return max(result, doubtIf(settled || r.at.Incomplete || r.View().Bucket(r.key.Bucket) == nil))
-}
-
-// wanted reports whether a version is to be restored. It lists a doubtful one that is not. A doubtful
-// version never overwrites the store's, unless it is a later state of the same register.
-func (r *rowMerge) wanted(result verdict, v *record.ObjectHead, from *sourceRow, overwrites bool) bool {
-	if result == doubtful && (!r.Revive || overwrites && !from.succeeds(&r.store)) {
-		r.reportVersion(adminv2.MergeDoubtful, v)
-		return false
-	}
-	return result != obsolete
-}
-
-// unconfirmed reports whether a merge is about to revive a version that its preview has not offered. It
-// is the last reason to skip a version, because a preview offers none that it skips for another.
-func (r *rowMerge) unconfirmed(result verdict, v *record.ObjectHead, overwrites bool) bool {
-	if result != doubtful || !r.Apply {
-		return false
-	}
-	_, found := slices.BinarySearch(r.Confirmed, r.revival(v, overwrites))
-	return !found
-}
-
-// revival returns the MergeItem.Revival of a source's version.
-func (r *rowMerge) revival(v *record.ObjectHead, overwrites bool) string {
-	return fingerprint(salvage.KeyOf(r.key), v.Name(), v.Modified.UnixMicro(), overwrites)
-}
-
-// restoreItem describes a source's version that is restored.
-func (r *rowMerge) restoreItem(result verdict, v *record.ObjectHead, overwrites bool) adminv2.MergeItem {
-	item := r.item(adminv2.MergeRestore, v)
-	if result == doubtful && !r.Apply {
-		item.Action = adminv2.MergeRevive
-		item.Revival = r.revival(v, overwrites)
-	}
-	if overwrites {
-		item.Action = adminv2.MergeReplace
-	}
-	return item
 }
 
 func (r *rowMerge) reportVersion(action string, v *record.ObjectHead) { r.report(r.item(action, v)) }

@@ -22,7 +22,16 @@ import (
 // rowConcurrency is the number of rows that are merged at the same time.
 const rowConcurrency = 8
 
-// compareRows merges the next rows in which a source differs from the store.
+// tableOrder lists the tables that a merge scans. The final 0 ends the scan.
+var tableOrder = []metaapi.Table{metaapi.Objects, metaapi.Items, metaapi.Uploads, 0}
+
+// sourceEntry is a row in the scan of the source with the given index.
+type sourceEntry struct {
+	salvage.Entry
+	source int
+}
+
+// compareRows compares the next rows of the sources with the store.
 func (m *merge) compareRows(ctx context.Context) error {
 	entries, next, err := m.scan(ctx)
 	if err != nil {
@@ -30,7 +39,7 @@ func (m *merge) compareRows(ctx context.Context) error {
 	}
 
 	var names []metaapi.RowKey
-	byKey := map[metaapi.RowKey][]salvage.Entry{}
+	byKey := map[metaapi.RowKey][]sourceEntry{}
 	for _, e := range entries {
 		key := e.Key.Row()
 		if byKey[key] == nil {
@@ -41,9 +50,15 @@ func (m *merge) compareRows(ctx context.Context) error {
 
 	differing := map[metaapi.RowKey]metaapi.Got{}
 	for i, stored := range m.Loss.Rows.GetMany(ctx, names) {
-		differs := func(e salvage.Entry) bool { return e.Op != stored.Op && (e.Live || stored.Value != nil) }
-		if stored.Err != nil || slices.ContainsFunc(byKey[names[i]], differs) {
-			differing[names[i]] = stored
+		key := names[i]
+		differs := func(e sourceEntry) bool { return e.Op != stored.Op && (e.Live || stored.Value != nil) }
+		switch {
+		case m.at.Dating:
+			m.noteCommonWrites(byKey[key], stored)
+		case key.Table == metaapi.Uploads:
+			m.reportMissedUpload(byKey[key], stored)
+		case stored.Err != nil || slices.ContainsFunc(byKey[key], differs):
+			differing[key] = stored
 		}
 	}
 	if err := m.mergeRows(ctx, differing); err != nil {
@@ -52,7 +67,21 @@ func (m *merge) compareRows(ctx context.Context) error {
 
 	m.page.Compared = len(names)
 	m.at.After = next
+	if m.at.Dating && next.Table == metaapi.Uploads {
+		m.at.Dating = false
+		m.at.After = salvage.Key{Table: metaapi.Objects}
+	}
 	return nil
+}
+
+// reportMissedUpload lists an unfinished upload that the store has never received. It is not restored,
+// because its client has been told since that it does not exist.
+func (m *merge) reportMissedUpload(entries []sourceEntry, stored metaapi.Got) {
+	endedOrReceived := func(e sourceEntry) bool { return !e.Live || e.Op.Time <= m.forkOf(e.source).common }
+	if stored.Op.IsZero() && !slices.ContainsFunc(entries, endedOrReceived) {
+		key := entries[0].Key
+		m.report(adminv2.MergeItem{Action: adminv2.MergeOmitted, Reason: adminv2.OmittedUpload, Bucket: m.View().BucketLabel(key.Bucket), Key: string(key.Key)})
+	}
 }
 
 // mergeRows reads the low marks after the rows, so they cover any tombstone that the rows no longer show.
@@ -75,10 +104,10 @@ func (m *merge) mergeRows(ctx context.Context, rows map[metaapi.RowKey]metaapi.G
 }
 
 // scan returns the entries of all sources from the cursor up to the end of the shortest page.
-func (m *merge) scan(ctx context.Context) (entries []salvage.Entry, next salvage.Key, err error) {
+func (m *merge) scan(ctx context.Context) (entries []sourceEntry, next salvage.Key, err error) {
 	var ends []salvage.Key
 	var intact []salvage.Source
-	for _, source := range m.sources {
+	for i, source := range m.sources {
 		if !source.HasRows {
 			continue
 		}
@@ -95,11 +124,15 @@ func (m *merge) scan(ctx context.Context) (entries []salvage.Entry, next salvage
 		}
 
 		m.readable = append(m.readable, source)
-		entries = append(entries, page.Entries...)
+		m.scanned[i] = true
+		for _, e := range page.Entries {
+			entries = append(entries, sourceEntry{e, i})
+		}
 		if !page.Damaged {
 			intact = append(intact, source)
-		} else if m.discarding && !m.settled(source) {
-			m.report(adminv2.MergeItem{Action: adminv2.MergeUnreadable, Key: source.String()})
+		} else if !m.settled(source) && !m.at.Sources[i].Damaged {
+			m.at.Sources[i].Damaged = true
+			m.report(adminv2.MergeItem{Action: adminv2.MergeOmitted, Reason: adminv2.OmittedCorruptRows, Key: source.String()})
 		}
 		if len(page.Entries) == salvage.PageRows {
 			ends = append(ends, page.Entries[salvage.PageRows-1].Key)
@@ -109,9 +142,9 @@ func (m *merge) scan(ctx context.Context) (entries []salvage.Entry, next salvage
 
 	if len(ends) > 0 {
 		next = slices.MinFunc(ends, salvage.Key.Compare)
-		entries = slices.DeleteFunc(entries, func(e salvage.Entry) bool { return e.Key.Compare(next) > 0 })
-	} else if m.at.After.Table == metaapi.Objects {
-		next.Table = metaapi.Items
+		entries = slices.DeleteFunc(entries, func(e sourceEntry) bool { return e.Key.Compare(next) > 0 })
+	} else {
+		next.Table = tableOrder[slices.Index(tableOrder, m.at.After.Table)+1]
 	}
 	return entries, next, nil
 }
