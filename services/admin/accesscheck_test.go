@@ -13,7 +13,7 @@ import (
 )
 
 // needsFullScope are the operations that docs/admin-api.md reserves for the scope *.
-var needsFullScope = strings.Fields("InviteMachine UpdateDisks PlanRecovery ApplyRecovery MergeControlState MergeRecoverySources CreateConsoleLink")
+var needsFullScope = strings.Fields("InviteMachine UpdateDisks PlanRecovery ApplyRecovery MergeControlState MergeRecoverySources ReadFormerContent CreateConsoleLink")
 
 // decide returns the names of the rules that allow a request, and the reason of the decision.
 func (s *site) decide(in m) (rules []string, reason string) {

@@ -49,12 +49,12 @@ type RecoveryPlan struct {
 type MergeOrder struct {
 	// Apply changes the store. Without it, the result is a preview.
 	Apply bool `json:"apply,omitempty"`
-	// Revive also restores doubtful versions.
+	// Revive lets Confirmed take effect.
 	Revive bool `json:"revive,omitempty"`
-	// Confirmed has each MergeItem.Revival of this page's preview. With Apply, no other version is revived:
-	// garbage collection may have erased the proof of further deletions since the preview.
+	// Confirmed has the MergeItem.ID of each conflict on this page that is to be resolved in favor of the
+	// former node. It needs Apply and Revive.
 	Confirmed []string `json:"confirmed,omitempty"`
-	// AcceptLoss ends the recovery although versions are doubtful or unreadable, or nodes are missing.
+	// AcceptLoss ends the recovery although conflicts are open, versions are unreadable, or nodes are missing.
 	AcceptLoss bool `json:"acceptLoss,omitempty"`
 	// Cursor is MergePage.Next of the previous page.
 	Cursor string `json:"cursor,omitempty"`
@@ -72,27 +72,35 @@ type MergePage struct {
 const (
 	// MergeRestore adds a version that the store has missed, or updates its tags and locks.
 	MergeRestore = "restore"
-	// MergeRevive takes the place of MergeRestore in a preview, if the version may have been deleted or overwritten.
+	// MergeRevive is what hangar recover --revive calls a conflict that it is about to restore.
 	MergeRevive = "revive"
 	// MergeBucket reports a bucket that was created for revived versions. It has no permissions.
 	MergeBucket = "bucket"
-	// MergeReplace overwrites a K2V item, or an object without versioning, with a later write.
+	// MergeReplace replaces K2V values, or an object without versioning, with a later write.
 	MergeReplace = "replace"
 	// MergeDelete repeats a deletion that the store has missed.
 	MergeDelete = "delete"
 	// MergeRevoke deletes the access key in MergeItem.Key, which was deleted elsewhere.
 	MergeRevoke = "revoke"
-	// MergeKeep leaves an object in the store that may have been deleted elsewhere.
-	MergeKeep = "keep"
-	// MergeDiffers leaves a version with other tags, locks or ACL than in a source, which may have the right ones.
-	MergeDiffers = "differs"
-	// MergeDoubtful skips a version that may have been deleted or overwritten.
-	MergeDoubtful = "doubtful"
-	// MergeUnlisted skips a doubtful version that is not in MergeOrder.Confirmed. The merge then stays open,
-	// even with AcceptLoss.
-	MergeUnlisted = "unlisted"
+	// MergeConflict leaves a difference to the operator. The former data stays unmerged until then.
+	MergeConflict = "conflict"
+	// MergeSuperseded skips a write that the store may have missed, and that a client has unconditionally
+	// overwritten or deleted after the failure. It can be confirmed like a conflict.
+	MergeSuperseded = "superseded"
+	// MergeOmitted names data that no merge restores.
+	MergeOmitted = "omitted"
 	// MergeUnreadable skips a version that has no intact copy.
 	MergeUnreadable = "unreadable"
+)
+
+// Actions of release 1.3.
+//
+// Deprecated: a merge reports MergeConflict instead.
+const (
+	MergeKeep     = "keep"
+	MergeDiffers  = "differs"
+	MergeDoubtful = "doubtful"
+	MergeUnlisted = "unlisted"
 )
 
 // MergeItem is an object version, K2V item or access key in which a former node differs from the store.
@@ -102,6 +110,12 @@ type MergeItem struct {
 	Key       string `json:"key"`
 	VersionID string `json:"versionId,omitempty"`
 	SortKey   string `json:"sortKey,omitempty"`
-	// Revival is an opaque id, which a preview gives to a doubtful version that it would restore.
+	// Reason explains a conflict or an omission.
+	Reason string `json:"reason,omitempty"`
+	// ID identifies a conflict for as long as neither of its sides changes.
+	ID string `json:"id,omitempty"`
+	// Content is set if ReadFormerContent can return the former node's side of the conflict.
+	Content string `json:"content,omitempty"`
+	// Revival equals ID if the reason is ConflictMaybeDeleted.
 	Revival string `json:"revival,omitempty"`
 }

@@ -16,7 +16,7 @@ func TestSplitMirrorKeepsBothSides(t *testing.T) {
 	t.Parallel()
 	m, paths := startArray(t, 2)
 	m.hangar("key", "create", "revoked")
-	m.put(100, "deleted-0", "deleted-1")
+	m.put(100, "deleted-0", "deleted-1", "last common write")
 	for i, missing := range paths {
 		m.Kill()
 		require.NoError(t, os.RemoveAll(m.Dir))

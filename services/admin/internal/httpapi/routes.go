@@ -87,7 +87,8 @@ func operations() []operation {
 		unaudited(slow(write("PlanRecovery", tagLayout, "Surveys disks, machines and the control state, and returns the next step of a recovery. An extension.", planRecovery))),
 		auditBody(slow(write("ApplyRecovery", tagLayout, "Starts the rebuild of a plan. Fails if a new survey leads to another plan. An extension.", applyRecovery))),
 		auditBody(slow(write("MergeControlState", tagLayout, "Lists the changes of keys, buckets and permissions that returned disks and machines have and the store lacks. To make them, send the `plan` of that preview, and for those that may widen access its `consent` too. Call it before MergeRecoverySources. An extension.", mergeControlState))),
-		auditBody(slow(largeChecked(write("MergeRecoverySources", tagLayout, "Compares a page of the data of returned disks and machines with the store, and optionally merges it. To revive versions, send as `confirmed` the `revival` ids of the same page of a preview, counting only pages that have compared rows. An extension.", mergeRecoverySources)))),
+		auditBody(slow(largeChecked(write("MergeRecoverySources", tagLayout, "Compares a page of the data of returned disks and machines with the store, and optionally merges it. To resolve conflicts in favor of the returned data, set `revive`, and send as `confirmed` their ids from the same page of a preview, counting only pages that have compared rows. An extension.", mergeRecoverySources)))),
+		auditBody(slow(write("ReadFormerContent", tagLayout, "Returns a part of the content that a returned disk or machine has for a conflict of a merge. An extension.", readFormerContent))),
 
 		read("GetNodeInfo", tagNode, "The software versions of nodes.", getNodeInfo, nodeParam),
 		read("GetNodeStatistics", tagNode, "The statistics of nodes.", getNodeStatistics, nodeParam),

@@ -21,7 +21,7 @@ const (
 
 // fullScopeOperations need the scope "*". A joined machine and an added disk get all secrets, a recovery
 // adds disks and changes objects in every bucket, and a sign-in link has full access.
-var fullScopeOperations = []string{"InviteMachine", "UpdateDisks", "PlanRecovery", "ApplyRecovery", "MergeControlState", "MergeRecoverySources", consoleLink}
+var fullScopeOperations = []string{"InviteMachine", "UpdateDisks", "PlanRecovery", "ApplyRecovery", "MergeControlState", "MergeRecoverySources", "ReadFormerContent", consoleLink}
 
 // adminOperations describes each operation to package access, by name. The metrics are open unless a
 // metrics token is configured.

@@ -36,6 +36,7 @@ var (
 	ApplyRecovery               = postBody[adminv2.RecoveryRequest, adminv2.RecoveryPlan]("ApplyRecovery")
 	MergeControlState           = postBody[adminv2.ControlMergeOrder, adminv2.ControlMerge]("MergeControlState")
 	MergeRecoverySources        = postBody[adminv2.MergeOrder, adminv2.MergePage]("MergeRecoverySources")
+	ReadFormerContent           = postBody[adminv2.FormerContentRequest, adminv2.FormerContent]("ReadFormerContent")
 	GetNodeInfo                 = get[adminv2.PerNode[adminv2.NodeInfo]]("GetNodeInfo")
 	GetNodeStatistics           = get[adminv2.PerNode[adminv2.NodeStatistics]]("GetNodeStatistics")
 	CreateMetadataSnapshot      = post[adminv2.PerNode[*struct{}]]("CreateMetadataSnapshot")

@@ -35,6 +35,8 @@ type recoveryRun struct {
 	lost                                 string
 	consented                            []string // the unused digests of --plan
 
+	conflictChoices
+
 	result recoveryResult
 	shown  []string // the findings of the previous plan
 }
@@ -43,6 +45,7 @@ type recoveryRun struct {
 type recoveryResult struct {
 	// Merged counts the differences to returned disks and machines, by action.
 	Merged     map[string]int       `json:"merged"`
+	Conflicts  []adminv2.MergeItem  `json:"conflicts,omitempty"`
 	Lost       []adminv2.LostObject `json:"lost"`
 	Unresolved []string             `json:"unresolved"`
 }
@@ -58,9 +61,10 @@ The command rebuilds the store without the disks and machines that are down, fil
 their replacements, and merges the data of any that have returned. It never removes
 one that answers. Run it again after an interruption, and whenever something returns.
 
-Each PATH is a new or returned disk at a path that the server does not know. Versions
-that may have been deleted on purpose are listed, and restored only with --revive.
-The exit code is 6 while objects are lost or writes may be missing.`,
+Each PATH is a new or returned disk at a path that the server does not know. Data
+that may have been deleted, or that both sides have written, is listed as a conflict
+and kept on the returned disk until you use --select, --revive or --accept-loss.
+The exit code is 6 while conflicts are open, objects are lost or writes may be missing.`,
 		Example:           "  hangar recover --dry-run\n  hangar recover\n  hangar recover /mnt/old-disk\n  hangar recover --lost attic",
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
@@ -75,12 +79,13 @@ The exit code is 6 while objects are lost or writes may be missing.`,
 
 	flags := r.cmd.Flags()
 	flags.BoolVar(&r.dryRun, "dry-run", false, "only show the plan")
-	flags.BoolVar(&r.revive, "revive", false, "also restore versions and buckets that may have been deleted")
+	flags.BoolVar(&r.revive, "revive", false, "restore all listed versions that may have been deleted; with --yes, it needs --plan")
 	flags.BoolVar(&r.acceptLoss, "accept-loss", false, "stop waiting for data that has not returned, and clear its warnings")
 	flags.BoolVar(&r.request.FreeSpace, "free-space", false, "free the blocks of deleted versions, although missing writes may need them")
 	flags.BoolVar(&r.readOnly, "read-only", false, "only make the surviving data readable, for a backup")
 	flags.StringSliceVar(&r.consented, "plan", nil, "confirm the plan with this `digest`, which --dry-run shows, and refuse any other")
 	flags.StringVar(&r.lost, "lost", "", "first lock out this joined `machine`, which is gone permanently")
+	r.addConflictFlags()
 	r.cmd.MarkFlagsMutuallyExclusive("read-only", "lost")
 	r.cmd.MarkFlagsMutuallyExclusive("read-only", "dry-run")
 	r.cmd.MarkFlagsMutuallyExclusive("read-only", "plan")
@@ -90,6 +95,9 @@ The exit code is 6 while objects are lost or writes may be missing.`,
 
 // start selects the kind of recovery, and carries it out.
 func (r *recoveryRun) start(paths []string) error {
+	if err := r.checkConflictFlags(); err != nil {
+		return err
+	}
 	if r.lost != "" {
 		return r.runWithoutMachine(paths)
 	}
@@ -148,6 +156,8 @@ func (r *recoveryRun) run() error {
 		case plan.Step == adminv2.StepMerge && !merged:
 			merged = true
 			err = r.confirmAndMerge(plan)
+		case r.download != "":
+			return errors.New("nothing was saved, because no merge is due. If there is a plan above, first run hangar recover")
 		case r.dryRun:
 		case plan.Step != adminv2.StepRebuild && plan.Step != adminv2.StepFreeSpace:
 			return r.finish(plan)
@@ -339,14 +349,6 @@ func (r *recoveryRun) finish(plan adminv2.RecoveryPlan) error {
 			bucketcmd.PrintLost(p, lost, false)
 		} else if len(out.Unresolved) == 0 {
 			p.Line("The recovery is ", terminal.Good("complete"), ": every listed object has its content.")
-		}
-		if kept := out.Merged[adminv2.MergeKeep]; kept > 0 {
-			p.Line(terminal.Warn("Warning"), ": ", terminal.Plural(int64(kept), "version"),
-				` listed as "keep" may have been deleted on a returned disk or machine. Delete any that should be gone.`)
-		}
-		if differing := out.Merged[adminv2.MergeDiffers]; differing > 0 {
-			p.Line(terminal.Warn("Warning"), ": ", terminal.Plural(int64(differing), "version"),
-				` listed as "differs" may have missed a change of tags, locks or ACLs. Check these, and repeat any missing change.`)
 		}
 		if out.Merged[adminv2.MergeBucket] > 0 {
 			p.Line(`Each "bucket" above was created without permissions, policies or rules. Grant access with hangar bucket allow.`)
