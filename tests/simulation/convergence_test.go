@@ -66,6 +66,7 @@ func (g *game) checkConvergence() {
 
 	time.Sleep(blockRepairInterval / 2) // block nodes remember unfinished uploads as dead for that long
 	g.awaitComparisons()
+	g.availability.converged()
 	g.compareHealth()
 }
 

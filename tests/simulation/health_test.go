@@ -76,10 +76,12 @@ func (g *game) probe() (failures []error) {
 			client := bucketmodel.Client{S3: g.c.S3(i % len(g.c.Gateways)), Bucket: harness.Bucket}
 			content := bucketmodel.Seeded{Seed: uint64(time.Now().UnixNano()) + uint64(i), Size: 40_000}
 			key := fmt.Sprint("probe/", content.Seed)
+			began := time.Now()
 			_, results[i] = client.Put(ctx, key, content)
 			if results[i] == nil {
 				_, results[i] = client.Read(ctx, key, nil, content)
 			}
+			g.availability.judge(g.c.Gateways[i%len(g.c.Gateways)], began, "a probe", results[i])
 		})
 	}
 	all.Wait()

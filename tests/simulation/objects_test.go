@@ -96,12 +96,14 @@ func (o *objects) leaveGarbage() {
 // run has one client for each gateway, with keys of its own, until ctx ends.
 func (o *objects) run(ctx context.Context) {
 	var all sync.WaitGroup
-	for i, client := range o.gateways {
+	for i := range o.gateways {
 		all.Go(func() {
 			random := o.g.random(uint64(100 + i))
 			for n := 0; patience.Sleep(ctx, time.Duration(random.Int64N(int64(o.g.pause)))) == nil; n++ {
 				key := fmt.Sprintf("%d/%d", i, n/4+random.IntN(2))
-				action, err := o.step(random, client, key)
+				began := time.Now()
+				action, via, err := o.step(random, i, key)
+				o.g.availability.judge(o.g.c.Gateways[via], began, action+" of "+key, err)
 				fmt.Fprintln(o.history, time.Now().Format(time.StampMilli), key, action, err)
 				if errors.Is(err, bucketmodel.ErrWrong) {
 					o.g.violation("durability", "%v", err)
@@ -112,7 +114,9 @@ func (o *objects) run(ctx context.Context) {
 	all.Wait()
 }
 
-func (o *objects) step(random *rand.Rand, client *s3.Client, key string) (action string, err error) {
+// step sends a request through a client's own gateway, or a read through any. It returns the one it has used.
+func (o *objects) step(random *rand.Rand, own int, key string) (action string, via int, err error) {
+	client := o.gateways[own]
 	ctx, cancel := context.WithTimeout(o.g.t.Context(), requestTimeout)
 	defer cancel()
 
@@ -121,17 +125,18 @@ func (o *objects) step(random *rand.Rand, client *s3.Client, key string) (action
 	history := o.model.History(key)
 	switch n := random.IntN(8); {
 	case n < 2 && len(history) > 0:
-		return "read", o.model.CheckObject(ctx, pick(random, o.gateways...), key)
+		via = random.IntN(len(o.gateways))
+		return "read", via, o.model.CheckObject(ctx, o.gateways[via], key)
 	case n < 4 && len(history) > 1:
-		return fmt.Sprint("delete ", history[0]), o.model.DeleteVersion(ctx, client, history[0])
+		return fmt.Sprint("delete ", history[0]), own, o.model.DeleteVersion(ctx, client, history[0])
 	case n == 4 && len(history) > 0:
 		_, err = o.model.Write(ctx, client, key, bucketmodel.Deletion)
-		return "delete", err
+		return "delete", own, err
 	case n == 5:
-		return fmt.Sprint("multipart upload of ", content), o.upload(ctx, client, key, content)
+		return fmt.Sprint("multipart upload of ", content), own, o.upload(ctx, client, key, content)
 	}
 	v, err := o.model.Write(ctx, client, key, content)
-	return fmt.Sprint("put ", content, " as ", v), err
+	return fmt.Sprint("put ", content, " as ", v), own, err
 }
 
 func (o *objects) upload(ctx context.Context, client *s3.Client, key string, content bucketmodel.Content) error {

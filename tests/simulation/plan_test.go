@@ -35,6 +35,7 @@ const (
 	changeLayout kind = "change the layout" // the nodes leave, and the peers join
 	revoke       kind = "revoke a key and a token"
 	expire       kind = "run the lifecycle rules"
+	changeKeys   kind = "change the encryption keys"
 	contend      kind = "only a burst of requests"
 )
 
@@ -163,6 +164,16 @@ func drawPlan(seed uint64) plan {
 	}
 	for _, k := range []kind{revoke, revoke, expire} {
 		d.add(event{kind: k})
+	}
+	return d.plan
+}
+
+// extend draws the choices that the plans of classicSeeds lack. It leaves the rest of the plan as it is.
+func extend(p plan) plan {
+	d := &dice{rand.New(rand.NewPCG(p.cluster.Seed, 3)), p}
+	if d.oneIn(3) {
+		d.add(event{kind: changeKeys})
+		d.add(event{kind: changeKeys})
 	}
 	return d.plan
 }

@@ -30,10 +30,12 @@ type game struct {
 	t *testing.T
 	c *simcluster.Cluster
 
-	histories   *histories
-	objects     *objects
-	revocations *revocations
-	operator    *operator
+	histories    *histories
+	objects      *objects
+	revocations  *revocations
+	operator     *operator
+	availability availability
+	encryption   encryption
 
 	// power has a lock for each node, which an event holds while it stops or starts the node.
 	power map[*simcluster.Node]*iolock.Mutex
@@ -52,6 +54,8 @@ func (p plan) play(t *testing.T, c *simcluster.Cluster) {
 		g.power[n] = new(iolock.Mutex)
 	}
 	g.operator = &operator{c: c}
+	g.availability.g = g
+	g.encryption.g = g
 	g.histories = newHistories(g)
 	g.objects = newObjects(g)
 	g.revocations = newRevocations(g)
@@ -59,12 +63,19 @@ func (p plan) play(t *testing.T, c *simcluster.Cluster) {
 
 	g.takeSnapshots()
 	g.objects.leaveGarbage()
+	if g.has(changeKeys) {
+		g.encryption.start()
+	}
 	g.storm()
 	c.Logf("all faults have ended")
 	g.checkConvergence()
+	if g.has(changeKeys) {
+		g.encryption.finish()
+	}
 	g.revocations.checkAll()
 	g.histories.finish()
 	g.objects.verify()
+	g.availability.check()
 	g.checkReplication()
 	g.checkLog()
 }
@@ -152,6 +163,7 @@ func (g *game) playEvent(e event) {
 	time.Sleep(e.at)
 	g.c.Logf("begin: %v", e)
 	over := time.After(e.length)
+	defer g.availability.begin(e)()
 	end := g.begin(e)
 	if end == nil {
 		return
@@ -194,6 +206,8 @@ func (g *game) begin(e event) (end func()) {
 		g.operator.replace(nodes, peers)
 	case revoke:
 		g.revocations.revokeNext()
+	case changeKeys:
+		g.encryption.changeKeys()
 	case expire:
 		g.c.Logf("lifecycle run: error %v", g.operator.repair("lifecycle"))
 	}

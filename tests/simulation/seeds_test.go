@@ -3,13 +3,19 @@ package simulation
 import (
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 
 	"hangar.example/hangar.git/tests/internal/simcluster"
 )
 
 // fixedSeeds are played unless HANGAR_TEST_SEEDS names others.
-var fixedSeeds = []uint64{
+var fixedSeeds = slices.Concat(classicSeeds, []uint64{
+	4, // power cuts during re-encryption, and a root key is retired
+})
+
+// classicSeeds have found their faults without the choices of extend, and so keep their plans.
+var classicSeeds = []uint64{
 	19,     // a hung disk during a layout change
 	18,     // a wiped block node, with failing and full disks
 	49,     // a metadata node is rolled back while another is down
@@ -48,6 +54,9 @@ func TestSeeds(t *testing.T) {
 			t.Parallel()
 			t.Logf("to play this plan again: HANGAR_TEST_SEEDS=%d-%[1]d go test ./tests/simulation -run TestSeeds -count=10", seed)
 			p := drawPlan(seed)
+			if !slices.Contains(classicSeeds, seed) {
+				p = extend(p)
+			}
 			simcluster.Run(t, p.cluster, p.play)
 		})
 	}
