@@ -233,7 +233,7 @@ func (s *store) testImport(t *testing.T, source *harness.Server) {
 	if !s.keeps("versioning") {
 		partial = []string{"--partial"}
 	}
-	if got = s.runImport(t, source, bucket, partial...); got.Failed != 0 {
+	if got = s.runImport(t, source, bucket, partial...); got.Failed != 0 || got.Copied != 1 {
 		t.Errorf("from the store: %+v", got)
 	}
 	if data, _ := get(t, c, bucket, "new"); !bytes.Equal(data, want) {

@@ -90,7 +90,7 @@ func (o *objectSync) agree(p pair) {
 // source's history without them.
 func (o *objectSync) skipDeleted(old, have history) history {
 	if o.o.Overwrite || len(o.pairs) == 0 {
-		return old
+		return o.annotated(old)
 	}
 
 	deleted := map[uint64]bool{}
@@ -116,11 +116,22 @@ func (o *objectSync) skipDeleted(old, have history) history {
 			o.report(o.key, v, ResultTargetDeleted, "")
 		}
 	}
-	return o.withoutSkipped(old)
+	return o.annotated(old)
 }
 
-func (o *objectSync) withoutSkipped(old history) history {
+// annotated returns the source's history without the skipped versions, and with the recorded copies.
+func (o *objectSync) annotated(old history) history {
+	copies := map[uint64]uint64{}
+	for _, p := range o.pairs {
+		if o.inTarget[p.Target] {
+			copies[p.Source] = p.Target
+		}
+	}
+
 	old.versions = slices.DeleteFunc(slices.Clone(old.versions), func(v version) bool { return o.skipped[v.stamp] })
+	for i := range old.versions {
+		old.versions[i].recorded = copies[old.versions[i].stamp]
+	}
 	return old
 }
 
@@ -130,7 +141,7 @@ func (o *objectSync) reread(ctx context.Context) (old, have history, err error) 
 		return old, have, err
 	}
 	o.observe(old, have)
-	return o.withoutSkipped(old), have, nil
+	return o.annotated(old), have, nil
 }
 
 // forgetIfGone drops the agreed state of an object that both stores have deleted. It would make a

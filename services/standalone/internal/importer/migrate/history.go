@@ -11,6 +11,7 @@ import (
 type version struct {
 	remote.Version
 	stamp      uint64 // of the version as it was listed
+	recorded   uint64 // the stamp of its known copy in the target, or 0
 	opaqueETag bool   // the ETag looks like an MD5 of the content, but is not
 	// order is the position of the copy among the target's versions, if the copy keeps its version
 	// id. If order is 0, the copy gets a new id and becomes the current version.
@@ -118,6 +119,9 @@ func (h history) matchNewest(have history) (n int) {
 
 // copiedAs reports whether w is a copy of v, judging by the fields of a listing.
 func (v version) copiedAs(w version) bool {
+	if v.recorded != 0 && v.recorded == w.stamp {
+		return true
+	}
 	if !v.staleUntil.IsZero() && !w.Modified.After(v.staleUntil) {
 		return false
 	}

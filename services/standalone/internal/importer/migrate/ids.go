@@ -73,6 +73,9 @@ func (h history) differenceByID(have history, expiresNoncurrent bool, now time.T
 	for _, v := range all {
 		w, there := left[v.ID]
 		if there = there && (v.ID != record.NullVersion || v.SameWrite(&w.Version)); !there {
+			if v.recorded != 0 && !isNull(v) { // as after --back
+				return d, false
+			}
 			d.missing = append(d.missing, v)
 			continue
 		}

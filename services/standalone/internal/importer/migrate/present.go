@@ -59,11 +59,8 @@ func (o *objectSync) findCopy(v version, have history) *version {
 			p := o.pairOf(w)
 			return v.copiedAs(w) && (p == nil || !o.inSource[p.Source])
 		}
-		for _, p := range slices.Backward(o.pairs) {
-			if p.Source == v.stamp && o.inTarget[p.Target] {
-				isCopy = func(w version) bool { return w.stamp == p.Target }
-				break
-			}
+		if v.recorded != 0 {
+			isCopy = func(w version) bool { return w.stamp == v.recorded }
 		}
 	}
 	if at := slices.IndexFunc(have.versions, isCopy); at >= 0 {

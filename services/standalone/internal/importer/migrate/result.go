@@ -23,13 +23,13 @@ type Copied struct {
 	// Updated counts the versions in Same that got the source's new tags, retention or legal hold.
 	Updated int64 `json:"updated,omitempty"`
 	// ChangedInTarget counts the versions that differ because of a change in the target. Conflicts counts
-	// those among them that have changed in the source too.
+	// the subset that has changed in the source too.
 	ChangedInTarget int64 `json:"changedInTarget"`
 	Conflicts       int64 `json:"conflicts,omitempty"`
 	// DeletedInTarget counts the versions that were copied, and then deleted in the target.
 	DeletedInTarget int64 `json:"deletedInTarget,omitempty"`
 	// Extra counts the objects and versions that only the target has. DeletedInSource counts the copies
-	// among them, and Deleted those that Options.Delete has removed.
+	// among them, and Deleted the versions that Options.Delete has removed.
 	Extra           int64 `json:"onlyInTarget"`
 	DeletedInSource int64 `json:"deletedInSource,omitempty"`
 	Deleted         int64 `json:"deleted"`

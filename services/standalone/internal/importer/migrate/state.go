@@ -112,7 +112,7 @@ func (s *State) save(key string, pairs []pair) error {
 	return s.store.Commit(&b)
 }
 
-// oriented converts between stored pairs, in which Hangar is the target, and those of this run.
+// oriented converts between stored pairs, in which Hangar is the target, and the pairs of this run.
 func (s *State) oriented(pairs []pair) []pair {
 	if !s.back {
 		return pairs
