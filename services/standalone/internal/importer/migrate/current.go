@@ -12,16 +12,8 @@ import (
 
 // hasBase reports whether an object without versions can be compared with an agreed state. Otherwise
 // the modification times decide, as in the first run.
-func (o *objectSync) hasBase(old, have history) bool {
-	switch {
-	case o.versioned:
-		return false
-	case len(o.pairs) > 0:
-		return true
-	}
-	// A killed run may have written a copy without recording it.
-	unrecorded := len(have.versions) > 0 && old.versions[0].SameWrite(&have.versions[0].Version)
-	return o.state.isComplete() && !unrecorded
+func (o *objectSync) hasBase() bool {
+	return !o.versioned && (len(o.pairs) > 0 || o.state.isComplete())
 }
 
 // syncCurrent compares an object without versions with the agreed state. The parameter w is nil if the

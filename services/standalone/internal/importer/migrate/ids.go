@@ -94,7 +94,7 @@ func (h history) differenceByID(have history, expiresNoncurrent bool, now time.T
 		if _, extra := left[w.ID]; !extra {
 			continue
 		}
-		if slices.ContainsFunc(copies[w.Modified.Unix()], func(v version) bool { return !v.Marker && v.SameWrite(&w.Version) }) {
+		if slices.ContainsFunc(copies[w.Modified.Unix()], func(v version) bool { return mayBeEarlierCopy(v, w) }) {
 			return d, false
 		}
 		d.extra = append(d.extra, w)
@@ -106,6 +106,14 @@ func (h history) differenceByID(have history, expiresNoncurrent bool, now time.T
 		d.changed = !newest.copiedAs(top) && max(name.Serial, uint64(top.Modified.UnixMicro())) > newest.order
 	}
 	return d, true
+}
+
+// mayBeEarlierCopy reports whether an import may have copied v to w under another id. The ETags of such
+// a copy can differ, but then the time in its id shows that it was written after its modification time.
+func mayBeEarlierCopy(v, w version) bool {
+	name, _ := record.ParseVersionName(w.ID)
+	byClient := time.UnixMicro(int64(name.Serial)).Sub(w.Modified).Abs() < 2*time.Second
+	return !v.Marker && v.SameWrite(&w.Version) && (v.ETag == w.ETag || !byClient)
 }
 
 // syncByID copies the versions of an object that the target lacks, and keeps their ids. The

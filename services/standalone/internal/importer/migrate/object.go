@@ -31,7 +31,7 @@ func (m *migration) object(ctx context.Context, old, have history, unsure bool) 
 
 // sync selects the way in which the versions of the two stores are matched.
 func (o *objectSync) sync(ctx context.Context, old, have history) {
-	if o.hasBase(old, have) {
+	if o.hasBase() {
 		o.count(old)
 		o.syncCurrent(ctx, old.versions[0], have.newest())
 		return
