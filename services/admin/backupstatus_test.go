@@ -10,6 +10,9 @@ func walkBackupStatus(t *testing.T, do doing) {
 	if a := do(200, "GetBackupStatus", "", nil); a.json["last"] != nil || a.json["lastComplete"] != nil {
 		t.Errorf("before any backup: %s", a.body)
 	}
+	if a := do(200, "PromoteStore", "", nil); len(a.json["clusters"].([]any))+len(a.json["buckets"].([]any)) != 0 {
+		t.Errorf("promotion of a store that was never restored: got %s, want empty lists", a.body)
+	}
 	do(400, "RecordBackup", "", m{"result": "fine", "destination": "/mnt/usb"})
 	do(400, "RecordBackup", "", m{"result": "complete", "destination": ""})
 	do(200, "RecordBackup", "", m{"result": "complete", "destination": "/mnt/usb", "objects": 3})

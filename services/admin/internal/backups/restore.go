@@ -212,6 +212,9 @@ func (s *Service) restoreManifest(ctx context.Context, r *adminapi.Row) (out adm
 		if current.Value != nil {
 			next = *current.Value
 			out = adminapi.RowThere
+			if !bytes.Equal(next.Body, r.Body) {
+				out = adminapi.RowKept
+			}
 		}
 		next.Head = head.Append(nil)
 		return &next, nil
