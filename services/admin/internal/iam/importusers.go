@@ -199,19 +199,21 @@ func (m *userImport) compareAccount(ctx context.Context, v *control.View, in adm
 // replaceAccount creates or updates a service account.
 func (m *userImport) replaceAccount(ctx context.Context, v *control.View, in adminv2.ImportedServiceAccount, parent string, limit *policy.Document) error {
 	change := ServiceAccount{Secret: &in.SecretAccessKey, Disabled: &in.Disabled, Expiration: cmp.Or(in.Expiration, &time.Time{}), Limit: &limit}
+	orphan := in.Parent != m.in.RootUser && !m.present[importItem{adminv2.ItemUser, in.Parent}]
 	switch have := v.Key(in.AccessKeyID); {
 	case have == nil:
 	case have.Parent == parent:
 		return m.UpdateServiceAccount(ctx, have.ID, change)
 	case have.Parent == "":
 		return errOtherKey
+	case orphan && have.Secret == in.SecretAccessKey && !in.Disabled: // the same account, of a root user whose name this import lacks
 	default: // MinIO has given the id to another user
 		if _, err := m.Keys.DeleteKey(ctx, have.ID); err != nil {
 			return err
 		}
 	}
 
-	if in.Parent != m.in.RootUser && !m.present[importItem{adminv2.ItemUser, in.Parent}] {
+	if orphan {
 		return fault.New(fault.NotFound, "its user %s was not imported. If that is MinIO's root user, set MINIO_ROOT_USER", in.Parent)
 	}
 	if v.NewKeyName(in.AccessKeyID, in.Name) != nil { // MinIO allows the id of another key as a name
