@@ -368,7 +368,8 @@ func (w *world) importBucket(int) {
 	// Without the state of earlier runs, an import also copies the versions that the target has deleted.
 	must(os.RemoveAll(to.path("state") + "/hangar/imports"))
 	out, err := to.try("import", from.s3URL, bucketName, "--accept-missing", "--accept-newer") // replication rules are not imported
-	if err != nil && !strings.Contains(out, "has not followed every change") {                 // conflicts are checked below
+	differs := strings.Contains(out, "has not followed every change") || strings.Contains(out, "lacks the state of the earlier import")
+	if err != nil && !differs { // the differences are checked below
 		failf("import into %s: %w\n%s", to.name, err, out)
 	}
 	for _, v := range from.versions {

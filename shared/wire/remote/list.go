@@ -234,6 +234,8 @@ type BucketList struct {
 	Created map[string]time.Time
 	// Garage is set if the store answers as Garage does, where a name may be local to the key.
 	Garage bool
+	// Hangar and MinIO are set if the store answers as these do.
+	Hangar, MinIO bool
 }
 
 // DescribeBuckets is like ListBuckets, with more detail.
@@ -253,6 +255,7 @@ func (b *Bucket) DescribeBuckets(ctx context.Context) (BucketList, error) {
 		}
 
 		list.Garage = got.Owner == b.at.KeyID && h.Get(headerRequestID) == "" && strings.HasPrefix(got.Owner, "GK")
+		list.Hangar, list.MinIO = b.IsHangar(), b.IsMinIO()
 		for _, one := range got.Buckets {
 			list.Names = append(list.Names, one.Name)
 			list.Created[one.Name], _ = time.Parse(time.RFC3339, one.CreationDate) // zero if the store does not say

@@ -36,6 +36,13 @@ func (m *importer) findBuckets(ctx context.Context, old *migrate.Store, hangar m
 		}
 	}
 
+	if list.Hangar {
+		if err := checkNotItself(ctx, *old, hangar); err != nil {
+			return nil, err
+		}
+	}
+	m.datesBuckets = (list.Hangar || list.MinIO) && !m.back && m.drives == nil
+
 	if m.catalog, err = migrate.ReadCatalog(ctx, m.api); err != nil {
 		return nil, err
 	}

@@ -50,6 +50,10 @@ type importer struct {
 	catalog                      *migrate.Catalog
 	// rest has the outcomes of the current pass that belong to no bucket.
 	rest *ledger.Ledger
+	// datesBuckets says that the creation times of the source's buckets never change. Amazon's can.
+	datesBuckets bool
+	// stateLost says that an earlier import has copied a bucket of this pass, and its state is missing.
+	stateLost bool
 }
 
 // Command returns hangar import.
@@ -108,7 +112,7 @@ docs/operations/minio-disks.md.`,
 	cmd.Flags().StringVar(&m.garageAdmin, "garage-admin", "", "URL of Garage's Admin API; the token is read from GARAGE_ADMIN_TOKEN or GARAGE_ADMIN_TOKEN_FILE")
 	cmd.Flags().StringVar(&m.garageK2V, "garage-k2v", "", "URL of Garage's K2V API")
 	cmd.Flags().StringVar(&m.k2v, "k2v", "", "URL of Hangar's K2V endpoint (default from --data)")
-	cmd.Flags().BoolVar(&m.merge, "merge", false, "treat a bucket of Garage and a non-empty bucket with its name as the same bucket")
+	cmd.Flags().BoolVar(&m.merge, "merge", false, "treat a bucket of the source and a bucket with its name as the same, although it did not come from there")
 	return cmd
 }
 
@@ -220,7 +224,7 @@ func (m *importer) connect(c *command.CLI, cmd *cobra.Command, buckets []string)
 
 // pass compares and copies everything once, and prints the report.
 func (m *importer) pass(c *command.CLI, cmd *cobra.Command, old, hangar migrate.Store, buckets []string, report *csvReport) (passResult, error) {
-	m.rest, m.garage = &ledger.Ledger{}, nil
+	m.rest, m.garage, m.stateLost = &ledger.Ledger{}, nil, false
 	done, err := m.copy(c, cmd, old, hangar, buckets, report)
 	if m.garage != nil {
 		err = errors.Join(err, m.garage.End(cmd.Context()))
@@ -298,8 +302,12 @@ func (m *importer) copyBucket(c *command.CLI, cmd *cobra.Command, old, hangar mi
 	name := garage.Name(b)
 	lookup := adminclient.GetBucketInfo.With("globalAlias", name)
 	var paired *migrate.NotedBucket
+	var origin string
 	if m.garage == nil || b.ID == "" && b.Created.IsZero() { // Garage lists every bucket that the key can use
 		o.Notes = m.catalog.Notes(name)
+		if origin, err = m.checkSameBucket(o.Notes, b.Created); err != nil {
+			return migrate.Copied{Bucket: name}, fmt.Errorf("bucket %s: %w", name, err)
+		}
 		if err = m.key.claim(ctx, lookup); adminclient.HasStatus(err, http.StatusNotFound) && !m.back {
 			err = nil // the import creates the bucket
 		}
@@ -307,7 +315,14 @@ func (m *importer) copyBucket(c *command.CLI, cmd *cobra.Command, old, hangar mi
 		o.Notes, o.SourceName, o.TargetName = paired.Notes, string(b.ID), string(paired.ID)
 		lookup = adminclient.GetBucketInfo.With("id", string(paired.ID))
 	}
-	o.OpenState = func(ctx context.Context) (*migrate.State, error) { return m.openState(ctx, lookup) }
+	o.OpenState = func(ctx context.Context) (*migrate.State, error) {
+		if origin != "" { // the target bucket exists by now
+			if err := o.Notes.Set(ctx, createdNote, origin); err != nil {
+				return nil, err
+			}
+		}
+		return m.openState(ctx, lookup, o.Notes.Get(sourceNote) == m.sourceView(old))
+	}
 
 	switch {
 	case err != nil:

@@ -45,14 +45,19 @@ func (m *importer) statePath(id, suffix string) string {
 	return filepath.Join(m.stateDir, filepath.Base(id+"-"+m.sourceID()+suffix))
 }
 
-// openState opens the agreed state of a bucket's objects.
-func (m *importer) openState(ctx context.Context, lookup bucketLookup) (*migrate.State, error) {
+// openState opens the agreed state of a bucket's objects. The parameter `repeated` is true if an earlier
+// import from this source has copied the bucket.
+func (m *importer) openState(ctx context.Context, lookup bucketLookup, repeated bool) (*migrate.State, error) {
 	b, err := lookup.Fetch(ctx, m.api)
 	if err != nil || m.stateDir == "" {
+		m.stateLost = m.stateLost || repeated
 		return nil, err
 	}
 
 	dir := m.statePath(string(b.ID), "")
+	if _, err := os.Stat(dir); err != nil && repeated {
+		m.stateLost = true
+	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}

@@ -54,7 +54,7 @@ func (m *importer) importRest(c *command.CLI, cmd *cobra.Command, from migrate.S
 	ids, root, unread := m.readUsers(cmd.Context(), from)
 	switch {
 	case unread == nil:
-		return m.importUsers(c, cmd, p, ids.Convert(root, time.Now()))
+		return m.importUsers(c, cmd, p, from, ids.Convert(root, time.Now()))
 	case errors.Is(unread, miniousers.ErrNoMinIO) && !m.users:
 	case errors.Is(unread, miniousers.ErrRefused) && !m.users:
 		m.rest.Record(unseen, ledger.Item{Name: "Users were not imported", Detail: unread.Error()})
@@ -93,10 +93,21 @@ func (m *importer) readUsers(ctx context.Context, from migrate.Store) (_ *miniou
 
 var userFailed = ledger.Outcome{Status: ledger.Failed, Reason: "not imported"}
 
-func (m *importer) importUsers(c *command.CLI, cmd *cobra.Command, p *terminal.Page, users miniousers.Import) error {
+func (m *importer) importUsers(c *command.CLI, cmd *cobra.Command, p *terminal.Page, from migrate.Store, users miniousers.Import) error {
 	agreed, err := m.loadAgreedUsers()
 	if err != nil {
 		return fmt.Errorf("users: %w", err)
+	}
+
+	if len(agreed) > 0 && !m.merge {
+		lost, err := m.hasLostAllBuckets(cmd.Context(), from)
+		if err != nil {
+			return fmt.Errorf("users: %w", err)
+		}
+		if lost {
+			m.rest.Record(userFailed, ledger.Item{Name: "Users were not changed", Detail: lostAllBuckets})
+			return nil
+		}
 	}
 
 	users.Request.Overwrite = m.overwrite
