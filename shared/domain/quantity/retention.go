@@ -11,7 +11,7 @@ var (
 	// bareM matches a number with the unit m, which means months to restic and minutes to most other tools.
 	bareM = regexp.MustCompile(`([0-9][0-9.,]*) ?m(?:[^a-z]|$)`)
 	// monthPosition matches an m that stands where restic's durations have the months, as in 1y6m or 2m5d.
-	monthPosition = regexp.MustCompile(`(?:y|years?) ?[0-9.,]+ ?m(?:[^a-z]|$)|[0-9] ?m ?[0-9.,]+ ?[hdw]`)
+	monthPosition = regexp.MustCompile(`[0-9] ?(?:y|years?) ?[0-9][0-9.,]* ?m(?:[^a-z]|$)|[0-9] ?m ?[0-9.,]+ ?[hdw]`)
 	// minutePosition matches an m that stands between hours and seconds, as in 1h30m or 6m0s.
 	minutePosition = regexp.MustCompile(`(?:h|hours?) ?[0-9.,]+ ?m|m ?[0-9.,]+ ?s`)
 )

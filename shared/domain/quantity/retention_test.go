@@ -24,9 +24,15 @@ func TestRetention(t *testing.T) {
 }
 
 func TestSpanRefusesTheMonthsOfRestic(t *testing.T) {
-	for _, text := range []string{"1y6m", "1 year 6 m", "6m2d", "6m3h"} {
+	for _, text := range []string{"1y6m", "1 year 6 m", "6m2d", "6m3h", "1y.m", "1y,m"} {
 		if got, err := Span(text); err == nil {
 			t.Errorf("%q: got %v, want an error", text, got)
 		}
+	}
+}
+
+func TestSpanReadsMinutesAfterADay(t *testing.T) {
+	if got, err := Span("1 day 30m"); err != nil || got != day+30*time.Minute {
+		t.Errorf("got %v, %v; want a day and 30 minutes", got, err)
 	}
 }
