@@ -99,6 +99,10 @@ func removedFiles(dir string) (map[string]*os.File, error) {
 		if gone != nil || !is || filepath.Dir(path) != dir || removed[filepath.Base(path)] != nil {
 			continue
 		}
+		// Badger empties a file before it deletes it, and a verification or a sync may still have it open.
+		if info, err := os.Stat(at); err != nil || info.Size() == 0 {
+			continue
+		}
 		if f, err := os.Open(at); err == nil { // an error means that the file was closed meanwhile
 			removed[filepath.Base(path)] = f
 		}

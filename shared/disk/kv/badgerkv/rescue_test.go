@@ -99,3 +99,18 @@ func fill(t *testing.T, s *Store, from, to int) {
 		}
 	}
 }
+
+// A read may still be verifying a table when a compaction empties and deletes it.
+func TestCompactedTableIsNotTakenForRemoved(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs Linux: removed files are found through /proc")
+	}
+	dir := t.TempDir()
+	table := require.Value(os.Create(filepath.Join(dir, "000001.sst")))(t)
+	defer table.Close()
+	require.NoError(t, os.Remove(table.Name()))
+
+	if removed := require.Value(removedFiles(dir))(t); len(removed) > 0 {
+		t.Errorf("got %v, want no files to restore", removed)
+	}
+}
