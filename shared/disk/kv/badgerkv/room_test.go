@@ -80,6 +80,9 @@ func TestCompactionWaitsForSpace(t *testing.T) {
 				flushMemtable(t, s)
 			}
 			require.Until(t, "the compaction waits", func() bool { return s.held.Load() != nil })
+			if err := s.Shrink(); !fault.Is(err, fault.StorageFull) {
+				t.Errorf("Shrink: got %v, want StorageFull", err)
+			}
 
 			if then == "space is freed" {
 				leave(8 << 20)

@@ -40,6 +40,9 @@ func (s *Store) Shrink() error {
 	if err := s.room(0); err != nil { // start no compaction after a failed commit
 		return err
 	}
+	if why := s.held.Load(); why != nil { // Flatten would wait for that compaction, and cannot be interrupted
+		return fault.Wrap(fault.StorageFull, *why, "%s cannot be compacted", s.dir)
+	}
 
 	// Badger writes new tables before it deletes the old ones, and crashes if they do not fit. One
 	// table of scattered keys can make it rewrite the whole store in one step.
