@@ -282,19 +282,24 @@ func TestOpenAfterAFailedReadFindsTheCorruption(t *testing.T) {
 
 func TestPlanNamesTheInputsOfACompaction(t *testing.T) {
 	dir, _ := layeredStore(t)
-	s := require.Value(Open(dir, flipOptions))(t)
+	s := require.Value(Open(copyStore(t, dir), flipOptions))(t)
 	defer s.Close()
 	tables := require.Value(s.tables())(t)
 
 	// The ranges of a plan have all versions of their keys.
-	plan := parsePlan(fmt.Sprintf("{compactorId:1 t:{baseLevel:6 targetSz:[0] fileSz:[0]} p:{level:0 score:1} top:[0xc0] thisRange:{left:%v right:%v inf:false size:0} nextRange:{left:[] right:[]}}",
-		tables[1].Left, tables[1].Right))
+	plan := parsePlan(fmt.Sprintf("{compactorId:1 t:{baseLevel:6 targetSz:[0] fileSz:[0]} p:{level:0 score:1} thisLevel:%s top:[0xc0] thisRange:{left:%v right:%v inf:false size:0} nextRange:{left:[] right:[]}}",
+		levelAddress(s.db.Load(), 0), tables[1].Left, tables[1].Right))
 	if got := len(plan.inputs(tables)); plan.compactor != 1 || plan.nextLevel != 6 || got != len(tables) {
 		t.Errorf("got the plan %+v with %d inputs, want compactor 1, level 6 and all tables", plan, got)
 	}
-	plan.left = []byte("another store's key")
-	if got := plan.inputs(tables); got != nil {
-		t.Errorf("got %d inputs for the plan of another store, want none", len(got))
+
+	twin := require.Value(Open(copyStore(t, dir), flipOptions))(t)
+	defer twin.Close()
+	for _, want := range []*Store{s, twin} {
+		plan.address = levelAddress(want.db.Load(), 0)
+		if plan.owner() != want {
+			t.Errorf("the plan of %s was not assigned to that store", want.dir)
+		}
 	}
 }
 

@@ -71,15 +71,21 @@ func (c *compactionSpan) SetAttributes(attributes ...attribute.KeyValue) {
 	}
 
 	plan := parsePlan(attributes[0].Value.AsString())
-	owners := plan.owners()
-	for s, inputs := range owners {
-		// A compactor may be held only for its own store. Shrink checks the space itself.
-		if len(owners) == 1 && plan.compactor < compactors {
-			c.release = s.awaitRoom(inputs)
-			s.awaitVerified(inputs)
-		} else if fault.Is(s.verifyInputs(inputs), fault.Corrupt) {
-			s.containCompaction(inputs)
-		}
+	s := plan.owner()
+	if s == nil {
+		return
+	}
+	tables, err := s.tables()
+	if err != nil {
+		s.requestScan()
+	}
+
+	inputs := plan.inputs(tables)
+	if plan.compactor < compactors { // Shrink checks the space itself, and its goroutine must not be stopped
+		c.release = s.awaitRoom(inputs)
+		s.awaitVerified(inputs)
+	} else if fault.Is(s.verifyInputs(inputs), fault.Corrupt) {
+		s.containCompaction(inputs)
 	}
 }
 
@@ -114,10 +120,11 @@ func stopCompactor() { runtime.Goexit() }
 type compactionPlan struct {
 	compactor        int
 	level, nextLevel int
+	address          string // of the upper level in memory; identifies the store
 	left, right      []byte // the range of the upper level's tables; nil if level 0 is compacted into itself
 }
 
-var planPattern = regexp.MustCompile(`compactorId:(\d+) t:\{baseLevel:(\d+) .*? p:\{level:(\d+) .* thisRange:\{left:\[([\d ]*)\] right:\[([\d ]*)\]`)
+var planPattern = regexp.MustCompile(`compactorId:(\d+) t:\{baseLevel:(\d+) .*? p:\{level:(\d+) .* thisLevel:(0x[0-9a-f]+) .* thisRange:\{left:\[([\d ]*)\] right:\[([\d ]*)\]`)
 
 // parsePlan parses Badger's description of a compaction.
 func parsePlan(text string) compactionPlan {
@@ -137,7 +144,7 @@ func parsePlan(text string) compactionPlan {
 		return y.ParseKey(key)
 	}
 
-	p := compactionPlan{compactor: number(match[1]), level: number(match[3]), left: key(match[4]), right: key(match[5])}
+	p := compactionPlan{compactor: number(match[1]), level: number(match[3]), address: match[4], left: key(match[5]), right: key(match[6])}
 	p.nextLevel = p.level + 1
 	if p.level == 0 {
 		p.nextLevel = number(match[2])
@@ -148,52 +155,36 @@ func parsePlan(text string) compactionPlan {
 // opening counts the stores in which Badger may already compact, although Store.db is not set yet.
 var opening atomic.Int64
 
-// owners returns the store that runs the compaction, with the input tables. The plan does not name
-// the store, so other stores whose tables fit the plan are returned too.
-func (p compactionPlan) owners() map[*Store][]badger.TableInfo {
+// owner returns the store that runs the compaction, or nil.
+func (p compactionPlan) owner() *Store {
 	// Open may itself wait for this compaction, so the wait has a limit.
 	_ = patience.Retry{Delay: 10 * time.Millisecond, Within: reopenTimeout}.Do(context.Background(), func() error {
-		if opening.Load() > 0 && len(p.match()) == 0 {
+		if opening.Load() > 0 && p.findStore() == nil {
 			return errors.New("a store is being opened")
 		}
 		return nil
 	})
-	return p.match()
+	return p.findStore()
 }
 
-func (p compactionPlan) match() map[*Store][]badger.TableInfo {
-	owners := make(map[*Store][]badger.TableInfo)
+func (p compactionPlan) findStore() (found *Store) {
 	stores.Range(func(key, _ any) bool {
 		s := key.(*Store)
-		tables, err := s.tables()
-		if err != nil {
-			s.requestScan()
+		if db := s.db.Load(); db != nil && levelAddress(db, p.level) == p.address {
+			found = s
 		}
-		if inputs := p.inputs(tables); len(inputs) > 0 {
-			owners[s] = inputs
-		}
-		return true
+		return found == nil
 	})
-	return owners
+	return found
 }
 
-// inputs selects the tables that the compaction may read, or none if the tables do not fit the plan.
+// inputs selects the tables that the compaction may read.
 func (p compactionPlan) inputs(tables []badger.TableInfo) (inputs []badger.TableInfo) {
-	hasLeft, hasRight := p.left == nil, p.left == nil
 	for _, t := range tables {
-		left, right := y.ParseKey(t.Left), y.ParseKey(t.Right)
-		overlaps := p.left != nil && bytes.Compare(left, p.right) <= 0 && bytes.Compare(p.left, right) <= 0
-		switch {
-		case t.Level == p.level && (overlaps || p.left == nil):
-			hasLeft = hasLeft || bytes.Equal(left, p.left)
-			hasRight = hasRight || bytes.Equal(right, p.right)
-			inputs = append(inputs, t)
-		case t.Level == p.nextLevel && overlaps:
+		overlaps := p.left != nil && bytes.Compare(y.ParseKey(t.Left), p.right) <= 0 && bytes.Compare(p.left, y.ParseKey(t.Right)) <= 0
+		if t.Level == p.level && (overlaps || p.left == nil) || t.Level == p.nextLevel && overlaps {
 			inputs = append(inputs, t)
 		}
-	}
-	if !hasLeft || !hasRight {
-		return nil
 	}
 	return inputs
 }

@@ -1,6 +1,7 @@
 package badgerkv
 
 import (
+	"fmt"
 	"reflect"
 
 	"github.com/dgraph-io/badger/v4"
@@ -20,4 +21,10 @@ func memtableField(db *badger.DB, path ...string) reflect.Value {
 // memtableLog returns the write-ahead log of the current memtable.
 func memtableLog(db *badger.DB) *z.MmapFile {
 	return memtableField(db, "wal", "MmapFile").Interface().(*z.MmapFile)
+}
+
+// levelAddress returns the address of one of Badger's levels, as the plan of a compaction prints it.
+func levelAddress(db *badger.DB, level int) string {
+	levels := reflect.ValueOf(db).Elem().FieldByName("lc").Elem().FieldByName("levels")
+	return fmt.Sprintf("%#x", levels.Index(level).Pointer())
 }
