@@ -13,7 +13,7 @@ func TestFilesReferOnlyToEarlierFiles(t *testing.T) {
 		"bookkeeping": "inventory walk epoch partitions resyncqueue",
 		"indexing":    "redo replay",
 		"requests":    "reader intact inflow writer batch duplicates staging peer scrubpass",
-		"gc":          "activity suspects unexplained collect sweeppass sweep",
+		"gc":          "activity suspects unexplained held collect sweeppass sweep",
 		"compaction":  "mover compact spread",
 		"rebuild":     "audit search recovery",
 		".":           "store node missing lostdisk directories run open",

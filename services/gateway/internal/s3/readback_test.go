@@ -155,7 +155,7 @@ func (g *generator) corsRule() string {
 		return g.some(least, 2, func() string { return el(name, g.oneOf(values...)) })
 	}
 	return el("CORSRule", g.maybe(el("ID", g.unique())), list("AllowedMethod", 1, "GET", "PUT", "DELETE"),
-		list("AllowedOrigin", 1, "*", "https://*.Example.org"), list("AllowedHeader", 0, "*", "X-Amz-*"),
+		list("AllowedOrigin", 1, "*", "https://*.example.org"), list("AllowedHeader", 0, "*", "X-Amz-*"),
 		list("ExposeHeader", 0, "ETag", "x-amz-version-id"), g.maybe(el("MaxAgeSeconds", g.IntN(3))))
 }
 

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"

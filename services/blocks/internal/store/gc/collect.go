@@ -317,7 +317,7 @@ func (c *Collector) check(ctx context.Context, queue []index.Queued) error {
 		if provisional && verdict == blockapi.Alive && !e.Unexplained {
 			// Keep the hint, or a sweep after the recovery would count the owner as unexplained.
 			g.Go(func() error {
-				return errors.Join(c.countHeld(e.Owner), c.requeue(ctx, e, c.storage.Now()+c.storage.Options.Grace, e.Tries))
+				return errors.Join(c.held.count(c.storage, e.Owner), c.requeue(ctx, e, c.storage.Now()+c.storage.Options.Grace, e.Tries))
 			})
 			continue
 		}
@@ -483,3 +483,6 @@ func (c *Collector) ForgetOwners(ctx context.Context, owners []blockapi.Owner) e
 func (c *Collector) Written(v object.VersionID) bool {
 	return c.activity.beingWritten(v, c.storage.Now())
 }
+
+// HeldBytes returns the size of the blocks that only an open loss keeps. It omits shared blocks.
+func (c *Collector) HeldBytes() int64 { return c.held.totalBytes() }

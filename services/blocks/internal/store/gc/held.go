@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/shared/disk/kv"
 )
 
@@ -43,28 +44,27 @@ func (h *heldOwners) remove(owner index.OwnerID) {
 	}
 }
 
-// HeldBytes returns the size of the blocks that only an open loss keeps. It omits shared blocks.
-func (c *Collector) HeldBytes() int64 {
-	c.held.mu.Lock()
-	defer c.held.mu.Unlock()
-	return c.held.total
+func (h *heldOwners) totalBytes() int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.total
 }
 
-// countHeld adds the unshared blocks of an owner to HeldBytes.
-func (c *Collector) countHeld(owner index.OwnerID) error {
-	if c.held.has(owner) {
+// count adds the unshared blocks of an owner.
+func (h *heldOwners) count(s *storage.State, owner index.OwnerID) error {
+	if h.has(owner) {
 		return nil
 	}
 
-	return c.storage.Index.View(func(r kv.Reader) error {
+	return s.Index.View(func(r kv.Reader) error {
 		hashes, err := index.BlocksOf(r, owner, math.MaxInt)
 		if err != nil {
 			return err
 		}
 
 		var bytes int64
-		for _, h := range hashes {
-			block, found, err := index.FindBlock(r, h)
+		for _, hash := range hashes {
+			block, found, err := index.FindBlock(r, hash)
 			if err != nil {
 				return err
 			}
@@ -72,7 +72,7 @@ func (c *Collector) countHeld(owner index.OwnerID) error {
 				bytes += int64(block.StoredBytes)
 			}
 		}
-		c.held.add(owner, bytes)
+		h.add(owner, bytes)
 		return nil
 	})
 }
