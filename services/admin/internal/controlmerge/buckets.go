@@ -49,6 +49,7 @@ func (m *merger) mergeBucketFields(base, ours, theirs *catalog.Bucket) {
 	ours.ACL = mergeRights(m, "ACL grant", base.ACL, ours.ACL, theirs.ACL)
 	m.mergePublicAccessBlock(valueOf(base.PublicAccessBlock), ours, valueOf(theirs.PublicAccessBlock))
 	m.mergeTargets(base, ours, theirs)
+	m.withdrawLifecycleRules(base.Lifecycle, ours, theirs.Lifecycle)
 
 	for _, kind := range setting.Kinds() {
 		name := kind.About().Name
@@ -59,6 +60,25 @@ func (m *merger) mergeBucketFields(base, ours, theirs *catalog.Bucket) {
 		if decide := m.settingDecider(name, was, kind.Value(&ours.Settings), value); decide != nil {
 			m.mergeSetting(ours, setting.Change{Name: name, Value: encode(value)}, decide)
 		}
+	}
+}
+
+// withdrawLifecycleRules removes the rules that they have removed or edited, because these would expire
+// the objects that the merge restores. Their new rules need consent.
+func (m *merger) withdrawLifecycleRules(base setting.Lifecycle, ours *catalog.Bucket, theirs setting.Lifecycle) {
+	if !m.hasBase || len(theirs) == 0 { // settingDecider handles the removal of all rules
+		return
+	}
+
+	var kept setting.Lifecycle
+	for _, rule := range ours.Lifecycle {
+		isRule := func(other setting.LifecycleRule) bool { return same(other, rule) }
+		if !slices.ContainsFunc(base, isRule) || slices.ContainsFunc(theirs, isRule) {
+			kept = append(kept, rule)
+		}
+	}
+	if len(kept) < len(ours.Lifecycle) {
+		m.mergeSetting(ours, setting.Change{Name: "lifecycle", Value: encode(kept)}, m.revokes)
 	}
 }
 

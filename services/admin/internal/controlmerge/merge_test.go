@@ -301,6 +301,24 @@ func TestBucketReturnsWithItsNameIfThatIsFree(t *testing.T) {
 	equal(t, aliasesOf(merged)[videos], "recovered-0200000000000000")
 }
 
+func TestOutdatedLifecycleRulesEndWithoutConsent(t *testing.T) {
+	t.Parallel()
+	rule := func(prefix string, days int32) setting.LifecycleRule {
+		return setting.LifecycleRule{ID: prefix, Enabled: true, Filter: setting.Filter{Prefix: prefix}, ExpireAfterDays: days}
+	}
+	withRules := func(rules ...setting.LifecycleRule) state {
+		return atFork(func(s state) { s.photos().Lifecycle = rules })
+	}
+	base := withRules(rule("tmp/", 1), rule("removed/", 1), rule("extended/", 1))
+	theirs := withRules(rule("tmp/", 1), rule("extended/", 365))
+	returned := source{theirs: control.Snapshot{Records: theirs}, base: base}
+
+	safe, _ := mergeOne(base, returned, false)
+	equal(t, safe.photos().Lifecycle, setting.Lifecycle{rule("tmp/", 1)})
+	full, _ := mergeOne(safe, returned, true)
+	equal(t, full.photos().Lifecycle, theirs.photos().Lifecycle)
+}
+
 func TestWithoutABaseOnlyDeletionsAreRepeated(t *testing.T) {
 	t.Parallel()
 	theirs := atFork(func(s state) {
