@@ -27,6 +27,10 @@ func (m *machine) grantAfterMerge(check func(), paths ...string) {
 		m.t.Fatalf("hangar recover shows no digest:\n%s", report)
 	}
 
+	if strings.Contains(report, "is merged. Delete it") {
+		m.t.Errorf("the recovery has ended before the consent:\n%s", report)
+	}
+
 	m.t.Log(report)
 	check()
 	m.hangar("recover", "--yes", "--plan", digest[1])

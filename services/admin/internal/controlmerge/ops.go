@@ -78,6 +78,12 @@ func (o *Ops) Merge(ctx context.Context, q adminv2.ControlMergeOrder) (adminv2.C
 	return left.ControlMerge, o.markMerged(ctx, c.copies)
 }
 
+// HasOpenChanges reports whether a former copy has changes that are neither made nor given up.
+func (o *Ops) HasOpenChanges(ctx context.Context) (bool, error) {
+	preview, err := o.Merge(ctx, adminv2.ControlMergeOrder{})
+	return len(preview.Changes) > 0, err
+}
+
 // compare previews the merge into the current state.
 func (o *Ops) compare(ctx context.Context, copies []*formerCopy, unreadable []adminv2.ControlChange) (c comparison, err error) {
 	v, err := o.Store.Sync(ctx, o.Mirror)

@@ -79,8 +79,11 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p.Machines = &machines.Ops{Cluster: c, Members: o.Machines, Layouts: p.Layouts}
 	p.Setup = &setup.Ops{Cluster: c, Buckets: p.Buckets, Layouts: p.Layouts, Notifications: p.Notifications, Remotes: p.Remotes, IAM: p.IAM}
 	p.Loss = &loss.Finder{Cluster: c, Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks}
-	p.Recovery = &recovery.Ops{Cluster: c, Layouts: p.Layouts, Machines: p.Machines, Loss: p.Loss, MissingKey: p.Seals.Missing}
 	p.ControlMerge = &controlmerge.Ops{Cluster: c, Buckets: p.Buckets, IAM: p.IAM, RetireRoot: p.Seals.RetireRoot}
+	p.Recovery = &recovery.Ops{
+		Cluster: c, Layouts: p.Layouts, Machines: p.Machines, Loss: p.Loss,
+		MissingKey: p.Seals.Missing, ControlUnmerged: p.ControlMerge.HasOpenChanges,
+	}
 	p.Objects = &inspect.Objects{Cluster: c, Rows: o.Rows}
 	p.Backups = &backups.Service{
 		Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks, View: c.View, MissingKey: p.Seals.Missing, Pages: versions.NewPageCache(),

@@ -153,6 +153,12 @@ func (m *merge) finish(ctx context.Context) error {
 	if (m.at.Skipped || m.at.Incomplete) && !m.AcceptLoss {
 		return nil
 	}
+	if !m.AcceptLoss { // the held jobs would delete by outdated settings, and a source may hold the only newer ones
+		unmerged, err := m.ControlUnmerged(ctx)
+		if err != nil || unmerged {
+			return err
+		}
+	}
 
 	for _, source := range m.sources {
 		if m.settled(source) {
