@@ -82,7 +82,7 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p.ControlMerge = &controlmerge.Ops{Cluster: c, Buckets: p.Buckets, IAM: p.IAM, RetireRoot: p.Seals.RetireRoot}
 	p.Recovery = &recovery.Ops{
 		Cluster: c, Layouts: p.Layouts, Machines: p.Machines, Loss: p.Loss,
-		MissingKey: p.Seals.Missing, ControlUnmerged: p.ControlMerge.HasOpenChanges,
+		MissingKey: p.Seals.Missing, RowsRestored: p.Seals.Imported, ControlUnmerged: p.ControlMerge.HasOpenChanges,
 	}
 	p.Objects = &inspect.Objects{Cluster: c, Rows: o.Rows}
 	p.Backups = &backups.Service{

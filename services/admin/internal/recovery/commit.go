@@ -68,6 +68,7 @@ func (r *rowMerge) write(ctx context.Context, change objectChange, precondition 
 	if bucket == nil {
 		return errChanged
 	}
+	defer r.RowsRestored()
 
 	versioned := bucket.Versioning != setting.Unversioned
 	rules := versions.RestoreRules{

@@ -28,6 +28,8 @@ type Ops struct {
 	Loss     *loss.Finder
 	// MissingKey returns "" if the cluster can decrypt data with the given key.
 	MissingKey func(sealkey.ID) string
+	// RowsRestored starts a further pass of re-encryption, because a source's rows may be in plaintext.
+	RowsRestored func()
 	// ControlUnmerged reports whether the store lacks changes of a former copy of the control state.
 	ControlUnmerged func(context.Context) (bool, error)
 	// Disks is nil unless this process is a server with several disks.
