@@ -45,6 +45,9 @@ func recoverCommand(c *command.CLI, s Servers) *cobra.Command {
 		if dryRun {
 			return true, nil
 		}
+		if cmd.Flags().Changed("plan") {
+			return true, errors.New("the plan above was not carried out, because --plan does not name it. It has no digest: to confirm it, omit --plan")
+		}
 		if err := c.Confirm(cmd, "Carry out this plan?"); err != nil {
 			return true, err
 		}
