@@ -39,6 +39,8 @@ type recoveryRun struct {
 
 	result recoveryResult
 	shown  []string // the findings of the previous plan
+	// provisional is set in a dry run if the merge of the control state would change that of the objects.
+	provisional bool
 }
 
 // recoveryResult is the output of hangar recover.

@@ -24,6 +24,7 @@ func (r *recoveryRun) mergeControl(plan adminv2.RecoveryPlan) (unresolved []stri
 	if err := r.showControlChanges(found); err != nil {
 		return nil, err
 	}
+	r.provisional = r.dryRun && countChanges(found, adminv2.ControlRecover) > 0
 	if r.dryRun || found.Plan == "" {
 		return r.openControlChanges(found), nil
 	}
@@ -37,6 +38,7 @@ func (r *recoveryRun) mergeControl(plan adminv2.RecoveryPlan) (unresolved []stri
 	switch {
 	case found.Consent != "" && slices.Contains(r.consented, found.Consent):
 		order.Consent = found.Consent
+		r.consented = slices.DeleteFunc(r.consented, func(digest string) bool { return digest == found.Plan }) // the consent includes it
 		err = r.confirm(found.Consent, "Make all these changes?")
 	case countChanges(found, adminv2.ControlRevoke, adminv2.ControlRecover) > 0, r.acceptLoss && len(found.Changes) > 0:
 		err = r.confirm(found.Plan, question)

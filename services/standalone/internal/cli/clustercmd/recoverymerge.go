@@ -26,9 +26,12 @@ func (r *recoveryRun) merge() error {
 
 	decides := len(found.chosen) > 0 || r.acceptLoss && found.counts[adminv2.MergeConflict] > 0
 	needsConsent := found.changes() || decides
-	if needsConsent && r.dryRun {
+	switch {
+	case r.provisional:
+		r.cmd.PrintErrln(`The list of objects is provisional, and has no digest, until the changes that are listed as "recover" are made.`)
+	case needsConsent && r.dryRun:
 		r.cmd.PrintErrln("To confirm exactly this merge, replace --dry-run with --plan", found.digest)
-	} else if needsConsent {
+	case needsConsent:
 		err = r.confirmMerge(found)
 	}
 	if err != nil || r.dryRun {
