@@ -119,6 +119,7 @@ func TestReleasedBackupsRestore(t *testing.T) {
 				t.Error(wrong)
 			}
 			storeOf(t, server).compareLoad(harness.Context(t), want.Load)
+			server.Hangar("promote")
 			server.Hangar("backup", location, "--verify")
 		})
 	}

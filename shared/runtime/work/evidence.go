@@ -81,6 +81,10 @@ var effects = map[string]effect{
 	"replication-status": harmless,
 	"statistics":         harmless,
 
+	// The jobs of hangar import, which is a client of the store.
+	"import":        harmless,
+	"renew the key": harmless,
+
 	// The harmless jobs of servers and of every process.
 	"acme-certificate":  harmless,
 	"bucket-folders":    harmless,
