@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/drills"
+	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
 
@@ -248,6 +249,14 @@ func (w *world) mergeFormerData() {
 	if !w.clockWasAhead {
 		w.runAdvice(advice, "--yes")
 		return
+	}
+
+	// The conflicts and their digest are known only after the disks were added.
+	first := append(w.advisedArgs(advice), "--yes")
+	w.record("hangar %s # exits with 6 if there are conflicts", strings.Join(first, " "))
+	_, err := harness.TryCommand(w.t, w.env, w.binary, slices.Concat([]string{"--data", w.servers[0].Dir}, first)...)
+	if err != nil && !strings.Contains(err.Error(), "exit status 6") {
+		w.t.Fatal(err)
 	}
 
 	list := w.reviveAll(w.advisedArgs(advice)...)
