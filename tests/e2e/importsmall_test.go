@@ -113,14 +113,14 @@ func TestImportHidesUnsolicitedResponseLogs(t *testing.T) {
 // TestImportErrorMessages checks the error messages and exit codes for invalid arguments.
 func TestImportErrorMessages(t *testing.T) {
 	t.Parallel()
-	s := sharedServer(t)
+	s, source := sharedServer(t), harness.Start(t)
 	const failed, usage = 1, 2
 	for _, c := range []struct {
 		exit int
 		args []string
 		want string
 	}{
-		{failed, []string{s.S3, "no-such-bucket", "--s3", s.S3}, "hangar: bucket no-such-bucket: the source has no such bucket\n"},
+		{failed, []string{source.S3, "no-such-bucket", "--s3", s.S3}, "hangar: bucket no-such-bucket: the source has no such bucket\n"},
 		{usage, []string{s.S3, "--parallel", "-3"}, "--parallel cannot be less than 1"},
 		{usage, []string{"ftp://old"}, `"ftp://old" is not a URL such as http://old:9000`},
 	} {

@@ -20,7 +20,8 @@ func TestImportNeedsTheSameSourceAndState(t *testing.T) {
 	v.admin(`mb m/files
 		admin user add m app app-secret
 		admin user add m removed removed-secret
-		admin policy attach m readonly --user app`)
+		admin policy attach m readonly --user app
+		admin policy attach m readonly --user removed`)
 	v.put("files", "k", "content")
 
 	run := func(exit int, printed string, args ...string) {
