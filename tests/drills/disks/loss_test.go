@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
@@ -85,7 +86,8 @@ func (m *machine) restartWithout(paths ...string) {
 // holders returns the disks that store a block.
 func holders(t *testing.T, paths []string, block string) (found []string) {
 	for _, path := range paths {
-		if slices.ContainsFunc(drills.Glob(t, path, "blocks/*/*.seg"), func(segment string) bool {
+		segments := require.Value(glob.In(path, "blocks/*/*.seg"))(t) // a disk may have none
+		if slices.ContainsFunc(segments, func(segment string) bool {
 			data, err := os.ReadFile(segment)
 			require.NoError(t, err)
 			return bytes.Contains(data, []byte(block[:64]))
