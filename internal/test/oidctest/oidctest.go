@@ -40,7 +40,8 @@ func Start(t testing.TB) *Provider {
 	p := &Provider{key: private}
 
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		status, body := http.StatusOK, ""
+		status := http.StatusOK
+		var body string
 		switch code := r.FormValue("code"); {
 		case r.URL.Path != "/token":
 			body = fmt.Sprintf(`{"issuer":"http://%s","jwks_uri":"http://%[1]s/keys","authorization_endpoint":"http://%[1]s/auth","token_endpoint":"http://%[1]s/token",

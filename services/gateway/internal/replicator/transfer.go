@@ -36,7 +36,7 @@ func (j *job) send(ctx context.Context, o *objects.Original, d *remote.Object) e
 
 	ctx, meter, done := j.uploadContext(ctx)
 	defer done()
-	src := j.contentOf(ctx, o)
+	src := j.contentOf(o)
 	src.Meter = meter
 	_, err := j.target.Copy(ctx, d, src)
 	if remote.WrongDigest(err) && src.ETag != "" { // a replica keeps the ETag of its original, which need not be an MD5
@@ -92,7 +92,7 @@ func incomplete(err error) bool {
 }
 
 // contentOf describes the content of a version to package remote, which performs the upload.
-func (j *job) contentOf(ctx context.Context, o *objects.Original) *remote.Source {
+func (j *job) contentOf(o *objects.Original) *remote.Source {
 	src := &remote.Source{
 		Size: o.Size,
 		Read: func(ctx context.Context, s remote.Span, use func(io.Reader, int64) error) error {

@@ -13,7 +13,7 @@ const (
 
 // diffLifecycle returns the changes to the lifecycle rules, and the rules after them.
 func (b *bucketPlan) diffLifecycle() (changes []Change, rules setting.Lifecycle) {
-	want := b.want.Settings.Lifecycle
+	want := b.want.Lifecycle
 	if b.want.History != "" {
 		want = want.WithHistory(b.want.HistoryDays)
 	}

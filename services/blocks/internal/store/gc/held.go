@@ -69,7 +69,7 @@ func (h *heldOwners) count(s *storage.State, owner index.OwnerID) error {
 				return err
 			}
 			if found && block.Refs == 1 {
-				bytes += int64(block.StoredBytes)
+				bytes += block.StoredBytes
 			}
 		}
 		h.add(owner, bytes)

@@ -65,7 +65,7 @@ func (r *Runner) Register(ctx context.Context) error {
 
 // Run writes backups until ctx ends. Destinations are independent, so one that hangs delays no other.
 func (r *Runner) Run(ctx context.Context) error {
-	if err := r.prepare(ctx); err != nil {
+	if err := r.prepare(); err != nil {
 		return err
 	}
 	if len(r.workers) == 0 {
@@ -91,7 +91,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	})
 }
 
-func (r *Runner) prepare(ctx context.Context) error {
+func (r *Runner) prepare() error {
 	all, err := r.destinations(r.Window)
 	if err != nil {
 		return err

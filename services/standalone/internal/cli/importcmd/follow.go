@@ -33,7 +33,7 @@ func (m *importer) followSource(cmd *cobra.Command, pass func() (passResult, err
 		cmd.SetOut(&report)
 		result, err := pass()
 		if ctx.Err() != nil {
-			return nil
+			return nil //nolint:nilerr // an interruption is the normal end of --follow
 		}
 
 		problem := ""
