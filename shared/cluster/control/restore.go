@@ -63,7 +63,7 @@ func (s *Store) rollBack(ctx context.Context, c *Copy, last catalog.Revision, un
 		included = append(included, other.Lineage())
 	}
 
-	// The export may be from before level 21. A restore must also work if the old state is unreadable.
+	// The replaced state may have a later incarnation. A restore must also work if that state is unreadable.
 	if replaced, _, err := load[catalog.Cluster](ctx, s, keyCluster); err == nil && replaced != nil {
 		replaced.MarkRestored(time.Now())
 		cluster.Incarnation = max(cluster.Incarnation, replaced.Incarnation)
@@ -72,13 +72,12 @@ func (s *Store) rollBack(ctx context.Context, c *Copy, last catalog.Revision, un
 			included = append(included, present)
 		}
 	}
-	if cluster.Incarnation != c.state.cluster.Incarnation {
-		marked, err := rewriteRecord(records[keyCluster], &cluster)
-		if err != nil {
-			return 0, err
-		}
-		records[keyCluster] = marked
+
+	marked, err := rewriteRecord(records[keyCluster], &cluster)
+	if err != nil {
+		return 0, err
 	}
+	records[keyCluster] = marked
 	return s.replace(ctx, records, last, included...)
 }
 
