@@ -23,7 +23,7 @@ import (
 type Analyzer struct {
 	// Brief omits the actions and the statement of each grant.
 	Brief bool
-	// Operations are those of the Admin API, by name.
+	// Operations lists the Admin API operations by name.
 	Operations map[string]access.AdminOperation
 	view       *control.View
 	now        time.Time

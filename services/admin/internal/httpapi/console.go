@@ -303,7 +303,7 @@ type identity struct {
 	Name  string       `json:"name"`
 	Scope []string     `json:"scope"`
 	S3    string       `json:"s3"`
-	// Operations are those of the Admin API that the session may call.
+	// Operations lists the Admin API operations that the session may call.
 	Operations []string `json:"operations"`
 	// SandboxedHosts are the hosts on which gateways sandbox objects, because the console shares them.
 	SandboxedHosts []string `json:"sandboxedHosts,omitempty"`

@@ -114,12 +114,12 @@ func (m *Manager) replaceUser(ctx context.Context, in adminv2.ImportedUser, form
 	return err
 }
 
-// accountState is what an import keeps equal for a service account.
+// accountState holds the settings of a service account that an import keeps in sync.
 type accountState struct {
 	secret, parent string
 	disabled       bool
 	expires        *time.Time
-	// limit is the account's own policy, and policies are those of an account that became a user.
+	// limit is the account's own policy, and policies are attached to an account that became a user.
 	limit            string
 	policies, groups []string
 }

@@ -40,7 +40,7 @@ type history struct {
 	gaps     []record.Gap
 	// versioned is set if the bucket has versioning, or does not exist.
 	versioned bool
-	// values are those of a K2V item, which has no versions.
+	// values holds the concurrent values of a K2V item, which has no versions.
 	values causal.Set
 	// unreadable is set if the versions are unknown.
 	unreadable bool

@@ -40,7 +40,7 @@ type cursor struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 }
 
-// sourceState is what the scans have learned about a source.
+// sourceState holds the results of the scans of a source.
 type sourceState struct {
 	// Common is fork.common.
 	Common  int64 `json:"common,omitempty"`
