@@ -8,6 +8,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 func reportsCorruption(n nodeapi.Node) bool {
@@ -57,17 +58,21 @@ func (s survey) planGiveUpRows(p *adminv2.RecoveryPlan) {
 	p.GivesUpRows = true
 	p.Actions = distinct(p.Actions)
 	p.Findings = append(p.Findings, finding)
-	p.ID = fingerprint(distinct(ranges), s.Lost)
+	p.ID = fingerprint(distinct(ranges), s.lostMetaNodes())
+}
+
+// lostMetaNodes returns the metadata nodes that are down. Consent to give up rows covers only these:
+// a lost block node leaves s.Lost by itself when its blocks have been rebuilt.
+func (s survey) lostMetaNodes() []object.NodeID {
+	return slices.DeleteFunc(slices.Clone(s.Lost), func(id object.NodeID) bool { return !slices.Contains(s.Current.Meta.Nodes, id) })
 }
 
 // giveUpRows records the loss, on which the stuck repairs continue. Only the return of all nodes that are
 // down can make up for one corrupt replica, and nothing for several.
 func (o *Ops) giveUpRows(ctx context.Context, s survey) error {
 	next := s.Current.Loss.Extend(o.Now().UTC())
-	for _, id := range s.Lost {
-		if slices.Contains(s.Current.Meta.Nodes, id) {
-			next.Nodes[id.String()] = max(next.Nodes[id.String()], o.View().Age(id))
-		}
+	for _, id := range s.lostMetaNodes() {
+		next.Nodes[id.String()] = max(next.Nodes[id.String()], o.View().Age(id))
 	}
 	for _, n := range s.stuckRepairs() {
 		next.GivenUpRows[n.ID.String()] = n.CorruptRanges
