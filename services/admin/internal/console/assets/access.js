@@ -1,5 +1,5 @@
 // Shows the server's analysis of access. The console evaluates no policies itself.
-import { el, fill, post, ago, form, dialog, table } from './lib.js';
+import { el, fill, query, ago, form, dialog, table } from './lib.js';
 
 export const publicTag = (b) => b.public && el('span', { class: 'tag wraps ' + (b.public.permissions.includes('write') ? 'bad' : 'warn') }, b.public.label);
 
@@ -29,7 +29,7 @@ export function checkAccess(bucket, keys) {
     ['values', 'Condition values, one per line', { rows: 2, placeholder: 'aws:SourceIp=192.0.2.7', spellcheck: 'false' }]], 'Check', async ({ values, ...request }) => {
     fill(result);
     const conditions = Object.fromEntries(values.split('\n').filter(Boolean).map((line) => line.split('=')).map(([name, ...value]) => [name.trim(), [value.join('=').trim()]]));
-    const d = await post('CheckAccess', { ...request, bucket, conditions });
+    const d = await query('CheckAccess', { ...request, bucket, conditions });
     const details = [...(d.rules || []).map((r) => 'by ' + r.name), ...Object.entries(d.conditions || {}).map(([name, v]) => `with ${name} = ${v.join(', ') || '(absent)'}`), ...d.notes || []];
     fill(result, el('p', { class: d.allowed ? 'good' : 'bad' }, d.reason), details.length > 0 && el('ul', {}, details.map((line) => el('li', {}, line))));
     return false;

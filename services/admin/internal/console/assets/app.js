@@ -1,10 +1,11 @@
 // The frame around the pages: who is signed in, where to go, and what is shown.
-import { Failure, el, fill, own, note } from './lib.js';
+import { Failure, el, fill, hooks, own, note } from './lib.js';
 import { transferList } from './transferlist.js';
 import { link } from './route.js';
 import { may, me, setUser } from './user.js';
 import { isolateUploads } from './origin.js';
 import { icon } from './chart.js';
+import { ageNotice, refresh } from './view.js';
 import { providerCard, personMenu, restorePage, nameConflict } from './sso.js';
 
 const pages = [
@@ -42,7 +43,7 @@ async function show() {
     else a.removeAttribute('aria-current');
   }
   const place = el('div', {}, el('p', { class: 'dim' }, 'Loading…'));
-  fill(main, name === 'buckets' && !parts[1] && nameConflict(me), place);
+  fill(main, fill(ageNotice), name === 'buckets' && !parts[1] && nameConflict(me), place);
   if (!name) {
     fill(place, el('h1', {}, 'No accessible pages'), el('p', {}, 'The scope of this admin token has none of the operations that the pages need, such as GetClusterHealth or ListBuckets.'));
     return;
@@ -138,5 +139,9 @@ async function begin() {
   if (me.person) restorePage();
   return frame();
 }
+
+// A change ends when the page shows it, unless the page is slow to load.
+const refreshWaitMs = 2000;
+hooks.afterChange = () => Promise.race([refresh(), new Promise((resolve) => { setTimeout(resolve, refreshWaitMs); })]);
 
 begin().catch(signIn);

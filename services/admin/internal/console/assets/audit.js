@@ -1,36 +1,39 @@
 // The audit log: changes to the cluster, and the S3 requests that gateways record.
 import { el, fill, get, table, dialog, attempt } from './lib.js';
+import { refresh, view } from './view.js';
 import { may } from './user.js';
 
 const hour = 36e5;
 const spans = [['Last hour', hour], ['Last 24 hours', 24 * hour], ['Last 7 days', 7 * 24 * hour], ['Last 30 days', 30 * 24 * hour], ['Last 365 days', 365 * 24 * hour]];
 const enough = 500; // entries, and pages, until somebody asks for more
 const pagesAtOnce = 20;
+const intervalMs = 15000;
 
 export default async function audit(place) {
   const list = el('div', { class: 'card' });
   const log = el('select', {}, el('option', { value: 'changes' }, 'Changes'), el('option', { value: 'requests' }, 'S3 requests'));
   const span = el('select', {}, spans.map(([title, length], i) => el('option', { value: length, selected: i === 2 }, title)));
   const [who, bucket, operation] = [0, 1, 2].map(() => el('input', { spellcheck: 'false', autocapitalize: 'off' }));
-  let turn = 0;
-  const draw = async (query, after) => {
-    const mine = ++turn;
+  const asked = () => ({ log: log.value, since: new Date(Date.now() - span.value).toISOString(), who: who.value.trim(), bucket: bucket.value.trim(), operation: operation.value.trim(), after: '' });
+  let filter = asked();
+  const load = async () => {
+    const query = filter;
     let entries = [];
-    let next = after;
+    let next = query.after;
     for (let pages = 0; pages === 0 || next && entries.length < enough && pages < pagesAtOnce; pages++) {
       const page = await get('ListAuditEntries', { ...query, after: next });
       [entries, next] = [entries.concat(page.entries), page.next];
     }
-    if (mine !== turn) return;
-    fill(list, next && el('p', {}, 'Newer entries follow these. ', el('button', { onclick: () => attempt(() => draw(query, next)) }, 'Show newer')),
-      table([['Time'], ['Identity', 'name'], ['Operation'], ['Resource', 'name'], ['']], entries.reverse().map(row),
-        query.log === 'requests' ? 'No entries. Gateways record the requests of access keys only with HANGAR_AUDIT_REQUESTS.' : 'No entries.', 'stacked'));
+    return { query, entries, next };
   };
-  const search = () => draw({ log: log.value, since: new Date(Date.now() - span.value).toISOString(), who: who.value.trim(), bucket: bucket.value.trim(), operation: operation.value.trim() }, '');
+  const search = (query) => { filter = query; refresh(); };
+  const render = ({ query, entries, next }) => [next && el('p', {}, 'Newer entries follow these. ', el('button', { onclick: () => search({ ...query, after: next }) }, 'Show newer')),
+    table([['Time'], ['Identity', 'name'], ['Operation'], ['Resource', 'name'], ['']], entries.toReversed().map(row),
+      query.log === 'requests' ? 'No entries. Gateways record the requests of access keys only with HANGAR_AUDIT_REQUESTS.' : 'No entries.', 'stacked')];
   fill(place, el('div', { class: 'head' }, el('h1', {}, 'Audit log'), may('ListDenials') && el('button', { class: 'end', onclick: denials }, 'Denied requests')),
-    el('form', { class: 'card fields search', onsubmit: (e) => { e.preventDefault(); attempt(search); } },
+    el('form', { class: 'card fields search', onsubmit: (e) => { e.preventDefault(); search(asked()); } },
       [['Log', log], ['Time', span], ['Key, token or address', who], ['Bucket', bucket], ['Operation', operation]].map(([title, field]) => el('label', {}, title, field)), el('button', { class: 'first' }, 'Search')), list);
-  await search();
+  await view(list, load, render, intervalMs);
 }
 
 // denials shows why recent requests were denied. Gateways keep them even if requests are not audited.

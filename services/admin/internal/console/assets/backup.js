@@ -1,6 +1,6 @@
 // @ts-check
 // The overview's line for each backup destination. The server decides its state.
-import { el, get, post, attempt, redraw, bytes, plural, ago } from "./lib.js";
+import { el, post, attempt, bytes, plural, ago } from "./lib.js";
 import { icon } from "./chart.js";
 import { may } from "./user.js";
 
@@ -70,9 +70,8 @@ function toneOf({ state }) {
  * @param {Summary} summary
  * @param {Partial<Destination>} destination
  * @param {Problem[]} problems
- * @param {(id: string) => void} start
  */
-function line(summary, destination, problems, start) {
+function line(summary, destination, problems) {
   const [headline, details] = lastRun(summary, destination);
   const notes = problems
     .filter((p) => p.subject === summary.id && p.name !== "backup-failed")
@@ -85,7 +84,7 @@ function line(summary, destination, problems, start) {
     type: "button",
     "aria-label": label,
     disabled: summary.active,
-    onclick: () => start(summary.id),
+    onclick: () => attempt(() => post("StartBackup", { id: summary.id }), "The backup was requested."),
   };
   const button = summary.hosts && may("StartBackup") && el("button", properties, "Back up now");
   const tone = destination.last ? toneOf(summary) : "warn";
@@ -101,33 +100,8 @@ const advice = () =>
     ".",
   ]);
 
-/** backupPanel returns the overview's section, and the function that updates it from the cluster's health. */
-export function backupPanel() {
-  const place = el("section", { "aria-label": "Backups" });
-  let loading = false;
-
-  /** @param {string} id */
-  const start = (id) =>
-    attempt(async () => {
-      await post("StartBackup", { id });
-      await follow(await get("GetClusterHealth"));
-    }, "The backup was requested.");
-
-  /** @param {Health} health */
-  async function follow({ backups = [], problems = [] }) {
-    if (loading || !may("GetBackupStatus")) return;
-    loading = true;
-    try {
-      /** @type {{ destinations?: Destination[], lastComplete?: Run }} */
-      const { destinations = [], lastComplete } = await get("GetBackupStatus");
-      const lines = backups.map((s) => line(s, destinations.find((d) => d.id === s.id) || {}, problems, start));
-      redraw(place, lines.length || lastComplete ? lines : advice());
-    } catch (error) {
-      redraw(place, banner("warn", "The state of backups is unknown.", /** @type {Error} */ (error).message));
-    } finally {
-      loading = false;
-    }
-  }
-
-  return { place, follow };
+/** @param {[Health, { destinations?: Destination[], lastComplete?: Run }]} answers */
+export function backupLines([{ backups = [], problems = [] }, { destinations = [], lastComplete }]) {
+  const lines = backups.map((s) => line(s, destinations.find((d) => d.id === s.id) || {}, problems));
+  return el("section", { "aria-label": "Backups" }, lines.length || lastComplete ? lines : advice());
 }

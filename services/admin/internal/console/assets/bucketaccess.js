@@ -62,11 +62,8 @@ async function setPermissions(bucketId, accessKeyId, wanted) {
   return hasAny(unwanted) ? deny(bucketId, accessKeyId, unwanted) : undefined;
 }
 
-/**
- * @param {Bucket} bucket
- * @param {() => unknown} refresh
- */
-async function grant(bucket, refresh) {
+/** @param {Bucket} bucket */
+async function grant(bucket) {
   /** @type {Key[]} */
   const keys = (await get("ListKeys")).filter((/** @type {Key} */ k) => !k.expired);
   if (keys.length === 0) {
@@ -103,16 +100,14 @@ async function grant(bucket, refresh) {
   if (!saved) return;
   if (saved.remaining) showRemaining(saved.remaining);
   else note(["Access for ", named(keys.find((k) => k.id === saved.key)?.name || saved.key), " saved."]);
-  await refresh();
 }
 
 /**
  * @param {Principal} principal
  * @param {{ id: string, name: string }} bucket
- * @param {() => unknown} refresh
  * @returns {Row}
  */
-function principalRow(principal, bucket, refresh) {
+function principalRow(principal, bucket) {
   const { id, name } = principal;
   const access = grantLines(principal);
   if (!id) return { name, who: named(principalName(principal)), access };
@@ -126,7 +121,6 @@ function principalRow(principal, bucket, refresh) {
     const remaining = await deny(bucket.id, id, { read: true, write: true, owner: true });
     if (remaining) showRemaining(remaining);
     else note(["Access for ", named(name), " revoked."]);
-    await refresh();
   };
   const who = may("GetKeyInfo") ? el("a", { href: link("keys", id) }, name) : name;
   return { id, name, who, access, revoke: may("DenyBucketKey") ? revoke : undefined };
@@ -134,13 +128,12 @@ function principalRow(principal, bucket, refresh) {
 
 /**
  * @param {import("./grants.js").Grant} groupGrant
- * @param {() => unknown} refresh
  * @returns {Row}
  */
-function groupRow(groupGrant, refresh) {
+function groupRow(groupGrant) {
   const name = "group " + groupGrant.group;
   const access = groupGrant.disabled ? "none: the group is disabled" : accessTitles[groupGrant.access];
-  const revoke = may("SetGroupAccess") ? () => removeGrant(groupGrant, refresh) : undefined;
+  const revoke = may("SetGroupAccess") ? () => removeGrant(groupGrant) : undefined;
   return { id: name, name, who: ["Group ", named(groupGrant.group)], access, revoke };
 }
 
@@ -154,9 +147,8 @@ function revokeButton({ name, revoke }) {
  * accessCard lists everyone with access to a bucket.
  * @param {Bucket} bucket
  * @param {string} name
- * @param {() => unknown} refresh
  */
-export function accessCard(bucket, name, refresh) {
+export function accessCard(bucket, name) {
   const { id } = bucket;
   async function check() {
     /** @type {Key[]} */
@@ -164,16 +156,16 @@ export function accessCard(bucket, name, refresh) {
     const choices = keys.map((k) => [k.id, label(k, keys)]);
     await checkAccess(id, choices);
   }
-  const newKey = async () => (await createKey({ id, name })) && refresh();
+  const newKey = () => createKey({ id, name });
   const actions = [
     may("CheckAccess") && button("Check access", check),
     ["CreateKey", "AllowBucketKey"].every(may) && button("New key", newKey),
-    ["ListKeys", "AllowBucketKey", "DenyBucketKey"].every(may) && button("Grant access", () => grant(bucket, refresh)),
+    ["ListKeys", "AllowBucketKey", "DenyBucketKey"].every(may) && button("Grant access", () => grant(bucket)),
   ];
 
   const rows = [
-    ...(bucket.access ?? []).map((principal) => principalRow(principal, { id, name }, refresh)),
-    ...(bucket.groupGrants ?? []).map((groupGrant) => groupRow(groupGrant, refresh)),
+    ...(bucket.access ?? []).map((principal) => principalRow(principal, { id, name })),
+    ...(bucket.groupGrants ?? []).map((groupGrant) => groupRow(groupGrant)),
   ];
   /** @type {{ title: string, class?: string, cell: (row: Row) => unknown, by?: (row: Row) => string }[]} */
   const columns = [

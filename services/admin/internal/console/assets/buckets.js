@@ -1,12 +1,13 @@
 // Buckets: the list, and the settings of one bucket. objects.js shows its files.
 import { el, fill, get, post, s3, bytes, count, ago, form, confirm, change, attempt, table, tile, copy, named, note, size, plural } from './lib.js';
+import { panel, view } from './view.js';
 import { go, link } from './route.js';
 import { may } from './user.js';
 import { icon } from './chart.js';
 import { replication } from './replication.js';
 import encryptionPage, { bucketEncryption } from './encryption.js';
 import { notifications } from './events.js';
-import { browse, bucketPage, mayReadFiles, ownBuckets } from './list.js';
+import { browse, bucketPage, details, mayReadFiles, ownBuckets } from './list.js';
 import { deleteBucket } from './deletebucket.js';
 import { settings, documents, setting, historyRule } from './settings.js';
 import { newKey, secret, label } from './keys.js';
@@ -20,23 +21,24 @@ export default async function buckets(place, parts, me) {
     const page = await import('./objects.js');
     return page.default(place, parts[0], parts.slice(2).join('/'), me);
   }
-  if (parts[0] === 'encryption') return encryptionPage(place); // administrators address buckets by id
-  if (parts[0]) return one(place, parts[0], me);
-  return me.kind === 'key' ? mine(place, me) : list(place, me);
+  if (parts[0] === 'encryption') await encryptionPage(place); // administrators address buckets by id
+  else if (parts[0]) await bucketSettings(place, parts[0], me);
+  else if (me.kind === 'key') await view(place, ownBuckets, (all) => mine(all, me));
+  else await view(place, ...listed('buckets', (rows) => frame(may('CreateBucket') && create, rows, purpose)));
+  return undefined;
 }
 
 const nameOf = (b) => b.globalAliases[0] || b.localAliases?.[0]?.alias || b.id;
 const names = (b) => [b.id, ...b.globalAliases, ...(b.localAliases || []).map((l) => l.alias)];
 
-const frame = (place, make, rows, empty) => fill(place, el('div', { class: 'head' }, el('h1', {}, 'Buckets'), el('span', { class: 'end row' }, may('GetSealStatus') && el('a', { class: 'button', href: link('buckets', 'encryption') }, 'Encryption'),
+const frame = (make, rows, empty) => [el('div', { class: 'head' }, el('h1', {}, 'Buckets'), el('span', { class: 'end row' }, may('GetSealStatus') && el('a', { class: 'button', href: link('buckets', 'encryption') }, 'Encryption'),
   make && el('button', { class: 'first', onclick: make }, 'New bucket'))),
-  rows ? el('div', { class: 'card' }, rows) : el('div', { class: 'card empty' }, icon('buckets'), el('p', {}, empty), make && el('button', { class: 'first', onclick: make }, 'Create the first bucket')));
+  rows ? el('div', { class: 'card' }, rows) : el('div', { class: 'card empty' }, icon('buckets'), el('p', {}, empty), make && el('button', { class: 'first', onclick: make }, 'Create the first bucket'))];
 
 // mine lists the buckets that an access key may use, and the folders where it may not use all.
-async function mine(place, me) {
-  const all = await ownBuckets();
+function mine(all, me) {
   const files = (b) => (me.folders?.[b.name] || ['']).map((f, i) => [i > 0 && ', ', el('a', { href: link('buckets', b.name, 'files', ...f ? [f] : []) }, f ? `${b.name}/${f}` : b.name)]);
-  frame(place, me.createBucket && createOwn, all.length > 0 && browse('my buckets', all, { first: 0, found: (b) => [b.name, ...me.folders?.[b.name] || []], none: 'No matching bucket.',
+  return frame(me.createBucket && createOwn, all.length > 0 && browse('my buckets', all, { first: 0, found: (b) => [b.name, ...me.folders?.[b.name] || []], none: 'No matching bucket.',
     columns: [{ title: 'Name', class: 'name', cell: files, by: (b) => b.name }, { title: 'Created', class: 'optional when', cell: (b) => b.created && ago(b.created), by: (b) => b.created }] }),
   `${me.person ? 'You have' : 'This key has'} no access to a bucket yet. The operator of the cluster can grant access.`);
 }
@@ -49,36 +51,34 @@ function access(info) {
     all.slice(0, 2).map((who, i) => [i > 0 && ', ', who]), all.length > 2 && ` and ${count(all.length - 2)} more`, all.length === 0 && 'no key'];
 }
 
-const reload = () => dispatchEvent(new Event('hashchange'));
 const purpose = 'No bucket yet. Buckets hold files, and keys are granted access to buckets.';
 
-async function list(place) {
-  frame(place, may('CreateBucket') && create, await listed('buckets'), purpose);
-}
-
 // summary is the list as the overview shows it: everyday jobs begin there.
-export async function summary() {
-  return el('section', { class: 'card', 'aria-label': 'Buckets' }, el('div', { class: 'row' }, el('h2', {}, 'Buckets'),
+export const summary = () => panel(...listed('buckets of the overview', (rows) =>
+  el('section', { class: 'card', 'aria-label': 'Buckets' }, el('div', { class: 'row' }, el('h2', {}, 'Buckets'),
     el('span', { class: 'end row' }, may('CreateKey') && el('button', { onclick: newKey }, 'New key'), may('CreateBucket') && el('button', { onclick: create }, 'New bucket'))),
-  await listed('buckets of the overview', 5) || el('p', { class: 'dim' }, purpose));
+  rows || el('p', { class: 'dim' }, purpose)), 5));
+
+// listed returns the load and the render of a view of all buckets. around gets their table.
+function listed(name, around, pageSize) {
+  const infos = details('ListBucketsInfo', (i) => i.id);
+  const load = async () => {
+    const all = await get('ListBuckets');
+    return [all, await infos.reload(all)];
+  };
+  return [load, ([all]) => around(bucketTable(name, all, infos, pageSize))];
 }
 
-// listed is the table of all buckets, or false if there are none.
-async function listed(name, pageSize) {
-  const all = await get('ListBuckets');
-  const infos = new Map();
+// bucketTable is the table of all buckets, or false if there are none.
+function bucketTable(name, all, infos, pageSize) {
   const told = may('ListBucketsInfo');
-  const learn = async (some) => {
-    const ids = some.map((b) => b.id).filter((id) => !infos.has(id));
-    if (told && ids.length) for (const i of await get('ListBucketsInfo', { ids: ids.join(), access: true })) infos.set(i.id, i);
-  };
-  const of = (words) => (b) => infos.has(b.id) ? words(infos.get(b.id)) : '…';
-  const number = (pick) => (b) => infos.has(b.id) ? pick(infos.get(b.id)) : 0;
+  const of = (words) => (b) => infos.get(b.id) ? words(infos.get(b.id)) : '…';
+  const number = (pick) => (b) => infos.get(b.id) && pick(infos.get(b.id));
   const total = (i) => i.bytes + i.noncurrentBytes + i.unfinishedMultipartUploadBytes + i.k2vBytes;
   const quota = (i) => {
     const s = setting('maxBytes');
     const words = s.words(i.settings.maxBytes);
-    return may('UpdateBucket') ? el('button', { class: 'plain', 'aria-label': `Quota of ${nameOf(i)}: ${words}`, onclick: () => edit(i, s, reload) }, words) : words;
+    return may('UpdateBucket') ? el('button', { class: 'plain', 'aria-label': `Quota of ${nameOf(i)}: ${words}`, onclick: () => edit(i, s) }, words) : words;
   };
   const columns = [{ title: 'Name', class: 'name', cell: (b) => [el('a', { href: bucketPage(b.id) }, nameOf(b)), b.public && [' ', publicTag(b)], cloneTag(b)], by: nameOf },
     ...told ? [{ title: 'Objects', class: 'number optional', cell: of((i) => count(i.objects)), by: number((i) => i.objects), learns: true },
@@ -87,7 +87,7 @@ async function listed(name, pageSize) {
       { title: 'Access', class: 'optional', cell: of(access) }] : [],
     { title: 'Created', class: 'optional when', cell: (b) => ago(b.created), by: (b) => b.created },
     { title: '', cell: (b) => el('a', { href: link('buckets', b.id), 'aria-label': 'Settings of ' + nameOf(b) }, 'Settings') }];
-  return all.length > 0 && browse(name, all, { columns, first: 0, found: names, learn, none: 'No matching bucket.', pageSize });
+  return all.length > 0 && browse(name, all, { columns, first: 0, found: names, learn: infos.learn, none: 'No matching bucket.', pageSize });
 }
 
 const nameField = ['name', 'Name', { required: true, minlength: 3, maxlength: 63, pattern: '[a-z0-9][a-z0-9.\\-]*', spellcheck: 'false', autocapitalize: 'off' }, 'Lowercase letters, digits, dots and hyphens.'];
@@ -145,66 +145,76 @@ async function create() {
   location.hash = page;
 }
 
-async function one(place, id, me) {
-  const b = await get('GetBucketInfo', { id, access: true });
-  const again = () => one(place, id, me);
-  const encryption = await bucketEncryption(b, nameOf(b), again);
-  const jobs = b.settings.versioning && await rewinds(id, again);
-  fill(place, el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets')),
-    el('div', { class: 'head' }, el('h1', {}, nameOf(b)), publicTag(b), cloneTag(b), mayReadFiles() && el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files'),
-      may('RewindBucket') && b.settings.versioning === 'Enabled' && el('button', { onclick: () => rewind(id, nameOf(b), '', again) }, 'Rewind')),
-    el('div', { class: 'grid' }, tile('Objects', count(b.objects)), tile('Size', bytes(b.bytes), b.settings.maxBytes && `of a quota of ${bytes(b.settings.maxBytes)}`), tile('Old versions', b.noncurrentVersions ? bytes(b.noncurrentBytes) : 'none', b.noncurrentVersions ? plural(b.noncurrentVersions, 'version') : ''),
-      tile('Incomplete uploads', count(b.unfinishedUploads), b.unfinishedMultipartUploadBytes ? bytes(b.unfinishedMultipartUploadBytes) : '')),
-    accessCard(b, nameOf(b), again), configured(b, again), jobs, encryption, notifications(b, again), replication(id), called(b, id, me, again));
+// optional loads a part of a bucket's page without which its settings can still be changed.
+const optional = (operation, parameters) => may(operation) && get(operation, parameters).catch((e) => ({ failure: e.message }));
+
+async function loadBucket(id) {
+  const [b, seal, targets] = await Promise.all([get('GetBucketInfo', { id, access: true }), optional('GetSealStatus'), optional('GetReplicationStatus', { bucketId: id })]);
+  return { b, seal, targets };
 }
 
-async function save(b, title, chosen, again) {
+async function bucketSettings(place, id, me) {
+  // The card outlives each drawing of the page, because it shows the progress of a running undo.
+  const jobs = { card: el('div', {}), reload: async () => fill(jobs.card, await rewinds(id, jobs.reload)) };
+  const { data } = await view(place, () => loadBucket(id), (loaded) => one(loaded, jobs, me));
+  if (data.b.settings.versioning) await jobs.reload();
+}
+
+function one({ b, seal, targets }, jobs, me) {
+  const { id } = b;
+  return [el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets')),
+    el('div', { class: 'head' }, el('h1', {}, nameOf(b)), publicTag(b), cloneTag(b), mayReadFiles() && el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files'),
+      may('RewindBucket') && b.settings.versioning === 'Enabled' && el('button', { onclick: () => rewind(id, nameOf(b), '', jobs.reload) }, 'Rewind')),
+    el('div', { class: 'grid' }, tile('Objects', count(b.objects)), tile('Size', bytes(b.bytes), b.settings.maxBytes && `of a quota of ${bytes(b.settings.maxBytes)}`), tile('Old versions', b.noncurrentVersions ? bytes(b.noncurrentBytes) : 'none', b.noncurrentVersions ? plural(b.noncurrentVersions, 'version') : ''),
+      tile('Incomplete uploads', count(b.unfinishedUploads), b.unfinishedMultipartUploadBytes ? bytes(b.unfinishedMultipartUploadBytes) : '')),
+    accessCard(b, nameOf(b)), configured(b), jobs.card, seal && bucketEncryption(b, nameOf(b), seal), notifications(b), targets && replication(id, targets), called(b, id, me)];
+}
+
+async function save(b, title, chosen) {
   const after = await post('UpdateBucket', { settings: chosen }, { id: b.id, access: true });
   const [was, is] = [b, after].map((bucket) => anonymousOf(bucket)[0]?.grants.length || 0);
   if (is > 0 && is < was) showRemaining(anonymousOf(after));
   note([`${title} of `, named(nameOf(b)), ' changed.']);
-  again();
 }
 
 // write changes a setting as JSON.
-function write(b, [name, title], again) {
+function write(b, [name, title]) {
   const now = b.settings[name] === undefined ? '' : JSON.stringify(b.settings[name], null, 2);
   const text = (t) => el('pre', {}, t || 'nothing');
   return form(title, [['value', 'JSON, as in the Admin API', { rows: 14, text: now, spellcheck: 'false', reads: (t) => t.trim() ? JSON.parse(t) : null }, 'Empty removes the setting.']], 'Next',
-    async ({ value }) => Boolean(await confirm(title, [['Now:', text(now)], ['Then:', text(value === null ? '' : JSON.stringify(value, null, 2))]], 'Save')) && save(b, title, { [name]: value }, again));
+    async ({ value }) => Boolean(await confirm(title, [['Now:', text(now)], ['Then:', text(value === null ? '' : JSON.stringify(value, null, 2))]], 'Save')) && save(b, title, { [name]: value }));
 }
 
 // edit changes a setting by its form, after a confirmation if the change has consequences.
-function edit(b, s, again) {
+function edit(b, s) {
   const now = b.settings[s.name];
-  if (s.simple && !s.simple(now)) return write(b, [s.name, s.title], again);
+  if (s.simple && !s.simple(now)) return write(b, [s.name, s.title]);
   return form(`${s.title} of ${nameOf(b)}`, s.fields(now, b.settings), s.action?.(now) || (s.sure ? 'Next' : 'Save'), async (v) => {
     const then = s.parse(v, now, nameOf(b));
     const chosen = { ...s.with?.(v, b.settings), [s.name]: then };
     if (s.sure && !await change(s.title, s.words(now, b.settings), s.words(then, { ...b.settings, ...chosen }), s.sure(then))) return false;
-    return save(b, s.title, chosen, again);
+    return save(b, s.title, chosen);
   }, s.warning && el('p', { class: 'warn' }, s.warning));
 }
 
 // configured are the settings of a bucket.
-function configured(b, again) {
+function configured(b) {
   const mayChange = may('UpdateBucket');
-  return el('section', { class: 'card' }, el('h2', {}, 'Settings'), table([['Setting'], ['Value', 'name'], ['']], settings.map((s) => [s.title, s.words(b.settings[s.name], b.settings, b), mayChange && el('button', { class: 'plain', 'aria-label': 'Change ' + s.title, onclick: () => edit(b, s, again) }, 'Change')])),
-    mayChange && el('details', {}, el('summary', { class: 'dim small' }, 'Edit as JSON'), el('div', { class: 'row' }, documents.map((d) => el('button', { onclick: () => write(b, d, again) }, d[1])))));
+  return el('section', { class: 'card' }, el('h2', {}, 'Settings'), table([['Setting'], ['Value', 'name'], ['']], settings.map((s) => [s.title, s.words(b.settings[s.name], b.settings, b), mayChange && el('button', { class: 'plain', 'aria-label': 'Change ' + s.title, onclick: () => edit(b, s) }, 'Change')])),
+    mayChange && el('details', {}, el('summary', { class: 'dim small' }, 'Edit as JSON'), el('div', { class: 'row' }, documents.map((d) => el('button', { onclick: () => write(b, d) }, d[1])))));
 }
 
 // called are the names of a bucket, and its end.
-function called(b, id, me, again) {
+function called(b, id, me) {
   const alias = async (operation, name, done) => {
     await post(operation, { bucketId: id, globalAlias: name });
     note(['Alias ', named(name), done]);
-    again();
   };
   const add = () => form('New alias', [nameField], 'Add', (v) => alias('AddBucketAlias', v.name, ' added.'));
   const remove = () => form('Remove an alias', [['name', 'Alias', b.globalAliases.map((n) => [n, n])]], 'Next',
     async (v) => Boolean(await confirm('Remove the alias?', [['Clients no longer find the bucket as ', named(v.name), '.']], 'Remove', true)) && alias('RemoveBucketAlias', v.name, ' removed.'));
   const drop = async () => {
-    if (await confirm('Delete incomplete multipart uploads?', ['Uploads that began more than a day ago are deleted, even if a client still sends parts.'], 'Delete') && await attempt(() => post('CleanupIncompleteUploads', { bucketId: id, olderThanSecs: 86400 }), 'Incomplete uploads deleted.')) again();
+    if (await confirm('Delete incomplete multipart uploads?', ['Uploads that began more than a day ago are deleted, even if a client still sends parts.'], 'Delete')) await attempt(() => post('CleanupIncompleteUploads', { bucketId: id, olderThanSecs: 86400 }), 'Incomplete uploads deleted.');
   };
   const end = () => attempt(() => deleteBucket(id, nameOf(b)));
   return el('section', { class: 'card' }, el('h2', {}, 'Names and address'), el('dl', { class: 'facts' }, el('dt', {}, 'Aliases'), el('dd', {}, b.globalAliases.join(', ') || 'no global alias'), el('dt', {}, 'Address'), el('dd', {}, `${me.s3}/${nameOf(b)}`), el('dt', {}, 'ID'), el('dd', {}, b.id), el('dt', {}, 'Created'), el('dd', {}, ago(b.created))),

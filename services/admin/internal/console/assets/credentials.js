@@ -1,10 +1,11 @@
 // @ts-check
 // The page on which a person manages their own access keys and share links.
-import { el, fill, own, form, confirm, snippets, table, named, note } from "./lib.js";
+import { el, own, form, confirm, snippets, table, named, note } from "./lib.js";
 import { dateText, durations, durationText } from "./lifetime.js";
 import { button, remark, rowButton, section } from "./section.js";
 import { shell } from "./text.js";
 import { me } from "./user.js";
+import { refresh, view } from "./view.js";
 
 /**
  * @typedef {{ id: string, name: string, expires: string | null }} OwnKey
@@ -38,8 +39,7 @@ function showSecret({ accessKeyId: id, secretAccessKey: secret, expires }) {
   return snippets("Copy the secret key: it is shown only once", configurations, hints);
 }
 
-/** @param {() => Promise<void>} refresh */
-async function createKey(refresh) {
+async function createKey() {
   const { maxSeconds } = await own("own");
   const choices = durations(maxSeconds)
     .reverse()
@@ -81,9 +81,11 @@ export function linkTable(links, actions) {
 
 /** @param {HTMLElement} place */
 export default async function show(place) {
-  const { keys, links } = await own("own");
-  const refresh = () => show(place);
+  await view(place, () => own("own"), keysAndLinks);
+}
 
+/** @param {{ keys: OwnKey[], links: ShareLink[] }} answer */
+function keysAndLinks({ keys, links }) {
   /**
    * @param {"key" | "link"} kind
    * @param {string} id
@@ -102,12 +104,11 @@ export default async function show(place) {
     me.kind === "key"
       ? "A key lets rclone or another S3 client do what you may do, and never more."
       : "An administrator's role has no access keys. To create one, choose a role with files in the menu.";
-  fill(
-    place,
+  return [
     el("div", { class: "head" }, el("h1", {}, "My keys and links")),
     section(
       "Access keys",
-      me.kind === "key" && button("New key", () => createKey(refresh), { class: "first" }),
+      me.kind === "key" && button("New key", () => createKey(), { class: "first" }),
       remark(keyHint),
       keyTable(keys, (key) => revokeButton("key", key.id, key.name)),
     ),
@@ -120,5 +121,5 @@ export default async function show(place) {
         revokeButton("link", link.id, link.key),
       ]),
     ),
-  );
+  ];
 }

@@ -1,9 +1,9 @@
 // Encryption at rest: the state of the cluster, and the default of a bucket.
-import { el, fill, redraw, get, post, bytes, count, plural, ago, form, table, note, named } from './lib.js';
+import { el, get, post, bytes, count, plural, ago, form, table, note, named } from './lib.js';
+import { view } from './view.js';
 import { may } from './user.js';
 import { icon } from './chart.js';
 
-const refreshMs = 5000;
 const command = (text) => el('code', {}, text);
 
 // summary returns the tone, the headline and the details of a GetSealStatus response.
@@ -28,20 +28,14 @@ function existingData({ oldData: d, secretsSealed }) {
 const keyState = (k) => k.missing ? el('span', { class: 'tag bad' }, 'missing') : k.retired ? el('span', { class: 'tag warn' }, 'retired') : el('span', { class: 'tag good' }, 'active');
 
 export default async function encryption(place) {
-  const body = el('div', {});
-  const draw = async () => {
-    const s = await get('GetSealStatus');
+  await view(place, () => get('GetSealStatus'), (s) => {
     const [tone, headline, details] = summary(s);
-    redraw(body, el('div', { class: 'banner ' + tone }, icon(tone), el('div', {}, el('p', {}, el('strong', {}, headline)), details.length > 0 && el('ul', {}, details.map((d) => el('li', {}, d))))),
+    return [el('div', { class: 'head' }, el('h1', {}, 'Encryption')), el('div', { class: 'banner ' + tone }, icon(tone), el('div', {}, el('p', {}, el('strong', {}, headline)), details.length > 0 && el('ul', {}, details.map((d) => el('li', {}, d))))),
       s.keyring && existingData(s),
       s.keys.length > 0 && el('section', { class: 'card' }, el('h2', {}, 'Keys'),
         table([['Key', 'name'], ['State'], ['Versions', 'number optional'], ['Created', 'optional when']], s.keys.map((k) => [k.name || 'root key ' + k.id, keyState(k), count(k.versions), ago(k.created)])),
-        el('p', { class: 'dim small' }, 'Choose the default key of a bucket in its settings. ', command('hangar seal key create NAME'), ' creates a named key.')));
-  };
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Encryption')), body);
-  await draw();
-  const timer = setInterval(() => { if (!document.hidden) draw().catch(() => null); }, refreshMs);
-  return () => clearInterval(timer);
+        el('p', { class: 'dim small' }, 'Choose the default key of a bucket in its settings. ', command('hangar seal key create NAME'), ' creates a named key.'))];
+  });
 }
 
 const kms = 'aws:kms';
@@ -49,7 +43,7 @@ const rootKey = 'SSE-S3 with the root key';
 const namedKey = (name) => `SSE-KMS with the key ${name}`;
 const keyOf = (setting) => setting?.algorithm === kms ? setting.key || 'default' : '';
 
-async function editDefault(b, name, status, again) {
+async function editDefault(b, name, status) {
   const now = b.settings.encryption;
   const usable = status.keys.filter((k) => k.name && !k.retired && !k.missing).map((k) => k.name);
   const choices = [...new Set(['', ...usable, keyOf(now)])].map((k) => [k, k ? namedKey(k) : rootKey, k === keyOf(now)]);
@@ -57,23 +51,16 @@ async function editDefault(b, name, status, again) {
     if (key === keyOf(now)) return;
     await post('UpdateBucket', { settings: { encryption: { ...now, algorithm: key ? kms : 'AES256', key: key || undefined } } }, { id: b.id });
     note(['Default encryption of ', named(name), ' changed.']);
-    again();
   });
 }
 
 // bucketEncryption returns the card for the settings page of a bucket.
-export async function bucketEncryption(b, name, again) {
-  if (!may('GetSealStatus')) return undefined;
+export function bucketEncryption(b, name, status) {
   const title = el('h2', {}, 'Default encryption');
-  let status;
-  try {
-    status = await get('GetSealStatus');
-  } catch (e) {
-    return el('section', { class: 'card' }, title, el('p', { class: 'warn' }, e.message));
-  }
+  if (status.failure) return el('section', { class: 'card' }, title, el('p', { class: 'warn' }, status.failure));
   const key = keyOf(b.settings.encryption);
   return el('section', { class: 'card' }, el('div', { class: 'row' }, title,
-    status.keyring && may('UpdateBucket') && el('button', { class: 'end', 'aria-label': 'Change Default encryption', onclick: () => editDefault(b, name, status, again) }, 'Change')),
+    status.keyring && may('UpdateBucket') && el('button', { class: 'end', 'aria-label': 'Change Default encryption', onclick: () => editDefault(b, name, status) }, 'Change')),
   el('p', {}, status.keyring ? key ? namedKey(key) : rootKey : [summary(status)[1] + '. ', el('a', { href: '#/buckets/encryption' }, 'Details')],
     b.settings.encryption?.blocked === 'SSE-C' && ' (SSE-C is blocked)'));
 }

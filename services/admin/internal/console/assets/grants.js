@@ -51,9 +51,8 @@ async function askForGrant(knownGroups, grants) {
 /**
  * removeGrant removes a grant, unless the operator cancels.
  * @param {Grant} grant
- * @param {() => unknown} refresh
  */
-export async function removeGrant({ group, bucket, bucketId }, refresh) {
+export async function removeGrant({ group, bucket, bucketId }) {
   const effects = [
     ["Members of ", named(group), " lose this access to ", named(bucket), " at once, and so do their keys and links."],
     "Files are kept, and so is access from other groups or policies.",
@@ -61,18 +60,16 @@ export async function removeGrant({ group, bucket, bucketId }, refresh) {
   if (!(await confirm("Remove the access?", effects, "Remove", true))) return;
   await post("SetGroupAccess", { group, bucketId, access: "none" });
   note("The access is removed.");
-  await refresh();
 }
 
 /**
  * @param {Grant[]} grants
  * @param {import("./person.js").Person[]} people
- * @param {() => Promise<void>} refresh
  */
-export function grantSection(grants, people, refresh) {
+export function grantSection(grants, people) {
   async function add() {
     const groups = new Set([...grants.map((g) => g.group), ...people.flatMap((p) => p.groups ?? [])]);
-    if (await askForGrant([...groups].sort(), grants)) await refresh();
+    await askForGrant([...groups].sort(), grants);
   }
 
   const rows = grants.map((grant) => [
@@ -80,8 +77,7 @@ export function grantSection(grants, people, refresh) {
     grant.bucket,
     accessTitles[grant.access],
     people.filter((p) => p.groups?.includes(grant.group)).length || "none yet",
-    may("SetGroupAccess") &&
-      rowButton("Remove", `${grant.group} from ${grant.bucket}`, () => removeGrant(grant, refresh)),
+    may("SetGroupAccess") && rowButton("Remove", `${grant.group} from ${grant.bucket}`, () => removeGrant(grant)),
   ]);
   const heads = [["Group", "name"], ["Bucket", "name"], ["Access"], ["Members"], [""]];
   return section(

@@ -1,14 +1,18 @@
 // Access keys, and what they may do.
-import { el, fill, get, post, ago, form, confirm, snippets, attempt, copy, note, named } from './lib.js';
+import { el, get, post, ago, form, confirm, snippets, attempt, copy, note, named } from './lib.js';
+import { view } from './view.js';
 import { go, link } from './route.js';
 import { may, me } from './user.js';
 import { icon } from './chart.js';
-import { browse, bucketPage } from './list.js';
+import { browse, bucketPage, details } from './list.js';
 import { policyFolder } from './settings.js';
 import { shell } from './text.js';
 import { grantLines, lastUsed } from './access.js';
 
-export default (place, parts) => parts[0] ? one(place, parts[0]) : list(place);
+export default async function keys(place, [id]) {
+  if (id) await view(place, () => get('GetKeyInfo', { id, access: true }), one);
+  else await list(place);
+}
 
 const nameOf = (k) => k.name || k.accessKeyId || k.id;
 
@@ -21,14 +25,17 @@ const disabledTag = (k) => k.disabled && [' ', el('span', { class: 'tag bad' }, 
 const usable = (k) => k.access || [];
 const access = (b) => (b.principals[0].grants || []).map((g) => g.summary).join('; ') || 'none';
 
-async function list(place) {
-  const all = (await get('ListKeys', { access: true })).filter((k) => !k.personId || !may('ListPeople')); // the People page has the others
-  const infos = new Map();
-  const told = may('ListKeysInfo');
-  const learn = async (some) => {
-    const ids = some.map((k) => k.id).filter((id) => !infos.has(id));
-    if (told && ids.length) for (const i of await get('ListKeysInfo', { ids: ids.join(), access: true })) infos.set(i.accessKeyId, i);
+function list(place) {
+  const infos = details('ListKeysInfo', (i) => i.accessKeyId);
+  const load = async () => {
+    const all = (await get('ListKeys', { access: true })).filter((k) => !k.personId || !may('ListPeople')); // the People page has the others
+    return [all, await infos.reload(all)];
   };
+  return view(place, load, ([all]) => keyList(all, infos));
+}
+
+function keyList(all, infos) {
+  const told = may('ListKeysInfo');
   const accessOf = (k) => {
     const i = infos.get(k.id);
     if (!i) return '…';
@@ -39,10 +46,10 @@ async function list(place) {
   };
   const columns = [{ title: 'Name', class: 'name', cell: (k) => [el('a', { href: link('keys', k.id) }, nameOf(k)), disabledTag(k)], by: nameOf }, ...told ? [{ title: 'Access', class: 'name', cell: accessOf }] : [],
     { title: 'ID', class: 'optional', cell: (k) => k.id, by: (k) => k.id }, { title: 'Last used', class: 'optional when', cell: (k) => lastUsed(k.lastUse, k.lastUse?.time), by: (k) => k.lastUse?.time || '' }, { title: 'Expires', class: 'optional when', cell: ends, by: (k) => k.expiration || '9' },
-    ...may('DeleteKey') ? [{ title: '', class: 'optional does', cell: (k) => el('button', { class: 'plain bad', 'aria-label': 'Delete ' + label(k, all), onclick: async () => { if (await remove(k.id, label(k, all))) attempt(() => list(place)); } }, 'Delete') }] : []];
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Keys'), may('CreateKey') && el('button', { class: 'first end', onclick: newKey }, 'New key')),
+    ...may('DeleteKey') ? [{ title: '', class: 'does', cell: (k) => el('button', { class: 'plain bad', 'aria-label': 'Delete ' + label(k, all), onclick: () => remove(k.id, label(k, all)) }, 'Delete') }] : []];
+  return [el('div', { class: 'head' }, el('h1', {}, 'Keys'), may('CreateKey') && el('button', { class: 'first end', onclick: newKey }, 'New key')),
     all.length === 0 ? el('div', { class: 'card empty' }, icon('keys'), el('p', {}, 'Applications and people use buckets with an access key. Give each its own key, so that you can revoke one at a time.'))
-      : el('div', { class: 'card' }, browse('keys', all, { columns, first: 0, found: (k) => [k.name, k.id], learn, none: 'No matching key.' })));
+      : el('div', { class: 'card' }, browse('keys', all, { columns, first: 0, found: (k) => [k.name, k.id], learn: infos.learn, none: 'No matching key.' }))];
 }
 
 export const newKey = () => attempt(async () => {
@@ -111,22 +118,21 @@ export async function secret(k, bucket = 'BUCKET', within = '') {
   await snippets('Copy the secret key: it is shown only once', shown);
 }
 
-async function one(place, id) {
-  const k = await get('GetKeyInfo', { id, access: true });
-  const again = () => one(place, id);
+function one(k) {
+  const id = k.accessKeyId;
   const name = nameOf(k);
-  const update = async (body) => { await post('UpdateKey', body, { id }); note(['Key ', named(body.name || name), ' changed.']); again(); };
+  const update = async (body) => { await post('UpdateKey', body, { id }); note(['Key ', named(body.name || name), ' changed.']); };
   const rename = () => form('Rename the key', [['name', 'Name', { required: true, value: k.name }]], 'Rename', async (v) => await acceptsName(v.name, id) && update({ name: v.name }));
   const daysLeft = k.expiration ? String(Math.max(0, Math.ceil((new Date(k.expiration) - Date.now()) / 864e5))) : '';
   const expire = () => form('Expiry', [['days', 'Days from now', { type: 'number', min: 0, value: daysLeft }, 'Empty: the key never expires.']], 'Save',
     (v) => v.days === daysLeft || update(v.days ? { expiration: until(v.days) } : { neverExpires: true }));
   const endOldSecret = async () => {
-    if (await confirm('Revoke the old secret?', ['Clients that still use it are refused at once.'], 'Revoke', true) && await attempt(() => post('EndOldSecret', undefined, { id }), 'Old secret revoked.')) again();
+    if (await confirm('Revoke the old secret?', ['Clients that still use it are refused at once.'], 'Revoke', true)) await attempt(() => post('EndOldSecret', undefined, { id }), 'Old secret revoked.');
   };
   const renew = async () => {
     const renewed = await form('Rotate the secret', [['keep', 'The old secret', [[7 * 86400, 'stays valid for a week'], [86400, 'stays valid for a day'], [0, 'is revoked now, because it has leaked']],
       'Give clients the new secret before the old one expires. Service accounts of the key keep their own secrets.']], 'Rotate', (v) => post('RenewKey', { keepSeconds: Number(v.keep) }, { id }));
-    if (renewed) { await secret(renewed, usable(k)[0]?.name); again(); }
+    if (renewed) await secret(renewed, usable(k)[0]?.name);
   };
   const toggle = async () => {
     if (k.disabled || await confirm('Disable the key?', [['Clients that use ', named(name), ' or its service accounts are refused until you enable it.'], await stillPublic()], 'Disable', true)) await update({ disabled: !k.disabled });
@@ -135,12 +141,12 @@ async function one(place, id) {
   const isPerson = /^oidc-[0-9a-f]{32}$/.test(id); // a deleted person could sign in again
   const creates = k.permissions.createBucket;
   const columns = [{ title: 'Bucket', class: 'name', cell: (b) => el('a', { href: bucketPage(b.bucketId) }, b.name), by: (b) => b.name }, { title: 'Access', class: 'name', cell: (b) => b.principals.map(grantLines) }];
-  fill(place, el('p', { class: 'path' }, el('a', { href: link('keys') }, 'Keys')), el('div', { class: 'head' }, el('h1', {}, name), disabledTag(k)),
+  return [el('p', { class: 'path' }, el('a', { href: link('keys') }, 'Keys')), el('div', { class: 'head' }, el('h1', {}, name), disabledTag(k)),
     el('section', { class: 'card' }, el('dl', { class: 'facts' }, el('dt', {}, 'ID'), el('dd', {}, k.accessKeyId, ' ', copy(k.accessKeyId)), el('dt', {}, 'Expires'), el('dd', {}, ends(k)), k.oldSecretExpiration && [el('dt', {}, 'Old secret'), el('dd', {}, `expires ${ago(k.oldSecretExpiration)}; last use: ${lastUsed(k.lastUse, k.lastUse?.oldSecret)}`)],
       el('dt', {}, 'Last used'), el('dd', {}, lastUsed(k.lastUse, k.lastUse?.time)), k.serviceAccounts && [el('dt', {}, 'Service accounts'), el('dd', {}, k.serviceAccounts.join(', '))],
       el('dt', {}, 'May create buckets'), el('dd', {}, creates ? 'yes' : k.createsByPolicy ? 'as far as its attached policies or its parent key allow' : 'no'), el('dt', {}, 'Created'), el('dd', {}, ago(k.created))),
     k.policy && el('details', {}, el('summary', {}, 'Policy'), el('pre', { tabindex: 0 }, JSON.stringify(k.policy, null, 2))),
     el('div', { class: 'row' }, may('UpdateKey') && [el('button', { onclick: rename }, 'Rename'), el('button', { onclick: expire }, 'Set expiry'), el('button', { onclick: () => attempt(toggle) }, k.disabled ? 'Enable' : 'Disable'), el('button', { onclick: () => attempt(() => update(creates ? { deny: { createBucket: true } } : { allow: { createBucket: true } })) }, creates ? 'Forbid creating buckets' : 'Allow creating buckets')],
       may('RenewKey') && el('button', { onclick: renew }, 'Rotate the secret'), k.oldSecretExpiration && may('EndOldSecret') && el('button', { onclick: endOldSecret }, 'Revoke the old secret'), may('DeleteKey') && !isPerson && el('button', { class: 'danger end', onclick: end }, 'Delete key'))),
-    el('section', { class: 'card' }, el('h2', {}, 'Access'), usable(k).length ? browse('buckets of ' + id, usable(k), { columns, first: 0, found: (b) => [b.bucketId, b.name], none: 'No matching bucket.' }) : el('p', { class: 'dim' }, k.expired ? 'None while the key is disabled or expired.' : 'No bucket yet. Grant access in the settings of a bucket.')));
+    el('section', { class: 'card' }, el('h2', {}, 'Access'), usable(k).length ? browse('buckets of ' + id, usable(k), { columns, first: 0, found: (b) => [b.bucketId, b.name], none: 'No matching bucket.' }) : el('p', { class: 'dim' }, k.expired ? 'None while the key is disabled or expired.' : 'No bucket yet. Grant access in the settings of a bucket.'))];
 }

@@ -1,5 +1,6 @@
 // Which nodes hold data, and where they stand. Changes are staged, looked at, applied.
-import { el, fill, redraw, get, post, bytes, count, plural, span, sized, form, confirm, change as changed, attempt, note, table } from './lib.js';
+import { el, fill, get, post, bytes, count, plural, span, sized, form, confirm, change as changed, attempt, note, table, query } from './lib.js';
+import { panel, view } from './view.js';
 import { may } from './user.js';
 import { icon, disk } from './chart.js';
 import { safer, witnessDuty } from './safety.js';
@@ -17,16 +18,22 @@ const assigned = (r) => `Assigned capacity: ${bytes(r.capacity)}${r.usableCapaci
 const freeSpace = (s) => s.dataAvail !== null && s.dataAvail !== undefined && [el('strong', {}, bytes(s.dataAvail)),
   ` can be used for new objects, after replication${s.incompleteAvailInfo ? ', not considering nodes that are down' : ''}.`];
 
+const statisticsIntervalMs = 60000;
+
+async function load() {
+  const [l, status] = await Promise.all([get('GetClusterLayout'), may('GetClusterStatus') ? get('GetClusterStatus') : { nodes: [] }]);
+  l.roles = l.roles.filter((r) => services[r.service]); // gateways and admins hold nothing
+  const staged = l.stagedRoleChanges.length > 0 || l.stagedParameters;
+  return { l, status, p: staged && may('PreviewClusterLayoutChanges') && await query('PreviewClusterLayoutChanges') };
+}
+
 export default async function layout(place) {
-  const top = el('div', {});
-  const free = el('p', {});
   const picture = el('div', {});
   const mayStage = may('UpdateClusterLayout');
   let dragged = null;
   const stage = async (change) => {
     await post('UpdateClusterLayout', { roles: [change] });
     note('Change staged. No data moves before you choose Apply.');
-    draw();
   };
 
   const box = (r, n, staged, zones) => {
@@ -39,12 +46,9 @@ export default async function layout(place) {
     return e;
   };
 
-  const draw = async () => {
-    const [l, status] = await Promise.all([get('GetClusterLayout'), may('GetClusterStatus') ? get('GetClusterStatus') : { nodes: [] }]);
-    l.roles = l.roles.filter((r) => services[r.service]); // gateways and admins hold nothing
+  const render = ({ l, status, p }) => {
     const nodes = new Map(status.nodes.map((n) => [n.id, n]));
     const staged = new Map(l.stagedRoleChanges.map((c) => [c.id, c]));
-    redraw(top, l.change && underWay(l.change, nodes, draw), (staged.size > 0 || l.stagedParameters) && may('PreviewClusterLayoutChanges') && await preview(l, nodes, draw), safer(l));
     const zones = new Map();
     for (const r of l.roles) zones.set(r.zone, [...(zones.get(r.zone) || []), r]);
     for (const c of staged.values()) if (!c.remove && !zones.has(c.zone)) zones.set(c.zone, []);
@@ -52,7 +56,7 @@ export default async function layout(place) {
     const idle = status.nodes.filter((n) => !n.role && (n.service === 'meta' || n.service === 'blocks'));
     const diskSize = (n) => (n.dataPartition || n.metadataPartition)?.total;
     const arrives = [...staged.values()].filter((c) => !c.remove && !l.roles.some((r) => r.id === c.id));
-    redraw(picture, el('p', { class: 'dim' }, `${l.parameters?.copies > 1 ? `There are ${l.parameters.copies} copies of everything, in different zones as far as possible.` : 'There is one copy of everything: a dead disk loses data.'}${mayStage ? ' Drag a node to another zone, or choose Change.' : ''}`),
+    return [l.change && underWay(l.change, nodes), p && preview(l, p, nodes), safer(l), el('p', { class: 'dim' }, `${l.parameters?.copies > 1 ? `There are ${l.parameters.copies} copies of everything, in different zones as far as possible.` : 'There is one copy of everything: a dead disk loses data.'}${mayStage ? ' Drag a node to another zone, or choose Change.' : ''}`),
       el('div', { class: 'zones' }, [...zones].sort(([a], [b]) => a.localeCompare(b)).map(([zone, roles]) => {
         const e = el('section', { class: 'card drop', 'aria-label': 'Zone ' + zone, ondragover: (ev) => { if (dragged && dragged.zone !== zone) { ev.preventDefault(); e.classList.add('over'); } }, ondragleave: () => e.classList.remove('over'),
           ondrop: (ev) => { ev.preventDefault(); e.classList.remove('over'); if (dragged) attempt(() => stage({ id: dragged.id, zone, capacity: staged.get(dragged.id)?.capacity || dragged.capacity, tags: dragged.tags || [] })); } },
@@ -61,7 +65,7 @@ export default async function layout(place) {
         return e;
       })),
       idle.length > 0 && el('section', { class: 'card' }, el('h2', {}, 'Waiting for a role'), el('p', { class: 'dim' }, 'These nodes are running, but store no data yet.'), table([['Node', 'name'], ['Zone'], ['Disk', 'number'], ['']], idle.map((n) => [`${services[n.service]} on ${called(n.id, n)}`, n.zone || '–',
-        bytes(diskSize(n)), mayStage && !staged.has(n.id) && el('button', { 'aria-label': 'Add ' + called(n.id, n), onclick: () => edit({ id: n.id, zone: n.zone, capacity: diskSize(n) }, n, names, stage) }, 'Add')]))));
+        bytes(diskSize(n)), mayStage && !staged.has(n.id) && el('button', { 'aria-label': 'Add ' + called(n.id, n), onclick: () => edit({ id: n.id, zone: n.zone, capacity: diskSize(n) }, n, names, stage) }, 'Add')])))];
   };
   const options = async () => {
     const l = await get('GetClusterLayout');
@@ -83,19 +87,10 @@ export default async function layout(place) {
       }
       return true;
     });
-    draw();
   };
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Layout'), mayStage && el('button', { class: 'end', onclick: options }, 'Options')), top, free, picture);
-  const measure = () => may('GetClusterStatistics') && get('GetClusterStatistics').then((s) => redraw(free, freeSpace(s)), (e) => redraw(free, 'The free space is unknown: ', e.message));
-  await draw();
-  measure();
-  let beat = 0;
-  const timer = setInterval(() => {
-    if (document.hidden || dragged || document.querySelector('dialog')) return;
-    draw().catch(() => null);
-    if (++beat % 15 === 0) measure();
-  }, 4000);
-  return () => clearInterval(timer);
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Layout'), mayStage && el('button', { class: 'end', onclick: () => attempt(options) }, 'Options')), picture);
+  await view(picture, load, render);
+  if (may('GetClusterStatistics')) picture.before(panel(() => get('GetClusterStatistics'), (s) => el('p', {}, freeSpace(s)), statisticsIntervalMs));
 }
 
 async function edit(r, n, zones, stage) {
@@ -115,30 +110,28 @@ export function effects(p) {
     files && `Each file is stored in at least ${plural(files.leastZonesOfAPartition, 'zone')}.`].filter(Boolean);
 }
 
-async function preview(l, nodes, draw) {
-  const revert = async () => { await attempt(() => post('RevertClusterLayout', {}), 'Staged changes reverted.'); draw(); };
-  const p = await post('PreviewClusterLayoutChanges', {});
+function preview(l, p, nodes) {
+  const revert = () => attempt(() => post('RevertClusterLayout', {}), 'Staged changes reverted.');
   if (p.error) return el('section', { class: 'banner bad' }, icon('bad'), el('div', {}, el('p', {}, el('strong', {}, 'This cannot be applied. '), p.error), el('div', { class: 'row' }, may('RevertClusterLayout') && el('button', { onclick: revert }, 'Revert'))));
   const says = effects(p);
   const apply = async () => {
     if (!await confirm('Apply the changes?', [...says, 'Leave all nodes running until the layout change is done.'], 'Apply')) return;
     await attempt(() => post('ApplyClusterLayout', { version: l.version + 1 }), 'Layout change started.');
-    draw();
   };
   return el('section', { class: 'card', 'data-version': l.version }, el('h2', {}, 'Staged, not applied yet'), el('ul', {}, says.map((t) => el('li', {}, t))),
     p.moves?.length > 0 && el('details', {}, el('summary', { class: 'small' }, 'Data that moves'), table([['From', 'name'], ['To', 'name'], ['Partitions', 'number'], ['Estimated size', 'number']], p.moves.slice(0, 50).map((m) => [called(m.from, nodes.get(m.from)) + ' ' + m.from.slice(0, 4), called(m.to, nodes.get(m.to)) + ' ' + m.to.slice(0, 4), count(m.partitions), bytes(m.bytesAtMost)]))),
     el('div', { class: 'row' }, may('ApplyClusterLayout') && el('button', { class: 'first', onclick: apply }, 'Apply'), may('RevertClusterLayout') && el('button', { onclick: revert }, 'Revert')));
 }
 
-function underWay(c, nodes, draw) {
+function underWay(c, nodes) {
   const waiting = [...new Set(c.services.flatMap((s) => (s.waitingFor || []).map((w) => w.node)))].filter((id) => id && !nodes.get(id)?.isUp);
   return el('section', { class: 'card' }, el('h2', {}, 'A change is under way'), c.services.map((s) => el('div', {}, el('div', { class: 'row' }, el('strong', {}, services[s.service] || s.service), el('span', { class: 'dim' }, s.phase),
     el('span', { class: 'end dim small' }, `${count(s.partitionsDone)} of ${count(s.partitionsTotal)}${s.bytesTotal ? ', ' + bytes(s.bytesDone) + ' of ' + bytes(s.bytesTotal) : ''}${s.estimateSeconds ? ', ' + span(s.estimateSeconds) + ' left' : ''}`)),
   el('progress', { max: Math.max(s.partitionsTotal, 1), value: s.partitionsDone, 'aria-label': services[s.service] }))),
   waiting.length > 0 && el('p', { class: 'warn' }, `The layout change waits for ${waiting.map((id) => called(id, nodes.get(id))).join(', ')}, which ${waiting.length > 1 ? 'are' : 'is'} down.`),
   el('div', { class: 'row' }, may('AbortClusterLayoutChange') && el('button', { onclick: async () => {
-    if (await confirm('Abort the layout change?', ['New replicas are discarded, and the previous layout is restored.'], 'Abort', true)) { await attempt(() => post('AbortClusterLayoutChange', {}), 'Layout change aborted.'); draw(); }
+    if (await confirm('Abort the layout change?', ['New replicas are discarded, and the previous layout is restored.'], 'Abort', true)) await attempt(() => post('AbortClusterLayoutChange', { version: c.version }), 'Layout change aborted.');
   } }, 'Abort'), waiting.length > 0 && may('ClusterLayoutSkipDeadNodes') && el('button', { class: 'danger', onclick: async () => {
-    if (await confirm('Skip nodes that are down?', ['Only for nodes that never come back: data that no other node holds is lost.'], 'Skip nodes', true)) { await attempt(() => post('ClusterLayoutSkipDeadNodes', { version: c.version, allowMissingData: false }), 'The layout change continues without the nodes that are down.'); draw(); }
+    if (await confirm('Skip nodes that are down?', ['Only for nodes that never come back: data that no other node holds is lost.'], 'Skip nodes', true)) await attempt(() => post('ClusterLayoutSkipDeadNodes', { version: c.version, allowMissingData: false }), 'The layout change continues without the nodes that are down.');
   } }, 'Skip nodes that are down')));
 }

@@ -42,14 +42,36 @@ export const fill = (e, ...children) => { e.replaceChildren(); return add(e, chi
 
 const focusable = (e) => [...e.querySelectorAll('a, button, input, select, textarea, [tabindex]')];
 
-// redraw is fill for what is drawn again and again: nothing happens while all is as it was,
-// and whoever is on a button stays there.
+// keepFocus returns a function that moves the focus to the element that has replaced the focused one.
+function keepFocus(e) {
+  const focused = document.activeElement;
+  const at = focusable(e).indexOf(focused);
+  const name = (control) => control.ariaLabel || control.textContent;
+  return () => {
+    if (at < 0 || focused.isConnected) return;
+    const all = focusable(e);
+    const namesake = [all[at], ...all].find((other) => other?.tagName === focused.tagName && name(other) === name(focused));
+    const next = namesake || all[at] || document.querySelector('main h1');
+    next?.focus({ preventScroll: true });
+    if (namesake && typeof focused.selectionStart === 'number') next.setSelectionRange(focused.selectionStart, focused.selectionEnd);
+  };
+}
+
+// replace is fill for new data: the focus, the caret and open details stay.
+export function replace(e, ...children) {
+  const refocus = keepFocus(e);
+  const open = [...e.querySelectorAll('details[open] > summary')].map((s) => s.textContent);
+  const heading = e.querySelector('h1');
+  fill(e, children);
+  for (const s of e.querySelectorAll('details > summary')) if (open.includes(s.textContent)) s.parentElement.open = true;
+  if (heading?.hasAttribute('tabindex')) e.querySelector('h1')?.setAttribute('tabindex', -1);
+  refocus();
+}
+
+// redraw is replace unless the content looks the same. The old listeners then stay.
 export function redraw(e, ...children) {
   const next = add(document.createElement(e.tagName), children);
-  if (next.innerHTML === e.innerHTML) return;
-  const at = focusable(e).indexOf(document.activeElement);
-  e.replaceChildren(...next.childNodes);
-  if (at >= 0) (focusable(e)[at] || document.querySelector('main h1'))?.focus({ preventScroll: true });
+  if (next.innerHTML !== e.innerHTML) replace(e, [...next.childNodes]);
 }
 
 export class Failure extends Error {
@@ -84,11 +106,17 @@ async function ask(path, options) {
   return r.status === 204 || r.headers.get('Content-Length') === '0' ? null : r.json().catch(() => null);
 }
 
-// get and post are operations of the Admin API.
-export const get = (operation, query) => ask('../v2/' + operation + (query ? '?' + new URLSearchParams(query) : ''));
-export const post = (operation, body, query) =>
-  ask('../v2/' + operation + (query ? '?' + new URLSearchParams(query) : ''), { method: 'POST', body: JSON.stringify(body ?? {}) });
-export const own = (path, body) => ask('./' + path, body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) });
+const address = (operation, parameters) => '../v2/' + operation + (parameters ? '?' + new URLSearchParams(parameters) : '');
+const posting = (body) => ({ method: 'POST', body: JSON.stringify(body ?? {}) });
+
+// afterChange is called when a change has ended, also if it failed. The frame sets it.
+export const hooks = { afterChange: async () => {} };
+
+// get, query and post are operations of the Admin API. query is a POST that changes nothing.
+export const get = (operation, parameters) => ask(address(operation, parameters));
+export const query = (operation, body, parameters) => ask(address(operation, parameters), posting(body));
+export const post = (operation, body, parameters) => ask(address(operation, parameters), posting(body)).finally(hooks.afterChange);
+export const own = (path, body) => ask('./' + path, body === undefined ? {} : posting(body));
 
 // s3URL is the address of an S3 request at the console's own origin. The admin service signs the
 // request and forwards it to a gateway.
@@ -199,7 +227,8 @@ export function dialog(title, build, large) {
   return new Promise((resolve) => {
     const id = 'dialog' + document.querySelectorAll('dialog').length;
     const d = el('dialog', { class: large && 'large', 'aria-labelledby': id });
-    const close = (value) => { d.close(); d.remove(); resolve(value); };
+    const refocus = keepFocus(document.querySelector('main') || document.body); // the page may be drawn again meanwhile
+    const close = (value) => { d.close(); d.remove(); refocus(); resolve(value); };
     d.addEventListener('cancel', (e) => { e.preventDefault(); close(undefined); }); // the browser then goes back to where somebody was
     add(d, [el('h2', { id }, title), build(close)]);
     document.body.append(d);

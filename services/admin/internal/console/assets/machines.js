@@ -1,5 +1,6 @@
 // The machines of the cluster: which may fail now, invitations and removals.
-import { el, fill, redraw, get, post, plural, named, form, confirm, dialog, copy, attempt, note } from './lib.js';
+import { el, get, post, plural, named, form, confirm, dialog, copy, attempt, note, query } from './lib.js';
+import { refresh, view } from './view.js';
 import { link } from './route.js';
 import { may } from './user.js';
 import { icon } from './chart.js';
@@ -35,14 +36,14 @@ function duties(m) {
   return [el('li', { class: m.onlyCopies > 0 && 'warn' }, data), m.control && el('li', {}, 'Buckets, keys and layout'), m.relay && el('li', { class: 'warn' }, m.relay + '.')];
 }
 
-function card(m, draw) {
+function card(m) {
   const [tone, state] = m.joining ? ['warn', 'joining'] : !m.up ? ['bad', 'offline'] : m.starting ? ['warn', 'starting'] : ['good', 'up'];
   return el('section', { class: 'card', 'aria-label': 'Machine ' + label(m) },
     el('div', { class: 'row' }, el('h2', { class: 'wrap' }, m.name), el('span', { class: 'end tag ' + tone }, state)),
     el('p', { class: 'dim small wrap' }, [m.zone && 'Zone ' + m.zone, 'id ' + m.id.slice(0, 8), m.here && 'serves this console'].filter(Boolean).join(' · ')),
     el('ul', { class: 'small' }, duties(m)),
     leaving.has(m.id) ? el('p', { class: 'warn small' }, 'Leaving: keep it running while its data moves. ', el('a', { href: link('layout') }, 'Show progress'))
-      : !m.here && removalNeeds.every(may) && el('button', { class: 'danger', 'aria-label': 'Remove ' + label(m), onclick: () => askRemoval(m).then(draw) }, 'Remove'));
+      : !m.here && removalNeeds.every(may) && el('button', { class: 'danger', 'aria-label': 'Remove ' + label(m), onclick: () => askRemoval(m).then(refresh) }, 'Remove'));
 }
 
 async function invite() {
@@ -78,7 +79,7 @@ async function stageRemoval(m) {
 
 // applyStaged shows what the staged changes do and applies them. It returns false if the operator declines.
 async function applyStaged(staged, title, action) {
-  const preview = await post('PreviewClusterLayoutChanges', {});
+  const preview = await query('PreviewClusterLayoutChanges', {});
   if (preview.error) throw new Error(`${preview.error}. If too few machines would be left, invite another one first, or lower the replication factor under Layout, Options.`);
   if (!await confirm(title, [...effects(preview), staged.others && 'The other changes that are staged on the Layout page are applied too.'], action, true)) return false;
   await post('ApplyClusterLayout', { version: preview.newLayout.version });
@@ -124,25 +125,21 @@ async function lockOut(m) {
   return true;
 }
 
-// finishRemovals locks out the leaving machines that no longer store anything, and reports whether there were any.
+// finishRemovals locks out the leaving machines that no longer store anything.
 async function finishRemovals(machines) {
   const done = machines.filter((m) => !m.needed && leaving.delete(m.id));
   for (const m of done) await attempt(async () => reportRemoval(m, await post('RemoveMachine', { machine: m.id }), 'was removed. It may be switched off and erased.'));
-  return done.length > 0;
+}
+
+async function load() {
+  const { overview } = may('GetClusterStatus') ? await get('GetClusterStatus') : {};
+  const { machines } = overview || await get('ListMachines'); // from one answer, so that cards and summary agree
+  finishRemovals(machines);
+  return { overview, machines, leaving: [...leaving] };
 }
 
 export default async function machinesPage(place) {
-  const body = el('div', {});
-  const draw = async () => {
-    const { overview } = may('GetClusterStatus') ? await get('GetClusterStatus') : {};
-    const { machines } = overview || await get('ListMachines'); // from one answer, so that cards and summary agree
-    if (await finishRemovals(machines)) return draw();
-    return redraw(body, tolerance(overview, machines), el('div', { class: 'zones' }, machines.map((m) => card(m, refresh))));
-  };
-  // Stale advice on which machine may fail is worse than none.
-  const refresh = () => draw().catch((e) => redraw(body, el('div', { class: 'banner bad' }, icon('bad'), el('div', {}, 'The machines cannot be listed: ', e.message))));
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Machines'), may('InviteMachine') && el('button', { class: 'first end', onclick: invite }, 'Invite a machine')), body);
-  await draw();
-  const timer = setInterval(() => { if (!document.hidden && !document.querySelector('dialog')) refresh(); }, 4000);
-  return () => clearInterval(timer);
+  await view(place, load, ({ overview, machines }) => [
+    el('div', { class: 'head' }, el('h1', {}, 'Machines'), may('InviteMachine') && el('button', { class: 'first end', onclick: invite }, 'Invite a machine')),
+    tolerance(overview, machines), el('div', { class: 'zones' }, machines.map(card))]);
 }

@@ -1,10 +1,12 @@
 // Is everything well, and if not, what to do; what the cluster does now and did in the last day.
 import { el, fill, redraw, get, bytes, count, plural, ago, span, tile } from './lib.js';
+import { panel, refresh, view } from './view.js';
 import { link } from './route.js';
 import { may } from './user.js';
 import { icon, disk, spark, chart } from './chart.js';
-import { backupPanel } from './backup.js';
-import { lostPanel } from './lost.js';
+import { backupLines } from './backup.js';
+import { lostLoader, lostCard } from './lost.js';
+import { summary } from './buckets.js';
 import { diskCard, safer, sharedCard } from './safety.js';
 
 const states = { healthy: ['good', 'Healthy'], degraded: ['warn', 'Degraded: all requests are served, but the cluster needs attention'], unavailable: ['bad', 'Unavailable: some requests fail'] };
@@ -114,61 +116,51 @@ function tiles(s, h) {
     may('ListBuckets') && el('a', { class: 'card', href: link('buckets') }, el('span', { class: 'label' }, 'Buckets'), el('span', { class: 'figure' }, count(s.bucketCount)), el('span', { class: 'small link' }, 'Show all')));
 }
 
+const historyIntervalMs = 10000;
+const statisticsIntervalMs = 30000;
+
+// scopeOptions lists the zones and nodes that have charts of their own.
+function scopeOptions({ places }) {
+  const named = (p) => `${p.service} on ${p.name}${places.filter((q) => q.name === p.name && q.service === p.service).length > 1 ? ' (' + (p.service === 'gateway' ? p.id.split(':').at(-1) : p.id.slice(0, 6)) + ')' : ''}`;
+  const zones = [...new Set(places.map((p) => p.zone))].filter(Boolean);
+  return [el('option', { value: '' }, 'The whole cluster'), zones.length > 0 && el('optgroup', { label: 'Zones' }, zones.map((z) => el('option', { value: 'zone ' + z }, z))),
+    el('optgroup', { label: 'Nodes' }, places.map((p) => el('option', { value: 'place ' + p.id }, named(p))))];
+}
+
+// historyPanel returns the charts, and the menus for their period and scope.
+function historyPanel() {
+  const pick = el('select', { 'aria-label': 'Scope of the charts', onchange: refresh }, el('option', { value: '' }, 'The whole cluster'));
+  const period = el('select', { 'aria-label': 'Period of the charts', onchange: refresh }, el('option', { value: 'day' }, 'Last day'), el('option', { value: 'hour' }, 'Last hour'));
+  let last;
+  const load = async () => {
+    const [kind, ...id] = pick.value.split(' ');
+    const scope = kind ? { [kind]: id.join(' ') } : {};
+    const loaded = { scope, span: period.value, h: await get('GetClusterHistory', scope) };
+    const reading = last && (place.matches(':hover') || place.contains(document.activeElement)); // a new chart would lose the reader's position
+    if (!reading) last = loaded;
+    return last;
+  };
+  const place = panel(load, ({ scope, span: length, h }) => {
+    const chosen = pick.value;
+    redraw(pick, scopeOptions(h));
+    pick.value = chosen;
+    return charts(h, scope, length);
+  }, historyIntervalMs);
+  return { place, menus: el('span', { class: 'end row' }, period, pick) };
+}
+
+const wholeHistory = () => may('GetClusterHistory') ? get('GetClusterHistory') : null;
+const nodesSection = ([status, h]) => [el('h2', {}, 'Nodes'), zones(status, new Map((h?.places || []).filter((p) => p.requestsPerSecond !== null).map((p) => [p.id, p])))];
+
 export default async function overview(place) {
   const head = el('div', {});
-  const lost = lostPanel();
-  const backup = backupPanel();
-  const figures = el('div', {});
-  const buckets = el('div', {});
-  const course = el('div', {});
-  const body = el('div', {});
-  const scope = {};
-  let h = null;
-  let s = null;
-  const pick = el('select', { 'aria-label': 'Scope of the charts', onchange: () => {
-    scope.zone = scope.place = undefined;
-    const [kind, ...id] = pick.value.split(' ');
-    if (kind) scope[kind] = id.join(' ');
-    learn();
-  } });
-  const period = el('select', { 'aria-label': 'Period of the charts', onchange: () => learn() }, el('option', { value: 'day' }, 'Last day'), el('option', { value: 'hour' }, 'Last hour'));
-  const offer = () => {
-    const named = (p) => `${p.service} on ${p.name}${h.places.filter((q) => q.name === p.name && q.service === p.service).length > 1 ? ' (' + (p.service === 'gateway' ? p.id.split(':').at(-1) : p.id.slice(0, 6)) + ')' : ''}`;
-    const zones = [...new Set(h.places.map((p) => p.zone))].filter(Boolean);
-    const chosen = pick.value;
-    redraw(pick, el('option', { value: '' }, 'The whole cluster'), zones.length > 0 && el('optgroup', { label: 'Zones' }, zones.map((z) => el('option', { value: 'zone ' + z }, z))),
-      el('optgroup', { label: 'Nodes' }, h.places.map((p) => el('option', { value: 'place ' + p.id }, named(p)))));
-    pick.value = chosen;
-  };
-  const learn = async () => {
-    if (!may('GetClusterHistory')) return;
-    h = await get('GetClusterHistory', Object.fromEntries(Object.entries(scope).filter(([, v]) => v)));
-    offer();
-    redraw(course, charts(h, scope, period.value));
-  };
-  const draw = async () => {
-    const [health, status, layout] = await Promise.all([get('GetClusterHealth'), may('GetClusterStatus') ? get('GetClusterStatus') : { nodes: [] }, may('GetClusterLayout') && get('GetClusterLayout')]);
-    redraw(head, banner(health), health.disks ? diskCard(health.disks) : layout && safer(layout), sharedCard(health));
-    lost.follow(health);
-    backup.follow(health);
-    if (status.nodes.length) redraw(body, el('h2', {}, 'Nodes'), zones(status, new Map((h?.places || []).filter((p) => p.requestsPerSecond !== null).map((p) => [p.id, p]))));
-  };
-  const measure = async () => {
-    if (!may('GetClusterStatistics')) return;
-    s = await get('GetClusterStatistics');
-    redraw(figures, tiles(s, scope.zone || scope.place ? null : h));
-  };
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Overview'), may('GetClusterHistory') && el('span', { class: 'end row' }, period, pick)), head, lost.place, backup.place, figures, buckets, course, body);
-  await Promise.all([draw(), learn().catch(() => null)]);
-  draw().catch(() => null); // with what is known of gateways now
-  measure().catch(() => null);
-  if (may('ListBuckets')) import('./buckets.js').then((page) => page.summary()).then((card) => fill(buckets, card), (e) => fill(buckets, el('p', { class: 'bad' }, e.message)));
-  let beat = 0;
-  const timer = setInterval(() => {
-    if (document.hidden) return;
-    draw().catch(() => null);
-    if (++beat % 2 === 0 && !course.contains(document.activeElement) && !course.matches(':hover')) learn().catch(() => null);
-    if (beat % 12 === 0) measure().catch(() => null);
-  }, 5000);
-  return () => clearInterval(timer);
+  const history = may('GetClusterHistory') && historyPanel();
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Overview'), history.menus), head,
+    may('ListLostObjects') && panel(lostLoader(), lostCard),
+    may('GetBackupStatus') && panel(() => Promise.all([get('GetClusterHealth'), get('GetBackupStatus')]), backupLines),
+    may('GetClusterStatistics') && panel(() => Promise.all([get('GetClusterStatistics'), wholeHistory()]), ([s, h]) => tiles(s, h), statisticsIntervalMs),
+    may('ListBuckets') && summary(), history.place,
+    may('GetClusterStatus') && panel(() => Promise.all([get('GetClusterStatus'), wholeHistory()]), nodesSection));
+  await view(head, () => Promise.all([get('GetClusterHealth'), may('GetClusterLayout') && get('GetClusterLayout')]),
+    ([health, layout]) => [banner(health), health.disks ? diskCard(health.disks) : layout && safer(layout), sharedCard(health)]);
 }

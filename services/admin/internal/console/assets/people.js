@@ -1,22 +1,20 @@
 // @ts-check
 // The People page: who has signed in through the identity provider, and what their groups may do.
 import { grantSection } from "./grants.js";
-import { el, fill, get, post, form } from "./lib.js";
+import { el, get, post, form } from "./lib.js";
 import { day, durations, durationText } from "./lifetime.js";
 import { browse } from "./list.js";
-import { personTags, showPerson, toggle } from "./person.js";
+import { onePerson, personTags, toggle } from "./person.js";
 import { policySection } from "./policies.js";
 import { link } from "./route.js";
 import { button, remark, rowButton, section } from "./section.js";
 import { may } from "./user.js";
+import { view } from "./view.js";
 
 /** @typedef {import("./person.js").Person} Person */
 
-/**
- * @param {Person[]} people
- * @param {() => Promise<void>} refresh
- */
-function peopleList(people, refresh) {
+/** @param {Person[]} people */
+function peopleList(people) {
   if (people.length === 0) return remark("Nobody has signed in yet. People can sign in once their group has access.");
 
   /** @type {{ title: string, class: string, cell: (p: Person) => unknown, by?: (p: Person) => string }[]} */
@@ -31,7 +29,7 @@ function peopleList(people, refresh) {
     {
       title: "",
       class: "does",
-      cell: (p) => may("UpdateKey") && rowButton(p.disabled ? "Enable" : "Disable", p.name, () => toggle(p, refresh)),
+      cell: (p) => may("UpdateKey") && rowButton(p.disabled ? "Enable" : "Disable", p.name, () => toggle(p)),
     },
   ];
   /** @param {Person} p */
@@ -39,11 +37,8 @@ function peopleList(people, refresh) {
   return browse("people", people, { columns, found, first: 0, none: "No matching person." });
 }
 
-/**
- * @param {number} current
- * @param {() => Promise<void>} refresh
- */
-function lifetimeSection(current, refresh) {
+/** @param {number} current */
+function lifetimeSection(current) {
   /** @param {number} seconds */
   const title = (seconds) => (seconds ? durationText(seconds) : "12 hours from the sign-in");
 
@@ -53,7 +48,7 @@ function lifetimeSection(current, refresh) {
     const hint = "A lower limit also shortens existing keys and links. A link never lasts more than a week.";
     /** @param {{ seconds: string }} values */
     const save = ({ seconds }) => post("SetCredentialLifetime", { seconds: Number(seconds) });
-    if (await form("Keys and share links", [["seconds", "Longest life", choices, hint]], "Save", save)) await refresh();
+    await form("Keys and share links", [["seconds", "Longest life", choices, hint]], "Save", save);
   }
 
   return section(
@@ -66,28 +61,25 @@ function lifetimeSection(current, refresh) {
   );
 }
 
-/** @param {HTMLElement} place */
-async function showAll(place) {
-  const { provider, people, grants, lifetimeSeconds } = await get("ListPeople");
-  const refresh = () => showAll(place);
-  const policies = may("ListPolicies") && (await policySection(refresh));
+/** @param {[any, import("./policies.js").Policy[] | false]} answers */
+function allPeople([{ provider, people, grants, lifetimeSeconds }, policies]) {
   const setup =
     "Single sign-on is off. To connect an identity provider, set HANGAR_OIDC_ISSUER and HANGAR_OIDC_CLIENT_ID.";
-  fill(
-    place,
+  return [
     el("div", { class: "head" }, el("h1", {}, "People")),
     !provider && el("div", { class: "banner warn" }, el("div", { class: "wrap" }, setup)),
-    el("div", { class: "card" }, peopleList(people, refresh)),
-    grantSection(grants, people, refresh),
-    lifetimeSection(lifetimeSeconds, refresh),
-    policies,
-  );
+    el("div", { class: "card" }, peopleList(people)),
+    grantSection(grants, people),
+    lifetimeSection(lifetimeSeconds),
+    policies && policySection(policies),
+  ];
 }
 
 /**
  * @param {HTMLElement} place
  * @param {string[]} parts
  */
-export default function show(place, [id]) {
-  return id ? showPerson(place, id) : showAll(place);
+export default async function show(place, [id]) {
+  if (id) await view(place, () => get("GetPersonInfo", { id }), onePerson);
+  else await view(place, () => Promise.all([get("ListPeople"), may("ListPolicies") && get("ListPolicies")]), allPeople);
 }

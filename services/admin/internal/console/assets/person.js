@@ -2,7 +2,7 @@
 // The page of one person: access with its reasons, names, keys and share links.
 import { grantLines } from "./access.js";
 import { keyTable, linkTable } from "./credentials.js";
-import { el, fill, get, post, confirm, table, named, note } from "./lib.js";
+import { el, post, confirm, table, named, note } from "./lib.js";
 import { dateText } from "./lifetime.js";
 import { link } from "./route.js";
 import { button, remark, rowButton, section } from "./section.js";
@@ -33,9 +33,8 @@ export const personTags = (person) => [
 /**
  * toggle disables or enables a person, after a confirmation.
  * @param {Person} person
- * @param {() => Promise<void>} refresh
  */
-export async function toggle({ id, name, disabled, administrator }, refresh) {
+export async function toggle({ id, name, disabled, administrator }) {
   const verb = disabled ? "Enable" : "Disable";
   const effects = disabled
     ? [[named(name), " can sign in again."], "Earlier sessions, access keys and share links stay revoked."]
@@ -46,15 +45,13 @@ export async function toggle({ id, name, disabled, administrator }, refresh) {
       ];
   if (!(await confirm(`${verb} this person?`, effects, verb, !disabled))) return;
   await post("UpdateKey", { disabled: !disabled }, { id });
-  await refresh();
 }
 
 /**
  * @param {Person} person
  * @param {string[]} owned
- * @param {() => Promise<void>} refresh
  */
-function nameSection(person, owned, refresh) {
+function nameSection(person, owned) {
   /** @param {string} name */
   async function assign(name) {
     const effects = [
@@ -64,7 +61,6 @@ function nameSection(person, owned, refresh) {
     if (!(await confirm("Reassign the name?", effects, "Reassign", true))) return;
     await post("ReassignName", { name, personId: person.id });
     note("The name is reassigned.");
-    await refresh();
   }
 
   /** @type {(name: string, state: string) => unknown[]} */
@@ -113,21 +109,8 @@ function accessSection(person, buckets) {
   );
 }
 
-/**
- * @param {HTMLElement} place
- * @param {string} id
- */
-export async function showPerson(place, id) {
-  const {
-    person,
-    names = [],
-    folders,
-    policies,
-    access = [],
-    keys = [],
-    links = [],
-  } = await get("GetPersonInfo", { id });
-  const refresh = () => showPerson(place, id);
+/** @param {any} info the answer of GetPersonInfo */
+export function onePerson({ person, names = [], folders, policies, access = [], keys = [], links = [] }) {
   const facts = Object.entries({
     Groups: person.groups?.join(", ") ?? "none at the latest sign-in",
     Administrator: person.administrator ? "yes: " + person.administrator.join("; ") : "no",
@@ -137,19 +120,18 @@ export async function showPerson(place, id) {
     "Subject at the provider": person.subject,
   }).map(([term, value]) => [el("dt", {}, term), el("dd", {}, value)]);
 
-  const toggleButton = button(person.disabled ? "Enable" : "Disable", () => toggle(person, refresh), { class: "end" });
-  fill(
-    place,
+  const toggleButton = button(person.disabled ? "Enable" : "Disable", () => toggle(person), { class: "end" });
+  return [
     el("p", { class: "path" }, el("a", { href: link("people") }, "People")),
     el("div", { class: "head" }, el("h1", {}, person.name), personTags(person), may("UpdateKey") && toggleButton),
     el("section", { class: "card" }, el("dl", { class: "facts" }, facts)),
     accessSection(person, access),
-    nameSection(person, names, refresh),
+    nameSection(person, names),
     section(
       "Access keys",
       false,
       keyTable(keys, (key) => may("GetKeyInfo") && el("a", { href: link("keys", key.id) }, "Manage")),
     ),
     section("Share links", false, linkTable(links)),
-  );
+  ];
 }

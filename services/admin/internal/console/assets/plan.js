@@ -1,5 +1,6 @@
 // How much would a cluster hold, and what would it survive?
-import { el, fill, get, post, onLabel as bytes, count, plural, span, tile } from './lib.js';
+import { el, fill, get, onLabel as bytes, count, plural, span, tile, query, attempt } from './lib.js';
+import { refresh, view } from './view.js';
 import { may } from './user.js';
 import { bar, icon } from './chart.js';
 
@@ -72,34 +73,35 @@ export default async function plan(place) {
   const heard = el('p', { class: 'hide', 'aria-live': 'polite' });
   let partitions;
   let witness = false; // of this cluster
-  let turn = 0;
   let timer;
-  const draw = async () => {
-    const mine = ++turn;
+  const load = async () => {
+    const disks = kind.value === 'disks';
     try {
-      const disks = kind.value === 'disks';
       const planned = parse(nodes.value).flatMap((n) => disks ? n.disks.map((d) => ({ ...n, disks: [d] })) : n);
-      const f = await post('PlanCluster', { nodes: planned, disks, copies: Number(copies.value), mbit: Number(line.value), objectBytes: Number(size.value), objects: Number(objects.value), partitions, witness: witness && Number(copies.value) % 2 === 0 });
-      if (mine !== turn) return;
-      fill(out, answer(f, disks ? 'disk' : 'machine'));
-      heard.textContent = `${bytes(f.usableBytes)} usable with ${inCopies(f.copies)}.`;
+      return { disks, f: await query('PlanCluster', { nodes: planned, disks, copies: Number(copies.value), mbit: Number(line.value), objectBytes: Number(size.value), objects: Number(objects.value), partitions, witness: witness && Number(copies.value) % 2 === 0 }) };
     } catch (e) {
-      if (mine === turn) fill(out, el('div', { class: 'banner warn' }, icon('warn'), el('div', {}, e.message)));
+      if (e.status !== undefined && e.status !== 400) throw e;
+      return { mistake: e.message };
     }
   };
-  const soon = () => { clearTimeout(timer); timer = setTimeout(draw, 200); };
+  const render = ({ disks, f, mistake }) => {
+    heard.textContent = mistake || `${bytes(f.usableBytes)} usable with ${inCopies(f.copies)}.`;
+    return mistake ? el('div', { class: 'banner warn' }, icon('warn'), el('div', {}, mistake)) : answer(f, disks ? 'disk' : 'machine');
+  };
+  const soon = () => { clearTimeout(timer); timer = setTimeout(refresh, 200); };
   const present = async () => {
     const l = await get('GetClusterLayout');
     nodes.value = l.roles.filter((r) => r.service !== 'meta' && !r.witness && r.capacity > 0).map((r) => `${r.zone.replace(/[\s,;]+/g, '-')}:${Math.round(r.capacity / 1e9)}GB`).join(', ');
     partitions = l.parameters?.partitions;
     kind.value = l.roles.some((r) => r.disk) ? 'disks' : '';
     witness = l.roles.some((r) => r.witness);
-    draw();
+    copies.value = l.parameters?.copies || '';
+    await refresh();
   };
   nodes.addEventListener('input', () => { partitions = undefined; witness = false; });
   for (const i of [nodes, kind, copies, line, size, objects]) i.addEventListener('input', soon);
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Planner'), may('GetClusterLayout') && el('button', { class: 'end', onclick: present }, 'Start from this cluster')),
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Planner'), may('GetClusterLayout') && el('button', { class: 'end', onclick: () => attempt(present) }, 'Start from this cluster')),
     el('div', { class: 'card' }, el('label', {}, 'Disk sizes in TB, with a comma between machines', nodes, el('span', { class: 'hint', id: 'how' }, 'With zones: home:4, office:4, parents:8. Several disks in a machine: 4+8, or 12x16.')),
       el('div', { class: 'fields' }, el('label', {}, 'Plan for', kind), el('label', {}, 'Replication factor', copies), el('label', {}, 'Network bandwidth', line), el('label', {}, 'Average file size', size), el('label', {}, 'Number of files', objects))), heard, out);
-  await draw();
+  await view(out, load, render, Infinity); // the answer depends only on the fields
 }

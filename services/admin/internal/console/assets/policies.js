@@ -13,10 +13,9 @@ const indented = (document) => JSON.stringify(document, null, 2);
 
 /**
  * edit opens the editor, for a new policy if none is given.
- * @param {() => Promise<void>} refresh
  * @param {Policy} [policy]
  */
-async function edit(refresh, policy) {
+async function edit(policy) {
   const editor = { rows: 16, spellcheck: "false", text: indented(policy?.document ?? emptyPolicy), reads: JSON.parse };
   const fields = [
     !policy && ["name", "Name", { required: true, spellcheck: "false", autocapitalize: "off" }],
@@ -32,31 +31,24 @@ async function edit(refresh, policy) {
 
   if (!(await form(policy ? `Policy ${policy.name}` : "New policy", fields, "Save", save))) return;
   note("The policy is saved.");
-  await refresh();
 }
 
-/**
- * @param {() => Promise<void>} refresh
- * @param {Policy} policy
- */
-async function remove(refresh, { name }) {
+/** @param {Policy} policy */
+async function remove({ name }) {
   if (!(await confirm("Delete the policy?", [["The text of ", named(name), " is lost."]], "Delete", true))) return;
   await post("DeletePolicy", undefined, { name });
-  await refresh();
 }
 
-/** @param {() => Promise<void>} refresh */
-export async function policySection(refresh) {
-  /** @type {Policy[]} */
-  const policies = await get("ListPolicies");
-  policies.sort((a, b) => Number(a.builtin ?? false) - Number(b.builtin ?? false));
+/** @param {Policy[]} all */
+export function policySection(all) {
+  const policies = all.toSorted((a, b) => Number(a.builtin ?? false) - Number(b.builtin ?? false));
 
   /** @param {Policy} policy */
   const actions = (policy) => [
     may("SetPolicy") && !policy.builtin
-      ? rowButton("Edit", policy.name, () => edit(refresh, policy))
+      ? rowButton("Edit", policy.name, () => edit(policy))
       : rowButton("Show", policy.name, () => snippets(policy.name, [["Policy", indented(policy.document)]])),
-    may("DeletePolicy") && !policy.builtin && rowButton("Delete", policy.name, () => remove(refresh, policy)),
+    may("DeletePolicy") && !policy.builtin && rowButton("Delete", policy.name, () => remove(policy)),
   ];
   const rows = policies.map((p) => [
     [p.name, p.builtin && [" ", el("span", { class: "tag" }, "built in")]],
@@ -64,7 +56,7 @@ export async function policySection(refresh) {
   ]);
   return section(
     "Named policies",
-    may("SetPolicy") && button("New policy", () => edit(refresh)),
+    may("SetPolicy") && button("New policy", () => edit()),
     remark("For finer rules. A person gets the policies that the claim in HANGAR_OIDC_POLICY_CLAIM names."),
     table([["Name", "name"], [""]], rows),
   );

@@ -1,8 +1,7 @@
 // Replication of a bucket: its targets, how far each is behind, and what cannot be copied.
-import { el, fill, get, post, bytes, count, ago, span, plural, form, confirm, attempt, table, named, note } from './lib.js';
+import { el, post, bytes, count, ago, span, plural, form, confirm, attempt, table, named, note } from './lib.js';
 import { may } from './user.js';
 
-const refreshMs = 3000;
 const tones = { blocked: 'tag bad', incomplete: 'tag warn', ahead: 'tag warn', standby: 'tag warn', off: 'tag warn' };
 const keeps = {
   replicas: 'keeps every version, under the same id', history: 'keeps versions, under ids of its own',
@@ -45,30 +44,14 @@ async function remove(bucketId, t) {
   }
 }
 
-// replication is the card of a bucket's page. The card follows its targets while it is shown.
-export function replication(bucketId) {
-  if (!may('GetReplicationStatus')) return undefined;
-  const title = el('h2', {}, 'Replication');
-  const card = el('section', { class: 'card' }, title);
-  let timer, shown;
-  const button = (text, label, act) => el('button', { class: 'plain', 'aria-label': label, onclick: async () => { await act(); draw(); } }, text);
+// replication is the card of a bucket's page.
+export function replication(bucketId, { targets, failure }) {
+  const button = (text, label, onclick) => el('button', { class: 'plain', 'aria-label': label, onclick }, text);
   const row = ({ target: t, ...s }) => [t.url, el('span', { class: tones[s.state] || 'tag' }, s.state), behind(s), count(s.copiedVersions), ago(s.compared?.ended), [
     may('CompareReplicationTarget') && button('Compare', 'Compare ' + t.name, () => attempt(() => post('CompareReplicationTarget', { name: t.name }, { bucketId }), 'The comparison has begun.')),
     s.ahead > 0 && may('CompareReplicationTarget') && button('Fetch', 'Fetch from ' + t.name, () => attempt(() => post('CompareReplicationTarget', { name: t.name, resolve: 'fetch' }, { bucketId }), 'Fetching has begun.')),
     may('RemoveReplicationTarget') && button('End', 'End replication to ' + t.name, () => remove(bucketId, t))]];
-  async function draw() {
-    clearTimeout(timer);
-    const { targets, failure } = await get('GetReplicationStatus', { bucketId }).catch((e) => ({ failure: e.message }));
-    const now = JSON.stringify(targets ?? failure);
-    if (now !== shown) {
-      fill(card, title, failure ? el('p', { class: 'warn' }, failure) : [
-        table([['Target', 'name'], ['State'], ['Behind'], ['Versions copied'], ['Compared'], ['']], targets.map(row), 'The bucket is not copied to another store.'), targets.map(details),
-        may('SetReplicationTarget') && el('div', { class: 'row' }, el('button', { onclick: async () => { await add(bucketId); draw(); } }, 'Replicate to another store'))]);
-    }
-    shown = now;
-    clearTimeout(timer);
-    if (targets?.length !== 0) timer = setTimeout(() => card.isConnected && draw(), refreshMs);
-  }
-  draw();
-  return card;
+  return el('section', { class: 'card' }, el('h2', {}, 'Replication'), failure ? el('p', { class: 'warn' }, failure) : [
+    table([['Target', 'name'], ['State'], ['Behind'], ['Versions copied'], ['Compared'], ['']], targets.map(row), 'The bucket is not copied to another store.', 'stacked'), targets.map(details),
+    may('SetReplicationTarget') && el('div', { class: 'row' }, el('button', { onclick: () => add(bucketId) }, 'Replicate to another store'))]);
 }

@@ -1,5 +1,6 @@
 // What nodes do in the background, what went wrong, and repairs by order.
-import { el, fill, redraw, get, post, bytes, count, ago, form, confirm, dialog, attempt, table, note, named } from './lib.js';
+import { el, fill, get, post, bytes, count, ago, form, confirm, dialog, attempt, table, note, named, query } from './lib.js';
+import { panel, refresh, view } from './view.js';
 import { may } from './user.js';
 import { icon } from './chart.js';
 
@@ -22,54 +23,59 @@ async function postToAllNodes(operation, body) {
   throw new Error(`${outcome}: ${[...new Set(errors)].join('; ')}`);
 }
 
+const loadStatus = () => may('GetClusterStatus') ? get('GetClusterStatus') : { nodes: [] };
+
+// byNode loads an answer of all nodes as one list, with the name of its node in each entry.
+async function byNode(request) {
+  const [got, { nodes }] = await Promise.all([request, loadStatus()]);
+  const names = new Map(nodes.map((n) => [n.id, `${n.service} on ${n.hostname || n.id.slice(0, 16)}`]));
+  const called = (id) => names.get(id) || id.slice(0, 16);
+  return { list: Object.entries(got.success).flatMap(([node, l]) => l.map((entry) => ({ ...entry, node, nodeName: called(node) }))),
+    errors: Object.entries(got.error).map(([id, e]) => called(id) + ': ' + e) };
+}
+
+const warnings = (errors) => errors.map((e) => el('p', { class: 'warn wrap' }, e));
+
+function workerTable({ list, errors, showIdle }) {
+  const some = showIdle ? list : list.filter(busy);
+  return [some.length === 0 && errors.length === 0 ? el('div', { class: 'empty' }, icon('good'), el('p', {}, 'No work is queued. Nodes compare their replicas and verify blocks automatically.'))
+    : table([['Worker', 'name'], ['Node', 'optional'], ['State'], ['Queue', 'number'], ['Progress', 'optional']], some.slice(0, 300).map((w) => [w.name, w.nodeName,
+      w.consecutiveErrors > 0 ? el('span', { class: 'bad' }, 'fails: ' + (w.lastError?.message || '')) : state(w), w.queueLength ? count(w.queueLength) : '', w.progress || (w.nextRun ? 'next ' + ago(w.nextRun) : '')]), 'No work is queued on the nodes that answered.'),
+  warnings(errors)];
+}
+
+function damageCard({ list: damaged, errors }) {
+  const retry = () => attempt(() => postToAllNodes('RetryBlockResync', { all: true }), 'Retrying all damaged and missing blocks.');
+  return el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Damaged and missing blocks'), damaged.length > 0 && may('RetryBlockResync') && el('button', { class: 'end', onclick: retry }, 'Retry now')),
+    damaged.length > 0 && el('p', {}, 'Blocks that could not be copied to their nodes. Most are repaired automatically once a node with a good copy is back.'),
+    table([['Block', 'name'], ['Node'], ['Attempts', 'number'], ['Error', 'name'], ['']], damaged.slice(0, 200).map((b) => [b.blockHash.slice(0, 16), b.nodeName, count(b.errorCount), b.message || '',
+      may('GetBlockInfo') && el('button', { class: 'plain', 'aria-label': 'Details of block ' + b.blockHash.slice(0, 16), onclick: () => whose(b) }, 'Details')]), errors.length > 0 ? 'The nodes that answered have none.' : 'There are none.', 'stacked'), warnings(errors));
+}
+
+function limitsCard({ nodes, zoneLimits = [] }) {
+  const zones = [...new Set(nodes.map((n) => n.role?.zone || n.zone).filter(Boolean))].sort();
+  return zones.length > 1 && el('section', { class: 'card' }, el('h2', {}, 'Bandwidth limits'),
+    el('p', { class: 'dim' }, 'For background work between zones, such as repairs. Uploads and downloads are not limited.'),
+    table([['Zone', 'name'], ['Sends'], ['Receives'], ['']], zones.map((zone) => {
+      const l = zoneLimits?.find((x) => x.zone === zone) || { zone };
+      return [zone, rate(l.send), rate(l.receive), may('SetZoneLimit') && el('button', { class: 'plain', 'aria-label': 'Change the limit of ' + zone, onclick: () => limit(l) }, 'Change')];
+    }), undefined, 'stacked'));
+}
+
+const repair = () => form('Start a repair', [['type', 'Repair', repairs]], 'Next', async (v) => {
+  if (!await confirm('Start the repair?', [repairs.find(([t]) => t === v.type)[1] + '.', 'The repair runs in the background on all nodes, at a lower priority than requests.', 'A repair can be repeated at any time.'], 'Start')) return false;
+  await postToAllNodes('LaunchRepairOperation', { repairType: v.type === 'scrub' ? { scrub: 'start' } : v.type });
+  note('Repair started.');
+  return true;
+});
+
 export default async function work(place) {
   const workers = el('div', {});
-  const errors = el('div', {});
-  const status = may('GetClusterStatus') ? await get('GetClusterStatus') : { nodes: [] };
-  const names = new Map(status.nodes.map((n) => [n.id, `${n.service} on ${n.hostname || n.id.slice(0, 16)}`]));
-  const called = (id) => names.get(id) || id.slice(0, 16);
-  const all = el('input', { type: 'checkbox', onchange: () => draw() });
-  const draw = async () => {
-    const got = await post('ListWorkers', {}, { node: '*' });
-    const list = Object.entries(got.success).flatMap(([node, l]) => l.map((w) => ({ ...w, node })));
-    const some = all.checked ? list : list.filter(busy);
-    redraw(workers, some.length === 0 ? el('div', { class: 'empty' }, icon('good'), el('p', {}, 'No work is queued. Nodes compare their replicas and verify blocks automatically.'))
-      : table([['Worker', 'name'], ['Node', 'optional'], ['State'], ['Queue', 'number'], ['Progress', 'optional']], some.slice(0, 300).map((w) => [w.name, called(w.node),
-        w.consecutiveErrors > 0 ? el('span', { class: 'bad' }, 'fails: ' + (w.lastError?.message || '')) : state(w), w.queueLength ? count(w.queueLength) : '', w.progress || (w.nextRun ? 'next ' + ago(w.nextRun) : '')])),
-    Object.entries(got.error).map(([id, e]) => el('p', { class: 'warn' }, called(id) + ': ' + e)));
-  };
-  const look = async () => {
-    if (!may('ListBlockErrors')) return;
-    const got = await get('ListBlockErrors', { node: '*' });
-    const damaged = Object.entries(got.success).flatMap(([node, l]) => l.map((b) => ({ ...b, node })));
-    redraw(errors, el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Damaged and missing blocks'), damaged.length > 0 && may('RetryBlockResync') && el('button', { class: 'end', onclick: async () => { await attempt(() => postToAllNodes('RetryBlockResync', { all: true }), 'Retrying all damaged and missing blocks.'); look(); } }, 'Retry now')),
-      damaged.length > 0 && el('p', {}, 'Blocks that could not be copied to their nodes. Most are repaired automatically once a node with a good copy is back.'),
-      table([['Block', 'name'], ['Node', 'optional'], ['Attempts', 'number'], ['Error', 'name'], ['']], damaged.slice(0, 200).map((b) => [b.blockHash.slice(0, 16), called(b.node), count(b.errorCount), b.message || '',
-        may('GetBlockInfo') && el('button', { class: 'plain', 'aria-label': 'Details of block ' + b.blockHash.slice(0, 16), onclick: () => whose(b, look) }, 'Details')]), 'There are none.')));
-  };
-  const lines = el('div', {});
-  const places = [...new Set(status.nodes.map((n) => n.role?.zone || n.zone).filter(Boolean))].sort();
-  const limits = (all) => redraw(lines, places.length > 1 && el('section', { class: 'card' }, el('h2', {}, 'Bandwidth limits'),
-    el('p', { class: 'dim' }, 'For background work between zones, such as repairs. Uploads and downloads are not limited.'),
-    table([['Zone', 'name'], ['Sends'], ['Receives'], ['']], places.map((zone) => {
-      const l = all.find((x) => x.zone === zone) || { zone };
-      return [zone, rate(l.send), rate(l.receive), may('SetZoneLimit') && el('button', { class: 'plain', 'aria-label': 'Change the limit of ' + zone, onclick: async () => { const set = await limit(l); if (set) limits(set.zoneLimits); } }, 'Change')];
-    }))));
-  const repair = async () => {
-    await form('Start a repair', [['type', 'Repair', repairs]], 'Next', async (v) => {
-      if (!await confirm('Start the repair?', [repairs.find(([t]) => t === v.type)[1] + '.', 'The repair runs in the background on all nodes, at a lower priority than requests.', 'A repair can be repeated at any time.'], 'Start')) return false;
-      await postToAllNodes('LaunchRepairOperation', { repairType: v.type === 'scrub' ? { scrub: 'start' } : v.type });
-      note('Repair started.');
-      draw();
-      return true;
-    });
-  };
+  const all = el('input', { type: 'checkbox', onchange: refresh });
   fill(place, el('div', { class: 'head' }, el('h1', {}, 'Background work'), el('span', { class: 'end row' }, may('GetWorkerVariable') && el('button', { onclick: () => attempt(tune) }, 'Settings'), may('LaunchRepairOperation') && el('button', { class: 'first', onclick: repair }, 'Start a repair'))),
-    el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Running'), el('label', { class: 'check end' }, all, 'Show idle workers')), workers), lines, errors);
-  limits(status.zoneLimits || []);
-  await Promise.all([draw(), look().catch(() => null)]);
-  const timer = setInterval(() => { if (!document.hidden && !document.querySelector('dialog')) { draw().catch(() => null); look().catch(() => null); } }, 4000);
-  return () => clearInterval(timer);
+    el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Running'), el('label', { class: 'check end' }, all, 'Show idle workers')), workers),
+    may('GetClusterStatus') && panel(loadStatus, limitsCard), may('ListBlockErrors') && panel(() => byNode(get('ListBlockErrors', { node: '*' })), damageCard));
+  await view(workers, async () => ({ ...await byNode(query('ListWorkers', {}, { node: '*' })), showIdle: all.checked }), workerTable);
 }
 
 const mbit = (n) => n === undefined ? 'no limit' : n === 0 ? 'nothing' : count(n / 1e6) + ' Mbit/s';
@@ -89,16 +95,15 @@ function limit(l) {
       const all = before?.hours || [];
       return { hours: shown(before) ? all.flatMap((h) => h === shown(before) ? edited : h) : [...all, ...edited] };
     };
-    const set = await post('SetZoneLimit', { zone: l.zone, timeZone: l.timeZone || night ? l.timeZone : Intl.DateTimeFormat().resolvedOptions().timeZone,
+    await post('SetZoneLimit', { zone: l.zone, timeZone: l.timeZone || night ? l.timeZone : Intl.DateTimeFormat().resolvedOptions().timeZone,
       send: { ...bits(v.send), ...hours(v.sendThen, l.send) }, receive: { ...bits(v.receive), ...hours(v.receiveThen, l.receive) } });
     note(['Bandwidth limit of ', named(l.zone), ' changed.']);
-    return set;
   });
 }
 
 // whose shows the objects that a block belongs to, and gives it up if it is lost.
-async function whose(b, again) {
-  const got = await attempt(() => post('GetBlockInfo', { blockHash: b.blockHash }, { node: b.node }));
+async function whose(b) {
+  const got = await attempt(() => query('GetBlockInfo', { blockHash: b.blockHash }, { node: b.node }));
   const info = got?.success[b.node];
   if (!info) return;
   await dialog('Block ' + b.blockHash.slice(0, 16), (close) => [
@@ -106,13 +111,13 @@ async function whose(b, again) {
     table([['Objects that need the block', 'name']], info.versions.map((v) => [v.backlink?.object?.key || v.backlink?.upload?.key || v.versionId]), 'No object needs the block.'),
     el('div', { class: 'row' }, may('PurgeBlocks') && el('button', { class: 'danger', onclick: async () => {
       if (!await confirm('Purge the block?', ['Every object that needs the block is deleted. This cannot be undone.', 'Purge only if no node has a copy, and no disk with a copy comes back.'], 'Delete the objects', true)) return;
-      if (await attempt(() => postToAllNodes('PurgeBlocks', [b.blockHash]), 'Objects that needed the block are deleted.')) { close(); again(); }
+      if (await attempt(() => postToAllNodes('PurgeBlocks', [b.blockHash]), 'Objects that needed the block are deleted.')) close();
     } }, 'Purge'), el('button', { class: 'end', onclick: () => close() }, 'Close'))]);
 }
 
 // tune changes the variables of background work.
 async function tune() {
-  const got = await post('GetWorkerVariable', { variable: null }, { node: '*' });
+  const got = await query('GetWorkerVariable', { variable: null }, { node: '*' });
   const values = new Map();
   for (const of of Object.values(got.success)) for (const [name, value] of Object.entries(of)) values.set(name, [...new Set([...(values.get(name) || []), value])]);
   const names = [...values.keys()].filter((n) => !/(last-completed|next-run)$/.test(n)).sort(); // those tell, they are not for people to set
