@@ -1,5 +1,5 @@
-// Package host describes the machine that a service runs on: its name, network and disk. Services
-// take a Host as a parameter, so that a simulation can run many of them in one process.
+// Package host describes the machine that a service runs on: its name, network, disk and clock.
+// Services take a Host as a parameter, so that a simulation can run many of them in one process.
 package host
 
 import (
@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"time"
 )
 
 // Host is a machine. Each field that is not set stands for the operating system's, so the zero
@@ -17,6 +18,8 @@ type Host struct {
 	Disk    Disk
 	// Log replaces standard error.
 	Log io.Writer
+	// Now replaces the wall clock. Timers and measured durations do not use it.
+	Now func() time.Time
 }
 
 // Network makes TCP connections. Addresses have the form host:port.

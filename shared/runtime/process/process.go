@@ -201,6 +201,9 @@ func Start(g *lifecycle.Group, c Config, id Identity) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.Host.Now != nil {
+		now = c.Host.Now
+	}
 	WarnOfDates(t.Health, now, id.DataDir)
 	metrics := NewMetrics(t.Registry)
 	p := &Process{Telemetry: t, Now: now, metrics: metrics, id: id, ready: c.Ready, host: c.Host, tcpOnly: c.TCPOnly}
