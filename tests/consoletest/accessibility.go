@@ -6,8 +6,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/chromedp/chromedp"
-
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -23,7 +21,7 @@ func (b *Browser) CheckPage(name string) {
 			b.t.Skip("axe-core is not installed: run `make clients`")
 		}
 		require.NoError(b.t, err)
-		require.Value(chromedp.Run(b.ctx, chromedp.Evaluate[string](string(source)+"\n;''")))(b.t)
+		require.Value(b.tab.evaluate(string(source) + "\n;''"))(b.t)
 	}
 
 	violations := b.Eval(`return (await axe.run({ preload: false })).violations.map((v) => v.help + ': ' + v.nodes[0].html).join('\n');`)

@@ -1,70 +1,33 @@
-// Package consoletest drives the web console in Chromium, for tests of any kind of deployment. If
-// HANGAR_SCREENSHOTS names a directory, the tests save a screenshot of each page there, at desktop
-// and phone size.
+// Package consoletest drives the web console in a browser, for tests of any kind of deployment.
+//
+// The browser is Chromium, or Firefox with HANGAR_BROWSER=firefox. With HANGAR_BROWSER_PROXY=nginx,
+// its plain HTTP requests pass through nginx. If HANGAR_SCREENSHOTS names a directory, the tests save
+// a screenshot of each page there, at desktop and phone size.
 package consoletest
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
-
-	"github.com/chromedp/chromedp"
 
 	"hangar.example/hangar.git/internal/test/require"
 )
 
 const desktopWidth, desktopHeight, phoneWidth, phoneHeight = 1280, 900, 375, 812
 
-// Browser is one tab of Chromium.
+// Browser is one tab of a browser.
 type Browser struct {
 	t   *testing.T
-	ctx context.Context
+	tab driver
 }
 
-// Open starts Chromium with a desktop window. The browser accepts the private certificates of test
+// Open starts a browser with a desktop window. The browser accepts the private certificates of test
 // clusters.
 func Open(t *testing.T) *Browser {
 	t.Helper()
-	return &Browser{t, Launch(t, chromedp.IgnoreCertErrors, chromedp.WindowSize(desktopWidth, desktopHeight))}
-}
-
-// Launch starts Chromium, and returns the context of a tab. The test is skipped if Chromium is not
-// installed.
-func Launch(t *testing.T, extra ...chromedp.ExecAllocatorOption) context.Context {
-	t.Helper()
-	path, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Skip("chromium is not installed: run `make clients`, or install it yourself")
-	}
-
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
-	t.Cleanup(cancel)
-	// The sandbox works neither for root nor in most containers.
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.WSURLReadTimeout(3*time.Minute))
-
-	// A killed Chromium leaves its socket behind. The path of t.TempDir can be too long for one.
-	temp, err := os.MkdirTemp("", "chromium") //nolint:usetesting // see above
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := os.RemoveAll(temp); err != nil {
-			t.Error(err)
-		}
-	})
-
-	options = append(options, chromedp.Env("TMPDIR="+temp))
-	ctx, quit := chromedp.NewExecAllocator(ctx, append(options, extra...)...)
-	t.Cleanup(quit)
-
-	ctx, closeTab := chromedp.NewContext(ctx)
-	t.Cleanup(closeTab)
-	return ctx
+	return &Browser{t, launch(t)}
 }
 
 // prelude is JavaScript that is in scope for every script. until() polls a function until its value
@@ -86,7 +49,7 @@ func (b *Browser) Eval(script string, args ...any) string {
 	encoded, err := json.Marshal(args)
 	require.NoError(b.t, err)
 	all := fmt.Sprintf("(async (args) => { %s\n%s })(%s).then((v) => String(v))", prelude, script, encoded)
-	got, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](all, chromedp.EvalAwaitPromise))
+	got, err := b.tab.evaluate(all)
 	if err != nil {
 		b.t.Fatalf("%s with %.200s: %v", script, encoded, err)
 	}
@@ -96,7 +59,7 @@ func (b *Browser) Eval(script string, args ...any) string {
 // SignIn opens the console of an admin endpoint, and signs in with a token.
 func (b *Browser) SignIn(admin, token string) {
 	b.t.Helper()
-	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.Navigate(admin+"/console/")))
+	b.Navigate(admin + "/console/")
 	b.Eval(`const input = await until(() => document.querySelector('[name=token]')); input.value = args[0]; input.form.requestSubmit();`, token)
 	b.Shows("Signed in as")
 }
@@ -167,14 +130,10 @@ func (b *Browser) CheckOnPhoneScreen(names ...string) {
 
 func (b *Browser) resize(width, height int64, screenshot string) {
 	b.t.Helper()
-	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(width, height)))
+	require.NoError(b.t, b.tab.resize(width, height))
 	b.Eval(`await until(() => innerWidth === args[0]);`, width)
 	if dir := os.Getenv("HANGAR_SCREENSHOTS"); dir != "" {
-		capture := chromedp.FullScreenshot(100)
-		if b.Eval(`return top() !== document.body;`) == "true" {
-			capture = chromedp.CaptureScreenshot()
-		}
-		png, err := chromedp.Run(b.ctx, capture)
+		png, err := b.tab.screenshot(b.Eval(`return top() === document.body;`) == "true")
 		require.NoError(b.t, err)
 		require.NoError(b.t, os.WriteFile(filepath.Join(dir, screenshot+".png"), png, 0o600))
 	}

@@ -128,7 +128,7 @@ func (b *Browser) previews() {
 
 func (b *Browser) download(client *http.Client, url string) string {
 	b.t.Helper()
-	r, err := http.NewRequestWithContext(b.ctx, http.MethodGet, url, nil)
+	r, err := http.NewRequestWithContext(b.t.Context(), http.MethodGet, url, nil)
 	require.NoError(b.t, err)
 	resp, err := client.Do(r)
 	require.NoError(b.t, err)

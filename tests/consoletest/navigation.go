@@ -1,15 +1,20 @@
 package consoletest
 
 import (
-	"github.com/chromedp/chromedp"
-
 	"hangar.example/hangar.git/internal/test/require"
 )
+
+// Navigate opens a URL. If only its fragment is new, the document stays.
+func (b *Browser) Navigate(url string) {
+	b.t.Helper()
+	require.NoError(b.t, b.tab.navigate(url))
+}
 
 // Load opens a URL in a new document, and waits for an element.
 func (b *Browser) Load(url, selector string) {
 	b.t.Helper()
-	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.Navigate("about:blank"), chromedp.Navigate(url)))
+	b.Navigate("about:blank")
+	b.Navigate(url)
 	b.await(selector)
 }
 
@@ -25,7 +30,7 @@ func (b *Browser) await(selector string) {
 	b.t.Helper()
 	script := "!window.leaving && document.querySelector(`" + selector + "`) ? '' : location.href + ': ' + document.body?.innerText"
 	require.Eventually(b.t, "a page with "+selector, func() error {
-		other, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script))
+		other, err := b.tab.evaluate(script)
 		if err != nil {
 			return err
 		}

@@ -16,7 +16,6 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/chromedp/chromedp"
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/consoletest"
@@ -27,6 +26,7 @@ import (
 type page struct {
 	t      *testing.T
 	ctx    context.Context
+	tab    *consoletest.Browser
 	origin string
 }
 
@@ -37,11 +37,9 @@ func openPage(t *testing.T) page {
 		fmt.Fprint(w, "<!doctype html><title>An application</title>")
 	}))
 	t.Cleanup(app.Close)
-	ctx := consoletest.Launch(t)
-	if err := chromedp.Do(ctx, chromedp.Navigate(app.URL)); err != nil {
-		t.Fatal(err)
-	}
-	return page{t, ctx, app.URL}
+	tab := consoletest.Open(t)
+	tab.Navigate(app.URL)
+	return page{t, t.Context(), tab, app.URL}
 }
 
 // seen is what a script sees of an answer. Without a Status the browser refused it.
@@ -70,11 +68,7 @@ func (p page) fetch(method, url string, header http.Header, body string) seen {
 	script := `fetch(...` + string(args) + `).then(async r => ({
 		status: r.status, body: await r.text(), etag: r.headers.get("ETag") ?? "", token: r.headers.get("X-Garage-Causality-Token") ?? ""
 	}), refused => ({}))`
-	got, err := chromedp.Run(p.ctx, chromedp.Evaluate[seen](script, chromedp.EvalAwaitPromise))
-	if err != nil {
-		p.t.Fatalf("%s %s: %v", method, url, err)
-	}
-	return got
+	return evaluate[seen](p, script)
 }
 
 // k2vHeader signs a K2V request.

@@ -16,7 +16,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/chromedp/chromedp"
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
@@ -26,11 +25,7 @@ import (
 // returns the result as JSON.
 func (p page) script(text string) string {
 	p.t.Helper()
-	got, err := chromedp.Run(p.ctx, chromedp.Evaluate[string]("(async () => { "+text+" })().then(v => JSON.stringify(v ?? null), e => 'failed: ' + e.message)", chromedp.EvalAwaitPromise))
-	if err != nil {
-		p.t.Fatalf("%s: %v", text, err)
-	}
-	return got
+	return p.tab.Eval("return (async () => { " + text + " })().then(v => JSON.stringify(v ?? null), e => 'failed: ' + e.message);")
 }
 
 // shows waits until the page shows the given text.
@@ -51,7 +46,7 @@ func openConsole(t *testing.T, s *harness.Server) page {
 	require.NoError(t, err)
 	link := strings.TrimSpace(string(out))
 	p := openPage(t)
-	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(link), chromedp.WaitVisible("nav a"))) // the link leads through an intermediate page
+	p.tab.Load(link, "nav a") // the link leads through an intermediate page
 	p.shows("Healthy")
 	resp, err := http.Get(link) // the link has been used already
 	require.NoError(t, err)

@@ -22,7 +22,7 @@ func TestConsoleStartsABackup(t *testing.T) {
 	p := openConsole(t, s)
 	p.shows("usb: The last backup completed")
 	p.shows("Warning: the last backup to " + declared + " was on")
-	p.checkWidths("backup-destinations")
+	p.tab.CheckLayout("backup-destinations")
 
 	require.NoError(t, os.RemoveAll(disk))
 	p.press("Back up now")

@@ -15,7 +15,6 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/chromedp/chromedp"
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/consoletest"
@@ -83,13 +82,13 @@ func TestConsoleUnderASubPath(t *testing.T) {
 	s := startOnOneHost(t, addr, "MINIO_BROWSER_REDIRECT_URL="+origin+"/minio/ui")
 
 	p := openConsole(t, &harness.Server{Admin: origin + "/minio/ui"})
-	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(origin), chromedp.WaitVisible("nav a")))
+	p.tab.Load(origin, "nav a")
 	p.script(`location.hash = '#/buckets/` + bucketID(t, s, "pages") + `/files'`)
 	p.shows("page.html")
 	if got := p.script(useSession); got != "200" {
 		t.Errorf("the console cannot use its session: %s", got)
 	}
-	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(origin+"/pages/page.html")))
+	p.tab.Navigate(origin + "/pages/page.html")
 	p.shows("uploaded")
 	if p.script(useSession) == "200" {
 		t.Error("an uploaded page can use the console's session")

@@ -9,7 +9,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/chromedp/chromedp"
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
@@ -130,9 +129,9 @@ func TestConsoleWithTheKeyOfAFolder(t *testing.T) {
 	require.NoError(t, err)
 
 	p := openPage(t)
-	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(s.Admin+"/console/"), chromedp.WaitVisible("form")))
+	p.tab.Load(s.Admin+"/console/", "form")
 	p.script(`const { own } = await import('./lib.js'); await own('login', { accessKeyId: '` + k.ID + `', secretAccessKey: '` + k.Secret + `' });`)
-	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(s.Admin+"/console/"), chromedp.WaitVisible("nav a")))
+	p.tab.Load(s.Admin+"/console/", "nav a")
 	p.shows("in/")
 	p.script(`[...document.querySelectorAll('main td a')].find(a => a.textContent.endsWith('/in/')).click()`)
 	p.shows("mine.txt")

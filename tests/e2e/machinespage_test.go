@@ -10,29 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
-
-// checkWidths checks that the page needs no horizontal scrolling on a phone and on a desktop. If
-// HANGAR_SCREENSHOTS names a directory, a screenshot at each size is saved there.
-func (p page) checkWidths(name string) {
-	p.t.Helper()
-	for _, width := range []int64{390, 1280} {
-		require.NoError(p.t, chromedp.Do(p.ctx, chromedp.EmulateViewport(width, 800)))
-		if got := p.script(`return document.documentElement.scrollWidth <= innerWidth`); got != "true" {
-			p.t.Errorf("%s is wider than %d pixels", name, width)
-		}
-		if dir := os.Getenv("HANGAR_SCREENSHOTS"); dir != "" {
-			png, err := chromedp.Run(p.ctx, chromedp.FullScreenshot(100))
-			require.NoError(p.t, err)
-			require.NoError(p.t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d.png", name, width)), png, 0o600))
-		}
-	}
-}
 
 // machinesPage is the console's Machines page on the first server of a cluster.
 type machinesPage struct {
@@ -62,7 +43,7 @@ func (p machinesPage) join(zone string) *harness.Process {
 	p.shows("Run this on the new machine")
 	var command string
 	require.NoError(p.t, json.Unmarshal([]byte(p.script(`return document.querySelector('dialog pre').innerText`)), &command))
-	p.checkWidths("invitation")
+	p.tab.CheckLayout("invitation")
 	p.press("Close")
 	var env []string
 	for _, service := range []string{"S3", "ADMIN", "K2V", "WEB", "CLUSTER"} {
@@ -102,11 +83,11 @@ func TestConsoleInvitesAndRemovesAMachine(t *testing.T) {
 	p.shows("Nothing is stored on attic yet")
 	operate(t, p.server.Admin, "layout", "apply", "--yes", "--wait")
 	p.shows("No machine may fail: the cluster is unavailable without")
-	p.checkWidths("machines")
+	p.tab.CheckLayout("machines")
 
 	p.remove("attic", false)
 	p.shows("Permanently remove")
-	p.checkWidths("removal")
+	p.tab.CheckLayout("removal")
 	p.press("Cancel")
 	require.Until(t, "a canceled removal leaves nothing staged", func() bool { return len(p.layout().StagedRoleChanges) == 0 }, require.During(p.ctx))
 	p.press("Cancel") // closes the first dialog, which is still open
@@ -147,7 +128,7 @@ func lockOutDeadMachine(p machinesPage) {
 		return harness.AdminCall(p.server.Admin, http.MethodPost, "/v2/CreateKey", map[string]string{"name": "probe"}, nil)
 	})
 	p.shows("garage is offline")
-	p.checkWidths("offline")
+	p.tab.CheckLayout("offline")
 	p.remove("garage", true)
 	p.press("Lock out")
 	p.shows("is locked out, but not replaced")
@@ -168,7 +149,7 @@ func TestConsoleShowsBackupsAndFreeSpace(t *testing.T) {
 		p.script(`location.hash = '#/overview'`)
 	}
 	p.shows("No backup has been recorded.")
-	p.checkWidths("no-backup")
+	p.tab.CheckLayout("no-backup")
 
 	require.NoError(t, put(p.ctx, harness.SDK(s.S3), "diary", []byte("dear diary")))
 	disk := filepath.Join(t.TempDir(), "usb")
@@ -176,7 +157,7 @@ func TestConsoleShowsBackupsAndFreeSpace(t *testing.T) {
 	revisit()
 	p.shows("The last backup completed")
 	p.shows("1 object, 10 B, in " + disk)
-	p.checkWidths("backup")
+	p.tab.CheckLayout("backup")
 
 	require.NoError(t, os.RemoveAll(disk)) // as if the disk were not mounted
 	if _, err := harness.TryCommand(t, nil, harness.Bin(t, "hangar"), "--data", s.Dir, "backup", disk); err == nil {
@@ -185,7 +166,7 @@ func TestConsoleShowsBackupsAndFreeSpace(t *testing.T) {
 	revisit()
 	p.shows("The last backup failed")
 	p.shows("The last complete backup ended")
-	p.checkWidths("failed-backup")
+	p.tab.CheckLayout("failed-backup")
 
 	// Other tests fill the same disk, so the figures of two pages cannot be compared for equality.
 	p.script(`location.hash = '#/layout'`)
@@ -193,5 +174,5 @@ func TestConsoleShowsBackupsAndFreeSpace(t *testing.T) {
 	if text := p.script(`return document.querySelector('.node').innerText`); !regexp.MustCompile(`Disk: .+ free of `).MatchString(text) {
 		t.Errorf("a node does not show its free space: %s", text)
 	}
-	p.checkWidths("layout")
+	p.tab.CheckLayout("layout")
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/chromedp/chromedp"
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
@@ -29,12 +28,10 @@ func shareWith(t *testing.T, c *s3.Client, bucket, origin string) {
 }
 
 // evaluate runs a script in the page and returns the value of its promise.
-func evaluate[T any](p page, script string) T {
+func evaluate[T any](p page, script string) (got T) {
 	p.t.Helper()
-	got, err := chromedp.Run(p.ctx, chromedp.Evaluate[T](script, chromedp.EvalAwaitPromise))
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	encoded := p.tab.Eval("return JSON.stringify(await (" + script + "));")
+	require.NoError(p.t, json.Unmarshal([]byte(encoded), &got))
 	return got
 }
 
@@ -93,7 +90,7 @@ func TestUppy(t *testing.T) {
 	}
 
 	p := openPage(t)
-	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(address)))
+	p.tab.Navigate(address)
 	c := harness.SDK(s.S3)
 	shareWith(t, c, bucket, address)
 	files := map[string]int{"small ä.txt": 5, "large.txt": 12 << 20}

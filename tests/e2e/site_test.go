@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -33,11 +31,11 @@ func TestSite(t *testing.T) {
 
 	url := "http://" + site + ".localhost:" + addr[strings.LastIndexByte(addr, ':')+1:]
 	p := openPage(t)
-	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(url)))
+	p.tab.Navigate(url)
 	if got := p.script(`return document.title + ' ' + getComputedStyle(document.querySelector('a')).color`); got != `"Home rgb(1, 2, 3)"` {
 		t.Errorf("the page is %s", got)
 	}
-	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(url+"/blog")))
+	p.tab.Navigate(url + "/blog")
 	p.shows("A page of a folder")
 
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+"/none", nil)
