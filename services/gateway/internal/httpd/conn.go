@@ -83,6 +83,8 @@ type connTable struct {
 	mu sync.Mutex
 	// used says whether a connection has sent a request. Guarded by mu.
 	used map[net.Conn]bool
+	// running has the start of each request in progress. Guarded by mu.
+	running map[net.Conn]time.Time
 	// stopped says that no connection is to begin any more. Guarded by mu.
 	stopped bool
 }
@@ -90,6 +92,7 @@ type connTable struct {
 func (t *connTable) note(c net.Conn, state fasthttp.ConnState) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.trackRequest(c, state)
 	switch state {
 	case fasthttp.StateNew:
 		if t.stopped {
