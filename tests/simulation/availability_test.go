@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,6 +34,10 @@ func (e event) impaired() []string {
 	switch e.kind {
 	case changeLayout:
 		return nil
+	case jumpClock: // only a gateway refuses signatures by its clock
+		if !strings.HasPrefix(e.nodes[0], simcluster.Gateway) {
+			return nil
+		}
 	case cut, oneWay, delay, lose:
 		if slices.Contains(e.nodes, simcluster.NATS) {
 			return e.peers

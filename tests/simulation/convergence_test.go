@@ -70,6 +70,14 @@ func (g *game) checkConvergence() {
 	g.compareHealth()
 }
 
+// finishEncryption expects the secrets and all objects to get encrypted. Failed uploads in plaintext would
+// prevent that.
+func (g *game) finishEncryption() {
+	g.abortUploads(g.objects.model.Name)
+	g.encryption.Throttle(0)
+	g.converges("the existing data is encrypted", g.encryption.CheckFinished)
+}
+
 // restartAfterFullDisk restarts a metadata node if health says that it needs that. It does if its
 // disk has filled up during a commit, between the journal and the rows. See docs/known-gaps.md.
 func (g *game) restartAfterFullDisk() {

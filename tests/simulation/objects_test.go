@@ -21,6 +21,8 @@ import (
 )
 
 const (
+	day = 24 * time.Hour
+
 	// expiring is the prefix of the objects that a lifecycle rule expires at midnight.
 	expiring       = "expiring/"
 	requestTimeout = 15 * time.Second
@@ -40,7 +42,6 @@ type objects struct {
 }
 
 func newObjects(g *game) *objects {
-	const day = 24 * time.Hour
 	t, ctx := g.t, g.t.Context()
 	o := &objects{g: g, began: time.Now(), midnight: time.Now().Round(day)}
 	o.model = &bucketmodel.Bucket{Name: "objects", Versioned: g.versioned, LateWrites: true}
@@ -73,6 +74,13 @@ func (o *objects) addExpiring() {
 		Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{Prefix: new(expiring)},
 		Expiration: &types.LifecycleExpiration{Date: &o.midnight},
 	}}}
+	if o.g.has(jumpClock) { // no object gets that old, except by the wrong clock
+		rules.Rules = append(rules.Rules, types.LifecycleRule{
+			Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{},
+			Expiration:                  &types.LifecycleExpiration{Days: new(int32(1))},
+			NoncurrentVersionExpiration: &types.NoncurrentVersionExpiration{NoncurrentDays: new(int32(1))},
+		})
+	}
 	in := &s3.PutBucketLifecycleConfigurationInput{Bucket: &o.model.Name, LifecycleConfiguration: rules}
 	require.Value(client.PutBucketLifecycleConfiguration(t.Context(), in))(t)
 }

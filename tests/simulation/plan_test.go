@@ -32,6 +32,8 @@ const (
 	rollBack kind = "roll back" // to a snapshot from before the first event
 	corrupt  kind = "corrupt"
 
+	jumpClock kind = "move the clock of" // until NTP corrects it
+
 	changeLayout kind = "change the layout" // the nodes leave, and the peers join
 	revoke       kind = "revoke a key and a token"
 	expire       kind = "run the lifecycle rules"
@@ -45,6 +47,7 @@ type event struct {
 	at, length   time.Duration
 	nodes, peers []string
 	latency      time.Duration // of a delay
+	jump         time.Duration // of a clock
 	// lasting means that the fault ends only after the check of health.
 	lasting bool
 }
@@ -60,6 +63,9 @@ func (e event) String() string {
 	if e.kind == delay {
 		text += fmt.Sprint(" by ", e.latency)
 	}
+	if e.kind == jumpClock {
+		text += fmt.Sprint(" by ", e.jump)
+	}
 	return text
 }
 
@@ -71,8 +77,12 @@ type plan struct {
 	// registers and items are the numbers of clients that contend for S3 and K2V keys in a burst.
 	registers, items int
 	// pause is the longest pause of the clients that work all the time.
-	pause  time.Duration
-	events []event
+	pause time.Duration
+	// skew is the largest error of each host's clock, until all faults have ended.
+	skew time.Duration
+	// empties means that the story ends with the check of garbage, which costs ten simulated minutes.
+	empties bool
+	events  []event
 }
 
 // length returns the time at which the last event ends, apart from the lasting faults.
@@ -95,8 +105,8 @@ func (p plan) hits(node string, kinds ...kind) bool {
 func (p plan) String() string {
 	var text strings.Builder
 	o := p.cluster
-	fmt.Fprintf(&text, "seed %d: %d nodes of each storage service in %d zones, %d copies, %d gateways, %d admins, versioned: %t, %v",
-		o.Seed, o.Storage, o.Zones, o.Copies, o.Gateways, o.Admins, p.versioned, o.Env)
+	fmt.Fprintf(&text, "seed %d: %d nodes of each storage service in %d zones, %d copies, %d gateways, %d admins, versioned: %t, clock skew: %v, %v",
+		o.Seed, o.Storage, o.Zones, o.Copies, o.Gateways, o.Admins, p.versioned, p.skew, o.Env)
 	for _, e := range p.events {
 		length := e.length.String()
 		if e.lasting {
@@ -174,6 +184,11 @@ func extend(p plan) plan {
 	if d.oneIn(3) {
 		d.add(event{kind: changeKeys})
 		d.add(event{kind: changeKeys})
+	}
+	d.empties = d.oneIn(3)
+	d.skew = pick(d.Rand, 0, 50*time.Millisecond, 2*time.Second, 5*time.Minute)
+	if d.oneIn(2) {
+		d.add(d.clockJump())
 	}
 	return d.plan
 }
@@ -260,6 +275,13 @@ func (d *dice) nodeFault() event {
 		return event{kind: pick(d.Rand, crash, kill), nodes: d.allNodes()[:1+d.IntN(3)]}
 	}
 	return event{kind: pick(d.Rand, crash, kill, failDisk, hangDisk, fillDisk), nodes: d.storageNodes()[:1+d.IntN(2)], lasting: d.oneIn(2)}
+}
+
+// clockJump moves the clock of one host. Hangar accepts a jump of two days, and distrusts a larger one.
+func (d *dice) clockJump() event {
+	hosts := d.shuffled(simcluster.Admin, simcluster.Gateway, simcluster.Meta, simcluster.Blocks)
+	size := pick(d.Rand, 3*time.Second, 8*time.Minute, 2*day, 200*day)
+	return event{kind: jumpClock, nodes: hosts[:1], jump: pick(d.Rand, size, -size)}
 }
 
 // layoutChange adds, removes or replaces a node.

@@ -35,7 +35,7 @@ type game struct {
 	revocations  *revocations
 	operator     *operator
 	availability availability
-	encryption   encryption
+	encryption   *simcluster.Encryption
 
 	// power has a lock for each node, which an event holds while it stops or starts the node.
 	power map[*simcluster.Node]*iolock.Mutex
@@ -55,28 +55,32 @@ func (p plan) play(t *testing.T, c *simcluster.Cluster) {
 	}
 	g.operator = &operator{c: c}
 	g.availability.g = g
-	g.encryption.g = g
 	g.histories = newHistories(g)
 	g.objects = newObjects(g)
 	g.revocations = newRevocations(g)
 	defer g.histories.check()
 
+	g.skewClocks()
 	g.takeSnapshots()
 	g.objects.leaveGarbage()
 	if g.has(changeKeys) {
-		g.encryption.start()
+		g.encryption = c.Encrypt() // the events hit the re-encryption
 	}
 	g.storm()
+	g.setClocks(0)
 	c.Logf("all faults have ended")
 	g.checkConvergence()
 	if g.has(changeKeys) {
-		g.encryption.finish()
+		g.finishEncryption()
 	}
 	g.revocations.checkAll()
 	g.histories.finish()
 	g.objects.verify()
 	g.availability.check()
 	g.checkReplication()
+	if g.empties {
+		g.checkGarbage()
+	}
 	g.checkLog()
 }
 
@@ -202,12 +206,14 @@ func (g *game) begin(e event) (end func()) {
 		return g.breakDisks(e.kind, nodes)
 	case wipe, rollBack, corrupt:
 		return g.destroyData(e.kind, nodes[0])
+	case jumpClock:
+		return g.jumpClock(nodes[0], e.jump)
 	case changeLayout:
 		g.operator.replace(nodes, peers)
 	case revoke:
 		g.revocations.revokeNext()
 	case changeKeys:
-		g.encryption.changeKeys()
+		g.encryption.ChangeKeys()
 	case expire:
 		g.c.Logf("lifecycle run: error %v", g.operator.repair("lifecycle"))
 	}

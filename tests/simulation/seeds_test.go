@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 
@@ -11,7 +10,8 @@ import (
 
 // fixedSeeds are played unless HANGAR_TEST_SEEDS names others.
 var fixedSeeds = slices.Concat(classicSeeds, []uint64{
-	4, // power cuts during re-encryption, and a root key is retired
+	4,  // power cuts during re-encryption, and a root key is retired
+	23, // the clock of a metadata node jumps during re-encryption, and all garbage is freed
 })
 
 // classicSeeds have found their faults without the choices of extend, and so keep their plans.
@@ -32,31 +32,19 @@ var classicSeeds = []uint64{
 	680694780, // a block node is rolled back between an upload's blocks and its row
 }
 
-func seeds(t *testing.T) (all []uint64) {
-	text := os.Getenv("HANGAR_TEST_SEEDS")
-	if text == "" {
-		return fixedSeeds
+func planOf(seed uint64) plan {
+	if slices.Contains(classicSeeds, seed) {
+		return drawPlan(seed)
 	}
-
-	var first, last uint64
-	if _, err := fmt.Sscanf(text, "%d-%d", &first, &last); err != nil || last < first {
-		t.Fatalf("HANGAR_TEST_SEEDS is %q, want a range such as 1-500", text)
-	}
-	for seed := first; seed <= last; seed++ {
-		all = append(all, seed)
-	}
-	return all
+	return extend(drawPlan(seed))
 }
 
 func TestSeeds(t *testing.T) {
-	for _, seed := range seeds(t) {
+	for _, seed := range simcluster.Seeds(t, fixedSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			t.Logf("to play this plan again: HANGAR_TEST_SEEDS=%d-%[1]d go test ./tests/simulation -run TestSeeds -count=10", seed)
-			p := drawPlan(seed)
-			if !slices.Contains(classicSeeds, seed) {
-				p = extend(p)
-			}
+			p := planOf(seed)
 			simcluster.Run(t, p.cluster, p.play)
 		})
 	}

@@ -3,6 +3,7 @@ package simcluster
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/internal/simdisk"
@@ -106,6 +107,12 @@ func (n *Node) Corrupt(pattern string) (files int) {
 	})
 	return files
 }
+
+// SetClock makes the node's wall clock jump, so that it is ahead of the true time by offset. The clock
+// keeps that offset across restarts. Clients and timers follow the true time.
+func (n *Node) SetClock(offset time.Duration) { n.clockError.Store(int64(offset)) }
+
+func (n *Node) now() time.Time { return time.Now().Add(time.Duration(n.clockError.Load())) }
 
 // Others returns all nodes except the given ones.
 func (c *Cluster) Others(nodes ...*Node) []*Node {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hangar.example/hangar.git/internal/host"
@@ -31,8 +32,9 @@ type Node struct {
 	// Env overrides Options.Env from the next start on.
 	Env []string
 
-	cluster *Cluster
-	boot    *boot // nil while the node is down
+	cluster    *Cluster
+	boot       *boot        // nil while the node is down
+	clockError atomic.Int64 // see SetClock
 
 	mu      sync.Mutex // guards the rest
 	id      object.NodeID
@@ -106,7 +108,7 @@ func (n *Node) Launch() {
 	n.setDown(nil)
 	go func() {
 		defer close(b.ended)
-		n.supervise(ctx, host.Host{Name: n.Name, Network: b.network, Disk: b.mount, Log: b.log})
+		n.supervise(ctx, host.Host{Name: n.Name, Network: b.network, Disk: b.mount, Log: b.log, Now: n.now})
 	}()
 }
 

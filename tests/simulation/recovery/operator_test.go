@@ -34,6 +34,7 @@ var (
 	adviceAttach  = regexp.MustCompile(`Attach (every|any)`)
 	adviceReplace = regexp.MustCompile(`(replace the|Add a) disk or machine`)
 	advicePlan    = regexp.MustCompile(`To confirm .* --plan (\w+)`)
+	adviceConfirm = regexp.MustCompile(`(Read the list above, and|To confirm it,) add --plan`)
 	adviceRepeat  = regexp.MustCompile(`(?i)run hangar recover again|is safe to repeat`)
 )
 
@@ -79,7 +80,7 @@ func (s *story) withPlans(flags ...string) []string {
 func (s *story) runRecover(flags ...string) result {
 	s.noteMembers()
 	r := s.await(s.startRecover(flags...))
-	if strings.Contains(r.output, "Read the list above, and add --plan") {
+	for runs := 0; runs < maxRuns && adviceConfirm.MatchString(r.output); runs++ { // collected tombstones change a plan
 		r = s.await(s.startRecover(s.withPlans(flags...)...))
 	}
 	s.checkMembers()

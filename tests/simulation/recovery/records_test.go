@@ -3,6 +3,7 @@ package recovery
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
@@ -40,6 +43,12 @@ type write struct {
 	acknowledged bool
 	// rows and blocks are the machines that stored the write at the time.
 	rows, blocks []*machine
+	// mark identifies the block in a segment file. It is nil if it is unknown.
+	mark []byte
+}
+
+func (w *write) hasBlocks() bool {
+	return w.content != bucketmodel.Deletion && w.content.Len() == blockBytes
 }
 
 func (w *write) String() string {
@@ -73,7 +82,12 @@ func (s *story) writeBatch() {
 			r, w := s.drawWrite(bucket, keyName(bucket, number))
 			r.writes = append(r.writes, w)
 			batch[r] = w
-			all.Go(func() { w.acknowledged = s.send(r, w.content) == nil })
+			all.Go(func() {
+				w.acknowledged = s.send(r, w.content) == nil
+				if w.hasBlocks() {
+					w.mark = s.blockMark(r, w)
+				}
+			})
 		}
 	}
 	all.Wait()
@@ -84,6 +98,23 @@ func (s *story) writeBatch() {
 	}
 	s.c.Logf("batch %d is written", s.batches)
 	s.batches++
+}
+
+// blockMark returns the content of a write that has just ended, or with encryption the hash of its block.
+func (s *story) blockMark(r *record, w *write) []byte {
+	if s.encryption == nil {
+		return w.content.Bytes()
+	}
+	if !w.acknowledged {
+		return nil
+	}
+
+	var bucket struct{ ID string }
+	var object adminv2.InspectedObject
+	require.NoError(s.t, s.c.Admin("GetBucketInfo?globalAlias="+r.bucket, nil, &bucket))
+	require.NoError(s.t, s.c.Admin("InspectObject?bucketId="+bucket.ID+"&key="+r.key, nil, &object))
+	newest := slices.MaxFunc(object.Versions, func(a, b adminv2.ObjectVersion) int { return a.Timestamp.Compare(b.Timestamp) })
+	return require.Value(hex.DecodeString(newest.Blocks[0].Hash))(s.t)
 }
 
 // findCopies searches a machine's files for a batch. The journal is from before the batch.
@@ -98,8 +129,8 @@ func (s *story) findCopies(batch map[*record]*write, m *machine, journal []byte)
 		if stored {
 			w.rows = append(w.rows, m)
 		}
-		if w.content != bucketmodel.Deletion && w.content.Len() == blockBytes {
-			stored = bytes.Contains(blocks, w.content.Bytes())
+		if w.hasBlocks() {
+			stored = w.mark != nil && bytes.Contains(blocks, w.mark)
 		}
 		if stored {
 			w.blocks = append(w.blocks, m)

@@ -29,6 +29,7 @@ type story struct {
 	batches      int
 	key          struct{ AccessKeyID, SecretAccessKey string } // revoked after the snapshots
 	lossAccepted bool
+	encryption   *simcluster.Encryption // nil without
 	// needsRepair is set if a block node keeps its role with gaps, which the periodic repairs fill.
 	needsRepair bool
 }
@@ -57,6 +58,9 @@ func playSeed(t *testing.T, seed uint64, machines int, plot func(*story)) {
 			output = s.followAdvice()
 		}
 		s.followStatus()
+		if s.encryption != nil {
+			s.finishEncryption()
+		}
 		s.check("a store without problems has all its data", s.owed)
 		s.checkRedundancy(s.machines[machines-1])
 	})
