@@ -82,26 +82,44 @@ type PartHead struct {
 	Blocks   bool
 	Checksum Algorithm
 	Digest   []byte
+	// SentChecksum and SentDigest are the checksum that the client sent, if it is not the one above.
+	// They need feature level 21.
+	SentChecksum Algorithm
+	SentDigest   []byte
 }
+
+// flagSentChecksum marks a PartHead that ends with a second checksum.
+const flagSentChecksum = 1 << 1
 
 // Append encodes h.
 func (h PartHead) Append(b []byte) []byte {
-	b = append(b, format, bitIf(h.Blocks, flagBlocks))
+	sent := h.SentChecksum != NoChecksum
+	b = append(b, format, bitIf(h.Blocks, flagBlocks)|bitIf(sent, flagSentChecksum))
 	b = append(b, h.MD5[:]...)
 	b = h.Manifest.append(b)
 	b = binary.AppendUvarint(b, uint64(h.Modified.UnixMilli()))
-	return appendChecksum(b, h.Checksum, h.Digest)
+	b = appendChecksum(b, h.Checksum, h.Digest)
+	if sent {
+		b = appendChecksum(b, h.SentChecksum, h.SentDigest)
+	}
+	return b
 }
 
-// DecodePartHead reads what Append wrote. Digest is a piece of b.
+// DecodePartHead reads what Append wrote. The digests are pieces of b.
 func DecodePartHead(b []byte) (PartHead, error) {
 	d := decode("part", b)
 	flags := d.byte()
-	if flags&^flagBlocks != 0 {
+	if flags&^(flagBlocks|flagSentChecksum) != 0 {
 		d.fail("unknown flags %#x", flags)
 	}
 	h := PartHead{Blocks: flags&flagBlocks != 0, MD5: d.id(), Manifest: d.manifest(), Modified: d.time()}
 	h.Checksum, h.Digest = d.checksum()
+	if flags&flagSentChecksum != 0 {
+		h.SentChecksum, h.SentDigest = d.checksum()
+		if h.SentChecksum == NoChecksum {
+			d.fail("the second checksum has no algorithm")
+		}
+	}
 	return h, d.finish()
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/process"
 )
@@ -38,6 +39,9 @@ func (s *State) BlockPrefixes() bool {
 	ring := &v.Layout.Blocks
 	return len(ring.Assign) > 0 && len(ring.Nodes) > 2*len(ring.Assign[0])
 }
+
+// SentChecksums implements objects.Cluster.
+func (s *State) SentChecksums() bool { return s.View().Cluster.Level >= feature.Newest }
 
 // KeepManifests reports whether a loss is open. The sweep of manifests rewrites the rows of objects,
 // and a merge would take its tombstones for deletions.

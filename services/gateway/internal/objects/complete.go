@@ -188,7 +188,9 @@ func (s *completer) complete(ctx context.Context, in CompleteInput, held version
 	}
 	var as cipher
 	// Without checksums there is nothing that needs a client's key.
-	if held.Metadata.Lock == "" || in.Secret != nil || held.Head.Checksum != record.NoChecksum {
+	checksums := held.Head.Checksum != record.NoChecksum ||
+		slices.ContainsFunc(in.Parts, func(p CompletePart) bool { return p.Checksum.Algorithm != "" })
+	if held.Metadata.Lock == "" || in.Secret != nil || checksums {
 		if as, err = s.sealer.uploadCipher(in.Location, in.Upload, held.Metadata.Lock, held.Metadata.Seal, in.Secret); err != nil {
 			return Info{}, nil, err
 		}
@@ -251,6 +253,7 @@ func (s *completer) pickParts(ctx context.Context, in CompleteInput, as cipher, 
 		if in.Parts[want].Number < number {
 			break // it is missing
 		}
+		part.SentDigest = as.maskSent(part, part.SentDigest)
 		part.Digest = as.unmaskPart(&part.MD5, part.Manifest.ID, slices.Clone(part.Digest))
 		if err := matchPart(in.Parts[want], part, held); err != nil {
 			return nil, nil, err
@@ -272,8 +275,8 @@ func (s *completer) pickParts(ctx context.Context, in CompleteInput, as cipher, 
 	return picked, unused, nil
 }
 
-// matchPart holds what the client says of a part against what was uploaded. An
-// upload without an algorithm has parts without checksums, as clients see it.
+// matchPart compares a part of a completion with the uploaded part. If the upload has no algorithm,
+// S3 refuses any checksum here, but clients of other stores repeat those that UploadPart returned.
 func matchPart(want CompletePart, have record.PartHead, held versions.HeldUpload) error {
 	stated, algorithm := want.Checksum, algorithms[held.Head.Checksum]
 	switch {
@@ -287,10 +290,11 @@ func matchPart(want CompletePart, have record.PartHead, held versions.HeldUpload
 	case algorithm != "" && stated.Algorithm != algorithm:
 		return fault.Wrap(fault.Invalid, ErrBadDigest, "The %s you specified for part %d did not match what we received.",
 			strings.ToLower(string(stated.Algorithm)), want.Number)
-	case algorithm == "" || !bytes.Equal(stated.Value, have.Digest):
-		return invalidPart(want, held, "has another checksum")
+	case stated.Algorithm == algorithms[have.Checksum] && bytes.Equal(stated.Value, have.Digest),
+		stated.Algorithm == algorithms[have.SentChecksum] && bytes.Equal(stated.Value, have.SentDigest):
+		return nil
 	}
-	return nil
+	return invalidPart(want, held, "has another checksum")
 }
 
 func invalidPart(p CompletePart, held versions.HeldUpload, why string) error {

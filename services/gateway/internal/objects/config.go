@@ -55,6 +55,8 @@ type Cluster interface {
 	LossSuspected() bool
 	// BlockPrefixes reports whether new rows get record.ObjectHead.Prefixes.
 	BlockPrefixes() bool
+	// SentChecksums reports whether all processes can read record.PartHead.SentChecksum.
+	SentChecksums() bool
 	// While returns a context for work that ends with a write of a row. It ends once the row is known
 	// to be unwritable, with the reason as its cause. done must follow.
 	While(context.Context, metaapi.RowKey) (_ context.Context, done func())

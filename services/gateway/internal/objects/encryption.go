@@ -2,6 +2,7 @@ package objects
 
 import (
 	"bufio"
+	"slices"
 
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/services/internal/clientkey"
@@ -102,6 +103,12 @@ func (c cipher) unmaskPart(md5 *[16]byte, of object.ManifestID, sum []byte) []by
 		*md5 = [16]byte(c.Mask(md5[:], record.ManifestPlace(of)))
 	}
 	return sum
+}
+
+// maskSent masks or unmasks the second checksum of a part whose MD5 is as it is stored. It uses the
+// continuation of the first checksum's pad, because a pad must not be used twice.
+func (c cipher) maskSent(part record.PartHead, sum []byte) []byte {
+	return c.Mask(slices.Concat(part.Digest, sum), part.MD5)[len(part.Digest):]
 }
 
 // encryptionPlan is the cipher of a new version, and the metadata to store in its row.

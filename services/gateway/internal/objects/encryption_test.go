@@ -337,3 +337,23 @@ func (w *world) wrongPartKeys(t *testing.T, key string, id [16]byte, k *clientke
 		}
 	}
 }
+
+// The checksums of an SSE-C upload are stored masked, so only a completion with the key can repeat them.
+func TestEncryptedUploadWithoutAnAlgorithm(t *testing.T) {
+	k, w := secret(t, 1), newEncryptedWorld(t)
+	id := w.create(t, "k", func(in *CreateUploadInput) { in.Secret = k })
+	part, err := w.UploadPart(t.Context(), PartInput{Location: w.at("k"), Upload: id, Number: 1, Body: summedBody(content0(9), CRC32), Secret: k})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	in := CompleteInput{Location: w.at("k"), Upload: id, Parts: []CompletePart{{Number: 1, ETag: part.ETag, Checksum: part.Checksum}}, Size: -1}
+	if _, err := w.CompleteUpload(t.Context(), in); err == nil || errors.Is(err, ErrInvalidPart) {
+		t.Errorf("without the key: got %v, want a request for the key", err)
+	}
+	in.Secret = k
+	if _, err := w.CompleteUpload(t.Context(), in); err != nil {
+		t.Fatal(err)
+	}
+	w.reveals(t, "k", k, content0(9))
+}

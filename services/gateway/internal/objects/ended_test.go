@@ -97,11 +97,12 @@ func TestUploadWithoutAnAlgorithm(t *testing.T) {
 	}
 
 	parts = append(parts, CompletePart{Number: 3, ETag: copied.ETag})
-	if _, err := w.finishUpload("k", id, parts...); !errors.Is(err, ErrInvalidPart) {
-		t.Errorf("with a checksum of a part: %v", err)
+	wrong := slices.Clone(parts)
+	wrong[1].Checksum = sumOf(SHA1, content0(21))
+	if _, err := w.finishUpload("k", id, wrong...); !errors.Is(err, ErrInvalidPart) {
+		t.Errorf("with a wrong checksum of a part: got %v, want %v", err, ErrInvalidPart)
 	}
 
-	parts[1].Checksum = Checksum{}
 	whole := slices.Concat(content0(30), content0(20), content0(70))
 	in := CompleteInput{Location: w.at("k"), Upload: id, Parts: parts, Size: -1, FullObject: new(bool)}
 	if _, err := w.CompleteUpload(t.Context(), in); !fault.Is(err, fault.Invalid) {

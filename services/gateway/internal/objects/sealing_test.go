@@ -51,6 +51,7 @@ func TestEncryptedObjectsBehaveLikePlaintext(t *testing.T) {
 		"conditions": TestWriteConditions, "read conditions": TestReadConditions, "list": TestListShowsWhatHeadDoes, "parts": TestListParts,
 		"versions": TestVersions, "listed versions": TestVersionsAreListed, "conditions on versions": TestConditionsOnVersions,
 		"completions": TestConcurrentCompletions, "repeated": TestCompletionIsFinishedByTheNext, "refused": TestCompleteRefuses, "lost": TestLostBlocks,
+		"no algorithm": TestUploadWithoutAnAlgorithm,
 	} {
 		t.Run(name, f)
 	}

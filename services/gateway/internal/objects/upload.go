@@ -176,7 +176,11 @@ func (s *uploader) UploadPart(ctx context.Context, in PartInput) (PartInfo, erro
 		if err != nil {
 			return record.PartHead{}, err
 		}
-		return s.streamer.writePart(ctx, w, as, withLookahead(body, as))
+		part, err := s.streamer.writePart(ctx, w, as, withLookahead(body, as))
+		if err != nil {
+			return part, err
+		}
+		return s.withSentChecksum(part, in.Body.Checksum(), as)
 	})
 	if err != nil {
 		return PartInfo{}, err
@@ -184,6 +188,17 @@ func (s *uploader) UploadPart(ctx context.Context, in PartInput) (PartInfo, erro
 
 	info.Checksum = in.Body.Checksum()
 	return info, nil
+}
+
+// withSentChecksum adds the client's checksum to a part that is stored with another algorithm.
+// UploadPart returns that checksum, so the client may repeat it in its completion.
+func (s *uploader) withSentChecksum(part record.PartHead, sent Checksum, as cipher) (_ record.PartHead, err error) {
+	if sent.Algorithm == "" || sent.Algorithm == algorithms[part.Checksum] || !s.cfg.Cluster.SentChecksums() {
+		return part, nil
+	}
+	part.SentChecksum, err = storedChecksum(sent)
+	part.SentDigest = as.maskSent(part, sent.Value)
+	return part, err
 }
 
 // partWriter makes the blocks and manifest rows of a part durable, and returns the part's row.

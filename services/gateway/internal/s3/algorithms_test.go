@@ -82,3 +82,24 @@ func (e *edge) checkMultipart(a checksum.Algorithm) {
 	complete(part, whole)
 	e.wantChecksum("parts", a, whole)
 }
+
+// An SDK adds a checksum to each part of an upload that names no algorithm, and the application
+// repeats it in the completion. The object still gets S3's default checksum.
+func TestCompletionRepeatsTheChecksumsOfParts(t *testing.T) {
+	e := start(t, setup{})
+	for _, a := range checksum.Algorithms {
+		created := e.request(owner, "POST", "/photos/parts?uploads", nil)
+		target := "/photos/parts?uploadId=" + strings.Join(elements(created.body, "UploadId"), "")
+		part := e.request(owner, "PUT", target+"&partNumber=1", []byte("hello"), a.Header(), checksum.Encode(digest(a, "hello")))
+		complete := func(sum string) *answer {
+			entry := el("Part", el("PartNumber", 1), el("ETag", part.Header.Get("ETag")), el("Checksum"+string(a), sum))
+			return e.request(owner, "POST", target, []byte(el("CompleteMultipartUpload", entry)))
+		}
+
+		complete(checksum.Encode(digest(a, "other"))).want(t, "a wrong "+string(a), http.StatusBadRequest, "InvalidPart")
+		if got := complete(part.Header.Get(a.Header())); got.StatusCode != http.StatusOK || strings.Contains(got.body, "<Error>") {
+			t.Errorf("completion with the returned %s: got %d %s, want success", a, got.StatusCode, got.body)
+		}
+		e.wantChecksum("parts", checksum.CRC64NVME, checksum.Encode(digest(checksum.CRC64NVME, "hello")))
+	}
+}

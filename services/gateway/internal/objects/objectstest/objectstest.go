@@ -70,6 +70,9 @@ func (*Stub[V]) LossSuspected() bool { return false }
 // BlockPrefixes implements objects.Cluster.
 func (*Stub[V]) BlockPrefixes() bool { return false }
 
+// SentChecksums implements objects.Cluster.
+func (*Stub[V]) SentChecksums() bool { return true }
+
 // While implements objects.Cluster.
 func (s *Stub[V]) While(ctx context.Context, key metaapi.RowKey) (context.Context, func()) {
 	if s.Answers.While == nil {
