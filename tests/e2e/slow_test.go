@@ -93,11 +93,11 @@ func TestSlowClientIsServed(t *testing.T) {
 	}
 }
 
-// TestStalledClientsAreLetGo: who stops sending is told so, and who stops
-// reading is cut off; neither keeps anything.
+// A stalled upload gets a timeout. Stalled downloads are ended only until two thirds of the 16
+// download slots are free.
 func TestStalledClientsAreLetGo(t *testing.T) {
 	t.Parallel()
-	s := harness.Start(t, "HANGAR_S3_STALL_TIMEOUT=1s")
+	s := harness.Start(t, "HANGAR_S3_STALL_TIMEOUT=1s", "HANGAR_S3_MAX_REQUESTS=2")
 	key, large := uniqueKey(t), content(5, 50<<20)
 	if err := put(harness.Context(t), harness.SDK(s.S3), key, large); err != nil {
 		t.Fatal(err)
@@ -133,13 +133,22 @@ func TestStalledClientsAreLetGo(t *testing.T) {
 	if grown := memory(t, s, "VmHWM") - before; grown > 200<<20 {
 		t.Errorf("%d readers that stopped cost %d MiB", readers, grown>>20)
 	}
-	require.Until(t, "the requests of stalled clients end", func() bool {
-		return metric(t, s, "hangar_s3_requests_active") <= 0
+	const kept = 16 / 3
+	require.Until(t, "the surplus downloads end", func() bool {
+		return metric(t, s, "hangar_s3_requests_active") <= kept
 	}, require.Within(20*time.Second))
+	complete := 0
 	for _, c := range conns {
-		if n, err := io.Copy(io.Discard, c); n >= int64(len(large)) {
-			t.Errorf("a reader that was cut off got %d bytes, %v", n, err)
+		resp := require.Value(http.ReadResponse(bufio.NewReader(c), nil))(t)
+		got, err := io.ReadAll(resp.Body)
+		if err == nil && bytes.Equal(got, large) {
+			complete++
+		} else if err == nil {
+			t.Errorf("a download ended without an error after %d of %d bytes", len(got), len(large))
 		}
+	}
+	if complete > kept {
+		t.Errorf("complete downloads: got %d, want at most %d", complete, kept)
 	}
 	request(t, s, "HEAD", objectPath(key+"-stalled"), "").want(t, "the stalled upload", 404, "")
 }

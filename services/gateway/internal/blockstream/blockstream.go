@@ -68,13 +68,14 @@ func (p *Pipeline) WithRows(rows metaapi.Rows) Pipeline {
 // InUse returns the number of blocks that writers and readers hold in the shared memory budgets.
 func (p *Pipeline) InUse() int64 { return p.buffers.pool.Used() + p.reads.pool.Used() }
 
-// overflow returns a spool file for a transfer that waits for its client, or nil if the transfer
-// keeps its block in memory. Such transfers may use half of a budget.
-func (p *Pipeline) overflow(memory *tokens) *spool.File {
-	if p.cfg.Spool == nil || memory.pool.Used() <= memory.capacity/2 {
-		return nil
+// overflow is the spool.Overflow of a memory budget. Transfers that wait for their clients may use
+// half of a budget.
+func (p *Pipeline) overflow(memory *tokens) (_ *spool.File, scarce bool) {
+	scarce = memory.pool.Used() > memory.capacity/2
+	if !scarce || p.cfg.Spool == nil {
+		return nil, scarce
 	}
-	return p.cfg.Spool.Create()
+	return p.cfg.Spool.Create(), true
 }
 
 // Cipher encrypts the blocks of one object. The zero value leaves them in plaintext.

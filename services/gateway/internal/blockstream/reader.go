@@ -208,7 +208,7 @@ func (r *reader) writeBlock(w io.Writer) (n int, err error) {
 	began, spooled := time.Now(), false
 	client, canSpool := w.(spool.Writer)
 	if canSpool {
-		n, spooled, err = client.WriteOrSpool(r.rest, func() *spool.File { return r.p.overflow(r.memory) })
+		n, spooled, err = client.WriteOrSpool(r.rest, func() (*spool.File, bool) { return r.p.overflow(r.memory) })
 	} else {
 		n, err = w.Write(r.rest)
 	}

@@ -78,7 +78,7 @@ func (b *partialBlock) evict() {
 	if b.timer == nil {
 		return
 	}
-	switch file := b.p.overflow(b.p.buffers.tokens); {
+	switch file, _ := b.p.overflow(b.p.buffers.tokens); {
 	case file == nil:
 		b.timer.Reset(receivePoll)
 	case file.Append(b.buf[:b.n]):

@@ -143,8 +143,8 @@ func (c *slowClient) wait() {
 	c.held = append(c.held, c.p.InUse())
 }
 
-func (c *slowClient) WriteOrSpool(p []byte, overflow func() *spool.File) (int, bool, error) {
-	c.file = overflow()
+func (c *slowClient) WriteOrSpool(p []byte, overflow spool.Overflow) (int, bool, error) {
+	c.file, _ = overflow()
 	if c.file != nil {
 		return len(p), c.file.Append(p), nil
 	}

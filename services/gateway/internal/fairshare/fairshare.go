@@ -76,6 +76,9 @@ func New(capacity int64) *Pool {
 // capacity is a third larger, to leave room for the other tenants.
 func PerTenant(limit int64) *Pool { return New(limit + limit/ratio) }
 
+// Capacity returns the total number of the pool's units.
+func (p *Pool) Capacity() int64 { return p.capacity }
+
 // Used returns the number of the pool's units that are currently acquired.
 func (p *Pool) Used() int64 {
 	p.mu.Lock()

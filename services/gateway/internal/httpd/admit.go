@@ -88,6 +88,12 @@ func (r *Request) ReserveDocument(ctx context.Context, size int64) error {
 	return nil
 }
 
+// needed reports whether a stalled request should give way: because the server is stopping, or
+// because a third of the slots of its kind are taken, which is about half of one access key's limit.
+func (l *lease) needed() bool {
+	return l == nil || l.slot == nil || l.s.conns.stopping() || l.slot.Used() > l.slot.Capacity()/3
+}
+
 func (l *lease) release() {
 	if l.documents > 0 {
 		l.s.documents.Release(l.tenant, l.documents)

@@ -33,11 +33,11 @@ type conn struct {
 
 // startSending routes writes through the sender, which manages the write deadline, until the next
 // call of SetWriteDeadline. fasthttp makes that call before each response.
-func (c *conn) startSending(stall time.Duration, busy bool) *sender {
+func (c *conn) startSending(stall time.Duration, busy bool, slotNeeded func() bool) *sender {
 	if !busy {
 		c.sender.credit = maxCredit
 	}
-	c.sender.socket, c.sender.stall = c.Conn, stall
+	c.sender.socket, c.sender.stall, c.sender.slotNeeded = c.Conn, stall, slotNeeded
 	c.sending.Store(true)
 	return &c.sender
 }
@@ -105,6 +105,13 @@ func (t *connTable) note(c net.Conn, state fasthttp.ConnState) {
 	case fasthttp.StateActive:
 		t.used[c] = true
 	}
+}
+
+// stopping reports whether the server has begun to shut down.
+func (t *connTable) stopping() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.stopped
 }
 
 // closeUnused closes the connections that have not sent a request, those still to

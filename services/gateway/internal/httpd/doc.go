@@ -128,7 +128,8 @@ type Config struct {
 	HeaderBytes int
 	// HeaderTimeout is how long a request's headers may take.
 	HeaderTimeout time.Duration
-	// StallTimeout is how long a client may neither send nor take a byte.
+	// StallTimeout is how long a client may neither send nor take a byte. A download may stall for
+	// longer while its resources are not needed: see sender.patience.
 	StallTimeout time.Duration
 	// IdleTimeout closes kept-alive connections.
 	IdleTimeout time.Duration

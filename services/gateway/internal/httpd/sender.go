@@ -22,6 +22,9 @@ const (
 	firstPoll, fastBytes = 10 * time.Millisecond, 1 << 20
 	// stallPolls is how often a blocked write checks for progress within one stall timeout.
 	stallPolls = 8
+	// maxStall is how long a download may stall while nobody else needs its resources. nginx reads
+	// 1 GiB ahead by default, and then nothing until its client has caught up.
+	maxStall = 24 * time.Hour
 	// drainBytes is the memory that a response needs while it is sent from the spool.
 	drainBytes = 16 << 10
 	// minUnsent and maxUnsent bound the unsent data that the kernel may queue for a connection.
@@ -40,8 +43,12 @@ type sender struct {
 	stall  time.Duration
 	wakeAt time.Time // the socket's write deadline
 
-	overflow func() *spool.File // see spool.Writer; nil if the current write cannot be spooled
-	backlog  *spool.File        // data that must be sent before any other; may be nil
+	slotNeeded func() bool // see lease.needed
+
+	overflow     spool.Overflow // nil if the current write cannot be spooled
+	memoryNeeded bool           // overflow has reported scarce memory
+	backlog      *spool.File    // data that must be sent before any other; may be nil
+	draining     *spool.File    // the source of the current write; may be nil
 
 	// credit grows with the data that the client accepts promptly, and unsentLimit follows it.
 	credit, unsentLimit int
@@ -49,8 +56,8 @@ type sender struct {
 }
 
 // begin prepares for a write, which TLS may split into several calls of Write.
-func (s *sender) begin(overflow func() *spool.File) {
-	s.overflow = overflow
+func (s *sender) begin(overflow spool.Overflow) {
+	s.overflow, s.memoryNeeded = overflow, false
 	s.wakeAt = time.Time{}
 	s.began = time.Now()
 	// Linux would otherwise queue up to 4 MiB for each paused client.
@@ -70,7 +77,17 @@ func (s *sender) end(n int) {
 	}
 }
 
-// Write implements io.Writer. It fails if the client accepts nothing for the stall timeout.
+// patience returns how long the current write may be without progress. Only data that counts
+// against a budget, of memory or of the spool, may wait for longer than the stall timeout.
+func (s *sender) patience() time.Duration {
+	spare := s.overflow != nil && !s.memoryNeeded || s.draining != nil && !s.draining.Crowded()
+	if spare && !s.slotNeeded() {
+		return max(s.stall, maxStall)
+	}
+	return s.stall
+}
+
+// Write implements io.Writer. It fails if the client stalls for too long: see patience.
 func (s *sender) Write(p []byte) (sent int, err error) {
 	progress := time.Now()
 	queued := 0
@@ -91,16 +108,16 @@ func (s *sender) Write(p []byte) (sent int, err error) {
 			return sent, err
 		}
 
+		if s.overflow != nil {
+			s.backlog, s.memoryNeeded = s.overflow()
+		}
+
 		// A client may read from the kernel's queue for minutes before there is room for more.
 		if now := queuedBytes(s.socket); n > 0 || now != queued {
 			progress = time.Now()
 			queued = now
-		} else if time.Since(progress) >= s.stall {
+		} else if stalled := time.Since(progress); s.backlog == nil && stalled >= s.stall && stalled >= s.patience() {
 			return sent, os.ErrDeadlineExceeded
-		}
-
-		if s.overflow != nil {
-			s.backlog = s.overflow()
 		}
 	}
 }
@@ -108,7 +125,7 @@ func (s *sender) Write(p []byte) (sent int, err error) {
 // writeSome writes as much of p as the socket accepts until the next poll is due.
 func (s *sender) writeSome(p []byte) (int, error) {
 	if runtime.GOOS == "windows" { // where an interrupted write does not report how much it sent
-		if err := s.socket.SetWriteDeadline(time.Now().Add(s.stall)); err != nil {
+		if err := s.socket.SetWriteDeadline(time.Now().Add(s.patience())); err != nil {
 			return 0, err
 		}
 		return s.socket.Write(p[:min(len(p), drainBytes)])
@@ -138,7 +155,8 @@ func (s *sender) writeSome(p []byte) (int, error) {
 // drain sends the backlog and closes it. After an error, drain returns the number of unsent bytes.
 func (s *sender) drain() (unsent int, err error) {
 	backlog := s.backlog
-	s.backlog, s.overflow = nil, nil
+	s.backlog, s.overflow, s.draining = nil, nil, backlog
+	defer func() { s.draining = nil }()
 	defer backlog.Close()
 	for buf := make([]byte, drainBytes); backlog.Len() > 0 && err == nil; {
 		var n int
@@ -161,7 +179,7 @@ func (w spoolingWriter) Write(p []byte) (int, error) {
 }
 
 // WriteOrSpool implements spool.Writer.
-func (w spoolingWriter) WriteOrSpool(p []byte, overflow func() *spool.File) (n int, spooled bool, err error) {
+func (w spoolingWriter) WriteOrSpool(p []byte, overflow spool.Overflow) (n int, spooled bool, err error) {
 	w.sender.begin(overflow)
 	n, err = w.limited.Write(p)
 	w.sender.end(n)

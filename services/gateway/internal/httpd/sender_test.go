@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"hangar.example/hangar.git/services/gateway/internal/spool"
 )
 
 // TestStallTimeoutCountsFromTheLastByte sends one block to clients that pause between reads.
@@ -43,6 +45,78 @@ func TestStallTimeoutCountsFromTheLastByte(t *testing.T) {
 
 			for err := error(nil); err == nil; time.Sleep(c.pause) {
 				_, err = io.CopyN(io.Discard, client, piece)
+			}
+		})
+	}
+}
+
+// budgeted is the source of a download: its data counts against a memory budget.
+type budgeted struct {
+	io.ReadCloser
+	size     int
+	overflow spool.Overflow
+}
+
+func (b budgeted) WriteTo(w io.Writer) (int64, error) {
+	client := w.(spool.Writer)
+	n, spooled, err := client.WriteOrSpool(make([]byte, b.size), b.overflow)
+	if spooled {
+		err = client.Drain()
+	}
+	return int64(n), err
+}
+
+// TestStalledDownloadEndsWhenItsResourcesAreNeeded pauses a client once, as a buffering proxy does.
+func TestStalledDownloadEndsWhenItsResourcesAreNeeded(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("a blocked write cannot be resumed on Windows")
+	}
+	const size = 1 << 20
+	log := slog.New(slog.DiscardHandler)
+	ample := func() (*spool.File, bool) { return nil, false }
+	scarce := func() (*spool.File, bool) { return nil, true }
+	spooled := func() (*spool.File, bool) { return spool.New(t.TempDir(), log).Create(), true }
+	calm := func(*Server) {}
+	crowd := func(s *Server) { s.downloads.Try("other", s.downloads.Capacity()/3) }
+	stop := func(s *Server) { s.conns.closeUnused() }
+
+	for _, c := range []struct {
+		name      string
+		overflow  spool.Overflow
+		meanwhile func(*Server)
+		pause     time.Duration
+		complete  bool
+	}{
+		{"idle gateway", ample, calm, 20 * time.Minute, true},
+		{"spooled block", spooled, calm, time.Hour, true},
+		{"over a day", spooled, calm, 25 * time.Hour, false},
+		{"scarce memory", scarce, calm, 2 * time.Minute, false},
+		{"scarce memory, short pause", scarce, calm, 50 * time.Second, true},
+		{"scarce slots", ample, crowd, 4 * time.Minute, false},
+		{"scarce slots, spooled block", spooled, crowd, 4 * time.Minute, false},
+		{"shutdown", ample, stop, 4 * time.Minute, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := New(Config{}, answer{}, log)
+			socket, client := net.Pipe()
+			go func() {
+				defer socket.Close()
+				var exchange fasthttp.RequestCtx
+				exchange.Init2(&conn{Conn: socket}, nil, false)
+				r := &Request{lease: &lease{s: s, conn: socket}}
+				if _, err := r.Admit(t.Context(), "key"); err != nil {
+					t.Error(err)
+				}
+				r.BeginDownload()
+				s.write(&exchange, r, &Response{Status: http.StatusOK, Stream: budgeted{size: size, overflow: c.overflow}, Length: size})
+				_, _ = io.Copy(exchange.Conn(), exchange.Response.BodyStream()) // the client counts the bytes
+			}()
+
+			time.Sleep(c.pause / 2)
+			c.meanwhile(s)
+			time.Sleep(c.pause / 2)
+			if n, err := io.Copy(io.Discard, client); err != nil || (n == size) != c.complete {
+				t.Errorf("%s: got %d of %d bytes and error %v, want complete = %t", c.name, n, size, err, c.complete)
 			}
 		})
 	}

@@ -298,7 +298,7 @@ func (s *Server) write(c *fasthttp.RequestCtx, r *Request, resp *Response) {
 			out.SetBodyStream(&chunkedBody{src: resp.Stream, done: done, deadline: moving}, -1)
 			return
 		}
-		body := &stream{src: resp.Stream, left: resp.Length, copies: &s.copies, done: done, deadline: moving, busy: s.Active() > busyRequests}
+		body := &stream{src: resp.Stream, left: resp.Length, lease: r.lease, copies: &s.copies, done: done, deadline: moving, busy: s.Active() > busyRequests}
 		if resp.Length > s.longest {
 			s.sendHuge(c, resp.Length, body)
 			return

@@ -24,6 +24,7 @@ type stream struct {
 	sent     int64
 	deadline deadline
 	busy     bool // see busyRequests
+	lease    *lease
 	copies   *sync.Pool
 	err      error
 	done     func(sent int64, err error)
@@ -49,7 +50,7 @@ func (s *stream) WriteTo(w io.Writer) (int64, error) {
 	body := &limited{s: s, w: w}
 	out := io.Writer(body)
 	if c, ok := connlimit.Find[*conn](s.deadline.conn); ok && s.left > writeBytes {
-		out = spoolingWriter{body, c.startSending(s.deadline.stall, s.busy)}
+		out = spoolingWriter{body, c.startSending(s.deadline.stall, s.busy, s.lease.needed)}
 		s.deadline.conn = nil // the sender sets the deadlines
 	}
 	if from, ok := s.src.(io.WriterTo); ok {

@@ -289,7 +289,8 @@ func TestBodyNeedsALength(t *testing.T) {
 }
 
 func TestSlowClientsAreLetGo(t *testing.T) {
-	e := start(t, setup{http: httpd.Config{StallTimeout: 200 * time.Millisecond, HeaderTimeout: 300 * time.Millisecond}})
+	// A single download makes the download slots scarce.
+	e := start(t, setup{http: httpd.Config{MaxDownloads: 1, StallTimeout: 200 * time.Millisecond, HeaderTimeout: 300 * time.Millisecond}})
 	r := e.signed(owner, "PUT", "/photos/slow", make([]byte, 1<<20))
 	r.Header.Set("Content-Length", fmt.Sprint(1<<20))
 	_, in := e.wire(e.rawHead(r) + "\r\n" + strings.Repeat("x", 50_000))

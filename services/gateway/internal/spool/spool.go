@@ -35,11 +35,15 @@ const (
 	reserveBytes    = 2 << 30
 )
 
+// Overflow returns a file for the data of a transfer that waits for its client, or nil if the
+// transfer keeps the data in memory. scarce reports whether other transfers need that memory.
+type Overflow func() (_ *File, scarce bool)
+
 // Writer is a connection to a client that can divert data to a spool file.
 type Writer interface {
 	// WriteOrSpool is like Write, but calls overflow periodically while it waits for the client. If
 	// overflow returns a file, the rest of p goes to that file, and the caller must call Drain next.
-	WriteOrSpool(p []byte, overflow func() *File) (n int, spooled bool, err error)
+	WriteOrSpool(p []byte, overflow Overflow) (n int, spooled bool, err error)
 	// Drain sends the spooled data to the client, and closes the file.
 	Drain() error
 }
@@ -161,6 +165,9 @@ func (f *File) Append(p []byte) bool {
 	f.dir.bytes.Add(int64(len(p)))
 	return true
 }
+
+// Crowded reports whether the spool has outgrown the space that it can count on.
+func (f *File) Crowded() bool { return f.dir.Bytes() >= guaranteedBytes }
 
 // Len returns the number of unread bytes.
 func (f *File) Len() int { return f.written - f.read }
