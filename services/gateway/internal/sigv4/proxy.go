@@ -8,14 +8,29 @@ import (
 	"strings"
 )
 
-// proxyHint returns a hint for a signature mismatch if a proxy appears to have rewritten the signed
-// Host header, as most proxies do by default. Otherwise proxyHint returns "".
+// proxyHint names the changes by which a proxy may have caused a signature mismatch, or returns ""
+// if there is no sign of a proxy. Most proxies rewrite the signed Host header by default.
 func proxyHint(r *Request) string {
-	if !hostReplaced(r) {
+	_, _, err := net.SplitHostPort(r.Host)
+	hasPort := err == nil
+	switch {
+	case hostReplaced(r):
+		return fmt.Sprintf(" The request came through a proxy with 'Host: %.100s'; if the client uses another "+
+			"address, make the proxy forward the client's Host, which is signed.", r.Host)
+	case hasPort || !proxied(r):
+		return pathHint(r)
+	}
+	return fmt.Sprintf(" The request came through a proxy with 'Host: %.100s'; if the client's address has a port, "+
+		"make the proxy keep it (nginx: $http_host, not $host).", r.Host) + pathHint(r)
+}
+
+// pathHint is the part of proxyHint that also applies to signature version 2, which omits the host.
+func pathHint(r *Request) string {
+	if !proxied(r) {
 		return ""
 	}
-	return fmt.Sprintf(" The request came through a proxy with 'Host: %.100s'; if the client uses another "+
-		"address, make the proxy forward the client's Host, which is signed.", r.Host)
+	return " The path is signed: a proxy must not remove a prefix from it or merge its slashes " +
+		"(nginx: proxy_pass without a path, not even /)."
 }
 
 // hostReplaced reports whether a proxy probably rewrote the Host header: either Host differs from
@@ -35,7 +50,9 @@ func hostReplaced(r *Request) bool {
 
 // proxied reports whether a request shows signs of a proxy.
 func proxied(r *Request) bool {
-	return r.HTTP10 || slices.ContainsFunc([]string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-Ip"}, r.Headers.has)
+	return r.HTTP10 || slices.ContainsFunc([]string{
+		"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Prefix", "X-Forwarded-Proto", "X-Real-Ip",
+	}, r.Headers.has)
 }
 
 func (h Headers) has(name string) bool {

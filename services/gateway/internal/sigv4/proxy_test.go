@@ -1,6 +1,7 @@
 package sigv4
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -51,8 +52,30 @@ func TestProxyHint(t *testing.T) {
 		{"s3.example.org:8443", false, Headers{{"X-Forwarded-Host", "S3.example.org, inner"}}, false},
 	} {
 		hint := proxyHint(&Request{Host: c.host, HTTP10: c.http10, Headers: c.headers})
-		if strings.Contains(hint, "'Host: "+c.host+"'") != c.want || (hint == "") == c.want {
+		if strings.Contains(hint, "'Host: "+c.host+"'; if the client uses another address") != c.want {
 			t.Errorf("Host %s, HTTP/1.0 %t, %v: %q", c.host, c.http10, c.headers, hint)
+		}
+	}
+}
+
+func TestHintsForThePortAndThePath(t *testing.T) {
+	v := Verifier{Service: "s3", Secret: func(string) (string, error) { return "secret", nil }}
+	for _, c := range []struct {
+		name, host, path string
+		proxied          bool
+		want             string
+	}{
+		{"dropped port", "s3.example.org", "/s3/b/a//k", true, "$http_host"},
+		{"removed prefix", "s3.example.org:8443", "/b/a//k", true, "remove a prefix"},
+		{"merged slashes", "s3.example.org:8443", "/s3/b/a/k", true, "merge its slashes"},
+		{"no proxy", "s3.example.org:8443", "/b/k", false, "signing method."},
+	} {
+		r := &Request{Method: "GET", RawPath: "/s3/b/a//k", Host: "s3.example.org:8443"}
+		Signer{"key", "secret", "region", "s3"}.Sign(r, UnsignedPayload, time.Now())
+		r.Host, r.RawPath, r.HTTP10 = c.host, c.path, c.proxied
+		_, err := v.Verify(r)
+		if !errors.Is(err, ErrSignatureDoesNotMatch) || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "proxy") != c.proxied {
+			t.Errorf("%s: got %v, want a mismatch with %q", c.name, err, c.want)
 		}
 	}
 }

@@ -127,7 +127,7 @@ func (v *Verifier) verifyVersion2(s *scratch, r *Request, c *claim, payload Payl
 	case !known:
 		return nil, unknownKey(c)
 	case !matches:
-		return nil, notMatching(c, toSign, "", "")
+		return nil, notMatching(c, toSign, "", pathHint(r))
 	}
 
 	return &Identity{
