@@ -19,7 +19,10 @@ const (
 	plentyDivisor = 10
 	scarceDivisor = 50
 	scarceBytes   = 8 << 30
-	activeDivisor = 8
+	// The active segment is closed for compaction once activeDeadBytes of it are dead, or
+	// 1/activeDivisor of a full segment if that is less.
+	activeDeadBytes = 8 << 20
+	activeDivisor   = 8
 	// A segment takes at most 1/segmentDivisor of its disk, so that a copy of the segment fits into
 	// the reserved space during compaction. The size limit of a segment is never below
 	// minFittedBytes.
@@ -80,13 +83,12 @@ func (w Waste) deadShare() float64 {
 // dead bytes, if that share reaches DeadShare(plenty). A segment is skipped if its live bytes
 // exceed the given spare space, because the segment could not be copied.
 //
-// The active segment has to be closed before compaction. To avoid closing segments constantly, the
-// active segment qualifies only if space is short and at least 1/activeDivisor of segmentBytes is
-// dead.
+// The active segment has to be closed before compaction. To avoid closing segments constantly, it
+// also needs a minimum of dead bytes.
 func (r Room) Worst(all []Waste, plenty float64, segmentBytes, spare int64) (worst Waste, found bool) {
 	most := r.DeadShare(plenty)
 	for _, w := range all {
-		if w.NeededBytes > spare || w.Active && (!r.Short() || w.TakenBytes-w.NeededBytes < segmentBytes/activeDivisor) {
+		if w.NeededBytes > spare || w.Active && w.TakenBytes-w.NeededBytes < min(activeDeadBytes, segmentBytes/activeDivisor) {
 			continue
 		}
 		if share := w.deadShare(); share > most || !found && share == most {

@@ -174,3 +174,17 @@ func TestCompactionThresholdGrowsWithFreeSpace(t *testing.T) {
 		}
 	}
 }
+
+// An idle store never fills its active segment, and must free the space of deletions all the same.
+func TestActiveSegmentIsCompactedOnAnEmptyDisk(t *testing.T) {
+	const mib = 1 << 20
+	for _, c := range []struct {
+		taken, needed int64
+		want          bool
+	}{{300 * mib, 0, true}, {20 * mib, 10 * mib, true}, {300 * mib, 200 * mib, false}, {7 * mib, 0, false}} {
+		active := []Waste{{ID: 1, TakenBytes: c.taken, NeededBytes: c.needed, Active: true}}
+		if _, got := (Room{1e12, 9e11}).Worst(active, 0.5, 1024*mib, 9e11); got != c.want {
+			t.Errorf("%d of %d MiB are live: got compaction = %t, want %t", c.needed/mib, c.taken/mib, got, c.want)
+		}
+	}
+}
