@@ -38,7 +38,7 @@ jobs:
             default-jdk-headless iproute2 maven nodejs npm procps python3 python3-venv
 
       - name: Install micromamba, which fetches MinIO and mc
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
 
@@ -54,7 +54,7 @@ jobs:
 
       - name: Keep failing histories and fuzz inputs
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: evidence ${{ inputs.make }}
           if-no-files-found: ignore

@@ -34,7 +34,7 @@ jobs:
         run: |
           git config --global --add safe.directory "$PWD"
           make release REGISTRY="$REGISTRY" PACKAGE_VERSION="${GITHUB_REF_NAME#v}"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: release
           path: bin/release
@@ -58,7 +58,7 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with:
           name: release
           path: bin/release
