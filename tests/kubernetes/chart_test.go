@@ -41,6 +41,7 @@ var installations = map[string]string{
 	"single":  `{mode: single}`,
 	"everything": `
 failureDomain: zone
+checkBeforeUpgrade: true
 copies: 5
 region: eu-1
 maxFeatureLevel: 20
@@ -124,7 +125,7 @@ func objects(t *testing.T, values string) []runtime.Object {
 	return all
 }
 
-// pods returns the pod template of each Deployment, StatefulSet, Job and CronJob, by name.
+// pods returns the pod template of each Deployment, StatefulSet, Job, CronJob and Pod, by name.
 func pods(all []runtime.Object) map[string]corev1.PodTemplateSpec {
 	found := map[string]corev1.PodTemplateSpec{}
 	for _, o := range all {
@@ -137,6 +138,8 @@ func pods(all []runtime.Object) map[string]corev1.PodTemplateSpec {
 			found[o.Name] = o.Spec.JobTemplate.Spec.Template
 		case *batchv1.Job:
 			found[o.Name] = o.Spec.Template
+		case *corev1.Pod:
+			found["pod/"+o.Name] = corev1.PodTemplateSpec{ObjectMeta: o.ObjectMeta, Spec: o.Spec}
 		}
 	}
 	return found
@@ -315,5 +318,20 @@ func TestMistakesAreRefused(t *testing.T) {
 		if _, err := render(values); err == nil || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v", values, err)
 		}
+	}
+}
+
+// helm test --logs reads the log of a Pod with the hook's name, after the hook has ended. Argo CD runs
+// pre-upgrade hooks before the first installation too.
+func TestZoneChecks(t *testing.T) {
+	all := pods(objects(t, `{checkBeforeUpgrade: true}`))
+	test, upgrade := all["pod/hangar-zones"], all["hangar-zones"]
+	if hook, policy := test.Annotations["helm.sh/hook"], test.Annotations["helm.sh/hook-delete-policy"]; hook != "test" || policy != "before-hook-creation" {
+		t.Fatalf("the test pod: got hook %q and delete policy %q, want test and before-hook-creation", hook, policy)
+	}
+
+	want := append(slices.Clone(test.Spec.Containers[0].Args), "--if-resolves=hangar-admin.storage.svc")
+	if got := upgrade.Spec.Containers[0].Args; !slices.Equal(got, want) {
+		t.Errorf("arguments of the check before an upgrade: got %q, want %q", got, want)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -33,7 +34,7 @@ to ten seconds to notice that one of its servers has crashed.`,
 		Example: "  hangar zone can-stop attic",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			defer limitCheck(cmd)()
-			check, _, err := checkZone(c, cmd, args[0])
+			check, err := checkZone(c, cmd, args[0])
 			if err != nil {
 				return err
 			}
@@ -54,8 +55,15 @@ ignores other problems, such as an overdue backup. After the timeout it names th
 obstacles, and fails.`,
 		Example: "  hangar zone wait attic\n  hangar zone wait --timeout 10m",
 	}
+	var service string
+	cmd.Flags().StringVar(&service, "if-resolves", "", "succeed at once if this `host` name does not exist, as before the first installation in Kubernetes")
 	return waitsFor(c, cmd, func(args []string) (string, error) {
-		check, zone, err := checkZone(c, cmd, strings.Join(args, ""))
+		if service != "" && isUnknownHost(cmd.Context(), service) {
+			return "There is no cluster to wait for: " + service + " does not exist.", nil
+		}
+
+		zone := strings.Join(args, "")
+		check, err := checkZone(c, cmd, zone)
 		switch {
 		case err != nil:
 			return "", err
@@ -135,23 +143,18 @@ func hasHTTPStatus(err error, statuses ...int) bool {
 	return ok && slices.Contains(statuses, e.Status)
 }
 
-// checkZone also works during an upgrade from a release without CheckZone. Such a server only reports
-// whether all zones are up, and checkedZone is then empty.
-func checkZone(c *command.CLI, cmd *cobra.Command, zone string) (check adminv2.ZoneCheck, checkedZone string, err error) {
+// checkZone checks one zone, or all zones if zone is empty.
+func checkZone(c *command.CLI, cmd *cobra.Command, zone string) (adminv2.ZoneCheck, error) {
 	op := adminclient.CheckZone
 	if zone != "" {
 		op = op.With("zone", zone)
 	}
-	check, err = command.Fetch(c, cmd, op)
-	if !hasHTTPStatus(err, http.StatusBadRequest, http.StatusNotFound) {
-		return check, zone, err
-	}
+	return command.Fetch(c, cmd, op)
+}
 
-	health, err := command.Fetch(c, cmd, adminclient.GetClusterHealth)
-	check.CanStop.Reasons = []string{"the admin process is too old for this check: use hangar zone wait until it is upgraded"}
-	check.Up.OK = health.Partitions > 0 && health.PartitionsAllOK == health.Partitions
-	if !check.Up.OK {
-		check.Up.Reasons = []string{"some replicas are unavailable: see hangar status"}
-	}
-	return check, "", err
+// isUnknownHost reports whether DNS denies that the host exists. A failure of DNS is no such answer.
+func isUnknownHost(ctx context.Context, host string) bool {
+	_, err := net.DefaultResolver.LookupHost(ctx, host)
+	e, ok := errors.AsType[*net.DNSError](err)
+	return ok && e.IsNotFound
 }
