@@ -38,6 +38,8 @@ type Options struct {
 	// Methods are the ACME challenge types that this process uses, in order of preference. If Methods
 	// is empty, the process only serves the certificates that other processes have ordered.
 	Methods []string
+	// ExportDir, if set, gets each certificate with its key as DOMAIN.pem, for a load balancer.
+	ExportDir string
 	// Standby, if set, reports whether the store is a standby. Its orders would use up the original's
 	// rate limits at the CA.
 	Standby func() bool
@@ -63,6 +65,8 @@ type domain struct {
 	// problem is the error text of the last metadata read or certificate order, and is empty after a
 	// success.
 	problem atomic.Pointer[string]
+	// exportFailed says that the load balancer may lack the certificate.
+	exportFailed atomic.Bool
 
 	mu            sync.Mutex
 	challenge     *challenge // guarded by mu
@@ -140,6 +144,10 @@ func (m *Manager) refresh(ctx context.Context, d *domain) (time.Duration, error)
 	if errors.Is(err, errClaimed) {
 		return duePoll, nil
 	}
+	if err == nil {
+		err = m.export(d)
+		d.exportFailed.Store(err != nil)
+	}
 	if err != nil {
 		d.problem.Store(new(err.Error()))
 		return duePoll, err
@@ -195,7 +203,9 @@ func (m *Manager) Warnings() (warnings []string) {
 		cert := d.certificate.Load()
 		problem := *d.problem.Load()
 		state := "there is no certificate for " + d.name + " yet"
-		if cert != nil {
+		if d.exportFailed.Load() {
+			state = "the certificate for " + d.name + " was not exported"
+		} else if cert != nil {
 			left := cert.Leaf.NotAfter.Sub(m.o.Now())
 			whole := lifetime(cert.Leaf)
 			if left > whole/3 || problem == "" && left > whole/4 {
