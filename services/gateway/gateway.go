@@ -17,7 +17,6 @@ import (
 
 	"hangar.example/hangar.git/internal/host"
 	"hangar.example/hangar.git/internal/lifecycle"
-	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/internal/tracequota"
 	"hangar.example/hangar.git/services/gateway/internal/changes"
 	"hangar.example/hangar.git/services/gateway/internal/controlstate"
@@ -72,10 +71,12 @@ type Config struct {
 	ConsoleURL     string          `env:"HANGAR_S3_CONSOLE_URL" desc:"Redirect URL to use instead of HANGAR_S3_CONSOLE_PORT, for a console behind a proxy. If it is a path on the host of S3, objects on that host are sandboxed even before an administrator signs in there"`
 	TLSCert        string          `env:"HANGAR_TLS_CERT" desc:"File with the certificate of the S3 and the K2V API; empty serves plain HTTP"`
 	TLSKey         string          `env:"HANGAR_TLS_KEY" desc:"File with the private key of that certificate"`
+	TLSProxy       string          `env:"HANGAR_TLS_PROXY" desc:"Address, as host:port, of a load balancer that terminates TLS in front of this gateway. Hangar warns before its certificates expire"`
 	MaxRequests    int             `env:"HANGAR_S3_MAX_REQUESTS" envDefault:"512" desc:"Maximum concurrent requests per access key, plus six times as many downloads; further requests get SlowDown. An additional third is reserved for other keys"`
 	StallTimeout   time.Duration   `env:"HANGAR_S3_STALL_TIMEOUT" envDefault:"60s" desc:"How long a client may stall, neither sending nor reading a byte, before its request is aborted"`
 	Grace          time.Duration   `env:"HANGAR_S3_GRACE" envDefault:"20s" desc:"How long a gateway waits for running requests at shutdown"`
 	Drain          time.Duration   `env:"HANGAR_S3_DRAIN" envDefault:"0s" desc:"How long a gateway that is shutting down continues to serve while /health already fails, so that load balancers send new requests elsewhere"`
+	DrainTimeout   time.Duration   `env:"HANGAR_S3_DRAIN_TIMEOUT" envDefault:"0s" desc:"How long a separate gateway process then continues to serve while long transfers run, before HANGAR_S3_GRACE begins. It logs its progress"`
 	InlineBytes    config.Bytes    `env:"HANGAR_INLINE_BYTES" envDefault:"32768" desc:"Largest object in bytes that is stored with its metadata instead of in blocks; 1024 at most while the layout has a witness"`
 	BlockBytes     config.Bytes    `env:"HANGAR_BLOCK_BYTES" envDefault:"1048576" desc:"Size in bytes of the blocks that larger objects are split into"`
 	WriteMemory    config.Bytes    `env:"HANGAR_WRITE_MEMORY" envDefault:"67108864" desc:"Memory for data that is being written to block nodes, in bytes or as 64MiB"`
@@ -105,6 +106,7 @@ type Config struct {
 
 	ACME         acmecert.Config
 	ACMEHTTPAddr string `env:"HANGAR_ACME_HTTP_ADDR" envDefault:":80" empty:"true" desc:"Address that answers HTTP challenges while HANGAR_TLS_DOMAIN is set; empty: port 443 of the domain must lead to S3 or websites"`
+	ACMEExport   string `env:"HANGAR_ACME_EXPORT_DIR" desc:"Directory in which each certificate of HANGAR_TLS_DOMAIN is kept with its private key as DOMAIN.pem, for a load balancer that terminates TLS"`
 
 	// Seal is for process.Unlock: a gateway has the keys of its View.
 	Seal keyservice.Config
@@ -131,6 +133,8 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_S3_GRACE must not be less than 0s")
 	case c.Drain < 0 || c.Drain > maxDrain:
 		return fmt.Errorf("HANGAR_S3_DRAIN must be between 0s and %s", maxDrain)
+	case c.DrainTimeout < 0:
+		return errors.New("HANGAR_S3_DRAIN_TIMEOUT must not be less than 0s")
 	case c.BlockBytes < 64<<10 || c.BlockBytes > blockapi.MaxBlockBytes:
 		return fmt.Errorf("HANGAR_BLOCK_BYTES must be between 65536 and %d", blockapi.MaxBlockBytes)
 	case c.InlineBytes < 0 || c.InlineBytes > c.BlockBytes:
@@ -138,6 +142,9 @@ func (c *Config) Validate() error {
 	}
 	if _, _, err := net.SplitHostPort(c.ACMEHTTPAddr); err != nil && c.ACMEHTTPAddr != "" {
 		return fmt.Errorf("HANGAR_ACME_HTTP_ADDR: %q is not an address such as :80", c.ACMEHTTPAddr)
+	}
+	if _, _, err := net.SplitHostPort(c.TLSProxy); err != nil && c.TLSProxy != "" {
+		return fmt.Errorf("HANGAR_TLS_PROXY: %q is not an address such as proxy.example.org:443", c.TLSProxy)
 	}
 	return cmp.Or(c.openID().Validate(), c.ACME.Validate(), c.certificate(nil).Validate())
 }
@@ -210,6 +217,7 @@ type Gateway struct {
 	watch    *watch.Hub
 	requests *requestlog.Recorder // set before the first request is served
 	workers  workers              // set before ready is closed
+	servers  []*httpd.Server      // set before ready is closed
 
 	forwarding s3port.Forwarding
 }
@@ -286,7 +294,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	for _, w := range g.state.MissingKeys() {
 		log.WarnContext(ctx, w)
 	}
-	defer context.AfterFunc(ctx, func() { g.trace.End(); g.watch.End() })()
+	defer context.AfterFunc(ctx, g.endStreams)()
 	return lifecycle.Run(ctx, func(group *lifecycle.Group) error {
 		group.Go("clean-up after objects", store.Run)
 		if err := g.startWorkers(group, copies, store); err != nil {
@@ -298,9 +306,11 @@ func (g *Gateway) Run(ctx context.Context) error {
 		}
 		conf = g.manageCertificates(ctx, group, conf, seen)
 		port.API, port.Tokens, port.Admin = api, g.tokens(seen), g.admin(seen)
+		g.watchProxyCertificates(group)
 		server := httpd.New(httpd.Config{
 			MaxRequests: g.cfg.MaxRequests, StallTimeout: g.cfg.StallTimeout, Grace: g.cfg.Grace, TLS: g.forwarding.Start(conf),
 		}, port.Handler(ctx), log)
+		g.servers = append(g.servers, server)
 		seen.track(server.Active)
 		group.Go("S3 API", func(ctx context.Context) error { return server.Serve(ctx, ln) })
 		g.addr = ln.Addr()
@@ -387,16 +397,6 @@ func (g *Gateway) listen(ctx context.Context) (ln net.Listener, conf *tls.Config
 		return nil, nil, fmt.Errorf("HANGAR_S3_ADDR: %w", err)
 	}
 	return ln, conf, nil
-}
-
-// Drain has /health say that this gateway is about to stop, and returns once
-// load balancers have had time to notice. Requests are served all the while.
-func (g *Gateway) Drain(ctx context.Context) error {
-	g.deps.Telemetry.Health.Register("s3", func(context.Context) error { return errors.New("about to stop") })
-	if g.cfg.Drain > 0 {
-		g.deps.Telemetry.Logger.InfoContext(ctx, "about to stop: draining traffic from load balancers", "for", g.cfg.Drain)
-	}
-	return patience.Sleep(ctx, g.cfg.Drain)
 }
 
 func (c *Config) newSpool(log *slog.Logger) *spool.Dir {

@@ -31,7 +31,7 @@ func (g *Gateway) manageCertificates(ctx context.Context, group *lifecycle.Group
 	}
 
 	m := acmecert.New(acmecert.Options{
-		Config: g.cfg.ACME, Rows: g.deps.Rows, Keys: g.keys, Methods: methods, Log: t.Logger, Now: g.deps.Now,
+		Config: g.cfg.ACME, Rows: g.deps.Rows, Keys: g.keys, Methods: methods, ExportDir: g.cfg.ACMEExport, Log: t.Logger, Now: g.deps.Now,
 		Standby: func() bool { return g.deps.View().Cluster.InStandby() },
 	})
 	if challenges != nil {

@@ -32,6 +32,7 @@ func (g *Gateway) serveK2V(ctx context.Context, group *lifecycle.Group, conf *tl
 		MaxRequests: g.cfg.K2VRequests, MaxParked: g.cfg.K2VPolls, Methods: []string{k2v.MethodSearch},
 		StallTimeout: g.cfg.StallTimeout, Grace: g.cfg.Grace, TLS: conf,
 	}, api, t.Logger)
+	g.servers = append(g.servers, server)
 	seen.track(server.Active)
 	seen.trackPolls(server.Parked)
 	group.Defer("K2V metrics", func(context.Context) error { seen.unregister(); return nil })

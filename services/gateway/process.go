@@ -78,7 +78,14 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
 		if err := p.Announce(g, id); err != nil {
 			return err
 		}
-		g.Defer("drain", gw.Drain)
+		p.Telemetry.Health.Register("nats", gw.natsCheck(p.Conn.NATS().IsConnected))
+		g.Go("drain", func(ctx context.Context) error { // Defer would allow only 30 seconds
+			<-ctx.Done()
+			if g.Context().Err() == nil {
+				return nil // a part has failed, so transfers may never finish
+			}
+			return gw.Drain(context.WithoutCancel(ctx))
+		})
 		return nil
 	})
 }

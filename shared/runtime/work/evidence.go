@@ -61,10 +61,12 @@ var effects = map[string]effect{
 
 	// The harmless jobs of gateways.
 	"long-reads":          harmless,
+	"proxy-certificate":   harmless,
 	"replication":         harmless,
 	"replication-targets": harmless,
 
 	// The harmless jobs of admin processes.
+	"admin-token":        harmless,
 	"alerts":             harmless,
 	"audit-retention":    harmless, // a merge omits logs
 	"control-recovery":   harmless,
