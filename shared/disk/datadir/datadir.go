@@ -91,6 +91,15 @@ func OpenUpTo(path, service, content string, format, newest int) (object.NodeID,
 	return id, fault.Wrap(fault.Denied, err, "cannot write in %s", path)
 }
 
+// Present returns an error if a directory that Open has accepted is gone or unreadable. A process can
+// go on with its open files then, and notices nothing by itself.
+func Present(path string) error {
+	if _, err := os.Stat(filepath.Join(path, idFile)); err != nil {
+		return fmt.Errorf("the data directory is gone: %w; if its disk was replaced, restart this node", err)
+	}
+	return nil
+}
+
 // Restore makes a directory with the content of a node that node, durably. It must
 // have no id. Errors: AlreadyExists, Denied.
 func Restore(path, service string, format int, node object.NodeID) error {

@@ -2,6 +2,7 @@ package process
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"runtime"
@@ -13,6 +14,8 @@ import (
 	"hangar.example/hangar.git/internal/freespace"
 	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/disk/datadir"
+	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 // Disk measures the file system that holds dir.
@@ -41,6 +44,20 @@ func Disk(dir string) (d nodeapi.Disk, err error) {
 		d.Devices = strings.TrimSpace(d.Devices + " " + machine + "/" + device)
 	}
 	return d, nil
+}
+
+// DiskCheck names the health check that fails if the disk of a process is dead, but not if it is full.
+// The Compose cluster restarts the containers that fail it, so that they mount the disk's replacement.
+const DiskCheck = "disk"
+
+func (id Identity) checkDisk(context.Context) error {
+	if err := datadir.Present(id.DataDir); err != nil {
+		return err
+	}
+	if err := id.Failing(); !fault.Is(err, fault.StorageFull) {
+		return err
+	}
+	return nil
 }
 
 // measureDisk measures the disk that holds the data directory.

@@ -350,6 +350,9 @@ func (p *Process) Announce(g *lifecycle.Group, id Identity) error {
 		p.appeared = nil
 	}
 	g.Go("feature level", func(ctx context.Context) error { return FollowLevel(ctx, p.Mirror) })
+	if id.Failing != nil {
+		p.Telemetry.Health.Register(DiskCheck, id.checkDisk)
+	}
 	switch rings := (Rings{p.Mirror}); id.Node.Service {
 	case "meta":
 		p.Telemetry.Health.RegisterStrict("replica", p.replicaCheck(rings.Ring))

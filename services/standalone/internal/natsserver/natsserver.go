@@ -126,6 +126,7 @@ func Run(ctx context.Context, dir, listen, version string) error {
 		}
 		s.Register(t.Registry)
 		t.Health.Register("ready", s.Healthy)
+		t.Health.Register(process.DiskCheck, func(context.Context) error { return s.Gone() })
 		self := process.Describe(nodeapi.ServiceNATS, version, "", object.NewNodeID())
 		if self.Dir, err = filepath.Abs(dir); err != nil {
 			return err
