@@ -78,8 +78,19 @@ const openTimeout = time.Minute
 
 // RunProcess runs an admin service as a process of its own, connected to the
 // cluster's NATS servers, until ctx ends. It creates the cluster when there is
-// none.
-func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended error) {
+// none. It starts over when the file of its admin token changes.
+func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
+	for {
+		err := c.run(ctx, version)
+		replaced, ok := errors.AsType[*tokenReplacedError](err)
+		if !ok {
+			return err
+		}
+		c.Admin.Token = replaced.token
+	}
+}
+
+func (c *ProcessConfig) run(ctx context.Context, version string) (ended error) {
 	defer func() { ended = datadir.Explain(c.DataDir, ended) }()
 	if c.DataDir != "" {
 		if err := os.MkdirAll(c.DataDir, 0o700); err != nil {
@@ -93,6 +104,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		if err != nil {
 			return err
 		}
+		watchTokenFile(g, p.Telemetry, c.Admin)
 		if c.Process.NATS.CA != "" {
 			p.Telemetry.Registry.MustRegister(certificate.PeerExpiry("HANGAR_NATS_URL", p.Conn.NATS().TLSConnectionState))
 		}

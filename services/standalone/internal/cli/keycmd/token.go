@@ -179,15 +179,16 @@ func tokenRotate(c *command.CLI) *cobra.Command {
 	return c.Dangerous(&cobra.Command{
 		Use: "rotate --data DIR", Short: "Replace the admin token of a server's or cluster's configuration", Args: cobra.NoArgs,
 		Long: `Store a new admin token in the data directory of a server, or in the secrets
-directory of a cluster. Then restart the server, or every admin process. From then on
-the old token is refused, and so are its console sessions, sign-in links and share
-links. Tokens and keys that it has created stay valid: review hangar audit.`,
+directory of a cluster. Then restart the server; admin processes follow their token file
+within seconds. From then on the old token is refused, and so are its console sessions,
+sign-in links and share links. Tokens and keys that it has created stay valid:
+review hangar audit.`,
 		Example: "  hangar admin-token rotate --data ./data\n  hangar admin-token rotate --data ./secrets",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if c.Dir() == "" {
 				return command.UsageError(errors.New("specify the data directory of a server, or the secrets directory of a cluster: hangar admin-token rotate --data DIR"))
 			}
-			if err := c.Confirm(cmd, "Replace the admin token? Commands that read it from this directory fail until you restart."); err != nil {
+			if err := c.Confirm(cmd, "Replace the admin token? A server needs a restart before commands work again."); err != nil {
 				return err
 			}
 			if err := datadir.RotateAdminToken(c.Dir()); err != nil {
@@ -197,7 +198,7 @@ links. Tokens and keys that it has created stay valid: review hangar audit.`,
 			file := filepath.Join(c.Dir(), datadir.AccessFile)
 			return c.Print(cmd, map[string]string{"file": file}, func(p *terminal.Page) {
 				p.Line("The new admin token is in " + file + ".")
-				p.Line("The old one works until you restart the server, or every admin process of the cluster.")
+				p.Line("A server accepts the old one until you restart it. Admin processes that read this directory change within seconds.")
 			})
 		},
 	})
