@@ -54,8 +54,9 @@ type Field struct {
 // CommandLine are the settings of the hangar command line. Services are started
 // from shells that have them for it, so Parse knows them everywhere.
 type CommandLine struct {
-	AdminEndpoint string `env:"HANGAR_ADMIN_ENDPOINT" desc:"Address of the Admin API that the command line talks to, such as http://127.0.0.1:3903"`
+	AdminEndpoint string `env:"HANGAR_ADMIN_ENDPOINT" desc:"Address of the Admin API that the command line talks to, such as http://127.0.0.1:3903. With several, comma separated, it fails over between them"`
 	AdminToken    string `env:"HANGAR_ADMIN_TOKEN" file:"true" desc:"Admin token that the command line presents"`
+	DataDir       string `env:"HANGAR_CLI_DATA_DIR" desc:"Default of --data. The Compose cluster sets it for its command line"`
 	DataLink      string `env:"HANGAR_DATA_LINK" desc:"Path of a symbolic link that hangar minio server points at its data directory, and that the command line follows without --data. The image hangar-minio sets it"`
 	HostDataDir   string `env:"HANGAR_HOST_DATA_DIR" desc:"For a command line in a container: the path of --data on the host, absolute or relative to PWD. hangar key env and hangar console then print the host's paths and addresses"`
 	K2VEndpoint   string `env:"HANGAR_K2V_ENDPOINT" desc:"Address of the K2V API that hangar k2v talks to, such as http://127.0.0.1:3904; the key is that of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"`

@@ -17,11 +17,16 @@ import (
 // Access is how to reach a cluster.
 type Access struct {
 	Endpoint, Token string
+	// Fallbacks are the addresses of further admin processes, comma separated. Find moves them here from
+	// a list in Endpoint.
+	Fallbacks string
 	// CA is a file with the certificate that the endpoint's is signed by; empty:
 	// one that the system trusts.
 	CA string
 	// Certificate is a file with the only certificate to accept, unless there is a CA.
 	Certificate string
+
+	tokenFromFile bool // of HANGAR_ADMIN_TOKEN_FILE, which may change
 }
 
 const (
@@ -67,6 +72,7 @@ func Find(g Given, environ []string) (Access, error) {
 	}
 	a := g.Access
 	a.Endpoint = cmp.Or(a.Endpoint, env.AdminEndpoint)
+	a.tokenFromFile = a.Token == "" && slices.ContainsFunc(environ, func(e string) bool { return strings.HasPrefix(e, "HANGAR_ADMIN_TOKEN_FILE=") })
 	a.Token = cmp.Or(a.Token, env.AdminToken)
 	dir := ""
 	if g.Dir != "" || a.Endpoint == "" && a.Token == "" {
@@ -87,16 +93,14 @@ func Find(g Given, environ []string) (Access, error) {
 		}
 		if a.Endpoint == "" {
 			a.Endpoint, a.Certificate = kept.AdminEndpoint, kept.Certificate
+			a.Fallbacks = kept.AdminFallbacks
 		}
 		a.Token = cmp.Or(a.Token, kept.AdminToken)
 		if a.CA == "" && kept.CA != "" {
 			a.CA = filepath.Join(dir, kept.CA)
 		}
 	}
-	a.Endpoint = cmp.Or(a.Endpoint, DefaultEndpoint)
-	if !strings.Contains(a.Endpoint, "://") {
-		a.Endpoint = "http://" + a.Endpoint
-	}
+	a.Endpoint, a.Fallbacks = splitEndpoints(a.Endpoint + "," + a.Fallbacks)
 	if a.Token == "" {
 		return a, &Error{Status: 401, Message: fmt.Sprintf("no admin token: pass --token, set HANGAR_ADMIN_TOKEN or HANGAR_ADMIN_TOKEN_FILE, or name the data directory of a server on this machine with --data (it holds %s)", filepath.Join("DIR", datadir.AccessFile))}
 	}

@@ -14,8 +14,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"hangar.example/hangar.git/internal/charset"
@@ -27,6 +29,9 @@ import (
 type Client struct {
 	Access
 	HTTP *http.Client
+
+	// preferred is the index of the endpoint to try first. It moves on when that one does not respond.
+	preferred atomic.Int64
 }
 
 // Client returns the client of the cluster. Its HTTP trusts the certificate in
@@ -36,13 +41,13 @@ func (a Access) Client() (*Client, error) {
 		return a.pinned()
 	}
 	if a.CA == "" {
-		return &Client{a, http.DefaultClient}, nil
+		return &Client{Access: a, HTTP: http.DefaultClient}, nil
 	}
 	h, err := Trusting(a.CA)
 	if err != nil {
 		return nil, err
 	}
-	return &Client{a, h}, nil
+	return &Client{Access: a, HTTP: h}, nil
 }
 
 // Trusting returns an HTTP client that trusts only the certificates in a PEM file.
@@ -77,7 +82,7 @@ func (a Access) pinned() (*Client, error) {
 		}
 		return nil
 	}}
-	return &Client{a, &http.Client{Transport: t}}, nil
+	return &Client{Access: a, HTTP: &http.Client{Transport: t}}, nil
 }
 
 // Request is one call of an operation.
@@ -138,23 +143,27 @@ func (c *Client) Call(parent context.Context, r Request) (Answer, error) {
 	return Answer{JSON: body, Late: header.Get(barrierHeader) == "timeout"}, nil
 }
 
-// Raw is Call for operations that answer no JSON: it returns the answer as it was
-// sent.
-func (c *Client) Raw(parent context.Context, r Request) ([]byte, http.Header, error) {
+// send calls an operation at one endpoint.
+func (c *Client) send(parent context.Context, endpoint string, r Request) ([]byte, http.Header, error) {
 	ctx, cancel := context.WithTimeout(parent, callTimeout)
 	defer cancel()
-	req, err := c.request(ctx, r)
+	var connecting atomic.Bool // nothing is sent before the TLS handshake has finished
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { connecting.Store(true) },
+		GotConn: func(httptrace.GotConnInfo) { connecting.Store(false) },
+	})
+	req, err := c.request(ctx, endpoint, r)
 	if err != nil {
 		return nil, nil, err
 	}
 	resp, err := c.HTTP.Do(req)
 	if err != nil {
-		return nil, nil, c.unanswered(parent, r, err)
+		return nil, nil, unanswered(parent, endpoint, r, !connecting.Load(), err)
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	if err != nil {
-		return nil, nil, c.unanswered(parent, r, err)
+		return nil, nil, unanswered(parent, endpoint, r, !connecting.Load(), err)
 	}
 	if len(body) > maxAnswer {
 		return nil, nil, fmt.Errorf("%s: the response is larger than %d bytes", r.Operation, maxAnswer)
@@ -165,7 +174,7 @@ func (c *Client) Raw(parent context.Context, r Request) ([]byte, http.Header, er
 	return body, resp.Header, nil
 }
 
-func (c *Client) request(ctx context.Context, r Request) (*http.Request, error) {
+func (c *Client) request(ctx context.Context, endpoint string, r Request) (*http.Request, error) {
 	var body io.Reader
 	kind := "application/json"
 	if raw, ok := r.Body.([]byte); ok {
@@ -177,15 +186,15 @@ func (c *Client) request(ctx context.Context, r Request) (*http.Request, error) 
 		}
 		body = bytes.NewReader(b)
 	}
-	address := strings.TrimSuffix(c.Endpoint, "/") + "/v2/" + url.PathEscape(r.Operation)
+	address := strings.TrimSuffix(endpoint, "/") + "/v2/" + url.PathEscape(r.Operation)
 	if len(r.Query) > 0 {
 		address += "?" + r.Query.Encode()
 	}
 	req, err := http.NewRequestWithContext(ctx, r.Method, address, body)
 	if err != nil {
-		return nil, &Error{Operation: r.Operation, Message: fmt.Sprintf("%q is not a valid Admin API address", c.Endpoint)}
+		return nil, &Error{Operation: r.Operation, Message: fmt.Sprintf("%q is not a valid Admin API address", endpoint)}
 	}
-	req.Header.Set("Authorization", "Bearer "+c.Token)
+	req.Header.Set("Authorization", "Bearer "+c.token())
 	if body != nil {
 		req.Header.Set("Content-Type", kind)
 	}

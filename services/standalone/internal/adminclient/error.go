@@ -25,6 +25,8 @@ type Error struct {
 	Code string
 	// Message says what is wrong.
 	Message string
+
+	mayHaveApplied bool // a change was sent, and got no response
 }
 
 // Error implements error.
@@ -79,18 +81,20 @@ func failure(op string, status int, body []byte) *Error {
 }
 
 // unanswered says why there is no answer, and what may have happened.
-func (c *Client) unanswered(ctx context.Context, r Request, err error) error {
+func unanswered(ctx context.Context, endpoint string, r Request, connected bool, err error) error {
 	e := &Error{Operation: r.Operation}
 	dial, ok := errors.AsType[*net.OpError](err)
-	switch sent := !ok || dial.Op != "dial"; {
+	sent := connected && (!ok || dial.Op != "dial")
+	switch {
 	case sent && r.Method == http.MethodPost:
-		e.Message = fmt.Sprintf("no response from the Admin API at %s: %v; the request may have taken effect: check before you repeat it", c.Endpoint, cause(err))
+		e.mayHaveApplied = true
+		e.Message = fmt.Sprintf("no response from the Admin API at %s: %v; the request may have taken effect: check before you repeat it", endpoint, cause(err))
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case neterr.IsConnRefused(err):
-		e.Message = fmt.Sprintf("nothing listens at %s, where the Admin API should be: is the server running?", c.Endpoint)
+		e.Message = fmt.Sprintf("nothing listens at %s, where the Admin API should be: is the server running?", endpoint)
 	default:
-		e.Message = fmt.Sprintf("cannot reach the Admin API at %s: %v", c.Endpoint, cause(err))
+		e.Message = fmt.Sprintf("cannot reach the Admin API at %s: %v", endpoint, cause(err))
 	}
 	return e
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -27,8 +28,20 @@ certificates and passwords before it starts, and a layout once it runs. The
 commands can be repeated: they keep existing secrets and an existing layout.`,
 		Example: "  hangar init secrets --data ./secrets --host s3.example.org\n  hangar init cluster --data ./secrets --meta 3 --blocks 3",
 	}
-	cmd.AddCommand(initSecretsCommand(c), initClusterCommand(c), initRenewCommand(c))
+	cmd.AddCommand(initSecretsCommand(c), initClusterCommand(c), initRenewCommand(c), initIdleCommand())
 	return cmd
+}
+
+// initIdleCommand keeps a container running, so that commands can be executed in it.
+func initIdleCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "idle", Args: cobra.NoArgs, Hidden: true, Short: "Wait for a signal, as the main process of a container",
+		Example: "  hangar init idle",
+		Run: func(cmd *cobra.Command, _ []string) {
+			cmd.PrintErrln("This container waits for commands, such as: docker compose exec cli hangar status")
+			<-cmd.Context().Done()
+		},
+	}
 }
 
 func initSecretsCommand(c *command.CLI) *cobra.Command {
@@ -72,7 +85,7 @@ directory: NAME-nats and so on.`,
 	cmd.Flags().StringVar(&inKubernetes, "kubernetes", "", "store them in Kubernetes Secrets with this name prefix, instead of in --data")
 	cmd.Flags().StringVar(&o.S3Endpoint, "s3", "", "URL of the S3 endpoint to show to users (default: unchanged, initially https://127.0.0.1:3900)")
 	cmd.Flags().StringVar(&o.K2VEndpoint, "k2v", "", "URL of the K2V API, for the command line (default: unchanged, initially https://127.0.0.1:3904)")
-	cmd.Flags().StringVar(&o.AdminEndpoint, "admin", "", "URL of the Admin API, for the command line (default: unchanged, initially https://127.0.0.1:3903)")
+	cmd.Flags().StringVar(&o.AdminEndpoint, "admin", "", "URL of the Admin API, or several with commas, for the command line (default: unchanged, initially https://127.0.0.1:3903)")
 	cmd.Flags().StringVar(&o.Region, "region", "", "region of the cluster, for clients (default: unchanged, initially hangar)")
 	cmd.Flags().BoolVar(&o.Renew, "renew", false, "reissue all certificates now")
 	cmd.Flags().StringSliceVar(&o.NewPasswords, "new-password", nil, "rotate the NATS password of gateway, meta, blocks or admin; the old password stays valid for a day")
@@ -111,7 +124,7 @@ print how to connect. An existing layout is not changed.`,
 			if err != nil {
 				return err
 			}
-			if err := birth.Poll(ctx, func() error { return serves(ctx, api.HTTP, cmp.Or(s3, a.S3Endpoint)) }); err != nil {
+			if err := birth.Poll(ctx, func() error { return serves(ctx, cmp.Or(s3, a.S3Endpoint)) }); err != nil {
 				return fmt.Errorf("the S3 endpoint: %w", err)
 			}
 			if quiet {
@@ -142,8 +155,11 @@ print how to connect. An existing layout is not changed.`,
 	return cmd
 }
 
-// serves returns nil once an S3 endpoint has an answer, if only a refusal.
-func serves(ctx context.Context, client *http.Client, endpoint string) error {
+// serves returns nil once an S3 endpoint has an answer, if only a refusal. It sends no
+// credentials and accepts any certificate, because the operator's own names no internal address.
+func serves(ctx context.Context, endpoint string) error {
+	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true} //nolint:gosec // see above
+	client := &http.Client{Transport: transport}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint, nil)
 	if err != nil {
 		return err

@@ -29,6 +29,8 @@ type Access struct {
 	Bucket        string `json:"bucket,omitempty"`
 	AdminEndpoint string `json:"adminEndpoint"`
 	AdminToken    string `json:"adminToken"`
+	// AdminFallbacks are the addresses of further admin processes, comma separated.
+	AdminFallbacks string `json:"adminFallbacks,omitempty"`
 	// ReplacedAdminToken is the SHA-256 of the token that RotateAdminToken has replaced, until the
 	// server's next start.
 	ReplacedAdminToken string `json:"replacedAdminToken,omitempty"`

@@ -45,7 +45,8 @@ type Options struct {
 	// NATSHosts are further names of the NATS servers.
 	NATSHosts []string
 	// S3Endpoint, K2VEndpoint and AdminEndpoint are the URLs at which the cluster
-	// is reached; empty ones stay as they are, at first those of this machine.
+	// is reached; empty ones stay as they are, at first those of this machine. AdminEndpoint
+	// may be a comma-separated list.
 	S3Endpoint, K2VEndpoint, AdminEndpoint string
 	// Region is recorded in credentials.json, unless it is empty.
 	Region string
@@ -249,7 +250,10 @@ func (m *maker) access() error {
 	a.Region = cmp.Or(m.Region, a.Region)
 	a.S3Endpoint = cmp.Or(dialable(m.S3Endpoint), a.S3Endpoint, "https://127.0.0.1:3900")
 	a.K2VEndpoint = cmp.Or(dialable(m.K2VEndpoint), a.K2VEndpoint, "https://127.0.0.1:3904")
-	a.AdminEndpoint = cmp.Or(dialable(m.AdminEndpoint), a.AdminEndpoint, "https://127.0.0.1:3903")
+	if m.AdminEndpoint != "" {
+		a.AdminEndpoint, a.AdminFallbacks, _ = strings.Cut(dialable(m.AdminEndpoint), ",")
+	}
+	a.AdminEndpoint = cmp.Or(a.AdminEndpoint, "https://127.0.0.1:3903")
 	return datadir.WriteAccess(m.Dir, a)
 }
 

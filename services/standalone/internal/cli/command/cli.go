@@ -28,10 +28,10 @@ type CLI struct {
 func New(root *cobra.Command) *CLI {
 	c := &CLI{}
 	f := root.PersistentFlags()
-	f.StringVar(&c.given.Endpoint, "endpoint", "", "Admin API address (default from HANGAR_ADMIN_ENDPOINT, else http://127.0.0.1:3903)")
+	f.StringVar(&c.given.Endpoint, "endpoint", "", "Admin API address, or several with commas for failover (default from HANGAR_ADMIN_ENDPOINT, else http://127.0.0.1:3903)")
 	f.StringVar(&c.given.Token, "token", "", "admin token (default from HANGAR_ADMIN_TOKEN, else from --data)")
 	f.StringVar(&c.given.CA, "ca", "", "file with the CA certificate of the Admin API (default from --data, else the system's CAs)")
-	f.StringVar(&c.given.Dir, "data", "", "data directory of a server on this machine (client commands default to ./data)")
+	f.StringVar(&c.given.Dir, "data", os.Getenv("HANGAR_CLI_DATA_DIR"), "data directory of a server on this machine (client commands default to ./data)")
 	f.BoolVar(&c.json, "json", false, "print the Admin API's JSON instead of a table")
 	f.BoolVar(&c.noColor, "no-color", false, "no colour, also on a terminal")
 	return c

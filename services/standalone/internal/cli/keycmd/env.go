@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -75,6 +76,10 @@ func balancerUsesCA(dir string, kept datadir.Access, endpoint string) bool {
 	u, err := url.Parse(endpoint)
 	if err != nil || !strings.HasSuffix(kept.S3Endpoint, ":"+cmp.Or(u.Port(), "443")) {
 		return false
+	}
+
+	if slices.Contains(strings.Split(os.Getenv("HANGAR_TLS_DOMAIN"), ","), u.Hostname()) {
+		return false // the balancer prefers a certificate from Let's Encrypt
 	}
 
 	file := filepath.Join(dir, "balancer", "tls.pem")
