@@ -19,8 +19,8 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// nominalCapacity of every node: where all are alike only the ratios matter.
-const nominalCapacity = 1 << 40
+// NominalCapacity is the default capacity of every node: where all are alike only the ratios matter.
+const NominalCapacity = 1 << 40
 
 // callTimeout bounds one call: the processes are still starting.
 const callTimeout = 20 * time.Second
@@ -68,9 +68,9 @@ func Make(ctx context.Context, c Cluster) (made Made, err error) {
 	for _, n := range s.Nodes {
 		switch {
 		case s.LayoutVersion == 0 && c.OfDisks:
-			in.Nodes = append(in.Nodes, adminv2.FirstRole{ID: n.ID, Zone: n.Zone, Capacity: diskOf(n)})
+			in.Nodes = append(in.Nodes, adminv2.FirstRole{ID: n.ID, Zone: n.Zone, Capacity: DiskSize(n)})
 		case s.LayoutVersion == 0:
-			in.Nodes = append(in.Nodes, adminv2.FirstRole{ID: n.ID, Zone: n.Zone, Capacity: cmp.Or(c.Capacity, nominalCapacity)})
+			in.Nodes = append(in.Nodes, adminv2.FirstRole{ID: n.ID, Zone: n.Zone, Capacity: cmp.Or(c.Capacity, NominalCapacity)})
 		case n.Role == nil:
 			made.Idle = append(made.Idle, n.ID)
 		}
@@ -107,8 +107,8 @@ func Poll(ctx context.Context, f func() error) error {
 	})
 }
 
-// diskOf is the size of the disk that a node keeps its data on; 0: not known yet.
-func diskOf(n adminv2.NodeStatus) int64 {
+// DiskSize is the size of the disk that a node keeps its data on; 0: not known yet.
+func DiskSize(n adminv2.NodeStatus) int64 {
 	if p := cmp.Or(n.DataPartition, n.MetadataPartition); p != nil {
 		return p.Total
 	}
@@ -128,7 +128,7 @@ func (c Cluster) reported(ctx context.Context) (s adminv2.ClusterStatus, err err
 			case !stores(n) || !n.IsUp:
 			case n.Zone == "":
 				return s, fmt.Errorf("%s node %s has no zone: set HANGAR_ZONE", n.Service, n.ID)
-			case c.OfDisks && diskOf(n) == 0:
+			case c.OfDisks && DiskSize(n) == 0:
 				return s, fmt.Errorf("%s node %s has not reported its disk size yet", n.Service, n.ID)
 			}
 		}

@@ -10,13 +10,14 @@ import (
 
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/birth"
 	"hangar.example/hangar.git/services/standalone/internal/cli/command"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// resize names the hosts whose storage nodes join or leave the layout.
-type resize struct{ add, remove []string }
+// resize names the hosts whose storage nodes join or leave the layout, or get the capacity of their disk.
+type resize struct{ add, remove, fit []string }
 
 func layoutResize(c *command.CLI) *cobra.Command {
 	var r resize
@@ -24,13 +25,17 @@ func layoutResize(c *command.CLI) *cobra.Command {
 		Use: "resize", Short: "Add and decommission storage nodes by host name, in one step", Args: cobra.NoArgs,
 		Long: `Add and remove the storage nodes of the named hosts, and wait until the removed nodes
 can be switched off. An added node gets the zone that it reports, and the median
-capacity of its service. Repeat the command to resume after an interruption.`,
-		Example: "  hangar layout resize --add blocks-4 --remove meta-4",
+capacity of its service. Repeat the command to resume after an interruption.
+
+--fit sets the capacity of a host's nodes to the size of their disks. Capacities are
+ratios, so it also fits every node that still has the nominal 1 TiB of a first layout.`,
+		Example: "  hangar layout resize --add blocks-4 --remove meta-4\n  hangar layout resize --fit blocks-2",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return r.run(c, cmd) },
 	}
 	cmd.Flags().StringSliceVar(&r.add, "add", nil, "host whose nodes get a role (repeatable)")
 	cmd.Flags().StringSliceVar(&r.remove, "remove", nil, "host whose nodes are decommissioned (repeatable)")
-	cmd.MarkFlagsOneRequired("add", "remove")
+	cmd.Flags().StringSliceVar(&r.fit, "fit", nil, "host whose nodes get the capacity of their disks (repeatable)")
+	cmd.MarkFlagsOneRequired("add", "remove", "fit")
 	return c.Dangerous(cmd)
 }
 
@@ -85,20 +90,40 @@ func (r resize) plan(nodes []adminv2.NodeStatus) (changes []adminv2.RoleChange, 
 			return nil, false, fmt.Errorf("node %s is down: start it, or decommission it with hangar layout remove", command.ShortID(n.ID))
 		case slices.Contains(r.add, host) && n.IsUp && n.Role == nil:
 			capacity := medianCapacity(nodes, n.Service)
+			if slices.Contains(r.fit, host) {
+				capacity = birth.DiskSize(n)
+			}
 			if capacity == 0 || n.Zone == "" {
 				return nil, false, fmt.Errorf("the zone or capacity of %s is unknown: use hangar layout assign", host)
 			}
 			changes = append(changes, adminv2.RoleChange{ID: n.ID, Zone: &n.Zone, Capacity: &capacity, Tags: []string{}})
+		case r.needsFitting(n):
+			size := birth.DiskSize(n)
+			if size == 0 {
+				return nil, false, fmt.Errorf("the disk size of %s is unknown: use hangar layout assign", host)
+			}
+			changes = append(changes, adminv2.RoleChange{ID: n.ID, Zone: &n.Role.Zone, Capacity: &size, Tags: append([]string{}, n.Role.Tags...)})
 		}
 	}
 
 	// A misspelt host must not look decommissioned.
-	for _, host := range slices.Concat(r.add, r.remove) {
+	for _, host := range slices.Concat(r.add, r.remove, r.fit) {
 		if up, known := running[host]; !known || !up && slices.Contains(r.add, host) {
 			return nil, false, fmt.Errorf("no storage node runs on %q: see hangar status", host)
 		}
 	}
 	return changes, draining, nil
+}
+
+// needsFitting tolerates one per cent, because the size of a pooled file system varies with its use.
+func (r resize) needsFitting(n adminv2.NodeStatus) bool {
+	if len(r.fit) == 0 || n.Role == nil || n.Role.Capacity == nil || n.Role.Witness {
+		return false
+	}
+
+	capacity, size := *n.Role.Capacity, birth.DiskSize(n)
+	selected := slices.Contains(r.fit, text(n.Hostname)) || capacity == birth.NominalCapacity
+	return selected && max(capacity-size, size-capacity) > size/100
 }
 
 // medianCapacity returns 0 if the service has no node in the layout.
