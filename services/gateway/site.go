@@ -40,6 +40,7 @@ func (g *Gateway) serveSites(ctx context.Context, group *lifecycle.Group, conf *
 	seen := newMetrics(t.Registry, "web")
 	sites := site.New(site.Options{Options: g.apiOptions(seen), Objects: objects, RootDomain: g.cfg.WebRootDomain})
 	server := httpd.New(httpd.Config{MaxRequests: g.cfg.MaxRequests, StallTimeout: g.cfg.StallTimeout, Grace: g.cfg.Grace, TLS: conf}, sites, t.Logger)
+	g.servers = append(g.servers, server)
 	seen.track(server.Active)
 	group.Defer("metrics of sites", func(context.Context) error { seen.unregister(); return nil })
 	group.Go("sites", func(ctx context.Context) error { return server.Serve(ctx, ln) })
