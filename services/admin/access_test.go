@@ -15,6 +15,9 @@ func walkAccess(t *testing.T, do doing) {
 	do(200, "ListBucketAccess", "?bucket=analyzed", nil)
 	do(404, "ListBucketAccess", "?bucket=missing", nil)
 	do(200, "ListDenials", "", nil)
+	do(200, "ListRequests", "?kind=deleted&bucket=analyzed", nil)
+	do(400, "ListRequests", "?kind=odd", nil)
+	do(200, "WatchRequests", "", nil)
 	do(200, "GetKeyInfo", "?access=true&id="+key, nil)
 
 	for _, query := range []string{"", "?folderPolicy=true"} {

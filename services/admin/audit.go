@@ -21,6 +21,8 @@ type Audit struct {
 	Days        uint16          `env:"HANGAR_AUDIT_DAYS" envDefault:"400" desc:"Retention of cluster changes in the audit log, in days; 0: until the size limit is reached"`
 	RequestDays uint16          `env:"HANGAR_AUDIT_REQUEST_DAYS" envDefault:"30" desc:"Retention of client requests in the audit log, in days; 0: until the size limit is reached"`
 	Bytes       config.Bytes    `env:"HANGAR_AUDIT_BYTES" envDefault:"1073741824" desc:"Size limit of each audit log (changes and requests) per metadata replica, in bytes or as 1GiB; at least 1MiB. The oldest entries are deleted first"`
+	RecordDays  uint16          `env:"HANGAR_REQUEST_RECORD_DAYS" envDefault:"30" desc:"Retention of failed, denied, slow and deleting requests in the request record, in days; 0: until the size limit is reached"`
+	RecordBytes config.Bytes    `env:"HANGAR_REQUEST_RECORD_BYTES" envDefault:"268435456" desc:"Size limit of the request record per metadata replica, in bytes or as 256MiB; at least 1MiB. Half of it is reserved for deletions"`
 	Proxies     config.Networks `env:"HANGAR_ADMIN_TRUSTED_PROXIES" desc:"Addresses and ranges of the proxies in front of the Admin API, comma separated. The audit log then records the client address from X-Forwarded-For"`
 }
 
@@ -73,10 +75,11 @@ func (s *Service) startAuditJobs(g *lifecycle.Group) {
 	c := s.cfg.Audit
 	k := &auditor.Pruner{
 		Auditor: s.auditor, Days: map[audit.Log]int{audit.Changes: int(c.Days), audit.Requests: int(c.RequestDays)}, Bytes: max(int64(c.Bytes), minAuditBytes),
+		RecordDays: int(c.RecordDays), RecordBytes: max(int64(c.RecordBytes), minAuditBytes),
 		Window: s.cfg.Window, Jobs: s.deps.Jobs, Stored: s.ops.Reports.Stored, Requests: func() (sum int64) {
 			for _, n := range s.ops.Fleet.Cached() {
 				if n.Traffic != nil {
-					sum += n.Traffic.Requests
+					sum += n.Traffic.Requests + n.Traffic.Batched
 				}
 			}
 			return sum

@@ -18,8 +18,8 @@ var readOnlyOperations = strings.Fields(`
 	GetCurrentAdminTokenInfo GetKeyInfo GetNodeInfo GetNodeStatistics GetPersonInfo GetReplicationStatus GetSealStatus
 	GetUsage GetWorkerInfo GetWorkerVariable ListAdminTokens ListAuditEntries ListBlockErrors ListBucketAccess
 	ListBuckets ListBucketsInfo ListDeletedObjects ListDenials ListEventRoutes ListKeys ListKeysInfo ListLostObjects
-	ListMachines ListObjectVersions ListPeople ListPolicies ListReplicationTargets ListRewinds ListWorkers Metrics
-	PlanCluster PreviewClusterLayoutChanges`)
+	ListMachines ListObjectVersions ListPeople ListPolicies ListReplicationTargets ListRequests ListRewinds ListWorkers Metrics
+	PlanCluster PreviewClusterLayoutChanges WatchRequests`)
 
 func TestReadOnlyTokenWithEveryOperation(t *testing.T) {
 	t.Parallel()

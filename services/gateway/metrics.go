@@ -3,7 +3,6 @@ package gateway
 import (
 	"net/http"
 	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -75,7 +74,7 @@ func (m *metrics) unregister() {
 }
 
 // traffic counts the requests and bytes of all APIs.
-type traffic struct{ requests, failed, in, out, timed, timedMicros atomic.Int64 }
+type traffic struct{ requests, failed, in, out, timed, timedMicros, batched atomic.Int64 }
 
 // maxTimedBytes is the body size above which a request's duration measures bandwidth, not latency.
 const maxTimedBytes = 1 << 20
@@ -87,9 +86,9 @@ func (t *traffic) observe(o webapi.Outcome) {
 	}
 	t.in.Add(o.In)
 	t.out.Add(o.Out)
+	t.batched.Add(int64(len(o.About.Batch)))
 
-	waits := strings.HasPrefix(o.Op, "Poll") || strings.HasPrefix(o.Op, "Listen")
-	if !waits && o.In+o.Out <= maxTimedBytes {
+	if !o.Waits() && o.In+o.Out <= maxTimedBytes {
 		t.timed.Add(1)
 		t.timedMicros.Add(max(o.Took.Microseconds(), 0))
 	}
@@ -100,6 +99,6 @@ func (g *Gateway) Traffic() nodeapi.Traffic {
 	t := &g.traffic
 	return nodeapi.Traffic{
 		Requests: t.requests.Load(), Failed: t.failed.Load(), BytesIn: t.in.Load(), BytesOut: t.out.Load(),
-		Timed: t.timed.Load(), TimedMicros: t.timedMicros.Load(),
+		Timed: t.timed.Load(), TimedMicros: t.timedMicros.Load(), Batched: t.batched.Load(),
 	}
 }

@@ -56,7 +56,7 @@ func (g *Gateway) admin(seen *metrics) *minioadmin.API {
 	}
 	return minioadmin.New(minioadmin.Options{
 		Options: g.apiOptions(seen), Management: g.deps.Management, Trace: &g.trace, Refused: func(o *webapi.Outcome) { g.requests.Refused(o) },
-		Denied: func(o *webapi.Outcome) { g.requests.ObserveDenial(o) },
+		Failed: func(o *webapi.Outcome) { g.requests.Record(o) },
 	})
 }
 

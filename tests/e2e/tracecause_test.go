@@ -108,8 +108,35 @@ func TestTraceparentNeedsASecretKey(t *testing.T) {
 		}
 		c.mu.Unlock()
 
+		if signer := root.attrs["aws.auth.account.access_key"]; (signer == harness.AccessKey) != (status != http.StatusForbidden) {
+			t.Errorf("%s: the span has the access key %q, with the status %d", name, signer, status)
+		}
 		if got != tc.want || status != tc.status || (root.attrs["hangar.error_code"] != "") != (status >= 400) {
 			t.Errorf("%s: %d, %s; want %d, %s; span %+v", name, status, got, tc.status, tc.want, root)
+		}
+	}
+}
+
+func TestXRayHeaderContinuesATrace(t *testing.T) {
+	t.Parallel()
+	c := collect(t)
+	s := harness.Start(t, c.env()...)
+	for name, tc := range map[string]struct {
+		secret, fields      string
+		continued, recorded bool
+	}{
+		"sampled":       {harness.SecretKey, ";Parent=" + callerSpan + ";Sampled=1;Lineage=a87bd80c:1", true, false},
+		"not sampled":   {harness.SecretKey, ";Parent=" + callerSpan + ";Sampled=0", false, false},
+		"load balancer": {harness.SecretKey, "", false, true},
+		"wrong secret":  {"wrong", ";Parent=" + callerSpan + ";Sampled=1", false, false},
+	} {
+		caller, _ := newTraceparent("01")
+		xray := fmt.Sprintf("1-%x-%x", caller[:4], caller[4:])
+		_, id := sendSigned(t, "s3", tc.secret, http.MethodPut, s.S3+"/"+harness.Bucket+"/k", nil, "X-Amzn-Trace-Id", "Root="+xray+tc.fields)
+		trace, root := c.awaitRequest(t, id)
+		continued := trace == fmt.Sprintf("%x", caller) && root.parent == callerSpan
+		if recorded := root.attrs["aws.xray.trace_id"] == xray; continued != tc.continued || recorded != tc.recorded {
+			t.Errorf("%s: got continued %t and recorded %t, want %t and %t", name, continued, recorded, tc.continued, tc.recorded)
 		}
 	}
 }

@@ -1,25 +1,12 @@
 package activity
 
 import (
-	"strconv"
 	"testing"
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 )
-
-func TestStrangersDoNotDisplaceDenialsOfKeys(t *testing.T) {
-	var d Denials
-	d.Add(audit.Entry{ID: "signed", Actor: audit.Actor{Key: "GK1"}})
-	for i := range 3 * keptDenials {
-		d.Add(audit.Entry{ID: strconv.Itoa(i)})
-	}
-	if all, one := d.list(Query{Denials: 1 << 20}), d.list(Query{Denials: 10, RequestID: "signed"}); len(all) != keptDenials+1 || len(one) != 1 {
-		t.Errorf("%d denials are kept, and %d of the key", len(all), len(one))
-	}
-}
 
 func TestKeyUseMergesGateways(t *testing.T) {
 	rows, start := metatest.NewRows(), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

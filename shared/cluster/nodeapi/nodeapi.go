@@ -139,6 +139,8 @@ type Traffic struct {
 	// Timed counts the small requests whose latency is measured, and TimedMicros sums their durations.
 	Timed       int64 `json:"timed,omitempty"`
 	TimedMicros int64 `json:"timedMicros,omitempty"`
+	// Batched counts the objects of batch requests, each of which may grow the logs.
+	Batched int64 `json:"batched,omitempty"`
 }
 
 // Directory is one of the directories in which a node keeps data.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -43,7 +44,8 @@ type Entry struct {
 	Objects  []Object `json:"objects,omitempty"`
 	// Source is the source of a copy, as BUCKET/KEY.
 	Source string `json:"source,omitempty"`
-	// Input holds the parameters and the body of an Admin API call.
+	// Input holds the parameters and the body of an Admin API call. In the request record, it holds
+	// a few parameters and headers.
 	Input   any      `json:"input,omitempty"`
 	Changes []Change `json:"changes,omitempty"`
 
@@ -57,6 +59,19 @@ type Entry struct {
 	Reason string `json:"reason,omitempty"`
 	// Lost is the number of missing entries, in an OperationLost entry.
 	Lost int64 `json:"lost,omitempty"`
+
+	// Only the request record has the following fields. Kinds are the reasons for recording the
+	// request, such as KindSlow.
+	Kinds []string `json:"kinds,omitempty"`
+	// Message is the error message that the client got. Cause is the internal error of a server
+	// error or an aborted response, and FailedNodes are the nodes behind it.
+	Message     string   `json:"message,omitempty"`
+	Cause       string   `json:"cause,omitempty"`
+	FailedNodes []string `json:"failedNodes,omitempty"`
+	// Gateway is the host name of the gateway.
+	Gateway string  `json:"gateway,omitempty"`
+	TraceID string  `json:"traceId,omitempty"`
+	Timing  *Timing `json:"timing,omitempty"`
 }
 
 // Actor identifies the sender of a request.
@@ -117,7 +132,7 @@ type originKey struct{}
 
 // From returns a context that carries the Origin of a request.
 func From(ctx context.Context, o Origin) context.Context {
-	o.Agent = clip(o.Agent)
+	o.Agent = Clip(o.Agent)
 	return context.WithValue(ctx, originKey{}, o)
 }
 
@@ -136,8 +151,8 @@ const (
 	maxText = 1200
 )
 
-// clip truncates a string to maxText bytes, and marks the cut with an ellipsis.
-func clip(text string) string {
+// Clip truncates a string to maxText bytes, and marks the cut with an ellipsis.
+func Clip(text string) string {
 	if len(text) <= maxText {
 		return text
 	}
@@ -148,18 +163,24 @@ func clip(text string) string {
 	return text[:end] + "…"
 }
 
+// Clipped returns the entry with its texts bounded, and with its own list of objects.
+func (e Entry) Clipped() Entry {
+	for _, text := range []*string{&e.Operation, &e.Key, &e.Name, &e.Agent, &e.Bucket, &e.Source, &e.Error, &e.Reason, &e.Subject, &e.Person, &e.Message, &e.Cause} {
+		*text = Clip(*text)
+	}
+	e.Objects = slices.Clone(e.Objects)
+	for i, o := range e.Objects {
+		e.Objects[i] = Object{Clip(o.Key), Clip(o.Version), o.Error}
+	}
+	return e
+}
+
 // lines encodes an entry as one line of JSON, or as several lines if the entry has many objects.
 func (e Entry) lines() (all [][]byte, err error) {
+	e = e.Clipped()
 	e.Time = e.Time.UTC()
-	for _, text := range []*string{&e.Operation, &e.Key, &e.Name, &e.Agent, &e.Bucket, &e.Source, &e.Error, &e.Reason, &e.Subject, &e.Person} {
-		*text = clip(*text)
-	}
-
 	for rest := e.Objects; len(all) == 0 || len(rest) > 0; e.BytesIn, e.BytesOut = 0, 0 {
-		e.Objects = make([]Object, min(len(rest), maxObjects))
-		for i := range e.Objects {
-			e.Objects[i] = Object{clip(rest[i].Key), clip(rest[i].Version), rest[i].Error}
-		}
+		e.Objects = rest[:min(len(rest), maxObjects)]
 		rest = rest[len(e.Objects):]
 		line, err := json.Marshal(&e)
 		if err != nil {
@@ -185,11 +206,22 @@ type Filter struct {
 	Operation string
 	// Failed selects requests that failed entirely, or for at least one object.
 	Failed bool
+	// ID is a request id, and Kind is one of an entry's Kinds.
+	ID, Kind string
+	// Status is an HTTP status such as 503, a class such as 5xx, or an error code.
+	Status string
 }
 
-// selects reports whether an entry matches the filter. It also removes non-matching objects from
+// hasStatus reports whether an entry or one of its objects matches Filter.Status.
+func (e *Entry) hasStatus(want string) bool {
+	status := strconv.Itoa(e.Status)
+	return want == status || strings.EqualFold(want, status[:1]+"xx") || strings.EqualFold(want, e.Error) ||
+		slices.ContainsFunc(e.Objects, func(o Object) bool { return strings.EqualFold(want, o.Error) })
+}
+
+// Selects reports whether an entry matches the filter. It also removes non-matching objects from
 // the entry.
-func (f *Filter) selects(e *Entry) bool {
+func (f *Filter) Selects(e *Entry) bool {
 	switch {
 	case e.Time.Before(f.Since), !f.Until.IsZero() && !e.Time.Before(f.Until):
 		return false
@@ -197,6 +229,9 @@ func (f *Filter) selects(e *Entry) bool {
 		return true
 	case f.Who != "" && f.Who != e.Key && f.Who != e.Parent && f.Who != e.Token && f.Who != e.Name && f.Who != e.Subject && f.Who != e.Person && f.Who != e.Address,
 		f.Bucket != "" && f.Bucket != e.Bucket && (f.BucketID == "" || f.BucketID != e.BucketID) && !strings.HasPrefix(e.Source, f.Bucket+"/"),
+		f.ID != "" && f.ID != e.ID,
+		f.Kind != "" && !slices.Contains(e.Kinds, f.Kind),
+		f.Status != "" && !e.hasStatus(f.Status),
 		!strings.HasPrefix(strings.ToLower(e.Operation), strings.ToLower(f.Operation)):
 		return false
 	}

@@ -18,7 +18,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/outbox"
 )
 
-// Log is one of the two audit logs.
+// Log is one of the two audit logs, or a part of the request record, which has the same format.
 type Log string
 
 // The names of the logs are part of the stored format.
@@ -128,7 +128,16 @@ func (l Log) Page(ctx context.Context, rows metaapi.Rows, key string) ([]Entry, 
 	return entriesOf(row.Value)
 }
 
-func entriesOf(v *metaapi.Value) (all []Entry, err error) {
+func entriesOf(v *metaapi.Value) ([]Entry, error) {
+	lines, err := linesOf(v)
+	if err != nil {
+		return nil, err
+	}
+	return decode(lines, "")
+}
+
+// linesOf decompresses the JSON lines of a page's row, which is nil if the page has been pruned.
+func linesOf(v *metaapi.Value) ([]byte, error) {
 	if v == nil {
 		return nil, nil
 	}
@@ -137,7 +146,15 @@ func entriesOf(v *metaapi.Value) (all []Entry, err error) {
 	}
 
 	lines, err := snappy.Decode(nil, v.Body)
+	return lines, fault.Wrap(fault.Corrupt, err, "a page of the audit log")
+}
+
+// decode parses JSON lines. Given a request id, it skips the lines that cannot match it.
+func decode(lines []byte, id string) (all []Entry, err error) {
 	for line := range bytes.Lines(lines) {
+		if !bytes.Contains(line, []byte(id)) && !bytes.Contains(line, []byte(OperationLost)) {
+			continue
+		}
 		var e Entry
 		d := json.NewDecoder(bytes.NewReader(line))
 		d.UseNumber() // a float64 would round large settings
@@ -187,7 +204,7 @@ func (l Log) Read(ctx context.Context, rows metaapi.Rows, f Filter, after string
 			}
 
 			for i := range entries {
-				if f.selects(&entries[i]) {
+				if f.Selects(&entries[i]) {
 					found = append(found, entries[i])
 				}
 			}

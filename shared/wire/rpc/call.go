@@ -77,13 +77,13 @@ func (c *Conn) Publish(ctx context.Context, subject string, m Message) {
 // anyone counts.
 func (c *Conn) gather(ctx context.Context, t Target, m Message, each func(Answer) bool) error {
 	if !recording(ctx) {
-		return c.ask(ctx, t, m, each)
+		return c.timed(ctx, t, m, each)
 	}
 	ctx, s := span.StartCall(ctx, "ask "+spanName(t.Subject))
 	span.Asked(ctx, max(len(t.Nodes), 1))
 	s.Int("hangar.asked", int64(max(len(t.Nodes), 1)))
 	var answered []object.NodeID
-	err := c.ask(ctx, t, m, func(a Answer) bool {
+	err := c.timed(ctx, t, m, func(a Answer) bool {
 		answered = append(answered, a.From)
 		s.Event("answer", a.From.String(), a.Err)
 		return each(a)
@@ -95,7 +95,7 @@ func (c *Conn) gather(ctx context.Context, t Target, m Message, each func(Answer
 	return err
 }
 
-// ask is gather without its span.
+// ask is gather without its span and its timing.
 func (c *Conn) ask(ctx context.Context, t Target, m Message, each func(Answer) bool) error {
 	if len(m.Head)+len(m.Payload) > MaxMessageBytes {
 		return fault.New(fault.Invalid, "a message of %d bytes is too large", len(m.Head)+len(m.Payload))

@@ -110,10 +110,18 @@ func SetError(ctx context.Context, s trace.Span, err error) {
 		}
 	}
 	s.SetAttributes(attribute.String("error.type", kind.String()))
+	if !Routine(kind) {
+		s.SetStatus(codes.Error, kind.String())
+	}
+}
+
+// Routine reports whether an error of this kind is part of normal operation: see SetError.
+func Routine(kind fault.Kind) bool {
 	switch kind {
 	case fault.Canceled, fault.NotFound, fault.AlreadyExists, fault.NotEmpty, fault.Precondition, fault.OldEpoch:
+		return true
 	default:
-		s.SetStatus(codes.Error, kind.String())
+		return false
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/simtime"
+	"hangar.example/hangar.git/services/internal/activity"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/usage"
 	"hangar.example/hangar.git/shared/runtime/work"
@@ -27,13 +28,17 @@ const (
 type Pruner struct {
 	*Auditor
 	// Days is the retention of each log, 0 for no age limit. Bytes is the size limit of each log.
-	Days   map[audit.Log]int
-	Bytes  int64
-	Window work.Window
+	Days  map[audit.Log]int
+	Bytes int64
+	// RecordDays and RecordBytes are the same limits for the request record.
+	RecordDays  int
+	RecordBytes int64
+	Window      work.Window
 	// Confirmed returns the time by which entries age, or the zero time to prune only by size. If it
 	// is nil, the Auditor's clock is trusted.
 	Confirmed func() time.Time
-	// Requests is how many requests the gateways have served since they started.
+	// Requests is how many requests the gateways have served since they started. Each object of a
+	// batch counts as one more.
 	Requests func() int64
 	// Stored returns the current size of every bucket.
 	Stored func(context.Context) ([]usage.Line, error)
@@ -75,19 +80,23 @@ func (p *Pruner) Run(ctx context.Context) error {
 	})
 }
 
-// Prune removes the audit entries and usage records that exceed their age or size limits.
+// Prune removes the audit entries, recorded requests and usage records that exceed their age or size limits.
 func (p *Pruner) Prune(ctx context.Context) (failed error) {
 	now := p.o.Now()
 	if p.Confirmed != nil {
 		now = p.Confirmed()
 	}
 
-	for _, l := range audit.Logs {
-		var before time.Time
-		if p.Days[l] > 0 && !now.IsZero() {
-			before = now.AddDate(0, 0, -p.Days[l])
+	before := func(days int) time.Time {
+		if days == 0 || now.IsZero() {
+			return time.Time{}
 		}
-		missed, err := l.Prune(ctx, p.o.Rows, before, p.Bytes)
+		return now.AddDate(0, 0, -days)
+	}
+
+	failed = activity.Prune(ctx, p.o.Rows, before(p.RecordDays), p.RecordBytes)
+	for _, l := range audit.Logs {
+		missed, err := l.Prune(ctx, p.o.Rows, before(p.Days[l]), p.Bytes)
 		failed = errors.Join(failed, err)
 		if len(missed) > 0 {
 			p.o.Log.ErrorContext(ctx, "entries of the audit log were removed before all targets had received them", "log", l, "targets", missed)

@@ -27,7 +27,7 @@ func auditOperations() []operation {
 	since := openapi.Parameter{Name: "since", Summary: "A time in the format of RFC 3339."}
 	until := openapi.Parameter{Name: "until", Summary: "A time in the format of RFC 3339; now if it is absent."}
 	bucket := openapi.Parameter{Name: "bucket", Summary: "Only this bucket: a global name or an id."}
-	return []operation{
+	return append(requestOperations(since, until, bucket),
 		read("ListAuditEntries", tagCluster, "A page of the audit log, oldest first. An extension.", listAuditEntries,
 			openapi.Parameter{Name: "log", Summary: "changes (to the cluster, the default) or requests (of clients)."}, since, until, bucket,
 			openapi.Parameter{Name: "who", Summary: "Only this access key or admin token (id or name), or this address."},
@@ -36,7 +36,7 @@ func auditOperations() []operation {
 		read("GetUsage", tagCluster, "Requests, traffic and stored bytes by access key, bucket and time; by default for the last 30 days. An extension.", getUsage,
 			openapi.Parameter{Name: "by", Summary: "Fields to group by, comma separated: key, bucket, and hour or day. Without it there is one row."},
 			since, until, bucket, openapi.Parameter{Name: "key", Summary: "Only this access key: an id or a name."}),
-	}
+	)
 }
 
 // timeRange parses the query parameters `since` and `until`. An absent parameter yields the zero

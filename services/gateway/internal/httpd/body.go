@@ -17,7 +17,11 @@ type Body struct {
 	want, got int64
 	deadline  deadline
 	err       error
+	waited    time.Duration
 }
+
+// processStart lets Read measure with time.Since, which reads one clock where time.Now reads two.
+var processStart = time.Now()
 
 func (b *Body) Read(p []byte) (int, error) {
 	if b.err != nil {
@@ -27,7 +31,9 @@ func (b *Body) Read(p []byte) (int, error) {
 		return 0, nil
 	}
 	b.deadline.read()
+	began := time.Since(processStart)
 	n, err := b.src.Read(p)
+	b.waited += time.Since(processStart) - began
 	b.got += int64(n)
 	switch {
 	case b.want >= 0 && b.got == b.want:
@@ -52,6 +58,14 @@ func (b *Body) Count() int64 {
 		return 0
 	}
 	return b.got
+}
+
+// Waited returns the time spent waiting for the client's bytes, which is 0 for a nil Body.
+func (b *Body) Waited() time.Duration {
+	if b == nil {
+		return 0
+	}
+	return b.waited
 }
 
 // left is how much of the body is unread; -1 when nobody knows.

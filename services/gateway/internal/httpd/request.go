@@ -2,13 +2,17 @@ package httpd
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"hangar.example/hangar.git/services/internal/requestid"
+	"hangar.example/hangar.git/shared/wire/span"
 )
 
 // Request is one request as it came over the wire. All strings are copies.
@@ -45,6 +49,10 @@ type Request struct {
 
 	// Denial is set by the handler if it denies the request, or a part of it.
 	Denial *Denial
+	// Failure is set by the handler if the request fails.
+	Failure *Failure
+	// Timing is nil until StartTiming.
+	Timing *span.Timing
 }
 
 // newRequest copies the parts of a parsed request that handlers need.
@@ -52,7 +60,7 @@ func newRequest(c *fasthttp.RequestCtx) *Request {
 	h := &c.Request.Header
 	path, query := splitTarget(h.RequestURI())
 	r := &Request{
-		ID:       newID(),
+		ID:       requestid.New(time.Now()),
 		Method:   string(h.Method()),
 		RawPath:  path,
 		RawQuery: query,
@@ -80,19 +88,6 @@ func addrPort(a net.Addr) netip.AddrPort {
 		return netip.AddrPort{}
 	}
 	return netip.AddrPortFrom(tcp.AddrPort().Addr().Unmap(), tcp.AddrPort().Port())
-}
-
-// newID returns sixteen hexadecimal digits in capitals.
-// It runs for every request, and therefore avoids fmt.
-func newID() string {
-	const digits = "0123456789ABCDEF"
-	var id [16]byte
-	n := rand.Uint64()
-	for i := range id {
-		id[i] = digits[n%16]
-		n /= 16
-	}
-	return string(id[:])
 }
 
 // splitTarget cuts a request target at the first '?'. An absolute-form target
@@ -152,4 +147,25 @@ type Denial struct {
 	Reason string
 	// ClaimedKey is the id of an existing access key with which the request failed to authenticate.
 	ClaimedKey string
+}
+
+// Failure describes a failed request for the request record.
+type Failure struct {
+	// Answer is the error as the client got it, or nil if the response was aborted.
+	Answer error
+	Cause  error
+}
+
+// StartTiming returns a context that measures the request's calls to nodes.
+func (r *Request) StartTiming(ctx context.Context) context.Context {
+	r.Timing = span.WithTiming(ctx)
+	return r.Timing
+}
+
+// Aborted records that the response did not reach the client as a whole, unless the request had
+// already failed.
+func (r *Request) Aborted(err error) {
+	if r.Failure == nil {
+		r.Failure = &Failure{Cause: err}
+	}
 }

@@ -129,7 +129,7 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if err == nil {
 		op = c.route.op
 	}
-	c.ctx, c.root = a.begin(ctx, c, op)
+	c.ctx, c.root = a.begin(r.StartTiming(ctx), c, op)
 	var resp *httpd.Response
 	if err == nil {
 		resp, err = a.run(c)
@@ -150,6 +150,7 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 		c.memory.Release()
 		if err != nil {
 			a.Log.WarnContext(c.ctx, "response aborted", "request", r.ID, "op", op, "error", err)
+			r.Aborted(err)
 		}
 		out.Out = sent
 		a.account(c.root, r.ID, c.start, out)
@@ -179,6 +180,7 @@ func (a *API) about(c *call, err error) webapi.About {
 // account tells what a request came to.
 func (a *API) account(root requesttrace.Root, id string, start time.Time, out webapi.Outcome) {
 	out.Took, out.Span = a.Now().Sub(start), root.Context()
+	root.SetAccessKey(out.About.AccessKeyID())
 	root.End(attribute.String(attrRequestID, id), out.Status, out.In, out.Out)
 	a.Observe(out)
 }
@@ -330,6 +332,7 @@ func (a *API) Fail(r *httpd.Request, p httpd.Problem) *httpd.Response {
 	_ = c.locate() // what names no bucket has no rules
 	resp := a.errorResponse(r, &webapi.Error{Code: problems[p]})
 	requesttrace.Refused(a.Tracer, "k2v", attribute.String(attrRequestID, r.ID), resp.Status, problems[p].Name)
+	a.ObserveRefusal(audit.ViaK2V, r, problems[p], c.bucket)
 	resp.Header = append(resp.Header, c.cors()...)
 	return resp
 }

@@ -94,6 +94,7 @@ func wait[T any](a *API, c *call, poll *items.Poll[T], seconds uint64, word func
 		return response(c.req, http.StatusNotModified), nil
 	}
 	c.facts.Detach()
+	c.root.SetAccessKey(c.id.KeyID)
 	c.root.Pause(attribute.String(attrRequestID, c.req.ID))
 	return &httpd.Response{Park: &waiting[T]{api: a, poller: pollerOf(a.about(c, nil)), poll: poll, word: word, op: c.route.op, cors: c.cors(),
 		in: c.req.Body.Count(), start: c.start, until: until, trace: trace.SpanContextFromContext(c.ctx)}}, nil
@@ -158,7 +159,7 @@ func (w *waiting[T]) Resume(ctx context.Context, r *httpd.Request, over bool) *h
 	}
 	resp.Header = append(resp.Header, w.cors...)
 	out := webapi.Outcome{Op: w.op, Status: resp.Status, In: w.in, About: w.poller.about()}
-	out.About.From.Denial = r.Denial
+	out.About.From.Denial, out.About.From.Failure = r.Denial, r.Failure
 	resp.Done = func(sent int64, err error) {
 		memory.Release()
 		if out.Out = sent; err != nil {

@@ -60,8 +60,8 @@ type Options struct {
 	Trace      *Trace
 	// Refused, if set, records a correctly signed call that was denied.
 	Refused func(*webapi.Outcome)
-	// Denied, if not nil, is called for each failed request, to record its httpd.Denial.
-	Denied func(*webapi.Outcome)
+	// Failed, if not nil, is called for each failed request, for the request record.
+	Failed func(*webapi.Outcome)
 }
 
 // API serves MinIO's admin API. It is safe for concurrent use.
@@ -121,10 +121,10 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if err != nil {
 		e := table.Describe(err)
 		a.LogFailure(ctx, r, e, err)
-		if a.Denied != nil {
+		if a.Failed != nil {
 			about := a.About(audit.ViaMinIO, r)
 			about.Error = e.Name
-			a.Denied(&webapi.Outcome{Op: strings.TrimPrefix(r.RawPath, prefix+version), Status: e.Status, About: about})
+			a.Failed(&webapi.Outcome{Op: strings.TrimPrefix(r.RawPath, prefix+version), Status: e.Status, About: about})
 		}
 		body, _ := json.Marshal(map[string]string{"Code": e.Name, "Message": e.Text(), "RequestId": r.ID}) // cannot fail for strings
 		resp = &httpd.Response{Status: e.Status, Body: body}

@@ -1,15 +1,14 @@
 // Package requestlog records completed requests. Each request counts towards the usage of its
 // access key and bucket, and is written to the audit log and the bucket's server access log if
-// these are enabled. Requests never wait for the log writes.
+// these are enabled. Failed, denied, slow and deleting requests also enter the request record.
+// Requests never wait for the log writes.
 package requestlog
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"net/http"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -34,14 +33,17 @@ type Options struct {
 	Targets []string
 	// DeliverAfter is how long lines are buffered before their log object is stored.
 	DeliverAfter time.Duration
-	Now          func() time.Time
-	Log          *slog.Logger
+	// Slow is the duration from which a request is recorded as slow; 0 records none.
+	Slow time.Duration
+	// Host is the gateway's host name.
+	Host string
+	Now  func() time.Time
+	Log  *slog.Logger
 }
 
 // Recorder records the requests of one gateway. Safe for concurrent use.
 type Recorder struct {
-	Denials activity.Denials
-	Keys    activity.KeyTracker
+	activity.Gateway
 
 	o       Options
 	meter   *usage.Meter
@@ -65,25 +67,16 @@ func New(o Options) *Recorder {
 		o:        o, meter: usage.NewMeter(o.Rows, o.Log), buckets: newBucketLogs(o),
 		audit: audit.NewWriter(audit.Options{Rows: o.Rows, Log: audit.Requests, Targets: o.Targets, Logger: o.Log}),
 	}
-	r.meter.AfterFlush = func(ctx context.Context, now time.Time) error { return r.Keys.Flush(ctx, o.Rows, o.View().Key, now) }
+	r.Requests = activity.NewRecord(o.Rows, o.Log)
+	r.meter.AfterFlush = func(ctx context.Context, now time.Time) error {
+		r.Requests.StoreSoon()
+		return r.Keys.Flush(ctx, o.Rows, o.View().Key, now)
+	}
 	return r
 }
 
 // KeyUsed implements access.Source.Used.
 func (r *Recorder) KeyUsed(id string, generation int64) { r.Keys.Record(id, generation, r.o.Now()) }
-
-// ObserveDenial adds a request to r.Denials if it was denied.
-func (r *Recorder) ObserveDenial(o *webapi.Outcome) {
-	if o.About.From == nil || o.About.From.Denial == nil {
-		return
-	}
-	e := entryOf(r.o.Now(), o)
-	e.Key = cmp.Or(e.Key, o.About.From.Denial.ClaimedKey)
-	if i := slices.IndexFunc(e.Objects, func(o audit.Object) bool { return o.Error == "AccessDenied" }); i >= 0 {
-		e.Objects = e.Objects[i:]
-	}
-	r.Denials.Add(e)
-}
 
 // Run stores buffered records until ctx ends, and then flushes the rest. Run stores access log
 // objects with the given Put function.
@@ -91,6 +84,7 @@ func (r *Recorder) Run(ctx context.Context, put Put) error {
 	var all errgroup.Group
 	all.Go(func() error { return r.meter.Run(ctx, r.o.Now) })
 	all.Go(func() error { return r.audit.Run(ctx) })
+	all.Go(func() error { return r.Requests.Run(ctx) })
 	all.Go(func() error { return r.refusals.Run(ctx) })
 	all.Go(func() error { return r.buckets.run(ctx, put) })
 	return all.Wait()
@@ -98,7 +92,7 @@ func (r *Recorder) Run(ctx context.Context, put Put) error {
 
 // Observe records a completed request.
 func (r *Recorder) Observe(o *webapi.Outcome) {
-	r.ObserveDenial(o)
+	r.Record(o)
 	if o.Op == "AssumeRoleWithWebIdentity" && o.About.User.Subject != "" { // sign-ins are audited even if requests are not
 		r.refusals.Add(o.About.User.Subject, entryOf(r.o.Now(), o))
 	}

@@ -44,6 +44,13 @@ func (r Root) Recording() bool { return r.tally != nil }
 // Set says what the request is.
 func (r Root) Set(is ...attribute.KeyValue) { r.span.SetAttributes(is...) }
 
+// SetAccessKey names the access key that signed the request. An empty id is left out.
+func (r Root) SetAccessKey(id string) {
+	if r.tally != nil && id != "" {
+		r.span.SetAttributes(attribute.String("aws.auth.account.access_key", id))
+	}
+}
+
 // Context identifies the span.
 func (r Root) Context() trace.SpanContext { return r.span.SpanContext() }
 

@@ -22,6 +22,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
+	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/replication"
 )
@@ -135,7 +136,7 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if routed == nil {
 		op = x.route.op
 	}
-	ctx, root := a.begin(ctx, x.request, op)
+	ctx, root := a.begin(r.StartTiming(ctx), x.request, op)
 	x.ctx = ctx
 	resp, err := (*httpd.Response)(nil), routed
 	if err == nil {
@@ -147,14 +148,16 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	}
 	a.setCommonHeaders(x, resp)
 	a.share(x, resp)
-	status := resp.Status
+	status, responded := resp.Status, r.Timing.Elapsed()
 	resp.Done = func(sent int64, err error) {
 		out := webapi.Outcome{Op: op, Status: status, Out: sent, Took: a.Now().Sub(start), Request: r, About: a.requestInfo(x, resp), Span: root.Context()}
-		out.In = r.Body.Count()
+		out.In, out.Responded = r.Body.Count(), responded
 		if err != nil {
 			a.Log.WarnContext(ctx, "response aborted", "request", r.ID, "op", op, "sent", sent, "error", err, "failed_nodes", failednodes.Of(err))
 			root.Broken(err)
+			r.Aborted(err)
 		}
+		root.SetAccessKey(out.About.AccessKeyID())
 		root.End(attribute.String("aws.request_id", r.ID), out.Status, out.In, out.Out)
 		a.Observe(out)
 	}
@@ -210,8 +213,10 @@ func (a *API) Expect(ctx context.Context, r *httpd.Request) *httpd.Response {
 	ctx, root := a.begin(ctx, x.request, x.operation()) // Serve traces an upload that is accepted
 	x.ctx = ctx
 	resp := a.answer(x, err)
+	about := a.requestInfo(x, resp)
+	root.SetAccessKey(about.AccessKeyID())
 	root.End(attribute.String("aws.request_id", r.ID), resp.Status, 0, 0)
-	a.Observe(webapi.Outcome{Op: x.operation(), Status: resp.Status, Request: r, About: a.requestInfo(x, resp)})
+	a.Observe(webapi.Outcome{Op: x.operation(), Status: resp.Status, Request: r, About: about, Span: root.Context()})
 	return resp
 }
 
@@ -221,6 +226,7 @@ func (a *API) Fail(r *httpd.Request, p httpd.Problem) *httpd.Response {
 	x.at, _ = locate(r.Host, r.RawPath, a.RootDomain) // a path that names no bucket has no rules
 	resp := errorResponse(r, &webapi.Error{Code: problems[p]})
 	requesttrace.Refused(a.Tracer, "s3", attribute.String("aws.request_id", r.ID), resp.Status, problems[p].Name)
+	a.ObserveRefusal(audit.ViaS3, r, problems[p], x.at.bucket)
 	a.share(x, resp)
 	return resp
 }

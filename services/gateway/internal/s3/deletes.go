@@ -290,6 +290,7 @@ func (a *API) deletionFailed(c *call, err error) *webapi.Error {
 	if e.Status >= http.StatusInternalServerError && e.Code != notImplemented {
 		a.Log.LogAttrs(c.ctx, slog.LevelError, "deletion failed",
 			slog.String("request", c.req.ID), slog.String("code", e.Name), slog.Any("error", err))
+		c.req.Failure = &httpd.Failure{Answer: e, Cause: err}
 	}
 	return e
 }

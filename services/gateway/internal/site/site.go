@@ -68,18 +68,19 @@ var (
 // Serve implements httpd.Handler.
 func (s *Sites) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	start := s.Now()
-	ctx, root := requesttrace.Begin(ctx, s.Tracer, "site", r.Method)
+	ctx, root := requesttrace.Begin(r.StartTiming(ctx), s.Tracer, "site", r.Method)
 	resp := s.serve(ctx, r)
-	inner := resp.Done
+	inner, responded := resp.Done, r.Timing.Elapsed()
 	resp.Done = func(sent int64, err error) {
 		if inner != nil {
 			inner(sent, err)
 		}
 		if err != nil {
 			root.Broken(err)
+			r.Aborted(err)
 		}
 		root.End(attribute.String("aws.request_id", r.ID), resp.Status, 0, sent)
-		s.Observe(webapi.Outcome{Op: r.Method, Status: resp.Status, Out: sent, Took: s.Now().Sub(start), About: s.requestInfo(r, resp), Span: root.Context()})
+		s.Observe(webapi.Outcome{Op: r.Method, Status: resp.Status, Out: sent, Took: s.Now().Sub(start), Responded: responded, About: s.requestInfo(r, resp), Span: root.Context()})
 	}
 	return resp
 }

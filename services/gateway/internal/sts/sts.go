@@ -105,13 +105,14 @@ var table = webapi.Table{
 func (s *Service) Serve(ctx context.Context, r *httpd.Request) (resp *httpd.Response) {
 	start := s.Now()
 	out := webapi.Outcome{Op: "Unknown", About: s.About(audit.ViaSTS, r)}
-	ctx, root := requesttrace.Begin(ctx, s.Tracer, "sts", "Request")
+	ctx, root := requesttrace.Begin(r.StartTiming(ctx), s.Tracer, "sts", "Request")
 	defer func() {
 		if resp != nil { // resp is nil after a panic
 			out.Status = resp.Status
 			out.Took = s.Now().Sub(start)
 			out.Span = root.Context()
 			root.Set(attribute.String("rpc.method", out.Op))
+			root.SetAccessKey(out.About.AccessKeyID())
 			root.End(attribute.String("aws.request_id", r.ID), resp.Status, max(r.ContentLength, 0), int64(len(resp.Body)))
 			s.Observe(out)
 		}

@@ -52,6 +52,14 @@ type About struct {
 	Length int64
 }
 
+// AccessKeyID returns the id of the access key that signed the request, or "" if none was verified.
+func (a *About) AccessKeyID() string {
+	if a.Key == nil || a.Key.Token != nil {
+		return ""
+	}
+	return a.Identity.KeyID
+}
+
 // CopySource is the object that a copy reads.
 type CopySource struct {
 	Bucket     *catalog.Bucket

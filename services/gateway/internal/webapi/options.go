@@ -36,12 +36,19 @@ type Outcome struct {
 	Status int
 	// In and Out count body bytes.
 	In, Out int64
-	Took    time.Duration
+	// Took is the duration of the request, and Responded its part before the response began; 0 if
+	// that is unknown.
+	Took, Responded time.Duration
 	// Request is what was asked; nil where nobody may be told of it.
 	Request *httpd.Request
 	About   About
 	// Span is the root span of the request; zero without tracing.
 	Span trace.SpanContext
+}
+
+// Waits reports whether the operation waits for changes, so that its duration is no latency.
+func (o *Outcome) Waits() bool {
+	return strings.HasPrefix(o.Op, "Poll") || strings.HasPrefix(o.Op, "Listen")
 }
 
 // Options is what every API is built of. View is needed.
@@ -246,7 +253,7 @@ func (o *Options) Identify(ctx context.Context, v access.Directory, verify func(
 	return verify()
 }
 
-// LogFailure records in the log and in the trace that a request failed with err, which the client
+// LogFailure records in the log, the trace and r that a request failed with err, which the client
 // receives as e. Only failures of the server are logged as errors.
 func (o *Options) LogFailure(ctx context.Context, r *httpd.Request, e *Error, err error) {
 	// Timeouts that progress extends also end with context.Canceled, while the client still waits.
@@ -264,8 +271,18 @@ func (o *Options) LogFailure(ctx context.Context, r *httpd.Request, e *Error, er
 	if nodes := failednodes.Of(err); len(nodes) > 0 {
 		attrs = append(attrs, "failed_nodes", nodes)
 	}
+	r.Failure = &httpd.Failure{Answer: e, Cause: err}
 	requesttrace.Fail(ctx, err, e.Status, e.Name)
 	o.Log.Log(ctx, level, "request failed", attrs...)
+}
+
+// ObserveRefusal reports a request that the HTTP server answered with code, because it was malformed
+// or its handler panicked.
+func (o *Options) ObserveRefusal(via string, r *httpd.Request, code Code, bucket string) {
+	r.Failure = &httpd.Failure{Answer: &Error{Code: code}}
+	about := o.About(via, r)
+	about.BucketName, about.Error = bucket, code.Name
+	o.Observe(Outcome{Op: "Unknown", Status: code.Status, About: about})
 }
 
 // RecordDenial sets r.Denial if err means that authentication or authorization failed. The client

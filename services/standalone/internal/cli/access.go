@@ -143,7 +143,7 @@ func accessDenials(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "denials [REQUEST-ID]", Aliases: []string{"why", "explain"}, Short: "Show why recent requests were denied", Args: cobra.MaximumNArgs(1),
 		Long: `Show the latest denied requests with their reasons, or the one with the RequestId
-from a client's error. Each gateway keeps a few thousand denials until it restarts.`,
+from a client's error. They come from the request record: see hangar request.`,
 		Example: "  hangar access denials\n  hangar access denials 5F3C0A91D27E44B8",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			found, err := command.Fetch(c, cmd, adminclient.ListDenials.WithQuery(url.Values{"requestId": args}))
@@ -156,7 +156,7 @@ from a client's error. Each gateway keeps a few thousand denials until it restar
 					printEntry(p, &found.Entries[i])
 				}
 				if len(found.Entries)+len(found.Warnings)+len(args) == 0 {
-					p.Line("No request was denied since the gateways started.")
+					p.Line("The request record has no denied request.")
 				}
 			})
 
@@ -166,7 +166,7 @@ from a client's error. Each gateway keeps a few thousand denials until it restar
 			case len(found.Warnings) > 0:
 				return command.PartialError(errors.New(strings.Join(found.Warnings, "; ")))
 			case len(args) > 0:
-				return command.MissingError("no running gateway has a denial with the id %q: repeat the request, or see hangar audit --requests --failed", args[0])
+				return command.MissingError("the request record has no denial with the id %q: for other failures, see hangar request", args[0])
 			}
 			return nil
 		},

@@ -104,6 +104,7 @@ func listAudit(c *command.CLI, cmd *cobra.Command, q url.Values) error {
 			p.Line("No entries: use --since to search further back")
 			if q.Has("log") {
 				p.Line("Requests are recorded only where gateways have HANGAR_AUDIT_REQUESTS=writes or all")
+				p.Line("For failed, denied, slow and deleting requests, see: hangar request")
 			}
 		}
 
@@ -121,17 +122,7 @@ func printEntry(p *terminal.Page, e *audit.Entry) {
 		return
 	}
 
-	who := cmp.Or(e.Name, e.Key, e.Token, "anonymous")
-	if id := cmp.Or(e.Key, e.Token); id != "" && id != who {
-		who += " (" + id + ")"
-	}
-	if e.Person != "" && e.Person != e.Subject {
-		who = "user " + e.Person + " (" + e.Subject + ") as " + who
-	} else if e.Subject != "" {
-		who = "user " + e.Subject + " as " + who
-	}
-
-	line := []any{at, "  ", who, " from ", cmp.Or(e.Address, "?"), " by ", e.Via, "  ", terminal.Strong(e.Operation)}
+	line := []any{at, "  ", callerText(e), " from ", cmp.Or(e.Address, "?"), " by ", e.Via, "  ", terminal.Strong(e.Operation)}
 	objects := e.Objects
 	if what := cmp.Or(e.Bucket, e.BucketID); len(objects) == 1 && objects[0].Error == "" {
 		line = append(line, " ", what, "/", objectText(objects[0]))
@@ -152,20 +143,27 @@ func printEntry(p *terminal.Page, e *audit.Entry) {
 		p.Line("    request ", e.ID, ": ", e.Reason)
 	}
 
-	for _, o := range objects {
-		if o.Error != "" {
-			p.Line("    ", objectText(o), "  ", terminal.Bad(o.Error))
-		} else {
-			p.Line("    ", objectText(o))
-		}
-	}
-
+	printObjects(p, objects)
 	for _, change := range e.Changes {
 		p.Line("    ", change.Record, " ", change.Field, ": ", valueText(change.Before), " -> ", valueText(change.After))
 	}
 	if len(e.Changes) == 0 && e.Input != nil {
 		p.Line("    ", valueText(e.Input))
 	}
+}
+
+// callerText names the sender of a request.
+func callerText(e *audit.Entry) string {
+	who := cmp.Or(e.Name, e.Key, e.Token, "anonymous")
+	if id := cmp.Or(e.Key, e.Token); id != "" && id != who {
+		who += " (" + id + ")"
+	}
+	if e.Person != "" && e.Person != e.Subject {
+		who = "user " + e.Person + " (" + e.Subject + ") as " + who
+	} else if e.Subject != "" {
+		who = "user " + e.Subject + " as " + who
+	}
+	return who
 }
 
 func objectText(o audit.Object) string {

@@ -1,7 +1,6 @@
 package reports
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -10,54 +9,51 @@ import (
 	"hangar.example/hangar.git/services/internal/activity"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/rows/audit"
+	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-const (
-	// activityTimeout bounds the wait for a gateway, and for the stored uses of keys.
-	activityTimeout = 3 * time.Second
-	// maxDenials is the number of denials in a response.
-	maxDenials = 50
-)
+// activityTimeout bounds the wait for a gateway, and for the stored uses of keys.
+const activityTimeout = 3 * time.Second
 
-// queryGateways merges the reports of the running gateways, and names those that did not respond.
-func (o *Ops) queryGateways(ctx context.Context, q activity.Query) (all activity.Report, warnings []string) {
-	all = activity.Report{Denials: []audit.Entry{}, KeyUse: activity.KeyUse{}}
+// queryGateways returns the reports of the running gateways, and warnings for those that gave none.
+func (o *Ops) queryGateways(ctx context.Context, q activity.Query) (reports []activity.Report, warnings []string) {
 	question := ops.Question{Nodes: ops.AllNodes, Services: []string{ops.ServiceGateway}, Timeout: activityTimeout}
-	gateways, selectErr := o.Select(question)
-	answers, err := ops.Ask(ctx, o.Cluster, question, q.Send)
-	if err = cmp.Or(selectErr, err); err != nil {
-		return all, []string{err.Error()}
+	gateways, err := o.Select(question)
+	if err != nil {
+		return nil, []string{err.Error()}
 	}
 
-	for _, r := range answers.Success {
-		all.Denials = append(all.Denials, r.Denials...)
-		all.KeyUse.Merge(r.KeyUse)
-	}
-
+	answers := ops.AskEach(ctx, o.Cluster, gateways, question, q.Send)
 	for _, n := range gateways {
-		if _, ok := answers.Success[n.ID]; !ok {
+		r, answered := answers.Success[n.ID]
+		switch err := answers.Failed[n.ID]; {
+		case fault.Is(err, fault.Overloaded):
+			warnings = append(warnings, fmt.Sprintf("gateway %.16s refused: %v", n.ID, err))
+		case !answered:
 			warnings = append(warnings, fmt.Sprintf("gateway %.16s did not respond: it is down, or the users.conf of NATS is older than 1.1", n.ID))
+		case q.Search != nil && r.Found == nil, q.Watch != nil && r.Watched == nil:
+			warnings = append(warnings, fmt.Sprintf("gateway %.16s records no requests until it is upgraded to release 1.4", n.ID))
+		default:
+			reports = append(reports, r)
 		}
 	}
-	return all, warnings
-}
-
-// Denials returns the latest denied requests or, if requestID is not empty, one of them.
-func (o *Ops) Denials(ctx context.Context, requestID string) adminv2.Denials {
-	r, warnings := o.queryGateways(ctx, activity.Query{Denials: maxDenials, RequestID: requestID})
-	return adminv2.Denials{Entries: activity.Newest(r.Denials, maxDenials), Warnings: warnings}
+	return reports, warnings
 }
 
 // KeyUse returns a function that looks up the last use of a key. Failures become warnings, so that
 // keys can be managed while nodes are down.
 func (o *Ops) KeyUse(ctx context.Context) func(*catalog.Key) *adminv2.KeyUse {
-	r, warnings := o.queryGateways(ctx, activity.Query{KeyUse: true})
+	reports, warnings := o.queryGateways(ctx, activity.Query{KeyUse: true})
+	uses := activity.KeyUse{}
+	for _, r := range reports {
+		uses.Merge(r.KeyUse)
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, activityTimeout)
 	defer cancel()
 
 	if o.Rows != nil {
-		if err := r.KeyUse.Load(ctx, o.Rows); err != nil {
+		if err := uses.Load(ctx, o.Rows); err != nil {
 			warnings = append(warnings, "the stored times cannot be read: "+err.Error())
 		}
 	}
@@ -65,7 +61,7 @@ func (o *Ops) KeyUse(ctx context.Context) func(*catalog.Key) *adminv2.KeyUse {
 	return func(k *catalog.Key) *adminv2.KeyUse {
 		use := &adminv2.KeyUse{Warnings: warnings}
 		if k != nil {
-			use.Time, use.OldSecret = r.KeyUse.Of(k)
+			use.Time, use.OldSecret = uses.Of(k)
 		}
 		return use
 	}
