@@ -53,6 +53,12 @@ groups:
         annotations:
           summary: "The cluster has not been healthy for 15 minutes"
           runbook_url: '{{ or $externalLabels.hangar_docs "docs" }}/operations/observe.md#hangarnothealthy'
+      - alert: HangarQuotaNearlyFull
+        expr: min by (name) (hangar_cluster_problem_start_timestamp_seconds{name="quota"})
+        labels: {severity: warning}
+        annotations:
+          summary: "A bucket has used 90 % of its quota"
+          runbook_url: '{{ or $externalLabels.hangar_docs "docs" }}/operations/observe.md#hangarquotanearlyfull'
       - alert: HangarBackupFailed
         expr: min by (name) (hangar_cluster_problem_start_timestamp_seconds{name=~"backup-.*"})
         labels: {severity: warning}

@@ -12,7 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 )
 
-// metrics are those of one API. Buckets and keys are no labels.
+// metrics are those of one API. Names of buckets and keys are no labels.
 type metrics struct {
 	api      string // "s3" or "k2v"
 	registry *prometheus.Registry

@@ -25,6 +25,7 @@ func (g *Gateway) startRequestLogs(group *lifecycle.Group, api *s3.API, seen *me
 	seen.add(prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "hangar_bucket_log_lines_lost_total", Help: "Lines that are missing from the logs of buckets, because too many waited or the target bucket refused them.",
 	}, func() float64 { _, lines := g.requests.Lost(); return float64(lines) }))
+	seen.add(&g.requests.Traffic)
 	for section := range g.requests.Requests.Dropped() {
 		seen.add(prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "hangar_request_record_dropped_total", Help: "Requests that are missing from a section of the request record, because of its rate or memory limit.",

@@ -45,6 +45,10 @@ var rare = map[string]metricKind{
 	"hangar_events_unknown_target_buckets": {"gauge", "`target`", "Buckets with a notification for a target that no running admin process knows.", "for buckets with notifications"},
 	"hangar_events_unknown_target_waiting": {"gauge", "`target`", "Events that wait for a target that no running admin process knows.", "for buckets with notifications"},
 
+	"hangar_bucket_quota_bytes":   {"gauge", "`id`", "The bucket's size quota.", "for buckets with that quota"},
+	"hangar_bucket_quota_objects": {"gauge", "`id`", "The bucket's quota of objects.", "for buckets with that quota"},
+	"hangar_bucket_info":          {"gauge", "`id` `name`", "1, with the name of the bucket.", "at the Admin API, for a scraper with a token"},
+
 	"hangar_rpc_errors_total":                     {"counter", "`kind` `operation`", "Requests of other processes that failed here, by operation and kind of error.", "once one failed"},
 	"hangar_admin_layout_partitions":              {"gauge", "`service`", "Partitions that the layout change moves.", "in the leader, during a change"},
 	"hangar_admin_layout_partitions_done":         {"gauge", "`service`", "Partitions that have finished moving.", "in the leader, during a change"},

@@ -8,7 +8,7 @@ import (
 // privateTopics are the categories of health warnings that mention buckets or addresses of other
 // systems. /health needs no token, so it shows only that a category has warnings, and hides their
 // text.
-var privateTopics = []string{"alerts", "audit", "events", "logs", "replication"}
+var privateTopics = []string{"alerts", "audit", "events", "logs", "quotas", "replication"}
 
 // topicSuffix returns the suffix that marks a warning as belonging to one of privateTopics.
 // Warnings travel between processes as plain strings, so the text itself has to carry the topic.

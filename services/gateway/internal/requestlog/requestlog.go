@@ -19,6 +19,7 @@ import (
 	"hangar.example/hangar.git/services/internal/session"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/forward"
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/usage"
@@ -44,6 +45,7 @@ type Options struct {
 // Recorder records the requests of one gateway. Safe for concurrent use.
 type Recorder struct {
 	activity.Gateway
+	Traffic Traffic
 
 	o       Options
 	meter   *usage.Meter
@@ -67,6 +69,7 @@ func New(o Options) *Recorder {
 		o:        o, meter: usage.NewMeter(o.Rows, o.Log), buckets: newBucketLogs(o),
 		audit: audit.NewWriter(audit.Options{Rows: o.Rows, Log: audit.Requests, Targets: o.Targets, Logger: o.Log}),
 	}
+	r.Traffic.view, r.Traffic.buckets = o.View, map[object.BucketID]*bucketCounts{}
 	r.Requests = activity.NewRecord(o.Rows, o.Log)
 	r.meter.AfterFlush = func(ctx context.Context, now time.Time) error {
 		r.Requests.StoreSoon()
@@ -152,6 +155,7 @@ func (r *Recorder) count(now time.Time, o *webapi.Outcome) {
 
 	if a.Bucket != nil {
 		l.Bucket, l.Name = a.Bucket.ID, a.BucketName
+		r.Traffic.count(a.Bucket.ID, o)
 	}
 	if o.Status >= http.StatusBadRequest {
 		l.Failed = 1
