@@ -34,7 +34,7 @@ func TestConsoleOfAReadOnlyAdministrator(t *testing.T) {
 			}
 		}
 	}
-	for _, page := range []string{"Machines", "Overview", "Layout", "People", "Events", "Encryption", "Audit log", "Background work", "Admin tokens", "Keys", "Buckets"} {
+	for _, page := range []string{"Machines", "Overview", "Layout", "People", "Events", "Encryption", "Requests", "Audit log", "Background work", "Admin tokens", "Keys", "Buckets"} {
 		b.Visit(page)
 		checkButtons(page)
 	}
