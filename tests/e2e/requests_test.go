@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -52,9 +53,9 @@ func TestRequestsAreExplainedAfterARestart(t *testing.T) {
 	batch, _ := middleware.GetRequestIDMetadata(out.ResultMetadata)
 
 	presigned := require.Value(s3.NewPresignClient(client).PresignPutObject(ctx, &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: new("slow")}))(t)
-	upload := require.Value(http.NewRequestWithContext(ctx, http.MethodPut, presigned.URL, lateByte(2*time.Second)))(t)
-	upload.ContentLength = 1
-	upload.Header.Set("Expect", "100-continue")
+	body := io.MultiReader(bytes.NewReader(make([]byte, 64<<10)), lateByte(3*time.Second))
+	upload := require.Value(http.NewRequestWithContext(ctx, http.MethodPut, presigned.URL, body))(t)
+	upload.ContentLength = 64<<10 + 1
 	resp := require.Value(http.DefaultClient.Do(upload))(t)
 	require.NoError(t, resp.Body.Close())
 	slow := resp.Header.Get("X-Amz-Request-Id")
@@ -92,7 +93,7 @@ func TestRequestsAreExplainedAfterARestart(t *testing.T) {
 	hangarOn(t, s, 2, "request", deleted, "--slow")
 }
 
-// lateByte is the body of a slow client: one byte after a delay.
+// lateByte is the end of a slow client's body: one byte after a delay.
 type lateByte time.Duration
 
 func (delay lateByte) Read(p []byte) (int, error) {

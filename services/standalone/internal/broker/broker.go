@@ -88,7 +88,7 @@ func Users() []User {
 			{of("admin.n", "change-status"), "read the progress of a layout change"},
 			{of("admin.n", "history"), "read the last day's history"},
 			{slices.Concat(of("meta.n", "statistics"), of("blocks.n", "statistics")), "read node statistics"},
-			{of("gateway.n", "activity"), "read recent denials and the last use of keys"},
+			{of("gateway.n", "activity"), "read recent requests and the last use of keys"},
 			{of("*.n", "workers", "variables", "set-variable", "repair", "snapshot"), "run operator commands"},
 			{slices.Concat(of("meta.n", "control-copy"), of("blocks.n", "control-copy")), "recover a stale control state"},
 			{of("blocks.n", "block-errors", "block-info", "retry-blocks", "purge-blocks", "lost-blocks"), "run operator commands"},

@@ -147,7 +147,7 @@ func printEntry(p *terminal.Page, e *audit.Entry) {
 	for _, change := range e.Changes {
 		p.Line("    ", change.Record, " ", change.Field, ": ", valueText(change.Before), " -> ", valueText(change.After))
 	}
-	if len(e.Changes) == 0 && e.Input != nil {
+	if len(e.Changes)+len(e.Kinds) == 0 && e.Input != nil {
 		p.Line("    ", valueText(e.Input))
 	}
 }

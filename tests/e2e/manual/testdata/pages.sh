@@ -659,6 +659,15 @@ page:guide/stop() {
 	holds photos/dog.jpg 'a dog'
 }
 
+page:guide/requests() {
+	start photos
+	hangar bucket create invoices
+	s3 PUT photos/cat.jpg 'a cat'
+	s3 DELETE photos/cat.jpg
+	s3 GET invoices/2026.pdf '' --no-fail -D headers
+	fill A2F4D370161E83A1 "$(sed -n 's/^x-amz-request-id: \(.*\)\r/\1/Ip' headers)"
+}
+
 page:guide/traces() {
 	journalctl() { cat ~/home.log; }
 	OTEL_EXPORTER_OTLP_ENDPOINT=$WEBHOOK with_full_disk start photos
