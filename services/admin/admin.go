@@ -343,6 +343,7 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Go("last day", s.day.Run)
 		g.Go("control state", s.restorer.Run)
 		g.Go("replication", s.watchReplication)
+		g.Go("sizes of buckets", s.watchBucketUsage)
 		s.watchProblems(g)
 		tracker := &ages.Tracker{Cluster: s.ops.Cluster, Layouts: s.ops.Layouts}
 		g.Go("places", tracker.Run)

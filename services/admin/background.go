@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/services/admin/internal/bucketusage"
 	"hangar.example/hangar.git/services/admin/internal/joinservers"
 	"hangar.example/hangar.git/services/admin/internal/replicationlag"
 	"hangar.example/hangar.git/shared/runtime/work"
@@ -68,6 +69,16 @@ func (s *Service) watchReplication(ctx context.Context) error {
 	defer s.deps.Registry.Unregister(m)
 
 	s.deps.Warn("replication", m.Warnings)
+	return m.Run(ctx)
+}
+
+// watchBucketUsage reports the sizes and quotas of buckets until ctx ends.
+func (s *Service) watchBucketUsage(ctx context.Context) error {
+	m := &bucketusage.Monitor{Ops: s.ops}
+	s.deps.Registry.MustRegister(m)
+	defer s.deps.Registry.Unregister(m)
+
+	s.deps.Warn("quotas", m.Warnings)
 	return m.Run(ctx)
 }
 

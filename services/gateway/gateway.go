@@ -94,6 +94,7 @@ type Config struct {
 	OIDCClient     string          `env:"HANGAR_OIDC_CLIENT_ID" desc:"Client id for which the provider issues tokens"`
 	OIDCClaim      string          `env:"HANGAR_OIDC_CLAIM" envDefault:"off" desc:"Claim in the tokens that contains the names or ids of the access keys whose permissions a user gets; off: none"`
 	OIDC           openid.Options
+	SlowRequest    time.Duration `env:"HANGAR_SLOW_REQUEST" envDefault:"1s" desc:"Duration from which the request record has a request as slow, plus a second for each 10 MiB transferred; 0s: none"`
 	AuditRequests  trail.Audited `env:"HANGAR_AUDIT_REQUESTS" envDefault:"off" desc:"Client requests to record in the audit log: off, writes or all"`
 	AuditTargets   []string      `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that receive the audit log, comma separated. Set it on gateways and admin processes"`
 	BucketLogAfter time.Duration `env:"HANGAR_BUCKET_LOG_AFTER" envDefault:"60s" desc:"How long a gateway buffers a bucket's access log before it writes a log object, from 1s to 1h. A crash loses the buffered lines"`

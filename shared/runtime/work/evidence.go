@@ -80,6 +80,7 @@ var effects = map[string]effect{
 	"node-ages":          harmless,
 	"node-list":          harmless,
 	"problems":           harmless,
+	"quotas":             harmless,
 	"replication-status": harmless,
 	"statistics":         harmless,
 

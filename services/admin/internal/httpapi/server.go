@@ -20,10 +20,8 @@ import (
 	"time"
 
 	"github.com/gofiber/fiber/v2"
-	"github.com/gofiber/fiber/v2/middleware/adaptor"
 	"github.com/gofiber/fiber/v2/middleware/recover"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"hangar.example/hangar.git/internal/httpdeadline"
 	"hangar.example/hangar.git/services/admin/internal/alerts"
@@ -179,7 +177,7 @@ func New(o Options) *Server {
 	}}))
 	s.app.Use(fromAnywhere)
 	s.app.Get("/health", s.health)
-	s.app.Get("/metrics", s.guardMetrics, adaptor.HTTPHandler(promhttp.HandlerFor(o.Registry, promhttp.HandlerOpts{EnableOpenMetrics: true})))
+	s.app.Get("/metrics", s.guardMetrics, s.serveMetrics(o.Registry))
 	s.app.Get("/check", s.checkDomain)
 	s.app.Head(originProbePath, answerOriginProbe)
 	s.console()

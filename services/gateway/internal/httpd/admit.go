@@ -31,6 +31,7 @@ type lease struct {
 	unprotect func()          // nil while the request has no slot
 	slot      *fairshare.Pool // the pool that the slot belongs to
 	documents int64           // bytes
+	queued    time.Duration   // the wait for the slot
 }
 
 // Admit takes a request slot for an access key, or for anonymous callers if keyID is empty. Admit
@@ -58,9 +59,19 @@ func (l *lease) takeSlot(ctx context.Context) error {
 	if l.s.slots.Try(l.tenant, 1) {
 		return nil
 	}
+	began := time.Now()
+	defer func() { l.queued = time.Since(began) }()
 	ctx, cancel := context.WithTimeout(ctx, admitTimeout)
 	defer cancel()
 	return l.s.slots.AcquireOne(ctx, l.tenant)
+}
+
+// Queued returns how long the request has waited for its slot.
+func (r *Request) Queued() time.Duration {
+	if r.lease == nil {
+		return 0
+	}
+	return r.lease.queued
 }
 
 // BeginDownload exchanges the request's slot for a download slot, if one is free. It is for

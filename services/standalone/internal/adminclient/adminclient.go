@@ -5,6 +5,7 @@ package adminclient
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -91,7 +92,9 @@ type Request struct {
 	Method string
 	// Operation is the API's name of it, such as GetClusterStatus.
 	Operation string
-	Query     url.Values
+	// Path, unless empty, replaces /v2/OPERATION.
+	Path  string
+	Query url.Values
 	// Body is sent as JSON, except that a []byte is sent as it is. It may be nil.
 	Body any
 }
@@ -186,7 +189,7 @@ func (c *Client) request(ctx context.Context, endpoint string, r Request) (*http
 		}
 		body = bytes.NewReader(b)
 	}
-	address := strings.TrimSuffix(endpoint, "/") + "/v2/" + url.PathEscape(r.Operation)
+	address := strings.TrimSuffix(endpoint, "/") + cmp.Or(r.Path, "/v2/"+url.PathEscape(r.Operation))
 	if len(r.Query) > 0 {
 		address += "?" + r.Query.Encode()
 	}

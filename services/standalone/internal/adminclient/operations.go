@@ -103,6 +103,8 @@ var (
 	ListEventRoutes             = get[adminv2.EventRoutes]("ListEventRoutes")
 	SendTestEvent               = postBody[adminv2.TestEvent, adminv2.Done]("SendTestEvent")
 	DropEvents                  = postBody[adminv2.EventsToDrop, adminv2.DroppedEvents]("DropEvents")
+	ListRequests                = get[adminv2.Requests]("ListRequests")
+	WatchRequests               = get[adminv2.WatchedRequests]("WatchRequests")
 	ListAuditEntries            = get[adminv2.AuditEntries]("ListAuditEntries")
 	GetUsage                    = get[adminv2.Usage]("GetUsage")
 	ListReplicationTargets      = get[adminv2.ReplicationTargets]("ListReplicationTargets")

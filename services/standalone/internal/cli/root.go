@@ -129,7 +129,7 @@ Output to a terminal is coloured, unless NO_COLOR is set.
 	root.AddCommand(applyCommand(c), exportCommand(c), items.Command(c, "use"))
 	root.AddCommand(clustercmd.Commands(c)...)
 	root.AddCommand(recoverCommand(c, s))
-	root.AddCommand(eventsCommand(c), auditCommand(c), usageCommand(c), plancmd.Command(c), consoleCommand(c), inviteCommand(c), controlCommand(c, s))
+	root.AddCommand(eventsCommand(c), auditCommand(c), requestCommand(c), supportBundleCommand(c), usageCommand(c), plancmd.Command(c), consoleCommand(c), inviteCommand(c), controlCommand(c, s))
 	root.AddCommand(backupcmd.Commands(c)...)
 	root.AddCommand(importcmd.Command(c), replicatecmd.Command(c), metaCommand(c, s), sealcmd.Command(c), jsonCommand(c))
 	root.AddCommand(&cobra.Command{

@@ -11,7 +11,7 @@ import { providerCard, personMenu, restorePage, nameConflict } from './sso.js';
 const pages = [
   ['overview', 'Overview', 'GetClusterHealth'], ['buckets', 'Buckets', 'ListBuckets'], ['keys', 'Keys', 'ListKeys'], ['people', 'People', 'ListPeople'], ['machines', 'Machines', 'ListMachines'],
   ['layout', 'Layout', 'GetClusterLayout'], ['usage', 'Usage', 'GetUsage'], ['events', 'Events', 'ListEventRoutes'], ['encryption', 'Encryption', 'GetSealStatus'],
-  ['audit', 'Audit log', 'ListAuditEntries'],
+  ['requests', 'Requests', 'ListRequests'], ['audit', 'Audit log', 'ListAuditEntries'],
   ['work', 'Background work', 'ListWorkers'], ['tokens', 'Admin tokens', 'ListAdminTokens'], ['plan', 'Planner', 'PlanCluster'],
 ];
 

@@ -36,13 +36,13 @@ export default async function audit(place) {
   await view(list, load, render, intervalMs);
 }
 
-// denials shows why recent requests were denied. Gateways keep them even if requests are not audited.
+// denials shows why recent requests were denied. The request record has them even if requests are not audited.
 const denials = () => dialog('Denied requests', (close) => {
   const [list, id] = [el('div', {}), el('input', { spellcheck: 'false' })];
   const search = () => attempt(async () => {
     const { entries, warnings = [] } = await get('ListDenials', { requestId: id.value });
     fill(list, warnings.map((w) => el('p', { class: 'warn' }, w)), table([['Time'], ['Identity', 'name'], ['Operation'], ['Resource', 'name'], ['Reason', 'name']],
-      entries.reverse().map((e) => [...row(e).slice(0, 4), e.reason]), 'The running gateways have no such denial.', 'stacked'));
+      entries.reverse().map((e) => [...row(e).slice(0, 4), e.reason]), 'The request record has no such denial.', 'stacked'));
   });
   search();
   return [el('form', { class: 'fields search', onsubmit: (e) => { e.preventDefault(); search(); } }, el('label', {}, 'Request id', id), el('button', { class: 'first' }, 'Search')),

@@ -12,7 +12,7 @@ const icons = {
   keys: 'M14 10a4 4 0 1 0-3 4l2 2h2v2h2v2h3v-3l-6-6zM9 10h.01', layout: 'M4 4h7v7H4zM13 4h7v7h-7zM4 13h7v7H4zM13 13h7v7h-7z', work: 'M4 12a8 8 0 0 1 14-5l2 2M20 4v5h-5M20 12a8 8 0 0 1-14 5l-2-2M4 20v-5h5',
   tokens: 'M12 3l8 3v6c0 5-4 8-8 9-4-1-8-4-8-9V6zM9 12l2 2 4-4', plan: 'M5 3h14v18H5zM8 7h8M8 12h.01M12 12h.01M16 12h.01M8 16h.01M12 16h.01M16 16h.01', folder: 'M3 6h7l2 2h9v11H3z', file: 'M6 3h8l4 4v14H6zM14 3v4h4',
   picture: 'M4 5h16v14H4zM4 16l5-5 4 4 3-3 4 4M15 9h.01', film: 'M4 5h16v14H4zM10 9l5 3-5 3z', sound: 'M9 18V6l10-2v12M9 18a2 2 0 1 1-4 0 2 2 0 0 1 4 0zM19 16a2 2 0 1 1-4 0 2 2 0 0 1 4 0z',
-  machines: 'M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.01M8 16.5h.01', encryption: 'M6 11h12v9H6zM8 11V8a4 4 0 0 1 8 0v3M12 15v2', usage: 'M5 20v-7M12 20V4M19 20V9', audit: 'M6 3h12v18H6zM9 8h6M9 12h6M9 16h3', events: 'M6 17v-6a6 6 0 0 1 12 0v6l2 1H4zM10 21h4',
+  machines: 'M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.01M8 16.5h.01', encryption: 'M6 11h12v9H6zM8 11V8a4 4 0 0 1 8 0v3M12 15v2', usage: 'M5 20v-7M12 20V4M19 20V9', requests: 'M4 8h15M15 4l4 4-4 4M20 16H5M9 12l-4 4 4 4', audit: 'M6 3h12v18H6zM9 8h6M9 12h6M9 16h3', events: 'M6 17v-6a6 6 0 0 1 12 0v6l2 1H4zM10 21h4',
   people: 'M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7zM3 20a6 6 0 0 1 12 0M16 4.5a3.5 3.5 0 0 1 0 6M18 15a6 6 0 0 1 3 5', credentials: 'M9 15l6-6M11 7l2-2a4 4 0 0 1 6 6l-2 2M13 17l-2 2a4 4 0 0 1-6-6l2-2',
   good: 'M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18zM8 12l3 3 5-6', warn: 'M12 4l9 16H3zM12 10v4M12 17h.01', bad: 'M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18zM9 9l6 6M15 9l-6 6', menu: 'M4 7h16M4 12h16M4 17h16', up: 'M12 19V5M6 11l6-6 6 6',
 };

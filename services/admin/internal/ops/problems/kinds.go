@@ -119,6 +119,7 @@ var kinds = map[Name]kind{
 	UngrantedPolicy:     {severity: warning, private: true, nextStep: "To confirm the withdrawal, set HANGAR_OIDC_BUILTIN_POLICIES=none. To grant the policy to everybody with such a group or role from their next sign-in, list it in that setting instead. Restart all servers or admin processes with the same value. See docs/sso.md."},
 	"minio-settings":    {severity: warning, sources: []string{"minio-settings"}, private: true, nextStep: "Change the setting, or accept its loss with HANGAR_MINIO_IGNORE, and restart. See docs/operations/minio-settings.md."},
 	"old-uploads":       {severity: warning, sources: []string{"uploads"}, clusterWide: true, private: true, nextStep: "If no client will resume them, run: hangar bucket cleanup-incomplete-uploads BUCKET --older-than 7d"},
+	"quota":             {severity: warning, sources: []string{"quotas"}, clusterWide: true, private: true, nextStep: "Delete objects or old versions, or raise the quota with: hangar bucket set-quotas BUCKET"},
 	"apply-file":        {severity: warning, sources: []string{"apply"}, nextStep: "Read the server's log, and correct the file."},
 	AlertDelivery:       {severity: warning, sources: []string{"alerts"}, nextStep: "Check the destination, then run: hangar alert test"},
 	Other:               {severity: warning, nextStep: "Read the log of that process."},
