@@ -171,6 +171,8 @@ type Deps struct {
 	// LiteralBuckets, unless nil, returns the buckets that keep leading slashes in their keys when a
 	// store of release 1.1 or earlier is migrated.
 	LiteralBuckets func(*control.View) ([]object.BucketID, error)
+	// IgnoreACLs makes the buckets that this service creates accept ACLs without effect, as Garage's do.
+	IgnoreACLs bool
 	// Log defaults to slog.Default.
 	Log *slog.Logger
 	// Now is the wall clock; nil means time.Now.
@@ -267,6 +269,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	})
 	s.ops.Machines.UpdateDisks = deps.UpdateDisks
 	s.ops.Recovery.Disks = deps.Disks
+	s.ops.Buckets.IgnoreACLs = deps.IgnoreACLs
 	s.restorer = &controlrestore.Restorer{Conn: deps.Conn, Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Log: deps.Log, Jobs: deps.Jobs}
 	s.expiry = &uploadexpiry.Record{Buckets: s.ops.Buckets, Dir: deps.Dir}
 	s.ops.Buckets.UploadExpiry = s.expiry.Load(time.Duration(cfg.UploadExpiry))

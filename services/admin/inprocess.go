@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"hangar.example/hangar.git/services/admin/internal/httpapi"
+	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/forward"
 )
 
@@ -13,6 +14,9 @@ func (s *Service) Client() *http.Client { return s.http.Client() }
 
 // Operations returns the HTTP method of each JSON operation of the Admin API, by name.
 func Operations() map[string]string { return httpapi.JSONMethods() }
+
+// GarageVersion returns a version of Hangar in the form that the Admin API gives to Garage's clients.
+func GarageVersion(own string) string { return wire.GarageVersion(own) }
 
 // UseGateway makes the console forward its S3 requests to a gateway in this process, instead of the
 // gateways that announce themselves.

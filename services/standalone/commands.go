@@ -49,6 +49,9 @@ func (c commands) serve(ctx context.Context, dir string, invited *Invited, setti
 			return shared.Explain(dir, err)
 		}
 	}
+	if err := cfg.checkGarageDefaults(); err != nil {
+		return err
+	}
 	return Run(ctx, cfg)
 }
 

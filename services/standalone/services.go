@@ -118,7 +118,10 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 		return s.gateway(n, clients, adm)
 	})
 	management := sync.OnceValue(func() error { return s.management(n, adm) })
-	ready = s.thenBackUp(ready, adm, self())
+	ready, err = s.thenServeGarage(s.thenBackUp(ready, adm, self()), adm, n)
+	if err != nil {
+		return err
+	}
 	finish := func(ctx context.Context) error {
 		made, err := s.complete(ctx, n, adm, before)
 		if err == nil {
@@ -199,6 +202,7 @@ func (s *server) admin(ctx context.Context, n conns, clients process.Clients, ma
 	deps.CheckMinIOConfig = s.c.checkMinIOConfig
 	deps.CheckMachines = s.member.CheckMigratable
 	deps.LiteralBuckets = s.c.literalBuckets
+	deps.IgnoreACLs = s.c.garage != nil && s.c.Gateway.IgnoreACLs
 	if s.c.disks != nil {
 		deps.UpdateDisks = s.c.disks.Update
 		deps.Disks = s.c.disks
@@ -214,7 +218,7 @@ func (s *server) complete(ctx context.Context, n conns, adm *admin.Service, befo
 	in := admin.BootstrapInput{
 		Region: s.c.Region, ReplicationFactor: 1, Consistency: s.c.Consistency,
 		AccessKey: s.c.AccessKey, SecretKey: s.c.SecretKey, Bucket: s.c.Bucket,
-		Keep: s.keep(before), Kept: before.AccessKey,
+		Keep: s.keep(before), Kept: before.AccessKey, LeaveKeys: s.c.garage != nil,
 	}
 	if err := s.firstLayout(n, &in); err != nil {
 		return made, err

@@ -32,6 +32,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/bridge"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
+	"hangar.example/hangar.git/services/standalone/internal/garage"
 	"hangar.example/hangar.git/services/standalone/internal/localca"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/minioserver"
@@ -119,6 +120,8 @@ type Config struct {
 	minioProblems []string `env:"-"`
 	// origin, unless empty, is the store of hangar minio server that moves to Disks.
 	origin string `env:"-"`
+	// garage is nil unless the server runs in Garage's place.
+	garage *garage.Start `env:"-"`
 	// disks is nil for a server with one data directory.
 	disks *disks.Set `env:"-"`
 }

@@ -20,8 +20,8 @@ func main() {
 	lifecycle.Main(func(ctx context.Context) error {
 		process.SaveMemory(ctx)
 		root := cli.New(version, standalone.Commands(version))
-		if filepath.Base(os.Args[0]) == "minio" { // by a link or a copy of that name
-			root.SetArgs(append([]string{"minio"}, os.Args[1:]...))
+		if name := filepath.Base(os.Args[0]); name == "minio" || name == "garage" { // by a link or a copy of that name
+			root.SetArgs(append([]string{name}, os.Args[1:]...))
 		}
 		return cli.Run(ctx, root)
 	})

@@ -37,26 +37,9 @@ parameters and a body, pass the body as the member "body".`,
   hangar json-api UpdateKey '{"id": "GK0123456789abcdef01234567", "body": {"name": "old phone"}}'
   hangar json-api ListWorkers '{"node": "*", "body": {"busyOnly": true}}'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			text := "{}"
-			if len(args) > 1 {
-				text = args[1]
-			}
-			if text == "-" {
-				b, err := io.ReadAll(io.LimitReader(cmd.InOrStdin(), maxJSONInputBytes+1))
-				if err != nil {
-					return err
-				}
-				if len(b) > maxJSONInputBytes {
-					return command.UsageError(fmt.Errorf("standard input is larger than %d MiB: check that it is the right file", maxJSONInputBytes>>20))
-				}
-				if b, err = charset.Decode(b); err != nil {
-					return command.UsageError(fmt.Errorf("standard input: %w", err))
-				}
-				text = string(b)
-			}
-			r, err := rawRequest(args[0], []byte(text))
+			r, err := jsonRequest(args, cmd.InOrStdin())
 			if err != nil {
-				return command.UsageError(err)
+				return err
 			}
 			a, err := c.Call(cmd, r)
 			if err != nil {
@@ -65,6 +48,29 @@ parameters and a body, pass the body as the member "body".`,
 			return a.Write(cmd.OutOrStdout())
 		},
 	}
+}
+
+// jsonRequest turns the arguments of json-api into a request.
+func jsonRequest(args []string, stdin io.Reader) (none adminclient.Request, _ error) {
+	text := "{}"
+	if len(args) > 1 {
+		text = args[1]
+	}
+	if text == "-" {
+		b, err := io.ReadAll(io.LimitReader(stdin, maxJSONInputBytes+1))
+		if err != nil {
+			return none, err
+		}
+		if len(b) > maxJSONInputBytes {
+			return none, command.UsageError(fmt.Errorf("standard input is larger than %d MiB: check that it is the right file", maxJSONInputBytes>>20))
+		}
+		if b, err = charset.Decode(b); err != nil {
+			return none, command.UsageError(fmt.Errorf("standard input: %w", err))
+		}
+		text = string(b)
+	}
+	r, err := rawRequest(args[0], []byte(text))
+	return r, command.UsageError(err)
 }
 
 // operationNames lists the operations of the Admin API that take and return JSON.

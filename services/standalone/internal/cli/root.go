@@ -26,6 +26,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/cli/plancmd"
 	"hangar.example/hangar.git/services/standalone/internal/cli/replicatecmd"
 	"hangar.example/hangar.git/services/standalone/internal/cli/sealcmd"
+	"hangar.example/hangar.git/services/standalone/internal/garage"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 )
 
@@ -37,6 +38,8 @@ type Servers interface {
 	Join(ctx context.Context, dir string, o JoinOptions) error
 	// MinIO runs everything in one process, started by MinIO's arguments and variables.
 	MinIO(ctx context.Context, args []string) error
+	// Garage runs everything in one process, configured by Garage's file and variables.
+	Garage(ctx context.Context, start *garage.Start) error
 	// Dev runs a cluster of real processes on loopback.
 	Dev(ctx context.Context, o DevOptions) error
 	// NATS runs only the message broker.
@@ -122,7 +125,7 @@ Output to a terminal is coloured, unless NO_COLOR is set.
 		&cobra.Group{ID: "care", Title: "Maintenance:"},
 		&cobra.Group{ID: "advanced", Title: "Scripts and advanced use:"},
 	)
-	root.AddCommand(serverCommand(c, s), joinCommand(c, s), minioCommand(c, s), devCommand(c, s), natsCommand(c, s), initCommand(c))
+	root.AddCommand(serverCommand(c, s), joinCommand(c, s), minioCommand(c, s), garageCommand(s), devCommand(c, s), natsCommand(c, s), initCommand(c))
 	root.AddCommand(bucketcmd.BucketCommand(c), bucketcmd.ObjectCommand(c))
 	root.AddCommand(keycmd.KeyCommand(c), keycmd.TokenCommand(c, operationNames), keycmd.PolicyCommand(c), keycmd.PeopleCommand(c))
 	root.AddCommand(accessCommand(c))

@@ -27,7 +27,9 @@ type Ops struct {
 	*ops.Cluster
 	Rows metaapi.Rows
 	// ACLs enables access control lists in new buckets.
-	ACLs          bool
+	ACLs bool
+	// IgnoreACLs makes new buckets accept ACLs without effect, unless ACLs is set.
+	IgnoreACLs    bool
 	Notifications *notifications.Ops
 	Remotes       *remotes.Ops
 	UploadExpiry  UploadExpiry
@@ -59,8 +61,11 @@ const (
 
 // DefaultSettings are those with which a bucket begins that is not made over S3.
 func (o *Ops) DefaultSettings() (s setting.Settings) {
-	if o.ACLs {
+	if o.ACLs || o.IgnoreACLs {
 		s.Ownership = setting.ObjectWriter
+	}
+	if o.IgnoreACLs && !o.ACLs {
+		s.PublicAccessBlock = &setting.PublicAccessBlock{IgnorePublicAcls: true}
 	}
 	return s
 }
