@@ -32,7 +32,7 @@ func archives(version, processor string) map[string]string {
 	for _, i := range images {
 		all[i.name] = fmt.Sprintf("hangar-services-images-%s-%s.tar", version, processor)
 	}
-	for _, alone := range []string{"hangar", "hangar-minio", "hangar-balancer"} {
+	for _, alone := range []string{"hangar", "hangar-minio", "hangar-garage", "hangar-balancer"} {
 		all[alone] = fmt.Sprintf("%s-image-%s-%s.tar", alone, version, processor)
 	}
 	return all

@@ -3,6 +3,7 @@ package main
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -29,7 +30,8 @@ type image struct {
 	health      []string // the health check command; empty if users define their own
 	toolbox     bool     // include a shell and common commands
 	entrypoint  string   // overrides the default entry point
-	root        bool     // run as root, as MinIO's image does
+	root        bool     // run as root, as the images of MinIO and Garage do
+	rename      string   // the binary's name in the image, which then has no entry point; its own name is a link
 	balancer    bool     // HAProxy's root file system instead of binaries
 	forCompose  bool     // for deploy/compose: declares neither the volume /data nor a state directory
 }
@@ -61,6 +63,11 @@ var images = []image{
 		env:   []string{"HANGAR_DATA_LINK=/dev/shm/hangar-data", "MC_CONFIG_DIR=/tmp/.mc"},
 		ports: []string{"9000/tcp"}, root: true,
 	},
+	{
+		// The same for Garage, whose Compose files give the whole command, and whose Dockerfiles copy /garage.
+		name: "hangar-garage", title: "Hangar as a drop-in replacement for Garage's image", programs: []string{"hangar"},
+		rename: "garage", args: []string{"/garage", "server"}, env: []string{"HANGAR_DATA_LINK=/dev/shm/hangar-data"}, root: true,
+	},
 	{name: "hangar-admin", title: "The Admin API of a Hangar cluster", programs: []string{"admin", "hangar"}, env: []string{"HANGAR_DATA_DIR=/data"}, ports: []string{"3903/tcp", "3905/tcp"}, health: []string{"/admin", "health"}},
 	{name: "hangar-meta", title: "A metadata node of a Hangar cluster", programs: []string{"meta"}, env: []string{"HANGAR_DATA_DIR=/data"}, ports: []string{"3905/tcp"}, health: []string{"/meta", "health"}},
 	{name: "hangar-blocks", title: "A block node of a Hangar cluster", programs: []string{"blocks"}, env: []string{"HANGAR_DATA_DIR=/data"}, ports: []string{"3905/tcp"}, health: []string{"/blocks", "health"}},
@@ -86,7 +93,7 @@ func (b build) image(i image, processor string, layers *layers) (v1.Image, error
 
 	all := []v1.Layer{base}
 	for _, p := range i.programs {
-		l, err := layers.program(b, filepath.Join(b.programs, processor, p))
+		l, err := layers.program(b, filepath.Join(b.programs, processor, p), cmp.Or(i.rename, p))
 		if err != nil {
 			return nil, err
 		}
@@ -152,7 +159,7 @@ func (b build) config(i image) v1.Config {
 	case i.entrypoint != "":
 		c.Entrypoint = []string{i.entrypoint}
 		c.Env[0] = "PATH=" + toolPath + ":/bin:/"
-	default:
+	case i.rename == "":
 		c.Entrypoint = []string{"/" + i.programs[0]}
 	}
 
@@ -170,7 +177,7 @@ func (b build) config(i image) v1.Config {
 		c.ExposedPorts[p] = struct{}{}
 	}
 
-	if !i.forCompose && i.name != "hangar-gateway" { // gateways are stateless
+	if !i.forCompose && i.name != "hangar-gateway" && i.name != "hangar-garage" { // gateways are stateless, and garage.toml names its own directories
 		c.Volumes = map[string]struct{}{"/data": {}}
 	}
 	return c
@@ -195,13 +202,18 @@ func (l *layers) base(b build) (v1.Layer, error) {
 	})
 }
 
-func (l *layers) program(b build, path string) (v1.Layer, error) {
-	return l.once(path, func() ([]byte, error) {
+// program returns the layer with a binary under the given name.
+func (l *layers) program(b build, path, name string) (v1.Layer, error) {
+	return l.once(path+" as "+name, func() ([]byte, error) {
 		program, err := os.ReadFile(path)
 		if err != nil {
 			return nil, err
 		}
-		return b.archive(file{tar.Header{Name: filepath.Base(path), Mode: 0o755}, program})
+		files := []file{{tar.Header{Name: name, Mode: 0o755}, program}}
+		if own := filepath.Base(path); own != name {
+			files = append(files, file{Header: tar.Header{Name: own, Typeflag: tar.TypeSymlink, Linkname: name}})
+		}
+		return b.archive(files...)
 	})
 }
 

@@ -63,8 +63,12 @@ func TestArchives(t *testing.T) {
 				config, err := img.ConfigFile()
 				must(t, err)
 				user, healthcheck := "65532:65532", true
-				if image == "hangar-minio" { // like MinIO's image
+				if image == "hangar-minio" || image == "hangar-garage" { // like the images that they replace
 					user, healthcheck = "", false
+				}
+				entrypoints := 1
+				if image == "hangar-garage" { // Compose files give the whole command
+					entrypoints = 0
 				}
 				if image == "hangar-cluster" || image == "hangar-balancer" { // compose.yaml defines both
 					healthcheck = false
@@ -73,7 +77,7 @@ func TestArchives(t *testing.T) {
 					}
 				}
 
-				if config.Architecture != processor || config.Config.User != user || (config.Config.Healthcheck != nil) != healthcheck || len(config.Config.Entrypoint) != 1 {
+				if config.Architecture != processor || config.Config.User != user || (config.Config.Healthcheck != nil) != healthcheck || len(config.Config.Entrypoint) != entrypoints {
 					t.Errorf("%s for %s is %+v", image, processor, config)
 				}
 			}

@@ -142,7 +142,7 @@ await() {
 
 # hangar runs servers in another terminal, and returns once they serve.
 hangar() {
-	if [[ " $* " == *' --help '* || ! $1 =~ ^(server|dev|join|minio)$ ]]; then
+	if [[ " $* " == *' --help '* || ! "$* " =~ ^(server|dev|join|minio|garage\ .*server)\  ]]; then
 		command hangar "$@"
 		return
 	fi
