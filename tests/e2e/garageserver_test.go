@@ -171,7 +171,10 @@ hangar invite
 	require.NoError(t, err)
 	require.NoError(t, harness.CheckStatus(ctx, http.DefaultClient, "http://"+g.s3+"/"+harness.Bucket+"/k", http.StatusForbidden))
 	require.NoError(t, harness.AdminCall("http://"+g.admin, "GET", "/v2/ListKeys", nil, nil))
-	harness.Command(t, nil, harness.Bin(t, "hangar"), "--data", g.dir+"/meta", "status")
+	require.NoError(t, harness.AdminCall("http://"+g.admin, "POST", "/v2/CreateBucket", map[string]string{"globalAlias": "audited"}, nil))
+	require.Until(t, "Hangar's own command shows the client's address in the audit log", func() bool {
+		return regexp.MustCompile(`from 127\.0\.0\.1 .*CreateBucket`).MatchString(harness.Command(t, nil, harness.Bin(t, "hangar"), "--data", g.dir+"/meta", "audit"))
+	})
 	p.Stop()
 
 	// Without the volume of data_dir, the server must not start.

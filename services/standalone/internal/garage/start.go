@@ -100,7 +100,7 @@ func lookUp(environ []string, name string) string {
 func (c *configFile) checkOneNode() error {
 	switch {
 	case c.ReplicationFactor > 1:
-		return fmt.Errorf("replication_factor = %d asks for more copies than one node keeps. %s, which can raise the number of copies; set replication_factor = 1 until then",
+		return fmt.Errorf("replication_factor = %d asks for more copies than one node keeps. %s. To begin with one copy, set replication_factor = 1",
 			c.ReplicationFactor, severalNodes)
 	case c.ReplicationMode != "" && c.ReplicationMode != "none" && c.ReplicationMode != "1":
 		return fmt.Errorf("replication_mode = %q asks for more copies than one node keeps. %s", c.ReplicationMode, severalNodes)
