@@ -234,6 +234,19 @@ page:guide/garage() {
 	holds photos/dog.jpg 'a dog'
 }
 
+page:guide/garage-replace() {
+	machine home
+	unset HANGAR_ADMIN_ENDPOINT # the commands must find the server through garage.toml and --data
+	cat >garage.toml <<-END
+		metadata_dir = "meta"
+		data_dir = "data"
+		replication_factor = 1
+		rpc_secret = "$(openssl rand -hex 32)"
+		rpc_bind_addr = "$HANGAR_CLUSTER_ADDR"
+		s3_api = { s3_region = "garage", api_bind_addr = "$HANGAR_S3_ADDR" }
+	END
+}
+
 page:guide/https() { terminal home; }
 
 page:guide/import() {
