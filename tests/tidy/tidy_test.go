@@ -108,7 +108,7 @@ var layers = map[string][]string{
 	"shared/domain/quantity":   {},
 	"shared/wire/rpc":          {"object", "fault", "layout", "span"},
 	"shared/wire/peer":         {"object"},
-	"shared/wire/span":         {"fault"},
+	"shared/wire/span":         {"fault", "object"},
 	"shared/wire/certificate":  {},
 	"shared/wire/outage":       {"object", "fault"},
 	"shared/wire/remote":       {"fault"},
