@@ -15,8 +15,8 @@ import (
 // its first start, whereas scripts expect version 0 without roles, and then apply version 1.
 const hiddenVersions = 1
 
-// maxLayoutBody limits the request bodies that are read before the Admin API has checked the token.
-const maxLayoutBody = 64 << 10
+// maxRewrittenBody limits the request bodies that are read before the Admin API has checked the token.
+const maxRewrittenBody = 64 << 10
 
 // node presents the four services of a server as one node, which has the id of the block node.
 type node struct{ id, metaID, addr string }
@@ -79,8 +79,8 @@ func (t *translator) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// upgradeRequest translates the two requests of Garage 1's set-up scripts that the Admin API lacks
-// under /v1/.
+// upgradeRequest translates the requests of set-up scripts that the Admin API would refuse. Two of them
+// are Garage 1's.
 func upgradeRequest(r *http.Request) error {
 	switch r.Method + " " + r.URL.Path {
 	case "GET /v1/status":
@@ -88,8 +88,19 @@ func upgradeRequest(r *http.Request) error {
 	case "POST /v1/layout":
 		r.URL.Path = "/v2/UpdateClusterLayout"
 		return rewriteBody(r, func(roles any) any { return document{"roles": roles} })
+	case "POST /v1/bucket", "POST /v2/CreateBucket":
+		return rewriteBody(r, dropEmptyAliases)
 	}
 	return nil
+}
+
+// dropEmptyAliases removes "localAliases": [], which Garage ignores and the Admin API takes for a typo.
+func dropEmptyAliases(body any) any {
+	d, _ := body.(document)
+	if aliases, ok := d["localAliases"].([]any); ok && len(aliases) == 0 {
+		delete(d, "localAliases")
+	}
+	return body
 }
 
 // rewriteRequest reports whether the request applies a layout version other than the next one. The
@@ -117,7 +128,7 @@ func rewriteBody(r *http.Request, change func(any) any) error {
 	if r.Body == nil {
 		return nil
 	}
-	text, err := io.ReadAll(io.LimitReader(r.Body, maxLayoutBody))
+	text, err := io.ReadAll(io.LimitReader(r.Body, maxRewrittenBody))
 	_ = r.Body.Close() // it has been read
 	if err != nil {
 		return err
