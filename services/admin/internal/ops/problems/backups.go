@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
@@ -62,7 +63,7 @@ func (o *Ops) RefreshBackups(ctx context.Context) {
 
 // checkBackups reports the problems of each destination, and sums it up. A destination that nobody has
 // configured and that has never worked, such as a mistyped one, has no problems.
-func (h *Health) checkBackups(s *adminv2.BackupStatus, now time.Time) {
+func (h *Health) checkBackups(s *adminv2.BackupStatus, nodes []ops.Node, now time.Time) {
 	if s == nil {
 		return
 	}
@@ -73,6 +74,7 @@ func (h *Health) checkBackups(s *adminv2.BackupStatus, now time.Time) {
 		}
 		known := len(h.Problems)
 		h.checkLastBackup(d, now)
+		h.checkRun(d, nodes, now)
 		h.checkDestination(d, now)
 		if own := h.Problems[known:]; d.InUse || len(own) > 0 {
 			h.Backups = append(h.Backups, summarizeBackups(d, own, now))
@@ -96,11 +98,39 @@ func (h *Health) checkLastBackup(d adminv2.BackupDestination, now time.Time) {
 	}
 }
 
-// checkDestination reports a stalled run, damaged files and unsafe settings.
-func (h *Health) checkDestination(d adminv2.BackupDestination, now time.Time) {
+// checkRun reports a run that does not advance, or whose machine is offline.
+func (h *Health) checkRun(d adminv2.BackupDestination, nodes []ops.Node, now time.Time) {
 	if d.Running != nil && now.Sub(d.Running.Ended) > maxBackupSilence {
 		h.add(BackupStalled, d.ID, "the backup to %s hangs or was killed: it has not advanced since %s", d.Location, d.Running.Ended.Format(time.RFC3339)).Since = d.Running.Ended.Add(maxBackupSilence)
+		return
 	}
+	for _, r := range d.Runners() {
+		if d.Plan.Holder != "" && r.Process == d.Plan.Holder && isOffline(r, nodes) {
+			h.add(BackupStalled, d.ID, "the backup to %s has not ended, and %s, which was writing it, is offline", d.Location, r.Host)
+		}
+	}
+}
+
+// isOffline reports whether a runner's machine is known and down. Most servers name their runner after
+// their metadata node. Other runners are found by their host name.
+func isOffline(r adminv2.BackupRunner, nodes []ops.Node) bool {
+	var named, sameHost []bool
+	for _, n := range nodes {
+		if n.ID.String() == r.Process {
+			named = append(named, n.Up)
+		}
+		if n.Hostname == r.Host {
+			sameHost = append(sameHost, n.Up)
+		}
+	}
+	if len(named) > 0 {
+		return !slices.Contains(named, true)
+	}
+	return len(sameHost) > 0 && !slices.Contains(sameHost, true)
+}
+
+// checkDestination reports damaged files and unsafe settings.
+func (h *Health) checkDestination(d adminv2.BackupDestination, now time.Time) {
 	if d.Damaged > 0 && now.Sub(d.DamageFound) < damageMemory {
 		h.add(BackupDamaged, d.ID, "%d of the files in %s were found corrupt or missing, the latest on %s", d.Damaged, d.Location, d.DamageFound.Format(time.DateOnly)).Since = d.DamageFound
 	}
@@ -139,6 +169,10 @@ func summarizeBackups(d adminv2.BackupDestination, problems []adminv2.Problem, n
 		if d.Plan.Next.After(now) {
 			s.Next = d.Plan.Next
 		}
+	}
+
+	if slices.ContainsFunc(problems, func(p adminv2.Problem) bool { return p.Name == string(BackupStalled) }) {
+		s.Active = false
 	}
 
 	switch {

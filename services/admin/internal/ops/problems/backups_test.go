@@ -5,7 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 func TestDestinationProblemsOutlastASuccessElsewhere(t *testing.T) {
@@ -40,9 +43,39 @@ func TestDestinationProblemsOutlastASuccessElsewhere(t *testing.T) {
 		"old damage":    {adminv2.BackupDestination{Worked: true, Damaged: 1, DamageFound: now.Add(-31 * day)}, ""},
 	} {
 		var h Health
-		h.checkBackups(&adminv2.BackupStatus{LastComplete: ago(0), Destinations: []adminv2.BackupDestination{c.record}}, now)
+		h.checkBackups(&adminv2.BackupStatus{LastComplete: ago(0), Destinations: []adminv2.BackupDestination{c.record}}, nil, now)
 		if got, _, _ := strings.Cut(strings.Join(h.Findings(true), ""), ":"); got != c.want {
 			t.Errorf("%s: got the problem %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestBackupOfAnOfflineMachineIsNotActive(t *testing.T) {
+	now := time.Now()
+	id := object.NewNodeID()
+	node := func(id object.NodeID, up bool) ops.Node {
+		return ops.Node{Node: nodeapi.Node{ID: id, Hostname: "attic"}, Up: up}
+	}
+
+	for name, c := range map[string]struct {
+		process string
+		nodes   []ops.Node
+		silence time.Duration
+		want    string
+	}{
+		"online":                     {id.String(), []ops.Node{node(id, true)}, 0, "running"},
+		"offline":                    {id.String(), []ops.Node{node(id, false), node(object.NewNodeID(), true)}, 0, "stalled"},
+		"offline with several disks": {"disks", []ops.Node{node(id, false)}, 0, "stalled"},
+		"one disk offline":           {"disks", []ops.Node{node(id, false), node(object.NewNodeID(), true)}, 0, "running"},
+		"outside the cluster":        {"hangar autobackup", nil, 0, "running"},
+		"silent":                     {"hangar autobackup", nil, time.Hour, "stalled"},
+	} {
+		plan := &adminv2.BackupPlan{Holder: c.process, Runners: []adminv2.BackupRunner{{Process: c.process, Host: "attic"}}}
+		d := adminv2.BackupDestination{InUse: true, Plan: plan, Running: &adminv2.BackupRun{Ended: now.Add(-c.silence)}}
+		var h Health
+		h.checkBackups(&adminv2.BackupStatus{Destinations: []adminv2.BackupDestination{d}}, c.nodes, now)
+		if got := h.Backups[0]; got.State != c.want || got.Active != (c.want == "running") {
+			t.Errorf("%s: got the state %s, active %t; want %s", name, got.State, got.Active, c.want)
 		}
 	}
 }

@@ -99,7 +99,7 @@ func (o *Ops) Health() Health {
 	o.checkGateways(&h, nodes)
 	o.checkPeople(&h)
 	h.checkStandby(v)
-	h.checkBackups(o.backups.load(), o.DataTime())
+	h.checkBackups(o.backups.load(), nodes, o.DataTime())
 	for _, w := range o.Layouts.WitnessWarnings(v.Layout) {
 		h.add(DiskSpace, "witness", "%s", w)
 	}

@@ -23,7 +23,7 @@ func TestBackupProblems(t *testing.T) {
 	}{{"complete", 7, ""}, {"complete", 9, "backup-overdue"}, {"partial", 0, "backup-failed"}, {"failed", 9, "backup-failed"}} {
 		var h Health
 		run := adminv2.BackupRun{BackupReport: adminv2.BackupReport{Result: c.result, Destination: "/mnt/usb"}, Ended: now.AddDate(0, 0, -c.days)}
-		h.checkBackups(&adminv2.BackupStatus{Destinations: []adminv2.BackupDestination{{Location: run.Destination, Last: &run, Worked: true, Deadline: run.Ended.AddDate(0, 0, 8)}}}, now)
+		h.checkBackups(&adminv2.BackupStatus{Destinations: []adminv2.BackupDestination{{Location: run.Destination, Last: &run, Worked: true, Deadline: run.Ended.AddDate(0, 0, 8)}}}, nil, now)
 		public := strings.Join(h.Findings(true), "")
 		if name, _, _ := strings.Cut(public, ":"); name != c.want || strings.Contains(public, "usb") {
 			t.Errorf("%+v: got %q", c, public)
