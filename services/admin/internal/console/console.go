@@ -38,6 +38,12 @@ func Files() (map[string]*File, error) {
 			return nil, err
 		}
 
+		kind := mime.TypeByExtension(path.Ext(name))
+		if strings.HasSuffix(name, ".js") {
+			kind = "text/javascript; charset=utf-8" // overrides the system's MIME table, which may be wrong
+			text = withoutComments(text)
+		}
+
 		var packed bytes.Buffer
 		z, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // fails only for an invalid level
 		_, err = z.Write(text)
@@ -46,10 +52,6 @@ func Files() (map[string]*File, error) {
 		}
 
 		sum := sha256.Sum256(text)
-		kind := mime.TypeByExtension(path.Ext(name))
-		if strings.HasSuffix(name, ".js") {
-			kind = "text/javascript; charset=utf-8" // overrides the system's MIME table, which may be wrong
-		}
 		all[strings.TrimSuffix(name, "index.html")] = &File{kind, text, packed.Bytes(), `"` + hex.EncodeToString(sum[:8]) + `"`}
 	}
 	return all, err
