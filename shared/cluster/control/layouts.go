@@ -40,6 +40,9 @@ func (s *Store) RevertLayout(ctx context.Context) (catalog.Revision, error) {
 // alone. A crash between the two writes leaves applied changes staged, and applying them again
 // changes nothing.
 func (s *Store) ApplyLayout(ctx context.Context, next catalog.Layout, expect, staged catalog.Revision) (catalog.Revision, error) {
+	if err := checkBase(ctx, keyStaged, staged); err != nil { // next was computed from that record
+		return 0, err
+	}
 	_, now, err := loadEntry[catalog.Layout](ctx, s, keyLayout)
 	if err != nil {
 		return 0, err

@@ -29,6 +29,9 @@ func (s *Store) writeObserved(ctx context.Context, key string, e entry, expect c
 	if err != nil {
 		return 0, err
 	}
+	if err := checkBase(ctx, key, expect); err != nil {
+		return 0, err
+	}
 	if err := s.checkLeader(ctx, key, expect); err != nil {
 		return 0, err
 	}
@@ -46,6 +49,7 @@ func (s *Store) writeObserved(ctx context.Context, key string, e entry, expect c
 		observe(key, before.data(), e.data())
 	}
 	if err == nil {
+		extendBase(ctx, key, rev)
 		err = s.mirror.awaitReplicated(ctx, rev)
 	}
 	return rev, err

@@ -9,6 +9,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/inspect"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -42,6 +43,7 @@ var specific = []struct {
 	{inspect.ErrNoSuchObject, http.StatusNotFound, "NoSuchKey"},
 	{catalog.ErrNameTaken, http.StatusConflict, "BucketAlreadyExists"},
 	{catalog.ErrKeyExists, http.StatusConflict, "KeyAlreadyExists"},
+	{control.ErrOutdated, http.StatusPreconditionFailed, adminv2.CodeOutdated},
 	{catalog.ErrInvalidBucketName, http.StatusBadRequest, "InvalidBucketName"},
 }
 

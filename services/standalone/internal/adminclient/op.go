@@ -41,6 +41,13 @@ func (o Op[Out]) WithQuery(q url.Values) Op[Out] {
 	return o
 }
 
+// IfUnchanged makes a change fail if its subject has changed since the answer with this Revision. An
+// empty revision, as from release 1.3, sets no condition.
+func (o Op[Out]) IfUnchanged(revision string) Op[Out] {
+	o.IfRevision = revision
+	return o
+}
+
 // Fetch sends the request and decodes the response.
 func (o Op[Out]) Fetch(ctx context.Context, c *Client) (out Out, err error) {
 	a, err := c.Call(ctx, o.Request)

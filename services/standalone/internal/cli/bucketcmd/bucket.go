@@ -232,11 +232,12 @@ func bucketAlias(c *command.CLI, use string, op func(adminv2.AliasChange) bucket
 	return cmd
 }
 
-// updateBucket changes settings of a bucket and shows it.
-func updateBucket(c *command.CLI, cmd *cobra.Command, word string, in adminv2.BucketUpdate) error {
+// updateBucket changes settings of a bucket and shows it. If they were computed from the present
+// settings, revision is that of ReadBucket; otherwise it is empty.
+func updateBucket(c *command.CLI, cmd *cobra.Command, word string, in adminv2.BucketUpdate, revision string) error {
 	b, err := c.FindBucket(cmd, word)
 	if err != nil {
 		return err
 	}
-	return command.Run(c, cmd, adminclient.UpdateBucket(in).With("id", string(b.ID)).WithAccess(), printBucket)
+	return command.Run(c, cmd, adminclient.UpdateBucket(in).With("id", string(b.ID)).WithAccess().IfUnchanged(revision), printBucket)
 }

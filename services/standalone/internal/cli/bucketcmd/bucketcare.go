@@ -28,7 +28,7 @@ func bucketWebsite(c *command.CLI) *cobra.Command {
 					site.ErrorDocument = &errorDocument
 				}
 			}
-			return updateBucket(c, cmd, args[0], adminv2.BucketUpdate{WebsiteAccess: &site})
+			return updateBucket(c, cmd, args[0], adminv2.BucketUpdate{WebsiteAccess: &site}, "")
 		},
 	}
 
@@ -71,7 +71,12 @@ func bucketQuotas(c *command.CLI) *cobra.Command {
 		Long: `Limit the size and the number of objects of a bucket. A quota that you do not pass
 stays unchanged.`,
 		Example: "  hangar bucket set-quotas photos --max-size 10GiB --max-objects 100000\n  hangar bucket set-quotas photos --max-size none",
-		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, _ []string) (err error) {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			b, revision, err := c.ReadBucket(cmd, args[0])
+			if err != nil {
+				return err
+			}
+
 			q := adminv2.QuotaUpdate(b.Quotas) // the API sets both at once
 			if q.MaxSize, err = limit(size, q.MaxSize, terminal.ParseBytes); err != nil {
 				return command.UsageError(err)
@@ -79,8 +84,8 @@ stays unchanged.`,
 			if q.MaxObjects, err = limit(objects, q.MaxObjects, parseCount); err != nil {
 				return command.UsageError(err)
 			}
-			return command.Run(c, cmd, adminclient.UpdateBucket(adminv2.BucketUpdate{Quotas: &q}).With("id", string(b.ID)).WithAccess(), printBucket)
-		}),
+			return command.Run(c, cmd, adminclient.UpdateBucket(adminv2.BucketUpdate{Quotas: &q}).With("id", string(b.ID)).WithAccess().IfUnchanged(revision), printBucket)
+		},
 	}
 
 	cmd.Flags().StringVar(&size, "max-size", "", "total size of all objects, such as 10GiB, or none")

@@ -16,7 +16,8 @@ import (
 )
 
 // addHistory adds the effects of --history and --protected-history to the settings that will change.
-func addHistory(c *command.CLI, cmd *cobra.Command, bucket string, settings map[string]any) error {
+// It returns the revision of the settings that it has read, if any.
+func addHistory(c *command.CLI, cmd *cobra.Command, bucket string, settings map[string]any) (revision string, _ error) {
 	length := cmd.Flag("history")
 	protect := cmd.Flag("protected-history")
 
@@ -24,7 +25,7 @@ func addHistory(c *command.CLI, cmd *cobra.Command, bucket string, settings map[
 	if protect.Changed && protect.Value.String() != "off" {
 		days, err := setting.ParseHistory(protect.Value.String())
 		if err != nil {
-			return command.UsageError(err)
+			return "", command.UsageError(err)
 		}
 		protection = &setting.ProtectedHistory{Days: days}
 		if !length.Changed {
@@ -35,7 +36,7 @@ func addHistory(c *command.CLI, cmd *cobra.Command, bucket string, settings map[
 		settings["protectedHistory"] = protection
 	}
 	if !length.Changed {
-		return nil
+		return "", nil
 	}
 
 	days, err := setting.ParseHistory(length.Value.String())
@@ -43,23 +44,23 @@ func addHistory(c *command.CLI, cmd *cobra.Command, bucket string, settings map[
 		err = fmt.Errorf("--%s sets versioning and a lifecycle rule: change those in a separate command", length.Name)
 	}
 	if err != nil {
-		return command.UsageError(err)
+		return "", command.UsageError(err)
 	}
 
-	b, err := c.FindBucket(cmd, bucket)
+	b, revision, err := c.ReadBucket(cmd, bucket)
 	if err != nil {
-		return err
+		return "", err
 	}
 	if !protect.Changed {
 		protection = b.Settings.ProtectedHistory
 	}
 	if days != 0 && outlasts(protection, days) {
-		return errors.New("the history is protected " + windowText(protection) + ": to shorten it, use --protected-history")
+		return "", errors.New("the history is protected " + windowText(protection) + ": to shorten it, use --protected-history")
 	}
 
 	settings["versioning"] = setting.Enabled
 	settings["lifecycle"] = b.Settings.Lifecycle.WithHistory(days)
-	return nil
+	return revision, nil
 }
 
 // outlasts reports whether a protection, which may be nil, keeps versions for longer than a rule does.

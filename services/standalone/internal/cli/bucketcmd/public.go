@@ -1,6 +1,7 @@
 package bucketcmd
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -13,15 +14,16 @@ import (
 )
 
 // setPublic applies update together with --public or --private, and verifies the effective access.
-func setPublic(c *command.CLI, cmd *cobra.Command, bucket string, public bool, update adminv2.BucketUpdate) error {
-	b, err := c.FindBucket(cmd, bucket)
+// revision is as for updateBucket.
+func setPublic(c *command.CLI, cmd *cobra.Command, bucket string, public bool, update adminv2.BucketUpdate, revision string) error {
+	b, policyRevision, err := c.ReadBucket(cmd, bucket)
 	if err == nil {
 		update.Settings["policy"], err = publicPolicy(b, public)
 	}
 	if err != nil {
 		return err
 	}
-	if err := updateBucket(c, cmd, string(b.ID), update); err != nil {
+	if err := updateBucket(c, cmd, string(b.ID), update, cmp.Or(revision, policyRevision)); err != nil {
 		return err
 	}
 

@@ -173,7 +173,8 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 			settings[name] = json.RawMessage(value)
 		}
 
-		if err := addHistory(c, cmd, args[0], settings); err != nil {
+		revision, err := addHistory(c, cmd, args[0], settings)
+		if err != nil {
 			return err
 		}
 
@@ -186,9 +187,9 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 			return err
 		}
 		if *private || cmd.Flags().Changed("public") {
-			return setPublic(c, cmd, args[0], *public, update)
+			return setPublic(c, cmd, args[0], *public, update, revision)
 		}
-		return updateBucket(c, cmd, args[0], update)
+		return updateBucket(c, cmd, args[0], update, revision)
 	}
 	return c.Dangerous(cmd)
 }

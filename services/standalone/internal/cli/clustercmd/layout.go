@@ -256,14 +256,16 @@ func layoutApply(c *command.CLI) *cobra.Command {
 for confirmation.`,
 		Example: "  hangar layout apply\n  hangar layout apply --version 4 --wait",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			var previewed adminclient.Answer
 			if !cmd.Flags().Changed("version") {
-				_, p, err := fetchPreview(c, cmd, 0)
+				a, p, err := fetchPreview(c, cmd, 0)
 				if err != nil {
 					return err
 				}
 				if err := printPreview(cmd, p); err != nil {
 					return err
 				}
+				previewed = a
 				version = p.NewLayout.Version
 				if err := c.Confirm(cmd, fmt.Sprintf("Apply version %d?", version)); err != nil {
 					return err
@@ -271,7 +273,7 @@ for confirmation.`,
 			} else if err := needStaged(c, cmd); err != nil {
 				return err
 			}
-			return applyLayout(c, cmd, version, wait)
+			return applyLayout(c, cmd, version, previewed.Revision, wait)
 		},
 	}
 
@@ -280,12 +282,13 @@ for confirmation.`,
 	return c.Dangerous(cmd)
 }
 
-func applyLayout(c *command.CLI, cmd *cobra.Command, version uint64, wait bool) error {
+// applyLayout applies the staged changes. Given a revision, it fails if they have changed since.
+func applyLayout(c *command.CLI, cmd *cobra.Command, version uint64, revision string, wait bool) error {
 	// A layout change fails with a conflict while the control state moves between machines.
 	if _, err := awaitControlHosts(c, cmd); err != nil && !errors.Is(err, errControlPending) {
 		return err
 	}
-	a, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).Request)
+	a, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).IfUnchanged(revision).Request)
 	if err != nil {
 		return err
 	}

@@ -151,7 +151,7 @@ func removeMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) error 
 
 	question := fmt.Sprintf("Permanently remove %s from the cluster?", m.Name)
 	if len(back) > 0 {
-		version, err := previewRemoval(c, cmd)
+		version, revision, err := previewRemoval(c, cmd)
 		if err == nil {
 			err = c.Confirm(cmd, question)
 		}
@@ -159,7 +159,7 @@ func removeMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) error 
 			_, failed := c.Call(cmd, adminclient.UpdateClusterLayout(adminv2.LayoutUpdate{Roles: back}).Request)
 			return errors.Join(err, failed)
 		}
-		if _, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).Request); err != nil {
+		if _, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).IfUnchanged(revision).Request); err != nil {
 			return err
 		}
 
@@ -214,13 +214,14 @@ func stageRemoval(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) (back [
 	return back, err
 }
 
-// previewRemoval prints a preview of the staged changes, and returns the new layout version.
-func previewRemoval(c *command.CLI, cmd *cobra.Command) (version uint64, err error) {
-	_, preview, err := fetchPreview(c, cmd, 0)
+// previewRemoval prints a preview of the staged changes, and returns the new layout version and the
+// revision of the preview.
+func previewRemoval(c *command.CLI, cmd *cobra.Command) (version uint64, revision string, err error) {
+	a, preview, err := fetchPreview(c, cmd, 0)
 	if err != nil {
-		return 0, fmt.Errorf("%w. If too few machines would be left, add one first (hangar invite), or lower the replication factor (hangar layout config --copies)", err)
+		return 0, "", fmt.Errorf("%w. If too few machines would be left, add one first (hangar invite), or lower the replication factor (hangar layout config --copies)", err)
 	}
-	return preview.NewLayout.Version, printPreview(cmd, preview)
+	return preview.NewLayout.Version, a.Revision, printPreview(cmd, preview)
 }
 
 // removeLostMachine revokes a machine's access to the cluster at once, and then re-replicates the
@@ -264,7 +265,7 @@ func replaceMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, order
 		return err
 	}
 
-	version, err := previewRemoval(c, cmd)
+	version, revision, err := previewRemoval(c, cmd)
 	question := "Copy its data to the remaining machines?"
 	if err != nil {
 		reduced, failed := stageSingleCopy(c, cmd)
@@ -273,7 +274,7 @@ func replaceMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, order
 		}
 		if reduced {
 			question = "Continue with a replication factor of 1 until another machine joins?"
-			version, err = previewRemoval(c, cmd)
+			version, revision, err = previewRemoval(c, cmd)
 		}
 	}
 
@@ -284,7 +285,7 @@ func replaceMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, order
 	if err := c.Confirm(cmd, question); err != nil {
 		return err
 	}
-	if _, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).Request); err != nil {
+	if _, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).IfUnchanged(revision).Request); err != nil {
 		return err
 	}
 

@@ -71,7 +71,7 @@ which may be 0 or off.`,
 			if limit.TimeZone == "" && len(hours) > 0 {
 				limit.TimeZone = allowance.LocalZone()
 			}
-			return command.Run(c, cmd, adminclient.SetZoneLimit(limit), func(p *terminal.Page, s adminv2.ZoneLimits) { printLimits(p, s.ZoneLimits, args[0]) })
+			return command.Run(c, cmd, adminclient.SetZoneLimit(limit).IfUnchanged(a.Revision), func(p *terminal.Page, s adminv2.ZoneLimits) { printLimits(p, s.ZoneLimits, args[0]) })
 		},
 	}
 

@@ -93,23 +93,30 @@ func (c *CLI) FindNode(cmd *cobra.Command, prefix string) (string, error) {
 
 // FindBucket finds a bucket by id, by global alias, or by the beginning of its id.
 func (c *CLI) FindBucket(cmd *cobra.Command, word string) (adminv2.BucketInfo, error) {
+	b, _, err := c.ReadBucket(cmd, word)
+	return b, err
+}
+
+// ReadBucket is FindBucket for a change that is computed from the bucket's settings. It also returns
+// the revision for adminclient.Op.IfUnchanged.
+func (c *CLI) ReadBucket(cmd *cobra.Command, word string) (_ adminv2.BucketInfo, revision string, _ error) {
 	first, second := "globalAlias", "id"
 	if len(word) == fullID && isHex(word) {
 		first, second = second, first // an id always wins
 	}
-	b, err := Fetch(c, cmd, adminclient.GetBucketInfo.With(first, word))
+	a, b, err := FetchAnswer(c, cmd, adminclient.GetBucketInfo.With(first, word))
 	if adminclient.HasStatus(err, http.StatusNotFound, http.StatusBadRequest) && isHex(word) && len(word) >= leastID {
 		if len(word) != fullID {
 			if word, err = c.bucketByPrefix(cmd, word); err != nil {
-				return b, err
+				return b, "", err
 			}
 		}
-		b, err = Fetch(c, cmd, adminclient.GetBucketInfo.With(second, word))
+		a, b, err = FetchAnswer(c, cmd, adminclient.GetBucketInfo.With(second, word))
 	}
 	if adminclient.HasStatus(err, http.StatusNotFound) {
 		err = MissingError("there is no bucket %q: see hangar bucket list", word)
 	}
-	return b, err
+	return b, a.Revision, err
 }
 
 func (c *CLI) bucketByPrefix(cmd *cobra.Command, prefix string) (string, error) {

@@ -1,0 +1,28 @@
+package httpapi
+
+import (
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/control"
+)
+
+// serveOnBase serves a request under its precondition, if it has one, and names the revision of the
+// control state in the response. That revision is taken first, so the response is at least as new.
+func serveOnBase(c call) (any, error) {
+	if c.op.Open {
+		return c.op.serve(c)
+	}
+
+	base := control.NewBase(c.s.ops.View().Revision)
+	if text := c.Get(adminv2.HeaderIfRevision); text != "" {
+		var err error
+		base, err = control.RequireBase(text)
+		if err != nil {
+			return nil, invalid(adminv2.HeaderIfRevision + ": " + message(err))
+		}
+	}
+
+	c.ctx = control.WithBase(c.ctx, base)
+	answer, err := c.op.serve(c)
+	c.Set(adminv2.HeaderRevision, base.String())
+	return answer, err
+}
