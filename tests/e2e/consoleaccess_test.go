@@ -45,7 +45,7 @@ func TestConsoleAccess(t *testing.T) {
 	b.Shows("Anyone, without a key", `statement "Inbox"`)
 	b.Eval(`await until(() => /Public access\s+public: read, write/.test(document.body.innerText));`)
 	b.CheckLayout("access-bucket")
-	for title, confirms := range map[string]bool{"CORS": false, "Tags": false, "Block public access": false, "Object Lock": true, "Lifecycle": true} {
+	for title, confirms := range map[string]bool{"CORS": false, "Tags": false, "Block public access": false, "Object Lock": true, "rule old": true} {
 		b.Press("Change " + title)
 		if confirms {
 			b.Press("Next")

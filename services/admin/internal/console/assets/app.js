@@ -1,11 +1,12 @@
 // The frame around the pages: who is signed in, where to go, and what is shown.
-import { Failure, el, fill, hooks, own, note } from './lib.js';
+import { Failure, el, fill, own, note } from './lib.js';
 import { transferList } from './transferlist.js';
 import { link } from './route.js';
 import { may, me, setUser } from './user.js';
 import { isolateUploads } from './origin.js';
 import { icon } from './chart.js';
-import { ageNotice, refresh } from './view.js';
+import { ageNotice } from './view.js';
+import './precondition.js';
 import { providerCard, personMenu, restorePage, nameConflict } from './sso.js';
 
 const pages = [
@@ -139,9 +140,5 @@ async function begin() {
   if (me.person) restorePage();
   return frame();
 }
-
-// A change ends when the page shows it, unless the page is slow to load.
-const refreshWaitMs = 2000;
-hooks.afterChange = () => Promise.race([refresh(), new Promise((resolve) => { setTimeout(resolve, refreshWaitMs); })]);
 
 begin().catch(signIn);

@@ -14,6 +14,7 @@ import { newKey, secret, label } from './keys.js';
 import { rewind, rewinds } from './rewind.js';
 import { shell } from './text.js';
 import { anonymousOf, publicTag, showRemaining } from './access.js';
+import { lifecycleCard } from './lifecycle.js';
 import { accessCard } from './bucketaccess.js';
 
 export default async function buckets(place, parts, me) {
@@ -29,6 +30,7 @@ export default async function buckets(place, parts, me) {
 }
 
 const nameOf = (b) => b.globalAliases[0] || b.localAliases?.[0]?.alias || b.id;
+const total = (i) => i.bytes + i.noncurrentBytes + i.unfinishedMultipartUploadBytes + i.k2vBytes;
 const names = (b) => [b.id, ...b.globalAliases, ...(b.localAliases || []).map((l) => l.alias)];
 
 const frame = (make, rows, empty) => [el('div', { class: 'head' }, el('h1', {}, 'Buckets'), el('span', { class: 'end row' }, may('GetSealStatus') && el('a', { class: 'button', href: link('buckets', 'encryption') }, 'Encryption'),
@@ -69,12 +71,15 @@ function listed(name, around, pageSize) {
   return [load, ([all]) => around(bucketTable(name, all, infos, pageSize))];
 }
 
+// besidesObjects names the parts of a bucket's size that a listing of its objects does not show.
+const besidesObjects = (i) => [[i.noncurrentBytes, 'old versions'], [i.unfinishedMultipartUploadBytes, 'uploads'], [i.k2vBytes, 'K2V items']]
+  .map(([n, part]) => n > 0 && el('div', { class: 'dim small' }, `${bytes(n)} in ${part}`));
+
 // bucketTable is the table of all buckets, or false if there are none.
 function bucketTable(name, all, infos, pageSize) {
   const told = may('ListBucketsInfo');
   const of = (words) => (b) => infos.get(b.id) ? words(infos.get(b.id)) : '…';
   const number = (pick) => (b) => infos.get(b.id) && pick(infos.get(b.id));
-  const total = (i) => i.bytes + i.noncurrentBytes + i.unfinishedMultipartUploadBytes + i.k2vBytes;
   const quota = (i) => {
     const s = setting('maxBytes');
     const words = s.words(i.settings.maxBytes);
@@ -82,7 +87,7 @@ function bucketTable(name, all, infos, pageSize) {
   };
   const columns = [{ title: 'Name', class: 'name', cell: (b) => [el('a', { href: bucketPage(b.id) }, nameOf(b)), b.public && [' ', publicTag(b)], cloneTag(b)], by: nameOf },
     ...told ? [{ title: 'Objects', class: 'number optional', cell: of((i) => count(i.objects)), by: number((i) => i.objects), learns: true },
-      { title: 'Size', class: 'number', cell: of((i) => [bytes(total(i)), i.noncurrentBytes > 0 && el('div', { class: 'dim small' }, `${bytes(i.noncurrentBytes)} in old versions`)]), by: number(total), learns: true },
+      { title: 'Size', class: 'number', cell: of((i) => [bytes(total(i)), besidesObjects(i)]), by: number(total), learns: true },
       { title: 'Quota', class: 'number optional', cell: of(quota) },
       { title: 'Access', class: 'optional', cell: of(access) }] : [],
     { title: 'Created', class: 'optional when', cell: (b) => ago(b.created), by: (b) => b.created },
@@ -165,9 +170,10 @@ function one({ b, seal, targets }, jobs, me) {
   return [el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets')),
     el('div', { class: 'head' }, el('h1', {}, nameOf(b)), publicTag(b), cloneTag(b), mayReadFiles() && el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files'),
       may('RewindBucket') && b.settings.versioning === 'Enabled' && el('button', { onclick: () => rewind(id, nameOf(b), '', jobs.reload) }, 'Rewind')),
-    el('div', { class: 'grid' }, tile('Objects', count(b.objects)), tile('Size', bytes(b.bytes), b.settings.maxBytes && `of a quota of ${bytes(b.settings.maxBytes)}`), tile('Old versions', b.noncurrentVersions ? bytes(b.noncurrentBytes) : 'none', b.noncurrentVersions ? plural(b.noncurrentVersions, 'version') : ''),
+    el('div', { class: 'grid' }, tile('Objects', count(b.objects), 'current versions'), tile('Size', bytes(b.bytes), 'of current versions'),
+      b.settings.maxBytes && tile('Quota used', bytes(total(b)), `of ${bytes(b.settings.maxBytes)}, with old versions and incomplete uploads`), tile('Old versions', b.noncurrentVersions ? bytes(b.noncurrentBytes) : 'none', b.noncurrentVersions ? plural(b.noncurrentVersions, 'version') : ''),
       tile('Incomplete uploads', count(b.unfinishedUploads), b.unfinishedMultipartUploadBytes ? bytes(b.unfinishedMultipartUploadBytes) : '')),
-    accessCard(b, nameOf(b)), configured(b), jobs.card, seal && bucketEncryption(b, nameOf(b), seal), notifications(b), targets && replication(id, targets), called(b, id, me)];
+    accessCard(b, nameOf(b)), configured(b), lifecycleCard(b), jobs.card, seal && bucketEncryption(b, nameOf(b), seal), notifications(b), targets && replication(id, targets), called(b, id, me)];
 }
 
 async function save(b, title, chosen) {
@@ -214,10 +220,13 @@ function called(b, id, me) {
   const remove = () => form('Remove an alias', [['name', 'Alias', b.globalAliases.map((n) => [n, n])]], 'Next',
     async (v) => Boolean(await confirm('Remove the alias?', [['Clients no longer find the bucket as ', named(v.name), '.']], 'Remove', true)) && alias('RemoveBucketAlias', v.name, ' removed.'));
   const drop = async () => {
-    if (await confirm('Delete incomplete multipart uploads?', ['Uploads that began more than a day ago are deleted, even if a client still sends parts.'], 'Delete')) await attempt(() => post('CleanupIncompleteUploads', { bucketId: id, olderThanSecs: 86400 }), 'Incomplete uploads deleted.');
+    if (await confirm('Delete incomplete multipart uploads?', ['Uploads that began more than a day ago are deleted, even if a client still sends parts.'], 'Delete')) {
+      const { uploadsDeleted: n } = await post('CleanupIncompleteUploads', { bucketId: id, olderThanSecs: 86400 });
+      note(n > 0 ? `${plural(n, 'incomplete upload')} deleted.` : 'Nothing was deleted: no incomplete upload is older than a day.');
+    }
   };
   const end = () => attempt(() => deleteBucket(id, nameOf(b)));
   return el('section', { class: 'card' }, el('h2', {}, 'Names and address'), el('dl', { class: 'facts' }, el('dt', {}, 'Aliases'), el('dd', {}, b.globalAliases.join(', ') || 'no global alias'), el('dt', {}, 'Address'), el('dd', {}, `${me.s3}/${nameOf(b)}`), el('dt', {}, 'ID'), el('dd', {}, b.id), el('dt', {}, 'Created'), el('dd', {}, ago(b.created))),
     el('div', { class: 'row' }, copy(shell`aws --endpoint-url ${me.s3} s3 ls s3://${nameOf(b)}/`, 'Copy an aws command'), may('AddBucketAlias') && el('button', { onclick: add }, 'Add an alias'), may('RemoveBucketAlias') && b.globalAliases.length > 1 && el('button', { onclick: remove }, 'Remove an alias'),
-      may('CleanupIncompleteUploads') && b.unfinishedUploads > 0 && el('button', { onclick: drop }, 'Delete incomplete uploads'), may('DeleteBucket') && el('button', { class: 'danger end', onclick: end }, 'Delete bucket')));
+      may('CleanupIncompleteUploads') && b.unfinishedUploads > 0 && el('button', { onclick: () => attempt(drop) }, 'Delete incomplete uploads'), may('DeleteBucket') && el('button', { class: 'danger end', onclick: end }, 'Delete bucket')));
 }

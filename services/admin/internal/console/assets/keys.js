@@ -25,6 +25,9 @@ const disabledTag = (k) => k.disabled && [' ', el('span', { class: 'tag bad' }, 
 const usable = (k) => k.access || [];
 const access = (b) => (b.principals[0].grants || []).map((g) => g.summary).join('; ') || 'none';
 
+// folderOf returns a folder of a bucket that the key may use, or '' if it may use the whole bucket.
+const folderOf = (b) => (b?.principals[0].grants || []).flatMap((g) => g.prefixes || []).sort()[0] || '';
+
 function list(place) {
   const infos = details('ListKeysInfo', (i) => i.accessKeyId);
   const load = async () => {
@@ -44,7 +47,7 @@ function keyList(all, infos) {
     return [buckets.slice(0, most).map((b, n) => [n > 0 && '; ', named(b.name), ` (${access(b)})`]), buckets.length > most && ` and ${buckets.length - most} more`,
       i.permissions.createBucket && [buckets.length > 0 && '; ', 'creates buckets'], !buckets.length && !i.permissions.createBucket && 'none'];
   };
-  const columns = [{ title: 'Name', class: 'name', cell: (k) => [el('a', { href: link('keys', k.id) }, nameOf(k)), disabledTag(k)], by: nameOf }, ...told ? [{ title: 'Access', class: 'name', cell: accessOf }] : [],
+  const columns = [{ title: 'Name', class: 'name narrow', cell: (k) => [el('a', { href: link('keys', k.id) }, nameOf(k)), disabledTag(k)], by: nameOf }, ...told ? [{ title: 'Access', class: 'name narrow', cell: accessOf }] : [],
     { title: 'ID', class: 'optional', cell: (k) => k.id, by: (k) => k.id }, { title: 'Last used', class: 'optional when', cell: (k) => lastUsed(k.lastUse, k.lastUse?.time), by: (k) => k.lastUse?.time || '' }, { title: 'Expires', class: 'optional when', cell: ends, by: (k) => k.expiration || '9' },
     ...may('DeleteKey') ? [{ title: '', class: 'does', cell: (k) => el('button', { class: 'plain bad', 'aria-label': 'Delete ' + label(k, all), onclick: () => remove(k.id, label(k, all)) }, 'Delete') }] : []];
   return [el('div', { class: 'head' }, el('h1', {}, 'Keys'), may('CreateKey') && el('button', { class: 'first end', onclick: newKey }, 'New key')),
@@ -112,7 +115,7 @@ export async function secret(k, bucket = 'BUCKET', within = '') {
   const shown = [
     ['Any S3 client', `Endpoint    ${me.s3}\nRegion      ${me.region}\nAccess key  ${id}\nSecret key  ${key}`],
     ['aws command line', variables + shell`\naws --endpoint-url ${me.s3} s3 ls ${`s3://${bucket}/${within}`}`],
-    ['rclone', shell`rclone config create hangar s3 provider=Other endpoint=${me.s3} region=${me.region} access_key_id=${id} secret_access_key=${key}\nrclone copy photos/ ${`hangar:${bucket}/${within}photos`}`],
+    ['rclone', shell`rclone config create hangar s3 provider=Other no_check_bucket=true endpoint=${me.s3} region=${me.region} access_key_id=${id} secret_access_key=${key}\nrclone copy photos/ ${`hangar:${bucket}/${within}photos`}`],
     ['restic', variables + shell`\nrestic -r ${`s3:${me.s3}/${bucket}/${within}backup`} init`],
   ];
   await snippets('Copy the secret key: it is shown only once', shown);
@@ -132,7 +135,7 @@ function one(k) {
   const renew = async () => {
     const renewed = await form('Rotate the secret', [['keep', 'The old secret', [[7 * 86400, 'stays valid for a week'], [86400, 'stays valid for a day'], [0, 'is revoked now, because it has leaked']],
       'Give clients the new secret before the old one expires. Service accounts of the key keep their own secrets.']], 'Rotate', (v) => post('RenewKey', { keepSeconds: Number(v.keep) }, { id }));
-    if (renewed) await secret(renewed, usable(k)[0]?.name);
+    if (renewed) await secret(renewed, usable(k)[0]?.name, folderOf(usable(k)[0]));
   };
   const toggle = async () => {
     if (k.disabled || await confirm('Disable the key?', [['Clients that use ', named(name), ' or its service accounts are refused until you enable it.'], await stillPublic()], 'Disable', true)) await update({ disabled: !k.disabled });

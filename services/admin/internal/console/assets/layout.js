@@ -110,15 +110,22 @@ export function effects(p) {
     files && `Each file is stored in at least ${plural(files.leastZonesOfAPartition, 'zone')}.`].filter(Boolean);
 }
 
+// machinesWithFiles counts zones, because a joined machine is a zone of its own by default.
+const machinesWithFiles = ({ roles }) => new Set(roles.filter((r) => r.service === 'blocks' && r.capacity > 0 && !r.witness).map((r) => r.zone)).size;
+
 function preview(l, p, nodes) {
   const revert = () => attempt(() => post('RevertClusterLayout', {}), 'Staged changes reverted.');
   if (p.error) return el('section', { class: 'banner bad' }, icon('bad'), el('div', {}, el('p', {}, el('strong', {}, 'This cannot be applied. '), p.error), el('div', { class: 'row' }, may('RevertClusterLayout') && el('button', { onclick: revert }, 'Revert'))));
   const says = effects(p);
+  const secondCopy = may('UpdateClusterLayout') && p.outlook.after.copies === 1 && l.parameters?.copies === 1 && machinesWithFiles(p.newLayout) > 1;
+  const stageSecondCopy = () => attempt(() => post('UpdateClusterLayout', { parameters: { copies: 2 } }), 'A second copy is staged.');
   const apply = async () => {
-    if (!await confirm('Apply the changes?', [...says, 'Leave all nodes running until the layout change is done.'], 'Apply')) return;
+    if (!await confirm('Apply the changes?', [...says, secondCopy && 'There is still one copy of everything: a dead disk loses data.', 'Leave all nodes running until the layout change is done.'], 'Apply')) return;
     await attempt(() => post('ApplyClusterLayout', { version: l.version + 1 }), 'Layout change started.');
   };
   return el('section', { class: 'card', 'data-version': l.version }, el('h2', {}, 'Staged, not applied yet'), el('ul', {}, says.map((t) => el('li', {}, t))),
+    secondCopy && el('div', { class: 'banner warn offer' }, el('div', {}, el('strong', {}, 'This keeps one copy of everything.'), ' With a second copy, a dead disk loses nothing, but the store holds less, and requests fail while one of two machines is offline.'),
+      el('button', { onclick: stageSecondCopy }, 'Keep two copies')),
     p.moves?.length > 0 && el('details', {}, el('summary', { class: 'small' }, 'Data that moves'), table([['From', 'name'], ['To', 'name'], ['Partitions', 'number'], ['Estimated size', 'number']], p.moves.slice(0, 50).map((m) => [called(m.from, nodes.get(m.from)) + ' ' + m.from.slice(0, 4), called(m.to, nodes.get(m.to)) + ' ' + m.to.slice(0, 4), count(m.partitions), bytes(m.bytesAtMost)]))),
     el('div', { class: 'row' }, may('ApplyClusterLayout') && el('button', { class: 'first', onclick: apply }, 'Apply'), may('RevertClusterLayout') && el('button', { onclick: revert }, 'Revert')));
 }

@@ -5,7 +5,8 @@
 export function el(tag, properties, ...children) {
   const e = document.createElement(tag);
   for (const [name, value] of Object.entries(properties || {})) {
-    if (name.startsWith('on')) e.addEventListener(name.slice(2), value);
+    if (name === 'onclick') e.addEventListener('click', value && reporting(value));
+    else if (name.startsWith('on')) e.addEventListener(name.slice(2), value);
     else if (value === true) e.setAttribute(name, '');
     else if (value !== false && value !== undefined && value !== null) e.setAttribute(name, value);
   }
@@ -46,7 +47,7 @@ const focusable = (e) => [...e.querySelectorAll('a, button, input, select, texta
 function keepFocus(e) {
   const focused = document.activeElement;
   const at = focusable(e).indexOf(focused);
-  const name = (control) => control.ariaLabel || control.textContent;
+  const name = (control) => control.getAttribute('aria-label') || control.textContent;
   return () => {
     if (at < 0 || focused.isConnected) return;
     const all = focusable(e);
@@ -97,25 +98,35 @@ async function send(path, options) {
   }
 }
 
-async function ask(path, options) {
-  const r = await send(path, { ...options, headers: { 'Content-Type': 'application/json' } });
+// ask sends and receives JSON. onRevision gets the revision of the control state that the answer includes.
+async function ask(path, options, onRevision) {
+  const r = await send(path, { ...options, headers: { 'Content-Type': 'application/json', ...options?.headers } });
+  const revision = r.headers.get('X-Hangar-Revision');
+  if (revision) onRevision?.(revision);
   if (!r.ok) {
     const e = await r.json().catch(() => ({}));
-    throw new Failure(e.message || r.statusText, r.status, e.code);
+    throw new Failure(e.message || r.statusText || 'HTTP status ' + r.status, r.status, e.code);
   }
-  return r.status === 204 || r.headers.get('Content-Length') === '0' ? null : r.json().catch(() => null);
+  const text = await r.text().catch(() => { throw new Failure('The response is incomplete.', 0); });
+  try {
+    return text ? JSON.parse(text) : null;
+  } catch {
+    throw new Failure('The response is not from the admin service. A proxy may have answered.', 0);
+  }
 }
 
 const address = (operation, parameters) => '../v2/' + operation + (parameters ? '?' + new URLSearchParams(parameters) : '');
 const posting = (body) => ({ method: 'POST', body: JSON.stringify(body ?? {}) });
 
-// afterChange is called when a change has ended, also if it failed. The frame sets it.
-export const hooks = { afterChange: async () => {} };
+// hooks connect the Admin API with the views. view.js sets read, and precondition.js sets change.
+export const hooks = { read: /** @type {(revision: string) => void} */ (() => {}), change: (sendChange) => sendChange() };
 
-// get, query and post are operations of the Admin API. query is a POST that changes nothing.
-export const get = (operation, parameters) => ask(address(operation, parameters));
-export const query = (operation, body, parameters) => ask(address(operation, parameters), posting(body));
-export const post = (operation, body, parameters) => ask(address(operation, parameters), posting(body)).finally(hooks.afterChange);
+// get, query and post are operations of the Admin API. query is a POST that changes nothing. post
+// fails if the subject of its change is no longer as the page showed it.
+export const get = (operation, parameters) => ask(address(operation, parameters), {}, hooks.read);
+export const query = (operation, body, parameters) => ask(address(operation, parameters), posting(body), hooks.read);
+export const post = (operation, body, parameters) => hooks.change((revision, onRevision) =>
+  ask(address(operation, parameters), { ...posting(body), headers: revision && { 'X-Hangar-If-Revision': revision } }, onRevision));
 export const own = (path, body) => ask('./' + path, body === undefined ? {} : posting(body));
 
 // s3URL is the address of an S3 request at the console's own origin. The admin service signs the
@@ -202,22 +213,58 @@ export function span(seconds) {
 
 export const plural = (n, word) => `${count(n)} ${word}${n === 1 ? '' : 's'}`;
 
-const notes = el('div', { role: 'status' });
+const topDialog = () => [...document.querySelectorAll('dialog[open]')].at(-1);
+
+// Notes are in the topmost dialog, because it covers the rest of the page.
+const notes = el('div', { class: 'notes', role: 'status' });
+function placeNotes() {
+  const parent = topDialog() || document.body;
+  if (notes.parentNode !== parent) parent.append(notes);
+}
+
 export const note = (text, bad) => {
-  if (!notes.isConnected) document.body.append(notes);
+  placeNotes();
   const n = el('div', { class: bad ? 'note bad' : 'note' }, text);
   notes.append(n);
   setTimeout(() => n.remove(), bad ? 12000 : 4000);
 };
 
-// attempt does what may fail and says so.
-export async function attempt(what, done) {
+// showFailure shows an error, and the elements in its details, in the dialog that caused it.
+function showFailure(failure, cause) {
+  if (cause?.isConnected) {
+    let alert = cause.querySelector('p.refused');
+    if (!alert) cause.querySelector('h2').after(alert = el('p', { class: 'refused bad', role: 'alert' }));
+    fill(alert, failure.message, failure.details).scrollIntoView({ block: 'nearest' });
+  } else if (failure.details) {
+    dialog('The change was refused', (close) => [el('p', { class: 'bad', role: 'alert' }, failure.message, failure.details),
+      el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Close'))]);
+  } else {
+    note(failure.message, true);
+  }
+}
+
+// reporting wraps the listener of a button, so that none fails silently.
+function reporting(listener) {
+  return async (event) => {
+    const cause = topDialog();
+    try {
+      await listener(event);
+    } catch (e) {
+      if (e.name !== 'AbortError') showFailure(e, cause);
+    }
+  };
+}
+
+// attempt runs an action, and reports its failure, or done.
+export async function attempt(action, done) {
+  const cause = topDialog();
+  cause?.querySelector('p.refused')?.replaceChildren();
   try {
-    const out = await what();
+    const out = await action();
     if (done) note(done);
     return out;
   } catch (e) {
-    note(e.message, true);
+    showFailure(e, cause);
     return undefined;
   }
 }
@@ -228,7 +275,7 @@ export function dialog(title, build, large) {
     const id = 'dialog' + document.querySelectorAll('dialog').length;
     const d = el('dialog', { class: large && 'large', 'aria-labelledby': id });
     const refocus = keepFocus(document.querySelector('main') || document.body); // the page may be drawn again meanwhile
-    const close = (value) => { d.close(); d.remove(); refocus(); resolve(value); };
+    const close = (value) => { d.close(); d.remove(); if (d.contains(notes)) placeNotes(); refocus(); resolve(value); };
     d.addEventListener('cancel', (e) => { e.preventDefault(); close(undefined); }); // the browser then goes back to where somebody was
     add(d, [el('h2', { id }, title), build(close)]);
     document.body.append(d);
@@ -289,7 +336,7 @@ function complaint(input) {
 // A control that it hides has no value, so the form submits only what it shows.
 export const form = (title, fields, action, submit, before, adjust) => dialog(title, (close) => {
   const controls = {};
-  const refused = el('p', { class: 'bad', role: 'alert' });
+  const refused = el('p', { class: 'refused bad', role: 'alert' });
   let sending = false;
   const f = el('form', { method: 'dialog', onsubmit: async (e) => {
     e.preventDefault();
@@ -301,8 +348,7 @@ export const form = (title, fields, action, submit, before, adjust) => dialog(ti
       const result = await submit?.(values);
       if (result !== false) close(result ?? values);
     } catch (failure) {
-      if (f.isConnected) fill(refused, failure.message).scrollIntoView({ block: 'nearest' });
-      else note(failure.message, true);
+      showFailure(failure, f);
     }
     sending = false;
   } }, before);

@@ -8,9 +8,20 @@ import { effects } from './layout.js';
 
 const removalNeeds = ['RemoveMachine', 'GetClusterLayout', 'UpdateClusterLayout', 'PreviewClusterLayoutChanges', 'ApplyClusterLayout'];
 
-// leaving holds the ids of machines whose data is being moved for a removal. The page completes the
-// removal when the data has moved. After a reload, the operator chooses Remove once more.
-const leaving = new Set();
+// leaving holds the ids of the machines whose removal this tab has started, also after a reload. The tab
+// completes a removal when the data has moved. Other tabs show it from the layout, and offer the last step.
+const leavingKey = 'hangar-leaving';
+const leaving = new Set(sessionStorage.getItem(leavingKey)?.split(' ').filter(Boolean));
+function setLeaving(id, started) {
+  if (started) leaving.add(id);
+  else leaving.delete(id);
+  sessionStorage.setItem(leavingKey, [...leaving].join(' '));
+}
+
+const isNodeOf = (m) => (r) => m.nodes.some((id) => r.id.startsWith(id) || id.startsWith(r.id));
+
+// hasRole reports whether the newest layout, or a staged change, gives a machine data to store.
+const hasRole = (m, layout) => [...layout.roles, ...layout.stagedRoleChanges].some((r) => r.capacity && isNodeOf(m)(r));
 
 // label tells apart machines with the same host name.
 const label = (m) => m.zone && m.zone !== m.name ? `${m.name} (${m.zone})` : m.name;
@@ -36,13 +47,15 @@ function duties(m) {
   return [el('li', { class: m.onlyCopies > 0 && 'warn' }, data), m.control && el('li', {}, 'Buckets, keys and layout'), m.relay && el('li', { class: 'warn' }, m.relay + '.')];
 }
 
-function card(m) {
+function card(m, layout) {
+  const roleless = layout && !m.joining && !m.starting && !hasRole(m, layout);
   const [tone, state] = m.joining ? ['warn', 'joining'] : !m.up ? ['bad', 'offline'] : m.starting ? ['warn', 'starting'] : ['good', 'up'];
   return el('section', { class: 'card', 'aria-label': 'Machine ' + label(m) },
     el('div', { class: 'row' }, el('h2', { class: 'wrap' }, m.name), el('span', { class: 'end tag ' + tone }, state)),
     el('p', { class: 'dim small wrap' }, [m.zone && 'Zone ' + m.zone, 'id ' + m.id.slice(0, 8), m.here && 'serves this console'].filter(Boolean).join(' · ')),
     el('ul', { class: 'small' }, duties(m)),
-    leaving.has(m.id) ? el('p', { class: 'warn small' }, 'Leaving: keep it running while its data moves. ', el('a', { href: link('layout') }, 'Show progress'))
+    roleless && !m.needed && el('p', { class: 'small' }, 'It has no role in the layout. Remove it, or give it one on the Layout page.'),
+    roleless && m.needed ? el('p', { class: 'warn small' }, 'Leaving: keep it running while its data moves. ', el('a', { href: link('layout') }, 'Show progress'))
       : !m.here && removalNeeds.every(may) && el('button', { class: 'danger', 'aria-label': 'Remove ' + label(m), onclick: () => askRemoval(m).then(refresh) }, 'Remove'));
 }
 
@@ -69,7 +82,7 @@ const askRemoval = (m) => form('Remove ' + label(m), [['lost', 'The machine is d
 // the machine had a role, and a function that restores what was staged for its nodes.
 async function stageRemoval(m) {
   const layout = await get('GetClusterLayout');
-  const own = (r) => m.nodes.some((id) => r.id.startsWith(id) || id.startsWith(r.id));
+  const own = isNodeOf(m);
   const roles = layout.roles.filter((r) => own(r) && r.capacity);
   const before = [...roles.map((r) => ({ ...r, witness: Boolean(r.witness) })), ...layout.stagedRoleChanges.filter(own)];
   const back = [...new Map(before.map(({ id, remove, service, zone, capacity, tags, witness }) => [id, remove ? { id, remove } : { id, service, zone, capacity, tags: tags || [], witness }])).values()];
@@ -97,7 +110,7 @@ async function decommission(m) {
   } finally {
     if (!agreed) await staged.undo();
   }
-  if (agreed) leaving.add(m.id);
+  if (agreed) setLeaving(m.id, true);
   return Boolean(agreed);
 }
 
@@ -126,20 +139,24 @@ async function lockOut(m) {
 }
 
 // finishRemovals locks out the leaving machines that no longer store anything.
-async function finishRemovals(machines) {
-  const done = machines.filter((m) => !m.needed && leaving.delete(m.id));
+async function finishRemovals(machines, layout) {
+  const ended = machines.filter((m) => leaving.has(m.id) && (!m.needed || hasRole(m, layout)));
+  for (const m of ended) setLeaving(m.id, false);
+  const done = ended.filter((m) => !hasRole(m, layout)); // the others were aborted
   for (const m of done) await attempt(async () => reportRemoval(m, await post('RemoveMachine', { machine: m.id }), 'was removed. It may be switched off and erased.'));
 }
 
 async function load() {
+  const started = leaving.size; // a removal that starts during this load is not in its answers
   const { overview } = may('GetClusterStatus') ? await get('GetClusterStatus') : {};
   const { machines } = overview || await get('ListMachines'); // from one answer, so that cards and summary agree
-  finishRemovals(machines);
-  return { overview, machines, leaving: [...leaving] };
+  const layout = may('GetClusterLayout') && await get('GetClusterLayout');
+  if (layout && started === leaving.size) finishRemovals(machines, layout);
+  return { overview, machines, layout };
 }
 
 export default async function machinesPage(place) {
-  await view(place, load, ({ overview, machines }) => [
+  await view(place, load, ({ overview, machines, layout }) => [
     el('div', { class: 'head' }, el('h1', {}, 'Machines'), may('InviteMachine') && el('button', { class: 'first end', onclick: invite }, 'Invite a machine')),
-    tolerance(overview, machines), el('div', { class: 'zones' }, machines.map(card))]);
+    tolerance(overview, machines), el('div', { class: 'zones' }, machines.map((m) => card(m, layout)))]);
 }

@@ -55,7 +55,7 @@ function zones(status, rates) {
   }));
 }
 
-const flow = (n) => n >= 10 || n === 0 ? count(Math.round(n)) : n.toFixed(1);
+const flow = (n) => n >= 10 || n === 0 ? count(Math.round(n)) : n < 0.1 ? n.toPrecision(1) : n.toFixed(1);
 const last = (values) => values.reduce((a, b) => b ?? a, null);
 const sum = (values) => values.reduce((a, b) => a + (b ?? 0), 0);
 
@@ -111,13 +111,15 @@ const upToNow = (values, current) => [...values.slice(0, -1), current ?? values.
 
 function tiles(s, h) {
   return el('div', { class: 'grid' }, tile('Objects', count(s.totalObjectCount), h && grown(upToNow(h.objects, s.totalObjectCount), h.stepSeconds, count), h && spark(h.objects)),
-    tile('Stored', bytes(s.totalObjectBytes), h && grown(upToNow(h.storedBytes, s.totalObjectBytes), h.stepSeconds, bytes), h && spark(h.storedBytes)),
+    tile('Stored', bytes(s.totalObjectBytes), ['in current versions', h && ', ' + grown(upToNow(h.storedBytes, s.totalObjectBytes), h.stepSeconds, bytes)], h && spark(h.storedBytes)),
     tile('Free', bytes(s.dataAvail), 'for objects, after replication'),
     may('ListBuckets') && el('a', { class: 'card', href: link('buckets') }, el('span', { class: 'label' }, 'Buckets'), el('span', { class: 'figure' }, count(s.bucketCount)), el('span', { class: 'small link' }, 'Show all')));
 }
 
 const historyIntervalMs = 10000;
-const statisticsIntervalMs = 30000;
+// A chart under the pointer is kept this long, because a new one would lose the reader's position.
+const readingMs = 60000;
+const statisticsIntervalMs = 15000;
 
 // scopeOptions lists the zones and nodes that have charts of their own.
 function scopeOptions({ places }) {
@@ -132,12 +134,15 @@ function historyPanel() {
   const pick = el('select', { 'aria-label': 'Scope of the charts', onchange: refresh }, el('option', { value: '' }, 'The whole cluster'));
   const period = el('select', { 'aria-label': 'Period of the charts', onchange: refresh }, el('option', { value: 'day' }, 'Last day'), el('option', { value: 'hour' }, 'Last hour'));
   let last;
+  let lastAt = 0;
   const load = async () => {
     const [kind, ...id] = pick.value.split(' ');
     const scope = kind ? { [kind]: id.join(' ') } : {};
     const loaded = { scope, span: period.value, h: await get('GetClusterHistory', scope) };
-    const reading = last && (place.matches(':hover') || place.contains(document.activeElement)); // a new chart would lose the reader's position
-    if (!reading) last = loaded;
+    const reading = place.matches(':hover') || place.contains(document.activeElement);
+    if (reading && Date.now() - lastAt < readingMs && last.span === loaded.span && last.scope[kind] === scope[kind]) return last;
+    last = loaded;
+    lastAt = Date.now();
     return last;
   };
   const place = panel(load, ({ scope, span: length, h }) => {

@@ -41,7 +41,7 @@ async function remove({ name }) {
 
 /** @param {Policy[]} all */
 export function policySection(all) {
-  const policies = all.toSorted((a, b) => Number(a.builtin ?? false) - Number(b.builtin ?? false));
+  const policies = [...all].sort((a, b) => Number(a.builtin ?? false) - Number(b.builtin ?? false));
 
   /** @param {Policy} policy */
   const actions = (policy) => [

@@ -9,7 +9,7 @@ const number = (t) => t === '' || t === undefined ? undefined : Number(t);
 
 // folderName reads a folder as people type it. Without the slash at its end, public would also
 // mean public-not/.
-function folderName(text) {
+export function folderName(text) {
   const name = text.trim().replace(/^\/+/, '');
   return name && !name.endsWith('/') ? name + '/' : name;
 }
@@ -21,7 +21,7 @@ export function policyFolder(text) {
 }
 
 // folderField asks for a folder. A prefix that other clients set stays as it is unless edited.
-const folderField = (name, value, placeholder, read) => [name, 'Only this folder', { value, placeholder, spellcheck: 'false', reads: (text) => text === value ? text : read(text) }, 'Empty for the whole bucket.'];
+export const folderField = (name, value, placeholder, read) => [name, 'Only this folder', { value, placeholder, spellcheck: 'false', reads: (text) => text === value ? text : read(text) }, 'Empty for the whole bucket.'];
 
 // everybody is the statement of a policy by which the world may read. The Admin API keeps a
 // policy with the name of the bucket that it speaks of.
@@ -46,13 +46,6 @@ const bucketTags = (v) => tagLines(v).join(', ') || 'none';
 const lockDays = (v) => v?.default?.days ?? (v?.default?.years ? v.default.years * 365 : '');
 const corsMethods = [['GET', 'Download and list'], ['HEAD', 'Read metadata'], ['PUT', 'Upload'], ['POST', 'Multipart uploads, forms and batch deletes'], ['DELETE', 'Delete']];
 const newCORSRule = { allowedMethods: ['GET', 'HEAD'], allowedHeaders: ['*'], exposeHeaders: ['ETag'] };
-
-// expires says what lifecycle rules delete.
-function expires(rules) {
-  const of = (r) => [r.expireAfterDays && `objects after ${days(r.expireAfterDays)}`, r.noncurrentDays && `old versions after ${days(r.noncurrentDays)}`, r.abortUploadsAfterDays && `incomplete uploads after ${days(r.abortUploadsAfterDays)}`, r.expireAt && 'objects on ' + r.expireAt.slice(0, 10)]
-    .filter(Boolean).map((t) => t + (r.prefix ? ` in ${r.prefix}` : ''));
-  return rules?.length ? 'deletes ' + (rules.filter((r) => r.enabled).flatMap(of).join('; ') || 'nothing') : 'none';
-}
 
 // The history of a bucket is versioning and one lifecycle rule, as in package setting.
 const isHistory = (rule) => rule.id === 'hangar-history';
@@ -103,11 +96,6 @@ export const settings = [
       const allowedMethods = [...new Set([...rule.allowedMethods, ...corsMethods.map(([method]) => method)])].filter((method) => f[method] !== false);
       return f.origins.trim() ? [{ ...rule, allowedOrigins: f.origins.split(/\s+/).filter(Boolean), allowedMethods }] : null;
     } },
-  { name: 'lifecycle', title: 'Lifecycle', words: expires, sure: (v) => v && 'Objects that are old enough already are deleted within a day.',
-    simple: (v) => !v || v.length === 1 && v[0].enabled && !v[0].tags?.length && v[0].largerThan === undefined && v[0].smallerThan === undefined && !v[0].expireAt && v[0].expireMarkers === undefined && !v[0].keepNoncurrent,
-    fields: (v) => [folderField('prefix', v?.[0]?.prefix || '', 'logs/', folderName), ['expire', 'Delete objects after days', { type: 'number', min: 1, value: v?.[0]?.expireAfterDays || '' }, 'Empty: never.'],
-      ['old', 'Delete old versions after days', { type: 'number', min: 1, value: v?.[0]?.noncurrentDays || '' }, 'Counted from the day a version was replaced. Empty: never.'], ['uploads', 'Abort incomplete multipart uploads after days', { type: 'number', min: 1, value: v?.[0]?.abortUploadsAfterDays || '' }, 'Empty: never.']],
-    parse: (f, v) => f.expire || f.old || f.uploads ? [{ id: 'console', enabled: true, ...v?.[0], ...f.prefix !== (v?.[0]?.prefix || '') && { form: undefined }, prefix: f.prefix || undefined, expireAfterDays: number(f.expire), noncurrentDays: number(f.old), abortUploadsAfterDays: Number(f.uploads || 0) }] : null },
   { name: 'lifecycle', title: 'History', words: history, with: (f, all) => ({ versioning: 'Enabled', protectedHistory: protectionOf(f, all) }), sure: () => 'Versioning is switched on. Versions that are older than the history are deleted within a day.',
     fields: (v, all) => [['days', 'Days for which overwritten and deleted files are kept', { type: 'number', min: 1, placeholder: '30', value: v?.find(isHistory)?.noncurrentDays || '' }, 'The bucket can be rewound that far. Empty: forever.'],
       ['protect', 'Protect the history', { type: 'checkbox', checked: Boolean(all.protectedHistory) || !v?.some(isHistory) }, 'Only owners and administrators can then delete versions, so a stolen key or a faulty script cannot.']],

@@ -27,7 +27,7 @@ export default async function usage(place) {
     return [name && el('p', {}, 'Only ', el('b', {}, name), ' ', el('button', { class: 'plain', onclick: () => narrow({}, '') }, 'Show all')),
       section('By bucket', 'Bucket', buckets.slice(0, most), (r) => choice(r.bucket || r.bucketId?.slice(0, 16) || 'no bucket', { bucket: r.bucketId })),
       section('By key', 'Key', keys.slice(0, most), (r) => choice(label(keyOf(r), allKeys) || 'anonymous', { key: r.accessKeyId })),
-      section('By ' + step, step === 'day' ? 'Day (UTC)' : 'Hour (UTC)', times.toReversed(), (r) => r.start.slice(0, step === 'day' ? 10 : 16).replace('T', ' '))];
+      section('By ' + step, step === 'day' ? 'Day (UTC)' : 'Hour (UTC)', [...times].reverse(), (r) => r.start.slice(0, step === 'day' ? 10 : 16).replace('T', ' '))];
   };
   fill(place, el('div', { class: 'head' }, el('h1', {}, 'Usage'), el('label', { class: 'end' }, el('span', { class: 'hide' }, 'Time'), span)),
     el('p', { class: 'dim' }, 'Writes appear within a minute; small numbers of reads may take longer. hangar usage lists all rows.'), report);

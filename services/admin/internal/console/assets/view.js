@@ -1,7 +1,7 @@
 // @ts-check
 // Views: the parts of a page that show the server's state. A view is loaded again periodically and
 // after every change, and is marked as out of date when that fails or takes too long.
-import { Failure, el, fill, redraw, replace, ago } from "./lib.js";
+import { Failure, el, fill, hooks, redraw, replace, ago } from "./lib.js";
 
 const tickMs = 500;
 const defaultIntervalMs = 5000;
@@ -18,6 +18,14 @@ const views = new Set();
 /** ageNotice is the banner that the frame shows above every page. */
 export const ageNotice = el("div", { role: "alert" });
 
+/**
+ * The revisions that each running load has received. Concurrent loads also see each other's, which can
+ * only make a view seem older than it is.
+ * @type {Set<bigint[]>}
+ */
+const loads = new Set();
+hooks.read = (revision) => loads.forEach((received) => received.push(BigInt(revision)));
+
 /** Drawing waits during a click or a drag, which would be lost with its element. */
 let pressed = false;
 
@@ -29,6 +37,13 @@ class View {
   failure;
   /** The start of the load whose data is shown. */
   loadedAt = 0;
+  /**
+   * The data on the screen, and the revision of the control state that it includes.
+   * @type {{ data: T, revision?: bigint } | undefined}
+   */
+  shown;
+  /** @type {bigint | undefined} */
+  #revision;
   #drawn = { json: "", at: 0 };
   #dueAt = Infinity;
   #started = 0;
@@ -54,10 +69,14 @@ class View {
     const turn = ++this.#started;
     const began = Date.now();
     this.#dueAt = began + abandonMs;
+    /** @type {bigint[]} */
+    const received = [];
+    loads.add(received);
     try {
-      const data = await this.load();
+      const data = await this.load().finally(() => loads.delete(received));
       if (turn < this.#ended) return;
       this.data = data;
+      this.#revision = received.reduce((a, b) => (a < b ? a : b), received[0]);
       this.failure = undefined;
       this.loadedAt = began;
       this.#draw();
@@ -75,12 +94,16 @@ class View {
   }
 
   #draw() {
-    if (!this.render || !this.loadedAt) return;
-    const json = JSON.stringify(this.data ?? null);
+    if (!this.loadedAt) return;
+    const data = /** @type {T} */ (this.data);
+    const json = this.render ? JSON.stringify(data ?? null) : "";
     const current = json === this.#drawn.json && Date.now() - this.#drawn.at < redrawMs;
-    if (current || (pressed && this.#drawn.at)) return;
-    replace(this.place, this.render(/** @type {T} */ (this.data)));
-    this.#drawn = { json, at: Date.now() };
+    if (this.render && !current) {
+      if (pressed && this.#drawn.at) return;
+      replace(this.place, this.render(data));
+      this.#drawn = { json, at: Date.now() };
+    }
+    this.shown = { data, revision: this.#revision };
   }
 
   tick() {
@@ -94,7 +117,7 @@ class View {
 }
 
 /** liveViews returns the views that are still on the page, and forgets the others. */
-function liveViews() {
+export function liveViews() {
   for (const v of views) if (!v.place.isConnected) views.delete(v);
   return [...views];
 }
