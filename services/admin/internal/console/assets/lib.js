@@ -119,12 +119,12 @@ const address = (operation, parameters) => '../v2/' + operation + (parameters ? 
 const posting = (body) => ({ method: 'POST', body: JSON.stringify(body ?? {}) });
 
 // hooks connect the Admin API with the views. view.js sets read, and precondition.js sets change.
-export const hooks = { read: /** @type {(revision: string) => void} */ (() => {}), change: (sendChange) => sendChange() };
+export const hooks = { read: () => /** @type {(revision: string) => void} */ (() => {}), change: (sendChange) => sendChange() };
 
 // get, query and post are operations of the Admin API. query is a POST that changes nothing. post
 // fails if the subject of its change is no longer as the page showed it.
-export const get = (operation, parameters) => ask(address(operation, parameters), {}, hooks.read);
-export const query = (operation, body, parameters) => ask(address(operation, parameters), posting(body), hooks.read);
+export const get = (operation, parameters) => ask(address(operation, parameters), {}, hooks.read());
+export const query = (operation, body, parameters) => ask(address(operation, parameters), posting(body), hooks.read());
 export const post = (operation, body, parameters) => hooks.change((revision, onRevision) =>
   ask(address(operation, parameters), { ...posting(body), headers: revision && { 'X-Hangar-If-Revision': revision } }, onRevision));
 export const own = (path, body) => ask('./' + path, body === undefined ? {} : posting(body));
@@ -219,7 +219,7 @@ const topDialog = () => [...document.querySelectorAll('dialog[open]')].at(-1);
 const notes = el('div', { class: 'notes', role: 'status' });
 function placeNotes() {
   const parent = topDialog() || document.body;
-  if (notes.parentNode !== parent) parent.append(notes);
+  if (notes.parentNode !== parent) parent.prepend(notes);
 }
 
 export const note = (text, bad) => {

@@ -1,6 +1,7 @@
 // The machines of the cluster: which may fail now, invitations and removals.
 import { el, get, post, plural, named, form, confirm, dialog, copy, attempt, note, query } from './lib.js';
 import { refresh, view } from './view.js';
+import { restartAction } from './precondition.js';
 import { link } from './route.js';
 import { may } from './user.js';
 import { icon } from './chart.js';
@@ -73,7 +74,8 @@ async function invite() {
 
 const askRemoval = (m) => form('Remove ' + label(m), [['lost', 'The machine is dead or was stolen', { type: 'checkbox' }, 'It is locked out at once, and its data is then copied from the other replicas.']], 'Next',
   async ({ lost }) => {
-    const [now] = (await get('ListMachines', { machine: m.id })).machines; // the page may be old
+    await restartAction();
+    const [now] = (await get('ListMachines', { machine: m.id })).machines;
     if (now.relay) throw new Error(now.relay + '.');
     return lost ? lockOut(now) : decommission(now);
   }, el('p', {}, 'Its data is moved to the other machines first, while the store keeps serving.'));

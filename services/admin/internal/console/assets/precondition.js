@@ -3,10 +3,10 @@
 // through its dialogs. Its changes carry the revision of the view that was clicked, and the server
 // refuses them if their subject has changed since. The error then shows the difference.
 import { Failure, el, hooks } from "./lib.js";
-import { liveViews, refresh } from "./view.js";
+import { liveViews } from "./view.js";
 
-/** A change ends when the page shows it, unless the page takes longer than this to load. */
-const refreshWaitMs = 3000;
+/** A change ends when its view shows it, unless the view takes longer than this to load. */
+const refreshWaitMs = 15000;
 const maxLines = 8;
 
 /** @type {{ revision?: string, view?: ReturnType<typeof liveViews>[0], data?: unknown, lines: string[] }} */
@@ -64,6 +64,23 @@ function explain(refusal, { view, data, lines }) {
   return Object.assign(refusal, { details: el("span", { class: "difference" }, difference) });
 }
 
+/** @param {typeof action.view} view */
+const actionOn = (view) => ({
+  revision: view?.shown?.revision?.toString(),
+  view,
+  data: view?.shown?.data,
+  lines: view ? linesOf(view.place) : [],
+});
+
+/**
+ * refreshAll loads all views again, and waits only for the one of an action.
+ * @param {typeof action} of
+ */
+function refreshAll({ view }) {
+  const loads = new Map(liveViews().map((v) => [v, v.refresh()]));
+  return Promise.race([view && loads.get(view), new Promise((resolve) => setTimeout(resolve, refreshWaitMs))]);
+}
+
 /** @param {Event} event */
 function beginAction({ target }) {
   if (!(target instanceof Element) || !target.closest("main") || target.closest("dialog")) return;
@@ -72,12 +89,17 @@ function beginAction({ target }) {
   const view =
     dated.findLast((v) => v.place.contains(target)) ??
     [...dated].sort((a, b) => Number((a.shown?.revision ?? 0n) - (b.shown?.revision ?? 0n))).at(-1);
-  action = {
-    revision: view?.shown?.revision?.toString(),
-    view,
-    data: view?.shown?.data,
-    lines: view ? linesOf(view.place) : [],
-  };
+  action = actionOn(view);
+}
+
+/**
+ * restartAction bases the running action on the present state. It is for an action that goes on to read
+ * that state, and shows its effects before it asks.
+ */
+export async function restartAction() {
+  const { view } = action;
+  await view?.refresh();
+  action = actionOn(view);
 }
 
 for (const type of ["click", "drop", "change", "submit"]) addEventListener(type, beginAction, true);
@@ -90,10 +112,10 @@ hooks.change = async (send) => {
   const extend = (revision) => (current.revision &&= revision);
   try {
     const answer = await send(current.revision, extend);
-    await Promise.race([refresh(), new Promise((resolve) => setTimeout(resolve, refreshWaitMs))]);
+    await refreshAll(current);
     return answer;
   } catch (error) {
-    const refreshed = refresh(); // a failed change may have taken effect
+    const refreshed = refreshAll(current); // a failed change may have taken effect
     if (!(error instanceof Failure) || error.code !== "OutdatedRevision") throw error;
     await refreshed;
     throw explain(error, current);

@@ -19,12 +19,15 @@ const views = new Set();
 export const ageNotice = el("div", { role: "alert" });
 
 /**
- * The revisions that each running load has received. Concurrent loads also see each other's, which can
- * only make a view seem older than it is.
+ * The revisions that each running load has received. A response counts for all loads that were running
+ * when its request was sent, so none of them gets a revision from before its start.
  * @type {Set<bigint[]>}
  */
 const loads = new Set();
-hooks.read = (revision) => loads.forEach((received) => received.push(BigInt(revision)));
+hooks.read = () => {
+  const running = [...loads];
+  return (revision) => running.forEach((received) => received.push(BigInt(revision)));
+};
 
 /** Drawing waits during a click or a drag, which would be lost with its element. */
 let pressed = false;
