@@ -308,6 +308,9 @@ func TestConsoleMovesNodes(t *testing.T) {
 	if len(l.StagedRoleChanges) != 2 || l.StagedRoleChanges[0].Zone != "attic" || l.StagedRoleChanges[1].Zone != "attic" {
 		t.Errorf("staged: %+v", l.StagedRoleChanges)
 	}
+	require.Until(t, "the page shows both changes", func() bool {
+		return p.script(`return document.querySelectorAll('.node.staged').length`) == "2"
+	})
 	p.press("Revert")
 	p.shows("Staged changes reverted.")
 }

@@ -211,7 +211,7 @@ func (s *Server) run(c *fiber.Ctx, o operation) error {
 		s.ops.Fleet.Refresh(ctx, fleet.Recent)
 	}
 	ctx, entry := s.beginEntry(ctx, c, &o, token)
-	answer, err := o.serve(call{Ctx: c, ctx: ctx, s: s, token: token, maxBody: o.maxBody, op: &o, entry: entry})
+	answer, err := serveOnBase(call{Ctx: c, ctx: ctx, s: s, token: token, maxBody: o.maxBody, op: &o, entry: entry})
 	if endEntry(ctx, entry, err); err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ import (
 	"hangar.example/hangar.git/internal/charset"
 	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // Client calls operations. It is safe for concurrent use.
@@ -97,6 +98,8 @@ type Request struct {
 	Query url.Values
 	// Body is sent as JSON, except that a []byte is sent as it is. It may be nil.
 	Body any
+	// IfRevision is the precondition of a change, or empty. See Op.IfUnchanged.
+	IfRevision string
 }
 
 // Answer is what an operation answered.
@@ -106,6 +109,8 @@ type Answer struct {
 	// Late says that a change is durable but was not yet seen applied by every
 	// process of the cluster.
 	Late bool
+	// Revision names the state that the answer includes, for Op.IfUnchanged.
+	Revision string
 }
 
 // Decode reads the answer into v.
@@ -143,7 +148,7 @@ func (c *Client) Call(parent context.Context, r Request) (Answer, error) {
 	if body = bytes.TrimSpace(body); len(body) == 0 {
 		body = []byte("null")
 	}
-	return Answer{JSON: body, Late: header.Get(barrierHeader) == "timeout"}, nil
+	return Answer{JSON: body, Late: header.Get(barrierHeader) == "timeout", Revision: header.Get(adminv2.HeaderRevision)}, nil
 }
 
 // send calls an operation at one endpoint.
@@ -200,6 +205,9 @@ func (c *Client) request(ctx context.Context, endpoint string, r Request) (*http
 	req.Header.Set("Authorization", "Bearer "+c.token())
 	if body != nil {
 		req.Header.Set("Content-Type", kind)
+	}
+	if r.IfRevision != "" {
+		req.Header.Set(adminv2.HeaderIfRevision, r.IfRevision)
 	}
 	return req, nil
 }

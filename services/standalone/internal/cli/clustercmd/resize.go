@@ -144,7 +144,7 @@ func applyRoles(c *command.CLI, cmd *cobra.Command, changes []adminv2.RoleChange
 		return err
 	}
 
-	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
+	read, l, err := command.FetchAnswer(c, cmd, adminclient.GetClusterLayout)
 	if err != nil {
 		return err
 	}
@@ -153,8 +153,9 @@ func applyRoles(c *command.CLI, cmd *cobra.Command, changes []adminv2.RoleChange
 	}) {
 		return errors.New("other layout changes are staged: check hangar layout show, then apply or revert them")
 	}
-	if _, err := command.Fetch(c, cmd, adminclient.UpdateClusterLayout(adminv2.LayoutUpdate{Roles: changes})); err != nil {
+	staged, err := c.Call(cmd, adminclient.UpdateClusterLayout(adminv2.LayoutUpdate{Roles: changes}).IfUnchanged(read.Revision).Request)
+	if err != nil {
 		return err
 	}
-	return applyLayout(c, cmd, l.Version+1, true)
+	return applyLayout(c, cmd, l.Version+1, staged.Revision, true)
 }
