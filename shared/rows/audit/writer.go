@@ -159,8 +159,12 @@ func (w *Writer) Unstored(f Filter, limit int) (found Found, err error) {
 // append adds a line to the open page. The caller holds w.mu.
 func (w *Writer) append(at time.Time, line []byte) {
 	at = at.Round(0) // page keys use the wall clock
-	if len(w.open)+len(line) > pageBytes || at.Sub(w.oldest) > pageSpan || w.newest.Sub(at) > pageSpan {
+	full := len(w.open)+len(line) > pageBytes
+	if full || at.Sub(w.oldest) > pageSpan || w.newest.Sub(at) > pageSpan {
 		w.closePage()
+	}
+	if full { // the next page will probably fill too, and growing it would copy it several times
+		w.open = make([]byte, 0, pageBytes)
 	}
 	if len(w.open) == 0 || at.Before(w.oldest) {
 		w.oldest = at
