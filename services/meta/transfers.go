@@ -49,7 +49,7 @@ func (s *Service) copier(set *work.Set, store kv.Store, writer *kv.Committer, cl
 func (s *Service) client() *metaclient.Client {
 	clock := register.NewClock(register.NewNode(), s.deps.Now)
 	rings := process.Rings{Mirror: s.deps.Control}
-	return metaclient.New(s.deps.Caller, rings, clock, metaclient.Options{Near: s.isSelf, Far: s.isFar})
+	return metaclient.New(s.deps.Caller, rings, clock, metaclient.Options{Near: s.isSelf, Far: s.isFar, Outboxes: rings.Outboxes})
 }
 
 // isFar reports whether a node is in another zone.

@@ -107,6 +107,7 @@ func (c *Coordinator) onPrepare(over bool) Effect {
 		c.traces.incomplete = c.traces.incomplete || c.mayHideQuorum(0)
 		e := c.carry(recommitting, Row{Tag: c.ballot, Op: row.Op, Value: c.value})
 		c.req.Own, c.req.Carried = true, false
+		e.Minority = Minority{} // the request brings its notes
 		return e
 	case needsBase && !whole:
 		c.allBodies = true
@@ -128,6 +129,9 @@ func (c *Coordinator) renew() { c.sent, c.applies, c.traces = false, 0, traces{}
 func (c *Coordinator) onBase(row Row, committed bool) Effect {
 	if c.intent == put {
 		return c.write()
+	}
+	if c.skipUnwritten && row.Tag.IsZero() {
+		return c.finish(OK, row)
 	}
 	if c.intent == recommit || !committed && c.without&ruleCommittedBase == 0 {
 		row.Tag = c.ballot

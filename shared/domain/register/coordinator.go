@@ -46,6 +46,15 @@ type Effect struct {
 	Epoch    uint64
 	// Rounds of a Pause: see Timing.Pause.
 	Rounds int
+	// Minority is set for a Send that writes back a value which no quorum is known to hold. The
+	// value's Notes may exist only there, so the caller must copy them to a quorum first.
+	Minority Minority
+}
+
+// Minority names the members that hold a value, and its tag there.
+type Minority struct {
+	Holders Set
+	Tag     Tag
 }
 
 // Status is how an operation ended.
@@ -81,7 +90,7 @@ type Result struct {
 	// committed, and whoever wrote them finds that out: nobody brings them back.
 	Settled [][]byte
 	// Direct says that a quorum has taken the value from the operation's own requests, with
-	// their notes. Else some members may have it from others, who know of no notes.
+	// their notes. Otherwise some members may have it from a write-back, which carries no notes.
 	Direct bool
 	// Err is the error of decide, for Declined.
 	Err error
@@ -185,6 +194,8 @@ type Coordinator struct {
 	without rule
 	// summarize is set while a summary of the body can end the read.
 	summarize bool
+	// skipUnwritten is set by NewCopy.
+	skipUnwritten bool
 
 	cfg   Config
 	phase phase
@@ -259,6 +270,14 @@ func NewUpdate(clock *Clock, t Timing, decide func(Row) (*Value, error)) *Coordi
 // new ballot, to a quorum of every set of the epoch. Full replicas of the old set are excused: see copied.
 func NewRecommit(clock *Clock, t Timing) *Coordinator {
 	return &Coordinator{without: lifted, intent: recommit, clock: clock, timing: t}
+}
+
+// NewCopy is NewRecommit, except that it writes nothing if a quorum has never seen the row. A write that
+// is still in flight, or only at a minority, can then take effect later.
+func NewCopy(clock *Clock, t Timing) *Coordinator {
+	c := NewRecommit(clock, t)
+	c.skipUnwritten = true
+	return c
 }
 
 // Result returns how the operation ended.
@@ -447,8 +466,13 @@ func (c *Coordinator) apply(p phase, row Row) Effect {
 
 // carry sends a row that exists already: a write-back or a re-commit.
 func (c *Coordinator) carry(p phase, row Row) Effect {
+	found, holders, _ := c.highest(c.answered(Held) | c.answered(Promised))
 	c.req = Request{Kind: Apply, Row: row, Carried: true}
-	return c.send(p, Nobody)
+	e := c.send(p, Nobody)
+	if !c.cfg.quorum(holders) && !found.Op.IsZero() {
+		e.Minority = Minority{Holders: holders, Tag: found.Tag}
+	}
+	return e
 }
 
 // prepare opens a ballot.

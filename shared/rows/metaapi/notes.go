@@ -26,6 +26,11 @@ const (
 // table's number is part of the stored format.
 const CommonOutbox = Logs + 1
 
+// IsOutbox reports whether the table holds outbox records.
+func (t Table) IsOutbox() bool {
+	return t == CommonOutbox || t >= firstOutbox && t < firstOutbox+outboxes
+}
+
 // OutboxOf returns the table that holds a consumer's outbox, in all buckets.
 func OutboxOf(reader string) Table {
 	h := fnv.New32a()
@@ -49,18 +54,21 @@ func NoteValue(text []byte) *Value {
 
 // Noted returns the writes that store the outbox records of a request. A replica that accepts the
 // request applies these writes in the same commit. If it refuses one, it replies with NoteRefused.
+//
+// The writes ignore promises. A record has only one possible value, and a replica that stores the
+// object's row must also store its records.
 func Noted(key RowKey, q *register.Request) []RowRequest {
 	writes := make([]RowRequest, len(q.Notes))
 	for i, n := range q.Notes {
 		row := register.Row{Tag: q.Row.Tag, Op: q.Row.Tag, Value: NoteValue(n.Text)}
-		writes[i] = RowRequest{Key: NoteKey(key, q.Row.Tag, n), Request: register.Request{Kind: register.Apply, Epoch: q.Epoch, Row: row}}
+		writes[i] = RowRequest{Key: NoteKey(key, q.Row.Tag, n), Request: register.Request{Kind: register.Apply, Epoch: q.Epoch, Row: row, Chosen: true}}
 	}
 	return writes
 }
 
 // NoteRefused returns the reply of a replica that accepted a request's row but refused one of its
-// outbox records. That record may never have been delivered: a layout change or a read that finds it
-// on a minority can commit its row as empty.
+// outbox records. Usually the record has been delivered and deleted already, but a layout change under
+// release 1.3 can also have committed its row as empty.
 //
 // The reply means "accepted, but do not count it". The coordinator then determines the outcome of its
 // write with a Prepare, and stores the outbox records again. The reply does not name the replaced

@@ -69,6 +69,8 @@ type world struct {
 	epoch    uint64
 	// beforeNotes runs before a replica handles a write that has outbox records.
 	beforeNotes func(metaapi.RowKey, register.Request)
+	// full has the replicas that refuse separate writes of outbox rows. It is set before any request.
+	full map[*metatest.Replica]bool
 
 	mu sync.Mutex
 	// acked holds the sequence numbers of acknowledged writes by object. received holds the delivered
@@ -98,8 +100,12 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w.adopt(metatest.EvenRing(1, 3, w.members...))
 	timing := register.DefaultTiming()
 	timing.Round = 100 * time.Millisecond
-	w.client = metaclient.New(w.net, w.rings, register.NewClock(register.NewNode(), time.Now), metaclient.Options{Timing: timing})
+	w.client = metaclient.New(w.net, w.rings, register.NewClock(register.NewNode(), time.Now), metaclient.Options{Timing: timing, Outboxes: outboxes})
 	return w
+}
+
+func outboxes(object.BucketID, string) []metaapi.Table {
+	return []metaapi.Table{metaapi.CommonOutbox, metaapi.OutboxOf(readers[0]), metaapi.OutboxOf(readers[1])}
 }
 
 // delayMostWrites lets readers and layout changes find outbox records on a minority of the replicas.
@@ -116,6 +122,9 @@ type slowReplica struct {
 }
 
 func (l slowReplica) Handle(ctx context.Context, key metaapi.RowKey, q register.Request) (register.Reply, error) {
+	if l.w.full[l.Replica] && key.Table.IsOutbox() && q.Kind.Writes() {
+		return register.Reply{}, fault.New(fault.StorageFull, "the disk is full")
+	}
 	if len(q.Notes) > 0 {
 		l.w.beforeNotes(key, q)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // TestNoteIsCopiedBeforeItArrives has a layout change copy an outbox row while its write is in
-// flight. The copy commits the row as empty, so the replicas accept the object and refuse its note.
+// flight.
 func TestNoteIsCopiedBeforeItArrives(t *testing.T) {
 	for name, common := range map[string]bool{"private outbox": false, "common outbox": true} {
 		t.Run(name, func(t *testing.T) {

@@ -66,8 +66,10 @@ func (r Runtime) NewClients(g *lifecycle.Group, o ClientOptions) (c Clients, err
 	}
 
 	clock := register.NewClock(register.NewNode(), r.Now)
-	c.Quorum = metaclient.New(r.Conn, rings, clock, metaclient.Options{Near: o.Near, Zones: r.zones()})
-	c.Rows = metaclient.New(r.Conn, rings, clock, metaclient.Options{Near: o.Near, Zones: r.zones(), ReadOne: rings.ReadOne, WriteOne: rings.WriteOne})
+	c.Quorum = metaclient.New(r.Conn, rings, clock, metaclient.Options{Near: o.Near, Zones: r.zones(), Outboxes: rings.Outboxes})
+	c.Rows = metaclient.New(r.Conn, rings, clock, metaclient.Options{
+		Near: o.Near, Zones: r.zones(), Outboxes: rings.Outboxes, ReadOne: rings.ReadOne, WriteOne: rings.WriteOne,
+	})
 	c.Blocks, err = blockrpc.NewClient(r.Conn, rings.Blocks, blockrpc.Options{
 		Buffers: r.Buffers, WriteOne: rings.WriteOne, Far: rings.Far(r.Zone),
 		Away: c.Rows.Away, StragglerBytes: o.StragglerBytes,
@@ -87,7 +89,7 @@ func (r Runtime) NewClients(g *lifecycle.Group, o ClientOptions) (c Clients, err
 func (r Runtime) NewQuorumClient() *metaclient.Client {
 	rings := Rings{r.Mirror}
 	clock := register.NewClock(register.NewNode(), r.Now)
-	return metaclient.New(r.Conn, rings, clock, metaclient.Options{Near: rings.Near(r.Zone)})
+	return metaclient.New(r.Conn, rings, clock, metaclient.Options{Near: rings.Near(r.Zone), Outboxes: rings.Outboxes})
 }
 
 func (r Runtime) zones() metaclient.Zones {

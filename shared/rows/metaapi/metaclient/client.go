@@ -51,6 +51,9 @@ type Options struct {
 	// Far reports whether a node stands in another zone, behind a line that may be slow. Nil
 	// leaves that to Zones.
 	Far func(object.NodeID) bool
+	// Outboxes returns the tables that can hold the outbox records of an object's writes. Nil means
+	// that no object has consumers.
+	Outboxes func(bucket object.BucketID, key string) []metaapi.Table
 }
 
 // Client implements metaapi.Rows: it runs the protocol of package register over rpc.
@@ -71,6 +74,7 @@ type Client struct {
 	timing register.Timing
 	// readOne and writeOne are those of the Options.
 	readOne, writeOne func() bool
+	outboxes          func(object.BucketID, string) []metaapi.Table
 
 	placed     atomic.Pointer[placement]
 	peers      peer.Table // shared with links
@@ -95,7 +99,7 @@ func New(caller rpc.Caller, rings Rings, clock *register.Clock, o Options) *Clie
 	if o.Near == nil {
 		o.Near = func(object.NodeID) bool { return false }
 	}
-	c := &Client{caller: caller, rings: rings, clock: clock, near: o.Near, timing: o.Timing, readOne: o.ReadOne, writeOne: o.WriteOne}
+	c := &Client{caller: caller, rings: rings, clock: clock, near: o.Near, timing: o.Timing, readOne: o.ReadOne, writeOne: o.WriteOne, outboxes: o.Outboxes}
 	for _, one := range []*func() bool{&c.readOne, &c.writeOne} {
 		if *one == nil {
 			*one = func() bool { return false }
@@ -161,7 +165,11 @@ func (c *Client) update(decide metaapi.Update) *register.Coordinator {
 // Recommit writes a row again, as it is, to a quorum of every replica set of
 // the ring in force: how rows reach new members.
 func (c *Client) Recommit(ctx context.Context, key metaapi.RowKey) error {
-	_, err := c.run(ctx, &key, register.NewRecommit(c.clock, c.timing))
+	start := register.NewRecommit
+	if key.Table.IsOutbox() { // committing the row as empty would erase a record that only a minority has
+		start = register.NewCopy
+	}
+	_, err := c.run(ctx, &key, start(c.clock, c.timing))
 	return err
 }
 
@@ -189,6 +197,22 @@ func (c *Client) Repair(ctx context.Context, key metaapi.RowKey, from, with obje
 	}
 	wanted := o.slot.set(from) | o.slot.set(with)
 	return Repaired{Tag: res.Row.Tag, Both: wanted.Len() == 2 && wanted&^res.Holders == 0, Carried: res.Carried}, nil
+}
+
+// ReplicateFully implements metaapi.Rows.
+func (c *Client) ReplicateFully(ctx context.Context, key metaapi.RowKey) error {
+	o := &operation{Client: c, key: &key, co: register.NewRepair(c.clock, c.timing)}
+	res, err := o.run(ctx)
+	if err != nil {
+		return err
+	}
+
+	for i, node := range o.slot.target.Nodes {
+		if !res.Holders.Has(i) {
+			return fault.New(fault.Unavailable, "metadata node %s has not confirmed that it stores the row", node)
+		}
+	}
+	return nil
 }
 
 // place returns what follows from the ring in force. It never goes back to an
@@ -440,6 +464,10 @@ func (o *operation) pause(ctx context.Context, e register.Effect, began time.Tim
 // round sends one request to all members and hands in their answers until the
 // coordinator wants something else.
 func (o *operation) round(ctx context.Context, e register.Effect) register.Effect {
+	if err := o.copyNotes(ctx, e); err != nil {
+		return o.skipWriteBack(e, err)
+	}
+
 	a := o.asked(e)
 	m := a.Message()
 	err := o.gather(ctx, e, m)

@@ -166,7 +166,11 @@ func (b *batch) run(ctx context.Context) (left []*operation) {
 			for _, o := range b.sent {
 				switch o.want.Do {
 				case register.Send:
-					next = append(next, o)
+					if len(o.outboxesToCopy(o.want)) > 0 {
+						left = append(left, o)
+					} else {
+						next = append(next, o)
+					}
 				case register.Finish:
 					o.result = o.co.Result()
 					o.failed = o.outcome(ctx, o.result)

@@ -146,12 +146,16 @@ func testNotes(t *testing.T, r metaapi.Replica) {
 	noted("at 300", "at 400")
 }
 
-// testRefusedNote checks that a replica does not acknowledge a write whose outbox record it refuses.
+// testRefusedNote checks that a promise refuses no outbox record, and that a replica does not acknowledge
+// a write whose outbox record it refuses because of a tombstone.
 func testRefusedNote(t *testing.T, r metaapi.Replica) {
 	k, note := objectKey("k"), register.Note{List: uint8(metaapi.OutboxOf("reader")), Text: []byte("written")}
-	wantCode(t, handle(t, r, metaapi.NoteKey(k, tag(10), note), register.Request{Kind: register.Prepare, Ballot: tag(20)}), register.Promised)
+	wantCode(t, handle(t, r, metaapi.NoteKey(k, tag(5), note), register.Request{Kind: register.Prepare, Ballot: tag(20)}), register.Promised)
+	row := register.Row{Tag: tag(5), Op: tag(5), Value: value("zero", "")}
+	wantCode(t, handle(t, r, k, register.Request{Kind: register.Apply, Row: row, Notes: []register.Note{note}}), register.Done)
 
-	row := register.Row{Tag: tag(10), Op: tag(10), Value: value("one", "")}
+	wantCode(t, apply(t, r, metaapi.NoteKey(k, tag(10), note), 20, nil), register.Done)
+	row = register.Row{Tag: tag(10), Op: tag(10), Value: value("one", "")}
 	reply := handle(t, r, k, register.Request{Kind: register.Apply, Row: row, Notes: []register.Note{note}})
 	if reply.Code != register.Refused || reply.SeenAt != row.Tag {
 		t.Errorf("the reply is %+v, want a refusal that reports the row as accepted", reply)
