@@ -15,7 +15,7 @@ type Object struct {
 	// ObjectHead is the metadata of the latest version.
 	ObjectHead
 	// Content is the body of the latest version, as encoded by ObjectBody.Append. Content is nil for
-	// a delete marker.
+	// a delete marker, and for a version whose content row was lost when it became the latest.
 	Content []byte
 	History
 }
@@ -134,9 +134,10 @@ func decodeLatest(v *metaapi.Value) (o Object, history []byte, err error) {
 	if d.err != nil {
 		return o, nil, d.err
 	}
-	if !o.Marker {
+	if len(d.rest) > 0 {
 		o.Content = d.rest
-	} else if len(d.rest) > 0 {
+	}
+	if o.Marker && o.Content != nil {
 		d.fail("a delete marker has no content")
 	}
 	return o, history, d.err
@@ -164,6 +165,10 @@ func DecodeObject(v *metaapi.Value) (o Object, err error) {
 	}
 	return o, h.finish()
 }
+
+// LacksContent reports whether the latest version has its content only in a content row, which was lost
+// and may have been restored since.
+func (o *Object) LacksContent() bool { return o.Content == nil && o.Apart && !o.Marker }
 
 // Body decodes the content of the latest version.
 func (o *Object) Body() (ObjectBody, error) {

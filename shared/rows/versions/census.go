@@ -112,7 +112,7 @@ func (c *Census) inlineOwners(ctx context.Context, bucket object.BucketID, t met
 // decodeLatest decodes the head and body of the latest version in an object's row.
 func decodeLatest(v *metaapi.Value) (record.ObjectHead, record.ObjectBody, error) {
 	o, err := record.DecodeLatest(v)
-	if err != nil || o.Marker {
+	if err != nil || o.Marker || o.LacksContent() {
 		return o.ObjectHead, record.ObjectBody{}, err
 	}
 	body, err := o.Body()

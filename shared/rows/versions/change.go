@@ -23,6 +23,8 @@ type Change struct {
 	exists bool // the object has at least one version
 	object record.Object
 	older  [][]*page // working copy of object.Older; flushPages writes it back
+	// lacking is the content id of the latest version in Row if that lacks its content, or zero.
+	lacking object.VersionID
 
 	// The field `made` is the version that Put or Insert added, and the field `content` is that
 	// version's content. The field `altered` is the last version that Alter changed.
@@ -63,6 +65,9 @@ func (s Store) begin(ctx context.Context, at Location, row metaapi.Row) (c *Chan
 	}
 	if c.object, err = record.DecodeObject(row.Value); err != nil {
 		return nil, err
+	}
+	if c.object.LacksContent() {
+		c.lacking = c.object.Version
 	}
 	if len(c.object.Older) > 0 {
 		c.older = make([][]*page, len(c.object.Older))
@@ -199,7 +204,7 @@ func (c *Change) setApart() {
 	switch {
 	case c.object.Content != nil && (mayBeLost || mayBeRestored(h)):
 		c.unproven = append(c.unproven, unprovenContent{*h, c.object.Content})
-	case !h.Apart:
+	case c.object.Content != nil && !h.Apart:
 		c.writeContent(h, c.object.Content)
 	}
 	h.Apart = true
@@ -336,7 +341,7 @@ func (c *Change) finish() (*metaapi.Value, error) {
 
 	err := c.proveContent()
 	if err == nil {
-		c.object.Content, err = c.contentOf(c.Latest())
+		err = c.loadLatestContent()
 	}
 	if err != nil {
 		return nil, err

@@ -61,6 +61,18 @@ func (c *Change) contentOf(h *record.ObjectHead) ([]byte, error) {
 	return row.Value.Body, nil
 }
 
+// loadLatestContent copies the content of the latest version into the object's row. Lost content is left
+// out, so that it does not prevent the deletion of the versions above it.
+func (c *Change) loadLatestContent() (err error) {
+	latest := c.Latest()
+	c.object.Content, err = c.contentOf(latest)
+	if fault.Is(err, fault.Corrupt) && (c.lacking == latest.Version || c.s.PromoteLost != nil && c.s.PromoteLost()) {
+		latest.Apart = true
+		return nil
+	}
+	return err
+}
+
 // releaseContent marks the content rows of removed versions as obsolete, except for rows that a
 // remaining version shares.
 func (c *Change) releaseContent() error {
@@ -156,7 +168,7 @@ func (c *Change) proveContent() error {
 // row but lacks it. Unlike an Update, it leaves the object's row alone, because a merge relies on that
 // row's age. It never fails with Corrupt, because the version does not depend on the row yet.
 func (s Store) RepairContentRow(ctx context.Context, at Location, latest *Found) error {
-	if !latest.Latest || !latest.Apart {
+	if !latest.Latest || !latest.Apart || latest.Content == nil {
 		return nil
 	}
 

@@ -51,7 +51,7 @@ func (c *Change) refers(n record.VersionName, o blockapi.Owner) (bool, error) {
 	if err != nil || h.Marker {
 		return false, err
 	}
-	if h == c.Latest() {
+	if h == c.Latest() && !c.object.LacksContent() {
 		return refers(c.Row.Value, o)
 	}
 

@@ -113,18 +113,25 @@ func (s Store) unreadablePages(ctx context.Context, at Location) (LostPages, err
 // referenced any of them. It cannot check the locks of their versions, and leaves the content rows of
 // these versions to Leftovers.
 func (c *Change) DropPages(lost LostPages) (dropped bool, _ error) {
+	emptied, err := c.emptyLostPages(lost)
+	return len(emptied) > 0, err
+}
+
+// emptyLostPages returns the lost pages that the object references, newest first. flushPages omits them
+// if they stay empty.
+func (c *Change) emptyLostPages(lost LostPages) (emptied []lostPage, _ error) {
 	for height, list := range c.older {
-		found, err := c.dropPages(list, height, lost)
+		found, err := c.emptyPagesBelow(list, height, lost)
 		if err != nil {
-			return false, err
+			return nil, err
 		}
-		dropped = dropped || found
+		emptied = append(emptied, found...)
 	}
 
-	if dropped && !c.s.Unversioned {
+	if len(emptied) > 0 && !c.s.Unversioned {
 		c.addGap(lost.gap(c.s.Now()))
 	}
-	return dropped, nil
+	return emptied, nil
 }
 
 // gap returns one gap for all pages. It ends just outside them, because a merge takes the versions at
@@ -137,26 +144,28 @@ func (l LostPages) gap(deleted time.Time) record.Gap {
 	return g
 }
 
-// dropPages empties the lost pages in a list and below it. flushPages then omits them.
-func (c *Change) dropPages(list []*page, height int, lost LostPages) (dropped bool, err error) {
+// emptyPagesBelow empties the lost pages in a list and below it.
+func (c *Change) emptyPagesBelow(list []*page, height int, lost LostPages) (emptied []lostPage, err error) {
 	for _, p := range list {
-		_, changed := lost[p.ID]
+		var found []lostPage
+		_, isLost := lost[p.ID]
 		switch {
-		case changed:
+		case isLost:
 			p.loaded, p.versions, p.pages = true, nil, nil
+			found = []lostPage{{p, height}}
 		case height > 0:
 			if err = c.s.load(c.ctx, c.at, p); err == nil {
-				changed, err = c.dropPages(p.pages, height-1, lost)
+				found, err = c.emptyPagesBelow(p.pages, height-1, lost)
 			}
 		}
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 
-		if changed {
+		if len(found) > 0 {
 			c.rewrite(p)
-			dropped = true
+			emptied = append(emptied, found...)
 		}
 	}
-	return dropped, nil
+	return emptied, nil
 }

@@ -27,6 +27,9 @@ type Store struct {
 	// row. A write then need not check the content row of the version that it replaces. A nil function
 	// counts as false.
 	Complete func() bool
+	// PromoteLost reports whether a version whose content row is lost may become the latest, which needs
+	// feature level 21. A nil function counts as false.
+	PromoteLost func() bool
 	// Pages is a cache that speeds up deletes from objects with many versions. The cache may be nil.
 	Pages *PageCache
 
@@ -121,13 +124,24 @@ func noSuchVersion(n record.VersionName) error {
 	return fault.Wrap(fault.NotFound, ErrNoSuchVersion, "%s", n)
 }
 
-// Latest reads the latest version of an object. It returns nil if the object has no versions.
+// Latest reads the latest version of an object. It returns nil if the object has no versions. If the
+// version's content is lost, Found.Content is nil.
 func (s Store) Latest(ctx context.Context, at Location) (*Found, error) {
 	row, err := s.Rows.Get(ctx, at.row())
 	if err != nil || row.Value == nil {
 		return nil, err
 	}
 	o, err := record.DecodeLatest(row.Value)
+	if err == nil && o.LacksContent() {
+		var content metaapi.Row
+		content, err = s.Rows.Get(ctx, record.ContentOf(at.Bucket, at.Key, o.Version))
+		if content.Value != nil {
+			o.Content = content.Value.Body
+		}
+		if fault.Is(err, fault.Corrupt) {
+			err = nil // Found.Body reports it
+		}
+	}
 	return &Found{Row: row, ObjectHead: o.ObjectHead, Content: o.Content, Latest: true}, err
 }
 
@@ -158,7 +172,7 @@ func (s Store) version(ctx context.Context, at Location, name record.VersionName
 
 	f := &Found{Row: c.Row, ObjectHead: *head, Latest: head == c.Latest()}
 	switch {
-	case f.Latest:
+	case f.Latest && !c.object.LacksContent():
 		f.Content = c.object.Content
 		return f, nil
 	case f.Marker:

@@ -215,20 +215,28 @@ func TestIntactReplicasBelowALostPageAreNotListed(t *testing.T) {
 	})
 }
 
-func TestALostPageIsKeptUnderObjectLock(t *testing.T) {
+func TestVersionsOfALostPageAreHeldUnderObjectLock(t *testing.T) {
 	play(t, 3, func(s *story) {
 		require.Value(s.s3.PutObjectLockConfiguration(s.t.Context(), &s3.PutObjectLockConfigurationInput{
 			Bucket: new(versionedBucket), ObjectLockConfiguration: &types.ObjectLockConfiguration{ObjectLockEnabled: types.ObjectLockEnabledEnabled},
 		}))(s.t)
-		s.putHistory(versionsBeforePage, nil)
-		s.missPage(dead)
+		ids := append(s.putHistory(versionsBeforePage, nil)[versionsOnPage:], s.missPage(dead))
 
-		output, exitCode := simcli.Run(s.c, "object", "lost", "--delete", "--yes")
-		if exitCode != exitPartial || !strings.Contains(output, "may have locked versions") {
-			s.t.Errorf("got the exit code %d, want %d and the cause:\n%s", exitCode, exitPartial, output)
+		s.deleteLost()
+		held := 0
+		for _, v := range require.Value(bucketmodel.Client{S3: s.s3, Bucket: versionedBucket}.List(s.t.Context()))(s.t) {
+			if v.Key != historyKey || v.ETag == "" || slices.Contains(ids, v.ID) {
+				continue
+			}
+			held++
+			s.expectVersion(historyKey, &v.ID, inline)
+			_, err := s.s3.DeleteObject(s.t.Context(), &s3.DeleteObjectInput{Bucket: new(versionedBucket), Key: new(historyKey), VersionId: &v.ID})
+			if err == nil || !strings.Contains(err.Error(), "AccessDenied") {
+				s.t.Errorf("deletion of %s: got %v, want AccessDenied", v.ID, err)
+			}
 		}
-		if lost := s.lostObjects(); len(lost) != 1 || lost[0].HistoryEntries != versionsOnPage {
-			s.t.Errorf("got %+v, want the page", lost)
+		if held != versionsOnPage {
+			s.t.Errorf("got %d rebuilt versions, want %d", held, versionsOnPage)
 		}
 		s.expectVersion(historyKey, nil, inline)
 	})

@@ -75,7 +75,7 @@ func (s *Service) exportRow(ctx context.Context, name adminapi.RowName) (*admina
 		if err != nil || found == nil || found.Marker {
 			return nil, err
 		}
-		return s.versionRow(at, &found.ObjectHead, found.Content, true), nil
+		return s.matchedRow(at, versions.Match{Found: found, Lost: found.Content == nil}), nil
 	}
 
 	id, ok := record.ParseVersionName(string(name.Sub))

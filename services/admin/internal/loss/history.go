@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
@@ -23,7 +25,9 @@ func historyItem(row position, lost versions.LostPages) item {
 	return item{position: row, lostPages: lost, err: errLostHistory}
 }
 
-// DeleteHistory permanently removes the lost pages from an object's version history. Errors: as Delete.
+// DeleteHistory permanently removes the lost pages from an object's version history. With Object Lock,
+// their versions may be locked, so every version with surviving content is kept under a legal hold.
+// Errors: as Delete.
 func (f *Finder) DeleteHistory(ctx context.Context, at versions.Location) (deleted bool, err error) {
 	if err := f.checkDeletable(ctx, at); err != nil {
 		return false, err
@@ -32,15 +36,24 @@ func (f *Finder) DeleteHistory(ctx context.Context, at versions.Location) (delet
 	store := f.strict().store
 	lost, err := store.FindLostPages(ctx, at)
 	bucket := f.View().Bucket(at.Bucket)
-	switch {
-	case err != nil || len(lost) == 0 || bucket == nil:
+	if err != nil || len(lost) == 0 || bucket == nil {
 		return false, err
-	case bucket.ObjectLock != nil:
-		return false, fault.New(fault.Denied, "the bucket has Object Lock, and the lost part of the version history of %q may have locked versions", at.Key)
 	}
 
-	outcome, err := store.Update(ctx, at, func(change *versions.Change) error {
-		dropped, err := change.DropPages(lost)
+	var contents []record.ObjectHead
+	if bucket.ObjectLock != nil {
+		if contents, err = store.ContentHeads(ctx, at); err != nil {
+			return false, err
+		}
+	}
+
+	outcome, err := store.Update(ctx, at, func(change *versions.Change) (err error) {
+		var dropped bool
+		if bucket.ObjectLock == nil {
+			dropped, err = change.DropPages(lost)
+		} else {
+			dropped, err = change.RebuildPages(lost, contents, substituteLocks(bucket.ObjectLock))
+		}
 		if err == nil && !dropped {
 			return errReadOnly
 		}
@@ -53,4 +66,21 @@ func (f *Finder) DeleteHistory(ctx context.Context, at versions.Location) (delet
 		return false, err
 	}
 	return true, store.Tidy(ctx, outcome)
+}
+
+// substituteLocks replaces the lost locks of a version with a legal hold, and with the bucket's default
+// retention from the time of its write.
+func substituteLocks(lock *setting.ObjectLock) func(*record.ObjectHead) record.Attributes {
+	return func(h *record.ObjectHead) record.Attributes {
+		locks := record.Attributes{Hold: record.Held}
+		if lock.Default == nil {
+			return locks
+		}
+
+		locks.Retention = record.Retention{Mode: record.Governance, Until: lock.Default.From(h.Modified)}
+		if lock.Default.Mode == setting.Compliance {
+			locks.Retention.Mode = record.Compliance
+		}
+		return locks
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/versions"
@@ -50,7 +51,8 @@ type checker struct {
 // strict returns a checker that needs a metadata quorum, and the answer of every block replica.
 func (f *Finder) strict() checker {
 	rows := pageFallback{Rows: f.Rows, find: f.restoreFormerPage}
-	return checker{Finder: f, store: versions.Store{Rows: rows, Now: f.DataTime, Confirm: f.ConfirmedTime}}
+	promoteLost := func() bool { return f.View().Cluster.Level >= feature.Newest }
+	return checker{Finder: f, store: versions.Store{Rows: rows, Now: f.DataTime, Confirm: f.ConfirmedTime, PromoteLost: promoteLost}}
 }
 
 // surviving returns a checker that also works after hangar layout rescue.

@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/services/gateway/internal/quota"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
@@ -48,7 +49,8 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 		uploads:  versions.Uploads{Now: s.wallClock},
 		versions: versions.Store{
 			Now: s.wallClock, Confirm: cfg.Clock.Confirm, Pages: versions.NewPageCache(),
-			Complete: func() bool { return !cfg.Cluster.LossSuspected() },
+			Complete:    func() bool { return !cfg.Cluster.LossSuspected() },
+			PromoteLost: func() bool { return cfg.Cluster.Level() >= feature.Newest },
 		},
 		streams: *blockstream.New(rows, blocks, log, blockstream.Config{
 			BlockBytes: cfg.BlockBytes, PageBlocks: cfg.PageBlocks, WriteWindow: cfg.WriteWindow, ReadWindow: cfg.ReadWindow,

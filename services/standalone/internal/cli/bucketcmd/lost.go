@@ -128,7 +128,7 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 	}
 
 	// Histories go first, because the deletion of a version must read its object's whole history.
-	// Current versions go last, because their deletion must read the content row of the next older version.
+	// Current versions go last, because below feature level 21 their deletion needs the next older version's content.
 	// So do the reports of block nodes: purging a block also deletes the current versions that share it.
 	var histories, noncurrent, last []adminv2.LostObject
 	for _, o := range lost {
@@ -153,6 +153,9 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 		return command.PartialError(fmt.Errorf("some versions were not deleted (%s): hangar object lost lists them. To give up locked versions: hangar worker set accept-loss current", refusal))
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "The lost versions are deleted.")
+	if len(histories) > 0 {
+		fmt.Fprintln(cmd.ErrOrStderr(), "In a bucket with Object Lock, the versions of a lost history that still have content are kept, with new ids and a legal hold.")
+	}
 	return nil
 }
 
