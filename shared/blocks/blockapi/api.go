@@ -163,6 +163,9 @@ type Store interface {
 	// Reference makes owner an owner of existing blocks at a write quorum of
 	// each, rewriting any that too few replicas have. Errors: NotFound (no intact copy); those of Put.
 	Reference(ctx context.Context, owner Owner, hashes []object.Hash) error
+	// ReferenceFully is like Reference, but writes no block, and returns nil only if every replica
+	// except the witnesses has confirmed each block. Errors: Unavailable.
+	ReferenceFully(ctx context.Context, owner Owner, hashes []object.Hash) error
 	// Release hints that owners died: many at once, since each hint goes to all nodes.
 	Release(ctx context.Context, all ...Released)
 	// Reading says that versions are being read: see ReadingEvery.

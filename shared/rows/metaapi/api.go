@@ -148,6 +148,9 @@ type Rows interface {
 	// written and others not. The keys must differ: a second change of one is
 	// Invalid. The answers are in the order of the changes.
 	UpdateMany(ctx context.Context, changes []Change) []Changed
+	// ReplicateFully copies a row to the replicas that lack it, and returns nil only if all replicas
+	// have confirmed that they store it. Errors: Unavailable.
+	ReplicateFully(ctx context.Context, key RowKey) error
 	// Scan lists rows in order. It contains every write completed before it
 	// began, in the range it covers.
 	Scan(ctx context.Context, r Range) (Page, error)

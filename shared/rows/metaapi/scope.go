@@ -148,6 +148,14 @@ func (s *ScopedRows) UpdateMany(ctx context.Context, changes []Change) []Changed
 	return s.rows.UpdateMany(s.context(ctx), changes)
 }
 
+// ReplicateFully implements Rows.
+func (s *ScopedRows) ReplicateFully(ctx context.Context, key RowKey) error {
+	if s.scope.Admission == nil {
+		return ErrNoAdmission
+	}
+	return s.rows.ReplicateFully(s.context(ctx), key)
+}
+
 // Scan implements Rows.
 func (s *ScopedRows) Scan(ctx context.Context, r Range) (Page, error) {
 	if s.scope.Admission == nil {

@@ -20,6 +20,9 @@ func NextContentID(v object.VersionID) object.VersionID {
 	return next
 }
 
+// SameOrigin reports whether two content ids are equal, or NextContentID has derived one from the other.
+func SameOrigin(a, b object.VersionID) bool { return bytes.Equal(a[uniqueBytes:], b[uniqueBytes:]) }
+
 // SameWrite reports whether two versions of one object stem from the same write, regardless of
 // their ids and stored forms. SameWrite is used to match null versions, and versions from backups
 // without version ids.
@@ -34,7 +37,7 @@ func (h *ObjectHead) SameWrite(other *ObjectHead) bool {
 	case plain || otherPlain:
 		return true
 	}
-	return bytes.Equal(h.Version[uniqueBytes:], other.Version[uniqueBytes:])
+	return SameOrigin(h.Version, other.Version)
 }
 
 // Alone returns the row that the object would have if h were its only version, stored as the null

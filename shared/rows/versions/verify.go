@@ -50,24 +50,25 @@ func (v *Verifier) Verify(ctx context.Context, o blockapi.Owner) (blockapi.Verdi
 // VerifyMany implements blockapi.Verifier. A row that references several manifests, such as all
 // parts of an object, is read only once for all these manifests.
 func (v *Verifier) VerifyMany(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
-	return v.verify(ctx, owners, v.rows.GetMany, v.readAndRewrite)
+	return v.keepPlaintext(v.verify(ctx, owners, v.rows.GetMany, v.readAndRewrite))
 }
 
 // VerifyReleased implements blockapi.ReleaseVerifier. It omits the read-only pass, whose only
 // purpose is to spare live owners the rewrite.
 func (v *Verifier) VerifyReleased(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
-	return v.verify(ctx, owners, v.readAndRewrite)
+	return v.keepPlaintext(v.verify(ctx, owners, v.readAndRewrite))
 }
 
 // Inspect is VerifyMany without the rewrite. It is for reports: its verdict Dead allows no deletion.
 func (v *Verifier) Inspect(ctx context.Context, owners []blockapi.Owner) []blockapi.Judged {
-	return v.verify(ctx, owners, v.rows.GetMany)
+	return v.verify(ctx, owners, v.rows.GetMany).judged
 }
 
 // verify declares the owners dead for which no pass finds a reference. For a verdict that allows
 // deletion, the last pass must rewrite.
-func (v *Verifier) verify(ctx context.Context, owners []blockapi.Owner, passes ...readRows) []blockapi.Judged {
+func (v *Verifier) verify(ctx context.Context, owners []blockapi.Owner, passes ...readRows) *verification {
 	c := &verification{ctx: ctx, now: v.now(), owners: owners, judged: make([]blockapi.Judged, len(owners))}
+	c.objectRows, c.encrypted = make([]metaapi.Row, len(owners)), make([]bool, len(owners))
 	for _, read := range passes {
 		// The order of the checks matters: an upload releases the claim on its blocks, and
 		// CompleteMultipartUpload deletes the part rows, only after the object's row is written.
@@ -81,7 +82,7 @@ func (v *Verifier) verify(ctx context.Context, owners []blockapi.Owner, passes .
 			c.judged[i].Verdict = blockapi.Dead
 		}
 	}
-	return c.judged
+	return c
 }
 
 type readRows func(context.Context, []metaapi.RowKey) []metaapi.Got
@@ -110,6 +111,9 @@ type verification struct {
 	now    time.Time
 	owners []blockapi.Owner
 	judged []blockapi.Judged
+	// objectRows has each owner's object row, and encrypted is set if its content row is encrypted.
+	objectRows []metaapi.Row
+	encrypted  []bool
 }
 
 func (c *verification) undecided(i int) bool { return c.judged[i] == blockapi.Judged{} }
@@ -240,8 +244,9 @@ func (c *verification) objects(read readRows) {
 
 		for _, i := range of {
 			past[i] = metaapi.HasPast(row.Value.Head)
+			c.objectRows[i] = row
 		}
-		if latest.Marker {
+		if latest.Marker || latest.LacksContent() {
 			return nil, nil
 		}
 		return c.referred(of, latest.Version, latest.Body)
@@ -256,6 +261,9 @@ func (c *verification) objects(read readRows) {
 		head, body, err := record.DecodeContent(row.Value)
 		if err != nil {
 			return nil, err
+		}
+		for _, i := range of {
+			c.encrypted[i] = head.Seal != record.SealID{}
 		}
 		return c.referred(of, head.Version, func() (record.ObjectBody, error) { return body, nil })
 	})

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"errors"
+	"fmt"
 	"hash"
 	"io"
 	"reflect"
@@ -90,6 +92,9 @@ func (j *reencryption) rewrite(ctx context.Context, plain record.ObjectBody, ver
 	head, row, err := j.s.sealer.encodeRow(j.at, as, head, body)
 	if err == nil {
 		err = j.verify(ctx, head, row, plain, r.sum.Sum(nil))
+	}
+	if err == nil {
+		err = j.confirmReplicas(ctx, body)
 	}
 	if err == nil {
 		j.head, j.row, j.written = head, row, head.Size
@@ -199,6 +204,53 @@ func (j *reencryption) verify(ctx context.Context, head record.ObjectHead, row [
 		return fault.New(fault.Internal, "the encrypted copy of %q does not match the plaintext, which is kept", j.at.Key)
 	}
 	return nil
+}
+
+// ErrReplicaBehind means that re-encryption must wait, because a replica has not confirmed new data.
+var ErrReplicaBehind = errors.New("re-encryption waits for a replica")
+
+func replicaBehind(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrReplicaBehind, err)
+}
+
+// confirmReplicas returns nil if all replicas store the encrypted blocks and their manifests. Otherwise a
+// replica could receive the new row without its content, and lose a version that it has intact now.
+func (j *reencryption) confirmReplicas(ctx context.Context, body record.ObjectBody) error {
+	if body.Kind == record.Listed {
+		return replicaBehind(j.s.blocks.ReferenceFully(ctx, j.owners[0], body.Hashes.List()))
+	}
+
+	for i, owner := range j.owners {
+		manifest := body.Manifest
+		if body.Kind == record.InParts {
+			manifest = body.Parts[i].Manifest
+		}
+		for number := range manifest.Pages() {
+			if err := j.confirmPage(ctx, owner, number); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (j *reencryption) confirmPage(ctx context.Context, owner blockapi.Owner, number int) error {
+	page, err := j.s.streams.Page(ctx, owner.Bucket, owner.Manifest, number)
+	if err != nil {
+		return err
+	}
+	if err := j.renewClaims(ctx); err != nil {
+		return err
+	}
+
+	err = j.s.rows.ReplicateFully(ctx, record.ManifestKey(owner.Bucket, owner.Manifest, number))
+	if err == nil {
+		err = j.s.blocks.ReferenceFully(ctx, owner, page.Hashes.List())
+	}
+	return replicaBehind(err)
 }
 
 // cleanUp deletes the claim rows, and hints to the block nodes that the unused copy of the content,

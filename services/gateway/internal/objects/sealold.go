@@ -16,14 +16,15 @@ import (
 // parts and locks, and no event notification is sent. The write order is:
 //
 //  1. The content is written again, encrypted, and read back. Claim rows protect the new blocks
-//     from garbage collection.
+//     from garbage collection. All replicas must confirm these blocks and their manifests.
 //  2. For a version with an id, the separate row that describes its content (the content row) is
-//     replaced by compare-and-set.
+//     replaced by compare-and-set. All replicas must confirm that row.
 //  3. The object's row is changed by compare-and-set, if that row still lists the version.
 //
-// The old blocks live as long as any row references them. After a crash between steps 2 and 3, the
-// object's row describes a plaintext version, but the content is encrypted. Readers handle the
-// mismatch (see unseal), and the next re-encryption pass performs step 3.
+// The old blocks live until all replicas have the new rows (see versions.Verifier), so each replica
+// can serve the version alone after every step. After a crash between steps 2 and 3, the object's row
+// describes a plaintext version, but the content is encrypted. Readers handle the mismatch (see
+// unseal), and the next re-encryption pass performs step 3.
 //
 // The null version skips step 2 and gets a new content id instead. A write that replaces the null
 // version overwrites its content row unconditionally, so re-encryption changes that row only if a
@@ -60,7 +61,7 @@ func (s *reencrypter) CheckSealed(ctx context.Context, at Location, sub string) 
 
 // SealOld encrypts all plaintext versions of an object. The parameter `head` is the head of the
 // object's row, as a scan returned it. If one version fails, SealOld continues with the other
-// versions and returns the last error.
+// versions and returns the last error. It stops at ErrReplicaBehind.
 func (s *reencrypter) SealOld(ctx context.Context, at Location, head []byte, p Pace) (failed error) {
 	if !metaapi.HasPast(head) {
 		h, err := record.DecodeObjectHead(head)
@@ -78,7 +79,11 @@ func (s *reencrypter) SealOld(ctx context.Context, at Location, head []byte, p P
 		}
 
 		for _, h := range heads {
-			failed = cmp.Or(s.sealVersion(ctx, at, h, p), failed)
+			err := s.sealVersion(ctx, at, h, p)
+			if errors.Is(err, ErrReplicaBehind) {
+				return err
+			}
+			failed = cmp.Or(err, failed)
 			if err := p.Rest(ctx); err != nil {
 				return err
 			}
@@ -170,7 +175,7 @@ func (j *reencryption) prepare(ctx context.Context, name record.VersionName) err
 	}
 	if body.Metadata.Seal != "" { // encrypted by an earlier pass, or for a version that shares the content
 		j.head, j.row = head, before.Value.Body
-		return nil
+		return replicaBehind(j.s.rows.ReplicateFully(ctx, key))
 	}
 	if err := j.rewrite(ctx, body, v.Version); err != nil {
 		return err
@@ -188,7 +193,10 @@ func (j *reencryption) prepare(ctx context.Context, name record.VersionName) err
 		}
 		return record.NewContent(j.s.wallClock(), &j.head, j.row), j.renewClaims(ctx)
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	return replicaBehind(j.s.rows.ReplicateFully(ctx, key))
 }
 
 // commit changes the object's row to the encrypted version (step 3 at the top of this file). commit

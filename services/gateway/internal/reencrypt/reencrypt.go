@@ -57,9 +57,11 @@ var tables = []metaapi.Table{metaapi.Uploads, metaapi.Objects, metaapi.Items}
 const (
 	pageRows = 200
 	// pollInterval is how often the gateway checks whether re-encryption is assigned to it.
-	// retryAfter is the wait after a failed scan.
-	pollInterval = 500 * time.Millisecond
-	retryAfter   = 5 * time.Second
+	// retryAfter is the wait after a failed step. It doubles up to maxRetryAfter, because each attempt may
+	// write a whole object.
+	pollInterval  = 500 * time.Millisecond
+	retryAfter    = 5 * time.Second
+	maxRetryAfter = 5 * time.Minute
 	// minWorkTime is the shortest time that the worker runs between two throttling pauses.
 	minWorkTime = 20 * time.Millisecond
 )
@@ -71,6 +73,7 @@ var errStopped = errors.New("the work was paused, held or given to another gatew
 // ctx ends.
 func (w *Worker) Run(ctx context.Context) error {
 	var wait time.Duration
+	failures := 0
 	when := work.Schedule{Period: pollInterval, Prompt: true, Pause: func(time.Duration) time.Duration { return wait }}
 	return w.Status.Repeat(ctx, when, func(ctx context.Context) error {
 		wait = pollInterval
@@ -81,6 +84,7 @@ func (w *Worker) Run(ctx context.Context) error {
 			w.state = assigned.Progress
 		}
 		if w.state.Done || w.assignment() == nil {
+			failures = 0
 			w.Status.Idle()
 			return nil
 		}
@@ -91,11 +95,12 @@ func (w *Worker) Run(ctx context.Context) error {
 		switch {
 		case err == nil:
 			w.Status.Result(nil)
-			wait = 0
+			wait, failures = 0, 0
 		case !errors.Is(err, errStopped) && ctx.Err() == nil:
 			w.Status.Result(err)
 			w.state.Problem = err.Error()
-			wait = retryAfter
+			wait = patience.BackoffDelay(retryAfter, maxRetryAfter, failures)
+			failures++
 		}
 
 		w.publish()
@@ -168,6 +173,9 @@ func (w *Worker) step(ctx context.Context) error {
 		err := w.encryptRow(ctx, table, e)
 		if errors.Is(err, errStopped) || ctx.Err() != nil {
 			return errStopped
+		}
+		if errors.Is(err, objects.ErrReplicaBehind) { // the next step repeats this row
+			return err
 		}
 		if err != nil {
 			w.state.Left++

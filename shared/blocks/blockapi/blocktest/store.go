@@ -148,6 +148,11 @@ func (s *Store) Release(_ context.Context, all ...blockapi.Released) {
 // Reading implements blockapi.Store: nothing is ever collected.
 func (s *Store) Reading(context.Context, []object.VersionID) {}
 
+// ReferenceFully implements blockapi.Store, for its single replica.
+func (s *Store) ReferenceFully(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) error {
+	return s.Reference(ctx, owner, hashes)
+}
+
 // Released lists the hints received, in order.
 func (s *Store) Released() []blockapi.Released {
 	s.mu.Lock()

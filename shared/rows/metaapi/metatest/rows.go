@@ -36,6 +36,9 @@ func (r *Rows) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error)
 	return r.rows[key], nil
 }
 
+// ReplicateFully implements metaapi.Rows, for its single replica.
+func (r *Rows) ReplicateFully(ctx context.Context, _ metaapi.RowKey) error { return ctx.Err() }
+
 // Put implements metaapi.Rows.
 func (r *Rows) Put(ctx context.Context, key metaapi.RowKey, value *metaapi.Value) (metaapi.Written, error) {
 	if err := ctx.Err(); err != nil {
