@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -73,6 +75,29 @@ func TestTombstonesArePurged(t *testing.T) {
 	require.NoError(t, catchUp())
 	if got := aliases(offline.View()); len(got) > 0 || offline.Doubt() != nil {
 		t.Errorf("a process that was offline: got the aliases %v and the doubt %v, want neither", got, offline.Doubt())
+	}
+}
+
+// PurgeDeletes is the call behind nats kv compact.
+func TestCompactionByNATSToolsKeepsMarkers(t *testing.T) {
+	b := startBroker(t)
+	s, m := b.store(), b.mirror(MirrorOptions{})
+	_, withdrawn := b.createCluster(s, m, "one")
+	file := filepath.Join(t.TempDir(), "control.export")
+	b.sync(s, m)
+	require.NoError(t, m.Export(file))
+
+	require.Value(s.DeleteKey(ctx(t), m.View(), withdrawn.ID))(t)
+	require.Value(s.put(ctx(t), keyOfAlias("later"), catalog.Alias{}, 0))(t)
+	bucket := require.Value(require.Value(jetstream.New(b.connect()))(t).KeyValue(ctx(t), BucketName))(t)
+	require.NoError(t, bucket.PurgeDeletes(ctx(t), jetstream.DeleteMarkersOlderThan(-1)))
+
+	if e, err := s.read(ctx(t), keyOfKey(withdrawn.ID)); err != nil || !e.marker || e.rev == 0 {
+		t.Fatalf("got %+v and %v, want the marker of the deleted key", e, err)
+	}
+	returned := b.mirror(MirrorOptions{PersistTo: file})
+	if v := b.sync(s, returned); v.Key(withdrawn.ID) != nil || returned.Doubt() != nil {
+		t.Errorf("a process that was offline: got the key %v and the doubt %v, want neither", v.Key(withdrawn.ID), returned.Doubt())
 	}
 }
 

@@ -18,7 +18,10 @@ const BucketName = "hangar_control"
 const (
 	streamName    = "KV_" + BucketName
 	subjectPrefix = "$KV." + BucketName + "."
-	operationKey  = "KV-Operation" // header of a delete marker
+	operationKey  = "KV-Operation" // header of a delete marker, whatever its value
+	// markerOperation is not the DEL of NATS, because `nats kv compact` purges such markers. A process
+	// that was offline would then keep a deleted access key.
+	markerOperation = "DELETED"
 )
 
 // envelope is how a record is stored. Its format is the feature level that a reader

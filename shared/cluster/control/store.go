@@ -218,7 +218,7 @@ func (s *Store) writeAfter(ctx context.Context, key string, e entry, expect, kno
 	msg.Data = e.value
 	msg.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(expect, 10))
 	if e.marker {
-		msg.Header.Set(operationKey, "DEL")
+		msg.Header.Set(operationKey, markerOperation)
 	}
 	lost := false // an earlier attempt may have taken effect
 	for {
