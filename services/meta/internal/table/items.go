@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -45,8 +46,10 @@ func numbered(tx *kv.Tx, t metaapi.Table) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	tx.Set(record.NumberKey(), record.EncodeNumber(n+1))
-	return n + 1, nil
+	// Following the clock keeps an old copy of the store from reusing the numbers that polls have seen since.
+	n = max(n+1, uint64(max(simtime.Now().UnixMicro(), 0)))
+	tx.Set(record.NumberKey(), record.EncodeNumber(n))
+	return n, nil
 }
 
 // indexed brings the index of an item's Key, and the list of changes, up to

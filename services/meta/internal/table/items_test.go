@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -107,7 +108,9 @@ func TestChangesAreListed(t *testing.T) {
 			break
 		}
 	}
+	var numbers []uint64 // of the last listing
 	list := func(incarnation, after uint64) (subs []string) {
+		numbers = nil
 		t.Helper()
 		q := metaapi.ScanRequest{Table: metaapi.Items, Bucket: bucket, Key: "k", FromKey: "k", Changes: true, Incarnation: incarnation, After: after, Limit: 100, MaxBytes: metaapi.MaxScanBytes}
 		for {
@@ -120,6 +123,7 @@ func TestChangesAreListed(t *testing.T) {
 					t.Fatalf("%+v behind %d, of %d", r, after, page.Last)
 				}
 				subs = append(subs, r.Sub)
+				numbers = append(numbers, r.Change)
 			}
 			if page.Exhausted {
 				return subs
@@ -128,12 +132,29 @@ func TestChangesAreListed(t *testing.T) {
 		}
 	}
 	all := list(1, 0)
-	for _, after := range []uint64{1, uint64(len(all)) / 2, uint64(len(all)) - 3, uint64(len(all))} {
-		if got := list(1, after); len(got) != len(all)-int(after) || !slices.IsSorted(got) {
+	ascending := slices.Sorted(slices.Values(numbers))
+	for _, known := range []int{1, len(all) / 2, len(all) - 3, len(all)} {
+		after := ascending[known-1]
+		if got := list(1, after); len(got) != len(all)-known || !slices.IsSorted(got) {
 			t.Errorf("behind %d there are %d of %d", after, len(got), len(all))
 		}
 		if got := list(2, after); len(got) != len(all) {
 			t.Errorf("in another incarnation there are %d of %d", len(got), len(all))
 		}
+	}
+}
+
+// An old copy of a directory has the same incarnation, and lacks the numbers that were used since.
+func TestOldCopyReusesNoChangeNumbers(t *testing.T) {
+	q := metaapi.ScanRequest{Table: metaapi.Items, Bucket: bucket, Key: "k", FromKey: "k", Changes: true, Limit: 100, MaxBytes: metaapi.MaxScanBytes}
+	for _, sub := range []string{"in the original", "in the copy"} {
+		n := fresh(t)
+		require.Value(n.Handle(t.Context(), itemKey("k", sub), applyOf(10, item(metaapi.ItemCounters{Entries: 1}))))(t)
+
+		page := require.Value(n.Scan(t.Context(), q))(t)
+		if len(page.Rows) != 1 {
+			t.Fatalf("the write %s: got the changes %+v, want one", sub, page.Rows)
+		}
+		q.Incarnation, q.After = page.Incarnation, page.Last
 	}
 }
