@@ -30,8 +30,8 @@ const (
 type MirrorOptions struct {
 	// Log defaults to slog.Default.
 	Log *slog.Logger
-	// PersistTo is a file that Run keeps an export in, at most once a second
-	// after changes and once at its end, with a few older ones beside it. What it
+	// PersistTo is a file that Run keeps an export in: for WaitSaved, otherwise at most
+	// once a second after changes, and at its end. A few older ones lie beside it. What it
 	// holds at the start is what the process knows: see Doubt. Empty keeps none.
 	PersistTo string
 	// Known is what PersistTo holds, for who has read it. Nil: it is read.
@@ -47,6 +47,9 @@ type MirrorOptions struct {
 	// may then be their doing, so it does not roll back signed records. Nil means never. It must
 	// not block.
 	Shared func() bool
+	// Alone reports whether this process is the whole cluster. No merge then needs its export, so
+	// WaitSaved does not wait. Nil means never.
+	Alone func() bool
 	// Replicate, unless nil, copies PersistTo to other disks. Each change is then saved and replicated
 	// before the mirror shows it, and before a Store acknowledges it.
 	Replicate func() error
@@ -62,6 +65,11 @@ type Mirror struct {
 	exportFile *exportFile                          // of the goroutine of keepPersisted once Run is called; nil: no copy is kept
 	guest      atomic.Bool
 	replicate  func() error // see MirrorOptions
+	alone      func() bool  // see MirrorOptions
+
+	saveNow   chan struct{}                 // ends the pause of keepPersisted
+	saveTried atomic.Uint64                 // the revision that keepPersisted has last saved, or failed to save
+	saveEnded atomic.Pointer[chan struct{}] // closed when saveTried is next stored
 
 	wanted atomic.Uint64 // the newest revision that somebody has heard of
 	poke   chan struct{} // says that wanted has changed
@@ -97,6 +105,8 @@ func NewMirror(nc *nats.Conn, o MirrorOptions) (*Mirror, error) {
 	o.Log = cmp.Or(o.Log, slog.Default())
 	m := &Mirror{nc: nc, log: o.Log, borrow: o.Borrow, replicate: o.Replicate, poke: make(chan struct{}, 1), doubt: make(chan struct{}, 1), synced: make(chan struct{})}
 	m.pollNow = make(chan struct{}, 1)
+	m.alone, m.saveNow = o.Alone, make(chan struct{}, 1)
+	m.saveEnded.Store(new(make(chan struct{})))
 	m.lastResult.Store(&pollResult{next: make(chan struct{})})
 	m.view.Store(emptyView())
 	m.guest.Store(o.Guest)

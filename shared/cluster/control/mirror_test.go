@@ -244,6 +244,22 @@ func TestMirrorPersistsItself(t *testing.T) {
 	}
 }
 
+func TestWaitSavedSkipsThePauseBetweenExports(t *testing.T) {
+	b := startBroker(t)
+	file := filepath.Join(t.TempDir(), "control.export")
+	s, m := b.store(), b.mirror(MirrorOptions{PersistTo: file})
+	for _, name := range []string{"first", "second", "third"} {
+		_, rev, err := s.CreateKey(ctx(t), catalog.Key{Name: name})
+		require.NoError(t, err)
+		require.NoError(t, m.WaitRevision(ctx(t), rev))
+
+		m.WaitSaved(ctx(t), rev)
+		if got := require.Value(ReadCopy(file))(t).Revision; got < rev {
+			t.Errorf("the export is at revision %d, want %d", got, rev)
+		}
+	}
+}
+
 func TestStateIsIdempotentAndIgnoresTheOld(t *testing.T) {
 	s := newState(quiet)
 	put := func(name string, rev catalog.Revision) {

@@ -223,20 +223,50 @@ func siblingFiles(file string) (names []string) {
 }
 
 // keepPersisted saves the control state to the export file after changes, at most once per
-// persistInterval, and once more when ctx ends.
+// persistInterval unless WaitSaved asks for it, and once more when ctx ends.
 func (m *Mirror) keepPersisted(ctx context.Context) error {
 	for ctx.Err() == nil {
 		next := m.Updated()
+		revision := m.View().Revision
 		if err := m.save(); err != nil {
 			m.log.ErrorContext(ctx, "control mirror not persisted", "file", m.exportFile.file, "error", err)
 		}
+		m.saveTried.Store(revision)
+		renew(&m.saveEnded)
+
 		select {
 		case <-next:
 		case <-ctx.Done():
 		}
-		_ = patience.Sleep(ctx, persistInterval) // the loop checks ctx
+		patience.Doze(ctx, persistInterval, m.saveNow)
 	}
 	return m.save()
+}
+
+// maxSaveWait bounds WaitSaved, so that a hung disk does not keep a revocation from being acknowledged.
+const maxSaveWait = time.Second
+
+// WaitSaved returns once the export has a revision that the mirror shows. A recovery merges exports and
+// cannot read the files of NATS, so it would miss a change that was acknowledged earlier. A failure to
+// save is logged, and ends the wait.
+func (m *Mirror) WaitSaved(ctx context.Context, rev catalog.Revision) {
+	if m.exportFile == nil || m.replicate != nil || m.alone != nil && m.alone() {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, maxSaveWait)
+	defer cancel()
+	for ctx.Err() == nil {
+		ended := *m.saveEnded.Load()
+		if m.saveTried.Load() >= rev {
+			return
+		}
+		patience.Wake(m.saveNow)
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // Settle confirms that the directory of the export file belongs to this cluster, so that the mirror

@@ -1,10 +1,7 @@
 package joined
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -12,7 +9,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
@@ -39,10 +35,6 @@ func TestLostMachinesReturnToAStaleSurvivor(t *testing.T) {
 	})
 	s.put(attic, "missed inline", "small")
 	s.put(attic, "missed block", strings.Repeat("large", 20_000))
-	require.Eventually(t, "the bucket in control.export on attic", func() error { // it is written once a second
-		export, err := os.ReadFile(filepath.Join(attic.Dir, "control.export"))
-		return cmp.Or(err, require.That(bytes.Contains(export, []byte(missedBucket)), "it is missing"))
-	})
 	attic.powerOff()
 	barn.powerOff()
 
