@@ -17,5 +17,6 @@ func (s *Service) watchLoss(g *lifecycle.Group, set *work.Set) error {
 	s.deps.Warn("loss-check", m.Unchecked)
 	s.deps.Warn("recovery", s.ops.Recovery.Warnings)
 	g.Go("lost objects", m.Run)
+	g.Go("former data", s.ops.Recovery.WatchUnmerged)
 	return nil
 }

@@ -239,17 +239,14 @@ func (w *world) reviveAll(command ...string) string {
 	return list
 }
 
-// mergeFormerData follows the advice for returned disks. The merge must need no decision, unless a clock
-// was ahead. In that case the clients must be paused, and the operator follows the runbook: a deleted
-// object may return, and an overwrite may stay lost, but only if the merge lists the object. The operator
-// uploads the latter again, because the model's bucket cannot get versioning: see TestMergeAfterAClockWasAhead.
+// mergeFormerData follows the advice for returned disks. The only conflicts must be objects that clients have
+// written since, unless a clock was ahead. In that case the clients must be paused, and the operator follows
+// the runbook: a deleted object may return, and an overwrite may stay lost, but only if the merge lists the
+// object. The operator uploads the latter again, because the model's bucket cannot get versioning: see
+// TestMergeAfterAClockWasAhead.
 func (w *world) mergeFormerData() {
 	w.t.Helper()
 	advice := w.awaitAdvice()
-	if !w.clockWasAhead {
-		w.runAdvice(advice, "--yes")
-		return
-	}
 
 	// The conflicts and their digest are known only after the disks were added.
 	first := append(w.advisedArgs(advice), "--yes")
@@ -257,6 +254,12 @@ func (w *world) mergeFormerData() {
 	_, err := harness.TryCommand(w.t, w.env, w.binary, slices.Concat([]string{"--data", w.servers[0].Dir}, first)...)
 	if err != nil && !strings.Contains(err.Error(), "exit status 6") {
 		w.t.Fatal(err)
+	}
+	if !w.clockWasAhead {
+		if err != nil {
+			w.paused(func() { w.keepLaterWrites(w.advisedArgs(advice)) })
+		}
+		return
 	}
 
 	list := w.reviveAll(w.advisedArgs(advice)...)
@@ -270,6 +273,19 @@ func (w *world) mergeFormerData() {
 		case !inStore && want != deletion:
 			w.repeatMissedOverwrite(n, want)
 		}
+	}
+}
+
+// keepLaterWrites ends a merge whose conflicts must all be objects that both sides have written.
+func (w *world) keepLaterWrites(command []string) {
+	w.t.Helper()
+	list := w.reviveAll(command...)
+	conflicts := conflictLine.FindAllStringSubmatch(list, -1)
+	unexpected := func(line []string) bool {
+		return line[3] != adminv2.ConflictBothWritten && line[3] != adminv2.ConflictChanged
+	}
+	if len(conflicts) == 0 || slices.ContainsFunc(conflicts, unexpected) || strings.Contains(list, adminv2.MergeUnreadable) {
+		w.t.Fatalf("the merge was incomplete, want only conflicts of objects that both sides have written:\n%s", list)
 	}
 }
 

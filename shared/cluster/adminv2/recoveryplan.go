@@ -84,9 +84,6 @@ const (
 	MergeRevoke = "revoke"
 	// MergeConflict leaves a difference to the operator. The former data stays unmerged until then.
 	MergeConflict = "conflict"
-	// MergeSuperseded skips a write that the store may have missed, and that a client has unconditionally
-	// overwritten or deleted after the failure. It can be confirmed like a conflict.
-	MergeSuperseded = "superseded"
 	// MergeOmitted names data that no merge restores.
 	MergeOmitted = "omitted"
 	// MergeUnreadable skips a version that has no intact copy.

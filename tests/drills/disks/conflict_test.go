@@ -48,6 +48,8 @@ func TestWritesOfBothSidesOfASplitAreKept(t *testing.T) {
 		t.Fatalf("hangar recover: got %v, want a conflict for each object:\n%s", err, out)
 	}
 
+	m.refuses("a recovery is not complete", "repair", "lifecycle")
+
 	saved := t.TempDir()
 	m.hangar("recover", "--dry-run", "--download", saved)
 	for _, conflict := range result.Conflicts {
@@ -57,6 +59,7 @@ func TestWritesOfBothSidesOfASplitAreKept(t *testing.T) {
 	}
 
 	m.hangar("recover", "--yes", "--accept-loss")
+	m.hangar("repair", "lifecycle")
 	require.NoError(t, m.facts.Check(t.Context(), m.client()))
 	if got := m.hangar("k2v", "get", harness.Bucket, "mail", "inbox"); !strings.Contains(got, "side-0") || !strings.Contains(got, "side-1") {
 		t.Errorf("K2V item: got %q, want the values of both sides", got)

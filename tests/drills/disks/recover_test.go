@@ -108,7 +108,8 @@ func TestStaleSurvivorGetsItsMissedWritesBack(t *testing.T) {
 
 	disks[1].Mount()
 	disks[2].Mount()
-	m.followAdvice("")
+	m.followAdvice("2 conflicts (both-written)")
+	m.hangar("recover", "--yes", "--accept-loss")
 	require.NoError(t, m.facts.Check(t.Context(), m.client()))
 	if got := m.hangar("k2v", "get", harness.Bucket, "mail", "inbox"); !strings.Contains(got, "missed item") {
 		t.Errorf("K2V item: got %q, want the missed one", got)
@@ -116,6 +117,22 @@ func TestStaleSurvivorGetsItsMissedWritesBack(t *testing.T) {
 	if got := m.zooHistory(); !slices.Equal(got, history) {
 		t.Errorf("versions: got %q, want %q", got, history)
 	}
+}
+
+func TestDiskThatReturnsAfterAnAcceptedLossIsReported(t *testing.T) {
+	t.Parallel()
+	m, disks := startOnDisks(t, 3)
+	m.reboot(disks[1].Unmount, disks[2].Unmount)
+	m.followAdvice("writes may be missing")
+	m.hangar("recover", "--yes", "--accept-loss")
+
+	disks[1].Mount()
+	m.awaitStatus(disks[1].Path + " has returned")
+	m.refuses("", "health", "--strict")
+	require.Eventually(t, "the hold of destructive jobs", func() error {
+		_, err := m.try("repair", "lifecycle")
+		return require.That(strings.Contains(fmt.Sprint(err), "a recovery is not complete"), "got %v", err)
+	})
 }
 
 // Three of five disks hold all metadata replicas of some objects. They return one after the other.

@@ -89,10 +89,11 @@ func TestMergeNamesTheWritesThatItLeaves(t *testing.T) {
 		}, func() { require.Value(bucket.Put(ctx, "overwritten", later))(s.t) })
 
 		r := s.runRecover()
-		s.conflictID(r.output, adminv2.MergeSuperseded, bucket.Bucket, "overwritten", adminv2.ConflictBothWritten)
-		if want := "unfinished  (unfinished-upload)"; r.exitCode != 0 || !strings.Contains(r.output, want) {
-			s.t.Errorf("got exit code %d, want 0 and the line %q", r.exitCode, want)
+		s.conflictID(r.output, adminv2.MergeConflict, bucket.Bucket, "overwritten", adminv2.ConflictBothWritten)
+		if want := "unfinished  (unfinished-upload)"; r.exitCode != exitPartial || !strings.Contains(r.output, want) {
+			s.t.Errorf("got exit code %d, want %d and the line %q", r.exitCode, exitPartial, want)
 		}
+		s.expectExit(0, "--accept-loss")
 		s.expectContent(bucket.Bucket, "overwritten", later)
 	})
 }

@@ -22,8 +22,9 @@ const (
 	missed verdict = iota
 	// doubtful means that the version may have been deleted or overwritten.
 	doubtful
-	// superseded means that it was, by a client's later write, although the store may never have received it.
-	superseded
+	// overwritten means that it was, by a client's later write, although the store may never have received it.
+	// That client could not see it, so only the operator can give it up.
+	overwritten
 	// obsolete means that it was, by a side that had received it.
 	obsolete
 )
@@ -110,7 +111,7 @@ func (h *history) weigh(v *record.ObjectHead, source *history) verdict {
 	case h.op.Seq != 1:
 		return doubtful // the write may have depended on the outdated row
 	}
-	return superseded // it would have replaced the version without the failure too
+	return overwritten
 }
 
 // hasDeleted reports whether a gap of h names a version, which has not been restored since.
@@ -165,8 +166,8 @@ func (h *history) judgeByVersions(v *record.ObjectHead, source *history) verdict
 		return doubtIf(!older || !source.beforeLoss)
 	}
 
-	overwritten := slices.ContainsFunc(h.versions, func(own record.ObjectHead) bool { return !own.Named && own.WrittenMicros() > written })
-	if overwritten && source.op.Less(h.op) {
+	replaced := slices.ContainsFunc(h.versions, func(own record.ObjectHead) bool { return !own.Named && own.WrittenMicros() > written })
+	if replaced && source.op.Less(h.op) {
 		return obsolete
 	}
 	return doubtful

@@ -91,7 +91,7 @@ func TestLaterWriteProvesNothingAboutAVersionThatItsSideMayLack(t *testing.T) {
 		"both sides had it":                   {fork{split: true, common: 50}, blind, obsolete},
 		"both sides of a split have written":  {fork{split: true, common: 40}, blind, doubtful},
 		"the lost nodes have run on":          {fork{common: 40, lostAt: 45}, blind, doubtful},
-		"a PUT has followed the loss":         {fork{common: 40, lostAt: 55}, blind, superseded},
+		"a PUT has followed the loss":         {fork{common: 40, lostAt: 55}, blind, overwritten},
 		"a conditional PUT has followed it":   {fork{common: 40, lostAt: 55}, overwrite, doubtful},
 		"its lost predecessor was given up":   {fork{common: 40, lostAt: 55}, exact(row(60)), doubtful},
 		"the lost object itself was given up": {fork{common: 50, lostAt: 55}, exact(row(60)), obsolete},

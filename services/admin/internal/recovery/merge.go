@@ -83,9 +83,7 @@ func (o *Ops) mergePage(ctx context.Context, q adminv2.MergeOrder, discarding bo
 	progress := o.Loss.Progress()
 	done, err := m.step(ctx)
 	if err != nil && ctx.Err() != nil && o.Loss.Progress() > progress {
-		m.page.Items = slices.DeleteFunc(m.page.Items, func(item adminv2.MergeItem) bool { // the repetition reports them
-			return skipped(item) || item.Action == adminv2.MergeSuperseded
-		})
+		m.page.Items = slices.DeleteFunc(m.page.Items, skipped) // the repetition reports them
 	} else if err != nil || done {
 		return m.page, err
 	}
@@ -145,7 +143,10 @@ func (m *merge) step(ctx context.Context) (done bool, err error) {
 			return false, nil
 		}
 	}
-	return true, m.finish(ctx)
+	if err := m.finish(ctx); err != nil {
+		return true, err
+	}
+	return true, m.recordUnmerged(ctx)
 }
 
 // finish records that nothing is left to get back, if that is so or the operator accepts the rest.

@@ -96,15 +96,12 @@ func (r *rowMerge) mergeVersion(ctx context.Context, change *objectChange, from 
 	switch {
 	case err != nil && !unreadable:
 		return err
-	case restore && unreadable, unreadable && result != superseded:
+	case unreadable:
 		r.reportVersion(adminv2.MergeUnreadable, v)
 	case restore:
 		change.add = append(change.add, saved)
 		change.deletions = append(change.deletions, stored)
 	default:
-		if result == superseded {
-			conflict.Action = adminv2.MergeSuperseded
-		}
 		if !v.Marker {
 			conflict.Content = r.contentRef(from, v)
 		}
@@ -122,7 +119,7 @@ func (r *rowMerge) obstacle(result verdict, from *sourceRow, v *record.ObjectHea
 		return adminv2.ConflictNeedsVersioning, false
 	case r.store.versioned && r.store.conflicts(v):
 		return adminv2.ConflictSameUpload, false
-	case result == superseded:
+	case result == overwritten:
 		return adminv2.ConflictBothWritten, true
 	case occupant != nil && !from.succeeds(&r.store) && (result == doubtful || !from.hasReceived(occupant, &r.store)):
 		return adminv2.ConflictBothWritten, true

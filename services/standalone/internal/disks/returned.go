@@ -2,6 +2,7 @@ package disks
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -17,8 +18,13 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// returnCheckInterval is the time between two reads of a watched path.
-const returnCheckInterval = 5 * time.Second
+const (
+	// returnCheckInterval is the time between two periodic reads of a watched path.
+	returnCheckInterval = 5 * time.Second
+	// returnCheckWait is how long a warning waits for a new read, and how long that read stays new. It is
+	// short, because a removed disk may hang.
+	returnCheckWait = 100 * time.Millisecond
+)
 
 const watchPath subprocess.Method[string, *manifest] = "read manifest"
 
@@ -26,7 +32,8 @@ const watchPath subprocess.Method[string, *manifest] = "read manifest"
 type watchedPath struct {
 	manifest *manifest
 	read     time.Time
-	reading  bool
+	// reading is closed when the running read ends. It is nil if none is running.
+	reading chan struct{}
 }
 
 // watchUnusedPaths reads the manifests at listed and former paths that are not in use. It does not wait,
@@ -44,22 +51,46 @@ func (s *Set) watchUnusedPaths() {
 			s.watched[path] = new(watchedPath)
 		}
 
-		if w := s.watched[path]; !w.reading && time.Since(w.read) >= returnCheckInterval {
-			w.reading = true
-			if s.watcher == nil || s.watcher.Context().Err() != nil {
-				s.watcher = s.o.spawn("(unused paths)", s.log)
-			}
+		if s.watcher == nil || s.watcher.Context().Err() != nil {
+			s.watcher = s.o.spawn("(unused paths)", s.log)
+		}
+	}
+	s.startReads(returnCheckInterval)
+}
+
+// startReads reads the watched paths whose last read is older than maxAge. It returns a channel for each
+// new read, which is closed at its end. The caller holds mu.
+func (s *Set) startReads(maxAge time.Duration) (started []chan struct{}) {
+	for path, w := range s.watched {
+		if w.reading == nil && time.Since(w.read) >= maxAge && s.watcher.Context().Err() == nil {
+			w.reading = make(chan struct{})
+			started = append(started, w.reading)
 			go s.readWatched(s.watcher, path, w)
 		}
 	}
+	return started
 }
 
 func (s *Set) readWatched(p *subprocess.Process, path string, w *watchedPath) {
-	m, _ := watchPath.Call(p.Context(), p, path) // if the process has ended, the next read starts another
+	m, _ := watchPath.Call(p.Context(), p, path) // if the process has ended, watchUnusedPaths starts another
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	close(w.reading)
 	*w = watchedPath{manifest: m, read: time.Now()}
+}
+
+// refreshWatched reads the watched paths again, so that health does not pass by a read from before a mount.
+func (s *Set) refreshWatched() {
+	ctx, cancel := context.WithTimeout(context.Background(), returnCheckWait)
+	defer cancel()
+
+	for _, ended := range locked(s, func() []chan struct{} { return s.startReads(returnCheckWait) }) {
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // SplitWarnings names the mounted, unused disks that have run elsewhere.
@@ -74,6 +105,7 @@ func (s *Set) ReturnWarnings() []string {
 }
 
 func (s *Set) warnOfReturned(match func(*manifest) bool, format string) (all []string) {
+	s.refreshWatched()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 

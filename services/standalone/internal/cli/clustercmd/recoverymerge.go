@@ -40,7 +40,7 @@ func (r *recoveryRun) merge() error {
 
 	merged, err := r.applyMerge(found)
 	r.result.Merged = merged.counts
-	r.result.Conflicts = slices.DeleteFunc(merged.conflicts, func(item adminv2.MergeItem) bool { return item.Action != adminv2.MergeConflict })
+	r.result.Conflicts = merged.conflicts
 	r.remaining = merged.digest
 	return err
 }
@@ -66,7 +66,7 @@ type mergeList struct {
 }
 
 func (l *mergeList) changes() bool {
-	changes := []string{adminv2.MergeRestore, adminv2.MergeReplace, adminv2.MergeDelete, adminv2.MergeSuperseded}
+	changes := []string{adminv2.MergeRestore, adminv2.MergeReplace, adminv2.MergeDelete}
 	return slices.ContainsFunc(changes, func(action string) bool { return l.counts[action] > 0 })
 }
 
