@@ -32,6 +32,7 @@ func (s *server) services(ctx context.Context, before datadir.Access, ready func
 		return err
 	}
 	o := control.MirrorOptions{Log: s.t.Logger, PersistTo: filepath.Join(s.c.Dir, process.ControlCopy), Known: s.startup.Known, Shared: s.member.InCluster}
+	o.Alone = func() bool { return !s.member.InCluster() }
 	if s.c.disks != nil {
 		o.Replicate = s.c.disks.Sync
 	}

@@ -139,7 +139,7 @@ var layers = map[string][]string{
 	"shared/runtime/config":    {"fault", "quantity"},
 	"shared/runtime/telemetry": {"fault", "certificate", "work"},
 	"shared/runtime/work":      {"fault", "nodeapi", "quantity"},
-	"shared/runtime/process":   {"object", "certificate", "datadir", "fault", "feature", "layout", "rpc", "catalog", "control", "metaapi", "nodeapi", "telemetry", "config", "allowance", "sealkey", "work", "blockapi", "register"},
+	"shared/runtime/process":   {"object", "certificate", "datadir", "fault", "feature", "layout", "rpc", "catalog", "control", "metaapi", "nodeapi", "telemetry", "config", "allowance", "sealkey", "work", "blockapi", "register", "setting", "events", "replication"},
 }
 
 // contracts are packages of types, interfaces and pure judgement. What carries

@@ -378,7 +378,13 @@ func Announce(conn *rpc.Conn, m *control.Mirror, id Identity) (stop func() error
 	if await == nil {
 		await = m.WaitRevision
 	}
-	stopBarrier, err := nodeapi.ServeBarrier(conn, await)
+	stopBarrier, err := nodeapi.ServeBarrier(conn, func(ctx context.Context, revision uint64) error {
+		err := await(ctx, revision)
+		if err == nil {
+			m.WaitSaved(ctx, revision)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

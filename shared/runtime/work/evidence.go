@@ -73,6 +73,7 @@ var effects = map[string]effect{
 	"deletions":          harmless, // it completes the deletions of buckets that clients have requested
 	"ended-credentials":  harmless,
 	"feature-level":      harmless,
+	"former-data":        harmless,
 	"heartbeat":          harmless,
 	"keyring":            harmless,
 	"layout":             harmless,

@@ -47,6 +47,9 @@ func (s *State) SentChecksums() bool { return s.View().Cluster.Level >= feature.
 // and a merge would take its tombstones for deletions.
 func (s *State) KeepManifests() bool { return s.View().Layout.OpenLoss() != nil }
 
+// Level implements objects.Cluster.
+func (s *State) Level() feature.Level { return s.View().Cluster.Level }
+
 // LossSuspected implements objects.Cluster.
 func (s *State) LossSuspected() bool { return s.View().Layout.MayLackData() }
 

@@ -8,6 +8,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/quota"
 	"hangar.example/hangar.git/services/gateway/internal/spool"
 	"hangar.example/hangar.git/services/internal/seal"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -53,6 +54,8 @@ type Cluster interface {
 	KeepManifests() bool
 	// LossSuspected reports whether rows may have been lost with their replicas.
 	LossSuspected() bool
+	// Level is the cluster's feature level.
+	Level() feature.Level
 	// BlockPrefixes reports whether new rows get record.ObjectHead.Prefixes.
 	BlockPrefixes() bool
 	// SentChecksums reports whether all processes can read record.PartHead.SentChecksum.

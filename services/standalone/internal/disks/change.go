@@ -69,6 +69,7 @@ func (s *Set) Plan(zone string) admin.DiskPlan {
 // maintain follows the manifest until ctx ends, and then stops the disks. Every step can be repeated,
 // so a change continues after a restart.
 func (s *Set) maintain(ctx context.Context) error {
+	s.watchUnusedPaths()
 	err := s.runtime.Jobs.Repeat(ctx, "disk-changes", work.Schedule{Period: checkInterval}, func(ctx context.Context) error {
 		s.watchUnusedPaths()
 		s.changing.Lock()

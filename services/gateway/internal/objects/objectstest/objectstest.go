@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/quota"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -66,6 +67,9 @@ func (*Stub[V]) KeepManifests() bool { return false }
 
 // LossSuspected implements objects.Cluster.
 func (*Stub[V]) LossSuspected() bool { return false }
+
+// Level implements objects.Cluster.
+func (*Stub[V]) Level() feature.Level { return feature.Newest }
 
 // BlockPrefixes implements objects.Cluster.
 func (*Stub[V]) BlockPrefixes() bool { return false }
