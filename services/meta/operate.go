@@ -39,7 +39,7 @@ func (s *Service) operator(n node, compare *antientropy.Worker) (*operator.Opera
 		return nil, nil, err
 	}
 
-	o := &operator.Operator{Set: n.set, Snapshots: snapshots, Repairs: repairs.ByKind, Rows: n.rows, Members: n.members, Compare: compare}
+	o := &operator.Operator{Set: n.set, Snapshots: snapshots, Repairs: repairs.ByKind, Rows: n.rows, Members: n.members, Compare: compare, Ages: s.ages}
 	o.Repairs[nodeapi.RepairLifecycle], err = s.expiry(n)
 	return o, repairs, err
 }

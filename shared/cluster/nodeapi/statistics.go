@@ -14,6 +14,8 @@ type Statistics struct {
 	// Rows is nil for nodes that keep no rows, Blocks for those without blocks.
 	Rows   *RowStatistics   `json:"rows,omitempty"`
 	Blocks *BlockStatistics `json:"blocks,omitempty"`
+	// PeerAges has the last Age that a metadata node has heard from each other one, by node id.
+	PeerAges map[string]Age `json:"peerAges,omitempty"`
 }
 
 // RowStatistics tell of the rows that a node holds, copies of what other nodes

@@ -12,8 +12,9 @@ import (
 
 // fixedSeeds are played unless HANGAR_TEST_SEEDS names others.
 var fixedSeeds = []uint64{
-	4,  // keys change before the loss and after it is accepted, and a machine returns
-	14, // a power cut without a quorum, and a merge whose plan changes before it is confirmed
+	4,   // keys change before the loss and after it is accepted, and a machine returns
+	14,  // a power cut without a quorum, and a merge whose plan changes before it is confirmed
+	104, // a power cut just after a machine was rolled back
 }
 
 // step is an action of the clients or the operator, or a fault that destroys no data.
@@ -39,7 +40,9 @@ type disaster struct {
 	// The survivor is offline during the missed steps. They follow the steps before the faults.
 	before, missed []step
 	faults         [2]fault
-	after          []step
+	// late means that a stale machine stays offline until the operator attaches it.
+	late  bool
+	after []step
 }
 
 func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
@@ -62,6 +65,7 @@ func drawDisaster(seed uint64) disaster {
 	d.faults = [2]fault{pick(r, returns, returns, returns, wiped), pick(r, returns, returns, dead, wiped, stale)}
 	d.after = append(draw(r.IntN(2), cutPower, interrupt), rebuild)
 	d.after = append(d.after, draw(r.IntN(5), writeAndDelete, writeAndDelete, wait, cutPower, interrupt, acceptLoss, freeSpace, returnMachine)...)
+	d.late = r.IntN(2) == 0
 	return d
 }
 
@@ -97,11 +101,27 @@ func (d disaster) play(s *story) {
 		s.inflict(f, s.machines[i])
 	}
 	for i, f := range d.faults {
-		s.machines[i].resume(f)
+		if f == stale && d.late {
+			s.machines[i].returns = true
+		} else {
+			s.machines[i].resume(f)
+		}
 	}
 	survivor.launch()
 	time.Sleep(reactionTime)
 	s.take(d.after)
+}
+
+// A power cut makes the admin process forget the ages that it has not stored. The rolled-back machine must
+// not pass for a witness of the writes that the survivor has missed.
+func TestRolledBackMachineDoesNotEndALoss(t *testing.T) {
+	for _, late := range []bool{false, true} {
+		t.Run(fmt.Sprint("late=", late), func(t *testing.T) {
+			play(t, 3, disaster{
+				machines: 3, missed: []step{writeAndDelete}, faults: [2]fault{dead, stale}, late: late, after: []step{cutPower, rebuild},
+			}.play)
+		})
+	}
 }
 
 // take leaves up to two seconds between the steps, so that they meet background work in any phase.

@@ -41,7 +41,7 @@ func (s *Tracker) Run(ctx context.Context) error {
 	highest := map[object.NodeID]nodeapi.Age{}
 	began := time.Now()
 	ended := s.Jobs.Repeat(ctx, "node-ages", work.Schedule{Period: agesPollInterval}, func(ctx context.Context) error {
-		if simtime.Since(last) > agesInterval {
+		if simtime.Since(last) > agesInterval || s.anyBehind() {
 			last = simtime.Now()
 			clear(stored)
 		}
@@ -69,6 +69,13 @@ func (s *Tracker) Run(ctx context.Context) error {
 		s.Log.DebugContext(ctx, "cannot record the nodes that are behind at shutdown", "error", err)
 	}
 	return ended
+}
+
+// anyBehind reports whether a metadata node misses writes. If it becomes the only survivor, the control
+// state alone can tell the last rows of the others from a rolled-back copy.
+func (s *Tracker) anyBehind() bool {
+	ages := s.Mirror.View().Ages
+	return ages != nil && len(ages.Behind) > 0
 }
 
 // keepHighestAges replaces the logical clock (nodeapi.Age) of each rolled-back node with the higher

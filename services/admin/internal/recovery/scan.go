@@ -163,7 +163,9 @@ func coversLoss(l *catalog.Layout, intact []salvage.Source) bool {
 		}
 	}
 	for _, source := range intact {
-		if id := source.Node.String(); !source.Age.Before(missing[id]) {
+		id := source.Node.String()
+		rolledBack := source.State == salvage.Outdated || source.Age.Before(missing[id])
+		if !rolledBack {
 			delete(missing, id)
 		}
 	}

@@ -140,6 +140,15 @@ func (p *Tracker) setAge(to nodeapi.Age) error {
 // Age returns the node's age counter, or 0 until this process has advanced it.
 func (p *Tracker) Age() nodeapi.Age { return nodeapi.Age(p.age.Load()) }
 
+// PeerAges implements nodeapi.Statistics.PeerAges.
+func (p *Tracker) PeerAges() map[string]nodeapi.Age {
+	ages := map[string]nodeapi.Age{}
+	for peer, age := range p.memory.Heard() {
+		ages[peer.String()] = age
+	}
+	return ages
+}
+
 // IsPreviousRun reports whether a counter belongs to the process that last ran on these rows.
 func (p *Tracker) IsPreviousRun(a nodeapi.Age) bool { return p.startAge.SameRun(a) }
 

@@ -5,6 +5,7 @@ package operator
 import (
 	"context"
 
+	"hangar.example/hangar.git/services/meta/internal/age"
 	"hangar.example/hangar.git/services/meta/internal/antientropy"
 	"hangar.example/hangar.git/services/meta/internal/membership"
 	"hangar.example/hangar.git/services/meta/internal/snapshot"
@@ -22,6 +23,7 @@ type Operator struct {
 	Rows      *table.Table
 	Members   *membership.Members
 	Compare   *antientropy.Worker
+	Ages      *age.Tracker
 }
 
 var (

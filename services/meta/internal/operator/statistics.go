@@ -23,6 +23,7 @@ func (o *Operator) Statistics(ctx context.Context) (all nodeapi.Statistics, err 
 	if err != nil {
 		return all, err
 	}
+	all.PeerAges = o.Ages.PeerAges()
 	served, _, _ := o.Members.Counts()
 	done := o.Compare.Stats()
 	all.Rows = &nodeapi.RowStatistics{

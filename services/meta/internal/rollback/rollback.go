@@ -130,6 +130,13 @@ func (m *Memory) RolledBack() (e Evidence, ok bool) {
 	return m.evidence, !m.evidence.Peer.IsZero()
 }
 
+// Heard returns the remembered counters of the peers.
+func (m *Memory) Heard() map[object.NodeID]nodeapi.Age {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.heard)
+}
+
 // Retain forgets the age counters of all nodes except the given members, and returns the remaining
 // counters.
 func (m *Memory) Retain(members []object.NodeID) map[object.NodeID]nodeapi.Age {

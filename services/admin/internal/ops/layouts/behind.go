@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/fleet"
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -114,6 +115,25 @@ func (o *Ops) lossOf(l *catalog.Layout, lost []object.NodeID, alive fleet.Confir
 		}
 	}
 	return next, behind
+}
+
+// raiseAges gives each node of a loss the highest age that a surviving node has heard from it. The control
+// state can be minutes behind, and a rolled-back copy of that age would pass for the node's last state.
+func (o *Ops) raiseAges(ctx context.Context, loss *catalog.Loss) {
+	survivors := slices.DeleteFunc(slices.Clone(o.Fleet.Cached()), func(n ops.Node) bool { return !n.Up || n.Service != ops.ServiceMeta })
+	answers := ops.AskEach(ctx, o.Cluster, survivors, ops.Question{Services: ops.StorageServices, Timeout: statisticsTimeout},
+		func(ctx context.Context, r nodeapi.Remote) (nodeapi.Statistics, error) { return r.Statistics(ctx) })
+	for id, err := range answers.Failed { // a survivor with a failing disk must not prevent the recovery
+		o.Log.WarnContext(ctx, "cannot ask a metadata node how recent the lost nodes' rows were", "node", id, "error", err)
+	}
+
+	for _, s := range answers.Success {
+		for id, recorded := range loss.Nodes {
+			if heard := s.PeerAges[id]; recorded.Before(heard) && !heard.Before(recorded) {
+				loss.Nodes[id] = heard
+			}
+		}
+	}
 }
 
 // SetLoss replaces the layout's record of a loss. A new record also starts a check of all versions.

@@ -77,6 +77,9 @@ func (o *Ops) PlanRebuild(ctx context.Context, alive fleet.Confirmed, managed []
 // completePlan computes the layout that gives up r.Lost and applies the changes, with its record of the loss.
 func (o *Ops) completePlan(ctx context.Context, r *Rebuild, changes *catalog.StagedLayout, alive fleet.Confirmed) {
 	r.Loss, r.Behind = o.lossOf(r.Current, r.Lost, alive)
+	if r.Loss != nil {
+		o.raiseAges(ctx, r.Loss)
+	}
 	r.next, r.Err = o.rebuildLayout(ctx, r.Current, changes, r.Lost, alive)
 	if r.Err != nil {
 		return
