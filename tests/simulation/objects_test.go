@@ -18,6 +18,7 @@ import (
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
+	"hangar.example/hangar.git/tests/internal/simcluster"
 )
 
 const (
@@ -74,7 +75,9 @@ func (o *objects) addExpiring() {
 		Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{Prefix: new(expiring)},
 		Expiration: &types.LifecycleExpiration{Date: &o.midnight},
 	}}}
-	if o.g.has(jumpClock) { // no object gets that old, except by the wrong clock
+	// No object gets a day old, except by a wrong clock. A gateway may date a running upload by its own.
+	jumps := func(e event) bool { return e.kind == jumpClock && !strings.HasPrefix(e.nodes[0], simcluster.Gateway) }
+	if slices.ContainsFunc(o.g.events, jumps) {
 		rules.Rules = append(rules.Rules, types.LifecycleRule{
 			Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{},
 			Expiration:                  &types.LifecycleExpiration{Days: new(int32(1))},
