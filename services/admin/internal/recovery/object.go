@@ -119,11 +119,11 @@ func (r *rowMerge) obstacle(result verdict, from *sourceRow, v *record.ObjectHea
 		return adminv2.ConflictNeedsVersioning, false
 	case r.store.versioned && r.store.conflicts(v):
 		return adminv2.ConflictSameUpload, false
-	case result == overwritten:
+	case result == overwritten && !r.store.versioned:
 		return adminv2.ConflictBothWritten, true
 	case occupant != nil && !from.succeeds(&r.store) && (result == doubtful || !from.hasReceived(occupant, &r.store)):
 		return adminv2.ConflictBothWritten, true
-	case result == doubtful:
+	case result != missed:
 		return adminv2.ConflictMaybeDeleted, true
 	}
 	return "", true
