@@ -376,7 +376,7 @@ export const snippets = (title, shown, introduction) => dialog(title, (close) =>
 async function copied(text) {
   if (navigator.clipboard) return navigator.clipboard.writeText(text);
   const t = el('textarea', { class: 'hide', 'aria-hidden': 'true' }, text);
-  (document.querySelector('dialog[open]') || document.body).append(t);
+  (topDialog() || document.body).append(t);
   t.select();
   const ok = document.execCommand('copy');
   t.remove();
