@@ -15,6 +15,8 @@ services:
       HANGAR_BACKUP_DESTINATIONS:
       HANGAR_ALERT_URL:
       HANGAR_HEARTBEAT_URL:
+    # The image has the same check, but Podman ignores it there.
+    healthcheck: {test: [CMD, /hangar, health, "http://127.0.0.1:3903/health"], interval: 15s, timeout: 6s, retries: 3, start_period: 60s}
     volumes:
       - data:/data
       - ./hangar.yaml:/etc/hangar.yaml:ro
