@@ -9,13 +9,13 @@
 #   settings.sh, host-settings.sh   check the options, and record them in .env (env.sh)
 #   generate.sh                     selects the Compose files
 #   images.sh                       builds the images
-#   update.sh, hold-gateways.sh     the rolling update
+#   update.sh                       the rolling update
 #   disks.sh, hosts.sh              move zones to other disks and hosts
 #   project.sh                      keeps clear of other applications' containers, volumes and networks
 #
 # VERBOSE=yes shows the commands with their output.
 #
-# shellcheck disable=SC2034,SC2046,SC2086 # the parts share variables, and lists are split on purpose
+# shellcheck disable=SC2034,SC2046,SC2086,SC2154 # the parts share variables, and lists are split on purpose
 set -euo pipefail
 
 # make runs settings.sh itself, before it compiles, and then calls start.
@@ -42,6 +42,9 @@ if [[ ${1:-} == start || ${1:-} == restore-control ]]; then
 	for name in $(stored_names); do if storable "${!name:-}"; then unset "$name"; fi; done
 	for name in $(passed '[a-z]*'); do [ -n "${!name:-}" ] || unset "$name"; done
 fi
+
+# The command line must reach this cluster, whichever one the operator's shell is set up for.
+unset HANGAR_ADMIN_ENDPOINT HANGAR_ADMIN_TOKEN HANGAR_ADMIN_TOKEN_FILE
 
 project=$(setting COMPOSE_PROJECT_NAME "$(previous_project)")
 wait=${WAIT:-300}
@@ -127,7 +130,6 @@ prepare() {
 	choose_subnet
 
 	# These become labels, so that Compose replaces a container whose files have changed.
-	store HANGAR_BALANCER_FILES "$(checksum haproxy.cfg haproxy.sh)"
 	store HANGAR_COLLECTOR_FILES "$(checksum ../observability/otel-collector.yaml)"
 	store HANGAR_JAEGER_FILES "$(checksum ../observability/jaeger.yaml)"
 	store HANGAR_PROMETHEUS_FILES "$(checksum ../observability/*.yml)"
@@ -136,6 +138,7 @@ prepare() {
 	store HANGAR_ADMIN_FILES "$(fingerprint admin)"
 	store HANGAR_BACKUP_FILES "$(fingerprint backup)"
 	if several_hosts; then store ZONE_FILES "$(checksum forwarder.cfg)"; fi
+	store HANGAR_BALANCER_FILES '' # of release 1.3
 	build_images
 	storage=$(here $(nodes meta 1 "$(wanted meta)") $(nodes blocks 1 "$(wanted blocks)"))
 	mkdir -p "$secrets/shared"
@@ -164,6 +167,7 @@ resize() {
 			up --no-recreate $leaving # only a running node can be identified by its host name
 			await_healthy $(containers $leaving)
 		fi
+		for node in $placed; do [[ "$add " != *" $node "* ]] || flags+=(--fit "$node"); done
 		hangar layout resize --yes "${flags[@]}" </dev/null
 		remove $(containers $leaving)
 		./generate.sh "$(wanted meta)" "$(wanted blocks)"
@@ -175,17 +179,17 @@ start() {
 	local running greeting probe='' expected=(--meta "$(wanted meta)" --blocks "$(wanted blocks)")
 	running=$(members hangar --filter status=running | awk '$2 ~ /^((nats|admin|meta|blocks)-[0-9]+|gateway)$/')
 	if several_hosts; then start_host; fi
+	restart_dead_disk
 	start_failed $(here nats-{1,2,3}) # first, so that each process connects to the server of its zone
 	start_failed $(here admin-{1,2}) $storage
 	[ -z "$running" ] || update
 
-	[ -z "$running" ] || unchanged balancer || say "Updating the balancer, which refuses connections if it is replaced"
-	up gateway balancer
+	showing_drain up gateway balancer
 
 	say "Waiting for the cluster"
 	if several_hosts && ! needs_all_hosts; then expected=(--meta 2 --blocks 2); fi
 	[ "${PREBUILT:-}" = yes ] || probe='--quiet --s3 https://balancer:3900'
-	if ! greeting=$(hangar init cluster "${expected[@]}" --wait "${wait}s" $probe </dev/null); then
+	if ! greeting=$(hangar init cluster --disks "${expected[@]}" --wait "${wait}s" $probe </dev/null); then
 		"${compose[@]}" logs --no-color --tail 3 gateway balancer >&2
 		exit 1
 	fi
@@ -213,7 +217,7 @@ start_remaining() {
 
 restore_control() {
 	say "Stopping all services but NATS"
-	quietly "${compose[@]}" stop gateway
+	quietly "${compose[@]}" stop --timeout 60 gateway
 	quietly "${compose[@]}" stop admin-{1,2} $(nodes meta 1 "$(defined meta)") $(nodes blocks 1 "$(defined blocks)")
 	say "Restoring the control state"
 	"${compose[@]}" run --rm -T restore </dev/null || fail "Nothing was restored. make up restarts the stopped services."
@@ -240,6 +244,15 @@ stop() {
 	remove_refused_start
 }
 
+# confirm_deletion asks on a terminal only, so that scripts need no answer.
+confirm_deletion() {
+	local answer
+	[[ -t 0 && -n $project ]] || return 0
+	echo "This permanently deletes all buckets and objects of the cluster \"$project\", and its secrets." >&2
+	read -r -p "To continue, type its name: " answer || true
+	[ "$answer" = "$project" ] || fail 'Nothing was deleted.'
+}
+
 case ${1:-} in
 start)
 	prepare
@@ -258,6 +271,7 @@ stop)
 	;;
 delete)
 	check_owner
+	confirm_deletion
 	say "Deleting the containers with their data and secrets"
 	stop
 	[ -z "$project" ] || remove_volumes

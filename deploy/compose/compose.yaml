@@ -71,7 +71,7 @@ x-admin: &admin
   extends: {file: settings.yaml, service: admin}
   entrypoint: [/admin]
   networks: [inside, outside]
-  extra_hosts: &host ["host.docker.internal:host-gateway"]
+  extra_hosts: &host ["host.docker.internal:${HANGAR_HOST_ADDRESS:-host-gateway}"]
   labels: {<<: *labels, hangar.files: "${HANGAR_ADMIN_FILES:-}"} # see cluster.sh
   healthcheck: {<<: *health, test: [CMD, /admin, health]}
   depends_on: *secrets
@@ -134,12 +134,12 @@ services:
       --nats-host, "${HANGAR_ZONE_HOSTS:-localhost}",
       --s3, "https://${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_S3_PORT:-3900}",
       --k2v, "https://${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_K2V_PORT:-3904}",
-      --admin, "https://${HANGAR_ADMIN_BIND:-127.0.0.1}:${HANGAR_ADMIN_PORT:-3903}"]
+      --admin, "https://${HANGAR_ADMIN_BIND:-127.0.0.1}:${HANGAR_ADMIN_PORT:-3903},https://${HANGAR_ADMIN_BIND:-127.0.0.1}:${HANGAR_ADMIN2_PORT:-3913}"]
 
   # Creates the first layout and access key, and exits when S3 responds.
   layout:
     <<: *operator
-    command: [init, cluster, --data, /secrets, --endpoint, "https://admin-1:3903", --s3, "https://balancer:3900", --quiet]
+    command: [init, cluster, --data, /secrets, --endpoint, &admins "https://admin-1:3903,https://admin-2:3903", --s3, "https://balancer:3900", --disks, --quiet]
     depends_on: [nats-1, nats-2, nats-3, meta-1, meta-2, meta-3, blocks-1, blocks-2, blocks-3, admin-1, gateway, balancer]
 
   # Renews the certificates before they expire.
@@ -149,12 +149,25 @@ services:
     command: [init, renew, --data, /secrets, --watch]
     depends_on: *secrets
 
-  # The command line: docker compose run --rm hangar status
+  # The command line: docker compose exec cli hangar status
+  cli:
+    <<: *operator
+    restart: unless-stopped
+    command: [init, idle]
+    environment: &cli
+      PATH: /
+      HANGAR_ADMIN_ENDPOINT: *admins
+      HANGAR_CLI_DATA_DIR: /secrets
+      HANGAR_HOST_DATA_DIR: "${HANGAR_SECRETS:-secrets}"
+      PWD: "${PWD:-.}"
+    networks: [inside, outside]
+    depends_on: *secrets
+
+  # The same in a container of its own, for long jobs and for mounts: docker compose run --rm hangar status
   hangar:
     <<: *operator
     profiles: [cli]
-    environment: {HANGAR_HOST_DATA_DIR: "${HANGAR_SECRETS:-secrets}", PWD: "${PWD:-.}"}
-    entrypoint: [/hangar, --data, /secrets, --endpoint, "https://admin-1:3903"]
+    environment: *cli
     networks: [inside, outside]
 
   nats-1:
@@ -223,7 +236,7 @@ services:
   backup:
     <<: *hangar
     extends: {file: settings.yaml, service: backup}
-    command: [autobackup, --optional, --endpoint, "https://admin-1:3903", --ca, /etc/hangar/ca.crt]
+    command: [autobackup, --optional, --endpoint, *admins, --ca, /etc/hangar/ca.crt]
     depends_on: {layout: {condition: service_completed_successfully}}
     networks: [inside, outside]
     extra_hosts: *host
@@ -251,6 +264,8 @@ services:
       HANGAR_TRUSTED_PROXIES: "${HANGAR_PROXY_NETWORK:-10.239.39}.2,${HANGAR_TRUSTED_PROXIES:-}"
       HANGAR_PROXY_TLS_HEADER: "${HANGAR_PROXY_TLS_HEADER:-X-Forwarded-TLS-Version}"
       HANGAR_S3_DRAIN: "${HANGAR_S3_DRAIN:-4s}"
+      HANGAR_S3_DRAIN_TIMEOUT: "${HANGAR_S3_DRAIN_TIMEOUT:-1h}"
+      HANGAR_TLS_PROXY: "${HANGAR_PROXY_NETWORK:-10.239.39}.2:3900"
       HANGAR_SPOOL_DIR: /data
       # An address, because Docker would look up the name of an absent collector in the public DNS.
       OTEL_OPTIONAL_COLLECTOR: "${HANGAR_PROXY_NETWORK:-10.239.39}.3:4318"
@@ -261,14 +276,17 @@ services:
     labels: {<<: *labels, hangar.files: "${HANGAR_GATEWAY_FILES:-}"}
     healthcheck: {<<: *health, test: [CMD, /gateway, health]}
     depends_on: *secrets
+    stop_grace_period: 24h # the gateway has limits of its own: HANGAR_S3_DRAIN_TIMEOUT and HANGAR_S3_GRACE
     scale: "${HANGAR_GATEWAYS:-2}"
 
+  # Any change here replaces the container, and Docker cannot hand a published port to its successor.
+  # So upgrades leave it running, and it reads new versions of its files at its next start.
   balancer:
     <<: *hardened
     image: *haproxy
     entrypoint: [bash, /etc/haproxy/haproxy.sh, run]
     depends_on: *secrets
-    labels: {<<: *labels, hangar.files: "${HANGAR_BALANCER_FILES:-293758203}"} # cat haproxy.cfg haproxy.sh | cksum
+    labels: {<<: *labels, hangar.files: "293758203"} # change it only if an older haproxy.cfg cannot serve
     stop_signal: SIGUSR1 # lets running requests finish
     networks: {inside: {}, outside: {}, proxy: {ipv4_address: "${HANGAR_PROXY_NETWORK:-10.239.39}.2"}}
     # Keep volumes and ports sorted by target. Compose 1 sorts them once there is a second file, and

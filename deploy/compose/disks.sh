@@ -84,9 +84,10 @@ move_node() {
 	move_data "$old" clear
 }
 
-# place_new_nodes gives nodes that have never run their directory from the start.
+# place_new_nodes gives nodes that have never run their directory from the start, and lists them in $placed.
 place_new_nodes() {
 	local node old command=copy
+	placed=
 	if has_secrets; then command=adopt; fi
 
 	for node in $(misplaced); do
@@ -96,17 +97,25 @@ place_new_nodes() {
 
 		move_data '' $command "$node"
 		set_place "$node" "$(zone_directory "$node")/$node"
+		placed+=" $node"
 	done
 }
 
 move_nodes() {
-	local node
+	local node flags=()
 	for node in $(misplaced); do
 		uses_place "$node" "$(current_place "$node")" || refuse_override "$node"
 		move_data "$(current_place "$node")" check "$node"
 	done
 
-	for node in $(misplaced); do move_node "$node"; done
+	for node in $(misplaced); do
+		move_node "$node"
+		[[ $node == nats-* ]] || flags+=(--fit "$(inspect "$(containers "$node")" .Config.Hostname)")
+	done
+	((${#flags[@]} > 0)) || return 0
+
+	say "Setting the capacities to the sizes of the new disks"
+	hangar layout resize --yes "${flags[@]}" </dev/null || fail "The data has moved. To finish, run: hangar layout resize ${flags[*]}"
 }
 
 clear_directories() {

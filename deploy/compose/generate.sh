@@ -78,7 +78,7 @@ select_files() {
 		[[ $file != "$override" || -f $file ]] || echo "$empty" >"$file"
 		if [[ $file -ef compose.yaml || ${file##*/} == generated-v1.yaml ]]; then
 			list+=:$1
-		elif [[ ! $file =~ ^(generated|generated-host|zone|zone-published)\.yaml$ ]]; then
+		elif [[ ! $file =~ ^(generated|generated-host|compose\.acme|zone|zone-published)\.yaml$ ]]; then
 			list+=:$file
 		fi
 	done
@@ -105,6 +105,8 @@ if several_hosts; then
 	files+=:zone.yaml
 	[ "$(setting HANGAR_ZONE_PORTS)" != published ] || files+=:zone-published.yaml
 fi
+
+[ -z "$(setting HANGAR_TLS_DOMAIN)" ] || files+=:compose.acme.yaml
 
 select_files "$files"
 [ -n "$text" ] || rm -f generated.yaml

@@ -15,7 +15,8 @@ handing_over() { (($(here nats-{2,3} | wc -l) != $(here meta-{2,3} | wc -l))); }
 # shared_settings prints the lines of .env for the other hosts. Only one host runs backups.
 shared_settings() {
 	local name value
-	for name in HANGAR_ZONE_HOSTS HANGAR_HOSTS HANGAR_{S3,K2V,WEB,ADMIN}_PORT $(stored_names | grep -xF "$(passed '[a-z]*')"); do
+	for name in HANGAR_ZONE_HOSTS HANGAR_HOSTS HANGAR_{S3,K2V,WEB,ADMIN}_PORT HANGAR_TLS_DOMAIN HANGAR_ACME_{DIRECTORY,CA,HTTP_PORT} \
+		$(stored_names | grep -xF "$(passed '[a-z]*')"); do
 		value=$(stored "$name")
 		case $name=$value in
 		"$name=" | HANGAR_BACKUP_* | HANGAR_BLOCKS_DATA_DIRS=* | *=http://otel-collector:*) ;;
@@ -70,7 +71,7 @@ hand_over() {
 	handing_over || require_stoppable "nats-$zone"
 	retire "nats-$zone" admin-2
 	await_healthy $(containers 'nats-.')
-	hangar layout resize --yes --add "meta-host$zone,blocks-host$zone" --remove "meta-$zone,blocks-$zone" </dev/null
+	hangar layout resize --yes --{add,fit}="meta-host$zone,blocks-host$zone" --remove "meta-$zone,blocks-$zone" </dev/null
 
 	until nats_responds "$(zone_host "$zone")"; do sleep 3; done
 	quietly hangar zone wait --timeout $handover_timeout
@@ -126,7 +127,7 @@ require_other_hosts() {
 }
 
 # needs_all_hosts succeeds for a new cluster, whose first layout must include every zone.
-needs_all_hosts() { [ -z "${silent:-}" ] && ! hangar health >/dev/null 2>&1 </dev/null; }
+needs_all_hosts() { [ -z "${silent:-}" ] && [[ $(hangar layout show --json 2>/dev/null </dev/null) != *$'\n  "version": '[1-9]* ]]; }
 
 # start_host returns if enough hosts run: all three for a new cluster, and later two. Otherwise it leaves
 # this host's containers waiting for the others, and exits.

@@ -29,11 +29,13 @@ check_names() {
 	[ "${STRICT:-}" != yes ] || report=refuse
 
 	for name in $(stored_names) $(compgen -e | grep -Ev "$cli"); do
-		[[ $name == HANGAR_* && ! $name =~ ^HANGAR_(LAYOUT_NODES|APPLY_PRUNE|START_EMPTY)$ ]] || continue
+		[[ $name == HANGAR_* && ! $name =~ ^HANGAR_(LAYOUT_NODES|BALANCER_FILES|APPLY_PRUNE|START_EMPTY)$ ]] || continue
 		grep -qx "$name" <<<"$known" || grep -qsw "$name" compose.override.y*ml ||
 			$report "No container takes $name from .env or the environment. Check its spelling, or see \"Settings\" in docs/operations/compose.md."
 	done
 
+	[ -z "${HANGAR_ADMIN_TOKEN:-}" ] || grep -qsF -f <(printf '%s\n' "$HANGAR_ADMIN_TOKEN") "$(setting HANGAR_SECRETS secrets)/credentials.json" ||
+		warn 'HANGAR_ADMIN_TOKEN does not set the token of this cluster. To replace that, run: docker compose exec cli hangar admin-token rotate'
 	[ -z "$(stored HANGAR_APPLY_PRUNE)" ] ||
 		warn 'HANGAR_APPLY_PRUNE in .env is ignored, because release 1.1 stored it there unasked. To prune, pass PRUNE=yes to each run.'
 }
@@ -84,7 +86,7 @@ s3_host() {
 	local host
 	host=$(setting HANGAR_S3_BIND)
 	if [[ $host == 0.0.0.0 || $host == '[::]' ]] && several_hosts; then host=$(zone_host "$(own_zone)"); fi
-	setting HANGAR_S3_HOST "${host:-127.0.0.1}"
+	setting HANGAR_TLS_DOMAIN "$(setting HANGAR_S3_HOST "${host:-127.0.0.1}")" | cut -d , -f 1
 }
 
 translate_options() {
@@ -109,7 +111,12 @@ translate_options() {
 	'') ;;
 	yes)
 		COMPOSE_PROFILES=${others:+$others,}observability
-		(($(own_zone) != 1)) || OTEL_EXPORTER_OTLP_ENDPOINT=http://otel-collector:4318
+		url=$(setting OTEL_EXPORTER_OTLP_ENDPOINT)
+		if [[ -n $url && $url != http://otel-collector:* ]]; then
+			echo 'Traces still go to your collector, so Jaeger stays empty. To use Jaeger instead, run: make up OTEL_EXPORTER_OTLP_ENDPOINT= OBSERVE=yes'
+		elif (($(own_zone) == 1)); then
+			OTEL_EXPORTER_OTLP_ENDPOINT=http://otel-collector:4318
+		fi
 		;;
 	no)
 		COMPOSE_PROFILES=$others
@@ -166,6 +173,7 @@ check_ports() {
 	local entry port chosen=' ' ports='S3=3900 JOIN=3901 ADMIN=3903 K2V=3904 ADMIN2=3913'
 	[[ $(setting COMPOSE_PROFILES) != *observability* ]] || ports+=' JAEGER=16686 PROMETHEUS=9090 GRAFANA=3000'
 	[ -z "$(setting HANGAR_WEB_PORT)" ] || ports+=' WEB=3902'
+	[ -z "$(setting HANGAR_TLS_DOMAIN)" ] || ports+=' ACME_HTTP=80'
 	our_ports=$(members hangar --filter status=running | while read -r id _; do docker port "$id"; done)
 
 	for entry in $ports; do

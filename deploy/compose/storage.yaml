@@ -10,7 +10,7 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 60s
   networks: [inside, outside] # a trace collector may be on another machine
-  extra_hosts: ["host.docker.internal:host-gateway"]
+  extra_hosts: ["host.docker.internal:${HANGAR_HOST_ADDRESS:-host-gateway}"]
   labels: {hangar.deployment: compose}
   logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
 

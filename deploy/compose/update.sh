@@ -15,6 +15,7 @@ update() {
 		await_healthy $(containers "$service")
 	done
 
+	update_balancer
 	update_gateways
 	for zone in $(printf '%s\n' $storage | cut -d - -f 2 | sort -nu); do
 		replace $(printf '%s\n' $storage | grep -e "-$zone\$")
@@ -54,8 +55,10 @@ await_back() {
 	await_healthy $(containers "$@") && quietly hangar_in_container zone wait "$(zone_of "$1")" --timeout "${wait}s"
 }
 
-# healthy CONTAINER runs the health check now, because Docker's last result may be outdated.
-healthy() { docker exec "$1" $(inspect "$1" 'join .Config.Healthcheck.Test " "' | cut -d ' ' -f 2-) >/dev/null 2>&1; }
+# check_health CONTAINER runs the health check now, because Docker's last result may be outdated.
+check_health() { docker exec "$1" $(inspect "$1" 'join .Config.Healthcheck.Test " "' | cut -d ' ' -f 2-) 2>&1; }
+
+healthy() { check_health "$1" >/dev/null; }
 
 # await COMMAND... repeats a command until it succeeds, for at most WAIT seconds.
 await() {
@@ -104,15 +107,72 @@ start_failed() {
 	await_healthy $(containers $down)
 }
 
-# balancer COMMAND runs haproxy.sh, if the balancer serves.
-balancer() { [ -z "$balancer_id" ] || docker exec "$balancer_id" bash /etc/haproxy/haproxy.sh "$@"; }
+# restart_dead_disk restarts the zone whose nodes fail the health check "disk". A running container keeps
+# the old disk, even if another one is mounted at its path.
+restart_dead_disk() {
+	local id service zones
+	zones=$(members hangar --filter status=running | while read -r id service; do
+		[[ $service =~ ^(nats|meta|blocks)-[0-9]+$ && $(check_health "$id") =~ \"disk\":\"([^\"]*) ]] || continue
+		[[ ${BASH_REMATCH[1]} == ok || ${BASH_REMATCH[1]} == 'does not answer' ]] || echo "${service#*-}"
+	done | sort -nu | paste -sd ' ' -)
+	[ -n "$zones" ] || return 0
+	# The open files of these processes may be the last replicas.
+	[[ $zones != *' '* ]] || fail "The disks of the zones $zones have failed. No container was restarted. See hangar status, and docs/guide/recovery.md."
+
+	say "Restarting the nodes of zone $zones, whose disk has failed"
+	set -- $(containers "(nats|meta|blocks)-$zones")
+	quietly docker restart -t 10 "$@"
+	await_healthy "$@"
+}
+
+# balancer COMMAND runs this version of haproxy.sh, if the balancer serves. Its own copy may be older.
+balancer() { [ -z "$balancer_id" ] || docker exec "$balancer_id" bash -c "$(<haproxy.sh)" haproxy.sh "$@"; }
+
+# update_balancer comes before the gateways, which may need its new ports to order certificates.
+update_balancer() {
+	[ -n "$(containers balancer)" ] && ! unchanged balancer || return 0
+	say "Updating the balancer, which refuses connections if it is replaced"
+	up balancer
+	balancer_id=$(containers balancer)
+	await balancer resume 2>/dev/null || fail "The balancer does not start. See: docker compose logs balancer"
+}
+
+# showing_drain COMMAND... prints the progress of the gateways that the command stops.
+showing_drain() {
+	local id followers=() status=0
+	for id in $(containers gateway); do
+		docker logs --follow --tail 0 "$id" > >(print_drain "$(inspect "$id" 'slice .Name 1')") 2>&1 &
+		followers+=($!)
+	done
+	"$@" || status=$?
+	((${#followers[@]} == 0)) || kill "${followers[@]}" 2>/dev/null || true # some have ended with their container
+	return $status
+}
+
+print_drain() {
+	local line
+	while read -r line; do
+		[[ $line =~ draining.*transfers[\":=]+([0-9]+).*timeout[\":=]+([0-9hms]+) ]] || continue
+		echo "$1 waits for its transfers: ${BASH_REMATCH[1]} running, ${BASH_REMATCH[2]} until they are cut"
+	done
+}
+
+# await_transfers CONTAINER waits up to an hour for gateways of release 1.3, which do not wait by themselves.
+await_transfers() {
+	local count deadline=$((SECONDS + 3600))
+	[[ -n $balancer_id && $(inspect "$1" .Config.Env) != *HANGAR_S3_DRAIN_TIMEOUT=* ]] || return 0
+	while count=$(balancer held) && ((count > 0 && SECONDS < deadline)); do
+		echo "The old gateways finish their requests: $count running"
+		sleep 5
+	done
+}
 
 # update_gateways starts new gateways beside the old ones, and then moves all requests at once.
 # They must not serve side by side: a gateway without the root key cannot read encrypted objects.
 update_gateways() {
 	local count old new id
 	count=$(setting HANGAR_GATEWAYS 2)
-	for id in $(containers gateway); do if failed "$id"; then remove "$id"; fi; done
+	for id in $(containers gateway); do if failed "$id"; then showing_drain remove "$id"; fi; done
 	old=$(containers gateway)
 	balancer_id=$(containers balancer)
 	balancer resume >/dev/null 2>&1 || balancer_id= # it is stopped
@@ -120,7 +180,7 @@ update_gateways() {
 
 	say "Updating the gateways"
 	trap 'balancer resume' EXIT
-	[ -z "$balancer_id" ] || docker exec "$balancer_id" bash -c "$(<hold-gateways.sh)"
+	balancer hold
 	up --no-recreate --scale gateway=$((count + $(wc -w <<<"$old"))) gateway
 	new=$(containers gateway | grep -vxF "$old")
 	if ! await_healthy $new || ! await balancer switch "$count"; then
@@ -128,7 +188,8 @@ update_gateways() {
 		fail 'The new gateways did not become ready. The old ones keep serving.'
 	fi
 
-	remove $old
+	await_transfers $old
+	showing_drain remove $old
 	balancer resume
 	trap - EXIT
 }

@@ -12,7 +12,7 @@ import (
 	"hangar.example/hangar.git/internal/test/require"
 )
 
-var rotationSteps = regexp.MustCompile("\\| Compose cluster \\| `docker compose (.*?)` \\| `docker compose (.*?)` \\|")
+var rotationSteps = regexp.MustCompile("\\| Compose cluster \\| `docker compose exec (.*?)`")
 
 // TestDeploymentReplacesItsAdminToken follows "Replace the admin token" in docs/access.md.
 func TestDeploymentReplacesItsAdminToken(t *testing.T) {
@@ -26,9 +26,7 @@ func TestDeploymentReplacesItsAdminToken(t *testing.T) {
 	d.makeUp()
 	d.connect()
 	old := d.access.AdminToken
-	for _, step := range steps[1:] {
-		d.compose(strings.Fields(step)...)
-	}
+	d.compose(strings.Fields("exec -T " + steps[1])...)
 
 	for _, admin := range []string{"admin-1", "admin-2"} {
 		listKeys := func(args ...string) (string, error) {

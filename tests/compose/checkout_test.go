@@ -82,7 +82,7 @@ func (d *deployment) makeUp(options ...string) string {
 // composeArgs runs Compose in its directory, where it finds .env and the override file.
 func (d *deployment) composeArgs(args []string) (name string, all []string) {
 	name, all = composeCommand(args)
-	return "env", append([]string{"-C", d.file("."), name}, all...)
+	return "env", append([]string{"-C", d.file("."), "PWD=" + d.file("."), name}, all...)
 }
 
 func (d *deployment) connect() {

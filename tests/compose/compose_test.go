@@ -99,13 +99,18 @@ func (c counted) Do(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-func (d *deployment) command(name string, args ...string) (string, error) {
+// prepare returns a command for the deployment's host.
+func (d *deployment) prepare(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command(name, args...)
 	if d.engine != nil {
 		cmd = exec.Command("nsenter", append([]string{"--net=/run/netns/" + d.engine.namespace, name}, args...)...)
 	}
 	cmd.Env = d.environ
-	out, err := cmd.CombinedOutput()
+	return cmd
+}
+
+func (d *deployment) command(name string, args ...string) (string, error) {
+	out, err := d.prepare(name, args...).CombinedOutput()
 	if err != nil {
 		return string(out), fmt.Errorf("%s %s: %w: %s", name, strings.Join(args, " "), err, out)
 	}

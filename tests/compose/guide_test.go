@@ -36,7 +36,7 @@ func (d *deployment) storeFirstFile(t *testing.T) {
 		return out
 	}
 
-	const keyEnv = "run --rm -T hangar key env default"
+	const keyEnv = "exec -T cli hangar key env default"
 	name, args := composeCommand([]string{keyEnv})
 	exports := shell(name + " " + strings.Join(args, " ") + " 2>/dev/null") // without the progress of Compose
 	d.checkGuide("compose", "docker compose "+keyEnv, exports)

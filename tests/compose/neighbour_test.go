@@ -185,6 +185,7 @@ func TestDeploymentSettings(t *testing.T) {
 		{environ: "HANGAR_VERSION=1 STRICT=yes", refused: true},
 		{environ: "HANGAR_ALERT_URL=it's", output: "this run only"},
 		{environ: "HANGAR_WEB_PORT= HANGAR_S3_PORT=3902", output: "websites are served on port"},
+		{environ: "OBSERVE=yes OTEL_EXPORTER_OTLP_ENDPOINT=http://own.example.org:4318", output: "Traces still go to your collector"},
 		{environ: "ZONES=3", output: "DECOMMISSION=yes", refused: true},
 		{environ: "HANGAR_ZONES=3", output: "DECOMMISSION=yes", refused: true},
 		{environ: "ZONES=3 DECOMMISSION=yes"},

@@ -35,6 +35,10 @@ func TestQuick(t *testing.T) {
 	checkData()
 	receiver.AwaitTrace(t, d.putBlock())
 
+	d.compose("stop", "admin-1")
+	d.hangar("bucket", "list")
+	d.compose("exec", "-T", "cli", "hangar", "bucket", "list")
+
 	d.run("make", d.makeArgs("down")...)
 	if left := d.containers(""); len(left) > 0 {
 		t.Errorf("containers after make down: got %v, want none", left)

@@ -164,17 +164,6 @@ func (d *deployment) renewCertificates() {
 	}, require.Within(2*time.Minute))
 }
 
-// With another default, the first make up after docker compose up would replace the balancer.
-func TestDeploymentBalancerChecksumIsCurrent(t *testing.T) {
-	d := &deployment{t: t, dir: root}
-	sum := strings.Fields(d.run("sh", "-c", `cat "$0" "$1" | cksum`, d.file("haproxy.cfg"), d.file("haproxy.sh")))[0]
-	file, err := os.ReadFile(d.file("compose.yaml"))
-	require.NoError(t, err)
-	if want := "${HANGAR_BALANCER_FILES:-" + sum + "}"; !bytes.Contains(file, []byte(want)) {
-		t.Errorf("the balancer's label in compose.yaml must be %s", want)
-	}
-}
-
 func TestDeploymentScaling(t *testing.T) {
 	d := start(t)
 	check := d.seed()
@@ -215,7 +204,12 @@ func TestDeploymentUpgradeKeepsVolumes(t *testing.T) {
 	check := d.seed()
 
 	d.checkOut()
-	d.makeUp("HANGAR_MAX_FEATURE_LEVEL=20")
+	balancer := d.containers("balancer")
+	finish := d.beginUpload()
+	d.underLoad("the upgrade", func() { d.makeUpWhileDraining(finish, "finish their requests", "HANGAR_MAX_FEATURE_LEVEL=20") })
+	if !slices.Equal(balancer, d.containers("balancer")) {
+		t.Error("the upgrade replaced the balancer")
+	}
 	check()
 	d.checkSize(map[string]int{"meta": 4, "blocks": 4, "gateway": 2})
 	if status := d.hangar("status"); strings.Contains(status, previousRelease) || !strings.Contains(status, "level 20") {
