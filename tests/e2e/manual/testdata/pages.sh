@@ -160,7 +160,7 @@ page:guide/clients() {
 
 page:guide/compose() {
 	leave_all "$containers"
-	compared_by 'make compose-quick' 'make up' 'docker compose run --rm -T hangar key env default' \
+	compared_by 'make compose-quick' 'make up' 'docker compose exec -T cli hangar key env default' \
 		'aws --endpoint-url https://127.0.0.1:3900 s3 '{'mb s3://photos','cp hello.txt s3://photos/','cp s3://photos/hello.txt -'}
 }
 
