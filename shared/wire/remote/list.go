@@ -11,6 +11,10 @@ import (
 	"time"
 )
 
+// HeaderListAttributes asks a Hangar for a listing whose metadata is only tags and locks. Such a listing
+// reads no objects.
+const HeaderListAttributes = "X-Hangar-List-Attributes"
+
 // Query selects the entries of a listing.
 type Query struct {
 	Prefix, Delimiter string
@@ -49,16 +53,16 @@ func (p *Pages) Next(ctx context.Context) ([]Version, error) {
 		query := p.query()
 		query.Set("metadata", "true")
 		// One unreadable object fails such a page, but not the plain one.
-		if page, err := p.fetch(ctx, query); err == nil {
+		if page, err := p.fetch(ctx, query, http.Header{HeaderListAttributes: {"true"}}); err == nil {
 			return page, nil
 		}
 	}
-	return p.fetch(ctx, p.query())
+	return p.fetch(ctx, p.query(), nil)
 }
 
 // fetch requests one page, and advances the position.
-func (p *Pages) fetch(ctx context.Context, query url.Values) ([]Version, error) {
-	out, err := p.b.call(ctx, &request{method: http.MethodGet, query: query})
+func (p *Pages) fetch(ctx context.Context, query url.Values, header http.Header) ([]Version, error) {
+	out, err := p.b.call(ctx, &request{method: http.MethodGet, query: query, header: header})
 	if err != nil {
 		return nil, err
 	}

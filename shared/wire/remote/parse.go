@@ -90,7 +90,7 @@ func (v *Version) set(name, content string) (err error) {
 		v.listed()
 	case "UserTags":
 		v.listed().Tags = content
-	case "Internal": // MinIO has added this element after it began to list tags
+	case "HasLock", "Internal": // MinIO has added the latter after it began to list tags
 		v.listed().HasLock = true
 	}
 	return err

@@ -26,7 +26,7 @@ type Version struct {
 type Listed struct {
 	// Tags is in the form of a URL query.
 	Tags string
-	// Lock is valid if HasLock is set. Hangar does not list locks.
+	// Lock is valid if HasLock is set. Hangar 1.3 does not list locks.
 	Lock    Lock
 	HasLock bool
 }

@@ -172,6 +172,8 @@ type Info struct {
 	Attributes
 	// Sealed says that Hangar encrypted the content with a key of its own.
 	Sealed bool
+	// TagsUnreadable says that a listing lacks the tags, because their key is missing.
+	TagsUnreadable bool
 	// Replica says that the version came from another store, by replication.
 	Replica bool
 	// Serial and Arrived are the fields of record.Attributes with these names.

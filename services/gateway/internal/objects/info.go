@@ -31,7 +31,8 @@ func (s *describer) headInfo(at Location, h record.ObjectHead) Info {
 		info.Checksum.Parts = h.Parts
 	}
 	info.Metadata.StorageClass = h.StorageClass
-	info.Attributes, _ = s.sealer.attributesOf(at.Bucket, h.Attributes) // nor tags; who needs them comes by findBy
+	attributes, err := s.sealer.attributesOf(at.Bucket, h.Attributes)
+	info.Attributes, info.TagsUnreadable = attributes, err != nil // findBy returns the error to a caller that needs the tags
 	return info
 }
 

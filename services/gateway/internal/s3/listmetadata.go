@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/wire/remote"
 )
 
 // metadataParam is MinIO's additional query parameter for listings. If its value is "true", the
@@ -28,10 +29,13 @@ const metadataWorkers = 16
 type listedMetadata struct {
 	headers map[string]string
 	tags    string
+	// hasLock says that the headers are the retention and the legal hold.
+	hasLock bool
 }
 
 // readMetadata fetches the metadata and tags of the listed objects, if the request asks for them.
-// The listing index has neither metadata nor tags, so each object is read separately.
+// The listing index has no metadata, so each object is read separately, unless the request asks only for
+// tags and locks.
 func (l *listing) readMetadata(entries []objects.Info) error {
 	if l.c.query.get(metadataParam) != "true" {
 		return nil
@@ -40,8 +44,13 @@ func (l *listing) readMetadata(entries []objects.Info) error {
 	l.metadata = make([]listedMetadata, len(entries))
 	var g errgroup.Group
 	g.SetLimit(metadataWorkers)
+	onlyAttributes := l.c.header(remote.HeaderListAttributes) == "true"
 	for i := range entries {
-		if !entries[i].DeleteMarker {
+		switch {
+		case entries[i].DeleteMarker:
+		case onlyAttributes && !entries[i].TagsUnreadable:
+			l.metadata[i] = l.attributesOf(&entries[i])
+		default:
 			g.Go(func() (err error) {
 				l.metadata[i], err = l.metadataOf(&entries[i])
 				return err
@@ -49,6 +58,39 @@ func (l *listing) readMetadata(entries []objects.Info) error {
 		}
 	}
 	return g.Wait()
+}
+
+// attributesOf returns the tags, retention and legal hold of an entry, as far as the caller may read them.
+func (l *listing) attributesOf(entry *objects.Info) listedMetadata {
+	c := l.c
+	may := func(op string) bool {
+		s := &policyResource{c: c.caller, at: target{c.at.bucket, entry.Key}}
+		if l.versions {
+			s.version, s.hasVersion = entry.VersionID, true
+		}
+		s.setTags(entry.Tags, nil)
+		return c.admission.May(s.ask(op, access.Read))
+	}
+
+	m := listedMetadata{headers: map[string]string{}, hasLock: true}
+	if len(entry.Tags) > 0 && may("GetObjectTagging") {
+		m.tags = listedTags(entry.Tags)
+	}
+	if r := entry.Retention; r.Mode != objects.Unlocked && may("GetObjectRetention") {
+		m.headers[hdrLockMode], m.headers[hdrLockUntil] = modeName(r), r.Until.UTC().Format(lockTime)
+	}
+	if entry.Hold != objects.Unheld && may("GetObjectLegalHold") {
+		m.headers[hdrLegalHold] = holdName(entry.Hold)
+	}
+	return m
+}
+
+func listedTags(tags []objects.Tag) string {
+	query := url.Values{}
+	for _, t := range tags {
+		query.Set(t.Key, t.Value)
+	}
+	return query.Encode()
 }
 
 // metadataOf returns the metadata and tags that the caller could get with HeadObject and
@@ -89,11 +131,7 @@ func (l *listing) metadataOf(entry *objects.Info) (m listedMetadata, err error) 
 	}
 
 	if tagsErr == nil {
-		tags := url.Values{}
-		for _, t := range info.Tags {
-			tags.Set(t.Key, t.Value)
-		}
-		m.tags = tags.Encode()
+		m.tags = listedTags(info.Tags)
 	}
 	return m, nil
 }
@@ -130,4 +168,7 @@ func writeListedMetadata(x *s3xml.Writer, m *listedMetadata) {
 		x.End("UserMetadata")
 	}
 	x.Optional("UserTags", m.tags)
+	if m.hasLock {
+		x.Element("HasLock", "true")
+	}
 }

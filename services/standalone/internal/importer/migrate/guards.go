@@ -54,8 +54,15 @@ func (o *objectSync) readTags(ctx context.Context, in *remote.Bucket, v version,
 		for key := range query {
 			tags[key] = query.Get(key)
 		}
-		if err == nil && (len(tags) > 0 || last == 0 && o.shortcuts(in).confirmed(hiddenTags, o.key)) {
+		if err == nil && len(tags) > 0 {
 			return tags, nil
+		}
+		if err == nil && last == 0 {
+			confirmed, done := o.shortcuts(in).await(hiddenTags, o.key)
+			defer done()
+			if confirmed {
+				return nil, nil
+			}
 		}
 	}
 	if in.Lacks(remote.Tags) {
@@ -86,8 +93,12 @@ func (o *objectSync) readLock(ctx context.Context, in *remote.Bucket, v version,
 		shown = head.Lock
 	}
 	last.Tags = 0
-	if lockDigests(shown) == last && o.shortcuts(in).confirmed(hiddenLocks, o.key) {
-		return shown, nil
+	if lockDigests(shown) == last {
+		confirmed, done := o.shortcuts(in).await(hiddenLocks, o.key)
+		defer done()
+		if confirmed {
+			return shown, nil
+		}
 	}
 
 	l.Mode, l.Until, err = in.Retention(ctx, o.key, v.ID)

@@ -58,6 +58,8 @@ func errorText(err error) string {
 type visibility struct {
 	mu    sync.Mutex
 	where map[string]map[string]bool // guarded by mu; sets of folders, by kind of data
+	// probes has, by kind of data and folder, a channel that is closed when the first request has ended.
+	probes map[[2]string]chan struct{} // guarded by mu
 }
 
 // maxFolders limits the size of each set of folders in visibility. An access key that may read so
@@ -76,6 +78,33 @@ func (t *visibility) confirmed(what, key string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.where[what][folderOf(key)] || len(t.where[what]) >= maxFolders
+}
+
+// await is like confirmed, but first waits for the request that may confirm the folder. Otherwise every
+// worker that reaches a new folder would send one. The caller must call done after its own request.
+func (t *visibility) await(what, key string) (confirmed bool, done func()) {
+	done = func() {}
+	if t.confirmed(what, key) {
+		return true, done
+	}
+
+	t.mu.Lock()
+	probed := [2]string{what, folderOf(key)}
+	ended, begun := t.probes[probed]
+	if !begun && len(t.probes) < 2*maxFolders {
+		if t.probes == nil {
+			t.probes = map[[2]string]chan struct{}{}
+		}
+		ended = make(chan struct{})
+		t.probes[probed] = ended
+		done = func() { close(ended) }
+	}
+	t.mu.Unlock()
+
+	if begun {
+		<-ended
+	}
+	return t.confirmed(what, key), done
 }
 
 func (t *visibility) confirm(what, key string) {
@@ -117,7 +146,9 @@ func (c *versionCopy) skipDenied(what, right string, err error) error {
 // tags reads the tags of the source version.
 func (c *versionCopy) tags(ctx context.Context) (map[string]string, error) {
 	counted := c.head.Count("X-Amz-Tagging-Count") > 0
-	if !counted && c.visibility.confirmed(hiddenTags, c.key) {
+	confirmed, done := c.visibility.await(hiddenTags, c.key)
+	defer done()
+	if !counted && confirmed {
 		return nil, nil
 	}
 	tags, err := c.from.Tags(ctx, c.key, c.ID)
@@ -134,7 +165,12 @@ func (c *versionCopy) tags(ctx context.Context) (map[string]string, error) {
 // separately if the response headers may have omitted them.
 func (c *versionCopy) lock(ctx context.Context) (l remote.Lock, err error) {
 	l = c.head.Lock
-	ask := c.locked && !c.visibility.confirmed(hiddenLocks, c.key)
+	ask := c.locked
+	if ask {
+		confirmed, done := c.visibility.await(hiddenLocks, c.key)
+		defer done()
+		ask = !confirmed
+	}
 	if ask && l.Mode == "" {
 		if l.Mode, l.Until, err = c.from.Retention(ctx, c.key, c.ID); err != nil && !remote.NotSet(err) {
 			return l, c.skipDenied(hiddenLocks, "s3:GetObjectRetention", err)
