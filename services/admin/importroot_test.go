@@ -11,11 +11,11 @@ func TestImportUsersKeepsAccountOfUnknownParent(t *testing.T) {
 	account := func(parent string) []m {
 		return []m{{"accessKeyId": "of-root", "secretAccessKey": "12345678", "parent": parent}}
 	}
-	first := s.want(200, "POST", "/v2/ImportUsers", m{
-		"users": []m{{"accessKeyId": "ann", "secretAccessKey": "12345678"}}, "serviceAccounts": account("ann"),
-	}).json
+	s.want(200, "POST", "/v2/ImportUsers", m{
+		"source": "old", "users": []m{{"accessKeyId": "ann", "secretAccessKey": "12345678"}}, "serviceAccounts": account("ann"),
+	})
 
-	out := s.want(200, "POST", "/v2/ImportUsers", m{"agreed": first["agreed"], "serviceAccounts": account("unknown")}).json
+	out := s.want(200, "POST", "/v2/ImportUsers", m{"source": "old", "serviceAccounts": account("unknown")}).json
 	if failures, _ := out["failures"].([]any); len(failures) != 1 {
 		t.Errorf("got %v, want one failure", out)
 	}

@@ -163,6 +163,9 @@ func walkKeysAndBuckets(t *testing.T, s *site, do doing) {
 	do(200, "GetApplyState", "", m{"credentials": []m{{"accessKeyId": "app", "secretAccessKey": "12345678"}}})
 
 	id := do(200, "CreateBucket", "", m{"globalAlias": "www.example.org", "localAlias": m{"accessKeyId": key, "alias": "mine"}}).json["id"].(string)
+	do(200, "UpdateImportLog", "", m{"bucketId": id, "source": "0123456789abcdef", "append": m{"number": 1, "data": "AAA="}})
+	do(200, "ReadImportLog", "", m{"bucketId": id, "source": "0123456789abcdef"})
+	do(400, "ReadImportLog", "", m{"bucketId": id, "source": "../"})
 	do(200, "ListBuckets", "", nil)
 	do(400, "CheckDomain", "?domain=www.example.org", nil)
 	a := do(200, "UpdateBucket", "?id="+id, m{

@@ -12,10 +12,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// importState returns the variable that makes all imports into a server share their state.
+// importState returns the variable that makes all imports into a server share their lock files.
 func importState(to *harness.Server) string { return "XDG_STATE_HOME=" + to.Dir + "-client" }
 
 func TestImportAppliesRevocations(t *testing.T) {
@@ -59,11 +60,24 @@ func TestImportAppliesRevocations(t *testing.T) {
 	run(0, "except as listed above", "", "--accept-newer")
 	run(0, "1 imported", "staying", "--overwrite")
 
-	// Another machine does not know where the user came from, and must not call the stores equal.
-	v.admin("admin user remove m staying\nrb --force m/files")
-	v.env = append(v.env, "XDG_STATE_HOME="+t.TempDir())
-	run(6, "user staying: only in Hangar", "staying")
-	run(6, "bucket files", "staying", "--accept-newer")
+	v.admin("admin user add m staying other-secret")
+	run(0, "1 updated", "")
+
+	// Only a user that was created in Hangar since the first import is known not to be a revoked one.
+	create := func(source, id string) {
+		to.AdminCall(http.MethodPost, "/v2/ImportUsers", adminv2.UserImport{
+			Source: source, Users: []adminv2.ImportedUser{{AccessKeyID: id, SecretAccessKey: id + "-secret", Policies: []string{"readonly"}}},
+		}, nil)
+	}
+	create("", "local")
+	run(6, "user local: only in Hangar", "")
+	run(0, "except as listed above", "", "--accept-newer")
+	create("elsewhere", "removed")
+	run(6, "user removed", "removed", "--accept-newer")
+	run(0, "user removed", "removed", "--accept-newer", "--accept-users")
+
+	v.admin("rb --force m/files")
+	run(6, "bucket files", "removed", "--accept-newer", "--accept-users")
 }
 
 // TestImportOfUnchangedObjectsCostsListings counts the requests for objects that reach MinIO.
@@ -88,11 +102,11 @@ func TestImportOfUnchangedObjectsCostsListings(t *testing.T) {
 	})
 	for range 2 {
 		requests.Store(0)
-		v.hangar(0, "Verified: the target equals the source.", "import", source, "files", "--data", to.Dir, "--parallel", "1")
+		v.hangar(0, "Verified: the target equals the source.", "import", source, "files", "--data", to.Dir)
 	}
-	// Each of four workers may check once that the key can read tags, retention and legal holds.
-	if got := requests.Load(); got > 4*3 {
-		t.Errorf("got %d requests for %d unchanged objects, want at most 12", got, objects)
+	// One worker checks that the key can read tags, retention and legal holds.
+	if got := requests.Load(); got > 3 {
+		t.Errorf("got %d requests for %d unchanged objects, want at most 3", got, objects)
 	}
 }
 

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"net/http"
 	"os"
 	"testing"
 
@@ -10,8 +11,8 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// TestImportNeedsTheSameSourceAndState repeats an import without its state, from the target's own URL,
-// and from a MinIO that has started without its volume.
+// TestImportNeedsTheSameSourceAndState repeats an import on another machine under another URL, from the
+// target's own URL, and from a MinIO that has started without its volume.
 func TestImportNeedsTheSameSourceAndState(t *testing.T) {
 	t.Parallel()
 	v := newMinIOVolume(t, "d1", "AWS_ACCESS_KEY_ID=root-user", "AWS_SECRET_ACCESS_KEY=root-password")
@@ -29,12 +30,16 @@ func TestImportNeedsTheSameSourceAndState(t *testing.T) {
 		v.hangar(exit, printed, append([]string{"import", "http://" + v.addr, "--data", to.Dir, "--delete", "--accept-newer"}, args...)...)
 		require.Value(harness.SDKWithKey(to.S3, "app", "app-secret").HeadObject(v.ctx, &s3.HeadObjectInput{Bucket: new("files"), Key: new("k")}))(t)
 	}
+	v.put("files", "deleted", "content")
 	run(0, "Verified")
 
-	v.admin("admin user remove m removed")
+	v.admin("admin user remove m removed\nrm m/files/deleted")
 	env := v.env
 	v.env = append(v.env, "XDG_STATE_HOME="+t.TempDir())
-	run(6, "lacks the state of the earlier import")
+	proxy := inFront(t, "http://"+v.addr, func(*http.Request) bool { return true })
+	for _, printed := range []string{"0 updated and 1 deleted", "Verified: the target equals the source."} {
+		v.hangar(0, printed, "import", proxy, "--data", to.Dir, "--delete")
+	}
 	v.env = env
 
 	hangarOn(t, to, 1, "import", to.S3, "--s3", to.S3)
@@ -43,7 +48,7 @@ func TestImportNeedsTheSameSourceAndState(t *testing.T) {
 	require.NoError(t, os.Rename(v.drives, v.drives+"-unmounted"))
 	require.NoError(t, os.Mkdir(v.drives, 0o700))
 	v.startMinIO()
-	run(6, "none of the buckets")
+	run(6, "user app")
 	v.admin("mb m/files")
 	run(1, "another creation time")
 

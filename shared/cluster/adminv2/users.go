@@ -15,12 +15,12 @@ type UserImport struct {
 	ServiceAccounts []ImportedServiceAccount   `json:"serviceAccounts,omitempty"`
 	// RootUser is the name of MinIO's root user, which is not imported itself.
 	RootUser string `json:"rootUser,omitempty"`
-	// Agreed holds values of UsersImported.Agreed from earlier imports. An item that is unchanged in this
-	// cluster since then follows the request.
-	Agreed map[string]string `json:"agreed,omitempty"`
+	// Source is MinIO's deployment id. With it, the cluster remembers the imported items, and an item that
+	// is unchanged in this cluster since its last import follows the request.
+	Source string `json:"source,omitempty"`
 	// Overwrite makes items follow the request although they were changed in this cluster.
 	Overwrite bool `json:"overwrite,omitempty"`
-	// All, if set, names every item of the MinIO server. The other items in Agreed are then deleted.
+	// All, if set, names every item of the MinIO server. The other items that came from Source are then deleted.
 	All *[]string `json:"all,omitempty"`
 }
 
@@ -85,12 +85,13 @@ type UsersImported struct {
 	Existing int `json:"existing"`
 	Updated  int `json:"updated,omitempty"`
 	Deleted  int `json:"deleted,omitempty"`
-	// Agreed has a digest of each item that now equals its original, and "" for an item that both lack.
-	Agreed map[string]string `json:"agreed,omitempty"`
 	// Complete confirms that the cluster was compared with UserImport.All.
 	Complete bool `json:"complete,omitempty"`
 	// Newer names the items that were created, changed or deleted in this cluster alone, and are kept so.
 	Newer []string `json:"newer,omitempty"`
+	// Unexplained names the users and service accounts that MinIO lacks, and that may have come from it by
+	// an import of which this cluster has no record.
+	Unexplained []string `json:"unexplained,omitempty"`
 	// Failures name each item that was not imported, with the reason.
 	Failures []string `json:"failures,omitempty"`
 	// Warnings name items that differ from their originals.

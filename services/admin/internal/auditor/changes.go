@@ -32,7 +32,7 @@ var (
 	internalFields = []string{
 		"leader", "ages", "markers", "layout-history", "layout.meta", "layout.blocks", "layout.metaLows", "layout.metaLowsEpoch", "layout.change",
 		"bucket.id", "bucket.created", "bucket.stateSince", "bucket.guarded", "key.id", "key.created", "token.id", "token.created", "policy.created",
-		"cluster.incarnation", "token.generation", "token.parents",
+		"imported", "import-source", "cluster.incarnation", "token.generation", "token.parents",
 	}
 	secretName     = regexp.MustCompile(`(?i)secret|password|token$|^hash$|credential|private|wrapped|sealed|invitation`)
 	urlCredentials = regexp.MustCompile(`://[^/\s]*@`)

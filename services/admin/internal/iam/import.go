@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -33,6 +34,8 @@ type userImport struct {
 	// present marks the items that exist in this cluster with the same content as in MinIO. An
 	// imported item may refer only to marked items.
 	present map[importItem]bool
+	// first is the time of the first recorded import from the source, or zero.
+	first time.Time
 	// abort is the first error that affects the whole import rather than one item.
 	abort error
 }
@@ -41,6 +44,8 @@ type userImport struct {
 type comparison struct {
 	// want and have are digests, and are empty for an item that is absent.
 	want, have string
+	// secret is MinIO's secret of an access key. The digests omit it.
+	secret string
 	// apply gives this cluster MinIO's item.
 	apply func() error
 }
@@ -59,7 +64,12 @@ func digestOf(values ...any) string {
 // in MinIO.
 func (m *Manager) ImportUsers(ctx context.Context, in adminv2.UserImport) (adminv2.UsersImported, error) {
 	run := &userImport{Manager: m, creator: m.creating(), in: &in, present: map[importItem]bool{}}
-	run.out.Agreed = map[string]string{}
+	if in.Source != "" {
+		if err := catalog.ValidName("source", in.Source); err != nil {
+			return run.out, err
+		}
+		run.first, run.abort = m.Store.NoteImportSource(ctx, in.Source, m.Now())
+	}
 	for name := range builtin {
 		if _, redefined := in.Policies[name]; !redefined {
 			run.present[importItem{adminv2.ItemPolicy, name}] = m.Mirror.View().Policy(name) == nil
@@ -85,7 +95,7 @@ func (m *Manager) ImportUsers(ctx context.Context, in adminv2.UserImport) (admin
 		run.sync(ctx, importItem{adminv2.ItemAccount, a.AccessKeyID}, func(v *control.View) (comparison, error) { return run.compareAccount(ctx, v, a) })
 	}
 
-	if in.All != nil {
+	if in.All != nil && run.abort == nil {
 		run.finish(ctx, *in.All)
 	}
 	return run.out, run.abort
@@ -105,11 +115,16 @@ func (m *userImport) sync(ctx context.Context, item importItem, compare func(*co
 		c, err = compare(v)
 	}
 
+	verdict := threeway.Equal
+	if err == nil {
+		verdict = m.judge(v, item, c)
+	}
+
 	m.present[item] = false
-	switch verdict := threeway.Compare(threeway.Agreed(m.in.Agreed[item.id()]), c.want, c.have); {
-	case err != nil, verdict == threeway.Equal:
+	switch {
+	case verdict == threeway.Equal:
 	case verdict.FollowsSource() || m.in.Overwrite:
-		err = c.apply()
+		v, err = m.applyItem(ctx, v, item, c)
 	case verdict == threeway.DestinationDeleted:
 		m.keep(item, "deleted in Hangar")
 		return
@@ -124,8 +139,9 @@ func (m *userImport) sync(ctx context.Context, item importItem, compare func(*co
 
 	switch {
 	case err == nil:
-		m.present[item], m.out.Agreed[item.id()] = true, c.want
-		m.count(c)
+		m.present[item] = true
+		m.count(c, verdict)
+		m.abort = m.recordAgreement(ctx, v, item, c.want)
 	case slices.Contains([]fault.Kind{fault.Invalid, fault.Conflict, fault.NotFound, fault.AlreadyExists, fault.NotEmpty}, fault.KindOf(err)):
 		m.out.Failures = append(m.out.Failures, fmt.Sprintf("%s %s: %s", item.kind, item.name, control.Reason(err)))
 	default:
@@ -133,10 +149,10 @@ func (m *userImport) sync(ctx context.Context, item importItem, compare func(*co
 	}
 }
 
-func (m *userImport) count(c comparison) {
+func (m *userImport) count(c comparison, verdict threeway.Verdict) {
 	switch {
 	case c.want == "" && c.have == "":
-	case c.want == c.have:
+	case verdict == threeway.Equal:
 		m.out.Existing++
 	case c.have == "":
 		m.out.Created++
@@ -188,7 +204,7 @@ func policyDigest(p *catalog.NamedPolicy) string {
 
 func (m *userImport) comparePolicy(ctx context.Context, v *control.View, name string, text json.RawMessage) comparison {
 	c := comparison{want: policyDigest(&catalog.NamedPolicy{Text: text}), have: policyDigest(namedPolicy(v, name))}
-	_, agreed := m.in.Agreed[importItem{adminv2.ItemPolicy, name}.id()]
+	agreed := m.agreement(v, importItem{adminv2.ItemPolicy, name}).Digest != ""
 	if c.have != c.want && c.have != "" && v.Policy(name) == nil && !agreed { // MinIO lets operators redefine a built-in policy
 		if users, groups := Entities(v, name); len(users)+len(groups) == 0 {
 			c.have = ""

@@ -19,36 +19,67 @@ func (m *userImport) finish(ctx context.Context, all []string) {
 		inMinIO[id] = true
 	}
 
-	agreed := slices.Sorted(maps.Keys(m.in.Agreed))
-	for _, kind := range []string{adminv2.ItemAccount, adminv2.ItemUser, adminv2.ItemGroup, adminv2.ItemPolicy} { // each may refer to the next
-		for _, id := range agreed {
-			if name, ok := strings.CutPrefix(id, kind+":"); ok && !inMinIO[id] {
-				item := importItem{kind, name}
-				m.sync(ctx, item, func(v *control.View) (comparison, error) { return m.compareRemoved(ctx, v, item), nil })
-			}
-		}
-	}
-	if m.abort != nil {
-		return
-	}
-
 	v, err := m.Store.Sync(ctx, m.Mirror)
 	if err != nil {
 		m.abort = err
 		return
 	}
-	known := func(item importItem) bool { return inMinIO[item.id()] || m.in.Agreed[item.id()] != "" }
-	for _, k := range v.Keys() {
-		user, account := importItem{adminv2.ItemUser, k.ID}, importItem{adminv2.ItemAccount, k.ID}
-		switch {
-		case known(user), known(account), k.ID == m.in.RootUser, k.Expired(m.Now()), belongsToPerson(k):
-		case k.Parent != "":
-			m.keep(account, "only in Hangar")
-		case k.Governed():
-			m.keep(user, "only in Hangar")
+
+	imported := v.AllImported()
+	ids := slices.Sorted(maps.Keys(imported))
+	removed := map[string]bool{}
+	for _, kind := range []string{adminv2.ItemAccount, adminv2.ItemUser, adminv2.ItemGroup, adminv2.ItemPolicy} { // each may refer to the next
+		for _, id := range ids {
+			name, ok := strings.CutPrefix(id, kind+":")
+			if ok && !inMinIO[id] && imported[id].Sources[m.in.Source].Digest != "" {
+				removed[id] = true
+				m.removeItem(ctx, importItem{kind, name}, len(imported[id].Sources) > 1)
+			}
 		}
 	}
-	m.out.Complete = true
+	if m.abort == nil {
+		m.abort = m.reportOwnKeys(ctx, func(item importItem) bool { return inMinIO[item.id()] || removed[item.id()] })
+	}
+	m.out.Complete = m.abort == nil
+}
+
+// removeItem applies a deletion in MinIO. A policy or group that another MinIO has too stays for that one.
+func (m *userImport) removeItem(ctx context.Context, item importItem, shared bool) {
+	if shared && m.abort == nil && (item.kind == adminv2.ItemPolicy || item.kind == adminv2.ItemGroup) {
+		m.abort = m.Store.SetImported(ctx, item.id(), m.in.Source, nil)
+		return
+	}
+	m.sync(ctx, item, func(v *control.View) (comparison, error) { return m.compareRemoved(ctx, v, item), nil })
+}
+
+// reportOwnKeys lists the users and service accounts that this import has not handled. Only those that
+// were created here since the first recorded import are known not to be revoked copies.
+func (m *userImport) reportOwnKeys(ctx context.Context, handled func(importItem) bool) error {
+	v, err := m.Store.Sync(ctx, m.Mirror)
+	if err != nil {
+		return err
+	}
+
+	for _, k := range v.Keys() {
+		user, account := importItem{adminv2.ItemUser, k.ID}, importItem{adminv2.ItemAccount, k.ID}
+		item := user
+		switch {
+		case handled(user), handled(account), k.ID == m.in.RootUser, k.Expired(m.Now()), belongsToPerson(k):
+			continue
+		case k.Parent != "":
+			item = account
+		case !k.Governed():
+			continue
+		}
+
+		imported := len(v.Imported(user.id()).Sources)+len(v.Imported(account.id()).Sources) > 0
+		if imported || m.first.IsZero() || k.Created.Before(m.first) {
+			m.out.Unexplained = append(m.out.Unexplained, item.kind+" "+item.name)
+		} else {
+			m.keep(item, "only in Hangar")
+		}
+	}
+	return nil
 }
 
 func belongsToPerson(k *catalog.Key) bool {

@@ -23,8 +23,8 @@ var errOtherKey = fault.New(fault.Conflict, "a different access key has this id"
 const unfinishedUser = "import not finished"
 
 // checkSameKey refuses an existing key that neither its secret nor an earlier import ties to the item.
-func (m *userImport) checkSameKey(item importItem, have *catalog.Key, secret string) error {
-	if have != nil && (have.IsOwner() || have.Secret != secret && m.in.Agreed[item.id()] == "") {
+func (m *userImport) checkSameKey(v *control.View, item importItem, have *catalog.Key, secret string) error {
+	if have != nil && (have.IsOwner() || have.Secret != secret && m.agreement(v, item).Digest == "") {
 		return errOtherKey
 	}
 	return nil
@@ -41,16 +41,17 @@ func userDigest(v *control.View, k *catalog.Key) string {
 	if k == nil {
 		return ""
 	}
-	return digestOf(k.Secret, k.Disabled(), attachedPolicies(k), sortedSet(v.GroupsOf(k.ID)))
+	return digestOf(k.Disabled(), attachedPolicies(k), sortedSet(v.GroupsOf(k.ID)))
 }
 
 func (m *userImport) compareUser(ctx context.Context, v *control.View, in adminv2.ImportedUser) (c comparison, _ error) {
 	have := v.Key(in.AccessKeyID)
-	if have != nil && CheckUser(have) != nil || m.checkSameKey(importItem{adminv2.ItemUser, in.AccessKeyID}, have, in.SecretAccessKey) != nil {
+	if have != nil && CheckUser(have) != nil || m.checkSameKey(v, importItem{adminv2.ItemUser, in.AccessKeyID}, have, in.SecretAccessKey) != nil {
 		return c, errOtherKey
 	}
 
-	c.want = digestOf(in.SecretAccessKey, in.Disabled, sortedSet(in.Policies), sortedSet(in.Groups))
+	c.secret = in.SecretAccessKey
+	c.want = digestOf(in.Disabled, sortedSet(in.Policies), sortedSet(in.Groups))
 	var groups []string
 	if have != nil && have.Name != unfinishedUser {
 		c.have, groups = userDigest(v, have), v.GroupsOf(have.ID)
@@ -114,11 +115,11 @@ func (m *Manager) replaceUser(ctx context.Context, in adminv2.ImportedUser, form
 	return err
 }
 
-// accountState holds the settings of a service account that an import keeps in sync.
+// accountState holds the settings of a service account that an import keeps in sync, besides its secret.
 type accountState struct {
-	secret, parent string
-	disabled       bool
-	expires        *time.Time
+	parent   string
+	disabled bool
+	expires  *time.Time
 	// limit is the account's own policy, and policies are attached to an account that became a user.
 	limit            string
 	policies, groups []string
@@ -129,7 +130,7 @@ func (s accountState) digest() string {
 	if s.expires != nil {
 		expires = s.expires.Unix()
 	}
-	return digestOf(s.secret, s.parent, s.disabled, expires, s.limit, s.policies, s.groups)
+	return digestOf(s.parent, s.disabled, expires, s.limit, s.policies, s.groups)
 }
 
 // ownPolicyName names the policy of a service account that became a user.
@@ -139,7 +140,7 @@ func (m *userImport) accountDigest(v *control.View, k *catalog.Key) string {
 	if k == nil {
 		return ""
 	}
-	s := accountState{secret: k.Secret, parent: k.Parent, disabled: k.Disabled(), expires: k.Expires(m.Now())}
+	s := accountState{parent: k.Parent, disabled: k.Disabled(), expires: k.Expires(m.Now())}
 	if k.Parent == "" {
 		s.limit, s.policies, s.groups = policyDigest(v.Policy(ownPolicyName(k.ID))), attachedPolicies(k), sortedSet(v.GroupsOf(k.ID))
 	} else if k.Policy != nil {
@@ -168,7 +169,7 @@ func (m *userImport) parentHere(v *control.View, in adminv2.ImportedServiceAccou
 
 func (m *userImport) compareAccount(ctx context.Context, v *control.View, in adminv2.ImportedServiceAccount) (c comparison, err error) {
 	have := v.Key(in.AccessKeyID)
-	if err := m.checkSameKey(importItem{adminv2.ItemAccount, in.AccessKeyID}, have, in.SecretAccessKey); err != nil {
+	if err := m.checkSameKey(v, importItem{adminv2.ItemAccount, in.AccessKeyID}, have, in.SecretAccessKey); err != nil {
 		return c, err
 	}
 
@@ -179,8 +180,8 @@ func (m *userImport) compareAccount(ctx context.Context, v *control.View, in adm
 		}
 	}
 
-	want := accountState{secret: in.SecretAccessKey, parent: m.parentHere(v, in), disabled: in.Disabled, expires: in.Expiration}
-	c.have = m.accountDigest(v, have)
+	want := accountState{parent: m.parentHere(v, in), disabled: in.Disabled, expires: in.Expiration}
+	c.have, c.secret = m.accountDigest(v, have), in.SecretAccessKey
 	c.apply = func() error { return m.replaceAccount(ctx, v, in, want.parent, limit) }
 	switch {
 	case want.parent == "":

@@ -14,6 +14,7 @@ import (
 	"context"
 	"time"
 
+	"hangar.example/hangar.git/services/internal/importlog"
 	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -102,7 +103,11 @@ func (t *Tidier) judge(ctx context.Context, row table.LiveRow) (removed bool, er
 	case metaapi.Versions:
 		return t.versions.Clear(ctx, key, row.Head)
 	case metaapi.Logs:
-		left, err = t.erasure(row)
+		if bucket, ok := importlog.BucketOf(key); ok {
+			left = !t.HasBucket(bucket)
+		} else {
+			left, err = t.erasure(row)
+		}
 	}
 	if err != nil || !left {
 		return false, err

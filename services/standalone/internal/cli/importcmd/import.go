@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,6 +36,7 @@ type importer struct {
 	partial, users               bool
 	parallel                     int
 	acceptNewer, acceptPlaintext bool
+	acceptUsers, reset           bool
 	follow                       bool
 	pause                        time.Duration
 
@@ -70,8 +72,8 @@ copies from Hangar to the other store.
 
 Repeat the command after an interruption, and once more after clients have stopped
 writing to the old store; --follow repeats it until it is stopped. Each run copies
-the source's changes since the last run on this machine, and keeps the changes that
-were made in the target. No object is deleted unless you pass --delete.
+the source's changes since the last run, and keeps the changes that were made in the
+target. No object is deleted unless you pass --delete.
 
 From MinIO, users, groups, policies and service accounts are imported too, with
 their secrets, unless buckets are named. Later runs also apply their revocation.
@@ -104,11 +106,14 @@ docs/operations/minio-disks.md.`,
 	cmd.Flags().BoolVar(&m.strict, "strict", false, "exit with 6 if the target lacks any setting, such as a replication rule; --garage-admin implies it")
 	cmd.MarkFlagsMutuallyExclusive("strict", "accept-missing")
 	cmd.Flags().BoolVar(&m.acceptNewer, "accept-newer", false, "exit with 0 even if the target has changes of its own, as it does after the switch")
+	cmd.Flags().BoolVar(&m.acceptUsers, "accept-users", false, "exit with 0 even if Hangar has users that MinIO lacks, and that may have come from it; check the listed ones first")
+	cmd.Flags().BoolVar(&m.reset, "reset", false, "discard the state of the buckets' objects at the last import, and compare them as in a first run")
 	cmd.Flags().BoolVar(&m.acceptPlaintext, "accept-plaintext", false, "copy encrypted objects even if the target does not encrypt them")
 	cmd.Flags().BoolVar(&m.follow, "follow", false, "repeat until stopped, and show how far the target is behind")
 	cmd.Flags().DurationVar(&m.pause, "pause", defaultPause, "the time between two passes of --follow")
 	cmd.MarkFlagsMutuallyExclusive("follow", "overwrite")
 	cmd.MarkFlagsMutuallyExclusive("follow", "report")
+	cmd.MarkFlagsMutuallyExclusive("follow", "reset")
 	cmd.Flags().StringVar(&m.garageAdmin, "garage-admin", "", "URL of Garage's Admin API; the token is read from GARAGE_ADMIN_TOKEN or GARAGE_ADMIN_TOKEN_FILE")
 	cmd.Flags().StringVar(&m.garageK2V, "garage-k2v", "", "URL of Garage's K2V API")
 	cmd.Flags().StringVar(&m.k2v, "k2v", "", "URL of Hangar's K2V endpoint (default from --data)")
@@ -209,7 +214,7 @@ func (m *importer) connect(c *command.CLI, cmd *cobra.Command, buckets []string)
 		return s, err
 	}
 	if m.stateDir, err = makeStateDir(); err != nil {
-		cmd.PrintErrf("%s (%v).\n", withoutState, err)
+		cmd.PrintErrf("%s (%v).\n", withoutStateDir, err)
 	}
 	if m.key, err = createTemporaryKey(cmd.Context(), m.api, m.stateDir, m.at, buckets); err != nil {
 		return s, err
@@ -316,12 +321,14 @@ func (m *importer) copyBucket(c *command.CLI, cmd *cobra.Command, old, hangar mi
 		lookup = adminclient.GetBucketInfo.With("id", string(paired.ID))
 	}
 	o.OpenState = func(ctx context.Context) (*migrate.State, error) {
+		source := m.sourceID()
 		if origin != "" { // the target bucket exists by now
+			source, _, _ = strings.Cut(origin, " ")
 			if err := o.Notes.Set(ctx, createdNote, origin); err != nil {
 				return nil, err
 			}
 		}
-		return m.openState(ctx, lookup, o.Notes.Get(sourceNote) == m.sourceView(old))
+		return m.openState(ctx, lookup, source, o.Notes.Get(sourceNote) == m.sourceView(old))
 	}
 
 	switch {

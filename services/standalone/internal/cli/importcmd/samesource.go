@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +14,8 @@ import (
 // This file checks that the source's URL still leads to the store of the earlier imports. A MinIO that
 // has started without its volume would otherwise look as if everything had been deleted in it.
 
-// createdNote holds the bucketOrigin of the last import into a bucket.
+// createdNote holds the bucketOrigin of the first import into a bucket. Its sourceID names the log of
+// the bucket's objects, also under a later URL of the source.
 const createdNote = "created"
 
 // bucketOrigin identifies a bucket of the source by the source's URL and the bucket's creation time.
@@ -41,38 +41,21 @@ func (m *importer) checkSameBucket(notes *migrate.Notes, created time.Time) (ori
 		return "", nil
 	}
 	origin = m.bucketOrigin(created)
+	if first := notes.Get(createdNote); sameCreation(first, origin) { // the URL may have changed
+		return first, nil
+	}
 	if last := m.recordedOrigin(notes); last != "" && last != origin && !m.merge {
 		return "", errOtherBucket
 	}
 	return origin, nil
 }
 
-// hasLostAllBuckets reports whether buckets were imported from this URL, and the source has none of them.
-// It lists them again, because the source may have restarted during the pass.
-func (m *importer) hasLostAllBuckets(ctx context.Context, from migrate.Store) (bool, error) {
-	var imported []string
-	for _, b := range m.catalog.Buckets {
-		if origin := m.recordedOrigin(b.Notes); origin != "" {
-			imported = append(imported, origin)
-		}
-	}
-	if len(imported) == 0 {
-		return false, nil
-	}
-
-	list, err := migrate.Buckets(ctx, from)
-	if err != nil {
-		return false, fmt.Errorf("the buckets of the other store cannot be listed: %s", remote.Text(err))
-	}
-	for _, created := range list.Created {
-		if slices.Contains(imported, m.bucketOrigin(created)) {
-			return false, nil
-		}
-	}
-	return true, nil
+// sameCreation reports whether two values of bucketOrigin have the same creation time.
+func sameCreation(a, b string) bool {
+	_, first, _ := strings.Cut(a, " ")
+	_, second, _ := strings.Cut(b, " ")
+	return first == second
 }
-
-const lostAllBuckets = "the source has none of the buckets of the last import. Check that it has its data. If they were deleted on purpose, pass --merge"
 
 // checkNotItself refuses a source that is the target, as the old URL is once it has been moved to Hangar.
 // Only the target knows the temporary key.

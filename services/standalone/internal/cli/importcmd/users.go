@@ -54,7 +54,9 @@ func (m *importer) importRest(c *command.CLI, cmd *cobra.Command, from migrate.S
 	ids, root, unread := m.readUsers(cmd.Context(), from)
 	switch {
 	case unread == nil:
-		return m.importUsers(c, cmd, p, from, ids.Convert(root, time.Now()))
+		users := ids.Convert(root, time.Now())
+		users.Request.Source = ids.Deployment
+		return m.importUsers(c, cmd, p, users)
 	case errors.Is(unread, miniousers.ErrNoMinIO) && !m.users:
 	case errors.Is(unread, miniousers.ErrRefused) && !m.users:
 		m.rest.Record(unseen, ledger.Item{Name: "Users were not imported", Detail: unread.Error()})
@@ -70,6 +72,9 @@ func (m *importer) readUsers(ctx context.Context, from migrate.Store) (_ *miniou
 	if m.drives != nil {
 		const usual = "minioadmin"
 		ids, err := miniousers.FromDrives(m.drives, cmp.Or(root, usual), cmp.Or(os.Getenv("MINIO_ROOT_PASSWORD"), os.Getenv("MINIO_SECRET_KEY"), usual))
+		if err == nil {
+			ids.Deployment = m.drives.ID
+		}
 		return ids, cmp.Or(root, usual), err
 	}
 	if from.Endpoint == "" { // the source is Amazon S3
@@ -82,8 +87,8 @@ func (m *importer) readUsers(ctx context.Context, from migrate.Store) (_ *miniou
 	}
 	defer store.Close()
 
-	ids, err := miniousers.FromServer(ctx, func(ctx context.Context) (*http.Response, error) {
-		return store.Raw(ctx, http.MethodGet, miniousers.ExportPath, nil, nil)
+	ids, err := miniousers.FromServer(ctx, func(ctx context.Context, path string) (*http.Response, error) {
+		return store.Raw(ctx, http.MethodGet, path, nil, nil)
 	})
 	if err == nil && !ids.Has(from.KeyID) && from.Token == "" {
 		root = from.KeyID
@@ -91,33 +96,28 @@ func (m *importer) readUsers(ctx context.Context, from migrate.Store) (_ *miniou
 	return ids, root, err
 }
 
-var userFailed = ledger.Outcome{Status: ledger.Failed, Reason: "not imported"}
+var (
+	userFailed      = ledger.Outcome{Status: ledger.Failed, Reason: "not imported"}
+	userUnexplained = ledger.Outcome{Status: ledger.Skipped, Reason: "only in Hangar, and perhaps removed in MinIO"}
+)
 
-func (m *importer) importUsers(c *command.CLI, cmd *cobra.Command, p *terminal.Page, from migrate.Store, users miniousers.Import) error {
-	agreed, err := m.loadAgreedUsers()
+const withoutDeployment = "MinIO does not tell its deployment id, so later runs cannot apply changes and revocations. Give the key the right admin:ServerInfo"
+
+func (m *importer) importUsers(c *command.CLI, cmd *cobra.Command, p *terminal.Page, users miniousers.Import) error {
+	users.Request.Overwrite = m.overwrite
+	done, err := users.Sync(cmd.Context(), func(_ context.Context, batch adminv2.UserImport) (adminv2.UsersImported, error) {
+		return command.Fetch(c, cmd, adminclient.ImportUsers(batch))
+	})
 	if err != nil {
 		return fmt.Errorf("users: %w", err)
 	}
 
-	if len(agreed) > 0 && !m.merge {
-		lost, err := m.hasLostAllBuckets(cmd.Context(), from)
-		if err != nil {
-			return fmt.Errorf("users: %w", err)
-		}
-		if lost {
-			m.rest.Record(userFailed, ledger.Item{Name: "Users were not changed", Detail: lostAllBuckets})
-			return nil
-		}
+	if users.Request.Source == "" {
+		m.rest.Record(unseen, ledger.Item{Name: "Users", Detail: withoutDeployment})
 	}
-
-	users.Request.Overwrite = m.overwrite
-	done, err := users.Sync(cmd.Context(), agreed, func(_ context.Context, batch adminv2.UserImport) (adminv2.UsersImported, error) {
-		return command.Fetch(c, cmd, adminclient.ImportUsers(batch))
-	})
-	if err = errors.Join(err, m.saveAgreedUsers(agreed)); err != nil {
-		return fmt.Errorf("users: %w", err)
+	for _, name := range done.Unexplained {
+		m.rest.Record(userUnexplained, ledger.Item{Name: name})
 	}
-
 	p.Line(miniousers.Summary(done))
 	for _, text := range done.Failures {
 		m.rest.Record(userFailed, ledger.Item{Name: text})

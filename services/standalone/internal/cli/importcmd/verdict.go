@@ -46,9 +46,11 @@ func (m *importer) verdict(r passResult) error {
 		text = "some settings or data were not taken over: see above"
 	case missing > 0 && essential && !accepted:
 		text = "some settings or data were not taken over: see above. If you do not need them, pass --accept-missing"
+	case r.all.Of(userUnexplained).Count > 0 && !m.acceptUsers:
+		text = "Hangar has users that MinIO lacks, and cannot rule out that they were imported and then revoked there: see above. " +
+			"Delete those, and pass --accept-users if the others are intended"
 	case r.newer() > 0 && m.stateLost:
-		text = "this machine lacks the state of the earlier import, so the differences above may be deletions or revocations in the source. " +
-			"Repeat the command where that import ran, or check each of them"
+		text = "Hangar lacks the state of the earlier import, so the differences above may be deletions in the source: check each of them"
 	case r.newer() > 0 && !m.acceptNewer:
 		text = "the target has all of the source's changes, but also differences of its own: see above. If they are intended, pass --accept-newer"
 	default:

@@ -23,7 +23,7 @@ type objectSync struct {
 }
 
 // withObject calls step with the agreed state of an object, and saves its changes.
-func (m *migration) withObject(key string, old, have history, step func(*objectSync)) {
+func (m *migration) withObject(ctx context.Context, key string, old, have history, step func(*objectSync)) {
 	before, err := m.state.load(key)
 	if err != nil {
 		m.cancel(fmt.Errorf("read the state of the last import: %w", err))
@@ -41,7 +41,7 @@ func (m *migration) withObject(key string, old, have history, step func(*objectS
 	if slices.Equal(o.pairs, before) {
 		return
 	}
-	if err := m.state.save(key, o.pairs); err != nil {
+	if err := m.state.save(ctx, key, o.pairs); err != nil {
 		m.cancel(fmt.Errorf("save the state of the import: %w", err))
 	}
 }
@@ -156,7 +156,7 @@ func (m *migration) forgetIfGone(ctx context.Context, key string) {
 			return
 		}
 	}
-	m.withObject(key, history{}, history{}, func(*objectSync) {})
+	m.withObject(ctx, key, history{}, history{}, func(*objectSync) {})
 }
 
 // errUnseen means that the target has accepted a copy, and does not show it.

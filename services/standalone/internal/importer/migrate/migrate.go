@@ -191,9 +191,9 @@ func (m *migration) objectsWithState(ctx context.Context) (err error) {
 		}
 	}
 	if err = m.objects(ctx); err == nil && m.ledger.Report().Of(ResultFailed.Outcome()).Count == 0 {
-		err = m.state.markComplete()
+		err = m.state.markComplete(ctx)
 	}
-	return errors.Join(err, m.state.close())
+	return errors.Join(err, m.state.close(ctx))
 }
 
 // objects merges the listings of both buckets in key order, and copies or reports each difference.
@@ -204,7 +204,7 @@ func (m *migration) objects(ctx context.Context) error {
 	here := newCursor(ctx, m.from, m.versioned, !m.o.Takeover)
 	passed := func(h history) {
 		work.Go(func() error {
-			m.withObject(h.key, history{}, h, func(o *objectSync) { o.extraObject(ctx, h) })
+			m.withObject(ctx, h.key, history{}, h, func(o *objectSync) { o.extraObject(ctx, h) })
 			return nil
 		})
 	}

@@ -26,7 +26,7 @@ func (m *migration) object(ctx context.Context, old, have history, unsure bool) 
 			return
 		}
 	}
-	m.withObject(old.key, old, have, func(o *objectSync) { o.sync(ctx, old, have) })
+	m.withObject(ctx, old.key, old, have, func(o *objectSync) { o.sync(ctx, old, have) })
 }
 
 // sync selects the way in which the versions of the two stores are matched.

@@ -20,6 +20,9 @@ import (
 
 // Identities are the contents of MinIO's IAM store.
 type Identities struct {
+	// Deployment is MinIO's deployment id, or empty if that is unknown.
+	Deployment string
+
 	policies        map[string]json.RawMessage
 	users, accounts map[string]credentials
 	groups          map[string]group

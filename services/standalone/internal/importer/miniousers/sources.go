@@ -76,17 +76,60 @@ var (
 	ErrRefused = errors.New("MinIO does not export its users: that takes a release from July 2022 or later, and a key with the right admin:ExportIAM")
 )
 
-// ExportPath is where MinIO's admin API exports the identities, as a zip archive.
-const ExportPath = "minio/admin/v3/export-iam"
+// The paths of MinIO's admin API for the identities, as a zip archive, and for the deployment id.
+const exportPath, infoPath = "minio/admin/v3/export-iam", "minio/admin/v3/info"
 
-// FromServer exports the identities from a running MinIO. The callback must send a signed GET
-// request for ExportPath.
-func FromServer(ctx context.Context, get func(context.Context) (*http.Response, error)) (*Identities, error) {
+// Getter sends a signed GET request for a path to MinIO.
+type Getter = func(ctx context.Context, path string) (*http.Response, error)
+
+// FromServer exports the identities from a running MinIO. It reads the deployment id before and after,
+// because a MinIO that restarts without its volume exports no users, under another id.
+func FromServer(ctx context.Context, get Getter) (*Identities, error) {
+	before, unread := deploymentID(ctx, get)
+	ids, err := export(ctx, get)
+	if err = cmp.Or(err, unread); err != nil {
+		return nil, err
+	}
+	if ids.Deployment, err = deploymentID(ctx, get); err != nil {
+		return nil, err
+	}
+	if ids.Deployment != before {
+		return nil, errors.New("another MinIO has taken over the URL during the export")
+	}
+	return ids, nil
+}
+
+// deploymentID returns the id that MinIO has given its drives, or "" if the key may not read it.
+func deploymentID(ctx context.Context, get Getter) (string, error) {
+	const largest = 64 << 20
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+
+	resp, err := get(ctx, infoPath)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+
+	switch {
+	case resp.StatusCode >= http.StatusInternalServerError:
+		return "", fmt.Errorf("MinIO answers %s", resp.Status)
+	case resp.StatusCode != http.StatusOK:
+		return "", nil
+	}
+	var info struct{ DeploymentID string }
+	if err := json.NewDecoder(io.LimitReader(resp.Body, largest)).Decode(&info); err != nil {
+		return "", fmt.Errorf("MinIO's server information is corrupt: %w", err)
+	}
+	return info.DeploymentID, nil
+}
+
+func export(ctx context.Context, get Getter) (*Identities, error) {
 	const largest = 256 << 20
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 
-	resp, err := get(ctx)
+	resp, err := get(ctx, exportPath)
 	if err != nil {
 		return nil, err
 	}

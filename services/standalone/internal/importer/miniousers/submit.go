@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -18,42 +17,21 @@ const batchItems = 200
 // Sender calls ImportUsers.
 type Sender = func(context.Context, adminv2.UserImport) (adminv2.UsersImported, error)
 
-// Sync is Submit for a repeated import: it also applies changes and deletions in MinIO. It updates
-// `agreed`, which holds adminv2.UserImport.Agreed, even if it fails.
-func (i Import) Sync(ctx context.Context, agreed map[string]string, send Sender) (adminv2.UsersImported, error) {
-	remember := func(ctx context.Context, in adminv2.UserImport) (adminv2.UsersImported, error) {
-		done, err := send(ctx, in)
-		for item, digest := range done.Agreed {
-			agreed[item] = digest
-			if digest == "" {
-				delete(agreed, item)
-			}
-		}
-		return done, err
-	}
-
-	sum, err := i.Submit(ctx, func(ctx context.Context, in adminv2.UserImport) (adminv2.UsersImported, error) {
-		in.Agreed = map[string]string{}
-		for _, item := range in.Items() {
-			if digest, ok := agreed[item]; ok {
-				in.Agreed[item] = digest
-			}
-		}
-		return remember(ctx, in)
-	})
+// Sync is Submit for a repeated import: it also applies deletions in MinIO, and finds the users that only
+// Hangar has.
+func (i Import) Sync(ctx context.Context, send Sender) (adminv2.UsersImported, error) {
+	sum, err := i.Submit(ctx, send)
 	if err != nil {
 		return sum, err
 	}
 
-	all, removed := i.Request.Items(), maps.Clone(agreed)
-	for _, item := range all {
-		delete(removed, item)
-	}
-	done, err := remember(ctx, adminv2.UserImport{RootUser: i.Request.RootUser, Overwrite: i.Request.Overwrite, Agreed: removed, All: &all})
+	in := i.Request
+	done, err := send(ctx, adminv2.UserImport{RootUser: in.RootUser, Source: in.Source, Overwrite: in.Overwrite, All: new(in.Items())})
 	if err == nil && !done.Complete {
 		err = errors.New("the server is too old to apply MinIO's revocations: upgrade it, and repeat the command")
 	}
-	sum.Deleted, sum.Failures, sum.Newer = done.Deleted, append(sum.Failures, done.Failures...), append(sum.Newer, done.Newer...)
+	sum.Deleted, sum.Unexplained = done.Deleted, done.Unexplained
+	sum.Failures, sum.Newer = append(sum.Failures, done.Failures...), append(sum.Newer, done.Newer...)
 	return sum, err
 }
 
@@ -83,7 +61,7 @@ func (i Import) Submit(ctx context.Context, send Sender) (adminv2.UsersImported,
 	}
 
 	for rest := steps; len(rest) > 0; {
-		b.UserImport = adminv2.UserImport{RootUser: all.RootUser, Overwrite: all.Overwrite, Policies: map[string]json.RawMessage{}}
+		b.UserImport = adminv2.UserImport{RootUser: all.RootUser, Source: all.Source, Overwrite: all.Overwrite, Policies: map[string]json.RawMessage{}}
 		for ; len(rest) > 0 && len(b.Policies)+len(b.Groups)+len(b.Users)+len(b.ServiceAccounts) < batchItems; rest = rest[1:] {
 			rest[0]()
 		}
