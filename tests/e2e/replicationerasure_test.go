@@ -3,6 +3,7 @@ package e2e
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
@@ -47,6 +48,102 @@ func TestTwoWayReplicationKeepsErasures(t *testing.T) {
 
 	b.says(" 4 repaired", "compare", "--force")
 	a.agree(b, true, "after a forced comparison")
+}
+
+// TestErasuresSurviveLifecycleAndRestore removes versions by a lifecycle rule, before a backup and after it,
+// and then restores that site.
+func TestErasuresSurviveLifecycleAndRestore(t *testing.T) {
+	t.Parallel()
+	old, location := harness.Start(t), t.TempDir()
+	a, b := sideOn(t, old, "files", withVersions), sideOn(t, harness.Start(t), "files", withVersions)
+	a.put("stays", "content")
+	before, expired := b.put("before", "secret"), a.put("expired", "secret")
+	a.remove("expired", nil)
+	a.replicate(b)
+	toA := b.replicate(a)
+	b.awaitState("current")
+	a.agree(b, true, "at first")
+
+	a.remove("before", before)
+	a.remove("expired", expired)
+	rule := types.LifecycleRule{
+		Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{Prefix: new("")},
+		Expiration: &types.LifecycleExpiration{ExpiredObjectDeleteMarker: new(true)},
+	}
+	require.Value(a.PutBucketLifecycleConfiguration(a.ctx, &s3.PutBucketLifecycleConfigurationInput{
+		Bucket: &a.bucket, LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{rule}},
+	}))(t)
+	hangarOn(t, old, 0, "repair", "lifecycle", "--wait")
+	a.awaitState("current")
+	b.says("have deleted 3 versions", "compare")
+	want := a.inventory(true)
+
+	hangarOn(t, old, 0, "backup", location, "--new")
+	after := a.put("after", "secret")
+	a.awaitState("current")
+	a.remove("after", after)
+	a.awaitState("current")
+	old.Stop()
+
+	s := harness.Start(t, "HANGAR_S3_ADDR="+harness.Addr(old.S3))
+	toA.cut()
+	hangarOn(t, s, 0, "restore", location)
+	hangarOn(t, s, 0, "promote")
+	a.admin = s.Admin
+	a.awaitState("current")
+	toA.join()
+	b.says("have deleted 4 versions", "compare")
+	a.wantInventory(want, "after the restore")
+}
+
+// Both sites extend a retention during a partition, and the later change is the shorter one.
+func TestTwoWayReplicationKeepsTheLongerRetention(t *testing.T) {
+	t.Parallel()
+	a, b := sideOn(t, harness.Start(t), "files", withLocks), sideOn(t, harness.Start(t), "files", withLocks)
+	version := a.put("k", "content")
+	toB, toA := a.replicate(b), b.replicate(a)
+	a.agree(b, true, "at first")
+
+	toB.cut()
+	toA.cut()
+	a.retain("k", version, 48*time.Hour)
+	b.retain("k", version, 24*time.Hour)
+	want := a.inventory(true)
+	toB.join()
+	toA.join()
+	b.awaitState("current")
+	a.agree(b, true, "after the partition")
+	b.wantInventory(want, "after the partition")
+}
+
+func TestTwoWayReplicationKeepsDeletionsAtMinIO(t *testing.T) {
+	t.Parallel()
+	v, s := newMinIOVolume(t, "d1"), harness.Start(t, "HANGAR_S3_MINIO_HEALTH=true")
+	v.startMinIO()
+	ours, theirs := sideOn(t, s, "files", withVersions), newSide(t, v.root, "", "files", withVersions)
+	v.admin("replicate add m/files --replicate delete-marker,existing-objects --remote-bucket " +
+		strings.Replace(s.S3, "//", "//"+harness.AccessKey+":"+harness.SecretKey+"@", 1) + "/files")
+	early := ours.put("early", "secret")
+	w := ours.replicate(theirs)
+	ours.awaitState("current")
+	late := ours.put("late", "secret")
+	ours.await("mutual and current", func(s targetStatus) bool { return s.Mutual && s.State == "current" })
+
+	for _, version := range require.Value(theirs.ListObjectVersions(v.ctx, &s3.ListObjectVersionsInput{Bucket: new("files")}))(t).Versions {
+		if id := strings.ReplaceAll(*version.VersionId, "-", ""); id == *early || id == *late {
+			theirs.remove(*version.Key, version.VersionId)
+		}
+	}
+	w.cut()
+	ours.put("queued", "content")
+	w.join()
+	ours.awaitState("current")
+	ours.says("have deleted 2 versions", "compare")
+	if keys := theirs.keys(); keys != "queued" {
+		t.Errorf("after a comparison, MinIO has %q, want queued", keys)
+	}
+
+	ours.says(" 2 repaired", "compare", "--force")
 }
 
 // While the source is down, clients change objects at the target in ways that keep the metadata by which

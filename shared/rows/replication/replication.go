@@ -28,6 +28,7 @@ const (
 	Made    Kind = "made"
 	Altered Kind = "altered" // tags, retention or legal hold
 	Removed Kind = "removed"
+	Expired Kind = "expired" // removed by a lifecycle rule, which leaves the target's copy alone
 )
 
 // Change is a change of one object version that has not been replicated to a target yet. This is a
@@ -51,6 +52,8 @@ type Change struct {
 	// and Kind is Made, the field Version holds the version id at the target, or is empty for the
 	// target's current object.
 	Ahead bool `json:"ahead,omitempty"`
+	// AtTarget marks an erasure that the target has reported, of a version that this bucket keeps.
+	AtTarget bool `json:"atTarget,omitempty"`
 	// Reason explains why the version was not replicated. Reason is set only for changes in
 	// Route.Refused.
 	Reason string `json:"reason,omitempty"`
@@ -64,12 +67,16 @@ func (c *Change) Bytes() int64 {
 	return c.Size
 }
 
+// Erases reports whether the change has permanently deleted a version.
+func (c *Change) Erases() bool { return c.Kind == Removed || c.Kind == Expired }
+
 // Teller adds outbox records for replication targets to the write of an object. The zero Teller
 // adds no records. It is not safe for concurrent use.
 type Teller struct {
-	// KeepsRemoved keeps version removals from being replicated, so that the target keeps the removed
-	// versions.
-	KeepsRemoved bool
+	// Expires means that a lifecycle rule makes the write. The targets keep the versions that it removes,
+	// and only the targets whose ids are in Peers get a change of the kind Expired.
+	Expires bool
+	Peers   []string
 
 	at     versions.Location
 	now    func() time.Time
@@ -158,10 +165,13 @@ func (t *Teller) notes() (all []register.Note) {
 	for i, c := range t.changes() {
 		c.Time = t.now().UTC()
 		readers := t.readers
-		if c.Kind == Removed { // the comparison that follows an overflow finds every other kind of change
+		if c.Erases() { // the comparison that follows an overflow finds every other kind of change
 			readers = slices.Concat(readers, t.full)
 		}
 		for _, reader := range readers {
+			if c.Kind == Expired && !slices.ContainsFunc(t.Peers, func(id string) bool { return waitingReader(id) == reader }) {
+				continue
+			}
 			if note, err := outbox.Leave(reader, i, &c); err == nil { // encoding strings and numbers cannot fail
 				all = append(all, note)
 			}
@@ -191,10 +201,12 @@ func (t *Teller) changes() (all []Change) {
 		all = append(all, change)
 	}
 
-	if gone := c.Removed(); !t.KeepsRemoved {
-		for i := range gone {
-			add(Removed, &gone[i])
-		}
+	removal, gone := Removed, c.Removed()
+	if t.Expires {
+		removal = Expired
+	}
+	for i := range gone {
+		add(removal, &gone[i])
 	}
 	if made, _ := c.New(); made != nil {
 		add(Made, made)

@@ -43,6 +43,10 @@ type State struct {
 	Reconciled uint64 `json:"reconciled,omitempty"`
 	// CaughtUp is the start time of the last complete pass through the outbox.
 	CaughtUp time.Time `json:"caughtUp,omitzero"`
+	// Delivered is the time before which every version that arrived here has also reached the target,
+	// under the rules with the digest DeliveredRules. It is zero if that is unknown.
+	Delivered      time.Time `json:"delivered,omitzero"`
+	DeliveredRules string    `json:"deliveredRules,omitempty"`
 	// Versions and Bytes count the versions and bytes that have been replicated in total.
 	Versions int64 `json:"versions"`
 	Bytes    int64 `json:"bytes"`
@@ -115,7 +119,7 @@ type Comparison struct {
 	// counts the versions that were copied back from the target.
 	Ahead   int64 `json:"ahead,omitempty"`
 	Fetched int64 `json:"fetched,omitempty"`
-	// Erased counts the versions that were not sent because a client of the target has deleted them.
+	// Erased counts the versions that were not sent because they were deleted at the target.
 	Erased int64 `json:"erased,omitempty"`
 }
 

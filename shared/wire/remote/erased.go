@@ -5,22 +5,36 @@ import (
 	"net/http"
 )
 
-// HeaderErased in a HEAD request names a version, and in the response 404 says that the version was
-// deleted on purpose: see docs/format/replication.md.
-const HeaderErased = "X-Hangar-Erased"
+// These headers of a HEAD request name a version by its replication.ErasureName: see
+// docs/format/replication.md. Stores other than Hangar, and older releases, ignore them.
+const (
+	// HeaderErased asks whether either store has deleted the version. The response has the answer in the
+	// same header.
+	HeaderErased = "X-Hangar-Erased"
+	// HeaderSourceErased reports that the sender has deleted the version.
+	HeaderSourceErased = "X-Hangar-Source-Erased"
+)
 
-// Erased asks a Hangar that replicates back whether one of its clients has deleted a version. The name
-// is the version's replication.ErasureName. Other stores and older releases answer no.
+// Erased asks a Hangar that replicates back whether it, or the source, has deleted a version on purpose.
 func (b *Bucket) Erased(ctx context.Context, key, versionID, name string) (bool, error) {
+	answer, err := b.headErasure(ctx, key, versionID, HeaderErased, name)
+	return answer.Get(HeaderErased) == "true", err
+}
+
+// ReportErasure tells a Hangar that replicates back that the source has deleted a version. It is idempotent.
+func (b *Bucket) ReportErasure(ctx context.Context, key, versionID, name string) error {
+	_, err := b.headErasure(ctx, key, versionID, HeaderSourceErased, name)
+	return err
+}
+
+func (b *Bucket) headErasure(ctx context.Context, key, versionID, header, name string) (http.Header, error) {
 	version := Selection{Key: key, VersionID: versionID}
 	r := version.request(http.MethodHead)
-	r.header.Set(HeaderErased, name)
-	_, err := b.call(ctx, r)
-	switch {
-	case absent(err):
-		return asError(err).header.Get(HeaderErased) == "true", nil
-	case Status(err) == http.StatusMethodNotAllowed: // a delete marker exists under that id
-		return false, nil
+	r.header.Set(header, name)
+	r.header.Set(HeaderOrigin, b.at.Origin)
+	out, err := b.call(ctx, r)
+	if absent(err) || Status(err) == http.StatusMethodNotAllowed { // an ordinary answer, of a store that ignores the header
+		return nil, nil
 	}
-	return false, err
+	return out.header, err
 }

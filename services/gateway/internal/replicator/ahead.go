@@ -156,8 +156,13 @@ func (j *job) reconcileVersion(ctx context.Context, c replication.Change) error 
 	if has, err := j.hasOriginal(ctx, atTarget, from); err != nil || has {
 		return err
 	}
-	if erased, err := j.route.Erased(ctx, j.key, replication.ErasureName(from.id, from.modified)); err != nil || erased {
-		return err // deleted here since the restore
+	name := replication.ErasureName(from.id, from.modified)
+	erased, err := j.route.Erased(ctx, j.key, name)
+	if err == nil && !erased && j.sharesErasures() && j.resolution() == catalog.Fetch {
+		erased, err = j.target.Erased(ctx, j.key, c.Version, name) // the target remembers a deletion since the backup
+	}
+	if err != nil || erased {
+		return err
 	}
 	if !known {
 		return errUndated

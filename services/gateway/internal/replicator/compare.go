@@ -23,6 +23,9 @@ func (s *session) comparison() (c *replication.Comparison) {
 	s.withState(func(state *replication.State) {
 		current := func(c *replication.Comparison) bool { return c != nil && c.Round == s.remote.Round && c.Mode == s.mode }
 		if !current(state.Comparing) {
+			if restored := s.remote.RestoredRound; restored != 0 && restored != state.Reconciled {
+				state.Delivered = time.Time{} // a restore queues no changes
+			}
 			state.Comparing = s.newComparison(state.Comparing != nil || !current(state.Compared) || state.Compared.Ahead > 0)
 		}
 		c = state.Comparing
@@ -74,6 +77,7 @@ func (s *session) compare(ctx context.Context) error {
 			c.After = ""
 			c.Ended = time.Now().UTC()
 			state.Comparing, state.Compared = nil, c
+			s.markDelivered(state, c.Began)
 		}
 	})
 	s.recovered()

@@ -22,8 +22,13 @@ func (s *session) drainOutbox(ctx context.Context) error {
 			return err
 		}
 
-		s.withState(func(state *replication.State) { state.CaughtUp = began })
 		comparison, retry := s.due()
+		s.withState(func(state *replication.State) {
+			state.CaughtUp = began
+			if !comparison && !state.Delivered.IsZero() && state.DeliveredRules == s.rulesDigest() {
+				s.markDelivered(state, began)
+			}
+		})
 		switch {
 		case copied > 0 || hadGap:
 			worked = time.Now()
@@ -65,7 +70,7 @@ func (s *session) Deliver(ctx context.Context, entries []outbox.Entry) outbox.Ou
 // a deletion, which needs an erasure in that case.
 func (s *session) maxProbeAge(jobs []*job) time.Duration {
 	mayErase := s.mode == replication.Replicas && s.target.IsHangar()
-	concerned := func(c replication.Change) bool { return c.Replica || mayErase && c.Kind == replication.Removed }
+	concerned := func(c replication.Change) bool { return c.Replica || mayErase && c.Erases() }
 	if !s.mutual() && slices.ContainsFunc(jobs, func(j *job) bool { return slices.ContainsFunc(j.changes, concerned) }) {
 		return s.timing.busy
 	}
@@ -95,7 +100,7 @@ func (s *session) jobsOf(entries []outbox.Entry, fromOutbox bool) (jobs []*job, 
 // cleared.
 func (s *session) HandleGap(ctx context.Context, gap outbox.Gap) error {
 	s.log.WarnContext(ctx, "the outbox of a replication target overflowed; comparing the buckets", "since", gap.Since)
-	s.withState(func(state *replication.State) { state.Comparing = s.newComparison(true) })
+	s.withState(func(state *replication.State) { state.Comparing, state.Delivered = s.newComparison(true), time.Time{} })
 	return s.save(ctx)
 }
 

@@ -46,7 +46,7 @@ type job struct {
 	// The field `ahead` counts the changes that were not replicated because the target has newer
 	// data. The field `fetched` counts the versions copied back from the target.
 	ahead, fetched int64
-	// erased counts the versions that were not sent because the target has erased them.
+	// erased counts the versions that were not sent because they were deleted at the target.
 	erased int64
 }
 
@@ -86,7 +86,9 @@ func (s *session) runJobs(ctx context.Context, jobs []*job, done func(context.Co
 
 // run executes the job, and returns an error only if the failure would affect other objects too.
 func (j *job) run(ctx context.Context) error {
-	j.changes = slices.DeleteFunc(j.changes, j.cameFromTarget)
+	j.changes = slices.DeleteFunc(j.changes, func(c replication.Change) bool {
+		return j.cameFromTarget(c) || c.Kind == replication.Expired && !j.sharesErasures()
+	})
 	if len(j.changes) == 0 {
 		return nil
 	}

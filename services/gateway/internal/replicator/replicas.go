@@ -23,6 +23,8 @@ func (j *job) replica(ctx context.Context, c replication.Change) error {
 		return err
 	case o == nil && c.Kind == replication.Removed:
 		return j.removeReplica(ctx, c)
+	case o == nil && c.Kind == replication.Expired:
+		return j.keepErased(ctx, c)
 	case o == nil:
 		return nil
 	}
@@ -39,7 +41,7 @@ func (j *job) replica(ctx context.Context, c replication.Change) error {
 	if err != nil {
 		return err
 	}
-	verdict, err := j.compareVersion(ctx, o, atTarget)
+	verdict, err := j.compareVersion(ctx, c, o, atTarget)
 	switch {
 	case err != nil:
 		return err
@@ -80,10 +82,7 @@ func isReplicaOf(atTarget *remote.Version, o *objects.Info) bool {
 // removeReplica deletes the replica of a deleted version, if the rule replicates deletions.
 func (j *job) removeReplica(ctx context.Context, c replication.Change) error {
 	if rule := j.rules.ForKey(j.key); rule == nil || !rule.Deletes && (!c.Marker || !rule.Markers) {
-		if j.sharesErasures() {
-			return j.route.RecordErasure(ctx, j.key, c)
-		}
-		return nil
+		return j.keepErased(ctx, c)
 	}
 	atTarget, err := j.target.Head(ctx, j.key, c.Version)
 	if err != nil || atTarget == nil || atTarget.Marker != c.Marker {
@@ -137,6 +136,9 @@ func (j *job) alterReplica(ctx context.Context, o *objects.Original, class strin
 		if j.compared && !j.mutual() && !stale {
 			*stamp = read
 		}
+	}
+	if missing.Mode != "" && j.mutual() { // of two concurrent changes, the stricter retention must win, not the later
+		r.Retained = read
 	}
 
 	if err := j.countWrite(j.target.AlterReplica(ctx, d)); err != nil || !stale {

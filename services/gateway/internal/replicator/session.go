@@ -158,7 +158,7 @@ func (s *session) recordOutcome(ctx context.Context, why error, pause time.Durat
 	case ctx.Err() != nil, errors.Is(why, errChanged), errors.Is(why, errLease), errors.Is(why, errZeroLimit):
 	default:
 		if remote.Wiped(why) {
-			s.state.Comparing = s.newComparison(true)
+			s.state.Comparing, s.state.Delivered = s.newComparison(true), time.Time{}
 		}
 		if s.state.Problem == "" {
 			s.state.Since = time.Now().UTC()
@@ -243,6 +243,9 @@ func (s *session) probeTarget(ctx context.Context, age time.Duration) error {
 		otherMode = mode != state.Mode
 		if replaced = target.Replaces(state.Target); replaced {
 			state.Comparing = s.newComparison(true)
+		}
+		if replaced || otherMode {
+			state.Delivered = time.Time{}
 		}
 		state.Mode, state.Mutual, state.Target, state.Traits = mode, mutual, target, s.target.Traits()
 	})

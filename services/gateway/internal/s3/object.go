@@ -84,8 +84,14 @@ func (a *API) putObject(c *call) (*httpd.Response, error) {
 	return resp, nil
 }
 
-func (a *API) getObject(c *call) (*httpd.Response, error)  { return a.read(c, false) }
-func (a *API) headObject(c *call) (*httpd.Response, error) { return a.read(c, true) }
+func (a *API) getObject(c *call) (*httpd.Response, error) { return a.read(c, false) }
+
+func (a *API) headObject(c *call) (*httpd.Response, error) {
+	if c.concernsErasure() {
+		return a.exchangeErasure(c)
+	}
+	return a.read(c, true)
+}
 
 // read answers GET and HEAD.
 func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
@@ -126,7 +132,7 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 		return a.veeamFile(c)
 	}
 	if err != nil {
-		return nil, c.reportErasure(c.readFailed(err, &info))
+		return nil, c.readFailed(err, &info)
 	}
 	c.recordEncryption(info.Sealed, info.Metadata.KeyName)
 	resp := c.response(http.StatusOK, 9+len(info.Metadata.User))

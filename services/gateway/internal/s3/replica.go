@@ -11,8 +11,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/rows/record"
-	"hangar.example/hangar.git/shared/rows/replication"
-	"hangar.example/hangar.git/shared/wire/remote"
 )
 
 // Other stores replicate into a bucket with MinIO's protocol: ordinary requests with a version id
@@ -189,26 +187,6 @@ func (a *API) deleteReplica(c *call, r *objects.Replica) (objects.Deleted, error
 		r.MayPurge = c.admission.May(version.ask("DeleteObject", access.Write))
 	}
 	return c.store().DeleteReplica(c.ctx, c.location(), *r, marker)
-}
-
-// reportErasure adds to the error of a read that the missing version was deleted on purpose, if the
-// request asks for that. A store that replicates to this bucket then does not send the version again.
-func (c *call) reportErasure(err error) error {
-	name := c.header(remote.HeaderErased)
-	if name == "" || len(name) > replication.MaxErasureName || len(c.bucket.Remotes) == 0 {
-		return err
-	}
-	e := describe(err)
-	if e.Status != http.StatusNotFound {
-		return err
-	}
-
-	erased, err := c.api.Erased(c.ctx, c.scope(), c.bucket, c.at.key, name)
-	if err != nil {
-		return err
-	}
-	e.Header = append(e.Header, httpd.Field{Name: remote.HeaderErased, Value: strconv.FormatBool(erased)})
-	return e
 }
 
 // setReplicaOrigin adds a replica's exact time and order to the response, so that a restored source

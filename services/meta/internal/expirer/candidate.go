@@ -155,12 +155,23 @@ func (e *Expirer) expireLatest(ctx context.Context, r rules, c *candidate) error
 // updateMethod is versions.Store.Update or UpdatePrepared.
 type updateMethod func(versions.Store, context.Context, versions.Location, func(*versions.Change) error) (versions.Outcome, error)
 
+// peers returns the ids of the targets that are Hangars, which may replicate back, and must then not send
+// an expired version again.
+func (r rules) peers() (ids []string) {
+	for _, target := range r.Remotes {
+		if r.Versioning != setting.Unversioned && target.Identity != "" && target.Identity != string(replication.Foreign) {
+			ids = append(ids, target.ID)
+		}
+	}
+	return ids
+}
+
 // change updates an object, queues its events, and queues the blocks of deleted versions for release.
 func (e *Expirer) change(ctx context.Context, r rules, c *candidate, update updateMethod, decide func(*versions.Change) error) error {
 	at := versions.Location{Bucket: r.ID, Key: c.row.Key.Key}
 	notifier := events.Tell(ctx, &events.Occasion{Expired: true}, e.Meter, r.Notifications, at, e.Versions.Now)
 	copies := replication.Tell(ctx, "", e.Meter, r.RemotesOf(at.Key), at, e.Versions.Now)
-	copies.KeepsRemoved = true // replication targets apply their own lifecycle rules
+	copies.Expires, copies.Peers = true, r.peers() // replication targets apply their own lifecycle rules
 
 	store := e.Versions
 	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: copies.Notes(notifier.Notes())}.Bind(store.Rows)

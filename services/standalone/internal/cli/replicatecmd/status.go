@@ -259,7 +259,7 @@ func printCompared(p *terminal.Page, s *adminv2.ReplicationStatus) {
 		p.Line("Fetched ", terminal.Plural(c.Fetched, "change"), " from the target")
 	}
 	if c.Erased > 0 {
-		p.Line("Clients of the target have deleted ", terminal.Plural(c.Erased, "version"), " that this bucket keeps; nothing was sent back")
+		p.Line("Clients or lifecycle rules of the target have deleted ", terminal.Plural(c.Erased, "version"), " that this bucket keeps; only --force sends such versions back")
 	}
 	if c.Extra > 0 {
 		p.Line("Only the target has ", terminal.Plural(c.Extra, "object"), "; nothing was deleted")
