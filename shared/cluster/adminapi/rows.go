@@ -53,7 +53,8 @@ type (
 		More bool `json:"more,omitempty"`
 		// Restores accompanies the last page of a paginated export.
 		Restores *Restores `json:"restores,omitempty"`
-		// Standby and Replaced accompany Restores, and are as in catalog.Cluster.
+		// Standby, Copied and Replaced accompany Restores, and are as in catalog.Cluster.
+		Copied   string   `json:"copied,omitempty"`
 		Standby  bool     `json:"standby,omitempty"`
 		Replaced []string `json:"replaced,omitempty"`
 		// ConfirmedTime also accompanies the last page. It is the time by which backups may be pruned, or

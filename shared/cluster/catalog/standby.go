@@ -10,18 +10,21 @@ import (
 // maxStandbyBuckets bounds Standby.Buckets, which is part of the cluster's record.
 const maxStandbyBuckets = 1000
 
-// Standby lists the data that was restored from the backups of other clusters. The original may still
-// be running, so the copy must not act in its place until the operator promotes it.
+// Standby lists the data that was restored from the backups of other clusters, or copied with its data
+// directory. The original may still be running, so the copy must not act in its place until the
+// operator promotes it.
 type Standby struct {
 	// Originals are the clusters from which the whole store was restored.
 	Originals []string `json:"originals,omitempty"`
 	// Buckets are the buckets that were restored singly.
 	Buckets []object.BucketID `json:"buckets,omitempty"`
+	// Copied, unless empty, is the evidence that the store runs from a copy of its data directory.
+	Copied string `json:"copied,omitempty"`
 }
 
 // InStandby reports whether the whole store is a standby. A standby sends no heartbeats and no audit
 // log, orders no certificates, and does not continue the backups of its original.
-func (c Cluster) InStandby() bool { return len(c.Standby.Originals) > 0 }
+func (c Cluster) InStandby() bool { return len(c.Standby.Originals) > 0 || c.Standby.Copied != "" }
 
 // BucketInStandby reports whether a bucket's replication, event notifications and lifecycle rules are
 // suspended.

@@ -13,6 +13,17 @@ func (s *Store) EnterStandby(ctx context.Context, original string, bucket object
 	return s.modifyCluster(ctx, func(c *catalog.Cluster) error { return c.EnterStandby(original, bucket) })
 }
 
+// SetCopied stores catalog.Standby.Copied. It is idempotent.
+func (s *Store) SetCopied(ctx context.Context, evidence string) (catalog.Revision, error) {
+	return s.modifyCluster(ctx, func(c *catalog.Cluster) error {
+		if c.Standby.Copied == evidence {
+			return catalog.ErrUnchanged
+		}
+		c.Standby.Copied = evidence
+		return nil
+	})
+}
+
 // Promote ends the standby, and returns its last state. It is idempotent.
 func (s *Store) Promote(ctx context.Context) (ended catalog.Standby, rev catalog.Revision, err error) {
 	rev, err = s.modifyCluster(ctx, func(c *catalog.Cluster) error {

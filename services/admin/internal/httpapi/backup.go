@@ -72,6 +72,7 @@ func exportControlRecords(c call, _ nothing) (out adminapi.ControlRecords, err e
 		if !out.More {
 			out.Restores, err = c.s.ops.Backups.Restores(c.ctx)
 			out.Standby = cluster.InStandby()
+			out.Copied = cluster.Standby.Copied
 			out.Replaced = cluster.Replaced
 			out.ConfirmedTime = new(pruningTime(c))
 			out.FeatureLevel = cluster.Level

@@ -17,6 +17,9 @@ func (t *backupRun) predecessor(ctx context.Context, store adminapi.ControlRecor
 	heads := lineageHeads(t.backups)
 	t.owner = store.Cluster
 	if i := slices.IndexFunc(heads, func(x *index) bool { return x.Cluster == store.Cluster }); i >= 0 {
+		if store.Copied != "" {
+			return nil, copyError(t.repository, store)
+		}
 		return heads[i], nil
 	}
 
@@ -45,6 +48,12 @@ func (t *backupRun) predecessor(ctx context.Context, store adminapi.ControlRecor
 		advice = "it has taken them over from this store. If it was a drill, find its backups with hangar restore " + location + " --list, and delete them with --forget. Or pass --new to keep the backups of both stores there"
 	}
 	return nil, fmt.Errorf("%s holds the backups of another store (cluster %s): %s", t.repository, t.owner, advice)
+}
+
+// copyError refuses to continue backups that the original of a copied store may still write, under the same
+// cluster id.
+func copyError(location fmt.Stringer, store adminapi.ControlRecords) error {
+	return fmt.Errorf("%s, so this store is in standby, and does not continue the backups in %s. If it replaces the original, stop that one, and run hangar promote", store.Copied, location)
 }
 
 // replaces reports whether the store has taken the place of the cluster that it was restored from. A
@@ -113,6 +122,9 @@ func (t *backupRun) refuseBeforeLocking(ctx context.Context) error {
 	last, err := readOne[checkpoint](ctx, t.repository, checkpointFile)
 	if isDamage(err) { // the check under the lock decides
 		return nil
+	}
+	if err == nil && last.Backup.Cluster == store.Cluster && store.Copied != "" {
+		return copyError(t.repository, store)
 	}
 	if err != nil || last.Backup.Cluster == store.Cluster {
 		return err

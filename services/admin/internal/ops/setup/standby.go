@@ -38,7 +38,7 @@ func (o *Ops) Promote(ctx context.Context) (adminv2.Promotion, ops.Receipt, erro
 	ended, rev, err := o.Store.Promote(ctx)
 	receipt, err := o.Done(ctx, rev, err)
 
-	out := adminv2.Promotion{Clusters: append([]string{}, ended.Originals...), Buckets: []string{}}
+	out := adminv2.Promotion{Clusters: append([]string{}, ended.Originals...), Buckets: []string{}, Copied: ended.Copied != ""}
 	v := o.View()
 	for _, id := range ended.Buckets {
 		if v.Bucket(id) != nil {

@@ -14,12 +14,12 @@ import (
 
 func promoteCommand(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "promote", GroupID: "care", Short: "Let a restored store replace its original", Args: cobra.NoArgs,
-		Long: `A store that was restored from another store's backup is in standby. It serves
-clients, but does not replicate, send events or heartbeats, apply lifecycle rules,
-order certificates or continue the original's backups. This command starts all of
-these, and sends the changes that were made in standby. It also promotes buckets
-that were restored singly.
+		Use: "promote", GroupID: "care", Short: "Let a restored or copied store replace its original", Args: cobra.NoArgs,
+		Long: `A store that was restored from another store's backup, or that starts from a copy of
+its data directory or on another machine, is in standby. It serves clients, but does
+not replicate, send events or heartbeats, apply lifecycle rules, order certificates
+or continue the original's backups. This command starts all of these, and sends the
+changes that were made in standby. It also promotes buckets that were restored singly.
 
 Stop the original first, and never promote the store of a restore drill.`,
 		Example: "  hangar promote",
@@ -32,6 +32,8 @@ func printPromotion(p *terminal.Page, done adminv2.Promotion) {
 	case len(done.Clusters) > 0:
 		p.Line("This store now replaces cluster ", strings.Join(done.Clusters, " and "))
 		p.Line("To continue its backups, give this server the same backup settings. Then check: hangar status")
+	case done.Copied:
+		p.Line("This store now replaces the one from which it was copied")
 	case len(done.Buckets) > 0:
 		p.Line("No longer in standby: ", strings.Join(done.Buckets, ", "))
 	default:
