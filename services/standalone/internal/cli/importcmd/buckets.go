@@ -46,6 +46,7 @@ func (m *importer) findBuckets(ctx context.Context, old *migrate.Store, hangar m
 	if m.catalog, err = migrate.ReadCatalog(ctx, m.api); err != nil {
 		return nil, err
 	}
+	m.recognizeSource(list)
 	if list.Garage {
 		m.garage = &garage.Import{
 			Hangar: m.catalog, From: *old, To: hangar, FromK2V: m.garageK2V, ToK2V: m.k2v,

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -41,6 +40,7 @@ type importer struct {
 	pause                        time.Duration
 
 	at       string // identifies the other store
+	formerID string // the sourceID of the other store, if it has had another URL
 	stateDir string // empty if there is none
 	api      *adminclient.Client
 	key      *temporaryKey
@@ -321,14 +321,12 @@ func (m *importer) copyBucket(c *command.CLI, cmd *cobra.Command, old, hangar mi
 		lookup = adminclient.GetBucketInfo.With("id", string(paired.ID))
 	}
 	o.OpenState = func(ctx context.Context) (*migrate.State, error) {
-		source := m.sourceID()
 		if origin != "" { // the target bucket exists by now
-			source, _, _ = strings.Cut(origin, " ")
 			if err := o.Notes.Set(ctx, createdNote, origin); err != nil {
 				return nil, err
 			}
 		}
-		return m.openState(ctx, lookup, source, o.Notes.Get(sourceNote) == m.sourceView(old))
+		return m.openState(ctx, lookup, o.Notes.Get(sourceNote) == m.sourceView(old))
 	}
 
 	switch {

@@ -14,8 +14,7 @@ import (
 // This file checks that the source's URL still leads to the store of the earlier imports. A MinIO that
 // has started without its volume would otherwise look as if everything had been deleted in it.
 
-// createdNote holds the bucketOrigin of the first import into a bucket. Its sourceID names the log of
-// the bucket's objects, also under a later URL of the source.
+// createdNote holds the bucketOrigin of the last import into a bucket.
 const createdNote = "created"
 
 // bucketOrigin identifies a bucket of the source by the source's URL and the bucket's creation time.
@@ -41,20 +40,28 @@ func (m *importer) checkSameBucket(notes *migrate.Notes, created time.Time) (ori
 		return "", nil
 	}
 	origin = m.bucketOrigin(created)
-	if first := notes.Get(createdNote); sameCreation(first, origin) { // the URL may have changed
-		return first, nil
-	}
 	if last := m.recordedOrigin(notes); last != "" && last != origin && !m.merge {
 		return "", errOtherBucket
 	}
 	return origin, nil
 }
 
-// sameCreation reports whether two values of bucketOrigin have the same creation time.
-func sameCreation(a, b string) bool {
-	_, first, _ := strings.Cut(a, " ")
-	_, second, _ := strings.Cut(b, " ")
-	return first == second
+// recognizeSource finds out whether earlier imports knew the source under another URL: one of its buckets
+// then has the recorded creation time. A time in whole seconds could be equal by chance.
+func (m *importer) recognizeSource(list remote.BucketList) {
+	if !list.Hangar && !list.MinIO || m.drives != nil {
+		return
+	}
+	for _, b := range m.catalog.Buckets {
+		id, recorded, _ := strings.Cut(b.Notes.Get(createdNote), " ")
+		for _, name := range b.GlobalAliases {
+			created := list.Created[name]
+			if created.Nanosecond() != 0 && created.UTC().Format(time.RFC3339Nano) == recorded {
+				m.formerID = id
+				return
+			}
+		}
+	}
 }
 
 // checkNotItself refuses a source that is the target, as the old URL is once it has been moved to Hangar.

@@ -1,6 +1,7 @@
 package importcmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -33,9 +34,9 @@ func makeStateDir() (string, error) {
 
 const withoutStateDir = "The import has no directory for temporary files, so it may need more memory, and blocks the next one for 20 minutes if it is killed. Set XDG_STATE_HOME to a writable directory"
 
-// sourceID identifies the other store by its URL.
+// sourceID identifies the other store by the URL of its first import.
 func (m *importer) sourceID() string {
-	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.TrimRight(m.at, "/"))))
+	return cmp.Or(m.formerID, fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.TrimRight(m.at, "/")))))
 }
 
 // importLog is the migrate.Log of a bucket in Hangar.
@@ -56,15 +57,15 @@ func (l importLog) Truncate(ctx context.Context, last uint64) error {
 	return adminclient.UpdateImportLog(adminv2.ImportLogChange{BucketID: l.bucket, Source: l.source, Truncate: last}).Send(ctx, l.api)
 }
 
-// openState opens the state that a bucket's objects had at the last import from a source. The parameter
+// openState opens the state that a bucket's objects had at the last import. The parameter
 // `repeated` is true if an earlier import from this source has copied the bucket.
-func (m *importer) openState(ctx context.Context, lookup bucketLookup, source string, repeated bool) (*migrate.State, error) {
+func (m *importer) openState(ctx context.Context, lookup bucketLookup, repeated bool) (*migrate.State, error) {
 	b, err := lookup.Fetch(ctx, m.api)
 	if err != nil {
 		return nil, err
 	}
 
-	log := importLog{m.api, string(b.ID), source}
+	log := importLog{m.api, string(b.ID), m.sourceID()}
 	if m.reset {
 		if err := log.Truncate(ctx, math.MaxUint64); err != nil {
 			return nil, err
