@@ -24,7 +24,7 @@ func adminOfYesterday(t *testing.T) *cluster {
 	for _, name := range machine {
 		CopyFolder(t, filepath.Join(c.Dir, name), filepath.Join(c.yesterday, name))
 	}
-	Remove(t, c.yesterday, "admin-1/place.json") // unlike this copy, a snapshot of a disk keeps the directory's identity
+	require.NoError(t, os.RemoveAll(filepath.Join(c.yesterday, "admin-1", "place.json"))) // unlike this copy, a snapshot of a disk keeps the directory's identity
 	c.devCluster = startDev(t, c.Dir)
 	id, secret := c.makeKey()
 	c.makeBucket("since")

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -116,7 +117,7 @@ func (m *machine) snapshot() string {
 	m.t.Helper()
 	to := filepath.Join(m.t.TempDir(), "snapshot")
 	drills.CopyFolder(m.t, m.Dir, to)
-	drills.Remove(m.t, to, "place.json") // unlike this copy, a snapshot of a disk keeps the directory's identity
+	require.NoError(m.t, os.RemoveAll(filepath.Join(to, "place.json"))) // unlike this copy, a snapshot of a disk keeps the directory's identity
 	return to
 }
 
