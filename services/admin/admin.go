@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -24,6 +25,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/services/admin/internal/controlrestore"
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
+	"hangar.example/hangar.git/services/admin/internal/copycheck"
 	"hangar.example/hangar.git/services/admin/internal/fleet"
 	"hangar.example/hangar.git/services/admin/internal/httpapi"
 	"hangar.example/hangar.git/services/admin/internal/joinservers"
@@ -209,6 +211,7 @@ type Service struct {
 	day      *reports.Recorder
 	expiry   *uploadexpiry.Record
 	restorer *controlrestore.Restorer
+	copied   *copycheck.Checker
 	// auditor records changes; nil without Deps.Rows.
 	auditor *auditor.Auditor
 	// notify sends events; nil without targets.
@@ -271,6 +274,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	s.ops.Recovery.Disks = deps.Disks
 	s.ops.Buckets.IgnoreACLs = deps.IgnoreACLs
 	s.restorer = &controlrestore.Restorer{Conn: deps.Conn, Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Log: deps.Log, Jobs: deps.Jobs}
+	s.copied = &copycheck.Checker{Store: store, Mirror: deps.Mirror, Log: deps.Log, Dir: deps.Dir, Root: os.DirFS("/")}
 	s.expiry = &uploadexpiry.Record{Buckets: s.ops.Buckets, Dir: deps.Dir}
 	s.ops.Buckets.UploadExpiry = s.expiry.Load(time.Duration(cfg.UploadExpiry))
 	deps.Warn("uploads", s.ops.Buckets.AbandonedUploads)
@@ -291,7 +295,11 @@ func (s *Service) Bootstrap(ctx context.Context, in BootstrapInput) (Bootstrappe
 	if err := s.migration().AtStart(ctx); err != nil {
 		return Bootstrapped{}, err
 	}
-	return s.ops.Setup.Bootstrap(ctx, in)
+	made, err := s.ops.Setup.Bootstrap(ctx, in)
+	if err != nil {
+		return made, err
+	}
+	return made, s.copied.Check(ctx)
 }
 
 // Propose stages roles of nodes that have none, for the operator to apply.
@@ -345,6 +353,7 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Defer("statistics of the last day", func(context.Context) error { stopDay(); return nil })
 		g.Go("last day", s.day.Run)
 		g.Go("control state", s.restorer.Run)
+		g.Go("copied directories", s.copied.Run)
 		g.Go("replication", s.watchReplication)
 		g.Go("sizes of buckets", s.watchBucketUsage)
 		s.watchProblems(g)

@@ -286,7 +286,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 		Options: g.apiOptions(seen), Store: store, Buckets: g.deps.Buckets, Owner: cluster.ID, RootDomain: g.cfg.RootDomain,
 		SignatureV2: g.cfg.SignatureV2, DisksEncrypted: g.cfg.Encrypted, ACLs: g.cfg.ACLs,
 		IgnoreACLs: g.cfg.IgnoreACLs, Lenient: g.cfg.Lenient, MinIO: g.cfg.MinIORequests, DenyScope: policy.DenyScope(g.cfg.MinIODenyScope), Space: port.Space,
-		CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Replication: g.replicationStatus, Progress: copies.Progress, Erased: copies.Erased, Unsealed: g.unsealed,
+		CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Replication: g.replicationStatus, Progress: copies.Progress, Erasures: copies, Unsealed: g.unsealed,
 	}
 	api := s3.New(options)
 	g.deps.Telemetry.Health.Register("s3", g.check)

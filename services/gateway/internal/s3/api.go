@@ -73,9 +73,8 @@ type Options struct {
 	Replication ReplicationStatus
 	// Progress says how far a version is on its way to other stores; nil: no client is told.
 	Progress func(context.Context, metaapi.Scope, *catalog.Bucket, *objects.Info) replication.Progress
-	// Erased reports whether a client has deleted a version that a replication target may still have. It
-	// is asked only about buckets that have targets.
-	Erased func(ctx context.Context, scope metaapi.Scope, b *catalog.Bucket, key, name string) (bool, error)
+	// Erasures is used only for buckets that have replication targets.
+	Erasures Erasures
 }
 
 // API implements httpd.Handler.

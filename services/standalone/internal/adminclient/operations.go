@@ -121,6 +121,8 @@ var (
 	GetBackupSchedule           = get[adminv2.BackupSchedule]("GetBackupSchedule")
 	UpdateBackupSchedule        = postBody[adminv2.BackupSchedule, adminv2.BackupSchedule]("UpdateBackupSchedule")
 	GetApplyState               = postBody[adminv2.ApplyStateRequest, adminv2.ApplyState]("GetApplyState")
+	ReadImportLog               = postBody[adminv2.ImportLogQuery, adminv2.ImportLogPage]("ReadImportLog")
+	UpdateImportLog             = postBody[adminv2.ImportLogChange, adminv2.Done]("UpdateImportLog")
 	MarkApplied                 = postBody[adminv2.AppliedChange, adminv2.Done]("MarkApplied")
 	SetKeySecret                = postBody[adminv2.KeySecret, adminv2.Done]("SetKeySecret")
 	CheckAccess                 = postBody[adminv2.AccessCheck, adminv2.AccessDecision]("CheckAccess")
