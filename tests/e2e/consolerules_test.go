@@ -124,7 +124,7 @@ func checkAge(t *testing.T, b *consoletest.Browser, proxy *refusingProxy, route 
 }
 
 // checkForms presses every button of the page, and confirms each dialog that follows. A refused
-// change must be reported in the topmost dialog.
+// change must be reported in the topmost dialog, or in the list of transfers.
 func checkForms(t *testing.T, b *consoletest.Browser, proxy *refusingProxy, route, name string) {
 	for label := range strings.Lines(b.Eval(actionsOf + `return [...new Set(actions().map(text))].join('\n');`)) {
 		label = strings.TrimSpace(label)
@@ -134,7 +134,9 @@ func checkForms(t *testing.T, b *consoletest.Browser, proxy *refusingProxy, rout
 			continue
 		}
 
-		reported := b.Eval(`const refusal = () => /This was not saved/.test(top().innerText);
+		reported := b.Eval(`const count = (e) => e.innerText.split('This was not saved').length - 1;
+			const earlier = count(document.body) - count(top()); // in the list of transfers
+			const refusal = () => count(top()) > (top() === document.body ? earlier : 0);
 			for (let confirmed; top() !== confirmed && top() !== document.body && !refusal(); await settled()) {
 				confirmed = top();
 				for (const e of confirmed.querySelectorAll('input:invalid')) e.value = e.type === 'datetime-local' ? '2020-01-01T00:00' : args[0];

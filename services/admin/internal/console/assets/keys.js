@@ -25,8 +25,9 @@ const disabledTag = (k) => k.disabled && [' ', el('span', { class: 'tag bad' }, 
 const usable = (k) => k.access || [];
 const access = (b) => (b.principals[0].grants || []).map((g) => g.summary).join('; ') || 'none';
 
-// folderOf returns a folder of a bucket that the key may use, or '' if it may use the whole bucket.
-const folderOf = (b) => (b?.principals[0].grants || []).flatMap((g) => g.prefixes || []).sort()[0] || '';
+// folderOf returns a folder of a bucket whose files the key may use, or '' for the whole bucket. Listing
+// does not count, because a condition limits it to the folder.
+const folderOf = (b) => (b?.principals[0].grants || []).filter((g) => g.permissions.includes('read') || g.permissions.includes('write')).flatMap((g) => g.prefixes || []).sort()[0] || '';
 
 function list(place) {
   const infos = details('ListKeysInfo', (i) => i.accessKeyId);

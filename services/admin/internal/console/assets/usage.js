@@ -39,5 +39,5 @@ function section(title, head, rows, name) {
   const stores = rows.some((r) => r.storedBytes !== undefined);
   return el('section', { class: 'card' }, el('h2', {}, title),
     table([[head, 'name'], ['Requests', 'number'], ['Share', 'optional'], ['Failed', 'number optional'], ['In', 'number'], ['Out', 'number'], ...(stores ? [['Stored', 'number']] : [])],
-      rows.map((r) => [name(r), count(r.requests), bar('', r.requests / top), count(r.failed), bytes(r.bytesIn), bytes(r.bytesOut), ...(stores ? [bytes(r.storedBytes)] : [])]), 'No usage in this period.'));
+      rows.map((r) => [name(r), count(r.requests), bar('', r.requests / top), count(r.failed), bytes(r.bytesIn), bytes(r.bytesOut), ...(stores ? [bytes(r.storedBytes)] : [])]), 'No usage in this period.', 'stacked'));
 }
