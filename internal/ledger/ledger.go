@@ -57,7 +57,7 @@ type Group struct {
 	Outcome
 	Count int64 `json:"count"`
 	Bytes int64 `json:"bytes,omitempty"`
-	// Items holds the first MaxNamed items that have a name. It is empty for the status Done.
+	// Items holds the first MaxNamed items that have a name. Record names none with the status Done.
 	Items []Item `json:"items,omitempty"`
 }
 
@@ -82,6 +82,11 @@ func (l *Ledger) Record(o Outcome, item Item) {
 		g.Items = []Item{item}
 	}
 	l.Add(g)
+}
+
+// RecordNamed is like Record, but also names an item that is done.
+func (l *Ledger) RecordNamed(o Outcome, item Item) {
+	l.Add(Group{Outcome: o, Count: 1, Bytes: item.Bytes, Items: []Item{item}})
 }
 
 // Add adds groups of items, such as the Report of a part of the job.

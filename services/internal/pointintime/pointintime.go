@@ -42,6 +42,8 @@ type Page struct {
 	NoMatch bool `json:"noMatch,omitempty"`
 	// RecentWrites counts the objects that clients have changed within ActiveWindow.
 	RecentWrites int64 `json:"recentWrites,omitempty"`
+	// LaterInSecond counts, in a dry run for a whole second, the objects that changed later in that second.
+	LaterInSecond int64 `json:"laterInSecond,omitempty"`
 }
 
 // ActiveWindow is how long after its last write a client counts as still writing.

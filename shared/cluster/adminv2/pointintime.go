@@ -63,6 +63,7 @@ type PointInTimePage struct {
 	AddedVersions int64    `json:"addedVersions,omitempty" jsonschema:"the versions and delete markers that a rewind adds to the quota usage"`
 	AddedBytes    int64    `json:"addedBytes,omitempty" jsonschema:"the size of those versions"`
 	RecentWrites  int64    `json:"recentWrites,omitempty" jsonschema:"the objects that clients have changed in the last minute"`
+	LaterInSecond int64    `json:"laterInSecond,omitempty" jsonschema:"in a dry run for a whole second: the objects that changed later in that second; a time that ends in .999 includes those changes"`
 	ActiveKeys    []string `json:"activeKeys,omitempty" jsonschema:"on the last page of a dry run: the keys that may write to the bucket and were used in the last minute"`
 	SourceDenials bool     `json:"sourceDenials,omitempty" jsonschema:"when a clone is finished: reads that the source denies are denied in the clone too"`
 

@@ -48,7 +48,7 @@ func (s Store) asOf(ctx context.Context, at Location, t time.Time, byArrival boo
 			// A time that the user has copied from a listing selects that version, although the
 			// version was committed a moment later.
 			written := h.OriginMicros(now)
-			listed := h.Modified.Equal(t) && written < micros+uint64(time.Second.Microseconds())
+			listed := listedAt(h.Modified, t) && written < micros+uint64(time.Second.Microseconds())
 			existed := listed || written <= micros
 			state.Null = state.Null || !existed && !h.Named && !h.ByArrival // a replica overwrites nothing
 			return existed
@@ -57,6 +57,17 @@ func (s Store) asOf(ctx context.Context, at Location, t time.Time, byArrival boo
 		state.Gap = c.hasGap(micros, state.Then)
 		return state, err
 	})
+}
+
+// EndOfSecond returns the last millisecond of a time's second. S3 listings show whole seconds, so
+// the state at that time includes every version that they show with that second.
+func EndOfSecond(t time.Time) time.Time {
+	return t.Truncate(time.Second).Add(time.Second - time.Millisecond)
+}
+
+// listedAt reports whether t is the modification time of a version, or the end of that second.
+func listedAt(modified, t time.Time) bool {
+	return t.Equal(modified) || t.Equal(EndOfSecond(modified))
 }
 
 // BeforeRewind returns the version that a rewind has added to an object, or nil, and the object's

@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -12,6 +14,7 @@ import (
 	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/versions"
 )
 
 const (
@@ -46,6 +49,7 @@ func (s *rewinder) PointInTime(ctx context.Context, r pointintime.Request, histo
 	out.Next = last
 
 	var outcomes ledger.Ledger
+	var laterInSecond atomic.Int64
 	var workers errgroup.Group
 	workers.SetLimit(pointInTimeWorkers)
 	began := time.Now()
@@ -55,7 +59,10 @@ func (s *rewinder) PointInTime(ctx context.Context, r pointintime.Request, histo
 			break
 		}
 		workers.Go(func() error {
-			p.process(ctx, Location{Bucket: r.Bucket, Key: key}, &outcomes)
+			at := Location{Bucket: r.Bucket, Key: key}
+			if p.process(ctx, at, &outcomes) != pointintime.Unchanged && p.changedLaterInSecond(ctx, at) {
+				laterInSecond.Add(1)
+			}
 			return nil
 		})
 	}
@@ -70,7 +77,11 @@ func (s *rewinder) PointInTime(ctx context.Context, r pointintime.Request, histo
 		p.reportMergedPrefixes(&outcomes)
 	}
 
+	out.LaterInSecond = laterInSecond.Load()
 	out.Outcomes = outcomes.Report()
+	for _, g := range out.Outcomes {
+		slices.SortFunc(g.Items, func(a, b ledger.Item) int { return strings.Compare(a.Name, b.Name) })
+	}
 	out.NoMatch = r.Prefix != "" && r.After == "" && out.Next == "" && len(page.Entries)+len(out.Outcomes) == 0
 	return out, err
 }
@@ -116,8 +127,8 @@ func (p pointInTime) pageKeys(listed metaapi.Page) (keys []string, last string) 
 // upTo reports whether a key is within a range that ends with last. An empty last means no end.
 func upTo(key, last string) bool { return last == "" || key <= last }
 
-// process rewinds or clones one object, and records the outcome.
-func (p pointInTime) process(ctx context.Context, at Location, outcomes *ledger.Ledger) {
+// process rewinds or clones one object, and records the outcome. A preview names the changed objects.
+func (p pointInTime) process(ctx context.Context, at Location, outcomes *ledger.Ledger) ledger.Outcome {
 	var outcome ledger.Outcome
 	var size int64
 	var err error
@@ -130,9 +141,23 @@ func (p pointInTime) process(ctx context.Context, at Location, outcomes *ledger.
 	switch {
 	case err != nil:
 		outcomes.Record(pointintime.Failed, ledger.Item{Name: at.Key, Detail: err.Error()})
-	case outcome != ledger.Outcome{}:
+	case outcome == ledger.Outcome{}:
+	case p.DryRun && outcome != pointintime.Unchanged:
+		outcomes.RecordNamed(outcome, ledger.Item{Name: at.Key, Bytes: size})
+	default:
 		outcomes.Record(outcome, ledger.Item{Name: at.Key, Bytes: size})
 	}
+	return outcome
+}
+
+// changedLaterInSecond reports whether a preview for a whole second leaves out a version that S3
+// listings show with that second. process reports an object that cannot be read.
+func (p pointInTime) changedLaterInSecond(ctx context.Context, at Location) bool {
+	if !p.DryRun || p.Undoes != 0 || p.At.Nanosecond() != 0 {
+		return false
+	}
+	state, err := p.asOf(ctx, at, versions.EndOfSecond(p.At))
+	return err == nil && state.Then != nil && state.Then.Modified.After(p.At)
 }
 
 // writtenRecently reports whether a client has just changed the object with the given row head.

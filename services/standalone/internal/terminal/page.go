@@ -141,6 +141,7 @@ func (p *Page) Done(r ledger.Report) {
 	for _, g := range r {
 		if g.Status == ledger.Done {
 			p.Line(Count(g.Count), " ", g.Reason)
+			p.items(g.Items[:min(len(g.Items), maxDoneNamed)], g.Count)
 		}
 	}
 }
@@ -156,11 +157,19 @@ func (p *Page) Ledger(r ledger.Report) {
 		case ledger.Failed:
 			p.Line(Bad(Count(g.Count) + " " + g.Reason))
 		}
-		for _, item := range g.Items {
-			p.Line("  ", item.String())
-		}
-		if more := g.Count - int64(len(g.Items)); more > 0 && len(g.Items) > 0 {
-			p.Line("  and ", Count(more), " more")
-		}
+		p.items(g.Items, g.Count)
+	}
+}
+
+// maxDoneNamed limits the examples of items that need no action.
+const maxDoneNamed = 10
+
+// items prints some of a group's items.
+func (p *Page) items(some []ledger.Item, total int64) {
+	for _, item := range some {
+		p.Line("  ", item.String())
+	}
+	if more := total - int64(len(some)); more > 0 && len(some) > 0 {
+		p.Line("  and ", Count(more), " more")
 	}
 }

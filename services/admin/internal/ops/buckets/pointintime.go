@@ -111,6 +111,7 @@ func (o *Ops) runPage(ctx context.Context, b *catalog.Bucket, r pointintime.Requ
 		out.Undoes = r.Undoes.String()
 		out.NoMatch = page.NoMatch
 		out.RecentWrites = page.RecentWrites
+		out.LaterInSecond = page.LaterInSecond
 		out.AddedVersions, out.AddedBytes = pointintime.Added(page.Outcomes)
 	}
 	if start := b.HistoryStart(r.Prefix, o.DataTime()); !r.At.IsZero() && r.At.Before(start) {

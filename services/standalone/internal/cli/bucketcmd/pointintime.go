@@ -107,6 +107,7 @@ func allPages(cmd *cobra.Command, request func(after string) (adminv2.PointInTim
 		page.AddedVersions += previous.AddedVersions
 		page.AddedBytes += previous.AddedBytes
 		page.RecentWrites += previous.RecentWrites
+		page.LaterInSecond += previous.LaterInSecond
 		total.Add(page.Outcomes...)
 		page.Outcomes = total.Report()
 		if err != nil || page.Next == "" {

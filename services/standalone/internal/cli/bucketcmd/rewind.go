@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/rows/versions"
 )
 
 // rewinding is one run of hangar bucket rewind.
@@ -153,7 +154,7 @@ func (r *rewinding) finish(result adminv2.PointInTimePage, show func(*terminal.P
 }
 
 func (r *rewinding) printPreview(p *terminal.Page, preview adminv2.PointInTimePage) {
-	action := "rewinding " + r.name + " to " + localTime(r.in.To)
+	action := "rewinding " + r.name + " to " + r.in.To.Local().Format("2006-01-02 15:04:05.999 MST")
 	switch {
 	case r.in.Undo != "":
 		action = "taking back the rewind " + r.in.Undo + " of " + r.name
@@ -161,6 +162,11 @@ func (r *rewinding) printPreview(p *terminal.Page, preview adminv2.PointInTimePa
 		action = "resuming the rewind " + r.in.Resume + " of " + r.name
 	}
 	printOutcomes(p, "Preview of "+action+":", preview)
+
+	if preview.LaterInSecond > 0 && !r.in.To.IsZero() {
+		p.Line(terminal.Warn(terminal.Plural(preview.LaterInSecond, "object")+" changed later in that second"), ", and S3 listings show those changes with the same time. ",
+			"To keep them, use: --to ", exactTime(versions.EndOfSecond(r.in.To)))
+	}
 
 	b := &r.bucket
 	printQuotaEffect(p, "size", b.Bytes+b.NoncurrentBytes+b.UnfinishedMultipartUploadBytes, preview.AddedBytes, b.Quotas.MaxSize, terminal.Bytes)
