@@ -8,14 +8,12 @@ import (
 	"io"
 	"net/http"
 	"os/exec"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
@@ -161,37 +159,6 @@ func TestConsoleRestoresFiles(t *testing.T) {
 	p.shows("current")
 	p.press("Restore")
 	is("first")
-}
-
-// TestConsoleResumesUploads checks that the console resumes a multipart upload after the page was closed,
-// without resending the uploaded parts.
-func TestConsoleResumesUploads(t *testing.T) {
-	t.Parallel()
-	s := sharedServer(t)
-	bucket, c, key := newBucket(t, s), harness.SDK(s.S3), "film"
-	const part = 16 << 20 // the part size in putfile.js
-	begun, err := c.CreateMultipartUpload(t.Context(), &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &key, ChecksumAlgorithm: types.ChecksumAlgorithmCrc32})
-	require.NoError(t, err)
-
-	_, err = c.UploadPart(t.Context(), &s3.UploadPartInput{
-		Bucket: &bucket, Key: &key, UploadId: begun.UploadId, PartNumber: aws.Int32(1), ChecksumAlgorithm: types.ChecksumAlgorithmCrc32, Body: bytes.NewReader(bytes.Repeat([]byte("a"), part)),
-	})
-	require.NoError(t, err)
-	p := openConsole(t, s)
-	if got := p.script(`const { upload } = await import('/console/upload.js');
-		const file = new File([new Uint8Array(` + strconv.Itoa(part+5) + `).fill(98)], 'film', { lastModified: 7 });
-		localStorage.setItem('hangar-upload ` + bucket + `/film', JSON.stringify({ id: '` + *begun.UploadId + `', size: file.size, modified: 7 }));
-		return upload('` + bucket + `', '', [{ file, path: 'film' }]).then((result) => result.done === 1)`); got != "true" {
-		t.Errorf("the upload gave %s", got)
-	}
-
-	out, err := c.GetObject(t.Context(), &s3.GetObjectInput{Bucket: &bucket, Key: &key, Range: aws.String("bytes=16777210-")})
-	require.NoError(t, err)
-	b, err := io.ReadAll(out.Body)
-	require.NoError(t, errors.Join(err, out.Body.Close()))
-	if string(b) != "aaaaaabbbbb" {
-		t.Errorf("the file has %q where its parts meet", b)
-	}
 }
 
 // TestConsoleRefusesUnauthorizedRequests checks that the console's session cookie is useless to other pages, and

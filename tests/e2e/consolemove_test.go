@@ -50,19 +50,35 @@ func openFileBrowser(t *testing.T, files map[string]string) fileBrowser {
 	return b
 }
 
+func (b fileBrowser) s3() *s3.Client { return harness.SDK(b.server.S3) }
+
+// files returns the content of the files with a prefix, by key.
+func (b fileBrowser) files(prefix string) (map[string]string, error) {
+	c := b.s3()
+	all := map[string]string{}
+	for _, o := range require.Value(c.ListObjectsV2(b.t.Context(), &s3.ListObjectsV2Input{Bucket: &b.bucket, Prefix: &prefix}))(b.t).Contents {
+		out, err := c.GetObject(b.t.Context(), &s3.GetObjectInput{Bucket: &b.bucket, Key: o.Key})
+		if err != nil {
+			return nil, err
+		}
+		all[*o.Key] = string(require.Value(io.ReadAll(out.Body))(b.t))
+		out.Body.Close()
+	}
+	return all, nil
+}
+
 // expectFiles waits until the bucket has exactly the given files, and no job is running.
 func (b fileBrowser) expectFiles(want map[string]string) {
 	b.t.Helper()
-	c := harness.SDK(b.server.S3)
+	b.expectFilesIn("", want)
+}
+
+func (b fileBrowser) expectFilesIn(prefix string, want map[string]string) {
+	b.t.Helper()
 	require.Eventually(b.t, fmt.Sprintf("the files %q", want), func() error {
-		got := map[string]string{}
-		for _, o := range require.Value(c.ListObjectsV2(b.t.Context(), &s3.ListObjectsV2Input{Bucket: &b.bucket}))(b.t).Contents {
-			out, err := c.GetObject(b.t.Context(), &s3.GetObjectInput{Bucket: &b.bucket, Key: o.Key})
-			if err != nil {
-				return err
-			}
-			got[*o.Key] = string(require.Value(io.ReadAll(out.Body))(b.t))
-			out.Body.Close()
+		got, err := b.files(prefix)
+		if err != nil {
+			return err
 		}
 		return require.That(maps.Equal(got, want), "got %q", got)
 	})
@@ -145,8 +161,10 @@ func TestConsoleMovesFiles(t *testing.T) {
 	b.expectFiles(files)
 
 	hangarOn(t, b.server, 0, "bucket", "set", b.bucket, "--versioning", "on")
-	files["x"] = "no question"
+	files["x"] = "a new version"
 	b.Eval(upload, b.bucket, files["x"], 1)
+	b.Shows("stays as an old version")
+	b.Press("Replace")
 	b.expectFiles(files)
 
 	b.checkMultipartCopy()
@@ -164,7 +182,7 @@ func (b fileBrowser) checkMultipartCopy() {
 	}))(t)
 
 	b.Eval(`const [bucket, etag, size] = args;
-		await (await import('/console/copy.js')).copyInParts({ bucket, key: 'film', etag, size }, { bucket, key: 'copy' }, { 'If-None-Match': '*' }, () => {}, 5 << 20);`,
+		await (await import('/console/copy.js')).copyInParts({ bucket, key: 'film', etag, size }, { bucket, key: 'copy' }, null, {}, 5 << 20);`,
 		b.bucket, source.ETag, len(text))
 
 	out := require.Value(c.GetObject(t.Context(), &s3.GetObjectInput{Bucket: &b.bucket, Key: new("copy")}))(t)

@@ -78,8 +78,8 @@ func TestConsoleUndo(t *testing.T) {
 	b.DialogClosed()
 	b.Shows("at least 30 days, protected")
 	b.CheckLayout("history")
-	empty := time.Now().Truncate(time.Second).Add(time.Second) // the form takes whole seconds
-	time.Sleep(time.Until(empty.Add(time.Millisecond)))
+	empty := time.Now()
+	require.Until(t, "the next second, since the form takes whole seconds", func() bool { return time.Now().Unix() > empty.Unix() })
 	for i := range 510 {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: new(fmt.Sprint(i)), Body: strings.NewReader("x")})
 		require.NoError(t, err)
@@ -109,6 +109,8 @@ func TestConsoleUndo(t *testing.T) {
 	b.Press(harness.Bucket)
 	b.Press("Deleted files")
 	b.Press("Restore all")
+	b.Shows("Restore 510 deleted files?")
+	b.Press("Restore")
 	b.Shows("510 of 510 restored")
 	wantFiles(510)
 

@@ -28,7 +28,7 @@ const pdf = "application/pdf"
 var previewType = regexp.MustCompile(`^((image|audio|video)/[a-z0-9.-]+|image/svg\+xml|` + pdf + `)$`)
 
 // passedHeaders are the headers of a gateway's response that reach the browser, besides X-Amz-*.
-var passedHeaders = []string{"Accept-Ranges", "Content-Encoding", "Content-Range", "Etag", "Last-Modified"}
+var passedHeaders = []string{"Accept-Ranges", "Content-Range", "Etag", "Last-Modified"}
 
 // ResponseHeader returns the header with which a gateway's response is served from the console's
 // origin. The console's origin holds the session, so an object must never load there as a document
@@ -43,6 +43,12 @@ func ResponseHeader(gateway http.Header, key, preview string) http.Header {
 		if slices.Contains(StoredHeaders, name) {
 			h[StoredPrefix+name] = values
 		}
+	}
+
+	// A browser decodes a response with a Content-Encoding, so only a preview gets that header. A
+	// download has the stored bytes.
+	if encoding := gateway.Get("Content-Encoding"); encoding != "" && preview != "" {
+		h.Set("Content-Encoding", encoding)
 	}
 
 	h.Set(ObjectTypeHeader, gateway.Get("Content-Type"))

@@ -38,3 +38,12 @@ func TestObjectsNeverBecomeActiveContent(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyPreviewsAreDecoded(t *testing.T) {
+	for preview, want := range map[string]string{"": "", "text/plain": "gzip", "image/svg+xml": "gzip"} {
+		h := ResponseHeader(http.Header{"Content-Encoding": {"gzip"}}, "app.js", preview)
+		if got := h.Get("Content-Encoding"); got != want {
+			t.Errorf("preview %q: Content-Encoding is %q, want %q", preview, got, want)
+		}
+	}
+}

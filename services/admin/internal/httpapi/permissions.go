@@ -15,10 +15,10 @@ import (
 
 // bucketPermissions tells the file browser which actions to offer. Gateways still decide each request.
 type bucketPermissions struct {
-	// ID and Versioned are set only if the session has some access to the bucket.
-	ID        string                   `json:"id,omitempty"`
-	Versioned bool                     `json:"versioned"`
-	Prefixes  []analyzer.PrefixActions `json:"prefixes,omitempty"`
+	// ID and Versioning are set only if the session has some access to the bucket.
+	ID         string                   `json:"id,omitempty"`
+	Versioning setting.Versioning       `json:"versioning"`
+	Prefixes   []analyzer.PrefixActions `json:"prefixes,omitempty"`
 	// WritesSomewhere is set if the session may write to some bucket, so that it can copy files.
 	WritesSomewhere bool `json:"writesSomewhere"`
 }
@@ -51,7 +51,7 @@ func (s *Server) permissions(c *fiber.Ctx) error {
 	var out bucketPermissions
 	if b := v.Resolve(caller.Key, c.Query("bucket")); b != nil {
 		if prefixes := analyzer.PossibleActions(caller, b); len(prefixes) > 0 {
-			out = bucketPermissions{b.ID.String(), b.Versioning == setting.Enabled, prefixes, analyzer.MayWrite(caller, b) || writesOwnBucket(v, caller)}
+			out = bucketPermissions{b.ID.String(), b.Versioning, prefixes, analyzer.MayWrite(caller, b) || writesOwnBucket(v, caller)}
 		}
 	}
 	c.Set(fiber.HeaderCacheControl, "no-store")

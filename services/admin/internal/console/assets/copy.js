@@ -1,86 +1,90 @@
 // @ts-check
-// Copying and deleting one file on the server. Both fail if the file has changed since it was listed.
-import { Failure, s3, s3Result, xml, textOf } from './lib.js';
-import { sum } from './crc.js';
+// Copying one file on the server. A copy fails if its source or its target has changed.
+import { s3, xml, textOf } from "./lib.js";
+import { messageOf } from "./transfer.js";
+import { abortUpload, createUpload, write, writePart } from "./write.js";
+
+/** @import { State, Target } from "./filestate.js" */
+/** @typedef {Target & { etag: string, size: number, versionId?: string }} Source */
+/** @typedef {{ signal?: AbortSignal, report?: (copied: number) => void }} Progress */
 
 // maxCopyBytes is S3's limit for CopyObject.
 const maxCopyBytes = 5 * 1024 ** 3;
 const partBytes = 1024 ** 3;
 
-/** @typedef {{ bucket: string, key: string }} Target */
-/** @typedef {Target & import('./listing.js').Entry} Source */
-
 /** @param {Source} source */
-const sourceQuery = ({ bucket, key, etag }) => ({
-  'x-amz-copy-source': '/' + [bucket, ...key.split('/')].map(encodeURIComponent).join('/'),
-  'x-amz-copy-source-if-match': etag,
-});
+function sourceQuery({ bucket, key, etag, versionId }) {
+  const path = "/" + [bucket, ...key.split("/")].map(encodeURIComponent).join("/");
+  return {
+    "x-amz-copy-source": versionId ? `${path}?versionId=${versionId}` : path,
+    "x-amz-copy-source-if-match": etag,
+  };
+}
 
 /**
- * copyFile returns once the copy exists. conditions are the headers of the request that creates it.
+ * copyFile returns the ETag of the copy.
  * @param {Source} source
  * @param {Target} target
- * @param {Record<string, string>} conditions
- * @param {(copied: number) => void} report
+ * @param {State | null} seen the state of the target
+ * @param {Progress} progress
  */
-export async function copyFile(source, target, conditions, report) {
-  if (source.size > maxCopyBytes) await copyInParts(source, target, conditions, report, partBytes);
-  else await s3Result({ method: 'PUT', ...target, query: sourceQuery(source) }, { headers: conditions });
-}
-
-// startUpload starts a multipart upload with the metadata and tags of the source, and returns its id.
-async function startUpload({ bucket, key }, target) {
-  const head = await s3({ method: 'HEAD', bucket, key });
-  const withPrefix = (prefix) => Object.fromEntries([...head.headers].filter(([name]) => name.startsWith(prefix)));
-  const headers = { ...withPrefix('x-hangar-stored-'), 'Content-Type': head.headers.get('x-hangar-content-type') };
-
-  const tags = [...(await xml(await s3({ method: 'GET', bucket, key, query: { tagging: '' } }))).querySelectorAll('Tag')];
-  const tagging = tags.map((tag) => ['Key', 'Value'].map((name) => encodeURIComponent(textOf(tag, name))).join('=')).join('&');
-
-  const query = { uploads: '', ...withPrefix('x-amz-meta-'), ...tagging && { 'x-amz-tagging': tagging } };
-  return textOf(await s3Result({ method: 'POST', ...target, query }, { headers }), 'UploadId');
+export function copyFile(source, target, seen, progress = {}) {
+  if (source.size > maxCopyBytes) return copyInParts(source, target, seen, progress, partBytes);
+  const request = { method: "PUT", query: sourceQuery(source), signal: progress.signal };
+  return write(target, seen, request, async () => source.etag);
 }
 
 /**
- * copyInParts calls report with the bytes copied before each part. If report throws, the copy is abandoned.
+ * startUpload starts a multipart upload with the metadata and tags of the source, and returns its id.
  * @param {Source} source
  * @param {Target} target
- * @param {Record<string, string>} conditions
- * @param {(copied: number) => void} report
+ */
+async function startUpload({ bucket, key, versionId }, target) {
+  const version = versionId ? { versionId } : {};
+  const head = await s3({ method: "HEAD", bucket, key, query: version });
+  /** @param {string} prefix */
+  const withPrefix = (prefix) => Object.fromEntries([...head.headers].filter(([name]) => name.startsWith(prefix)));
+  const headers = {
+    ...withPrefix("x-hangar-stored-"),
+    "Content-Type": head.headers.get("x-hangar-content-type") ?? "",
+  };
+
+  const tags = await xml(await s3({ method: "GET", bucket, key, query: { tagging: "", ...version } }));
+  const tagging = [...tags.querySelectorAll("Tag")]
+    .map((tag) => ["Key", "Value"].map((name) => encodeURIComponent(textOf(tag, name))).join("="))
+    .join("&");
+  const query = { ...withPrefix("x-amz-meta-"), ...(tagging && { "x-amz-tagging": tagging }) };
+  return createUpload(target, { query, headers });
+}
+
+/**
+ * copyInParts is copyFile as a multipart upload with parts of the given size.
+ * @param {Source} source
+ * @param {Target} target
+ * @param {State | null} seen
+ * @param {Progress} progress
  * @param {number} size
  */
-export async function copyInParts(source, target, conditions, report, size) {
+export async function copyInParts(source, target, seen, { signal, report }, size) {
   const uploadId = await startUpload(source, target);
   try {
+    /** @type {string[]} */
     const parts = [];
     for (let first = 0; first < source.size; first += size) {
-      report(first);
-      const partNumber = String(parts.length + 1);
+      report?.(first);
+      const number = parts.length + 1;
       const range = `bytes=${first}-${Math.min(first + size, source.size) - 1}`;
-      const part = await s3Result({ method: 'PUT', ...target, query: { uploadId, partNumber, ...sourceQuery(source), 'x-amz-copy-source-range': range } });
-      parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${textOf(part, 'ETag')}</ETag></Part>`);
+      const query = { ...sourceQuery(source), "x-amz-copy-source-range": range };
+      const etag = await writePart(target, uploadId, number, { query, signal });
+      parts.push(`<Part><PartNumber>${number}</PartNumber><ETag>${etag}</ETag></Part>`);
     }
 
-    const body = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`;
-    await s3Result({ method: 'POST', ...target, query: { uploadId } }, { body, headers: conditions });
-  } catch (e) {
-    await s3({ method: 'DELETE', ...target, query: { uploadId } }).catch(() => { throw new Error(e.message + ' An incomplete multipart upload remains.'); });
-    throw e;
+    const body = `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`;
+    return await write(target, seen, { method: "POST", query: { uploadId }, body, signal });
+  } catch (error) {
+    await abortUpload(target, uploadId).catch(() => {
+      throw new Error(messageOf(error) + " An incomplete multipart upload remains.");
+    });
+    throw error;
   }
-}
-
-/** @param {string} text */
-const escapeXML = (text) => text.replace(/[&<>\p{Cc}]/gu, (c) => `&#${c.codePointAt(0)};`);
-
-/**
- * deleteIfUnchanged also compares the modification time, because a file that was written again with
- * the same content keeps its ETag. Only DeleteObjects has that condition.
- * @param {Source} source
- */
-export async function deleteIfUnchanged({ bucket, key, etag, modified }) {
-  const body = new Blob([`<Delete><Object><Key>${escapeXML(key)}</Key><ETag>${escapeXML(etag)}</ETag><LastModifiedTime>${modified}</LastModifiedTime></Object><Quiet>true</Quiet></Delete>`]);
-  const result = await s3Result({ method: 'POST', bucket, query: { delete: '' } }, { body, headers: { 'x-amz-checksum-crc32': await sum(body) } });
-
-  const error = result.querySelector('Error');
-  if (error) throw new Failure(textOf(error, 'Message'), 400, textOf(error, 'Code'));
 }

@@ -1,33 +1,51 @@
 // @ts-check
-// Deleting the selected files and folders.
-import { s3, bytes, count, plural, confirm } from "./lib.js";
-import { allFiles, describe } from "./selection.js";
+// Deleting files and folders. Only the files that the question has counted are deleted, and only if
+// they have not changed since.
+import { bytes, plural, confirm, named, note } from "./lib.js";
+import { consequenceOf } from "./overwrite.js";
+import { permissionsOf } from "./permissions.js";
+import { allFiles, describe, firstNames, leftBehind, nameOf } from "./selection.js";
 import { startTransfer } from "./transferlist.js";
+import { remove } from "./write.js";
+
+/** @import { Entry } from "./listing.js" */
+/** @import { Folder } from "./selection.js" */
 
 const maxFiles = 20000;
-const maxNames = 10;
 
 /**
- * @param {import("./selection.js").Folder} folder
- * @param {import("./listing.js").Entry[]} selection
+ * deleteFile reports whether the user has agreed.
+ * @param {Folder} folder
+ * @param {Entry} file
+ */
+export async function deleteFile({ bucket, reload }, file) {
+  const { versioning } = await permissionsOf(bucket);
+  if (!(await confirm("Delete the file?", [named(file.key), consequenceOf(versioning)], "Delete", true))) return false;
+  await remove({ bucket, key: file.key }, file).finally(reload);
+  note([named(nameOf(file.key)), " deleted."]);
+  return true;
+}
+
+/**
+ * @param {Folder} folder
+ * @param {Entry[]} selection
  */
 export async function deleteFiles({ bucket, reload }, selection) {
   const files = await allFiles(bucket, selection, { limit: maxFiles });
   const size = files.reduce((sum, file) => sum + file.size, 0);
-  const lines = files.slice(0, maxNames).map((file) => file.key);
-  if (files.length > maxNames) lines.push(`and ${count(files.length - maxNames)} more, ${bytes(size)} in all`);
+  const { versioning } = await permissionsOf(bucket);
+  const lines = [...firstNames(files), `${bytes(size)} in all. ${consequenceOf(versioning)}`];
   if (!(await confirm(`Delete ${plural(files.length, "file")}?`, lines, "Delete", true))) return;
 
   await startTransfer({
     title: `Delete ${describe(selection)}`,
     verb: "deleted",
     refresh: reload,
-    list: async () => files.map(({ key }) => ({ key, size: 0 })),
-    async process({ key }) {
-      await s3({ method: "DELETE", bucket, key });
+    list: async () => files.map((file) => ({ key: file.key, size: 0, file })),
+    async process({ key, file }, signal) {
+      await remove({ bucket, key }, file, signal);
       return true;
     },
-    confirmRetry: () =>
-      confirm("Delete the remaining files?", ["This includes files that were changed meanwhile."], "Delete", true),
+    complete: () => leftBehind(bucket, selection),
   });
 }

@@ -1,6 +1,6 @@
 // @ts-check
 // The table of the file browser, with its search field, its order and its selection.
-import { el, fill, attempt } from './lib.js';
+import { el, fill, redraw, attempt } from './lib.js';
 import { listPage, covers } from './listing.js';
 import { Scan } from './search.js';
 
@@ -8,6 +8,7 @@ import { Scan } from './search.js';
 
 const pageSize = 200;
 const resultsPerPage = 500;
+const maxNamesRescanned = 1000; // a longer scan is repeated only on request
 const typingPause = 250; // milliseconds
 const redrawInterval = 1000; // milliseconds, during a scan
 
@@ -25,6 +26,7 @@ export class FileTable {
   entries = new WeakMap(); // by table row
   requests = new AbortController();
   token = '';
+  pages = 0; // the loaded pages, without a scan
   timer = 0;
   /** @type {Scan | null} */
   scan = null;
@@ -58,6 +60,7 @@ export class FileTable {
 
     const search = el('input', { type: 'search', placeholder: 'Search, also in subfolders', 'aria-label': 'Search by any part of the name', oninput: (e) => this.searchFor(e.target.value) });
     this.element = el('div', { class: 'drop card' }, el('div', { class: 'tools' }, search, this.sortMenu, this.toolbar), this.status, this.table, this.nothing, this.more);
+    this.showSelection();
     this.scrolling.observe(this.more);
   }
 
@@ -87,9 +90,11 @@ export class FileTable {
     this.requests.abort();
     this.requests = new AbortController();
     this.token = '';
+    this.pages = 0;
     this.selected.clear();
     this.shown.clear();
     this.selectAll.checked = false;
+    fill(this.toolbar);
     this.showSelection();
     fill(this.rows);
     for (const part of [this.status, this.nothing, this.more]) part.hidden = true;
@@ -100,6 +105,47 @@ export class FileTable {
     else await this.nextPage();
   }
 
+  // refresh lists the shown entries again, and keeps the rows and the selection of those that are unchanged.
+  async refresh() {
+    const { requests, scan } = this;
+    try {
+      if (!scan) await this.refreshPages(requests.signal);
+      else if (scan.complete && scan.checked <= maxNamesRescanned) await this.refreshScan(scan);
+      else await listPage(this.bucket, this.prefix, { delimiter: '/', limit: 1 }); // the scan shows its own age
+    } catch (e) {
+      if (requests === this.requests) throw e;
+    }
+  }
+
+  /** @param {AbortSignal} signal */
+  async refreshPages(signal) {
+    const { pages } = this;
+    const entries = [];
+    let token = '';
+    let read = 0;
+    do {
+      const page = await listPage(this.bucket, this.prefix, { delimiter: '/', token, limit: pageSize, signal });
+      entries.push(...page.entries.filter((entry) => entry.key !== this.prefix));
+      token = page.next;
+    } while (++read < pages && token);
+    if (signal.aborted || pages !== this.pages) return; // the user has loaded something newer
+
+    this.token = token;
+    this.pages = read;
+    this.more.hidden = !token;
+    this.showRows(entries);
+    this.showIfEmpty(this.content.empty());
+  }
+
+  /** @param {Scan} shown */
+  async refreshScan(shown) {
+    const scan = new Scan(this.bucket, this.prefix, shown.view);
+    await scan.run(undefined, () => {});
+    if (this.scan !== shown) return;
+    this.scan = scan;
+    this.showScan(scan, '');
+  }
+
   async nextPage() {
     const { signal } = this.requests;
     this.more.hidden = true; // a second press would show the same page again
@@ -108,6 +154,7 @@ export class FileTable {
       signal.throwIfAborted();
       this.rows.append(...page.entries.filter((entry) => entry.key !== this.prefix).map((entry) => this.rowOf(entry)));
       this.token = page.next;
+      this.pages++;
       this.showIfEmpty(this.content.empty());
     } catch (e) {
       if (!signal.aborted) throw e;
@@ -137,10 +184,18 @@ export class FileTable {
       failure = requests.signal.aborted ? 'Stopped' : `Failed (${e.message})`;
     }
     if (this.requests !== requests) return; // another view has replaced this one
+    this.showScan(scan, failure);
+  }
 
+  /**
+   * @param {Scan} scan
+   * @param {string} failure
+   */
+  showScan(scan, failure) {
+    const age = scan.complete && scan.checked > maxNamesRescanned && [` As of ${scan.started.toLocaleTimeString()}. `, el('button', { onclick: () => attempt(() => this.reload()) }, 'Repeat')];
     this.showResults(scan.results);
-    fill(this.status, !scan.complete && [el('button', { onclick: () => this.runScan(scan) }, 'Continue'), el('span', { class: 'warn' }, ` ${failure}, so the result is partial. `)],
-      el('span', { role: 'alert' }, scan.summary()));
+    redraw(this.status, !scan.complete && [el('button', { onclick: () => this.runScan(scan) }, 'Continue'), el('span', { class: 'warn' }, ` ${failure}, so the result is partial. `)],
+      el('span', { role: 'alert' }, scan.summary()), age);
     if (scan.complete) this.showIfEmpty(scan.search ? el('p', {}, 'No name in this folder or its subfolders contains this text.') : this.content.empty());
   }
 
@@ -149,17 +204,29 @@ export class FileTable {
     this.showResults(this.scan.results);
   }
 
-  /**
-   * showResults reuses the rows that stay, and drops the others from the selection.
-   * @param {Entry[]} entries
-   */
+  /** @param {Entry[]} entries */
   showResults(entries) {
-    const rows = entries.slice(0, this.resultLimit).map((entry) => this.rowOf(entry));
     this.more.hidden = entries.length <= this.resultLimit;
     this.table.hidden = false;
-    if (rows.every((row, i) => row === this.rows.children[i])) return;
+    this.showRows(entries.slice(0, this.resultLimit));
+  }
 
-    this.rows.replaceChildren(...rows);
+  /**
+   * showRows reuses the rows that stay, and drops the others from the selection.
+   * @param {Entry[]} entries
+   */
+  showRows(entries) {
+    const rows = entries.map((entry) => this.rowOf(entry));
+    if (rows.length === this.rows.children.length && rows.every((row, i) => row === this.rows.children[i])) return;
+
+    // A row that is not moved keeps the focus, and a click that has begun on it.
+    const kept = new Set(rows);
+    for (const row of [...this.rows.children]) if (!kept.has(row)) row.remove();
+    let next = this.rows.firstChild;
+    for (const row of rows) {
+      if (row === next) next = row.nextSibling;
+      else this.rows.insertBefore(row, next);
+    }
     for (const [key, row] of this.shown) {
       if (row.parentNode) continue;
       this.shown.delete(key);
@@ -170,12 +237,17 @@ export class FileTable {
 
   showIfEmpty(message) {
     this.table.hidden = this.shown.size === 0;
-    fill(this.nothing, message).hidden = this.shown.size > 0;
+    redraw(this.nothing, message);
+    this.nothing.hidden = this.shown.size > 0;
   }
 
   /** @param {Entry} entry */
   rowOf(entry) {
-    if (this.shown.has(entry.key)) return this.shown.get(entry.key);
+    const shown = this.shown.get(entry.key);
+    const before = shown && this.entries.get(shown);
+    if (before?.etag === entry.etag && before.modified === entry.modified) return shown;
+    shown?.remove();
+    this.selected.delete(entry.key); // the user has selected another file
 
     const select = (e) => {
       if (e.target.checked) this.selected.set(entry.key, entry);
@@ -224,6 +296,7 @@ export class FileTable {
     const all = [...this.selected.values()];
     const folders = this.scan?.search ? all.filter((entry) => entry.folder) : [];
     const selection = all.filter((entry) => !folders.some((folder) => folder !== entry && covers(folder, entry.key)));
+    if (all.length === 0 && this.toolbar.firstChild?.matches('.folder-size')) return; // which may be counting
     fill(this.toolbar, all.length > 0 && el('strong', { 'aria-live': 'polite' }, all.length + ' selected'), this.content.actions(selection));
   }
 }

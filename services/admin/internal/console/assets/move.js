@@ -1,16 +1,18 @@
 // @ts-check
 // Rename, move and copy. S3 has no rename, so a move is a copy followed by a conditional delete.
-import { Failure, el, form, confirm } from "./lib.js";
-import { copyFile, deleteIfUnchanged } from "./copy.js";
+import { Failure, el, form, confirm, named } from "./lib.js";
+import { copyFile } from "./copy.js";
+import { stateOf } from "./filestate.js";
 import { FolderPicker } from "./folderpicker.js";
 import { bucketNames } from "./list.js";
-import { covers, parentOf } from "./listing.js";
+import { covers, listPage, parentOf } from "./listing.js";
 import { checkSteps } from "./movecheck.js";
-import { overwriteGuard } from "./overwrite.js";
+import { OverwriteGuard } from "./overwrite.js";
 import { permissionsOf } from "./permissions.js";
-import { allFiles, describe, nameOf } from "./selection.js";
+import { allFiles, describe, leftBehind, nameOf } from "./selection.js";
 import { messageOf } from "./transfer.js";
 import { startTransfer } from "./transferlist.js";
+import { Changed, remove } from "./write.js";
 
 /** @import { Entry } from "./listing.js" */
 /** @import { Step } from "./movecheck.js" */
@@ -18,12 +20,11 @@ import { startTransfer } from "./transferlist.js";
 
 const verbs = { Rename: "renamed", Move: "moved", Copy: "copied" };
 
-/** @param {unknown} error */
-const failedCondition = (error) =>
-  error instanceof Failure && ["PreconditionFailed", "ConditionalRequestConflict"].includes(error.code);
-
 // MoveJob copies or moves a selection. The target of each entry is its new key.
 class MoveJob {
+  /** @type {Map<Step, string>} the ETags of the copies whose originals still exist */
+  #copies = new Map();
+
   /**
    * @param {keyof typeof verbs} action
    * @param {Folder} from
@@ -40,7 +41,7 @@ class MoveJob {
     this.from = from;
     this.to = to;
     this.selection = selection;
-    this.guard = overwriteGuard(to.can.versioned, selection.length > 1 || folder);
+    this.guard = new OverwriteGuard(to.bucket, to.can.versioning, selection.length > 1 || folder);
   }
 
   /**
@@ -66,6 +67,28 @@ class MoveJob {
   }
 
   /**
+   * merges returns a finding for each folder that exists at the destination. A user who may not list
+   * it is still asked about each file that would be replaced.
+   * @param {AbortSignal} signal
+   */
+  async merges(signal) {
+    const findings = [];
+    for (const { target } of this.selection.filter((entry) => entry.folder)) {
+      try {
+        const { entries } = await listPage(this.to.bucket, target, { limit: 1, signal });
+        if (entries.length > 0)
+          findings.push([
+            named(target),
+            " already exists, so the folders would be merged. No file is replaced without a further question.",
+          ]);
+      } catch (error) {
+        if (!(error instanceof Failure && error.code === "AccessDenied")) throw error;
+      }
+    }
+    return findings;
+  }
+
+  /**
    * @param {AbortSignal} signal
    * @param {(status: string) => void} show
    */
@@ -79,10 +102,11 @@ class MoveJob {
       }
     }
 
-    const findings = await checkSteps(this, steps, signal, show);
+    const findings = [...(await this.merges(signal)), ...(await checkSteps(this, steps, signal, show))];
     signal.throwIfAborted();
     if (findings.length === 0) return steps;
-    if (steps.every((step) => step.obstacle)) throw new Error(`Nothing was ${this.verb}. ${steps[0].obstacle}`);
+    if (steps.length > 0 && steps.every((step) => step.obstacle))
+      throw new Error(`Nothing was ${this.verb}. ${steps[0].obstacle}`);
 
     show("Waiting for your answer");
     if (await confirm(`${this.title}?`, findings, `${this.action} anyway`, true)) return steps;
@@ -96,30 +120,45 @@ class MoveJob {
    */
   async process(step, signal, report) {
     if (step.obstacle) throw new Error(step.obstacle);
-    const source = { ...step, bucket: this.from.bucket };
-    const target = { bucket: this.to.bucket, key: step.target };
-    /** @param {number} copied */
-    const beforePart = (copied) => {
+    if (!(await this.#copy(step, signal, report))) return false;
+
+    try {
+      if (this.removes) await remove({ bucket: this.from.bucket, key: step.key }, step, signal);
+    } catch (error) {
       signal.throwIfAborted();
-      report(copied);
-    };
-
-    try {
-      if (!(await this.guard(target.key, (conditions) => copyFile(source, target, conditions, beforePart))))
-        return false;
-    } catch (error) {
-      throw failedCondition(error) ? new Error("The file has changed meanwhile, and stays where it is.") : error;
-    }
-
-    try {
-      if (this.removes) await deleteIfUnchanged(source);
-    } catch (error) {
-      const reason = failedCondition(error)
-        ? "it has changed meanwhile, so both files are kept."
-        : `deleting the original failed: ${messageOf(error)}`;
+      const reason =
+        error instanceof Changed
+          ? "it has changed meanwhile, so both files are kept."
+          : `deleting the original failed: ${messageOf(error)}`;
       throw new Error("It was copied, but " + reason, { cause: error });
     }
+    this.#copies.delete(step);
     return true;
+  }
+
+  /**
+   * copy reports whether the copy exists. It accepts the copy of an earlier attempt, if that is unchanged.
+   * @param {Step} step
+   * @param {AbortSignal} signal
+   * @param {import("./transfer.js").Report} report
+   */
+  async #copy(step, signal, report) {
+    const source = { ...step, bucket: this.from.bucket };
+    const target = { bucket: this.to.bucket, key: step.target };
+    if (this.#copies.has(step) && this.#copies.get(step) === (await stateOf(target))?.etag) return true;
+
+    try {
+      return await this.guard.write({ key: target.key, size: step.size }, async (seen) => {
+        this.#copies.set(step, await copyFile(source, target, seen, { signal, report }));
+      });
+    } catch (error) {
+      const sourceChanged = error instanceof Failure && error.code === "PreconditionFailed";
+      throw sourceChanged ? new Error("The original has changed meanwhile, and stays where it is.") : error;
+    }
+  }
+
+  async complete() {
+    return this.removes ? leftBehind(this.from.bucket, this.selection) : "";
   }
 }
 
@@ -148,7 +187,7 @@ export async function transfer(action, folder, selection) {
       : new FolderPicker([...new Set([folder.bucket, ...(await bucketNames())])], folder.prefix);
   const value = nameOf(selection[0].key).replace(/\/$/, "");
   const fields = selection.length === 1 ? [["name", "Name", { required: true, spellcheck: "false", value }]] : [];
-  const versions = folder.can.versioned && " Old versions stay under the old name.";
+  const versions = folder.can.versioning && " Old versions stay under the old name.";
   const caveat = action !== "Copy" && el("p", { class: "dim" }, "Share links to the old name stop working.", versions);
 
   /** @param {{ name?: string }} values */
@@ -158,7 +197,8 @@ export async function transfer(action, folder, selection) {
       ...entry,
       target: (picker?.prefix ?? parentOf(entry.key)) + newName(entry, name),
     }));
-    const job = new MoveJob(action, folder, { bucket, can: await permissionsOf(bucket) }, entries);
+    const from = { ...folder, can: await permissionsOf(folder.bucket) };
+    const job = new MoveJob(action, from, { bucket, can: await permissionsOf(bucket) }, entries);
     job.checkDestination();
     return job;
   };

@@ -1,6 +1,7 @@
 // @ts-check
 // Checks every file of a move or copy before the first one is changed.
 import { Failure, own, s3, xml, bytes, count, plural, named } from "./lib.js";
+import { nullVersionOf } from "./filestate.js";
 import { obstacleOf, effectsOf, quotaNeeded } from "./moverules.js";
 import { inParallel } from "./transfer.js";
 
@@ -47,14 +48,19 @@ async function hasPublicAcl(bucket, key) {
  * @param {Place} target
  * @returns {Promise<{ obstacle?: string, effects?: string[] }>}
  */
-async function inspect({ from: { bucket }, removes }, step, source, target) {
+async function inspect({ from: { bucket, can }, removes }, step, source, target) {
   const obstacle = step.obstacle || obstacleOf(removes, source, target, step.target);
   if (obstacle) return { obstacle };
 
   try {
     const { headers } = await s3({ method: "HEAD", bucket, key: step.key });
     const publicAcl = source.bucket.objectAcls && !source.public && (await hasPublicAcl(bucket, step.key));
-    return { effects: effectsOf(source, target, headers, publicAcl) };
+    const effects = effectsOf(source, target, headers, publicAcl);
+    const erased = removes && can.versioning === "Suspended" && (await nullVersionOf({ bucket, key: step.key }));
+    if (erased && erased.etag !== step.etag) {
+      effects.push("Versioning is suspended, so an old version that was written without versioning would be erased.");
+    }
+    return { effects };
   } catch (error) {
     if (error instanceof Failure && unreadable[error.status]) return { obstacle: unreadable[error.status] };
     throw error;
@@ -70,7 +76,7 @@ async function quotaWarnings({ from, to, removes }, steps) {
   const sizes = steps.filter((step) => !step.obstacle).map((step) => step.size);
   const needed = quotaNeeded(sizes, {
     removesFromTarget: removes && from.can.id === to.can.id,
-    versioned: to.can.versioned,
+    versioned: to.can.versioning === "Enabled",
   });
 
   const shortages = [];

@@ -1,11 +1,11 @@
 // The file browser of a bucket: folders, uploads, and actions on several files.
-import { el, fill, get, bytes, ago, form, attempt } from './lib.js';
+import { el, fill, get, bytes, ago, form, attempt, note } from './lib.js';
 import { go, link } from './route.js';
 import { may } from './user.js';
 import { icon } from './chart.js';
 import { upload, dropped, createFolder } from './upload.js';
 import { downloadZip } from './zip.js';
-import { deleted } from './versions.js';
+import { showDeleted } from './undelete.js';
 import { rewind } from './rewind.js';
 import { look, locks, kindOf, actions } from './look.js';
 import { FileTable } from './filetable.js';
@@ -14,6 +14,10 @@ import { folderKey } from './selection.js';
 import { transfer } from './move.js';
 import { permissionsOf } from './permissions.js';
 import { folderSize } from './search.js';
+import { view } from './view.js';
+
+// The audit log records each listing of an administrator, so the table refreshes less often than other views.
+const refreshMs = 15000;
 
 // selectionActions returns the buttons for the selected entries.
 function selectionActions(folder, selection) {
@@ -78,7 +82,7 @@ export default async function objects(place, id, prefix, me) {
     if (document.activeElement === document.body) place.querySelector('h1').focus({ preventScroll: true }); // the focused row is gone
   };
   const folder = { bucket, prefix, can, reload, neighbor: (key, step) => table.neighbor(key, step) };
-  const send = (files) => files.length > 0 && upload(bucket, prefix, files, reload);
+  const send = (files) => files.length > 0 ? upload(bucket, prefix, files, reload) : note('There are no files to upload.', true);
   const choose = (directory) => { const i = el('input', { type: 'file', multiple: true, webkitdirectory: directory, onchange: () => send([...i.files].map((f) => ({ file: f, path: f.webkitRelativePath || f.name }))) }); i.click(); };
 
   const cells = (o) => {
@@ -95,7 +99,7 @@ export default async function objects(place, id, prefix, me) {
   const crumb = (at, name) => !folders || folders.some((f) => at.startsWith(f)) ? el('a', { href: link('buckets', id, 'files', ...at ? [at] : []) }, name) : name;
   fill(place, el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets'), ' / ', crumb('', bucket),
     parts.map((p, i) => [' / ', crumb(parts.slice(0, i + 1).join('/') + '/', p || '(no name)')])),
-  el('div', { class: 'head' }, el('h1', {}, parts.at(-1) || bucket), el('span', { class: 'end row' }, me.kind !== 'key' && !prefix && el('a', { class: 'button', href: link('buckets', id) }, 'Settings'), can.below('PutObject', prefix) && el('button', { onclick: () => newFolder(id, folder) }, 'New folder'), can.on('ListBucketVersions', '') && mayUndelete && el('button', { onclick: () => deleted(bucket, prefix, reload) }, 'Deleted files'),
+  el('div', { class: 'head' }, el('h1', {}, parts.at(-1) || bucket), el('span', { class: 'end row' }, me.kind !== 'key' && !prefix && el('a', { class: 'button', href: link('buckets', id) }, 'Settings'), can.below('PutObject', prefix) && el('button', { onclick: () => newFolder(id, folder) }, 'New folder'), can.on('ListBucketVersions', '') && mayUndelete && el('button', { onclick: () => attempt(() => showDeleted(folder)) }, 'Deleted files'),
   may('RewindBucket') && el('button', { onclick: () => rewind(id, bucket, prefix, reload) }, 'Rewind'), writes && [el('button', { onclick: () => choose(true) }, 'Upload a folder'), el('button', { class: 'first', onclick: () => choose(false) }, 'Upload files')])), area);
 
   const listeners = new AbortController();
@@ -105,7 +109,7 @@ export default async function objects(place, id, prefix, me) {
   };
   if (writes) acceptDrops(area, send, listeners.signal);
   try {
-    if (lists) await table.reload();
+    if (lists) await view(area, () => table.refresh(), undefined, refreshMs);
   } catch (e) {
     leave();
     throw e;

@@ -3,18 +3,18 @@
 import { own } from './lib.js';
 
 /**
- * permissionsOf returns the bucket's id, whether it keeps versions, and tests for S3 actions.
+ * permissionsOf returns the bucket's id, its versioning status, and tests for S3 actions.
  * @param {string} bucket
  */
 export async function permissionsOf(bucket) {
-  const { id, versioned, writesSomewhere, prefixes = [] } = await own('permissions?' + new URLSearchParams({ bucket }));
+  const { id, versioning, writesSomewhere, prefixes = [] } = await own('permissions?' + new URLSearchParams({ bucket }));
   const allows = (entry, action) => Boolean(entry?.actions.includes('s3:' + action));
   const on = (action, key) => allows(prefixes.filter((p) => key.startsWith(p.prefix)).at(-1), action);
   const inside = (action, folder) => prefixes.filter((p) => p.prefix.startsWith(folder) && allows(p, action));
 
   return {
     id,
-    versioned,
+    versioning,
     writesSomewhere,
     // on tests one file.
     on,

@@ -1,12 +1,16 @@
 // @ts-check
 // The upload of one file. A large file is a multipart upload, which resumes when the same file is
 // uploaded again, also after the page was closed.
-import { Failure, consoleHeader, s3URL, refusal, xml, textOf, s3, s3Result } from "./lib.js";
+import { Failure, xml, textOf, s3 } from "./lib.js";
 import { sum } from "./crc.js";
+import { stateOf } from "./filestate.js";
+import { etagOf } from "./md5.js";
 import { inParallel } from "./transfer.js";
+import { Changed, abortUpload, createUpload, mayBeWritten, write, writePart } from "./write.js";
 
+/** @import { State } from "./filestate.js" */
 /** @typedef {{ bucket: string, key: string, file: File, signal: AbortSignal, report: import("./transfer.js").Report }} Upload */
-/** @typedef {{ size: number, etag: string, crc: string }} Part */
+/** @typedef {{ etag: string, crc: string }} Part */
 /** @typedef {Record<string, string>} Fields */
 
 const partBytes = 16 * 1024 * 1024;
@@ -55,59 +59,31 @@ async function withRetries({ signal, report }, request) {
 }
 
 /**
- * send returns the ETag. It uses XMLHttpRequest, because fetch reports no upload progress.
+ * contentRequest sends a file or a part with its checksum, which the gateway verifies.
  * @param {Upload} upload
- * @param {string} url
  * @param {Blob} body
- * @param {Fields} headers
- * @returns {Promise<string>}
+ * @param {string} crc
+ * @param {Fields} [headers]
  */
-function send({ signal, report }, url, body, headers) {
-  return new Promise((resolve, reject) => {
-    const request = new XMLHttpRequest();
-    request.open("PUT", url);
-    for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
-
-    const abort = () => request.abort();
-    signal.addEventListener("abort", abort);
-    request.upload.onprogress = (event) => report(event.loaded);
-    request.onloadend = () => {
-      signal.removeEventListener("abort", abort);
-      if (request.status === 0) reject(new Failure("The connection was lost.", 0));
-      else if (request.status >= 300) reject(refusal(request, request.responseText));
-      else resolve(request.getResponseHeader("ETag") ?? "");
-    };
-    request.send(body);
-  });
-}
-
-/**
- * put sends a file or a part with its checksum, which the gateway verifies.
- * @param {Upload} upload
- * @param {Fields} query
- * @param {Blob} body
- * @param {Fields} headers
- * @returns {Promise<Part>}
- */
-async function put(upload, query, body, headers) {
-  const crc = await sum(body);
-  const url = s3URL({ bucket: upload.bucket, key: upload.key, query });
-  const all = { ...headers, [consoleHeader]: "1", "x-amz-checksum-crc32": crc };
-  return { size: body.size, crc, etag: await withRetries(upload, () => send(upload, url, body, all)) };
-}
+const contentRequest = ({ signal, report }, body, crc, headers) => ({
+  body,
+  signal,
+  headers: { ...headers, "x-amz-checksum-crc32": crc },
+  onProgress: report,
+});
 
 /** @param {Upload} upload */
 const storageKey = ({ bucket, key }) => `hangar-upload ${bucket}/${key}`;
 
 /**
- * savedId returns the id of an unfinished multipart upload of the same file, or "".
+ * savedId returns the id of an unfinished multipart upload of a file with the same name and size, or "".
  * @param {Upload} upload
  * @returns {string}
  */
 function savedId(upload) {
   try {
     const saved = JSON.parse(localStorage.getItem(storageKey(upload)) ?? "{}");
-    return saved.size === upload.file.size && saved.modified === upload.file.lastModified ? saved.id : "";
+    return saved.size === upload.file.size ? saved.id : "";
   } catch (error) {
     console.warn("Uploads cannot be resumed:", error);
     return "";
@@ -120,9 +96,8 @@ function savedId(upload) {
  * @param {string} id
  */
 function saveId(upload, id) {
-  const { size, lastModified: modified } = upload.file;
   try {
-    if (id) localStorage.setItem(storageKey(upload), JSON.stringify({ id, size, modified }));
+    if (id) localStorage.setItem(storageKey(upload), JSON.stringify({ id, size: upload.file.size }));
     else localStorage.removeItem(storageKey(upload));
   } catch (error) {
     console.warn("Uploads cannot be resumed:", error);
@@ -143,7 +118,7 @@ function ignoreMissing(error) {
  */
 export async function abandon(upload, uploadId = savedId(upload)) {
   if (!uploadId) return;
-  await s3({ method: "DELETE", bucket: upload.bucket, key: upload.key, query: { uploadId } }).catch(ignoreMissing);
+  await abortUpload(upload, uploadId);
   saveId(upload, "");
 }
 
@@ -161,7 +136,6 @@ async function listParts({ bucket, key }, uploadId) {
     const page = (await xml(await s3({ method: "GET", bucket, key, query }))).documentElement;
     for (const part of page.querySelectorAll("Part")) {
       parts[textOf(part, "PartNumber") - 1] = {
-        size: Number(textOf(part, "Size")),
         etag: textOf(part, "ETag"),
         crc: textOf(part, "ChecksumCRC32"),
       };
@@ -186,24 +160,22 @@ async function resumeOrStart(upload) {
   const parts = saved && (await withRetries(upload, () => listParts(upload, saved)).catch(ignoreMissing));
   if (parts) return { uploadId: saved, parts };
 
-  const { bucket, key, file } = upload;
-  const request = { method: "POST", bucket, key, query: { uploads: "", "x-amz-checksum-algorithm": "CRC32" } };
-  const uploadId = textOf(await withRetries(upload, () => s3Result(request, { headers: typeOf(file) })), "UploadId");
+  const request = { query: { "x-amz-checksum-algorithm": "CRC32" }, headers: typeOf(upload.file) };
+  const uploadId = await withRetries(upload, () => createUpload(upload, request));
   saveId(upload, uploadId);
   return { uploadId, parts: [] };
 }
 
 /**
- * putParts uploads the missing parts, and adds them to parts.
+ * putParts uploads the parts that are missing or differ from the file, and stores them in parts.
+ * A file's size and date do not prove that it is unchanged, and neither does a CRC if the content
+ * has its own CRCs, so it compares the MD5.
  * @param {Upload} upload
  * @param {string} uploadId
+ * @param {Blob[]} pieces
  * @param {Part[]} parts
  */
-async function putParts(upload, uploadId, parts) {
-  const { file } = upload;
-  const size = Math.max(partBytes, Math.ceil(file.size / maxParts));
-  const pieces = Array.from({ length: Math.ceil(file.size / size) }, (_, i) => file.slice(i * size, (i + 1) * size));
-
+async function putParts(upload, uploadId, pieces, parts) {
   let total = 0;
   await inParallel(pieces, async (piece, i) => {
     let sent = 0;
@@ -213,57 +185,87 @@ async function putParts(upload, uploadId, parts) {
       sent = bytes;
       upload.report(total, status);
     };
-    if (parts[i]?.size !== piece.size) {
-      parts[i] = await put({ ...upload, report }, { uploadId, partNumber: String(i + 1) }, piece, {});
+
+    upload.signal.throwIfAborted();
+    if (!parts[i] || parts[i].etag !== (await etagOf(piece))) {
+      const part = { ...upload, report };
+      const crc = await sum(piece);
+      const etag = await withRetries(part, () => writePart(upload, uploadId, i + 1, contentRequest(part, piece, crc)));
+      parts[i] = { etag, crc };
     }
     report(piece.size);
   });
 }
 
 /**
+ * verifyParts reads the file again, because Firefox does not notice that a file changes during an upload.
  * @param {Upload} upload
- * @param {Fields} conditions
+ * @param {Blob[]} pieces
+ * @param {Part[]} parts
  */
-async function putMultipart(upload, conditions) {
-  const { bucket, key } = upload;
+async function verifyParts({ key, file, signal, report }, pieces, parts) {
+  for (const [i, piece] of pieces.entries()) {
+    signal.throwIfAborted();
+    report(file.size, `Verifying ${key}: ${Math.floor((100 * i) / pieces.length)} %`);
+    if ((await sum(piece)) !== parts[i].crc) throw new Error("The local file has changed during the upload.");
+  }
+}
+
+/**
+ * @param {Upload} upload
+ * @param {State | null} seen
+ */
+async function putMultipart(upload, seen) {
+  const { file, signal } = upload;
+  const size = Math.max(partBytes, Math.ceil(file.size / maxParts));
+  const pieces = Array.from({ length: Math.ceil(file.size / size) }, (_, i) => file.slice(i * size, (i + 1) * size));
+
   const { uploadId, parts } = await resumeOrStart(upload);
   try {
-    await putParts(upload, uploadId, parts);
+    await putParts(upload, uploadId, pieces, parts);
+    await verifyParts(upload, pieces, parts);
     const list = parts.map(
       ({ etag, crc }, i) =>
         `<Part><PartNumber>${i + 1}</PartNumber><ETag>${etag}</ETag><ChecksumCRC32>${crc}</ChecksumCRC32></Part>`,
     );
     const body = `<CompleteMultipartUpload>${list.join("")}</CompleteMultipartUpload>`;
-    const request = { method: "POST", bucket, key, query: { uploadId } };
-    await withRetries(upload, () => s3Result(request, { body, headers: conditions }));
+    await withRetries(upload, () => write(upload, seen, { method: "POST", query: { uploadId }, body, signal }));
   } catch (error) {
-    if (upload.signal.aborted) await abandon(upload, uploadId);
+    if (signal.aborted || isConflict(error)) await abandon(upload, uploadId);
     throw error;
   }
   saveId(upload, "");
 }
 
 /**
- * exists is false if in doubt, because the upload itself is conditional too.
- * @param {Upload} upload
+ * isConflict reports whether S3 will never complete a multipart upload, because the file in the
+ * bucket was written or deleted after the upload began.
+ * @param {unknown} error
  */
-const exists = ({ bucket, key }) =>
-  s3({ method: "HEAD", bucket, key }).then(
-    () => true,
-    () => false,
-  );
+const isConflict = (error) => error instanceof Failure && error.code === "ConditionalRequestConflict";
 
 /**
- * putFile returns once the file is stored. conditions are the headers of the request that creates it.
+ * putFile returns once the file is stored. It throws Changed unless the name has the state seen.
  * @param {Upload} upload
- * @param {Fields} conditions
+ * @param {State | null} seen
  */
-export async function putFile(upload, conditions) {
+export async function putFile(upload, seen) {
   const { file } = upload;
-  if ("If-None-Match" in conditions && file.size > checkFirstBytes && (await exists(upload))) {
-    throw new Failure("The file exists.", 412, "PreconditionFailed", "If-None-Match");
+  if (!seen && file.size > checkFirstBytes && !mayBeWritten(upload)) {
+    const existing = await withRetries(upload, () => stateOf(upload));
+    if (existing?.etag) throw new Changed();
   }
 
-  if (file.size > partBytes) await putMultipart(upload, conditions);
-  else await put(upload, {}, file, { ...conditions, ...typeOf(file) });
+  if (file.size <= partBytes) {
+    const request = { method: "PUT", ...contentRequest(upload, file, await sum(file), typeOf(file)) };
+    await withRetries(upload, () => write(upload, seen, request, () => etagOf(file)));
+    return;
+  }
+
+  try {
+    await putMultipart(upload, seen);
+  } catch (error) {
+    if (!isConflict(error)) throw error;
+    await putMultipart(upload, seen);
+  }
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // Search, sorting and folder sizes. S3 lists only by key, so each of them reads the whole listing.
 import { el, fill, bytes, count, plural, note } from './lib.js';
-import { listPage, measure } from './listing.js';
+import { folderEntry, listPage, measure } from './listing.js';
 
 /** @import { Entry } from './listing.js' */
 
@@ -25,6 +25,7 @@ export class Scan {
   checked = 0;
   matches = 0;
   complete = false;
+  started = new Date();
   token = '';
   lastKey = '';
 
@@ -33,7 +34,9 @@ export class Scan {
    * @param {string} prefix
    * @param {{ search: string, sort: string, descending: boolean }} view
    */
-  constructor(bucket, prefix, { search, sort, descending }) {
+  constructor(bucket, prefix, view) {
+    const { search, sort, descending } = view;
+    this.view = view;
     this.bucket = bucket;
     this.prefix = prefix;
     this.search = search;
@@ -78,7 +81,7 @@ export class Scan {
     let key = this.prefix;
     for (const name of folders) {
       key += name + '/';
-      if (fold(name).includes(text) && !previous.startsWith(key)) found.push({ key, folder: true, size: 0, modified: '' });
+      if (fold(name).includes(text) && !previous.startsWith(key)) found.push(folderEntry(key));
     }
     return found;
   }
@@ -117,7 +120,7 @@ export function folderSize(bucket, key, text, label) {
     running = new AbortController();
     fill(button, 'Stop').removeAttribute('aria-label');
     try {
-      await measure(bucket, [{ key, folder: true, size: 0, modified: '' }], running.signal, (total) => {
+      await measure(bucket, [folderEntry(key)], running.signal, (total) => {
         if (!result.isConnected) running.abort();
         sum = `${bytes(total.bytes)} in ${plural(total.files, 'file')}`;
         fill(result, sum + ' so far');

@@ -13,6 +13,8 @@ import { me } from "./user.js";
  * @property {string} revocation says how to revoke the link
  */
 
+const typingPause = 400; // milliseconds
+
 // signingCredential describes how a link ends that depends only on the credential of the session.
 function signingCredential() {
   const single = "To revoke the link, delete the file";
@@ -97,28 +99,48 @@ async function showDialog(signer) {
   const url = el("pre", { tabindex: 0, class: "share-url" });
   const explanation = el("div", { class: "dim", "aria-live": "polite" });
 
+  const copyButton = copy(() => url.textContent, "Copy the link");
+  const choice = () => `${duration.value} ${endpoint.value.trim()}`;
+  let wanted = choice();
+
+  // sign shows only a link for the present choice.
   async function sign() {
+    const signed = choice();
     const seconds = Number(duration.value);
     try {
-      fill(url, await signer.sign(seconds, endpoint.value.trim()));
+      const link = await signer.sign(seconds, endpoint.value.trim());
+      if (signed !== wanted) return;
+      fill(url, link);
+      copyButton.disabled = false;
       const expiry = `The link expires ${ago(Date.now() + 1000 * seconds)}, or earlier if `;
       fill(
         explanation,
         el("p", {}, "Anyone with this link can download the file. ", expiry, signer.endsIf),
+        el("p", {}, "The link follows the name: if another file gets this name, the link serves that file."),
         el("p", {}, signer.revocation),
       );
     } catch (error) {
+      if (signed !== wanted) return;
       fill(url);
+      copyButton.disabled = true;
       fill(explanation, el("p", { class: "bad" }, /** @type {Error} */ (error).message));
     }
   }
 
   // Requests run in order, so that the server ends up with the last choice.
   let signing = sign();
+  let timer = 0;
+  /** @param {Event} event */
+  function changed(event) {
+    if (choice() === wanted) return;
+    wanted = choice();
+    fill(url, "Signing…");
+    copyButton.disabled = true;
+    clearTimeout(timer);
+    timer = setTimeout(() => (signing = signing.then(sign)), event.target === endpoint ? typingPause : 0);
+  }
   for (const input of [duration, endpoint]) {
-    input.addEventListener("change", () => {
-      signing = signing.then(sign);
-    });
+    for (const type of ["input", "change"]) input.addEventListener(type, changed);
   }
   await signing;
 
@@ -131,12 +153,7 @@ async function showDialog(signer) {
     explanation,
     el("label", {}, "Valid for", duration, signer.maxSeconds < week && el("span", { class: "hint" }, limitHint)),
     el("label", {}, "S3 endpoint", endpoint, el("span", { class: "hint" }, endpointHint)),
-    el(
-      "div",
-      { class: "row" },
-      copy(() => url.textContent, "Copy the link"),
-      el("button", { class: "first", onclick: () => close() }, "Done"),
-    ),
+    el("div", { class: "row pinned" }, copyButton, el("button", { class: "first", onclick: () => close() }, "Done")),
   ]);
 }
 

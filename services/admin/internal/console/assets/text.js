@@ -28,3 +28,6 @@ export const parseTags = (text, before) => text.split('\n').filter((line) => lin
   const [key, ...value] = line.split('=');
   return before?.[tagLines(before).indexOf(line)] || { key: key.trim(), value: value.join('=').trim() };
 });
+
+// dateTime is exact to the second, so that a time for a rewind can be chosen from it.
+export const dateTime = (time) => new Date(time).toLocaleString('en', { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' });

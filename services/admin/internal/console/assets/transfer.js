@@ -12,7 +12,7 @@
  * @property {string} verb completes "3 of 5 …"
  * @property {(signal: AbortSignal, show: (status: string) => void) => Promise<T[]>} list
  * @property {(item: T, signal: AbortSignal, report: Report) => Promise<boolean>} process returns false for a skipped item
- * @property {() => string} [complete] runs when every item is done, and returns a remark
+ * @property {() => Promise<string>} [complete] runs when every item is done, and returns a remark
  * @property {() => Promise<boolean>} [confirmRetry]
  * @property {() => Promise<void>} [refresh] shows the changes after each run
  */
@@ -29,12 +29,16 @@
  * @property {number} failed
  * @property {string} remark
  * @property {{ key: string, message: string }[]} failures the first of the failed items
+ * @property {string[]} skippedKeys the first of the skipped items
+ * @property {string[]} remainingKeys the first of the items without an outcome, when a run has ended
  */
 
 export const parallelItems = 3;
 // After this many failures in a row, the remaining items would most likely fail too.
 export const maxFailuresInARow = 50;
-const maxFailuresListed = 200;
+const maxListed = 200;
+// A run without progress for this long names its remaining items.
+export const stallTime = 5000; // milliseconds
 
 /** @param {unknown} error */
 export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
@@ -67,6 +71,9 @@ export class Transfer {
   #pending = null;
   /** @type {Map<T, number>} the bytes transferred of each running item */
   #running = new Map();
+  /** @type {Set<T>} the items that have failed in this run */
+  #failed = new Set();
+  #progressedAt = 0;
   #endedBytes = 0;
   #failuresInARow = 0;
   #stop = new AbortController();
@@ -95,11 +102,31 @@ export class Transfer {
       failed: 0,
       remark: "",
       failures: [],
+      skippedKeys: [],
+      remainingKeys: [],
     };
   }
 
   get bytes() {
     return [...this.#running.values()].reduce((sum, n) => sum + n, this.#endedBytes);
+  }
+
+  get stalled() {
+    return this.result.state === "running" && this.#running.size > 0 && Date.now() - this.#progressedAt > stallTime;
+  }
+
+  /** missingKeys returns all items that have failed or remain. */
+  missingKeys() {
+    return [...(this.#pending ?? [])].map((item) => item.key);
+  }
+
+  /** remainingKeys returns the first items that are neither done, skipped nor failed. */
+  remainingKeys() {
+    const keys = [];
+    for (const item of this.#pending ?? []) {
+      if (!this.#failed.has(item) && keys.push(item.key) === maxListed) break;
+    }
+    return keys;
   }
 
   cancel() {
@@ -110,19 +137,21 @@ export class Transfer {
   async run() {
     const { result } = this;
     if (result.state !== "incomplete") return;
-    Object.assign(result, { state: "running", failed: 0, failures: [], remark: "" });
+    Object.assign(result, { state: "running", failed: 0, failures: [], remainingKeys: [], remark: "" });
+    this.#failed.clear();
     this.#stop = new AbortController();
     this.status = "Starting…";
 
     try {
       const pending = await this.#list();
       await this.#processAll(pending);
-      if (pending.size === 0) result.remark = this.job.complete?.() ?? "";
+      if (pending.size === 0) result.remark = (await this.job.complete?.()) ?? "";
       result.state = pending.size === 0 ? "complete" : "incomplete";
     } catch (error) {
       result.remark = this.#stop.signal.aborted ? "Canceled." : messageOf(error);
       result.state = "incomplete";
     }
+    result.remainingKeys = this.remainingKeys();
   }
 
   async #list() {
@@ -142,6 +171,7 @@ export class Transfer {
   async #processAll(pending) {
     const items = [...pending];
     this.started = Date.now();
+    this.#progressedAt = this.started;
     this.totalBytes = items.reduce((sum, item) => sum + item.size, 0);
     this.#endedBytes = 0;
     this.#failuresInARow = 0;
@@ -159,8 +189,11 @@ export class Transfer {
   /** @param {T} item */
   async #process(item) {
     const { result } = this;
+    let mostBytes = 0;
     /** @type {Report} */
     const report = (bytes, status = item.key) => {
+      if (bytes > mostBytes) this.#progressedAt = Date.now();
+      mostBytes = Math.max(mostBytes, bytes);
       this.#running.set(item, bytes);
       this.status = status;
     };
@@ -168,15 +201,17 @@ export class Transfer {
     report(0);
     try {
       if (await this.job.process(item, this.#stop.signal, report)) result.done++;
-      else result.skipped++;
+      else if (result.skipped++ < maxListed) result.skippedKeys.push(item.key);
+      this.#progressedAt = Date.now();
       this.#failuresInARow = 0;
       return true;
     } catch (error) {
       if (error === this.#stop.signal.reason) throw error;
       await this.checkFatal(error);
+      this.#failed.add(item);
       result.failed++;
       this.#failuresInARow++;
-      if (result.failed <= maxFailuresListed) result.failures.push({ key: item.key, message: messageOf(error) });
+      if (result.failed <= maxListed) result.failures.push({ key: item.key, message: messageOf(error) });
       return false;
     } finally {
       this.#running.delete(item);

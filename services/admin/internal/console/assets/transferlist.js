@@ -5,6 +5,7 @@ import { Failure, el, fill, own, attempt } from "./lib.js";
 import { me, setUser } from "./user.js";
 import { Transfer } from "./transfer.js";
 import { transferRow } from "./transferrow.js";
+import { refresh } from "./view.js";
 
 /** @import { Item, Job, Result } from "./transfer.js" */
 
@@ -40,9 +41,9 @@ function load() {
 // save stores the results as they appear after a reload, which loses the browser's access to local files.
 function save() {
   const interrupted = { state: "incomplete", remark: "The page was loaded again. Repeat the action to finish it." };
-  const stored = entries.map(({ account, result }) => ({
+  const stored = entries.map(({ account, result, transfer }) => ({
     account,
-    result: result.state === "complete" ? result : { ...result, ...interrupted },
+    result: transfer ? { ...result, ...interrupted, remainingKeys: transfer.remainingKeys() } : result,
   }));
   try {
     sessionStorage.setItem(storageKey, JSON.stringify(stored));
@@ -90,11 +91,20 @@ function dismiss(entry) {
 const isDenial = (error) => error instanceof Failure && error.status === 403;
 
 /**
- * confirmSession throws unless the account is signed in. Another tab may have replaced the session.
+ * isOutage also covers the answers of a proxy whose server is down.
+ * @param {unknown} error
+ * @returns {boolean}
+ */
+const isOutage = (error) => error instanceof Failure && [0, 502, 503, 504].includes(error.status);
+
+/**
+ * confirmSession throws unless the server answers, and the account is signed in.
+ * Another tab may have replaced the session.
  * @param {string} account
  */
 async function confirmSession(account) {
   const identity = await own("me").catch((error) => {
+    if (isOutage(error)) throw new Error("The server cannot be reached. Retry when it is back.", { cause: error });
     if (!isDenial(error)) throw error;
   });
   if (identity?.account !== account) throw new Error(sessionEnded);
@@ -126,7 +136,9 @@ async function run(entry, transfer) {
   entries = entries.filter((other) => other === entry || !outdated.includes(other));
   save();
   draw();
-  if (entry.result.remark !== sessionEnded) await attempt(() => transfer.job.refresh?.());
+  if (entry.result.remark === sessionEnded) return;
+  await attempt(() => transfer.job.refresh?.());
+  await refresh(); // the user may be on another page by now
 }
 
 /**
@@ -137,7 +149,7 @@ async function run(entry, transfer) {
 export async function startTransfer(job) {
   const { account } = me;
   const transfer = new Transfer(job, async (error) => {
-    if (isDenial(error)) await confirmSession(account);
+    if (isDenial(error) || isOutage(error)) await confirmSession(account);
   });
   const entry = { account, result: transfer.result, transfer };
   entries.unshift(entry);

@@ -1,14 +1,36 @@
 // @ts-check
 // One row in the list of transfers.
-import { el, fill, redraw, bytes, count, span, named } from "./lib.js";
+import { el, fill, redraw, replace, bytes, count, span, named, copy } from "./lib.js";
 
 /** @import { Result, Transfer } from "./transfer.js" */
 
+const maxNamesInLine = 5;
+
 /** @param {Result} result */
-function summaryOf({ verb, state, total, done, skipped, failed, remark }) {
+const remainingOf = ({ total, done, skipped, failed }) => total - done - skipped - failed;
+
+/**
+ * namesOf lists some of n items. All but the first few are folded away.
+ * @param {string} label
+ * @param {string[]} keys
+ * @param {number} n
+ */
+function namesOf(label, keys, n) {
+  if (keys.length === 0) return null;
+  const first = [label, ": ", keys.slice(0, maxNamesInLine).map((key, i) => [i > 0 && ", ", named(key)])];
+  if (n <= maxNamesInLine) return el("div", {}, first);
+
+  const others = keys.slice(maxNamesInLine).map((key) => el("div", {}, named(key)));
+  const unlisted = n > keys.length && `${count(n - keys.length)} more are not listed.`;
+  return el("details", {}, el("summary", {}, first, ` (and ${count(n - maxNamesInLine)} more)`), others, unlisted);
+}
+
+/** @param {Result} result */
+function summaryOf(result) {
+  const { verb, state, total, done, skipped, failed, remark } = result;
   if (total === 0) return state === "complete" ? "There were no files." : remark;
 
-  const others = { skipped, failed, remaining: state === "running" ? 0 : total - done - skipped - failed };
+  const others = { skipped, failed, remaining: state === "running" ? 0 : remainingOf(result) };
   const counts = Object.entries(others).flatMap(([name, n]) => (n > 0 ? `, ${count(n)} ${name}` : []));
   return `${count(done)} of ${count(total)} ${verb}${counts.join("")}. ${remark}`;
 }
@@ -56,7 +78,30 @@ export function transferRow(result, actions) {
     el("span", { class: "wrap" }, el("strong", {}, result.title), " ", summary),
     el("span", { class: "end" }, cancel, retry, dismiss),
   );
-  const element = el("li", {}, head, bar, status, onlyFailure, failures);
+  const names = el("div", { class: "small" });
+  const element = el("li", {}, head, bar, status, onlyFailure, failures, names);
+
+  let namesDrawn = "";
+  /** @param {Transfer<any>} [transfer] */
+  const drawNames = (transfer) => {
+    const stalled = transfer?.stalled;
+    const { skippedKeys = [], remainingKeys = [] } = result; // a result from before an upgrade has neither
+    const remaining = stalled ? transfer.remainingKeys() : remainingKeys;
+    const state = [result.state, result.skipped, remaining.length, remainingOf(result)].join();
+    if (state === namesDrawn) return;
+    namesDrawn = state;
+
+    const hasUnlisted = result.failed > result.failures.length || remainingOf(result) > remaining.length;
+    replace(
+      names,
+      namesOf(stalled ? "Waiting" : "Remaining", remaining, remainingOf(result)),
+      namesOf("Skipped", skippedKeys, result.skipped),
+      result.state === "incomplete" &&
+        transfer &&
+        hasUnlisted &&
+        copy(() => transfer.missingKeys().join("\n"), "Copy all missing names"),
+    );
+  };
 
   let failuresDrawn = -1;
   const drawFailures = () => {
@@ -86,6 +131,7 @@ export function transferRow(result, actions) {
     redraw(summary, summaryOf(result));
     summary.className = result.state === "incomplete" ? "bad" : "dim";
     if (failuresDrawn !== result.failed) drawFailures();
+    drawNames(transfer);
     if (!running || !transfer) return;
 
     fill(status, amountOf(transfer), transfer.status);

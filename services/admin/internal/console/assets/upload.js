@@ -1,10 +1,11 @@
 // @ts-check
 // Uploads of chosen and dropped files, and new folders.
-import { Failure, plural } from "./lib.js";
-import { overwriteGuard } from "./overwrite.js";
+import { plural } from "./lib.js";
+import { OverwriteGuard } from "./overwrite.js";
 import { permissionsOf } from "./permissions.js";
 import { putFile, abandon } from "./putfile.js";
 import { startTransfer } from "./transferlist.js";
+import { Changed } from "./write.js";
 
 /** @typedef {{ file: File, path: string }} Chosen */
 
@@ -54,9 +55,9 @@ export async function dropped(data) {
 export async function createFolder(bucket, key) {
   const upload = { bucket, key, file: folderMarker, signal: new AbortController().signal, report: () => {} };
   try {
-    await putFile(upload, { "If-None-Match": "*" });
+    await putFile(upload, null);
   } catch (error) {
-    if (!(error instanceof Failure && error.condition === "If-None-Match")) throw error;
+    if (!(error instanceof Changed)) throw error;
   }
 }
 
@@ -68,21 +69,25 @@ export async function createFolder(bucket, key) {
  * @param {() => Promise<void>} [refresh]
  */
 export function upload(bucket, prefix, files, refresh) {
-  /** @type {ReturnType<typeof overwriteGuard>} */
+  /** @type {OverwriteGuard} */
   let guard;
   return startTransfer({
     title: `Upload ${files.length === 1 ? files[0].path : plural(files.length, "file")} to ${bucket}/${prefix}`,
     verb: "uploaded",
     refresh,
     async list() {
-      guard = overwriteGuard((await permissionsOf(bucket)).versioned, files.length > 1);
+      guard = new OverwriteGuard(bucket, (await permissionsOf(bucket)).versioning, files.length > 1);
       return files.map(({ file, path }) => ({ key: prefix + path, size: file.size, file }));
     },
-    async process({ key, file }, signal, report) {
+    async process({ key, size, file }, signal, report) {
       const upload = { bucket, key, file, signal, report };
-      const written = await guard(key, (conditions) => putFile(upload, conditions));
+      const written = await guard.write({ key, size }, (seen) => putFile(upload, seen));
       if (!written) await abandon(upload);
       return written;
+    },
+    async complete() {
+      const fromChooser = files.some(({ file }) => file.webkitRelativePath);
+      return fromChooser ? "Browsers omit empty subfolders, unless you drop the folder on the page." : "";
     },
   });
 }

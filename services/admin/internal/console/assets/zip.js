@@ -2,6 +2,7 @@
 // Downloads several files as one ZIP archive, which the browser puts together.
 import { el, s3, bytes, plural } from "./lib.js";
 import { crc32 } from "./crc.js";
+import { stateIn } from "./filestate.js";
 import { allFiles, describe } from "./selection.js";
 import { archiveNames } from "./text.js";
 import { startTransfer } from "./transferlist.js";
@@ -49,13 +50,14 @@ export function downloadZip({ bucket, prefix }, selection) {
       renamed = files.filter((file, i) => file.key !== prefix + names[i]).length;
       return files.map((file, index) => ({ ...file, index, name: names[index] }));
     },
-    async process({ key, index, name, modified }, signal) {
+    async process({ key, index, name }, signal) {
       const response = await s3({ method: "GET", bucket, key }, { signal });
       const content = new Uint8Array(await response.arrayBuffer());
-      members[index] = { name, modified: new Date(modified), content: new Blob([content]), crc: crc32(content) };
+      const modified = new Date(stateIn(response.headers).modified);
+      members[index] = { name, modified, content: new Blob([content]), crc: crc32(content) };
       return true;
     },
-    complete() {
+    async complete() {
       save(archiveOf(members), bucket + ".zip");
       return renamed > 0 ? `${plural(renamed, "file")} with an unsafe path got another name in the archive.` : "";
     },
