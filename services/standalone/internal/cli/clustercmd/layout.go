@@ -282,13 +282,22 @@ for confirmation.`,
 	return c.Dangerous(cmd)
 }
 
-// applyLayout applies the staged changes. Given a revision, it fails if they have changed since.
+// confirmedRevision returns the revision of a preview as a precondition, unless --yes has accepted
+// whatever is staged. Scripts apply right after a join, while the staged record is still being written.
+func confirmedRevision(cmd *cobra.Command, revision string) string {
+	if yes := cmd.Flag("yes"); yes != nil && yes.Value.String() == "true" {
+		return ""
+	}
+	return revision
+}
+
+// applyLayout applies the staged changes. Given a confirmed revision, it fails if they have changed since.
 func applyLayout(c *command.CLI, cmd *cobra.Command, version uint64, revision string, wait bool) error {
 	// A layout change fails with a conflict while the control state moves between machines.
 	if _, err := awaitControlHosts(c, cmd); err != nil && !errors.Is(err, errControlPending) {
 		return err
 	}
-	a, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).IfUnchanged(revision).Request)
+	a, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).IfUnchanged(confirmedRevision(cmd, revision)).Request)
 	if err != nil {
 		return err
 	}

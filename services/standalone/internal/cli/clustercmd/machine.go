@@ -221,7 +221,7 @@ func previewRemoval(c *command.CLI, cmd *cobra.Command) (version uint64, revisio
 	if err != nil {
 		return 0, "", fmt.Errorf("%w. If too few machines would be left, add one first (hangar invite), or lower the replication factor (hangar layout config --copies)", err)
 	}
-	return preview.NewLayout.Version, a.Revision, printPreview(cmd, preview)
+	return preview.NewLayout.Version, confirmedRevision(cmd, a.Revision), printPreview(cmd, preview)
 }
 
 // removeLostMachine revokes a machine's access to the cluster at once, and then re-replicates the
