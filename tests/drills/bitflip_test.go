@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -22,6 +23,7 @@ import (
 
 	"hangar.example/hangar.git/internal/child"
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
 )
@@ -36,6 +38,11 @@ var fileNumbers = regexp.MustCompile(`[0-9a-f]*[0-9][0-9a-f]*`)
 
 // kind names a flip without the numbers in its file name.
 func (f flip) kind() string { return fileNumbers.ReplaceAllString(f.file, "N") + ": " + f.position }
+
+// recordFields has an offset in each field of a segment's record: see docs/format/blocks.md.
+var recordFields = map[string]int{
+	"magic": 0, "format": 4, "encoding": 5, "hash": 8, "plain length": 43, "length": 47, "checksum": 48, "header checksum": 56, "data": 60,
+}
 
 // positionsIn returns an offset for each kind of position in a file.
 func positionsIn(name string, data []byte) map[string]int {
@@ -56,9 +63,14 @@ func positionsIn(name string, data []byte) map[string]int {
 			at["block checksum length"] = indexStart/2 + i + 3
 		}
 	case ".seg":
-		at["segment number"] = 23
-		for record, start := range map[string]int{"first record": bytes.Index(data, []byte("HBLK")), "last record": bytes.LastIndex(data, []byte("HBLK"))} {
-			for field, offset := range map[string]int{"magic": 0, "encoding": 5, "hash": 8, "length": 47, "checksum": 48, "header checksum": 56, "data": 60} {
+		maps.Copy(at, map[string]int{"segment format": 9, "segment number": 23, "segment checksum": 28})
+		records := map[string]int{
+			"first record": bytes.Index(data, []byte("HBLK")),
+			"last record":  bytes.LastIndex(data, []byte("HBLK")),
+			"redo record":  bytes.LastIndex(data, []byte("hangar redo")) - recordFields["hash"],
+		}
+		for record, start := range records {
+			for field, offset := range recordFields {
 				if start >= 0 {
 					at[record+" "+field] = start + offset
 				}
@@ -130,13 +142,18 @@ func storeEveryKind(t *testing.T, s *harness.Server) map[string]string {
 // requireRightOrError reads and lists all objects. Each result must be right, or an error that does not
 // claim absence.
 func requireRightOrError(t *testing.T, c *s3.Client, want map[string]string) {
+	var reads sync.WaitGroup // without a quorum, each takes seconds to fail
+	defer reads.Wait()
+
 	var live []string
 	for _, key := range slices.Sorted(maps.Keys(want)) {
-		got, err := Get(t.Context(), c, key)
-		absent := err != nil && strings.HasPrefix(bucketmodel.ErrorCode(err), "NoSuch")
-		if (err == nil || absent) && got != want[key] {
-			t.Errorf("%s: got %d bytes and the error %v, want its %d bytes or a failure", key, len(got), err, len(want[key]))
-		}
+		reads.Go(func() {
+			got, err := Get(t.Context(), c, key)
+			absent := err != nil && strings.HasPrefix(bucketmodel.ErrorCode(err), "NoSuch")
+			if (err == nil || absent) && got != want[key] {
+				t.Errorf("%s: got %d bytes and the error %v, want its %d bytes or a failure", key, len(got), err, len(want[key]))
+			}
+		})
 		if want[key] != "" {
 			live = append(live, key)
 		}
@@ -167,53 +184,127 @@ func startsOrRefuses(t *testing.T, s *harness.Server) bool {
 
 // quickFlips are the kinds that a run without HANGAR_LONG tries.
 var quickFlips = []string{
-	"meta/rows/N.sst: block checksum length",
-	"blocks/index/N.sst: index",
-	"meta/bodies/N.seg: last record length",
-	"blocks/segments/N.seg: last record data",
+	"data/meta/rows/N.sst: block checksum length",
+	"data/blocks/index/N.sst: index",
+	"data/meta/bodies/N.seg: last record length",
+	"data/blocks/segments/N.seg: last record data",
 }
 
-// TestFlippedBitGivesNoWrongRead flips one bit at each kind of position in each kind of file of a single
-// server, after a shutdown and after a crash.
+// flipStore is a way to make a store. Together, they have every kind of file.
+type flipStore struct {
+	name string
+	// settings may create directories in root, which also has the data directory.
+	settings func(t *testing.T, root string) []string
+	end      func(*harness.Server)
+}
+
+var flipStores = []flipStore{
+	{name: "stopped", end: (*harness.Server).Stop},
+	{name: "killed", end: (*harness.Server).Kill},
+	{ // a keyring, signed records, redo records, and the files of a machine that others may join
+		name: "encrypted",
+		settings: func(t *testing.T, _ string) []string {
+			return []string{"HANGAR_SEAL_KEY=" + sealkey.New().Text(), "HANGAR_BLOCKS_SLOW_DISK=on", "HANGAR_CLUSTER_ADDR=" + harness.FreeAddr(t)}
+		},
+		end: func(s *harness.Server) {
+			s.Hangar("invite")
+			s.Kill()
+		},
+	},
+	{
+		name: "mirror",
+		settings: func(t *testing.T, root string) []string {
+			disks := []string{filepath.Join(root, "disk1"), filepath.Join(root, "disk2")}
+			for _, disk := range disks {
+				require.NoError(t, os.Mkdir(disk, 0o700))
+			}
+			return []string{"HANGAR_DISKS=" + strings.Join(disks, ",")}
+		},
+		end: (*harness.Server).Stop,
+	},
+}
+
+// forEachFlip runs check in a subtest for each kind of flip in the directory part of root, or without
+// HANGAR_LONG for quickFlips. All other files of root are intact each time.
+func forEachFlip(t *testing.T, root, part string, check func(*testing.T, flip)) {
+	intact := filepath.Join(t.TempDir(), "intact")
+	CopyFolder(t, root, intact)
+
+	flips := flipsOf(t, filepath.Join(intact, part))
+	for _, kind := range harness.Size(quickFlips, slices.Sorted(maps.Keys(flips))) {
+		t.Run(strings.ReplaceAll(kind, "/", " "), func(t *testing.T) {
+			f, ok := flips[kind]
+			if !ok {
+				t.Fatal("the store has no such position")
+			}
+			CopyFolder(t, intact, root)
+			f.apply(t, filepath.Join(root, part))
+			check(t, f)
+		})
+	}
+}
+
+// TestFlippedBitGivesNoWrongRead flips one bit at each kind of position in each kind of file of a server.
 func TestFlippedBitGivesNoWrongRead(t *testing.T) {
 	t.Parallel()
-	for _, end := range harness.Size([]string{"stopped"}, []string{"stopped", "killed"}) {
-		t.Run(end, func(t *testing.T) {
+	for _, store := range harness.Size(flipStores[:1], flipStores) {
+		t.Run(store.name, func(t *testing.T) {
 			t.Parallel()
-			s := harness.Start(t)
+			root := filepath.Join(t.TempDir(), "root")
+			require.NoError(t, os.Mkdir(root, 0o700))
+			env := []string{"XDG_STATE_HOME=" + filepath.Join(root, "state")}
+			if store.settings != nil {
+				env = append(env, store.settings(t, root)...)
+			}
+			s := harness.StartOn(t, filepath.Join(root, "data"), env...)
 			want := storeEveryKind(t, s)
-			if end == "killed" {
-				s.Kill()
-			} else {
-				s.Stop()
-			}
-			intact := filepath.Join(t.TempDir(), "intact")
-			CopyFolder(t, s.Dir, intact)
+			store.end(s)
 
-			flips := flipsOf(t, intact)
-			for _, kind := range harness.Size(quickFlips, slices.Sorted(maps.Keys(flips))) {
-				t.Run(strings.ReplaceAll(kind, "/", " "), func(t *testing.T) {
-					f, ok := flips[kind]
-					if !ok {
-						t.Fatal("the store has no such position")
+			forEachFlip(t, root, ".", func(t *testing.T, f flip) {
+				defer s.Kill()
+				serves := startsOrRefuses(t, s)
+				if !serves && filepath.Ext(f.file) == ".sst" {
+					serves = startsOrRefuses(t, s)
+					if !serves {
+						t.Fatalf("a corrupt table has stopped the server twice:\n%s", s.Output())
 					}
-					CopyFolder(t, intact, s.Dir)
-					f.apply(t, s.Dir)
-
-					defer s.Kill()
-					serves := startsOrRefuses(t, s)
-					if !serves && filepath.Ext(f.file) == ".sst" {
-						serves = startsOrRefuses(t, s)
-						if !serves {
-							t.Fatalf("a corrupt table has stopped the server twice:\n%s", s.Output())
-						}
-					}
-					if serves {
-						requireRightOrError(t, harness.SDK(s.S3, once), want)
-					}
-				})
-			}
+				}
+				if serves {
+					requireRightOrError(t, harness.SDK(s.S3, once), want)
+				}
+			})
 		})
+	}
+}
+
+func TestFlippedBitInASnapshotGivesNoWrongRead(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	root := t.TempDir()
+	s := harness.StartOn(t, filepath.Join(root, "data"), "HANGAR_META_SNAPSHOT_DIR="+filepath.Join(root, "snapshots"))
+	want := storeEveryKind(t, s)
+	s.Hangar("meta", "snapshot")
+	s.Stop()
+	Remove(t, s.Dir, "meta")
+	snapshot := Glob(t, root, "snapshots/2*")[0]
+	restore := func() (string, error) {
+		return harness.TryCommand(t, nil, harness.Bin(t, "hangar"), "meta", "restore", "--from", snapshot, "--to", filepath.Join(s.Dir, "meta"))
+	}
+
+	restored := 0
+	forEachFlip(t, root, require.Value(filepath.Rel(root, snapshot))(t), func(t *testing.T, _ flip) {
+		defer s.Kill()
+		if output, err := restore(); err != nil {
+			t.Logf("the restore is refused: %v\n%s", err, output)
+			return
+		}
+		if startsOrRefuses(t, s) {
+			restored++
+			requireRightOrError(t, harness.SDK(s.S3, once), want)
+		}
+	})
+	if restored == 0 {
+		t.Error("no snapshot was restored, although some flips are harmless")
 	}
 }
 
