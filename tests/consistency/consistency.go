@@ -33,7 +33,9 @@ type Run struct {
 	Cluster *fleet.Fleet
 	// Server is used instead of a Cluster. It needs a Script, which gets no nemesis.
 	Server *harness.Server
-	Plan   plan.Plan
+	// Machines are used like a Server. Each client connects from one joined machine, to its default ports.
+	Machines []*http.Client
+	Plan     plan.Plan
 	// Script, if set, is played instead of the plan's faults.
 	Script func(context.Context, *nemesis.Nemesis) error
 	// Load says how many clients there are and how fast they are.
@@ -46,6 +48,12 @@ type Run struct {
 	Evidence string
 	Say      func(format string, args ...any)
 }
+
+// The default endpoints of a machine.
+const (
+	MachineS3  = "http://127.0.0.1:3900"
+	machineK2V = "http://127.0.0.1:3904"
+)
 
 // Load is the number of clients of each workload and how long they pause
 // between two operations at most.
@@ -158,6 +166,13 @@ func (r Run) clients() (s3, k2v []*workload.Client) {
 		over := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 32}}
 		return append(s3, workload.NewClient(r.Server.S3, over)), append(k2v, workload.NewK2VClient(r.Server.K2V, over))
 	}
+	if r.Cluster == nil {
+		for _, over := range r.Machines {
+			s3 = append(s3, workload.NewClient(MachineS3, over))
+			k2v = append(k2v, workload.NewK2VClient(machineK2V, over))
+		}
+		return s3, k2v
+	}
 	for _, m := range r.Cluster.Members() {
 		if m.Service == fleet.Gateway {
 			s3 = append(s3, workload.NewClient(m.API, r.Cluster.Client(m.Zone)))
@@ -184,7 +199,7 @@ const pollLimit = 45 * time.Second
 // suffer plays the faults.
 func (r Run) suffer(ctx context.Context, n *nemesis.Nemesis) (windows []check.Window, err error) {
 	switch {
-	case r.Server != nil:
+	case r.Cluster == nil:
 		return nil, r.Script(ctx, nil)
 	case r.Script == nil:
 		windows, err = n.Run(ctx, r.Plan)

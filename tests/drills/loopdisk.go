@@ -83,8 +83,8 @@ func (d *Disk) Fail() { d.run("xfs_io -x -c shutdown disk") }
 func (d *Disk) PowerCycle() {
 	d.Fail()
 	require.Eventually(d.t, "the disk can be unmounted", func() error { return exec.Command("umount", d.Path).Run() })
-	d.Snapshot()
-	d.MountSnapshot()
+	d.run("cp --sparse=always image copy; mv copy image")
+	d.Mount()
 }
 
 // Hang blocks all writes while the callback runs.

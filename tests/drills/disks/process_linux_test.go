@@ -4,10 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,20 +15,9 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// processesOf finds the processes of a disk by their whole command line, which thus has no secret.
-func processesOf(t *testing.T, path string) (pids []int) {
-	for _, entry := range require.Value(os.ReadDir("/proc"))(t) {
-		line, err := os.ReadFile(filepath.Join("/proc", entry.Name(), "cmdline"))
-		if err == nil && string(line) == "hangar-disk\x00--child=hangar-disk\x00"+path+"\x00" {
-			pids = append(pids, require.Value(strconv.Atoi(entry.Name()))(t))
-		}
-	}
-	return pids
-}
-
 func signalDisk(t *testing.T, path string, signal syscall.Signal) {
 	t.Helper()
-	pids := processesOf(t, path)
+	pids := drills.DiskProcesses(t, path)
 	require.NoError(t, require.That(len(pids) == 1, "processes of %s: got %v, want one", path, pids))
 	require.NoError(t, syscall.Kill(pids[0], signal))
 }
@@ -54,7 +40,7 @@ func TestDiskProcessesAreSupervised(t *testing.T) {
 	signalDisk(t, paths[2], syscall.SIGSTOP)
 	m.Kill()
 	for _, path := range paths {
-		require.Until(t, "the disk's process ends with the server", func() bool { return len(processesOf(t, path)) == 0 })
+		require.Until(t, "the disk's process ends with the server", func() bool { return len(drills.DiskProcesses(t, path)) == 0 })
 	}
 	m.Restart()
 	m.check()
