@@ -191,7 +191,7 @@ drills: runner build ## disasters: lost folders, old backups, corrupt files (lon
 	@HANGAR_LONG=1 $(TEST) tests:./drills/... $(FRESH) -timeout=1h
 
 simulation: SEED_COUNT ?= 500
-simulation: runner ## the whole cluster under faults in simulated time, with 500 fresh seeds or SEEDS=1-500
+simulation: runner build ## the whole cluster under faults in simulated time, with 500 fresh seeds or SEEDS=1-500
 	@export HANGAR_LONG=1 HANGAR_TEST_SEEDS=$(seed_range); echo "Seeds $$HANGAR_TEST_SEEDS"; $(QUICK) $(SIMULATION) $(FRESH) -timeout=8h
 
 lifetime: SEED_COUNT ?= 30
