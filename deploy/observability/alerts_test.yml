@@ -25,6 +25,7 @@ tests:
       - {series: 'hangar_health_ok{instance="meta1:3905",check="meta"}', values: '0x30'}
       - {series: 'hangar_meta_disk_failing{instance="meta1:3905"}', values: '1x30'}
       - {series: 'hangar_cluster_problem_start_timestamp_seconds{name="unreadable-metadata"}', values: '1700000000x30'}
+      - {series: 'hangar_cluster_problem_start_timestamp_seconds{name="quota"}', values: '_ _ 1700000000x28'}
       - {series: 'hangar_s3_requests_total{operation="GetObject",status="200"}', values: '0+60x30'}
       - {series: 'hangar_s3_requests_total{operation="GetObject",status="503"}', values: '0+6x30'}
       - {series: 'hangar_s3_requests_total{operation="GetBucketPolicy",status="501"}', values: '0+600x30'}
@@ -35,6 +36,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: "meta1:3905"}
             exp_annotations: {summary: "meta1:3905 refuses writes until it is restarted", runbook_url: "/docs/operations/observe.md#hangarmetadataneedsrestart"}
+      - {eval_time: 1m, alertname: HangarQuotaNearlyFull, exp_alerts: []}
+      - eval_time: 2m
+        alertname: HangarQuotaNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: warning, name: quota}
+            exp_annotations: {summary: "A bucket has used 90 % of its quota", runbook_url: "/docs/operations/observe.md#hangarquotanearlyfull"}
       - {eval_time: 1m, alertname: HangarPartitionsWithoutQuorum, exp_alerts: []}
       - eval_time: 5m
         alertname: HangarPartitionsWithoutQuorum
