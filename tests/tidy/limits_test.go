@@ -47,6 +47,7 @@ var documentedLimits = []struct{ phrase, dir, expressions string }{
 	{"(at most #) | #", inGateway + "httpd", "HeaderBytes HeaderTimeout"},
 	{"a byte | #", "services/gateway", "HANGAR_S3_STALL_TIMEOUT"},
 	{"| # times as long", inGateway + "httpd", "proxyStallFactor"},
+	{"clients) | #", inGateway + "httpd", "maxStall"},
 	{"keep-alive | #", inGateway + "httpd", "IdleTimeout"},
 	{"XML | #; #", inGateway + "s3", "maxXMLBytes maxLongXMLBytes"},
 	{"# elements and attributes, # levels", inGateway + "s3xml", "MaxElements maxDepth"},
@@ -61,7 +62,7 @@ var documentedLimits = []struct{ phrase, dir, expressions string }{
 	{"truncated to #", "shared/runtime/telemetry", "maxValueBytes"},
 }
 
-var limitUnits = map[string]float64{"": 1, "bytes": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40, "s": 1, "min": 60}
+var limitUnits = map[string]float64{"": 1, "bytes": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40, "s": 1, "min": 60, "hours": 3600}
 
 // TestDocumentedLimits fails if a number in docs/limits.md differs from the code, or is not checked.
 func TestDocumentedLimits(t *testing.T) {
@@ -72,7 +73,7 @@ func TestDocumentedLimits(t *testing.T) {
 
 	page := string(text)
 	for _, l := range documentedLimits {
-		found := regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(l.phrase), "#", `(\d+(?:[,.]\d+)*)(?: (bytes|[KMGT]iB|s|min)\b)?`)).FindStringSubmatch(page)
+		found := regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(l.phrase), "#", `(\d+(?:[,.]\d+)*)(?: (bytes|[KMGT]iB|s|min|hours)\b)?`)).FindStringSubmatch(page)
 		if found == nil {
 			t.Errorf("the page lacks %q", l.phrase)
 			continue
@@ -121,7 +122,7 @@ func packageSource(t *testing.T, dir string) (source string) {
 // of a configuration field, or the default of a setting. Durations become seconds.
 func expandConstants(t *testing.T, source, expression string) string {
 	return regexp.MustCompile(`\b[A-Za-z][\w.]*`).ReplaceAllStringFunc(expression, func(name string) string {
-		if known, ok := map[string]string{"time.Second": "1", "time.Minute": "60", "max": "max", "fairshare.PerTenant": ""}[name]; ok {
+		if known, ok := map[string]string{"time.Second": "1", "time.Minute": "60", "time.Hour": "3600", "max": "max", "fairshare.PerTenant": ""}[name]; ok {
 			return known
 		}
 		const definitions = `(?m)^(?:\t|const |var )%[1]s += (.+?)(?: +//.*)?$|= cmp\.Or\(c\.%[1]s, (.+)\)$|"%[1]s" envDefault:"(\d+)s?"`
