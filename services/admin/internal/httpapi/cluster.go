@@ -154,6 +154,7 @@ func holdings(c call, out *adminv2.ClusterStatistics, b *strings.Builder) error 
 		return err
 	}
 	var rows []*nodeapi.RowStatistics
+	var deadBytes, unverified int64
 	for _, f := range told.Success {
 		if f.Rows != nil {
 			rows = append(rows, f.Rows)
@@ -167,6 +168,8 @@ func holdings(c call, out *adminv2.ClusterStatistics, b *strings.Builder) error 
 			sum.ResyncQueueLen += one.ResyncQueueLen
 			sum.ResyncErrors += one.ResyncErrors
 			*out.BlockBytes += k.LiveBytes
+			deadBytes += k.DeadBytes
+			unverified += k.UnverifiedOwners
 		}
 	}
 	out.TableStats, out.NodesNotCounted = wire.NonNil(wire.DescribeTables(rows...)), len(told.Failed)
@@ -174,6 +177,9 @@ func holdings(c call, out *adminv2.ClusterStatistics, b *strings.Builder) error 
 	b.WriteString(wire.TableText(out.TableStats))
 	if k := out.BlockManagerStats; k != nil {
 		b.WriteString(wire.BlockText(k, *out.BlockBytes))
+	}
+	if deadBytes > 0 || unverified > 0 {
+		fmt.Fprintf(b, "Deleted data to be freed by compaction: %s; uploads and deletions to be checked first: %d\n", wire.Size(deadBytes), unverified)
 	}
 	if len(told.Failed) > 0 {
 		fmt.Fprintf(b, "Unreachable nodes: %d\n", len(told.Failed))
