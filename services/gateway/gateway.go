@@ -73,7 +73,7 @@ type Config struct {
 	TLSKey         string          `env:"HANGAR_TLS_KEY" desc:"File with the private key of that certificate"`
 	TLSProxy       string          `env:"HANGAR_TLS_PROXY" desc:"Address, as host:port, of a load balancer that terminates TLS in front of this gateway. Hangar warns before its certificates expire"`
 	MaxRequests    int             `env:"HANGAR_S3_MAX_REQUESTS" envDefault:"512" desc:"Maximum concurrent requests per access key, plus six times as many downloads; further requests get SlowDown. An additional third is reserved for other keys"`
-	StallTimeout   time.Duration   `env:"HANGAR_S3_STALL_TIMEOUT" envDefault:"60s" desc:"How long a client may stall, neither sending nor reading a byte, before its request is aborted"`
+	StallTimeout   time.Duration   `env:"HANGAR_S3_STALL_TIMEOUT" envDefault:"60s" desc:"How long a client may stall, neither sending nor reading a byte, before its request is aborted; a download may stall for a day unless the gateway is short of slots or memory, or stops"`
 	Grace          time.Duration   `env:"HANGAR_S3_GRACE" envDefault:"20s" desc:"How long a gateway waits for running requests at shutdown"`
 	Drain          time.Duration   `env:"HANGAR_S3_DRAIN" envDefault:"0s" desc:"How long a gateway that is shutting down continues to serve while /health already fails, so that load balancers send new requests elsewhere"`
 	DrainTimeout   time.Duration   `env:"HANGAR_S3_DRAIN_TIMEOUT" envDefault:"0s" desc:"How long a separate gateway process then continues to serve while long transfers run, before HANGAR_S3_GRACE begins. It logs its progress"`

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
 )
@@ -16,15 +17,16 @@ var patterns = []string{
 	"split-*/meta", "split-*/blocks", "split-*/meta/before-*",
 }
 
-// find lists the sources below a directory. It omits the rows of other clusters.
+// find lists the sources below a directory. It omits the rows of other clusters, but not directories
+// that it cannot search: opening them reports the cause.
 func find(root, cluster string) (all []Info) {
 	for _, pattern := range patterns {
 		names, _ := fs.Glob(os.DirFS(root), pattern) // fails only for a malformed pattern
 		for _, name := range names {
 			dir := filepath.Join(root, name)
 			rows := filepath.Join(dir, "rows")
-			info := Info{Path: dir, State: readState(dir), HasRows: isDir(rows), Split: strings.HasPrefix(name, "split-")}
-			if !info.HasRows && !isDir(filepath.Join(dir, segmentsDir)) {
+			info := Info{Path: dir, State: readState(dir), HasRows: osfile.MayExist(rows), Split: strings.HasPrefix(name, "split-")}
+			if !info.HasRows && !osfile.MayExist(filepath.Join(dir, segmentsDir)) {
 				continue
 			}
 
@@ -42,9 +44,4 @@ func find(root, cluster string) (all []Info) {
 		}
 	}
 	return all
-}
-
-func isDir(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
 }

@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/iolock"
 	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -165,7 +166,7 @@ func (s *server) execute(q request) (any, error) {
 	}
 
 	info, found := s.lookUp(q.Path)
-	if !found || !isDir(q.Path) {
+	if !found || !osfile.MayExist(q.Path) {
 		return nil, fault.New(fault.NotFound, "the directory is gone")
 	}
 

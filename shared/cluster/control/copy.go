@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"slices"
@@ -53,7 +54,7 @@ func ReadCopy(file string) (*Copy, error) {
 	return c, nil
 }
 
-// DecodeCopy is like ReadCopy, but reads an export from r. Errors: Corrupt, NotImplemented.
+// DecodeCopy is like ReadCopy, but reads an export from r. Errors: Denied, Corrupt, NotImplemented.
 func DecodeCopy(r io.Reader) (*Copy, error) {
 	s := newState(slog.New(slog.DiscardHandler)) // unreadable records are logged when the state is used
 	head, whole, err := readExport(r, func(head exportHeader, l exportLine) {
@@ -156,6 +157,11 @@ func readHeaderOf(name string) (exportHeader, error) {
 // ignored.
 func readExport(r io.Reader, take func(exportHeader, exportLine)) (head exportHeader, whole bool, err error) {
 	x := exportReader{br: bufio.NewReaderSize(r, 64<<10)}
+	defer func() {
+		if x.failed != nil { // it says nothing about the content, and is no end of the file
+			whole, err = false, fault.Wrap(fault.Denied, errReadFailed, "%v", x.failed)
+		}
+	}()
 	if head, err = x.section(take); err != nil {
 		return head, false, err
 	}
@@ -182,12 +188,20 @@ func readExport(r io.Reader, take func(exportHeader, exportLine)) (head exportHe
 }
 
 type exportReader struct {
-	br  *bufio.Reader
-	buf []byte // reused for each line
+	br     *bufio.Reader
+	buf    []byte // reused for each line
+	failed error  // the first I/O error
+}
+
+func (x *exportReader) noteFailure(err error) {
+	if _, ok := errors.AsType[*fs.PathError](err); ok && x.failed == nil {
+		x.failed = err
+	}
 }
 
 func (x *exportReader) atEnd() bool {
 	_, err := x.br.Peek(1)
+	x.noteFailure(err)
 	return err != nil
 }
 
@@ -195,6 +209,7 @@ func (x *exportReader) line() ([]byte, error) {
 	x.buf = x.buf[:0]
 	for {
 		part, err := x.br.ReadSlice('\n')
+		x.noteFailure(err)
 		x.buf = append(x.buf, part...)
 		if len(x.buf) > maxExportLine {
 			return nil, errors.New("a line is too long")
@@ -241,6 +256,9 @@ func (x *exportReader) section(take func(exportHeader, exportLine)) (head export
 	}
 	return head, nil
 }
+
+// errReadFailed marks an I/O error in an export that could be opened.
+var errReadFailed = errors.New("cannot read the export")
 
 var errDamagedExport = fault.New(fault.Corrupt, "the export is corrupt or truncated: its checksum does not match")
 

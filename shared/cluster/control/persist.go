@@ -76,10 +76,10 @@ func (s *exportFile) load(known *Copy) (*Copy, error) {
 		}
 		return c, nil
 	case fault.Is(err, fault.NotFound):
-	case fault.Is(err, fault.Corrupt):
-		s.log.Error("the copy of the control state is corrupt, and was moved aside", "error", err, "as", s.file+corruptSuffix)
+	case fault.Is(err, fault.Corrupt), errors.Is(err, errReadFailed):
+		s.log.Error("the copy of the control state cannot be used, and was moved aside", "error", err, "as", s.file+corruptSuffix)
 		if err := os.Rename(s.file, s.file+corruptSuffix); err != nil {
-			return nil, fault.Wrap(fault.Denied, err, "a corrupt copy of the control state")
+			return nil, fault.Wrap(fault.Denied, err, "an unusable copy of the control state")
 		}
 	default:
 		return nil, err

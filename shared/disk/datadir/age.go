@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -57,15 +58,10 @@ func ReadAge(folder string) (age uint64, restored bool, err error) {
 
 // HasAge reports whether a folder has a file with the write counter (age) of its data. HasAge only
 // calls stat, so periodic calls do not wake the disk.
-func HasAge(folder string) bool { return exists(AgeFileIn(folder)) }
+func HasAge(folder string) bool { return osfile.MayExist(AgeFileIn(folder)) }
 
 // HasHeard is like HasAge, for the file that holds the write counters of other nodes.
-func HasHeard(path string) bool { return exists(filepath.Join(path, heardFile)) }
-
-func exists(file string) bool {
-	_, err := os.Stat(file)
-	return !errors.Is(err, fs.ErrNotExist)
-}
+func HasHeard(path string) bool { return osfile.MayExist(filepath.Join(path, heardFile)) }
 
 // WriteAge durably replaces the write counter (age) of the data in a folder. Errors: Denied.
 func WriteAge(folder string, age uint64) error {

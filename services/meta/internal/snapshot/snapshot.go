@@ -32,6 +32,7 @@ import (
 	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/iolock"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
@@ -220,9 +221,12 @@ func (m *Maker) clear() error {
 	return err
 }
 
-// Read returns what a snapshot is of. Errors: NotFound, Corrupt, Invalid.
+// Read returns what a snapshot is of. Errors: NotFound, Denied, Corrupt, Invalid.
 func Read(from string) (a About, err error) {
 	b, err := os.ReadFile(filepath.Join(from, aboutFile))
+	if err != nil && osfile.MayExist(from, aboutFile) {
+		return a, fault.Wrap(fault.Denied, err, "cannot read the snapshot")
+	}
 	if err != nil {
 		return a, fault.Wrap(fault.NotFound, err, "%s is not a snapshot", from)
 	}

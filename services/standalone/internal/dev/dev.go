@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/freeport"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/birth"
@@ -167,7 +168,11 @@ func (o *Options) plan(ctx context.Context) (*Cluster, error) {
 		AccessKey: o.AccessKey, SecretKey: o.SecretKey, Bucket: o.Bucket,
 	}
 	var before Cluster // a cluster started again keeps its secrets
-	if b, err := os.ReadFile(filepath.Join(o.Dir, datadir.ClusterFile)); err == nil {
+	if osfile.MayExist(o.Dir, datadir.ClusterFile) {
+		b, err := os.ReadFile(filepath.Join(o.Dir, datadir.ClusterFile))
+		if err != nil {
+			return nil, err
+		}
 		if err := json.Unmarshal(b, &before); err != nil {
 			return nil, fmt.Errorf("%s is corrupt: %w", filepath.Join(o.Dir, datadir.ClusterFile), err)
 		}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
@@ -330,7 +331,7 @@ func (s *Set) checkNew(dir directory, replaced *disk) error {
 // mark gives a directory a new identity as a disk of the store.
 func (s *Set) mark(path string) (*disk, error) {
 	d := &disk{Disk: Disk{ID: rand.Text(), Path: path, Unlisted: !slices.Contains(s.o.Paths, path)}}
-	if !exists(path) {
+	if !osfile.MayExist(path) {
 		if err := cmp.Or(os.MkdirAll(path, 0o700), atomicfile.Sync(filepath.Dir(path))); err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/runtime/process"
@@ -200,7 +201,7 @@ func (s *Set) restoreFiles(from string) error {
 	}
 	// Generation 0 claims the directory, and loses against every disk if the copy is interrupted.
 	err := datadir.Write(s.Dir, manifestFile, manifest{Format: format, Store: s.m.Store, HasControl: true})
-	if err == nil && exists(s.Dir, "nats") {
+	if err == nil && osfile.MayExist(s.Dir, "nats") {
 		err = setAside(s.Dir, "nats")
 	}
 	if err != nil {

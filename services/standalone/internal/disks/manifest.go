@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -68,11 +69,13 @@ type marker struct {
 }
 
 // IsMember reports whether a directory is a disk or the data directory of a server with several disks.
-func IsMember(dir string) bool { return exists(dir, markerFile) || exists(dir, manifestFile) }
+func IsMember(dir string) bool {
+	return osfile.MayExist(dir, markerFile) || osfile.MayExist(dir, manifestFile)
+}
 
 // CheckDataDir refuses a disk, whose copy of the control state the server would overwrite.
 func CheckDataDir(dir string) error {
-	if dir != "" && exists(dir, markerFile) && !exists(dir, "nats") {
+	if dir != "" && osfile.MayExist(dir, markerFile) && !osfile.MayExist(dir, "nats") {
 		return fmt.Errorf("%s is one of several disks: name the data directory that the server prints at startup", dir)
 	}
 	return nil
@@ -90,11 +93,6 @@ func Listed(dir string) (paths []string) {
 		}
 	}
 	return paths
-}
-
-func exists(path ...string) bool {
-	_, err := os.Lstat(filepath.Join(path...))
-	return err == nil
 }
 
 func readJSON(dir, name string, into any) error {

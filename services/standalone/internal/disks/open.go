@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
@@ -239,7 +240,7 @@ func (s *Set) findOrigin(all []directory) (origin string, err error) {
 		switch {
 		case d.err != nil:
 			return "", fmt.Errorf("%s: %w", d.path, d.err)
-		case d.used && (origin != "" || !exists(rows, "rows") || !exists(d.path, "blocks", "index")):
+		case d.used && (origin != "" || !osfile.MayExist(rows, "rows") || !osfile.MayExist(d.path, "blocks", "index")):
 			return "", fmt.Errorf("%s has files of a second store, or of a machine that does not store both metadata and blocks: name an empty directory", d.path)
 		case d.used:
 			origin = d.path

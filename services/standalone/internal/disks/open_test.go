@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/test/require"
 )
 
@@ -52,7 +53,7 @@ func TestOpenRefuses(t *testing.T) {
 		{Options{}, "x,y", "newer release"},
 		{Options{Dir: "single"}, "a,b", "holds another store"},
 	} {
-		if _, err := open(c.o, c.paths); err == nil || !strings.Contains(err.Error(), c.want) || exists("new") {
+		if _, err := open(c.o, c.paths); err == nil || !strings.Contains(err.Error(), c.want) || osfile.MayExist("new") {
 			t.Errorf("%s: got %v, want %q and no new directory", c.paths, err, c.want)
 		}
 	}
@@ -67,7 +68,7 @@ func TestNewestCopyWinsInAnyOrder(t *testing.T) {
 	require.NoError(t, os.WriteFile("data/machine.json", []byte("new"), 0o600))
 	_, err = open(o, "a,b,c,d")
 	require.NoError(t, err)
-	if exists("a") || exists("d") {
+	if osfile.MayExist("a") || osfile.MayExist("d") {
 		t.Error("a directory became a disk while a disk was missing")
 	}
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/internal/salvage"
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
@@ -153,12 +154,12 @@ func setAsideOutdated(path string, services ...string) error {
 func moveInto(path, prefix string, names []string, state salvage.State) error {
 	aside, err := os.MkdirTemp(path, prefix)
 	for _, name := range names {
-		if err == nil && exists(path, name) {
+		if err == nil && osfile.MayExist(path, name) {
 			err = os.Rename(filepath.Join(path, name), filepath.Join(aside, name))
 		}
 	}
 	for _, service := range catalog.StorageServices {
-		if err == nil && exists(aside, service) {
+		if err == nil && osfile.MayExist(aside, service) {
 			err = salvage.WriteState(filepath.Join(aside, service), state)
 		}
 	}

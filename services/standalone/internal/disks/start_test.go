@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
@@ -77,7 +78,7 @@ func TestStoreStartsWithoutItsLastListedDisk(t *testing.T) {
 
 	require.NoError(t, errors.Join(os.RemoveAll("a"), os.RemoveAll("b")))
 	s := require.Value(open(Options{}, "a,b"))(t)
-	if online := s.count((*disk).online); s.ID() != before.ID() || online != 2 || exists("b") {
+	if online := s.count((*disk).online); s.ID() != before.ID() || online != 2 || osfile.MayExist("b") {
 		t.Errorf("got the store %s on %d disks, want %s on the 2 added ones", s.ID(), online, before.ID())
 	}
 

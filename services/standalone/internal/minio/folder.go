@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/internal/charset"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -74,14 +75,19 @@ type Layout struct {
 // Place finds Hangar's data directory on one of the drives, or chooses the first drive for a new
 // data directory. Place refuses to create a new store if a drive holds blocks of an old store.
 func Place(drives []string) (l Layout, err error) {
-	exists := func(path string) bool { _, err := os.Stat(path); return err == nil }
-	storeDrive := slices.IndexFunc(drives, func(dir string) bool { return exists(filepath.Join(dir, datadir.InVolume)) })
+	for _, dir := range drives { // a drive that cannot be searched may hold the store
+		if _, err := os.Lstat(filepath.Join(dir, datadir.InVolume)); err != nil && osfile.MayExist(dir, datadir.InVolume) {
+			return l, err
+		}
+	}
+
+	storeDrive := slices.IndexFunc(drives, func(dir string) bool { return osfile.MayExist(dir, datadir.InVolume) })
 	for i, dir := range drives {
 		if dir, err = filepath.Abs(dir); err != nil {
 			return l, err
 		}
 		switch blocks := filepath.Join(dir, BlocksFolder); {
-		case exists(blocks) && (storeDrive < 0 || i == storeDrive):
+		case osfile.MayExist(blocks) && (storeDrive < 0 || i == storeDrive):
 			return l, fmt.Errorf("%s holds blocks of a store whose directory %s is on another drive: is that drive mounted, and listed in the command?", blocks, datadir.InVolume)
 		case i == max(storeDrive, 0):
 			l.Store = filepath.Join(dir, datadir.InVolume)

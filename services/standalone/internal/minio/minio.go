@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/internal/minioconfig"
 	"hangar.example/hangar.git/services/standalone/internal/importer/diskstore"
@@ -326,7 +327,11 @@ func (r *reader) certificates() {
 
 	cert := filepath.Join(dir, "public.crt")
 	key := filepath.Join(dir, "private.key")
-	if _, err := os.Stat(cert); err != nil || r.isSet("HANGAR_TLS_CERT") {
+	// A certificate that cannot be read must stop the start, instead of turning HTTPS off. Only the
+	// default directory may be out of reach, as in a container whose user has another's home.
+	_, err := os.Stat(dir)
+	inReach := err == nil || r.flags["certs-dir"]+r.flags["S"] != ""
+	if !inReach || !osfile.MayExist(cert) || r.isSet("HANGAR_TLS_CERT") {
 		return
 	}
 

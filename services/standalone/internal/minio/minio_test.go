@@ -204,3 +204,20 @@ func TestRootKey(t *testing.T) {
 		}
 	}
 }
+
+// A loop of links stands in for a missing permission, which root would not notice.
+func TestUnreadableIsNotAbsent(t *testing.T) {
+	dir := t.TempDir()
+	loop := filepath.Join(dir, "loop")
+	if err := os.Symlink("loop", loop); err != nil {
+		t.Skip(err)
+	}
+
+	if l, err := Place([]string{dir, loop}); err == nil || strings.Contains(err.Error(), "mounted") {
+		t.Errorf("an unreadable drive: got %+v, %v; want the error of the system", l, err)
+	}
+	s, err := Read([]string{"server", "/data", "--certs-dir", loop}, nil)
+	if want := filepath.Join(loop, "public.crt"); err != nil || s.env("HANGAR_TLS_CERT") != want {
+		t.Errorf("an unreadable certificate: got %+v, %v; want HTTPS with %s", s, err, want)
+	}
+}

@@ -6,7 +6,6 @@ package recovery
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -42,10 +42,10 @@ var serverFiles = []string{datadir.AccessFile, process.ControlCopy, "nats", "met
 // Find detects whether a data directory belongs to a hangar server or to a hangar dev cluster.
 // Errors: Invalid if the directory belongs to neither.
 func Find(dir string) (Place, error) {
-	if exists(dir, datadir.ClusterFile) {
+	if osfile.MayExist(dir, datadir.ClusterFile) {
 		return Place{dir, datadir.Cluster}, nil
 	}
-	if slices.ContainsFunc(serverFiles, func(name string) bool { return exists(dir, name) }) {
+	if slices.ContainsFunc(serverFiles, func(name string) bool { return osfile.MayExist(dir, name) }) {
 		return Place{dir, datadir.Server}, nil
 	}
 	return Place{}, fault.New(fault.Invalid, "%s is not the data directory of a hangar server (for running NATS servers pass --nats instead)", dir)
@@ -62,7 +62,7 @@ func (p Place) NATS() string {
 // Copies lists the copies of the control state that processes keep up to date.
 func (p Place) Copies() (files []string) {
 	for _, dir := range p.processDirs() {
-		if exists(dir, process.ControlCopy) {
+		if osfile.MayExist(dir, process.ControlCopy) {
 			files = append(files, filepath.Join(dir, process.ControlCopy))
 		}
 	}
@@ -90,7 +90,7 @@ func (p Place) processDirs() (dirs []string) {
 // create their database only once there is a cluster.
 func (p Place) hadCluster() bool {
 	return slices.ContainsFunc(p.processDirs(), func(dir string) bool {
-		return exists(dir, "rows") || exists(dir, "meta", "rows")
+		return osfile.MayExist(dir, "rows") || osfile.MayExist(dir, "meta", "rows")
 	})
 }
 
@@ -164,11 +164,6 @@ func (p Place) checkWithoutCopy(ctx context.Context, store *control.Store, readE
 		}
 	}
 	return fmt.Errorf("%s: restore one with `hangar --data %s control restore %s`, see docs/operations/recovery.md; to start from scratch, choose an empty directory", problem, shell.Path(p.Dir), shell.Path(file))
-}
-
-func exists(path ...string) bool {
-	_, err := os.Lstat(filepath.Join(path...))
-	return !errors.Is(err, os.ErrNotExist)
 }
 
 // Recover restores the newest copy if the control state in NATS is lost, corrupt or outdated. After

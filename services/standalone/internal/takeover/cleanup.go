@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/importer/diskstore"
@@ -40,7 +41,7 @@ type Cleanup struct {
 
 // OpenCleanup opens the MinIO drives that were taken over by the store in the given data directory.
 func OpenCleanup(store, masterKey string) (*Cleanup, error) {
-	if !exists(filepath.Join(store, stateFile)) { // a replaced drive, or the data directory beside the drives
+	if !osfile.MayExist(filepath.Join(store, stateFile)) { // a replaced drive, or the data directory beside the drives
 		store = Newest(append([]string{store}, disks.Listed(store)...))
 	}
 

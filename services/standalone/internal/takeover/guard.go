@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
@@ -36,7 +37,7 @@ func (o *Settings) Mounted(drives []string) (usable, absent []string, err error)
 
 	var s state
 	serving := !hasMinIO(drives)
-	if store := Newest(Folders(drives)); exists(store) {
+	if store := Newest(Folders(drives)); osfile.MayExist(store) {
 		if s, err = readState(store); err != nil {
 			return nil, nil, err
 		}
@@ -67,7 +68,7 @@ func Folders(drives []string) (folders []string) {
 }
 
 func holdsStore(dir string) bool {
-	return exists(filepath.Join(dir, datadir.AccessFile)) || exists(filepath.Join(dir, process.ControlCopy))
+	return osfile.MayExist(filepath.Join(dir, datadir.AccessFile)) || osfile.MayExist(filepath.Join(dir, process.ControlCopy))
 }
 
 // IsPlainStore reports whether `hangar server` has used the volume itself as its data directory. It
@@ -93,7 +94,7 @@ func CheckDataDir(dir string) error {
 		return err
 	case s.Phase == phaseCopying || s.Phase == phaseOutdated && filepath.Base(dir) == datadir.InVolume:
 		return fmt.Errorf("%s holds an unfinished takeover: finish it with hangar minio server %s", dir, quoteAll(s.Drives))
-	case !holdsStore(dir) && (hasMinIO([]string{dir}) || holdsStore(filepath.Join(dir, datadir.InVolume)) || exists(filepath.Join(dir, minio.BlocksFolder))):
+	case !holdsStore(dir) && (hasMinIO([]string{dir}) || holdsStore(filepath.Join(dir, datadir.InVolume)) || osfile.MayExist(filepath.Join(dir, minio.BlocksFolder))):
 		return fmt.Errorf("%s is a drive of MinIO or of hangar minio server, and a new store would hide its data. Use hangar minio server with all drives, or choose another directory", dir)
 	}
 	return nil

@@ -89,7 +89,7 @@ func (v *Volume) checkSpace(inv inventory, copies int64) error {
 	var dirs []string
 	seen := map[uint64]bool{}
 	for _, dir := range v.blockDirs() {
-		for !exists(dir) && dir != filepath.Dir(dir) {
+		for !osfile.MayExist(dir) && dir != filepath.Dir(dir) {
 			dir = filepath.Dir(dir)
 		}
 

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/importer/diskstore"
@@ -177,13 +178,8 @@ func Buckets(store string) ([]string, error) {
 	return s.Buckets, err
 }
 
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return !errors.Is(err, fs.ErrNotExist)
-}
-
 func hasMinIO(drives []string) bool {
-	return slices.ContainsFunc(drives, func(dir string) bool { return exists(filepath.Join(dir, system, "format.json")) })
+	return slices.ContainsFunc(drives, func(dir string) bool { return osfile.MayExist(filepath.Join(dir, system, "format.json")) })
 }
 
 // lastRun returns the latest modification time of MinIO's temporary directories. MinIO recreates
@@ -230,7 +226,7 @@ func Prepare(v Volume) (job *Job, notice string, err error) {
 		return nil, "", fmt.Errorf("the takeover into %s is unfinished, and MinIO's files are gone: mount its drives again", v.Store)
 	case !present:
 		return nil, "", nil
-	case s.Phase == "" && exists(filepath.Join(v.Store, datadir.AccessFile)), s.Phase == phaseRemoved:
+	case s.Phase == "" && osfile.MayExist(filepath.Join(v.Store, datadir.AccessFile)), s.Phase == phaseRemoved:
 		return nil, ForeignFiles(v.Drives), nil
 	case s.Phase == phaseServing && (!ran || s.lostLatestDrive(v.Drives)):
 		return nil, s.notice(), nil
@@ -282,7 +278,7 @@ func (v *Volume) clear(s *state) (notice string, err error) {
 	}
 
 	for _, dir := range v.folders() {
-		if !exists(dir) {
+		if !osfile.MayExist(dir) {
 			continue
 		}
 		if s.Phase == phaseCopying { // remove the leftovers of a crash in this function
