@@ -640,6 +640,8 @@ type Info struct {
 	// Idle says that it is active in a lane other than 0, with all records settled. Such a
 	// segment may never fill up.
 	Idle bool
+	// Unsettled says that it has records which the index may not know yet.
+	Unsettled bool
 	// HeldBytes is what it takes on the disk, without what was given back.
 	HeldBytes int64
 }
@@ -666,7 +668,7 @@ func (l *Log) infos() []Info {
 		lane, unsettled := slices.Index(l.active[:], s), s.unsettled.Load() > 0
 		infos = append(infos, Info{
 			ID: id, Bytes: end - fileHeader, End: end, HeldBytes: end - fileHeader - holes,
-			Busy: lane >= 0 || unsettled, Active: lane >= 0, Idle: lane > 0 && !unsettled,
+			Busy: lane >= 0 || unsettled, Active: lane >= 0, Idle: lane > 0 && !unsettled, Unsettled: unsettled,
 		})
 	}
 	return infos

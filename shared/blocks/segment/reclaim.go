@@ -69,6 +69,8 @@ type Waste struct {
 	TakenBytes, NeededBytes int64
 	// Active is true for the segment that records are being appended to.
 	Active bool
+	// Unsettled is true if the segment has records of running writes, which NeededBytes omits.
+	Unsettled bool
 }
 
 // deadShare returns the fraction of the segment that is dead.
@@ -77,6 +79,16 @@ func (w Waste) deadShare() float64 {
 		return 1 // an empty file
 	}
 	return float64(w.TakenBytes-w.NeededBytes) / float64(w.TakenBytes)
+}
+
+// worthClosing reports whether enough of an active segment is dead to close it. The blocks of running
+// uploads seem dead until they are indexed, so a segment with such blocks is closed only if space is short.
+func (r Room) worthClosing(w Waste, segmentBytes int64) bool {
+	dead := w.TakenBytes - w.NeededBytes
+	if w.Unsettled {
+		return r.Short() && dead >= segmentBytes/activeDivisor
+	}
+	return dead >= min(activeDeadBytes, segmentBytes/activeDivisor)
 }
 
 // Worst returns the segment to compact next. The choice is the segment with the largest share of
@@ -88,7 +100,7 @@ func (w Waste) deadShare() float64 {
 func (r Room) Worst(all []Waste, plenty float64, segmentBytes, spare int64) (worst Waste, found bool) {
 	most := r.DeadShare(plenty)
 	for _, w := range all {
-		if w.NeededBytes > spare || w.Active && w.TakenBytes-w.NeededBytes < min(activeDeadBytes, segmentBytes/activeDivisor) {
+		if w.NeededBytes > spare || w.Active && !r.worthClosing(w, segmentBytes) {
 			continue
 		}
 		if share := w.deadShare(); share > most || !found && share == most {

@@ -188,3 +188,14 @@ func TestActiveSegmentIsCompactedOnAnEmptyDisk(t *testing.T) {
 		}
 	}
 }
+
+// An upload indexes its blocks every 64 MiB. Until then they seem dead, and must not close its segment.
+func TestRunningUploadKeepsItsSegment(t *testing.T) {
+	const mib = 1 << 20
+	uploading := []Waste{{ID: 1, TakenBytes: 63 * mib, Active: true, Unsettled: true}}
+	for _, free := range []int64{9e11, 1e10} {
+		if _, found := (Room{1e12, free}).Worst(uploading, 0.5, 1024*mib, free); found {
+			t.Errorf("with %d bytes free: the segment is compacted", free)
+		}
+	}
+}

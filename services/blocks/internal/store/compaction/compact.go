@@ -165,7 +165,7 @@ func (c *Compactor) worstIn(space volume.Space, segments []segment.Info, live ma
 	var whole, part []segment.Waste
 	for _, seg := range segments {
 		lives := live[seg.ID].LiveBytes
-		w := segment.Waste{ID: seg.ID, TakenBytes: seg.Bytes, NeededBytes: lives, Active: seg.Active && !seg.Idle}
+		w := segment.Waste{ID: seg.ID, TakenBytes: seg.Bytes, NeededBytes: lives, Active: seg.Active && !seg.Idle, Unsettled: seg.Unsettled}
 		if short {
 			w.TakenBytes = seg.HeldBytes
 			if was, given := c.given[seg.ID]; !solid && (!given || was != lives) {
