@@ -17,7 +17,6 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/dev"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/natsserver"
-	"hangar.example/hangar.git/services/standalone/internal/takeover"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -45,7 +44,7 @@ func (c commands) serve(ctx context.Context, dir string, invited *Invited, setti
 	}
 	cfg.Dir, cfg.Version, cfg.Out, cfg.Invited = dir, c.version, os.Stdout, invited
 	if dir != "" {
-		if err := takeover.CheckDataDir(dir); err != nil {
+		if err := checkDataDir(dir); err != nil {
 			return shared.Explain(dir, err)
 		}
 	}

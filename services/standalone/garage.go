@@ -7,6 +7,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/garage"
+	"hangar.example/hangar.git/services/standalone/internal/takeover"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
@@ -36,6 +37,16 @@ func (c commands) Garage(ctx context.Context, start *garage.Start) error {
 		return shared.Explain(start.Dir, err)
 	}
 	return Run(ctx, cfg)
+}
+
+// checkDataDir refuses a directory in which a new store of hangar server would hide Garage's or MinIO's data.
+func checkDataDir(dir string) error {
+	if exists, err := takeover.IsPlainStore(dir); err == nil && !exists {
+		if err := garage.CheckDataDir(dir); err != nil {
+			return err
+		}
+	}
+	return takeover.CheckDataDir(dir)
 }
 
 // checkGarageDefaults keeps hangar server from ignoring GARAGE_DEFAULT_*. A new store is refused, because

@@ -86,6 +86,23 @@ func (s *Start) refuseGarageData(dir string, marker *regexp.Regexp) error {
 		dir, found[i], port(s.file.S3.Addr), port(cmp.Or(s.file.Admin.Addr, ":3903")))
 }
 
+// CheckDataDir is for a new store of `hangar server`. It refuses a directory that holds the data of Garage
+// or of `hangar garage server`, either itself or in Garage's usual subdirectories.
+func CheckDataDir(dir string) error {
+	for _, folder := range []string{dir, filepath.Join(dir, "meta"), filepath.Join(dir, "data")} {
+		found, _ := names(folder) // the start reports the errors of the folders that it uses
+		switch {
+		case slices.Contains(found, "node_key") || slices.Contains(found, "garage-marker"):
+			return fmt.Errorf("%s holds Garage's data, which Hangar cannot read from disk; nothing was changed. "+
+				"Start Garage on it again, start Hangar with an empty directory, and copy the data with: "+
+				"hangar import http://GARAGE:3900 --garage-admin http://GARAGE:3903 (see docs/guide/garage.md)", folder)
+		case slices.Contains(found, nodeIDFile) && slices.Contains(found, datadir.InVolume):
+			return fmt.Errorf("%s is the metadata_dir of hangar garage server, and a new store would hide its data: use that command, or choose another directory", folder)
+		}
+	}
+	return nil
+}
+
 // names lists a directory. A missing one is empty.
 func names(dir string) (all []string, _ error) {
 	entries, err := os.ReadDir(dir)

@@ -117,3 +117,21 @@ metrics_token = "from the file"
 		t.Errorf("notices: got %q, want %q", s.Notices, want)
 	}
 }
+
+func TestCheckDataDir(t *testing.T) {
+	for files, want := range map[string]string{
+		"node_key db.lmdb/data.mdb":             "hangar import",
+		"garage-marker":                         "hangar import",
+		"meta/node_key data/garage-marker":      "hangar import",
+		"node_key.pub .hangar/credentials.json": "hangar garage server",
+		"db.sqlite data":                        "",
+	} {
+		t.Run(files, func(t *testing.T) {
+			project(t, minimalConfig, strings.Fields(files)...)
+			err := CheckDataDir(".")
+			if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		})
+	}
+}
