@@ -2,8 +2,10 @@ package standalone
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"os"
+	"path/filepath"
 
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/garage"
@@ -17,6 +19,11 @@ var inProcessPeer = netip.PrefixFrom(netip.IPv4Unspecified(), 32)
 
 // Garage runs a server from Garage's configuration, in the directories that Garage would use.
 func (c commands) Garage(ctx context.Context, start *garage.Start) error {
+	metadataDir := filepath.Dir(start.Dir)
+	if exists, _ := takeover.IsPlainStore(metadataDir); exists { // it fails only if start.Dir has a store too
+		return fmt.Errorf("metadata_dir: %s is the data directory of hangar server, and a new store would hide its data: use that command, or choose another directory", metadataDir)
+	}
+
 	var cfg Config
 	if err := config.Parse(&cfg, start.Environ); err != nil {
 		return err

@@ -208,6 +208,17 @@ func TestServerRefusesGarageDefaults(t *testing.T) {
 	}
 }
 
+func TestGarageRefusesAPlainStore(t *testing.T) {
+	t.Parallel()
+	g := newGarageProject(t, harness.Bin(t, "hangar"))
+	require.NoError(t, os.Mkdir(g.dir+"/meta", 0o700))
+	writeFile(t, g.dir+"/meta/credentials.json", []byte("{}"))
+	_, err := harness.TryCommand(t, g.env(), g.program, "server")
+	if !strings.Contains(fmt.Sprint(err), "data directory of hangar server") {
+		t.Errorf("got %v, want a refusal that names hangar server", err)
+	}
+}
+
 // TestGarage1Layout has the requests of scripts for Garage 1, which Garage 2 no longer serves.
 func TestGarage1Layout(t *testing.T) {
 	t.Parallel()
