@@ -231,6 +231,8 @@ $ api layout/apply '{"version": 1}' >/dev/null
 $ api layout | grep -oE '"(version|zone)": [^,]*'
 "version": 1
 "zone": "home"
+$ curl -sI -o /dev/null -w '%{http_code}\n' "$ADMIN/v2/ListBuckets" | grep -c '^4'
+1
 `
 	if got := g.replay(want); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)

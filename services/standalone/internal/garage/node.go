@@ -45,7 +45,7 @@ func (t *translator) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 
 	resp, err := t.server.API.HTTP.Transport.RoundTrip(r)
-	if err != nil || !strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json") {
+	if err != nil || r.Method == http.MethodHead || !strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json") {
 		return resp, err
 	}
 	answer, err := decode(resp.Body)
