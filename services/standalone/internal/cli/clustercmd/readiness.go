@@ -154,7 +154,9 @@ func checkZone(c *command.CLI, cmd *cobra.Command, zone string) (adminv2.ZoneChe
 
 // isUnknownHost reports whether DNS denies that the host exists. A failure of DNS is no such answer.
 func isUnknownHost(ctx context.Context, host string) bool {
-	_, err := net.DefaultResolver.LookupHost(ctx, host)
+	// Otherwise a failed query under one search domain is hidden by the denial of the bare name.
+	resolver := net.Resolver{StrictErrors: true}
+	_, err := resolver.LookupHost(ctx, host)
 	e, ok := errors.AsType[*net.DNSError](err)
 	return ok && e.IsNotFound
 }
