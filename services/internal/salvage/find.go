@@ -12,9 +12,10 @@ import (
 )
 
 // patterns match the directories of former nodes, below a disk, a data directory or a node's directory.
+// A split directory is no source itself, but stands for its sources if it cannot be read.
 var patterns = []string{
 	"before-*", "before-*/meta", "before-*/blocks", "before-*/meta/before-*",
-	"split-*/meta", "split-*/blocks", "split-*/meta/before-*",
+	"split-*", "split-*/meta", "split-*/blocks", "split-*/meta/before-*",
 }
 
 // find lists the sources below a directory. It omits the rows of other clusters, but not directories

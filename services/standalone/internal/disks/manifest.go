@@ -69,8 +69,11 @@ type marker struct {
 }
 
 // IsMember reports whether a directory is a disk or the data directory of a server with several disks.
+// A disk that has failed is none, so that callers do not write to it.
 func IsMember(dir string) bool {
-	return osfile.MayExist(dir, markerFile) || osfile.MayExist(dir, manifestFile)
+	_, noMarker := os.Lstat(filepath.Join(dir, markerFile))
+	_, noManifest := os.Lstat(filepath.Join(dir, manifestFile))
+	return noMarker == nil || noManifest == nil
 }
 
 // CheckDataDir refuses a disk, whose copy of the control state the server would overwrite.
