@@ -68,5 +68,6 @@ func ResponseHeader(gateway http.Header, key, preview string) http.Header {
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-store")
+	h.Set("X-Accel-Buffering", "no") // nginx would read far ahead, and then stall the transfer
 	return h
 }
