@@ -180,6 +180,9 @@ func TestClientsCauseNoOrder(t *testing.T) {
 		if _, err := c.handshake(name, "acme-tls/1"); err == nil {
 			t.Errorf("%s answers a TLS challenge that is not pending", name)
 		}
+		if _, err := c.handshake(name, "http/1.1", "acme-tls/1"); err == nil {
+			t.Errorf("%s accepts a client that a load balancer takes for a validation", name)
+		}
 		w := httptest.NewRecorder()
 		c.front.serveChallenge(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+name+"/.well-known/acme-challenge/x", nil))
 		if w.Code != http.StatusNotFound {

@@ -66,9 +66,11 @@ func (m *Manager) TLSConfig(fallback *tls.Config) *tls.Config {
 }
 
 // challengeConfig returns the configuration for a tls-alpn-01 validation, nil for other handshakes.
+// A client that offers further protocols counts as a validation too: a load balancer passes its
+// connection through, so its requests would arrive with the forwarding headers that it has chosen.
 func (m *Manager) challengeConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	protocols := []string{acme.ALPNProto}
-	if !slices.Equal(hello.SupportedProtos, protocols) {
+	if !slices.Contains(hello.SupportedProtos, acme.ALPNProto) {
 		return nil, nil
 	}
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 	"github.com/valyala/fasthttp"
+	"golang.org/x/crypto/acme"
 
 	"hangar.example/hangar.git/internal/connlimit"
 	"hangar.example/hangar.git/internal/httpdeadline"
@@ -123,6 +124,9 @@ func New(cfg Config, h Handler, log *slog.Logger) *Server {
 	srv.ExpectHandler = s.expect
 	srv.ConnState = s.conns.note
 	srv.KeepHijackedConns = true // those of parked requests: see park
+	// A tls-alpn-01 validation ends with its handshake. A trusted proxy passes it through unseen, so it
+	// must carry no request.
+	srv.NextProto(acme.ALPNProto, func(net.Conn) error { return nil })
 	httpdeadline.Renew(srv, cfg.StallTimeout)
 	return s
 }
