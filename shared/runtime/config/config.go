@@ -204,10 +204,11 @@ func readFiles(vars map[string]string, fields []Field) error {
 }
 
 // Fresh returns what the file of a secret holds now, if one is named by name_FILE,
-// else last. For secrets that operators change while the program runs.
+// else last. For secrets that operators change while the program runs. A pipe can
+// be read only once, so it also gives last.
 func Fresh(name, last string) string {
 	path := os.Getenv(name + fileSuffix)
-	if path == "" {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return last
 	}
 	vars := map[string]string{name + fileSuffix: path}

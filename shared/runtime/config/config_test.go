@@ -244,3 +244,10 @@ func TestVariablesOfTheCommandLineDisturbNoService(t *testing.T) {
 		t.Errorf("handed on: %v", got)
 	}
 }
+
+func TestFreshRereadsOnlyRegularFiles(t *testing.T) {
+	t.Setenv("HANGAR_NATS_TOKEN_FILE", os.DevNull) // reads like a drained pipe
+	if got := config.Fresh("HANGAR_NATS_TOKEN", "first"); got != "first" {
+		t.Errorf("got %q, want the first value", got)
+	}
+}
