@@ -9,11 +9,18 @@ import (
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 
+// Endpoints returns Endpoint, followed by the Fallbacks.
+func (a Access) Endpoints() []string {
+	return append([]string{a.Endpoint}, strings.FieldsFunc(a.Fallbacks, isComma)...)
+}
+
+// Preferred returns an index of Endpoints: after a successful call, that of the process that answered.
+func (c *Client) Preferred() int { return int(c.preferred.Load()) }
+
 // Raw is Call for operations that answer no JSON: it returns the answer as it was sent. It fails over
 // to the other endpoints, but never repeats a change that may have taken effect.
 func (c *Client) Raw(ctx context.Context, r Request) ([]byte, http.Header, error) {
-	endpoints := append([]string{c.Endpoint}, strings.FieldsFunc(c.Fallbacks, isComma)...)
-	first := int(c.preferred.Load())
+	endpoints, first := c.Endpoints(), c.Preferred()
 	var failures []*Error
 
 	for i := range endpoints {

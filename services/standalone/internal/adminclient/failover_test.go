@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -70,5 +71,18 @@ func TestClientFollowsTheTokenFile(t *testing.T) {
 	require.NoError(t, err)
 	if got := header.Get("Token"); got != "Bearer new" {
 		t.Errorf("got %q, want the new token", got)
+	}
+}
+
+func TestConsoleIsAtTheProcessThatAnswered(t *testing.T) {
+	running := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer running.Close()
+	stopped := httptest.NewServer(nil)
+	stopped.Close()
+
+	client := require.Value(Access{Endpoint: stopped.URL, Fallbacks: running.URL, Token: "t"}.Client())(t)
+	require.Value(client.Call(t.Context(), Request{Method: http.MethodGet, Operation: "Operation"}))(t)
+	if got, want := client.Console(t.Context(), new(strings.Builder)), running.URL+"/console/"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -18,11 +18,20 @@ func consoleCommand(c *command.CLI) *cobra.Command {
 expires after an hour: share it only with administrators.`,
 		Example: "  hangar console",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			endpoint, err := c.UserEndpoint()
+			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return command.Run(c, cmd, adminclient.CreateConsoleLink, func(p *terminal.Page, link adminv2.ConsoleLink) {
+			answer, err := api.Call(cmd.Context(), adminclient.CreateConsoleLink.Request)
+			if err != nil {
+				return err
+			}
+
+			endpoint, err := c.UserEndpoint(api)
+			if err != nil {
+				return err
+			}
+			return command.Show(c, cmd, answer, func(p *terminal.Page, link adminv2.ConsoleLink) {
 				p.Line(strings.TrimSuffix(endpoint, "/") + link.Path)
 			})
 		},

@@ -23,13 +23,17 @@ func (c *CLI) UserPath(name string) (string, error) {
 	}
 }
 
-// UserEndpoint returns the URL at which the user reaches the Admin API and the console.
-func (c *CLI) UserEndpoint() (string, error) {
+// UserEndpoint returns the URL at which the user reaches the admin process that last answered api.
+func (c *CLI) UserEndpoint(api *adminclient.Client) (string, error) {
+	access := api.Access
 	if os.Getenv(hostDataDir) != "" {
 		published, err := datadir.ReadAccess(adminclient.DataDir(c.Dir(), os.Environ()))
-		return published.AdminEndpoint, err
+		if err != nil {
+			return "", err
+		}
+		access = adminclient.Access{Endpoint: published.AdminEndpoint, Fallbacks: published.AdminFallbacks}
 	}
 
-	access, err := adminclient.Find(c.given, os.Environ())
-	return access.Endpoint, err
+	endpoints := access.Endpoints()
+	return endpoints[min(api.Preferred(), len(endpoints)-1)], nil
 }
