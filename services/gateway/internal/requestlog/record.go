@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -166,7 +167,27 @@ func (r *Recorder) explain(began time.Time, o *webapi.Outcome, v verdict, detail
 	if from.Failure != nil {
 		explainFailure(&e, from.Failure)
 	}
+	if v.failed && len(o.About.Batch) == 0 {
+		hideSignatures(&e)
+	}
 	return e
+}
+
+// signatureParameter matches the secret parameters of a presigned URL.
+var signatureParameter = regexp.MustCompile(`(?i)((?:signature|security-token)(?:=|%3D))[^&\s"]+`)
+
+// hideSignatures is for a presigned URL that was escaped once too often. Its query becomes a part of
+// the object's key, and a reader of the record could restore the URL from that.
+func hideSignatures(e *audit.Entry) {
+	texts := []*string{&e.Source, &e.Message, &e.Reason, &e.Cause}
+	for i := range e.Objects {
+		texts = append(texts, &e.Objects[i].Key)
+	}
+	for _, text := range texts {
+		if strings.ContainsAny(*text, "=%") { // much cheaper than the pattern
+			*text = signatureParameter.ReplaceAllString(*text, "${1}XXXX")
+		}
+	}
 }
 
 // explainFailure adds the error. The internal error of a client's mistake is left out, because it may

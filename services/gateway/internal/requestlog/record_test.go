@@ -95,6 +95,18 @@ func TestCauseIsRecordedOnlyForServerErrors(t *testing.T) {
 	}
 }
 
+func TestEscapedPresignedURLLosesItsSignature(t *testing.T) {
+	r, o := newRecorder(), download()
+	o.Status, o.About.Object.Key = 403, "cat.jpg?X-Amz-Security-Token=s3cr3t&X-Amz-Expires=60&X-Amz-Signature=s3cr3t"
+	r.Record(o)
+
+	const want = "cat.jpg?X-Amz-Security-Token=XXXX&X-Amz-Expires=60&X-Amz-Signature=XXXX"
+	found := require.Value(r.Answer(activity.Query{Search: &activity.Search{Limit: 10}}))(t).Found.Entries
+	if len(found) != 1 || found[0].Objects[0].Key != want {
+		t.Errorf("got %v, want one request for %s", found, want)
+	}
+}
+
 // BenchmarkRecord measures the CPU time that the request record adds to a request with one call to a
 // node, including the compression of pages.
 func BenchmarkRecord(b *testing.B) {
