@@ -9,11 +9,15 @@ package blockapi
 
 import (
 	"context"
+	"errors"
 	"os"
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/object"
 )
+
+// ErrCatchingUp is the cause of an Unavailable error if all replicas answer, but some still lack blocks.
+var ErrCatchingUp = errors.New("a replica is catching up")
 
 // MaxBlockBytes bounds the plain size of a block.
 const MaxBlockBytes = 8 << 20
@@ -164,7 +168,7 @@ type Store interface {
 	// each, rewriting any that too few replicas have. Errors: NotFound (no intact copy); those of Put.
 	Reference(ctx context.Context, owner Owner, hashes []object.Hash) error
 	// ReferenceFully is like Reference, but writes no block, and returns nil only if every replica
-	// except the witnesses has confirmed each block. Errors: Unavailable.
+	// except the witnesses has confirmed each block. Errors: Unavailable (ErrCatchingUp).
 	ReferenceFully(ctx context.Context, owner Owner, hashes []object.Hash) error
 	// Release hints that owners died: many at once, since each hint goes to all nodes.
 	Release(ctx context.Context, all ...Released)

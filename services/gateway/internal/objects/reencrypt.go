@@ -220,7 +220,7 @@ func replicaBehind(err error) error {
 // replica could receive the new row without its content, and lose a version that it has intact now.
 func (j *reencryption) confirmReplicas(ctx context.Context, body record.ObjectBody) error {
 	if body.Kind == record.Listed {
-		return replicaBehind(j.s.blocks.ReferenceFully(ctx, j.owners[0], body.Hashes.List()))
+		return j.confirmBlocks(ctx, j.owners[0], body.Hashes.List())
 	}
 
 	for i, owner := range j.owners {
@@ -246,11 +246,33 @@ func (j *reencryption) confirmPage(ctx context.Context, owner blockapi.Owner, nu
 		return err
 	}
 
-	err = j.s.rows.ReplicateFully(ctx, record.ManifestKey(owner.Bucket, owner.Manifest, number))
-	if err == nil {
-		err = j.s.blocks.ReferenceFully(ctx, owner, page.Hashes.List())
+	// The blocks come first, because they delay the row while they cross a slow link.
+	if err := j.confirmBlocks(ctx, owner, page.Hashes.List()); err != nil {
+		return err
 	}
-	return replicaBehind(err)
+	return replicaBehind(j.s.rows.ReplicateFully(ctx, record.ManifestKey(owner.Bucket, owner.Manifest, number)))
+}
+
+// bytesPerWait is the content for which a replica that is catching up gets one more call of ReferenceFully.
+// Each call waits for 20 seconds, so that allows for links down to about 50 KiB/s.
+const bytesPerWait = 1 << 20
+
+// confirmBlocks waits for a replica that is still fetching the blocks. Starting over would not help it,
+// because each attempt encrypts with a new key.
+func (j *reencryption) confirmBlocks(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) error {
+	for waits := j.old.Size/bytesPerWait + 1; ; waits-- {
+		err := j.s.blocks.ReferenceFully(ctx, owner, hashes)
+		if waits == 0 || !errors.Is(err, blockapi.ErrCatchingUp) {
+			return replicaBehind(err)
+		}
+
+		if err := j.throttle(ctx); err != nil {
+			return err
+		}
+		if err := j.renewClaims(ctx); err != nil {
+			return err
+		}
+	}
 }
 
 // cleanUp deletes the claim rows, and hints to the block nodes that the unused copy of the content,

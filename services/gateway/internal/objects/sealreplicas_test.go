@@ -43,6 +43,30 @@ func (degradedBlocks) ReferenceFully(context.Context, blockapi.Owner, []object.H
 	return errReplicaDown
 }
 
+// laggingBlocks has a replica that needs a second call of ReferenceFully for each list of blocks.
+type laggingBlocks struct {
+	blockapi.Store
+	calls int
+}
+
+func (b *laggingBlocks) ReferenceFully(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) error {
+	b.calls++
+	if b.calls%2 == 1 {
+		return fault.Wrap(fault.Unavailable, blockapi.ErrCatchingUp, "a replica lacks blocks")
+	}
+	return b.Store.ReferenceFully(ctx, owner, hashes)
+}
+
+func TestReencryptionKeepsItsCopyForASlowReplica(t *testing.T) {
+	w := oldWorld(t, new(Unversioned), 0)
+	want := w.clientView(t)
+	w.use(New(w.rows, &laggingBlocks{Store: w.blocks}, slog.New(slog.DiscardHandler), w.cfg))
+
+	if sealed, err := w.sealAll(t); sealed != len(want) || err != nil {
+		t.Errorf("got %d encrypted versions and %v, want %d", sealed, err, len(want))
+	}
+}
+
 // A replica that has missed the rewrite of an object's row references the plaintext blocks.
 func TestPlaintextBlocksStayUntilAllReplicasHaveTheNewRow(t *testing.T) {
 	for mode, versions := range map[Versioning]int{Unversioned: 0, Enabled: 2} {

@@ -15,17 +15,15 @@ import (
 // ReferenceFully implements blockapi.Store. A write returns at a quorum, so it waits for the blocks that
 // are still on their way to the other replicas, or that these have to fetch.
 func (c *Client) ReferenceFully(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) error {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.WriteTimeout)
-	defer cancel()
-
-	return patience.Retry{Delay: minRetry, MaxDelay: maxRetry}.Do(ctx, func() error {
+	notified := map[object.NodeID]bool{}
+	return patience.Retry{Delay: minRetry, MaxDelay: maxRetry, Within: c.opts.WriteTimeout}.Do(ctx, func() error {
 		groups, err := c.group(hashes)
 		if err != nil {
 			return err
 		}
 		for _, g := range groups {
 			for chunk := range slices.Chunk(g.hashes, MaxReferences) {
-				if err := c.referenceAtAll(ctx, owner, g, chunk); err != nil {
+				if err := c.referenceAtAll(ctx, owner, g, chunk, notified); err != nil {
 					return err
 				}
 			}
@@ -34,8 +32,9 @@ func (c *Client) ReferenceFully(ctx context.Context, owner blockapi.Owner, hashe
 	})
 }
 
-// referenceAtAll asks each full replica of a group once.
-func (c *Client) referenceAtAll(ctx context.Context, owner blockapi.Owner, g *placed, hashes []object.Hash) error {
+// referenceAtAll asks each full replica of a group once. It reports missed writes only for the nodes that
+// are not in notified yet, because each report postpones the notification.
+func (c *Client) referenceAtAll(ctx context.Context, owner blockapi.Owner, g *placed, hashes []object.Hash, notified map[object.NodeID]bool) error {
 	head, err := marshal(&blockpb.ReferenceRequest{Owner: ownerToWire(owner), Hashes: hashesToWire(hashes), Epoch: g.epoch})
 	if err != nil {
 		return err
@@ -43,7 +42,7 @@ func (c *Client) referenceAtAll(ctx context.Context, owner blockapi.Owner, g *pl
 
 	members := newQuorum(g.sets, false).open()
 	unconfirmed := slices.DeleteFunc(members, func(n object.NodeID) bool { return slices.Contains(g.standby, n) })
-	silent := len(unconfirmed)
+	silent, behind := len(unconfirmed), 0
 
 	ctx, cancel := context.WithTimeout(ctx, c.opts.AttemptTimeout)
 	defer cancel()
@@ -55,15 +54,22 @@ func (c *Client) referenceAtAll(ctx context.Context, owner blockapi.Owner, g *pl
 
 		missing, err := missingFromWire(a.Message, a.Err)
 		if len(missing) > 0 {
-			c.reportMissed([]object.NodeID{a.From})
+			behind++
+			if !notified[a.From] {
+				notified[a.From] = true
+				c.reportMissed([]object.NodeID{a.From})
+			}
 		} else if err == nil {
 			unconfirmed = slices.Delete(unconfirmed, at, at+1)
 		}
 		silent--
 		return silent == 0
 	})
-	if len(unconfirmed) > 0 {
-		return fault.New(fault.Unavailable, "block node %s has not confirmed that it stores the blocks", unconfirmed[0])
+	switch {
+	case len(unconfirmed) == 0:
+		return err
+	case len(unconfirmed) == behind:
+		return fault.Wrap(fault.Unavailable, blockapi.ErrCatchingUp, "block node %s lacks blocks", unconfirmed[0])
 	}
-	return err
+	return fault.New(fault.Unavailable, "block node %s has not confirmed that it stores the blocks", unconfirmed[0])
 }
