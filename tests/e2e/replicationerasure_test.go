@@ -121,8 +121,9 @@ func TestTwoWayReplicationKeepsDeletionsAtMinIO(t *testing.T) {
 	v, s := newMinIOVolume(t, "d1"), harness.Start(t, "HANGAR_S3_MINIO_HEALTH=true")
 	v.startMinIO()
 	ours, theirs := sideOn(t, s, "files", withVersions), newSide(t, v.root, "", "files", withVersions)
-	v.admin("replicate add m/files --replicate delete-marker,existing-objects --remote-bucket " +
-		strings.Replace(s.S3, "//", "//"+harness.AccessKey+":"+harness.SecretKey+"@", 1) + "/files")
+	replicateBack := "replicate add m/files --replicate delete-marker,existing-objects --remote-bucket " +
+		strings.Replace(s.S3, "//", "//"+harness.AccessKey+":"+harness.SecretKey+"@", 1) + "/files"
+	v.admin(replicateBack)
 	early := ours.put("early", "secret")
 	w := ours.replicate(theirs)
 	ours.awaitState("current")
@@ -144,6 +145,14 @@ func TestTwoWayReplicationKeepsDeletionsAtMinIO(t *testing.T) {
 	}
 
 	ours.says(" 2 repaired", "compare", "--force")
+
+	w.cut() // so that Hangar never sees the bucket absent
+	v.admin("replicate rm --all --force m/files\nrb --force m/files\nmb --with-versioning m/files\n" + replicateBack)
+	w.join()
+	ours.says("Compared 3 versions", "compare")
+	if keys := theirs.keys(); keys != "early late queued" {
+		t.Errorf("after a comparison, the new bucket has %q, want early late queued", keys)
+	}
 }
 
 // While the source is down, clients change objects at the target in ways that keep the metadata by which

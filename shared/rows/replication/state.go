@@ -47,6 +47,8 @@ type State struct {
 	// under the rules with the digest DeliveredRules. It is zero if that is unknown.
 	Delivered      time.Time `json:"delivered,omitzero"`
 	DeliveredRules string    `json:"deliveredRules,omitempty"`
+	// TargetCreated is the creation time of the bucket at a MinIO, which reports no Identity.
+	TargetCreated time.Time `json:"targetCreated,omitzero"`
 	// Versions and Bytes count the versions and bytes that have been replicated in total.
 	Versions int64 `json:"versions"`
 	Bytes    int64 `json:"bytes"`

@@ -37,6 +37,7 @@ func (s *session) comparison() (c *replication.Comparison) {
 // target lacks. A comparison removes no version from a versioned target, except duplicate copies.
 // The fields of the Comparison are guarded by s.mu.
 func (s *session) compare(ctx context.Context) error {
+	s.checkTargetCreation(ctx)
 	c := s.comparison()
 	var done replication.Comparison // the progress after the last complete page
 	s.withState(func(*replication.State) { done = *c })

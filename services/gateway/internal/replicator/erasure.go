@@ -120,6 +120,30 @@ func (s *session) markDelivered(state *replication.State, before time.Time) {
 	}
 }
 
+// checkTargetCreation forgets the deliveries to a MinIO whose bucket was created again, because that bucket
+// has not deleted the versions that it lacks. The key need not be allowed to list buckets, so after a
+// failure the comparison goes on, and the next one checks again.
+func (s *session) checkTargetCreation(ctx context.Context) {
+	if s.mode != replication.Replicas || s.target.IsHangar() {
+		return
+	}
+	created, err := s.target.CreationTime(ctx)
+	if err != nil {
+		s.log.DebugContext(ctx, "cannot read the creation time of the target bucket", "error", err)
+		return
+	}
+
+	s.withState(func(state *replication.State) {
+		if created.IsZero() || created.Equal(state.TargetCreated) {
+			return
+		}
+		if !state.TargetCreated.IsZero() {
+			state.Comparing = s.newComparison(true)
+		}
+		state.TargetCreated, state.Delivered = created, time.Time{}
+	})
+}
+
 // pruneErasures deletes the erasures of the versions that both sides have lost, or have again.
 func (s *session) pruneErasures(ctx context.Context) error {
 	return s.route.PruneErasures(ctx, func(all []replication.Listed) (gone []replication.Listed, _ error) {
