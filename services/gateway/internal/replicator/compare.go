@@ -78,7 +78,9 @@ func (s *session) compare(ctx context.Context) error {
 			c.After = ""
 			c.Ended = time.Now().UTC()
 			state.Comparing, state.Compared = nil, c
-			s.markDelivered(state, c.Began)
+			if c.Refused == 0 || !state.Delivered.IsZero() { // otherwise a failure may be missing from the full list
+				s.markDelivered(state, c.Began)
+			}
 		}
 	})
 	s.recovered()

@@ -298,6 +298,9 @@ func (j *job) refuse(ctx context.Context, c replication.Change, why error) error
 		refusalsFull = listed.Count >= outbox.Most
 		j.withState(func(*replication.State) { j.refusalsFull = refusalsFull })
 	}
+	if refusalsFull { // no retry sends this version, so a comparison must not take it for a deleted one
+		j.withState(func(state *replication.State) { state.Delivered = time.Time{} })
+	}
 
 	if refusalsFull || c.Reason == why.Error() {
 		return nil
