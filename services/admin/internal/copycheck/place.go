@@ -91,9 +91,10 @@ func evidence(was, now place) string {
 	switch {
 	case differ(was.Directory, now.Directory), originalRemains(was, now):
 		return fmt.Sprintf("the data directory %s is a copy", now.Path)
+	case shared: // the same hardware, although a new or read-only system has another machine id
 	case differ(was.MachineID, now.MachineID):
 		return fmt.Sprintf("the data directory %s was last used under another machine id", now.Path)
-	case len(was.Adapters) > 0 && len(now.Adapters) > 0 && !shared:
+	case len(was.Adapters) > 0 && len(now.Adapters) > 0:
 		return fmt.Sprintf("the data directory %s was last used on a machine with other network adapters", now.Path)
 	}
 	return ""

@@ -43,7 +43,8 @@ func TestEvidenceOfAnotherMachine(t *testing.T) {
 		"no adapter":           {machine("one"), ""},
 		"in a container":       {container, ""},
 		"cloned":               {machine("one", "c", "d"), "other network adapters"},
-		"from a template":      {machine("two", "a"), "another machine id"},
+		"from a template":      {machine("two", "c"), "another machine id"},
+		"reinstalled":          {machine("two", "a"), ""},
 	} {
 		got := evidence(was, require.Value(observe(dir, c.root))(t))
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
