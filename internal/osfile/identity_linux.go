@@ -30,7 +30,9 @@ func Identity(path string) (string, error) {
 		return "", &fs.PathError{Op: "statfs", Path: path, Err: err}
 	}
 	switch uint32(mounted.Type) { //nolint:unconvert // the type differs between architectures
-	case unix.FUSE_SUPER_MAGIC, unix.V9FS_MAGIC: // these may invent the time
+	case unix.FUSE_SUPER_MAGIC, unix.V9FS_MAGIC, unix.CIFS_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC: // these may invent the time
+		return "", nil
+	case unix.EXFAT_SUPER_MAGIC: // its root directory is born at each mount
 		return "", nil
 	}
 	return fmt.Sprintf("born %d.%09d", st.Btime.Sec, st.Btime.Nsec), nil
