@@ -25,7 +25,7 @@ func supportBundleCommand(c *command.CLI) *cobra.Command {
 recent changes, and the latest failed and slow requests. It holds no secret keys,
 tokens, passwords or object content, but it does name hosts, buckets, objects and
 access keys. A read-only token suffices. The FILE - is standard output.`,
-		Example: "  hangar support-bundle\n  docker exec hangar hangar support-bundle - > support.zip",
+		Example: "  hangar support-bundle\n  hangar support-bundle - > support.zip",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := append(args, time.Now().Format("hangar-support-20060102-150405.zip"))[0]
 			if name == "-" && terminal.Is(cmd.OutOrStdout()) {
