@@ -22,7 +22,9 @@ func TestSetPolicyAcceptsPoliciesForAWS(t *testing.T) {
 	}
 
 	get := statement("Allow", `"s3:GetObject"`, objects)
+	denyK2V := statement("Deny", `"k2v:*"`, `"*"`)
 	for given, want := range map[string]string{
+		statement("Allow", `"*","iam:*"`, `"*"`) + "," + denyK2V:                                 statement("Allow", `"*"`, `"*"`) + "," + denyK2V,
 		statement("Allow", `"s3:*","s3-object-lambda:*"`, `"*"`):                                 statement("Allow", `"s3:*"`, `"*"`),
 		statement("Allow", `"s3:Get*","s3:Describe*","s3:ListAccessPoints"`, `"*"`):              statement("Allow", `"s3:Get*"`, `"*"`),
 		statement("Allow", `"kms:Decrypt","s3:GetObject"`, kmsKey+","+objects):                   get,
@@ -43,7 +45,10 @@ func TestSetPolicyAcceptsPoliciesForAWS(t *testing.T) {
 	}
 
 	// Dropping a misspelled action would weaken a denial.
-	if a := set(statement("Deny", `"iam:*","s3:DeleteObjekt"`, `"*"`)); a.status != 400 || !strings.Contains(string(a.body), "s3:DeleteObjekt") {
-		t.Errorf("a misspelled action: got %d %s, want a refusal that names it", a.status, a.body)
+	for _, action := range []string{"s3:DeleteObjekt", "s33:DeleteObject", "aws:s3:DeleteObject", "k2v:DeleteItems", "admn:CreateUser"} {
+		a := set(statement("Deny", `"iam:*","`+action+`"`, `"*"`))
+		if a.status != 400 || !strings.Contains(string(a.body), action) {
+			t.Errorf("the misspelled action %s: got %d %s, want a refusal that names it", action, a.status, a.body)
+		}
 	}
 }

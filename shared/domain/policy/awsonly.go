@@ -13,17 +13,27 @@ var (
 	serviceAction    = regexp.MustCompile(`^([a-z0-9-]+):.`)
 )
 
+// deniableServices are the only other services whose actions are dropped from a Deny. Any other prefix
+// may be a misspelling of one of Hangar's, and dropping it would weaken the denial.
+var deniableServices = []string{"iam", "s3-object-lambda", "s3-outposts", "s3express", "s3tables"}
+
 // isAWSOnly reports whether no request to Hangar can match an action that exists in AWS. A misspelled
-// action of S3 does not count.
-func isAWSOnly(action string) bool {
+// action of S3 or K2V does not count.
+func isAWSOnly(action string, inAllow bool) bool {
 	lower := strings.ToLower(action)
 	service := serviceAction.FindStringSubmatch(lower)
 	if service == nil || outsideS3(lower) {
 		return false
 	}
 
-	var known actionSet
-	return service[1] != "s3" || awsFeatureAction.MatchString(lower) && !known.addNamed(action, true)
+	switch service[1] {
+	case "k2v":
+		return false
+	case "s3":
+		var known actionSet
+		return awsFeatureAction.MatchString(lower) && !known.addNamed(action, true)
+	}
+	return inAllow || slices.Contains(deniableServices, service[1])
 }
 
 // WithoutAWSOnlyActions returns a user's policy without the actions of other AWS services and of S3
@@ -39,8 +49,9 @@ func WithoutAWSOnlyActions(text []byte) ([]byte, error) {
 			return false, err
 		}
 
-		actions = slices.DeleteFunc(actions, isAWSOnly)
-		allowsS3 := string(s["Effect"]) == `"Allow"` && slices.ContainsFunc(actions, hasPrefixFold("s3:"))
+		allows := string(s["Effect"]) == `"Allow"`
+		actions = slices.DeleteFunc(actions, func(action string) bool { return isAWSOnly(action, allows) })
+		allowsS3 := allows && slices.ContainsFunc(actions, hasPrefixFold("s3:"))
 		if allowsS3 {
 			actions = slices.DeleteFunc(actions, hasPrefixFold("kms:"))
 		}
