@@ -89,7 +89,9 @@ async function stageRemoval(m) {
   const before = [...roles.map((r) => ({ ...r, witness: Boolean(r.witness) })), ...layout.stagedRoleChanges.filter(own)];
   const back = [...new Map(before.map(({ id, remove, service, zone, capacity, tags, witness }) => [id, remove ? { id, remove } : { id, service, zone, capacity, tags: tags || [], witness }])).values()];
   if (m.nodes.length > 0) await post('UpdateClusterLayout', { roles: m.nodes.map((id) => ({ id, remove: true })) });
-  return { layout, stores: roles.length > 0, others: layout.stagedRoleChanges.some((c) => !own(c)) || Boolean(layout.stagedParameters), undo: () => back.length > 0 && post('UpdateClusterLayout', { roles: back }) };
+  // The undo must also follow somebody else's staged change, or the removal would be applied with that.
+  const undo = () => back.length > 0 && restartAction().then(() => post('UpdateClusterLayout', { roles: back }));
+  return { layout, stores: roles.length > 0, others: layout.stagedRoleChanges.some((c) => !own(c)) || Boolean(layout.stagedParameters), undo };
 }
 
 // applyStaged shows what the staged changes do and applies them. It returns false if the operator declines.
