@@ -12,6 +12,13 @@ func serveOnBase(c call) (any, error) {
 		return c.op.serve(c)
 	}
 
+	// The preview reads the store, and not the mirror. A lagging mirror's revision would make it look outdated.
+	if c.op.Name == "PreviewClusterLayoutChanges" {
+		if err := c.s.ops.Mirror.FreshAt(c.ctx, c.Context().Time()); err != nil {
+			return nil, err
+		}
+	}
+
 	base := control.NewBase(c.s.ops.View().Revision)
 	if text := c.Get(adminv2.HeaderIfRevision); text != "" {
 		var err error

@@ -256,6 +256,10 @@ func layoutApply(c *command.CLI) *cobra.Command {
 for confirmation.`,
 		Example: "  hangar layout apply\n  hangar layout apply --version 4 --wait",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := awaitControlMove(c, cmd); err != nil {
+				return err
+			}
+
 			var previewed adminclient.Answer
 			if !cmd.Flags().Changed("version") {
 				a, p, err := fetchPreview(c, cmd, 0)
@@ -283,7 +287,7 @@ for confirmation.`,
 }
 
 // confirmedRevision returns the revision of a preview as a precondition, unless --yes has accepted
-// whatever is staged. Scripts apply right after a join, while the staged record is still being written.
+// whatever is staged.
 func confirmedRevision(cmd *cobra.Command, revision string) string {
 	if yes := cmd.Flag("yes"); yes != nil && yes.Value.String() == "true" {
 		return ""
@@ -291,12 +295,19 @@ func confirmedRevision(cmd *cobra.Command, revision string) string {
 	return revision
 }
 
+// awaitControlMove waits while the control state moves between machines, as it does after a third one
+// has joined. Meanwhile a layout change fails with a conflict. The move also gives every record a new
+// revision, so the wait must precede the read that a precondition refers to.
+func awaitControlMove(c *command.CLI, cmd *cobra.Command) error {
+	_, err := awaitControlHosts(c, cmd)
+	if errors.Is(err, errControlPending) {
+		return nil
+	}
+	return err
+}
+
 // applyLayout applies the staged changes. Given a confirmed revision, it fails if they have changed since.
 func applyLayout(c *command.CLI, cmd *cobra.Command, version uint64, revision string, wait bool) error {
-	// A layout change fails with a conflict while the control state moves between machines.
-	if _, err := awaitControlHosts(c, cmd); err != nil && !errors.Is(err, errControlPending) {
-		return err
-	}
 	a, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).IfUnchanged(confirmedRevision(cmd, revision)).Request)
 	if err != nil {
 		return err

@@ -144,6 +144,9 @@ func applyRoles(c *command.CLI, cmd *cobra.Command, changes []adminv2.RoleChange
 		return err
 	}
 
+	if err := awaitControlMove(c, cmd); err != nil {
+		return err
+	}
 	read, l, err := command.FetchAnswer(c, cmd, adminclient.GetClusterLayout)
 	if err != nil {
 		return err
