@@ -1,5 +1,5 @@
 // Replication of a bucket: its targets, how far each is behind, and what cannot be copied.
-import { el, post, bytes, count, ago, span, plural, form, confirm, attempt, table, named, note } from './lib.js';
+import { el, post, bytes, ago, span, plural, form, confirm, attempt, table, named, note } from './lib.js';
 import { tagLines } from './text.js';
 import { may } from './user.js';
 
@@ -50,11 +50,11 @@ async function remove(bucketId, t) {
 // replication is the card of a bucket's page.
 export function replication(bucketId, { targets, failure }) {
   const button = (text, label, onclick) => el('button', { class: 'plain', 'aria-label': label, onclick }, text);
-  const row = ({ target: t, ...s }) => [t.url, t.rules?.map(selection).join('; ') || 'none', el('span', { class: tones[s.state] || 'tag' }, s.state), behind(s), count(s.copiedVersions), ago(s.compared?.ended), [
+  const row = ({ target: t, ...s }) => [t.url, t.rules?.map(selection).join('; ') || 'none', el('span', { class: tones[s.state] || 'tag' }, s.state), behind(s), plural(s.copiedVersions ?? 0, 'version'), ago(s.compared?.ended), [
     may('CompareReplicationTarget') && button('Compare', 'Compare ' + t.name, () => attempt(() => post('CompareReplicationTarget', { name: t.name }, { bucketId }), 'The comparison has begun.')),
     s.ahead > 0 && may('CompareReplicationTarget') && button('Fetch', 'Fetch from ' + t.name, () => attempt(() => post('CompareReplicationTarget', { name: t.name, resolve: 'fetch' }, { bucketId }), 'Fetching has begun.')),
     may('RemoveReplicationTarget') && button('End', 'End replication to ' + t.name, () => remove(bucketId, t))]];
   return el('section', { class: 'card' }, el('h2', {}, 'Replication'), failure ? el('p', { class: 'warn' }, failure) : [
-    table([['Target', 'name'], ['Objects', 'name narrow'], ['State'], ['Behind'], ['Versions copied'], ['Compared'], ['']], targets.map(row), 'The bucket is not copied to another store.', 'stacked'), targets.map(details),
+    table([['Target', 'name'], ['Objects', 'name narrow'], ['State'], ['Behind'], ['Copied'], ['Compared'], ['']], targets.map(row), 'The bucket is not copied to another store.', 'stacked'), targets.map(details),
     may('SetReplicationTarget') && el('div', { class: 'row' }, el('button', { onclick: () => add(bucketId) }, 'Replicate to another store'))]);
 }
