@@ -47,7 +47,8 @@ func TestLatestPagesThroughAllMatches(t *testing.T) {
 	} {
 		want := slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return !tc.filter.Selects(&e) })
 		var got []Entry
-		for f := tc.filter; ; {
+		f := tc.filter
+		for {
 			found := require.Value(Latest(t.Context(), rows, Logs, f, tc.limit))(t)
 			if len(found.Entries) > tc.limit {
 				t.Errorf("%s: got a page of %d requests, want at most %d", name, len(found.Entries), tc.limit)

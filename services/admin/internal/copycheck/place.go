@@ -45,7 +45,8 @@ func observe(dir string, root fs.FS) (p place, err error) {
 	if isContainer(root) || strings.Contains(strings.ToLower(text("proc/sys/kernel/osrelease")), "microsoft") {
 		return p, nil // containers change machines, and WSL its adapter, at an ordinary restart
 	}
-	if p.MachineID = text("etc/machine-id"); p.MachineID == "" {
+	p.MachineID = text("etc/machine-id")
+	if p.MachineID == "" {
 		return p, nil // only a container's image has none
 	}
 
