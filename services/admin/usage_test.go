@@ -43,6 +43,8 @@ func TestUsageOfAKey(t *testing.T) {
 		t.Errorf("the refusal does not name both keys: %s", message)
 	}
 
+	s.want(404, "GET", "/v2/GetUsage?key=bakcup", nil)
+
 	s.want(200, "POST", "/v2/DeleteKey?id="+first, nil)
 	wantRequests("backup", 2)
 	wantRequests(first, 1)

@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -70,7 +71,7 @@ func (o *Ops) countStored(ctx context.Context, ids []object.BucketID) ([]usage.L
 }
 
 // UsageReport aggregates usage records. The query's key is an access key id or name. The parameter
-// `bucket` is an id, an alias or empty. Errors: NotFound if the bucket does not exist, Invalid if
+// `bucket` is an id, an alias or empty. Errors: NotFound if the bucket or the key is unknown, Invalid if
 // several keys have the name, and the errors of usage.Report.
 func (o *Ops) UsageReport(ctx context.Context, q usage.Query, bucket string) (rows []usage.Row, err error) {
 	if err := ops.NeedRows(o.Rows); err != nil {
@@ -100,5 +101,11 @@ func (o *Ops) UsageReport(ctx context.Context, q usage.Query, bucket string) (ro
 			return nil, err
 		}
 	}
-	return usage.Report(ctx, o.Rows, q)
+
+	rows, err = usage.Report(ctx, o.Rows, q)
+	// The id of a deleted key is known only from its usage, or from the form of generated ids.
+	if err == nil && len(rows) == 0 && q.Key != "" && v.Key(q.Key) == nil && !strings.HasPrefix(q.Key, "GK") {
+		return nil, fault.New(fault.NotFound, "no access key is called %.100q, and no deleted key with this id has usage in the period", q.Key)
+	}
+	return rows, err
 }
