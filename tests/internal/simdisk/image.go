@@ -70,15 +70,23 @@ func (d *Disk) Restore(image Image) error {
 // Rewind returns to a Snapshot that was taken when the last Mount was closed. Unlike Restore, it
 // leaves unsynced writes unsynced, as the end of a process does.
 func (d *Disk) Rewind(image Image) error {
-	if err := os.RemoveAll(d.dir); err != nil {
+	// The directory itself stays, as the root of a real disk does. A new one would pass for a copy.
+	entries, err := os.ReadDir(d.dir)
+	if err != nil {
 		return err
 	}
+	for _, e := range entries {
+		if err := os.RemoveAll(filepath.Join(d.dir, e.Name())); err != nil {
+			return err
+		}
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(image)) {
 		if err := image[name].write(filepath.Join(d.dir, name)); err != nil {
 			return err
 		}
 	}
-	return os.MkdirAll(d.dir, 0o700)
+	return nil
 }
 
 func (f *entry) write(path string) error {
