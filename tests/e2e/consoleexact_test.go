@@ -117,7 +117,7 @@ func TestConsoleDownloadsStoredBytesAndSharesTheChosenLink(t *testing.T) {
 	b.Press("log.txt")
 	b.Shows("decoded text", "A download has the stored bytes")
 	got := b.Eval(`return '[' + new Uint8Array(await (await fetch((await find('a', 'Download')).href)).arrayBuffer()).join(' ') + ']';`)
-	if want := fmt.Sprint(packed.Bytes()); got != want {
+	if want := fmt.Sprintf("%d", packed.Bytes()); got != want {
 		t.Errorf("the download: got %s, want %s", got, want)
 	}
 
