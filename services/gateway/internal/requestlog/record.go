@@ -121,7 +121,7 @@ func failureSection(o *webapi.Outcome, v verdict) activity.Section {
 		return activity.Anonymous
 	}
 
-	routine := false
+	var routine bool
 	switch o.Status {
 	case http.StatusNotFound, http.StatusConflict, http.StatusPreconditionFailed, http.StatusRequestedRangeNotSatisfiable, statusClientLeft:
 		routine = true

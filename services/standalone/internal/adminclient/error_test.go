@@ -33,11 +33,11 @@ func hangUp(t *testing.T) (address string) {
 }
 
 func TestWithoutAnAnswerAChangeMayHaveBeenMade(t *testing.T) {
-	lost := Client{Access: Access{Endpoint: "http://" + hangUp(t), Token: "t"}, HTTP: &http.Client{}}
-	nobody := Client{Access: Access{Endpoint: "http://127.0.0.1:1", Token: "t"}, HTTP: &http.Client{}}
+	lost := &Client{Access: Access{Endpoint: "http://" + hangUp(t), Token: "t"}, HTTP: &http.Client{}}
+	nobody := &Client{Access: Access{Endpoint: "http://127.0.0.1:1", Token: "t"}, HTTP: &http.Client{}}
 	for _, c := range []struct {
 		name   string
-		client Client
+		client *Client
 		method string
 		maybe  bool
 	}{
