@@ -5,6 +5,23 @@ import { link } from "./route.js";
 import { refresh, view } from "./view.js";
 import { may } from "./user.js";
 
+/**
+ * @typedef {Record<string, string | undefined>} Query
+ * @typedef {{ key: string, versionId?: string, error?: string }} Touched
+ * @typedef {{ node: string, service: string, operation: string, calls: number, failed?: number,
+ *   unanswered?: number, micros?: number, longestMicros?: number }} NodeTiming
+ * @typedef {{ queueMicros?: number, bodyMicros?: number, nodesMicros?: number, responseMicros?: number,
+ *   nodes?: NodeTiming[] }} Timing
+ * @typedef {Partial<Record<"subject" | "person" | "name" | "key" | "token" | "address" | "agent" | "bucket" |
+ *   "source" | "error" | "message" | "reason" | "cause" | "gateway" | "traceId", string>>} Texts
+ * @typedef {Texts & { id: string, time: string, operation: string, status: number, millis?: number,
+ *   bytesIn?: number, bytesOut?: number, input?: unknown, kinds?: string[], failedNodes?: string[],
+ *   objects?: Touched[], timing?: Timing }} Entry
+ * @typedef {{ section: string, dropped?: number, prunedBefore?: string }} Gap
+ * @typedef {{ entries: Entry[], next?: string, query?: Query, live?: boolean, skipped?: number, gaps?: Gap[],
+ *   warnings?: string[], hosts?: Record<string, string> }} Found
+ */
+
 const kinds = [
   ["", "All recorded"],
   ["failed", "Failed"],
@@ -19,10 +36,15 @@ const liveRows = 200;
 /** A search stops after this many empty pages, until the user asks for older requests. */
 const pagesAtOnce = 10;
 
+/**
+ * @param {HTMLElement} place
+ * @param {string[]} path
+ */
 export default function requests(place, [id]) {
   return id ? explain(place, id) : search(place);
 }
 
+/** @param {HTMLElement} place */
 async function search(place) {
   const list = el("div", { class: "card" });
   const [id, bucket, prefix, who, status] = [0, 1, 2, 3, 4].map(() =>
@@ -35,6 +57,7 @@ async function search(place) {
     {},
     kinds.map(([value, title]) => el("option", { value }, title)),
   );
+  /** @param {HTMLInputElement} field */
   const time = (field) => field.value && new Date(field.value).toISOString();
   const filter = () => ({
     kind: kind.value,
@@ -45,12 +68,15 @@ async function search(place) {
   });
 
   let load = () => findRequests({});
+  /** @type {Promise<{ intervalMs?: number }>} */
   let shown; // the promise of the list's view
+  /** @param {() => Promise<Found>} next */
   const show = async (next, intervalMs = searchIntervalMs) => {
     load = next;
     (await shown).intervalMs = intervalMs;
     refresh();
   };
+  /** @param {Event} event */
   const submit = (event) => {
     event.preventDefault();
     const query = { ...filter(), since: time(since), until: time(until) };
@@ -58,6 +84,7 @@ async function search(place) {
     else show(() => findRequests(query));
   };
 
+  /** @param {Found} found */
   const render = (found) => [
     notices(found),
     table(
@@ -107,6 +134,10 @@ async function search(place) {
   await shown;
 }
 
+/**
+ * @param {Query} query
+ * @returns {Promise<Found>}
+ */
 async function findRequests(query) {
   let found = await get("ListRequests", query);
   for (let pages = 1; !found.entries.length && found.next && !found.warnings && pages < pagesAtOnce; pages++) {
@@ -116,9 +147,16 @@ async function findRequests(query) {
   return { ...found, query };
 }
 
-/** liveView returns a function that polls a new live view, and returns its latest requests. */
+/**
+ * liveView returns a function that polls a new live view, and returns its latest requests.
+ * @param {Query} filter
+ * @returns {() => Promise<Found>}
+ */
 function liveView(filter) {
-  let [watch, entries, skipped] = ["", [], 0];
+  let watch = "";
+  let skipped = 0;
+  /** @type {Entry[]} */
+  let entries = [];
   const warnings = new Set();
   return async () => {
     const got = await get("WatchRequests", { ...filter, watch });
@@ -130,7 +168,10 @@ function liveView(filter) {
   };
 }
 
-/** notices says which requests a result lacks. */
+/**
+ * notices says which requests a result lacks.
+ * @param {Found} found
+ */
 function notices({ live, skipped, gaps = [], warnings = [] }) {
   const lacking = gaps.flatMap((g) => [
     g.dropped &&
@@ -149,16 +190,23 @@ function notices({ live, skipped, gaps = [], warnings = [] }) {
   ];
 }
 
+/** @param {Entry} e */
 const identity = (e) => [e.subject && `${e.person || e.subject} as `, e.name || e.key || e.token || "anonymous"];
 
+/** @param {Entry} e */
 const result = (e) =>
   el("span", { class: e.error || e.status >= 400 ? "tag bad" : "tag" }, [e.status, e.error].filter(Boolean).join(" "));
 
+/** @param {Entry} e */
 function resource({ bucket = "", objects = [] }) {
   if (objects.length > 1) return `${bucket}, ${plural(objects.length, "object")}`;
   return objects.length ? `${bucket}/${objects[0].key}` : bucket;
 }
 
+/**
+ * @param {Entry} e
+ * @param {boolean} [live]
+ */
 function row(e, live) {
   const recorded = !live || e.kinds;
   return [
@@ -172,6 +220,10 @@ function row(e, live) {
   ];
 }
 
+/**
+ * @param {HTMLElement} place
+ * @param {string} id
+ */
 async function explain(place, id) {
   const details = el("div", {});
   fill(
@@ -208,7 +260,12 @@ async function explain(place, id) {
 
 const millis = (micros = 0) => `${(micros / 1000).toFixed(1)} ms`;
 
+/**
+ * @param {Entry} e
+ * @param {Record<string, string>} hosts
+ */
 function explanation(e, hosts) {
+  /** @param {string} id */
   const node = (id) => id.slice(0, 16) + (hosts[id] ? " on " + hosts[id] : "");
   const facts = [
     ["Recorded as", e.kinds?.join(", ")],
@@ -228,8 +285,12 @@ function explanation(e, hosts) {
     ["Trace", e.traceId],
     ["Duration", `${count(e.millis ?? 0)} ms`],
   ];
+  /**
+   * @param {string} title
+   * @param {unknown[]} content
+   */
   const card = (title, ...content) => el("div", { class: "card" }, title && el("h2", {}, title), content);
-  const t = e.timing;
+  const { timing: t, objects = [] } = e;
   return [
     card(
       "",
@@ -247,11 +308,11 @@ function explanation(e, hosts) {
         table(
           [["Waited for"], ["Time"]],
           [
-            ["A request slot", t.queueMicros],
-            ["The client’s body", t.bodyMicros],
-            ["Nodes", t.nodesMicros],
-            ["Sending the response", t.responseMicros],
-          ].map(([name, micros]) => [name, millis(micros)]),
+            ["A request slot", millis(t.queueMicros)],
+            ["The client’s body", millis(t.bodyMicros)],
+            ["Nodes", millis(t.nodesMicros)],
+            ["Sending the response", millis(t.responseMicros)],
+          ],
           "",
         ),
         table(
@@ -269,12 +330,12 @@ function explanation(e, hosts) {
           "stacked",
         ),
       ),
-    e.objects?.some((o) => e.objects.length > 1 || o.error || o.versionId) &&
+    objects.some((o) => objects.length > 1 || o.error || o.versionId) &&
       card(
         "Objects",
         table(
           [["Key", "name"], ["Version", "name"], ["Error"]],
-          e.objects.map((o) => [o.key, o.versionId ?? "", o.error ?? ""]),
+          objects.map((o) => [o.key, o.versionId ?? "", o.error ?? ""]),
           "",
           "stacked",
         ),
