@@ -40,6 +40,7 @@ var ruleDrills = map[string]func(*testing.T, *prometheus){
 	"BackupFailed":                 unmountBackupDisk,
 	"DirectoryFailing DiskFailing": unplugDataDisk,
 	"DiskFilling":                  reserveWholeDisk,
+	"QuotaNearlyFull":              fillQuota,
 	"Corruption ResyncErrors":      corruptOnlyReplica,
 	"MetadataUnreadable":           corruptOnlyTable,
 	"ReplicationBehind":            stopReplicationTarget,
@@ -176,6 +177,14 @@ func reserveWholeDisk(t *testing.T, p *prometheus) {
 	restartWith(s, "HANGAR_BLOCKS_RESERVE_MIB=1000000000")
 	p.fires()
 	restartWith(s, "HANGAR_BLOCKS_RESERVE_MIB=64")
+}
+
+func fillQuota(t *testing.T, p *prometheus) {
+	s := p.server()
+	require.NoError(t, upload(t, s, randomBody()))
+	s.Hangar("bucket", "set-quotas", harness.Bucket, "--max-size", "105000B")
+	p.fires()
+	s.Hangar("bucket", "set-quotas", harness.Bucket, "--max-size", "1GiB")
 }
 
 func corruptOnlyReplica(t *testing.T, p *prometheus) {
