@@ -10,7 +10,7 @@ import (
 )
 
 // harmlessButton matches the buttons that a read-only administrator may be offered.
-var harmlessButton = regexp.MustCompile(`^(Copy|Show |Details of |Check access$|Denied requests$|Search$|Settings$)`)
+var harmlessButton = regexp.MustCompile(`^(Copy|Show |Details of |Check access$|Denied requests$|Search$|Watch live$|Settings$)`)
 
 func TestConsoleOfAReadOnlyAdministrator(t *testing.T) {
 	t.Parallel()

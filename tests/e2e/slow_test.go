@@ -113,8 +113,8 @@ func TestStalledClientsAreLetGo(t *testing.T) {
 	}
 	const readers = 8
 	before := memory(t, s, "VmRSS")
-	conns := make([]io.Reader, readers)
-	for i := range conns {
+	bodies := make([]io.Reader, readers)
+	for i := range bodies {
 		c := dial(t, s.S3)
 		if err := c.SetReadBuffer(64 << 10); err != nil {
 			t.Fatal(err)
@@ -123,7 +123,12 @@ func TestStalledClientsAreLetGo(t *testing.T) {
 		if _, err := c.Write([]byte(head)); err != nil {
 			t.Fatal(err)
 		}
-		conns[i] = c
+		resp := require.Value(http.ReadResponse(bufio.NewReader(c), nil))(t) // it now has a download slot
+		t.Cleanup(func() { resp.Body.Close() })
+		if resp.StatusCode != http.StatusOK {
+			t.Fatalf("download %d: got status %d, want 200", i, resp.StatusCode)
+		}
+		bodies[i] = resp.Body
 	}
 	for i := range 50 { // others are served meanwhile
 		if err := put(testContext(t, 10*time.Second), harness.SDK(s.S3, noRetry), fmt.Sprint("other-", i), large[:100000]); err != nil {
@@ -138,9 +143,8 @@ func TestStalledClientsAreLetGo(t *testing.T) {
 		return metric(t, s, "hangar_s3_requests_active") <= kept
 	}, require.Within(20*time.Second))
 	complete := 0
-	for _, c := range conns {
-		resp := require.Value(http.ReadResponse(bufio.NewReader(c), nil))(t)
-		got, err := io.ReadAll(resp.Body)
+	for _, body := range bodies {
+		got, err := io.ReadAll(body)
 		if err == nil && bytes.Equal(got, large) {
 			complete++
 		} else if err == nil {
