@@ -137,7 +137,9 @@ func (j *job) alterReplica(ctx context.Context, o *objects.Original, class strin
 			*stamp = read
 		}
 	}
-	if missing.Mode != "" && j.mutual() { // of two concurrent changes, the stricter retention must win, not the later
+	// Of two concurrent changes, the stricter retention must win, not the later. The session may not know yet
+	// that the target replicates back.
+	if missing.Mode != "" && (j.mutual() || !stale) {
 		r.Retained = read
 	}
 
