@@ -234,7 +234,7 @@ func (w *world) checkIdle() {
 		w.execute("sh", "-c", `find "$0" -type f -printf '%TT %P\n' | sort | tail`, w.disks[0].Path))
 }
 
-// The day's uploads fill a segment that is mostly dead, so that its compaction falls into a measurement.
+// Most of a segment is deleted in the evening, so that its compaction falls into a measurement.
 func TestCostOfANightWithCompaction(t *testing.T) {
 	w := newWorld(t, 0)
 	w.install(singleServer, false)
@@ -243,15 +243,23 @@ func TestCostOfANightWithCompaction(t *testing.T) {
 	disk := w.disks[0]
 	segmentBytes := w.diskSpace(disk, "size") / 64
 	const size = 200_000
-	for i := range (segmentBytes - dailyUploads*uploadSize/2) / size {
-		require.NoError(t, w.write(name{plainBucket, fmt.Sprint(archivePrefix, i/4)}, drawContent(w.rng, size, size)))
+	var doomed []name
+	for i := range segmentBytes / 2 / size {
+		n := name{plainBucket, fmt.Sprint(archivePrefix, i)}
+		require.NoError(t, w.write(n, drawContent(w.rng, size, size)))
+		if i%4 > 0 {
+			doomed = append(doomed, n)
+		}
 	}
 	w.passDays(monthDays)
 	w.finishDeletions()
 
 	segments := w.segments(disk)
 	if len(segments) != 1 {
-		t.Fatalf("got the segments %v before the uploads, want one", segments)
+		t.Fatalf("got the segments %v before the deletions, want one", segments)
+	}
+	for _, n := range doomed {
+		w.deleteObject(n)
 	}
 	w.checkDailyCost()
 	if slices.Contains(w.segments(disk), segments[0]) {
