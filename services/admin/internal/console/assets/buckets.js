@@ -206,7 +206,7 @@ function edit(b, s) {
 // configured are the settings of a bucket.
 function configured(b) {
   const mayChange = may('UpdateBucket');
-  return el('section', { class: 'card' }, el('h2', {}, 'Settings'), table([['Setting'], ['Value', 'name'], ['']], settings.map((s) => [s.title, s.words(b.settings[s.name], b.settings, b), mayChange && el('button', { class: 'plain', 'aria-label': 'Change ' + s.title, onclick: () => edit(b, s) }, 'Change')])),
+  return el('section', { class: 'card' }, el('h2', {}, 'Settings'), table([['Setting'], ['Value', 'name narrow'], ['']], settings.map((s) => [s.title, s.words(b.settings[s.name], b.settings, b), mayChange && el('button', { class: 'plain', 'aria-label': 'Change ' + s.title, onclick: () => edit(b, s) }, 'Change')])),
     mayChange && el('details', {}, el('summary', { class: 'dim small' }, 'Edit as JSON'), el('div', { class: 'row' }, documents.map((d) => el('button', { onclick: () => write(b, d) }, d[1])))));
 }
 
