@@ -247,6 +247,7 @@ function showFailure(failure, cause) {
 function reporting(listener) {
   return async (event) => {
     const cause = topDialog();
+    cause?.querySelector('p.refused')?.replaceChildren();
     try {
       await listener(event);
     } catch (e) {
@@ -258,7 +259,6 @@ function reporting(listener) {
 // attempt runs an action, and reports its failure, or done.
 export async function attempt(action, done) {
   const cause = topDialog();
-  cause?.querySelector('p.refused')?.replaceChildren();
   try {
     const out = await action();
     if (done) note(done);
