@@ -21,7 +21,7 @@ const (
 	concurrency = 8
 )
 
-// size is what counts towards a bucket's quotas: all versions, and the parts of multipart uploads.
+// size is the usage that a bucket's quotas count: all versions, and the parts of multipart uploads.
 type size struct {
 	bucket         *catalog.Bucket
 	objects, bytes int64

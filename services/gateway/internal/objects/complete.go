@@ -276,7 +276,7 @@ func (s *completer) pickParts(ctx context.Context, in CompleteInput, as cipher, 
 }
 
 // matchPart compares a part of a completion with the uploaded part. If the upload has no algorithm,
-// S3 refuses any checksum here, but clients of other stores repeat those that UploadPart returned.
+// S3 refuses any checksum here, but clients of other stores repeat the checksums from UploadPart.
 func matchPart(want CompletePart, have record.PartHead, held versions.HeldUpload) error {
 	stated, algorithm := want.Checksum, algorithms[held.Head.Checksum]
 	switch {

@@ -208,7 +208,7 @@ func explainFailure(e *audit.Entry, f *httpd.Failure) {
 	}
 }
 
-// recordedParameters are the query parameters that say what a request asked for, and hold no secret.
+// recordedParameters are the query parameters that describe a request, and hold no secret.
 var recordedParameters = []string{"prefix", "delimiter", "max-keys", "uploadId", "partNumber"}
 
 func parametersOf(r *httpd.Request) map[string]string {

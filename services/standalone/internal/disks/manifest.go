@@ -69,7 +69,7 @@ type marker struct {
 }
 
 // IsMember reports whether a directory is a disk or the data directory of a server with several disks.
-// A disk that has failed is none, so that callers do not write to it.
+// It returns false for a failed disk, so that callers do not write to that disk.
 func IsMember(dir string) bool {
 	_, noMarker := os.Lstat(filepath.Join(dir, markerFile))
 	_, noManifest := os.Lstat(filepath.Join(dir, manifestFile))

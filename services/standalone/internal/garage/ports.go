@@ -122,7 +122,7 @@ func (p *Ports) hasAdminToken(r *http.Request) bool {
 // garagePaths are those of Garage's admin port. The console stays at HANGAR_ADMIN_ADDR.
 var garagePaths = regexp.MustCompile(`^/(health|metrics|check|v[012]/[\w/.]*)$`)
 
-// serve forwards the requests of a listener. Those of an administrator get the server's own token.
+// serve forwards the requests of a listener. An administrator's request gets the server's own token.
 // The Admin API authorizes all others by the token that they have.
 func (p *Ports) serve(g *lifecycle.Group, l net.Listener, isAdministrator func(*http.Request) bool) {
 	errorLog := slog.NewLogLogger(p.server.Log.Handler(), slog.LevelDebug) // health checks that only connect would fill the log

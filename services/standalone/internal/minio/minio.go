@@ -328,7 +328,7 @@ func (r *reader) certificates() {
 	cert := filepath.Join(dir, "public.crt")
 	key := filepath.Join(dir, "private.key")
 	// A certificate that cannot be read must stop the start, instead of turning HTTPS off. Only the
-	// default directory may be out of reach, as in a container whose user has another's home.
+	// default directory may be out of reach, as in a container that runs as a user with HOME=/root.
 	_, err := os.Stat(dir)
 	inReach := err == nil || r.flags["certs-dir"]+r.flags["S"] != ""
 	if !inReach || !osfile.MayExist(cert) || r.isSet("HANGAR_TLS_CERT") {
