@@ -9,7 +9,7 @@
 
 The script starts its own servers on loopback, with data in a temporary folder. The exit
 status is 1 if causes.txt does not explain a failure, or lists a test that passes.
-docs/s3-tests.md has the last count.
+docs/reference/s3-tests.md has the last count.
 """
 import argparse
 import collections

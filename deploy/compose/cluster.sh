@@ -259,7 +259,7 @@ start)
 	start
 	;;
 restore-control)
-	if several_hosts; then fail 'On three hosts, restore the control state as in docs/operations/recovery.md.'; fi
+	if several_hosts; then fail 'On three hosts, restore the control state as in docs/reference/recovery.md.'; fi
 	prepare
 	restore_control
 	start

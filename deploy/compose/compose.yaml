@@ -1,7 +1,7 @@
 # A whole cluster on one machine: three NATS servers, three zones with a
 # metadata and a block node each, gateways behind a balancer, two admins.
 # Start it with `docker compose up -d`, and configure it in .env and
-# compose.override.yaml: see docs/operations/compose.md.
+# compose.override.yaml: see docs/reference/compose.md.
 #
 # Services that serve requests depend only on the secrets, and wait for each other by themselves. So
 # `docker compose up -d SERVICE` replaces nothing else, and needs no --no-deps. With that flag, some

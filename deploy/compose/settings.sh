@@ -31,7 +31,7 @@ check_names() {
 	for name in $(stored_names) $(compgen -e | grep -Ev "$cli"); do
 		[[ $name == HANGAR_* && ! $name =~ ^HANGAR_(LAYOUT_NODES|BALANCER_FILES|APPLY_PRUNE|START_EMPTY)$ ]] || continue
 		grep -qx "$name" <<<"$known" || grep -qsw "$name" compose.override.y*ml ||
-			$report "No container takes $name from .env or the environment. Check its spelling, or see \"Settings\" in docs/operations/compose.md."
+			$report "No container takes $name from .env or the environment. Check its spelling, or see \"Settings\" in docs/reference/compose.md."
 	done
 
 	[ -z "${HANGAR_ADMIN_TOKEN:-}" ] || grep -qsF -f <(printf '%s\n' "$HANGAR_ADMIN_TOKEN") "$(setting HANGAR_SECRETS secrets)/credentials.json" ||
@@ -60,7 +60,7 @@ identify() {
 	if [[ -n $previous && $previous != "$volumes" && ${HANGAR_START_EMPTY:-} != yes ]]; then
 		# Volumes that exist may still be empty: a refused docker compose up creates them.
 		if ! has_volumes "$volumes" || [[ $volumes == hangar && -z $(stored HANGAR_UID) ]]; then
-			refuse "This cluster's data is in the volumes ${previous}_*, not ${volumes}_*. See \"The project name\" in docs/operations/compose.md."
+			refuse "This cluster's data is in the volumes ${previous}_*, not ${volumes}_*. See \"The project name\" in docs/reference/compose.md."
 		fi
 	fi
 	if [ "$volumes" != "$project" ] && [ -n "$(project=$volumes containers '.*')" ]; then
@@ -197,11 +197,11 @@ warn_of_late_addresses() {
 	local name
 	grep -qsx 0 /proc/sys/net/ipv4/ip_nonlocal_bind || return 0
 	if several_hosts && [[ $(setting HANGAR_ZONE_PORTS) == published && $(zone_bind) != 0.0.0.0 ]]; then
-		warn "If $(zone_bind) appears after Docker at a boot, this zone stays down. make up HANGAR_ZONE_PORTS=forwarded fixes that: first read \"Late addresses\" in docs/operations/compose.md."
+		warn "If $(zone_bind) appears after Docker at a boot, this zone stays down. make up HANGAR_ZONE_PORTS=forwarded fixes that: first read \"Late addresses\" in docs/reference/compose.md."
 	fi
 	for name in HANGAR_{S3,WEB,JOIN,ADMIN}_BIND; do
 		[[ ! $(setting "$name" 0.0.0.0) =~ ^(127\.|0\.0\.0\.0$|\[::1?\]$) ]] || continue
-		warn "If $(setting "$name") ($name) appears after Docker at a boot, its container stays down. See \"Late addresses\" in docs/operations/compose.md."
+		warn "If $(setting "$name") ($name) appears after Docker at a boot, its container stays down. See \"Late addresses\" in docs/reference/compose.md."
 	done
 }
 

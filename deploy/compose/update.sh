@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2046,SC2086,SC2154 # part of cluster.sh
 # The rolling update. Compose decides which containers have changed, and Hangar decides whether a zone
-# may stop and when it is back. docs/operations/compose.md shows the same steps as plain commands.
+# may stop and when it is back. docs/reference/compose.md shows the same steps as plain commands.
 
 # update follows the order of docs/guide/upgrade.md.
 update() {

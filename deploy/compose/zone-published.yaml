@@ -1,5 +1,5 @@
 # With HANGAR_ZONE_PORTS=published, Docker publishes the ports of zone.yaml instead of its forwarders.
-# See "Late addresses" in docs/operations/compose.md.
+# See "Late addresses" in docs/reference/compose.md.
 services:
   nats-1: {ports: ["${ZONE_LISTEN}:4222:4222", "${ZONE_LISTEN}:6222:6222"]}
   meta-1: {ports: ["${ZONE_LISTEN}:3906:3906"]}

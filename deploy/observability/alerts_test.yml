@@ -35,56 +35,56 @@ tests:
         alertname: HangarMetadataNeedsRestart
         exp_alerts:
           - exp_labels: {severity: critical, instance: "meta1:3905"}
-            exp_annotations: {summary: "meta1:3905 refuses writes until it is restarted", runbook_url: "/docs/operations/observe.md#hangarmetadataneedsrestart"}
+            exp_annotations: {summary: "meta1:3905 refuses writes until it is restarted", runbook_url: "/docs/reference/observe.md#hangarmetadataneedsrestart"}
       - {eval_time: 1m, alertname: HangarQuotaNearlyFull, exp_alerts: []}
       - eval_time: 2m
         alertname: HangarQuotaNearlyFull
         exp_alerts:
           - exp_labels: {severity: warning, name: quota}
-            exp_annotations: {summary: "A bucket has used 90 % of its quota", runbook_url: "/docs/operations/observe.md#hangarquotanearlyfull"}
+            exp_annotations: {summary: "A bucket has used 90 % of its quota", runbook_url: "/docs/reference/observe.md#hangarquotanearlyfull"}
       - {eval_time: 1m, alertname: HangarPartitionsWithoutQuorum, exp_alerts: []}
       - eval_time: 5m
         alertname: HangarPartitionsWithoutQuorum
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "Some objects have no quorum for reads or writes", runbook_url: "/docs/operations/observe.md#hangarpartitionswithoutquorum"}
+            exp_annotations: {summary: "Some objects have no quorum for reads or writes", runbook_url: "/docs/reference/observe.md#hangarpartitionswithoutquorum"}
       - {eval_time: 30s, alertname: HangarMetadataUnreadable, exp_alerts: []}
       - eval_time: 2m
         alertname: HangarMetadataUnreadable
         exp_alerts:
           - exp_labels: {severity: critical, name: unreadable-metadata}
-            exp_annotations: {summary: "A quorum needs a node with corrupt metadata, so requests for some keys may fail", runbook_url: "/docs/operations/observe.md#hangarmetadataunreadable"}
+            exp_annotations: {summary: "A quorum needs a node with corrupt metadata, so requests for some keys may fail", runbook_url: "/docs/reference/observe.md#hangarmetadataunreadable"}
       - {eval_time: 2m, alertname: HangarDirectoryFailing, exp_alerts: []}
       - eval_time: 3m
         alertname: HangarDirectoryFailing
         exp_alerts:
           - exp_labels: {severity: warning, instance: "blocks1:3905", directory: /disk2, state: failing}
-            exp_annotations: {summary: "blocks1:3905 cannot write to /disk2", runbook_url: "/docs/operations/observe.md#hangardirectoryfailing"}
+            exp_annotations: {summary: "blocks1:3905 cannot write to /disk2", runbook_url: "/docs/reference/observe.md#hangardirectoryfailing"}
       - {eval_time: 15m, alertname: HangarDirectoryFailing, exp_alerts: []}
       - {eval_time: 5m, alertname: HangarDiskFilling, exp_alerts: []}
       - eval_time: 15m
         alertname: HangarDiskFilling
         exp_alerts:
           - exp_labels: {severity: warning, instance: "blocks1:3905"}
-            exp_annotations: {summary: "The disks of blocks1:3905 are nearly full", runbook_url: "/docs/operations/observe.md#hangardiskfilling"}
+            exp_annotations: {summary: "The disks of blocks1:3905 are nearly full", runbook_url: "/docs/reference/observe.md#hangardiskfilling"}
       - eval_time: 25m
         alertname: HangarDiskFilling
         exp_alerts:
           - exp_labels: {severity: warning, instance: "blocks1:3905"}
-            exp_annotations: {summary: "The disks of blocks1:3905 are nearly full", runbook_url: "/docs/operations/observe.md#hangardiskfilling"}
+            exp_annotations: {summary: "The disks of blocks1:3905 are nearly full", runbook_url: "/docs/reference/observe.md#hangardiskfilling"}
           - exp_labels: {severity: warning, instance: "blocks2:3905"}
-            exp_annotations: {summary: "The disks of blocks2:3905 are nearly full", runbook_url: "/docs/operations/observe.md#hangardiskfilling"}
+            exp_annotations: {summary: "The disks of blocks2:3905 are nearly full", runbook_url: "/docs/reference/observe.md#hangardiskfilling"}
       - {eval_time: 5m, alertname: HangarNoGateway, exp_alerts: []}
       - eval_time: 10m # it has left the DNS
         alertname: HangarNoGateway
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "No gateway answers: S3 and K2V are down", runbook_url: "/docs/operations/observe.md#hangarnogateway"}
+            exp_annotations: {summary: "No gateway answers: S3 and K2V are down", runbook_url: "/docs/reference/observe.md#hangarnogateway"}
       - eval_time: 5m
         alertname: HangarProcessFailing
         exp_alerts:
           - exp_labels: {severity: warning, instance: "nats-1:3905", check: ready}
-            exp_annotations: {summary: "nats-1:3905 fails its check ready", runbook_url: "/docs/operations/observe.md#hangarprocessfailing"}
+            exp_annotations: {summary: "nats-1:3905 fails its check ready", runbook_url: "/docs/reference/observe.md#hangarprocessfailing"}
       - {eval_time: 20m, alertname: HangarErrorRatio, exp_alerts: []}
   - interval: 1m
     external_labels: {hangar_docs: /docs}
@@ -98,18 +98,18 @@ tests:
         alertname: HangarReplicationIncomplete
         exp_alerts:
           - exp_labels: {severity: warning, target: parents}
-            exp_annotations: {summary: "parents lacks versions that cannot be copied, or is ahead of a restored bucket", runbook_url: "/docs/operations/observe.md#hangarreplicationincomplete"}
+            exp_annotations: {summary: "parents lacks versions that cannot be copied, or is ahead of a restored bucket", runbook_url: "/docs/reference/observe.md#hangarreplicationincomplete"}
       - {eval_time: 75m, alertname: HangarReplicationIncomplete, exp_alerts: []}
       - eval_time: 12m
         alertname: HangarEventTargetUnknown
         exp_alerts:
           - exp_labels: {severity: warning, target: "webhook:orders"}
-            exp_annotations: {summary: "Events for webhook:orders pile up: no admin process knows that target", runbook_url: "/docs/operations/observe.md#hangareventtargetunknown"}
+            exp_annotations: {summary: "Events for webhook:orders pile up: no admin process knows that target", runbook_url: "/docs/reference/observe.md#hangareventtargetunknown"}
       - eval_time: 65m
         alertname: HangarEventsWaiting
         exp_alerts:
           - exp_labels: {severity: warning, target: "webhook:mail"}
-            exp_annotations: {summary: "webhook:mail has not accepted its events for an hour", runbook_url: "/docs/operations/observe.md#hangareventswaiting"}
+            exp_annotations: {summary: "webhook:mail has not accepted its events for an hour", runbook_url: "/docs/reference/observe.md#hangareventswaiting"}
   - name: a single server
     interval: 1m
     input_series:

@@ -24,7 +24,7 @@ rm Dockerfile
 sed -i '/^    build:$/,/^    [a-z]/{/^    build:$/d; /^      /d}' compose.yaml
 
 cat >.env <<END
-# The settings of this cluster: see docs/operations/compose.md.
+# The settings of this cluster: see docs/reference/compose.md.
 # An upgrade keeps this directory, this file and secrets/: see docs/guide/compose-changes.md.
 HANGAR_IMAGE=${prefix}hangar-cluster
 HANGAR_TAG=$version

@@ -1,6 +1,6 @@
 # One Hangar container that serves an application its bucket and key, without an init container.
 #   HANGAR_VERSION=VERSION APP_SECRET=$(openssl rand -hex 20) docker compose up
-# See docs/operations/apply.md.
+# See docs/reference/apply-file.md.
 services:
   hangar:
     image: hangar:${HANGAR_VERSION:?make images prints the version}

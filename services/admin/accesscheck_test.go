@@ -12,7 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// needsFullScope are the operations that docs/admin-api.md reserves for the scope *.
+// needsFullScope are the operations that docs/reference/admin-api.md reserves for the scope *.
 var needsFullScope = strings.Fields("InviteMachine UpdateDisks PlanRecovery ApplyRecovery MergeControlState MergeRecoverySources ReadFormerContent CreateConsoleLink")
 
 // decide returns the names of the rules that allow a request, and the reason of the decision.

@@ -21,13 +21,13 @@ import (
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 
-var update = flag.Bool("update", false, "write docs/config.md instead of comparing it")
+var update = flag.Bool("update", false, "write docs/reference/config.md instead of comparing it")
 
-// TestConfigDocumentation keeps docs/config.md equal to the code.
+// TestConfigDocumentation keeps docs/reference/config.md equal to the code.
 func TestConfigDocumentation(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("# Configuration\n\nEvery setting is an environment variable. A variable that begins with `HANGAR_` and is not known is an error; those of the command line, at the end of this page, are known everywhere. Secrets can also be read from a file whose path is in the variable of the same name with `_FILE` added. Line breaks at the end of that file are dropped; other white space at either end is kept, with a warning. A secret, key or certificate file may have up to 4 MiB. Traces are exported when the standard `OTEL_EXPORTER_OTLP_…` variables are set.\n\nThis page is generated from the code: `go test ./services/standalone -run ConfigDocumentation -update`.\n")
-	b.WriteString("\n## Common settings\n\nMost installations of `hangar server` need only these, which the [guide](guide/README.md) explains. The tables below have all settings and their defaults.\n\n")
+	b.WriteString("\n## Common settings\n\nMost installations of `hangar server` need only these, which the [guide](../guide/README.md) explains. The tables below have all settings and their defaults.\n\n")
 	for _, s := range cli.CommonSettings {
 		if !slices.ContainsFunc(config.Fields(Config{}), func(f config.Field) bool { return f.Name == s.Name || f.Secret && f.Name+"_FILE" == s.Name }) {
 			t.Errorf("hangar server has no setting %s", s.Name)
@@ -51,7 +51,7 @@ func TestConfigDocumentation(t *testing.T) {
 	} {
 		b.WriteString("\n## `" + s.title + "`\n\n" + foldSharedSettings(settingsTable(t, s.cfg), server))
 	}
-	const path = "../../docs/config.md"
+	const path = "../../docs/reference/config.md"
 	if *update {
 		if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
 			t.Fatal(err)
@@ -62,7 +62,7 @@ func TestConfigDocumentation(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(have) != b.String() {
-		t.Error("docs/config.md does not match the code: run go test ./services/standalone -run ConfigDocumentation -update")
+		t.Error("docs/reference/config.md does not match the code: run go test ./services/standalone -run ConfigDocumentation -update")
 	}
 }
 

@@ -106,10 +106,10 @@ func TestRemovalsAreFound(t *testing.T) {
 		"type Store interface { Put(k Key) }\n"
 	const exposed = "package b\ntype Base struct { Levels []Level; Next *Base }\ntype Level uint8\nfunc (Level) Needs()\ntype Secret struct{}\n"
 	files := map[string]string{
-		"docs/cli.md": "| `--json` | x |\n### `hangar key delete KEY`\n| `-y, --yes` | x |\n### `hangar status`\n| `--wait duration` | x |\n",
-		"docs/config.md": "## `gateway`\n| `HANGAR_A`<br>`HANGAR_A_FILE` | `1` | x |\n" +
+		"docs/reference/cli.md": "| `--json` | x |\n### `hangar key delete KEY`\n| `-y, --yes` | x |\n### `hangar status`\n| `--wait duration` | x |\n",
+		"docs/reference/config.md": "## `gateway`\n| `HANGAR_A`<br>`HANGAR_A_FILE` | `1` | x |\n" +
 			"## `meta`\n| `HANGAR_A` | `2` | x |\n",
-		"docs/metrics.md":             "| `hangar_up` | gauge | `node` `zone` | x |\n",
+		"docs/reference/metrics.md":   "| `hangar_up` | gauge | `node` `zone` | x |\n",
 		"docs/openapi.json":           `{"components": {"schemas": {"Quota": {"properties": {"maxSize": {"type": "integer"}}}}}, "paths": {"/v2/GetKey": {"get": {"parameters": [{"name": "search"}]}}}}`,
 		"shared/cluster/adminv2/a.go": source,
 		"shared/b/b.go":               exposed,

@@ -34,7 +34,7 @@ func codeSpans(cell string) (spans []string) {
 
 // listCommands lists each command and alias, and each long and short flag after each of these names.
 func listCommands(tree fs.FS) (entries []string, err error) {
-	page, err := fs.ReadFile(tree, "docs/cli.md")
+	page, err := fs.ReadFile(tree, "docs/reference/cli.md")
 	names := []string{"hangar"} // the global flags come first
 	for line := range strings.Lines(string(page)) {
 		if match := commandName.FindStringSubmatch(line); match != nil {
@@ -56,7 +56,7 @@ func listCommands(tree fs.FS) (entries []string, err error) {
 
 // listSettings lists each environment variable after the command that reads it.
 func listSettings(tree fs.FS) (entries []string, err error) {
-	page, err := fs.ReadFile(tree, "docs/config.md")
+	page, err := fs.ReadFile(tree, "docs/reference/config.md")
 	command := ""
 	for line := range strings.Lines(string(page)) {
 		if heading, ok := strings.CutPrefix(line, "## "); ok {
@@ -72,7 +72,7 @@ func listSettings(tree fs.FS) (entries []string, err error) {
 
 // listMetrics lists each metric with its type, and with each of its labels.
 func listMetrics(tree fs.FS) (entries []string, err error) {
-	page, err := fs.ReadFile(tree, "docs/metrics.md")
+	page, err := fs.ReadFile(tree, "docs/reference/metrics.md")
 	for line := range strings.Lines(string(page)) {
 		if cells := tableRow(line, "hangar_"); len(cells) > 3 {
 			name := strings.Trim(cells[0], " `")

@@ -14,12 +14,12 @@ import (
 
 var rotationSteps = regexp.MustCompile("\\| Compose cluster \\| `docker compose exec (.*?)`")
 
-// TestDeploymentReplacesItsAdminToken follows "Replace the admin token" in docs/access.md.
+// TestDeploymentReplacesItsAdminToken follows "Replace the admin token" in docs/reference/access.md.
 func TestDeploymentReplacesItsAdminToken(t *testing.T) {
-	page := require.Value(os.ReadFile(root + "/docs/access.md"))(t)
+	page := require.Value(os.ReadFile(root + "/docs/reference/access.md"))(t)
 	steps := rotationSteps.FindStringSubmatch(string(page))
 	if steps == nil {
-		t.Fatal("docs/access.md has no steps for the Compose cluster")
+		t.Fatal("docs/reference/access.md has no steps for the Compose cluster")
 	}
 
 	d := newHosts(t, 1)[0]

@@ -51,9 +51,9 @@ func (d *deployment) storeFirstFile(t *testing.T) {
 	}
 }
 
-// TestDeploymentScalesByHand runs the commands of "Scaling by hand" in docs/operations/compose.md.
+// TestDeploymentScalesByHand runs the commands of "Scaling by hand" in docs/reference/compose.md.
 func TestDeploymentScalesByHand(t *testing.T) {
-	steps := manual.Steps(manual.Page(t, "operations/compose"))
+	steps := manual.Steps(manual.Page(t, "reference/compose"))
 	find := func(prefix string) int {
 		i := slices.IndexFunc(steps, func(s manual.Step) bool { return strings.HasPrefix(s.Command, prefix) })
 		if i < 0 {

@@ -23,7 +23,7 @@ import (
 var dailyExpiries = flag.Int("daily-expiries", 1000, "objects that BenchmarkBackgroundJobs expires")
 
 // BenchmarkBackgroundJobs counts the requests that each background job sends to a block device, from
-// a cold cache. Run it as root with -benchtime 1x. docs/operations/background.md has the results.
+// a cold cache. Run it as root with -benchtime 1x. docs/reference/background.md has the results.
 func BenchmarkBackgroundJobs(b *testing.B) {
 	for _, objects := range []int{10_000, 100_000, 1_000_000} {
 		b.Run(fmt.Sprint(objects), func(b *testing.B) {

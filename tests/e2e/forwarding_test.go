@@ -63,7 +63,7 @@ func startOnOneHost(t *testing.T, addr string, env ...string) *harness.Server {
 	t.Helper()
 	origin := "http://" + addr
 	s := startMinIOMode(t, env...)
-	manual, err := os.ReadFile("../../docs/operations/proxies.md")
+	manual, err := os.ReadFile("../../docs/reference/proxies.md")
 	require.NoError(t, err)
 	location := bytes.Replace(regexp.MustCompile(`location /minio/ui/ {[^}]*}`).Find(manual), []byte("http://127.0.0.1:3903"), []byte(s.Admin), 1)
 	startNginx(t, fmt.Sprintf("server { listen %s; %s location / { proxy_pass %s; proxy_set_header Host $http_host; } }", addr, location, s.S3), addr)

@@ -16,10 +16,10 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-var updateMetrics = flag.Bool("update-metrics", false, "write the tables of docs/metrics.md instead of comparing them")
+var updateMetrics = flag.Bool("update-metrics", false, "write the tables of docs/reference/metrics.md instead of comparing them")
 
 const (
-	metricsPath  = "../../docs/metrics.md"
+	metricsPath  = "../../docs/reference/metrics.md"
 	metricsBegin = "<!-- generated: go test ./tests/e2e -run TestMetricsDocument -update-metrics -->\n"
 )
 
@@ -151,7 +151,7 @@ func document(seen map[string]metricKind) string {
 	return b.String()
 }
 
-// TestMetricsDocument: docs/metrics.md names every metric of every service, with
+// TestMetricsDocument: docs/reference/metrics.md names every metric of every service, with
 // type, labels and help, and none that there is not.
 func TestMetricsDocument(t *testing.T) {
 	t.Parallel()
@@ -204,12 +204,12 @@ func TestMetricsDocument(t *testing.T) {
 	wanted, there := strings.Split(want, "\n"), strings.Split(metricsBegin+have, "\n")
 	for _, line := range wanted {
 		if !slices.Contains(there, line) {
-			t.Errorf("not in docs/metrics.md: %s", line)
+			t.Errorf("not in docs/reference/metrics.md: %s", line)
 		}
 	}
 	for _, line := range there {
 		if !slices.Contains(wanted, line) {
-			t.Errorf("only in docs/metrics.md: %s", line)
+			t.Errorf("only in docs/reference/metrics.md: %s", line)
 		}
 	}
 }

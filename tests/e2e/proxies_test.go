@@ -25,18 +25,18 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// proxyNames are the host names used in docs/operations/proxies.md.
+// proxyNames are the host names used in docs/reference/proxies.md.
 var proxyNames = []string{"s3.example.org", "k2v.example.org", "admin.example.org"}
 
 // nextFile separates the files of a multi-file configuration.
 const nextFile = "\n---\n"
 
-// TestProxies runs the configurations in docs/operations/proxies.md, changing only addresses and
+// TestProxies runs the configurations in docs/reference/proxies.md, changing only addresses and
 // certificates.
 func TestProxies(t *testing.T) {
 	t.Parallel()
 	s := harness.Start(t, "HANGAR_TRUSTED_PROXIES=127.0.0.1")
-	page, err := os.ReadFile("../../docs/operations/proxies.md")
+	page, err := os.ReadFile("../../docs/reference/proxies.md")
 	require.NoError(t, err)
 	secrets := t.TempDir()
 	args := []string{"init", "secrets", "--data", secrets}

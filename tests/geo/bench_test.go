@@ -25,7 +25,7 @@ const listed = 20
 
 // BenchmarkRequests measures small requests, one at a time, from a client
 // beside the gateway of zone 1 of three, in round trips between zones. See
-// docs/operations/geo.md.
+// docs/reference/geo.md.
 func BenchmarkRequests(b *testing.B) {
 	for _, l := range []netns.Link{
 		{Delay: 50 * time.Millisecond},

@@ -130,7 +130,7 @@ func noise(seed, size int) string {
 	return string(b)
 }
 
-// TestJoinedSites checks the claims of docs/operations/geo.md on a cluster of three joined
+// TestJoinedSites checks the claims of docs/reference/geo.md on a cluster of three joined
 // machines.
 func TestJoinedSites(t *testing.T) {
 	t.Parallel()

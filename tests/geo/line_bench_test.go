@@ -15,7 +15,7 @@ import (
 )
 
 // BenchmarkLine measures a link's throughput, and its round-trip time for other traffic, while two
-// clients upload continuously. See docs/operations/geo.md.
+// clients upload continuously. See docs/reference/geo.md.
 func BenchmarkLine(b *testing.B) {
 	c := geo.Start(b, geo.Options{})
 	photo := make([]byte, 5_000_000)

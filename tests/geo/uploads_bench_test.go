@@ -22,7 +22,7 @@ import (
 
 const photoBytes, partBytes = 5_000_000, 5 << 20
 
-// BenchmarkHomes prints the upload table of docs/operations/geo.md: the duration of an upload, its
+// BenchmarkHomes prints the upload table of docs/reference/geo.md: the duration of an upload, its
 // ratio to the link's raw transfer time, and the link's round-trip time during the upload. Each
 // bandwidth gets a new cluster, so the first upload includes connection setup. Run the benchmark
 // with -benchtime 1x.

@@ -215,10 +215,10 @@ func selected(t *testing.T, all []runtime.Object) {
 	}
 }
 
-// documented returns the settings that docs/config.md lists for each image.
+// documented returns the settings that docs/reference/config.md lists for each image.
 func documented(t *testing.T) map[string]map[string]bool {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/config.md")
+	page, err := os.ReadFile("../../docs/reference/config.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,7 +241,7 @@ func documented(t *testing.T) map[string]map[string]bool {
 
 	for image, names := range images {
 		if len(names) < 10 {
-			t.Fatalf("docs/config.md has only %d settings of %s", len(names), image)
+			t.Fatalf("docs/reference/config.md has only %d settings of %s", len(names), image)
 		}
 		maps.Copy(names, command)
 	}

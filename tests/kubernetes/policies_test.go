@@ -20,7 +20,7 @@ const (
 
 var components = []string{"nats", "meta", "blocks", "admin", "gateway"}
 
-// mayConnect encodes the table of ports in docs/operations/install.md.
+// mayConnect encodes the table of ports in docs/reference/platforms.md.
 func mayConnect(from, to string, port int32) bool {
 	switch {
 	case port == 3905: // health and metrics

@@ -13,7 +13,7 @@ import (
 )
 
 // After a clock was ahead, tags count operations, so the busier side of a loss seems to have the later
-// writes. The test follows "Merging after a clock was ahead" in docs/operations/recovery.md.
+// writes. The test follows "Merging after a clock was ahead" in docs/reference/recovery.md.
 func TestMergeAfterAClockWasAhead(t *testing.T) {
 	harness.Long(t)
 	w := newWorld(t, 0)

@@ -198,7 +198,7 @@ func (w *world) listedVersions(yield func(name, bucketmodel.Version) bool) {
 
 // purge deletes all versions of some keys from the store and the model. It needs paused clients.
 // Current versions go last, because a version without its content row cannot become current:
-// see docs/operations/recovery.md.
+// see docs/reference/recovery.md.
 func (w *world) purge(selected func(name) bool) {
 	var noncurrent, current []*s3.DeleteObjectInput
 	for n, v := range w.listedVersions {

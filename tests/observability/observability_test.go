@@ -1,5 +1,5 @@
 // Package observability checks what deploy/observability ships against
-// Prometheus's own parsers and against docs/metrics.md. It is a module of its
+// Prometheus's own parsers and against docs/reference/metrics.md. It is a module of its
 // own, so that nothing else needs Prometheus.
 package observability
 
@@ -35,11 +35,11 @@ func read(t *testing.T, path string) string {
 	return string(b)
 }
 
-// documented are the metrics of docs/metrics.md by name, with their labels.
+// documented are the metrics of docs/reference/metrics.md by name, with their labels.
 func documented(t *testing.T) map[string][]string {
 	t.Helper()
 	found := map[string][]string{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `(hangar_[a-z0-9_]+)` \\| ([a-z]+) \\| ([^|]*) \\|").FindAllStringSubmatch(read(t, docs+"metrics.md"), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `(hangar_[a-z0-9_]+)` \\| ([a-z]+) \\| ([^|]*) \\|").FindAllStringSubmatch(read(t, docs+"reference/metrics.md"), -1) {
 		var labels []string
 		for _, l := range regexp.MustCompile("`([a-z]+)`").FindAllStringSubmatch(row[3], -1) {
 			labels = append(labels, l[1])
@@ -51,7 +51,7 @@ func documented(t *testing.T) map[string][]string {
 		}
 	}
 	if len(found) < 80 {
-		t.Fatalf("docs/metrics.md documents only %d metrics", len(found))
+		t.Fatalf("docs/reference/metrics.md documents only %d metrics", len(found))
 	}
 	return found
 }
@@ -75,7 +75,7 @@ func check(t *testing.T, where, expr string, known map[string][]string) {
 		}
 		labelled, ok := known[v.Name]
 		if !ok && v.Name != "up" && !strings.HasPrefix(v.Name, "process_") {
-			t.Errorf("%s: docs/metrics.md does not know %s", where, v.Name)
+			t.Errorf("%s: docs/reference/metrics.md does not know %s", where, v.Name)
 			return nil
 		}
 		for _, m := range v.LabelMatchers {
@@ -106,15 +106,15 @@ func TestAlerts(t *testing.T) {
 	if rules == nil || len(rules.Groups) == 0 {
 		t.Fatal("no rules")
 	}
-	known, guide := documented(t), read(t, docs+"operations/observe.md")
+	known, guide := documented(t), read(t, docs+"reference/observe.md")
 	for _, g := range rules.Groups {
 		for _, r := range g.Rules {
 			check(t, r.Alert, r.Expr, known)
-			if link := r.Annotations["runbook_url"]; !strings.HasSuffix(link, "/operations/observe.md#"+strings.ToLower(r.Alert)) {
+			if link := r.Annotations["runbook_url"]; !strings.HasSuffix(link, "/reference/observe.md#"+strings.ToLower(r.Alert)) {
 				t.Errorf("%s links to the runbook %q", r.Alert, link)
 			}
 			if !strings.Contains(guide, "\n### "+r.Alert+"\n") {
-				t.Errorf("docs/operations/observe.md has no section %s", r.Alert)
+				t.Errorf("docs/reference/observe.md has no section %s", r.Alert)
 			}
 		}
 	}

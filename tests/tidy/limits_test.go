@@ -19,7 +19,7 @@ const (
 	inAdmin   = "services/admin/internal/"
 )
 
-// documentedLimits ties the numbers in docs/limits.md to the code. Each # in a phrase is a number
+// documentedLimits ties the numbers in docs/reference/limits.md to the code. Each # in a phrase is a number
 // with an optional unit, and has one expression over the constants and defaults of a package.
 var documentedLimits = []struct{ phrase, dir, expressions string }{
 	{"object key | #", "shared/domain/object", "MaxKeyBytes"},
@@ -64,9 +64,9 @@ var documentedLimits = []struct{ phrase, dir, expressions string }{
 
 var limitUnits = map[string]float64{"": 1, "bytes": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40, "s": 1, "min": 60, "hours": 3600}
 
-// TestDocumentedLimits fails if a number in docs/limits.md differs from the code, or is not checked.
+// TestDocumentedLimits fails if a number in docs/reference/limits.md differs from the code, or is not checked.
 func TestDocumentedLimits(t *testing.T) {
-	text, err := os.ReadFile("../../docs/limits.md")
+	text, err := os.ReadFile("../../docs/reference/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}

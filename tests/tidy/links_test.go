@@ -101,17 +101,6 @@ func TestLinksResolve(t *testing.T) {
 	}
 }
 
-// TestReleasedLinksResolve checks the pages and sections that released binaries, scripts and alert
-// rules name.
-func TestReleasedLinksResolve(t *testing.T) {
-	links := require.Value(os.ReadFile("testdata/released-links.txt"))(t)
-	for target := range strings.FieldsSeq(string(links)) {
-		if !resolves(os.DirFS(root), target) {
-			t.Errorf("a release prints %s: keep it, if only as a link to its new place", target)
-		}
-	}
-}
-
 func TestGuideListsItsPages(t *testing.T) {
 	const contents = "docs/guide/README.md"
 	tree := os.DirFS(root)

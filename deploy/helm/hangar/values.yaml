@@ -53,10 +53,10 @@ httpRoute:
 tls: false
 
 secrets:
-  create: true # false: supply the Secrets yourself, see docs/operations/kubernetes.md
+  create: true # false: supply the Secrets yourself, see docs/reference/kubernetes.md
   renew: true # false: no CronJob; only helm upgrade renews the certificates
 
-# Buckets and keys, as in a file for hangar apply: docs/operations/apply.md.
+# Buckets and keys, as in a file for hangar apply: docs/reference/apply-file.md.
 apply:
   buckets: {} # uploads: {permissions: {app: [read, write]}}
   keys: {} # app: {secret: {env: APP_SECRET}}
@@ -82,7 +82,7 @@ jobs:
   priorityClassName: ""
   podAnnotations: {}
 
-# Settings of all processes, as in docs/config.md. Here and in each service's env, a value may be
+# Settings of all processes, as in docs/reference/config.md. Here and in each service's env, a value may be
 # {valueFrom: {secretKeyRef: …}}. Each service also takes envFrom, extraVolumes, extraVolumeMounts and
 # podAnnotations, in the form of a pod's fields.
 env:

@@ -3,7 +3,7 @@ package minioconfig
 // Difference is a deliberate difference in behaviour, which no setting of MinIO controls.
 type Difference struct{ Topic, Text string }
 
-// Differences is the manual's list. Links are relative to docs/operations.
+// Differences is the manual's list. Links are relative to docs/reference.
 var Differences = []Difference{
 	{"Server", "There is no erasure coding: with [several drives](minio-server.md#several-drives) Hangar keeps each object on two of them. Drives of other machines (`http://host/data`) are refused."},
 	{"Server", "`MINIO_KMS_SECRET_KEY` [encrypts](minio-server.md#encryption) all objects and secrets, not only those that ask for it."},
@@ -23,7 +23,7 @@ var Differences = []Difference{
 	{"Objects", "In an unsigned link, `response-*` parameters can only force a download. The others are ignored, so that a link cannot turn an upload into a web page."},
 	{"Objects", "An upload is refused if a header asks for something that would not happen: `Content-Range`, `If-None-Match` with an ETag, an invalid ACL, grant, redirect or expected owner, or a tag that begins with `aws:`."},
 	{"Objects", "As on AWS, aborting an unknown multipart upload is 404. XML with unknown, missing or conflicting elements, an unknown `LocationConstraint`, and `max-keys` above 2,147,483,647 are 400."},
-	{"Objects", "S3 Select, tiering, batch jobs and the ZIP extension are not implemented ([S3 compatibility](../s3-compatibility.md))."},
+	{"Objects", "S3 Select, tiering, batch jobs and the ZIP extension are not implemented ([S3 compatibility](s3-compatibility.md))."},
 
 	{"Policies", "Bucket policies that are set in Hangar, unlike [imported ones](#permissions), mean what they mean on AWS, except that a [Deny for `*`](minio-settings.md#a-deny-for-everybody) has a scope. They apply to users as well as to anonymous requests, versions need their own actions, and a missing object is 403 for a client that may not list. They read back as they were written."},
 	{"Policies", "A bucket policy with an unknown element, or with an action that AWS does not have for buckets, is refused. MinIO ignores a misspelled `Condition`."},
@@ -36,7 +36,7 @@ var Differences = []Difference{
 	{"Policies", "A user name has at most 128 bytes. A password has at most 256, and does not begin with `sealed` and a space."},
 
 	{"Events", "Reads cause no events: `s3:ObjectAccessed:*` is accepted and never sent. The same holds for replication, tiering, the scanner and the creation of buckets."},
-	{"Events", "`configurationId` is `Config` only if the rule has no id. Records have no `content-length` of the response, and those of encrypted objects no metadata ([events](../events.md))."},
+	{"Events", "`configurationId` is `Config` only if the rule has no id. Records have no `content-length` of the response, and those of encrypted objects no metadata ([events](events.md))."},
 	{"Events", "Deleting an object that does not exist sends `s3:ObjectRemoved:Delete`, not `s3:ObjectRemoved:NoOP`."},
 	{"Events", "`mc watch` and `mc mirror --watch` need a bucket: all buckets at once cannot be watched. They do not see lifecycle expirations."},
 	{"Events", "In a bucket policy that is set in Hangar, `s3:ListBucket` is enough to watch a bucket. Metadata and the client's identity are shown only with `s3:ListenBucketNotification`."},

@@ -20,7 +20,7 @@ func TestManualMatchesTheTable(t *testing.T) {
 // checkPage compares or writes the generated part of a page, which follows the line begin.
 func checkPage(t *testing.T, name, begin, generated string) {
 	const end = "\n<!-- end -->\n"
-	path := "../../../docs/operations/" + name
+	path := "../../../docs/reference/" + name
 	have := string(require.Value(os.ReadFile(path))(t))
 	before, rest, _ := strings.Cut(have, begin)
 	_, after, _ := strings.Cut(rest, end)

@@ -22,7 +22,7 @@ var unsupported = []Setting{
 		Note: "Hangar does not use the root password that an old MinIO has stored, and would accept the default. Set `MINIO_ROOT_USER` and `MINIO_ROOT_PASSWORD`"},
 	{Stored: "etcd endpoints", Names: variables("DNS_WEBHOOK_ENDPOINT"), Note: "Hangar reads no users or policies from etcd, and does not publish buckets in DNS"},
 	{Names: variables("KMS_KES_ENDPOINT KMS_SERVER KMS_VAULT_ENDPOINT KMS_MASTER_KEY SSE_MASTER_KEY"), applies: lacksRootKey,
-		Note: "Hangar does not use MinIO's key server, and would store new objects in plaintext. Give it a root key: see docs/encryption.md"},
+		Note: "Hangar does not use MinIO's key server, and would store new objects in plaintext. Give it a root key: see docs/reference/encryption.md"},
 	{Stored: "api object_max_versions", Default: "9223372036854775807",
 		Note: "Hangar has no configurable limit on the versions of an object. Use a quota or a lifecycle rule"},
 	{Names: variables("WORM"), applies: whenOn, Note: "Hangar would let clients overwrite and delete objects. Use Object Lock"},

@@ -159,7 +159,7 @@ func (m *Mirror) distrust(ctx context.Context, why error) {
 		return
 	}
 	if old := m.mistrust.Swap(&why); old == nil || (*old).Error() != why.Error() {
-		m.log.ErrorContext(ctx, "the control state is out of sync: this process continues with its last known state, see docs/operations/recovery.md", "error", why)
+		m.log.ErrorContext(ctx, "the control state is out of sync: this process continues with its last known state, see docs/reference/recovery.md", "error", why)
 	}
 	if shown == known && known != nil {
 		m.publish(known)

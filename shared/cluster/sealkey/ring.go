@@ -148,7 +148,7 @@ func (r *Ring) opened(id ID) (*opened, error) {
 // says how to fix the problem.
 func (r *Ring) Missing(id ID) string {
 	if id.IsZero() && r.stored.Authenticated {
-		return "the keyring is missing from the control state: see \"Refused records\" in docs/encryption.md"
+		return "the keyring is missing from the control state: see \"Refused records\" in docs/reference/encryption.md"
 	}
 
 	roots := r.openers(id)

@@ -19,7 +19,7 @@ type Needs struct {
 	Cores float64
 }
 
-// Measured resource usage. docs/sizing.md describes the measurements.
+// Measured resource usage. docs/reference/sizing.md describes the measurements.
 const (
 	restingBytes = 384 << 20 // memory under load, with few objects
 	rowBytes     = 760       // disk space per object on a metadata node

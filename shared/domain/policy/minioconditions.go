@@ -139,5 +139,5 @@ func (d *Document) StricterThanMinIO() string {
 	if len(parts) == 0 {
 		return ""
 	}
-	return "may be stricter than in MinIO for " + strings.Join(slices.Compact(parts), ", ") + ": see docs/operations/import.md#permissions"
+	return "may be stricter than in MinIO for " + strings.Join(slices.Compact(parts), ", ") + ": see docs/reference/import.md#permissions"
 }

@@ -32,7 +32,7 @@ func (f Field) notes() string {
 	return s
 }
 
-// Markdown writes the settings of cfg as a table for docs/config.md.
+// Markdown writes the settings of cfg as a table for docs/reference/config.md.
 func Markdown(w io.Writer, cfg any) error {
 	if _, err := io.WriteString(w, "| Variable | Default | Meaning |\n|---|---|---|\n"); err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 )
 
 // RestoreAdvice tells an operator how to restore a lost control state.
-const RestoreAdvice = "restore the newest " + ControlCopy + " that any process has in its data directory with `hangar control restore COPY...` (docs/operations/recovery.md)"
+const RestoreAdvice = "restore the newest " + ControlCopy + " that any process has in its data directory with `hangar control restore COPY...` (docs/reference/recovery.md)"
 
 // known returns the cluster id and the highest control state revision that the mirror has seen.
 func known(m *control.Mirror) *nodeapi.Known {

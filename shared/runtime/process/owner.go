@@ -45,7 +45,7 @@ func (d Data) Check(v *control.View) error {
 }
 
 // adoptAdvice tells an operator how to handle a directory with another cluster's data.
-const adoptAdvice = "For a new node, begin with an empty directory. To bring the data in, copy it from its own server with `hangar backup` there and `hangar restore` here: see docs/operations/recovery.md"
+const adoptAdvice = "For a new node, begin with an empty directory. To bring the data in, copy it from its own server with `hangar backup` there and `hangar restore` here: see docs/reference/recovery.md"
 
 // Mark writes the owner file, which names the node and the cluster of the data, unless the file
 // exists. Call Mark after Check has passed. Errors: Denied.

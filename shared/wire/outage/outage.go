@@ -51,7 +51,7 @@ type Zone struct {
 	Since time.Time
 }
 
-// Error returns a message for users, which docs/operations/geo.md explains.
+// Error returns a message for users, which docs/reference/geo.md explains.
 func (o *Outage) Error() string {
 	return fmt.Sprintf("%s is cut off: no answer from %s. Stored data is safe, and requests work again once the link is back. Buckets with stale reads can be read meanwhile.",
 		o.Home, o.names())

@@ -13,7 +13,7 @@ import (
 )
 
 // The disasters in this file need an operator, who follows hangar status or
-// docs/operations/recovery.md.
+// docs/reference/recovery.md.
 
 // TestDiskIsReplaced: a machine starts without one of its storage folders.
 func TestDiskIsReplaced(t *testing.T) {
@@ -89,7 +89,7 @@ func TestTwoOldSnapshots(t *testing.T) {
 		m.launch("server")
 	}
 	for m := range snapshots {
-		m.awaitRefusal("docs/operations/recovery.md")
+		m.awaitRefusal("docs/reference/recovery.md")
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(newer.Dir, "meta", "rows", "age"), []byte("restored\n"), 0o600))
 	newer.start()

@@ -116,7 +116,7 @@ func testSettingsTable(t *testing.T, minio, hangar *volume) {
 	var exported struct{ Value []byte }
 	require.NoError(t, json.Unmarshal(minio.runMC("admin config export root"), &exported))
 	// A unit test keeps this page equal to the table, which other modules cannot import.
-	table := require.Value(os.ReadFile(harness.Root(t) + "/docs/operations/minio-settings.md"))(t)
+	table := require.Value(os.ReadFile(harness.Root(t) + "/docs/reference/minio-settings.md"))(t)
 
 	checked := 0
 	for line := range strings.Lines(string(exported.Value)) {

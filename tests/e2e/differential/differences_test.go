@@ -106,7 +106,7 @@ func (p pair) testDifferences(t *testing.T) {
 // cannot import.
 func TestDifferencesAreInTheTable(t *testing.T) {
 	t.Parallel()
-	page := require.Value(os.ReadFile(filepath.Join(harness.Root(t), "docs/operations/import.md")))(t)
+	page := require.Value(os.ReadFile(filepath.Join(harness.Root(t), "docs/reference/import.md")))(t)
 	for _, d := range differences {
 		if !strings.Contains(string(page), "\n- "+d.text) {
 			t.Errorf("want a row in minioconfig.Differences that begins with %q", d.text)

@@ -40,7 +40,7 @@ func pages(t *testing.T) map[string][]Step {
 	read := func(path string, _ fs.DirEntry, err error) error {
 		// The examples of cli.md are generated from the command definitions, and TestExamplesParse
 		// checks them there.
-		if err != nil || !strings.HasSuffix(path, ".md") || path == "docs/cli.md" {
+		if err != nil || !strings.HasSuffix(path, ".md") || path == "docs/reference/cli.md" {
 			return err
 		}
 		text, err := fs.ReadFile(root, path)

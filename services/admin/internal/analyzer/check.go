@@ -97,7 +97,7 @@ func (a *Analyzer) conditionValues(in adminv2.AccessCheck, action access.Action)
 		key, known := policy.ConditionKey(name)
 		switch _, ofCaller := access.PrincipalFact("", false, key); {
 		case !known:
-			return nil, fault.New(fault.Invalid, "unknown condition key %.100q: see docs/access.md", name)
+			return nil, fault.New(fault.Invalid, "unknown condition key %.100q: see docs/reference/access.md", name)
 		case ofCaller:
 			return nil, fault.New(fault.Invalid, "%s follows from the access key and cannot be set", name)
 		case len(given) > maxValues || slices.ContainsFunc(given, func(v string) bool { return len(v) > maxBytes }):

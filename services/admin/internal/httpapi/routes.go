@@ -200,7 +200,7 @@ func Document() ([]byte, error) {
 	long := &jsonschema.Schema{Type: "string", Pattern: "^[0-9a-f]{64}$"}
 	return openapi.API{
 		Title: "Hangar Admin API", Version: "v2.5.0",
-		Description: "Compatible with version 2 of Garage's Admin API; docs/admin-api.md names the differences.",
+		Description: "Compatible with version 2 of Garage's Admin API; docs/reference/admin-api.md names the differences.",
 		Operations:  all,
 		Problem:     reflect.TypeFor[adminv2.ErrorBody](),
 		Names:       map[reflect.Type]string{reflect.TypeFor[adminv2.PermissionBatch](): "PermissionChange"},

@@ -33,7 +33,7 @@ var alternatives = []struct{ command, say string }{
 	{"temporary-account-info", "hangar key info KEY: temporary credentials are not stored"},
 	{"tier", "hangar bucket set --help: there are no tiers, but lifecycle rules can expire old objects"},
 	{"top", "hangar status"},
-	{"update", "install the new version and start the process again (docs/operations/upgrade.md)"},
+	{"update", "install the new version and start the process again (docs/guide/upgrade.md)"},
 }
 
 // unsupportedCommand returns the error for a command that Hangar does not implement.

@@ -130,7 +130,7 @@ func newUsage(node Sources) *usage {
 		dead:        desc("dead_bytes", "Bytes of garbage in segments."),
 		segments:    desc("segments", "Segment files."),
 		queued:      desc("gc_queue_length", "Owners that wait to be verified."),
-		withheld:    desc("gc_withheld_owners", "Owners of blocks that the metadata does not know. Their blocks are kept, because so many at once are not plausible: see docs/operations/recovery.md."),
+		withheld:    desc("gc_withheld_owners", "Owners of blocks that the metadata does not know. Their blocks are kept, because so many at once are not plausible: see docs/reference/recovery.md."),
 		wanted:      desc("resync_queue_length", "Blocks in the resync queue."),
 		errored:     desc("resync_errored_blocks", "Blocks in the resync queue whose last try failed; 1000 means 1000 or more."),
 		failing:     desc("disk_failing", "1 while every data directory is full, failing or stalled, else 0."),

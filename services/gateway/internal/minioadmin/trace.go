@@ -165,7 +165,7 @@ func (t *Trace) follow(ctx context.Context, r *httpd.Request, query url.Values, 
 		return nil, fault.New(fault.Invalid, "the trace needs HTTP/1.1")
 	}
 	if query.Get("s3") != "true" {
-		return nil, fault.New(fault.NotImplemented, "Hangar traces calls of S3 only: mc admin trace --call s3. To trace a request through all processes, see docs/operations/observe.md.")
+		return nil, fault.New(fault.NotImplemented, "Hangar traces calls of S3 only: mc admin trace --call s3. To trace a request through all processes, see docs/reference/observe.md.")
 	}
 
 	f := &follower{trace: t, ctx: ctx, allowed: allowed, lines: make(chan []byte, backlog), errors: query.Get("err") == "true"}

@@ -4,7 +4,7 @@
 // what its own writes add that this count may not have.
 //
 // One gateway alone never lets a limit be passed. Several may, by what the
-// others have under way at the moment of a count; docs/consistency.md states
+// others have under way at the moment of a count; docs/reference/consistency.md states
 // the bound.
 package quota
 

@@ -256,7 +256,7 @@ func errorResponse(r *httpd.Request, e *webapi.Error) *httpd.Response {
 
 // failover is the length of the outage that an AWS SDK with default settings must survive by
 // retrying. AWS SDKs make three or four attempts, and by default may wait only a few milliseconds
-// between attempts. docs/s3-compatibility.md lists how each SDK reacts.
+// between attempts. docs/reference/s3-compatibility.md lists how each SDK reacts.
 const failover = 2 * time.Second
 
 // setRetryAfter adds both retry headers to a 503 response. The two headers state the same delay,

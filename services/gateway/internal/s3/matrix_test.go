@@ -19,19 +19,19 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
-var update = flag.Bool("update", false, "write the table of docs/security.md instead of comparing it")
+var update = flag.Bool("update", false, "write the table of docs/reference/security.md instead of comparing it")
 
-// rights maps each required permission (access.Need) to its description in docs/security.md.
+// rights maps each required permission (access.Need) to its description in docs/reference/security.md.
 var rights = map[access.Need]string{
 	access.Known: "a valid key", access.Any: "any", access.See: "read or owner", access.Read: "read", access.Write: "write", access.Own: "owner", access.Lift: "owner",
 }
 
 const (
-	securityPage = "../../../../docs/security.md"
+	securityPage = "../../../../docs/reference/security.md"
 	endTable     = "<!-- end -->"
 )
 
-// TestOperationsAreDocumented checks that the permission tables in docs/security.md match the code.
+// TestOperationsAreDocumented checks that the permission tables in docs/reference/security.md match the code.
 // TestAuthorizationMatrix relies on those tables.
 func TestOperationsAreDocumented(t *testing.T) {
 	var b strings.Builder
@@ -131,7 +131,7 @@ func askers(t *testing.T, e *edge) []principal {
 	}
 }
 
-// may reports whether docs/security.md allows the operation.
+// may reports whether docs/reference/security.md allows the operation.
 func (a *principal) may(o s3.Operation, state string) bool {
 	p := a.has
 	by := map[access.Need]bool{

@@ -2,7 +2,7 @@ package s3_test
 
 // This file classifies the operations and request members of the S3 API by how Hangar supports
 // them. TestModel checks the classification against the SDK and the gateway, and
-// docs/s3-compatibility.md is generated from the classification.
+// docs/reference/s3-compatibility.md is generated from the classification.
 
 type class string
 
@@ -51,11 +51,11 @@ var model = []modelRow{
 	{class: served, ops: "CreateBucket DeleteBucket GetBucketLocation HeadBucket"},
 	{class: served, ops: "GetBucketTagging PutBucketTagging DeleteBucketTagging GetObjectTagging PutObjectTagging DeleteObjectTagging"},
 	{class: served, ops: "GetBucketVersioning PutBucketVersioning GetBucketLifecycleConfiguration PutBucketLifecycleConfiguration DeleteBucketLifecycle", note: "[Versioning and lifecycle](versions.md)"},
-	{class: served, ops: "GetObjectLockConfiguration PutObjectLockConfiguration GetObjectRetention PutObjectRetention GetObjectLegalHold PutObjectLegalHold", note: "[Object Lock](guide/object-lock.md)"},
+	{class: served, ops: "GetObjectLockConfiguration PutObjectLockConfiguration GetObjectRetention PutObjectRetention GetObjectLegalHold PutObjectLegalHold", note: "[Object Lock](../guide/object-lock.md)"},
 	{class: served, ops: "GetBucketPolicy PutBucketPolicy DeleteBucketPolicy GetBucketPolicyStatus GetPublicAccessBlock PutPublicAccessBlock DeletePublicAccessBlock", note: "[Policies](access.md)"},
-	{class: served, ops: "GetBucketAcl PutBucketAcl GetObjectAcl PutObjectAcl GetBucketOwnershipControls PutBucketOwnershipControls DeleteBucketOwnershipControls", note: "[ACLs](guide/share.md) for groups, not for single users"},
+	{class: served, ops: "GetBucketAcl PutBucketAcl GetObjectAcl PutObjectAcl GetBucketOwnershipControls PutBucketOwnershipControls DeleteBucketOwnershipControls", note: "[ACLs](../guide/share.md) for groups, not for single users"},
 	{class: served, ops: "GetBucketEncryption PutBucketEncryption DeleteBucketEncryption", note: "[Encryption](encryption.md)"},
-	{class: served, ops: "GetBucketCors PutBucketCors DeleteBucketCors GetBucketWebsite PutBucketWebsite DeleteBucketWebsite", note: "[CORS](guide/browser-uploads.md), [static websites](guide/website.md)"},
+	{class: served, ops: "GetBucketCors PutBucketCors DeleteBucketCors GetBucketWebsite PutBucketWebsite DeleteBucketWebsite", note: "[CORS](../guide/browser-uploads.md), [static websites](../guide/website.md)"},
 	{class: served, ops: "GetBucketNotificationConfiguration PutBucketNotificationConfiguration", note: "[Event notifications](events.md)"},
 	{class: served, ops: "GetBucketReplication PutBucketReplication DeleteBucketReplication", note: "[Replication](replication.md)"},
 	{class: served, ops: "GetBucketLogging PutBucketLogging", note: "[Access logs](audit.md)"},

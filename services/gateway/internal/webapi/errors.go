@@ -13,7 +13,7 @@ import (
 )
 
 // Headers of answers that may be old: since when others cannot be asked, and that a listing
-// lacks what only they have. See docs/consistency.md.
+// lacks what only they have. See docs/reference/consistency.md.
 const (
 	HeaderStale   = "X-Hangar-Stale"
 	HeaderPartial = "X-Hangar-Partial"

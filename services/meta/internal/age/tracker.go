@@ -91,7 +91,7 @@ func Open(v *control.View, node object.NodeID, folder string, now time.Time) (*T
 	if member && !restored && p.startAge.Before(known) {
 		if _, err = os.Stat(folder); errors.Is(err, fs.ErrNotExist) {
 			return nil, fault.New(fault.Precondition,
-				"metadata node %s has lost its rows: there is no %s. Bring it back, or restore a snapshot: see docs/operations/recovery.md", node, folder)
+				"metadata node %s has lost its rows: there is no %s. Bring it back, or restore a snapshot: see docs/reference/recovery.md", node, folder)
 		}
 		return nil, p.rollbackError("the control state", known)
 	}

@@ -79,6 +79,6 @@ func WithOverride(dir string, err error) error {
 	if f, ok := e.Err.(*fault.Error); ok { //nolint:errorlint // only an unwrapped fault has the whole text in Msg
 		what = f.Msg
 	}
-	return fault.New(fault.KindOf(err), "%s. Put the newest copy back. If another metadata node is intact, run hangar recover, and start this one again. If no copy and no other node has newer rows, confirm that with `echo restored > %s`: see docs/operations/recovery.md",
+	return fault.New(fault.KindOf(err), "%s. Put the newest copy back. If another metadata node is intact, run hangar recover, and start this one again. If no copy and no other node has newer rows, confirm that with `echo restored > %s`: see docs/reference/recovery.md",
 		what, datadir.AgeFileIn(filepath.Join(dir, snapshot.RowsDir)))
 }

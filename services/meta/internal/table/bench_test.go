@@ -106,7 +106,7 @@ func BenchmarkScan1000(b *testing.B) {
 }
 
 // BenchmarkListings lists a bucket of a million objects, of which half were deleted, and as
-// many hide behind a delete marker of their own: docs/sizing.md.
+// many hide behind a delete marker of their own: docs/reference/sizing.md.
 func BenchmarkListings(b *testing.B) {
 	t := benchNode(b)
 	const all, gone = 1_000_000, 500_000
@@ -195,7 +195,7 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// BenchmarkCrowd says what a metadata node needs for so many objects: docs/sizing.md.
+// BenchmarkCrowd says what a metadata node needs for so many objects: docs/reference/sizing.md.
 func BenchmarkCrowd(b *testing.B) {
 	for _, n := range []int{100_000, 500_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

@@ -31,7 +31,7 @@ var (
 
 // identity relates a file to the owners that the store has recorded. The path identifies a file
 // without a name field, but a pipeline may render its file to a new path for each run.
-// docs/operations/apply.md has the rules.
+// docs/reference/apply-file.md has the rules.
 type identity struct {
 	// owner is recorded for the file's entries.
 	owner string

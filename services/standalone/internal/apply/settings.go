@@ -112,7 +112,7 @@ func (b *bucketPlan) isDeletedPrincipal(id string) bool {
 func (b *bucketPlan) checkSupport(name string) error {
 	switch e := b.want.Encryption; {
 	case name == "encryption" && e != nil && e.Algorithm != "" && !b.store.HasRootKey:
-		return b.file.Errorf(b.path.With(name), "the store has no root key to encrypt with: see docs/encryption.md")
+		return b.file.Errorf(b.path.With(name), "the store has no root key to encrypt with: see docs/reference/encryption.md")
 	case name == "notifications":
 		for i, n := range b.want.Notifications {
 			if t, _, err := setting.ParseTarget(n.ARN); err != nil || !slices.Contains(b.store.EventTargets, t.String()) {

@@ -25,7 +25,7 @@ func applyCommand(c *command.CLI) *cobra.Command {
 first, and a second run changes nothing. Buckets, keys and settings that the file
 does not mention are kept. --prune removes the permissions and settings that this
 file declared before, and the keys and empty buckets that it created.
-See docs/operations/apply.md.`,
+See docs/reference/apply-file.md.`,
 		Example: "  hangar apply hangar.yaml --dry-run\n  hangar apply hangar.yaml --prune\n  hangar apply --schema > hangar.schema.json",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if schema {

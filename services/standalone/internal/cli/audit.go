@@ -54,7 +54,7 @@ func auditCommand(c *command.CLI) *cobra.Command {
 		Use: "audit", GroupID: "cluster", Short: "Show the audit log", Args: cobra.NoArgs,
 		Long: `Show the audit log, oldest first: changes to the cluster with the old and new
 settings, or client requests if HANGAR_AUDIT_REQUESTS records them. --json prints
-one entry per line (docs/audit.md).`,
+one entry per line (docs/reference/audit.md).`,
 		Example: "  hangar audit\n  hangar audit --since 90d --bucket photos\n" +
 			"  hangar audit --requests --operation Delete --bucket photos --prefix 2026/\n  hangar audit --requests --failed --who 192.0.2.7 --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {

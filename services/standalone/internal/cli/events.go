@@ -23,7 +23,7 @@ func eventsCommand(c *command.CLI) *cobra.Command {
 		Use: "status", Short: "Show the event targets of buckets, and their queues", Args: cobra.NoArgs, Example: "  hangar events status",
 		Long: `Show which buckets send event notifications to which targets, how many events are
 queued for each target, and why. HANGAR_EVENT_TARGETS defines the targets
-(docs/events.md).`,
+(docs/reference/events.md).`,
 		RunE: command.Runs(c, adminclient.ListEventRoutes, printRoutes),
 	}
 

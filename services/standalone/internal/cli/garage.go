@@ -15,7 +15,7 @@ func garageCommand(s Servers) *cobra.Command {
 		Long: "Accept the commands, garage.toml and GARAGE_ variables of Garage 2, with the output\n" +
 			"and exit codes that its scripts rely on. A link to this binary that is named garage\n" +
 			"does the same. HANGAR_ variables override the file. `hangar garage help` lists the\n" +
-			"commands. See docs/operations/garage-server.md.",
+			"commands. See docs/reference/garage-server.md.",
 		Example: "  hangar garage -c garage.toml server --single-node\n  hangar garage -c garage.toml bucket create photos",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && args[0] == "--help" {

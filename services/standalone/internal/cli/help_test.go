@@ -80,9 +80,9 @@ func TestExamplesParse(t *testing.T) {
 	})
 }
 
-const reference = "../../../../docs/cli.md"
+const reference = "../../../../docs/reference/cli.md"
 
-// TestReference keeps docs/cli.md equal to the commands.
+// TestReference keeps docs/reference/cli.md equal to the commands.
 func TestReference(t *testing.T) {
 	root := cli.New("test", standalone.Commands("test"))
 	want := referenceOf(root)
@@ -96,7 +96,7 @@ func TestReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(have) != want {
-		t.Error("docs/cli.md does not match the commands: run go test ./services/standalone/internal/cli -run Reference -update")
+		t.Error("docs/reference/cli.md does not match the commands: run go test ./services/standalone/internal/cli -run Reference -update")
 	}
 }
 

@@ -29,7 +29,7 @@ keys, so keep the invitation secret.
 
 With --storage-only the machine stores its share of the data and serves no clients.
 In an encrypted cluster it cannot read objects or secret keys, as long as you do not
-give it the root key (docs/security.md).
+give it the root key (docs/reference/security.md).
 
 The other machine must be able to reach this one on port 3901, or on the port in
 HANGAR_CLUSTER_ADDR. If this machine is behind NAT, forward that port and pass the

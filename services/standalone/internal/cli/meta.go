@@ -34,7 +34,7 @@ snapshot are lost.
 
 Do not restore if other nodes have replicas of the same rows: start a node with an
 empty directory, and give it the lost node's role in the layout (see
-docs/operations/recovery.md). --last-copy confirms that the other replicas are lost
+docs/reference/recovery.md). --last-copy confirms that the other replicas are lost
 too.
 
 --empty creates the directory of a node that lost its rows and has no snapshot, so

@@ -20,7 +20,7 @@ func minioCommand(c *command.CLI, s Servers) *cobra.Command {
 			"`minio server`. A link to this binary that is named minio does the same. Directories\n" +
 			"in DIR become buckets; Hangar's own data is in DIR/.hangar. HANGAR_ variables\n" +
 			"override MINIO_ variables. Buckets and users that MinIO left in DIR are imported at\n" +
-			"the first start. See docs/operations/minio-server.md.",
+			"the first start. See docs/reference/minio-server.md.",
 		Example: "  MINIO_ROOT_USER=admin MINIO_ROOT_PASSWORD=12345678 hangar minio server /data --console-address :9001\n  hangar --data /data status",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if slices.Equal(args, []string{"--version"}) || slices.Equal(args, []string{"-v"}) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// CommonSettings are the settings that `hangar server --help` shows, and that docs/config.md lists
+// CommonSettings are the settings that `hangar server --help` shows, and that docs/reference/config.md lists
 // first.
 var CommonSettings = []struct{ Name, Example, Effect string }{
 	{"HANGAR_S3_ADDR", ":3900", "opens S3 to other machines"},
@@ -30,6 +30,6 @@ func commonSettingsHelp() string {
 		fmt.Fprintf(&b, "  %-36s %s\n", s.Name+"="+s.Example, s.Effect)
 	}
 
-	b.WriteString("\nFor all settings, run \"hangar server --list-settings\" or see docs/config.md.\n")
+	b.WriteString("\nFor all settings, run \"hangar server --list-settings\" or see docs/reference/config.md.\n")
 	return b.String()
 }

@@ -20,7 +20,7 @@ func usageCommand(c *command.CLI) *cobra.Command {
 		Use: "usage", GroupID: "cluster", Short: "Show how much each key and bucket was used", Args: cobra.NoArgs,
 		Long: `Show requests, bytes in and out, and stored bytes, busiest first. Hourly figures are
 kept for 8 days, daily figures for 400. Dates are in UTC. Gateways report writes
-within a minute; small numbers of reads are reported later (docs/audit.md).`,
+within a minute; small numbers of reads are reported later (docs/reference/audit.md).`,
 		Example: "  hangar usage\n  hangar usage --by key --since 1h\n  hangar usage --by day --bucket photos\n" +
 			"  hangar usage --by key,bucket --since 2027-01-01 --until 2027-02-01 --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -39,7 +39,7 @@ func Lock(dir string, use Use) (*os.File, error) {
 	case errors.Is(err, osfile.ErrLocked):
 		err = fmt.Errorf("%s is in use by another hangar server or cluster: stop that first", dir)
 	case err != nil:
-		err = fmt.Errorf("cannot lock %s: the data directory needs a file system with file locks (docs/operations/file-systems.md): %w", dir, err)
+		err = fmt.Errorf("cannot lock %s: the data directory needs a file system with file locks (docs/reference/file-systems.md): %w", dir, err)
 	default:
 		err = checkUse(dir, use)
 	}

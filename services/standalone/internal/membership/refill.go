@@ -26,7 +26,7 @@ func (m *Member) Refill(ctx context.Context, why error) error {
 		return meta.WithOverride(m.local.Meta.Dir, why)
 	}
 
-	const allRestored = "If all machines were restored from old copies, see docs/operations/recovery.md"
+	const allRestored = "If all machines were restored from old copies, see docs/reference/recovery.md"
 	switch err := meta.PrepareRefill(ctx, m.local.Meta.Dir, m.local.Meta.Conn, m.local.Mirror, m.o.Telemetry.Logger, why); {
 	case errors.Is(err, meta.ErrTooFewCopies):
 		return fmt.Errorf("%s. The other copy is newer. To keep it, run on another machine: hangar recover --lost %.8s. Then this machine can join again with an empty directory. %s",

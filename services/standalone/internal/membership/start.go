@@ -133,7 +133,7 @@ func (m *Member) AwaitCluster(ctx context.Context) error {
 
 	for next := mirror.Updated(); mirror.View().Cluster.ID != cluster.ID; next = mirror.Updated() {
 		if id := mirror.View().Cluster.ID; id != "" && id != cluster.ID {
-			return fmt.Errorf("the control state belongs to cluster %s, but this machine belongs to %s: see docs/operations/recovery.md", id, cluster.ID)
+			return fmt.Errorf("the control state belongs to cluster %s, but this machine belongs to %s: see docs/reference/recovery.md", id, cluster.ID)
 		}
 		select {
 		case <-next:

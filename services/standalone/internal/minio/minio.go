@@ -190,7 +190,7 @@ func localDrives(args []string) (drives []string, err error) {
 
 	for _, arg := range args {
 		if strings.Contains(arg, "://") {
-			return nil, fmt.Errorf("minio server accepts only local directories, not %s: for more machines see docs/operations/install.md", arg)
+			return nil, fmt.Errorf("minio server accepts only local directories, not %s: for more machines see docs/reference/platforms.md", arg)
 		}
 
 		more, err := diskstore.Expand(arg)

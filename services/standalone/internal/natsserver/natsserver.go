@@ -85,7 +85,7 @@ func (c *Config) CheckUsers() error {
 		return fmt.Errorf("HANGAR_NATS_USERS: %w", err)
 	}
 	if broker.Outdated(b) {
-		return fmt.Errorf("HANGAR_NATS_USERS: %s is from an earlier version of Hangar: run `hangar init secrets --data` on the secrets directory again, which keeps the passwords and regenerates this file, and see docs/operations/compose.md for how to upgrade", c.Users)
+		return fmt.Errorf("HANGAR_NATS_USERS: %s is from an earlier version of Hangar: run `hangar init secrets --data` on the secrets directory again, which keeps the passwords and regenerates this file, and see docs/reference/compose.md for how to upgrade", c.Users)
 	}
 	return nil
 }

@@ -163,7 +163,7 @@ func (p Place) checkWithoutCopy(ctx context.Context, store *control.Store, readE
 			break
 		}
 	}
-	return fmt.Errorf("%s: restore one with `hangar --data %s control restore %s`, see docs/operations/recovery.md; to start from scratch, choose an empty directory", problem, shell.Path(p.Dir), shell.Path(file))
+	return fmt.Errorf("%s: restore one with `hangar --data %s control restore %s`, see docs/reference/recovery.md; to start from scratch, choose an empty directory", problem, shell.Path(p.Dir), shell.Path(file))
 }
 
 // Recover restores the newest copy if the control state in NATS is lost, corrupt or outdated. After

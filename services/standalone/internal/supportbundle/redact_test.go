@@ -7,7 +7,7 @@ func TestRedactText(t *testing.T) {
 		`Post "https://hooks.example.org/T0/secret?key=secret": refused`: `Post "https://hooks.example.org": refused`,
 		"smtp://ann:se/cr?et@mail.example.org:587 failed":                "smtp://[redacted] failed",
 		"ntfy://ntfy.example.org/topic and http://[::1]:3900#token":      "ntfy://ntfy.example.org and http://[::1]:3900",
-		"see docs/operations/disks.md":                                   "see docs/operations/disks.md",
+		"see docs/reference/disks.md":                                    "see docs/reference/disks.md",
 	} {
 		if got := redactText(text); got != want {
 			t.Errorf("got %q, want %q", got, want)

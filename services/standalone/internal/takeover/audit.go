@@ -44,7 +44,7 @@ func Audit(store string, v *control.View) (warnings []string, err error) {
 	}
 
 	warn(users, "MinIO locked out these members of disabled groups, and Hangar 1.0 let them in: %s. Disable them with mc admin user disable, or remove them from the group.")
-	warn(open, "the policies of these buckets may allow more than they did in MinIO: %s. See docs/operations/import.md#permissions.")
+	warn(open, "the policies of these buckets may allow more than they did in MinIO: %s. See docs/reference/import.md#permissions.")
 	warn(expiring, "if Hangar 1.0 needed several attempts, these buckets may lack old versions: %s. Check with hangar minio cleanup --dry-run.")
 	return warnings, nil
 }

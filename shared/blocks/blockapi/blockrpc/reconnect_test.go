@@ -54,7 +54,7 @@ func TestGetSurvivesALostRepeat(t *testing.T) {
 		c.loseRequests(t, 2)
 
 		read := c.startGet(t, h)
-		time.Sleep(4 * time.Second) // the longest failover, by docs/operations/geo.md
+		time.Sleep(4 * time.Second) // the longest failover, by docs/reference/geo.md
 		require.NoError(t, c.caller.NATS().ForceReconnect())
 		require.NoError(t, <-read)
 	})

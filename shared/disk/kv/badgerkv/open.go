@@ -249,7 +249,7 @@ func writable(dir string) error {
 }
 
 // moveAdvice applies to any file system that cannot hold a database.
-const moveAdvice = "put the data directory on a local file system, and name this one in HANGAR_BLOCKS_DATA_DIRS (docs/operations/file-systems.md)"
+const moveAdvice = "put the data directory on a local file system, and name this one in HANGAR_BLOCKS_DATA_DIRS (docs/reference/file-systems.md)"
 
 // probeMapping maps a file as Badger does. FUSE file systems in direct I/O mode refuse that.
 func probeMapping(f *os.File) error {

@@ -785,14 +785,14 @@ page:guide/website() {
 	prints Home
 }
 
-page:access() {
+page:reference/access() {
 	start
 	echo '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}]}' >less.json
 }
 
-page:admin-api() { start; }
+page:reference/admin-api() { start; }
 
-page:clients() {
+page:reference/clients() {
 	start archive backups
 	mkdir photos ~/documents
 	echo 'a cat' >photos/cat.jpg
@@ -803,14 +803,14 @@ page:clients() {
 	gpgconf --kill gpg-agent
 }
 
-page:consistency() {
+page:reference/consistency() {
 	leave 'pip install' 'make clients has installed boto3'
 	start photos
 	fill bench/ "$CHECKOUT/bench/"
 	long 'fifty writers in Python' || true
 }
 
-page:encryption() {
+page:reference/encryption() {
 	leave VAULT 'needs Vault or OpenBao'
 	leave 'vault ' 'needs Vault or OpenBao'
 	leave 'hangar server' 'needs the key from Vault'
@@ -824,7 +824,7 @@ page:encryption() {
 	HANGAR_SEAL_KEY_FILE=$PWD/seal.key start photos office
 }
 
-page:k2v() {
+page:reference/k2v() {
 	start my-bucket
 	fill GK… "$AWS_ACCESS_KEY_ID"
 	fill SECRET=… "SECRET=$AWS_SECRET_ACCESS_KEY"
@@ -837,7 +837,7 @@ page:k2v() {
 	k2v -X PUT --data-binary fourth "$K/mailboxes?sort_key=INBOX" # ends the poll
 }
 
-page:k2v-client() {
+page:reference/k2v-client() {
 	leave 'git config' 'compiles: tests/install'
 	leave 'go get' 'compiles: tests/install'
 	leave --follow 'ends only by Ctrl-C: TestK2VCommandFollows'
@@ -854,24 +854,24 @@ page:performance() {
 	leave warp 'needs warp, which make clients does not install'
 }
 
-page:s3-tests() { leave_all 'fetches the suite, and takes minutes'; }
+page:reference/s3-tests() { leave_all 'fetches the suite, and takes minutes'; }
 
 page:internals/simulation() { leave_all 'is a part of make test-all'; }
 
 page:internals/testing() { leave_all 'is a part of make test-long'; }
 
-page:operations/background() { leave_all 'is a benchmark that needs root'; }
+page:reference/background() { leave_all 'is a benchmark that needs root'; }
 
-page:operations/clocks() {
+page:reference/clocks() {
 	start
 	fill YYYY-MM-DD "$(printf '%(%F)T')"
 }
 
-page:operations/compose() { leave_all "$containers"; }
+page:reference/compose() { leave_all "$containers"; }
 
-page:operations/kubernetes() { leave_all "$kubernetes" 'hangar init secrets'; }
+page:reference/kubernetes() { leave_all "$kubernetes" 'hangar init secrets'; }
 
-page:operations/erasing() {
+page:reference/erasing() {
 	start photos
 	second_machine
 	s3 PUT photos/cat.jpg 'a cat'
@@ -892,7 +892,7 @@ page:operations/erasing() {
 	holds photos/cat.jpg 'a cat'
 }
 
-page:operations/layout() {
+page:reference/layout() {
 	long 'a cluster changes its layout twice' || return 0
 	confirm 'layout apply'
 	cluster --meta 3 --blocks 3 --replication-factor 1
@@ -909,7 +909,7 @@ page:operations/layout() {
 	holds photos/cat.jpg 'a cat'
 }
 
-page:operations/ransomware() {
+page:reference/ransomware() {
 	start photos
 	s3 PUT photos/cat.jpg 'a cat' # older than the protection
 	after 'key create'
@@ -929,13 +929,13 @@ page:operations/ransomware() {
 	if s3 GET photos/README.txt; then fail 'the ransom note is still there'; fi
 }
 
-page:operations/recovery() {
+page:reference/recovery() {
 	leave 'echo restored' 'needs a cluster whose nodes all went back in time: tests/drills'
 	leave chown 'needs the user of the package'
 	start
 }
 
-page:operations/upgrade-notes() { leave_all "$containers"; }
+page:reference/upgrade-notes() { leave_all "$containers"; }
 
 # photo BUCKET/KEY: stores an object that is large enough to have blocks. They are not compressible,
 # so the block files contain its first line as it is.

@@ -126,7 +126,7 @@ function reportRemoval(m, { unheard }, text) {
 // lockOut revokes a lost machine, then offers to restore the replication factor. Giving up the only
 // copy of some data is left to the command line.
 async function lockOut(m) {
-  if (m.onlyCopies > 0) throw new Error(`${m.onlyCopies} of its ${plural(m.partitions, 'partition')} are on no other online machine. Bring it or the others back. If they are gone permanently, see docs/operations/recovery.md.`);
+  if (m.onlyCopies > 0) throw new Error(`${m.onlyCopies} of its ${plural(m.partitions, 'partition')} are on no other online machine. Bring it or the others back. If they are gone permanently, see docs/reference/recovery.md.`);
   if (!await confirm(`Permanently lock out ${label(m)}?`, [m.partitions > 0 && 'All its data is also on other machines, with one replica less until it is copied again.',
     ['Its disk holds the secrets of all access keys. If somebody else has it, rotate them on the ', named('Keys'), ' page.']], 'Lock out', true)) return false;
   const order = { machine: m.id, lost: true };

@@ -66,7 +66,7 @@ func TestStartIsKeptUntilTheProblemEnds(t *testing.T) {
 
 func TestManualListsEveryProblem(t *testing.T) {
 	root := os.DirFS("../../../../..")
-	manual, err := fs.ReadFile(root, "docs/operations/alerts.md")
+	manual, err := fs.ReadFile(root, "docs/reference/alerts.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -60,7 +60,7 @@ holds.
 
 DEST holds the secrets of all access keys. To encrypt it, create a key with hangar
 seal key new FILE, and pass --key-file FILE from the first backup on. To restore a
-backup, use hangar restore; see docs/operations/backup.md.`,
+backup, use hangar restore; see docs/reference/backup.md.`,
 		Example: "  hangar backup /mnt/usb/hangar --new\n  hangar backup /mnt/usb/hangar\n  hangar backup /mnt/usb/hangar --verify\n  hangar backup offsite",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if o.Keep, err = terminal.ParseRetention(o.keep); err != nil {

@@ -80,7 +80,7 @@ their secrets, unless buckets are named. Later runs also apply their revocation.
 
 From Garage, --garage-admin and its admin token in GARAGE_ADMIN_TOKEN replace the
 credentials, and also bring keys, permissions, aliases and quotas. --garage-k2v adds
-K2V items. See docs/operations/garage.md.
+K2V items. See docs/reference/garage.md.
 
 The exit code is 0 if the target equals the source, and 6 if data, a user, a policy,
 Object Lock or default encryption differs. Other settings that the target lacks are
@@ -88,8 +88,8 @@ listed; see --strict.
 
 If MinIO no longer runs, FROM lists its drives: the directories that it was started
 on. They are only read, and some may be missing. Encrypted objects need
-MINIO_KMS_SECRET_KEY. See docs/operations/import.md and
-docs/operations/minio-disks.md.`,
+MINIO_KMS_SECRET_KEY. See docs/reference/import.md and
+docs/reference/minio-disks.md.`,
 		Example: "  AWS_ACCESS_KEY_ID=minioadmin AWS_SECRET_ACCESS_KEY=… hangar import http://old:9000\n  hangar import http://old:9000 photos music\n  hangar import /srv/minio\n  hangar import /mnt/disk{1...4} photos",
 		RunE:    func(cmd *cobra.Command, args []string) error { return m.run(c, cmd, args) },
 	}

@@ -30,7 +30,7 @@ type app struct {
 
 const about = `K2V stores small values under a partition key and a sort key, beside the objects of
 a bucket. If two clients write an item concurrently, it keeps both values until a
-later write replaces both: see docs/k2v.md.
+later write replaces both: see docs/reference/k2v.md.
 
 These commands use the K2V API with an S3 key that may read (and write) the bucket.
 They take the endpoint and the key from, in this order: flags; --data, the directory

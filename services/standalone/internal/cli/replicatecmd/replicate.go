@@ -79,7 +79,7 @@ markers are replicated. Nothing is permanently deleted at the target unless you 
 
 Repeat the command to change the credentials or the options, or to add another
 prefix. For two-way replication, run the command at both stores. See
-docs/replication.md.`,
+docs/reference/replication.md.`,
 		Example: "  AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=… hangar replicate add photos https://s3.example.org/photos\n" +
 			"  hangar replicate add photos https://s3.example.org/photos --prefix 2026/ --limit 5Mbit --hours 01-06=40Mbit",
 		RunE: func(cmd *cobra.Command, args []string) error {

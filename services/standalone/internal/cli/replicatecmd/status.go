@@ -182,7 +182,7 @@ func replicateFetch(c *command.CLI) *cobra.Command {
 		Long: `Copy back the versions, tags, retention and legal holds that a target received after
 the backup from which the bucket was restored. Versions keep their ids and times. In
 a bucket without versioning, the newer object replaces the restored one. Fetching
-continues if you interrupt the command. See docs/replication.md.`,
+continues if you interrupt the command. See docs/reference/replication.md.`,
 		Example: "  hangar replicate fetch photos",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return compareTarget(c, cmd, args, catalog.Fetch, background)

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrRemoved means that this machine was removed from its cluster.
-var ErrRemoved = errors.New("this machine was removed from its cluster: the others refuse its connections. It cannot tell whether they have all of its data, so keep its disks unless hangar machine remove said that it is no longer needed (see docs/operations/erasing.md). To join again, run hangar invite on one of them, and hangar join LINE here with an empty directory")
+var ErrRemoved = errors.New("this machine was removed from its cluster: the others refuse its connections. It cannot tell whether they have all of its data, so keep its disks unless hangar machine remove said that it is no longer needed (see docs/reference/erasing.md). To join again, run hangar invite on one of them, and hangar join LINE here with an empty directory")
 
 // selfRemoved reports whether the machine list marks this machine as removed.
 func (s *state) selfRemoved() bool {

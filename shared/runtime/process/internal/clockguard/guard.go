@@ -1,7 +1,7 @@
 // Package clockguard keeps a wrong wall clock from doing irreversible harm. It detects jumps of the
 // local clock, and finds the time that a majority of the storage nodes confirms. Deletions by age
 // use only that time, and no default compliance lock starts while the date is in doubt. See
-// docs/operations/clocks.md.
+// docs/reference/clocks.md.
 package clockguard
 
 import (
