@@ -9,7 +9,7 @@ import (
 )
 
 // A process of an older version may read, modify and write a record that has fields unknown to it:
-// see docs/reference/feature-levels.md. The unknown fields are preserved. List elements are matched by
+// see docs/format/control.md. The unknown fields are preserved. List elements are matched by
 // their content, so a modified element loses its unknown fields.
 
 // rewriteRecord encodes v, which was decoded from the given stored record and then modified. It

@@ -935,7 +935,6 @@ page:reference/recovery() {
 	start
 }
 
-page:reference/upgrade-notes() { leave_all "$containers"; }
 
 # photo BUCKET/KEY: stores an object that is large enough to have blocks. They are not compressible,
 # so the block files contain its first line as it is.
