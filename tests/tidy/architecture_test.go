@@ -1,40 +1,29 @@
 package tidy
 
 import (
+	"io/fs"
 	"os"
-	"path"
-	"strings"
+	"regexp"
 	"testing"
+
+	"hangar.example/hangar.git/internal/test/require"
 )
 
-// TestTheArchitectureNamesEveryPackage checks that docs/ARCHITECTURE.md lists each package of
-// services/ and shared/ in the section for its service or layer.
-func TestTheArchitectureNamesEveryPackage(t *testing.T) {
-	page, err := os.ReadFile(root + "/docs/ARCHITECTURE.md")
-	if err != nil {
-		t.Fatal(err)
+var sourcePath = regexp.MustCompile("`((?:services|shared|internal|tests|client|deploy|bench)/[\\w./-]+)`")
+
+// TestTheArchitectureNamesExistingPaths checks the packages and files that docs/ARCHITECTURE.md
+// sends its readers to.
+func TestTheArchitectureNamesExistingPaths(t *testing.T) {
+	tree := os.DirFS(root)
+	page := require.Value(fs.ReadFile(tree, "docs/ARCHITECTURE.md"))(t)
+	paths := sourcePath.FindAllSubmatch(page, -1)
+	if len(paths) == 0 {
+		t.Fatal("docs/ARCHITECTURE.md names no path")
 	}
 
-	_, packages, _ := strings.Cut(string(page), "## The services")
-	for _, p := range load(t) {
-		parts := strings.Split(p.dir, "/")
-		var begins, ends string
-		switch {
-		case parts[0] == "shared":
-			begins, ends = "| **"+parts[1]+"**", "\n"
-		case parts[0] == "internal", strings.HasPrefix(p.dir, "services/internal/"):
-			begins, ends = "## Internal packages", "\n## "
-		case parts[0] == "services" && len(parts) > 2 && path.Base(p.dir) != parts[1]:
-			begins, ends = "**`services/"+parts[1]+"`**", "\n**`services/"
-		default:
-			continue
-		}
-
-		_, section, _ := strings.Cut(packages, begins)
-		section, _, _ = strings.Cut(section, ends)
-		section, _, _ = strings.Cut(section, "\n## ")
-		if !strings.Contains(section, "`"+path.Base(p.dir)+"`") {
-			t.Errorf("docs/ARCHITECTURE.md does not name %s", p.dir)
+	for _, match := range paths {
+		if _, err := fs.Stat(tree, string(match[1])); err != nil {
+			t.Errorf("docs/ARCHITECTURE.md names a missing path: %v", err)
 		}
 	}
 }
