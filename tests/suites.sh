@@ -16,11 +16,11 @@ for package in consistency ${SYSTEM_PACKAGES:?run make test-all}; do
 	case $package in
 	stores) suite stores peers peers test-long PACKAGE=stores ;;
 	consistency | e2e | geo | harness) suite "$package" 'root netns' test-long "PACKAGE=$package" ;;
-	drills) suite drills 'root netns loop-devices' test-long PACKAGE=drills ;;
+	drills) suite drills 'root netns loop-devices xfs_io' test-long PACKAGE=drills ;;
 	upgrade) suite upgrades 'root netns' upgrades ;;
 	lifetime)
 		for part in 1 2 3 4 5; do
-			suite "lifetime/$part" 'root loop-devices' lifetime SEED_COUNT=6
+			suite "lifetime/$part" 'root loop-devices xfs_io' lifetime SEED_COUNT=6
 		done
 		;;
 	*) suite "$package" '' test-long "PACKAGE=$package" ;;
@@ -29,7 +29,7 @@ done
 
 suite simulation-bites '' simulation-bites
 suite consistency-bites 'root netns' consistency-bites
-suite race-faults 'root netns loop-devices cc' race-faults
+suite race-faults 'root netns loop-devices xfs_io cc' race-faults
 suite traces '' trace-test
 suite compose 'root docker' compose-test
 suite observe docker observe-test
