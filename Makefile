@@ -81,6 +81,10 @@ SCRATCH ?= $(wildcard /dev/shm)
 QUICK   = $(TEST) -scratch=$(SCRATCH)
 # Go's test cache does not know which binaries a test starts. make vet does the vetting.
 FRESH  := -- -vet=off -count=1
+# A long suite fails if this machine cannot run one of its tests.
+LONG_SUITES := test-long drills simulation lifetime consistency upgrades durability simulation-bites consistency-bites \
+	race-faults clients-test trace-test compose-test observe-test
+$(LONG_SUITES): override RUNNER_FLAGS += -allowed-skips tests/long-skips
 
 comma    := ,
 commas    = $(subst $() ,$(comma),$(strip $(1)))
