@@ -90,7 +90,7 @@ func (w *world) failDisk(i int) failure {
 		f.server = w.servers[i]
 		w.servers = slices.Delete(w.servers, i, i+1)
 		w.paused(w.connectClients)
-		// After a clock was ahead, a gateway's first writes fail if a replica is silent: see docs/known-gaps.md.
+		// After a clock was ahead, a gateway's first writes fail if a replica is silent: see docs/reference/clocks.md.
 		w.exerciseClients()
 		w.kill(f.server)
 	}

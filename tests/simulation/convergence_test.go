@@ -79,7 +79,7 @@ func (g *game) finishEncryption() {
 }
 
 // restartAfterFullDisk restarts a metadata node if health says that it needs that. It does if its
-// disk has filled up during a commit, between the journal and the rows. See docs/known-gaps.md.
+// disk has filled up during a commit, between the journal and the rows. See docs/reference/disks.md.
 func (g *game) restartAfterFullDisk() {
 	for _, n := range g.c.Meta {
 		if !g.hits(n.Name, fillDisk) {

@@ -860,8 +860,6 @@ page:internals/simulation() { leave_all 'is a part of make test-all'; }
 
 page:internals/testing() { leave_all 'is a part of make test-long'; }
 
-page:reference/background() { leave_all 'is a benchmark that needs root'; }
-
 page:reference/clocks() {
 	start
 	fill YYYY-MM-DD "$(printf '%(%F)T')"
@@ -909,7 +907,7 @@ page:reference/layout() {
 	holds photos/cat.jpg 'a cat'
 }
 
-page:reference/ransomware() {
+page:guide/ransomware() {
 	start photos
 	s3 PUT photos/cat.jpg 'a cat' # older than the protection
 	after 'key create'
