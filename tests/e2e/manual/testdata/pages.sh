@@ -769,10 +769,10 @@ page:guide/verify() {
 	leave 'make release' 'takes minutes: make publish-test'
 	mkdir -p ~/Downloads/bin/release
 	cd ~/Downloads || return
-	echo content | tee {.,bin/release}/{hangar-compose-1.3.0.tar.gz,hangar_1.3.0-1_amd64.deb}
+	echo content | tee {.,bin/release}/{hangar-compose-1.4.0.tar.gz,hangar_1.4.0-1_amd64.deb}
 	sha256sum hangar* >SHA256SUMS
 	after sha256sum
-	: >hangar_1.3.0-1_amd64.deb
+	: >hangar_1.4.0-1_amd64.deb
 	fails sha256sum
 }
 
