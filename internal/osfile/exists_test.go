@@ -24,5 +24,9 @@ func TestMayExist(t *testing.T) {
 		if got := MayExist(dir, name); got != want {
 			t.Errorf("%s: got %t, want %t", name, got, want)
 		}
+		unknown := name == "loop/below"
+		if got, err := Exists(dir, name); got != (want && !unknown) || (err != nil) != unknown {
+			t.Errorf("Exists of %s: got %t, %v", name, got, err)
+		}
 	}
 }

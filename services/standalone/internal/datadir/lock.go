@@ -51,15 +51,15 @@ func Lock(dir string, use Use) (*os.File, error) {
 }
 
 func checkUse(dir string, use Use) error {
-	node, err := exists(filepath.Join(dir, "node-id"))
+	node, err := osfile.Exists(dir, "node-id")
 	if err != nil {
 		return err
 	}
-	cluster, err := exists(filepath.Join(dir, ClusterFile))
+	cluster, err := osfile.Exists(dir, ClusterFile)
 	if err != nil {
 		return err
 	}
-	access, err := exists(filepath.Join(dir, AccessFile))
+	access, err := osfile.Exists(dir, AccessFile)
 	switch {
 	case err != nil:
 		return err
@@ -71,12 +71,4 @@ func checkUse(dir string, use Use) error {
 		return fmt.Errorf("%s belongs to a hangar server: choose another directory", dir)
 	}
 	return nil
-}
-
-func exists(path string) (bool, error) {
-	_, err := os.Lstat(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/internal/charset"
@@ -75,13 +74,17 @@ type Layout struct {
 // Place finds Hangar's data directory on one of the drives, or chooses the first drive for a new
 // data directory. Place refuses to create a new store if a drive holds blocks of an old store.
 func Place(drives []string) (l Layout, err error) {
-	for _, dir := range drives { // a drive that cannot be searched may hold the store
-		if _, err := os.Lstat(filepath.Join(dir, datadir.InVolume)); err != nil && osfile.MayExist(dir, datadir.InVolume) {
+	storeDrive := -1
+	for i, dir := range drives {
+		found, err := osfile.Exists(dir, datadir.InVolume)
+		if err != nil { // a drive that cannot be searched may hold the store
 			return l, err
+		}
+		if found && storeDrive < 0 {
+			storeDrive = i
 		}
 	}
 
-	storeDrive := slices.IndexFunc(drives, func(dir string) bool { return osfile.MayExist(dir, datadir.InVolume) })
 	for i, dir := range drives {
 		if dir, err = filepath.Abs(dir); err != nil {
 			return l, err
