@@ -41,7 +41,6 @@ func Files() (map[string]*File, error) {
 		kind := mime.TypeByExtension(path.Ext(name))
 		if strings.HasSuffix(name, ".js") {
 			kind = "text/javascript; charset=utf-8" // overrides the system's MIME table, which may be wrong
-			text = withoutComments(text)
 		}
 
 		var packed bytes.Buffer

@@ -7,19 +7,25 @@ import (
 	"time"
 )
 
-func TestFilesAreSmall(t *testing.T) {
+// TestConsoleLoadsOverASlowUplink bounds the compressed transfer. A server at home sends the console
+// through its uplink, and a first visit of all pages should not wait for more than two seconds in all.
+func TestConsoleLoadsOverASlowUplink(t *testing.T) {
+	const uplinkBitsPerSecond, maxSeconds = 1_000_000, 2
 	files, err := Files()
 	if err != nil {
 		t.Fatal(err)
 	}
-	const most = 150 << 10
+	if files[""] == nil || !strings.Contains(string(files[""].Plain), "app.js") {
+		t.Error("there is no main page that loads app.js")
+	}
+
 	size := 0
 	for _, f := range files {
 		size += len(f.Gzipped)
 	}
-	t.Logf("%d files of %d bytes in all", len(files), size)
-	if size > most || files[""] == nil || !strings.Contains(string(files[""].Plain), "app.js") {
-		t.Errorf("%d bytes are loaded, at most %d", size, most)
+	t.Logf("%d files of %d compressed bytes", len(files), size)
+	if limit := uplinkBitsPerSecond / 8 * maxSeconds; size > limit {
+		t.Errorf("got a transfer of %d bytes, want at most %d", size, limit)
 	}
 }
 
