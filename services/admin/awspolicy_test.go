@@ -23,32 +23,38 @@ func TestSetPolicyAcceptsPoliciesForAWS(t *testing.T) {
 
 	get := statement("Allow", `"s3:GetObject"`, objects)
 	denyK2V := statement("Deny", `"k2v:*"`, `"*"`)
-	for given, want := range map[string]string{
-		statement("Allow", `"*","iam:*"`, `"*"`) + "," + denyK2V:                                 statement("Allow", `"*"`, `"*"`) + "," + denyK2V,
-		statement("Allow", `"s3:*","s3-object-lambda:*"`, `"*"`):                                 statement("Allow", `"s3:*"`, `"*"`),
-		statement("Allow", `"s3:Get*","s3:Describe*","s3:ListAccessPoints"`, `"*"`):              statement("Allow", `"s3:Get*"`, `"*"`),
-		statement("Allow", `"kms:Decrypt","s3:GetObject"`, kmsKey+","+objects):                   get,
-		statement("Allow", `"logs:PutLogEvents"`, `"*"`) + "," + get:                             get,
-		get + "," + statement("Deny", `"iam:*","s3:DeleteObject","s3:CreateAccessPoint"`, `"*"`): get + "," + statement("Deny", `"s3:DeleteObject"`, `"*"`),
+	for _, c := range []struct{ given, stored, dropped string }{
+		{get, get, ""},
+		{statement("Allow", `"*","iam:*"`, `"*"`) + "," + denyK2V, statement("Allow", `"*"`, `"*"`) + "," + denyK2V, "iam:*"},
+		{statement("Allow", `"s3:*","s3-object-lambda:*"`, `"*"`), statement("Allow", `"s3:*"`, `"*"`), "s3-object-lambda:*"},
+		{statement("Allow", `"s3:Get*","s3:Describe*","s3:ListAccessPoints"`, `"*"`), statement("Allow", `"s3:Get*"`, `"*"`), "s3:Describe* s3:ListAccessPoints"},
+		{statement("Allow", `"kms:Decrypt","s3:GetObject"`, kmsKey+","+objects), get, strings.Trim(kmsKey, `"`) + " kms:Decrypt"},
+		{statement("Allow", `"logs:PutLogEvents"`, `"*"`) + "," + get, get, "logs:PutLogEvents"},
 	} {
-		if a := set(given); a.status != 200 {
-			t.Errorf("%s: got %s, want 200", given, a.body)
+		a := set(c.given)
+		if a.status != 200 {
+			t.Errorf("%s: got %s, want 200", c.given, a.body)
 			continue
+		}
+		var saved adminv2.SavedPolicy
+		require.NoError(t, json.Unmarshal(a.body, &saved))
+		if got := strings.Join(saved.Dropped, " "); got != c.dropped {
+			t.Errorf("%s: got the dropped parts %q, want %q", c.given, got, c.dropped)
 		}
 
 		var all []adminv2.NamedPolicy
 		require.NoError(t, json.Unmarshal(s.want(200, "GET", "/v2/ListPolicies", nil).body, &all))
 		stored := all[slices.IndexFunc(all, func(p adminv2.NamedPolicy) bool { return p.Name == "p" })]
-		if !strings.Contains(string(stored.Document), "["+want+"]") {
-			t.Errorf("%s: got %s, want the statements %s", given, stored.Document, want)
+		if !strings.Contains(string(stored.Document), "["+c.stored+"]") {
+			t.Errorf("%s: got %s, want the statements %s", c.given, stored.Document, c.stored)
 		}
 	}
 
-	// Dropping a misspelled action would weaken a denial.
-	for _, action := range []string{"s3:DeleteObjekt", "s33:DeleteObject", "aws:s3:DeleteObject", "k2v:DeleteItems", "admn:CreateUser"} {
-		a := set(statement("Deny", `"iam:*","`+action+`"`, `"*"`))
+	// An unknown action may be misspelled, and dropping it would weaken a denial.
+	for _, action := range []string{"s3:DeleteObjekt", "s33:DeleteObject", "aws:s3:DeleteObject", "k2v:DeleteItems", "admn:CreateUser", "iam:*", "s3:CreateAccessPoint"} {
+		a := set(statement("Allow", `"s3:*","iam:*"`, `"*"`) + "," + statement("Deny", `"`+action+`"`, `"*"`))
 		if a.status != 400 || !strings.Contains(string(a.body), action) {
-			t.Errorf("the misspelled action %s: got %d %s, want a refusal that names it", action, a.status, a.body)
+			t.Errorf("a Deny of %s: got %d %s, want a refusal that names it", action, a.status, a.body)
 		}
 	}
 }

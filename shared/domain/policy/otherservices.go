@@ -12,9 +12,12 @@ var (
 	serviceOfResource = regexp.MustCompile(`^arn:[a-z-]+:([a-z][a-z0-9-]{2,}):`)
 )
 
-// grantsNothing replaces a statement that concerns only other services, so that the remaining
-// statements keep their numbers. A Deny cannot grant anything, and no bucket has this name.
-const grantsNothing = `{"Sid":"OtherService","Effect":"Deny","Action":"s3:GetObject","Resource":"arn:aws:s3:::-/-"}`
+const (
+	// grantsNothing replaces a statement that concerns only other services, so that the remaining
+	// statements keep their numbers. A Deny cannot grant anything, and no bucket has this name.
+	grantsNothing = `{"Sid":"OtherService","Effect":"Deny","Action":"s3:GetObject","Resource":` + noResource + `}`
+	noResource    = `"arn:aws:s3:::-/-"`
+)
 
 // SessionOfMinIO is like OfMinIO for the policy of temporary credentials, and also accepts an Allow
 // for another service, which grants nothing.
@@ -22,67 +25,84 @@ func SessionOfMinIO(text []byte) (*Document, error) { return OfMinIO(withoutOthe
 
 // withoutOtherServices removes the actions and resources of services such as kms: from the Allow
 // statements of a policy. They are removed instead of ignored, so that earlier releases can read the
-// stored result. A Deny stays as it is, because a misspelled Deny must be refused. All other mistakes
-// are left for the parser to report.
+// stored result.
 func withoutOtherServices(text []byte) []byte {
+	reduced, _ := reduceAllows(text, isOtherServiceAction)
+	return reduced
+}
+
+// reduceAllows removes the foreign actions from the Allow statements of a policy, together with the
+// resources of other services in those statements, and returns the removed names. A Deny stays as it
+// is, because a misspelled Deny must be refused. All other mistakes are left for the parser to report.
+func reduceAllows(text []byte, isForeign func(action string) bool) (reduced []byte, dropped []string) {
 	if len(text) > MaxBytes {
-		return text
+		return text, nil
 	}
 	_, top, err := parseTopLevel(text, "Version", "Id", "Statement")
 	if err != nil {
-		return text
+		return text, nil
 	}
 
-	changed := false
 	statements := asList(top["Statement"])
 	for i, s := range statements {
-		if reduced := reduceStatement(s); reduced != nil {
-			statements[i] = reduced
-			changed = true
-		}
+		var names []string
+		statements[i], names = reduceStatement(s, isForeign)
+		dropped = append(dropped, names...)
 	}
-	if !changed {
-		return text
+	if len(dropped) == 0 {
+		return text, nil
 	}
+
 	top["Statement"] = marshalParsed(statements)
-	return marshalParsed(top)
+	slices.Sort(dropped)
+	return marshalParsed(top), slices.Compact(dropped)
 }
 
-// reduceStatement returns nil unless the statement allows an action of another service.
-func reduceStatement(text json.RawMessage) json.RawMessage {
+// reduceStatement changes a statement only if it allows a foreign action.
+func reduceStatement(text json.RawMessage, isForeign func(action string) bool) (reduced json.RawMessage, dropped []string) {
 	var s map[string]json.RawMessage
 	if json.Unmarshal(text, &s) != nil || string(s["Effect"]) != `"Allow"` {
-		return nil
+		return text, nil
 	}
-	actions, removed := ownNames(s["Action"], serviceOfAction)
-	if !removed {
-		return nil
+	actions, foreignActions := splitNames(s["Action"], isForeign)
+	if len(foreignActions) == 0 {
+		return text, nil
 	}
 
-	resources, removed := ownNames(s["Resource"], serviceOfResource)
-	if len(actions) == 0 || removed && len(resources) == 0 {
-		return json.RawMessage(grantsNothing)
+	resources, foreignResources := splitNames(s["Resource"], isOtherServiceResource)
+	dropped = slices.Concat(foreignActions, foreignResources)
+	if len(actions) == 0 || len(foreignResources) > 0 && len(resources) == 0 {
+		return json.RawMessage(grantsNothing), dropped
 	}
 	s["Action"] = marshalParsed(actions)
-	if removed {
+	if len(foreignResources) > 0 {
 		s["Resource"] = marshalParsed(resources)
 	}
-	return marshalParsed(s)
+	return marshalParsed(s), dropped
 }
 
-// ownNames returns the names in an element that belong to no other service, and whether there were
-// others.
-func ownNames(element json.RawMessage, service *regexp.Regexp) (names []string, removed bool) {
+// splitNames divides the names in an element. A malformed element has none.
+func splitNames(element json.RawMessage, isForeign func(string) bool) (own, foreign []string) {
 	names, err := parseStrings(element, false)
 	if err != nil {
-		return nil, false
+		return nil, nil
 	}
-	before := len(names)
-	names = slices.DeleteFunc(names, func(name string) bool {
-		match := service.FindStringSubmatch(strings.ToLower(name))
-		return match != nil && match[1] != "k2v" && match[1] != "admin" // "s3" is too short to match
-	})
-	return names, len(names) < before
+	for _, name := range names {
+		if isForeign(name) {
+			foreign = append(foreign, name)
+		} else {
+			own = append(own, name)
+		}
+	}
+	return own, foreign
+}
+
+func isOtherServiceAction(name string) bool   { return namesOtherService(serviceOfAction, name) }
+func isOtherServiceResource(name string) bool { return namesOtherService(serviceOfResource, name) }
+
+func namesOtherService(service *regexp.Regexp, name string) bool {
+	match := service.FindStringSubmatch(strings.ToLower(name))
+	return match != nil && match[1] != "k2v" && match[1] != "admin" // "s3" is too short to match
 }
 
 func marshalParsed(v any) json.RawMessage {

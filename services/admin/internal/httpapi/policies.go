@@ -16,26 +16,12 @@ func listPolicies(c call) (list []adminv2.NamedPolicy, _ error) {
 	return list, nil
 }
 
-func setPolicy(c call, in adminv2.NamedPolicy) (nothing, error) {
-	document, err := usablePolicy(in.Document)
+func setPolicy(c call, in adminv2.NamedPolicy) (adminv2.SavedPolicy, error) {
+	document, dropped, err := policy.AdaptFromAWS(in.Document)
 	if err != nil {
-		return nothing{}, invalid("policy: " + message(err) + ". Correct or remove that part")
+		return adminv2.SavedPolicy{}, invalid("policy: " + message(err) + ". Correct or remove that part")
 	}
-	return nothing{}, c.s.ops.IAM.SetPolicy(c.ctx, in.Name, document)
-}
-
-// usablePolicy returns a valid policy unchanged, and a policy for AWS without the actions that only
-// AWS has. Every release can parse the result.
-func usablePolicy(text []byte) ([]byte, error) {
-	if _, err := policy.OfMinIO(text); err == nil {
-		return text, nil
-	}
-	reduced, err := policy.WithoutAWSOnlyActions(text)
-	if err != nil {
-		return nil, err
-	}
-	_, err = policy.OfMinIO(reduced)
-	return reduced, err
+	return adminv2.SavedPolicy{Dropped: dropped}, c.s.ops.IAM.SetPolicy(c.ctx, in.Name, document)
 }
 
 func deletePolicy(c call, _ nothing) (nothing, error) {

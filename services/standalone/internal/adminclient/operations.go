@@ -129,7 +129,7 @@ var (
 	ListBucketAccess            = get[adminv2.BucketAccess]("ListBucketAccess")
 	ListDenials                 = get[adminv2.Denials]("ListDenials")
 	ListPolicies                = get[[]adminv2.NamedPolicy]("ListPolicies")
-	SetPolicy                   = postBody[adminv2.NamedPolicy, struct{}]("SetPolicy")
+	SetPolicy                   = postBody[adminv2.NamedPolicy, adminv2.SavedPolicy]("SetPolicy")
 	DeletePolicy                = post[struct{}]("DeletePolicy")
 	ListPeople                  = get[adminv2.People]("ListPeople")
 	GetPersonInfo               = get[adminv2.PersonInfo]("GetPersonInfo")

@@ -1,6 +1,6 @@
 // @ts-check
 // The list and the editor of named policies.
-import { el, get, post, form, confirm, snippets, table, named, note } from "./lib.js";
+import { el, get, post, form, confirm, dialog, snippets, table, named, note } from "./lib.js";
 import { button, remark, rowButton, section } from "./section.js";
 import { may } from "./user.js";
 
@@ -10,6 +10,16 @@ const emptyPolicy = { Version: "2012-10-17", Statement: [] };
 
 /** @param {unknown} document */
 const indented = (document) => JSON.stringify(document, null, 2);
+
+/** @param {string[]} names */
+function showDropped(names) {
+  const items = names.map((name) => el("li", {}, named(name)));
+  return dialog("The policy is saved", (/** @type {() => void} */ close) => [
+    el("p", {}, "These actions and resources were dropped, because only AWS has them:"),
+    el("ul", {}, items),
+    el("div", { class: "row" }, el("button", { class: "first", onclick: () => close() }, "Done")),
+  ]);
+}
 
 /**
  * edit opens the editor, for a new policy if none is given.
@@ -26,11 +36,12 @@ async function edit(policy) {
     /** @type {Policy[]} */
     const existing = policy ? [] : await get("ListPolicies");
     if (existing.some((other) => other.name === name)) throw new Error("A policy with this name exists.");
-    await post("SetPolicy", { name: policy?.name ?? name, document });
+    return post("SetPolicy", { name: policy?.name ?? name, document });
   }
 
-  if (!(await form(policy ? `Policy ${policy.name}` : "New policy", fields, "Save", save))) return;
-  note("The policy is saved.");
+  const saved = await form(policy ? `Policy ${policy.name}` : "New policy", fields, "Save", save);
+  if (saved?.dropped) await showDropped(saved.dropped);
+  else if (saved) note("The policy is saved.");
 }
 
 /** @param {Policy} policy */

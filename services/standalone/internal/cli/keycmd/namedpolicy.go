@@ -1,6 +1,8 @@
 package keycmd
 
 import (
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
@@ -37,7 +39,13 @@ HANGAR_OIDC_BUILTIN_POLICIES lists it. mc admin policy manages the same policies
 			if err != nil {
 				return err
 			}
-			return command.Report(c, cmd, adminclient.SetPolicy(adminv2.NamedPolicy{Name: args[0], Document: document}), "The policy "+args[0]+" is saved")
+			set := adminclient.SetPolicy(adminv2.NamedPolicy{Name: args[0], Document: document})
+			return command.Run(c, cmd, set, func(p *terminal.Page, saved adminv2.SavedPolicy) {
+				p.Line("The policy ", args[0], " is saved")
+				if len(saved.Dropped) > 0 {
+					p.Line(terminal.Warn("Dropped, because only AWS has them: " + strings.Join(saved.Dropped, ", ")))
+				}
+			})
 		},
 	})
 
