@@ -93,8 +93,9 @@ type WhichVariable struct {
 
 // VariableChange is the body of SetWorkerVariable.
 type VariableChange struct {
-	Variable *string `json:"variable"`
-	Value    *string `json:"value"`
+	Variable *string  `json:"variable"`
+	Value    *string  `json:"value"`
+	IfValues []string `json:"ifValues,omitempty" jsonschema:"the values that the client has seen; if a node has another one, nothing is changed, and the status is 412"`
 }
 
 // Variable is the answer of SetWorkerVariable.

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
@@ -89,6 +90,10 @@ func setWorkerVariable(c call, in adminv2.VariableChange) (adminv2.PerNode[admin
 	if in.Variable == nil || in.Value == nil {
 		return adminv2.PerNode[adminv2.Variable]{}, invalid("variable and value are required")
 	}
+	if err := checkSeenValues(c, in); err != nil {
+		return adminv2.PerNode[adminv2.Variable]{}, err
+	}
+
 	set, all := adminv2.Variable{Variable: *in.Variable, Value: *in.Value}, severalServices(c)
 	return ask(c, ops.EveryService, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (adminv2.Variable, error) {
 		err := r.SetVariable(ctx, set.Variable, set.Value)
@@ -97,4 +102,23 @@ func setWorkerVariable(c call, in adminv2.VariableChange) (adminv2.PerNode[admin
 		}
 		return set, err
 	})
+}
+
+// checkSeenValues is the precondition of a variable, which each node stores outside the control state.
+// All nodes are checked before the first write, so that a refusal changes nothing.
+func checkSeenValues(c call, in adminv2.VariableChange) error {
+	if len(in.IfValues) == 0 {
+		return nil
+	}
+	current, err := getWorkerVariable(c, adminv2.WhichVariable{Variable: in.Variable})
+	if err != nil {
+		return err
+	}
+
+	for _, variables := range current.Success {
+		if value := variables[*in.Variable]; !slices.Contains(in.IfValues, value) {
+			return fault.New(fault.Precondition, "this was not saved, because %s was changed to %s in the meantime. Check the current value, then repeat the change", *in.Variable, value)
+		}
+	}
+	return nil
 }

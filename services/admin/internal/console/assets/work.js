@@ -72,7 +72,7 @@ const repair = () => form('Start a repair', [['type', 'Repair', repairs]], 'Next
 export default async function work(place) {
   const workers = el('div', {});
   const all = el('input', { type: 'checkbox', onchange: refresh });
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Background work'), el('span', { class: 'end row' }, may('GetWorkerVariable') && el('button', { onclick: () => attempt(tune) }, 'Settings'), may('LaunchRepairOperation') && el('button', { class: 'first', onclick: repair }, 'Start a repair'))),
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Background work'), el('span', { class: 'end row' }, may('GetWorkerVariable') && el('button', { onclick: tune }, 'Settings'), may('LaunchRepairOperation') && el('button', { class: 'first', onclick: repair }, 'Start a repair'))),
     el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Running'), el('label', { class: 'check end' }, all, 'Show idle workers')), workers),
     may('GetClusterStatus') && panel(loadStatus, limitsCard), may('ListBlockErrors') && panel(() => byNode(get('ListBlockErrors', { node: '*' })), damageCard));
   await view(workers, async () => ({ ...await byNode(query('ListWorkers', {}, { node: '*' })), showIdle: all.checked }), workerTable);
@@ -115,15 +115,24 @@ async function whose(b) {
     } }, 'Purge'), el('button', { class: 'end', onclick: () => close() }, 'Close'))]);
 }
 
-// tune changes the variables of background work.
-async function tune() {
+// loadVariables returns each setting's name with its values, which may differ between nodes.
+async function loadVariables() {
   const got = await query('GetWorkerVariable', { variable: null }, { node: '*' });
-  const values = new Map();
-  for (const of of Object.values(got.success)) for (const [name, value] of Object.entries(of)) values.set(name, [...new Set([...(values.get(name) || []), value])]);
-  const names = [...values.keys()].filter((n) => !/(last-completed|next-run)$/.test(n)).sort(); // those tell, they are not for people to set
-  await dialog('Settings of background work', (close) => [el('p', { class: 'dim' }, 'With a tranquility of 2, a task sleeps twice as long as it works: a higher value leaves more capacity for requests. Settings apply to all nodes, and survive restarts.'),
-    table([['Setting', 'name'], ['Value'], ['']], names.map((name) => [name, values.get(name).join(', '), may('SetWorkerVariable') && el('button', { class: 'plain', 'aria-label': 'Change ' + name, onclick: async () => {
-      const v = await form(name, [['value', 'Value', { required: true, value: values.get(name)[0] }]], 'Save', async ({ value }) => { await postToAllNodes('SetWorkerVariable', { variable: name, value }); });
-      if (v) { note([named(name), ` is ${v.value}.`]); close(); attempt(tune); }
-    } }, 'Change')])), el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Close'))], true);
+  const nodes = Object.values(got.success);
+  const names = [...new Set(nodes.flatMap(Object.keys))].filter((n) => !/(last-completed|next-run)$/.test(n)); // those are read-only
+  return names.sort().map((name) => ({ name, values: [...new Set(nodes.flatMap((variables) => variables[name] ?? []))].sort() }));
 }
+
+async function changeVariable({ name, values }) {
+  const save = async ({ value }) => { await postToAllNodes('SetWorkerVariable', { variable: name, value, ifValues: values }); };
+  const saved = await form(name, [['value', 'Value', { required: true, value: values[0] }]], 'Save', save);
+  if (saved) note([named(name), ` is ${saved.value}.`]);
+}
+
+const variableTable = (all) => table([['Setting', 'name'], ['Value'], ['']], all.map((v) => [v.name, v.values.join(', '),
+  may('SetWorkerVariable') && el('button', { class: 'plain', 'aria-label': 'Change ' + v.name, onclick: () => changeVariable(v) }, 'Change')]));
+
+// tune shows and changes the variables of background work.
+const tune = () => dialog('Settings of background work', (close) => [
+  el('p', { class: 'dim' }, 'With a tranquility of 2, a task sleeps twice as long as it works: a higher value leaves more capacity for requests. Settings apply to all nodes, and survive restarts.'),
+  panel(loadVariables, variableTable), el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Close'))], true);
