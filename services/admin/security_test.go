@@ -333,9 +333,11 @@ func TestPagesOfOtherOrigins(t *testing.T) {
 			status := want
 			if method == http.MethodOptions {
 				status = 200
-				if got := resp.Header.Get("Access-Control-Allow-Headers"); got != "authorization,content-type" {
+				if got := resp.Header.Get("Access-Control-Allow-Headers"); got != "authorization,content-type,X-Hangar-If-Revision" {
 					t.Errorf("%s: headers %q", path, got)
 				}
+			} else if got := resp.Header.Get("Access-Control-Expose-Headers"); !strings.Contains(got, "X-Hangar-Revision") {
+				t.Errorf("%s: got the exposed headers %q, want the revision among them", path, got)
 			}
 			if resp.StatusCode != status && path != "/health" || resp.Header.Get("Access-Control-Allow-Origin") != "*" {
 				t.Errorf("%s %s: %d %v", method, path, resp.StatusCode, resp.Header)

@@ -30,6 +30,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops/reports"
 	"hangar.example/hangar.git/services/admin/internal/sso"
 	"hangar.example/hangar.git/services/internal/access"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -208,13 +209,13 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 func fromAnywhere(c *fiber.Ctx) error {
 	c.Set(fiber.HeaderAccessControlAllowOrigin, "*")
 	if c.Method() != fiber.MethodOptions {
-		c.Set(fiber.HeaderAccessControlExposeHeaders, HeaderBarrier+", "+HeaderUsage)
+		c.Set(fiber.HeaderAccessControlExposeHeaders, HeaderBarrier+", "+HeaderUsage+", "+adminv2.HeaderRevision)
 		return c.Next()
 	}
 	const methods = "OPTIONS,GET,POST"
 	c.Set(fiber.HeaderAllow, methods)
 	c.Set(fiber.HeaderAccessControlAllowMethods, methods)
-	c.Set(fiber.HeaderAccessControlAllowHeaders, "authorization,content-type")
+	c.Set(fiber.HeaderAccessControlAllowHeaders, "authorization,content-type,"+adminv2.HeaderIfRevision)
 	c.Status(http.StatusOK)
 	return nil
 }
