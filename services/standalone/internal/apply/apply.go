@@ -3,7 +3,8 @@
 //
 // Run works in rounds. Each round reads the store, plans all steps, and runs the steps of the
 // earliest phase. Run ends when a round finds nothing to do, so an interrupted run can be repeated
-// and several runs of one file can overlap.
+// and several runs of one file can overlap. The server refuses a step whose bucket or key has changed
+// since the round's read, and the next round plans it again.
 package apply
 
 import (
@@ -97,7 +98,7 @@ func (c Change) String() string {
 
 const (
 	// maxRepeats bounds how often a run makes the same change, and maxConflicts bounds the number of
-	// failed rounds in a run.
+	// failed rounds in a run, and the number of refusals of one step.
 	maxRepeats    = 4
 	maxConflicts  = 20
 	conflictPause = 100 * time.Millisecond
@@ -112,7 +113,10 @@ type run struct {
 	identity
 	// inheritedKeys records that the run prunes a key that the file created under an earlier identity.
 	inheritedKeys bool
+	// revision is the precondition of the next request: the round's read and the writes since.
+	revision string
 
+	outdated map[string]int            // refusals, by step.id
 	repeats  map[string]int            // successful runs, by step.id
 	failed   map[string]bool           // optional steps, by step.id
 	reported map[[2]string]bool        // by Change.Resource and Change.Field
@@ -125,7 +129,7 @@ type run struct {
 func Run(ctx context.Context, api *adminclient.Client, file *applyfile.File, o Options) (Result, error) {
 	r := &run{
 		api: api, file: file, options: o, result: Result{Changes: []Change{}},
-		repeats: map[string]int{}, failed: map[string]bool{}, reported: map[[2]string]bool{}, hasData: map[adminv2.BucketID]bool{},
+		outdated: map[string]int{}, repeats: map[string]int{}, failed: map[string]bool{}, reported: map[[2]string]bool{}, hasData: map[adminv2.BucketID]bool{},
 	}
 	conflicts := 0
 
@@ -184,6 +188,11 @@ func (r *run) round(ctx context.Context) (done bool, _ error) {
 	}
 
 	earliest := slices.MinFunc(steps, func(a, b step) int { return int(a.phase - b.phase) }).phase
+	r.revision = p.store.revision
+	if earliest == phaseCreate { // a creation replaces nothing, and no later round could repeat its mark
+		r.revision = ""
+	}
+
 	for _, s := range steps {
 		if s.phase != earliest {
 			continue
@@ -220,6 +229,9 @@ func (r *run) execute(ctx context.Context, s step) error {
 	}
 
 	switch err := s.do(ctx); {
+	case hasCode(err, adminv2.CodeOutdated) && r.outdated[id] < maxConflicts:
+		r.outdated[id]++
+		return nil
 	case errors.Is(err, errSkipped):
 	case err != nil && s.phase == phaseTargets && !isConflict(err) && ctx.Err() == nil:
 		// The target store may be down, and must not delay the other replication targets.
@@ -240,7 +252,11 @@ func (r *run) execute(ctx context.Context, s step) error {
 
 // post calls an operation that changes the store.
 func (r *run) post(ctx context.Context, request adminclient.Request) (adminclient.Answer, error) {
+	request.IfRevision = r.revision
 	a, err := r.api.Call(ctx, request)
+	if err == nil && r.revision != "" {
+		r.revision = a.Revision
+	}
 	r.late = r.late || a.Late
 	return a, err
 }

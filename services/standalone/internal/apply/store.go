@@ -16,6 +16,7 @@ import (
 // store is a snapshot of a cluster's buckets and access keys, with indexes.
 type store struct {
 	adminv2.ApplyState
+	revision    string
 	keys        map[string]*adminv2.ApplyKey    // by id
 	keysByName  map[string][]string             // ids by display name
 	buckets     map[string]*adminv2.ApplyBucket // by global name
@@ -25,15 +26,19 @@ type store struct {
 // readStore reads a snapshot of the buckets and access keys. The server also compares the given
 // secrets with the stored secrets.
 func readStore(ctx context.Context, api *adminclient.Client, credentials []adminv2.Credential) (*store, error) {
-	state, err := adminclient.GetApplyState(adminv2.ApplyStateRequest{Credentials: credentials}).Fetch(ctx, api)
+	a, err := api.Call(ctx, adminclient.GetApplyState(adminv2.ApplyStateRequest{Credentials: credentials}).Request)
 	if err != nil {
 		return nil, err
 	}
 
 	s := &store{
-		ApplyState: state, keys: map[string]*adminv2.ApplyKey{}, keysByName: map[string][]string{},
+		revision: a.Revision, keys: map[string]*adminv2.ApplyKey{}, keysByName: map[string][]string{},
 		buckets: map[string]*adminv2.ApplyBucket{}, bucketsByID: map[adminv2.BucketID]*adminv2.ApplyBucket{},
 	}
+	if err := a.Decode(&s.ApplyState); err != nil {
+		return nil, err
+	}
+
 	for i := range s.Keys {
 		k := &s.Keys[i]
 		s.keys[k.Info.AccessKeyID] = k
