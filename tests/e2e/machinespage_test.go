@@ -3,13 +3,16 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/child"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
@@ -34,7 +37,7 @@ func openMachines(t *testing.T) machinesPage {
 }
 
 // join starts a machine with the command that the invitation dialog shows.
-func (p machinesPage) join(zone string) *harness.Process {
+func (p machinesPage) join(zone string, env ...string) *harness.Process {
 	p.t.Helper()
 	p.press("Invite a machine")
 	p.shows("Address of this machine")
@@ -45,14 +48,17 @@ func (p machinesPage) join(zone string) *harness.Process {
 	require.NoError(p.t, json.Unmarshal([]byte(p.script(`return document.querySelector('dialog pre').innerText`)), &command))
 	p.tab.CheckLayout("invitation")
 	p.press("Close")
-	var env []string
-	for _, service := range []string{"S3", "ADMIN", "K2V", "WEB", "CLUSTER"} {
-		env = append(env, "HANGAR_"+service+"_ADDR="+harness.FreeAddr(p.t))
-	}
+	return startJoined(p.t, strings.TrimPrefix(command, "hangar join "), zone, env...)
+}
 
-	args := append(strings.Fields(command)[1:], "--zone", zone, "--data", p.t.TempDir())
-	machine := harness.Run(p.t, env, harness.Bin(p.t, "hangar"), args...)
-	machine.AwaitReady(require.During(p.ctx))
+// startJoined starts a machine with an invitation.
+func startJoined(t *testing.T, invitation, zone string, env ...string) *harness.Process {
+	t.Helper()
+	for _, service := range []string{"S3", "ADMIN", "K2V", "WEB", "CLUSTER"} {
+		env = append(env, "HANGAR_"+service+"_ADDR="+harness.FreeAddr(t))
+	}
+	machine := harness.Run(t, env, harness.Bin(t, "hangar"), "join", invitation, "--zone", zone, "--data", t.TempDir())
+	machine.AwaitReady(require.During(harness.Context(t)))
 	return machine
 }
 
@@ -72,14 +78,14 @@ func (p machinesPage) layout() (l adminv2.ClusterLayout) {
 	return l
 }
 
-// TestConsoleInvitesAndRemovesAMachine adds a second machine and decommissions it. With
-// HANGAR_LONG, the test also removes a dead machine from a cluster of three.
+// TestConsoleInvitesAndRemovesAMachine adds a second machine and decommissions it, across a
+// reload. With HANGAR_LONG, the test also removes a dead machine from a cluster of three.
 func TestConsoleInvitesAndRemovesAMachine(t *testing.T) {
 	t.Parallel()
 	p := openMachines(t)
 	body := content(5, 3<<20)
 	require.NoError(t, put(p.ctx, harness.SDK(p.server.S3), "kept", body))
-	p.join("attic")
+	attic := p.join("attic")
 	p.shows("Nothing is stored on attic yet")
 	operate(t, p.server.Admin, "layout", "apply", "--yes", "--wait")
 	p.shows("No machine may fail: the cluster is unavailable without")
@@ -93,7 +99,14 @@ func TestConsoleInvitesAndRemovesAMachine(t *testing.T) {
 	p.press("Cancel") // closes the first dialog, which is still open
 
 	p.remove("attic", false)
+	p.shows("Permanently remove")
+	attic.Signal(child.Pause) // holds up the move of its data
 	p.press("Remove machine")
+	p.tab.DialogClosed()
+	p.tab.Leave(`location.reload();`, "nav a")
+	p.shows("Leaving: keep it running")
+	p.tab.CheckLayout("leaving")
+	attic.Signal(child.Resume)
 	require.Until(t, "one machine is left", func() bool {
 		var list adminv2.Machines
 		return harness.AdminCall(p.server.Admin, http.MethodGet, "/v2/ListMachines", nil, &list) == nil && len(list.Machines) == 1
@@ -135,6 +148,51 @@ func lockOutDeadMachine(p machinesPage) {
 	if list := operate(p.t, p.server.Admin, "machine", "list"); strings.Contains(list, "garage") {
 		p.t.Errorf("the machine is still listed:\n%s", list)
 	}
+}
+
+func TestConsoleOffersAndPlansASecondCopy(t *testing.T) {
+	t.Parallel()
+	p := openMachines(t)
+	p.join("attic")
+	p.shows("Nothing is stored on attic yet")
+	p.tab.Visit("Layout")
+	p.shows("This keeps one copy of everything.")
+	p.tab.CheckLayout("second-copy")
+	p.press("Keep two copies")
+	p.shows("A second copy is staged.")
+	p.shows("2 copies of everything: data survives the loss of any 1 disk")
+	p.tab.Press("Apply")
+	p.shows("Apply the changes?")
+	p.tab.Press("Apply")
+	p.shows("There are 2 copies of everything")
+
+	p.tab.Visit("Planner")
+	p.shows("with 3 copies.")
+	p.press("Start from this cluster")
+	p.shows("with 2 copies.")
+	p.tab.Fill("Replication factor", "1")
+	p.shows("with one copy.")
+}
+
+func TestConsoleShowsTheBackupOfAnOfflineMachine(t *testing.T) {
+	t.Parallel()
+	destination := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // the server notices a disconnection only after the body
+		<-r.Context().Done()
+	}))
+	t.Cleanup(destination.Close)
+	p := openMachines(t)
+	attic := p.join("attic", "HANGAR_BACKUP_TO=s3://backups/hangar", "AWS_ENDPOINT_URL="+destination.URL, "AWS_ACCESS_KEY_ID=key", "AWS_SECRET_ACCESS_KEY=secret")
+	p.tab.Visit("Overview")
+	p.press("Back up now")
+	p.shows("A backup is in progress.")
+
+	attic.Kill()
+	p.tab.Shows("which was writing it, is offline")
+	if page := p.tab.Eval(`return document.body.innerText;`); strings.Contains(page, "in progress") {
+		t.Errorf("the backup is still shown as running:\n%s", page)
+	}
+	p.tab.CheckLayout("backup-offline")
 }
 
 // TestConsoleShowsBackupsAndFreeSpace checks the overview page after a first backup and after a

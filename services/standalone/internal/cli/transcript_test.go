@@ -218,6 +218,7 @@ var changing = []struct {
 }{
 	{regexp.MustCompile(`\d+ (second|minute)s? ago|(\d+|a|long| )+ (\w+) from now|\bnow\b`), "AGO"},
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)?`), "TIME"},
+	{regexp.MustCompile(`--if-revision \d+`), "--if-revision REVISION"},
 	{regexp.MustCompile(`Running for: \S+`), "Running for: AGE"},
 	{regexp.MustCompile(`127\.0\.0\.1:\d+`), "ADDR"},
 	{regexp.MustCompile(`\d+(\.\d+)? [KMGTP]?i?B \(\d+ %\)`), "FREE"},

@@ -235,7 +235,11 @@ func showPreview(c *command.CLI, cmd *cobra.Command, mbit float64) error {
 	return command.Show(c, cmd, a, func(p *terminal.Page, l adminv2.LayoutPreview) {
 		p.Text(strings.Join(l.Message, "\n"))
 		p.Line()
-		p.Line("Apply with: hangar layout apply --version ", l.NewLayout.Version)
+		apply := fmt.Sprint("hangar layout apply --version ", l.NewLayout.Version)
+		if a.Revision != "" {
+			apply += " --if-revision " + a.Revision
+		}
+		p.Line("Apply with: ", apply)
 	})
 }
 
@@ -249,18 +253,20 @@ func printPreview(cmd *cobra.Command, preview adminv2.LayoutPreview) error {
 
 func layoutApply(c *command.CLI) *cobra.Command {
 	var version uint64
+	var revision string
 	var wait bool
 	cmd := &cobra.Command{
 		Use: "apply", Short: "Apply the staged changes", Args: cobra.NoArgs,
 		Long: `Apply the staged changes. Without --version, the command shows a preview and asks
-for confirmation.`,
-		Example: "  hangar layout apply\n  hangar layout apply --version 4 --wait",
+for confirmation. It fails if the staged changes differ from that preview by then.
+To apply a preview that you have seen earlier, pass the --version and --if-revision
+that hangar layout preview printed.`,
+		Example: "  hangar layout apply\n  hangar layout apply --version 4 --if-revision 57 --wait",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := awaitControlMove(c, cmd); err != nil {
 				return err
 			}
 
-			var previewed adminclient.Answer
 			if !cmd.Flags().Changed("version") {
 				a, p, err := fetchPreview(c, cmd, 0)
 				if err != nil {
@@ -269,7 +275,7 @@ for confirmation.`,
 				if err := printPreview(cmd, p); err != nil {
 					return err
 				}
-				previewed = a
+				revision = cmp.Or(revision, confirmedRevision(cmd, a.Revision))
 				version = p.NewLayout.Version
 				if err := c.Confirm(cmd, fmt.Sprintf("Apply version %d?", version)); err != nil {
 					return err
@@ -277,11 +283,12 @@ for confirmation.`,
 			} else if err := needStaged(c, cmd); err != nil {
 				return err
 			}
-			return applyLayout(c, cmd, version, previewed.Revision, wait)
+			return applyLayout(c, cmd, version, revision, wait)
 		},
 	}
 
 	cmd.Flags().Uint64Var(&version, "version", 0, "the new layout version: one more than the version in hangar layout show")
+	cmd.Flags().StringVar(&revision, "if-revision", "", "fail if anything was staged after the preview that printed this value")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the progress until all data is in place")
 	return c.Dangerous(cmd)
 }
@@ -306,9 +313,9 @@ func awaitControlMove(c *command.CLI, cmd *cobra.Command) error {
 	return err
 }
 
-// applyLayout applies the staged changes. Given a confirmed revision, it fails if they have changed since.
+// applyLayout applies the staged changes. Given a revision, it fails if they have changed since.
 func applyLayout(c *command.CLI, cmd *cobra.Command, version uint64, revision string, wait bool) error {
-	a, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).IfUnchanged(confirmedRevision(cmd, revision)).Request)
+	a, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).IfUnchanged(revision).Request)
 	if err != nil {
 		return err
 	}
@@ -387,7 +394,7 @@ func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 
 	if hasStaged(l) {
 		p.Line()
-		p.Line("Apply with: hangar layout apply --version ", l.Version+1)
+		p.Line("Apply with: hangar layout apply")
 	}
 }
 

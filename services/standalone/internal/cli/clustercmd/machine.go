@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -155,11 +156,15 @@ func removeMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) error 
 		if err == nil {
 			err = c.Confirm(cmd, question)
 		}
-		if err != nil { // undo the staged removal
-			_, failed := c.Call(cmd, adminclient.UpdateClusterLayout(adminv2.LayoutUpdate{Roles: back}).Request)
-			return errors.Join(err, failed)
+		if err != nil {
+			return undoRemoval(c, cmd, back, err)
 		}
-		if _, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).IfUnchanged(revision).Request); err != nil {
+
+		_, err = c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).IfUnchanged(revision).Request)
+		if adminclient.HasStatus(err, http.StatusPreconditionFailed) { // or the other change would include the removal
+			return undoRemoval(c, cmd, back, err)
+		}
+		if err != nil {
 			return err
 		}
 
@@ -212,6 +217,12 @@ func stageRemoval(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) (back [
 	}
 	_, err = c.Call(cmd, adminclient.UpdateClusterLayout(adminv2.LayoutUpdate{Roles: out}).Request)
 	return back, err
+}
+
+// undoRemoval stages the roles that stageRemoval returned, and returns the reason for doing so.
+func undoRemoval(c *command.CLI, cmd *cobra.Command, back []adminv2.RoleChange, reason error) error {
+	_, err := c.Call(cmd, adminclient.UpdateClusterLayout(adminv2.LayoutUpdate{Roles: back}).Request)
+	return errors.Join(reason, err)
 }
 
 // previewRemoval prints a preview of the staged changes, and returns the new layout version and the
