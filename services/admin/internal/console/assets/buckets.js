@@ -160,20 +160,20 @@ async function loadBucket(id) {
 
 async function bucketSettings(place, id, me) {
   // The card outlives each drawing of the page, because it shows the progress of a running undo.
-  const jobs = { card: el('div', {}), reload: async () => fill(jobs.card, await rewinds(id, jobs.reload)) };
-  const { data } = await view(place, () => loadBucket(id), (loaded) => one(loaded, jobs, me));
-  if (data.b.settings.versioning) await jobs.reload();
+  const rewindsCard = el('div', {});
+  await view(place, () => loadBucket(id), (loaded) => one(loaded, rewindsCard, me));
+  fill(rewindsCard, rewinds(id));
 }
 
-function one({ b, seal, targets }, jobs, me) {
+function one({ b, seal, targets }, rewindsCard, me) {
   const { id } = b;
   return [el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets')),
     el('div', { class: 'head' }, el('h1', {}, nameOf(b)), publicTag(b), cloneTag(b), mayReadFiles() && el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files'),
-      may('RewindBucket') && b.settings.versioning === 'Enabled' && el('button', { onclick: () => rewind(id, nameOf(b), '', jobs.reload) }, 'Rewind')),
+      may('RewindBucket') && b.settings.versioning === 'Enabled' && el('button', { onclick: () => rewind(id, nameOf(b), '') }, 'Rewind')),
     el('div', { class: 'grid' }, tile('Objects', count(b.objects), 'current versions'), tile('Size', bytes(b.bytes), 'of current versions'),
       b.settings.maxBytes && tile('Quota used', bytes(total(b)), `of ${bytes(b.settings.maxBytes)}, with old versions and incomplete uploads`), tile('Old versions', b.noncurrentVersions ? bytes(b.noncurrentBytes) : 'none', b.noncurrentVersions ? plural(b.noncurrentVersions, 'version') : ''),
       tile('Incomplete uploads', count(b.unfinishedUploads), b.unfinishedMultipartUploadBytes ? bytes(b.unfinishedMultipartUploadBytes) : '')),
-    accessCard(b, nameOf(b)), configured(b), lifecycleCard(b), jobs.card, seal && bucketEncryption(b, nameOf(b), seal), notifications(b), targets && replication(id, targets), called(b, id, me)];
+    accessCard(b, nameOf(b)), configured(b), lifecycleCard(b), rewindsCard, seal && bucketEncryption(b, nameOf(b), seal), notifications(b), targets && replication(id, targets), called(b, id, me)];
 }
 
 async function save(b, title, chosen) {

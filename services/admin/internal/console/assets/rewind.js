@@ -88,5 +88,5 @@ export async function rewind(bucketId, name, folder, again) {
     return allPages({ ...request, started }, status);
   }, status);
   if (result) await showResult(result);
-  if (started) again();
+  if (started) again?.();
 }
