@@ -194,8 +194,11 @@ func TestConsoleReplicates(t *testing.T) {
 	p.shows("Bucket of the other store")
 	p.script(fmt.Sprintf(`const [url, key, secret] = document.querySelectorAll('dialog input'); url.value = %q; key.value = %q; secret.value = %q`,
 		s.S3+"/"+to.bucket, harness.AccessKey, harness.SecretKey))
+	p.tab.Fill("Only keys that begin with", "fi")
 	p.press("Replicate")
 	p.shows("keeps every version")
+	p.shows("prefix fi")
+	p.tab.CheckLayout("replication")
 	from.agree(to, true, "after the console's order")
 	p.press("End")
 	p.shows("Existing copies are kept")

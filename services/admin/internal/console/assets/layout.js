@@ -56,12 +56,13 @@ export default async function layout(place) {
     const idle = status.nodes.filter((n) => !n.role && (n.service === 'meta' || n.service === 'blocks'));
     const diskSize = (n) => (n.dataPartition || n.metadataPartition)?.total;
     const arrives = [...staged.values()].filter((c) => !c.remove && !l.roles.some((r) => r.id === c.id));
-    return [l.change && underWay(l.change, nodes), p && preview(l, p, nodes), safer(l), el('p', { class: 'dim' }, `${l.parameters?.copies > 1 ? `There are ${l.parameters.copies} copies of everything, in different zones as far as possible.` : 'There is one copy of everything: a dead disk loses data.'}${mayStage ? ' Drag a node to another zone, or choose Change.' : ''}`),
+    return [l.change && underWay(l.change, nodes), p ? preview(l, p, nodes) : safer(l), el('p', { class: 'dim' }, `${l.parameters?.copies > 1 ? `There are ${l.parameters.copies} copies of everything, in different zones as far as possible.` : 'There is one copy of everything: a dead disk loses data.'}${mayStage ? ' Drag a node to another zone, or choose Change.' : ''}`),
       el('div', { class: 'zones' }, [...zones].sort(([a], [b]) => a.localeCompare(b)).map(([zone, roles]) => {
         const e = el('section', { class: 'card drop', 'aria-label': 'Zone ' + zone, ondragover: (ev) => { if (dragged && dragged.zone !== zone) { ev.preventDefault(); e.classList.add('over'); } }, ondragleave: () => e.classList.remove('over'),
           ondrop: (ev) => { ev.preventDefault(); e.classList.remove('over'); if (dragged) attempt(() => stage({ id: dragged.id, zone, capacity: staged.get(dragged.id)?.capacity || dragged.capacity, tags: dragged.tags || [] })); } },
         el('h2', { class: 'place' }, zone), roles.map((r) => box(r, nodes.get(r.id), staged.get(r.id), names)),
-        arrives.filter((c) => c.zone === zone).map((c) => el('div', { class: 'node staged' }, el('strong', {}, called(c.id, nodes.get(c.id))), ' ', el('span', { class: 'tag' }, 'staged'), el('div', { class: 'dim small' }, c.witness ? 'joins as the witness' : 'joins with ' + bytes(c.capacity)))));
+        arrives.filter((c) => c.zone === zone).map((c) => el('div', { class: 'node staged' },
+          el('div', { class: 'row' }, el('strong', {}, services[c.service || nodes.get(c.id)?.service]), el('span', { class: 'dim' }, called(c.id, nodes.get(c.id))), el('span', { class: 'tag' }, 'staged')), el('div', { class: 'dim small' }, c.witness ? 'joins as the witness' : 'joins with ' + bytes(c.capacity)))));
         return e;
       })),
       idle.length > 0 && el('section', { class: 'card' }, el('h2', {}, 'Waiting for a role'), el('p', { class: 'dim' }, 'These nodes are running, but store no data yet.'), table([['Node', 'name'], ['Zone'], ['Disk', 'number'], ['']], idle.map((n) => [`${services[n.service]} on ${called(n.id, n)}`, n.zone || '–',

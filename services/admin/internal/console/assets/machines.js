@@ -41,7 +41,7 @@ function tolerance(overview, machines) {
 }
 
 function duties(m) {
-  const data = m.onlyCopies > 0 ? `The only online copy of ${m.onlyCopies} of its ${plural(m.partitions, 'partition')}`
+  const data = m.onlyCopies > 0 ? `${m.up ? 'The only online copy' : 'No online machine has a copy'} of ${m.onlyCopies} of its ${plural(m.partitions, 'partition')}`
     : m.witness ? 'Witness: metadata, and content that another machine still lacks'
       : m.partitions > 0 ? 'Data that other online machines also have'
         : m.needed ? 'Data that is being moved' : 'No objects';
