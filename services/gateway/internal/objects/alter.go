@@ -117,7 +117,8 @@ func mayRetain(have, want Retention, now time.Time, bypass bool) bool {
 
 // stampChanges records when each altered attribute changed, so that replicating stores can tell
 // which value is newer. It precedes the alteration. Tags that stay the same keep their timestamp,
-// because a rewind reports every later one.
+// because a rewind reports every later one. Lifting a legal hold that the version does not have keeps the
+// timestamp too, or it would lift a hold that another store has placed meanwhile.
 func (s *alterer) stampChanges(at Location, a *record.Attributes, to Alteration) {
 	if !s.versioning(at.Bucket).Visible() {
 		return
@@ -129,7 +130,7 @@ func (s *alterer) stampChanges(at Location, a *record.Attributes, to Alteration)
 	if to.Retention != nil {
 		a.Changed.Retention = max(now, a.Changed.Retention+1)
 	}
-	if to.Hold != nil {
+	if to.Hold != nil && (*to.Hold == Held || a.Hold == Held) {
 		a.Changed.Hold = max(now, a.Changed.Hold+1)
 	}
 }
