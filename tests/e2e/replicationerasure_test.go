@@ -96,24 +96,78 @@ func TestErasuresSurviveLifecycleAndRestore(t *testing.T) {
 	a.wantInventory(want, "after the restore")
 }
 
-// Both sites extend a retention during a partition, and the later change is the shorter one.
+// During a partition, one site extends a retention and places a legal hold. Later, the other site sets a
+// shorter retention, and lifts the hold that it never had.
 func TestTwoWayReplicationKeepsTheLongerRetention(t *testing.T) {
 	t.Parallel()
-	a, b := sideOn(t, harness.Start(t), "files", withLocks), sideOn(t, harness.Start(t), "files", withLocks)
-	version := a.put("k", "content")
-	toB, toA := a.replicate(b), b.replicate(a)
-	a.agree(b, true, "at first")
+	here, there := harness.Start(t), harness.Start(t)
+	// A site learns only at its next probe that its target replicates back.
+	for bucket, known := range map[string]bool{"known-to-be-mutual": true, "not-known-yet": false} {
+		t.Run(bucket, func(t *testing.T) {
+			t.Parallel()
+			a, b := sideOn(t, here, bucket, withLocks), sideOn(t, there, bucket, withLocks)
+			version := a.put("k", "content")
+			toA := newWire(t, a.endpoint())
+			if known {
+				b.replicateOver(toA, a)
+				b.awaitState("current")
+			}
+			toB := a.replicate(b)
+			a.agree(b, true, "at first")
 
-	toB.cut()
-	toA.cut()
-	a.retain("k", version, 48*time.Hour)
-	b.retain("k", version, 24*time.Hour)
-	want := a.inventory(true)
-	toB.join()
-	toA.join()
-	b.awaitState("current")
-	a.agree(b, true, "after the partition")
-	b.wantInventory(want, "after the partition")
+			toB.cut()
+			toA.cut()
+			a.retain("k", version, 48*time.Hour)
+			a.hold("k", version, types.ObjectLockLegalHoldStatusOn)
+			b.retain("k", version, 24*time.Hour)
+			b.hold("k", version, types.ObjectLockLegalHoldStatusOff)
+			want := a.inventory(true)
+			toA.join()
+			if known {
+				b.awaitState("current")
+			}
+			toB.join()
+			a.await("current", func(s targetStatus) bool { return s.State == "current" && s.Mutual == known })
+			if !known {
+				b.replicateOver(toA, a)
+			}
+			b.awaitState("current")
+			a.wantInventory(want, "after the partition")
+			b.wantInventory(want, "after the partition")
+		})
+	}
+}
+
+// replicateToHangar returns the mc command by which a MinIO replicates its bucket "files" to a Hangar.
+func replicateToHangar(s *harness.Server) string {
+	return "replicate add m/files --replicate delete-marker,existing-objects --remote-bucket " +
+		strings.Replace(s.S3, "//", "//"+harness.AccessKey+":"+harness.SecretKey+"@", 1) + "/files"
+}
+
+// Two MinIOs replicate to Hangar with the same key, and Hangar replicates back to one of them.
+func TestTwoWayReplicationTellsMinIOsApart(t *testing.T) {
+	t.Parallel()
+	first, second, s := newMinIOVolume(t, "d1"), newMinIOVolume(t, "d1"), harness.Start(t, "HANGAR_S3_MINIO_HEALTH=true")
+	first.startMinIO()
+	second.startMinIO()
+	ours := sideOn(t, s, "files", withVersions)
+	upstream, peer := newSide(t, first.root, "", "files", withVersions), newSide(t, second.root, "", "files", withVersions)
+	first.admin(replicateToHangar(s))
+	second.admin(replicateToHangar(s))
+	w := ours.replicate(peer)
+	ours.await("mutual and current", func(s targetStatus) bool { return s.Mutual && s.State == "current" })
+
+	w.cut()
+	upstream.put("passed-on", "content")
+	erased := peer.put("erased", "secret")
+	require.Until(t, "both versions in Hangar", func() bool { return ours.keys() == "erased passed-on" })
+	peer.remove("erased", erased)
+	w.join()
+	ours.awaitState("current")
+	if keys := peer.keys(); keys != "passed-on" {
+		t.Errorf("the two-way MinIO has %q, want passed-on", keys)
+	}
+	ours.says("have deleted 1 version", "compare")
 }
 
 func TestTwoWayReplicationKeepsDeletionsAtMinIO(t *testing.T) {
@@ -121,8 +175,7 @@ func TestTwoWayReplicationKeepsDeletionsAtMinIO(t *testing.T) {
 	v, s := newMinIOVolume(t, "d1"), harness.Start(t, "HANGAR_S3_MINIO_HEALTH=true")
 	v.startMinIO()
 	ours, theirs := sideOn(t, s, "files", withVersions), newSide(t, v.root, "", "files", withVersions)
-	replicateBack := "replicate add m/files --replicate delete-marker,existing-objects --remote-bucket " +
-		strings.Replace(s.S3, "//", "//"+harness.AccessKey+":"+harness.SecretKey+"@", 1) + "/files"
+	replicateBack := replicateToHangar(s)
 	v.admin(replicateBack)
 	early := ours.put("early", "secret")
 	w := ours.replicate(theirs)

@@ -15,6 +15,22 @@ type Identity string
 // MinIO.
 const Foreign Identity = "foreign"
 
+// minioPrefix begins the identity of a replication target of a MinIO. MinIO has no bucket identities, but
+// its requests name the random ARN under which it knows this bucket.
+const minioPrefix = "arn:minio:replication:"
+
+// SenderOf returns the identity of the bucket that has sent a replica, given the request's identity header
+// and its User-Agent.
+func SenderOf(header, userAgent string) Identity {
+	const maxARNBytes = 200
+	at := strings.Index(userAgent, minioPrefix)
+	if header != "" || at < 0 || len(userAgent)-at > maxARNBytes {
+		return ParseIdentity(header)
+	}
+	arn, _, _ := strings.Cut(userAgent[at:], " ")
+	return Identity(strings.Clone(arn))
+}
+
 // IdentityOf returns the identity of a bucket in a cluster.
 func IdentityOf(cluster string, b object.BucketID) Identity {
 	return Identity(cluster + "/" + b.String())

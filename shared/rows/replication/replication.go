@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -31,6 +32,9 @@ const (
 	Expired Kind = "expired" // removed by a lifecycle rule, which leaves the target's copy alone
 )
 
+// PlaintextAdvice tells an operator what to do about a target that does not encrypt objects.
+const PlaintextAdvice = "enable encryption there, or allow plaintext copies with hangar replicate add --accept-plaintext"
+
 // Change is a change of one object version that has not been replicated to a target yet. This is a
 // stored format: fields may only be added.
 type Change struct {
@@ -48,6 +52,8 @@ type Change struct {
 	// Origin is the bucket from which the change was replicated. Origin is empty if that bucket is
 	// unknown.
 	Origin Identity `json:"origin,omitempty"`
+	// ARN is the destination of the rule by which a MinIO has sent the change. Origin is Foreign then.
+	ARN string `json:"arn,omitempty"`
 	// Ahead marks a change that was not replicated because the target has newer data. If Ahead is set
 	// and Kind is Made, the field Version holds the version id at the target, or is empty for the
 	// target's current object.
@@ -197,6 +203,9 @@ func (t *Teller) changes() (all []Change) {
 		}
 		if change.Replica {
 			change.Origin = t.origin
+		}
+		if strings.HasPrefix(string(change.Origin), minioPrefix) {
+			change.Origin, change.ARN = Foreign, string(t.origin)
 		}
 		all = append(all, change)
 	}

@@ -20,6 +20,8 @@ type Abilities struct {
 	// Onward lists the replication targets of this bucket. Each target is given by its identity if
 	// known, and otherwise by its name.
 	Onward []string
+	// ARNs lists the destinations of the replication rules of a store other than Hangar.
+	ARNs []string
 }
 
 // ReplicatesToBucket reports whether this bucket has a replication target with the given identity
@@ -116,14 +118,17 @@ func (b *Bucket) Examine(ctx context.Context, prefix string, hadVersions bool) (
 
 	b.learn(Versioning, can.Versions || !hidden)
 	if can.Identity == "" {
-		can.Onward, err = b.destinations(ctx)
+		can.ARNs, err = b.destinations(ctx)
+	}
+	for _, arn := range can.ARNs {
+		can.Onward = append(can.Onward, arn[strings.LastIndexByte(arn, ':')+1:])
 	}
 	return can, err
 }
 
-// destinations returns the names of the destination buckets in the enabled replication rules. The
+// destinations returns the ARNs of the destination buckets in the enabled replication rules. The
 // result is empty if the access key may not read the rules.
-func (b *Bucket) destinations(ctx context.Context) (names []string, err error) {
+func (b *Bucket) destinations(ctx context.Context) (arns []string, err error) {
 	var got struct {
 		Rules []struct {
 			Status string
@@ -136,8 +141,8 @@ func (b *Bucket) destinations(ctx context.Context) (names []string, err error) {
 	}
 	for _, r := range got.Rules {
 		if r.Status == "Enabled" {
-			names = append(names, r.ARN[strings.LastIndexByte(r.ARN, ':')+1:])
+			arns = append(arns, r.ARN)
 		}
 	}
-	return names, nil
+	return arns, nil
 }

@@ -95,12 +95,7 @@ func (j *job) targetHad(ctx context.Context, c replication.Change, o *objects.Or
 		state := j.snapshot()
 		arrived := time.UnixMicro(int64(max(o.Arrived, o.Serial, uint64(o.Modified.UnixMicro()))))
 		failed := c.Kind == replication.Made && c.Reason != ""
-		delivered := !failed && state.DeliveredRules == j.rulesDigest() && arrived.Before(state.Delivered)
-		if !delivered || !o.Replica {
-			return delivered, nil
-		}
-		ambiguous, err := j.hasOtherMinIOPeer(ctx)
-		return !ambiguous, err
+		return !failed && state.DeliveredRules == j.rulesDigest() && arrived.Before(state.Delivered), nil
 	}
 
 	name := replication.ErasureName(o.VersionID, o.Modified)
@@ -108,30 +103,6 @@ func (j *job) targetHad(ctx context.Context, c replication.Change, o *objects.Or
 		return reported, err
 	}
 	return j.target.Erased(ctx, j.key, o.VersionID, name)
-}
-
-// hasOtherMinIOPeer reports whether another MinIO replicates to the bucket in both directions. Its versions
-// look like the target's own (see cameFromTarget), so only a comparison sends them.
-func (j *job) hasOtherMinIOPeer(ctx context.Context) (bool, error) {
-	b := j.r.o.View().Bucket(j.route.Bucket)
-	if b == nil {
-		return false, nil
-	}
-	for _, other := range b.Remotes {
-		if other.ID == j.route.Target {
-			continue
-		}
-		route := j.route
-		route.Target = other.ID
-		state, err := route.State(ctx)
-		if err != nil {
-			return false, err
-		}
-		if state.Mutual && state.Target == replication.Foreign {
-			return true, nil
-		}
-	}
-	return false, nil
 }
 
 // rulesDigest identifies the rules that select the versions for the target.

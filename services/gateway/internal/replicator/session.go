@@ -47,6 +47,8 @@ type session struct {
 	// marks caches the metadata by which copies at the target identify their originals, by object key
 	// and the target's version id. The map is guarded by mu.
 	marks map[[2]string]mark
+	// targetARNs are the destinations of the target's own replication rules. Guarded by mu.
+	targetARNs []string
 }
 
 const (
@@ -247,6 +249,7 @@ func (s *session) probeTarget(ctx context.Context, age time.Duration) error {
 		if replaced || otherMode {
 			state.Delivered = time.Time{}
 		}
+		s.targetARNs = can.ARNs
 		state.Mode, state.Mutual, state.Target, state.Traits = mode, mutual, target, s.target.Traits()
 	})
 	if replaced {
@@ -313,15 +316,18 @@ func (s *session) replicatesBack(can *remote.Abilities) bool {
 		s.restored() && slices.ContainsFunc(can.Onward, func(to string) bool { return own.SameBucket(replication.Identity(to)) })
 }
 
-// cameFromTarget reports whether a change was replicated from the target itself, and so must not be
-// sent back. If the stores do not identify themselves, every replicated change is assumed to come
-// from a target that replicates back.
+// cameFromTarget reports whether a change is known to have been replicated from the target itself, and so
+// must not be sent back. A change from an unknown sender is compared with the target like any other.
 func (s *session) cameFromTarget(c replication.Change) bool {
-	state := s.snapshot()
-	if c.Origin == "" || c.Origin == replication.Foreign {
-		return c.Replica && state.Mutual && (c.Origin == "" || state.Target == replication.Foreign)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch c.Origin {
+	case "": // an older process has queued the change
+		return c.Replica && s.state.Mutual
+	case replication.Foreign:
+		return c.ARN != "" && slices.Contains(s.targetARNs, c.ARN)
 	}
-	return c.Replica && c.Origin == state.Target
+	return c.Origin == s.state.Target
 }
 
 // snapshot returns a shallow copy of the replication state. Use withState to follow its pointers.

@@ -19,7 +19,7 @@ func (c *call) replicationOrigin() replication.Identity {
 	if len(c.bucket.Remotes) == 0 || !c.replicates() {
 		return ""
 	}
-	return replication.ParseIdentity(c.header(remote.HeaderOrigin))
+	return replication.SenderOf(c.header(remote.HeaderOrigin), c.header("User-Agent"))
 }
 
 // eventOccasion returns the request's principal and event name, or nil if nobody is notified.
