@@ -63,7 +63,7 @@ func (p *provisioner) run(program string, args ...string) string {
 func TestOpenTofu(t *testing.T) {
 	t.Parallel()
 	p := newProvisioner(t, "opentofu")
-	sideOn(t, p.server, "original", withVersions).replicate(sideOn(t, harness.Start(t), "copy", withVersions))
+	sideOn(t, p.server, "original", withVersions).replicate(sideOn(t, harness.Start(t), "copy", withVersions), "--accept-plaintext")
 	configuration, err := os.ReadFile("../clients/opentofu/main.tf")
 	require.NoError(t, err)
 	writeFile(t, filepath.Join(p.home, "main.tf"), configuration)

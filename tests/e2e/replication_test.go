@@ -28,7 +28,7 @@ func TestReplication(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "seal.key")
 	harness.Command(t, nil, harness.Bin(t, "hangar"), "seal", "key", "new", key)
 	here := harness.Start(t, "HANGAR_SEAL_KEY_FILE="+key, "HANGAR_BEHIND_TLS=true")
-	there := harness.Start(t)
+	there := harness.Start(t, "HANGAR_SEAL_KEY="+newRootKey(t))
 
 	for name, c := range map[string]struct {
 		from, to int

@@ -43,7 +43,7 @@ func TestSupportBundleHoldsNoSecret(t *testing.T) {
 	var bucket struct{ ID string }
 	s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &bucket)
 	s.AdminCall(http.MethodPost, "/v2/SetReplicationTarget?bucketId="+bucket.ID,
-		map[string]any{"url": target.S3 + "/" + harness.Bucket, "name": "offsite", "accessKeyId": "imported-key", "secretAccessKey": "PLANTED-imported-secret"}, nil)
+		map[string]any{"url": target.S3 + "/" + harness.Bucket, "name": "offsite", "acceptPlaintext": true, "accessKeyId": "imported-key", "secretAccessKey": "PLANTED-imported-secret"}, nil)
 
 	require.Value(harness.SDK(s.S3).PutBucketPolicy(ctx, &s3.PutBucketPolicyInput{Bucket: new(harness.Bucket), Policy: new(`{"Statement":[{"Effect":"Allow","Principal":"*",
 		"Action":"s3:GetObject","Resource":"arn:aws:s3:::` + harness.Bucket + `/*","Condition":{"StringEquals":{"aws:UserAgent":"PLANTED-agent"}}}]}`)}))(t)

@@ -21,6 +21,8 @@ type ReplicationTarget struct {
 	Limit       allowance.Line            `json:"limit,omitzero"`
 	Rules       []setting.ReplicationRule `json:"rules" jsonschema:"the enabled rules for this target; without rules nothing is copied"`
 	Opened      bool                      `json:"opened" jsonschema:"whether objects that this cluster has encrypted are decrypted for the target"`
+
+	AcceptPlaintext bool `json:"acceptPlaintext,omitempty" jsonschema:"whether encrypted objects are copied even if the target does not encrypt them"`
 }
 
 // ReplicationTargets is the answer of ListReplicationTargets.
@@ -37,6 +39,8 @@ type ReplicationTargetChange struct {
 	AccessKeyID     string `json:"accessKeyId,omitempty"`
 	SecretAccessKey string `json:"secretAccessKey,omitempty"`
 	Authority       string `json:"authority,omitempty" jsonschema:"CA certificates in PEM to trust instead of the system's"`
+
+	AcceptPlaintext *bool `json:"acceptPlaintext,omitempty" jsonschema:"copy encrypted objects even if the target does not encrypt them"`
 
 	Limit *allowance.Line    `json:"limit,omitempty" jsonschema:"only send and timeZone are used"`
 	Rule  *ReplicationChoice `json:"rule,omitempty" jsonschema:"a rule to add; it replaces a rule with the same prefix and tags"`

@@ -58,6 +58,8 @@ type Remote struct {
 	// Authority holds the trusted CA certificates in PEM format. If Authority is empty, the system's
 	// CAs are trusted.
 	Authority string `json:"authority,omitempty"`
+	// AcceptPlaintext lets encrypted objects be copied although the target does not encrypt them.
+	AcceptPlaintext bool `json:"acceptPlaintext,omitempty"`
 
 	// Limit is the bandwidth limit for traffic to the target.
 	Limit allowance.Line `json:"limit,omitzero"`

@@ -2,38 +2,102 @@ package remote
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"net/http"
+
+	"hangar.example/hangar.git/internal/iolock"
 )
 
-// Encryption finds out whether the store can encrypt new objects at rest, and returns the header
-// fields that an upload needs for that. It begins and aborts a multipart upload, so no object is
-// written.
-func (b *Bucket) Encryption(ctx context.Context) (needed http.Header, encrypts bool, err error) {
-	const key = "hangar-encryption-probe"
-	for _, asked := range []http.Header{{}, {headerEncryption: {"AES256"}}} { // a header would override the bucket's default key
-		var begun struct {
-			ID string `xml:"UploadId"`
-		}
-		r := &request{method: http.MethodPost, key: key, query: subresource("uploads"), header: maps.Clone(asked)}
-		answer, err := b.read(ctx, r, "InitiateMultipartUploadResult", &begun)
-		if len(asked) > 0 && (Unsupported(err) || Status(err) == http.StatusBadRequest) {
-			break
-		}
-		if len(asked) == 0 && denied(err) { // a policy may demand the header
-			continue
-		}
-		if err != nil {
-			return nil, false, err
-		}
-		if err := b.Abort(context.WithoutCancel(ctx), key, begun.ID); err != nil {
-			return nil, false, err
-		}
+// ErrPlaintext means that a store cannot encrypt objects at rest. Callers add their advice.
+var ErrPlaintext = errors.New("the target would store it in plaintext")
 
-		// MinIO does not confirm the header, but refuses it unless it has a key. Other stores ignore it.
-		if answer.Get(headerEncryption) != "" || len(asked) > 0 && b.IsMinIO() && !b.IsHangar() {
-			return asked, true, nil
-		}
+// encryption is the cached result of probeEncryption.
+type encryption struct {
+	mu     iolock.Mutex // held during the probe, so that one copy asks for all
+	known  bool
+	header http.Header
+	err    error
+}
+
+func (e *encryption) forget() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.known = false
+}
+
+// RequireEncryption adds the fields to the header of an upload that make the store encrypt it at rest. If
+// the store cannot do that, or refuses to say, it fails unless acceptPlaintext is set. The store is probed
+// once, and again after each Examine. Errors: ErrPlaintext, *Error.
+func (b *Bucket) RequireEncryption(ctx context.Context, upload http.Header, acceptPlaintext bool) error {
+	e := &b.encryption
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	if !e.known {
+		e.header, e.err = b.probeEncryption(ctx)
+		e.known = !General(e.err) && !Transient(e.err)
 	}
-	return nil, false, nil
+	switch {
+	case e.err == nil:
+		maps.Copy(upload, e.header)
+		return nil
+	case e.known && acceptPlaintext:
+		return nil
+	case errors.Is(e.err, ErrPlaintext):
+		return e.err
+	}
+	return fmt.Errorf("cannot determine whether the target encrypts objects: %w", e.err)
+}
+
+// probeEncryption returns the header fields with which the store encrypts a new object. It begins and
+// aborts a multipart upload, so no object is written.
+func (b *Bucket) probeEncryption(ctx context.Context) (http.Header, error) {
+	// A header would override the bucket's default key, so the first attempt has none.
+	confirmed, err := b.probeUpload(ctx, nil)
+	if err != nil && !denied(err) { // a policy may demand the header
+		return nil, err
+	}
+
+	// MinIO confirms neither its default nor the header, but refuses both unless it has a key. Other stores
+	// may ignore the header.
+	minio := b.IsMinIO() && !b.IsHangar()
+	if err == nil && !confirmed && minio {
+		confirmed, err = b.hasDefaultEncryption(ctx)
+	}
+	if confirmed || General(err) {
+		return nil, err
+	}
+
+	asked := http.Header{headerEncryption: {"AES256"}}
+	confirmed, err = b.probeUpload(ctx, asked)
+	if Unsupported(err) || Status(err) == http.StatusBadRequest || err == nil && !confirmed && !minio {
+		return nil, ErrPlaintext
+	}
+	return asked, err
+}
+
+// probeUpload begins and aborts a multipart upload, and reports whether the store confirms its encryption.
+func (b *Bucket) probeUpload(ctx context.Context, header http.Header) (encrypted bool, err error) {
+	ctx, done := probeContext(ctx)
+	defer done()
+
+	var begun struct {
+		ID string `xml:"UploadId"`
+	}
+	r := &request{method: http.MethodPost, key: b.probeKey(), query: subresource("uploads"), header: header}
+	answer, err := b.read(ctx, r, "InitiateMultipartUploadResult", &begun)
+	if err == nil {
+		err = b.Abort(ctx, r.key, begun.ID)
+	}
+	return err == nil && answer.Get(headerEncryption) != "", err
+}
+
+func (b *Bucket) hasDefaultEncryption(ctx context.Context) (bool, error) {
+	var got struct {
+		Algorithm string `xml:"Rule>ApplyServerSideEncryptionByDefault>SSEAlgorithm"`
+	}
+	_, err := b.read(ctx, &request{method: http.MethodGet, query: subresource("encryption")}, "ServerSideEncryptionConfiguration", &got)
+	return got.Algorithm != "", err
 }

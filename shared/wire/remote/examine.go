@@ -88,6 +88,7 @@ func (b *Bucket) Examine(ctx context.Context, prefix string, hadVersions bool) (
 	b.mu.Lock()
 	b.prefix = prefix
 	b.mu.Unlock()
+	b.encryption.forget()
 
 	enabled, h, err := b.versioning(ctx)
 	hidden := denied(err) && !asError(err).hangar // a Hangar server must reveal the bucket's identity, since the target could be the source bucket itself

@@ -73,6 +73,8 @@ type Bucket struct {
 	probing sync.Mutex
 	names   KeyLocks
 
+	encryption encryption
+
 	mu     sync.Mutex
 	traits Traits // guarded by mu; replaced, never changed
 	prefix string // guarded by mu; key prefix of probe objects

@@ -3,6 +3,7 @@ package wire
 import (
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/ops/remotes"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -16,10 +17,8 @@ func DescribeRemote(v *control.View, b *catalog.Bucket, r *catalog.Remote) admin
 	return adminv2.ReplicationTarget{
 		BucketID: adminv2.Bucket(b.ID), Aliases: append([]string{}, v.GlobalAliases(b.ID)...),
 		Name: r.Name, ARN: r.ARN(), URL: r.URL(), Region: r.Region, AccessKeyID: r.KeyID, Limit: r.Limit,
-		Rules: append([]setting.ReplicationRule{}, b.RulesFor(r.ID)...),
-		// Check the keyring too: the cluster record lists a root key only some time after a gateway has
-		// begun to use it.
-		Opened: v.Seals().Seals() || len(v.Cluster.Seals) > 0,
+		Rules:  append([]setting.ReplicationRule{}, b.RulesFor(r.ID)...),
+		Opened: remotes.Encrypts(v), AcceptPlaintext: r.AcceptPlaintext,
 	}
 }
 

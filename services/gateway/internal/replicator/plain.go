@@ -243,6 +243,11 @@ func (j *plainJob) deleted(ctx context.Context, marker *objects.Original) error 
 // alter applies the original's tags and locks to its copy.
 func (j *plainJob) alter(ctx context.Context, o *objects.Original, atTarget *remote.Head) error {
 	j.checked = append(j.checked, o.VersionID)
+	return j.setAttributes(ctx, o, atTarget)
+}
+
+// setAttributes changes the tags and locks of a copy by ordinary S3 requests, which carry no timestamps.
+func (j *job) setAttributes(ctx context.Context, o *objects.Original, atTarget *remote.Head) error {
 	tags, err := j.targetTags(ctx, o, atTarget.ID)
 	if err != nil {
 		return err

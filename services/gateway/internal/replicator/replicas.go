@@ -100,6 +100,11 @@ func (j *job) removeReplica(ctx context.Context, c replication.Change) error {
 // original was read, so that they overwrite the target's values. Attributes that a restore may have
 // rolled back never get the newer timestamp.
 func (j *job) alterReplica(ctx context.Context, o *objects.Original, class string, atTarget *remote.Head, read time.Time) error {
+	// MinIO rewrites an encrypted version that is copied onto itself: in plaintext, or with another ETag.
+	if atTarget.Encrypted() && !j.target.IsHangar() {
+		return j.setAttributes(ctx, o, atTarget)
+	}
+
 	tags, err := j.targetTags(ctx, o, o.VersionID)
 	if err != nil {
 		return err

@@ -25,6 +25,15 @@ var (
 // send uploads a version to the target. A remote.IncompleteError means that the content has
 // arrived, but some attributes have not.
 func (j *job) send(ctx context.Context, o *objects.Original, d *remote.Object) error {
+	if o.Sealed {
+		err := j.target.RequireEncryption(ctx, d.Header, j.remote.AcceptPlaintext)
+		if errors.Is(err, remote.ErrPlaintext) {
+			err = fmt.Errorf("the object is encrypted, and %w: %s", err, replication.PlaintextAdvice)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	if o.Size > smallBytes {
 		select {
 		case j.large <- struct{}{}:

@@ -60,6 +60,9 @@ func connectionText(t *applyfile.Target) string {
 	if plain.Limit == "off" && len(plain.Hours) == 0 {
 		plain.Limit, plain.TimeZone = "", ""
 	}
+	if plain.AcceptPlaintext != nil && !*plain.AcceptPlaintext {
+		plain.AcceptPlaintext = nil
+	}
 	return applyfile.Inline("", plain)
 }
 
@@ -67,7 +70,7 @@ func connectionText(t *applyfile.Target) string {
 // that the file lacks stay unchanged.
 func (b *bucketPlan) planTarget(name string, want *applyfile.Target, path applyfile.Path) error {
 	have, stored, merged := b.have.Replication[name], b.storedTarget(name), *want
-	request := adminv2.ReplicationTargetChange{URL: want.URL, Name: name, Region: want.Region, Authority: want.CA, Limit: want.Line()}
+	request := adminv2.ReplicationTargetChange{URL: want.URL, Name: name, Region: want.Region, Authority: want.CA, Limit: want.Line(), AcceptPlaintext: want.AcceptPlaintext}
 	newCredentials := have == nil || have.AccessKeyID != want.AccessKeyID || stored.Secret == adminv2.SecretDifferent
 	switch {
 	case have != nil && have.URL != want.URL:
@@ -83,6 +86,7 @@ func (b *bucketPlan) planTarget(name string, want *applyfile.Target, path applyf
 	if have != nil {
 		merged.Region = cmp.Or(want.Region, have.Region)
 		merged.CA = cmp.Or(want.CA, have.CA)
+		merged.AcceptPlaintext = cmp.Or(want.AcceptPlaintext, have.AcceptPlaintext)
 		if want.Line() == nil {
 			merged.Limit, merged.Hours, merged.TimeZone = have.Limit, have.Hours, have.TimeZone
 		}

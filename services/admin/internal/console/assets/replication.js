@@ -17,7 +17,7 @@ const selection = (rule) => [rule.prefix && `prefix ${rule.prefix}`, ...tagLines
 function details(s) {
   const c = s.comparing;
   return el('div', {},
-    s.mode && el('p', { class: 'dim small' }, named(s.target.name), ` ${keeps[s.mode]}.`, s.mutual && ' The target replicates back.', s.target.opened && ' Encrypted objects are decrypted for the target.'),
+    s.mode && el('p', { class: 'dim small' }, named(s.target.name), ` ${keeps[s.mode]}.`, s.mutual && ' The target replicates back.', s.target.opened && ` Encrypted objects are decrypted for the target, which ${s.target.acceptPlaintext ? 'may store them in plaintext' : 'has to encrypt them again'}.`),
     ...(s.limitations ?? []).map((text) => el('p', { class: 'warn' }, named(s.target.name), `: ${text}.`)),
     s.problem && el('p', { class: 'warn' }, 'Cannot replicate to ', named(s.target.name), ` (first seen ${ago(s.problemSince)}): ${s.problem}`),
     c && s.state !== 'off' && el('p', {}, `${s.compared ? 'Comparing' : 'First copy'}: ${plural(c.versions, 'version')} done, at most ${bytes(s.uncomparedBytes)} to go.`),
@@ -34,9 +34,10 @@ async function add(bucketId) {
     ['prefix', 'Only keys that begin with', { spellcheck: 'false' }, 'Empty for the whole bucket.'],
     ['mbit', 'Limit in Mbit/s', { type: 'number', min: 0.1, step: 'any' }, 'Empty for no limit.'],
     ['deletes', 'Replicate permanent deletions of versions', { type: 'checkbox' }, 'Otherwise the target keeps every version.'],
+    ['plaintext', 'Allow plaintext copies of encrypted objects', { type: 'checkbox' }, 'Otherwise the target has to encrypt them too.'],
   ], 'Replicate', (v) => {
     const limit = v.mbit ? { send: { bitsPerSecond: Math.round(v.mbit * 1e6) } } : undefined;
-    return post('SetReplicationTarget', { url: v.url.trim(), accessKeyId: v.key.trim(), secretAccessKey: v.secret, limit, rule: { prefix: v.prefix, deleteMarkers: true, deletes: v.deletes } }, { bucketId });
+    return post('SetReplicationTarget', { url: v.url.trim(), accessKeyId: v.key.trim(), secretAccessKey: v.secret, limit, acceptPlaintext: v.plaintext || undefined, rule: { prefix: v.prefix, deleteMarkers: true, deletes: v.deletes } }, { bucketId });
   });
   if (set) note(['Replication has begun', ...set.limitations ?? []].join('. ') + '.', !!set.limitations);
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"net/http"
 	"net/url"
 	"reflect"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -109,6 +111,10 @@ func (o *Ops) putRemote(b *catalog.Bucket, in *remoteChange) (*catalog.Remote, e
 	r.KeyID = cmp.Or(in.AccessKeyID, r.KeyID)
 	r.Secret = cmp.Or(in.SecretAccessKey, r.Secret)
 	r.Identity = cmp.Or(string(in.identity), r.Identity)
+	if in.AcceptPlaintext != nil && *in.AcceptPlaintext != r.AcceptPlaintext {
+		r.AcceptPlaintext = *in.AcceptPlaintext
+		r.Compare("") // sends the versions that were held back
+	}
 	if in.Limit != nil {
 		r.Limit = allowance.Line{TimeZone: in.Limit.TimeZone, Send: in.Limit.Send}
 		if err := r.Limit.Validate(); err != nil {
@@ -251,9 +257,22 @@ func (o *Ops) probeRemote(ctx context.Context, b *catalog.Bucket, r *catalog.Rem
 	if can.ReplicatesToBucket(string(own), o.View().GlobalAliases(b.ID)) && set.Mode != replication.Replicas {
 		return fault.New(fault.Invalid, "%v", replication.ErrUnsafe)
 	}
+	if Encrypts(o.View()) && !r.AcceptPlaintext {
+		err := target.RequireEncryption(ctx, http.Header{}, false)
+		if errors.Is(err, remote.ErrPlaintext) {
+			return fault.New(fault.Invalid, "this store encrypts its objects, and %s would store them in plaintext: %s", r.URL(), replication.PlaintextAdvice)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	set.Limitations = limitations(ctx, b, target)
 	return nil
 }
+
+// Encrypts reports whether the cluster encrypts objects at rest. It checks the keyring too, because the
+// cluster record lists a root key only some time after a gateway has begun to use it.
+func Encrypts(v *control.View) bool { return v.Seals().Seals() || len(v.Cluster.Seals) > 0 }
 
 // limitations probes which features a target preserves. A failed probe does not reject the target,
 // because each replicated object is checked too.

@@ -27,6 +27,8 @@ type Target struct {
 	TimeZone    string              `json:"timeZone" desc:"Time zone of those hours, such as Europe/Berlin; UTC by default"`
 	Rules       setting.Replication `json:"rules" desc:"Which objects to copy; by default all of them, with delete markers"`
 
+	AcceptPlaintext *bool `json:"acceptPlaintext" desc:"Copy encrypted objects even if that store does not encrypt them"`
+
 	line *allowance.Line
 }
 

@@ -63,6 +63,7 @@ type newTarget struct {
 	rule      adminv2.ReplicationChoice
 	tags      []string
 	noMarkers bool
+	plaintext bool
 	caFile    string
 	limit     sendLimit
 }
@@ -83,6 +84,9 @@ docs/reference/replication.md.`,
 		Example: "  AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=… hangar replicate add photos https://s3.example.org/photos\n" +
 			"  hangar replicate add photos https://s3.example.org/photos --prefix 2026/ --limit 5Mbit --hours 01-06=40Mbit",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("accept-plaintext") {
+				n.in.AcceptPlaintext = &n.plaintext
+			}
 			if err := n.complete(args[1]); err != nil {
 				return err
 			}
@@ -107,6 +111,7 @@ docs/reference/replication.md.`,
 	f.BoolVar(&n.rule.OnlyNew, "only-new", false, "skip existing objects")
 	f.BoolVar(&n.noMarkers, "no-delete-markers", false, "do not replicate delete markers: deleted objects stay visible at the target")
 	f.BoolVar(&n.rule.Deletes, "deletes", false, "also replicate permanent deletions")
+	f.BoolVar(&n.plaintext, "accept-plaintext", false, "copy encrypted objects even if the target does not encrypt them (stays in force until --accept-plaintext=false)")
 	f.StringVar(&n.rule.StorageClass, "storage-class", "", "storage class of the copies, such as STANDARD_IA")
 	f.StringVar(&n.limit.rate, "limit", "", "bandwidth limit, such as 5Mbit")
 	n.limit.flags(cmd)

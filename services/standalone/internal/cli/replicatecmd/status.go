@@ -88,6 +88,9 @@ func printTargetBehavior(p *terminal.Page, t *adminv2.ReplicationTarget, mode st
 	} else if t.Opened {
 		p.Line("Encrypted objects are decrypted for the target, which can read them")
 	}
+	if t.Opened && t.AcceptPlaintext {
+		p.Line("The target may store them in plaintext (--accept-plaintext)")
+	}
 	if !t.Limit.IsZero() {
 		p.Line("Replication sends ", sendText(t.Limit))
 	}

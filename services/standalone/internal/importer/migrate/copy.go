@@ -3,6 +3,7 @@ package migrate
 import (
 	"context"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"net/http"
@@ -141,7 +142,11 @@ func (c *versionCopy) describe(ctx context.Context) (o *remote.Object, err error
 	}
 
 	if c.head.Encrypted() && !c.o.Takeover { // a takeover encrypts with MinIO's key
-		if err := c.keepEncrypted(ctx, o); err != nil {
+		err := c.to.RequireEncryption(ctx, o.Header, c.o.AcceptPlaintext)
+		if errors.Is(err, remote.ErrPlaintext) {
+			err = fmt.Errorf("it is encrypted in the source, and %w: enable encryption there (for Hangar, see hangar seal --help), or pass --accept-plaintext", err)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

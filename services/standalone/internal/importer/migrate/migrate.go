@@ -68,7 +68,6 @@ type migration struct {
 	keepsIDs                           bool // the target preserves version ids
 	locked, targetLocked               bool // the buckets have Object Lock
 	state                              *State
-	encryption                         targetEncryption
 	targetRules                        setting.Lifecycle
 	sourceVersioning, targetVersioning types.BucketVersioningStatus // as they were before the copy
 	visibility                         visibility
@@ -176,7 +175,7 @@ func (m *migration) update(change func(*Copied)) {
 func (m *migration) fail(key string, v version, err error) {
 	const enough = 100
 	m.report(key, v, ResultFailed, errorText(err))
-	if !remote.Transient(err) && !errors.Is(err, errHidden) && !errors.Is(err, errPlaintext) {
+	if !remote.Transient(err) && !errors.Is(err, errHidden) && !errors.Is(err, remote.ErrPlaintext) {
 		m.failuresInRow.Store(0)
 	} else if m.failuresInRow.Add(1) == enough {
 		m.cancel(fmt.Errorf("%d objects in a row could not be copied, the last one because of: %s", enough, errorText(err)))

@@ -1,0 +1,78 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+func TestReplicationNeedsConsentForPlaintext(t *testing.T) {
+	t.Parallel()
+	here, there := harness.Start(t), harness.Start(t)
+	from, to := sideOn(t, here, "files", withVersions), sideOn(t, there, "files", withVersions)
+	w := from.replicate(to)
+	from.put("plain", "content")
+	from.awaitState("current")
+
+	here.Env = append(here.Env, "HANGAR_SEAL_KEY="+newRootKey(t))
+	here.Stop()
+	here.Restart()
+	from.put("encrypted", "secret")
+	from.awaitState("incomplete")
+	from.says("the target would store it in plaintext", "status")
+	if out, err := from.try(to.key(), "add", w.URL+"/files"); err == nil || !strings.Contains(out, "--accept-plaintext") {
+		t.Errorf("adding the target: got %q, want a refusal that names --accept-plaintext", out)
+	}
+	if keys := to.keys(); keys != "plain" {
+		t.Errorf("without consent, the target has %q, want plain", keys)
+	}
+
+	from.replicateOver(w, to, "--accept-plaintext")
+	from.agree(to, true, "with consent")
+	from.replicateOver(w, to)
+	from.says("may store them in plaintext", "status")
+}
+
+// MinIO encrypts only on request or by a bucket's default, and rewrites a replica that is copied onto itself.
+func TestReplicationMakesMinIOEncrypt(t *testing.T) {
+	t.Parallel()
+	v, keyless := newMinIOVolume(t, "d1", "MINIO_KMS_SECRET_KEY="+miniosKey), newMinIOVolume(t, "d1")
+	v.startMinIO()
+	keyless.startMinIO()
+	s := harness.Start(t, "HANGAR_SEAL_KEY="+newRootKey(t))
+
+	from, to := sideOn(t, s, "files", withVersions), newSide(t, keyless.root, "", "files", withVersions)
+	if out, err := from.try(to.key(), "add", to.endpoint()+"/files"); err == nil || !strings.Contains(out, "would store them in plaintext") {
+		t.Errorf("adding a MinIO without a key: got %q, want a refusal", out)
+	}
+
+	for bucket, want := range map[string]types.ServerSideEncryption{"asked": types.ServerSideEncryptionAes256, "default": types.ServerSideEncryptionAwsKms} {
+		from, to := sideOn(t, s, bucket, withLocks), newSide(t, v.root, "", bucket, withLocks)
+		if bucket == "default" {
+			v.admin("encrypt set sse-kms my-key m/default")
+		}
+		version := from.put("retagged", "secret")
+		from.put("small", "secret")
+		from.putParts("parts", 1)
+		from.replicate(to)
+		from.awaitState("current")
+		from.tag("retagged", version, "changed")
+		from.tag("parts", nil, "")
+		from.retain("small", nil, time.Hour)
+		from.agree(to, true, "in "+bucket)
+		from.says(" 0 repaired", "compare")
+
+		for key := range strings.FieldsSeq(to.keys()) {
+			head := require.Value(to.HeadObject(to.ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key}))(t)
+			if head.ServerSideEncryption != want {
+				t.Errorf("%s/%s: got the encryption %q, want %q", bucket, key, head.ServerSideEncryption, want)
+			}
+		}
+	}
+}
