@@ -22,8 +22,9 @@ var ErrOtherVersion = errors.New("the object has another version with this id")
 func (c *Change) Replicated() bool { return c.replicated }
 
 // Original returns the existing version that the given replicated version would duplicate, or nil
-// if there is none. Null versions have no id, so they are matched by time and size.
-func (c *Change) Original(replica *record.ObjectHead) (*record.ObjectHead, error) {
+// if there is none. Null versions have no id, so they are matched by time and size. If one of the times
+// has only whole seconds, sameETag decides. It may be nil for a delete marker.
+func (c *Change) Original(replica *record.ObjectHead, sameETag func(*record.ObjectHead) bool) (*record.ObjectHead, error) {
 	name := replica.Name()
 	if name.IsNull() {
 		name = derivedID(replica)
@@ -31,7 +32,7 @@ func (c *Change) Original(replica *record.ObjectHead) (*record.ObjectHead, error
 
 	found, err := c.Find(name)
 	if errors.Is(err, ErrNoSuchVersion) && name == derivedID(replica) { // in this store the original may still be the null version
-		if found, err = c.Find(record.VersionName{}); err == nil && !sameNull(found, replica) {
+		if found, err = c.Find(record.VersionName{}); err == nil && !sameNull(found, replica, sameETag) {
 			return nil, nil
 		}
 	}
@@ -43,9 +44,16 @@ func (c *Change) Original(replica *record.ObjectHead) (*record.ObjectHead, error
 
 // sameNull reports whether two null versions are the same write. It accepts a time truncated to
 // seconds, because a copy may have taken its time from a listing.
-func sameNull(a, b *record.ObjectHead) bool {
-	return (a.Modified.Truncate(time.Second).Equal(b.Modified) || b.Modified.Truncate(time.Second).Equal(a.Modified) || a.Modified.Equal(b.Modified)) &&
-		a.Size == b.Size && a.Marker == b.Marker
+func sameNull(found, replica *record.ObjectHead, sameETag func(*record.ObjectHead) bool) bool {
+	a, b := found.Modified, replica.Modified
+	switch {
+	case found.Size != replica.Size || found.Marker != replica.Marker:
+		return false
+	case a.Equal(b):
+		return true
+	}
+	truncated := a.Truncate(time.Second).Equal(b) || b.Truncate(time.Second).Equal(a)
+	return truncated && (found.Marker || sameETag(found))
 }
 
 // derivedID returns the id that a null version gets when the object has a newer null version. Every

@@ -50,7 +50,7 @@ func (w *world) receive(s sent) {
 	}
 
 	w.update(func(c *versions.Change) error {
-		if found, err := c.Original(&head); err != nil || found != nil {
+		if found, err := c.Original(&head, func(found *record.ObjectHead) bool { return found.MD5 == head.MD5 }); err != nil || found != nil {
 			return err
 		}
 		if head.Apart {

@@ -543,6 +543,9 @@ type Replica struct {
 	ByArrival bool
 	// MayPurge is set if the sender of a delete marker also has permission to remove versions.
 	MayPurge bool
+
+	// contentETag is the ETag of the received content. setOrigin sets it.
+	contentETag string
 }
 
 // Limits of S3 (https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html).

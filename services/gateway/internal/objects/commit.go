@@ -67,7 +67,7 @@ func (s *committer) insert(ctx context.Context, at Location, head *record.Object
 
 	var arrived record.ObjectHead
 	err := s.addVersion(ctx, at, head, body, cond, func(c *versions.Change) error {
-		found, err := c.Original(head)
+		found, err := c.Original(head, cond.replica.sameETag(s.sealer))
 		switch {
 		case err != nil:
 			return err

@@ -12,6 +12,7 @@ import (
 type committer struct {
 	*storage
 	fence     *fence
+	sealer    *sealer
 	checker   *checker
 	collector *collector
 	quotas    *quotas

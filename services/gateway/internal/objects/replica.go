@@ -53,6 +53,7 @@ func (r *Replica) withIdentity(a record.Attributes) record.Attributes {
 // MD5 of the content. The source's ETag cannot be kept if its part count differs from the
 // replica's.
 func (r *Replica) setOrigin(h *record.ObjectHead) {
+	r.contentETag = etag(h.MD5, h.Parts)
 	h.Modified = r.Modified.Truncate(time.Millisecond).UTC()
 	h.Replica = !r.Imported
 	h.ByArrival = r.ByArrival
@@ -61,6 +62,17 @@ func (r *Replica) setOrigin(h *record.ObjectHead) {
 		h.MD5 = md5
 	}
 }
+
+// sameETag returns a function that reports whether a local version may have the replica's content. An
+// ETag whose key is missing may be any.
+func (r *Replica) sameETag(s *sealer) func(*record.ObjectHead) bool {
+	return func(found *record.ObjectHead) bool {
+		have, err := s.etag(found)
+		return err != nil || r.hasETag(have)
+	}
+}
+
+func (r *Replica) hasETag(etag string) bool { return etag == r.ETag || etag == r.contentETag }
 
 // parseETag is the inverse of etag.
 func parseETag(text string) (md5 [16]byte, parts int, ok bool) {
@@ -93,10 +105,9 @@ func (s *replicaReceiver) completeReplica(in *CompleteInput, head *record.Object
 // kept, and newer tags and locks are merged. The parameter `sent` holds the replica's version id
 // and the MD5 of its content.
 func (s *replicaReceiver) mergeDuplicate(ctx context.Context, at Location, sent record.ObjectHead, r *Replica) (Info, error) {
-	ofContent := etag(sent.MD5, sent.Parts)
 	r.setOrigin(&sent)
 	return s.merge(ctx, at, sent.Attributes, r.Warrant, func(c *versions.Change) (*record.ObjectHead, error) {
-		found, err := c.Original(&sent)
+		found, err := c.Original(&sent, r.sameETag(s.sealer))
 		if err != nil {
 			return nil, err
 		}
@@ -104,7 +115,7 @@ func (s *replicaReceiver) mergeDuplicate(ctx context.Context, at Location, sent 
 			return nil, fault.New(fault.Unavailable, "version %s of %q was deleted meanwhile", sent.Name(), at.Key)
 		}
 		have, err := s.sealer.etag(found)
-		if err == nil && (found.Marker || found.Size != sent.Size || have != r.ETag && have != ofContent) {
+		if err == nil && (found.Marker || found.Size != sent.Size || !r.hasETag(have)) {
 			err = otherVersion(at, sent.Name())
 		}
 		return found, err
@@ -230,7 +241,7 @@ func (r *Replica) purges(found *record.ObjectHead) bool {
 func (r *Replica) insertMarker(c *versions.Change, at Location) error {
 	head := record.ObjectHead{Version: object.NewVersionID(), Attributes: r.withIdentity(record.Attributes{Marker: true})}
 	r.setOrigin(&head)
-	switch found, err := c.Original(&head); {
+	switch found, err := c.Original(&head, nil); {
 	case err != nil:
 		return err
 	case found == nil:

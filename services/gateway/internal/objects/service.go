@@ -93,7 +93,7 @@ func (s *Service) Session(by Caller) *Session {
 		streamer: &n.streamer,
 	}
 	n.committer = committer{
-		storage: &n.storage, fence: &s.fence, checker: &s.checker, collector: &s.collector,
+		storage: &n.storage, fence: &s.fence, sealer: &s.sealer, checker: &s.checker, collector: &s.collector,
 		quotas: &n.quotas, meter: &s.meter, occasion: by.Occasion, origin: by.Origin,
 	}
 	n.alterer = alterer{

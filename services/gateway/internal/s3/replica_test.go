@@ -158,6 +158,22 @@ func TestReplicasReplaceNoNullVersion(t *testing.T) {
 	}
 }
 
+// A copy that took its time from a response header has whole seconds.
+func TestNullReplicasOfOneSecondDifferByContent(t *testing.T) {
+	e := replicaTarget(t, storeConfig{})
+	truncated := []string{"X-Minio-Source-Replication-Request", "true", "X-Minio-Source-Mtime", "2020-01-01T00:00:00Z"}
+	e.replicate("PUT", "null", "ours", replicaOf(1)...)
+	e.replicate("PUT", "null", "ours", truncated...)
+	e.wantVersions("null")
+
+	other := e.replicate("PUT", "null", "mine", truncated...).Header.Get("X-Amz-Version-Id")
+	e.replicate("PUT", "null", "mine", truncated...)
+	e.wantVersions("null", other)
+	if newer, older := e.replicate("GET", "null", "").body, e.replicate("GET", other, "").body; newer != "ours" || older != "mine" {
+		t.Errorf("got the versions %q and %q, want ours and mine", newer, older)
+	}
+}
+
 func TestReplicasNeedReplicationPermission(t *testing.T) {
 	e := replicaTarget(t, storeConfig{})
 	writer := catalog.Key{ID: "GKWRITER0001", Secret: "writer-secret"}
