@@ -9,8 +9,12 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 )
 
-// maxClockSkew is the difference between the clocks of two backups that does not count as an error.
-const maxClockSkew = time.Minute
+const (
+	// maxClockSkew is the difference between the clocks of two backups that does not count as an error.
+	maxClockSkew = time.Minute
+	// maxClockStep is the largest step backwards that a store's clock guard accepts without evidence.
+	maxClockStep = 3 * day
+)
 
 // followStoreClock makes the store's guarded clock date the run.
 func (t *backupRun) followStoreClock(store adminapi.ControlRecords) {
@@ -26,12 +30,22 @@ func (t *backupRun) followStoreClock(store adminapi.ControlRecords) {
 }
 
 // misdated reports whether a backup may be newer than its date: the store doubted its clock, or an
-// earlier backup has a later date that has passed.
+// earlier backup has a later date that has passed, and is not known to be the wrong one.
 func (h *history) misdated(x *index, now time.Time) bool {
 	return x.DateInDoubt || x.err == nil && slices.ContainsFunc(h.backups, func(earlier *index) bool {
 		renumbered := x.hidden() && earlier.legacy() // see precedesRollback
 		precedes := earlier.Number < x.Number && earlier.Lineage == x.Lineage && !renumbered
-		return precedes && !earlier.DateInDoubt && earlier.Began.Sub(x.Began) > maxClockSkew && earlier.Began.Before(now)
+		contradicts := precedes && !earlier.DateInDoubt && earlier.Began.Sub(x.Began) > maxClockSkew && earlier.Began.Before(now)
+		return contradicts && (!x.DateConfirmed || !h.wasAhead(earlier))
+	})
+}
+
+// wasAhead reports whether the store's clock was corrected after it had dated x. After a step back beyond
+// maxClockStep, a store confirms its time only if the step has undone an earlier one, or if the operator
+// has confirmed the date.
+func (h *history) wasAhead(x *index) bool {
+	return slices.ContainsFunc(h.backups, func(later *index) bool {
+		return later.Number > x.Number && later.DateConfirmed && later.Cluster == x.Cluster && x.Began.Sub(later.Began) > maxClockStep
 	})
 }
 

@@ -87,6 +87,9 @@ type Backup struct {
 	Confirmed *time.Time `json:"confirmed,omitempty"`
 	// DateInDoubt means that the store's clock had made a jump that nobody had confirmed.
 	DateInDoubt bool `json:"dateInDoubt,omitempty"`
+	// DateConfirmed means that the store's guarded clock has dated the backup, and that a majority of its
+	// clocks had no doubt. It is false in the backups of releases up to 1.3.
+	DateConfirmed bool `json:"dateConfirmed,omitempty"`
 	// Damage says why the index cannot be read. It is never stored.
 	Damage string `json:"damage,omitempty"`
 	// Objects counts current objects, and Versions counts noncurrent versions and delete markers.

@@ -237,6 +237,7 @@ func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
 	t.followStoreClock(store)
 	b.Began = t.now().UTC()
 	b.DateInDoubt = store.TimeInDoubt
+	b.DateConfirmed = !store.TimeInDoubt && !store.ConfirmedTime.IsZero()
 	b.Cluster, b.Region, b.Control = store.Cluster, store.Region, store.Records
 	b.noteRestores(store.Restores)
 	t.confirmTime(b.Began, *store.ConfirmedTime)
