@@ -223,3 +223,19 @@ func (l Lifecycle) WithHistory(days int32) Lifecycle {
 	}
 	return append(l, LifecycleRule{ID: historyRuleID, Enabled: true, NoncurrentDays: days, ExpireMarkers: new(true)})
 }
+
+// CheckKeepsHistory fails if replacing l by the given rules would drop the limit of the history without
+// saying so. A client that sets its own rules sends the same request as one that removes this rule, so
+// neither keeping the rule nor dropping it is safe. Errors: Invalid, with a message for S3 clients.
+func (l Lifecycle) CheckKeepsHistory(next Lifecycle) error {
+	history, _ := l.SplitHistory()
+	replaces := func(r LifecycleRule) bool {
+		all := r.Prefix == "" && len(r.Tags) == 0 && r.LargerThan == nil && r.SmallerThan == nil
+		return r.ID == historyRuleID || r.Enabled && all && r.NoncurrentDays > 0
+	}
+	if len(history) == 0 || !history[0].Enabled || len(next) == 0 || slices.ContainsFunc(next, replaces) {
+		return nil
+	}
+	return fault.Wrap(fault.Invalid, ErrArgument, "The new rules lack the bucket's rule %s, so old versions would be kept forever. "+
+		"Repeat that rule, as GetBucketLifecycleConfiguration returns it. To keep all versions, give it the status Disabled, or run hangar bucket set --history forever", historyRuleID)
+}

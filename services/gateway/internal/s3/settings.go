@@ -76,6 +76,9 @@ func (a *API) putSetting(c *call) (*httpd.Response, error) {
 	if c.bucket.Ownership.HasACLs() && !with.Ownership.HasACLs() && len(with.ACL) > 0 {
 		return nil, fail(aclWithOwnership, "")
 	}
+	if err := c.bucket.Lifecycle.CheckKeepsHistory(with.Lifecycle); err != nil {
+		return nil, err
+	}
 
 	resp, err := a.applySettings(c, change, c.settingStatus(), setting.Accompanying(doc)...)
 	if err != nil {
