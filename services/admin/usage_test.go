@@ -44,6 +44,7 @@ func TestUsageOfAKey(t *testing.T) {
 	}
 
 	s.want(404, "GET", "/v2/GetUsage?key=bakcup", nil)
+	s.want(404, "GET", "/v2/GetUsage?key="+first[:len(first)-1], nil)
 
 	s.want(200, "POST", "/v2/DeleteKey?id="+first, nil)
 	wantRequests("backup", 2)

@@ -3,7 +3,6 @@ package reports
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -103,8 +102,8 @@ func (o *Ops) UsageReport(ctx context.Context, q usage.Query, bucket string) (ro
 	}
 
 	rows, err = usage.Report(ctx, o.Rows, q)
-	// The id of a deleted key is known only from its usage, or from the form of generated ids.
-	if err == nil && len(rows) == 0 && q.Key != "" && v.Key(q.Key) == nil && !strings.HasPrefix(q.Key, "GK") {
+	// The id of a deleted key is known only from its usage.
+	if err == nil && len(rows) == 0 && q.Key != "" && v.Key(q.Key) == nil {
 		return nil, fault.New(fault.NotFound, "no access key is called %.100q, and no deleted key with this id has usage in the period", q.Key)
 	}
 	return rows, err
