@@ -101,6 +101,15 @@ func (c *cursor) next() (h history, ok bool, err error) {
 	return h, true, nil
 }
 
+// isEmpty reports whether the listing has no further object.
+func (c *cursor) isEmpty() (bool, error) {
+	h, ok, err := c.next()
+	if ok {
+		c.page = append([]history{h}, c.page...)
+	}
+	return !ok, err
+}
+
 // find advances to a key and returns the key's versions, which are empty if the key is absent. The
 // callback is called for each skipped object.
 func (c *cursor) find(key string, passed func(history)) (h history, err error) {

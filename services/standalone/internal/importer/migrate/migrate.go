@@ -200,7 +200,12 @@ func (m *migration) objects(ctx context.Context) error {
 	var work errgroup.Group
 	work.SetLimit(smallFactor * m.o.Parallel)
 	there := newCursor(ctx, m.to, m.versioned, !m.o.Takeover)
-	here := newCursor(ctx, m.from, m.versioned, !m.o.Takeover)
+	empty, err := there.isEmpty()
+	if err != nil {
+		return err
+	}
+	// Listed tags and locks serve only to check existing copies, and triple the cost of MinIO's listing.
+	here := newCursor(ctx, m.from, m.versioned, !m.o.Takeover && !empty)
 	passed := func(h history) {
 		work.Go(func() error {
 			m.withObject(ctx, h.key, history{}, h, func(o *objectSync) { o.extraObject(ctx, h) })
@@ -229,7 +234,7 @@ func (m *migration) objects(ctx context.Context) error {
 		return ctx.Err()
 	}
 
-	err := walk()
+	err = walk()
 	if err == nil {
 		err = cmp.Or(there.rest(passed), recorded.skipTo(""))
 	}
