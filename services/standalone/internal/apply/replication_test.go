@@ -19,7 +19,7 @@ func TestReplication(t *testing.T) {
   photos:
     permissions: {app: [write]}
     replication:
-      far: {url: %s/copy, accessKeyId: app, secret: {env: SECRET_PHOTOS_FAR}, limit: 50Mbit, hours: [01-06=off], rules: %s}`, far.access.S3Endpoint, rules)
+      far: {url: %s/copy, accessKeyId: app, secret: {env: SECRET_PHOTOS_FAR}, acceptPlaintext: true, limit: 50Mbit, hours: [01-06=off], rules: %s}`, far.access.S3Endpoint, rules)
 	}
 	first := file("[{prefix: a/}, {prefix: b/, disabled: true}]")
 	near.env["SECRET_PHOTOS_FAR"] = firstSecret

@@ -148,6 +148,9 @@ func (s *store) describeBucket(b *adminv2.ApplyBucket, name, logBucket string) (
 		if send := t.Info.Limit.Send; send.BitsPerSecond != nil || len(send.Hours) > 0 {
 			target.SetLine(t.Info.Limit)
 		}
+		if t.Info.AcceptPlaintext {
+			target.AcceptPlaintext = new(true)
+		}
 		out.Replication[t.Info.Name] = target
 	}
 
