@@ -32,6 +32,10 @@ const mostMemory = 208 << 20
 // RunProcess runs a gateway as a process of its own, connected to the cluster's
 // NATS servers, until ctx ends.
 func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
+	return limitStop(ctx, c.Gateway, func(drained chan<- struct{}) error { return runProcess(ctx, c, version, drained) })
+}
+
+func runProcess(ctx context.Context, c ProcessConfig, version string, drained chan<- struct{}) error {
 	process.LimitMemory(ctx, mostMemory)
 	buffers := new(blockcodec.Buffers)
 	id := process.Identity{Node: c.Process.Describe("gateway", version, object.NewNodeID()), Buffers: buffers}
@@ -80,6 +84,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
 		}
 		p.Telemetry.Health.Register("nats", gw.natsCheck(p.Conn.NATS().IsConnected))
 		g.Go("drain", func(ctx context.Context) error { // Defer would allow only 30 seconds
+			defer close(drained)
 			<-ctx.Done()
 			if g.Context().Err() == nil {
 				return nil // a part has failed, so transfers may never finish
