@@ -49,11 +49,11 @@ func (r *record) mayOrder(domain string, now time.Time) bool {
 	return !now.Before(r.renewalTime(domain)) && (pause <= 0 || pause > longestPause+orderLease)
 }
 
-// nextMethod returns the same challenge type after a successful order, and the next challenge type
-// after a failed order.
+// nextMethod returns the next challenge type after a failed order, and otherwise the same one. The port of
+// the other type may be closed.
 func (r *record) nextMethod(methods []string) string {
 	last := slices.Index(methods, r.Method)
-	if last >= 0 && r.Attempts == 0 {
+	if last >= 0 && (r.Attempts == 0 || r.Interrupted) {
 		return r.Method
 	}
 	return methods[(last+1)%len(methods)]
@@ -77,6 +77,7 @@ func (m *Manager) attempt(ctx context.Context, domain string) (record, error) {
 			return errClaimed
 		}
 		r.Holder, r.Method = o.holder, r.nextMethod(m.o.Methods)
+		r.Interrupted = false
 		r.Attempts++
 		r.NextAttempt = now.Add(max(r.failurePause(), orderLease))
 		return nil
@@ -92,6 +93,7 @@ func (m *Manager) attempt(ctx context.Context, domain string) (record, error) {
 	return o.update(context.WithoutCancel(ctx), func(r *record) {
 		if failure != nil {
 			o.recordFailure(r, failure)
+			r.Interrupted = ctx.Err() != nil
 			return
 		}
 		*r = record{Certificate: pair, Method: o.method}

@@ -23,6 +23,8 @@ type record struct {
 	Holder string `json:"holder,omitempty"`
 	Method string `json:"method,omitempty"`
 	Error  string `json:"error,omitempty"`
+	// Interrupted says that the latest attempt failed because its process was stopped.
+	Interrupted bool `json:"interrupted,omitempty"`
 	// Challenge is the response that the ACME server is about to ask for.
 	Challenge *challenge `json:"challenge,omitempty"`
 	// Pending is an order that may have been finalized, and whose certificate is not stored yet.
