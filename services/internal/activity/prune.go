@@ -44,8 +44,24 @@ func loadPruned(ctx context.Context, rows metaapi.Rows) (before [sectionCount]ti
 	return before, nil
 }
 
+// entryBytes is a generous estimate of a request's compressed entry.
+const entryBytes = 256
+
+// RequestsPerPruning returns the number of requests after which Prune is due. Their entries fill half of
+// the room that Prune leaves for deletions, the only section without a rate limit.
+func RequestsPerPruning(limit int64) int64 {
+	return (Deleted.share(limit) - Deleted.target(limit)) / 2 / entryBytes
+}
+
+// share returns the section's part of the size limit.
+func (s Section) share(limit int64) int64 { return limit / 16 * sections[s].sixteenths }
+
+// target returns the size to which Prune cuts the section. The rest of its share is room for the entries
+// that arrive before the next call.
+func (s Section) target(limit int64) int64 { return s.share(limit) / 4 * 3 }
+
 // Prune deletes the entries of the request record that are older than the given time, and then the
-// oldest entries of each section that exceeds its share of the size limit.
+// oldest entries of each section that has filled three quarters of its share of the size limit.
 func Prune(ctx context.Context, rows metaapi.Rows, before time.Time, limit int64) error {
 	pruned, failed := loadPruned(ctx, rows)
 	for s := range sectionCount {
@@ -53,21 +69,21 @@ func Prune(ctx context.Context, rows metaapi.Rows, before time.Time, limit int64
 			_, err := rows.Put(ctx, prunedRow(s), nil)
 			failed = errors.Join(failed, err)
 		}
-		failed = errors.Join(failed, s.prune(ctx, rows, before, limit/16*sections[s].sixteenths))
+		failed = errors.Join(failed, s.prune(ctx, rows, before, s.target(limit)))
 	}
 	return failed
 }
 
-func (s Section) prune(ctx context.Context, rows metaapi.Rows, before time.Time, share int64) error {
+func (s Section) prune(ctx context.Context, rows metaapi.Rows, before time.Time, target int64) error {
 	log := sections[s].log
 	if _, err := log.Prune(ctx, rows, before, math.MaxInt64); err != nil {
 		return err
 	}
 	size, err := rows.Counters(ctx, metaapi.Logs, log.Bucket())
-	if err != nil || size.Bytes <= share {
+	if err != nil || size.Bytes <= target {
 		return err
 	}
-	if _, err := log.Prune(ctx, rows, before, share); err != nil {
+	if _, err := log.Prune(ctx, rows, before, target); err != nil {
 		return err
 	}
 

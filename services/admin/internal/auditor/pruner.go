@@ -15,8 +15,9 @@ import (
 
 const (
 	// checkInterval is how often the Pruner checks whether a run is due. The check reads only memory.
-	checkInterval = 5 * time.Minute
-	// manyRequests is the number of client requests that triggers pruning before an hour has passed.
+	checkInterval = 15 * time.Second
+	// manyRequests is the number of client requests that triggers pruning before an hour has passed,
+	// unless the size limit of the request record asks for fewer.
 	manyRequests = 100_000
 	day          = 24 * time.Hour
 )
@@ -62,7 +63,7 @@ func (p *Pruner) Run(ctx context.Context) error {
 		requests := p.Requests()
 		ago := simtime.Since(last)
 		due := requests != served && ago >= time.Hour-checkInterval/2 || p.Window.Due(simtime.Now(), ago, day)
-		if !due && requests-served < manyRequests {
+		if !due && requests-served <= min(manyRequests, activity.RequestsPerPruning(p.RecordBytes)) {
 			return work.ErrNotDue
 		}
 
