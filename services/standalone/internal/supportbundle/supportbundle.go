@@ -6,6 +6,7 @@ package supportbundle
 import (
 	"archive/zip"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -26,6 +27,8 @@ const (
 	partTimeout = 40 * time.Second
 	// maxListed bounds the buckets and the access keys.
 	maxListed = "200"
+	// maxChanges bounds the entries of the audit log.
+	maxChanges = 1000
 )
 
 // Options configure Write.
@@ -49,6 +52,33 @@ func answerOf[T any](name string, op adminclient.Op[T]) part {
 			return nil, err
 		}
 		return redactJSON(a.JSON)
+	}}
+}
+
+// latestChanges follows the audit log, which is listed oldest first, to its end.
+func latestChanges(since time.Time) part {
+	first := adminclient.ListAuditEntries.With("since", since.UTC().Format(time.RFC3339))
+	return part{"changes.json", func(ctx context.Context, c *adminclient.Client) ([]byte, error) {
+		latest := adminv2.AuditEntries{Entries: []audit.Entry{}}
+		op := first
+		for {
+			page, err := op.Fetch(ctx, c)
+			if err != nil {
+				return nil, err
+			}
+			latest.Entries = append(latest.Entries, page.Entries...)
+			latest.Entries = latest.Entries[max(len(latest.Entries)-maxChanges, 0):]
+			if page.Next == "" {
+				break
+			}
+			op = first.With("after", page.Next)
+		}
+
+		text, err := json.Marshal(latest)
+		if err != nil {
+			return nil, err
+		}
+		return redactJSON(text)
 	}}
 }
 
@@ -76,7 +106,7 @@ func parts(now time.Time) []part {
 		answerOf("backups", adminclient.GetBackupStatus),
 		answerOf("replication", adminclient.GetReplicationStatus),
 		answerOf("events", adminclient.ListEventRoutes),
-		answerOf("changes", adminclient.ListAuditEntries.With("since", now.AddDate(0, 0, -2).UTC().Format(time.RFC3339))),
+		latestChanges(now.AddDate(0, 0, -2)),
 		requests(audit.KindFailed),
 		requests(audit.KindSlow),
 		{"metrics.txt", func(ctx context.Context, c *adminclient.Client) ([]byte, error) {
