@@ -94,6 +94,8 @@ gateway:
   # How long a gateway goes on serving after its pod was told to end, until everybody
   # has heard that it is going.
   drain: 10s
+  # How long it then waits for running transfers. The pod's grace period follows this.
+  drainTimeoutSeconds: 3600
   # A volume source for the blocks of slow clients; without one they share the 64 MiB of /dev/shm.
   # With {emptyDir: {}}, kubectl drain needs --delete-emptydir-data. With {ephemeral: …} it does not.
   spool: {}

@@ -24,13 +24,14 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: {matchLabels: {{ include "hangar.selector" $of | fromYaml | toJson }}}
         {{- end }}
-      terminationGracePeriodSeconds: 90 # drain, and what is under way
+      {{- $drainTimeout := int $values.drainTimeoutSeconds }}
+      terminationGracePeriodSeconds: {{ add $drainTimeout 90 }} # 90 for gateway.drain and HANGAR_S3_GRACE
       containers:
         - name: gateway
           {{- include "hangar.container" $of | nindent 10 }}
           env:
             {{- include "hangar.zone" . | nindent 12 }}
-            {{- $given := merge (dict "HANGAR_S3_DRAIN" $values.drain "TMPDIR" (ternary "/dev/shm" "/tmp" (empty (get $values "spool")))) (include "hangar.s3.env" . | fromYaml) (include "hangar.client.env" $of | fromYaml) }}
+            {{- $given := merge (dict "HANGAR_S3_DRAIN" $values.drain "HANGAR_S3_DRAIN_TIMEOUT" (printf "%ds" $drainTimeout) "TMPDIR" (ternary "/dev/shm" "/tmp" (empty (get $values "spool")))) (include "hangar.s3.env" . | fromYaml) (include "hangar.client.env" $of | fromYaml) }}
             {{- include "hangar.env" (merge (dict "given" $given) $of) | nindent 12 }}
           envFrom: {{- include "hangar.extra" (list $values "envFrom") | nindent 12 }}
           ports:
