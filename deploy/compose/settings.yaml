@@ -129,6 +129,7 @@ services:
 
   admin:
     environment:
+      HANGAR_ADMIN_PUBLIC_CERT:
       HANGAR_ADMIN_TRUSTED_PROXIES:
       HANGAR_ALERT_DELAY:
       HANGAR_ALERT_URL:

@@ -66,6 +66,7 @@ type Config struct {
 	Token           string `env:"HANGAR_ADMIN_TOKEN" file:"true" desc:"Bearer token that gives access to the whole Admin API"`
 	TLSCert         string `env:"HANGAR_ADMIN_TLS_CERT" desc:"File with the certificate of the Admin API; empty serves plain HTTP"`
 	TLSKey          string `env:"HANGAR_ADMIN_TLS_KEY" desc:"File with the private key of that certificate"`
+	PublicCert      string `env:"HANGAR_ADMIN_PUBLIC_CERT" desc:"File with a further certificate and its key, which the console and the Admin API serve for the host names in it. Other names get HANGAR_ADMIN_TLS_CERT"`
 	MetricsToken    string `env:"HANGAR_METRICS_TOKEN" file:"true" desc:"Bearer token for /metrics of the Admin API; empty leaves it open"`
 	S3RootDomain    string `env:"HANGAR_S3_ROOT_DOMAIN" desc:"Domain whose subdomains are buckets, such as .s3.example.org; empty allows path-style requests only"`
 	ACLs            bool   `env:"HANGAR_S3_ACLS" envDefault:"false" desc:"Enable access control lists, such as public-read, in new buckets. Set it on gateways and admin processes"`
@@ -103,6 +104,8 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_ADMIN_TOKEN (or HANGAR_ADMIN_TOKEN_FILE) must be set")
 	case len(c.Token) < minTokenBytes:
 		return fmt.Errorf("HANGAR_ADMIN_TOKEN must have at least %d characters", minTokenBytes)
+	case c.PublicCert != "" && c.TLSCert == "":
+		return errors.New("HANGAR_ADMIN_PUBLIC_CERT is a second certificate: for the only one, set HANGAR_ADMIN_TLS_CERT and HANGAR_ADMIN_TLS_KEY")
 	case c.MaxLevel < 0:
 		return errors.New("HANGAR_MAX_FEATURE_LEVEL must be a feature level, or 0 for no limit")
 	case c.MaxLevel != 0 && c.MaxLevel < feature.Oldest:
@@ -354,8 +357,7 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Go("last day", s.day.Run)
 		g.Go("control state", s.restorer.Run)
 		g.Go("copied directories", s.copied.Run)
-		g.Go("replication", s.watchReplication)
-		g.Go("sizes of buckets", s.watchBucketUsage)
+		s.startMonitors(g)
 		s.watchProblems(g)
 		tracker := &ages.Tracker{Cluster: s.ops.Cluster, Layouts: s.ops.Layouts}
 		g.Go("places", tracker.Run)

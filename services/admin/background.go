@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/services/admin/internal/bucketusage"
 	"hangar.example/hangar.git/services/admin/internal/joinservers"
@@ -62,24 +64,28 @@ func (s *Service) followRules(g *lifecycle.Group, set *work.Set) (*work.Task, er
 	return task, nil
 }
 
-// watchReplication reports the backlog of bucket replication until ctx ends.
-func (s *Service) watchReplication(ctx context.Context) error {
-	m := &replicationlag.Monitor{Ops: s.ops}
-	s.deps.Registry.MustRegister(m)
-	defer s.deps.Registry.Unregister(m)
-
-	s.deps.Warn("replication", m.Warnings)
-	return m.Run(ctx)
+// monitor is a periodic survey with metrics and warnings.
+type monitor interface {
+	prometheus.Collector
+	Warnings() []string
+	Run(context.Context) error
 }
 
-// watchBucketUsage reports the sizes and quotas of buckets until ctx ends.
-func (s *Service) watchBucketUsage(ctx context.Context) error {
-	m := &bucketusage.Monitor{Ops: s.ops}
-	s.deps.Registry.MustRegister(m)
-	defer s.deps.Registry.Unregister(m)
+// watch returns the job that runs a monitor, and publishes its results under a topic.
+func (s *Service) watch(topic string, m monitor) func(context.Context) error {
+	return func(ctx context.Context) error {
+		s.deps.Registry.MustRegister(m)
+		defer s.deps.Registry.Unregister(m)
 
-	s.deps.Warn("quotas", m.Warnings)
-	return m.Run(ctx)
+		s.deps.Warn(topic, m.Warnings)
+		return m.Run(ctx)
+	}
+}
+
+// startMonitors reports the backlog of bucket replication, and the sizes and quotas of buckets.
+func (s *Service) startMonitors(g *lifecycle.Group) {
+	g.Go("replication", s.watch("replication", &replicationlag.Monitor{Ops: s.ops}))
+	g.Go("sizes of buckets", s.watch("quotas", &bucketusage.Monitor{Ops: s.ops}))
 }
 
 // serveProposals stages the layout roles that machines propose after joining through a NATS server.

@@ -17,7 +17,30 @@ func (s *Service) certificateFiles() (*tls.Config, error) {
 	if conf == nil || err != nil {
 		return nil, err
 	}
-	return conf, s.deps.Registry.Register(certificate.Expiry(files.Setting, conf))
+	if err := s.deps.Registry.Register(certificate.Expiry(files.Setting, conf)); err != nil || s.cfg.PublicCert == "" {
+		return conf, err
+	}
+
+	files = certificate.Files{Cert: s.cfg.PublicCert, Key: s.cfg.PublicCert, Setting: "HANGAR_ADMIN_PUBLIC", Log: s.deps.Log}
+	public, err := files.Server()
+	if err != nil {
+		return nil, err
+	}
+	return preferForItsNames(public, conf), s.deps.Registry.Register(certificate.Expiry(files.Setting, public))
+}
+
+// preferForItsNames serves the public certificate to the clients that ask for one of its host names. The
+// cluster's own clients use other names, and trust only the internal certificate.
+func preferForItsNames(public, internal *tls.Config) *tls.Config {
+	conf := internal.Clone()
+	conf.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		cert, err := public.GetCertificate(hello)
+		if err == nil && hello.ServerName != "" && cert.Leaf.VerifyHostname(hello.ServerName) == nil {
+			return cert, nil
+		}
+		return internal.GetCertificate(hello)
+	}
+	return conf
 }
 
 // withHTTPS wraps the listener l in TLS. The listener serves the ACME certificates that gateways
