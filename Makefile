@@ -40,7 +40,7 @@ run: ## build bin/hangar, start it on ./data, print how to use it
 	@$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/ ./services/standalone/cmd/hangar
 	@exec $(BIN)/hangar server --data $(DATA)
 
-clean: ## remove build output; with DATA_TOO=yes also the containers' data and secrets
+clean: $(if $(filter yes,$(DATA_TOO)),compose-command) ## remove build output; with DATA_TOO=yes also the containers' data and secrets
 	@if [ "$(DATA_TOO)" = yes ]; then $(CLUSTER) delete; fi
 	rm -rf $(BIN)
 
@@ -53,16 +53,19 @@ PREBUILT    ?= $(if $(shell command -v $(GO)),yes,no)
 CLUSTER      = BIN=$(BIN) PREBUILT=$(PREBUILT) $(COMPOSE_DIR)/cluster.sh
 
 compose-prepare:
-	@$(COMPOSE_DIR)/settings.sh
 	@$(if $(filter yes,$(PREBUILT)),$(MAKE) --no-print-directory compose-images)
 
 up: compose-prepare ## start or update the Compose cluster, one zone at a time; SCALE=4 gateways, META=4 or BLOCKS=5 storage nodes, OBSERVE=yes adds monitoring, APPLY=hangar.yaml creates buckets and keys
-	@$(CLUSTER) start
+	@$(CLUSTER) up
 
 restore-control: compose-prepare ## after NATS lost its data, or an upgrade to accounts: rebuild the control state of the containers from the newest copy
 	@$(CLUSTER) restore-control
 
-down: ## stop the cluster of containers; its data stays
+# Stopping needs only the command line.
+compose-command:
+	@$(if $(filter yes,$(PREBUILT)),$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/ ./services/standalone/cmd/hangar)
+
+down: compose-command ## stop the cluster of containers; its data stays
 	@$(CLUSTER) stop
 
 compose-images: build

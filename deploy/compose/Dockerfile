@@ -17,8 +17,11 @@ RUN VERSION=${VERSION:-$(sed -n 's/^const Release = "\(.*\)"$/\1-dev/p' internal
     mkdir -p /out/data && CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /out/bin/ \
     ./services/standalone/cmd/hangar ./services/gateway/cmd/gateway ./services/meta/cmd/meta \
     ./services/blocks/cmd/blocks ./services/admin/cmd/admin
+# On a host without Go, cluster.sh copies /hangar out of this stage.
+ARG HOST_OS=linux
+RUN if [ "$HOST_OS" = linux ]; then ln /out/bin/hangar /hangar; else GOOS=$HOST_OS CGO_ENABLED=0 go build -o /hangar ./services/standalone/cmd/hangar; fi
 
-# images.sh also builds this stage alone, from binaries that were compiled on the host.
+# make up also builds this stage alone, from binaries that were compiled on the host.
 FROM ${BASE_IMAGE}
 ARG UID=65532
 COPY --from=build --chown=${UID}:${UID} /out/data/ /data/

@@ -8,7 +8,7 @@ shopt -s nullglob
 project=$1
 record=/secrets/project
 
-# See save_placement in env.sh.
+# make up keeps a copy of the lines of .env that locate the data.
 if [[ -f /secrets/placement.env && -z ${PLACEMENT_SAVED:-} ]]; then
 	echo ".env no longer says on which disks or hosts the data is. To restore that, run: cat secrets/placement.env >>.env" >&2
 	exit 1

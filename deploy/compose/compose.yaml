@@ -17,7 +17,7 @@ x-hardened: &hardened
   restart: unless-stopped
   networks: [inside]
   stop_grace_period: 60s
-  labels: &labels {hangar.deployment: compose} # see project.sh
+  labels: &labels {hangar.deployment: compose} # tells them from other applications in the project
   logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
 
 x-hangar: &hangar
@@ -72,7 +72,7 @@ x-admin: &admin
   entrypoint: [/admin]
   networks: [inside, outside]
   extra_hosts: &host ["host.docker.internal:${HANGAR_HOST_ADDRESS:-host-gateway}"]
-  labels: {<<: *labels, hangar.files: "${HANGAR_ADMIN_FILES:-}"} # see cluster.sh
+  labels: {<<: *labels, hangar.files: "${HANGAR_ADMIN_FILES:-}"} # a checksum, which make up sets
   healthcheck: {<<: *health, test: [CMD, /admin, health]}
   depends_on: *secrets
 
@@ -222,13 +222,17 @@ services:
     <<: *admin
     hostname: admin-1
     environment: {<<: *admin-environment, HANGAR_ZONE: zone-1, HANGAR_NATS_URL: "nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222"}
-    volumes: ["admin-1:/data", "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro", &shared "${HANGAR_SECRETS:-./secrets}/shared:/secrets/shared:ro"]
+    volumes:
+      - "admin-1:/data"
+      - "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro"
+      - &public "${HANGAR_SECRETS:-./secrets}/balancer:/secrets/balancer:ro" # for HANGAR_ADMIN_PUBLIC_CERT
+      - &shared "${HANGAR_SECRETS:-./secrets}/shared:/secrets/shared:ro"
     ports: ["${HANGAR_ADMIN_BIND:-127.0.0.1}:${HANGAR_ADMIN_PORT:-3903}:3903"]
   admin-2:
     <<: *admin
     hostname: admin-2
     environment: {<<: *admin-environment, HANGAR_ZONE: zone-2, HANGAR_NATS_URL: "nats://nats-2:4222,nats://nats-3:4222,nats://nats-1:4222"}
-    volumes: ["admin-2:/data", "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro", *shared]
+    volumes: ["admin-2:/data", "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro", *public, *shared]
     ports: ["${HANGAR_ADMIN_BIND:-127.0.0.1}:${HANGAR_ADMIN2_PORT:-3913}:3903"]
 
   # Idle without HANGAR_BACKUP_TO: see docs/guide/backup.md. Its dependency makes
@@ -276,7 +280,7 @@ services:
     labels: {<<: *labels, hangar.files: "${HANGAR_GATEWAY_FILES:-}"}
     healthcheck: {<<: *health, test: [CMD, /gateway, health]}
     depends_on: *secrets
-    stop_grace_period: 24h # the gateway has limits of its own: HANGAR_S3_DRAIN_TIMEOUT and HANGAR_S3_GRACE
+    stop_grace_period: 24h # beyond HANGAR_S3_DRAIN_TIMEOUT; a gateway that hangs at its stop exits by itself
     scale: "${HANGAR_GATEWAYS:-2}"
 
   # Any change here replaces the container, and Docker cannot hand a published port to its successor.

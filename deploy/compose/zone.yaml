@@ -11,7 +11,7 @@
 #   ZONE_PEER_B=10.0.0.3
 #   ZONE_COLLECTOR=10.0.0.1     all spans of a trace must reach one collector
 #
-# The variables MOVING_* are set only while a cluster moves from one host to three: see hosts.sh.
+# The variables MOVING_* are set only while a cluster moves from one host to three.
 
 x-zone: &zone
   HANGAR_ZONE: "zone-${HANGAR_HOST_ZONE:-1}"
@@ -32,7 +32,7 @@ x-forwarder: &forwarder
   user: "${HANGAR_UID:-65532}:${HANGAR_UID:-65532}"
   restart: unless-stopped
   stop_signal: SIGTERM
-  labels: {hangar.deployment: compose, hangar.files: "${ZONE_FILES:-}"} # see cluster.sh
+  labels: {hangar.deployment: compose, hangar.files: "${ZONE_FILES:-}"} # a checksum, which make up sets
   logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
 
 x-addresses: &addresses

@@ -44,6 +44,9 @@ func newDeployment(t *testing.T, environ ...string) *deployment {
 		if t.Failed() {
 			t.Log(d.tryCompose("ps"), d.tryCompose("logs", "--no-color", "--tail", "10"))
 		}
+		if _, err := os.Stat(filepath.Join(d.dir, "bin/hangar")); err != nil {
+			d.checkOut() // the test's own make clean has removed the binaries
+		}
 		d.run("make", d.makeArgs("clean", "DATA_TOO=yes")...)
 	})
 	return d

@@ -36,7 +36,7 @@ func TestDeploymentMovesZonesToDisks(t *testing.T) {
 	// With this override the node would stay on the copy that a move deletes.
 	override := d.file("compose.override.yaml")
 	require.NoError(t, os.WriteFile(override, []byte(`services: {nats-2: {volumes: ["nats-2:/data"]}}`), 0o600))
-	d.refusesUp("The override file sets /data of nats-2", options...)
+	d.refusesUp("the override file sets /data of nats-2", options...)
 	require.NoError(t, os.WriteFile(override, []byte("services: {renew: {}}"), 0o600))
 
 	d.underLoad("two zones move", func() { d.makeUp(options...) })

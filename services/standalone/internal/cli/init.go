@@ -28,7 +28,7 @@ certificates and passwords before it starts, and a layout once it runs. The
 commands can be repeated: they keep existing secrets and an existing layout.`,
 		Example: "  hangar init secrets --data ./secrets --host s3.example.org\n  hangar init cluster --data ./secrets --meta 3 --blocks 3",
 	}
-	cmd.AddCommand(initSecretsCommand(c), initClusterCommand(c), initRenewCommand(c), initIdleCommand())
+	cmd.AddCommand(initSecretsCommand(c), initClusterCommand(c), initRenewCommand(c), initIdleCommand(), initComposeCommand())
 	return cmd
 }
 
