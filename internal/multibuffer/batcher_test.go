@@ -1,0 +1,130 @@
+package multibuffer
+
+import (
+	"bytes"
+	"crypto/md5"
+	"crypto/sha256"
+	"math/rand/v2"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// countKernelBytes replaces MD5 with a copy that counts the bytes per lane of its kernel.
+func countKernelBytes(t *testing.T) *atomic.Int64 {
+	original := MD5
+	if original.kernel == nil {
+		t.Skip("this CPU has no kernel")
+	}
+	var count atomic.Int64
+	MD5 = &Algorithm{md5.New, func(state *vectors, data *[Lanes]*byte, n int) {
+		count.Add(int64(n))
+		original.kernel(state, data, n)
+	}, original.minLanes}
+	t.Cleanup(func() { MD5 = original })
+	return &count
+}
+
+// upload writes a block after each pause, and returns how long the writes took.
+func upload(b *Batcher, blocks int, pause time.Duration) (waited time.Duration) {
+	block := make([]byte, minBatchBytes)
+	s := b.NewStream()
+	s.MD5 = MD5.New()
+	defer s.End()
+	for range blocks {
+		time.Sleep(pause)
+		began := time.Now()
+		s.Write(block)
+		waited += time.Since(began)
+	}
+	return waited
+}
+
+func TestConcurrentStreamsGetTheirOwnHashes(t *testing.T) {
+	content := randomBytes(8 * minBatchBytes)
+	var b Batcher
+	var streams sync.WaitGroup
+	for seed := range uint64(2*Lanes + runtime.GOMAXPROCS(0)) {
+		streams.Go(func() {
+			rnd := rand.New(rand.NewPCG(seed, 0))
+			data := content[rnd.IntN(2*minBatchBytes):]
+			s := b.NewStream()
+			s.MD5, s.SHA256 = MD5.New(), SHA256.New()
+			for rest := data; len(rest) > 0; {
+				n := min(len(rest), rnd.IntN(3*minBatchBytes))
+				s.Write(rest[:n])
+				rest = rest[n:]
+			}
+			s.End()
+
+			wantMD5, wantSHA256 := md5.Sum(data), sha256.Sum256(data)
+			if !bytes.Equal(s.MD5.Sum(nil), wantMD5[:]) || !bytes.Equal(s.SHA256.Sum(nil), wantSHA256[:]) {
+				t.Errorf("stream %d: got %x and %x, want %x and %x", seed, s.MD5.Sum(nil), s.SHA256.Sum(nil), wantMD5, wantSHA256)
+			}
+		})
+	}
+	streams.Wait()
+}
+
+func TestManyStreamsFillTheLanes(t *testing.T) {
+	const blocks = 20
+	hashed := countKernelBytes(t)
+	count := 2*Lanes + runtime.GOMAXPROCS(0)
+	synctest.Test(t, func(*testing.T) {
+		var b Batcher
+		var streams sync.WaitGroup
+		for i := range count {
+			streams.Go(func() { upload(&b, blocks, 10*time.Millisecond+time.Duration(i)*100*time.Microsecond) })
+		}
+		streams.Wait()
+	})
+
+	// Writes that bypass the kernel would raise this figure above Lanes.
+	if lanes := float64(count*blocks*minBatchBytes) / float64(hashed.Load()); lanes < Lanes-2 || lanes > Lanes+0.5 {
+		t.Errorf("%.1f bytes were written for each byte per lane, want about %d", lanes, Lanes)
+	}
+}
+
+func TestStreamsWithCPUsOfTheirOwnNeverWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var b Batcher
+		var streams sync.WaitGroup
+		for i := range runtime.GOMAXPROCS(0) {
+			streams.Go(func() {
+				for range 5 { // an upload that has ended is not waited for
+					if waited := upload(&b, 3, time.Duration(5+i)*time.Millisecond); waited != 0 {
+						t.Errorf("an upload waited for %v", waited)
+					}
+				}
+			})
+		}
+		streams.Wait()
+	})
+}
+
+func TestAbandonedStreamsDelayOthersOnlyBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var b Batcher
+		var streams sync.WaitGroup
+		for range 2*Lanes + runtime.GOMAXPROCS(0) {
+			streams.Go(func() {
+				s := b.NewStream()
+				s.MD5 = MD5.New()
+				s.Write(make([]byte, minBatchBytes))
+			})
+		}
+		streams.Wait()
+
+		const blocks, pause = 10, 2 * time.Millisecond
+		if waited, limit := upload(&b, blocks, pause), firstWait+blocks*pause; waited > limit {
+			t.Errorf("beside abandoned streams, an upload waited for %v, want at most %v", waited, limit)
+		}
+		time.Sleep(2 * period)
+		if waited := upload(&b, blocks, pause); waited != 0 {
+			t.Errorf("two periods later, an upload waited for %v", waited)
+		}
+	})
+}
