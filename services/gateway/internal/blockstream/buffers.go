@@ -53,6 +53,9 @@ type buffers struct {
 	blockBytes int
 	// extra is a semaphore for the blocks in flight, not counting the first block of each writer.
 	extra chan struct{}
+	// pinned is a semaphore for the blocks that wait for a client and cannot move to the spool. They
+	// may take half of one access key's share.
+	pinned chan struct{}
 }
 
 // extraPerProcessor is the capacity of the semaphore buffers.extra per CPU. A single upload needs
@@ -62,7 +65,12 @@ type buffers struct {
 const extraPerProcessor = 4
 
 func newBuffers(blocks blockapi.Store, memory, blockBytes int64) *buffers {
-	return &buffers{newTokens(memory, blockBytes), blocks, int(blockBytes), make(chan struct{}, extraPerProcessor*max(runtime.GOMAXPROCS(0), 2))}
+	all := newTokens(memory, blockBytes)
+	return &buffers{
+		tokens: all, blocks: blocks, blockBytes: int(blockBytes),
+		extra:  make(chan struct{}, extraPerProcessor*max(runtime.GOMAXPROCS(0), 2)),
+		pinned: make(chan struct{}, all.capacity*3/8),
+	}
 }
 
 // get waits for a buffer. The caller may hold other buffers only if other goroutines release them,

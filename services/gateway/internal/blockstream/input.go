@@ -10,7 +10,7 @@ import (
 // Writer.WriteAll and Writer.WriteInline.
 type Input struct {
 	p     *Pipeline
-	rest  io.Reader
+	rest  *sender
 	buf   []byte
 	n     int  // bytes in buf
 	ended bool // the underlying reader has returned io.EOF
@@ -19,11 +19,12 @@ type Input struct {
 // ReadFirst waits for a buffer and reads the first block of r into it, leaving room for the
 // encryption overhead of the cipher c.
 func (p *Pipeline) ReadFirst(ctx context.Context, r io.Reader, c Cipher) (Input, error) {
-	buf, n, ended, err := p.receive(ctx, r, c.PlaintextCapacity(p.buffers.blockBytes))
+	rest := &sender{Reader: r}
+	buf, n, ended, err := p.receive(ctx, rest, c.PlaintextCapacity(p.buffers.blockBytes))
 	if err != nil {
 		return Input{}, err
 	}
-	return Input{p, r, buf, n, ended}, nil
+	return Input{p, rest, buf, n, ended}, nil
 }
 
 // Whole returns the complete content if it ended within the first block and its size is within the

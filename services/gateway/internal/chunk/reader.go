@@ -12,9 +12,8 @@ package chunk
 import (
 	"bufio"
 	"bytes"
-	"crypto/sha256"
+	"cmp"
 	"errors"
-	"hash"
 	"io"
 	"slices"
 	"strconv"
@@ -62,12 +61,12 @@ type Trailer struct{ Name, Value string }
 type Reader struct {
 	src   *bufio.Reader
 	chain *sigv4.Chain
-	hash  hash.Hash // of the chunk's data; nil without chain
+	// signatures holds the chunks that were read but not verified yet; nil without chain.
+	signatures *signatures
 	// announced is how much data chunk headers may still promise.
 	announced int64
-	// left of the chunk under way, and the signature it claims.
+	// left of the chunk under way.
 	left     int64
-	claimed  [sigv4.SignatureLen]byte
 	mayTrail bool
 	trailers []Trailer
 	err      error
@@ -79,7 +78,7 @@ type Reader struct {
 func NewReader(src io.Reader, length int64, chain *sigv4.Chain, mayTrail bool) *Reader {
 	r := &Reader{src: bufio.NewReaderSize(src, bufferBytes), chain: chain, announced: length, mayTrail: mayTrail}
 	if chain != nil {
-		r.hash = sha256.New()
+		r.signatures = &signatures{chain: chain}
 	}
 	return r
 }
@@ -87,7 +86,8 @@ func NewReader(src io.Reader, length int64, chain *sigv4.Chain, mayTrail bool) *
 // Trailers that came, without their signature; complete after io.EOF.
 func (r *Reader) Trailers() []Trailer { return r.trailers }
 
-// Read implements io.Reader. It returns data of one chunk at a time.
+// Read implements io.Reader. It waits for further chunks while p has room, so that their
+// signatures can be verified together.
 func (r *Reader) Read(p []byte) (int, error) {
 	if r.err != nil {
 		return 0, r.err
@@ -103,33 +103,48 @@ func (r *Reader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func (r *Reader) read(p []byte) (int, error) {
-	if r.left == 0 {
-		if err := r.startChunk(); err != nil {
-			return 0, err
-		}
-		if r.left == 0 {
-			return 0, r.finish()
+func (r *Reader) read(p []byte) (n int, err error) {
+	last := false
+	for n < len(p) && !last && err == nil && !r.signatures.full() {
+		var m int
+		m, last, err = r.readChunk(p[n:])
+		n += m
+		if r.announced == 0 && n > 0 {
+			break // the next call reads the end
 		}
 	}
-	// A read larger than the buffer goes straight from the source into p.
-	n, err := r.src.Read(p[:min(int64(len(p)), r.left)])
-	r.left -= int64(n)
-	if r.hash != nil {
-		r.hash.Write(p[:n])
+	// A wrong signature comes first, because it explains any garbage that follows.
+	if err := cmp.Or(r.signatures.verify(), err); err != nil {
+		return 0, err
 	}
-	if err != nil {
-		return 0, ended(err)
-	}
-	if r.left == 0 {
-		if err := r.blank(); err != nil {
-			return 0, err
-		}
-		if err := r.checkChunk(); err != nil {
-			return 0, err
-		}
+	if last {
+		return 0, r.finish()
 	}
 	return n, nil
+}
+
+// readChunk reads until p is full or the chunk ends. The last chunk is the one without data.
+func (r *Reader) readChunk(p []byte) (n int, last bool, err error) {
+	if r.left == 0 {
+		if err := r.startChunk(); err != nil {
+			return 0, false, err
+		}
+		last = r.left == 0
+	}
+
+	// A read larger than the buffer goes straight from the source into p.
+	p = p[:min(int64(len(p)), r.left)]
+	if _, err := io.ReadFull(r.src, p); err != nil {
+		return 0, false, ended(err)
+	}
+	r.left -= int64(len(p))
+	if r.left == 0 && !last {
+		if err := r.blank(); err != nil {
+			return 0, false, err
+		}
+	}
+	r.signatures.add(p, r.left == 0)
+	return len(p), last, nil
 }
 
 // startChunk reads a chunk's header.
@@ -145,8 +160,7 @@ func (r *Reader) startChunk() error {
 			return malformed("a chunk's header must be \"size;chunk-signature=signature\"")
 		}
 		digits = line[:at]
-		copy(r.claimed[:], line[at+len(signatureField):])
-		r.hash.Reset()
+		r.signatures.begin(line[at+len(signatureField):])
 	}
 	size, err := strconv.ParseUint(string(digits), 16, 63)
 	if err != nil {
@@ -160,24 +174,9 @@ func (r *Reader) startChunk() error {
 	return nil
 }
 
-// checkChunk compares the signature of the chunk that just ended.
-func (r *Reader) checkChunk() error {
-	if r.chain == nil {
-		return nil
-	}
-	want := r.chain.Chunk([sha256.Size]byte(r.hash.Sum(nil)))
-	if !want.Equal(r.claimed[:]) {
-		return badSignature("a chunk")
-	}
-	return nil
-}
-
 // finish reads what follows the header of the last chunk. It returns io.EOF
 // when all of it is right.
 func (r *Reader) finish() error {
-	if err := r.checkChunk(); err != nil {
-		return err
-	}
 	if r.announced != 0 {
 		return fault.Wrap(fault.Invalid, ErrIncomplete,
 			"the chunks hold %d bytes less than x-amz-decoded-content-length says", r.announced)

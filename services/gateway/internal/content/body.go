@@ -7,7 +7,6 @@ package content
 import (
 	"bytes"
 	"crypto/md5"
-	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"hash"
@@ -15,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/internal/multibuffer"
 	"hangar.example/hangar.git/services/gateway/internal/checksum"
 	"hangar.example/hangar.git/services/gateway/internal/chunk"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
@@ -41,6 +41,8 @@ type Source struct {
 	// NoMD5 says that nobody will ask for the MD5 of the content. It is computed
 	// only if the client sent one, then.
 	NoMD5 bool
+	// Batcher lets the body share its hashing with concurrent uploads. It may be nil.
+	Batcher *multibuffer.Batcher
 }
 
 // Body is an objects.Body. It belongs to one goroutine. Errors are final, and
@@ -53,9 +55,8 @@ type Body struct {
 	read   int64
 	err    error // what the next Read returns
 
-	md5       hash.Hash // nil if nobody wants it
-	sha256    hash.Hash // for the signature, the checksum or both
-	sum       hash.Hash // of the checksum; may be sha256
+	hashes    multibuffer.Stream // its SHA-256 serves the signature, the checksum or both
+	sum       hash.Hash          // of the checksum; may be hashes.SHA256
 	md5Sum    [md5.Size]byte
 	checksum  []byte // valid after io.EOF
 	algorithm checksum.Algorithm
@@ -73,9 +74,9 @@ func New(s Source) (*Body, error) {
 	if x.length > s.Limit {
 		return nil, tooLarge(x.length, s.Limit)
 	}
-	b := &Body{expect: x, limit: s.Limit}
+	b := &Body{expect: x, limit: s.Limit, hashes: s.Batcher.NewStream()}
 	if !s.NoMD5 || x.md5 != nil {
-		b.md5 = md5.New()
+		b.hashes.MD5 = multibuffer.MD5.New()
 	}
 	wire := &wire{src: s.Reader, left: s.Length, known: s.Length >= 0}
 	b.src = wire
@@ -84,7 +85,7 @@ func New(s Source) (*Body, error) {
 		b.src = b.chunks
 	}
 	if x.payload == sigv4.PayloadHash {
-		b.sha256 = sha256.New()
+		b.hashes.SHA256 = multibuffer.SHA256.New()
 	}
 	if x.algorithm != "" {
 		b.compute(x.algorithm)
@@ -119,18 +120,25 @@ func (b *Body) compute(a checksum.Algorithm) {
 		b.sum = a.New()
 		return
 	}
-	if b.sha256 == nil {
-		b.sha256 = sha256.New()
+	if b.hashes.SHA256 == nil {
+		b.hashes.SHA256 = multibuffer.SHA256.New()
 	}
-	b.sum = b.sha256
+	b.sum = b.hashes.SHA256
 }
 
-// Read implements io.Reader.
-func (b *Body) Read(p []byte) (int, error) {
+// Read implements io.Reader. It fills p unless the body ends, because long writes hash faster.
+func (b *Body) Read(p []byte) (n int, err error) {
 	if b.err != nil {
 		return 0, b.err
 	}
-	n, err := b.src.Read(p)
+	for n < len(p) && err == nil && b.read+int64(n) <= b.limit {
+		var m int
+		m, err = b.src.Read(p[n:])
+		n += m
+		if m == 0 {
+			break
+		}
+	}
 	if n > 0 {
 		b.take(p[:n])
 		if b.read > b.limit {
@@ -140,6 +148,7 @@ func (b *Body) Read(p []byte) (int, error) {
 	if err == nil {
 		return n, nil
 	}
+	b.hashes.End()
 	if err != io.EOF { //nolint:errorlint // only io.EOF itself is a clean end
 		b.err = err
 		return 0, err
@@ -153,12 +162,7 @@ func (b *Body) Read(p []byte) (int, error) {
 
 func (b *Body) take(p []byte) {
 	b.read += int64(len(p))
-	if b.md5 != nil {
-		b.md5.Write(p)
-	}
-	if b.sha256 != nil {
-		b.sha256.Write(p)
-	}
+	b.hashes.Write(p)
 	if b.sum != nil && b.algorithm != checksum.SHA256 {
 		b.sum.Write(p)
 	}
@@ -168,8 +172,8 @@ func (b *Body) take(p []byte) {
 // io.EOF when it is right.
 func (b *Body) finish() error {
 	x := &b.expect
-	if b.md5 != nil {
-		b.md5.Sum(b.md5Sum[:0])
+	if b.hashes.MD5 != nil {
+		b.hashes.MD5.Sum(b.md5Sum[:0])
 	}
 	if x.md5 != nil && !bytes.Equal(x.md5, b.md5Sum[:]) {
 		return invalid(withFacts(ErrBadDigest,
@@ -178,7 +182,7 @@ func (b *Body) finish() error {
 		), "The Content-MD5 you specified did not match what we received.")
 	}
 	if x.payload == sigv4.PayloadHash {
-		if computed := b.sha256.Sum(nil); !bytes.Equal(x.sha256[:], computed) {
+		if computed := b.hashes.SHA256.Sum(nil); !bytes.Equal(x.sha256[:], computed) {
 			return invalid(withFacts(ErrSHA256Mismatch,
 				Fact{Name: "ClientComputedContentSHA256", Value: hex.EncodeToString(x.sha256[:])},
 				Fact{Name: "S3ComputedContentSHA256", Value: hex.EncodeToString(computed)},

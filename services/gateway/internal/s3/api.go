@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 
 	"hangar.example/hangar.git/internal/failednodes"
+	"hangar.example/hangar.git/internal/multibuffer"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
@@ -81,6 +82,7 @@ type Options struct {
 type API struct {
 	Options
 	verifier sigv4.Verifier
+	batcher  multibuffer.Batcher
 	// shared stands for buckets without CORS rules; nil if no page may use them.
 	shared *catalog.Bucket
 }

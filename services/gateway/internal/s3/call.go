@@ -74,7 +74,7 @@ type call struct {
 func (c *caller) body(limit int64) (*content.Body, error) { return content.New(c.bodySource(limit)) }
 
 func (c *caller) bodySource(limit int64) content.Source {
-	src := content.Source{Length: c.req.ContentLength, Headers: c.headers, Identity: c.identity, Limit: limit}
+	src := content.Source{Length: c.req.ContentLength, Headers: c.headers, Identity: c.identity, Limit: limit, Batcher: &c.api.batcher}
 	if c.req.Body != nil {
 		src.Reader = c.req.Body
 		if limit <= maxLongXMLBytes {

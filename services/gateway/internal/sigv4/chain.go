@@ -33,6 +33,7 @@ type Chain struct {
 	scope string
 	prev  Signature
 	buf   []byte
+	mac   reusedMAC
 }
 
 // Chunk returns the signature that the next chunk must carry, given the
@@ -62,7 +63,7 @@ func (c *Chain) next(algorithm string, headers bool, sum [sha256.Size]byte) Sign
 	}
 	b = hex.AppendEncode(b, sum[:])
 	c.buf = b
-	c.prev = c.key.sign(b)
+	c.prev = c.mac.sign(&c.key, b)
 	return c.prev
 }
 
