@@ -133,6 +133,7 @@ type reader struct {
 	width       int           // target length of window: see adapt
 	slow        bool          // the next block is requested without read-ahead
 	diskBound   bool          // the last block was delayed as by a hard disk
+	cached      bool          // the last block came as fast as from the page cache of this machine
 	current     *fetch        // the block that the caller is reading
 	rest        []byte        // the unread bytes of current
 	err         error         // returned by all further reads
@@ -157,6 +158,7 @@ type position struct {
 type fetch struct {
 	from      position // of the reader before this request
 	requested time.Time
+	took      time.Duration
 	hash      object.Hash
 	place     clientkey.Place
 	plain     []byte
@@ -294,6 +296,7 @@ func (r *reader) advance() error {
 	began := time.Now()
 	f.arrived.Wait()
 	r.diskBound = time.Since(began) >= diskWait && time.Since(f.requested) < congestedFetch
+	r.cached = f.took < cachedFetch
 	r.current = f
 	if f.err == nil && f.foundSize != f.size {
 		f.err = fault.New(fault.Corrupt, "block %s has %d bytes, its list says %d", f.hash, f.foundSize, f.size)
@@ -351,9 +354,9 @@ func (r *reader) requestNext() (bool, error) {
 	return true, nil
 }
 
-// send fetches a block: synchronously if it is the only one left, and otherwise in the background.
+// send fetches a block: synchronously if no other will be requested meanwhile, and otherwise in the background.
 func (r *reader) send(f *fetch) {
-	alone := len(r.window) == 0 && r.unrequested == 0
+	alone := len(r.window) == 0 && (r.unrequested == 0 || r.width == 1)
 	f.requested = time.Now()
 	r.window = append(r.window, f)
 	switch {
@@ -379,6 +382,9 @@ func (r *reader) send(f *fetch) {
 // get fetches the wanted bytes of a block. An encrypted block is fetched whole, because only the
 // gateway can authenticate it.
 func (r *reader) get(f *fetch) {
+	began := time.Now()
+	defer func() { f.took = time.Since(began) }()
+
 	if ranged, ok := r.p.blocks.(blockapi.RangeStore); ok && r.Key == nil && f.hi-f.lo < f.size {
 		f.plain, f.foundSize, f.err = ranged.GetRange(r.ctx, f.hash, blockapi.Range{Offset: f.lo, Length: f.hi - f.lo})
 		f.lo, f.hi = 0, f.hi-f.lo

@@ -1,12 +1,16 @@
 package blockstream
 
 import (
+	"runtime"
 	"slices"
 	"time"
 )
 
 // minWidth is the smallest window with read-ahead: the block being read and the next one.
 const minWidth = 2
+
+// cachedFetch is less time than a disk or a network needs for a block.
+const cachedFetch = 700 * time.Microsecond
 
 // Hashes spread blocks unevenly, so Config.ReadWindow blocks leave some disks of an array idle while
 // the download waits for another. Such a download gets a wider window.
@@ -20,11 +24,12 @@ const (
 )
 
 // adapt widens the window while the client waits for blocks, and narrows it while blocks wait for
-// the client. A slow client gets no read-ahead.
+// the client. A slow client gets no read-ahead. Neither do cached blocks while other downloads keep
+// the CPUs busy: they are cheapest if one goroutine reads and sends them through one buffer.
 func (r *reader) adapt() {
 	usual := r.p.cfg.ReadWindow
 	switch {
-	case r.slow:
+	case r.slow, r.cached && r.memory.pool.Used() > int64(runtime.GOMAXPROCS(0)+len(r.window)):
 		r.width = 1
 		r.slow = false
 	case len(r.window) == 0:
