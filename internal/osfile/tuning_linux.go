@@ -36,6 +36,16 @@ func DropCache(f *os.File, offset, length int64) {
 	_ = unix.Fadvise(int(f.Fd()), offset, length, unix.FADV_DONTNEED) // only a hint, so errors do not matter
 }
 
+// ReadCached reads the part of a range that the page cache has at its start, and returns its length.
+// It returns 0 for any failure, which an ordinary read of the rest reports.
+func ReadCached(f *os.File, p []byte, offset int64) int {
+	n, err := unix.Preadv2(int(f.Fd()), [][]byte{p}, offset, unix.RWF_NOWAIT)
+	if err != nil {
+		return 0
+	}
+	return n
+}
+
 // Prefetch advises the system to start reading a range into the page cache, in file order.
 func Prefetch(f *os.File, offset, length int64) {
 	// Linux shortens each call to the larger of the device's request size and its read-ahead. The long

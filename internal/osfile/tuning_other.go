@@ -26,5 +26,8 @@ func StartWriteback(_ *os.File, _, _ int64) {}
 // DropCache does nothing on this system.
 func DropCache(_ *os.File, _, _ int64) {}
 
+// ReadCached reads nothing on this system.
+func ReadCached(_ *os.File, _ []byte, _ int64) int { return 0 }
+
 // Prefetch does nothing on this system.
 func Prefetch(_ *os.File, _, _ int64) {}

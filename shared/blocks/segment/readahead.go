@@ -12,7 +12,7 @@ import (
 // which a hard disk seeks. So the log asks for each record in one request, recognizes sequential
 // readers itself, and asks for long runs ahead of them. The data waits in the page cache.
 const (
-	// prefetchFrom is the size from which a record takes more than one read.
+	// prefetchFrom is the size from which a record exceeds the kernel's usual read-ahead.
 	prefetchFrom = 128 << 10
 	// reorderBytes is how far from a reader's position a record may be, and still continue its run.
 	reorderBytes = 8 << 20
@@ -32,12 +32,17 @@ const (
 	seekTime               = 4 * time.Millisecond
 )
 
-// cachedFile is a File with control over the page cache. All methods are only advice.
+// cachedFile is a File with control over the page cache. All methods but ReadCached are only advice.
 type cachedFile interface {
+	// ReadCached reads as much as it can without waiting for the disk, which may be nothing.
+	ReadCached(p []byte, offset int64) int
 	Prefetch(offset, length int64)
 	Evict(offset, length int64)
 	StartWriteback(offset, length int64)
 }
+
+// ReadCached implements cachedFile.
+func (f *osFile) ReadCached(p []byte, offset int64) int { return osfile.ReadCached(f.File, p, offset) }
 
 // StartWriteback implements cachedFile.
 func (f *osFile) StartWriteback(offset, length int64) { osfile.StartWriteback(f.File, offset, length) }
@@ -63,11 +68,21 @@ func (l *Log) readAhead(s *file, at Location, buf []byte) error {
 	if l.prefetchesLeft.Add(-1) >= 0 && s.prefetch(at) {
 		slow = seekTime
 	}
-	err := s.read(at, buf)
-	if time.Since(began) >= slow {
-		l.prefetchesLeft.Store(fastStreak)
+
+	// On a busy machine, a read from the page cache can take as long as a seek.
+	cached := 0
+	if f, ok := s.f.(cachedFile); ok {
+		cached = f.ReadCached(buf, at.Offset)
 	}
-	return err
+	if cached < len(buf) {
+		if err := readFull(s, buf[cached:], at.Offset+int64(cached)); err != nil {
+			return err
+		}
+		if time.Since(began) >= slow {
+			l.prefetchesLeft.Store(fastStreak)
+		}
+	}
+	return s.check(at, Checksum(buf))
 }
 
 // prefetch announces the read of a record, and reports whether it has read ahead of the record.

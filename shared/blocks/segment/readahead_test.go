@@ -33,6 +33,8 @@ func (f *coldFile) Prefetch(offset, length int64) {
 	}
 }
 
+func (f *coldFile) ReadCached([]byte, int64) int { return 0 }
+
 func (f *coldFile) Evict(_, _ int64) {}
 
 func (f *coldFile) ReadAt(b []byte, offset int64) (int, error) {
@@ -142,6 +144,34 @@ func TestBusyFastDiskIsNotPrefetched(t *testing.T) {
 		readers.Wait()
 		if n := f.prefetches.Load(); n != firstReads {
 			t.Errorf("%d of 64 reads were prefetched, want %d", n, firstReads)
+		}
+	})
+}
+
+// starvedFile has everything in the page cache, on a machine that is too busy to copy it quickly.
+type starvedFile struct{ fastFile }
+
+func (f *starvedFile) ReadCached(b []byte, offset int64) int {
+	time.Sleep(10 * seekTime)
+	n, _ := f.File.ReadAt(b, offset) // the caller reads the rest again
+	return n
+}
+
+func TestCachedRecordsAreNotPrefetched(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &starvedFile{}
+		l := open(t, t.TempDir(), Options{NoSync: true, OpenFile: func(path string, _ bool) (_ File, err error) {
+			f.File, err = os.Create(path)
+			return f, err
+		}}, nil)
+		block := blocktest.BlockOf(blocktest.Random(2 * prefetchFrom))
+		at := add(t, l, block)
+
+		for range 4 * firstReads {
+			check(t, l, at, block.Data)
+		}
+		if n := f.prefetches.Load(); n != firstReads {
+			t.Errorf("%d reads were prefetched, want %d", n, firstReads)
 		}
 	})
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"io"
 
-	"github.com/zeebo/xxh3"
-
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -62,23 +60,10 @@ func isZero(piece []byte) bool { return bytes.Equal(piece, zeros[:len(piece)]) }
 
 // read fills buf with the data at loc and checks it.
 func (s *file) read(loc Location, buf []byte) error {
-	// In steps, so that what is checksummed is still in the processor's cache.
-	const step = 128 << 10
-	if len(buf) <= step {
-		if err := readFull(s, buf, loc.Offset); err != nil {
-			return err
-		}
-		return s.check(loc, Checksum(buf))
+	if err := readFull(s, buf, loc.Offset); err != nil {
+		return err
 	}
-	var sum xxh3.Hasher
-	for at := 0; at < len(buf); at += step {
-		piece := buf[at:min(at+step, len(buf))]
-		if err := readFull(s, piece, loc.Offset+int64(at)); err != nil {
-			return err
-		}
-		_, _ = sum.Write(piece) // never fails
-	}
-	return s.check(loc, sum.Sum64())
+	return s.check(loc, Checksum(buf))
 }
 
 func (s *file) check(loc Location, sum uint64) error {

@@ -254,8 +254,9 @@ type simFile struct {
 	stale bool // an earlier process left dropped data
 }
 
-func (*simFile) Prefetch(int64, int64)       {}
-func (*simFile) StartWriteback(int64, int64) {}
+func (*simFile) Prefetch(int64, int64)        {}
+func (*simFile) ReadCached([]byte, int64) int { return 0 }
+func (*simFile) StartWriteback(int64, int64)  {}
 
 // Evict makes a range of a stale file show the content of the disk.
 func (f *simFile) Evict(offset, length int64) {
