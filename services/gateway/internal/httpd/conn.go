@@ -38,6 +38,7 @@ func (c *conn) startSending(stall time.Duration, busy bool, slotNeeded func() bo
 		c.sender.credit = maxCredit
 	}
 	c.sender.socket, c.sender.stall, c.sender.slotNeeded = c.Conn, stall, slotNeeded
+	c.sender.batch.To = &c.sender
 	c.sending.Store(true)
 	return &c.sender
 }
@@ -51,7 +52,7 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 // Write implements net.Conn.
 func (c *conn) Write(p []byte) (int, error) {
 	if c.sending.Load() {
-		return c.sender.Write(p)
+		return c.sender.batch.Write(p)
 	}
 	return c.Conn.Write(p)
 }

@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"hangar.example/hangar.git/internal/tlsbatch"
 	"hangar.example/hangar.git/services/gateway/internal/spool"
 )
 
@@ -40,6 +42,7 @@ const (
 // a blocked write to the spool. Only the connection's goroutine uses it.
 type sender struct {
 	socket net.Conn
+	batch  tlsbatch.Writer // combines TLS records, and writes them to the sender
 	stall  time.Duration
 	wakeAt time.Time // the socket's write deadline
 
@@ -171,6 +174,7 @@ func (s *sender) drain() (unsent int, err error) {
 type spoolingWriter struct {
 	*limited
 	sender *sender
+	tls    bool
 }
 
 func (w spoolingWriter) Write(p []byte) (int, error) {
@@ -181,7 +185,11 @@ func (w spoolingWriter) Write(p []byte) (int, error) {
 // WriteOrSpool implements spool.Writer.
 func (w spoolingWriter) WriteOrSpool(p []byte, overflow spool.Overflow) (n int, spooled bool, err error) {
 	w.sender.begin(overflow)
+	if w.tls {
+		w.sender.batch.Announce(len(p))
+	}
 	n, err = w.limited.Write(p)
+	err = cmp.Or(err, w.sender.batch.Flush())
 	w.sender.end(n)
 	if err != nil && w.sender.backlog != nil {
 		w.sender.backlog.Close()

@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"crypto/tls"
 	"errors"
 	"io"
 	"sync"
@@ -50,7 +51,8 @@ func (s *stream) WriteTo(w io.Writer) (int64, error) {
 	body := &limited{s: s, w: w}
 	out := io.Writer(body)
 	if c, ok := connlimit.Find[*conn](s.deadline.conn); ok && s.left > writeBytes {
-		out = spoolingWriter{body, c.startSending(s.deadline.stall, s.busy, s.lease.needed)}
+		_, encrypted := connlimit.Find[*tls.Conn](s.deadline.conn)
+		out = spoolingWriter{body, c.startSending(s.deadline.stall, s.busy, s.lease.needed), encrypted}
 		s.deadline.conn = nil // the sender sets the deadlines
 	}
 	if from, ok := s.src.(io.WriterTo); ok {

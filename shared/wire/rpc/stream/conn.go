@@ -11,6 +11,8 @@ import (
 	"math"
 	"net"
 	"time"
+
+	"hangar.example/hangar.git/internal/tlsbatch"
 )
 
 // The wire format of a frame, with big-endian integers:
@@ -56,7 +58,7 @@ type Conn struct {
 	// The field `raw` is the connection below TLS. The field `batch` is the buffering layer between
 	// TLS and the raw connection, or nil.
 	raw   net.Conn
-	batch *batched
+	batch *tlsbatch.Conn
 	in    *bufio.Reader
 	out   []byte        // reused buffer for encodeHeader
 	files *fileReceiver // nil if the connection cannot receive files
@@ -97,9 +99,9 @@ type wrapper interface{ NetConn() net.Conn }
 // unwrap returns the innermost connection, and the buffering layer directly above that connection,
 // if any. A connection can have several layers: if a third machine relays the connection, it has
 // TLS within TLS.
-func unwrap(c net.Conn) (raw net.Conn, b *batched) {
+func unwrap(c net.Conn) (raw net.Conn, b *tlsbatch.Conn) {
 	for l, ok := c.(wrapper); ok; l, ok = c.(wrapper) {
-		b, _ = l.(*batched)
+		b, _ = l.(*tlsbatch.Conn)
 		c = l.NetConn()
 	}
 	return c, b
@@ -164,7 +166,7 @@ func (c *Conn) Send(f Frame) error {
 // writeAll writes a frame without pacing.
 func (c *Conn) writeAll(head, payload []byte) error {
 	if c.batch != nil {
-		c.batch.announced.Store(int64(len(head) + len(payload))) // a lower bound, since TLS adds overhead
+		c.batch.Out.Announce(len(head) + len(payload)) // a lower bound, since TLS adds overhead
 	}
 	_, err := (&net.Buffers{head, payload}).WriteTo(c.Conn)
 	return err

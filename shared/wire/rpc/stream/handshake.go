@@ -19,6 +19,8 @@ import (
 	"math/big"
 	"net"
 	"time"
+
+	"hangar.example/hangar.git/internal/tlsbatch"
 )
 
 // Invitation lets its holder connect to a Listener. An Invitation is a credential, and must stay
@@ -160,7 +162,7 @@ func clientHandshake(ctx context.Context, c net.Conn, v Invitation) (net.Conn, e
 	if v.Encrypted {
 		// The certificate need not be verified. The HMAC proofs below are bound to this TLS session, so
 		// a man in the middle can neither forge nor forward them.
-		t := tls.Client(Batched(c), &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, ServerName: "hangar"})
+		t := tls.Client(tlsbatch.Wrap(c), &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, ServerName: "hangar"})
 		if err := t.HandshakeContext(ctx); err != nil {
 			return nil, err
 		}
@@ -212,7 +214,7 @@ func serverHandshake(c net.Conn, conf *tls.Config, find func(id []byte) (secret 
 		if conf == nil {
 			return nil, nil, errRefused
 		}
-		t := tls.Server(Batched(c), conf)
+		t := tls.Server(tlsbatch.Wrap(c), conf)
 		if err := t.Handshake(); err != nil { //nolint:noctx // the deadline above bounds it
 			return nil, nil, err
 		}

@@ -12,7 +12,7 @@ import (
 	"time"
 	"weak"
 
-	"hangar.example/hangar.git/shared/wire/rpc/stream"
+	"hangar.example/hangar.git/internal/tlsbatch"
 )
 
 const (
@@ -300,7 +300,7 @@ func (n *Network) dial(ctx context.Context, addr string, to ID) (*tls.Conn, erro
 // handshake runs the TLS handshake as the client, and verifies that the peer is the expected
 // machine. The connection is closed on failure.
 func (n *Network) handshake(ctx context.Context, c net.Conn, to ID) (*tls.Conn, error) {
-	s := tls.Client(stream.Batched(c), n.tls)
+	s := tls.Client(tlsbatch.Wrap(c), n.tls)
 	err := s.HandshakeContext(ctx)
 	if err == nil {
 		var id ID

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/wire/rpc/stream"
+	"hangar.example/hangar.git/internal/tlsbatch"
 )
 
 func (n *Network) accept(ctx context.Context) {
@@ -41,7 +41,7 @@ func (n *Network) authenticate(ctx context.Context, raw net.Conn) {
 	release := sync.OnceFunc(func() { <-n.unauthenticated })
 	defer release()
 
-	c := tls.Server(stream.Batched(raw), n.tls)
+	c := tls.Server(tlsbatch.Wrap(raw), n.tls)
 	id := ID{}
 	err := raw.SetDeadline(time.Now().Add(helloTimeout))
 	if err == nil {

@@ -1,6 +1,10 @@
-package stream
+// Package tlsbatch is a buffering layer between TLS and TCP. TLS makes a system call for each 16 KiB
+// record, which costs more than the encryption. This layer combines many records into one system
+// call, and borrows buffers from a pool only while they hold data.
+package tlsbatch
 
 import (
+	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -12,16 +16,20 @@ const batchBytes = 256 << 10
 
 var batches = sync.Pool{New: func() any { return new([batchBytes]byte) }}
 
-// batched is a buffering layer between TLS and TCP. TLS makes a system call for each 16 KiB record,
-// which costs more than the encryption. The buffering layer combines many records into one system
-// call, and borrows buffers from a pool only while they hold data. One goroutine may read while
-// another writes.
-type batched struct {
-	net.Conn
-	// The counter `announced` is a lower bound on the number of bytes that the writer will write
-	// without pausing.
+// Writer combines the writes that were announced.
+type Writer struct {
+	To        io.Writer
 	announced atomic.Int64
 	unsent    []byte
+}
+
+// Announce promises that at least n bytes will be written without a pause, or before Flush.
+func (b *Writer) Announce(n int) { b.announced.Store(int64(n)) }
+
+// Conn combines reads and announced writes. One goroutine may read while another writes.
+type Conn struct {
+	net.Conn
+	Out Writer
 
 	// The field `in` is the pooled buffer that holds the unread bytes. The flag `more` is true if the
 	// last read filled its buffer, so that more bytes are probably waiting.
@@ -30,21 +38,24 @@ type batched struct {
 	more   bool
 }
 
-// Batched wraps a TCP connection so that TLS on top of it makes fewer system calls. Other kinds of
-// connection are returned unchanged.
-func Batched(c net.Conn) net.Conn {
+// Wrap adds the layer to a TCP connection. Other kinds of connection are returned unchanged.
+func Wrap(c net.Conn) net.Conn {
 	if _, ok := c.(*net.TCPConn); !ok {
 		return c
 	}
-	return &batched{Conn: c}
+	return newConn(c)
 }
 
-// NetConn returns the wrapped connection.
-func (b *batched) NetConn() net.Conn { return b.Conn }
+func newConn(c net.Conn) *Conn { return &Conn{Conn: c, Out: Writer{To: c}} }
 
-// Write implements io.Writer. The buffer is flushed once the number of bytes in b.announced has
-// been written, so callers need not flush.
-func (b *batched) Write(p []byte) (int, error) {
+// NetConn returns the wrapped connection.
+func (b *Conn) NetConn() net.Conn { return b.Conn }
+
+// Write implements io.Writer.
+func (b *Conn) Write(p []byte) (int, error) { return b.Out.Write(p) }
+
+// Write implements io.Writer. It flushes once the announced bytes have been written.
+func (b *Writer) Write(p []byte) (int, error) {
 	last := b.announced.Add(-int64(len(p))) <= 0
 	if len(b.unsent)+len(p) > batchBytes {
 		if err := b.flush(); err != nil {
@@ -53,7 +64,7 @@ func (b *batched) Write(p []byte) (int, error) {
 	}
 	if b.unsent == nil {
 		if last || len(p) > batchBytes {
-			return b.Conn.Write(p)
+			return b.To.Write(p)
 		}
 		b.unsent = batches.Get().(*[batchBytes]byte)[:0]
 	}
@@ -67,18 +78,24 @@ func (b *batched) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (b *batched) flush() error {
+// Flush writes the buffered data, and withdraws the announcement.
+func (b *Writer) Flush() error {
+	b.Announce(0)
+	return b.flush()
+}
+
+func (b *Writer) flush() error {
 	if b.unsent == nil {
 		return nil
 	}
-	_, err := b.Conn.Write(b.unsent)
+	_, err := b.To.Write(b.unsent)
 	batches.Put((*[batchBytes]byte)(b.unsent[:batchBytes]))
 	b.unsent = nil
 	return err
 }
 
 // Read implements io.Reader.
-func (b *batched) Read(p []byte) (n int, err error) {
+func (b *Conn) Read(p []byte) (n int, err error) {
 	if b.in == nil && !b.more {
 		n, err = b.Conn.Read(p)
 		b.more = n == len(p)

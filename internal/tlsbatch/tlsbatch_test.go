@@ -1,4 +1,4 @@
-package stream
+package tlsbatch
 
 import (
 	"bytes"
@@ -37,11 +37,11 @@ func TestBatchedHoldsNothingBack(t *testing.T) {
 	for seed := range uint64(200) {
 		source := rand.NewChaCha8([32]byte{byte(seed)})
 		rng, below := rand.New(source), new(loopbackConn) //nolint:gosec // the same each time
-		b := &batched{Conn: below}
+		b := newConn(below)
 		for range 3 {
 			want := make([]byte, 1+rng.IntN(1<<rng.IntN(21)))
 			_, _ = source.Read(want) // never fails
-			b.announced.Store(int64(len(want) - rng.IntN(len(want))))
+			b.Out.Announce(len(want) - rng.IntN(len(want)))
 			for rest := want; len(rest) > 0; {
 				n, err := b.Write(rest[:1+rng.IntN(min(len(rest), 1<<rng.IntN(20)))])
 				rest = rest[n:]
@@ -58,7 +58,7 @@ func TestBatchedHoldsNothingBack(t *testing.T) {
 					t.Fatalf("seed %d: %d bytes are missing: %v", seed, len(rest), err)
 				}
 			}
-			if !bytes.Equal(got, want) || b.unsent != nil || b.in != nil {
+			if !bytes.Equal(got, want) || b.Out.unsent != nil || b.in != nil {
 				t.Fatalf("seed %d: other bytes came, or a buffer is kept", seed)
 			}
 		}
@@ -68,8 +68,8 @@ func TestBatchedHoldsNothingBack(t *testing.T) {
 func TestBatchedSavesCalls(t *testing.T) {
 	const record, block = 16 << 10, 1 << 20
 	below := new(loopbackConn)
-	b := &batched{Conn: below}
-	b.announced.Store(block)
+	b := newConn(below)
+	b.Out.Announce(block)
 	for piece := range slices.Chunk(make([]byte, block), record) {
 		if _, err := b.Write(piece); err != nil {
 			t.Fatal(err)
@@ -88,8 +88,9 @@ func TestBatchedSavesCalls(t *testing.T) {
 }
 
 func TestBatchedReportsErrors(t *testing.T) {
-	b := &batched{Conn: &loopbackConn{broken: io.ErrClosedPipe}, more: true}
-	b.announced.Store(2)
+	b := newConn(&loopbackConn{broken: io.ErrClosedPipe})
+	b.more = true
+	b.Out.Announce(2)
 	_, _ = b.Write([]byte{1}) // this write is only buffered
 	if _, err := b.Write([]byte{2}); !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("the last write: %v", err)
