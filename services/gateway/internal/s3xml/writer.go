@@ -142,7 +142,8 @@ func (x *Writer) Bool(name string, v bool) { x.Element(name, strconv.FormatBool(
 // the time equals the one in HTTP headers.
 func (x *Writer) Time(name string, t time.Time) {
 	x.Start(name)
-	x.b = append(t.UTC().AppendFormat(x.b, "2006-01-02T15:04:05"), ".000Z"...)
+	x.b = t.UTC().AppendFormat(x.b, time.RFC3339) // several times faster than any other layout
+	x.b = append(x.b[:len(x.b)-len("Z")], ".000Z"...)
 	x.End(name)
 }
 

@@ -41,6 +41,8 @@ type placement struct {
 	shares []float64
 	// doors has for each node the subject of one of its partitions.
 	doors func() map[object.NodeID]string
+	// uniform reports whether all partitions have the same replicas, in any order.
+	uniform func() bool
 }
 
 type slotOnce struct {
@@ -77,7 +79,20 @@ func newPlacement(ring *layout.Ring, before *placement, near func(object.NodeID)
 		}
 	}
 	p.doors = sync.OnceValue(p.findDoors)
+	p.uniform = sync.OnceValue(p.isUniform)
 	return p
+}
+
+func (p *placement) isUniform() bool {
+	sameMembers := func(a, b layout.ReplicaSet) bool {
+		return len(a) == len(b) && !slices.ContainsFunc(a, func(n object.NodeID) bool { return !b.Has(n) })
+	}
+	for part := range p.slots {
+		if !slices.EqualFunc(p.ring.Sets(0), p.ring.Sets(layout.Partition(part)), sameMembers) {
+			return false
+		}
+	}
+	return true
 }
 
 // name is how the members of a partition are asked for. Those that the next assignment

@@ -331,9 +331,10 @@ func (m *merge) judge(key string) (row *metaapi.ScanRow, settled bool) {
 	return row, true
 }
 
-// slotOf returns the replicas of a key. It hashes the key only once for all its rows.
+// slotOf returns the replicas of a key. It hashes the key only once for all its rows, and not at all
+// if every partition has the same replicas.
 func (m *merge) slotOf(key string) *slot {
-	if m.lastSlot == nil || key != m.lastKey {
+	if m.lastSlot == nil || key != m.lastKey && !m.p.uniform() {
 		m.lastKey = key
 		m.lastSlot = m.p.slot(&metaapi.RowKey{Bucket: m.r.Bucket, Key: key})
 	}
