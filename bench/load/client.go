@@ -9,6 +9,7 @@ import (
 	"crypto/hmac"
 	"crypto/md5"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -64,6 +65,15 @@ func newClient(service, host, region, keyID, secret, bucket string) *Client {
 		},
 	}
 }
+
+// WithTLS makes a new client use HTTPS unless conf is nil, and returns it.
+func (c *Client) WithTLS(conf *tls.Config) *Client {
+	c.http.IsTLS, c.http.TLSConfig = conf != nil, conf
+	return c
+}
+
+// TLS returns the configuration of WithTLS.
+func (c *Client) TLS() *tls.Config { return c.http.TLSConfig }
 
 // Dial opens a TCP connection that does not delay its ACKs.
 func Dial(addr string) (net.Conn, error) {
@@ -168,6 +178,9 @@ func (c *Client) prepare(req *fasthttp.Request, method, key, query string, body 
 	req.Header.SetMethod(method)
 	req.Header.SetHost(c.Host)
 	req.SetRequestURI(uri)
+	if c.http.IsTLS {
+		req.URI().SetScheme("https")
+	}
 	if body != nil {
 		req.SetBodyRaw(body)
 	}

@@ -226,7 +226,7 @@ func sharedUnit(dir string) string {
 // homes names the only packages that may import a large dependency.
 var homes = map[string][]string{
 	"github.com/gofiber/fiber":       {"services/gateway/internal/httpd", "services/admin/internal/httpapi"},
-	"github.com/valyala/fasthttp":    {"services/gateway/internal/httpd", "services/admin/internal/httpapi", "internal/httpdeadline", "bench/load"},
+	"github.com/valyala/fasthttp":    {"services/gateway/internal/httpd", "services/admin/internal/httpapi", "internal/httpdeadline", "bench/load", "bench/internal/bare"},
 	"github.com/dgraph-io/badger":    {"shared/disk/kv/badgerkv"},
 	"github.com/nats-io/nats.go":     {"shared/wire/rpc", "shared/cluster/control", "shared/cluster/nodeapi", "shared/runtime/natsd", "services/admin/internal/notify"},
 	"github.com/nats-io/nats-server": {"shared/runtime/natsd"},

@@ -23,8 +23,8 @@ func (c *comparison) chart() string {
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" font-family="sans-serif" font-size="13" fill="#222">`+"\n", 2*panelWidth, 2*panelHeight)
 	b.WriteString("<title>Throughput of each store; longer bars are better</title>\n" + `<rect width="100%" height="100%" fill="#fff"/>` + "\n")
 	for _, w := range c.done {
-		panel := slices.Index([]string{warpPut, warpGet, warpMixed, warpList}, w.name)
-		if panel < 0 {
+		panel := slices.Index([]string{signedPut, warpGet, warpMixed, warpList}, w.name)
+		if panel < 0 || w.clients == 1 {
 			continue
 		}
 

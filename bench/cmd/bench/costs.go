@@ -30,7 +30,8 @@ type costs struct {
 // costs only its own cell, or its server's column.
 func reportServices(ctx context.Context, o options) error {
 	behindGateway := server{name: "Garage, gateway and 3 nodes", program: "garage", start: garageCluster{replicas: 3, gateways: 1}.start}
-	wanted, failures := chosen(o, "services$|^Garage, .*3 nodes$|^MinIO, 4 nodes$", append(serviceServers(), behindGateway)...)
+	behindBalancer := server{name: "MinIO, balancer and 4 nodes", program: "minio", https: true, start: startMinIO(4, 4)}
+	wanted, failures := chosen(o, "services$| and . nodes$", append(serviceServers(), behindGateway, behindBalancer)...)
 	var running []server
 	var sides []*side
 	for _, v := range wanted {
@@ -47,14 +48,14 @@ func reportServices(ctx context.Context, o options) error {
 		return failures
 	}
 
-	rows := [][]string{costHeader(sides)}
+	rows := [][]string{append(costHeader(sides), "CPU time ÷ best peer's")}
 	peaks := make([]int64, len(sides))
 	for _, row := range sdkRows() {
 		if !o.runs(workload{name: row.name}) || ctx.Err() != nil {
 			continue
 		}
 		results := row.measure(ctx, o, running, sides)
-		rows = append(rows, row.cells(sides, results))
+		rows = append(rows, append(row.cells(sides, results), ratioToBestPeer(results)))
 		for i, r := range results {
 			peaks[i] = max(peaks[i], r.peak)
 			if r.err != nil {
@@ -180,4 +181,20 @@ func (row sdkRow) cells(sides []*side, results []costs) []string {
 		}
 	}
 	return append(cpu, traffic...)
+}
+
+// ratioToBestPeer divides the first server's CPU time by the least of the others, if there is one.
+func ratioToBestPeer(results []costs) string {
+	var medians []float64
+	for i, r := range results {
+		if r.err == nil && len(r.cpu) > 0 {
+			medians = append(medians, middle(r.cpu))
+		} else if i == 0 {
+			return ""
+		}
+	}
+	if len(medians) < 2 {
+		return ""
+	}
+	return ratio(medians[0], slices.Min(medians[1:]))
 }

@@ -49,6 +49,9 @@ func main() {
 	report := o.reportFlags()
 	serveDisk := flag.String(harddisk.ServeFlag, "", "internal: serve a simulated hard disk in this directory")
 	flag.Parse()
+	if flag.NArg() > 0 {
+		exit(serveOwn(flag.Args()))
+	}
 	if *serveDisk != "" {
 		exit(harddisk.Serve(*serveDisk))
 	}

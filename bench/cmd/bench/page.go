@@ -183,23 +183,6 @@ func workloadsNamed(names ...string) []workload {
 	return slices.DeleteFunc(workloads(listed), func(w workload) bool { return !slices.Contains(names, w.name) })
 }
 
-func reportOneProcess(ctx context.Context, o options) error {
-	all, err := chosen(o, oneProcessServers)
-	if err != nil {
-		return err
-	}
-	c, err := compareInTurn(ctx, o, all, append(workloadsNamed("PUT 4KiB", "GET 4KiB", "HEAD", rangeName), warpWorkloads(ctx, o)...))
-	if err != nil {
-		return err
-	}
-	if o.write != "" {
-		if err := os.WriteFile(strings.TrimSuffix(o.write, ".md")+".svg", []byte(c.chart()), 0o644); err != nil {
-			return err
-		}
-	}
-	return c.publishPeers(oneProcessSection)
-}
-
 func reportEncryption(ctx context.Context, o options) error {
 	pair, err := encryptedAndPlain(ctx, o)
 	if err != nil {

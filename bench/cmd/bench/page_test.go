@@ -19,7 +19,7 @@ func threeStores() *comparison {
 		return load.Result{Ops: ops, Bytes: ops * warpSize, Errors: errors, Elapsed: time.Second, Peak: peakMiB * mib}
 	}
 	c := &comparison{servers: []server{{name: "Hangar"}, {name: "A & B"}, {name: "C"}}}
-	c.add(workload{name: warpPut, clients: 20}, map[string]load.Result{"Hangar": result(50, 300, 0), "A & B": result(100, 1200, 0), "C": result(10, 100, 3)})
+	c.add(workload{name: signedPut, clients: 20}, map[string]load.Result{"Hangar": result(50, 300, 0), "A & B": result(100, 1200, 0), "C": result(10, 100, 3)})
 	c.add(workload{name: warpGet, clients: 20}, map[string]load.Result{"Hangar": result(200, 100, 0), "A & B": result(50, 100, 0), "C": result(100, 200, 0)})
 	return c
 }
@@ -27,7 +27,7 @@ func threeStores() *comparison {
 func TestSummaryComparesWithTheBestPeer(t *testing.T) {
 	const want = `|  | Hangar | A & B | C | ratio |
 |---|---|---|---|---|
-| put 10 MiB, 20 clients | 500 MiB/s | 1,000 MiB/s | 100 MiB/s (3 errors) | 0.50 |
+| PUT 10 MiB, signed, 20 clients | 500 MiB/s | 1,000 MiB/s | 100 MiB/s (3 errors) | 0.50 |
 | get 10 MiB, 20 clients | 2,000 MiB/s | 500 MiB/s | 1,000 MiB/s | 2.00 |
 | peak memory (less is better) | 300 MiB | 1,200 MiB | 200 MiB | 1.50 |
 `

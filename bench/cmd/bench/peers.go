@@ -36,6 +36,8 @@ type server struct {
 	node string
 	// disks is the number of its drives that are simulated hard disks.
 	disks int
+	// https makes it serve S3 over TLS.
+	https bool
 	// env holds additional environment variables.
 	env   []string
 	start func(ctx context.Context, s *side, o options) error
@@ -136,6 +138,12 @@ func (v server) open(ctx context.Context, o options) (*side, error) {
 	}
 
 	s := &side{name: v.name, dir: dir, env: v.env}
+	if v.https {
+		if s.tls, err = newCertificate(dir); err != nil {
+			s.stop()
+			return nil, err
+		}
+	}
 	for i := range v.disks {
 		disk, err := harddisk.New(s.mountPoint(i))
 		if err != nil {
@@ -227,7 +235,7 @@ func peerEnv(s *side, more ...string) []string {
 
 // makeBucket creates the bucket, and retries until the server is ready.
 func (s *side) makeBucket(ctx context.Context, addr string) error {
-	s.client = load.NewClient(addr, region, keyID, secret, bucket)
+	s.client = load.NewClient(addr, region, keyID, secret, bucket).WithTLS(s.tls)
 	return s.await(ctx, func() error {
 		r, err := s.client.Do(http.MethodPut, "", "", []byte{}, true)
 		if r.Status == http.StatusConflict {
@@ -385,7 +393,8 @@ func (a adminAPI) call(ctx context.Context, method, operation string, in, out an
 	return json.Unmarshal(answer, out)
 }
 
-// startMinIO runs MinIO as one process, or as one process per drive.
+// startMinIO runs MinIO as one process, or as one process per drive. Several processes with TLS get
+// a balancer, which serves plain HTTP like Hangar's gateway.
 func startMinIO(processes, driveCount int) func(context.Context, *side, options) error {
 	return func(ctx context.Context, s *side, o options) error {
 		at, err := addresses(ctx, processes)
@@ -393,11 +402,15 @@ func startMinIO(processes, driveCount int) func(context.Context, *side, options)
 			return err
 		}
 
+		scheme := "http://"
+		if s.tls != nil {
+			scheme = "https://"
+		}
 		drives := make([]string, driveCount)
 		for i := range drives {
 			drives[i] = s.drive(i)
 			if processes > 1 {
-				drives[i] = "http://" + at[i] + drives[i]
+				drives[i] = scheme + at[i] + drives[i]
 			}
 		}
 
@@ -411,6 +424,10 @@ func startMinIO(processes, driveCount int) func(context.Context, *side, options)
 				append([]string{"server", "--quiet", "--address", addr}, drives...)...); err != nil {
 				return err
 			}
+		}
+		if processes > 1 && s.tls != nil {
+			s.tls = nil
+			return s.runOwn(ctx, balancerCommand, at...)
 		}
 		return s.makeBucket(ctx, at[0])
 	}
@@ -452,6 +469,9 @@ func startSeaweedFS(sync bool) func(context.Context, *side, options) error {
 			"-filer", "-filer.port=" + port(at[4]), "-filer.port.grpc=" + port(at[5]), "-filer.localSocket=" + filepath.Join(s.dir, "filer.sock"),
 			"-s3", "-s3.port=" + port(at[6]), "-s3.port.grpc=" + port(at[7]),
 			"-s3.config=" + keys, "-s3.localSocket=" + filepath.Join(s.dir, "s3.sock")}
+		if s.tls != nil {
+			args = append(args, "-s3.cert.file="+certificateFile, "-s3.key.file="+keyFile)
+		}
 
 		if err := s.run(ctx, "weed", peerEnv(s), weed, append(args, withoutCatalogs(ctx, weed, "-s3.")...)...); err != nil {
 			return err

@@ -14,10 +14,6 @@ import (
 	"hangar.example/hangar.git/bench/load"
 )
 
-// ahead is the factor by which a peer must beat Hangar to be reported as ahead. Smaller differences
-// are within the noise between runs.
-const ahead = 1.1
-
 // comparison holds the results of all servers in one run.
 type comparison struct {
 	o       options
@@ -61,14 +57,6 @@ func (c *comparison) print() error {
 		}
 	}
 	return out.Flush()
-}
-
-// publishPeers publishes the summary, and the measures in which a peer is ahead.
-func (c *comparison) publishPeers(section string) error {
-	var b strings.Builder
-	b.WriteString(c.o.turnsCaption() + c.summary("ratio to the best peer"))
-	c.whereAhead(&b, c.servers)
-	return c.o.publish(section, b.String())
 }
 
 // summary returns a table of each server's throughput and peak memory. Its last column has the ratio
@@ -126,40 +114,6 @@ func (w workload) cell(r load.Result) string {
 		return fmt.Sprintf("%s (%d errors)", w.rate(r), r.Errors)
 	}
 	return w.rate(r)
-}
-
-// whereAhead writes a table of the peers that beat their baseline in throughput, latency, CPU time
-// or memory.
-func (c *comparison) whereAhead(b *strings.Builder, group []server) {
-	b.WriteString("\nPeers that beat Hangar by more than 10 %, and by which factor:\n\n| | throughput | p99 | server CPU | memory |\n|---|---|---|---|---|\n")
-	for _, w := range c.done {
-		var cells [4][]string
-		for _, v := range group {
-			ours, known := w.results[v.baseline]
-			r, taken := w.results[v.name]
-			if !known || !taken {
-				continue
-			}
-
-			for i, times := range []float64{
-				throughput(r) / throughput(ours), float64(ours.P99) / float64(r.P99),
-				float64(ours.CPUPerOp()) / float64(max(1, r.CPUPerOp())), float64(ours.Peak) / float64(r.Peak),
-			} {
-				if times > ahead {
-					cells[i] = append(cells[i], fmt.Sprintf("%s: %.1f", v.name, times))
-				}
-			}
-		}
-
-		fmt.Fprintf(b, "| %s", w.title())
-		for _, names := range cells {
-			if len(names) == 0 {
-				names = []string{"none"}
-			}
-			fmt.Fprintf(b, " | %s", strings.Join(names, "<br>"))
-		}
-		b.WriteString(" |\n")
-	}
 }
 
 // title returns the workload's name as tables show it.

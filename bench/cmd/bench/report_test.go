@@ -23,7 +23,7 @@ func TestNumberFormatting(t *testing.T) {
 	}
 }
 
-// The tables name the peers that are ahead of Hangar, and replace the previous tables.
+// The table compares with the best peer in each measure, and replaces the previous table.
 func TestReport(t *testing.T) {
 	page := filepath.Join(t.TempDir(), "page.md")
 	if err := os.WriteFile(page, []byte("Before\n<!-- one process: written by bench -->\nold\n<!-- end of one process -->\nAfter\n<!-- idle: written by bench -->\nkept\n<!-- end of idle -->\n"), 0o600); err != nil {
@@ -33,9 +33,9 @@ func TestReport(t *testing.T) {
 	result := func(ops int64, peak int64) load.Result {
 		return load.Result{Ops: ops, Bytes: ops * 10 * mib, Elapsed: time.Second, P99: time.Second, CPU: time.Second, Peak: peak}
 	}
-	c := comparison{o: options{write: page, rounds: 3, turn: time.Second}, servers: []server{servers()[0], servers()[1], servers()[3]}}
-	c.add(workloads(0)[0], map[string]load.Result{oneProcess: result(100, 1000), "Garage": result(150, 100), "MinIO": result(90, 2000)})
-	if err := c.publishPeers(oneProcessSection); err != nil {
+	c := comparison{o: options{write: page, rounds: 3, turn: time.Second}, servers: []server{servers()[0], servers()[1], servers()[3], baselineServer()}}
+	c.add(workloads(0)[0], map[string]load.Result{oneProcess: result(100, 1000), "Garage": result(150, 100), "MinIO": result(90, 2000), baselineName: result(400, 1)})
+	if err := c.o.publish(oneProcessSection, c.costTable()); err != nil {
 		t.Fatal(err)
 	}
 
@@ -46,8 +46,8 @@ func TestReport(t *testing.T) {
 
 	got := string(b)
 	for _, want := range []string{
-		"Before\n", "\nAfter\n", "\nkept\n", "| PUT 10 MiB, 8 clients | 1,000 MiB/s | 1,500 MiB/s | 900 MiB/s |",
-		"| PUT 10 MiB, 8 clients | Garage: 1.5 | none | Garage: 1.5 | Garage: 10.0 |",
+		"Before\n", "\nAfter\n", "\nkept\n",
+		"| PUT 10 MiB, 8 clients | 10 ms, 1,000 MiB/s | 6.67 ms, 1,500 MiB/s | 11.1 ms, 900 MiB/s | 2.5 ms, 4,000 MiB/s | 1.50 | 0.67 |",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the page lacks %q", want)

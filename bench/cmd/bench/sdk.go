@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -49,7 +50,7 @@ type warp struct {
 	bodies   *bodies
 	stock    stock
 	prefixes int
-	stocked  *load.Client // the client of the last server that received the stock
+	stocked  sync.Map // the clients of the servers that have the stock
 	uploads  atomic.Int64
 }
 
@@ -57,9 +58,9 @@ type warp struct {
 func withSDK(work func(*minio.Client) load.Work) func(*load.Client) load.Work {
 	return func(cl *load.Client) load.Work {
 		sdk, err := minio.New(cl.Host, &minio.Options{
-			Creds: credentials.NewStaticV4(cl.KeyID, cl.Secret, ""), Region: region,
+			Creds: credentials.NewStaticV4(cl.KeyID, cl.Secret, ""), Region: region, Secure: cl.TLS() != nil,
 			MaxRetries: 1, // a retry would hide an error
-			Transport:  &http.Transport{MaxIdleConnsPerHost: warpClients, IdleConnTimeout: 5 * time.Second, DisableCompression: true},
+			Transport:  &http.Transport{MaxIdleConnsPerHost: warpClients, IdleConnTimeout: 5 * time.Second, DisableCompression: true, TLSClientConfig: cl.TLS()},
 		})
 		if err != nil {
 			return func(int, int) (int64, int64, error) { return 0, 0, err }
@@ -69,10 +70,9 @@ func withSDK(work func(*minio.Client) load.Work) func(*load.Client) load.Work {
 }
 
 func (w *warp) fillStock(cl *load.Client) error {
-	if w.stocked == cl {
+	if _, done := w.stocked.LoadOrStore(cl, true); done {
 		return nil
 	}
-	w.stocked = cl
 	return w.stock.fillCache(cl)
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -41,6 +42,8 @@ type side struct {
 	name   string
 	client *load.Client
 	k2v    *load.Client
+	// tls is nil unless the client uses HTTPS.
+	tls *tls.Config
 	// gateways has a client for each gateway of a cluster.
 	gateways []*load.Client
 	// disks are the simulated hard disks below the first drives.
@@ -282,8 +285,12 @@ func (s *side) startServer(ctx context.Context, o options, settings []string, fl
 		env = append(env, "HANGAR_OPS_ADDR="+o.ops, "HANGAR_PPROF=true")
 	}
 
-	s.client = load.NewClient(at[0], region, keyID, secret, bucket)
-	s.k2v = load.NewK2VClient(at[1], region, keyID, secret, bucket)
+	if s.tls != nil {
+		env = append(env, "HANGAR_TLS_CERT="+certificateFile, "HANGAR_TLS_KEY="+keyFile)
+	}
+
+	s.client = load.NewClient(at[0], region, keyID, secret, bucket).WithTLS(s.tls)
+	s.k2v = load.NewK2VClient(at[1], region, keyID, secret, bucket).WithTLS(s.tls)
 	s.admin, s.repairs = adminAPI{at[2], adminToken}, hangarRepairs
 	if err := s.run(ctx, "hangar", env, filepath.Join(o.bin, "hangar"), "server", flag, value); err != nil {
 		return err
