@@ -3,6 +3,7 @@ package record
 import (
 	"encoding/binary"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -430,6 +431,8 @@ type ObjectBody struct {
 	Manifest Manifest
 	Hashes   Hashes
 	Parts    []PartRef
+	// Skipped is the size of the parts before Parts. It is 0 except in a result of DecodeObjectRange.
+	Skipped int64
 }
 
 // NewInline starts the body of an inline object: it returns the encoded start
@@ -496,6 +499,12 @@ func (o ObjectBody) Append(b []byte, a Algorithm) []byte {
 // DecodeObjectBody reads the body that belongs to head. Data, Hashes and
 // checksums are pieces of b.
 func DecodeObjectBody(head ObjectHead, b []byte) (ObjectBody, error) {
+	return DecodeObjectRange(head, b, 0, math.MaxInt64)
+}
+
+// DecodeObjectRange is DecodeObjectBody without the parts that lie outside of the bytes from first to
+// last. Its result is for reading those bytes, and must not be stored.
+func DecodeObjectRange(head ObjectHead, b []byte, first, last int64) (ObjectBody, error) {
 	d := decode("object body", b)
 	o := ObjectBody{Kind: Kind(d.byte()), Metadata: d.metadata()}
 	o.Metadata.StorageClass = head.StorageClass
@@ -518,7 +527,7 @@ func DecodeObjectBody(head ObjectHead, b []byte) (ObjectBody, error) {
 		o.Manifest = d.manifest()
 		size = o.Manifest.Size
 	case InParts:
-		o.Parts, size = d.parts(head.Checksum)
+		o.Parts, o.Skipped, size = d.parts(head.Checksum, first, last)
 	default:
 		d.fail("unknown kind of content %d", o.Kind)
 	}
@@ -530,13 +539,15 @@ func DecodeObjectBody(head ObjectHead, b []byte) (ObjectBody, error) {
 	return o, d.finish()
 }
 
-func (d *decoder) parts(a Algorithm) (parts []PartRef, size int64) {
+func (d *decoder) parts(a Algorithm, firstByte, lastByte int64) (parts []PartRef, skipped, size int64) {
 	n := int(d.uint(MaxPart))
 	summed := d.byte()
 	if summed&^flagPartSummed != 0 || summed != 0 && (a == NoChecksum || n == 0) {
 		d.fail("parts with checksums %#x of algorithm %d", summed, a)
 	}
-	parts = make([]PartRef, 0, min(n, 1+len(d.rest)/minPartBytes))
+	if lastByte == math.MaxInt64 {
+		parts = make([]PartRef, 0, min(n, 1+len(d.rest)/minPartBytes))
+	}
 	last := 0
 	for range n {
 		p := PartRef{Number: last + int(d.uint(MaxPart)), MD5: d.id(), Manifest: d.manifest()}
@@ -547,13 +558,18 @@ func (d *decoder) parts(a Algorithm) (parts []PartRef, size int64) {
 			d.fail("part %d after %d", p.Number, last)
 		}
 		if d.err != nil {
-			return nil, 0
+			return nil, 0, 0
 		}
 		last = p.Number
+		start := size
 		size += p.Manifest.Size
-		parts = append(parts, p)
+		if size < firstByte {
+			skipped = size
+		} else if start <= lastByte {
+			parts = append(parts, p)
+		}
 	}
-	return parts, size
+	return parts, skipped, size
 }
 
 // minPartBytes is the least an encoded part takes.

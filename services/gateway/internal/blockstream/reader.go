@@ -92,6 +92,7 @@ func (p *Pipeline) Open(ctx context.Context, src Source, offset, length int64) (
 		}
 		return inlineReader{bytes.NewReader(data[offset : offset+length])}, nil
 	}
+	offset -= src.Body.Skipped
 	for len(c.manifests) > 0 && offset >= c.manifests[0].Size {
 		offset -= c.manifests[0].Size
 		c.manifests = c.manifests[1:]

@@ -110,6 +110,13 @@ func (s *reader) get(ctx context.Context, in GetInput, choose func(*Info, record
 	at, find := in.Location, s.find
 	if in.HeadOnly && !in.AllParts && in.PartNumber == 0 {
 		find = s.findSummary
+	} else if in.Range != nil && !in.AllParts && in.PartNumber == 0 {
+		find = func(ctx context.Context, at Location) (found, error) {
+			return s.findBy(ctx, at, s.versions, func(o *record.Object) (record.ObjectBody, error) {
+				first, last := in.Range.within(o.Size)
+				return record.DecodeObjectRange(o.ObjectHead, o.Content, first, last)
+			})
+		}
 	}
 	// An object that is replaced between the reading of its row and of its
 	// first block may be gone already: then the new one is read.
@@ -152,22 +159,27 @@ func locate(info *Info, body record.ObjectBody, rng *Range, part int) error {
 	if rng == nil || info.Size == 0 && rng.First < 0 && rng.Last > 0 {
 		return nil // the last bytes of nothing are all there is
 	}
-	first, last := rng.First, rng.Last
-	switch {
-	case first < 0: // the last bytes
-		first, last = max(0, info.Size-last), info.Size-1
-		if rng.Last <= 0 {
-			first = info.Size
-		}
-	case last < 0 || last >= info.Size:
-		last = info.Size - 1
-	}
-	if first >= info.Size || first > last {
+	first, last := rng.within(info.Size)
+	if first > last {
 		return fault.Wrap(fault.Invalid, &Refusal{Err: ErrInvalidRange, Size: info.Size},
 			"the range lies outside of the object, which has %d bytes", info.Size)
 	}
 	info.Offset, info.Length = first, last-first+1
 	return nil
+}
+
+// within returns the first and the last byte of the range in an object. If the range lies outside,
+// first exceeds last.
+func (r *Range) within(size int64) (first, last int64) {
+	switch {
+	case r.First < 0 && r.Last <= 0:
+		return size, size - 1
+	case r.First < 0: // the last bytes
+		return max(0, size-r.Last), size - 1
+	case r.Last < 0 || r.Last >= size:
+		return r.First, size - 1
+	}
+	return r.First, r.Last
 }
 
 func locatePart(info *Info, body record.ObjectBody, number int) error {
