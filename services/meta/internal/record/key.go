@@ -87,8 +87,12 @@ func DigestPrefix() []byte { return []byte{tagDigest} }
 // CounterKey is where the counters of a table and bucket in the partition with a name
 // are kept.
 func CounterKey(t metaapi.Table, b object.BucketID, name uint16) []byte {
-	key := append([]byte{tagCounter, byte(t)}, b[:]...)
-	return binary.BigEndian.AppendUint16(key, name)
+	return binary.BigEndian.AppendUint16(BucketCounterPrefix(t, b), name)
+}
+
+// BucketCounterPrefix begins every CounterKey of a table and bucket.
+func BucketCounterPrefix(t metaapi.Table, b object.BucketID) []byte {
+	return append([]byte{tagCounter, byte(t)}, b[:]...)
 }
 
 // ParseCounterKey returns the table and the partition's name of a CounterKey.

@@ -396,6 +396,9 @@ func (t *Table) Counters(ctx context.Context, table metaapi.Table, b object.Buck
 	}
 	d := t.division.Load()
 	err = t.store.View(func(r kv.Reader) error {
+		if used, err := hasCounters(r, table, b); err != nil || !used {
+			return err
+		}
 		for p := range layout.Partition(1) << d.Counted {
 			if err := ctx.Err(); err != nil {
 				return err
@@ -414,4 +417,12 @@ func (t *Table) Counters(ctx context.Context, table metaapi.Table, b object.Buck
 		return nil
 	})
 	return sums, err
+}
+
+// hasCounters reports whether a bucket has ever had rows in a table. Most use few of the tables.
+func hasCounters(r kv.Reader, table metaapi.Table, b object.BucketID) (bool, error) {
+	it := r.Iterate(record.BucketCounterPrefix(table, b))
+	defer it.Close()
+	found := it.Next()
+	return found, it.Err()
 }
