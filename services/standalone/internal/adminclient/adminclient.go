@@ -43,7 +43,7 @@ func (a Access) Client() (*Client, error) {
 		return a.pinned()
 	}
 	if a.CA == "" {
-		return &Client{Access: a, HTTP: http.DefaultClient}, nil
+		return &Client{Access: a, HTTP: ordinaryHTTP}, nil
 	}
 	h, err := Trusting(a.CA)
 	if err != nil {
@@ -65,9 +65,16 @@ func Trusting(file string) (*http.Client, error) {
 	if !pool.AppendCertsFromPEM(b) {
 		return nil, fmt.Errorf("%s holds no certificate", file)
 	}
+	return newHTTP(&tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}), nil
+}
+
+var ordinaryHTTP = newHTTP(nil)
+
+// newHTTP returns a client that keeps enough connections for the concurrent requests of a backup.
+func newHTTP(conf *tls.Config) *http.Client {
 	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
-	return &http.Client{Transport: t}, nil
+	t.TLSClientConfig, t.MaxIdleConnsPerHost = conf, t.MaxIdleConns
+	return &http.Client{Transport: t}
 }
 
 // pinned returns a client that accepts only the first certificate in the file a.Certificate.
@@ -77,14 +84,13 @@ func (a Access) pinned() (*Client, error) {
 		return nil, err
 	}
 	leaf, _ := pem.Decode(b)
-	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.TLSClientConfig = &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(c tls.ConnectionState) error { //nolint:gosec // verified here
+	conf := &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(c tls.ConnectionState) error { //nolint:gosec // verified here
 		if leaf == nil || !bytes.Equal(c.PeerCertificates[0].Raw, leaf.Bytes) {
 			return fmt.Errorf("the server's certificate is not the one in %s", a.Certificate)
 		}
 		return nil
 	}}
-	return &Client{Access: a, HTTP: &http.Client{Transport: t}}, nil
+	return &Client{Access: a, HTTP: newHTTP(conf)}, nil
 }
 
 // Request is one call of an operation.

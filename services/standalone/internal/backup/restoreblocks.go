@@ -26,10 +26,9 @@ const (
 	referenceBatch = 64
 )
 
-// withBlocks restores a version in the order of a normal write: first the blocks, then the
-// manifests, and finally the object's row. The callback writeRow writes the object's row.
-func (r *restoreRun) withBlocks(ctx context.Context, size int64, lists []list, writeRow func() error) error {
-	var claims []adminapi.Row
+// sendBlocks restores the blocks and manifests of an object. It returns the claims that protect them,
+// which the caller ends once the object's row is written.
+func (r *restoreRun) sendBlocks(ctx context.Context, size int64, lists []list) (claims []adminapi.Row, err error) {
 	if size >= claimThreshold {
 		claim := record.Claim{Until: simtime.Now().Add(claimTTL)}.Append(nil)
 		for i := range lists {
@@ -41,19 +40,18 @@ func (r *restoreRun) withBlocks(ctx context.Context, size int64, lists []list, w
 			})
 		}
 		if _, err := r.to.write(ctx, true, claims...); err != nil {
-			return err
+			return nil, err
 		}
 	}
 
 	if _, err := r.content(ctx, lists); err != nil {
-		return err
+		return nil, err
 	}
-	if err := writeRow(); err != nil || claims == nil {
-		return err
-	}
+	return claims, nil
+}
 
-	// The object's row now protects the blocks from garbage collection, so let the record.Claim rows
-	// expire.
+// endClaims lets claims expire, because the rows of their objects protect the blocks.
+func (r *restoreRun) endClaims(ctx context.Context, claims []adminapi.Row) error {
 	over := record.Claim{Until: time.UnixMilli(1)}.Append(nil)
 	for i := range claims {
 		claims[i].Head = over

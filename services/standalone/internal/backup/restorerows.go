@@ -51,6 +51,8 @@ type pendingRow struct {
 	match adminapi.VersionMatch
 	// repaired means that the store had the version, but could not read it.
 	repaired bool
+	// lists are the manifests whose blocks must be sent before the row.
+	lists []list
 }
 
 func plainRows(pending []*pendingRow) (rows []adminapi.Row) {
@@ -125,7 +127,7 @@ func (r *restoreRun) compareItems(ctx context.Context, items []*pendingRow) erro
 
 // restoreVersions restores the rows of object versions, in the given order.
 func (r *restoreRun) restoreVersions(ctx context.Context, rows []*pendingRow) error {
-	var matched, ready []*pendingRow // ready rows can be written without sending blocks first
+	var matched []*pendingRow
 	err := isolate(rows, func(some []*pendingRow) error {
 		matches, err := r.match(ctx, plainRows(some))
 		for i, m := range matches {
@@ -137,21 +139,27 @@ func (r *restoreRun) restoreVersions(ctx context.Context, rows []*pendingRow) er
 	if err := cmp.Or(err, r.count(plainRows(matched)...)); err != nil {
 		return err
 	}
+
+	var group restoreGroup
 	for _, row := range matched {
 		write, lists, err := r.plan(ctx, row)
-		if err == nil && len(lists) > 0 {
-			err = r.withBlocks(ctx, row.Bytes, lists, func() error {
-				defer func() { ready = nil }()
-				return r.write(ctx, append(ready, row)...)
-			})
-		} else if err == nil && write {
-			ready = append(ready, row)
-		}
 		if err := r.recordFailure(r.names.row(&row.Row), err); err != nil {
 			return fmt.Errorf("%q: %w", row.Key, err)
 		}
+		if err != nil || !write {
+			continue
+		}
+
+		row.lists = lists
+		if !group.hasRoom(row) {
+			if err := r.restoreGroup(ctx, group); err != nil {
+				return err
+			}
+			group = restoreGroup{}
+		}
+		group.add(row)
 	}
-	return r.write(ctx, ready...)
+	return r.restoreGroup(ctx, group)
 }
 
 // maxTidyDelay exceeds the time in which a deletion removes the content row of its version.
