@@ -76,7 +76,7 @@ func (s *Stream) writeOrDefer(a *Algorithm, h *Hash, data []byte) []Write {
 	if h == nil {
 		return nil
 	}
-	if s.batcher == nil || a.kernel == nil || len(data) < minBatchBytes {
+	if s.batcher == nil || a.kernel.run == nil || len(data) < minBatchBytes {
 		h.Write(data)
 		return nil
 	}
@@ -136,7 +136,8 @@ func (b *Batcher) join(s *Stream, md5, sha256 []Write) (joined *batch, complete 
 	joined.streams++
 
 	otherCPUs := runtime.GOMAXPROCS(0) - 1 // each keeps a stream to work on
-	complete = joined.streams >= min(Lanes, b.active(s)-otherCPUs)
+	wanted := min(Lanes, b.active(s)-otherCPUs)
+	complete = joined.streams >= wanted || wanted < minLanes
 	if complete {
 		b.open = nil
 	}

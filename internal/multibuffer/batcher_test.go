@@ -16,14 +16,16 @@ import (
 // countKernelBytes replaces MD5 with a copy that counts the bytes per lane of its kernel.
 func countKernelBytes(t *testing.T) *atomic.Int64 {
 	original := MD5
-	if original.kernel == nil {
+	if original.kernel.run == nil {
 		t.Skip("this CPU has no kernel")
 	}
 	var count atomic.Int64
-	MD5 = &Algorithm{md5.New, func(state *vectors, data *[Lanes]*byte, n int) {
+	counting := *original
+	counting.kernel.run = func(state *vectors, data *[Lanes]*byte, n int, constants *[64]uint32) {
 		count.Add(int64(n))
-		original.kernel(state, data, n)
-	}, original.minLanes}
+		original.kernel.run(state, data, n, constants)
+	}
+	MD5 = &counting
 	t.Cleanup(func() { MD5 = original })
 	return &count
 }

@@ -16,38 +16,60 @@ import (
 func md5AVX2(state *vectors, data *[Lanes]*byte, n int, constants *[64]uint32)
 
 //go:noescape
+func md5AVX512(state *vectors, data *[Lanes]*byte, n int, constants *[64]uint32)
+
+//go:noescape
 func sha256AVX2(state *vectors, data *[Lanes]*byte, n int, constants *[64]uint32)
 
-func md5Kernel() func(*vectors, *[Lanes]*byte, int) {
-	if !cpu.X86.HasAVX2 {
-		return nil
+//go:noescape
+func sha256AVX512(state *vectors, data *[Lanes]*byte, n int, constants *[64]uint32)
+
+var (
+	hasAVX2   = cpu.X86.HasAVX2
+	hasAVX512 = hasAVX2 && cpu.X86.HasAVX512F && cpu.X86.HasAVX512VL
+	// hasSHA reports whether the standard library uses the CPU's SHA instructions.
+	hasSHA = cpuid.CPU.Has(cpuid.SHA) && !strings.Contains(os.Getenv("GODEBUG"), "cpu.sha=off")
+)
+
+func md5Kernel() kernel {
+	switch {
+	case hasAVX512:
+		return kernel{md5AVX512, md5Constants()}
+	case hasAVX2:
+		return kernel{md5AVX2, md5Constants()}
 	}
-	var constants [64]uint32 // RFC 1321, section 3.4
+	return kernel{}
+}
+
+func sha256Kernel() kernel {
+	switch {
+	case hasSHA: // these instructions are as fast as eight lanes
+		return kernel{}
+	case hasAVX512:
+		return kernel{sha256AVX512, sha256Constants()}
+	case hasAVX2:
+		return kernel{sha256AVX2, sha256Constants()}
+	}
+	return kernel{}
+}
+
+// md5Constants follows RFC 1321, section 3.4.
+func md5Constants() *[64]uint32 {
+	var constants [64]uint32
 	for i := range constants {
 		constants[i] = uint32(math.Abs(math.Sin(float64(i+1))) * (1 << 32))
 	}
-	return func(state *vectors, data *[Lanes]*byte, n int) { md5AVX2(state, data, n, &constants) }
+	return &constants
 }
 
-// sha256Kernel returns nil if the standard library uses the CPU's SHA instructions, which hash one
-// stream about as fast as AVX2 hashes each of eight.
-func sha256Kernel() func(*vectors, *[Lanes]*byte, int) {
-	if cpuid.CPU.Has(cpuid.SHA) && !strings.Contains(os.Getenv("GODEBUG"), "cpu.sha=off") {
-		return nil
-	}
-	return sha256AVX2Kernel()
-}
-
-func sha256AVX2Kernel() func(*vectors, *[Lanes]*byte, int) {
-	if !cpu.X86.HasAVX2 {
-		return nil
-	}
-	var constants [64]uint32 // FIPS 180-4, section 4.2.2
+// sha256Constants follows FIPS 180-4, section 4.2.2.
+func sha256Constants() *[64]uint32 {
+	var constants [64]uint32
 	for i, prime := range primes(len(constants)) {
 		_, fraction := math.Modf(math.Cbrt(float64(prime)))
 		constants[i] = uint32(fraction * (1 << 32))
 	}
-	return func(state *vectors, data *[Lanes]*byte, n int) { sha256AVX2(state, data, n, &constants) }
+	return &constants
 }
 
 // primes returns the first count prime numbers.

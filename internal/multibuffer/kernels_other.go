@@ -2,6 +2,6 @@
 
 package multibuffer
 
-func md5Kernel() func(*vectors, *[Lanes]*byte, int) { return nil }
+func md5Kernel() kernel { return kernel{} }
 
-func sha256Kernel() func(*vectors, *[Lanes]*byte, int) { return nil }
+func sha256Kernel() kernel { return kernel{} }

@@ -1,5 +1,6 @@
-// Both kernels keep the data pointers of the lanes in AX, BX, CX, DX and R8 to R11, the offset in
-// SI, and the message in a 32-byte aligned area at R12, with one vector per word.
+// All kernels keep the data pointers of the lanes in AX, BX, CX, DX and R8 to R11, the offset in SI,
+// its end in R15, and the message in a 32-byte aligned area at R12, with one vector per word. The
+// AVX-512 kernels use its rotations and truth tables, but not its wider registers.
 
 #define LOAD_POINTERS(from) \
 	MOVQ 0(from), AX;   \

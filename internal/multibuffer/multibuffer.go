@@ -16,6 +16,8 @@ import (
 const (
 	// Lanes is the number of streams that a kernel hashes at once.
 	Lanes = 8
+	// minLanes is the number of streams from which every kernel beats the standard library.
+	minLanes = 3
 	// blockBytes is the block size of both hashes.
 	blockBytes = 64
 	// minBytes is the least data per lane that repays the exchange of the states.
@@ -27,20 +29,24 @@ const (
 // vectors holds the chaining values of all lanes, by word and then by lane.
 type vectors [8][Lanes]uint32
 
+// kernel is the vector code of a hash function. It is zero if the standard library is faster on this
+// CPU.
+type kernel struct {
+	// run hashes n bytes of each lane, a positive multiple of blockBytes.
+	run       func(state *vectors, data *[Lanes]*byte, n int, constants *[64]uint32)
+	constants *[64]uint32
+}
+
 // Algorithm is a hash function.
 type Algorithm struct {
 	newScalar func() hash.Hash
-	// kernel hashes n bytes of each lane, a positive multiple of blockBytes. It is nil if the
-	// standard library is faster on this CPU.
-	kernel func(state *vectors, data *[Lanes]*byte, n int)
-	// minLanes is the number of streams from which the kernel is faster than the standard library.
-	minLanes int
+	kernel    kernel
 }
 
 // The supported algorithms.
 var (
-	MD5    = &Algorithm{md5.New, md5Kernel(), 2}
-	SHA256 = &Algorithm{sha256.New, sha256Kernel(), 3}
+	MD5    = &Algorithm{md5.New, md5Kernel()}
+	SHA256 = &Algorithm{sha256.New, sha256Kernel()}
 )
 
 // scalar is a hash of the standard library.
@@ -73,7 +79,7 @@ func (a *Algorithm) WriteAll(writes []Write) {
 	long := append(buf[:0], writes...)
 	for {
 		long = finishShort(long)
-		if a.kernel == nil || len(long) < a.minLanes {
+		if a.kernel.run == nil || len(long) < minLanes {
 			break
 		}
 		a.advance(long)
@@ -108,12 +114,12 @@ func (a *Algorithm) advance(writes []Write) {
 	}
 	common -= common % blockBytes
 
+	var data [Lanes]*byte
 	for at := 0; at < common; at += stepBytes {
-		var data [Lanes]*byte
 		for lane := range data {
 			data[lane] = &writes[lane%len(writes)].Data[at] // spare lanes repeat the data of others
 		}
-		a.kernel(&state, &data, min(stepBytes, common-at))
+		a.kernel.run(&state, &data, min(stepBytes, common-at), a.kernel.constants)
 	}
 
 	for lane := range writes {

@@ -21,6 +21,21 @@ GLOBL byteSwap<>(SB), RODATA|NOPTR, $16
 
 #define SCHEDULED(i) (32*(i))(R12)(R14*8)
 
+// ROUND leaves the new a in h, and the new e in d.
+#define ROUND(i, a, b, c, d, e, f, g, h) \
+	VPBROADCASTD (4*(i))(DI)(R14*1), Y8; \
+	VPADDD       SCHEDULED(i), Y8, Y8;   \
+	VPADDD       Y8, h, h;               \
+	CHOOSE(e, f, g, Y8);                 \
+	VPADDD       Y8, h, h;               \
+	BIG_SIGMA(6, 11, 25, e, Y9);         \
+	VPADDD       Y9, h, h;               \
+	VPADDD       h, d, d;                \
+	MAJORITY(a, b, c, Y8);               \
+	VPADDD       Y8, h, h;               \
+	BIG_SIGMA(2, 13, 22, a, Y9);         \
+	VPADDD       Y9, h, h
+
 // XOR_ROTATED computes sum ^= x >>> n. It clobbers Y14 and Y15.
 #define XOR_ROTATED(n, x, sum) \
 	VPSRLD $(n), x, Y14;      \
@@ -40,93 +55,58 @@ GLOBL byteSwap<>(SB), RODATA|NOPTR, $16
 	XOR_ROTATED(r2, x, sum);   \
 	XOR_ROTATED(r3, x, sum)
 
-// ROUND leaves the new a in h, and the new e in d.
-#define ROUND(i, a, b, c, d, e, f, g, h) \
-	VPBROADCASTD (4*(i))(DI)(R14*1), Y8; \
-	VPADDD       SCHEDULED(i), Y8, Y8;   \
-	VPADDD       Y8, h, h;               \
-	VPXOR        f, g, Y8;               \
-	VPAND        e, Y8, Y8;              \
-	VPXOR        g, Y8, Y8;              \
-	VPADDD       Y8, h, h;               \
-	BIG_SIGMA(6, 11, 25, e, Y9);         \
-	VPADDD       Y9, h, h;               \
-	VPADDD       h, d, d;                \
-	VPXOR        b, c, Y8;               \
-	VPAND        b, c, Y10;              \
-	VPAND        a, Y8, Y8;              \
-	VPXOR        Y10, Y8, Y8;            \
-	VPADDD       Y8, h, h;               \
-	BIG_SIGMA(2, 13, 22, a, Y9);         \
-	VPADDD       Y9, h, h
+#define CHOOSE(e, f, g, out) \
+	VPXOR f, g, out;   \
+	VPAND e, out, out; \
+	VPXOR g, out, out
+
+#define MAJORITY(a, b, c, out) \
+	VPXOR b, c, out;   \
+	VPAND b, c, Y14;   \
+	VPAND a, out, out; \
+	VPXOR Y14, out, out
 
 // func sha256AVX2(state *vectors, data *[Lanes]*byte, n int, constants *[64]uint32)
 TEXT ·sha256AVX2(SB), 0, $2080-32
 	MOVQ state+0(FP), R13
 	MOVQ data+8(FP), SI
-	LOAD_POINTERS(SI)
+	MOVQ n+16(FP), R15
 	MOVQ constants+24(FP), DI
-	LEAQ 31(SP), R12
-	ANDQ $-32, R12
-	XORQ SI, SI
 
-	VMOVDQU 0(R13), Y0
-	VMOVDQU 32(R13), Y1
-	VMOVDQU 64(R13), Y2
-	VMOVDQU 96(R13), Y3
-	VMOVDQU 128(R13), Y4
-	VMOVDQU 160(R13), Y5
-	VMOVDQU 192(R13), Y6
-	VMOVDQU 224(R13), Y7
+#include "sha256_amd64.h"
 
-block:
-	LOAD_BIG_ENDIAN(0)
-	LOAD_BIG_ENDIAN(4)
-	LOAD_BIG_ENDIAN(8)
-	LOAD_BIG_ENDIAN(12)
+#undef SMALL_SIGMA
+#undef BIG_SIGMA
+#undef CHOOSE
+#undef MAJORITY
 
-	MOVQ $(4*16), R14
+// The truth table 0x96 is the XOR of three values.
+#define XOR_TWO_ROTATED(r1, r2, x, sum) \
+	VPRORD     $(r1), x, Y14; \
+	VPRORD     $(r2), x, Y15; \
+	VPTERNLOGD $0x96, Y15, Y14, sum
 
-schedule:
-	VMOVDQA SCHEDULED(-15), Y8
-	SMALL_SIGMA(7, 18, 3, Y8, Y9)
-	VPADDD  SCHEDULED(-16), Y9, Y9
-	VPADDD  SCHEDULED(-7), Y9, Y9
-	VMOVDQA SCHEDULED(-2), Y10
-	SMALL_SIGMA(17, 19, 10, Y10, Y11)
-	VPADDD  Y11, Y9, Y9
-	VMOVDQA Y9, SCHEDULED(0)
-	ADDQ    $4, R14
-	CMPQ    R14, $(4*64)
-	JB      schedule
+#define SMALL_SIGMA(r1, r2, shift, x, sum) \
+	VPSRLD $(shift), x, sum; \
+	XOR_TWO_ROTATED(r1, r2, x, sum)
 
-	XORQ R14, R14
+#define BIG_SIGMA(r1, r2, r3, x, sum) \
+	VPRORD $(r3), x, sum; \
+	XOR_TWO_ROTATED(r1, r2, x, sum)
 
-rounds:
-	ROUND(0, Y0, Y1, Y2, Y3, Y4, Y5, Y6, Y7)
-	ROUND(1, Y7, Y0, Y1, Y2, Y3, Y4, Y5, Y6)
-	ROUND(2, Y6, Y7, Y0, Y1, Y2, Y3, Y4, Y5)
-	ROUND(3, Y5, Y6, Y7, Y0, Y1, Y2, Y3, Y4)
-	ROUND(4, Y4, Y5, Y6, Y7, Y0, Y1, Y2, Y3)
-	ROUND(5, Y3, Y4, Y5, Y6, Y7, Y0, Y1, Y2)
-	ROUND(6, Y2, Y3, Y4, Y5, Y6, Y7, Y0, Y1)
-	ROUND(7, Y1, Y2, Y3, Y4, Y5, Y6, Y7, Y0)
-	ADDQ $(4*8), R14
-	CMPQ R14, $(4*64)
-	JB   rounds
+#define CHOOSE(e, f, g, out) \
+	VMOVDQA    g, out; \
+	VPTERNLOGD $0xd8, e, f, out
 
-	ACCUMULATE(0, Y0)
-	ACCUMULATE(1, Y1)
-	ACCUMULATE(2, Y2)
-	ACCUMULATE(3, Y3)
-	ACCUMULATE(4, Y4)
-	ACCUMULATE(5, Y5)
-	ACCUMULATE(6, Y6)
-	ACCUMULATE(7, Y7)
+#define MAJORITY(a, b, c, out) \
+	VMOVDQA    c, out; \
+	VPTERNLOGD $0xe8, a, b, out
 
-	ADDQ $64, SI
-	CMPQ SI, n+16(FP)
-	JB   block
+// func sha256AVX512(state *vectors, data *[Lanes]*byte, n int, constants *[64]uint32)
+TEXT ·sha256AVX512(SB), 0, $2080-32
+	MOVQ state+0(FP), R13
+	MOVQ data+8(FP), SI
+	MOVQ n+16(FP), R15
+	MOVQ constants+24(FP), DI
 
-	VZEROUPPER
-	RET
+#include "sha256_amd64.h"
