@@ -51,6 +51,9 @@ type resolver struct {
 	view    *control.View
 	changed map[string]*catalog.NamedPolicy // policies that are not stored yet
 	groups  map[string]*catalog.Group
+	// listedIn holds the groups whose Members have a key's id. groupsOf builds it at its first call,
+	// after which groups must not change.
+	listedIn map[string][]string
 }
 
 func newResolver(v *control.View) resolver {
@@ -139,13 +142,24 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 
 // groupsOf returns the names of the key's enabled groups that have policies or grants.
 func (r *resolver) groupsOf(k *catalog.Key) (names []string) {
-	for name, g := range r.groups {
-		if g.InEffect() && g.Includes(k) {
-			names = append(names, name)
+	if r.listedIn == nil {
+		r.listedIn = map[string][]string{}
+		for name, g := range r.groups {
+			for _, id := range g.Members {
+				r.listedIn[id] = append(r.listedIn[id], name)
+			}
 		}
 	}
-	slices.Sort(names)
-	return names
+
+	names = slices.Clone(r.listedIn[k.ID])
+	if k.Person() != nil {
+		for name, g := range r.groups {
+			if g.ProviderGroup != "" && g.Includes(k) {
+				names = append(names, name)
+			}
+		}
+	}
+	return sortedSet(slices.DeleteFunc(names, func(name string) bool { return !r.groups[name].InEffect() }))
 }
 
 // checkGroups refuses to compute the policy of an access key whose group has vanished. The API
