@@ -23,6 +23,7 @@ func TestKeyForAFolder(t *testing.T) {
 
 	for name, body := range map[string]m{
 		"no bucket": folder(m{"bucketId": "00"}), "nothing allowed": folder(m{"read": false}), "a pattern": folder(m{"prefix": "*"}),
+		"the start of other folders": folder(m{"prefix": "in"}), "the same in Unicode": folder(m{"prefix": "a/cafe\u0301"}),
 		"an id and a name": folder(m{"globalAlias": "photos"}), "an unknown name": folder(m{"bucketId": "", "globalAlias": "none"}),
 		"a policy too": {"folder": folder(nil)["folder"], "policy": m{"Version": "2012-10-17", "Statement": []m{{"Effect": "Allow", "Action": "*", "Resource": "*"}}}},
 	} {

@@ -106,18 +106,6 @@ func TestKeyOfAFolderBelongsToItsBucket(t *testing.T) {
 	use(bucket, "AccessDenied")
 }
 
-// TestPrefixWithoutASlash checks the warning that a prefix without a trailing slash matches more
-// than one folder.
-func TestPrefixWithoutASlash(t *testing.T) {
-	t.Parallel()
-	s := sharedServer(t)
-	bucket := newBucket(t, s)
-	out := hangarOn(t, s, 0, "key", "create", "app-"+bucket, "--bucket", bucket, "--prefix", "incoming", "--read")
-	if !strings.Contains(out, "incoming-secret/") || !strings.Contains(out, "--prefix incoming/") {
-		t.Errorf("it says %s", out)
-	}
-}
-
 // TestConsoleWithTheKeyOfAFolder checks that a user can sign in with an access key that is limited
 // to a prefix, and browse that prefix.
 func TestConsoleWithTheKeyOfAFolder(t *testing.T) {

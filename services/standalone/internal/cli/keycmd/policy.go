@@ -51,9 +51,6 @@ func (f *prefixGrant) addPolicy(c *command.CLI, cmd *cobra.Command, in *adminv2.
 	if strings.ContainsAny(f.bucket+f.prefix, "*?$") {
 		return command.UsageError(errors.New("--bucket and --prefix take no wildcards: the prefix selects all keys that begin with it"))
 	}
-	if err := f.offerSlash(cmd); err != nil {
-		return err
-	}
 
 	in.Folder = &adminv2.KeyFolder{Prefix: f.prefix, Read: f.read, Write: f.write}
 	b, err := command.Fetch(c, cmd, adminclient.GetBucketInfo.With("globalAlias", f.bucket))
@@ -66,29 +63,6 @@ func (f *prefixGrant) addPolicy(c *command.CLI, cmd *cobra.Command, in *adminv2.
 	}
 	in.Folder.BucketID = string(b.ID)
 	return err
-}
-
-// offerSlash offers to append a slash to the prefix, since "app" also matches "app-secret/".
-// Without a terminal, offerSlash only warns.
-func (f *prefixGrant) offerSlash(cmd *cobra.Command) error {
-	if f.prefix == "" || strings.HasSuffix(f.prefix, "/") {
-		return nil
-	}
-
-	others := fmt.Sprintf("The prefix %s also matches keys such as %[1]s-secret/.", f.prefix)
-	if !terminal.Is(cmd.InOrStdin()) {
-		_, err := fmt.Fprintf(cmd.ErrOrStderr(), "%s To match only the folder, pass --prefix %s\n", terminal.Clean(others), terminal.Clean(shell.Quote(f.prefix+"/")))
-		return err
-	}
-
-	err := terminal.Confirm(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), others+" Limit the key to the folder "+f.prefix+"/?")
-	switch {
-	case err == nil:
-		f.prefix += "/"
-	case !errors.Is(err, terminal.ErrDeclined) || cmd.Context().Err() != nil:
-		return err
-	}
-	return nil
 }
 
 func keyPolicy(c *command.CLI) *cobra.Command {
