@@ -54,7 +54,12 @@ func (g *Gateway) admin(seen *metrics) *minioadmin.API {
 	if !g.cfg.MinIOAdmin {
 		return nil
 	}
+	var nodeID string
+	if g.deps.Conn != nil {
+		nodeID = g.deps.Conn.Node().String()
+	}
 	return minioadmin.New(minioadmin.Options{
+		NodeID:  nodeID,
 		Options: g.apiOptions(seen), Management: g.deps.Management, Trace: &g.trace, Refused: func(o *webapi.Outcome) { g.requests.Refused(o) },
 		Failed: func(o *webapi.Outcome) { g.requests.Record(o) },
 	})

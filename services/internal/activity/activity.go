@@ -60,6 +60,11 @@ func (g *Gateway) Serve(srv rpc.Server, self object.NodeID) (stop func(), err er
 		if err := json.Unmarshal(m.Head, &q); err != nil {
 			return rpc.Message{}, fault.Wrap(fault.Invalid, err, "decoding an activity query")
 		}
+		if q.Watch != nil && q.Watch.Except == self.String() {
+			head, err := json.Marshal(Report{Watched: new(Watched)})
+			return rpc.Message{Head: head}, err
+		}
+
 		r, err := g.Answer(q)
 		if err != nil {
 			return rpc.Message{}, err

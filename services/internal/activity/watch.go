@@ -24,6 +24,8 @@ const (
 type Watch struct {
 	ID     string       `json:"id"`
 	Filter audit.Filter `json:"filter"`
+	// Except is the node id of a gateway that reports nothing, because the view has its requests already.
+	Except string `json:"except,omitempty"`
 }
 
 // Watched has the requests that ended since the previous poll.

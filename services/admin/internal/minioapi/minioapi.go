@@ -49,6 +49,7 @@ var operations = map[string]operation{
 	"GET info":          info,
 	"GET storageinfo":   storage,
 	"GET datausageinfo": usage,
+	"GET trace":         trace,
 
 	"PUT add-user":        addUser,
 	"GET list-users":      listUsers,

@@ -1,6 +1,6 @@
 // Package minioadmin serves MinIO's admin API, which `mc admin` calls on the S3 port. The package
 // authenticates calls, decrypts and encrypts their bodies, and forwards them to the admin service.
-// Only `mc admin trace` is served locally, and shows this gateway's requests.
+// Only `mc admin trace` is served locally. It gets the requests of other gateways from an admin process.
 package minioadmin
 
 import (
@@ -58,6 +58,8 @@ type Options struct {
 	webapi.Options
 	Management adminapi.Management
 	Trace      *Trace
+	// NodeID identifies this gateway in the cluster. If it is empty, a trace shows no other gateways.
+	NodeID string
 	// Refused, if set, records a correctly signed call that was denied.
 	Refused func(*webapi.Outcome)
 	// Failed, if not nil, is called for each failed request, for the request record.
@@ -172,7 +174,7 @@ func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, err
 		return nil, fault.Wrap(fault.Invalid, err, "the query string is not valid")
 	}
 	if r.Method == http.MethodGet && command == "trace" {
-		return a.Trace.follow(ctx, r, query, func() bool { return a.stillAuthorized(ctx, admission, ask) })
+		return a.Trace.follow(ctx, r, query, func() bool { return a.stillAuthorized(ctx, admission, ask) }, a.otherGateways(who.ID))
 	}
 
 	call := adminapi.ManagementCall{KeyID: who.ID, OwnOnly: allowed.OwnOnly, Method: r.Method, Command: command, Query: query}

@@ -89,13 +89,19 @@ func (t *Trace) Observe(o webapi.Outcome) {
 	defer t.mu.Unlock()
 
 	for f := range t.followers {
-		if f.errors && o.Status < http.StatusBadRequest || o.Took < f.threshold {
-			continue
-		}
-		select {
-		case f.lines <- append(line, '\n'):
-		default:
-		}
+		f.offer(line, o.Status, o.Took)
+	}
+}
+
+// offer queues the line of a request that matches the client's filters. The caller must hold the trace's
+// mu, and the client must be registered.
+func (f *follower) offer(line []byte, status int, took time.Duration) {
+	if f.errors && status < http.StatusBadRequest || took < f.threshold {
+		return
+	}
+	select {
+	case f.lines <- append(line, '\n'):
+	default:
 	}
 }
 
@@ -158,9 +164,13 @@ type follower struct {
 	threshold time.Duration
 	// allowed authorizes the trace client again before each line and heartbeat.
 	allowed func() bool
+
+	// polling is the goroutine that fetches the requests of other gateways, and stopPolling ends it.
+	polling     sync.WaitGroup
+	stopPolling context.CancelFunc
 }
 
-func (t *Trace) follow(ctx context.Context, r *httpd.Request, query url.Values, allowed func() bool) (*httpd.Response, error) {
+func (t *Trace) follow(ctx context.Context, r *httpd.Request, query url.Values, allowed func() bool, others remoteTrace) (*httpd.Response, error) {
 	if !r.Chunks {
 		return nil, fault.New(fault.Invalid, "the trace needs HTTP/1.1")
 	}
@@ -188,6 +198,10 @@ func (t *Trace) follow(ctx context.Context, r *httpd.Request, query url.Values, 
 
 	t.followers[f] = struct{}{}
 	t.count.Add(1)
+
+	polling, stop := context.WithCancel(ctx)
+	f.stopPolling = stop
+	f.polling.Go(func() { others(polling, f.offerRemote) })
 	return &httpd.Response{Status: http.StatusOK, Stream: f, Length: -1, Header: []httpd.Field{{Name: "Content-Type", Value: "application/json"}}}, nil
 }
 
@@ -236,6 +250,9 @@ func (f *follower) Read(p []byte) (int, error) {
 
 // Close implements io.Closer.
 func (f *follower) Close() error {
+	f.stopPolling()
+	f.polling.Wait()
+
 	f.trace.mu.Lock()
 	defer f.trace.mu.Unlock()
 	f.trace.remove(f)
