@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +86,13 @@ func TestDeploymentDrainsGateways(t *testing.T) {
 
 	finish := d.beginUpload()
 	d.underLoad("a changed setting", func() { d.makeUpWhileDraining(finish, "waits for its transfers", "HANGAR_S3_LENIENT=true") })
+
+	before := d.gateways()
+	d.run("sed", "-i", "/^HANGAR_S3_LENIENT=/d", d.file(".env"))
+	d.underLoad("a changed setting, with Compose alone", func() { d.compose("up", "-d") })
+	if slices.Equal(before, d.gateways()) {
+		t.Error("docker compose up has kept the gateways")
+	}
 }
 
 func TestDeploymentServesWithoutNATS(t *testing.T) {

@@ -63,7 +63,7 @@ func (all containers) where(keep func(container) bool) containers {
 	return slices.DeleteFunc(slices.Clone(all), func(k container) bool { return !keep(k) })
 }
 
-// of selects the containers of services, without those of docker compose run.
+// of selects the containers of services. It leaves out the one-off containers of docker compose run.
 func (all containers) of(services ...string) containers {
 	return all.where(func(k container) bool {
 		return slices.Contains(services, k.service()) && k.Config.Labels[composeLabel+"oneoff"] != "True"
@@ -92,7 +92,7 @@ func (c *Cluster) inspect(ctx context.Context, ids ...string) (found containers,
 	return found, nil
 }
 
-// inProject returns the containers of a project, including stopped ones and those of other applications.
+// inProject returns all containers of a project, even if they are stopped or belong to another application.
 func (c *Cluster) inProject(ctx context.Context, project string) (containers, error) {
 	ids, err := c.words(ctx, c.docker("ps", "--all", "--quiet", "--filter", "label="+composeLabel+"project="+project))
 	if err != nil {

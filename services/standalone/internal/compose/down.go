@@ -58,7 +58,7 @@ func (c *Cluster) findProject(ctx context.Context) error {
 }
 
 // removeContainers does not use docker compose down, which selects containers by project and service name
-// only. Each container stops before those that it depends on.
+// only. Each container stops before its dependencies.
 func (c *Cluster) removeContainers(ctx context.Context) error {
 	if c.project == "" {
 		return nil

@@ -12,8 +12,8 @@ import (
 	"hangar.example/hangar.git/internal/atomicfile"
 )
 
-// environment holds the variables that Compose reads: those of the file .env, and those of the
-// operator's shell, which override them. Comments and other lines of the file stay as they are.
+// environment holds the variables that Compose reads from the file .env and from the operator's shell,
+// which takes precedence. Comments and other lines of the file stay as they are.
 type environment struct {
 	path    string
 	lines   []string

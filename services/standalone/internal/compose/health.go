@@ -86,7 +86,8 @@ func (c *Cluster) awaitHealthy(ctx context.Context, started containers) error {
 
 func (c *Cluster) explainUnhealthy(ctx context.Context, k container, cause error) error {
 	advice := "Fix the cause"
-	switch log := c.printLog(ctx, c.docker("logs", "--tail", "5", k.ID)); {
+	log := c.printLog(ctx, c.docker("logs", "--tail", "5", k.ID))
+	switch {
 	case dataDenied.MatchString(log):
 		advice = "Check that its disk is mounted (for a new disk, see " + lostDiskHelp + ")"
 	case strings.Contains(log, "permission denied"):

@@ -328,7 +328,7 @@ func (s *configuration) checkRemovedZones(context.Context) error {
 	return nil
 }
 
-// record moves the settings to .env, and names those that come from the operator's shell.
+// record moves the settings to .env, and prints the names that come from the operator's shell.
 func (s *configuration) record(exported []string) {
 	var saved []string
 	for _, name := range s.known {
