@@ -1,13 +1,13 @@
 package badgerkv
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -15,6 +15,7 @@ import (
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/disk/kv/badgerkv/badgerfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -53,18 +54,21 @@ func layeredStore(t *testing.T) (dir string, want map[string]string) {
 	return dir, want
 }
 
-// tableLayout returns the end offset of each block of a table, and the range of its Bloom filter.
-func tableLayout(t *testing.T, path string) (blockEnds []int, filter [2]int) {
+func readIndex(t *testing.T, path string) *fb.TableIndex {
 	data := require.Value(os.ReadFile(path))(t)
 	end := len(data) - 8 - int(binary.BigEndian.Uint32(data[len(data)-4:]))
-	index := fb.GetRootAsTableIndex(data[end-int(binary.BigEndian.Uint32(data[end:])):end], 0)
+	return fb.GetRootAsTableIndex(data[end-int(binary.BigEndian.Uint32(data[end:])):end], 0)
+}
+
+// blockEnds returns the end offset of each block of a table.
+func blockEnds(t *testing.T, path string) (ends []int) {
+	index := readIndex(t, path)
 	for i := range index.OffsetsLength() {
 		var at fb.BlockOffset
 		index.Offsets(&at, i)
-		blockEnds = append(blockEnds, int(at.Offset()+at.Len()))
+		ends = append(ends, int(at.Offset()+at.Len()))
 	}
-	start := bytes.LastIndex(data, index.BloomFilterBytes())
-	return blockEnds, [2]int{start, start + index.BloomFilterLength()}
+	return ends
 }
 
 // rot inverts bits of one byte, and keeps the file's modification time.
@@ -163,7 +167,7 @@ func requireRightOrError(t *testing.T, s *Store, read readAll, want map[string]s
 // a fresh store, because the first failed read starts the repair.
 func TestFlippedBitInATableGivesNoWrongRead(t *testing.T) {
 	intact, want := layeredStore(t)
-	ends, _ := tableLayout(t, newerTable(t, intact))
+	ends := blockEnds(t, newerTable(t, intact))
 	positions := map[string]int{
 		"checksum length, high byte": ends[2] - 4, "checksum length, low byte": ends[2] - 1, "checksum": ends[2] - 6,
 		"first block's checksum length": ends[0] - 3, "value": ends[2] - 300, "decompressed length": ends[1],
@@ -193,24 +197,51 @@ func TestFlippedBitInATableGivesNoWrongRead(t *testing.T) {
 	}
 }
 
-func TestIndexThatRotsAfterItsFirstUseIsNoticed(t *testing.T) {
+// TestIndexThatRotsInUseGivesNoWrongRead flips bits in all bytes of an index, just after a read has verified it.
+func TestIndexThatRotsInUseGivesNoWrongRead(t *testing.T) {
 	dir, want := layeredStore(t)
 	s := require.Value(Open(dir, flipOptions))(t)
+	s.stop <- struct{}{} // the monitor would replace the table after the first failed read
 	defer s.Close()
-	require.NoError(t, requireRightOrError(t, s, readKinds["get"], want))
 
 	path := newerTable(t, dir)
-	_, filter := tableLayout(t, path)
-	data := require.Value(os.ReadFile(path))(t)
-	for at := filter[0]; at < filter[1]-1; at++ { // the last byte is the number of hash functions
-		rot(t, path, at, data[at])
+	start, size := slices.Max(blockEnds(t, path)), len(readIndex(t, path).Table().Bytes)
+	bits := []byte{1, 32}
+	if os.Getenv("HANGAR_LONG") != "" {
+		bits = []byte{1, 2, 4, 8, 16, 32, 64, 128}
 	}
-	for _, table := range s.checker.Load().set.Load().byID {
-		table.verified = table.verified.Add(-minIndexTrust)
+
+	failures := 0
+	for at := range size {
+		for _, bit := range bits {
+			require.NoError(t, requireRightOrError(t, s, readKinds["scan"], want))
+			rot(t, path, start+at, bit)
+			for kind, read := range readKinds {
+				if hidesAllBlocks(readIndex(t, path)) {
+					break
+				}
+				if requireRightOrError(t, s, read, want) != nil {
+					failures++
+				}
+				if t.Failed() {
+					t.Fatalf("%s was misled by bit %d of byte %d of the index", kind, bit, at)
+				}
+			}
+			rot(t, path, start+at, bit)
+		}
 	}
-	if requireRightOrError(t, s, readKinds["get"], want) == nil {
-		t.Error("got no error from a table with an empty Bloom filter")
+	if failures == 0 {
+		t.Error("no flipped bit made a read fail")
 	}
+}
+
+// hidesAllBlocks reports whether an index has lost its list of blocks, which makes Badger end the process.
+func hidesAllBlocks(index *fb.TableIndex) (hidden bool) {
+	err := badgerfile.Guarded(func() error {
+		hidden = !index.Offsets(new(fb.BlockOffset), 0)
+		return nil
+	})
+	return err == nil && hidden
 }
 
 // requireOnlyDamageIsLost reads each key on its own, and expects errors for at most `limit` keys.
@@ -250,7 +281,7 @@ func compactLevel0(t *testing.T, s *Store, path string) {
 func TestCompactionKeepsTheKeysBehindACorruptChecksumLength(t *testing.T) {
 	dir, want := layeredStore(t)
 	path := newerTable(t, dir)
-	ends, _ := tableLayout(t, path)
+	ends := blockEnds(t, path)
 	rot(t, path, ends[1]-4, 1)
 
 	s := require.Value(Open(dir, flipOptions))(t)
@@ -266,7 +297,7 @@ func TestCompactionKeepsTheKeysBehindACorruptChecksumLength(t *testing.T) {
 func TestOpenAfterAFailedReadFindsTheCorruption(t *testing.T) {
 	dir, _ := layeredStore(t)
 	path := newerTable(t, dir)
-	ends, _ := tableLayout(t, path)
+	ends := blockEnds(t, path)
 	rot(t, path, ends[1]-300, 1)
 
 	s := require.Value(Open(dir, flipOptions))(t)

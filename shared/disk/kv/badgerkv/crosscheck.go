@@ -22,15 +22,12 @@ import (
 // before a read returns, this file verifies the blocks and indexes on which its result rests.
 //
 // A block in Badger's cache has passed its checksum, so blocks are verified only after a cache miss.
-// An index is verified when it is used, unless that was done a moment ago. An idle store therefore
-// reads nothing. A table that a compaction has removed needs no check: see compaction.go.
+// The parts of an index that decide a read are verified each time. A table that a compaction has
+// removed needs no check: see compaction.go.
 
-const (
-	// minIndexTrust is how long a verified index is used without being verified again.
-	minIndexTrust = time.Second
-	// indexBytesPerSecond bounds the verification of indexes, and extends that time in large stores.
-	indexBytesPerSecond = 16 << 20
-)
+// relistInterval is the longest time that reads from Badger's cache use one list of the tables. Any
+// table that the list lacks was written, and verified by Badger, within that time.
+const relistInterval = time.Second
 
 // crossChecker verifies the reads of one open Badger database.
 type crossChecker struct {
@@ -44,9 +41,8 @@ type crossChecker struct {
 
 // tableSet is an immutable list of Badger's tables.
 type tableSet struct {
-	levels     []badger.LevelInfo
-	listed     time.Time
-	indexTrust time.Duration
+	levels []badger.LevelInfo
+	listed time.Time
 	// Each run is sorted by key, and its tables do not overlap. A table of level 0 is a run of its own.
 	runs [][]*checkedTable
 	byID map[uint64]*checkedTable
@@ -57,10 +53,9 @@ type checkedTable struct {
 	id, maxVersion uint64
 	left, right    []byte
 
-	mu       sync.RWMutex // guards the fields below
-	index    *badgerfile.Index
-	verified time.Time
-	closed   bool
+	mu     sync.RWMutex // guards the fields below
+	index  *badgerfile.Index
+	closed bool
 }
 
 func newCrossChecker(db *badger.DB, dir string) *crossChecker {
@@ -90,7 +85,7 @@ func (c *crossChecker) missedSince(misses uint64) bool {
 // tables returns Badger's current tables. Listing them is slow, so the sizes of the levels tell
 // whether they have changed.
 func (c *crossChecker) tables() (*tableSet, error) {
-	if set := c.set.Load(); sameLevels(set.levels, c.db.Levels()) && time.Since(set.listed) < set.indexTrust {
+	if set := c.set.Load(); sameLevels(set.levels, c.db.Levels()) && time.Since(set.listed) < relistInterval {
 		return set, nil
 	}
 
@@ -98,12 +93,11 @@ func (c *crossChecker) tables() (*tableSet, error) {
 	defer c.updating.Unlock()
 	old := c.set.Load()
 	set := &tableSet{levels: c.db.Levels(), listed: time.Now(), byID: make(map[uint64]*checkedTable, len(old.byID))}
-	if sameLevels(old.levels, set.levels) && set.listed.Sub(old.listed) < old.indexTrust {
+	if sameLevels(old.levels, set.levels) && set.listed.Sub(old.listed) < relistInterval {
 		return old, nil // another read has listed them
 	}
 
 	infos := c.db.Tables() // sorted by level
-	var indexBytes int64
 	for i, info := range infos {
 		t := old.byID[info.ID]
 		if t == nil {
@@ -114,12 +108,10 @@ func (c *crossChecker) tables() (*tableSet, error) {
 		}
 		set.runs[len(set.runs)-1] = append(set.runs[len(set.runs)-1], t)
 		set.byID[t.id] = t
-		indexBytes += int64(info.IndexSz)
 	}
 	for _, run := range set.runs {
 		slices.SortFunc(run, func(a, b *checkedTable) int { return bytes.Compare(a.left, b.left) })
 	}
-	set.indexTrust = max(minIndexTrust, time.Duration(indexBytes/indexBytesPerSecond)*time.Second)
 	c.set.Store(set)
 
 	var err error
@@ -145,34 +137,41 @@ func firstReaching(run []*checkedTable, key []byte) int {
 func (c *crossChecker) get(key []byte, version, misses uint64) (err error) {
 	missed := c.missedSince(misses)
 	set := c.set.Load()
-	if missed || time.Since(set.listed) >= set.indexTrust {
+	if missed || time.Since(set.listed) >= relistInterval {
 		if set, err = c.tables(); err != nil {
 			return err
 		}
 	}
 
-	candidates := make([]*checkedTable, 0, 8)
+	type candidate struct {
+		table       *checkedTable
+		first, last int // the blocks that may hold the key
+	}
+	candidates := make([]candidate, 0, 8)
 	for _, run := range set.runs {
 		i := firstReaching(run, key)
 		if i == len(run) || bytes.Compare(run[i].left, key) > 0 || run[i].maxVersion < version {
 			continue
 		}
-		err := c.use(set, run[i], func(index *badgerfile.Index) error {
-			if missed && index.MayContain(key) {
-				candidates = append(candidates, run[i])
+		err := c.use(run[i], func(index *badgerfile.Index) error {
+			matches, err := index.MayContain(key)
+			if !matches {
+				return err
 			}
-			return nil
+			first, last, err := index.Covering(key, key)
+			candidates = append(candidates, candidate{run[i], first, last})
+			return err
 		})
 		if err != nil {
 			return err
 		}
 	}
-	if version > 0 && len(candidates) == 1 {
-		return nil // the value came from that table, so Badger has read the block
+	if !missed || version > 0 && len(candidates) == 1 {
+		return nil // Badger had the blocks in its cache, or has read the value from the only one
 	}
 
 	for _, t := range candidates {
-		err := c.use(set, t, func(index *badgerfile.Index) error { return index.VerifyBlocks(index.Covering(key, key)) })
+		err := c.use(t.table, func(index *badgerfile.Index) error { return index.VerifyBlocks(t.first, t.last) })
 		if err != nil {
 			return err
 		}
@@ -180,11 +179,11 @@ func (c *crossChecker) get(key []byte, version, misses uint64) (err error) {
 	return nil
 }
 
-// use calls read with the verified index of a table, unless the table is gone. A file that another
+// use calls read with the index of a table, unless the table is gone. A file that another
 // process has removed is still open in Badger, and is restored by rescue.
-func (c *crossChecker) use(set *tableSet, t *checkedTable, read func(*badgerfile.Index) error) error {
+func (c *crossChecker) use(t *checkedTable, read func(*badgerfile.Index) error) error {
 	err := badgerfile.Guarded(func() error {
-		if err := t.verifyIndex(c.dir, set.indexTrust); err != nil {
+		if err := t.openIndex(c.dir); err != nil {
 			return err
 		}
 		t.mu.RLock()
@@ -203,27 +202,19 @@ func (c *crossChecker) use(set *tableSet, t *checkedTable, read func(*badgerfile
 	return err
 }
 
-// verifyIndex opens or verifies the index, unless it was verified within the given time.
-func (t *checkedTable) verifyIndex(dir string, trust time.Duration) (err error) {
+// openIndex opens the index, unless that was done before.
+func (t *checkedTable) openIndex(dir string) (err error) {
 	t.mu.RLock()
-	fresh := t.closed || time.Since(t.verified) < trust
+	done := t.closed || t.index != nil
 	t.mu.RUnlock()
-	if fresh {
+	if done {
 		return nil
 	}
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch {
-	case t.closed || time.Since(t.verified) < trust:
-		return nil
-	case t.index == nil:
+	if !t.closed && t.index == nil {
 		t.index, err = badgerfile.OpenIndex(table.NewFilename(t.id, dir))
-	default:
-		err = t.index.Verify()
-	}
-	if err == nil {
-		t.verified = time.Now()
 	}
 	return err
 }

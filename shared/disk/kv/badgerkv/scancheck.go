@@ -60,7 +60,7 @@ func (c *scanCheck) cross(from, to []byte) (err error) {
 			if t.maxVersion < c.since {
 				continue
 			}
-			err := c.checker.use(c.set, t, func(index *badgerfile.Index) error { return c.crossTable(t.id, index, from, to, missed) })
+			err := c.checker.use(t, func(index *badgerfile.Index) error { return c.crossTable(t.id, index, from, to, missed) })
 			if err != nil {
 				return err
 			}
@@ -73,7 +73,14 @@ func (c *scanCheck) cross(from, to []byte) (err error) {
 }
 
 func (c *scanCheck) crossTable(id uint64, index *badgerfile.Index, from, to []byte, missed bool) error {
-	first, last := index.Covering(from, to)
+	first, last, err := index.Covering(from, to)
+	if err == nil && c.reverse && to != nil {
+		_, _, err = index.Covering(to, to) // the key that Badger has searched for
+	}
+	if err != nil {
+		return err
+	}
+
 	switch {
 	case c.reverse:
 		if first > 0 {

@@ -17,11 +17,12 @@ import (
 
 // Index is the index of a table file. It holds no file descriptor, and except on Windows it shares
 // its memory with Badger's mapping of the file. Its methods panic if the file was truncated or a
-// page is unreadable, so they are called inside Guarded.
+// page is unreadable, so they are called inside Guarded. A lookup fails if corruption may have misled
+// the same lookup in Badger.
 type Index struct {
 	path   string
 	view   view
-	sum    []byte
+	sums   indexSums
 	parsed *fb.TableIndex
 }
 
@@ -37,14 +38,18 @@ func OpenIndex(path string) (*Index, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &Index{path: path, sum: sum}
+	x := &Index{path: path}
 	if x.view, err = openView(f, offset, length); err != nil {
 		return nil, err
 	}
 
 	err = Guarded(func() error {
 		x.parsed = fb.GetRootAsTableIndex(x.view.data, 0)
-		return checkSum(x.view.data, sum)
+		if err := checkSum(x.view.data, sum); err != nil {
+			return err
+		}
+		x.sums = newIndexSums(x.parsed)
+		return checkSum(x.view.data, sum) // in case it has changed meanwhile
 	})
 	if err != nil {
 		return nil, errors.Join(err, x.Close())
@@ -55,22 +60,16 @@ func OpenIndex(path string) (*Index, error) {
 // Close releases the index's memory.
 func (x *Index) Close() error { return x.view.close() }
 
-// Verify verifies the checksum of the index again. It must not run concurrently with other methods.
-func (x *Index) Verify() error {
-	if err := x.view.refresh(x.path); err != nil {
-		return err
-	}
-	return checkSum(x.view.data, x.sum)
-}
-
 // MayContain reports whether the table's Bloom filter matches the key.
-func (x *Index) MayContain(key []byte) bool {
-	filter := x.parsed.BloomFilterBytes()
-	return len(filter) == 0 || y.Filter(filter).MayContain(y.Hash(key))
+func (x *Index) MayContain(key []byte) (bool, error) {
+	if err := x.view.matchesFile(x.path); err != nil {
+		return false, err
+	}
+	return x.sums.mayContain(x.parsed, y.Hash(key))
 }
 
 // Blocks returns the number of blocks in the table.
-func (x *Index) Blocks() int { return x.parsed.OffsetsLength() }
+func (x *Index) Blocks() int { return x.sums.blocks }
 
 // FirstKey returns the first key of block i. The result is valid until Close.
 func (x *Index) FirstKey(i int) []byte {
@@ -81,18 +80,31 @@ func (x *Index) FirstKey(i int) []byte {
 
 // Covering returns the first and the last block that may hold a key of the inclusive range
 // [from, to]. A nil upper bound means that the range is unbounded.
-func (x *Index) Covering(from, to []byte) (first, last int) {
-	n := x.Blocks()
-	first = max(0, sort.Search(n, func(i int) bool { return bytes.Compare(x.FirstKey(i), from) >= 0 })-1)
-	if to == nil {
-		return first, n - 1
+//
+// It verifies their entries and the next one. That also verifies Badger's binary search for from,
+// because a search that a corrupt entry misleads ends beside that entry.
+func (x *Index) Covering(from, to []byte) (first, last int, err error) {
+	if err := x.view.matchesFile(x.path); err != nil {
+		return 0, 0, err
 	}
 
+	n := x.Blocks()
+	met := false
+	begin := sort.Search(n, func(i int) bool {
+		order := bytes.Compare(x.FirstKey(i), from)
+		met = met || order == 0
+		return order >= 0
+	})
+	first = max(begin-1, 0)
 	last = first
-	for last+1 < n && bytes.Compare(x.FirstKey(last+1), to) <= 0 {
+	if met { // Badger also compares versions, so its search may have turned the other way there
+		last = max(first, sort.Search(n, func(i int) bool { return bytes.Compare(x.FirstKey(i), from) > 0 })-1)
+	}
+
+	for last+1 < n && (to == nil || bytes.Compare(x.FirstKey(last+1), to) <= 0) {
 		last++
 	}
-	return first, last
+	return first, last, x.sums.verifyEntries(x.parsed, first, last+1)
 }
 
 // VerifyBlocks reads the blocks from first to last, and verifies their checksums.

@@ -21,7 +21,7 @@ func openView(f *os.File, offset, length int64) (view, error) {
 	return view{data: mapping[skip:], mapping: mapping}, nil
 }
 
-// refresh does nothing, because a mapping follows its file.
-func (view) refresh(string) error { return nil }
+// matchesFile returns nil, because a mapping follows its file.
+func (view) matchesFile(string) error { return nil }
 
 func (v view) close() error { return unix.Munmap(v.mapping) }

@@ -1,8 +1,10 @@
 package badgerfile
 
 import (
-	"errors"
+	"bytes"
 	"os"
+	"slices"
+	"sync"
 
 	"hangar.example/hangar.git/internal/osfile"
 )
@@ -20,14 +22,32 @@ func openView(f *os.File, offset, length int64) (view, error) {
 	return v, err
 }
 
-// refresh reads the range again.
-func (v view) refresh(path string) error {
+// matchesFile returns an error unless the file, which Badger reads, still equals the copy.
+func (v view) matchesFile(path string) error {
 	f, err := osfile.Open(path, os.O_RDONLY)
 	if err != nil {
 		return err
 	}
-	_, err = f.ReadAt(v.data, v.offset)
-	return errors.Join(err, f.Close())
+	defer func() { _ = f.Close() }() // the file was only read
+
+	buffer := viewBuffers.Get().(*[viewBufferBytes]byte)
+	defer viewBuffers.Put(buffer)
+	offset := v.offset
+	for want := range slices.Chunk(v.data, viewBufferBytes) {
+		got := buffer[:len(want)]
+		if _, err := f.ReadAt(got, offset); err != nil {
+			return err
+		}
+		if !bytes.Equal(got, want) {
+			return errIndexChanged
+		}
+		offset += int64(len(want))
+	}
+	return nil
 }
+
+const viewBufferBytes = 256 << 10
+
+var viewBuffers = sync.Pool{New: func() any { return new([viewBufferBytes]byte) }}
 
 func (view) close() error { return nil }
