@@ -56,6 +56,13 @@ func (e *Encryption) ChangeKeys() {
 	}
 }
 
+// LogProgress adds the progress of the re-encryption to the story.
+func (e *Encryption) LogProgress() {
+	var s adminv2.SealStatus
+	require.NoError(e.c.t, e.c.Admin("GetSealStatus", nil, &s))
+	e.c.Logf("re-encryption: %d versions encrypted, finished: %t", s.OldData.Sealed, s.OldData.Finished)
+}
+
 // CheckFinished returns nil once the secrets and all objects are encrypted.
 func (e *Encryption) CheckFinished() error {
 	var s adminv2.SealStatus

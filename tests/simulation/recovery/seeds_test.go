@@ -97,6 +97,9 @@ func (d disaster) play(s *story) {
 		s.take(d.missed)
 	}
 
+	if d.encrypts {
+		s.encryption.LogProgress()
+	}
 	for i, f := range d.faults {
 		s.inflict(f, s.machines[i])
 	}
