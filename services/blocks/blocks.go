@@ -162,6 +162,10 @@ func (s *Service) Ready() <-chan struct{} { return s.ready }
 // Run serves until ctx ends; then requests under way are finished. It is
 // called once. An error is a data directory in use or damaged.
 func (s *Service) Run(ctx context.Context) error {
+	return badgerkv.RestartAfterCorruption(s.log, s.ready, func() error { return s.run(ctx) })
+}
+
+func (s *Service) run(ctx context.Context) error {
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
 		m := metrics.New()
 		set, err := s.openWork(g)

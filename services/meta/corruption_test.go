@@ -107,6 +107,29 @@ func TestCorruptNodeIsRepaired(t *testing.T) {
 	check()
 }
 
+// Bit rot keeps a file's time, so the store opens without finding it. The node's own records come first.
+func TestNodeStartsAlthoughItReadsACorruptTable(t *testing.T) {
+	t.Parallel()
+	nats, control, cfg := rpctest.NATS(t), newControl(), settings(t, t.TempDir())
+	control.set(ringOf(1, require.Value(meta.Identify(cfg.Dir))(t)))
+	r := run(t, nats, control, cfg)
+	fillRows(t, client(t, nats, control), 600)
+	require.NoError(t, r.stop())
+
+	table := require.Value(glob.In(cfg.Dir, "rows", "*.sst"))(t)[0]
+	before := require.Value(os.Stat(table))(t)
+	data := require.Value(os.ReadFile(table))(t)
+	for at := 100; at < len(data)*3/4; at += 500 { // not the last block and the index, which Open verifies
+		data[at] ^= 1
+	}
+	require.NoError(t, os.WriteFile(table, data, 0o600))
+	require.NoError(t, os.Chtimes(table, time.Time{}, before.ModTime()))
+
+	if lost := metric(t, run(t, nats, control, cfg), "hangar_meta_lost_ranges"); lost == 0 {
+		t.Error("the node reports no lost ranges")
+	}
+}
+
 // TestSingleReplicaRefusesReadsOfLostRows checks that a single node with a corrupt table file warns
 // about the loss, refuses reads of the lost rows, serves all other rows, and accepts new rows.
 func TestSingleReplicaRefusesReadsOfLostRows(t *testing.T) {

@@ -223,8 +223,12 @@ type node struct {
 // Run serves until ctx ends; then requests under way are finished. It is called
 // once. An error is a data directory in use or damaged, or another cluster's.
 func (s *Service) Run(ctx context.Context) error {
+	defer s.meter.Close()
+	return badgerkv.RestartAfterCorruption(s.log, s.ready, func() error { return s.run(ctx) })
+}
+
+func (s *Service) run(ctx context.Context) error {
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
-		g.Defer("allowance", func(context.Context) error { s.meter.Close(); return nil })
 		n, err := s.load(g)
 		if err != nil {
 			return err
@@ -235,6 +239,7 @@ func (s *Service) Run(ctx context.Context) error {
 		err = s.ages.Start(g, age.Deps{
 			Server: s.deps.Server, Caller: s.deps.Caller, Ring: s.ring, Stirred: s.deps.Stirred, Jobs: n.set, Log: s.log,
 			Changes: n.store.Changes, Known: func() nodeapi.Age { return s.deps.Control.View().Age(s.node) },
+			ReadOne: process.Rings{Mirror: s.deps.Control}.ReadOne,
 		})
 		if err != nil {
 			return err

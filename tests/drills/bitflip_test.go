@@ -264,10 +264,7 @@ func TestFlippedBitGivesNoWrongRead(t *testing.T) {
 				defer s.Kill()
 				serves := startsOrRefuses(t, s)
 				if !serves && filepath.Ext(f.file) == ".sst" {
-					serves = startsOrRefuses(t, s)
-					if !serves {
-						t.Fatalf("a corrupt table has stopped the server twice:\n%s", s.Output())
-					}
+					t.Fatalf("a corrupt table has stopped the server:\n%s", s.Output())
 				}
 				if serves {
 					requireRightOrError(t, harness.SDK(s.S3, once), want)

@@ -49,7 +49,7 @@ func (s *Store) view(read func(kv.Reader) error, rest bool) error {
 // unreadableTable requests a corruption scan, and returns the error for a read that may have missed keys.
 func (s *Store) unreadableTable() error {
 	s.requestScan()
-	return fault.New(fault.Unavailable, "a table of %s could not be read: the tables are being checked", s.dir)
+	return fault.Wrap(fault.Unavailable, errUnreadable, "a table of %s could not be read", s.dir)
 }
 
 // reopenTimeout is how long a call waits while the store is being reopened.
@@ -104,7 +104,7 @@ func (r *reader) fail(err error) error {
 // reads a table defers recoverPanic.
 func (r *reader) recoverPanic(err *error) {
 	if p := recover(); p != nil {
-		*err = r.fail(fault.New(fault.Unavailable, "a table of %s could not be read: %.200v", r.store.dir, p))
+		*err = r.fail(fault.Wrap(fault.Unavailable, errUnreadable, "a table of %s could not be read (%.200v)", r.store.dir, p))
 		r.store.requestScan()
 	}
 }
