@@ -3,6 +3,7 @@ package age
 import (
 	"context"
 	"slices"
+	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -10,12 +11,15 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
-var errRolledBack = fault.New(fault.Unavailable, "a metadata node was rolled back to older rows, and has not exited yet")
+var (
+	errRolledBack = fault.New(fault.Unavailable, "a metadata node was rolled back to older rows, and has not exited yet")
+	errUnverified = fault.New(fault.Unavailable, "a metadata node cannot rule out that it was rolled back, because the other ones hang")
+)
 
-// ageGate continues the check of agePeers.start for a node that reached no peer there. Such a node
-// must still answer, for stale reads. But a request that reaches both this node and a peer could
-// resurrect a deleted object if one of them was rolled back. So until the node is verified, each
-// request for rows starts an exchange of age counters.
+// ageGate continues the check of agePeers.start for a node that reached no peer there, or was paused.
+// Such a node must still answer while its peers are offline, for stale reads. But a request that reaches
+// both this node and a peer could resurrect a deleted object if one of them was rolled back. So until
+// the node is verified, each request for rows starts an exchange of age counters.
 type ageGate struct {
 	metaapi.Replica
 	peers *agePeers
@@ -26,10 +30,11 @@ func (p *Tracker) Gate(r metaapi.Replica) metaapi.Replica {
 	return ageGate{r, p.peers}
 }
 
-// check returns Unavailable if the exchange shows that this node or a peer was rolled back, or if
-// ctx ends during the exchange.
+// check returns Unavailable if the exchange shows that this node or a peer was rolled back, if no
+// peer answers although one is connected, or if ctx ends during the exchange.
 func (g ageGate) check(ctx context.Context) error {
 	o := g.peers
+	o.noticePause(time.Now())
 	if !o.unverified.Load() {
 		return nil
 	}
@@ -39,13 +44,16 @@ func (g ageGate) check(ctx context.Context) error {
 	for _, n := range o.nodes() {
 		targets = append(targets, ageTarget(n))
 	}
-	_, old := o.ask(ctx, agesTimeout, targets...)
+	heard, old, timedOut := o.ask(ctx, agesTimeout, targets...)
 	if err := ctx.Err(); err != nil {
 		return fault.Wrap(fault.Unavailable, err, "asking the other metadata nodes for their age counters")
 	}
 
 	if _, rolledBack := o.ages.memory.RolledBack(); rolledBack || len(old) > 0 {
 		return errRolledBack
+	}
+	if len(heard) == 0 && timedOut && !o.deps.ReadOne() { // the coordinator may get an answer from that peer
+		return errUnverified
 	}
 	return nil
 }

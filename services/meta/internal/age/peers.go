@@ -59,9 +59,11 @@ type agePeers struct {
 	// peer answered that exchange and no peer was rolled back.
 	agreed   *ageSnapshot
 	rotation ageRotation
-	// unverified is true from a start without a reachable peer until an exchange has answers and shows
-	// no rollback: see ageGate.
+	// unverified is true from a start without a reachable peer, or from a pause, until an exchange has
+	// answers and shows no rollback: see ageGate.
 	unverified atomic.Bool
+	// awake is the wall clock time, in Unix seconds, at which the process was last seen running.
+	awake atomic.Int64
 }
 
 // ageSnapshot is this node's state at the time when it exchanged age counters with its peers.
@@ -107,10 +109,11 @@ func (o *agePeers) start(g *lifecycle.Group) (alone bool, err error) {
 	g.Defer("ages", func(context.Context) error { stop(); return nil })
 	for logged := false; ; logged = true {
 		nodes := o.nodes()
-		heard, old := o.ask(g.Context(), agesTimeout, ageTargets(nodes, nodes)...)
+		heard, old, _ := o.ask(g.Context(), agesTimeout, ageTargets(nodes, nodes)...)
 		if err := o.ages.check(o.deps.Known()); err != nil || len(old) == 0 {
 			alone = len(nodes) > 0 && len(heard) == 0 && isReplicated(o.deps.Ring())
 			o.unverified.Store(alone)
+			o.awake.Store(time.Now().Unix())
 			return alone, err
 		}
 		if !logged {
@@ -120,6 +123,19 @@ func (o *agePeers) start(g *lifecycle.Group) (alone bool, err error) {
 			return false, err
 		}
 	}
+}
+
+// noticePause makes the node unverified if the wall clock has jumped since the last call, as it does on
+// a machine that is resumed from a snapshot of its memory.
+func (o *agePeers) noticePause(now time.Time) {
+	last := o.awake.Load()
+	if last == now.Unix() {
+		return
+	}
+	if now.Sub(time.Unix(last, 0)).Abs() > agesMaxGap && isReplicated(o.deps.Ring()) {
+		o.unverified.Store(true)
+	}
+	o.awake.Store(now.Unix())
 }
 
 // isReplicated reports whether the ring stores any partition on more than one node.
@@ -174,8 +190,9 @@ func (o *agePeers) session() ageSession {
 }
 
 // ask sends this node's age counter to the targets and records their counters. It returns the nodes
-// that answered, and the nodes that reported a lower counter than this node remembers.
-func (o *agePeers) ask(ctx context.Context, timeout time.Duration, targets ...rpc.Target) (heard, old []object.NodeID) {
+// that answered, and the nodes that reported a lower counter than this node remembers. timedOut
+// is set if a node that is not known to be offline has not answered.
+func (o *agePeers) ask(ctx context.Context, timeout time.Duration, targets ...rpc.Target) (heard, old []object.NodeID, timedOut bool) {
 	head, err := json.Marshal(o.ages.memory.Question())
 	if err != nil {
 		panic(err) // node ids and numbers always encode
@@ -209,7 +226,7 @@ func (o *agePeers) ask(ctx context.Context, timeout time.Duration, targets ...rp
 	if _, rolledBack := o.ages.memory.RolledBack(); len(heard) > 0 && len(old) == 0 && !rolledBack {
 		o.unverified.Store(false)
 	}
-	return heard, old
+	return heard, old, ctx.Err() != nil
 }
 
 // ageTargets addresses some of the peers: by a broadcast if that is all of them, and else one by one.
@@ -247,10 +264,10 @@ func (o *agePeers) exchange(ctx context.Context) (alone bool) {
 	if o.unverified.Load() {
 		timeout = agesSlowLinkTimeout
 	}
-	answers, old := o.ask(ctx, timeout, ageTargets(asked, nodes)...)
+	answers, old, _ := o.ask(ctx, timeout, ageTargets(asked, nodes)...)
 	if len(answers) == 0 && len(asked) < len(nodes) { // a few silent peers do not make the node alone
 		asked = nodes
-		answers, old = o.ask(ctx, timeout, ageTargets(asked, nodes)...)
+		answers, old, _ = o.ask(ctx, timeout, ageTargets(asked, nodes)...)
 	}
 	o.rotation.record(asked, answers, old)
 	if len(answers) < len(nodes) || len(old) > 0 {

@@ -39,6 +39,8 @@ type Deps struct {
 	Ring func() *layout.Ring
 	// Known returns this node's age counter as recorded in the control state.
 	Known func() nodeapi.Age
+	// ReadOne reports whether the consistency mode lets a single replica answer a read.
+	ReadOne func() bool
 	// Changes returns the number of row changes since startup.
 	Changes func() uint64
 	// Stirred, unless nil, returns a time that changes soon after NATS has reconnected. With it, an idle
@@ -200,6 +202,7 @@ func (p *Tracker) Start(g *lifecycle.Group, d Deps) error {
 		var last time.Time // wall clock time, which jumps when a machine resumes from a snapshot
 		alone := true
 		return d.Jobs.Repeat(ctx, "rollback-check", work.Schedule{Period: ageCheckInterval}, func(ctx context.Context) error {
+			p.peers.noticePause(time.Now())
 			if err := p.check(d.Known()); err != nil {
 				return work.Fatal(err)
 			}
