@@ -98,7 +98,7 @@ var errOpenLoss = fault.New(fault.Conflict, "this job is paused, because a recov
 // CheckNoLoss returns a Conflict while rows may lack acknowledged writes. It is the reason of work.Hold:
 // a job would delete by outdated rows, and a merge would take its tombstones for the deletions of clients.
 func (l *Layout) CheckNoLoss() error {
-	if l != nil && (l.Loss != nil || l.Unmerged) {
+	if l != nil && (l.Loss != nil || len(l.UnmergedOn) > 0) {
 		return errOpenLoss
 	}
 	return nil

@@ -263,8 +263,8 @@ type Layout struct {
 	// Loss and Vacancies are left by a recovery, and are otherwise nil.
 	Loss      *Loss      `json:"loss,omitempty"`
 	Vacancies *Vacancies `json:"vacancies,omitempty"`
-	// Unmerged is set while a node reports former data that the store may lack, such as a split disk.
-	Unmerged bool `json:"unmerged,omitempty"`
+	// UnmergedOn lists the nodes that have former data which the store may lack, such as a split disk.
+	UnmergedOn []object.NodeID `json:"unmergedOn,omitempty"`
 }
 
 // Change is a layout change under way: at least one ring is joint.

@@ -133,7 +133,7 @@ func (o *Ops) plan(ctx context.Context, q adminv2.RecoveryRequest) (p adminv2.Re
 	}
 	p.LacksQuorum = s.Needed
 	p.MayLackWrites = s.mayLackWrites()
-	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), s.offlineHosts(), o.lossWarnings(s.Current.Loss))
+	p.Unresolved = slices.Concat(p.Unresolved, s.nodeProblems(), s.offlineHosts(), o.lossWarnings(s.Current.Loss), unmergedDownWarnings(s.Current, s.nodes))
 	if p.Step == "" && !s.Needed && s.Current.Change == nil {
 		p.Findings = append(p.Findings, s.missingReplicas()...)
 		err = o.planMerge(ctx, s, &p)

@@ -68,8 +68,11 @@ func (o *Ops) CheckRepair(kind nodeapi.RepairKind) error {
 	return nil
 }
 
-// Warnings describes a loss that is neither repaired nor accepted.
-func (o *Ops) Warnings() []string { return o.lossWarnings(o.View().Layout.OpenLoss()) }
+// Warnings describes a loss that is neither repaired nor accepted, and former data that is out of reach.
+func (o *Ops) Warnings() []string {
+	l := o.View().Layout
+	return append(o.lossWarnings(l.OpenLoss()), unmergedDownWarnings(l, o.cachedUp())...)
+}
 
 func (o *Ops) lossWarnings(open *catalog.Loss) []string {
 	if open == nil {
