@@ -71,6 +71,8 @@ type ObjectVersion struct {
 	Blocks       []ObjectBlock `json:"blocks"`
 	// BlocksOmitted extends Garage's API with the number of blocks that are not listed.
 	BlocksOmitted int64 `json:"blocksOmitted,omitempty"`
+	// ContentLost also extends it. Headers and Blocks are then unknown.
+	ContentLost bool `json:"contentLost,omitempty"`
 }
 
 // ObjectBlock is a block of an object.

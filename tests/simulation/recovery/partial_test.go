@@ -2,11 +2,13 @@ package recovery
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/internal/bucketmodel"
+	"hangar.example/hangar.git/tests/internal/simcli"
 )
 
 // In these stories, the survivor gets an object's row from a later write, without the rows that it
@@ -50,6 +52,28 @@ func TestARecoveryRepairsAMissedContentRow(t *testing.T) {
 		s.missPartly(dead, func() { id = s.putVersion(partialKey, inline) }, s.touchPartialKey)
 		s.finishRecovery()
 		s.expectToSurviveOverwrite(id, inline)
+	})
+}
+
+func TestALatestVersionWithLostContentCanBeInspected(t *testing.T) {
+	play(t, 3, func(s *story) {
+		var newer *string
+		s.missPartly(returns, func() { s.putVersion(partialKey, inline) }, func() { newer = s.putVersion(partialKey, bucketmodel.Text("newer")) })
+		s.expectExit(exitPartial)
+		s.deleteVersion(partialKey, newer)
+		expectLost := func(want bool) {
+			output, exitCode := simcli.Run(s.c, "bucket", "inspect-object", versionedBucket, partialKey)
+			if exitCode != 0 || strings.Contains(output, "content lost") != want {
+				s.t.Errorf("got the exit code %d, want 0 and lost content: %t\n%s", exitCode, want, output)
+			}
+		}
+		expectLost(true)
+
+		s.machines[0].launch()
+		s.machines[1].launch()
+		time.Sleep(reactionTime)
+		s.runRecover()
+		expectLost(false)
 	})
 }
 

@@ -29,13 +29,13 @@ func (o *Objects) Inspect(ctx context.Context, bucket object.BucketID, key strin
 	if err := o.checkBucket(ctx, bucket); err != nil {
 		return nil, err
 	}
-	row, err := o.Rows.Get(ctx, record.ObjectKey(bucket, key))
+	latest, err := o.latest(ctx, bucket, key)
 	if err != nil {
 		return nil, err
 	}
 	budget := int64(maxBlocks)
-	if row.Value != nil {
-		v, err := o.inspectObject(ctx, bucket, row.Value, &budget)
+	if latest != nil {
+		v, err := o.inspectObject(ctx, bucket, latest, &budget)
 		if err != nil {
 			return nil, err
 		}
@@ -58,24 +58,28 @@ func (o *Objects) Inspect(ctx context.Context, bucket object.BucketID, key strin
 	return versions, nil
 }
 
-func (o *Objects) inspectObject(ctx context.Context, bucket object.BucketID, value *metaapi.Value, budget *int64) (v Version, err error) {
-	latest, err := record.DecodeObject(value)
-	if err != nil {
-		return v, err
-	}
+func (o *Objects) latest(ctx context.Context, bucket object.BucketID, key string) (*versions.Found, error) {
+	return versions.Store{Rows: o.Rows, Now: o.Now}.Latest(ctx, versions.Location{Bucket: bucket, Key: key})
+}
+
+func (o *Objects) inspectObject(ctx context.Context, bucket object.BucketID, latest *versions.Found, budget *int64) (v Version, err error) {
 	head := latest.ObjectHead
 	v.UUID, v.Timestamp, v.DeleteMarker = head.Version.String(), head.Modified, head.Marker
 	if head.Marker {
+		return v, nil
+	}
+	v.Size, v.ContentLost = &head.Size, latest.Content == nil
+	if tag := ETag(head); tag != "" {
+		v.ETag = &tag
+	}
+	if v.ContentLost {
 		return v, nil
 	}
 	body, err := latest.Body()
 	if err != nil {
 		return v, err
 	}
-	v.Size, v.Metadata, v.Inline = &head.Size, body.Metadata, body.Kind == record.Inline
-	if tag := ETag(head); tag != "" {
-		v.ETag = &tag
-	}
+	v.Metadata, v.Inline = body.Metadata, body.Kind == record.Inline
 	switch body.Kind {
 	case record.Listed:
 		v.add(0, body.Manifest, body.Hashes, 0, budget)

@@ -118,7 +118,7 @@ func printVersions(p *terminal.Page, o adminv2.InspectedObject) {
 		for _, s := range []struct {
 			on   bool
 			name string
-		}{{v.DeleteMarker, "delete marker"}, {v.Uploading, "being uploaded"}, {v.Aborted, "aborted"}, {v.Encrypted, "encrypted"}, {v.Inline, "inline"}} {
+		}{{v.DeleteMarker, "delete marker"}, {v.Uploading, "being uploaded"}, {v.Aborted, "aborted"}, {v.Encrypted, "encrypted"}, {v.Inline, "inline"}, {v.ContentLost, "content lost: see hangar object lost"}} {
 			if s.on {
 				state = append(state, s.name)
 			}
