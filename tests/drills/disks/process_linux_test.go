@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
@@ -51,6 +52,35 @@ func TestDiskProcessesAreSupervised(t *testing.T) {
 	if code := require.Value(m.Process.Wait(time.Minute))(t); code != 0 {
 		t.Errorf("exit code with an absent disk: got %d, want 0\n%s", code, m.Output())
 	}
+}
+
+func TestStartOutlastsACrashOfTheLastDisksProcess(t *testing.T) {
+	t.Parallel()
+	paths := directories(t, 3)
+	m := start(t, setting(paths))
+	m.write()
+	m.Stop()
+
+	plugs := []func(){unplug(t, paths[0]), unplug(t, paths[1])}
+	for moment, reached := range map[string]func() bool{
+		"the disk has a process":  func() bool { return len(drills.DiskProcesses(t, paths[2])) > 0 },
+		"its metadata node opens": func() bool { return len(require.Value(glob.In(paths[2], "meta", "rows", "*.mem"))(t)) > 0 },
+	} {
+		m.Launch(nil, "server")
+		require.Until(t, moment, reached, require.Every(time.Millisecond))
+		signalDisk(t, paths[2], syscall.SIGKILL)
+		require.Until(t, "the start ends", func() bool { return m.Process.Exited() || strings.Contains(m.Output(), "S3 endpoint") })
+		if m.Process.Exited() {
+			t.Fatalf("after a crash when %s, the server has exited:\n%s", moment, m.Output())
+		}
+		m.Stop()
+	}
+
+	for _, plug := range plugs {
+		plug()
+	}
+	m.Restart()
+	m.check()
 }
 
 // The device of one disk hangs, with tables and blocks that are not cached. Its process is then stuck in

@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/subprocess"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/runtime/process"
 )
@@ -175,6 +176,9 @@ func (s *Set) save() (online []*disk, err error) {
 // update checks that a disk is still at its path, and brings its copy up to date.
 func (s *Set) update(d *disk) error {
 	_, err := call(context.Background(), s, d, updateDrive, "")
+	if errors.Is(err, subprocess.ErrCrashed) { // processOf may have another one
+		_, err = call(context.Background(), s, d, updateDrive, "")
+	}
 	return err
 }
 

@@ -41,7 +41,8 @@ func (s *Set) log() *slog.Logger {
 }
 
 // processOf returns the process of a disk, and starts one if there is none. A process that has ended
-// stays until the disk's supervisor has seen it exit.
+// stays until the disk's supervisor has seen it exit. Before Start there is no supervisor, and a crashed
+// process is replaced here.
 func (s *Set) processOf(d *disk) (*subprocess.Process, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -49,7 +50,7 @@ func (s *Set) processOf(d *disk) (*subprocess.Process, error) {
 	if d.closed {
 		return nil, errClosed
 	}
-	if d.process == nil {
+	if d.process == nil || d.stop == nil && errors.Is(context.Cause(d.process.Context()), subprocess.ErrCrashed) {
 		d.process = s.o.spawn(d.Path, s.log)
 	}
 	return d.process, nil

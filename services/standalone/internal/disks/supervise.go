@@ -60,6 +60,7 @@ type Runtime struct {
 type disk struct {
 	Disk
 	failure error // why the disk is offline
+	crashes int   // of its processes
 	serving bool
 	stop    context.CancelFunc
 	process *subprocess.Process // see processOf
@@ -69,6 +70,11 @@ type disk struct {
 func (d *disk) online() bool { return d.failure == nil }
 
 func (d *disk) starting() bool { return d.online() && !d.serving }
+
+// restarting reports whether only a single crash of its process keeps a disk offline.
+func (d *disk) restarting() bool {
+	return d.crashes == 1 && errors.Is(d.failure, subprocess.ErrCrashed)
+}
 
 // locked returns the result of read, which may use the manifest and the state of the disks.
 func locked[T any](s *Set, read func() T) T {
@@ -97,9 +103,10 @@ func (s *Set) Start(r Runtime) error {
 	for {
 		starting := s.count((*disk).starting)
 		serving := s.count(func(d *disk) bool { return d.serving })
-		if starting == 0 && serving == 0 {
+		switch {
+		case s.count(func(d *disk) bool { return d.online() || d.restarting() }) == 0:
 			return locked(s, func() error { return fmt.Errorf("no disk works: %s: %w", s.m.Disks[0].Path, s.m.Disks[0].failure) })
-		} else if starting == 0 || starting == 1 && serving > 1 && time.Now().After(deadline) && !s.needsStartingDisk() {
+		case starting == 0 && serving > 0, starting == 1 && serving > 1 && time.Now().After(deadline) && !s.needsStartingDisk():
 			return nil
 		}
 		if err := patience.Sleep(ctx, 20*time.Millisecond); err != nil {
@@ -229,6 +236,9 @@ func (s *Set) setState(d *disk, failure error) {
 		s.runtime.Log.Error("a disk is offline", "disk", d.Path, "error", failure)
 	} else if failure == nil && !d.online() {
 		s.runtime.Log.Warn("a disk is online again", "disk", d.Path)
+	}
+	if errors.Is(failure, subprocess.ErrCrashed) {
+		d.crashes++
 	}
 	d.failure, d.serving = failure, failure == nil
 }

@@ -16,6 +16,9 @@ import (
 	"hangar.example/hangar.git/internal/child"
 )
 
+// ErrCrashed is the reason of a process that has ended without a call of Stop.
+var ErrCrashed = errors.New("its process has crashed")
+
 // The reasons for which Stop ends a process.
 var (
 	ErrStopped = errors.New("its process has stopped")
@@ -109,7 +112,7 @@ func (p *Process) run(name, label string, stderr io.Writer) error {
 
 	reason := p.exchange(requests, responses)
 	if err := cmd.Wait(); err != nil {
-		return fmt.Errorf("its process has crashed: %w", err)
+		return fmt.Errorf("%w: %w", ErrCrashed, err)
 	}
 	return reason
 }
