@@ -58,13 +58,17 @@ func (m *Mount) Space() (free, total int64) {
 func (m *Mount) Sync(path string) error {
 	d := m.disk
 	var covered uint64
+	log := new(syncedLog)
 	var logBytes int64
 	var latency time.Duration
 	err := m.do("sync", path, func() (err error) {
 		covered = d.changes
 		latency = syncLatency + time.Duration(d.random.Int64N(int64(syncLatency)))
-		if filepath.Ext(path) == logSuffix {
-			logBytes, err = logLength(path, d.syncedLogs[path])
+		if filepath.Ext(path) != logSuffix {
+			return nil
+		}
+		if log, err = d.syncedLog(path); err == nil {
+			logBytes, err = logLength(path, log.length)
 		}
 		return err
 	})
@@ -74,7 +78,7 @@ func (m *Mount) Sync(path string) error {
 
 	time.Sleep(latency)
 	return m.do("sync", path, func() error {
-		d.syncedLogs[path] = max(d.syncedLogs[path], logBytes)
+		log.length = max(log.length, logBytes)
 		d.unsynced[path] = slices.DeleteFunc(d.unsynced[path], func(c change) bool { return c.number <= covered })
 		return nil
 	})

@@ -42,7 +42,11 @@ func (d *Disk) AfterPowerCut() (Image, error) {
 	for name, f := range image {
 		path := filepath.Join(d.dir, name)
 		if filepath.Ext(name) == logSuffix {
-			synced := min(d.syncedLogs[path], int64(len(f.data)))
+			log, err := d.syncedLog(path)
+			if err != nil {
+				return nil, err
+			}
+			synced := min(log.length, int64(len(f.data)))
 			f.data = f.data[:d.tear(synced, int64(len(f.data)))]
 			continue
 		}
@@ -90,13 +94,41 @@ func (f *entry) undo(c change, from int64) {
 
 // adoptLogs counts the logs that a new process finds as durable. The caller holds mu.
 func (d *Disk) adoptLogs() error {
-	clear(d.syncedLogs)
+	d.syncedLogs = nil
 	return filepath.WalkDir(d.dir, func(path string, _ fs.DirEntry, err error) error {
-		if err == nil && filepath.Ext(path) == logSuffix {
-			d.syncedLogs[path], err = logLength(path, 0)
+		if err != nil || filepath.Ext(path) != logSuffix {
+			return err
+		}
+		log, err := d.syncedLog(path)
+		if err == nil {
+			log.length, err = logLength(path, 0)
 		}
 		return err
 	})
+}
+
+// syncedLog is the durable length of a log. It belongs to the file and not to its path, because a node
+// that was given up moves its directory aside.
+type syncedLog struct {
+	file   fs.FileInfo
+	length int64
+}
+
+// syncedLog returns the record of a log, which it creates if necessary. The caller holds mu.
+func (d *Disk) syncedLog(path string) (*syncedLog, error) {
+	file, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	for _, log := range d.syncedLogs {
+		if log.file.Name() == file.Name() && os.SameFile(log.file, file) { // a new file may reuse an inode
+			return log, nil
+		}
+	}
+
+	log := &syncedLog{file: file}
+	d.syncedLogs = append(d.syncedLogs, log)
+	return log, nil
 }
 
 // logLength returns the length of the filled part of a log, which is at least known.

@@ -31,14 +31,14 @@ type Disk struct {
 	unsynced map[string][]change
 	changes  uint64 // the number of the latest change
 	// syncedLogs holds the durable length of each memory-mapped log.
-	syncedLogs map[string]int64
+	syncedLogs []*syncedLog
 }
 
 // New returns an intact disk for the existing directory dir.
 func New(dir string, seed uint64) *Disk {
 	d := &Disk{
 		dir: dir, random: rand.New(rand.NewPCG(seed, 0)), free: TotalBytes,
-		unsynced: map[string][]change{}, syncedLogs: map[string]int64{},
+		unsynced: map[string][]change{},
 	}
 	d.resumed = sync.NewCond(&d.mu)
 	return d

@@ -12,9 +12,10 @@ import (
 
 // fixedSeeds are played unless HANGAR_TEST_SEEDS names others.
 var fixedSeeds = []uint64{
-	4,   // keys change before the loss and after it is accepted, and a machine returns
-	14,  // a power cut without a quorum, and a merge whose plan changes before it is confirmed
-	104, // a power cut just after a machine was rolled back
+	4,    // keys change before the loss and after it is accepted, and a machine returns
+	14,   // a power cut without a quorum, and a merge whose plan changes before it is confirmed
+	104,  // a power cut just after a machine was rolled back
+	2233, // a power cut just after a returned node has moved its directory aside
 }
 
 // step is an action of the clients or the operator, or a fault that destroys no data.
