@@ -83,7 +83,6 @@ func playOnProcesses(t *testing.T, start func(*testing.T, plan, *consistency.Run
 			if !report.OK() {
 				t.Error("the clients' history breaks a promise")
 			}
-			require.Eventually(t, "the store is whole", d.checkWhole, require.Within(realConvergenceTimeout), require.Every(convergencePoll))
 		})
 	}
 }
@@ -128,8 +127,10 @@ func (p plan) playOn(t *testing.T, d deployment) error {
 	}
 	all.Wait()
 
-	if err := require.Poll(t.Context(), d.resume, require.Within(realConvergenceTimeout), require.Every(convergencePoll)); err != nil {
-		return err
+	for _, step := range []func() error{d.resume, d.checkWhole} { // while the clients still write
+		if err := require.Poll(t.Context(), step, require.Within(realConvergenceTimeout), require.Every(convergencePoll)); err != nil {
+			return err
+		}
 	}
 	return checkRevocations(d, keys)
 }
