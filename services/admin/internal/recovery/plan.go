@@ -153,6 +153,9 @@ func (o *Ops) planMerge(ctx context.Context, s survey, p *adminv2.RecoveryPlan) 
 			p.Findings = append(p.Findings, fmt.Sprintf("%s is %s. Delete it once the store is whole.", source, source.State))
 		}
 	}
+	if len(unmerged) > 0 {
+		p.Findings = append(p.Findings, "A merge does not restore audit log entries or pending event notifications.")
+	}
 	if len(sources) > 0 || s.Current.Loss != nil {
 		p.Step = adminv2.StepMerge
 	}
