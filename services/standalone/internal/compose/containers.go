@@ -38,6 +38,10 @@ func (k container) service() string { return k.Config.Labels[composeLabel+"servi
 func (k container) workDir() string { return k.Config.Labels[composeLabel+"project.working_dir"] }
 func (k container) running() bool   { return k.State.Status == "running" }
 
+// unhealthy reports whether a container that stays up fails Docker's checks. On an overloaded host, it may
+// still serve.
+func (k container) unhealthy() bool { return k.running() && k.State.Health.Status == "unhealthy" }
+
 // getenv returns a variable of the container's environment.
 func (k container) getenv(name string) string {
 	for _, entry := range k.Config.Env {

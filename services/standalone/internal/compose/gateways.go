@@ -66,21 +66,27 @@ func (c *Cluster) updateBalancer(ctx context.Context) error {
 	return c.await(ctx, b.step("resume"))
 }
 
-// updateGateways removes the failed gateways, and replaces the others if they have changed.
+// updateGateways removes the gateways that do not start, and replaces the others if they have changed or one
+// is unhealthy.
 func (c *Cluster) updateGateways(ctx context.Context) error {
 	all, err := c.containersOf(ctx, "gateway")
 	if err != nil {
 		return err
 	}
-	var old, failed containers
+	var old, down containers
+	anyUnhealthy := false
 	for _, k := range all {
-		if c.failed(ctx, k) {
-			failed = append(failed, k)
-		} else {
+		switch {
+		case !c.failed(ctx, k):
 			old = append(old, k)
+		case k.unhealthy():
+			old = append(old, k)
+			anyUnhealthy = true
+		default:
+			down = append(down, k)
 		}
 	}
-	if err := c.remove(ctx, failed); err != nil {
+	if err := c.remove(ctx, down); err != nil {
 		return err
 	}
 
@@ -91,7 +97,7 @@ func (c *Cluster) updateGateways(ctx context.Context) error {
 	if b.step("resume")(ctx) != nil {
 		b.id = "" // it is stopped
 	}
-	if len(old) == 0 || c.unchanged(ctx, "gateway") {
+	if len(old) == 0 || !anyUnhealthy && c.unchanged(ctx, "gateway") {
 		return nil
 	}
 

@@ -97,22 +97,49 @@ func (c *Cluster) explainUnhealthy(ctx context.Context, k container, cause error
 }
 
 // startFailed comes before any replacement: after a failed update, a second zone must not stop.
+//
+// On an overloaded host, containers of all zones can fail their checks although they serve. So these get
+// their new configuration one at a time. NATS servers do not, because one alone cannot become healthy.
 func (c *Cluster) startFailed(services []string) step {
 	return func(ctx context.Context) error {
 		members, err := c.members(ctx)
 		if err != nil {
 			return err
 		}
-		down := slices.DeleteFunc(slices.Clone(services), func(service string) bool {
-			found := members.of(service)
-			return len(found) > 0 && !c.failed(ctx, found[0])
-		})
-		if len(down) == 0 {
-			return nil
+		var down []string
+		var unhealthy containers
+		for _, service := range services {
+			switch found := members.of(service); {
+			case len(found) == 0:
+				down = append(down, service)
+			case found[0].unhealthy() && !slices.Contains(natsServers, service):
+				unhealthy = append(unhealthy, found[0])
+			case c.failed(ctx, found[0]):
+				down = append(down, service)
+			}
 		}
-		c.say("Starting %s", strings.Join(down, " "))
-		return inOrder(ctx, c.up(down...), c.healthy(down...))
+
+		if err := c.startServices(ctx, down...); err != nil {
+			return err
+		}
+		for _, k := range unhealthy {
+			if !c.failed(ctx, k) {
+				continue
+			}
+			if err := c.startServices(ctx, k.service()); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
+}
+
+func (c *Cluster) startServices(ctx context.Context, services ...string) error {
+	if len(services) == 0 {
+		return nil
+	}
+	c.say("Starting %s", strings.Join(services, " "))
+	return inOrder(ctx, c.up(services...), c.healthy(services...))
 }
 
 // restartDeadDisk restarts the zone whose nodes fail the health check "disk". A running container keeps

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -58,6 +59,21 @@ func TestUnhealthyGatewaysGetNoRequests(t *testing.T) {
 	})
 }
 
+func TestUnhealthyGatewayOutlastsTheStartOfItsSuccessor(t *testing.T) {
+	e := runningEngine(t)
+	e.containers[slices.Index(e.containers.ids(), "gateway")].State.Health.Status = "unhealthy"
+	e.reports["gateway"] = `{"checks":{"nats":"does not answer"}}`
+	require.NoError(t, e.open().updateGateways(t.Context()))
+	e.wantSteps(`
+		balancer resume
+		balancer hold
+		up -d --no-recreate --scale gateway=2 gateway
+		balancer switch 1
+		stop gateway
+		rm --volumes gateway
+		balancer resume`)
+}
+
 func TestOnlyAHangingGatewayIsKilled(t *testing.T) {
 	for report, wantKill := range map[string]bool{"": true, `{"checks":{"s3":"about to stop"}}`: false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -74,6 +90,20 @@ func TestOnlyAHangingGatewayIsKilled(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestUnhealthyZonesAreNotReplacedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := runningEngine(t)
+		for i, k := range e.containers {
+			if strings.HasPrefix(k.ID, meta) {
+				e.containers[i].State.Health.Status = "unhealthy"
+				e.reports[k.ID] = `{"checks":{"meta":"does not answer"}}`
+			}
+		}
+		wantError(t, e.open().startFailed(nodes(meta, 1, 4))(t.Context()), "meta-1 is not healthy")
+		e.wantSteps("up -d meta-4\nup -d meta-1")
+	})
 }
 
 func TestDeadDisksOfTwoZonesRestartNothing(t *testing.T) {
