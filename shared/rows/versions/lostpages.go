@@ -109,14 +109,6 @@ func (s Store) unreadablePages(ctx context.Context, at Location) (LostPages, err
 	return unreadable, nil
 }
 
-// DropPages permanently removes lost pages from the version history, and reports whether the object
-// referenced any of them. It cannot check the locks of their versions, and leaves the content rows of
-// these versions to Leftovers.
-func (c *Change) DropPages(lost LostPages) (dropped bool, _ error) {
-	emptied, err := c.emptyLostPages(lost)
-	return len(emptied) > 0, err
-}
-
 // emptyLostPages returns the lost pages that the object references, newest first. flushPages omits them
 // if they stay empty.
 func (c *Change) emptyLostPages(lost LostPages) (emptied []lostPage, _ error) {

@@ -39,9 +39,10 @@ func (w *world) losePage(p record.PageRef) {
 	w.want = slices.DeleteFunc(w.want, func(k known) bool { return p.Oldest <= k.name.Serial && k.name.Serial <= p.Newest })
 }
 
+// dropPages gives up pages of which no content has survived.
 func (w *world) dropPages(lost versions.LostPages) (dropped bool) {
 	w.update(func(c *versions.Change) (err error) {
-		dropped, err = c.DropPages(lost)
+		dropped, err = c.RebuildPages(lost, nil, nil)
 		return err
 	})
 	return dropped

@@ -40,9 +40,9 @@ func (s Store) ContentHeads(ctx context.Context, at Location) (heads []record.Ob
 	}
 }
 
-// RebuildPages is DropPages for a history that may have locked versions: it destroys no content. Each of
-// the given ContentHeads that no remaining version uses, and that is not newer than the lost pages, becomes
-// a version with a new id. It has the locks that the function returns, and no tags or ACL.
+// RebuildPages permanently replaces lost pages, and reports whether the object referenced any of them.
+// Each of the given ContentHeads that no remaining version uses, and that is not newer than the lost pages,
+// becomes a version with a new id. It has the locks that the function returns, and no tags or ACL.
 func (c *Change) RebuildPages(lost LostPages, contents []record.ObjectHead, locks func(*record.ObjectHead) record.Attributes) (rebuilt bool, _ error) {
 	emptied, err := c.emptyLostPages(lost)
 	if err != nil || len(emptied) == 0 {

@@ -96,19 +96,26 @@ func (s *story) deleteLost() {
 	}
 }
 
-// expectHistory expects exactly these inline versions, oldest first, and ignores delete markers.
-func (s *story) expectHistory(want []string) {
+// expectHistory expects exactly these inline versions, oldest first, and a number of rebuilt ones with
+// other ids. It ignores delete markers.
+func (s *story) expectHistory(want []string, wantRebuilt int) {
 	s.t.Helper()
 	var listed []string
+	rebuilt := 0
 	for _, v := range require.Value(bucketmodel.Client{S3: s.s3, Bucket: versionedBucket}.List(s.t.Context()))(s.t) {
-		if v.Key == historyKey && v.ETag != "" {
+		if v.Key != historyKey || v.ETag == "" {
+			continue
+		}
+		s.expectVersion(historyKey, &v.ID, inline)
+		if slices.Contains(want, v.ID) {
 			listed = append(listed, v.ID)
-			s.expectVersion(historyKey, &v.ID, inline)
+		} else {
+			rebuilt++
 		}
 	}
 	slices.Reverse(listed)
-	if !slices.Equal(listed, want) {
-		s.t.Errorf("versions: got %v, want %v", listed, want)
+	if !slices.Equal(listed, want) || rebuilt != wantRebuilt {
+		s.t.Errorf("got %d rebuilt versions and %v, want %d and %v", rebuilt, listed, wantRebuilt, want)
 	}
 }
 
@@ -126,7 +133,7 @@ func TestALostPageOfAHistoryCanBeGivenUp(t *testing.T) {
 			}
 		}
 		s.deleteLost()
-		s.expectHistory(slices.Concat(ids[versionsOnPage:besidePage], ids[besidePage+1:]))
+		s.expectHistory(slices.Concat(ids[versionsOnPage:besidePage], ids[besidePage+1:]), versionsOnPage-2) // two on the page have lost their blocks
 	})
 }
 
@@ -154,9 +161,9 @@ func TestAPageThatWasGivenUpCanBeRevived(t *testing.T) {
 		s.machines[1].launch()
 		time.Sleep(reactionTime)
 		s.expectExit(exitPartial)
-		s.expectHistory(ids[versionsOnPage:])
+		s.expectHistory(ids[versionsOnPage:], versionsOnPage)
 		s.expectExit(0, "--revive")
-		s.expectHistory(ids)
+		s.expectHistory(ids, versionsOnPage)
 	})
 }
 
@@ -178,7 +185,7 @@ func TestABackupRestoresAPageThatWasGivenUp(t *testing.T) {
 
 		s.deleteLost()
 		s.mustRun("restore", dir, "--backup", "1", "--bucket", versionedBucket, "--prefix", historyKey)
-		s.expectHistory(ids)
+		s.expectHistory(ids, versionsOnPage)
 		s.mustRun("backup", dir)
 	})
 }

@@ -25,8 +25,8 @@ func historyItem(row position, lost versions.LostPages) item {
 	return item{position: row, lostPages: lost, err: errLostHistory}
 }
 
-// DeleteHistory permanently removes the lost pages from an object's version history. With Object Lock,
-// their versions may be locked, so every version with surviving content is kept under a legal hold.
+// DeleteHistory gives up the lost pages of an object's version history. Their versions whose content rows
+// have survived are kept under new ids.
 // Errors: as Delete.
 func (f *Finder) DeleteHistory(ctx context.Context, at versions.Location) (deleted bool, err error) {
 	if err := f.checkDeletable(ctx, at); err != nil {
@@ -40,21 +40,14 @@ func (f *Finder) DeleteHistory(ctx context.Context, at versions.Location) (delet
 		return false, err
 	}
 
-	var contents []record.ObjectHead
-	if bucket.ObjectLock != nil {
-		if contents, err = store.ContentHeads(ctx, at); err != nil {
-			return false, err
-		}
+	contents, err := store.ContentHeads(ctx, at)
+	if err != nil {
+		return false, err
 	}
 
-	outcome, err := store.Update(ctx, at, func(change *versions.Change) (err error) {
-		var dropped bool
-		if bucket.ObjectLock == nil {
-			dropped, err = change.DropPages(lost)
-		} else {
-			dropped, err = change.RebuildPages(lost, contents, substituteLocks(bucket.ObjectLock))
-		}
-		if err == nil && !dropped {
+	outcome, err := store.Update(ctx, at, func(change *versions.Change) error {
+		rebuilt, err := change.RebuildPages(lost, contents, substituteLocks(bucket.ObjectLock))
+		if err == nil && !rebuilt {
 			return errReadOnly
 		}
 		return err
@@ -69,9 +62,12 @@ func (f *Finder) DeleteHistory(ctx context.Context, at versions.Location) (delet
 }
 
 // substituteLocks replaces the lost locks of a version with a legal hold, and with the bucket's default
-// retention from the time of its write.
+// retention from the time of its write. lock is nil for a bucket without Object Lock.
 func substituteLocks(lock *setting.ObjectLock) func(*record.ObjectHead) record.Attributes {
 	return func(h *record.ObjectHead) record.Attributes {
+		if lock == nil {
+			return record.Attributes{}
+		}
 		locks := record.Attributes{Hold: record.Held}
 		if lock.Default == nil {
 			return locks

@@ -45,7 +45,7 @@ A version leaves the list when it is restored from a backup, uploaded again or d
 			case len(all.Errors) > 0:
 				return command.PartialError(errors.New("the list may be incomplete: " + strings.Join(all.Errors, "; ")))
 			case remove && len(all.Objects) > 0:
-				return deleteLost(c, cmd, all.Objects)
+				return deleteLost(c, cmd, all.Objects, only)
 			}
 			return nil
 		},
@@ -121,7 +121,7 @@ func PrintLost(p *terminal.Page, all adminv2.LostObjects, deleting bool) {
 
 // deleteLost deletes the versions, and continues after a refusal. The server checks again that no
 // replica can read them.
-func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) error {
+func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject, only string) error {
 	question := fmt.Sprintf("Permanently delete %s? A disk that returns may not bring them back then.", terminal.Plural(int64(CountLost(lost)), "version"))
 	if err := c.Confirm(cmd, question); err != nil {
 		return err
@@ -144,7 +144,7 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 
 	refusal, err := deleteEach(c, cmd, slices.Concat(histories, noncurrent, last))
 	if err == nil && refusal == "" && len(histories) > 0 {
-		refusal, err = deleteFormerVersions(c, cmd, histories)
+		refusal, err = deleteRebuiltVersions(c, cmd, histories, only)
 	}
 	if err != nil {
 		return err
@@ -154,7 +154,7 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "The lost versions are deleted.")
 	if len(histories) > 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "In a bucket with Object Lock, the versions of a lost history that still have content are kept, with new ids and a legal hold.")
+		fmt.Fprintln(cmd.ErrOrStderr(), "The versions of a lost history that still have content are kept, with new ids. With Object Lock, they have a legal hold.")
 	}
 	return nil
 }
@@ -175,23 +175,23 @@ func deleteEach(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) (
 	return refusal, progress.Clear()
 }
 
-// deleteFormerVersions purges the lost blocks of the versions in deleted histories. Their reports were
-// part of the history's entry, and now have entries without a version id.
-func deleteFormerVersions(c *command.CLI, cmd *cobra.Command, histories []adminv2.LostObject) (refusal string, _ error) {
-	reported, err := FetchLost(c, cmd, "reported")
+// deleteRebuiltVersions deletes the versions of rebuilt histories that have lost their blocks. They were
+// part of the history's entry, and now have entries of their own.
+func deleteRebuiltVersions(c *command.CLI, cmd *cobra.Command, histories []adminv2.LostObject, only string) (refusal string, _ error) {
+	lost, err := FetchLost(c, cmd, only)
 	if err != nil {
 		return "", err
 	}
-	if len(reported.Errors) > 0 {
-		return "", command.PartialError(errors.New("some lost blocks may still be reported: " + reported.Errors[0]))
+	if len(lost.Errors) > 0 {
+		return "", command.PartialError(errors.New("some versions may still be lost: " + lost.Errors[0]))
 	}
 
 	deleted := map[[2]string]bool{}
 	for _, o := range histories {
 		deleted[[2]string{o.Bucket, o.Key}] = true
 	}
-	return deleteEach(c, cmd, slices.DeleteFunc(reported.Objects, func(o adminv2.LostObject) bool {
-		return o.UploadID == "" || !deleted[[2]string{o.Bucket, o.Key}]
+	return deleteEach(c, cmd, slices.DeleteFunc(lost.Objects, func(o adminv2.LostObject) bool {
+		return o.IsLatest || o.HistoryEntries > 0 || !deleted[[2]string{o.Bucket, o.Key}]
 	}))
 }
 
