@@ -163,7 +163,7 @@ func TestAPageThatWasGivenUpCanBeRevived(t *testing.T) {
 		s.expectExit(exitPartial)
 		s.expectHistory(ids[versionsOnPage:], versionsOnPage)
 		s.expectExit(0, "--revive")
-		s.expectHistory(ids, versionsOnPage)
+		s.expectHistory(ids, versionsOnPage-1) // the oldest one has kept its id
 	})
 }
 
@@ -185,7 +185,7 @@ func TestABackupRestoresAPageThatWasGivenUp(t *testing.T) {
 
 		s.deleteLost()
 		s.mustRun("restore", dir, "--backup", "1", "--bucket", versionedBucket, "--prefix", historyKey)
-		s.expectHistory(ids, versionsOnPage)
+		s.expectHistory(ids, versionsOnPage-1) // the oldest one has kept its id
 		s.mustRun("backup", dir)
 	})
 }

@@ -35,7 +35,7 @@ func (h *history) fateOf(v *record.ObjectHead, sources []*history, added []versi
 			}
 			f.maybeDeleted = f.maybeDeleted || f.deleted
 			f.deleted = false
-		case source.followsLoss(v), h.staysUntilReplaced(v, source, added):
+		case source.followsLoss(v), source.hasOriginalOf(v), h.staysUntilReplaced(v, source, added):
 		case source.deletes(v, h) && !versions.Locked(&record.ObjectHead{Attributes: f.attributes}, now):
 			f.deleted = f.deleted || source.hasReceived(v, h)
 			f.maybeDeleted = f.maybeDeleted || !f.deleted
@@ -84,6 +84,15 @@ func (h *history) staysUntilReplaced(v *record.ObjectHead, source *history, adde
 		return false
 	}
 	return slices.ContainsFunc(source.versions, func(s record.ObjectHead) bool { return !s.Named && h.find(&s) == nil })
+}
+
+// hasOriginalOf reports whether the store has added a version after the source h was given up, with
+// content that h has under another id. The rebuilding of a lost history page causes that.
+func (h *history) hasOriginalOf(v *record.ObjectHead) bool {
+	if h.lostAt == 0 || int64(v.Arrived) < h.lostAt || h.find(v) != nil { // find fills byTime
+		return false
+	}
+	return slices.ContainsFunc(h.byTime[v.Modified.UnixMicro()], func(i int) bool { return h.versions[i].SameWrite(v) })
 }
 
 // deletes reports whether a source h has deleted a version that the store still has.
