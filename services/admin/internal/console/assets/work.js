@@ -129,7 +129,7 @@ async function changeVariable({ name, values }) {
   if (saved) note([named(name), ` is ${saved.value}.`]);
 }
 
-const variableTable = (all) => table([['Setting', 'name'], ['Value'], ['']], all.map((v) => [v.name, v.values.join(', '),
+const variableTable = (all) => table([['Setting', 'name narrow'], ['Value', 'name narrow'], ['']], all.map((v) => [v.name, v.values.join(', '),
   may('SetWorkerVariable') && el('button', { class: 'plain', 'aria-label': 'Change ' + v.name, onclick: () => changeVariable(v) }, 'Change')]));
 
 // tune shows and changes the variables of background work.
