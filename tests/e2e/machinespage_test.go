@@ -188,7 +188,7 @@ func TestConsoleShowsTheBackupOfAnOfflineMachine(t *testing.T) {
 	p.shows("A backup is in progress.")
 
 	attic.Kill()
-	p.tab.Shows("which was writing it, is offline")
+	p.tab.Shows("Warning: the backup to", "which was writing it, is offline") // on the destination's line, which is a view of its own
 	if page := p.tab.Eval(`return document.body.innerText;`); strings.Contains(page, "in progress") {
 		t.Errorf("the backup is still shown as running:\n%s", page)
 	}
