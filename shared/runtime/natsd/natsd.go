@@ -104,6 +104,9 @@ func Start(o Options) (*Server, error) {
 	if len(opts.Accounts) > 0 {
 		err = setAside(o.Dir)
 	}
+	if err == nil && o.Cluster == nil {
+		err = forceVerification(o.Dir)
+	}
 	var s *server.Server
 	if err == nil {
 		s, err = start(opts, o.Logger)
