@@ -56,7 +56,7 @@ func testReplication(f *fixture) {
 
 	objects := map[string][]byte{}
 	objects["existing"], _ = f.put("existing")
-	f.hangar("replicate", "add", f.bucket, "http://"+addr+"/"+harness.Bucket, "--name", "target")
+	f.hangar("replicate", "add", f.bucket, "http://"+addr+"/"+harness.Bucket, "--name", "target", "--accept-plaintext") // it has no root key
 	objects["new"], _ = f.put("new")
 	for key, content := range objects {
 		require.Eventually(f.t, key+" is replicated", func() error { return CheckObject(f.ctx, target, harness.Bucket, key, content) }, require.Within(deliveryTimeout))
