@@ -118,7 +118,7 @@ services:
   secrets:
     <<: *operator
     depends_on: {check-volumes: {condition: service_completed_successfully}}
-    pull_policy: missing
+    pull_policy: if_not_present # Compose 1.29 rejects the synonym "missing"
     build:
       context: ../..
       dockerfile: deploy/compose/Dockerfile
