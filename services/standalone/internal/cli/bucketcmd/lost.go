@@ -123,6 +123,9 @@ func PrintLost(p *terminal.Page, all adminv2.LostObjects, deleting bool) {
 // replica can read them.
 func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject, only string) error {
 	question := fmt.Sprintf("Permanently delete %s? A disk that returns may not bring them back then.", terminal.Plural(int64(CountLost(lost)), "version"))
+	if slices.ContainsFunc(lost, func(o adminv2.LostObject) bool { return o.HistoryEntries > 0 }) {
+		question = "The versions of a lost history that still have content are kept, but without tags or ACL, so policies that test tags no longer cover them. " + question
+	}
 	if err := c.Confirm(cmd, question); err != nil {
 		return err
 	}
