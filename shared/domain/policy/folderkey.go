@@ -1,12 +1,27 @@
 package policy
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"fmt"
+	"unicode"
+	"unicode/utf8"
+)
 
 // Folder is a bucket prefix to which an access key is restricted, and the key's permissions there.
 type Folder struct {
 	Part
 	Read  bool `json:"read,omitempty"`
 	Write bool `json:"write,omitempty"`
+}
+
+// CheckFolderPrefix refuses the prefix of a new folder if it also matches the names of other folders.
+// Earlier releases have stored such prefixes, which stay valid.
+func CheckFolderPrefix(prefix string) error {
+	last, _ := utf8.DecodeLastRuneInString(prefix)
+	if unicode.In(last, unicode.Letter, unicode.Mark, unicode.Number) {
+		return fmt.Errorf("the prefix %s would also open %[1]s-secret/. Use %[1]s/ for the folder, or give the key a policy", prefix)
+	}
+	return nil
 }
 
 // writeActions grant write access to a folder. Legal holds have a separate statement.

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/keys"
@@ -72,7 +70,6 @@ func findKey(v *control.View, pattern string) (found *catalog.Key, err error) {
 // folderPolicy is the policy by which a key may use a folder.
 func folderPolicy(v *control.View, f adminv2.KeyFolder) (*policy.Document, error) {
 	b, err := folderBucket(v, f)
-	last, _ := utf8.DecodeLastRuneInString(f.Prefix)
 	switch {
 	case err != nil:
 		return nil, err
@@ -80,8 +77,9 @@ func folderPolicy(v *control.View, f adminv2.KeyFolder) (*policy.Document, error
 		return nil, invalid("folder: specify read, write or both")
 	case strings.ContainsAny(f.Prefix, "*?$"):
 		return nil, invalid("folder: a prefix is not a pattern, and cannot contain * ? $")
-	case unicode.In(last, unicode.Letter, unicode.Mark, unicode.Number):
-		return nil, invalid(fmt.Sprintf("folder: the prefix %s would also open %[1]s-secret/. Use %[1]s/ for the folder, or give the key a policy", f.Prefix))
+	}
+	if err := policy.CheckFolderPrefix(f.Prefix); err != nil {
+		return nil, invalid("folder: " + err.Error())
 	}
 
 	d, err := policy.Folder{Part: policy.Part{Bucket: b.ID.String(), Prefix: f.Prefix}, Read: f.Read, Write: f.Write}.Document()

@@ -60,6 +60,11 @@ func TestConflictsWithTheStoreChangeNothing(t *testing.T) {
 		}
 	}
 
+	const openPrefix = "keys: {app: {folder: {bucket: aaa, prefix: in, read: true}}}\nbuckets: {aaa: {}}"
+	if _, err := s.try(openPrefix, plain); err == nil || !strings.Contains(err.Error(), "keys.app.folder.prefix: the prefix in would also open") {
+		t.Errorf("a prefix without a separator: %v", err)
+	}
+
 	if s.records() != before {
 		t.Error("a refused file changed the store")
 	}

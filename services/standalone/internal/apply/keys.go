@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/apply/applyfile"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 // keyPart is the key in resource.applied that records that the file created the access key itself.
@@ -178,6 +179,9 @@ func (r *resource) planAttributes(k *adminv2.ApplyKey, want *applyfile.Key) erro
 		r.live[policyPart] = true
 	case !differs(policyPart, policyText(have), policyText(want), declaresPolicy):
 	case want.Folder != nil:
+		if err := policy.CheckFolderPrefix(folder.Prefix); err != nil {
+			return r.file.Errorf(r.path.With("folder", "prefix"), "%v", err)
+		}
 		update.Folder = &adminv2.KeyFolder{BucketID: string(bucket), Prefix: folder.Prefix, Read: folder.Read, Write: folder.Write}
 	case want.Policy != nil:
 		update.Policy = json.RawMessage(want.Policy.String())
