@@ -67,3 +67,25 @@ func TestFirstRequestAfterAPauseChecksForARollback(t *testing.T) {
 		})
 	}
 }
+
+// pausing is a caller whose machine is paused for an hour after it has received the answers.
+type pausing struct{ rpc.Caller }
+
+func (p pausing) Gather(ctx context.Context, to rpc.Target, m rpc.Message, receive func(rpc.Answer) bool) error {
+	defer time.Sleep(time.Hour)
+	return p.Caller.Gather(ctx, to, m, receive)
+}
+
+func TestAnswersFromBeforeAPauseDoNotVerifyTheNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		self, peer := object.NewNodeID(), object.NewNodeID()
+		caller := pausing{remembering{memory: rollback.New(peer, run(1), nil)}}
+		o := &agePeers{deps: Deps{Caller: caller}, node: self, ages: &Tracker{memory: rollback.New(self, run(1), nil)}}
+		o.unverified.Store(true)
+
+		heard, _, _ := o.ask(t.Context(), agesTimeout, ageTarget(peer))
+		if len(heard) != 1 || !o.unverified.Load() {
+			t.Errorf("got %d answers and unverified=%t, want 1 and true", len(heard), o.unverified.Load())
+		}
+	})
+}

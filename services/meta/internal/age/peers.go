@@ -214,6 +214,7 @@ func (o *agePeers) ask(ctx context.Context, timeout time.Duration, targets ...rp
 		return false
 	}
 
+	began := time.Now().Round(0) // wall clock time
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var asking sync.WaitGroup
@@ -223,7 +224,8 @@ func (o *agePeers) ask(ctx context.Context, timeout time.Duration, targets ...rp
 	}
 	asking.Wait()
 
-	if _, rolledBack := o.ages.memory.RolledBack(); len(heard) > 0 && len(old) == 0 && !rolledBack {
+	paused := time.Since(began).Abs() > agesMaxGap // the answers may then be older than a snapshot
+	if _, rolledBack := o.ages.memory.RolledBack(); len(heard) > 0 && len(old) == 0 && !rolledBack && !paused {
 		o.unverified.Store(false)
 	}
 	return heard, old, ctx.Err() != nil
