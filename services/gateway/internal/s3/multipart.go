@@ -33,8 +33,11 @@ func (a *API) createUpload(c *call) (*httpd.Response, error) {
 	if in.Replica, err = c.replica(); err != nil {
 		return nil, err
 	}
-	if in.Checksum, in.FullObject, err = c.uploadChecksum(); err != nil {
-		return nil, err
+	// MinIO begins a replica with the original's checksum and its type, but names no algorithm.
+	if in.Replica == nil || c.header(hdrAlgorithm) != "" {
+		if in.Checksum, in.FullObject, err = c.uploadChecksum(); err != nil {
+			return nil, err
+		}
 	}
 	if _, err := c.wholeSize(); err != nil {
 		return nil, err
@@ -207,6 +210,9 @@ func (a *API) completeUpload(c *call) (*httpd.Response, error) {
 	}
 	if in.Replica, err = c.replica(); err != nil {
 		return nil, err
+	}
+	if in.Replica != nil { // MinIO states a type also for an upload without an algorithm
+		in.FullObject = nil
 	}
 	// Checksums in the headers are about the object, not about this body.
 	src := c.bodySource(maxLongXMLBytes)

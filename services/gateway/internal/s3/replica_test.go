@@ -124,6 +124,24 @@ func TestReplicasKeepIDsAndOrder(t *testing.T) {
 	e.wantVersions(local, uuidC, "null", ofHangar)
 }
 
+// MinIO sends the checksum of a multipart object with every request, and never names the algorithm.
+func TestMultipartReplicaWithChecksumFromMinIO(t *testing.T) {
+	const ofPart, ofObject = "/sUwqQ==", "oNXHnA==-1"
+	e := replicaTarget(t, storeConfig{})
+	header := replicaOf(1, "X-Amz-Checksum-Type", "COMPOSITE", "X-Amz-Checksum-Crc32", ofObject)
+	upload := elements(e.replicate("POST", uuidA+"&uploads", "", header...).body, "UploadId")[0]
+	part := e.request(owner, "PUT", "/photos/k?partNumber=1&uploadId="+upload, []byte("content"), "X-Amz-Checksum-Type", "COMPOSITE", "X-Amz-Checksum-Crc32", ofPart)
+
+	parts := "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>" + part.Header.Get("ETag") + "</ETag>" +
+		"<ChecksumCRC32>" + ofPart + "</ChecksumCRC32></Part></CompleteMultipartUpload>"
+	if a := e.request(owner, "POST", "/photos/k?uploadId="+upload, []byte(parts), header...); a.StatusCode != http.StatusOK {
+		t.Fatalf("completing the replica: got %d %s, want 200", a.StatusCode, a.body)
+	}
+	if got := e.replicate("GET", uuidA, "").body; got != "content" {
+		t.Errorf("got the content %q, want content", got)
+	}
+}
+
 func TestReplicaSentConcurrentlyIsStoredOnce(t *testing.T) {
 	e := replicaTarget(t, storeConfig{})
 	body := bytes.Repeat([]byte("long "), 20_000)
