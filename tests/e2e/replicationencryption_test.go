@@ -76,3 +76,33 @@ func TestReplicationMakesMinIOEncrypt(t *testing.T) {
 		}
 	}
 }
+
+// The requests that change an encrypted version in MinIO have no timestamps, so MinIO cannot defend its hold.
+func TestTwoWayReplicationKeepsHoldsOfEncryptedVersions(t *testing.T) {
+	t.Parallel()
+	v := newMinIOVolume(t, "d1", "MINIO_KMS_SECRET_KEY="+miniosKey)
+	v.startMinIO()
+	s := harness.Start(t, "HANGAR_SEAL_KEY="+newRootKey(t), "HANGAR_S3_MINIO_HEALTH=true")
+	ours, theirs := sideOn(t, s, "files", withLocks), newSide(t, v.root, "", "files", withLocks)
+	back := newWire(t, s.S3)
+	v.admin(strings.Replace(replicateToHangar(s), strings.TrimPrefix(s.S3, "http://"), strings.TrimPrefix(back.URL, "http://"), 1))
+	ours.put("k", "content")
+	ours.replicate(theirs)
+	ours.await("mutual and current", func(s targetStatus) bool { return s.Mutual && s.State == "current" })
+	holdAtMinIO := func() types.ObjectLockLegalHoldStatus {
+		return require.Value(theirs.HeadObject(v.ctx, &s3.HeadObjectInput{Bucket: new("files"), Key: new("k")}))(t).ObjectLockLegalHoldStatus
+	}
+
+	back.cut()
+	theirs.hold("k", nil, types.ObjectLockLegalHoldStatusOn)
+	ours.hold("k", nil, types.ObjectLockLegalHoldStatusOff)
+	ours.awaitState("current")
+	ours.says(" 0 repaired", "compare")
+	if got := holdAtMinIO(); got != types.ObjectLockLegalHoldStatusOn {
+		t.Errorf("after lifting a hold that Hangar never had, MinIO has the hold %q, want ON", got)
+	}
+
+	ours.hold("k", nil, types.ObjectLockLegalHoldStatusOn)
+	ours.hold("k", nil, types.ObjectLockLegalHoldStatusOff)
+	require.Until(t, "the hold is lifted in MinIO", func() bool { return holdAtMinIO() == types.ObjectLockLegalHoldStatusOff })
+}
