@@ -37,6 +37,11 @@ func TestReplicationNeedsConsentForPlaintext(t *testing.T) {
 	from.agree(to, true, "with consent")
 	from.replicateOver(w, to)
 	from.says("may store them in plaintext", "status")
+
+	from.replicateOver(w, to, "--accept-plaintext=false")
+	from.says(" 0 repaired", "compare") // ends after the session has the new configuration
+	from.put("later", "secret")
+	from.awaitState("incomplete")
 }
 
 // MinIO encrypts only on request or by a bucket's default, and rewrites a replica that is copied onto itself.

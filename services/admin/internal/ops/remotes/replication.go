@@ -41,6 +41,8 @@ type remoteChange struct {
 	adminv2.ReplicationTargetChange
 	// identity is the identity that the target reported to probeRemote.
 	identity replication.Identity
+	// forbidsPlaintext is set by putRemote if the change withdraws an earlier AcceptPlaintext.
+	forbidsPlaintext bool
 }
 
 // RemoteSet is the result of SetRemote.
@@ -112,6 +114,7 @@ func (o *Ops) putRemote(b *catalog.Bucket, in *remoteChange) (*catalog.Remote, e
 	r.Secret = cmp.Or(in.SecretAccessKey, r.Secret)
 	r.Identity = cmp.Or(string(in.identity), r.Identity)
 	if in.AcceptPlaintext != nil && *in.AcceptPlaintext != r.AcceptPlaintext {
+		in.forbidsPlaintext = r.AcceptPlaintext
 		r.AcceptPlaintext = *in.AcceptPlaintext
 		r.Compare("") // sends the versions that were held back
 	}
@@ -257,7 +260,7 @@ func (o *Ops) probeRemote(ctx context.Context, b *catalog.Bucket, r *catalog.Rem
 	if can.ReplicatesToBucket(string(own), o.View().GlobalAliases(b.ID)) && set.Mode != replication.Replicas {
 		return fault.New(fault.Invalid, "%v", replication.ErrUnsafe)
 	}
-	if Encrypts(o.View()) && !r.AcceptPlaintext {
+	if Encrypts(o.View()) && !r.AcceptPlaintext && !in.forbidsPlaintext { // a refusal would leave the consent in force
 		err := target.RequireEncryption(ctx, http.Header{}, false)
 		if errors.Is(err, remote.ErrPlaintext) {
 			return fault.New(fault.Invalid, "this store encrypts its objects, and %s would store them in plaintext: %s", r.URL(), replication.PlaintextAdvice)
