@@ -32,6 +32,7 @@ func TestImportOverwriteRepairsCorruptCopies(t *testing.T) {
 
 	corruptAndScrub(t, to, bodies[plain][1<<20:], bodies[versioned][1<<20:])
 	for bucket := range bodies {
+		moveFrom(t, from.S3, to, 6, bucket, "--s3", to.S3)
 		if got := moveIn(t, to, bucket, "--overwrite"); got != (moved{Objects: 2, Copied: 1, AlreadyThere: 1}) {
 			t.Errorf("%s: %+v", bucket, got)
 		}

@@ -200,7 +200,10 @@ func (m *importer) run(c *command.CLI, cmd *cobra.Command, args []string) (err e
 		return m.followSource(cmd, pass)
 	}
 	result, err := pass()
-	if err = cmp.Or(err, m.verdict(result)); err != nil || c.JSON() {
+	if err = cmp.Or(err, m.verdict(result)); err != nil {
+		return err
+	}
+	if err = m.checkLost(c, cmd, result); err != nil || c.JSON() {
 		return err
 	}
 	p := c.Page(cmd)
