@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
@@ -82,8 +83,8 @@ func TestReplicationMakesMinIOEncrypt(t *testing.T) {
 	}
 }
 
-// The requests that change an encrypted version in MinIO have no timestamps, so MinIO cannot defend its hold.
-func TestTwoWayReplicationKeepsHoldsOfEncryptedVersions(t *testing.T) {
+// The requests that change an encrypted version in MinIO have no timestamps, so MinIO cannot defend its hold or tags.
+func TestTwoWayReplicationKeepsAttributesOfEncryptedVersions(t *testing.T) {
 	t.Parallel()
 	v := newMinIOVolume(t, "d1", "MINIO_KMS_SECRET_KEY="+miniosKey)
 	v.startMinIO()
@@ -110,4 +111,21 @@ func TestTwoWayReplicationKeepsHoldsOfEncryptedVersions(t *testing.T) {
 	ours.hold("k", nil, types.ObjectLockLegalHoldStatusOn)
 	ours.hold("k", nil, types.ObjectLockLegalHoldStatusOff)
 	require.Until(t, "the hold is lifted in MinIO", func() bool { return holdAtMinIO() == types.ObjectLockLegalHoldStatusOff })
+
+	tagsAtMinIO := func() (values string) {
+		for _, tag := range require.Value(theirs.GetObjectTagging(v.ctx, &s3.GetObjectTaggingInput{Bucket: new("files"), Key: new("k")}))(t).TagSet {
+			values += *tag.Value
+		}
+		return values
+	}
+	theirs.tag("k", nil, "theirs")
+	ours.hold("k", nil, types.ObjectLockLegalHoldStatusOn)
+	require.Until(t, "the hold is placed in MinIO", func() bool { return holdAtMinIO() == types.ObjectLockLegalHoldStatusOn })
+	out, err := ours.try(aws.Credentials{}, "compare")
+	if got := tagsAtMinIO(); got != "theirs" || err == nil {
+		t.Errorf("after a change of the hold and a comparison, MinIO has the tag %q, want its own and a failure:\n%s", got, out)
+	}
+
+	ours.tag("k", nil, "ours")
+	require.Until(t, "the later tag reaches MinIO", func() bool { return tagsAtMinIO() == "ours" })
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"slices"
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/objects"
@@ -103,11 +102,7 @@ func (j *job) removeReplica(ctx context.Context, c replication.Change) error {
 func (j *job) alterReplica(ctx context.Context, o *objects.Original, class string, atTarget *remote.Head, read time.Time) error {
 	// MinIO rewrites an encrypted version that is copied onto itself: in plaintext, or with another ETag.
 	if atTarget.Encrypted() && !j.target.IsHangar() {
-		if o.Hold == objects.Lifted && !j.mayLiftHold(o) {
-			o = new(*o)
-			o.Hold = objects.Unheld
-		}
-		return j.setAttributes(ctx, o, atTarget)
+		return j.alterEncryptedReplica(ctx, o, atTarget)
 	}
 
 	tags, err := j.targetTags(ctx, o, o.VersionID)
@@ -165,20 +160,6 @@ func (j *job) alterReplica(ctx context.Context, o *objects.Original, class strin
 		return err
 	}
 	return j.newerAttributes(ctx, o, tags, atTarget.Lock)
-}
-
-// mayLiftHold reports whether a request without a timestamp may lift the legal hold of a replica. A two-way
-// target may have placed its hold later, so only the change that has lifted the local hold may do that.
-func (j *job) mayLiftHold(o *objects.Original) bool {
-	if !j.mutual() || j.resolution() == catalog.Force {
-		return true
-	}
-
-	const maxQueueDelay = time.Minute // between the timestamp of a local change and its outbox entry
-	lifted := time.UnixMicro(int64(o.Changed.Hold))
-	return o.Changed.Hold != 0 && !j.compared && slices.ContainsFunc(j.changes, func(c replication.Change) bool {
-		return c.Version == o.VersionID && (c.Replica || c.Time.Sub(lifted) < maxQueueDelay)
-	})
 }
 
 func replicaOf(o *objects.Original) *remote.Replica {
