@@ -83,6 +83,21 @@ func (s *story) runRecover(flags ...string) result {
 	for runs := 0; runs < maxRuns && adviceConfirm.MatchString(r.output); runs++ { // collected tombstones change a plan
 		r = s.await(s.startRecover(s.withPlans(flags...)...))
 	}
+	return s.checkRun(r, flags...)
+}
+
+// acceptLossUnread accepts the loss as a script would, which must not drop a conflict.
+func (s *story) acceptLossUnread() {
+	s.noteMembers()
+	r := s.await(s.startRecover("--accept-loss"))
+	if adviceConfirm.MatchString(r.output) {
+		s.checkRun(r)
+	} else {
+		s.checkRun(r, "--accept-loss")
+	}
+}
+
+func (s *story) checkRun(r result, flags ...string) result {
 	s.checkMembers()
 	if s.keyWorks() {
 		s.t.Fatal("VIOLATION: a revoked key is accepted")
@@ -120,7 +135,7 @@ func (s *story) followAdvice() (lastOutput string) {
 		case s.changeHardware(r.output), adviceRepeat.MatchString(r.output):
 			time.Sleep(reactionTime)
 		case strings.Contains(r.output, "--revive") && !revived:
-			s.checkDeletions()
+			s.checkDeletionsExcept(s.outdatedWithConsent(r.output))
 			s.allowRevival(r.output)
 			flags = []string{"--revive"}
 		case strings.Contains(r.output, "has no versioning, enable it") && s.lossAccepted: // an open loss keeps the evidence
@@ -146,6 +161,15 @@ func (s *story) listed(output, reason string) (all []*record) {
 		}
 	}
 	return all
+}
+
+// outdatedWithConsent returns the records that may show a deleted write while their conflict is open. Once a
+// loss is accepted, re-encryption rewrites the survivor's outdated objects, which then count as written.
+func (s *story) outdatedWithConsent(output string) []*record {
+	if !s.lossAccepted || s.encryption == nil {
+		return nil
+	}
+	return s.listed(output, adminv2.ConflictBothWritten)
 }
 
 // repeatDeletions deletes the kept versions that should be gone, and reports whether there were any.

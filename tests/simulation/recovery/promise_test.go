@@ -66,8 +66,11 @@ func (s *story) checkRecord(r *record, binding func(*write) bool) error {
 	return fmt.Errorf("cannot be read: %w", err)
 }
 
-func (s *story) checkDeletions() {
-	s.check("nothing deleted returns unasked", func(w *write) bool { return survives(w) && w.content == bucketmodel.Deletion })
+func (s *story) checkDeletionsExcept(exempt []*record) {
+	s.check("nothing deleted returns unasked", func(w *write) bool {
+		isExempt := slices.ContainsFunc(exempt, func(r *record) bool { return slices.Contains(r.writes, w) })
+		return !isExempt && survives(w) && w.content == bucketmodel.Deletion
+	})
 }
 
 func (s *story) checkSurvivors() { s.check("intact versions come back", survives) }

@@ -16,6 +16,8 @@ var fixedSeeds = []uint64{
 	14,   // a power cut without a quorum, and a merge whose plan changes before it is confirmed
 	104,  // a power cut just after a machine was rolled back
 	2233, // a power cut just after a returned node has moved its directory aside
+	2291, // --accept-loss --yes dropped the conflicts of a machine that had just returned
+	2504, // re-encryption after an accepted loss turns a missed deletion into a conflict
 }
 
 // step is an action of the clients or the operator, or a fault that destroys no data.
@@ -147,7 +149,7 @@ func (s *story) take(steps []step) {
 		case interrupt:
 			s.interruptAfter(s.upTo(2 * time.Second))
 		case acceptLoss:
-			s.runRecover("--accept-loss")
+			s.acceptLossUnread()
 		case freeSpace:
 			s.runRecover("--free-space")
 		case returnMachine:

@@ -82,7 +82,7 @@ The exit code is 6 while conflicts are open, objects are lost or writes may be m
 	flags := r.cmd.Flags()
 	flags.BoolVar(&r.dryRun, "dry-run", false, "only show the plan")
 	flags.BoolVar(&r.revive, "revive", false, "restore all listed versions that may have been deleted; with --yes, it needs --plan")
-	flags.BoolVar(&r.acceptLoss, "accept-loss", false, "stop waiting for data that has not returned, and clear its warnings")
+	flags.BoolVar(&r.acceptLoss, "accept-loss", false, "stop waiting for data that has not returned, and drop open conflicts; with --yes, dropping them needs --plan")
 	flags.BoolVar(&r.request.FreeSpace, "free-space", false, "free the blocks of deleted versions, although missing writes may need them")
 	flags.BoolVar(&r.readOnly, "read-only", false, "only make the surviving data readable, for a backup")
 	flags.StringSliceVar(&r.consented, "plan", nil, "confirm the plan with this `digest`, which --dry-run shows, and refuse any other")
@@ -298,7 +298,7 @@ func (r *recoveryRun) confirmAndMerge(plan adminv2.RecoveryPlan) error {
 			return err
 		}
 	}
-	return r.merge()
+	return r.merge(plan.ID)
 }
 
 // setVariable sets a worker variable. A node that fails keeps its warning, so only a complete failure is

@@ -15,7 +15,8 @@ import (
 )
 
 // merge previews the merge of returned data, gets consent if it would change anything, and carries it out.
-func (r *recoveryRun) merge() error {
+// lossPlan is the digest of the plan that accepts a loss, if there is one.
+func (r *recoveryRun) merge(lossPlan string) error {
 	found, err := r.previewMerge()
 	if err == nil && r.download != "" {
 		err = r.downloadConflicts(found.conflicts)
@@ -32,7 +33,7 @@ func (r *recoveryRun) merge() error {
 	case needsConsent && r.dryRun:
 		r.cmd.PrintErrln("To confirm exactly this merge, replace --dry-run with --plan", found.digest)
 	case needsConsent:
-		err = r.confirmMerge(found)
+		err = r.confirmMerge(found, lossPlan)
 	}
 	if err != nil || r.dryRun {
 		return err
@@ -45,11 +46,19 @@ func (r *recoveryRun) merge() error {
 	return err
 }
 
-// confirmMerge refuses --revive with a plain --yes. The list may have grown since the operator has read it,
-// because garbage collection erases the proof of deletions.
-func (r *recoveryRun) confirmMerge(found *mergeList) error {
-	if r.revive && found.counts[adminv2.MergeRevive] > 0 && r.cmd.Flags().Changed("yes") && len(r.consented) == 0 {
-		return command.UsageError(fmt.Errorf("nothing was merged, because --yes does not confirm --revive. Read the list above, and add --plan %s", found.digest))
+// confirmMerge refuses to revive or drop conflicts with a plain --yes. The list may have grown since the operator
+// has read it, because a disk has returned, or garbage collection has erased the proof of deletions.
+func (r *recoveryRun) confirmMerge(found *mergeList, lossPlan string) error {
+	decision := ""
+	if r.revive && found.counts[adminv2.MergeRevive] > 0 {
+		decision = "--revive"
+	} else if r.acceptLoss && found.counts[adminv2.MergeConflict] > 0 {
+		decision = "that --accept-loss drops conflicts"
+	}
+
+	if decision != "" && r.cmd.Flags().Changed("yes") && len(r.consented) == 0 {
+		digests := strings.TrimPrefix(lossPlan+","+found.digest.String(), ",")
+		return command.UsageError(fmt.Errorf("nothing was merged, because --yes does not confirm %s. Read the list above, and add --plan %s", decision, digests))
 	}
 	return r.confirm(found.digest.String(), "Merge these changes into the store?")
 }
