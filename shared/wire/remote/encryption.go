@@ -51,6 +51,11 @@ func (b *Bucket) RequireEncryption(ctx context.Context, upload http.Header, acce
 	return fmt.Errorf("cannot determine whether the target encrypts objects: %w", e.err)
 }
 
+// CheckEncryption returns the error that RequireEncryption has for an upload that must be encrypted.
+func (b *Bucket) CheckEncryption(ctx context.Context) error {
+	return b.RequireEncryption(ctx, http.Header{}, false)
+}
+
 // probeEncryption returns the header fields with which the store encrypts a new object. It begins and
 // aborts a multipart upload, so no object is written.
 func (b *Bucket) probeEncryption(ctx context.Context) (http.Header, error) {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"net/http"
 	"net/url"
 	"reflect"
 	"slices"
@@ -261,7 +260,7 @@ func (o *Ops) probeRemote(ctx context.Context, b *catalog.Bucket, r *catalog.Rem
 		return fault.New(fault.Invalid, "%v", replication.ErrUnsafe)
 	}
 	if Encrypts(o.View()) && !r.AcceptPlaintext && !in.forbidsPlaintext { // a refusal would leave the consent in force
-		err := target.RequireEncryption(ctx, http.Header{}, false)
+		err := target.CheckEncryption(ctx)
 		if errors.Is(err, remote.ErrPlaintext) {
 			return fault.New(fault.Invalid, "this store encrypts its objects, and %s would store them in plaintext: %s", r.URL(), replication.PlaintextAdvice)
 		}
