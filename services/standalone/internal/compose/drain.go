@@ -52,8 +52,8 @@ func (c *Cluster) watchGateway(ctx context.Context, k container) {
 	var progress string
 
 	err = patience.Retry{Delay: drainPoll}.Do(ctx, func() error {
-		report, _ := c.probe(ctx, k) // a failed check has a report too
-		if strings.Contains(report, `"checks"`) {
+		// A check that passes prints nothing, and one that fails prints the gateway's report.
+		if report, err := c.probe(ctx, k); err == nil || strings.Contains(report, `"checks"`) {
 			reported = time.Now()
 			progress = c.printDrain(ctx, k, progress)
 			return errDraining

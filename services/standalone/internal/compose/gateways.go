@@ -79,7 +79,7 @@ func (c *Cluster) updateGateways(ctx context.Context) error {
 		switch {
 		case !c.failed(ctx, k):
 			old = append(old, k)
-		case k.unhealthy():
+		case k.unhealthy() && !c.lacksLayout(ctx, k):
 			old = append(old, k)
 			anyUnhealthy = true
 		default:
@@ -104,6 +104,13 @@ func (c *Cluster) updateGateways(ctx context.Context) error {
 	c.say("Updating the gateways")
 	err = c.replaceGateways(ctx, b, old)
 	return errors.Join(err, b.step("resume")(context.WithoutCancel(ctx)))
+}
+
+// lacksLayout reports whether a gateway waits for the cluster's first layout, as after an interrupted first
+// start. It serves nothing, and no successor could become healthy.
+func (c *Cluster) lacksLayout(ctx context.Context, k container) bool {
+	report, _ := c.probe(ctx, k) // a failed check has a report too
+	return strings.Contains(report, "no layout has been applied")
 }
 
 // replaceGateways starts new gateways beside the old ones, and then moves all requests at once. They must

@@ -130,8 +130,8 @@ func (c *Cluster) labelFiles(context.Context) error {
 
 	for _, l := range labels {
 		sum := crc32.ChecksumIEEE([]byte(l.settings))
-		add := func(path string, entry fs.DirEntry, err error) error {
-			if err != nil || entry.IsDir() || isDir(path) {
+		add := func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || !isFile(path) {
 				return err
 			}
 			content, err := os.ReadFile(path)

@@ -26,7 +26,7 @@ var (
 	nodeService  = regexp.MustCompile(`^(nats|meta|blocks)-[0-9]+$`)
 	nodeEntry    = regexp.MustCompile(`(?m)^  (meta|blocks)-([0-9]+):`)
 	dataVariable = regexp.MustCompile(`^DATA_(NATS|META|BLOCKS)_[0-9]+$`)
-	fileSetting  = regexp.MustCompile(`_(FILE|CA|TLS_CERT|TLS_KEY)$`)
+	fileSetting  = regexp.MustCompile(`_(FILE|CA|TLS_CERT|TLS_KEY|PUBLIC_CERT)$`)
 )
 
 // readDefinitions reads the settings that each service takes, and the nodes that generated files define.

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -90,6 +91,27 @@ func TestOnlyAHangingGatewayIsKilled(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestServingGatewayOutlastsTheDrainOfAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := runningEngine(t)
+		e.failing = "kill"
+		drain := func(context.Context) error {
+			time.Sleep(10 * time.Minute)
+			return nil
+		}
+		require.NoError(t, e.open().watchingDrain(t.Context(), e.containers.of("gateway"), drain))
+		e.wantSteps("")
+	})
+}
+
+func TestGatewayWithoutLayoutAwaitsNoSuccessor(t *testing.T) {
+	e := runningEngine(t)
+	e.containers[slices.Index(e.containers.ids(), "gateway")].State.Health.Status = "unhealthy"
+	e.reports["gateway"] = `{"checks":{"s3":"no layout has been applied"}}`
+	require.NoError(t, e.open().updateGateways(t.Context()))
+	e.wantSteps("stop gateway\nrm --volumes gateway\nbalancer resume")
 }
 
 func TestUnhealthyZonesAreNotReplacedAtOnce(t *testing.T) {
