@@ -128,3 +128,14 @@ func (s *checker) checkHead(c WriteConditions, key string, head *record.ObjectHe
 	}
 	return nil
 }
+
+// sameETag returns a function that reports whether a local version may have the replica's content. An
+// ETag whose key is missing may be any.
+func (r *Replica) sameETag(s *sealer) func(*record.ObjectHead) bool {
+	return func(found *record.ObjectHead) bool {
+		have, err := s.etag(found)
+		return err != nil || r.hasETag(have)
+	}
+}
+
+func (r *Replica) hasETag(etag string) bool { return etag == r.ETag || etag == r.contentETag }

@@ -63,17 +63,6 @@ func (r *Replica) setOrigin(h *record.ObjectHead) {
 	}
 }
 
-// sameETag returns a function that reports whether a local version may have the replica's content. An
-// ETag whose key is missing may be any.
-func (r *Replica) sameETag(s *sealer) func(*record.ObjectHead) bool {
-	return func(found *record.ObjectHead) bool {
-		have, err := s.etag(found)
-		return err != nil || r.hasETag(have)
-	}
-}
-
-func (r *Replica) hasETag(etag string) bool { return etag == r.ETag || etag == r.contentETag }
-
 // parseETag is the inverse of etag.
 func parseETag(text string) (md5 [16]byte, parts int, ok bool) {
 	digits, count, _ := strings.Cut(text, "-")
