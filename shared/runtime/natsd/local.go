@@ -1,6 +1,7 @@
 package natsd
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -31,5 +32,5 @@ func (s *Server) Routed(servers int) bool { return s.nats.NumRemotes() >= server
 // Unreadable reports whether Start failed because JetStream could not load its files. NATS has no
 // sentinel error for this failure.
 func Unreadable(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "can't start JetStream")
+	return errors.Is(err, errCorruptStream) || err != nil && strings.Contains(err.Error(), "can't start JetStream")
 }

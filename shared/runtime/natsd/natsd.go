@@ -106,6 +106,8 @@ func Start(o Options) (*Server, error) {
 	}
 	if err == nil && o.Cluster == nil {
 		err = forceVerification(o.Dir)
+	} else if err == nil {
+		err = checkReplica(o.Dir)
 	}
 	var s *server.Server
 	if err == nil {

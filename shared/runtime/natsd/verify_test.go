@@ -33,6 +33,11 @@ func TestStartVerifiesTheControlStream(t *testing.T) {
 	data[second+4+4] ^= 1
 	require.NoError(t, os.WriteFile(block, data, 0o600))
 
+	replica := natsd.Options{Dir: dir, Name: "a", Listen: "127.0.0.1:0", Cluster: &natsd.Cluster{Name: "test", Listen: "127.0.0.1:0", Alone: true}}
+	if _, err := natsd.Start(replica); !natsd.Unreadable(err) {
+		t.Fatalf("as a replica: got %v, want unreadable files", err)
+	}
+
 	s, kv = open()
 	defer s.Shutdown()
 	if got := require.Value(kv.Status(t.Context()))(t).Values(); got != 1 {
