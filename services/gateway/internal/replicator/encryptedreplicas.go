@@ -23,23 +23,20 @@ func (j *job) alterEncryptedReplica(ctx context.Context, o *objects.Original, at
 		return j.setAttributes(ctx, o, atTarget)
 	}
 
-	tags, err := j.targetTags(ctx, o, atTarget.ID)
-	if err != nil {
-		return err
-	}
-	if maps.Equal(tags, tagsOf(o)) {
-		return j.setAttributes(ctx, o, atTarget)
-	}
-
 	if missing := missingLock(o, atTarget.Lock); missing != (remote.Lock{}) {
 		if err := j.countWrite(j.target.SetLock(ctx, j.key, atTarget.ID, missing)); err != nil {
 			return err
 		}
 	}
-	if !j.fromOutbox {
-		return errNewerAttributes // fetching could replace later tags of this store
+	if j.fromOutbox {
+		return nil // the target sends its own changes of the tags
 	}
-	return nil // the target will send its tags
+
+	tags, err := j.targetTags(ctx, o, atTarget.ID)
+	if err == nil && !maps.Equal(tags, tagsOf(o)) {
+		return errNewerAttributes // fetching them could replace later tags of this store
+	}
+	return err
 }
 
 // mayOverwrite reports whether a request without a timestamp may replace an attribute of a replica. At a
