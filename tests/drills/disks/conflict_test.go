@@ -58,15 +58,21 @@ func TestWritesOfBothSidesOfASplitAreKept(t *testing.T) {
 		}
 	}
 
-	out, err = m.try("recover", "--yes", "--accept-loss")
-	_, advice, _ := strings.Cut(fmt.Sprint(out, err), "add --plan ")
-	if err == nil || advice == "" {
-		t.Fatalf("--yes alone has dropped the conflicts, or names no plan: %v\n%s", err, out)
-	}
-	m.hangar("recover", "--yes", "--accept-loss", "--plan", strings.Fields(advice)[0])
+	m.dropConflicts()
 	m.hangar("repair", "lifecycle")
 	require.NoError(t, m.facts.Check(t.Context(), m.client()))
 	if got := m.hangar("k2v", "get", harness.Bucket, "mail", "inbox"); !strings.Contains(got, "side-0") || !strings.Contains(got, "side-1") {
 		t.Errorf("K2V item: got %q, want the values of both sides", got)
 	}
+}
+
+// dropConflicts accepts the loss with the plan that the command asks for.
+func (m *machine) dropConflicts() {
+	m.t.Helper()
+	out, err := m.try("recover", "--yes", "--accept-loss")
+	_, advice, _ := strings.Cut(fmt.Sprint(out, err), "add --plan ")
+	if err == nil || advice == "" {
+		m.t.Fatalf("--yes alone has dropped the conflicts, or names no plan: %v\n%s", err, out)
+	}
+	m.hangar("recover", "--yes", "--accept-loss", "--plan", strings.Fields(advice)[0])
 }

@@ -109,7 +109,7 @@ func TestStaleSurvivorGetsItsMissedWritesBack(t *testing.T) {
 	disks[1].Mount()
 	disks[2].Mount()
 	m.followAdvice("2 conflicts (both-written)")
-	m.hangar("recover", "--yes", "--accept-loss")
+	m.dropConflicts()
 	require.NoError(t, m.facts.Check(t.Context(), m.client()))
 	if got := m.hangar("k2v", "get", harness.Bucket, "mail", "inbox"); !strings.Contains(got, "missed item") {
 		t.Errorf("K2V item: got %q, want the missed one", got)
