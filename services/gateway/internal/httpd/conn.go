@@ -115,8 +115,10 @@ func (t *connTable) stopping() bool {
 	return t.stopped
 }
 
-// closeUnused closes the connections that have not sent a request, those still to
-// come included.
+// refuseNew closes every further connection as soon as it is accepted.
+func (t *connTable) refuseNew() { t.close(func(bool) bool { return false }) }
+
+// closeUnused closes the connections that have not sent a request.
 func (t *connTable) closeUnused() { t.close(func(used bool) bool { return !used }) }
 
 func (t *connTable) closeAll() { t.close(func(bool) bool { return true }) }

@@ -44,6 +44,10 @@ const bigBody = 64 << 10
 // it could as well read slowly.
 const proxyStallFactor = 10
 
+// firstRequestGrace is how long a stopping server waits for the first request on a connection. A balancer
+// that has just connected cannot tell whether a closed connection has carried its request.
+const firstRequestGrace = 500 * time.Millisecond
+
 // Server serves one API on one listener.
 type Server struct {
 	cfg     Config
@@ -67,6 +71,8 @@ type Server struct {
 	parked parking
 	// longest is the longest response that fasthttp sends: see long.
 	longest int64
+	// unusedGrace is firstRequestGrace, except in tests.
+	unusedGrace time.Duration
 }
 
 // writeBytes holds the head of a response together with a small object, so that
@@ -83,7 +89,7 @@ func New(cfg Config, h Handler, log *slog.Logger) *Server {
 		downloads: fairshare.PerTenant(int64(min(uint64(cfg.MaxDownloads), connlimit.MaxOpenFiles()/6))),
 		parked:    parking{places: fairshare.PerTenant(int64(cfg.MaxParked)), all: map[*parkedRequest]struct{}{}},
 		conns:     connTable{used: map[net.Conn]bool{}},
-		methods:   slices.Concat(fiber.DefaultMethods, cfg.Methods), longest: math.MaxInt,
+		methods:   slices.Concat(fiber.DefaultMethods, cfg.Methods), longest: math.MaxInt, unusedGrace: firstRequestGrace,
 	}
 	s.copies.New = func() any { return new([copyBytes]byte) }
 	s.app = fiber.New(fiber.Config{
@@ -166,7 +172,9 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	// Shutdown would wait for connections that never sent a request, and for
 	// those that wait.
 	s.parked.stop()
-	s.conns.closeUnused()
+	s.conns.refuseNew()
+	unused := time.AfterFunc(s.unusedGrace, s.conns.closeUnused)
+	defer unused.Stop()
 	grace := time.Now().Add(s.cfg.Grace)
 	err := s.app.ShutdownWithTimeout(s.cfg.Grace)
 	_ = ln.Close() // Shutdown does nothing if the app does not accept yet; else it is closed already

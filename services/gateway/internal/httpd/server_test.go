@@ -1,8 +1,11 @@
 package httpd
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
+	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -44,4 +47,38 @@ func TestACMEValidationCarriesNoRequest(t *testing.T) {
 			t.Errorf("%s: got the error %v, want a response: %t", protocol, err, want)
 		}
 	}
+}
+
+func TestStoppingServerAnswersAConnectionThatHasJustArrived(t *testing.T) {
+	s := New(Config{Grace: time.Minute}, noContent{}, slog.New(slog.DiscardHandler))
+	s.unusedGrace = time.Minute
+	ln := require.Value(new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0"))(t)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	served := make(chan error, 1)
+	go func() { served <- s.Serve(ctx, ln) }()
+
+	c := require.Value(new(net.Dialer).DialContext(t.Context(), "tcp", ln.Addr().String()))(t)
+	defer c.Close()
+	require.Until(t, "the server has accepted the connection", func() bool {
+		s.conns.mu.Lock()
+		defer s.conns.mu.Unlock()
+		return len(s.conns.used) == 1
+	})
+	stop()
+	require.Until(t, "the server is stopping", s.conns.stopping)
+
+	require.Value(io.WriteString(c, "GET / HTTP/1.1\r\nHost: h\r\n\r\n"))(t)
+	response := require.Value(http.ReadResponse(bufio.NewReader(c), nil))(t)
+	require.NoError(t, response.Body.Close())
+	if response.StatusCode != http.StatusNoContent {
+		t.Errorf("got status %d, want 204", response.StatusCode)
+	}
+	require.NoError(t, errors.Join(c.Close(), <-served))
+}
+
+type noContent struct{ Handler }
+
+func (noContent) Serve(context.Context, *Request) *Response {
+	return &Response{Status: http.StatusNoContent}
 }
