@@ -101,6 +101,11 @@ func TestDeploymentServesWithoutNATS(t *testing.T) {
 	d.connect()
 	check := d.seed()
 
+	d.underLoad("each gateway opens its direct connections", func() {
+		for range 4 * len(d.gateways()) {
+			check()
+		}
+	})
 	d.compose("stop", "nats-1", "nats-2", "nats-3")
 	for _, id := range d.gateways() {
 		d.run("docker", "exec", id, "/gateway", "health")
