@@ -1,12 +1,16 @@
 package recovery
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/tests/internal/simcli"
 	"hangar.example/hangar.git/tests/internal/simcluster"
 )
 
@@ -18,6 +22,7 @@ var fixedSeeds = []uint64{
 	2233, // a power cut just after a returned node has moved its directory aside
 	2291, // --accept-loss --yes dropped the conflicts of a machine that had just returned
 	2504, // re-encryption after an accepted loss turns a missed deletion into a conflict
+	3543, // objects that are lost for good keep the re-encryption from finishing
 }
 
 // step is an action of the clients or the operator, or a fault that destroys no data.
@@ -212,6 +217,19 @@ func (s *story) encrypt() {
 // finishEncryption expects the re-encryption to end by itself, and the retired root key to be needless.
 func (s *story) finishEncryption() {
 	s.encryption.Throttle(0)
+	if s.lossAccepted && s.hasLostObjects() {
+		return // their plaintext cannot be encrypted until the operator restores or deletes them
+	}
 	require.Eventually(s.t, "all data is encrypted", s.encryption.CheckFinished, require.Within(5*time.Minute), require.Every(reactionTime))
 	s.encryption.DropRetiredKey()
+}
+
+func (s *story) hasLostObjects() bool {
+	output, exitCode := simcli.Run(s.c, "object", "lost", "--json")
+	if exitCode != 0 {
+		s.t.Fatalf("hangar object lost: exit code %d", exitCode)
+	}
+	var lost adminv2.LostObjects
+	require.NoError(s.t, json.NewDecoder(strings.NewReader(output)).Decode(&lost))
+	return len(lost.Objects) > 0
 }
