@@ -40,7 +40,7 @@ func oneProcessVariants(ctx context.Context, o options) []variant {
 		return slices.DeleteFunc(slices.Clone(warp), func(w workload) bool { return w.name != name })
 	}
 
-	return []variant{
+	variants := []variant{
 		{workloads: slices.Concat(workloadsNamed("GET 4KiB", "HEAD", rangeName), []workload{
 			{name: "GET 128KiB", clients: 16, limit: 1 << 30, prepare: medium.fillCache, work: medium.get},
 		}, named(warpList), named(warpGet), workloadsNamed("PUT 4KiB"), []workload{
@@ -49,10 +49,13 @@ func oneProcessVariants(ctx context.Context, o options) []variant {
 			uploads("PUT 10MiB, unsigned", 16, putWork(10*mib, 16)),
 		}, signed, named(warpMixed))},
 		{", HTTPS", named(warpGet), func(v *server) { v.https = true }},
-		{", no SHA instructions", slices.Concat(workloadsNamed("HEAD"), signed, named(warpMixed)), func(v *server) {
-			v.env = append(v.env, "GODEBUG=cpu.sha=off")
-		}},
 	}
+	if !strings.Contains(procField("/proc/cpuinfo", "flags"), "sha_ni") {
+		return variants
+	}
+	return append(variants, variant{", no SHA instructions", slices.Concat(workloadsNamed("HEAD"), signed, named(warpMixed)), func(v *server) {
+		v.env = append(v.env, "GODEBUG=cpu.sha=off")
+	}})
 }
 
 // signedPutWork is putWork with minio-go, which signs each chunk of 64 KiB.
