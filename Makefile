@@ -397,9 +397,9 @@ peers: $(PEERS)/minio $(PEERS)/weed $(PEERS)/garage $(PEERS)/warp
 bench-peers: build peers ## speed beside Garage, MinIO and SeaweedFS, which it builds first (needs Rust); ARGS=-faults: while a node is down
 	@$(GO) run ./bench/cmd/bench -bin $(BIN) -peers $(PEERS) $(ARGS)
 
-bench-report: build ## all tables and the chart of docs/performance.md, in 90 minutes with ARGS='-turn 3s'; needs `make peers`, or PEERS=DIR
+bench-report: build ## all tables of docs/performance.md and bench/README.md, in 90 minutes with ARGS='-turn 3s'; needs `make peers`, or PEERS=DIR
 	@$(GO) build -o $(BIN)/ ./services/meta/cmd/fill
-	@$(GO) run ./bench/cmd/bench -bin $(BIN) -peers $(PEERS) -report -write docs/performance.md $(ARGS)
+	@$(GO) run ./bench/cmd/bench -bin $(BIN) -peers $(PEERS) -report -write docs/performance.md,bench/README.md $(ARGS)
 
 bench-polls: build ## K2V polls: wake-up latency, and the cost of ten thousand waiting polls
 	@$(GO) run ./bench/cmd/bench -bin $(BIN) -polls $(ARGS)

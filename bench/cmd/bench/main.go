@@ -33,7 +33,7 @@ func main() {
 	})
 	flag.StringVar(&o.peers, "peers", "", "compare with other stores, whose binaries are in this folder")
 	flag.StringVar(&o.servers, "servers", "", "compare only servers whose name matches this expression, also with -faults or -for")
-	flag.StringVar(&o.write, "write", "", "with -report, -visitors or -idle: write the tables into this page, too")
+	flag.StringVar(&o.write, "write", "", "with -report, -visitors or -idle: also write the tables into these pages, separated by commas")
 	flag.DurationVar(&o.long, "for", 0, "measure memory instead, under a mixed load of this length")
 	flag.DurationVar(&o.steady, "steady", 0, "measure how long single small writes take instead, under an even load of this length")
 	flag.DurationVar(&o.idle, "idle", 0, "measure the CPU use and memory of idle processes instead, after a rest of this length")
@@ -117,7 +117,7 @@ func (o *options) reportFlags() (report *bool) {
 	flag.IntVar(&o.objects, "objects", 10_000_000, "with -report: objects in the large store, which is compared with one of a hundredth as many")
 	flag.IntVar(&o.parquetRows, "parquet-rows", 2_500_000, "with -report: rows in the file that DuckDB reads, of about 100 bytes each")
 	flag.Float64Var(&o.share, "share", 0.05, "with -report: the share of a core for each process in the section scaling; at least 0.05")
-	return flag.Bool("report", false, "measure all tables and the chart of docs/performance.md")
+	return flag.Bool("report", false, "measure all tables of docs/performance.md and bench/README.md")
 }
 
 // within does what in o.dir, or in a directory that is gone afterwards.

@@ -84,7 +84,11 @@ func reportOneProcess(ctx context.Context, o options) error {
 		}
 	}
 	if o.write != "" {
-		if err := os.WriteFile(strings.TrimSuffix(o.write, ".md")+".svg", []byte(c.chart()), 0o644); err != nil {
+		page, err := o.pageOf(oneProcessSection)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(strings.TrimSuffix(page, ".md")+".svg", []byte(c.chart()), 0o644); err != nil {
 			return err
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"hangar.example/hangar.git/bench/load"
 )
 
-// section is a part of docs/performance.md. Its name is that of its marker comments in the page.
+// section is a table of docs/performance.md or bench/README.md, named by its marker comments there.
 type section struct {
 	name string
 	// measure passes its Markdown to o.publish.
@@ -101,7 +101,7 @@ func (o options) selectSections() (selected []section, err error) {
 		if o.write == "" {
 			continue
 		}
-		if _, _, err := aroundSection(o.write, s.name); err != nil {
+		if _, err := o.pageOf(s.name); err != nil {
 			return nil, err
 		}
 	}
@@ -118,13 +118,29 @@ func (o options) selectSections() (selected []section, err error) {
 	return selected, nil
 }
 
-// publish prints the Markdown of a section, and writes it into the page o.write if that is set.
+// pageOf returns the page in o.write that has the section's markers.
+func (o options) pageOf(section string) (page string, failures error) {
+	for page := range strings.SplitSeq(o.write, ",") {
+		_, _, err := aroundSection(page, section)
+		if err == nil {
+			return page, nil
+		}
+		failures = errors.Join(failures, err)
+	}
+	return "", failures
+}
+
+// publish prints the Markdown of a section, and writes it into its page if o.write is set.
 func (o options) publish(section, text string) error {
 	fmt.Printf("\n%s\n", text)
 	if o.write == "" {
 		return nil
 	}
-	return rewrite(o.write, section, text)
+	page, err := o.pageOf(section)
+	if err != nil {
+		return err
+	}
+	return rewrite(page, section, text)
 }
 
 // caption returns the line above a table. It names the build and the machine, because sections can be measured singly.

@@ -13,6 +13,8 @@ import (
 	"hangar.example/hangar.git/bench/load"
 )
 
+const bothPages = "../../../docs/performance.md,../../README.md"
+
 // threeStores is a comparison in which one peer is faster than Hangar, and another uses less memory.
 func threeStores() *comparison {
 	result := func(ops, peakMiB, errors int64) load.Result {
@@ -85,7 +87,7 @@ func TestSectionsNeedTheirMarkers(t *testing.T) {
 
 func TestReleasesAreComparedOnlyOnRequest(t *testing.T) {
 	for pattern, want := range map[string]bool{"": false, "release": true} {
-		selected, err := options{write: "../../../docs/performance.md", sections: pattern}.selectSections()
+		selected, err := options{write: bothPages, sections: pattern}.selectSections()
 		got := slices.ContainsFunc(selected, func(s section) bool { return s.name == releaseSection })
 		if err != nil || got != want {
 			t.Errorf("-sections %q: got selected = %t and error %v, want %t", pattern, got, err, want)
@@ -125,8 +127,8 @@ func TestCPUCgroupInBothVersions(t *testing.T) {
 	}
 }
 
-func TestThePageHasAllSections(t *testing.T) {
-	if _, err := (options{write: "../../../docs/performance.md"}).selectSections(); err != nil {
+func TestThePagesHaveAllSections(t *testing.T) {
+	if _, err := (options{write: bothPages}).selectSections(); err != nil {
 		t.Error(err)
 	}
 }
