@@ -103,7 +103,7 @@ func (s *Store) WasBucket(ctx context.Context, name string) (bool, error) {
 		return rev > 0, err
 	}
 	if a == nil {
-		d, err := s.defaults(ctx)
+		d, err := s.Defaults(ctx)
 		return slices.Contains(d.Buckets, name), err
 	}
 	b, rev, err := load[catalog.Bucket](ctx, s, keyOfBucket(a.Bucket))

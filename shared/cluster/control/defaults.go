@@ -14,6 +14,24 @@ import (
 type Defaults struct {
 	Keys    []string `json:"keys,omitempty"`    // by id
 	Buckets []string `json:"buckets,omitempty"` // by global alias
+	// Revoked has the ids of the keys that an apply file declared and that were deleted by hand.
+	Revoked []string `json:"revoked,omitempty"`
+}
+
+// SetRevoked adds an id to Defaults.Revoked, or removes it.
+func (s *Store) SetRevoked(ctx context.Context, id string, revoked bool) error {
+	_, err := upsert(ctx, s, keyDefaults, func(d *Defaults) error {
+		switch {
+		case slices.Contains(d.Revoked, id) == revoked:
+			return catalog.ErrUnchanged
+		case revoked:
+			d.Revoked = append(d.Revoked, id)
+		default:
+			d.Revoked = slices.DeleteFunc(d.Revoked, func(other string) bool { return other == id })
+		}
+		return nil
+	})
+	return err
 }
 
 // NoteDefaults adds an access key and a bucket to the Defaults record. Empty names are ignored.
@@ -34,19 +52,14 @@ func (s *Store) NoteDefaults(ctx context.Context, key, bucket string) error {
 	return err
 }
 
-func (s *Store) defaults(ctx context.Context) (Defaults, error) {
+// Defaults reads the Defaults record.
+func (s *Store) Defaults(ctx context.Context) (Defaults, error) {
 	d, _, err := load[Defaults](ctx, s, keyDefaults)
 	return valueOf(d), err
 }
 
 // IsDefaultBucket reports whether the Defaults record lists a global alias.
 func (s *Store) IsDefaultBucket(ctx context.Context, name string) (bool, error) {
-	d, err := s.defaults(ctx)
+	d, err := s.Defaults(ctx)
 	return slices.Contains(d.Buckets, name), err
-}
-
-// DefaultKeys returns the ids of the access keys in the Defaults record.
-func (s *Store) DefaultKeys(ctx context.Context) ([]string, error) {
-	d, err := s.defaults(ctx)
-	return d.Keys, err
 }

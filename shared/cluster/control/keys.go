@@ -172,7 +172,7 @@ func (s *Store) WasKey(ctx context.Context, id string) (bool, error) {
 	if err != nil || k != nil || rev > 0 {
 		return k == nil && rev > 0, err
 	}
-	d, err := s.defaults(ctx)
+	d, err := s.Defaults(ctx)
 	return slices.Contains(d.Keys, id), err
 }
 

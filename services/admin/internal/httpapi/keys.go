@@ -181,7 +181,11 @@ func updateKey(c call, in adminv2.KeyChange) (none adminv2.KeyInfo, _ error) {
 }
 
 func deleteKey(c call, _ nothing) (nothing, error) {
-	return nothing{}, c.applied(c.s.ops.Keys.DeleteKey(c.ctx, c.Query("id")))
+	remove := c.s.ops.Keys.DeleteKey
+	if c.Query(prunedParam.Name) == "true" {
+		remove = c.s.ops.Keys.PruneKey
+	}
+	return nothing{}, c.applied(remove(c.ctx, c.Query("id")))
 }
 
 // changedKey answers a change of an access key with the key's new state.

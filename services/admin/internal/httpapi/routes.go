@@ -21,6 +21,7 @@ import (
 var (
 	nodeParam    = openapi.Parameter{Name: "node", Required: true, Summary: "A node id or a unique prefix of it, * for all nodes that support the operation, or self for the process that serves the request."}
 	idParam      = openapi.Parameter{Name: "id", Required: true, Summary: "The exact id."}
+	prunedParam  = openapi.Parameter{Name: "pruned", Type: "boolean", Summary: "The key has left its apply file, which may create it again later; true only. An extension."}
 	findByID     = openapi.Parameter{Name: "id", Summary: "The exact id."}
 	findByName   = openapi.Parameter{Name: "search", Summary: "An id prefix or a full name. It must match exactly one entry."}
 	findByAlias  = openapi.Parameter{Name: "globalAlias", Summary: "The exact global alias."}
@@ -116,7 +117,7 @@ func operations() []operation {
 		auditBody(write("UpdateKey", tagKey, "Changes an access key.", updateKey, idParam)),
 		write("RenewKey", tagKey, "Rotates the secret of an access key and returns the new one. The old secret stays valid for a grace period. An extension.", renewKey, idParam),
 		write("EndOldSecret", tagKey, "Revokes the old secret of a rotated access key. An extension.", endOldSecret, idParam),
-		write("DeleteKey", tagKey, "Deletes an access key and its permissions.", deleteKey, idParam),
+		write("DeleteKey", tagKey, "Deletes an access key and its permissions.", deleteKey, idParam, prunedParam),
 
 		newest(read("ListBuckets", tagBucket, "All buckets.", listBuckets, fromOffset, toLimit)),
 		slow(newest(read("ListBucketsInfo", tagBucket, "All buckets, with their usage and settings.", listBucketsInfo, fromOffset, toLimit, onlyIDs))),

@@ -28,6 +28,8 @@ type Options struct {
 	DryRun bool
 	// Prune removes the buckets, keys and settings that the file owns and no longer declares.
 	Prune bool
+	// Recreate has the ids of keys that are created again although they were deleted by hand.
+	Recreate []string
 	// SkipMissing reports references to keys and buckets that do not exist as failures, and applies
 	// the rest. A server sets it, because deleting a key must not prevent the next start.
 	SkipMissing bool

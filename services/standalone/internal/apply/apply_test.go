@@ -170,6 +170,35 @@ func TestSecretsFollowTheFileButNotPastARotation(t *testing.T) {
 	s.expect(file, plain, "~ key app: secret")
 }
 
+func TestADeletedKeyReturnsOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	const file = appKey + `buckets:
+  logs:
+    policy: {Version: "2012-10-17", Statement: [{Effect: Allow, Principal: {AWS: app}, Action: "s3:GetObject", Resource: "arn:aws:s3:::logs/*"}]}
+  photos: {permissions: {app: [read, write]}, localAliases: {app: [mine]}, logging: {bucket: logs, key: app}}`
+	s.apply(file, plain)
+	s.post("DeleteKey", url.Values{"id": {"app"}}, nil)
+
+	for _, o := range []apply.Options{plain, prune} {
+		result, err := s.try(file+"\n  videos: {}", o)
+		if err != nil || len(result.Failures) != 1 || !strings.Contains(result.Failures[0], "--recreate-key app") {
+			t.Fatalf("got %+v, %v; want one failure about the deletion", result, err)
+		}
+		s.expectS3(403, "app", firstSecret, http.MethodGet, "photos")
+	}
+	s.bucket("videos") // the rest of the file is applied
+
+	s.env["SECRET_APP"] = secondSecret
+	s.apply(file, apply.Options{Recreate: []string{"app"}})
+	s.expectS3(200, "app", secondSecret, http.MethodGet, "mine")
+
+	s.apply("buckets: {photos: {}}", prune)
+	s.expectS3(403, "app", secondSecret, http.MethodGet, "photos")
+	s.apply(file, plain)
+	s.expectS3(200, "app", secondSecret, http.MethodGet, "photos")
+}
+
 func TestConcurrentRuns(t *testing.T) {
 	t.Parallel()
 	s, file := start(t, everythingEnv...), everything(t)

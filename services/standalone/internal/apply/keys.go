@@ -27,7 +27,20 @@ func (p *planner) keyResource(k *adminv2.ApplyKey) *resource {
 	return r
 }
 
+// isRevoked reports whether creating a key would undo its deletion by hand. A random secret undoes nothing.
+func (p *planner) isRevoked(id string) bool {
+	want := p.file.Keys[id]
+	return want != nil && want.Secret.Value() != "" && p.store.keys[id] == nil &&
+		slices.Contains(p.store.RevokedKeys, id) && !slices.Contains(p.options.Recreate, id)
+}
+
 func (p *planner) planKey(id string, want *applyfile.Key) error {
+	if p.isRevoked(id) {
+		p.failures = append(p.failures, fmt.Sprintf("key %s was not created again, because it was deleted by hand: "+
+			"remove it from the file, or give it a new secret and run hangar apply with --recreate-key %s", id, shell.Quote(id)))
+		return nil
+	}
+
 	k, exists := p.store.keys[id]
 	if !exists {
 		k = &adminv2.ApplyKey{Info: adminv2.KeyInfo{AccessKeyID: id, Name: id}}
@@ -221,7 +234,7 @@ func (p *planner) pruneKeys() error {
 			p.failures = append(p.failures, fmt.Sprintf("%s was not pruned, because it has service accounts: to delete them with it, run hangar key delete %s", r.label, shell.Quote(id)))
 		default:
 			p.inheritedKeys = p.inheritedKeys || slices.Contains(p.replaced, k.Applied[keyPart])
-			r.add(phaseRevoke, r.call(adminclient.DeleteKey.With("id", id).Request), Change{Action: Remove, Resource: r.label})
+			r.add(phaseRevoke, r.call(adminclient.DeleteKey.With("id", id).With("pruned", "true").Request), Change{Action: Remove, Resource: r.label})
 		}
 	}
 	return nil

@@ -179,6 +179,8 @@ func (p *planner) notice(format string, args ...any) {
 func (p *planner) useKey(id string, at applyfile.Path) error {
 	p.usedKeys[id] = true
 	switch {
+	case p.isRevoked(id): // planKey reports it
+		return errSkipped
 	case p.file.Keys[id] != nil, p.store.keys[id] != nil:
 		return nil
 	case p.store.keysByName[id] != nil:

@@ -55,6 +55,7 @@ See docs/reference/apply-file.md.`,
 	f := cmd.Flags()
 	f.BoolVar(&o.DryRun, "dry-run", false, "show the differences, and change nothing")
 	f.BoolVar(&o.Prune, "prune", false, "remove the permissions, settings, keys and empty buckets that have left this file")
+	f.StringArrayVar(&o.Recreate, "recreate-key", nil, "create the key with this `id` again, although it was deleted by hand")
 	f.BoolVar(&check, "check", false, "validate the file and its secrets, without a store")
 	f.BoolVar(&schema, "schema", false, "print the JSON Schema of such files")
 	return c.Dangerous(cmd)

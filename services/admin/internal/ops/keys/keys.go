@@ -134,12 +134,28 @@ func (o *Ops) UpdateKey(ctx context.Context, id string, c KeyChange) (ops.Receip
 	return o.Propagate(ctx, rev, err)
 }
 
-// DeleteKey removes a key and its rights.
+// DeleteKey removes a key and its rights. If an apply file declares the key, that file does not
+// create it again, because the file's secret may have leaked.
 func (o *Ops) DeleteKey(ctx context.Context, id string) (ops.Receipt, error) {
+	return o.deleteKey(ctx, id, true)
+}
+
+// PruneKey removes a key that has left its apply file. A file may declare it again.
+func (o *Ops) PruneKey(ctx context.Context, id string) (ops.Receipt, error) {
+	return o.deleteKey(ctx, id, false)
+}
+
+func (o *Ops) deleteKey(ctx context.Context, id string, revoked bool) (ops.Receipt, error) {
 	v, err := o.Store.Sync(ctx, o.Mirror)
 	if err != nil {
 		return ops.Receipt{}, err
 	}
+	if k := v.Key(id); k != nil && len(k.Applied) > 0 {
+		if err := o.Store.SetRevoked(ctx, id, revoked); err != nil {
+			return ops.Receipt{}, err
+		}
+	}
+
 	rev, err := o.Store.DeleteKey(ctx, v, id)
 	if err == nil && len(v.Children(id)) > 0 { // which went after it
 		if v, err = o.Store.Sync(ctx, o.Mirror); err == nil {
