@@ -199,6 +199,45 @@ func TestADeletedKeyReturnsOnlyOnRequest(t *testing.T) {
 	s.expectS3(200, "app", secondSecret, http.MethodGet, "photos")
 }
 
+func TestASuccessorOfADeletedKeyKeepsItsSecret(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	const file = "keys: {app: {secret: {env: SECRET_APP, optional: true}}}\nbuckets: {photos: {permissions: {app: [read]}}}"
+	expectRefusal := func() {
+		t.Helper()
+		result, err := s.try(file, plain)
+		if err != nil || len(result.Failures) != 1 || !strings.Contains(result.Failures[0], "--recreate-key app") {
+			t.Fatalf("got %+v, %v; want one failure about the deletion", result, err)
+		}
+		s.expectS3(403, "app", s.env["SECRET_APP"], http.MethodGet, "photos")
+	}
+	s.apply(file, plain)
+
+	// The operator creates the key again, with a new secret.
+	s.post("DeleteKey", url.Values{"id": {"app"}}, nil)
+	s.post("SetKeySecret", nil, adminv2.KeySecret{AccessKeyID: "app", SecretAccessKey: secondSecret, Create: true})
+	expectRefusal()
+	s.expectS3(200, "app", secondSecret, http.MethodGet, "photos")
+
+	// Once the file has had that secret, its changes apply again.
+	s.env["SECRET_APP"] = secondSecret
+	s.expect(file, plain)
+	s.env["SECRET_APP"] = "third-secret"
+	s.expect(file, plain, "~ key app: secret")
+
+	// A run without the optional variable creates the key again, with a random secret.
+	s.post("DeleteKey", url.Values{"id": {"app"}}, nil)
+	s.env["SECRET_APP"] = ""
+	s.apply(file, plain)
+	s.env["SECRET_APP"] = "third-secret"
+	expectRefusal()
+
+	s.env["SECRET_APP"] = "fourth-secret"
+	s.expect(file, apply.Options{Recreate: []string{"app"}}, "~ key app: secret")
+	s.env["SECRET_APP"] = "fifth-secret"
+	s.expect(file, plain, "~ key app: secret")
+}
+
 func TestConcurrentRuns(t *testing.T) {
 	t.Parallel()
 	s, file := start(t, everythingEnv...), everything(t)

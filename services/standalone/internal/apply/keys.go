@@ -20,6 +20,9 @@ import (
 // keyPart is the key in resource.applied that records that the file created the access key itself.
 const keyPart = "key"
 
+// successorPart records that a file has had the secret of a key that reuses the id of a deleted one.
+const successorPart = "successor"
+
 func (p *planner) keyResource(k *adminv2.ApplyKey) *resource {
 	id := k.Info.AccessKeyID
 	r := p.resource("key "+id, applyfile.Path{"keys", id}, k.Applied, adminv2.AppliedChange{AccessKeyID: id})
@@ -99,12 +102,19 @@ func (r *resource) createKey(id, secret string) {
 
 // planSecret replaces a key's secret with the secret in the file. A manual rotation is never
 // undone, because the file's secret may have leaked. Once the file has the rotated secret, the
-// rotation is recorded, and later changes in the file apply again.
+// rotation is recorded, and later changes in the file apply again. The same holds for a key that
+// was deleted by hand and then created with another secret.
 func (r *resource) planSecret(k *adminv2.ApplyKey, secret string) {
 	id, rotation := k.Info.AccessKeyID, ""
 	if k.Info.Renewed != nil {
 		rotation = "rotation " + k.Info.Renewed.UTC().Format(time.RFC3339Nano)
 		r.live[rotation] = true
+	}
+
+	r.live[successorPart] = true
+	unseenDeletion := slices.Contains(r.store.RevokedKeys, id) && k.Applied[successorPart] == ""
+	if unseenDeletion && k.Secret == adminv2.SecretSame {
+		r.record(successorPart)
 	}
 
 	unseenRotation := rotation != "" && k.Applied[rotation] == ""
@@ -116,6 +126,9 @@ func (r *resource) planSecret(k *adminv2.ApplyKey, secret string) {
 	case k.Secret == adminv2.SecretDifferent && unseenRotation:
 		r.failures = append(r.failures, fmt.Sprintf("%s: the file's secret was not applied, because the key was rotated by hand at %s: "+
 			"give the file the current secret (hangar key info %s --show-secret)", r.label, k.Info.Renewed.UTC().Format(time.RFC3339), shell.Quote(id)))
+	case k.Secret == adminv2.SecretDifferent && unseenDeletion && !slices.Contains(r.options.Recreate, id):
+		r.failures = append(r.failures, fmt.Sprintf("%s: the file's secret was not applied, because an earlier key with this id was deleted by hand: "+
+			"give the file the current secret (hangar key info %[2]s --show-secret), or a new one and run hangar apply with --recreate-key %[2]s", r.label, shell.Quote(id)))
 	case k.Secret == adminv2.SecretDifferent:
 		r.add(phaseRevoke, r.call(adminclient.SetKeySecret(adminv2.KeySecret{AccessKeyID: id, SecretAccessKey: secret}).Request),
 			Change{Action: Update, Resource: r.label, Field: "secret"})
