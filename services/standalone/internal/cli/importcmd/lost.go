@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -27,6 +28,10 @@ func (m *importer) checkLost(c *command.CLI, cmd *cobra.Command, r passResult) e
 	}
 	if err != nil {
 		return fmt.Errorf("check for lost copies: %w", err)
+	}
+
+	if len(lost.Errors) > 0 { // no failure, because a cluster serves with a node down
+		cmd.PrintErrf("The check for lost copies is incomplete: %s.\n", strings.Join(lost.Errors, "; "))
 	}
 
 	var names []string
