@@ -30,6 +30,7 @@ func TestImportOverwriteRepairsCorruptCopies(t *testing.T) {
 		moveIn(t, to, bucket)
 	}
 
+	hangarOn(t, to, 0, "bucket", "alias", plain, "0-first-alias") // the list of lost objects uses this name
 	corruptAndScrub(t, to, bodies[plain][1<<20:], bodies[versioned][1<<20:])
 	for bucket := range bodies {
 		moveFrom(t, from.S3, to, 6, bucket, "--s3", to.S3)

@@ -50,6 +50,8 @@ type importer struct {
 	acceptMissing, strict, merge bool
 	garage                       *garage.Import // nil unless the source is Garage
 	catalog                      *migrate.Catalog
+	// bucketIDs are Hangar's buckets in the current pass. Their names may differ from those in the source.
+	bucketIDs []adminv2.BucketID
 	// rest has the outcomes of the current pass that belong to no bucket.
 	rest *ledger.Ledger
 	// datesBuckets says that the creation times of the source's buckets never change. Amazon's can.
@@ -203,7 +205,7 @@ func (m *importer) run(c *command.CLI, cmd *cobra.Command, args []string) (err e
 	if err = cmp.Or(err, m.verdict(result)); err != nil {
 		return err
 	}
-	if err = m.checkLost(c, cmd, result); err != nil || c.JSON() {
+	if err = m.checkLost(c, cmd); err != nil || c.JSON() {
 		return err
 	}
 	p := c.Page(cmd)
@@ -233,6 +235,7 @@ func (m *importer) connect(c *command.CLI, cmd *cobra.Command, buckets []string)
 // pass compares and copies everything once, and prints the report.
 func (m *importer) pass(c *command.CLI, cmd *cobra.Command, old, hangar migrate.Store, buckets []string, report *csvReport) (passResult, error) {
 	m.rest, m.garage, m.stateLost = &ledger.Ledger{}, nil, false
+	m.bucketIDs = nil
 	done, err := m.copy(c, cmd, old, hangar, buckets, report)
 	if m.garage != nil {
 		err = errors.Join(err, m.garage.End(cmd.Context()))

@@ -11,13 +11,12 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/cli/bucketcmd"
 	"hangar.example/hangar.git/services/standalone/internal/cli/command"
-	"hangar.example/hangar.git/services/standalone/internal/importer/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 )
 
 // checkLost fails if Hangar knows of unreadable content in the imported buckets. Their listings do not
 // show that.
-func (m *importer) checkLost(c *command.CLI, cmd *cobra.Command, r passResult) error {
+func (m *importer) checkLost(c *command.CLI, cmd *cobra.Command) error {
 	if m.back {
 		return nil
 	}
@@ -36,8 +35,7 @@ func (m *importer) checkLost(c *command.CLI, cmd *cobra.Command, r passResult) e
 
 	var names []string
 	for _, o := range lost.Objects {
-		imported := slices.ContainsFunc(r.buckets, func(b migrate.Copied) bool { return b.Bucket == o.Bucket })
-		if imported && o.UploadID == "" {
+		if slices.Contains(m.bucketIDs, o.BucketID) && o.UploadID == "" {
 			names = append(names, o.Bucket+"/"+o.Key)
 		}
 	}

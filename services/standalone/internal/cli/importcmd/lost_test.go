@@ -23,7 +23,7 @@ func TestAnIncompleteCheckForLostCopiesIsReported(t *testing.T) {
 	var stderr strings.Builder
 	cmd := &cobra.Command{}
 	c := command.New(cmd)
-	cmd.RunE = func(*cobra.Command, []string) error { return new(importer).checkLost(c, cmd, passResult{}) }
+	cmd.RunE = func(*cobra.Command, []string) error { return new(importer).checkLost(c, cmd) }
 	cmd.SetErr(&stderr)
 	cmd.SetArgs([]string{"--endpoint", admin.URL, "--token", "token"})
 	require.NoError(t, cmd.ExecuteContext(t.Context()))

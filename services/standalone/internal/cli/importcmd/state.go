@@ -65,6 +65,8 @@ func (m *importer) openState(ctx context.Context, lookup bucketLookup, repeated 
 		return nil, err
 	}
 
+	m.bucketIDs = append(m.bucketIDs, b.ID)
+
 	log := importLog{m.api, string(b.ID), m.sourceID()}
 	if m.reset {
 		if err := log.Truncate(ctx, math.MaxUint64); err != nil {
