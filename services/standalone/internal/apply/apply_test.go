@@ -238,6 +238,17 @@ func TestASuccessorOfADeletedKeyKeepsItsSecret(t *testing.T) {
 	s.expect(file, plain, "~ key app: secret")
 }
 
+func TestADeletedKeyKeepsItsFolderFromPruning(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	const key = "keys: {app: {secret: {env: SECRET_APP}, folder: {bucket: photos, prefix: in/, read: true}}}\n"
+	s.apply(key+"buckets: {photos: {}}", plain)
+	s.post("DeleteKey", url.Values{"id": {"app"}}, nil)
+	if result, err := s.try(key, prune); err != nil || len(result.Changes) > 0 {
+		t.Errorf("got %+v, %v; want no change", result, err)
+	}
+}
+
 func TestConcurrentRuns(t *testing.T) {
 	t.Parallel()
 	s, file := start(t, everythingEnv...), everything(t)
