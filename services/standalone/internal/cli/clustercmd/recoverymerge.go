@@ -56,7 +56,7 @@ func (r *recoveryRun) confirmMerge(found *mergeList, lossPlan string) error {
 		decision = "that --accept-loss drops conflicts"
 	}
 
-	if decision != "" && r.cmd.Flags().Changed("yes") && len(r.consented) == 0 {
+	if decision != "" && r.c.Yes() && len(r.consented) == 0 {
 		digests := strings.TrimPrefix(lossPlan+","+found.digest.String(), ",")
 		return command.UsageError(fmt.Errorf("nothing was merged, because --yes does not confirm %s. Read the list above, and add --plan %s", decision, digests))
 	}

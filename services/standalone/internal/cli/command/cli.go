@@ -153,6 +153,9 @@ func (c *CLI) Confirms(question string) Action {
 	return func(cmd *cobra.Command, _ []string) error { return c.Confirm(cmd, question) }
 }
 
+// Yes reports whether --yes answers all questions.
+func (c *CLI) Yes() bool { return c.yes }
+
 // Dangerous adds the flag --yes to a command that calls Confirm.
 func (c *CLI) Dangerous(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVarP(&c.yes, "yes", "y", false, "do not ask for confirmation")
