@@ -35,8 +35,8 @@ func TestChecksumsOfARealBlock(t *testing.T) {
 
 	block := require.Value(os.ReadFile(filepath.Join(dir, server.JetStreamStoreDir, "$G", "streams", "S", "msgs", "1.blk")))(t)
 	key := sha256.Sum256([]byte("S-1"))
-	for at, length := 0, 0; at < len(block); at += length {
-		length = int(binary.LittleEndian.Uint32(block[at:]) &^ hasHeaders)
+	for at := 0; at < len(block); {
+		length := int(binary.LittleEndian.Uint32(block[at:]) &^ hasHeaders)
 		if !isIntact(block[at:at+length], key[:]) {
 			t.Errorf("the record at %d counts as corrupt", at)
 		}
@@ -46,6 +46,7 @@ func TestChecksumsOfARealBlock(t *testing.T) {
 			t.Errorf("a flipped bit in the record at %d: got %t", at, got)
 		}
 		block[at+4+4] ^= 1
+		at += length
 	}
 	if HasCorruptGap("S-1", block) {
 		t.Error("the intact block counts as corrupt")
