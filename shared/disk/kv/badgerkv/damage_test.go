@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -316,6 +317,8 @@ func TestDamagedLogs(t *testing.T) {
 	}
 
 	length := len(bytes.TrimRight(data, "\x00"))
+	const entryHeader = 5
+	commit := int64(bytes.LastIndex(data, []byte("!badger!txn")) - entryHeader) // the last entry
 	for name, spoil := range map[string]func(path string) error{
 		"whole": func(string) error { return nil },
 		"torn end": func(path string) error {
@@ -326,8 +329,9 @@ func TestDamagedLogs(t *testing.T) {
 			overwrite(t, path, []byte("damaged!"), int64(20+rnd.IntN(length*3/4)))
 			return nil
 		},
-		"header":  func(path string) error { overwrite(t, path, []byte("damaged!"), 0); return nil },
-		"cut off": func(path string) error { return os.Truncate(path, int64(length/2)) },
+		"header":                  func(path string) error { overwrite(t, path, []byte("damaged!"), 0); return nil },
+		"cut off in an entry":     func(path string) error { return os.Truncate(path, commit-1) },
+		"cut off between entries": func(path string) error { return os.Truncate(path, commit) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -338,7 +342,7 @@ func TestDamagedLogs(t *testing.T) {
 				t.Fatal(err)
 			}
 			all := checkAgainstModel(t, open(t, dir, small), model)
-			if harmless := name != "changed" && name != "cut off"; harmless != (all.refused == 0) {
+			if harmless := name != "changed" && !strings.HasPrefix(name, "cut off"); harmless != (all.refused == 0) {
 				t.Errorf("%d answers, %d refused", all.right, all.refused)
 			}
 		})

@@ -47,6 +47,8 @@ func BrokenLog(data []byte, newest bool) bool {
 	at, last, ended := readLog(data)
 	rest := data[at:]
 	switch {
+	case len(rest) == 0: // Badger itself truncates a log only after a whole transaction
+		return !ended
 	case len(bytes.Trim(rest, "\x00")) == 0:
 		return !newest && !ended
 	case !newest:
