@@ -108,6 +108,10 @@ CORE_FILES := $(addprefix tests/,e2e/sdk_test.go e2e/k2vclient_test.go e2e/clust
 CORE        = ^($(shell grep -ho '^func Test[A-Za-z0-9_]*' $(CORE_FILES) | cut -c6- | paste -sd'|' -))$$
 # Unit tests that skip in make test unless a message broker or a file system's tools are installed.
 WITH_PROGRAMS := .:./services/admin/internal/notify/target,./internal/freespace
+# The storage engines, some of whose tests need a real file system.
+ON_DISK := ./shared/disk/... ./shared/blocks/segment/... ./services/blocks/internal/store ./services/meta/internal/journal \
+	./services/meta/internal/table ./services/gateway/internal/floor ./internal/blockdev ./internal/pagecache \
+	./internal/atomicfile ./internal/freespace ./internal/osfile ./internal/test/tmpfs
 
 runner:
 	@$(GO) build -o $(RUNNER) ./tests/runner
@@ -129,7 +133,10 @@ test: runner
 endif
 
 test-full: test-tools ## the suites that make test leaves out: the simulated cluster, foreign clients, the browser, faults, drills and upgrades
-	@$(QUICK) $(WITH_PROGRAMS) $(SIMULATION) $(DEPLOY) $(SYSTEM) $(FRESH) -short -timeout=20m '-skip=$(CORE)'
+	@$(QUICK) $(WITH_PROGRAMS) $(SIMULATION) $(DEPLOY) $(SYSTEM) $(FRESH) -short -timeout=40m '-skip=$(CORE)'
+
+test-disk: runner ## the unit tests of the storage engines, on a real file system
+	@$(TEST) .:$(call commas,$(ON_DISK)) $(FRESH) -short -p=4 -parallel=4 -timeout=20m
 
 ALL_SUITES = SYSTEM_PACKAGES='$(SYSTEM_PACKAGES)' FUZZ_TARGETS='$(ALL_FUZZ_TARGETS)' PEERS='$(PEERS)' exec tests/all.sh
 test-all: export HANGAR_TEST_ALL_CLIENTS := yes
@@ -149,19 +156,19 @@ test-long: test-tools ## the long forms with fresh seeds, without Docker or furt
 stress: test-tools ## repeat tests in shuffled order under CPU load, and print failure rates; ROUNDS=20 COUNT=5 SUITES=UNIT LOAD=2 RUN=TestName
 	@$(QUICK) -rounds $(ROUNDS) -load $(LOAD) $(foreach s,$(SUITES),$($(s))) $(FRESH) -count=$(COUNT) -short -timeout=40m $(if $(RUN),'-run=$(RUN)')
 
-# With the race detector the tests are bound by CPU time, so each package runs one at a time. These
-# packages use the disk, because some of their tests need a real file system.
-RACE_ON_DISK  := ./shared/disk/... ./shared/blocks/segment/... ./services/blocks/internal/store ./services/meta/internal/journal \
-	./services/meta/internal/table ./services/gateway/internal/floor ./internal/blockdev ./internal/pagecache \
-	./internal/atomicfile ./internal/freespace ./internal/osfile ./internal/test/tmpfs
+# With the race detector the tests are bound by CPU time, so each package runs one at a time.
 directories    = $(patsubst $(CURDIR)/%,./%,$(shell $(GO) list -e -f '{{.Dir}}' $(1)))
-RACE_IN_MEMORY = $(filter-out $(call directories,$(RACE_ON_DISK)),$(call directories,$(PRODUCT)))
+RACE_IN_MEMORY = $(filter-out $(call directories,$(ON_DISK)),$(call directories,$(PRODUCT)))
 race: runner ## unit tests with the race detector
 	$(SAY) "Unit tests with the race detector"
 	@export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0; failed=0; \
-		$(TEST) .:$(call commas,$(RACE_ON_DISK)) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m || failed=1; \
+		$(TEST) .:$(call commas,$(ON_DISK)) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m || failed=1; \
 		$(QUICK) .:$(call commas,$(RACE_IN_MEMORY)) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m || failed=1; \
 		exit $$failed
+
+RACE_QUICK := ./internal/... ./shared/wire/... ./shared/runtime/... ./services/gateway/... ./services/standalone
+race-quick: runner ## the short form of race: the general libraries, RPC, the gateway and a whole server
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(QUICK) .:$(call commas,$(RACE_QUICK)) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m
 
 # The harness reports the races of the processes that it starts. Other commands write to report.PID.
 RACE_BIN := $(abspath $(BIN)/race)

@@ -29,6 +29,7 @@ done
 
 suite simulation-bites '' simulation-bites
 suite consistency-bites 'root netns' consistency-bites
+suite race cc race
 suite race-faults 'root netns loop-devices xfs_io cc' race-faults
 suite traces '' trace-test
 suite compose 'root docker' compose-test

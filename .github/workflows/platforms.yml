@@ -31,6 +31,12 @@ jobs:
           go-version: "1.26"
       - run: make test
 
+  # The whole of it takes too long for .ci/run.
+  race:
+    uses: ./.github/workflows/ci.yml
+    with:
+      make: race
+
   # Outside a container, because the cluster mounts files of the checkout.
   compose:
     if: github.event_name != 'pull_request'
