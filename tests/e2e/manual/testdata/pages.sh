@@ -845,15 +845,6 @@ page:reference/k2v-client() {
 	confirm '--prefix old/'
 }
 
-page:performance() {
-	leave 'make peers' 'builds three other stores from their source'
-	leave 'make bench-report' 'a benchmark of an hour'
-	leave 'go test' 'a benchmark that compiles'
-	leave 'go run' 'a benchmark beside Garage'
-	leave 'export WARP_HOST' 'only for warp'
-	leave warp 'needs warp, which make clients does not install'
-}
-
 page:reference/s3-tests() { leave_all 'fetches the suite, and takes minutes'; }
 
 page:internals/simulation() { leave_all 'is a part of make test-all'; }
