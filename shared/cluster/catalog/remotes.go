@@ -58,8 +58,9 @@ type Remote struct {
 	// Authority holds the trusted CA certificates in PEM format. If Authority is empty, the system's
 	// CAs are trusted.
 	Authority string `json:"authority,omitempty"`
-	// AcceptPlaintext lets encrypted objects be copied although the target does not encrypt them.
-	AcceptPlaintext bool `json:"acceptPlaintext,omitempty"`
+	// EncryptedOnly withholds encrypted objects if the target does not encrypt them. New targets have it
+	// by default. Those of earlier releases lack it, so that an upgrade stops no replication.
+	EncryptedOnly bool `json:"encryptedOnly,omitempty"`
 
 	// Limit is the bandwidth limit for traffic to the target.
 	Limit allowance.Line `json:"limit,omitzero"`

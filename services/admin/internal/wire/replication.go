@@ -18,7 +18,7 @@ func DescribeRemote(v *control.View, b *catalog.Bucket, r *catalog.Remote) admin
 		BucketID: adminv2.Bucket(b.ID), Aliases: append([]string{}, v.GlobalAliases(b.ID)...),
 		Name: r.Name, ARN: r.ARN(), URL: r.URL(), Region: r.Region, AccessKeyID: r.KeyID, Limit: r.Limit,
 		Rules:  append([]setting.ReplicationRule{}, b.RulesFor(r.ID)...),
-		Opened: remotes.Encrypts(v), AcceptPlaintext: r.AcceptPlaintext,
+		Opened: remotes.Encrypts(v), AcceptPlaintext: !r.EncryptedOnly,
 	}
 }
 

@@ -26,7 +26,7 @@ var (
 // arrived, but some attributes have not.
 func (j *job) send(ctx context.Context, o *objects.Original, d *remote.Object) error {
 	if o.Sealed {
-		err := j.target.RequireEncryption(ctx, d.Header, j.remote.AcceptPlaintext)
+		err := j.target.RequireEncryption(ctx, d.Header, !j.remote.EncryptedOnly)
 		if errors.Is(err, remote.ErrPlaintext) {
 			err = fmt.Errorf("the object is encrypted, and %w: %s", err, replication.PlaintextAdvice)
 		}

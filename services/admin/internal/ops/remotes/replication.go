@@ -112,9 +112,9 @@ func (o *Ops) putRemote(b *catalog.Bucket, in *remoteChange) (*catalog.Remote, e
 	r.KeyID = cmp.Or(in.AccessKeyID, r.KeyID)
 	r.Secret = cmp.Or(in.SecretAccessKey, r.Secret)
 	r.Identity = cmp.Or(string(in.identity), r.Identity)
-	if in.AcceptPlaintext != nil && *in.AcceptPlaintext != r.AcceptPlaintext {
-		in.forbidsPlaintext = r.AcceptPlaintext
-		r.AcceptPlaintext = *in.AcceptPlaintext
+	if in.AcceptPlaintext != nil && *in.AcceptPlaintext == r.EncryptedOnly {
+		r.EncryptedOnly = !*in.AcceptPlaintext
+		in.forbidsPlaintext = r.EncryptedOnly
 		r.Compare("") // sends the versions that were held back
 	}
 	if in.Limit != nil {
@@ -141,7 +141,7 @@ func (o *Ops) findOrAddRemote(b *catalog.Bucket, in *remoteChange) (*catalog.Rem
 		return nil, fault.New(fault.Invalid, "a target must be a URL such as https://s3.example.org/bucket, without credentials")
 	}
 
-	r := catalog.Remote{Name: in.Name, Created: o.Now().UTC(), Endpoint: u.Scheme + "://" + strings.ToLower(u.Host), Bucket: strings.Trim(u.Path, "/")}
+	r := catalog.Remote{Name: in.Name, EncryptedOnly: true, Created: o.Now().UTC(), Endpoint: u.Scheme + "://" + strings.ToLower(u.Host), Bucket: strings.Trim(u.Path, "/")}
 	var ids []string
 	for i := range b.Remotes {
 		if have := &b.Remotes[i]; have.URL() == r.URL() {
@@ -259,7 +259,7 @@ func (o *Ops) probeRemote(ctx context.Context, b *catalog.Bucket, r *catalog.Rem
 	if can.ReplicatesToBucket(string(own), o.View().GlobalAliases(b.ID)) && set.Mode != replication.Replicas {
 		return fault.New(fault.Invalid, "%v", replication.ErrUnsafe)
 	}
-	if Encrypts(o.View()) && !r.AcceptPlaintext && !in.forbidsPlaintext { // a refusal would leave the consent in force
+	if Encrypts(o.View()) && r.EncryptedOnly && !in.forbidsPlaintext { // a refusal would leave the consent in force
 		err := target.CheckEncryption(ctx)
 		if errors.Is(err, remote.ErrPlaintext) {
 			return fault.New(fault.Invalid, "this store encrypts its objects, and %s would store them in plaintext: %s", r.URL(), replication.PlaintextAdvice)

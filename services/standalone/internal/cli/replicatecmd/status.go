@@ -89,7 +89,7 @@ func printTargetBehavior(p *terminal.Page, t *adminv2.ReplicationTarget, mode st
 		p.Line("Encrypted objects are decrypted for the target, which can read them")
 	}
 	if t.Opened && t.AcceptPlaintext {
-		p.Line("The target may store them in plaintext (--accept-plaintext)")
+		p.Line("The target may store them in plaintext: to forbid that, repeat hangar replicate add with --accept-plaintext=false")
 	}
 	if !t.Limit.IsZero() {
 		p.Line("Replication sends ", sendText(t.Limit))
