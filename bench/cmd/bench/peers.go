@@ -426,6 +426,11 @@ func startMinIO(processes, driveCount int) func(context.Context, *side, options)
 			}
 		}
 		if processes > 1 && s.tls != nil {
+			for _, addr := range at { // the balancer uses every node, and each becomes ready by itself
+				if err := s.makeBucket(ctx, addr); err != nil {
+					return err
+				}
+			}
 			s.tls = nil
 			return s.runOwn(ctx, balancerCommand, at...)
 		}
