@@ -31,7 +31,7 @@ jobs:
           go-version: "1.26"
       - run: make test
 
-  # The whole of it takes too long for .ci/run.
+  # The full race suite takes too long for .ci/run.
   race:
     uses: ./.github/workflows/ci.yml
     with:

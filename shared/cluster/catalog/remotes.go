@@ -58,8 +58,8 @@ type Remote struct {
 	// Authority holds the trusted CA certificates in PEM format. If Authority is empty, the system's
 	// CAs are trusted.
 	Authority string `json:"authority,omitempty"`
-	// EncryptedOnly withholds encrypted objects if the target does not encrypt them. New targets have it
-	// by default. Those of earlier releases lack it, so that an upgrade stops no replication.
+	// EncryptedOnly withholds encrypted objects from a target without encryption. The default for a new
+	// target is true. Records from before 1.4 lack the field, so that an upgrade stops no replication.
 	EncryptedOnly bool `json:"encryptedOnly,omitempty"`
 
 	// Limit is the bandwidth limit for traffic to the target.

@@ -50,7 +50,7 @@ type importer struct {
 	acceptMissing, strict, merge bool
 	garage                       *garage.Import // nil unless the source is Garage
 	catalog                      *migrate.Catalog
-	// bucketIDs are Hangar's buckets in the current pass. Their names may differ from those in the source.
+	// bucketIDs identifies the target buckets of the current pass, because a bucket can have several aliases.
 	bucketIDs []adminv2.BucketID
 	// rest has the outcomes of the current pass that belong to no bucket.
 	rest *ledger.Ledger
