@@ -16,8 +16,8 @@ import (
 const (
 	// Lanes is the number of streams that a kernel hashes at once.
 	Lanes = 8
-	// minLanes is the number of streams from which every kernel beats the standard library.
-	minLanes = 3
+	// minLanes is the number of streams from which no kernel is slower than the standard library.
+	minLanes = 2
 	// blockBytes is the block size of both hashes.
 	blockBytes = 64
 	// minBytes is the least data per lane that repays the exchange of the states.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/zeebo/blake3"
+	"lukechampine.com/blake3"
 )
 
 // fileID is a hash of a file's name.

@@ -16,8 +16,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zeebo/blake3"
 	"golang.org/x/sync/errgroup"
+	"lukechampine.com/blake3"
 
 	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/internal/osfile"
@@ -258,7 +258,7 @@ func (c *Cleanup) compare(ctx context.Context, hangar *remote.Bucket, name strin
 	}
 	defer original.Close()
 
-	theirs, ours := blake3.New(), blake3.New()
+	theirs, ours := blake3.New(32, nil), blake3.New(32, nil)
 	if _, err := io.Copy(theirs, original); err != nil {
 		return fmt.Errorf("in MinIO's files: %w", err)
 	}

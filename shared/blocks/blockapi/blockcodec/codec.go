@@ -8,11 +8,9 @@ import (
 
 	"github.com/klauspost/compress"
 	"github.com/klauspost/compress/zstd"
-	"github.com/zeebo/blake3"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/object"
 )
 
 const (
@@ -62,9 +60,6 @@ func New(buffers *Buffers, concurrency int) (*Codec, error) {
 	}
 	return &Codec{buffers: buffers, encoder: e, decoder: d}, nil
 }
-
-// Hash names plain content.
-func Hash(plain []byte) object.Hash { return object.Hash(blake3.Sum256(plain)) }
 
 // Encode returns plain as a block. own says that Data is a buffer of its own,
 // to be recycled by the caller; otherwise it is plain itself.

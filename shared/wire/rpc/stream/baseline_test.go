@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zeebo/blake3"
 	"github.com/zeebo/xxh3"
+	"lukechampine.com/blake3"
 
 	"hangar.example/hangar.git/internal/test/cputime"
 	"hangar.example/hangar.git/internal/test/require"
