@@ -16,8 +16,8 @@ func (r Range) Within(plainBytes int64) bool {
 
 // RangeNode is a Node that can return a part of a block.
 type RangeNode interface {
-	// GetRange verifies the whole block as Get does, and returns it with only the decoded bytes
-	// of r as its Data. If r exceeds the block, or is no shorter than the block as stored, GetRange
+	// GetRange returns a block with only the decoded and verified bytes of r as its Data.
+	// If r exceeds the block, or is no shorter than the block as stored, GetRange
 	// does the same as Get, and partial is false. Errors as with Get.
 	GetRange(ctx context.Context, h object.Hash, r Range) (b Block, partial bool, err error)
 }

@@ -104,6 +104,11 @@ type Target struct {
 	// same. Small requests that may be done twice have it: they go past NATS, on idle
 	// connections, if there is one to every node.
 	Doors []string
+	// Enough, unless 0, is how many answers usually end a request with Doors. The request may go to
+	// only that many nodes at first, including Needed unless that is zero. The others get it as soon
+	// as these are late, fail, or have all answered without ending it.
+	Enough int
+	Needed object.NodeID
 }
 
 // moved tells the caller of a sign of life from the target's node.

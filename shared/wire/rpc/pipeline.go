@@ -1,10 +1,12 @@
 package rpc
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -22,6 +24,8 @@ const (
 	// If the node has not answered for the duration bypassAfter, new requests use NATS. If the node
 	// has not answered for the duration abortAfter, the connection is closed.
 	bypassAfter, abortAfter = time.Second, inviteTimeout
+	// idleSocketBytes fit into the buffer of any idle socket, so writing them never blocks.
+	idleSocketBytes = 8 << 10
 )
 
 var errFull = errors.New("the other side does not read")
@@ -34,12 +38,13 @@ type frameWriter struct {
 	mu      sync.Mutex
 	queued  []byte // guarded by mu
 	spare   []byte // guarded by mu
-	writing bool   // a goroutine is running write(); guarded by mu
+	writing bool   // a goroutine writes the queue; guarded by mu
 	err     error  // guarded by mu
 }
 
-// send queues a frame without waiting for the write. A write error is returned by later calls.
-func (w *frameWriter) send(f stream.Frame) error {
+// send queues a frame without waiting for the write. If no other frame is likely to follow (alone), it
+// writes the frame itself, which saves waking a thread. A write error is returned by later calls.
+func (w *frameWriter) send(f stream.Frame, alone bool) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
@@ -55,31 +60,42 @@ func (w *frameWriter) send(f stream.Frame) error {
 	if w.queued, err = stream.Append(w.queued, f); err != nil {
 		return err
 	}
-	if !w.writing {
-		w.writing = true
-		go w.write()
+	if w.writing {
+		return nil
+	}
+
+	w.writing = true
+	if alone {
+		w.writeQueued()
+		w.writing = len(w.queued) > 0
+	}
+	if w.writing {
+		go w.drain()
 	}
 	return nil
 }
 
-// write writes queued frames until the queue is empty.
-func (w *frameWriter) write() {
+// drain writes queued frames until the queue is empty.
+func (w *frameWriter) drain() {
 	runtime.Gosched() // let other senders add their frames to this batch
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	for len(w.queued) > 0 && w.err == nil {
-		batch := w.queued
-		w.queued = w.spare[:0]
-		w.mu.Unlock()
-		_, err := w.to.Write(batch)
-		w.mu.Lock()
-		w.spare = batch
-		if w.err == nil {
-			w.err = err
-		}
+		w.writeQueued()
 	}
 	w.writing = false
+}
+
+// writeQueued writes the frames that are queued now. The caller holds mu, which is released meanwhile.
+func (w *frameWriter) writeQueued() {
+	batch := w.queued
+	w.queued = w.spare[:0]
+	w.mu.Unlock()
+	_, err := w.to.Write(batch)
+	w.mu.Lock()
+	w.spare = batch
+	w.err = cmp.Or(w.err, err)
 }
 
 // pipeline multiplexes small requests to a node on one connection. Answers arrive in any order.
@@ -90,6 +106,7 @@ type pipeline struct {
 	waiting     map[uint32]func(Answer, error) // by request id, nil once the connection is closed; guarded by mu
 	last        uint32                         // the last request id; guarded by mu
 	silentSince time.Time                      // time of the last answer, or of the first request after an idle period; guarded by mu
+	lateAt      time.Time                      // of the last request that caused a hedge; guarded by mu
 	answered    bool                           // at least one answer has arrived; guarded by mu
 }
 
@@ -124,7 +141,8 @@ func (p *pipeline) send(f stream.Frame, done func(Answer, error)) {
 		done(Answer{}, errConnClosed)
 		return
 	}
-	if len(p.waiting) == 0 {
+	idle := len(p.waiting) == 0
+	if idle {
 		p.silentSince = time.Now()
 	}
 
@@ -134,9 +152,22 @@ func (p *pipeline) send(f stream.Frame, done func(Answer, error)) {
 	p.mu.Unlock()
 
 	binary.BigEndian.PutUint32(f.Head, id)
-	if err := p.out.send(f); err != nil {
+	if err := p.out.send(f, idle && len(f.Head) <= idleSocketBytes); err != nil {
 		p.abort(err)
 	}
+}
+
+// backlog returns the number of unanswered requests, and whether one was late recently.
+func (p *pipeline) backlog() (pending int, late bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.waiting), !p.lateAt.IsZero() && time.Since(p.lateAt) < lateMemory
+}
+
+func (p *pipeline) recordLate() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.lateAt = time.Now()
 }
 
 // takeCallback records that an answer has arrived, and removes and returns the callback of the
@@ -198,6 +229,7 @@ func (in *inlet) servePipeline(e *endpoint, s *stream.Conn) error {
 	w := &frameWriter{to: s}
 	workers := make(workerPool)
 	defer close(workers)
+	var running atomic.Int64
 
 	for {
 		f, _, err := s.Receive()
@@ -220,12 +252,13 @@ func (in *inlet) servePipeline(e *endpoint, s *stream.Conn) error {
 
 		id, size := f.Head[:idBytes:idBytes], int64(len(f.Head))
 		if err := c.work.admit(size); err != nil {
-			if err := w.answer(id, Answer{Err: err}); err != nil {
+			if err := w.answer(id, Answer{Err: err}, false); err != nil {
 				return err
 			}
 			continue
 		}
 
+		running.Add(1)
 		workers.run(func() {
 			defer c.work.done(size)
 			ctx := newRequestContext(c.ctx, received, f.Budget)
@@ -234,7 +267,7 @@ func (in *inlet) servePipeline(e *endpoint, s *stream.Conn) error {
 			if !began {
 				a.Err = fault.New(fault.Indeterminate, "the request timed out while waiting for a worker")
 			}
-			if w.answer(id, a) != nil {
+			if w.answer(id, a, running.Add(-1) == 0) != nil {
 				s.Abort()
 			}
 		})
@@ -258,13 +291,13 @@ func (c workerPool) run(f func()) {
 	}
 }
 
-func (w *frameWriter) answer(id []byte, a Answer) error {
+func (w *frameWriter) answer(id []byte, a Answer, alone bool) error {
 	status, m := smallAnswer(a)
 	n := idBytes + packedBytes(m)
 	if n > maxSmallBytes {
-		return w.send(stream.Frame{Head: id}) // the empty answer makes the caller retry over NATS
+		return w.send(stream.Frame{Head: id}, alone) // the empty answer makes the caller retry over NATS
 	}
 	return withBuffer(n, func(b []byte) error {
-		return w.send(stream.Frame{Status: status, Head: appendPacked(append(b, id...), m)})
+		return w.send(stream.Frame{Status: status, Head: appendPacked(append(b, id...), m)}, alone)
 	})
 }

@@ -45,27 +45,7 @@ func (c *Conn) askSmall(ctx context.Context, t Target, m Message, each func(Answ
 
 	f := stream.Frame{Trace: trail(ctx), Budget: allowed(ctx, t)}
 	f.Head = appendPacked(make([]byte, idBytes, idBytes+packedBytes(m)), m)
-	return true, c.fanOut(ctx, t, all, f, each)
-}
-
-// fanOut sends a request on several multiplexed connections, and passes every answer to the
-// callback. If a connection fails, the node behind that connection is asked over NATS.
-func (c *Conn) fanOut(ctx context.Context, t Target, all []*pipeline, f stream.Frame, each func(Answer) bool) error {
-	answers := make(chan Answer, len(all))
-	for i, p := range all {
-		node := t.Nodes[i]
-		p.send(f, func(a Answer, err error) {
-			a.From = node
-			if err != nil {
-				a = Answer{From: node, Err: errConnClosed, Again: true}
-				if c.background(func() { answers <- c.retryOverNATS(ctx, t, node, f.Head[idBytes:]) }) {
-					return
-				}
-			}
-			answers <- a
-		})
-	}
-	return awaitAnswers(ctx, answers, len(all), each)
+	return true, (&fanOut{conn: c, target: t, frame: f}).run(ctx, all, each)
 }
 
 // retryOverNATS repeats a request over NATS after the direct connection to one node has failed. The

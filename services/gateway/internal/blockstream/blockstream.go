@@ -10,6 +10,7 @@ package blockstream
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/spool"
@@ -44,6 +45,8 @@ type Pipeline struct {
 	buffers *buffers // memory of writers
 	reads   *tokens  // memory of readers
 	active  *activeReads
+	// cached is reader.cached of the latest block, and a new reader's first guess.
+	cached *atomic.Bool
 }
 
 // New returns a Pipeline that writes blocks to the given block store, and manifests and claims (see
@@ -54,6 +57,7 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 		buffers: newBuffers(blocks, cfg.WriteMemory, cfg.BlockBytes),
 		reads:   newTokens(cfg.ReadMemory, cfg.BlockBytes),
 		active:  &activeReads{reads: map[*activeRead]bool{}},
+		cached:  new(atomic.Bool),
 	}
 }
 

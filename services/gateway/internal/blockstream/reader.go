@@ -104,6 +104,7 @@ func (p *Pipeline) Open(ctx context.Context, src Source, offset, length int64) (
 	ctx, cancel := context.WithCancel(ctx)
 	r := &reader{p: p, memory: memory, ctx: ctx, cancel: cancel, content: c, skip: offset, unrequested: length, width: min(minWidth, p.cfg.ReadWindow),
 		ended: p.BeginRead(src.Version)}
+	r.cached = p.cached.Load()
 	r.slow = 2*memory.pool.Used() >= memory.capacity // no read-ahead until the client's speed is known
 	if err := r.advance(); err != nil {
 		return nil, err // advance has released everything
@@ -298,6 +299,7 @@ func (r *reader) advance() error {
 	f.arrived.Wait()
 	r.diskBound = time.Since(began) >= diskWait && time.Since(f.requested) < congestedFetch
 	r.cached = f.took < cachedFetch
+	r.p.cached.Store(r.cached)
 	r.current = f
 	if f.err == nil && f.foundSize != f.size {
 		f.err = fault.New(fault.Corrupt, "block %s has %d bytes, its list says %d", f.hash, f.foundSize, f.size)

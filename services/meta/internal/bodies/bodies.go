@@ -46,13 +46,6 @@ import (
 // and it has to fit into a message.
 const MaxBytes = 5 << 20
 
-// The records read last are kept in memory, up to 32 MiB: small objects that are
-// asked for again and again cost neither a system call nor a copy.
-const (
-	recentRecords     = 2048
-	recentRecordBytes = 16 << 10
-)
-
 // Options of a Log.
 type Options struct {
 	// DeadShare is the share of dead bytes from which a segment is rewritten
@@ -75,7 +68,7 @@ type Log struct {
 	opts    Options
 	buffers blockcodec.Buffers
 	// recent has records by their place, where nothing else is ever written.
-	recent *lru.Cache[segment.Location, []byte]
+	recent *recentRecords
 	// reported has the bad records that OnReadError was last called for.
 	reported *lru.Cache[segment.Location, struct{}]
 
@@ -114,10 +107,10 @@ func New(j *journal.Store, writer *kv.Committer, opts Options) (*Log, error) {
 	}
 	l := &Log{journal: j, writer: writer, log: j.Log(), opts: opts, stuck: make(map[segment.ID]int64), noteBytes: startNote}
 	var err error
-	if l.recent, err = lru.New[segment.Location, []byte](recentRecords / max(opts.CacheDivisor, 1)); err != nil {
+	if l.recent, err = newRecentRecords(max(opts.CacheDivisor, 1)); err != nil {
 		return nil, err
 	}
-	if l.reported, err = lru.New[segment.Location, struct{}](recentRecords); err != nil {
+	if l.reported, err = lru.New[segment.Location, struct{}](maxRecentRecords); err != nil {
 		return nil, err
 	}
 	usage, err := journal.Usage(j)
@@ -198,15 +191,13 @@ func (l *Log) Settle(at segment.Location) { l.log.Settle(at) }
 // bytes, which nobody may change. Errors: segment.ErrGone (the row has changed:
 // look again), Corrupt, Internal.
 func (l *Log) Read(ctx context.Context, rk []byte, at segment.Location, n int) ([]byte, error) {
-	data, ok := l.recent.Get(at)
+	data, ok := l.recent.records.Get(at)
 	if !ok {
 		var err error
 		if data, err = l.load(ctx, at); err != nil {
 			return nil, err
 		}
-		if at.StoredBytes <= recentRecordBytes {
-			l.recent.Add(at, data)
-		}
+		l.recent.add(at, data)
 	}
 	return l.bodyIn(ctx, data, rk, at, n)
 }

@@ -65,8 +65,8 @@ func (e *Endpoint) put(ctx context.Context, m rpc.Message) (rpc.Message, error) 
 	return rpc.Message{}, e.node.Put(ctx, p.epoch, p.owner, p.block)
 }
 
-// maxCopiedRange is the longest range for which a copy through a Unix socket costs no more than
-// passing the block's file.
+// maxCopiedRange is the longest range for which a copy costs no more than passing the block's file to
+// another process, or the whole block within a process.
 const maxCopiedRange = 128 << 10
 
 func (e *Endpoint) get(ctx context.Context, m rpc.Message) (rpc.Message, error) {
@@ -85,7 +85,7 @@ func (e *Endpoint) get(ctx context.Context, m rpc.Message) (rpc.Message, error) 
 	}
 
 	var wanted blockapi.Range
-	if !m.Near { // within a process, the whole block is handed over without a copy
+	if !m.Near || w.GetLength() <= maxCopiedRange {
 		wanted = blockapi.Range{Offset: w.GetOffset(), Length: w.GetLength()}
 	}
 	b, partial, err := e.read(ctx, h, wanted)

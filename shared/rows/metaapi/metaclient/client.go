@@ -118,7 +118,8 @@ func New(caller rpc.Caller, rings Rings, clock *register.Clock, o Options) *Clie
 
 // Get implements metaapi.Rows.
 func (c *Client) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error) {
-	res, err := c.run(ctx, &key, c.newRead(ctx))
+	o := &operation{Client: c, key: &key, co: c.newRead(ctx), quorum: metaapi.NeedsQuorum(ctx), plainRead: true}
+	res, err := o.run(ctx)
 	if out := staleReadOutage(ctx, err); out != nil {
 		got := c.getStale(ctx, []metaapi.RowKey{key}, out)[0]
 		return got.Row, got.Err
@@ -169,7 +170,8 @@ func (c *Client) Recommit(ctx context.Context, key metaapi.RowKey) error {
 	if key.Table.IsOutbox() { // committing the row as empty would erase a record that only a minority has
 		start = register.NewCopy
 	}
-	_, err := c.run(ctx, &key, start(c.clock, c.timing))
+	o := &operation{Client: c, key: &key, co: start(c.clock, c.timing), quorum: metaapi.NeedsQuorum(ctx)}
+	_, err := o.run(ctx)
 	return err
 }
 
@@ -252,6 +254,8 @@ type operation struct {
 	unlock func()
 	// quorum says that a read never takes the first answer.
 	quorum bool
+	// plainRead is set for Get.
+	plainRead bool
 	// from and with are whom a repair is for; zero otherwise.
 	from, with object.NodeID
 	// without is the outage in which a read does with the members at hand; nil for none.
@@ -274,13 +278,7 @@ type operation struct {
 	failed  error
 }
 
-// run carries an operation on a row to its end.
-func (c *Client) run(ctx context.Context, key *metaapi.RowKey, co *register.Coordinator) (register.Result, error) {
-	o := &operation{Client: c, key: key, co: co, quorum: metaapi.NeedsQuorum(ctx)}
-	return o.run(ctx)
-}
-
-// write is run for who changes a row: one at a time in this process.
+// write runs an operation that changes a row. This process runs one at a time for each row.
 func (c *Client) write(ctx context.Context, key *metaapi.RowKey, co *register.Coordinator) (register.Result, error) {
 	if metaapi.StaleOf(ctx) != nil {
 		return register.Result{}, errStaleWrite
@@ -518,11 +516,26 @@ func stayed(err error) bool {
 func (o *operation) gather(ctx context.Context, e register.Effect, m rpc.Message) error {
 	o.sent, o.next, o.bodyCame, o.straggler = e, register.Effect{}, false, nil
 	o.began, o.inRound = time.Now(), 0
-	err := o.exchange(ctx, exchange{o.slot.target, m, valueBytes(e.Request), e.Within, &o.cancel, o.hear, nil})
+	err := o.exchange(ctx, exchange{o.targetOf(e), m, valueBytes(e.Request), e.Within, &o.cancel, o.hear, nil})
 	if o.straggler != nil {
 		o.straggler.Stop()
 	}
 	return err
+}
+
+// targetOf returns the replicas for a request. A read needs only a majority if that agrees, so it spares
+// the others. A repair needs all, a layout change two majorities, and between zones the nearest should win.
+func (o *operation) targetOf(e register.Effect) rpc.Target {
+	t := o.slot.target
+	firstRead := o.plainRead && e.Request.Kind == register.Read && e.BodyFrom != register.Everybody
+	if !firstRead || len(o.slot.sets) > 1 || o.links.Cross(t.Nodes) {
+		return t
+	}
+	t.Enough = o.slot.sets[0].Majority()
+	if e.BodyFrom >= 0 {
+		t.Needed = t.Nodes[e.BodyFrom]
+	}
+	return t
 }
 
 // hear takes one answer, and reports whether the exchange is over.

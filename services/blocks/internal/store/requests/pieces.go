@@ -1,0 +1,71 @@
+package requests
+
+import (
+	"slices"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/blocks/segment"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// A record has one checksum, so the first short range of a block reads all of it. That read leaves
+// checksums of the block's pieces in memory, and later ranges read and verify only their pieces.
+const (
+	pieceBytes = 32 << 10
+	// maxPieceRange is the longest range that is read in pieces.
+	maxPieceRange = 4 * pieceBytes
+	// pieceSumBlocks bounds the cache: 16 GiB of blocks take about 7 MiB of memory.
+	pieceSumBlocks = 16 << 10
+)
+
+// pieceSums holds the checksums of the pieces of uncompressed blocks. They depend only on the content,
+// so they stay valid when a block is moved or repaired.
+type pieceSums = lru.Cache[object.Hash, []uint64]
+
+func newPieceSums() *pieceSums {
+	sums, _ := lru.New[object.Hash, []uint64](pieceSumBlocks) // fails only for a size below 1
+	return sums
+}
+
+// rememberPieces computes the checksums of a verified block, if ranges like r can use them.
+func (rd *Reader) rememberPieces(b blockapi.Block, r blockapi.Range) {
+	if b.Encoding != blockapi.Plain || r.Length > maxPieceRange || len(b.Data) <= maxPieceRange {
+		return
+	}
+	sums := make([]uint64, 0, (len(b.Data)+pieceBytes-1)/pieceBytes)
+	for piece := range slices.Chunk(b.Data, pieceBytes) {
+		sums = append(sums, segment.Checksum(piece))
+	}
+	rd.pieces.Add(b.Hash, sums)
+}
+
+// readPieces returns a block with only the bytes of r, if their pieces can be verified on their own.
+// After any failure the caller reads the whole block, which finds and records the cause.
+func (rd *Reader) readPieces(h object.Hash, r blockapi.Range) (b blockapi.Block, ok bool) {
+	sums, cached := rd.pieces.Get(h)
+	if !cached || r.Length > maxPieceRange {
+		return b, false
+	}
+	known, found, err := rd.storage.Find(h)
+	if err != nil || !found || known.Missing() || known.Encoding != blockapi.Plain || !r.Within(known.StoredBytes) {
+		return b, false
+	}
+
+	start := r.Offset / pieceBytes * pieceBytes
+	end := min((r.Offset+r.Length+pieceBytes-1)/pieceBytes*pieceBytes, known.StoredBytes)
+	buf := rd.storage.Options.Buffers.Get(int(end - start))
+	for at := start; at < end; at += pieceBytes {
+		piece := segment.Location{
+			Segment: known.Segment, Offset: known.Offset + at, StoredBytes: min(pieceBytes, end-at), Checksum: sums[at/pieceBytes],
+		}
+		if rd.storage.Volumes.Read(piece, buf[at-start:][:piece.StoredBytes]) != nil {
+			rd.storage.Options.Buffers.Put(buf)
+			return b, false
+		}
+	}
+
+	copy(buf[:r.Length], buf[r.Offset-start:]) // the pool needs the start of the buffer
+	return blockapi.Block{Hash: h, PlainBytes: known.PlainBytes, Data: buf[:r.Length]}, true
+}
