@@ -135,9 +135,8 @@ func (b *Batcher) join(s *Stream, md5, sha256 []Write) (joined *batch, complete 
 	joined.sha256 = append(joined.sha256, sha256...)
 	joined.streams++
 
-	otherCPUs := runtime.GOMAXPROCS(0) - 1 // each keeps a stream to work on
-	wanted := min(Lanes, b.active(s)-otherCPUs)
-	complete = joined.streams >= wanted || wanted < minLanes
+	active := b.active(s)
+	complete = joined.streams >= min(Lanes, active) || active <= runtime.GOMAXPROCS(0)
 	if complete {
 		b.open = nil
 	}
