@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/sync/semaphore"
+
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 )
 
@@ -41,8 +43,12 @@ func (r *restoreRun) restoreGroup(ctx context.Context, g restoreGroup) error {
 	var claims []adminapi.Row
 
 	withBlocks := slices.DeleteFunc(slices.Clone(g.rows), func(row *pendingRow) bool { return len(row.lists) == 0 })
-	err := forEach(ctx, parallelBlocks, withBlocks, func(ctx context.Context, row *pendingRow) error {
-		claimed, err := r.sendBlocks(ctx, row.Bytes, row.lists)
+	slots := r.slots
+	if g.bytes <= maxGroupBytes { // that bounds the memory, so all blocks may wait for the same sync
+		slots = semaphore.NewWeighted(maxGroupObjects)
+	}
+	err := forEach(ctx, maxGroupObjects, withBlocks, func(ctx context.Context, row *pendingRow) error {
+		claimed, err := r.sendBlocks(ctx, slots, row.Bytes, row.lists)
 		mu.Lock()
 		defer mu.Unlock()
 		failed[row] = err != nil
