@@ -49,14 +49,8 @@ func byName[T any](v *View, prefix string) map[string]*T {
 }
 
 // GroupsOf returns the sorted names of the groups that contain an access key.
-func (v *View) GroupsOf(keyID string) (names []string) {
-	for name, g := range v.Groups() {
-		if slices.Contains(g.Members, keyID) {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
+func (v *View) GroupsOf(keyID string) []string {
+	return slices.Collect(scanIndex(v.index, memberPrefix(keyID)))
 }
 
 // Children returns the sorted ids of the service accounts of an access key.

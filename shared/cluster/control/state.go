@@ -118,6 +118,7 @@ const (
 	indexPermission   = "r" // access key id → id of a bucket on which the key has a permission
 	indexPolicyBucket = "p" // bucket name in a policy → id of the access key with that policy
 	indexChild        = "c" // access key id → id of one of its service accounts
+	indexMember       = "m" // access key id → name of a group that lists it
 	indexKeyName      = "k" // name of an access key → its id
 	indexOwner        = "o" // → id of an access key of the root user
 	indexSeparator    = "\x00"
@@ -130,6 +131,7 @@ func localAliasPrefix(b object.BucketID) string { return indexLocalAlias + strin
 func permissionPrefix(key string) string        { return indexPermission + key + indexSeparator }
 func policyBucketPrefix(bucket string) string   { return indexPolicyBucket + bucket + indexSeparator }
 func childPrefix(key string) string             { return indexChild + key + indexSeparator }
+func memberPrefix(key string) string            { return indexMember + key + indexSeparator }
 func keyNamePrefix(name string) string          { return indexKeyName + name + indexSeparator }
 
 // indexRecord validates a record of a kind that has many instances, such as an access key or a
@@ -199,8 +201,13 @@ func indexRecord(key string, value []byte) (flags byte, index []string, err erro
 		_, err := decodeRecord[catalog.NamedPolicy](value)
 		return 0, nil, err
 	case "group":
-		_, err := decodeRecord[catalog.Group](value)
-		return 0, nil, err
+		g, err := decodeRecord[catalog.Group](value)
+		if err != nil {
+			return 0, nil, err
+		}
+		for _, id := range g.Members {
+			index = append(index, memberPrefix(id)+unescapeName(name))
+		}
 	}
 	return flags, index, nil
 }

@@ -42,7 +42,7 @@ func (m *Manager) UpdateGroup(ctx context.Context, name string, create bool, cha
 		}
 
 		r := newResolver(v)
-		r.groups[name] = g
+		r.changedGroup, r.changedGroupName = g, name
 		affected = append(before, MembersOf(v, g)...)
 		return r.check(v, affected)
 	})

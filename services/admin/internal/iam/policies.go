@@ -50,14 +50,27 @@ func builtinPolicy(statements string) *catalog.NamedPolicy {
 type resolver struct {
 	view    *control.View
 	changed map[string]*catalog.NamedPolicy // policies that are not stored yet
-	groups  map[string]*catalog.Group
-	// listedIn holds the groups whose Members have a key's id. groupsOf builds it at its first call,
-	// after which groups must not change.
-	listedIn map[string][]string
+	// changedGroup is not stored yet either, and replaces the group named changedGroupName.
+	changedGroup     *catalog.Group
+	changedGroupName string
+	// groups caches the decoded groups, and hasAllGroups says that none is missing.
+	groups       map[string]*catalog.Group
+	hasAllGroups bool
 }
 
 func newResolver(v *control.View) resolver {
-	return resolver{view: v, groups: v.Groups()}
+	return resolver{view: v, groups: map[string]*catalog.Group{}}
+}
+
+// group returns a group, or nil if it does not exist.
+func (r *resolver) group(name string) *catalog.Group {
+	if r.changedGroup != nil && name == r.changedGroupName {
+		return r.changedGroup
+	}
+	if _, cached := r.groups[name]; !cached {
+		r.groups[name] = r.view.Group(name)
+	}
+	return r.groups[name]
 }
 
 // namedPolicy returns a stored policy, or else the built-in policy of that name, or else nil.
@@ -80,7 +93,7 @@ func (r *resolver) policyNames(k *catalog.Key) []string {
 		names = slices.Clone(k.Account.Policies)
 	}
 	for _, group := range r.groupsOf(k) {
-		names = append(names, r.groups[group].Policies...)
+		names = append(names, r.group(group).Policies...)
 	}
 	return sortedSet(names)
 }
@@ -120,7 +133,7 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 		all = append(all, text)
 	}
 	for _, name := range groups {
-		all = append(all, r.groups[name].GrantPolicies(k)...)
+		all = append(all, r.group(name).GrantPolicies(k)...)
 	}
 
 	k.Policy = nil
@@ -142,24 +155,25 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 
 // groupsOf returns the names of the key's enabled groups that have policies or grants.
 func (r *resolver) groupsOf(k *catalog.Key) (names []string) {
-	if r.listedIn == nil {
-		r.listedIn = map[string][]string{}
-		for name, g := range r.groups {
-			for _, id := range g.Members {
-				r.listedIn[id] = append(r.listedIn[id], name)
-			}
+	names = r.view.GroupsOf(k.ID)
+	if k.Person() != nil { // any group may stand for one of the provider's
+		if !r.hasAllGroups {
+			r.groups, r.hasAllGroups = r.view.Groups(), true
 		}
-	}
-
-	names = slices.Clone(r.listedIn[k.ID])
-	if k.Person() != nil {
 		for name, g := range r.groups {
-			if g.ProviderGroup != "" && g.Includes(k) {
+			if g != nil && g.ProviderGroup != "" && g.Includes(k) {
 				names = append(names, name)
 			}
 		}
 	}
-	return sortedSet(slices.DeleteFunc(names, func(name string) bool { return !r.groups[name].InEffect() }))
+
+	if r.changedGroup != nil {
+		names = slices.DeleteFunc(names, func(name string) bool { return name == r.changedGroupName })
+		if r.changedGroup.Includes(k) {
+			names = append(names, r.changedGroupName)
+		}
+	}
+	return sortedSet(slices.DeleteFunc(names, func(name string) bool { return !r.group(name).InEffect() }))
 }
 
 // checkGroups refuses to compute the policy of an access key whose group has vanished. The API
@@ -170,7 +184,7 @@ func (r *resolver) checkGroups(k *catalog.Key) error {
 		return nil
 	}
 	for _, name := range k.Account.Groups {
-		if r.groups[name] == nil {
+		if r.group(name) == nil {
 			return fault.New(fault.Conflict, "the user %s keeps its permissions, because its group %s has vanished: create the group again, with its policies", k.ID, name)
 		}
 	}
