@@ -53,6 +53,9 @@ func relay(client net.Conn, conf *tls.Config, addr string) {
 	}
 	server := tls.Client(tlsbatch.Wrap(raw), conf)
 	defer server.Close()
+	if server.HandshakeContext(context.Background()) != nil { // a batched write would hold the handshake back
+		return
+	}
 
 	go func() {
 		defer server.Close()
