@@ -63,12 +63,19 @@ func (g ageGate) Handle(ctx context.Context, key metaapi.RowKey, q register.Requ
 	if err := g.check(ctx); err != nil {
 		return register.Reply{}, err
 	}
+	if err := g.checkRevival(ctx, key, &q); err != nil {
+		return register.Reply{}, err
+	}
 	return g.Replica.Handle(ctx, key, q)
 }
 
 // HandleMany implements metaapi.Replica.
 func (g ageGate) HandleMany(ctx context.Context, rows []metaapi.RowRequest) []metaapi.RowReply {
-	if err := g.check(ctx); err != nil {
+	err := g.check(ctx)
+	for i := 0; i < len(rows) && err == nil; i++ {
+		err = g.checkRevival(ctx, rows[i].Key, &rows[i].Request)
+	}
+	if err != nil {
 		return slices.Repeat([]metaapi.RowReply{{Err: err}}, len(rows))
 	}
 	return g.Replica.HandleMany(ctx, rows)

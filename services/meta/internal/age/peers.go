@@ -64,6 +64,8 @@ type agePeers struct {
 	unverified atomic.Bool
 	// awake is the wall clock time, in Unix seconds, at which the process was last seen running.
 	awake atomic.Int64
+	// checked has the time.Time of the last checkReplicas for each object.NodeID.
+	checked sync.Map
 }
 
 // ageSnapshot is this node's state at the time when it exchanged age counters with its peers.
