@@ -1,6 +1,7 @@
 package importcmd
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -14,23 +15,18 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 )
 
-// checkLost fails if Hangar knows of unreadable content in the imported buckets. Their listings do not
-// show that.
+// checkLost fails if Hangar knows of unreadable content in the imported buckets, or cannot tell. Their
+// listings do not show that.
 func (m *importer) checkLost(c *command.CLI, cmd *cobra.Command) error {
 	if m.back {
 		return nil
 	}
 	lost, err := bucketcmd.FetchLost(c, cmd, "reported")
 	if adminclient.HasStatus(err, http.StatusForbidden) {
-		cmd.PrintErrln("Not checked for lost copies: the admin token lacks the scope ListLostObjects.")
-		return nil
+		return command.PartialError(errors.New("cannot check for lost copies: give the admin token the scope ListLostObjects, and repeat the import"))
 	}
 	if err != nil {
 		return fmt.Errorf("check for lost copies: %w", err)
-	}
-
-	if len(lost.Errors) > 0 { // no failure, because a cluster serves with a node down
-		cmd.PrintErrf("The check for lost copies is incomplete: %s.\n", strings.Join(lost.Errors, "; "))
 	}
 
 	var names []string
@@ -39,9 +35,13 @@ func (m *importer) checkLost(c *command.CLI, cmd *cobra.Command) error {
 			names = append(names, o.Bucket+"/"+o.Key)
 		}
 	}
-	if len(names) == 0 {
-		return nil
+	switch {
+	case len(names) > 0:
+		return command.PartialError(fmt.Errorf("the target cannot read %s:%s. --overwrite copies them again, and also replaces objects that were changed in the target",
+			terminal.Plural(int64(len(names)), "version"), FirstKeys(names)))
+	case len(lost.Errors) > 0:
+		return command.PartialError(fmt.Errorf("the check for lost copies is incomplete: %s. Repeat the import when all block nodes answer, before you switch over",
+			strings.Join(lost.Errors, "; ")))
 	}
-	return command.PartialError(fmt.Errorf("the target cannot read %s:%s. --overwrite copies them again, and also replaces objects that were changed in the target",
-		terminal.Plural(int64(len(names)), "version"), FirstKeys(names)))
+	return nil
 }
