@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/drills"
@@ -65,9 +66,11 @@ func TestTakeoverWithSpaceForOneCopy(t *testing.T) {
 	p := v.startMinIO()
 	facts := v.fill(160, 256<<10)
 	p.Stop()
-	if p = v.awaitLog(v.startHangar(), "Hangar is ready"); !strings.Contains(p.Output(), "2 copies do not fit") {
-		t.Fatalf("no warning:\n%s", p.Output())
+	refused := v.startHangar()
+	if status, err := refused.Wait(time.Minute); err != nil || status == 0 || !strings.Contains(refused.Output(), "start with HANGAR_DISK_COPIES=1") {
+		t.Fatalf("exit status %d, %v:\n%s", status, err, refused.Output())
 	}
+	p = v.awaitLog(v.startHangar("HANGAR_DISK_COPIES=1"), "Hangar is ready")
 
 	v.hangar(6, "--accept-no-redundancy", "minio", "cleanup", "--yes")
 	v.hangar(0, "are deleted", "minio", "cleanup", "--yes", "--accept-no-redundancy")

@@ -121,16 +121,19 @@ func (v *Volume) checkSpace(inv inventory, copies int64) error {
 		terminal.Bytes(need+v.Reserve*int64(len(dirs))), strings.Join(dirs, ", "), terminal.Bytes(free))
 }
 
-// fitCopies checks the space, and goes down to one copy of each object if more would not fit.
+// fitCopies checks that all copies of the objects fit beside MinIO's files.
 func (j *Job) fitCopies(ctx context.Context, inv inventory) error {
-	if err := j.checkSpace(inv, 1); err != nil || j.Copies < 2 {
+	switch err := j.checkSpace(inv, 1); {
+	case err != nil || j.Copies == 0:
 		return err
+	case j.Copies == 1: // after a refused start, the store still has more
+		return j.target.SetCopies(ctx, 1)
 	}
-	if j.checkSpace(inv, int64(j.Copies)) == nil {
-		return nil
+	if err := j.checkSpace(inv, int64(j.Copies)); err != nil {
+		return fmt.Errorf("%w. One copy of each object would fit instead of %d, but a failed drive would then lose objects. "+
+			"To accept that, start with HANGAR_DISK_COPIES=1, and after hangar minio cleanup run: hangar disk copies %[2]d", err, j.Copies)
 	}
-	j.log("warning: %d copies do not fit beside MinIO's files. Hangar stores one copy, so a failed drive loses objects. After hangar minio cleanup, run: hangar disk copies %[1]d", j.Copies)
-	return j.target.SetCopies(ctx, 1)
+	return nil
 }
 
 // blockDirs returns the directories in which new blocks are stored.
