@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"hangar.example/hangar.git/internal/lifecycle"
+	"hangar.example/hangar.git/internal/privatedir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -93,7 +93,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
 func (c *ProcessConfig) run(ctx context.Context, version string) (ended error) {
 	defer func() { ended = datadir.Explain(c.DataDir, ended) }()
 	if c.DataDir != "" {
-		if err := os.MkdirAll(c.DataDir, 0o700); err != nil {
+		if err := privatedir.Make(c.DataDir); err != nil {
 			return fmt.Errorf("HANGAR_DATA_DIR: %w", err)
 		}
 	}

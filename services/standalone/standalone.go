@@ -21,6 +21,7 @@ import (
 
 	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/internal/neterr"
+	"hangar.example/hangar.git/internal/privatedir"
 	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
@@ -240,7 +241,7 @@ func (c *Config) prepare(ctx context.Context) error {
 	if _, err := recovery.Find(c.Dir); err != nil && !c.NewStore && c.Invited == nil {
 		return fmt.Errorf("%s holds no store, and HANGAR_NEW_STORE=false forbids creating one: is its disk mounted?", c.Dir)
 	}
-	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
+	if err := privatedir.Make(c.Dir); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -60,22 +61,45 @@ func checkObjectSurvivesKill(t *testing.T, s *harness.Server) {
 	}
 }
 
-func TestFileSystemWithoutHardLinks(t *testing.T) {
+func mountExFAT(t *testing.T, options string) string {
+	t.Helper()
+	return mountFUSE(t, "mount.exfat-fuse", `truncate -s 4G image; mkfs.exfat image; loop=$(losetup -f --show image)
+		trap 'losetup -d $loop' EXIT; mount.exfat-fuse -o `+options+` $loop disk`)
+}
+
+// awaitRefusal starts a server that must exit with a message.
+func awaitRefusal(t *testing.T, message string, args ...string) {
+	t.Helper()
+	env := []string{"HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_ADMIN_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR="}
+	p := harness.Run(t, env, harness.Bin(t, "hangar"), args...)
+	if status, err := p.Wait(time.Minute); err != nil || status == 0 || !strings.Contains(p.Output(), message) {
+		t.Fatalf("%s: exit status %d, %v:\n%s", args, status, err, p.Output())
+	}
+}
+
+// TestFileSystemWithoutPermissions checks the refusal, and follows its advice. exFAT also lacks hard links.
+func TestFileSystemWithoutPermissions(t *testing.T) {
 	t.Parallel()
-	dir := mountFUSE(t, "mount.exfat-fuse", `truncate -s 4G image; mkfs.exfat image; loop=$(losetup -f --show image)
-		trap 'losetup -d $loop' EXIT; mount.exfat-fuse $loop disk`)
-	checkObjectSurvivesKill(t, harness.StartOn(t, filepath.Join(dir, "data")))
+	const advice = "umask=077,uid=0"
+	open, private := mountExFAT(t, "umask=022"), mountExFAT(t, advice)
+	checkObjectSurvivesKill(t, harness.StartOn(t, filepath.Join(private, "data")))
+
+	for dir := filepath.Dir(open); dir != filepath.Clean(os.TempDir()); dir = filepath.Dir(dir) {
+		require.NoError(t, os.Chmod(dir, 0o755)) //nolint:gosec // other users are to reach the mount
+	}
+	require.NoError(t, os.Mkdir(filepath.Join(open, "empty"), 0o700))
+	awaitRefusal(t, advice, "server", "--data", filepath.Join(open, "data"))
+	awaitRefusal(t, advice, "server", "--data", t.TempDir(), "--disks", filepath.Join(open, "empty")+","+t.TempDir())
+	awaitRefusal(t, advice, "init", "secrets", "--data", filepath.Join(open, "secrets"))
+	if left := require.Value(filepath.Glob(filepath.Join(open, "*", "*")))(t); len(left) > 0 {
+		t.Errorf("the refused commands have left %s", left)
+	}
 }
 
 // TestFileSystemWithoutMmap checks the refusal, and follows both pieces of its advice.
 func TestFileSystemWithoutMmap(t *testing.T) {
 	t.Parallel()
-	uncached := mountMergerfs(t, "off")
-	env := []string{"HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_ADMIN_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR="}
-	p := harness.Run(t, env, harness.Bin(t, "hangar"), "server", "--data", filepath.Join(uncached, "data"))
-	if status, err := p.Wait(time.Minute); err != nil || status == 0 || !strings.Contains(p.Output(), "cannot map files into memory") {
-		t.Fatalf("exit status %d, %v:\n%s", status, err, p.Output())
-	}
+	awaitRefusal(t, "cannot map files into memory", "server", "--data", filepath.Join(mountMergerfs(t, "off"), "data"))
 	checkObjectSurvivesKill(t, harness.Start(t, "HANGAR_BLOCKS_DATA_DIRS="+mountMergerfs(t, "off")))
 	checkObjectSurvivesKill(t, harness.StartOn(t, filepath.Join(mountMergerfs(t, "auto-full"), "data")))
 }

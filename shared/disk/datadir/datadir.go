@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/internal/atomicfile"
+	"hangar.example/hangar.git/internal/privatedir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -46,7 +47,7 @@ func OpenUpTo(path, service, content string, format, newest int) (object.NodeID,
 	if err := Mounted(path, idFile); err != nil {
 		return object.NodeID{}, err
 	}
-	if err := os.MkdirAll(path, 0o700); err != nil {
+	if err := privatedir.Make(path); err != nil {
 		return object.NodeID{}, fault.Wrap(fault.Denied, err, "data directory")
 	}
 	file := filepath.Join(path, idFile)

@@ -21,6 +21,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/privatedir"
 	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/shared/wire/certificate"
 )
@@ -344,7 +345,7 @@ func lockDir(dir string) (*os.File, error) {
 	if dir == "" {
 		return nil, errors.New("nats: no directory for JetStream given")
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := privatedir.Make(dir); err != nil {
 		return nil, fmt.Errorf("nats: data directory: %w", err)
 	}
 	f, err := os.OpenFile(filepath.Join(dir, "LOCK"), os.O_RDWR|os.O_CREATE, 0o600)

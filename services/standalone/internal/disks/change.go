@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/patience"
+	"hangar.example/hangar.git/internal/privatedir"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -335,6 +336,9 @@ func (s *Set) mark(path string) (*disk, error) {
 		if err := cmp.Or(os.MkdirAll(path, 0o700), atomicfile.Sync(filepath.Dir(path))); err != nil {
 			return nil, err
 		}
+	}
+	if err := privatedir.Make(path); err != nil {
+		return nil, err
 	}
 	return d, datadir.Write(path, markerFile, marker{s.m.Store, d.ID})
 }

@@ -30,6 +30,7 @@ import (
 
 	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/privatedir"
 	"hangar.example/hangar.git/internal/smallfile"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
@@ -74,7 +75,7 @@ func Make(o Options) error {
 			return fmt.Errorf("unknown service %q: the services are gateway, meta, blocks and admin", s)
 		}
 	}
-	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
+	if err := privatedir.Make(o.Dir); err != nil {
 		return err
 	}
 	m := &maker{Options: o}

@@ -21,6 +21,7 @@ import (
 
 	"hangar.example/hangar.git/internal/atomicfile"
 	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/privatedir"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/importer/diskstore"
@@ -327,7 +328,7 @@ func (j *Job) begin() error {
 	if err := j.checkSpace(inventory{}, 1); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(j.Store, 0o700); err != nil {
+	if err := privatedir.Make(j.Store); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	if j.Copies > 0 {

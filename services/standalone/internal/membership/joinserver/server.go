@@ -12,12 +12,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"time"
 
 	"hangar.example/hangar.git/internal/lifecycle"
 	"hangar.example/hangar.git/internal/patience"
+	"hangar.example/hangar.git/internal/privatedir"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -168,7 +168,7 @@ func (js *Server) mergeList(ctx context.Context, m rpc.Message) (none rpc.Messag
 // activate creates the machine list of a cluster and opens the port, unless the server is already
 // active.
 func (js *Server) activate(ctx context.Context, cluster string) error {
-	if err := os.MkdirAll(js.o.Dir, 0o700); err != nil {
+	if err := privatedir.Make(js.o.Dir); err != nil {
 		return err
 	}
 	if err := js.net.Bootstrap(context.WithoutCancel(ctx), cluster, ""); err != nil {

@@ -1,0 +1,5 @@
+//go:build !linux && !windows
+
+package privatedir
+
+func restrict(string) error { return nil }
