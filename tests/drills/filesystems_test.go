@@ -89,7 +89,7 @@ func TestFileSystemWithoutPermissions(t *testing.T) {
 	}
 	require.NoError(t, os.Mkdir(filepath.Join(open, "empty"), 0o700))
 	awaitRefusal(t, advice, "server", "--data", filepath.Join(open, "data"))
-	awaitRefusal(t, advice, "server", "--data", t.TempDir(), "--disks", filepath.Join(open, "empty")+","+t.TempDir())
+	awaitRefusal(t, advice, "server", "--data", t.TempDir(), "--disks", filepath.Join(open, "empty")+","+filepath.Join(private, "disk"))
 	awaitRefusal(t, advice, "init", "secrets", "--data", filepath.Join(open, "secrets"))
 	if left := require.Value(filepath.Glob(filepath.Join(open, "*", "*")))(t); len(left) > 0 {
 		t.Errorf("the refused commands have left %s", left)
