@@ -12,7 +12,7 @@ func TestFilesReferOnlyToEarlierFiles(t *testing.T) {
 		"storage":     "options counters storage clock claim",
 		"bookkeeping": "inventory walk epoch partitions resyncqueue",
 		"indexing":    "redo replay",
-		"requests":    "reader intact inflow writer batch duplicates staging peer scrubpass",
+		"requests":    "pieces reader intact inflow writer batch duplicates staging peer scrubpass",
 		"gc":          "activity suspects unexplained held collect sweeppass sweep",
 		"compaction":  "mover compact spread",
 		"rebuild":     "audit search recovery",

@@ -5,6 +5,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"hangar.example/hangar.git/services/blocks/internal/store/storage"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -20,17 +21,20 @@ const (
 	pieceSumBlocks = 16 << 10
 )
 
-// pieceSums holds the checksums of the pieces of uncompressed blocks. They depend only on the content,
-// so they stay valid when a block is moved or repaired.
-type pieceSums = lru.Cache[object.Hash, []uint64]
-
-func newPieceSums() *pieceSums {
-	sums, _ := lru.New[object.Hash, []uint64](pieceSumBlocks) // fails only for a size below 1
-	return sums
+// pieceReader reads short ranges of uncompressed blocks. It is safe for concurrent use.
+type pieceReader struct {
+	storage *storage.State
+	// sums depend only on a block's content, so they stay valid when it is moved or repaired.
+	sums *lru.Cache[object.Hash, []uint64]
 }
 
-// rememberPieces computes the checksums of a verified block, if ranges like r can use them.
-func (rd *Reader) rememberPieces(b blockapi.Block, r blockapi.Range) {
+func newPieceReader(st *storage.State) pieceReader {
+	sums, _ := lru.New[object.Hash, []uint64](pieceSumBlocks) // fails only for a size below 1
+	return pieceReader{st, sums}
+}
+
+// remember computes the checksums of a verified block, if ranges like r can use them.
+func (rd pieceReader) remember(b blockapi.Block, r blockapi.Range) {
 	if b.Encoding != blockapi.Plain || r.Length > maxPieceRange || len(b.Data) <= maxPieceRange {
 		return
 	}
@@ -38,13 +42,13 @@ func (rd *Reader) rememberPieces(b blockapi.Block, r blockapi.Range) {
 	for piece := range slices.Chunk(b.Data, pieceBytes) {
 		sums = append(sums, segment.Checksum(piece))
 	}
-	rd.pieces.Add(b.Hash, sums)
+	rd.sums.Add(b.Hash, sums)
 }
 
-// readPieces returns a block with only the bytes of r, if their pieces can be verified on their own.
+// read returns a block with only the bytes of r, if their pieces can be verified on their own.
 // After any failure the caller reads the whole block, which finds and records the cause.
-func (rd *Reader) readPieces(h object.Hash, r blockapi.Range) (b blockapi.Block, ok bool) {
-	sums, cached := rd.pieces.Get(h)
+func (rd pieceReader) read(h object.Hash, r blockapi.Range) (b blockapi.Block, ok bool) {
+	sums, cached := rd.sums.Get(h)
 	if !cached || r.Length > maxPieceRange {
 		return b, false
 	}

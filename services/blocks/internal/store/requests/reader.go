@@ -21,14 +21,14 @@ import (
 type Reader struct {
 	storage *storage.State
 	resync  *bookkeeping.ResyncQueue
-	pieces  *pieceSums
+	pieces  pieceReader
 }
 
 var _ blockapi.Opener = (*Reader)(nil)
 
 // NewReader returns the Reader of a store.
 func NewReader(st *storage.State, resync *bookkeeping.ResyncQueue) *Reader {
-	return &Reader{storage: st, resync: resync, pieces: newPieceSums()}
+	return &Reader{storage: st, resync: resync, pieces: newPieceReader(st)}
 }
 
 // Get reads a block as it is stored.
@@ -40,13 +40,13 @@ func (rd *Reader) Get(ctx context.Context, h object.Hash) (blockapi.Block, error
 // GetRange implements blockapi.RangeNode.
 func (rd *Reader) GetRange(ctx context.Context, h object.Hash, r blockapi.Range) (b blockapi.Block, partial bool, err error) {
 	rd.storage.Counters.Gets.Add(1)
-	if b, ok := rd.readPieces(h, r); ok {
+	if b, ok := rd.pieces.read(h, r); ok {
 		return b, true, nil
 	}
 
 	b, err = rd.reading(ctx, h, rd.storage.Volumes.Read, func(b blockapi.Block, _ segment.Location) (err error) {
 		b.Hashed = true // the read has verified the stored checksum
-		rd.rememberPieces(b, r)
+		rd.pieces.remember(b, r)
 		partial, err = rd.storage.Codec.Trim(&b, r)
 		return fault.Wrap(fault.Corrupt, err, "block %s", h)
 	})
