@@ -109,6 +109,8 @@ type Target struct {
 	// as these are late, fail, or have all answered without ending it.
 	Enough int
 	Needed object.NodeID
+	// spares is set by gather if Enough is.
+	spares *spares
 }
 
 // moved tells the caller of a sign of life from the target's node.

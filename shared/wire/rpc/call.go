@@ -76,21 +76,25 @@ func (c *Conn) Publish(ctx context.Context, subject string, m Message) {
 // gather is Gather for any number of nodes; with none, the first answer of
 // anyone counts.
 func (c *Conn) gather(ctx context.Context, t Target, m Message, each func(Answer) bool) error {
+	if t.Enough > 0 {
+		t.spares = new(spares)
+	}
 	if !recording(ctx) {
 		return c.timed(ctx, t, m, each)
 	}
 	ctx, s := span.StartCall(ctx, "ask "+spanName(t.Subject))
-	span.Asked(ctx, max(len(t.Nodes), 1))
-	s.Int("hangar.asked", int64(max(len(t.Nodes), 1)))
 	var answered []object.NodeID
 	err := c.timed(ctx, t, m, func(a Answer) bool {
 		answered = append(answered, a.From)
 		s.Event("answer", a.From.String(), a.Err)
 		return each(a)
 	})
+	asked := t.spares.asked(t.Nodes)
+	span.Asked(ctx, max(len(asked), 1))
+	s.Int("hangar.asked", int64(max(len(asked), 1)))
 	// Fewer than asked need not be a fault: a quorum ends the wait.
 	s.Int("hangar.answered", int64(len(answered)))
-	recordUnanswered(s, t.Nodes, answered)
+	recordUnanswered(s, asked, answered)
 	s.End(err)
 	return err
 }

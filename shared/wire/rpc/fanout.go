@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/rpc/stream"
 )
 
@@ -16,6 +17,29 @@ const (
 	// node delays only the requests that were sent before it was noticed.
 	lateMemory = time.Second
 )
+
+// spares are the nodes that a request has skipped at first. Traces and timings count them only from the
+// time at which they were asked. A nil *spares has no nodes.
+type spares struct {
+	nodes   []object.NodeID
+	askedAt time.Time // zero if they were never asked
+}
+
+// asked returns those of a target's nodes that the request was sent to.
+func (s *spares) asked(nodes []object.NodeID) []object.NodeID {
+	if s == nil || len(s.nodes) == 0 || !s.askedAt.IsZero() {
+		return nodes
+	}
+	return slices.DeleteFunc(slices.Clone(nodes), func(n object.NodeID) bool { return slices.Contains(s.nodes, n) })
+}
+
+// waitFor returns how much of the request's duration so far was spent waiting for node n.
+func (s *spares) waitFor(n object.NodeID, total time.Duration) time.Duration {
+	if s == nil || !slices.Contains(s.nodes, n) {
+		return total
+	}
+	return min(total, time.Since(s.askedAt))
+}
 
 // fanOut is a small request on the multiplexed connections to its nodes.
 type fanOut struct {
@@ -36,11 +60,15 @@ func (f *fanOut) run(ctx context.Context, pipelines []*pipeline, each func(Answe
 
 	unanswered := len(order)
 	if first < len(order) {
+		for _, i := range order[first:] {
+			f.target.spares.nodes = append(f.target.spares.nodes, f.target.Nodes[i])
+		}
 		answered, done, err := f.awaitFirst(ctx, pipelines, order[:first], each)
 		if done || err != nil {
 			return err
 		}
 		unanswered -= answered
+		f.target.spares.askedAt = time.Now()
 		for _, i := range order[first:] {
 			f.send(ctx, i, pipelines[i])
 		}
@@ -104,7 +132,11 @@ func (f *fanOut) awaitFirst(ctx context.Context, pipelines []*pipeline, asked []
 // send asks node i of the target. If its connection fails, the node is asked over NATS.
 func (f *fanOut) send(ctx context.Context, i int, p *pipeline) {
 	node := f.target.Nodes[i]
+	sent := time.Now()
 	p.send(f.frame, func(a Answer, err error) {
+		if f.target.Enough > 0 && time.Since(sent) > hedgeAfter {
+			p.recordLate()
+		}
 		a.From = node
 		if err != nil {
 			a = Answer{From: node, Err: errConnClosed, Again: true}

@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/rpc"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
+	"hangar.example/hangar.git/shared/wire/span"
 )
 
 // threeNodes returns a target of which two nodes are enough, including the first.
@@ -101,4 +102,20 @@ func TestSpareNodeReplacesAnother(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTimingCountsOnlyTheNodesThatWereAsked(t *testing.T) {
+	client, to := threeNodes(t, func(context.Context, int) error { return nil })
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); { // until no node is late
+		timing := span.WithTiming(within(t, 10*time.Second))
+		answers := 0
+		require.NoError(t, client.Gather(timing, to, rpc.Message{Head: []byte("h")}, func(rpc.Answer) bool {
+			answers++
+			return answers == to.Enough
+		}))
+		if _, nodes := timing.Nodes(); len(nodes) == to.Enough {
+			return
+		}
+	}
+	t.Error("every timing named all three nodes")
 }

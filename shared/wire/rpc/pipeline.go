@@ -106,7 +106,7 @@ type pipeline struct {
 	waiting     map[uint32]func(Answer, error) // by request id, nil once the connection is closed; guarded by mu
 	last        uint32                         // the last request id; guarded by mu
 	silentSince time.Time                      // time of the last answer, or of the first request after an idle period; guarded by mu
-	lateAt      time.Time                      // of the last request that caused a hedge; guarded by mu
+	lateAt      time.Time                      // when a request was last found to take longer than hedgeAfter; guarded by mu
 	answered    bool                           // at least one answer has arrived; guarded by mu
 }
 

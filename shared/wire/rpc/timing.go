@@ -37,16 +37,16 @@ func (c *Conn) timed(ctx context.Context, t Target, m Message, each func(Answer)
 		if isFailure(a.Err) {
 			n.Failed = 1
 		}
-		add(n, now-began)
+		add(n, t.spares.waitFor(a.From, now-began))
 		return each(a)
 	})
 
 	if err != nil {
 		now = timing.Elapsed()
 	}
-	for _, node := range t.Nodes {
+	for _, node := range t.spares.asked(t.Nodes) {
 		if !slices.Contains(answered, node) {
-			add(span.NodeTime{Node: node, Unanswered: 1}, now-began)
+			add(span.NodeTime{Node: node, Unanswered: 1}, t.spares.waitFor(node, now-began))
 		}
 	}
 	timing.EndCall(now)

@@ -524,11 +524,11 @@ func (o *operation) gather(ctx context.Context, e register.Effect, m rpc.Message
 }
 
 // targetOf returns the replicas for a request. A read needs only a majority if that agrees, so it spares
-// the others. A repair needs all, a layout change two majorities, and between zones the nearest should win.
+// the others. A repair needs all, a layout change two majorities, and over slow links the fastest should win.
 func (o *operation) targetOf(e register.Effect) rpc.Target {
 	t := o.slot.target
 	firstRead := o.plainRead && e.Request.Kind == register.Read && e.BodyFrom != register.Everybody
-	if !firstRead || len(o.slot.sets) > 1 || o.links.Cross(t.Nodes) {
+	if !firstRead || len(o.slot.sets) > 1 || o.without != nil || !o.links.AllFast(t.Nodes) {
 		return t
 	}
 	t.Enough = o.slot.sets[0].Majority()

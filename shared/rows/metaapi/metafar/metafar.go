@@ -149,6 +149,18 @@ func (l *Lines) Gather(ctx context.Context, r Round, each func(rpc.Answer) bool)
 	return o.resend(ctx, far, transit, each)
 }
 
+// AllFast reports whether each of the given nodes is in the local zone, or has recently answered as fast.
+// It returns true if l is nil.
+func (l *Lines) AllFast(nodes []object.NodeID) bool {
+	if !l.Cross(nodes) {
+		return true
+	}
+	far := l.farOf(nodes)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !slices.ContainsFunc(far, func(id object.NodeID) bool { return time.Since(l.node(id).lastFastReply) > fastReplyTTL })
+}
+
 // mayBeSlow reports whether all the given remote nodes may be behind a slow link.
 func (l *Lines) mayBeSlow(far []object.NodeID) bool {
 	l.mu.Lock()
