@@ -202,6 +202,9 @@ func indexRecord(key string, value []byte) (flags byte, index []string, err erro
 		return 0, nil, err
 	case "group":
 		g, err := decodeRecord[catalog.Group](value)
+		if err == nil && escapeName(unescapeName(name)) != name {
+			err = fault.New(fault.Corrupt, "group record with a malformed name")
+		}
 		if err != nil {
 			return 0, nil, err
 		}
