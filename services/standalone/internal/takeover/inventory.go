@@ -116,22 +116,30 @@ func (v *Volume) checkSpace(inv inventory, copies int64) error {
 		return nil
 	}
 
-	return fmt.Errorf("not enough free space to take MinIO's volume over: the copy needs at least %s in %s, and %s are free. MinIO's "+
-		"files are unchanged. Enlarge the volume, name another disk in HANGAR_BLOCKS_DATA_DIRS, or roll back to MinIO",
-		terminal.Bytes(need+v.Reserve*int64(len(dirs))), strings.Join(dirs, ", "), terminal.Bytes(free))
+	dirCount := int64(len(dirs))
+	lack := need - usable
+	if copies > 1 {
+		lack = max(lack, need-(least-v.Reserve)*dirCount)
+	}
+	advice := "Enlarge the volume, name another disk in HANGAR_BLOCKS_DATA_DIRS, or roll back to MinIO"
+	if v.Copies > 0 {
+		advice = "Enlarge the drives, or roll back to MinIO"
+	}
+	return fmt.Errorf("not enough free space to take MinIO's volume over: the copy needs at least %s more in %s, where %s are free. MinIO's "+
+		"files are unchanged. %s", terminal.Bytes(max(lack, 1)), strings.Join(dirs, ", "), terminal.Bytes(free), advice)
 }
 
 // fitCopies checks that all copies of the objects fit beside MinIO's files.
 func (j *Job) fitCopies(ctx context.Context, inv inventory) error {
-	switch err := j.checkSpace(inv, 1); {
-	case err != nil || j.Copies == 0:
+	if err := j.checkSpace(inv, 1); err != nil || j.Copies == 0 {
 		return err
-	case j.Copies == 1: // after a refused start, the store still has more
-		return j.target.SetCopies(ctx, 1)
 	}
 	if err := j.checkSpace(inv, int64(j.Copies)); err != nil {
 		return fmt.Errorf("%w. One copy of each object would fit instead of %d, but a failed drive would then lose objects. "+
 			"To accept that, start with HANGAR_DISK_COPIES=1, and after hangar minio cleanup run: hangar disk copies %[2]d", err, j.Copies)
+	}
+	if j.Copies == 1 { // after a refused start, the store still has more
+		return j.target.SetCopies(ctx, 1)
 	}
 	return nil
 }
