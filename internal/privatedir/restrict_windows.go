@@ -3,14 +3,14 @@ package privatedir
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/windows"
 )
 
-// restrict replaces the permissions that a directory inherits, which outside a user's profile usually let
-// all users read, with access for this user, its owner, the system and administrators. Permissions that were
-// set on the directory itself stay, and so does a directory that inherits none.
+// restrict drops the permissions that a directory inherits for all users, as it does outside a user's
+// profile. All other permissions stay. Its subdirectories then inherit none for all users, and need no change.
 func restrict(dir string) error {
 	if err := checkVolume(dir); err != nil {
 		return err
@@ -19,44 +19,48 @@ func restrict(dir string) error {
 	if err != nil {
 		return fmt.Errorf("read the permissions of %s: %w", dir, err)
 	}
-	explicit, inherits := explicitEntries(current.String())
-	if !inherits {
+	kept, open := withoutAllUsers(current.String())
+	if !open {
 		return nil
 	}
 
-	if err := protect(dir, explicit); err != nil {
+	if err := protect(dir, kept); err != nil {
 		return fmt.Errorf("other users may be able to read the keys and objects in %s, and its permissions cannot be changed: %w. "+
 			"Disable inheritance in its security settings, or start Hangar once as its owner", dir, err)
 	}
 	return nil
 }
 
-// accessEntry matches an entry of an access control list in SDDL, and captures its flags.
-var accessEntry = regexp.MustCompile(`\([A-Z]+;([A-Z]*);[^)]*\)`)
+// accessEntry matches an entry of an access control list in SDDL. It captures the type, the flags, the rights
+// with the object types, and the account.
+var accessEntry = regexp.MustCompile(`\(([A-Z]+);([A-Z]*);([^;]*;[^;]*;[^;]*);([^;)]*)\)`)
 
-// explicitEntries returns the entries of a security descriptor that are not inherited.
-func explicitEntries(sddl string) (explicit string, inherits bool) {
+// allUsers are the groups Everyone, Users, Authenticated Users, Interactive, Network, Anonymous, Guests and
+// Domain Users.
+var allUsers = []string{"WD", "BU", "AU", "IU", "NU", "AN", "BG", "DU"}
+
+// withoutAllUsers returns the entries of a security descriptor as explicit ones, except inherited grants to
+// allUsers. open reports whether there were any.
+func withoutAllUsers(sddl string) (kept string, open bool) {
 	for _, entry := range accessEntry.FindAllStringSubmatch(sddl, -1) {
-		if strings.Contains(entry[1], "ID") {
-			inherits = true
-		} else {
-			explicit += entry[0]
+		kind, flags, rights, account := entry[1], entry[2], entry[3], entry[4]
+		if kind == "A" && strings.Contains(flags, "ID") && slices.Contains(allUsers, account) {
+			open = true
+			continue
 		}
+		kept += fmt.Sprintf("(%s;%s;%s;%s)", kind, strings.Replace(flags, "ID", "", 1), rights, account)
 	}
-	return explicit, inherits
+	return kept, open
 }
 
-// protect sets the directory's list, which Windows passes on to the files that it already has.
-func protect(dir, explicit string) error {
+// protect ends the directory's inheritance, and gives it the entries and full access for this user and
+// the owner. Windows passes that on to the files that it already has.
+func protect(dir, entries string) error {
 	user, err := windows.GetCurrentProcessToken().GetTokenUser()
 	if err != nil {
 		return err
 	}
-	sddl := "D:P" + explicit
-	for _, account := range []string{user.User.Sid.String(), "OW", "SY", "BA"} {
-		sddl += "(A;OICI;FA;;;" + account + ")"
-	}
-
+	sddl := "D:P" + entries + "(A;OICI;FA;;;" + user.User.Sid.String() + ")(A;OICI;FA;;;OW)"
 	descriptor, err := windows.SecurityDescriptorFromString(sddl)
 	if err != nil {
 		return err

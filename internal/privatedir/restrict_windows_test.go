@@ -10,12 +10,21 @@ import (
 	"hangar.example/hangar.git/internal/test/require"
 )
 
-func TestOnlyInheritedEntriesAreDropped(t *testing.T) {
-	const backup = "(A;OICI;0x1200a9;;;BO)"
-	// The inherited entries are the defaults of a directory in C:\.
-	explicit, inherits := explicitEntries("D:AI" + backup + "(A;OICIID;FA;;;BA)(A;OICIID;0x1200a9;;;BU)(A;OICIIOID;SDGXGWGR;;;AU)")
-	if explicit != backup || !inherits {
-		t.Errorf("got %q and %t, want %q and true", explicit, inherits, backup)
+func TestOnlyInheritedGrantsToAllUsersAreDropped(t *testing.T) {
+	const backup, inheritedBackup = "(A;OICI;0x1200a9;;;BO)", "(A;OICIID;0x1200a9;;;BO)"
+	for name, c := range map[string]struct {
+		sddl, kept string
+		open       bool
+	}{
+		`a directory in C:\`: {
+			"D:AI" + backup + "(A;OICIID;FA;;;BA)(A;OICIID;0x1200a9;;;BU)(A;OICIIOID;SDGXGWGR;;;AU)", backup + "(A;OICI;FA;;;BA)", true,
+		},
+		"its subdirectory afterwards": {"D:AI" + inheritedBackup + "(A;OICIID;FA;;;BA)", backup + "(A;OICI;FA;;;BA)", false},
+		"opened on purpose":           {"D:P(A;OICI;FR;;;BU)", "(A;OICI;FR;;;BU)", false},
+	} {
+		if kept, open := withoutAllUsers(c.sddl); kept != c.kept || open != c.open {
+			t.Errorf("%s: got %q and %t, want %q and %t", name, kept, open, c.kept, c.open)
+		}
 	}
 }
 

@@ -67,10 +67,13 @@ func mountExFAT(t *testing.T, options string) string {
 		trap 'losetup -d $loop' EXIT; mount.exfat-fuse -o `+options+` $loop disk`)
 }
 
-// awaitRefusal starts a server that must exit with a message.
+// awaitRefusal starts a server that must exit with a message. The last argument may be a setting.
 func awaitRefusal(t *testing.T, message string, args ...string) {
 	t.Helper()
 	env := []string{"HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_ADMIN_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR="}
+	if last := args[len(args)-1]; strings.HasPrefix(last, "HANGAR_") {
+		env, args = append(env, last), args[:len(args)-1]
+	}
 	p := harness.Run(t, env, harness.Bin(t, "hangar"), args...)
 	if status, err := p.Wait(time.Minute); err != nil || status == 0 || !strings.Contains(p.Output(), message) {
 		t.Fatalf("%s: exit status %d, %v:\n%s", args, status, err, p.Output())
@@ -90,6 +93,7 @@ func TestFileSystemWithoutPermissions(t *testing.T) {
 	require.NoError(t, os.Mkdir(filepath.Join(open, "empty"), 0o700))
 	awaitRefusal(t, advice, "server", "--data", filepath.Join(open, "data"))
 	awaitRefusal(t, advice, "server", "--data", t.TempDir(), "--disks", filepath.Join(open, "empty")+","+filepath.Join(private, "disk"))
+	awaitRefusal(t, advice, "server", "--data", t.TempDir(), "HANGAR_BLOCKS_DATA_DIRS="+filepath.Join(open, "empty"))
 	awaitRefusal(t, advice, "init", "secrets", "--data", filepath.Join(open, "secrets"))
 	if left := require.Value(filepath.Glob(filepath.Join(open, "*", "*")))(t); len(left) > 0 {
 		t.Errorf("the refused commands have left %s", left)

@@ -47,8 +47,11 @@ func OpenUpTo(path, service, content string, format, newest int) (object.NodeID,
 	if err := Mounted(path, idFile); err != nil {
 		return object.NodeID{}, err
 	}
-	if err := privatedir.Make(path); err != nil {
+	if err := os.MkdirAll(path, 0o700); err != nil {
 		return object.NodeID{}, fault.Wrap(fault.Denied, err, "data directory")
+	}
+	if err := privatedir.Restrict(path); err != nil {
+		return object.NodeID{}, fault.New(fault.Denied, "%v", err)
 	}
 	file := filepath.Join(path, idFile)
 	_, err := os.Stat(file)

@@ -8,6 +8,7 @@ import (
 
 	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/privatedir"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -58,6 +59,11 @@ func Look(main string, specs []Spec) (seen map[string]Seen, shared []string, err
 				shared = append(shared, s.Path)
 			}
 			devices[info.Device] = true
+		}
+		if s.Use == Write {
+			if err := privatedir.Restrict(resolved); err != nil {
+				return nil, nil, fault.New(fault.Denied, "%v", err)
+			}
 		}
 		if s.Path != Main {
 			if seen[s.Path], err = lookAt(resolved); err != nil {

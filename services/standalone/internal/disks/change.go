@@ -337,7 +337,7 @@ func (s *Set) mark(path string) (*disk, error) {
 			return nil, err
 		}
 	}
-	if err := privatedir.Make(path); err != nil {
+	if err := privatedir.Restrict(path); err != nil {
 		return nil, err
 	}
 	return d, datadir.Write(path, markerFile, marker{s.m.Store, d.ID})

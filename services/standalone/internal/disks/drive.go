@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/internal/freespace"
 	"hangar.example/hangar.git/internal/osfile"
 	"hangar.example/hangar.git/internal/patience"
+	"hangar.example/hangar.git/internal/privatedir"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
@@ -150,6 +151,9 @@ func (d *drive) lock(r driveRequest) error {
 func attach(r driveRequest) error {
 	if r.Path == r.DataDir {
 		return nil
+	}
+	if err := privatedir.Restrict(r.Path); err != nil {
+		return err
 	}
 	lock, err := datadir.Lock(r.Path, datadir.Server)
 	if err != nil {
