@@ -35,7 +35,8 @@ for platform in "$@"; do
 	windows)
 		start_wine
 		target=(GOOS=windows GOARCH=amd64) emulator=wine
-		unit=(-overlay "$WINEPREFIX/overlay.json" -ldflags=-checklinkname=0 "${unit[@]}" ./internal/atomicfile ./internal/privatedir)
+		# Wine cannot end the inheritance of permissions.
+		unit=(-overlay "$WINEPREFIX/overlay.json" -ldflags=-checklinkname=0 -skip TestProtectedDirectory "${unit[@]}" ./internal/atomicfile ./internal/privatedir)
 		;;
 	arm64) target=(GOOS=linux GOARCH=arm64) emulator=qemu-aarch64 ;;
 	armv7) target=(GOOS=linux GOARCH=arm GOARM=7) emulator=qemu-arm ;;
