@@ -12,7 +12,7 @@ import (
 // restrict drops the permissions that a directory inherits for all users, as it does outside a user's
 // profile. All other permissions stay. Its subdirectories then inherit none for all users, and need no change.
 func restrict(dir string) error {
-	if err := checkVolume(dir); err != nil {
+	if remote, err := checkVolume(dir); err != nil || remote {
 		return err
 	}
 	current, err := windows.GetNamedSecurityInfo(dir, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
@@ -73,24 +73,28 @@ func protect(dir, entries string) error {
 		windows.DACL_SECURITY_INFORMATION|windows.PROTECTED_DACL_SECURITY_INFORMATION, nil, nil, list, nil)
 }
 
-// checkVolume refuses a file system without access control lists.
-func checkVolume(dir string) error {
+// checkVolume refuses a local file system without access control lists. On a network share, the host
+// decides about access.
+func checkVolume(dir string) (remote bool, err error) {
 	path, err := windows.UTF16PtrFromString(dir)
 	if err != nil {
-		return err
+		return false, err
 	}
 	var root [windows.MAX_LONG_PATH]uint16
-	var flags uint32
-	err = windows.GetVolumePathName(path, &root[0], uint32(len(root)))
-	if err == nil {
-		err = windows.GetVolumeInformation(&root[0], nil, 0, nil, nil, &flags, nil, 0)
+	if err := windows.GetVolumePathName(path, &root[0], uint32(len(root))); err != nil {
+		return false, fmt.Errorf("find the volume of %s: %w", dir, err)
 	}
-	if err != nil {
-		return fmt.Errorf("find the file system of %s: %w", dir, err)
+	if windows.GetDriveType(&root[0]) == windows.DRIVE_REMOTE {
+		return true, nil
+	}
+
+	var flags uint32
+	if err := windows.GetVolumeInformation(&root[0], nil, 0, nil, nil, &flags, nil, 0); err != nil {
+		return false, fmt.Errorf("find the file system of %s: %w", dir, err)
 	}
 	if flags&windows.FILE_PERSISTENT_ACLS == 0 {
-		return fmt.Errorf("every user of this machine could read the keys and objects in %s, because its file system "+
+		return false, fmt.Errorf("every user of this machine could read the keys and objects in %s, because its file system "+
 			"stores no permissions: move the directory to NTFS", dir)
 	}
-	return nil
+	return false, nil
 }

@@ -85,7 +85,8 @@ func TestFileSystemWithoutPermissions(t *testing.T) {
 	t.Parallel()
 	const advice = "umask=077,uid=0"
 	open, private := mountExFAT(t, "umask=022"), mountExFAT(t, advice)
-	checkObjectSurvivesKill(t, harness.StartOn(t, filepath.Join(private, "data")))
+	s := harness.StartOn(t, filepath.Join(private, "data"))
+	checkObjectSurvivesKill(t, s)
 
 	for dir := filepath.Dir(open); dir != filepath.Clean(os.TempDir()); dir = filepath.Dir(dir) {
 		require.NoError(t, os.Chmod(dir, 0o755)) //nolint:gosec // other users are to reach the mount
@@ -95,9 +96,18 @@ func TestFileSystemWithoutPermissions(t *testing.T) {
 	awaitRefusal(t, advice, "server", "--data", t.TempDir(), "--disks", filepath.Join(open, "empty")+","+filepath.Join(private, "disk"))
 	awaitRefusal(t, advice, "server", "--data", t.TempDir(), "HANGAR_BLOCKS_DATA_DIRS="+filepath.Join(open, "empty"))
 	awaitRefusal(t, advice, "init", "secrets", "--data", filepath.Join(open, "secrets"))
-	if left := require.Value(filepath.Glob(filepath.Join(open, "*", "*")))(t); len(left) > 0 {
-		t.Errorf("the refused commands have left %s", left)
+	for _, dir := range require.Value(os.ReadDir(open))(t) {
+		if left := require.Value(os.ReadDir(filepath.Join(open, dir.Name())))(t); len(left) > 0 {
+			t.Errorf("a refused command has left %v in %s", left, dir.Name())
+		}
 	}
+
+	if out, err := s.TryHangar("backup", filepath.Join(open, "plain"), "--new"); err == nil || !strings.Contains(out, advice) {
+		t.Errorf("an unencrypted backup: got %v, want a refusal:\n%s", err, out)
+	}
+	key := filepath.Join(t.TempDir(), "backup.key")
+	s.Hangar("seal", "key", "new", key)
+	s.Hangar("backup", filepath.Join(open, "encrypted"), "--new", "--key-file", key)
 }
 
 // TestFileSystemWithoutMmap checks the refusal, and follows both pieces of its advice.

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/internal/osfile"
+	"hangar.example/hangar.git/internal/privatedir"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	nodedir "hangar.example/hangar.git/shared/disk/datadir"
 )
@@ -43,6 +44,18 @@ func directoryOf(p Repository) string {
 		return location
 	}
 	return ""
+}
+
+// restrictPlaintext keeps other users out of the directory of an unencrypted backup, which has all secret keys.
+func restrictPlaintext(p Repository) error {
+	dir := directoryOf(p)
+	if _, key := unwrap(p); key != "" || dir == "" {
+		return nil
+	}
+	if err := privatedir.Restrict(dir); err != nil {
+		return fmt.Errorf("%w; or encrypt the backups, with --key-file and a new directory", err)
+	}
+	return nil
 }
 
 // enclosingDataDir returns the data directory of a server or a node that contains dir, or "". A disk

@@ -159,6 +159,9 @@ func (t *backupRun) run(ctx context.Context) error {
 		return err
 	}
 	t.warnOfDataDir()
+	if err := restrictPlaintext(t.repository); err != nil {
+		return err
+	}
 	if err := t.refuseOwnBucket(ctx); err != nil {
 		return err
 	}
