@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -39,23 +40,30 @@ func (g ageGate) check(ctx context.Context) error {
 		return nil
 	}
 
+	silent, err := o.verify(ctx, o.nodes())
+	if err == nil && silent && !o.deps.ReadOne() { // the coordinator may get an answer from that peer
+		return errUnverified
+	}
+	return err
+}
+
+// verify exchanges age counters with the given peers, and returns errRolledBack if this node or a peer
+// was rolled back. silent reports that no peer has answered, although one is connected.
+func (o *agePeers) verify(ctx context.Context, peers []object.NodeID) (silent bool, err error) {
 	// Unlike a broadcast, a request to a single node fails at once if the node is offline.
 	var targets []rpc.Target
-	for _, n := range o.nodes() {
+	for _, n := range peers {
 		targets = append(targets, ageTarget(n))
 	}
 	heard, old, timedOut := o.ask(ctx, agesTimeout, targets...)
 	if err := ctx.Err(); err != nil {
-		return fault.Wrap(fault.Unavailable, err, "asking the other metadata nodes for their age counters")
+		return false, fault.Wrap(fault.Unavailable, err, "asking the other metadata nodes for their age counters")
 	}
 
 	if _, rolledBack := o.ages.memory.RolledBack(); rolledBack || len(old) > 0 {
-		return errRolledBack
+		return false, errRolledBack
 	}
-	if len(heard) == 0 && timedOut && !o.deps.ReadOne() { // the coordinator may get an answer from that peer
-		return errUnverified
-	}
-	return nil
+	return len(heard) == 0 && timedOut, nil
 }
 
 // Handle implements metaapi.Replica.

@@ -5,12 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // revivalCheckInterval is how long an exchange with a peer covers further rewrites. A node that has missed
@@ -19,9 +17,9 @@ const revivalCheckInterval = time.Second
 
 // checkRevival exchanges age counters before this node accepts a value that may have been deleted.
 //
-// A machine that is resumed from a snapshot with its old clock notices nothing, and offers rows whose
-// tombstones the others have collected. These refuse the old tag, so such a row can return in only one way:
-// a coordinator rewrites it under a new tag, on a replica that has no such row.
+// A machine that is resumed from a snapshot with its old clock cannot detect the rollback, and serves
+// deleted rows. The other replicas have collected the tombstones, and refuse the old tags. So a deleted row
+// returns only if a coordinator rewrites the row under a new tag, on a replica that lacks the row.
 func (g ageGate) checkRevival(ctx context.Context, key metaapi.RowKey, q *register.Request) error {
 	o := g.peers
 	if !q.Carried || q.Row.Value == nil || q.Row.Tag == q.Row.Op {
@@ -53,18 +51,9 @@ func (o *agePeers) checkReplicas(ctx context.Context, replicas layout.ReplicaSet
 		return nil
 	}
 
-	var targets []rpc.Target
-	for _, n := range replicas {
-		targets = append(targets, ageTarget(n))
+	if _, err := o.verify(ctx, replicas); err != nil {
+		return err
 	}
-	_, old, _ := o.ask(ctx, agesTimeout, targets...)
-	if err := ctx.Err(); err != nil {
-		return fault.Wrap(fault.Unavailable, err, "asking the other metadata nodes for their age counters")
-	}
-	if _, rolledBack := o.ages.memory.RolledBack(); rolledBack || len(old) > 0 {
-		return errRolledBack // the question has told the peer, which exits
-	}
-
 	for _, n := range replicas {
 		o.checked.Store(n, time.Now())
 	}
