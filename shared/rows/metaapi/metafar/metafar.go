@@ -158,14 +158,19 @@ func (l *Lines) AllFast(nodes []object.NodeID) bool {
 	far := l.farOf(nodes)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !slices.ContainsFunc(far, func(id object.NodeID) bool { return time.Since(l.node(id).lastFastReply) > fastReplyTTL })
+	return !slices.ContainsFunc(far, func(id object.NodeID) bool { return !l.isFast(id) })
 }
 
 // mayBeSlow reports whether all the given remote nodes may be behind a slow link.
 func (l *Lines) mayBeSlow(far []object.NodeID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !slices.ContainsFunc(far, func(id object.NodeID) bool { return time.Since(l.node(id).lastFastReply) <= fastReplyTTL })
+	return !slices.ContainsFunc(far, l.isFast)
+}
+
+// isFast reports whether a node in another zone has recently answered within fastReply. The caller holds mu.
+func (l *Lines) isFast(id object.NodeID) bool {
+	return time.Since(l.node(id).lastFastReply) <= fastReplyTTL
 }
 
 // node returns the state of a node in another zone, and creates the state if necessary. The caller
