@@ -13,5 +13,5 @@ func Make(dir string) error {
 }
 
 // Restrict ensures that other users cannot read the files that this process creates in dir. If that is
-// impossible, the error says what to do.
+// impossible, the error names the remedy.
 func Restrict(dir string) error { return restrict(dir) }

@@ -25,7 +25,7 @@ type spares struct {
 	askedAt time.Time // zero if they were never asked
 }
 
-// asked returns those of a target's nodes that the request was sent to.
+// asked returns a target's nodes, without the spare nodes that never got the request.
 func (s *spares) asked(nodes []object.NodeID) []object.NodeID {
 	if s == nil || len(s.nodes) == 0 || !s.askedAt.IsZero() {
 		return nodes
