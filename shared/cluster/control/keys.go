@@ -139,19 +139,22 @@ func (s *Store) UpdateKey(ctx context.Context, id string, change func(*catalog.K
 	if err := catalog.ValidOwnerID(id); err != nil {
 		return nil, 0, catalog.NoSuchKey(id)
 	}
-	return modify(ctx, s, keyOfKey(id), catalog.NoSuchKey(id), func(k *catalog.Key) error {
-		secret := k.Secret
-		if err := change(k); err != nil {
-			return err
+	return modify(ctx, s, keyOfKey(id), catalog.NoSuchKey(id), func(k *catalog.Key) error { return changeKey(k, change) })
+}
+
+// changeKey applies a change and its consequences to a key, and validates the result.
+func changeKey(k *catalog.Key, change func(*catalog.Key) error) error {
+	secret := k.Secret
+	if err := change(k); err != nil {
+		return err
+	}
+	if k.Secret != secret {
+		k.Rotations++
+		if p := k.Person(); p != nil {
+			p.Links = nil // their signatures have become invalid
 		}
-		if k.Secret != secret {
-			k.Rotations++
-			if p := k.Person(); p != nil {
-				p.Links = nil // their signatures have become invalid
-			}
-		}
-		return validKey(k)
-	})
+	}
+	return validKey(k)
 }
 
 // Key reads a key's record for a decision.

@@ -91,8 +91,8 @@ func openStream(ctx context.Context, js jetstream.JetStream, o StoreOptions) (je
 	}
 	// A stream of an earlier version lacks these.
 	fresh := streamConfig(want.Replicas)
-	want.AllowDirect, want.RePublish = fresh.AllowDirect, fresh.RePublish
-	if want.Replicas == now.Replicas && now.AllowDirect && now.RePublish != nil && *now.RePublish == *want.RePublish {
+	want.AllowDirect, want.RePublish, want.AllowAtomicPublish = fresh.AllowDirect, fresh.RePublish, fresh.AllowAtomicPublish
+	if want.Replicas == now.Replicas && now.AllowDirect && now.AllowAtomicPublish && now.RePublish != nil && *now.RePublish == *want.RePublish {
 		return have, nil
 	}
 	return js.UpdateStream(ctx, want)
@@ -100,17 +100,18 @@ func openStream(ctx context.Context, js jetstream.JetStream, o StoreOptions) (je
 
 func streamConfig(replicas int) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
-		Name:              streamName,
-		Description:       "Hangar control state",
-		Subjects:          []string{subjectPrefix + ">"},
-		MaxMsgsPerSubject: 1,
-		Discard:           jetstream.DiscardNew,
-		Storage:           jetstream.FileStorage,
-		Replicas:          replicas,
-		DenyDelete:        true,
-		AllowRollup:       true, // a key-value bucket for every client, as ADR-8 of NATS has it
-		AllowDirect:       true, // mirrors read from any replica; a Store asks the leader
-		RePublish:         &jetstream.RePublish{Source: subjectPrefix + ">", Destination: ChangedSubject, HeadersOnly: true},
+		Name:               streamName,
+		Description:        "Hangar control state",
+		Subjects:           []string{subjectPrefix + ">"},
+		MaxMsgsPerSubject:  1,
+		Discard:            jetstream.DiscardNew,
+		Storage:            jetstream.FileStorage,
+		Replicas:           replicas,
+		DenyDelete:         true,
+		AllowRollup:        true, // a key-value bucket for every client, as ADR-8 of NATS has it
+		AllowDirect:        true, // mirrors read from any replica; a Store asks the leader
+		AllowAtomicPublish: true, // see writeBatch
+		RePublish:          &jetstream.RePublish{Source: subjectPrefix + ">", Destination: ChangedSubject, HeadersOnly: true},
 	}
 }
 
@@ -214,12 +215,7 @@ func (s *Store) writeAfter(ctx context.Context, key string, e entry, expect, kno
 	}
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
-	msg := nats.NewMsg(subjectPrefix + key)
-	msg.Data = e.value
-	msg.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(expect, 10))
-	if e.marker {
-		msg.Header.Set(operationKey, markerOperation)
-	}
+	msg := conditionalWrite(key, e, expect)
 	lost := false // an earlier attempt may have taken effect
 	for {
 		attempt, stop := context.WithTimeout(ctx, attemptTimeout)
@@ -244,6 +240,17 @@ func (s *Store) writeAfter(ctx context.Context, key string, e entry, expect, kno
 			return 0, unavailable(err)
 		}
 	}
+}
+
+// conditionalWrite returns the message that replaces a record if it has the expected revision.
+func conditionalWrite(key string, e entry, expect catalog.Revision) *nats.Msg {
+	msg := nats.NewMsg(subjectPrefix + key)
+	msg.Data = e.value
+	msg.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(expect, 10))
+	if e.marker {
+		msg.Header.Set(operationKey, markerOperation)
+	}
+	return msg
 }
 
 // known is the newest revision that the mirror has seen. Errors: Unavailable, the
@@ -304,11 +311,17 @@ func loadEntry[T any](ctx context.Context, s *Store, key string) (*T, entry, err
 	if err != nil || e.marker {
 		return nil, e, err
 	}
+	v, err := openEntry[T](s, key, e)
+	return v, e, err
+}
+
+// openEntry decodes a record and decrypts its secrets.
+func openEntry[T any](s *Store, key string, e entry) (*T, error) {
 	v, err := decodeRecord[T](e.value)
 	if err == nil {
 		openSecrets(s.seals(), key, v)
 	}
-	return v, e, err
+	return v, err
 }
 
 // put writes v as what follows revision expect, whatever was there: see rewrite.
@@ -333,15 +346,7 @@ func rewrite[T any](ctx context.Context, s *Store, key string, v *T, e entry) (c
 	if e.marker {
 		return s.put(ctx, key, v, e.rev)
 	}
-	if err := s.checkFormat(key); err != nil {
-		return 0, err
-	}
-	undo, err := s.sealSecrets(ctx, key, v)
-	if err != nil {
-		return 0, err
-	}
-	defer undo()
-	b, err := rewriteRecord(e.value, v)
+	b, err := encodeChanged(ctx, s, key, v, e)
 	if err != nil {
 		return 0, err
 	}
@@ -350,6 +355,19 @@ func rewrite[T any](ctx context.Context, s *Store, key string, v *T, e entry) (c
 		return e.rev, nil
 	}
 	return s.write(ctx, key, entry{value: b}, e.rev)
+}
+
+// encodeChanged returns the unsigned record of v, which was read from e and then changed.
+func encodeChanged[T any](ctx context.Context, s *Store, key string, v *T, e entry) ([]byte, error) {
+	if err := s.checkFormat(key); err != nil {
+		return nil, err
+	}
+	undo, err := s.sealSecrets(ctx, key, v)
+	if err != nil {
+		return nil, err
+	}
+	defer undo()
+	return rewriteRecord(e.value, v)
 }
 
 // create writes v where there is nothing. AlreadyExists otherwise.

@@ -44,7 +44,7 @@ func (m *Manager) UpdateGroup(ctx context.Context, name string, create bool, cha
 		r := newResolver(v)
 		r.changedGroup, r.changedGroupName = g, name
 		affected = append(before, MembersOf(v, g)...)
-		return r.check(v, affected)
+		return r.check(affected)
 	})
 	if err != nil {
 		return err

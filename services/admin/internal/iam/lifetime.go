@@ -32,17 +32,17 @@ func (m *Manager) SetLifetime(ctx context.Context, seconds int64) error {
 		return fault.Wrap(fault.Indeterminate, err, partlyApplied)
 	}
 	latest := m.Now().UTC().Add(cmp.Or(time.Duration(seconds)*time.Second, console.SessionLifetime))
+	var ids []string
 	for _, k := range v.Keys() {
-		if k.Holder() == nil && (k.Person() == nil || len(k.Person().Links) == 0) {
-			continue
+		if k.Holder() != nil || k.Person() != nil && len(k.Person().Links) > 0 {
+			ids = append(ids, k.ID)
 		}
-		_, written, err := m.Store.UpdateKey(ctx, k.ID, func(k *catalog.Key) error { return m.shorten(k, latest) })
-		if err != nil && !fault.Is(err, fault.NotFound) {
-			return fault.Wrap(fault.Indeterminate, err, partlyApplied)
-		}
-		rev = max(rev, written)
 	}
-	return m.done(ctx, rev, nil)
+	written, err := m.Store.UpdateKeys(ctx, v, ids, func(k *catalog.Key) error { return m.shorten(k, latest) })
+	if err != nil {
+		return fault.Wrap(fault.Indeterminate, err, partlyApplied)
+	}
+	return m.done(ctx, max(rev, written), nil)
 }
 
 // shorten makes an own key, or the links in the record of a person, expire by the given time.

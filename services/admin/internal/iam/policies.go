@@ -213,16 +213,28 @@ func (r *resolver) usersOf(v *control.View, name string) (ids []string) {
 	return ids
 }
 
-// check returns an error if the effective policy of one of the keys cannot be computed.
-func (r *resolver) check(v *control.View, ids []string) error {
+// outdated returns those of the given keys that applyTo would change.
+func (r *resolver) outdated(ids []string) (outdated []string, err error) {
 	for _, id := range ids {
-		if k := v.Key(id); k != nil {
-			if _, err := r.isCurrent(k); err != nil {
-				return err
-			}
+		k := r.view.Key(id)
+		if k == nil {
+			continue
+		}
+		current, err := r.isCurrent(k)
+		if err != nil {
+			return nil, err
+		}
+		if !current {
+			outdated = append(outdated, id)
 		}
 	}
-	return nil
+	return outdated, nil
+}
+
+// check returns an error if the effective policy of one of the keys cannot be computed.
+func (r *resolver) check(ids []string) error {
+	_, err := r.outdated(ids)
+	return err
 }
 
 // partlyApplied is the error message for a stored change that has not reached all affected keys.
@@ -239,24 +251,15 @@ func (m *Manager) recompute(ctx context.Context, ids []string, rev catalog.Revis
 		}
 
 		r := newResolver(v)
-		changed := false
-		for _, id := range ids {
-			k := v.Key(id)
-			if k == nil {
-				continue
-			}
-			governed, err := r.isCurrent(k)
-			if err == nil && !governed {
-				changed = true
-				_, rev, err = m.Store.UpdateKey(ctx, id, r.applyTo)
-			}
-			if err != nil && !errors.Is(err, catalog.ErrNoSuchKey) {
-				return fault.Wrap(fault.Indeterminate, err, partlyApplied)
-			}
+		outdated, err := r.outdated(ids)
+		if err == nil && len(outdated) > 0 {
+			rev, err = m.Store.UpdateKeys(ctx, v, outdated, r.applyTo)
 		}
 
 		switch {
-		case changed:
+		case err != nil:
+			return fault.Wrap(fault.Indeterminate, err, partlyApplied)
+		case len(outdated) > 0:
 		case rev == 0:
 			return nil
 		default:
@@ -310,7 +313,7 @@ func (m *Manager) computable(ctx context.Context, ids []string) []string {
 	v := m.Mirror.View()
 	r := newResolver(v)
 	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
-		err := r.check(v, []string{id})
+		err := r.check([]string{id})
 		if err != nil {
 			m.Log.WarnContext(ctx, "cannot update the policy of a user", "key", id, "error", err)
 		}
@@ -336,7 +339,7 @@ func (m *Manager) SetPolicy(ctx context.Context, name string, text json.RawMessa
 	r := newResolver(v)
 	r.changed = map[string]*catalog.NamedPolicy{name: {Text: text}}
 	ids := r.usersOf(v, name)
-	if err := r.check(v, ids); err != nil {
+	if err := r.check(ids); err != nil {
 		return err
 	}
 
