@@ -200,6 +200,16 @@ func walkCopiedBlocks(t *testing.T, do doing, bucket string) {
 		t.Errorf("%s, want %s missing", a.body, want)
 	}
 
+	small := m{"bucketId": bucket, "key": "small", "version": version, "manifest": manifest}
+	do(400, "ImportBlocks", "", m{"blocks": []m{{"owner": small, "data": []byte("one")}, {"owner": small, "data": ""}}})
+	do(404, "ExportBlock", "?hash="+blockcodec.Hash([]byte("one")).String(), nil)
+	do(200, "ImportBlocks", "", m{"blocks": []m{{"owner": small, "data": []byte("one")}, {"owner": small, "data": []byte("two")}}})
+	for _, content := range []string{"one", "two"} {
+		if a := do(200, "ExportBlock", "?hash="+blockcodec.Hash([]byte(content)).String(), nil); string(a.body) != content {
+			t.Errorf("block: got %q, want %q", a.body, content)
+		}
+	}
+
 	for name, bad := range map[string]string{"key": "", "version": "x", "manifest": "", "part": "-1"} {
 		wrong := url.Values{}
 		for k, v := range owner {

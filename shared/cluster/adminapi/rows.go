@@ -199,6 +199,15 @@ type (
 		// was set.
 		Missing []object.Hash `json:"missing,omitempty"`
 	}
+	// BlocksImport holds the blocks of small objects, which share the store's syncs.
+	BlocksImport struct {
+		Blocks []OwnedBlock `json:"blocks"`
+	}
+	// OwnedBlock is the content of a block, and the manifest that references it.
+	OwnedBlock struct {
+		Owner BlockOwner `json:"owner"`
+		Data  []byte     `json:"data"`
+	}
 	// BlockOwner identifies the manifest that references a block: see package blockapi. Version and
 	// Manifest are hexadecimal.
 	BlockOwner struct {

@@ -19,6 +19,8 @@ import (
 const (
 	// rowConcurrency is the number of rows that one request reads or writes concurrently.
 	rowConcurrency = 16
+	// blockConcurrency is the number of blocks that one request writes concurrently.
+	blockConcurrency = 64
 	// responseBytes is the size after which no more rows are added to a response.
 	responseBytes = 4 << 20
 )
@@ -113,16 +115,32 @@ func (s *Service) ReadBlock(ctx context.Context, h object.Hash) ([]byte, error) 
 	return plain, err
 }
 
-// RestoreBlock stores a block of a backup.
-func (s *Service) RestoreBlock(ctx context.Context, owner blockapi.Owner, plain []byte) error {
+// Block is a block of a backup.
+type Block struct {
+	Owner blockapi.Owner
+	Plain []byte
+}
+
+// RestoreBlocks stores blocks of a backup. They are written concurrently, so that they share syncs.
+func (s *Service) RestoreBlocks(ctx context.Context, blocks ...Block) error {
 	if err := s.needBlocks(); err != nil {
 		return err
 	}
-	if len(plain) == 0 || len(plain) > blockapi.MaxBlockBytes {
-		return fault.New(fault.Invalid, "a block of %d bytes", len(plain))
+	for _, b := range blocks {
+		if len(b.Plain) == 0 || len(b.Plain) > blockapi.MaxBlockBytes {
+			return fault.New(fault.Invalid, "a block of %d bytes", len(b.Plain))
+		}
 	}
-	_, err := s.Blocks.Put(ctx, owner, plain)
-	return err
+
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(blockConcurrency)
+	for _, b := range blocks {
+		g.Go(func() error {
+			_, err := s.Blocks.Put(ctx, b.Owner, b.Plain)
+			return err
+		})
+	}
+	return g.Wait()
 }
 
 // ReferenceBlocks adds a manifest's reference to the blocks if all of the blocks exist. If `read`

@@ -221,7 +221,23 @@ func importBlock(c call, plain openapi.Octets) (nothing, error) {
 	if err != nil {
 		return nothing{}, err
 	}
-	return nothing{}, c.s.ops.Backups.RestoreBlock(c.ctx, owner, plain)
+	return nothing{}, c.s.ops.Backups.RestoreBlocks(c.ctx, backups.Block{Owner: owner, Plain: plain})
+}
+
+func importBlocks(c call, in adminapi.BlocksImport) (nothing, error) {
+	if err := tooMany(len(in.Blocks)); err != nil {
+		return nothing{}, err
+	}
+
+	blocks := make([]backups.Block, len(in.Blocks))
+	for i, b := range in.Blocks {
+		owner, err := blockOwner(b.Owner)
+		if err != nil {
+			return nothing{}, err
+		}
+		blocks[i] = backups.Block{Owner: owner, Plain: b.Data}
+	}
+	return nothing{}, c.s.ops.Backups.RestoreBlocks(c.ctx, blocks...)
 }
 
 func referenceBlocks(c call, in adminapi.BlocksReference) (out adminapi.ReferencedBlocks, err error) {

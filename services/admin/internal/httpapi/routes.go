@@ -156,6 +156,7 @@ func operations() []operation {
 		large(write("ImportRows", tagBackup, "Writes rows, bypassing quotas and permissions. The data that they reference must exist.", importRows)),
 		read("ExportBlock", tagBackup, "Reads a block.", exportBlock, ofHash),
 		unaudited(large(write("ImportBlock", tagBackup, "Stores a block for an object whose row will follow within minutes.", importBlock, ownerParams...))),
+		unaudited(large(write("ImportBlocks", tagBackup, "Stores the blocks of several small objects, whose rows will follow within minutes.", importBlocks))),
 		unaudited(write("ReferenceBlocks", tagBackup, "Adds an object's reference to blocks, if all of them exist.", referenceBlocks)),
 	}, sealOperations(), eventOperations(), auditOperations(), replicationOperations(), backupStatusOperations(), applyOperations(), accessOperations(), peopleOperations()))
 }

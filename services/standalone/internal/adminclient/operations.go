@@ -95,6 +95,7 @@ var (
 	ImportRows                  = postBody[adminapi.RowsImport, adminapi.ImportedRows]("ImportRows")
 	ExportBlock                 = get[[]byte]("ExportBlock")
 	ImportBlock                 = postBody[[]byte, struct{}]("ImportBlock")
+	ImportBlocks                = postBody[adminapi.BlocksImport, struct{}]("ImportBlocks")
 	ReferenceBlocks             = postBody[adminapi.BlocksReference, adminapi.ReferencedBlocks]("ReferenceBlocks")
 	GetSealStatus               = get[adminv2.SealStatus]("GetSealStatus")
 	ChangeSealKey               = postBody[adminv2.SealKeyChange, adminv2.Done]("ChangeSealKey")

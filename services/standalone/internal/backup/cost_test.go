@@ -284,3 +284,36 @@ func TestProviderLimitsAreNeitherDamageNorDenial(t *testing.T) {
 		t.Errorf("pruning at Garage's quota leaves %d backups, want 3", got)
 	}
 }
+
+// pathCounter counts the requests for one path.
+type pathCounter struct {
+	http.RoundTripper
+	path     string
+	requests atomic.Int64
+}
+
+func (c *pathCounter) RoundTrip(r *http.Request) (*http.Response, error) {
+	if strings.HasPrefix(r.URL.Path, c.path) {
+		c.requests.Add(1)
+	}
+	return c.RoundTripper.RoundTrip(r)
+}
+
+func TestRestoreSendsSmallBlocksTogether(t *testing.T) {
+	t.Parallel()
+	const objects, limit = 100, 10
+	m := model{"cache/first": "first"}
+	source := startWith(t, m)
+	source.addRandom(t, m, objects, 40<<10)
+	p := source.firstBackup(t)
+
+	target := start(t)
+	imports := &pathCounter{RoundTripper: target.API.HTTP.Transport, path: "/v2/ImportBlock"}
+	target.API.HTTP.Transport = imports
+	restored := require.Value(backup.Restore(t.Context(), p, target.Store, backup.RestoreOptions{}))(t)
+	require.NoError(t, restored.Ledger.Err())
+	target.expect(t, m)
+	if got := imports.requests.Load(); got == 0 || got > limit {
+		t.Errorf("requests for the blocks of %d objects: got %d, want 1 to %d", objects, got, limit)
+	}
+}

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"hangar.example/hangar.git/internal/simtime"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
@@ -30,7 +28,7 @@ const (
 
 // sendBlocks restores the blocks and manifests of an object. It returns the claims that protect them,
 // which the caller ends once the object's row is written.
-func (r *restoreRun) sendBlocks(ctx context.Context, slots *semaphore.Weighted, size int64, lists []list) (claims []adminapi.Row, err error) {
+func (r *restoreRun) sendBlocks(ctx context.Context, size int64, lists []list) (claims []adminapi.Row, err error) {
 	if size >= claimThreshold {
 		claim := record.Claim{Until: simtime.Now().Add(claimTTL)}.Append(nil)
 		for i := range lists {
@@ -46,7 +44,7 @@ func (r *restoreRun) sendBlocks(ctx context.Context, slots *semaphore.Weighted, 
 		}
 	}
 
-	if _, err := r.content(ctx, slots, lists); err != nil {
+	if _, err := r.content(ctx, lists); err != nil {
 		return nil, err
 	}
 	return claims, nil
@@ -85,7 +83,7 @@ func (r *restoreRun) readable(ctx context.Context, lists []list) (bool, error) {
 
 // content restores the blocks that the store cannot read, and then their manifest rows. The boolean
 // result reports whether anything was missing.
-func (r *restoreRun) content(ctx context.Context, slots *semaphore.Weighted, lists []list) (sent bool, err error) {
+func (r *restoreRun) content(ctx context.Context, lists []list) (sent bool, err error) {
 	for i := range lists {
 		l := &lists[i]
 		for p, err := range l.each(ctx, pagesIn(r.from)) {
@@ -93,7 +91,7 @@ func (r *restoreRun) content(ctx context.Context, slots *semaphore.Weighted, lis
 				return sent, err
 			}
 
-			some, err := r.blocks(ctx, slots, l.owner, p.all())
+			some, err := r.blocks(ctx, l.owner, p.all())
 			sent = sent || some
 			if err != nil {
 				return sent, err
@@ -114,7 +112,7 @@ func (r *restoreRun) content(ctx context.Context, slots *semaphore.Weighted, lis
 
 // blocks ensures that the store has readable copies of the given blocks, and that the given
 // manifest references them. Only the blocks that the store cannot read are sent.
-func (r *restoreRun) blocks(ctx context.Context, slots *semaphore.Weighted, owner blockapi.Owner, hashes []object.Hash) (sent bool, err error) {
+func (r *restoreRun) blocks(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) (sent bool, err error) {
 	for some := range slices.Chunk(hashes, referenceBatch) {
 		r.lock.renew(ctx)
 		missing, err := r.to.reference(ctx, owner, some)
@@ -126,7 +124,7 @@ func (r *restoreRun) blocks(ctx context.Context, slots *semaphore.Weighted, owne
 		}
 
 		sent = true
-		if err := forEachBlock(ctx, slots, missing, func(ctx context.Context, h object.Hash) error { return r.block(ctx, owner, h) }); err != nil {
+		if err := forEachBlock(ctx, r.slots, missing, func(ctx context.Context, h object.Hash) error { return r.block(ctx, owner, h) }); err != nil {
 			return sent, err
 		}
 

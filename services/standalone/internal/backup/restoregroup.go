@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/semaphore"
-
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 )
 
@@ -38,25 +36,38 @@ func (g *restoreGroup) add(row *pendingRow) {
 
 // restoreGroup sends the blocks of a group, and writes the rows whose blocks have all arrived.
 func (r *restoreRun) restoreGroup(ctx context.Context, g restoreGroup) error {
-	var mu sync.Mutex // guards failed and claims
+	var mu sync.Mutex // guards the three variables below
 	failed := map[*pendingRow]bool{}
 	var claims []adminapi.Row
+	var small []smallBlock
 
 	withBlocks := slices.DeleteFunc(slices.Clone(g.rows), func(row *pendingRow) bool { return len(row.lists) == 0 })
-	slots := r.slots
-	if g.bytes <= maxGroupBytes { // that bounds the memory, so all blocks may wait for the same sync
-		slots = semaphore.NewWeighted(maxGroupObjects)
-	}
-	err := forEach(ctx, maxGroupObjects, withBlocks, func(ctx context.Context, row *pendingRow) error {
-		claimed, err := r.sendBlocks(ctx, slots, row.Bytes, row.lists)
+	err := forEach(ctx, parallelBlocks, withBlocks, func(ctx context.Context, row *pendingRow) (err error) {
+		var claimed []adminapi.Row
+		var unsent []smallBlock
+		if row.isSmall() {
+			unsent, err = r.loadMissing(ctx, row)
+		} else {
+			claimed, err = r.sendBlocks(ctx, row.Bytes, row.lists)
+		}
+
 		mu.Lock()
 		defer mu.Unlock()
 		failed[row] = err != nil
 		claims = append(claims, claimed...)
+		small = append(small, unsent...)
 		if err := r.recordFailure(r.names.row(&row.Row), err); err != nil {
 			return fmt.Errorf("%q: %w", row.Key, err)
 		}
 		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	err = isolate(small, func(some []smallBlock) error { return r.sendSmall(ctx, some) }, func(b smallBlock, err error) {
+		failed[b.row] = true
+		r.refuseRow(b.row, err)
 	})
 	if err != nil {
 		return err

@@ -230,7 +230,7 @@ func (r *restoreRun) checkCopy(ctx context.Context, row *pendingRow, saved []lis
 	if !slices.EqualFunc(lists, saved, func(a, b list) bool { return a.owner == b.owner }) {
 		return r.readable(ctx, lists)
 	}
-	row.repaired, err = r.content(ctx, r.slots, saved)
+	row.repaired, err = r.content(ctx, saved)
 	return err == nil, err
 }
 

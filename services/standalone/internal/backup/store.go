@@ -202,14 +202,25 @@ func (s Store) putBlock(ctx context.Context, o blockapi.Owner, plain []byte) err
 	return s.retry(ctx, func() error { return adminclient.ImportBlock(plain).WithQuery(query).Send(ctx, s.API) })
 }
 
+// putBlocks is putBlock for several small blocks.
+func (s Store) putBlocks(ctx context.Context, blocks []adminapi.OwnedBlock) error {
+	for _, some := range batches(blocks, maxRowsPerRequest, func(b adminapi.OwnedBlock) int { return len(b.Data) }) {
+		err := s.retry(ctx, func() error { return adminclient.ImportBlocks(adminapi.BlocksImport{Blocks: some}).Send(ctx, s.API) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func ownerToAPI(o blockapi.Owner) adminapi.BlockOwner {
+	return adminapi.BlockOwner{Bucket: o.Bucket, Key: o.Key, Version: o.Version.String(), Manifest: o.Manifest.String(), Part: o.Part}
+}
+
 // reference records that the given manifest references the blocks, and returns the blocks that are
 // unreadable. If any block is unreadable, the store may not have added any reference.
 func (s Store) reference(ctx context.Context, o blockapi.Owner, hashes []object.Hash) (missing []object.Hash, err error) {
-	done, err := call(ctx, s, adminclient.ReferenceBlocks(adminapi.BlocksReference{
-		Owner: adminapi.BlockOwner{
-			Bucket: o.Bucket, Key: o.Key, Version: o.Version.String(), Manifest: o.Manifest.String(), Part: o.Part,
-		}, Hashes: hashes, Read: true,
-	}))
+	done, err := call(ctx, s, adminclient.ReferenceBlocks(adminapi.BlocksReference{Owner: ownerToAPI(o), Hashes: hashes, Read: true}))
 	if err != nil || done.Complete {
 		return nil, err
 	}
