@@ -275,7 +275,7 @@ func (s *state) snapshot(old *View) *View {
 		Revision: s.revision, Access: s.access, Cluster: s.cluster, Layout: s.layout, Staged: s.staged,
 		History: s.history, Lease: s.lease, Ages: s.ages, Lines: s.lines, HadKeys: s.hadKeys,
 		records: s.records.Clone(), index: s.index.Clone(), keys: old.keys, buckets: old.buckets, aliases: old.aliases,
-		nameCache: new(sync.Map), found: new(foundBuckets), Backlog: s.backlog, keyring: s.keyring, roots: old.roots, verifier: old.verifier,
+		nameCache: new(sync.Map), found: new(lookups), Backlog: s.backlog, keyring: s.keyring, roots: old.roots, verifier: old.verifier,
 	}
 	changed := s.changed
 	s.changed = nil

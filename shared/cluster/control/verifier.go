@@ -252,7 +252,7 @@ func (g *verifier) overlay(raw *View, refused map[string]Refusal) *View {
 	v.records = shown.records
 	v.index = shown.index
 	v.nameCache = new(sync.Map)
-	v.found = new(foundBuckets)
+	v.found = new(lookups)
 	return &v
 }
 

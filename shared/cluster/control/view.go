@@ -47,8 +47,8 @@ type View struct {
 	keys    *recordCache[catalog.Key]
 	buckets *recordCache[catalog.Bucket]
 	aliases *recordCache[catalog.Alias]
-	// found caches recent bucket lookups, because a request looks its bucket up many times.
-	found     *foundBuckets
+	// found caches recent lookups, because a request looks its key and its bucket up many times.
+	found     *lookups
 	nameCache *sync.Map // access key id → []namedID, for keys with many buckets
 }
 
@@ -83,10 +83,14 @@ func (v *View) AsOf() (revision, access catalog.Revision) { return v.Revision, v
 
 // Key returns an access key, nil when there is none.
 func (v *View) Key(id string) *catalog.Key {
-	if s, ok := get(v.records, prefixKey, escapeName(id)); ok && s.exists() {
-		return v.keys.read(s, v.Seals())
+	if v.records == nil {
+		return nil
 	}
-	return nil
+	record := v.found.keys.find(id, func() (packedRecord, bool) { return get(v.records, prefixKey, escapeName(id)) })
+	if record == "" {
+		return nil
+	}
+	return v.keys.read(record, v.Seals())
 }
 
 // has reports whether a bucket exists, without decoding its record.
@@ -101,27 +105,11 @@ func (v *View) Bucket(id object.BucketID) *catalog.Bucket {
 		return nil
 	}
 
-	slot := &v.found[int(id[len(id)-1])%len(v.found)]
-	f := slot.Load()
-	if f == nil || f.id != id {
-		s, ok := get(v.records, keyOfBucket(id))
-		if !ok || !s.exists() {
-			return nil
-		}
-		f = &foundBucket{id, s}
-		slot.Store(f)
+	record := v.found.buckets.find(id, func() (packedRecord, bool) { return get(v.records, keyOfBucket(id)) })
+	if record == "" {
+		return nil
 	}
-	return v.buckets.read(f.record, v.Seals())
-}
-
-// foundBuckets is a small direct-mapped cache of bucket records, indexed by the last byte of the
-// id.
-type foundBuckets [32]atomic.Pointer[foundBucket]
-
-// foundBucket is the record of a bucket in one View.
-type foundBucket struct {
-	id     object.BucketID
-	record packedRecord
+	return v.buckets.read(record, v.Seals())
 }
 
 // Alias returns the bucket with a global alias, nil when there is none.

@@ -251,7 +251,9 @@ type Coordinator struct {
 
 // NewGet returns a linearizable read.
 func NewGet(clock *Clock, t Timing) *Coordinator {
-	return &Coordinator{without: lifted, intent: get, clock: clock, timing: t}
+	c := released.Get().(*Coordinator)
+	c.without, c.intent, c.clock, c.timing = lifted, get, clock, t
+	return c
 }
 
 // NewPut returns a blind write of v, which may be nil to delete.

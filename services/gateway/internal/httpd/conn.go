@@ -29,6 +29,7 @@ type conn struct {
 	// sending is set while writes go through sender.
 	sending atomic.Bool
 	sender  sender
+	watch   disconnectWatch
 }
 
 // startSending routes writes through the sender, which manages the write deadline, until the next

@@ -5,45 +5,59 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"hangar.example/hangar.git/internal/connlimit"
 )
 
 // disconnectPoll is the interval at which a request checks whether its client has disconnected.
 const disconnectPoll = time.Second
 
 // disconnectWatch cancels a request whose client has closed the connection. fasthttp does not
-// report closed connections to handlers. A request that ends within disconnectPoll costs one timer
-// and no system call.
+// report closed connections to handlers. The requests of a connection share one timer, so those that
+// end within disconnectPoll cost neither a timer nor a system call.
 type disconnectWatch struct {
-	conn   net.Conn
-	cancel context.CancelFunc
-
-	mu    sync.Mutex
-	timer *time.Timer // nil once stopped; guarded by mu
+	mu     sync.Mutex // guards the fields below
+	socket net.Conn
+	cancel context.CancelFunc // nil between requests
+	began  time.Time
+	armed  bool
 }
 
-func watchDisconnect(conn net.Conn, cancel context.CancelFunc) *disconnectWatch {
-	w := &disconnectWatch{conn: conn, cancel: cancel}
+// watchDisconnect watches the request that has begun on c, until stop is called.
+func watchDisconnect(c net.Conn, began time.Time, cancel context.CancelFunc) *disconnectWatch {
+	base, _ := connlimit.Find[*conn](c) // Serve wraps every connection
+	w := &base.watch
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.timer = time.AfterFunc(disconnectPoll, w.poll)
+	w.socket, w.cancel, w.began = c, cancel, began
+	if !w.armed {
+		w.arm(disconnectPoll)
+	}
 	return w
+}
+
+func (w *disconnectWatch) arm(delay time.Duration) {
+	w.armed = true
+	time.AfterFunc(delay, w.poll)
 }
 
 func (w *disconnectWatch) poll() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch {
-	case w.timer == nil:
-	case hungUp(w.conn):
+	w.armed = false
+	switch age := time.Since(w.began); {
+	case w.cancel == nil:
+	case age < disconnectPoll: // the timer was set for an earlier request
+		w.arm(disconnectPoll - age)
+	case hungUp(w.socket):
 		w.cancel()
 	default:
-		w.timer.Reset(disconnectPoll)
+		w.arm(disconnectPoll)
 	}
 }
 
 func (w *disconnectWatch) stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.timer.Stop()
-	w.timer = nil
+	w.cancel = nil
 }

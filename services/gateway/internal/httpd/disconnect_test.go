@@ -13,7 +13,10 @@ import (
 // working is a handler that runs until its client disconnects.
 type working struct{ began, ended chan struct{} }
 
-func (w working) Serve(ctx context.Context, _ *Request) *Response {
+func (w working) Serve(ctx context.Context, r *Request) *Response {
+	if r.RawPath == "/quick" {
+		return &Response{Status: 200}
+	}
 	close(w.began)
 	<-ctx.Done()
 	close(w.ended)
@@ -41,7 +44,8 @@ func TestClientDisconnectCancelsTheRequest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := io.WriteString(c, "GET / HTTP/1.1\r\nHost: h\r\n\r\n"); err != nil {
+	// The second request inherits the timer of the first.
+	if _, err := io.WriteString(c, "GET /quick HTTP/1.1\r\nHost: h\r\n\r\nGET / HTTP/1.1\r\nHost: h\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
 

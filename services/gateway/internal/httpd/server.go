@@ -209,7 +209,7 @@ func (s *Server) serve(c *fasthttp.RequestCtx) {
 		r.lease.release()
 	}
 	// While the response is sent, a failing write shows that the client is gone.
-	watch := watchDisconnect(c.Conn(), cancel)
+	watch := watchDisconnect(c.Conn(), c.Time(), cancel)
 	resp := s.call(r, func() *Response { return s.handler.Serve(ctx, r) })
 	watch.stop()
 	if resp.Park != nil {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/failednodes"
+	"hangar.example/hangar.git/internal/lazytimeout"
 	"hangar.example/hangar.git/internal/patience"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -120,6 +121,7 @@ func New(caller rpc.Caller, rings Rings, clock *register.Clock, o Options) *Clie
 func (c *Client) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error) {
 	o := &operation{Client: c, key: &key, co: c.newRead(ctx), quorum: metaapi.NeedsQuorum(ctx), plainRead: true}
 	res, err := o.run(ctx)
+	o.co.Release()
 	if out := staleReadOutage(ctx, err); out != nil {
 		got := c.getStale(ctx, []metaapi.RowKey{key}, out)[0]
 		return got.Row, got.Err
@@ -381,7 +383,7 @@ func (o *operation) over(ctx context.Context) bool {
 
 // within bounds ctx by d and by the operation's deadline.
 func (o *operation) within(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, min(d, o.deadline.left()))
+	return lazytimeout.With(ctx, min(d, o.deadline.left()))
 }
 
 // locate looks the row up in the ring in force.
