@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -182,6 +183,7 @@ func (s *file) flush() {
 	s.flushing = done
 	writers := s.gather()
 	s.mu.Unlock()
+	runtime.Gosched() // writers that wait only for the CPU append their records first
 	upTo, start := s.written.Load(), time.Now()
 	s.vitals.begin(start)
 	err := s.f.Sync()
