@@ -152,6 +152,9 @@ type Conn struct {
 
 	joined atomic.Int64 // when the server should have taken in all subjects after a reconnection, in Unix ns
 	pinged atomic.Int64 // when monitorServer sent its unanswered ping, in Unix ns; 0 if there is none
+
+	// hedgeAfter is defaultHedgeAfter, except in tests.
+	hedgeAfter time.Duration
 }
 
 var (
@@ -165,7 +168,7 @@ var (
 func Connect(ctx context.Context, o Options) (*Conn, error) {
 	o.setDefaults()
 	c := &Conn{
-		node: o.Node, lane: o.Lane, detached: o.Detached, dial: o.Dial, timeout: o.Timeout, log: o.Logger, observe: o.ObserveContext,
+		hedgeAfter: defaultHedgeAfter, node: o.Node, lane: o.Lane, detached: o.Detached, dial: o.Dial, timeout: o.Timeout, log: o.Logger, observe: o.ObserveContext,
 		buffers:   o.Buffers,
 		work:      newLimiter(o.Workers, o.Queue, o.QueueBytes),
 		requests:  make(chan *nats.Msg, o.Queue+o.Workers),

@@ -21,3 +21,6 @@ func (o *outlet) knows() bool {
 	defer o.mu.Unlock()
 	return o.fallbackErr != nil && !o.refreshing
 }
+
+// NeverHedge makes c wait for the first nodes of a request, however busy the machine is.
+func (c *Conn) NeverHedge() { c.hedgeAfter = time.Hour }

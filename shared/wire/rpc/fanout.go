@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// hedgeAfter is how long a request waits for the first Target.Enough nodes before it goes to the others.
-	hedgeAfter = 20 * time.Millisecond
+	// defaultHedgeAfter is how long a request waits for the first Target.Enough nodes before it goes to the others.
+	defaultHedgeAfter = 20 * time.Millisecond
 	// lateMemory is how long requests go to all their nodes at once after one of them was late. So a slow
 	// node delays only the requests that were sent before it was noticed.
 	lateMemory = time.Second
@@ -106,7 +106,7 @@ func (f *fanOut) order(pipelines []*pipeline, order []int) (_ []int, first int) 
 // awaitFirst passes on the answers of the nodes that were asked first, until one fails or is late. It
 // reorders asked.
 func (f *fanOut) awaitFirst(ctx context.Context, pipelines []*pipeline, asked []int, each func(Answer) bool) (answered int, done bool, err error) {
-	hedge := time.NewTimer(hedgeAfter)
+	hedge := time.NewTimer(f.conn.hedgeAfter)
 	defer hedge.Stop()
 	for len(asked) > 0 {
 		select {
@@ -134,7 +134,7 @@ func (f *fanOut) send(ctx context.Context, i int, p *pipeline) {
 	node := f.target.Nodes[i]
 	sent := time.Now()
 	p.send(f.frame, func(a Answer, err error) {
-		if f.target.Enough > 0 && time.Since(sent) > hedgeAfter {
+		if f.target.Enough > 0 && time.Since(sent) > f.conn.hedgeAfter {
 			p.recordLate()
 		}
 		a.From = node

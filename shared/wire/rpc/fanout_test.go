@@ -59,22 +59,15 @@ func TestRequestSparesTheNodesThatItDoesNotNeed(t *testing.T) {
 		served[node].Add(1)
 		return nil
 	})
+	client.NeverHedge()
 
-	// On a busy machine some requests are late and reach all nodes, so this awaits a streak without one.
-	const streak = 50
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
-		for i := range served {
-			served[i].Store(0)
-		}
-		for range streak {
-			gatherGood(t, client, to, 2)
-		}
-		if a, b := served[1].Load(), served[2].Load(); served[0].Load() == streak && a+b == streak && a > 0 && b > 0 {
-			return
-		}
+	const requests = 50
+	for range requests {
+		gatherGood(t, client, to, 2)
 	}
-	t.Errorf("the nodes served %d, %d and %d requests, want %d at the first, and as many shared by the others",
-		served[0].Load(), served[1].Load(), served[2].Load(), streak)
+	if needed, a, b := served[0].Load(), served[1].Load(), served[2].Load(); needed != requests || a+b != requests || a == 0 || b == 0 {
+		t.Errorf("the nodes served %d, %d and %d requests, want %d at the first, and as many shared by the others", needed, a, b, requests)
+	}
 }
 
 func TestSpareNodeIsAskedIfTheFirstAnswersDoNotSuffice(t *testing.T) {
@@ -106,16 +99,15 @@ func TestSpareNodeReplacesAnother(t *testing.T) {
 
 func TestTimingCountsOnlyTheNodesThatWereAsked(t *testing.T) {
 	client, to := threeNodes(t, func(context.Context, int) error { return nil })
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); { // until no node is late
-		timing := span.WithTiming(within(t, 10*time.Second))
-		answers := 0
-		require.NoError(t, client.Gather(timing, to, rpc.Message{Head: []byte("h")}, func(rpc.Answer) bool {
-			answers++
-			return answers == to.Enough
-		}))
-		if _, nodes := timing.Nodes(); len(nodes) == to.Enough {
-			return
-		}
+	client.NeverHedge()
+
+	timing := span.WithTiming(within(t, 10*time.Second))
+	answers := 0
+	require.NoError(t, client.Gather(timing, to, rpc.Message{Head: []byte("h")}, func(rpc.Answer) bool {
+		answers++
+		return answers == to.Enough
+	}))
+	if _, nodes := timing.Nodes(); len(nodes) != to.Enough {
+		t.Errorf("nodes in the timing: got %d, want %d", len(nodes), to.Enough)
 	}
-	t.Error("every timing named all three nodes")
 }
