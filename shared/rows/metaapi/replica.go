@@ -115,8 +115,9 @@ func Sift(rows []RowRequest, refuse func(*RowRequest) *RowReply, next func([]Row
 // set) and that are not below (FromKey, FromSub).
 type ScanRequest struct {
 	Epoch uint64
-	// Admitted is as in register.Request.
+	// Admitted and Stale are as in register.Request.
 	Admitted uint64
+	Stale    bool
 
 	Table  Table
 	Bucket object.BucketID
@@ -256,6 +257,7 @@ type ScanRow struct {
 // from From to before Until (empty: to the end), in either direction.
 type IndexRequest struct {
 	Epoch, Admitted uint64
+	Stale           bool // as in register.Request
 	Table           Table
 	Bucket          object.BucketID
 	From, Until     string

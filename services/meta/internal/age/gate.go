@@ -14,13 +14,12 @@ import (
 
 var (
 	errRolledBack = fault.New(fault.Unavailable, "a metadata node was rolled back to older rows, and has not exited yet")
-	errUnverified = fault.New(fault.Unavailable, "a metadata node cannot rule out that it was rolled back, because the other ones hang")
+	errUnverified = fault.New(fault.Unavailable, "a metadata node cannot rule out that it was rolled back, because it reaches no other one")
 )
 
 // ageGate continues the check of agePeers.start for a node that reached no peer there, or was paused.
-// Such a node must still answer while its peers are offline, for stale reads. But a request that reaches
-// both this node and a peer could resurrect a deleted object if one of them was rolled back. So until
-// the node is verified, each request for rows starts an exchange of age counters.
+// Such a node may have been rolled back, so its vote could resurrect a deleted object. Until the node is
+// verified, it answers stale reads, and each other request for rows starts an exchange of age counters.
 type ageGate struct {
 	metaapi.Replica
 	peers *agePeers
@@ -32,30 +31,34 @@ func (p *Tracker) Gate(r metaapi.Replica) metaapi.Replica {
 }
 
 // check returns Unavailable if the exchange shows that this node or a peer was rolled back, if no
-// peer answers although one is connected, or if ctx ends during the exchange.
-func (g ageGate) check(ctx context.Context) error {
+// peer answers, or if ctx ends during the exchange.
+func (g ageGate) check(ctx context.Context, stale bool) error {
 	o := g.peers
 	o.noticePause(time.Now())
-	if !o.unverified.Load() {
+	if stale || !o.unverified.Load() {
 		return nil
 	}
 
-	silent, err := o.verify(ctx, o.nodes())
-	if err == nil && silent && !o.deps.ReadOne() { // the coordinator may get an answer from that peer
+	peers := o.nodes()
+	answered, err := o.verify(ctx, peers)
+	if err != nil || answered {
+		return err
+	}
+	if len(peers) > 0 && isReplicated(o.deps.Ring()) && !o.deps.ReadOne() { // the coordinator may reach them
 		return errUnverified
 	}
-	return err
+	return nil
 }
 
-// verify exchanges age counters with the given peers, and returns errRolledBack if this node or a peer
-// was rolled back. silent reports that no peer has answered, although one is connected.
-func (o *agePeers) verify(ctx context.Context, peers []object.NodeID) (silent bool, err error) {
+// verify exchanges age counters with the given peers, and reports whether any has answered. It returns
+// errRolledBack if this node or a peer was rolled back.
+func (o *agePeers) verify(ctx context.Context, peers []object.NodeID) (answered bool, err error) {
 	// Unlike a broadcast, a request to a single node fails at once if the node is offline.
 	var targets []rpc.Target
 	for _, n := range peers {
 		targets = append(targets, ageTarget(n))
 	}
-	heard, old, timedOut := o.ask(ctx, agesTimeout, targets...)
+	heard, old := o.ask(ctx, agesTimeout, targets...)
 	if err := ctx.Err(); err != nil {
 		return false, fault.Wrap(fault.Unavailable, err, "asking the other metadata nodes for their age counters")
 	}
@@ -63,12 +66,12 @@ func (o *agePeers) verify(ctx context.Context, peers []object.NodeID) (silent bo
 	if _, rolledBack := o.ages.memory.RolledBack(); rolledBack || len(old) > 0 {
 		return false, errRolledBack
 	}
-	return len(heard) == 0 && timedOut, nil
+	return len(heard) > 0, nil
 }
 
 // Handle implements metaapi.Replica.
 func (g ageGate) Handle(ctx context.Context, key metaapi.RowKey, q register.Request) (register.Reply, error) {
-	if err := g.check(ctx); err != nil {
+	if err := g.check(ctx, q.Stale); err != nil {
 		return register.Reply{}, err
 	}
 	if err := g.checkRevival(ctx, key, &q); err != nil {
@@ -79,7 +82,8 @@ func (g ageGate) Handle(ctx context.Context, key metaapi.RowKey, q register.Requ
 
 // HandleMany implements metaapi.Replica.
 func (g ageGate) HandleMany(ctx context.Context, rows []metaapi.RowRequest) []metaapi.RowReply {
-	err := g.check(ctx)
+	stale := !slices.ContainsFunc(rows, func(r metaapi.RowRequest) bool { return !r.Request.Stale })
+	err := g.check(ctx, stale)
 	for i := 0; i < len(rows) && err == nil; i++ {
 		err = g.checkRevival(ctx, rows[i].Key, &rows[i].Request)
 	}
@@ -91,7 +95,7 @@ func (g ageGate) HandleMany(ctx context.Context, rows []metaapi.RowRequest) []me
 
 // Scan implements metaapi.Replica.
 func (g ageGate) Scan(ctx context.Context, q metaapi.ScanRequest) (metaapi.ScanReply, error) {
-	if err := g.check(ctx); err != nil {
+	if err := g.check(ctx, q.Stale); err != nil {
 		return metaapi.ScanReply{}, err
 	}
 	return g.Replica.Scan(ctx, q)
@@ -99,7 +103,7 @@ func (g ageGate) Scan(ctx context.Context, q metaapi.ScanRequest) (metaapi.ScanR
 
 // Index implements metaapi.Replica.
 func (g ageGate) Index(ctx context.Context, q metaapi.IndexRequest) (metaapi.IndexReply, error) {
-	if err := g.check(ctx); err != nil {
+	if err := g.check(ctx, q.Stale); err != nil {
 		return metaapi.IndexReply{}, err
 	}
 	return g.Replica.Index(ctx, q)

@@ -48,11 +48,15 @@ func TestFirstRequestAfterAPauseChecksForARollback(t *testing.T) {
 		peer    rpc.Caller
 		pause   time.Duration
 		readOne bool
+		stale   bool
 		want    error
 	}{
 		"rolled back":                   {peer: remembers(age.Grown(9)), pause: time.Hour, want: errRolledBack},
 		"only suspended":                {peer: remembers(age), pause: time.Hour},
-		"the peer is offline":           {peer: &onlinePeers{}, pause: time.Hour},
+		"the peer is offline":           {peer: &onlinePeers{}, pause: time.Hour, want: errUnverified},
+		"offline, mode degraded":        {peer: &onlinePeers{}, pause: time.Hour, readOne: true},
+		"offline, stale read":           {peer: &onlinePeers{}, pause: time.Hour, stale: true},
+		"the peer hangs, stale read":    {peer: remembering{}, pause: time.Hour, stale: true},
 		"the peer hangs":                {peer: remembering{}, pause: time.Hour, want: errUnverified},
 		"the peer hangs, mode degraded": {peer: remembering{}, pause: time.Hour, readOne: true},
 		"the peer hangs, no pause":      {peer: remembering{}, pause: time.Second},
@@ -61,7 +65,7 @@ func TestFirstRequestAfterAPauseChecksForARollback(t *testing.T) {
 			deps := Deps{Caller: c.peer, Ring: func() *layout.Ring { return ring }, ReadOne: func() bool { return c.readOne }}
 			o := &agePeers{deps: deps, node: self, ages: &Tracker{memory: rollback.New(self, age, nil)}}
 			o.awake.Store(time.Now().Add(-c.pause).Unix())
-			if err := (ageGate{peers: o}).check(t.Context()); !errors.Is(err, c.want) {
+			if err := (ageGate{peers: o}).check(t.Context(), c.stale); !errors.Is(err, c.want) {
 				t.Errorf("%s: got %v, want %v", name, err, c.want)
 			}
 		})
@@ -83,7 +87,7 @@ func TestAnswersFromBeforeAPauseDoNotVerifyTheNode(t *testing.T) {
 		o := &agePeers{deps: Deps{Caller: caller}, node: self, ages: &Tracker{memory: rollback.New(self, run(1), nil)}}
 		o.unverified.Store(true)
 
-		heard, _, _ := o.ask(t.Context(), agesTimeout, ageTarget(peer))
+		heard, _ := o.ask(t.Context(), agesTimeout, ageTarget(peer))
 		if len(heard) != 1 || !o.unverified.Load() {
 			t.Errorf("got %d answers and unverified=%t, want 1 and true", len(heard), o.unverified.Load())
 		}

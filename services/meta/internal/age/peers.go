@@ -111,7 +111,7 @@ func (o *agePeers) start(g *lifecycle.Group) (alone bool, err error) {
 	g.Defer("ages", func(context.Context) error { stop(); return nil })
 	for logged := false; ; logged = true {
 		nodes := o.nodes()
-		heard, old, _ := o.ask(g.Context(), agesTimeout, ageTargets(nodes, nodes)...)
+		heard, old := o.ask(g.Context(), agesTimeout, ageTargets(nodes, nodes)...)
 		if err := o.ages.check(o.deps.Known()); err != nil || len(old) == 0 {
 			alone = len(nodes) > 0 && len(heard) == 0 && isReplicated(o.deps.Ring())
 			o.unverified.Store(alone)
@@ -192,9 +192,8 @@ func (o *agePeers) session() ageSession {
 }
 
 // ask sends this node's age counter to the targets and records their counters. It returns the nodes
-// that answered, and the nodes that reported a lower counter than this node remembers. timedOut
-// is set if a node that is not known to be offline has not answered.
-func (o *agePeers) ask(ctx context.Context, timeout time.Duration, targets ...rpc.Target) (heard, old []object.NodeID, timedOut bool) {
+// that answered, and the nodes that reported a lower counter than this node remembers.
+func (o *agePeers) ask(ctx context.Context, timeout time.Duration, targets ...rpc.Target) (heard, old []object.NodeID) {
 	head, err := json.Marshal(o.ages.memory.Question())
 	if err != nil {
 		panic(err) // node ids and numbers always encode
@@ -230,7 +229,7 @@ func (o *agePeers) ask(ctx context.Context, timeout time.Duration, targets ...rp
 	if _, rolledBack := o.ages.memory.RolledBack(); len(heard) > 0 && len(old) == 0 && !rolledBack && !paused {
 		o.unverified.Store(false)
 	}
-	return heard, old, ctx.Err() != nil
+	return heard, old
 }
 
 // ageTargets addresses some of the peers: by a broadcast if that is all of them, and else one by one.
@@ -268,10 +267,10 @@ func (o *agePeers) exchange(ctx context.Context) (alone bool) {
 	if o.unverified.Load() {
 		timeout = agesSlowLinkTimeout
 	}
-	answers, old, _ := o.ask(ctx, timeout, ageTargets(asked, nodes)...)
+	answers, old := o.ask(ctx, timeout, ageTargets(asked, nodes)...)
 	if len(answers) == 0 && len(asked) < len(nodes) { // a few silent peers do not make the node alone
 		asked = nodes
-		answers, old, _ = o.ask(ctx, timeout, ageTargets(asked, nodes)...)
+		answers, old = o.ask(ctx, timeout, ageTargets(asked, nodes)...)
 	}
 	o.rotation.record(asked, answers, old)
 	if len(answers) < len(nodes) || len(old) > 0 {

@@ -26,6 +26,7 @@ type loneRow struct {
 	net      *metatest.Network
 	nodes    []object.NodeID
 	replicas []*metatest.Replica
+	peers    []*agePeers
 	client   *metaclient.Client
 }
 
@@ -44,6 +45,7 @@ func newLoneRow(t *testing.T, remembered nodeapi.Age) *loneRow {
 		tracker.peers.awake.Store(time.Now().Unix())
 		require.Value(c.net.Server(n).Handle(agesSubjectOf(n), tracker.handleQuestion))(t)
 
+		c.peers = append(c.peers, tracker.peers)
 		c.replicas = append(c.replicas, metatest.NewReplica())
 		server := require.Value(metarpc.Serve(c.net.Server(n), n, tracker.Gate(c.replicas[i]), nil))(t)
 		require.NoError(t, server.Follow(ring))
@@ -89,6 +91,27 @@ func TestResumedNodeCannotReviveADeletedRow(t *testing.T) {
 			c.net.Cut(c.nodes[2], false)
 			if row, err := read(t.Context(), c.client); err != nil || row.Value != nil {
 				t.Errorf("%s after its exit: got %+v and %v, want no value", name, row.Value, err)
+			}
+		})
+	}
+}
+
+func TestIsolatedNodeCannotReviveADeletedRow(t *testing.T) {
+	for name, read := range singleAndBatchReads {
+		synctest.Test(t, func(t *testing.T) {
+			c := newLoneRow(t, run(1).Grown(9))
+			defer c.net.Settle()
+			for _, p := range c.peers { // only the coordinator reaches the nodes
+				p.deps.Caller = &onlinePeers{}
+			}
+			c.peers[0].unverified.Store(true) // as after its start
+
+			if row, err := read(t.Context(), c.client); err == nil {
+				t.Errorf("%s without the third node: got %+v, want an error", name, row.Value)
+			}
+			c.net.Cut(c.nodes[2], false)
+			if row, err := read(t.Context(), c.client); err != nil || row.Value != nil {
+				t.Errorf("%s with the third node: got %+v and %v, want no value", name, row.Value, err)
 			}
 		})
 	}

@@ -495,6 +495,7 @@ func (o *operation) round(ctx context.Context, e register.Effect) register.Effec
 func (o *operation) asked(e register.Effect) metarpc.Asked {
 	e.Request.Admitted = o.admitted.revision
 	a := metarpc.Asked{Key: o.key, Request: *e.Request}
+	a.Request.Stale = o.without != nil
 	if e.Request.Own && o.notes != nil {
 		a.Request.Notes = o.notes(e.Request.Row.Value)
 	}

@@ -182,7 +182,7 @@ func (m *indexMerge) rowsWanted(n object.NodeID, sent, reached int) int {
 // fetch appends a node's next rows to its run.
 func (m *indexMerge) fetch(ctx context.Context, r *indexRun) error {
 	q := metaapi.IndexRequest{
-		Epoch: m.p.epoch(), Admitted: m.admitted, Table: m.r.Table, Bucket: m.r.Bucket,
+		Epoch: m.p.epoch(), Admitted: m.admitted, Stale: m.stale, Table: m.r.Table, Bucket: m.r.Bucket,
 		From: r.from, Until: r.until, Reverse: m.r.Reverse, Limit: r.limit,
 	}
 	var reply metaapi.IndexReply

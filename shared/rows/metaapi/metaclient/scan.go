@@ -537,7 +537,7 @@ func (m *merge) rowsWanted(n object.NodeID, sent, ahead int) int {
 // fetch appends a node's next rows to its run.
 func (m *merge) fetch(ctx context.Context, r *run) error {
 	q := metaapi.ScanRequest{
-		Epoch: m.p.epoch(), Admitted: m.admitted, Table: m.r.Table, Bucket: m.r.Bucket,
+		Epoch: m.p.epoch(), Admitted: m.admitted, Stale: m.stale, Table: m.r.Table, Bucket: m.r.Bucket,
 		Prefix: m.r.Prefix, Key: m.r.Key, Delimiter: m.r.Delimiter,
 		FromKey: r.fromKey, FromSub: r.fromSub, UntilSub: r.untilSub, Reverse: m.r.reverse,
 		Live: m.r.live, Current: m.r.Current, Changes: m.r.changes, Incarnation: r.incarnation, After: r.after,

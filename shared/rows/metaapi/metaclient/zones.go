@@ -94,7 +94,7 @@ func (c *Client) Away(n object.NodeID) error {
 func (c *Client) ping(ctx context.Context, n object.NodeID) (err error) {
 	p := c.place()
 	door := p.doors()[n]
-	a := metarpc.Asked{Key: &metaapi.RowKey{Table: metaapi.Objects}, Request: register.Request{Kind: register.Read}}
+	a := metarpc.Asked{Key: &metaapi.RowKey{Table: metaapi.Objects}, Request: register.Request{Kind: register.Read, Stale: true}}
 	to := rpc.Target{Subject: door, Nodes: []object.NodeID{n}, Doors: []string{door}}
 	gone := c.caller.Gather(ctx, to, a.Message(), func(a rpc.Answer) bool {
 		if a.Err != nil && (failure(a.Err) == register.Absent || failure(a.Err) == register.Silent) {

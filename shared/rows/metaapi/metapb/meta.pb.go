@@ -170,6 +170,7 @@ type RowRequest struct {
 	Notes         []*Note `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`          // Apply, Swap: written down beside the row
 	Carried       bool    `protobuf:"varint,18,opt,name=carried,proto3" json:"carried,omitempty"`     // Apply: the value was found on a replica, and may use the disk's reserve
 	Summarize     bool    `protobuf:"varint,19,opt,name=summarize,proto3" json:"summarize,omitempty"` // Read: a summary may replace the body
+	Stale         bool    `protobuf:"varint,20,opt,name=stale,proto3" json:"stale,omitempty"`         // Read: the answer counts toward no quorum
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -333,6 +334,13 @@ func (x *RowRequest) GetCarried() bool {
 func (x *RowRequest) GetSummarize() bool {
 	if x != nil {
 		return x.Summarize
+	}
+	return false
+}
+
+func (x *RowRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
 	}
 	return false
 }
@@ -751,6 +759,7 @@ type ScanRequest struct {
 	Live    bool `protobuf:"varint,19,opt,name=live,proto3" json:"live,omitempty"` // without deleted rows
 	// With key only: the node may omit deleted K2V items.
 	SkipDeleted   bool `protobuf:"varint,20,opt,name=skip_deleted,json=skipDeleted,proto3" json:"skip_deleted,omitempty"`
+	Stale         bool `protobuf:"varint,21,opt,name=stale,proto3" json:"stale,omitempty"` // as in RowRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -921,6 +930,13 @@ func (x *ScanRequest) GetLive() bool {
 func (x *ScanRequest) GetSkipDeleted() bool {
 	if x != nil {
 		return x.SkipDeleted
+	}
+	return false
+}
+
+func (x *ScanRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
 	}
 	return false
 }
@@ -1147,6 +1163,7 @@ type IndexRequest struct {
 	Until         []byte                 `protobuf:"bytes,6,opt,name=until,proto3" json:"until,omitempty"` // not any more; empty: no bound
 	Reverse       bool                   `protobuf:"varint,7,opt,name=reverse,proto3" json:"reverse,omitempty"`
 	Limit         int32                  `protobuf:"varint,8,opt,name=limit,proto3" json:"limit,omitempty"`
+	Stale         bool                   `protobuf:"varint,9,opt,name=stale,proto3" json:"stale,omitempty"` // as in RowRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1235,6 +1252,13 @@ func (x *IndexRequest) GetLimit() int32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *IndexRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
 }
 
 type IndexReply struct {
@@ -1834,7 +1858,7 @@ const file_meta_proto_rawDesc = "" +
 	"\x05Value\x12\x12\n" +
 	"\x04head\x18\x01 \x01(\fR\x04head\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x03R\x05count\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\xda\x04\n" +
+	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\xf0\x04\n" +
 	"\n" +
 	"RowRequest\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\rR\x05table\x12\x16\n" +
@@ -1856,7 +1880,8 @@ const file_meta_proto_rawDesc = "" +
 	"\x06chosen\x18\x10 \x01(\bR\x06chosen\x12*\n" +
 	"\x05notes\x18\x11 \x03(\v2\x14.hangar.meta.v1.NoteR\x05notes\x12\x18\n" +
 	"\acarried\x18\x12 \x01(\bR\acarried\x12\x1c\n" +
-	"\tsummarize\x18\x13 \x01(\bR\tsummarize\"B\n" +
+	"\tsummarize\x18\x13 \x01(\bR\tsummarize\x12\x14\n" +
+	"\x05stale\x18\x14 \x01(\bR\x05stale\"B\n" +
 	"\x04Note\x12\x12\n" +
 	"\x04list\x18\x01 \x01(\rR\x04list\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\fR\x04text\x12\x12\n" +
@@ -1890,7 +1915,7 @@ const file_meta_proto_rawDesc = "" +
 	"\n" +
 	"body_bytes\x18\x02 \x01(\rR\tbodyBytes\x12\x14\n" +
 	"\x05fault\x18\x03 \x01(\rR\x05fault\x12\x18\n" +
-	"\amessage\x18\x04 \x01(\tR\amessage\"\x97\x04\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\"\xad\x04\n" +
 	"\vScanRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05table\x18\x02 \x01(\rR\x05table\x12\x16\n" +
@@ -1913,7 +1938,8 @@ const file_meta_proto_rawDesc = "" +
 	"body_bytes\x18\x11 \x01(\x05R\tbodyBytes\x12\x18\n" +
 	"\acurrent\x18\x12 \x01(\bR\acurrent\x12\x12\n" +
 	"\x04live\x18\x13 \x01(\bR\x04live\x12!\n" +
-	"\fskip_deleted\x18\x14 \x01(\bR\vskipDeleted\"\xcc\x01\n" +
+	"\fskip_deleted\x18\x14 \x01(\bR\vskipDeleted\x12\x14\n" +
+	"\x05stale\x18\x15 \x01(\bR\x05stale\"\xcc\x01\n" +
 	"\tScanReply\x12\x10\n" +
 	"\x03old\x18\x01 \x01(\bR\x03old\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x1c\n" +
@@ -1934,7 +1960,7 @@ const file_meta_proto_rawDesc = "" +
 	"\x06change\x18\t \x01(\x04R\x06change\x12\x1d\n" +
 	"\n" +
 	"body_bytes\x18\n" +
-	" \x01(\rR\tbodyBytes\"\xc8\x01\n" +
+	" \x01(\rR\tbodyBytes\"\xde\x01\n" +
 	"\fIndexRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x1a\n" +
 	"\badmitted\x18\x02 \x01(\x04R\badmitted\x12\x14\n" +
@@ -1943,7 +1969,8 @@ const file_meta_proto_rawDesc = "" +
 	"\x04from\x18\x05 \x01(\fR\x04from\x12\x14\n" +
 	"\x05until\x18\x06 \x01(\fR\x05until\x12\x18\n" +
 	"\areverse\x18\a \x01(\bR\areverse\x12\x14\n" +
-	"\x05limit\x18\b \x01(\x05R\x05limit\"\x98\x01\n" +
+	"\x05limit\x18\b \x01(\x05R\x05limit\x12\x14\n" +
+	"\x05stale\x18\t \x01(\bR\x05stale\"\x98\x01\n" +
 	"\n" +
 	"IndexReply\x12\x10\n" +
 	"\x03old\x18\x01 \x01(\bR\x03old\x12\x14\n" +

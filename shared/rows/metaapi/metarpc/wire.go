@@ -136,7 +136,7 @@ func DecodeRow(m rpc.Message, r *register.Reply) error {
 
 func encodeScanRequest(q *metaapi.ScanRequest) (rpc.Message, error) {
 	return marshal(&metapb.ScanRequest{
-		Epoch: q.Epoch, Admitted: q.Admitted, Table: uint32(q.Table), Bucket: q.Bucket[:], Prefix: []byte(q.Prefix),
+		Epoch: q.Epoch, Admitted: q.Admitted, Stale: q.Stale, Table: uint32(q.Table), Bucket: q.Bucket[:], Prefix: []byte(q.Prefix),
 		Key: []byte(q.Key), Delimiter: []byte(q.Delimiter), FromKey: []byte(q.FromKey),
 		FromSub: []byte(q.FromSub), Limit: int32(q.Limit), MaxBytes: int32(q.MaxBytes),
 		UntilSub: []byte(q.UntilSub), Reverse: q.Reverse,
@@ -151,7 +151,7 @@ func decodeScanRequest(m rpc.Message) (q metaapi.ScanRequest, err error) {
 		return q, err
 	}
 	q = metaapi.ScanRequest{
-		Epoch: w.Epoch, Admitted: w.Admitted, Prefix: string(w.Prefix), Key: string(w.Key), Delimiter: string(w.Delimiter),
+		Epoch: w.Epoch, Admitted: w.Admitted, Stale: w.Stale, Prefix: string(w.Prefix), Key: string(w.Key), Delimiter: string(w.Delimiter),
 		FromKey: string(w.FromKey), FromSub: string(w.FromSub), Limit: int(w.Limit), MaxBytes: int(w.MaxBytes),
 		UntilSub: string(w.UntilSub), Reverse: w.Reverse,
 		Changes: w.Changes, Incarnation: w.Incarnation, After: w.After, BodyBytes: int(w.BodyBytes), Current: w.Current, Live: w.Live,
@@ -260,7 +260,7 @@ func decodeCounters(m rpc.Message) (metaapi.PartitionCounters, error) {
 
 func encodeIndexRequest(q *metaapi.IndexRequest) (rpc.Message, error) {
 	return marshal(&metapb.IndexRequest{
-		Epoch: q.Epoch, Admitted: q.Admitted, Table: uint32(q.Table), Bucket: q.Bucket[:],
+		Epoch: q.Epoch, Admitted: q.Admitted, Stale: q.Stale, Table: uint32(q.Table), Bucket: q.Bucket[:],
 		From: []byte(q.From), Until: []byte(q.Until), Reverse: q.Reverse, Limit: int32(q.Limit),
 	}, nil)
 }
@@ -271,7 +271,7 @@ func decodeIndexRequest(m rpc.Message) (q metaapi.IndexRequest, err error) {
 		return q, err
 	}
 	q = metaapi.IndexRequest{
-		Epoch: w.Epoch, Admitted: w.Admitted,
+		Epoch: w.Epoch, Admitted: w.Admitted, Stale: w.Stale,
 		From: string(w.From), Until: string(w.Until), Reverse: w.Reverse, Limit: int(w.Limit),
 	}
 	if q.Table, q.Bucket, err = tableFromWire(w.Table, w.Bucket); err != nil {

@@ -150,7 +150,8 @@ func appendRequest(b []byte, a *Asked) []byte {
 		})
 	}
 	b = appendBool(b, 18, q.Carried)
-	return appendBool(b, 19, q.Summarize)
+	b = appendBool(b, 19, q.Summarize)
+	return appendBool(b, 20, q.Stale)
 }
 
 // replyBytes returns an upper bound for the number of bytes that appendReply appends.
@@ -346,6 +347,8 @@ func readRequest(self object.NodeID, b, body []byte) (k metaapi.RowKey, q regist
 			q.Carried = f.n != 0
 		case 19<<3 | varint:
 			q.Summarize = f.n != 0
+		case 20<<3 | varint:
+			q.Stale = f.n != 0
 		}
 	}
 

@@ -35,7 +35,7 @@ func TestRowMessagesMatchTheSchema(t *testing.T) {
 		Key: &metaapi.RowKey{Table: metaapi.Parts, Bucket: bucket, Key: "key", Sub: "sub"},
 		Request: register.Request{
 			Kind: register.Swap, Epoch: 7, Ballot: tag1, AskOp: tag2, Row: register.Row{Tag: tag3, Op: tag4, Value: value},
-			Low: tag5, Admitted: 8, Chosen: true, Carried: true, Summarize: true, Notes: []register.Note{{List: 32, Text: []byte("one")}, {List: 33, Text: []byte("two"), Name: "b"}},
+			Low: tag5, Admitted: 8, Chosen: true, Carried: true, Summarize: true, Stale: true, Notes: []register.Note{{List: 32, Text: []byte("one")}, {List: 33, Text: []byte("two"), Name: "b"}},
 		},
 		BodyFrom: BodyFrom{Node: node, All: true},
 	}
@@ -43,7 +43,7 @@ func TestRowMessagesMatchTheSchema(t *testing.T) {
 	wantRequest := &metapb.RowRequest{
 		Table: uint32(metaapi.Parts), Bucket: bucket[:], Key: []byte("key"), Sub: []byte("sub"), Kind: uint32(register.Swap), Epoch: 7,
 		Ballot: wire1, AskOp: wire2, Tag: wire3, Op: wire4, Low: wire5, Value: wireValue, BodyFrom: node[:], BodyFromAll: true,
-		Admitted: 8, Chosen: true, Carried: true, Summarize: true, Notes: []*metapb.Note{{List: 32, Text: []byte("one")}, {List: 33, Text: []byte("two"), Name: []byte("b")}},
+		Admitted: 8, Chosen: true, Carried: true, Summarize: true, Stale: true, Notes: []*metapb.Note{{List: 32, Text: []byte("one")}, {List: 33, Text: []byte("two"), Name: []byte("b")}},
 	}
 
 	reply := register.Reply{
