@@ -22,6 +22,8 @@ const (
 	maxValue, maxChanges = 64 << 10, 256 << 10
 	// maxRecords bounds the number of control records that an entry lists.
 	maxRecords = 200
+	// maxEntries bounds the number of changed entries of a large map that are listed one by one.
+	maxEntries = 20
 )
 
 var (
@@ -34,7 +36,7 @@ var (
 		"bucket.id", "bucket.created", "bucket.stateSince", "bucket.guarded", "key.id", "key.created", "token.id", "token.created", "policy.created",
 		"imported", "import-source", "cluster.incarnation", "token.generation", "token.parents",
 	}
-	secretName     = regexp.MustCompile(`(?i)secret|password|token$|^hash$|credential|private|wrapped|sealed|invitation`)
+	secretWords    = []string{"secret", "password", "credential", "private", "wrapped", "sealed", "invitation"}
 	urlCredentials = regexp.MustCompile(`://[^/\s]*@`)
 )
 
@@ -91,18 +93,61 @@ func (w *written) changes() (all []audit.Change) {
 		return nil
 	}
 
-	before, _ := decode(w.before).(map[string]any)
-	after, _ := decode(w.after).(map[string]any)
-	fields := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
-	slices.Sort(fields)
-	for _, field := range slices.Compact(fields) {
-		if slices.Contains(internalFields, kind+"."+field) || reflect.DeepEqual(before[field], after[field]) {
+	before, after := members(w.before), members(w.after)
+	for _, field := range differing(before, after) {
+		if slices.Contains(internalFields, kind+"."+field) {
 			continue
 		}
-		secret := !slices.Contains(publicKinds, kind) || secretName.MatchString(field)
-		all = append(all, audit.Change{Record: w.key, Field: field, Before: redact(before[field], secret), After: redact(after[field], secret)})
+		secret := !slices.Contains(publicKinds, kind) || isSecretName(field)
+		all = append(all, w.fieldChanges(field, before[field], after[field], secret)...)
 	}
 	return all
+}
+
+// fieldChanges describes the change of one field. Of a map that is too long for an audit entry, such as
+// the grants of a bucket with a thousand keys, it lists the changed entries.
+func (w *written) fieldChanges(field string, before, after json.RawMessage, secret bool) (all []audit.Change) {
+	change := func(name string, before, after json.RawMessage, secret bool) audit.Change {
+		return audit.Change{Record: w.key, Field: name, Before: redact(decode(before), secret), After: redact(decode(after), secret)}
+	}
+
+	if !secret && max(len(before), len(after)) > maxValue {
+		was, now := members(before), members(after)
+		if names := differing(was, now); len(names) > 0 && len(names) <= maxEntries {
+			for _, name := range names {
+				all = append(all, change(field+"."+name, was[name], now[name], isSecretName(name)))
+			}
+			return all
+		}
+	}
+	return []audit.Change{change(field, before, after, secret)}
+}
+
+// members returns the members of a JSON object, or nil for any other value.
+func members(text json.RawMessage) (m map[string]json.RawMessage) {
+	if json.Unmarshal(text, &m) != nil {
+		return nil
+	}
+	return m
+}
+
+// differing returns the sorted names of the members whose values differ.
+func differing(before, after map[string]json.RawMessage) []string {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return sameJSON(before[name], after[name]) })
+}
+
+// sameJSON ignores the order of members, and treats a missing value as null.
+func sameJSON(a, b json.RawMessage) bool {
+	return bytes.Equal(a, b) || reflect.DeepEqual(decode(a), decode(b))
+}
+
+// isSecretName reports whether the name of a field suggests a secret.
+func isSecretName(name string) bool {
+	name = strings.ToLower(name)
+	return name == "hash" || strings.HasSuffix(name, "token") ||
+		slices.ContainsFunc(secretWords, func(word string) bool { return strings.Contains(name, word) })
 }
 
 // decode parses JSON without rounding numbers. It returns nil for invalid JSON.
@@ -125,7 +170,7 @@ func redact(v any, secret bool) any {
 	switch v := v.(type) {
 	case map[string]any:
 		for name, value := range v {
-			v[name] = redact(value, secretName.MatchString(name))
+			v[name] = redact(value, isSecretName(name))
 		}
 	case []any:
 		for i, value := range v {
