@@ -40,9 +40,15 @@ func transfer(bytes int64) time.Duration {
 
 func (m *model) read(offset, size int64) time.Duration {
 	end := offset + size
-	if slices.ContainsFunc(m.runs, func(r extent) bool { return max(r.start, r.end-runBytes) <= offset && end <= r.end }) {
+	for _, r := range m.runs { // only the rest of a partly cached range is read
+		if max(r.start, r.end-runBytes) <= offset && offset < r.end {
+			offset = r.end
+		}
+	}
+	if offset >= end {
 		return 0
 	}
+
 	from := m.head
 	m.head = end
 	// The head passes over a short gap faster than it seeks.
@@ -51,7 +57,7 @@ func (m *model) read(offset, size int64) time.Duration {
 		return transfer(end - from)
 	}
 	m.runs = append(m.runs[max(0, len(m.runs)+1-cachedRuns):], extent{offset, end})
-	return seek + transfer(size)
+	return seek + transfer(end-offset)
 }
 
 func (m *model) write(offset, size int64) time.Duration {

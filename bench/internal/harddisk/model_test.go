@@ -17,6 +17,7 @@ func TestServiceTimes(t *testing.T) {
 		{"a sequential read does not", m.read(ms, ms), 1},
 		{"a short gap is passed over", m.read(5*ms, ms), 4},
 		{"the gap is cached", m.read(3*ms, ms), 0},
+		{"only the rest of an overlapping read costs time", m.read(5*ms, 3*ms), 2},
 		{"a long gap needs a seek", m.read(500*ms, 100*ms), 110},
 		{"the start of a long run is not cached", m.read(500*ms, ms), 11},
 		{"an empty flush is free", m.flush(), 0},
