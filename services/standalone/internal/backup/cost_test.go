@@ -317,3 +317,20 @@ func TestRestoreSendsSmallBlocksTogether(t *testing.T) {
 		t.Errorf("requests for the blocks of %d objects: got %d, want 1 to %d", objects, got, limit)
 	}
 }
+
+func TestRestoreNeedsNoScopeForBatches(t *testing.T) {
+	t.Parallel()
+	m := model{"cache/first": "first"}
+	source := startWith(t, m)
+	source.addRandom(t, m, 5, 40<<10)
+	p := source.firstBackup(t)
+
+	target := start(t)
+	scope := []string{"ExportControlRecords", "ExportRows", "ImportControlRecords", "ImportRows", "ImportBlock", "ReferenceBlocks"}
+	var token struct{ SecretToken string }
+	target.admin(t, "POST", "CreateAdminToken", map[string]any{"name": "restore", "scope": scope}, &token)
+	target.API.Token = token.SecretToken
+	restored := require.Value(backup.Restore(t.Context(), p, target.Store, backup.RestoreOptions{}))(t)
+	require.NoError(t, restored.Ledger.Err())
+	target.expect(t, m)
+}

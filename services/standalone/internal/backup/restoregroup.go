@@ -41,8 +41,18 @@ func (r *restoreRun) restoreGroup(ctx context.Context, g restoreGroup) error {
 	var claims []adminapi.Row
 	var small []smallBlock
 
+	record := func(row *pendingRow, err error) error {
+		mu.Lock()
+		defer mu.Unlock()
+		failed[row] = err != nil
+		if err := r.recordFailure(r.names.row(&row.Row), err); err != nil {
+			return fmt.Errorf("%q: %w", row.Key, err)
+		}
+		return nil
+	}
+
 	withBlocks := slices.DeleteFunc(slices.Clone(g.rows), func(row *pendingRow) bool { return len(row.lists) == 0 })
-	err := forEach(ctx, parallelBlocks, withBlocks, func(ctx context.Context, row *pendingRow) (err error) {
+	err := forEach(ctx, maxGroupObjects, withBlocks, func(ctx context.Context, row *pendingRow) (err error) {
 		var claimed []adminapi.Row
 		var unsent []smallBlock
 		if row.isSmall() {
@@ -52,24 +62,15 @@ func (r *restoreRun) restoreGroup(ctx context.Context, g restoreGroup) error {
 		}
 
 		mu.Lock()
-		defer mu.Unlock()
-		failed[row] = err != nil
 		claims = append(claims, claimed...)
 		small = append(small, unsent...)
-		if err := r.recordFailure(r.names.row(&row.Row), err); err != nil {
-			return fmt.Errorf("%q: %w", row.Key, err)
-		}
-		return nil
+		mu.Unlock()
+		return record(row, err)
 	})
 	if err != nil {
 		return err
 	}
-
-	err = isolate(small, func(some []smallBlock) error { return r.sendSmall(ctx, some) }, func(b smallBlock, err error) {
-		failed[b.row] = true
-		r.refuseRow(b.row, err)
-	})
-	if err != nil {
+	if err := r.sendSmall(ctx, small, record); err != nil {
 		return err
 	}
 

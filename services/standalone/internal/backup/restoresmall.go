@@ -2,7 +2,9 @@ package backup
 
 import (
 	"context"
+	"errors"
 
+	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -38,11 +40,20 @@ func (r *restoreRun) loadMissing(ctx context.Context, row *pendingRow) ([]smallB
 	return []smallBlock{{row, plain}}, nil
 }
 
-func (r *restoreRun) sendSmall(ctx context.Context, small []smallBlock) error {
+// sendSmall sends blocks in one request. If the store refuses that, because of one block or because the
+// token lacks the scope, each block is sent alone, and its result goes to record.
+func (r *restoreRun) sendSmall(ctx context.Context, small []smallBlock, record func(*pendingRow, error) error) error {
 	r.lock.renew(ctx)
 	blocks := make([]adminapi.OwnedBlock, len(small))
 	for i, b := range small {
 		blocks[i] = adminapi.OwnedBlock{Owner: ownerToAPI(b.row.lists[0].owner), Data: b.plain}
 	}
-	return r.to.putBlocks(ctx, blocks)
+
+	err := r.to.putBlocks(ctx, blocks)
+	if e, ok := errors.AsType[*adminclient.Error](err); !ok || !e.Refused() && !concernsItem(err) {
+		return err
+	}
+	return forEach(ctx, maxGroupObjects, small, func(ctx context.Context, b smallBlock) error {
+		return record(b.row, r.to.putBlock(ctx, b.row.lists[0].owner, b.plain))
+	})
 }
