@@ -1,11 +1,13 @@
 package control
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -24,9 +26,12 @@ const (
 	batchCommitHeader   = "Nats-Batch-Commit"
 )
 
-// replacement is a signed record and the version that it replaces.
+// hasBatches reports whether the NATS server has atomic batches. Of the supported versions, only 2.11 lacks them.
+func hasBatches(nc *nats.Conn) bool { return !strings.HasPrefix(nc.ConnectedServerVersion(), "2.11.") }
+
+// replacement is the signed record of an access key, and the version that it replaces.
 type replacement struct {
-	key           string
+	id, key       string
 	before, after entry
 }
 
@@ -46,8 +51,7 @@ func (s *Store) UpdateKeys(ctx context.Context, v *View, ids []string, change fu
 }
 
 func (s *Store) updateSomeKeys(ctx context.Context, v *View, ids []string, change func(*catalog.Key) error) (last catalog.Revision, err error) {
-	var batch []replacement
-	var changed []string
+	var unwritten []replacement
 	for _, id := range ids {
 		stored, ok := get(v.records, keyOfKey(id))
 		if !ok || !stored.exists() {
@@ -55,27 +59,26 @@ func (s *Store) updateSomeKeys(ctx context.Context, v *View, ids []string, chang
 		}
 		last = max(last, stored.rev())
 
-		r, err := s.replaceKey(ctx, stored, change)
+		r, err := s.replaceKey(ctx, id, stored, change)
 		if errors.Is(err, catalog.ErrUnchanged) {
 			continue
 		}
 		if err != nil {
 			return 0, err
 		}
-		batch = append(batch, r)
-		changed = append(changed, id)
+		unwritten = append(unwritten, r)
 	}
 
-	if len(batch) >= minBatchWrites {
-		rev, err := s.writeBatch(ctx, batch)
-		if !errors.Is(err, errBatchUnconfirmed) {
-			return rev, err
+	if len(unwritten) >= minBatchWrites && hasBatches(s.nc) {
+		var rev catalog.Revision
+		if rev, unwritten, err = s.writeBatch(ctx, unwritten); err != nil {
+			return 0, err
 		}
+		last = max(last, rev)
 	}
 
-	// Single writes resolve conflicts and lost responses.
-	for _, id := range changed {
-		_, rev, err := s.UpdateKey(ctx, id, change)
+	for _, r := range unwritten { // a single write resolves its conflicts
+		_, rev, err := s.UpdateKey(ctx, r.id, change)
 		if err != nil && !errors.Is(err, catalog.ErrNoSuchKey) {
 			return 0, err
 		}
@@ -85,8 +88,8 @@ func (s *Store) updateSomeKeys(ctx context.Context, v *View, ids []string, chang
 }
 
 // replaceKey applies a change to the stored record of a key.
-func (s *Store) replaceKey(ctx context.Context, stored packedRecord, change func(*catalog.Key) error) (replacement, error) {
-	r := replacement{key: stored.key(), before: entry{value: stored.value(), rev: stored.rev()}}
+func (s *Store) replaceKey(ctx context.Context, id string, stored packedRecord, change func(*catalog.Key) error) (replacement, error) {
+	r := replacement{id: id, key: stored.key(), before: entry{value: stored.value(), rev: stored.rev()}}
 	k, err := openEntry[catalog.Key](s, r.key, r.before)
 	if err != nil {
 		return r, err
@@ -103,43 +106,47 @@ func (s *Store) replaceKey(ctx context.Context, stored packedRecord, change func
 	return r, err
 }
 
-// errBatchUnconfirmed means that any of a batch's records may have been written. The usual causes are a
-// concurrent change, a change of leader, and NATS 2.11, which stores the messages of a batch one by one.
-var errBatchUnconfirmed = errors.New("the batch was not confirmed")
-
-// writeBatch replaces several records with one compare-and-set, and returns the revision of the last.
-func (s *Store) writeBatch(ctx context.Context, batch []replacement) (catalog.Revision, error) {
+// writeBatch replaces several records with one compare-and-set. It returns the newest revision that it has
+// written, and the records that it has not, usually because one of them was changed concurrently.
+func (s *Store) writeBatch(ctx context.Context, batch []replacement) (last catalog.Revision, unwritten []replacement, err error) {
 	known, err := s.known()
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	for _, r := range batch {
 		if err := checkBase(ctx, r.key, r.before.rev); err != nil {
-			return 0, err
+			return 0, nil, err
 		}
 	}
 
-	last, err := publishBatch(ctx, s.nc, batch)
-	if observe, _ := ctx.Value(observerKey{}).(Observer); observe != nil {
-		for _, r := range batch {
+	first, unconfirmed := publishBatch(ctx, s.nc, batch)
+	observe, _ := ctx.Value(observerKey{}).(Observer)
+	for i, r := range batch {
+		rev := first + catalog.Revision(i)
+		if unconfirmed != nil { // the stream shows the outcome
+			now, err := s.read(ctx, r.key)
+			if err != nil {
+				return 0, nil, fault.Wrap(fault.Indeterminate, errors.Join(unconfirmed, err), "write %d records", len(batch))
+			}
+			if now.rev <= r.before.rev || !bytes.Equal(now.value, r.after.value) {
+				unwritten = append(unwritten, r)
+				continue
+			}
+			rev = now.rev
+		} else if rev <= known {
+			return 0, nil, fault.New(fault.Indeterminate, "NATS holds an old copy of the control state, so this change will be lost")
+		}
+
+		if observe != nil {
 			observe(r.key, r.before.data(), r.after.data())
 		}
+		extendBase(ctx, r.key, rev)
+		last = max(last, rev)
 	}
-	if err != nil {
-		return 0, errors.Join(errBatchUnconfirmed, err)
-	}
-
-	first := last + 1 - catalog.Revision(len(batch))
-	if first <= known {
-		return 0, fault.New(fault.Indeterminate, "NATS holds an old copy of the control state, so this change will be lost")
-	}
-	for i, r := range batch {
-		extendBase(ctx, r.key, first+catalog.Revision(i))
-	}
-	return last, s.mirror.awaitReplicated(ctx, last)
+	return last, unwritten, s.mirror.awaitReplicated(ctx, last)
 }
 
-// publishBatch sends a batch once, and returns the revision of its last record.
+// publishBatch sends a batch once, and returns the revision of its first record.
 func publishBatch(ctx context.Context, nc *nats.Conn, batch []replacement) (catalog.Revision, error) {
 	id := rand.Text()
 	messages := make([]*nats.Msg, len(batch))
@@ -171,8 +178,8 @@ func publishBatch(ctx context.Context, nc *nats.Conn, batch []replacement) (cata
 	if err := readAnswer(response, &ack); err != nil {
 		return 0, err
 	}
-	if ack.Count != len(batch) {
-		return 0, errors.New("this NATS server does not support atomic batches")
+	if ack.Count != len(batch) { // a leader with NATS 2.11
+		return 0, errors.New("the records were stored one by one")
 	}
-	return ack.Sequence, nil
+	return ack.Sequence + 1 - catalog.Revision(len(batch)), nil
 }

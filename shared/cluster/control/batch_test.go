@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/nats-io/nats.go"
@@ -12,18 +13,18 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// keysFixture is a store with keys whose names a test changes.
+// keysFixture is a cluster with signed records, and keys whose names a test changes.
 type keysFixture struct {
 	*broker
-	store  *Store
-	mirror *Mirror
-	ids    []string
+	store   *Store
+	mirror  *Mirror
+	ids     []string
+	cluster *signedCluster
 }
 
 func newKeysFixture(t *testing.T, keys int) *keysFixture {
-	f := &keysFixture{broker: startBrokerThat(t, true)}
-	f.store = f.broker.store()
-	f.mirror = f.broker.mirror(MirrorOptions{})
+	c := newSignedCluster(t, false)
+	f := &keysFixture{broker: c.broker, store: c.s, mirror: c.m, cluster: c}
 	for range keys {
 		k, _, err := f.store.CreateKey(ctx(t), catalog.Key{Name: "old"})
 		if err != nil {
@@ -34,17 +35,19 @@ func newKeysFixture(t *testing.T, keys int) *keysFixture {
 	return f
 }
 
+func giveNewName(k *catalog.Key) error {
+	if k.Name == "new" {
+		return catalog.ErrUnchanged
+	}
+	k.Name = "new"
+	return nil
+}
+
 // rename renames all keys, starting from the given view, and returns the number of write requests.
 func (f *keysFixture) rename(v *View) (requests int) {
 	t := f.t
 	writes := require.Value(f.store.nc.SubscribeSync(subjectPrefix + ">"))(t)
-	rev := require.Value(f.store.UpdateKeys(ctx(t), v, f.ids, func(k *catalog.Key) error {
-		if k.Name == "new" {
-			return catalog.ErrUnchanged
-		}
-		k.Name = "new"
-		return nil
-	}))(t)
+	rev := require.Value(f.store.UpdateKeys(ctx(t), v, f.ids, giveNewName))(t)
 	if now := f.sync(f.store, f.mirror).Revision; rev != now {
 		t.Errorf("UpdateKeys returned revision %d, want %d", rev, now)
 	}
@@ -65,8 +68,9 @@ func (f *keysFixture) rename(v *View) (requests int) {
 
 func (f *keysFixture) expectRenamed(ids []string) {
 	f.t.Helper()
+	f.cluster.wantRefused()
 	for _, id := range ids {
-		if k := f.mirror.View().Key(id); k == nil || k.Name != "new" {
+		if k := f.mirror.View().Key(id); k == nil || k.Name != "new" || Unopened(k.Secret) {
 			f.t.Errorf("key %s: got %v, want the new name", id, k)
 		}
 	}
@@ -96,7 +100,14 @@ func TestUpdateKeysKeepsConcurrentChanges(t *testing.T) {
 	}
 	require.Value(f.store.DeleteKey(ctx(t), outdated, deleted))(t)
 
-	f.rename(outdated)
+	var observed []string
+	observing := Observed(ctx(t), func(key string, _, _ json.RawMessage) { observed = append(observed, key) })
+	require.Value(f.store.UpdateKeys(observing, outdated, f.ids, giveNewName))(t)
+	if len(observed) != len(f.ids)-1 || slices.Contains(observed, keyOfKey(deleted)) {
+		t.Errorf("observed writes: got %v, want each key once, except the deleted one", observed)
+	}
+
+	f.sync(f.store, f.mirror)
 	f.expectRenamed(f.ids[1:])
 	if !f.mirror.View().Key(changed).AllowCreateBucket {
 		t.Error("the batch undid a concurrent change")
@@ -108,9 +119,7 @@ func TestUpdateKeysKeepsConcurrentChanges(t *testing.T) {
 
 func TestUpdateKeysOnAStreamWithoutBatches(t *testing.T) {
 	f := newKeysFixture(t, 20)
-	config := streamConfig(1)
-	config.AllowAtomicPublish = false
-	require.Value(f.store.js.UpdateStream(ctx(t), config))(t)
+	require.Value(f.store.js.UpdateStream(ctx(t), streamConfig(1)))(t)
 	f.rename(f.sync(f.store, f.mirror))
 	f.expectRenamed(f.ids)
 
@@ -129,13 +138,26 @@ func TestBatchIsObservedAndSurvivesARestart(t *testing.T) {
 		}
 		observed++
 	})
-	require.Value(f.store.UpdateKeys(observing, f.sync(f.store, f.mirror), f.ids, func(k *catalog.Key) error { k.Name = "new"; return nil }))(t)
+	require.Value(f.store.UpdateKeys(observing, f.sync(f.store, f.mirror), f.ids, giveNewName))(t)
 	if observed != len(f.ids) {
 		t.Errorf("observed writes: got %d, want %d", observed, len(f.ids))
 	}
 
 	f.restart()
-	f.mirror = f.broker.mirror(MirrorOptions{})
-	f.sync(f.broker.store(), f.mirror)
+	f.cluster.restart()
+	f.mirror = f.cluster.m
+	f.sync(f.cluster.s, f.mirror)
 	f.expectRenamed(f.ids)
+}
+
+func TestBatchChecksThePrecondition(t *testing.T) {
+	f := newKeysFixture(t, 20)
+	v := f.sync(f.store, f.mirror)
+	base := require.Value(RequireBase(fmt.Sprint(v.Revision - 1)))(t)
+	if _, err := f.store.UpdateKeys(WithBase(ctx(t), base), v, f.ids, giveNewName); !errors.Is(err, ErrOutdated) {
+		t.Errorf("got %v, want %v", err, ErrOutdated)
+	}
+	if now := f.sync(f.store, f.mirror).Revision; now != v.Revision {
+		t.Errorf("revision: got %d, want %d", now, v.Revision)
+	}
 }

@@ -74,13 +74,16 @@ func OpenStore(ctx context.Context, nc *nats.Conn, o StoreOptions) (*Store, erro
 }
 
 func openStream(ctx context.Context, js jetstream.JetStream, o StoreOptions) (jetstream.Stream, error) {
+	fresh := streamConfig(max(o.Replicas, 1))
+	fresh.AllowAtomicPublish = hasBatches(js.Conn())
+
 	have, err := js.Stream(ctx, streamName)
 	missing := errors.Is(err, jetstream.ErrStreamNotFound)
 	switch {
 	case o.Existing && (missing || err == nil && have.CachedInfo().State.Msgs == 0):
 		return nil, fault.New(fault.NotFound, "NATS holds no control state")
 	case missing:
-		return js.CreateStream(ctx, streamConfig(max(o.Replicas, 1)))
+		return js.CreateStream(ctx, fresh)
 	case err != nil:
 		return nil, err
 	}
@@ -90,9 +93,9 @@ func openStream(ctx context.Context, js jetstream.JetStream, o StoreOptions) (je
 		want.Replicas = o.Replicas
 	}
 	// A stream of an earlier version lacks these.
-	fresh := streamConfig(want.Replicas)
-	want.AllowDirect, want.RePublish, want.AllowAtomicPublish = fresh.AllowDirect, fresh.RePublish, fresh.AllowAtomicPublish
-	if want.Replicas == now.Replicas && now.AllowDirect && now.AllowAtomicPublish && now.RePublish != nil && *now.RePublish == *want.RePublish {
+	want.AllowDirect, want.RePublish = fresh.AllowDirect, fresh.RePublish
+	want.AllowAtomicPublish = now.AllowAtomicPublish || fresh.AllowAtomicPublish
+	if want.Replicas == now.Replicas && want.AllowAtomicPublish == now.AllowAtomicPublish && now.AllowDirect && now.RePublish != nil && *now.RePublish == *want.RePublish {
 		return have, nil
 	}
 	return js.UpdateStream(ctx, want)
@@ -100,18 +103,17 @@ func openStream(ctx context.Context, js jetstream.JetStream, o StoreOptions) (je
 
 func streamConfig(replicas int) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
-		Name:               streamName,
-		Description:        "Hangar control state",
-		Subjects:           []string{subjectPrefix + ">"},
-		MaxMsgsPerSubject:  1,
-		Discard:            jetstream.DiscardNew,
-		Storage:            jetstream.FileStorage,
-		Replicas:           replicas,
-		DenyDelete:         true,
-		AllowRollup:        true, // a key-value bucket for every client, as ADR-8 of NATS has it
-		AllowDirect:        true, // mirrors read from any replica; a Store asks the leader
-		AllowAtomicPublish: true, // see writeBatch
-		RePublish:          &jetstream.RePublish{Source: subjectPrefix + ">", Destination: ChangedSubject, HeadersOnly: true},
+		Name:              streamName,
+		Description:       "Hangar control state",
+		Subjects:          []string{subjectPrefix + ">"},
+		MaxMsgsPerSubject: 1,
+		Discard:           jetstream.DiscardNew,
+		Storage:           jetstream.FileStorage,
+		Replicas:          replicas,
+		DenyDelete:        true,
+		AllowRollup:       true, // a key-value bucket for every client, as ADR-8 of NATS has it
+		AllowDirect:       true, // mirrors read from any replica; a Store asks the leader
+		RePublish:         &jetstream.RePublish{Source: subjectPrefix + ">", Destination: ChangedSubject, HeadersOnly: true},
 	}
 }
 
