@@ -35,7 +35,10 @@ func (p *Tracker) Gate(r metaapi.Replica) metaapi.Replica {
 func (g ageGate) check(ctx context.Context, stale bool) error {
 	o := g.peers
 	o.noticePause(time.Now())
-	if stale || !o.unverified.Load() {
+	if !o.unverified.Load() {
+		return nil
+	}
+	if _, rolledBack := o.ages.memory.RolledBack(); stale && !rolledBack {
 		return nil
 	}
 
