@@ -11,6 +11,7 @@ VERSION  ?= $(shell deploy/packages/describe.sh)
 LDFLAGS  := -s -w -X main.version=$(VERSION)
 LINT     := $(TOOLS)/golangci-lint
 LINT_VERSION := v2.15.0
+LINT_MODULE  := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION)
 GOVULNCHECK_VERSION := v1.10.0
 # One way to compile for binaries, tests and lint, so that each package is compiled
 # once. The race detector needs the other one.
@@ -338,7 +339,11 @@ lint: $(LINT) ## lint Go, Python, JavaScript and shell files that came after the
 
 $(LINT):
 	$(SAY) "Building golangci-lint $(LINT_VERSION) (once; a few minutes)"
-	@GOBIN=$(TOOLS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION)
+	@GOBIN=$(TOOLS) $(GO) install $(LINT_MODULE)
+
+lint-download: ## download the linters, without building golangci-lint
+	@.ci/linters/install.sh
+	@out=$$($(GO) install -n $(LINT_MODULE) 2>&1) || { tail <<<"$$out"; exit 1; }
 
 vulnerabilities: ## look for known vulnerabilities in the code that a release calls; VULNDB=URL for a mirror of the database
 	@GOTOOLCHAIN=$(RELEASE_GO) $(GO) run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) $(if $(VULNDB),-db $(VULNDB)) ./... ./client/...
