@@ -29,11 +29,17 @@ func TestLoneNodeRefusesTheRequestThatRevealsItsRollback(t *testing.T) {
 	<-old.ready
 
 	conn := rpctest.Connect(t, nats, rpc.Options{Node: peer})
-	scan := func() error {
-		_, err := metarpc.At(conn, node).Scan(t.Context(), &metaapi.ScanRequest{Epoch: 1, Table: metaapi.Objects, Limit: 1, MaxBytes: 1 << 10})
+	scan := func(stale bool) error {
+		_, err := metarpc.At(conn, node).Scan(t.Context(), &metaapi.ScanRequest{Epoch: 1, Stale: stale, Table: metaapi.Objects, Limit: 1, MaxBytes: 1 << 10})
 		return err
 	}
-	require.NoError(t, scan())
+	isolated := func(err error) bool {
+		return fault.Is(err, fault.Unavailable) && strings.Contains(err.Error(), "reaches no other one")
+	}
+	require.NoError(t, scan(true))
+	if err := scan(false); !isolated(err) {
+		t.Errorf("a scan for a quorum: got %v, want a refusal for lack of peers", err)
+	}
 
 	memory := rollback.New(peer, 0, map[object.NodeID]nodeapi.Age{node: nodeapi.Age(0).Begun().Grown(1)})
 	require.Value(conn.Handle(rpc.NodeSubject("meta", "digests", peer)+"-ages", func(_ context.Context, m rpc.Message) (rpc.Message, error) {
@@ -47,11 +53,11 @@ func TestLoneNodeRefusesTheRequestThatRevealsItsRollback(t *testing.T) {
 
 	var refusal error
 	require.Until(t, "the peer answers in time", func() bool {
-		refusal = scan()
-		return refusal != nil
+		refusal = scan(false)
+		return !isolated(refusal)
 	})
-	if !fault.Is(refusal, fault.Unavailable) || !strings.Contains(refusal.Error(), "rolled back") {
-		t.Errorf("the first failed scan: got %v, want Unavailable because of the rollback", refusal)
+	if !fault.Is(refusal, fault.Unavailable) || !strings.Contains(refusal.Error(), "rolled back to older rows") {
+		t.Errorf("the scan that reaches the peer: got %v, want Unavailable because of the rollback", refusal)
 	}
 	<-old.ended
 	if err := old.stop(); !fault.Is(err, fault.Precondition) || !strings.Contains(err.Error(), peer.String()) {

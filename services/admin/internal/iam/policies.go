@@ -213,7 +213,7 @@ func (r *resolver) usersOf(v *control.View, name string) (ids []string) {
 	return ids
 }
 
-// outdated returns those of the given keys that applyTo would change.
+// outdated returns the ids of the keys that applyTo would change.
 func (r *resolver) outdated(ids []string) (outdated []string, err error) {
 	for _, id := range ids {
 		k := r.view.Key(id)

@@ -13,8 +13,8 @@ import (
 const disconnectPoll = time.Second
 
 // disconnectWatch cancels a request whose client has closed the connection. fasthttp does not
-// report closed connections to handlers. The requests of a connection share one timer, so those that
-// end within disconnectPoll cost neither a timer nor a system call.
+// report closed connections to handlers. The requests of a connection share one timer, so a request
+// that ends within disconnectPoll costs neither a timer nor a system call.
 type disconnectWatch struct {
 	mu     sync.Mutex // guards the fields below
 	socket net.Conn
