@@ -85,7 +85,7 @@ func (g ageGate) Handle(ctx context.Context, key metaapi.RowKey, q register.Requ
 
 // HandleMany implements metaapi.Replica.
 func (g ageGate) HandleMany(ctx context.Context, rows []metaapi.RowRequest) []metaapi.RowReply {
-	stale := !slices.ContainsFunc(rows, func(r metaapi.RowRequest) bool { return !r.Request.Stale })
+	stale := !slices.ContainsFunc(rows, func(r metaapi.RowRequest) bool { return !r.Stale })
 	err := g.check(ctx, stale)
 	for i := 0; i < len(rows) && err == nil; i++ {
 		err = g.checkRevival(ctx, rows[i].Key, &rows[i].Request)
