@@ -1,7 +1,6 @@
 package control
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -128,7 +127,7 @@ func (s *Store) writeBatch(ctx context.Context, batch []replacement) (last catal
 			if err != nil {
 				return 0, nil, fault.Wrap(fault.Indeterminate, errors.Join(unconfirmed, err), "write %d records", len(batch))
 			}
-			if now.rev <= r.before.rev || !bytes.Equal(now.value, r.after.value) {
+			if !now.resultsFrom(r.after, r.before.rev) {
 				unwritten = append(unwritten, r)
 				continue
 			}

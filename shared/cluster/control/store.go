@@ -273,11 +273,16 @@ func (s *Store) settle(ctx context.Context, key string, e entry, expect catalog.
 	switch {
 	case err != nil:
 		return 0, fault.Wrap(fault.Indeterminate, err, "write %q", key)
-	case now.rev > expect && now.marker == e.marker && bytes.Equal(now.value, e.value):
+	case now.resultsFrom(e, expect):
 		return now.rev, nil
 	default:
 		return 0, fault.New(fault.Indeterminate, "%q was changed while its write went unanswered", key)
 	}
+}
+
+// resultsFrom reports whether a stored record is the result of a write that expected the given revision.
+func (e entry) resultsFrom(written entry, expect catalog.Revision) bool {
+	return e.rev > expect && e.marker == written.marker && bytes.Equal(e.value, written.value)
 }
 
 // JetStream's refusals of a compare-and-set.

@@ -141,10 +141,19 @@ func (r *restoreRun) blocks(ctx context.Context, owner blockapi.Owner, hashes []
 }
 
 func (r *restoreRun) block(ctx context.Context, owner blockapi.Owner, h object.Hash) error {
-	plain, err := readBlock(ctx, r.from, blockFile(h))
+	plain, err := r.loadBlock(ctx, h)
 	if err != nil {
 		return err
 	}
-	r.copied.Add(int64(len(plain)))
 	return r.to.putBlock(ctx, owner, plain)
+}
+
+// loadBlock reads a block from the backup, and counts it as copied.
+func (r *restoreRun) loadBlock(ctx context.Context, h object.Hash) ([]byte, error) {
+	plain, err := readBlock(ctx, r.from, blockFile(h))
+	if err != nil {
+		return nil, err
+	}
+	r.copied.Add(int64(len(plain)))
+	return plain, nil
 }

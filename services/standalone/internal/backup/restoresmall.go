@@ -32,11 +32,10 @@ func (r *restoreRun) loadMissing(ctx context.Context, row *pendingRow) ([]smallB
 		return nil, err
 	}
 
-	plain, err := readBlock(ctx, r.from, blockFile(hash))
+	plain, err := r.loadBlock(ctx, hash)
 	if err != nil {
 		return nil, err
 	}
-	r.copied.Add(int64(len(plain)))
 	return []smallBlock{{row, plain}}, nil
 }
 
