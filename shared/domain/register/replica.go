@@ -81,7 +81,8 @@ type Request struct {
 	OmitBody bool
 	// Summarize allows a replica to answer a Read with Reply.Summary instead of the body.
 	Summarize bool
-	// Stale marks a Read whose answer counts toward no quorum. Handle ignores it.
+	// Stale marks a Read that needs no quorum, so a node that may have been rolled back can answer it.
+	// Handle ignores the mark.
 	Stale bool
 	// Own says of an Apply or Swap that it brings the value of the operation itself, not
 	// one that was found.

@@ -131,7 +131,7 @@ func members(text json.RawMessage) (m map[string]json.RawMessage) {
 	return m
 }
 
-// differing returns the sorted names of the members whose values differ.
+// differing returns the sorted names of the added, removed and changed members of a JSON object.
 func differing(before, after map[string]json.RawMessage) []string {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
 	slices.Sort(names)
