@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/test/require"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -71,7 +72,18 @@ func TestMergeAfterAClockWasAhead(t *testing.T) {
 	require.Value(w.s3.PutBucketVersioning(t.Context(), &s3.PutBucketVersioningInput{
 		Bucket: &overwritten.bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
 	}))(t)
-	w.reviveAll("recover")
+
+	// The revival raises the question whether the version that it had overwritten is to be deleted. The
+	// operator has not seen that conflict, so --accept-loss must not drop it.
+	args, _ := w.planRevival([]string{"recover"})
+	w.hangarFails("exit status 6", args...)
+	require.Value(w.read(w.s3, overwritten, nil, missed))(t)
+
+	list := w.reviveAll("recover")
+	conflicts := conflictLine.FindAllStringSubmatch(list, -1)
+	if len(conflicts) != 1 || conflicts[0][2] != overwritten.key || conflicts[0][3] != adminv2.ConflictDeletedThere {
+		t.Errorf("want a conflict only for the overwritten version, got:\n%s", list)
+	}
 	require.Value(w.read(w.s3, overwritten, nil, missed))(t)
 	checkLatest()
 }

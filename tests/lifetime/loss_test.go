@@ -223,20 +223,27 @@ func (w *world) purge(selected func(name) bool) {
 }
 
 var (
-	conflictLine = regexp.MustCompile(`(?m)^ +(revive|conflict) +` + plainBucket + ` +(\S+) +\((\S+) `)
+	conflictLine = regexp.MustCompile(`(?m)^ +(revive|conflict) +` + plainBucket + ` +(\S+) +(?:\w+ +)?\((\S+) `)
 	planDigest   = regexp.MustCompile(`To confirm .* --plan (\w+)`)
 )
 
 // reviveAll restores the versions that a dry run lists, drops the other conflicts, and returns the list.
 func (w *world) reviveAll(command ...string) string {
 	w.t.Helper()
-	args := append(command, "--revive", "--accept-loss")
+	args, list := w.planRevival(command)
+	w.hangar(args...)
+	return list
+}
+
+// planRevival returns the arguments for reviveAll, and the list of the dry run that they confirm.
+func (w *world) planRevival(command []string) (args []string, list string) {
+	w.t.Helper()
+	args = append(command, "--revive", "--accept-loss")
 	plan, list := w.hangarStreams(w.servers[0], append(slices.Clip(args), "--dry-run")...)
 	for _, match := range planDigest.FindAllStringSubmatch(plan+list, -1) {
 		args = append(args, "--plan", match[1])
 	}
-	w.hangar(append(args, "--yes")...)
-	return list
+	return append(args, "--yes"), list
 }
 
 // mergeFormerData follows the advice for returned disks. The only conflicts must be objects that clients have
