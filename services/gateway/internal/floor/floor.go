@@ -263,7 +263,11 @@ func (s *store) DeleteMany(ctx context.Context, all []objects.Deletion) [][]obje
 // ListVersions lists what List does.
 func (s *store) ListVersions(ctx context.Context, in objects.ListVersionsInput) (objects.VersionListing, error) {
 	page, err := s.List(ctx, objects.ListInput{Bucket: in.Bucket, Prefix: in.Prefix, Delimiter: in.Delimiter, After: in.AfterKey, Limit: in.Limit})
-	return objects.VersionListing{Versions: page.Objects, More: page.More, NextKey: page.Next}, err
+	if err != nil {
+		return objects.VersionListing{}, err
+	}
+	all, err := page.Objects()
+	return objects.VersionListing{Versions: all, More: page.More, NextKey: page.Next}, err
 }
 
 func (s *store) Copy(_ context.Context, in objects.CopyInput) (objects.Info, error) {
@@ -284,15 +288,16 @@ func (s *store) List(_ context.Context, in objects.ListInput) (objects.Listing, 
 		}
 	}
 	n := max(0, min(in.Limit, syntheticKeys-first))
-	page := objects.Listing{Objects: make([]objects.Info, n), More: first+n < syntheticKeys}
-	for i := range page.Objects {
-		page.Objects[i] = objects.Info{
-			Location: objects.Location{Bucket: in.Bucket, Key: fmt.Sprintf("%s%08d", in.Prefix, first+i)},
+	key := func(i int) string { return fmt.Sprintf("%s%08d", in.Prefix, first+i) }
+	page := objects.Listing{Count: n, More: first+n < syntheticKeys}
+	page.Object = func(i int) (objects.Info, error) {
+		return objects.Info{
+			Location: objects.Location{Bucket: in.Bucket, Key: key(i)},
 			Size:     4096, Modified: s.began, ETag: "d41d8cd98f00b204e9800998ecf8427e",
-		}
+		}, nil
 	}
 	if n > 0 {
-		page.Next = page.Objects[n-1].Key
+		page.Next = key(n - 1)
 	}
 	return page, nil
 }

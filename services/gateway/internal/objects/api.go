@@ -333,10 +333,13 @@ type ListInput struct {
 	Limit int
 }
 
-// Listing is a page. Objects carry Location, Size, Modified, ETag and
-// checksum algorithm only.
+// Listing is a page of objects and common prefixes.
 type Listing struct {
-	Objects  []Info
+	// Count is the number of objects, and Object decodes one of them. A slice of Infos would be
+	// larger than the response. The Info lacks the fields that the row's head does not have, such as
+	// the user's metadata and the value of the checksum.
+	Count    int
+	Object   func(i int) (Info, error)
 	Prefixes []string
 	More     bool
 	// Next is the last key or prefix of the page: the After of the next one.

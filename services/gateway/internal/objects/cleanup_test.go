@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
@@ -511,8 +512,11 @@ func BenchmarkList1000(b *testing.B) {
 	w.use(New(fixedPage{w.rows, page}, w.blocks, w.log, w.cfg))
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := w.List(b.Context(), ListInput{Bucket: w.bucket, Limit: 1000}); err != nil {
-			b.Fatal(err)
+		listed := require.Value(w.List(b.Context(), ListInput{Bucket: w.bucket, Limit: 1000}))(b)
+		for i := range listed.Count {
+			if _, err := listed.Object(i); err != nil {
+				b.Fatal(err)
+			}
 		}
 	}
 }

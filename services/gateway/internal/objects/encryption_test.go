@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/services/internal/clientkey"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -83,7 +84,7 @@ func TestEncryptedObjects(t *testing.T) {
 	if info, err := w.Head(t.Context(), w.at("k")); err != nil || info.Checksum.Value != nil || info.Size == 0 {
 		t.Errorf("without the key: %+v, %v", info, err)
 	}
-	if page, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 9}); err != nil || page.Objects[0].Size != int64(9*room+7) {
+	if page, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 9}); err != nil || require.Value(page.Object(0))(t).Size != int64(9*room+7) {
 		t.Errorf("listed as %+v, %v", page, err)
 	}
 }

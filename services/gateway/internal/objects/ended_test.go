@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/gateway/internal/checksum"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -260,7 +261,7 @@ func TestTheLargestObject(t *testing.T) {
 	}
 
 	list, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 1})
-	if err != nil || list.Objects[0].Size != info.Size {
+	if err != nil || require.Value(list.Object(0))(t).Size != info.Size {
 		t.Errorf("got %+v, %v; want the object's size in the listing", list, err)
 	}
 }

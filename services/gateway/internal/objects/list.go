@@ -37,21 +37,35 @@ func (s *lister) List(ctx context.Context, in ListInput) (Listing, error) {
 	}
 	out := Listing{More: page.More}
 	if len(page.Entries) > 0 {
-		out.Objects = make([]Info, 0, len(page.Entries))
 		out.Next = page.Entries[len(page.Entries)-1].Key
 	}
-	for _, e := range page.Entries {
-		if e.Prefix {
+	for i := range page.Entries {
+		if e := &page.Entries[i]; e.Prefix {
 			out.Prefixes = append(out.Prefixes, e.Key)
-			continue
 		}
-		head, err := record.DecodeObjectHead(e.Head)
+	}
+
+	objects := slices.DeleteFunc(page.Entries, func(e metaapi.Entry) bool { return e.Prefix })
+	out.Count = len(objects)
+	out.Object = func(i int) (Info, error) {
+		head, err := record.DecodeObjectHead(objects[i].Head)
 		if err != nil {
-			return Listing{}, err
+			return Info{}, err
 		}
-		out.Objects = append(out.Objects, s.describer.headInfo(Location{Bucket: in.Bucket, Key: e.Key}, head))
+		return s.describer.headInfo(Location{Bucket: in.Bucket, Key: objects[i].Key}, head), nil
 	}
 	return out, nil
+}
+
+// Objects decodes all objects of the page.
+func (l *Listing) Objects() (all []Info, err error) {
+	all = make([]Info, l.Count)
+	for i := range all {
+		if all[i], err = l.Object(i); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
 }
 
 // beyond is where a listing goes on after marker: one within a common prefix has

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -32,7 +33,7 @@ func TestAMarkerWithinACommonPrefixSkipsIt(t *testing.T) {
 	} {
 		l, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Prefix: c.prefix, Delimiter: c.delimiter, After: c.after, Limit: 10})
 		got := []string{}
-		for _, o := range l.Objects {
+		for _, o := range require.Value(l.Objects())(t) {
 			got = append(got, o.Key)
 		}
 

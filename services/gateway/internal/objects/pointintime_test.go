@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -69,7 +70,7 @@ func (w *timeline) objects(b object.BucketID) map[string]string {
 		w.t.Fatal(err)
 	}
 	all := map[string]string{}
-	for _, o := range list.Objects {
+	for _, o := range require.Value(list.Objects())(w.t) {
 		content, info := w.read(w.t, GetInput{Location: o.Location})
 		all[o.Key] = fmt.Sprint(string(content), info.ETag, info.Checksum, info.Metadata.User, info.Tags)
 	}

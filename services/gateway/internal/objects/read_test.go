@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -231,7 +232,7 @@ func TestListAgainstNaive(t *testing.T) {
 						t.Fatal(err)
 					}
 					var page []string
-					for _, o := range l.Objects {
+					for _, o := range require.Value(l.Objects())(t) {
 						page = append(page, o.Key)
 					}
 					page = append(page, l.Prefixes...)
@@ -250,7 +251,7 @@ func TestListAgainstNaive(t *testing.T) {
 			}
 		}
 	}
-	if l, err := w.List(t.Context(), ListInput{Bucket: w.bucket}); err != nil || l.More || l.Objects != nil {
+	if l, err := w.List(t.Context(), ListInput{Bucket: w.bucket}); err != nil || l.More || l.Count != 0 {
 		t.Errorf("limit 0: %+v, %v", l, err)
 	}
 }
@@ -268,14 +269,14 @@ func TestListShowsWhatHeadDoes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, o := range l.Objects {
+	for _, o := range require.Value(l.Objects())(t) {
 		head, err := w.Head(t.Context(), o.Location)
 		if err != nil || head.ETag != o.ETag || head.Size != o.Size || !head.Modified.Equal(o.Modified) {
 			t.Errorf("%+v, %+v, %v", o, head, err)
 		}
 	}
 	sum, err := w.rows.Counters(t.Context(), metaapi.Objects, w.bucket)
-	if err != nil || sum.Count != int64(len(l.Objects)) {
+	if err != nil || sum.Count != int64(l.Count) {
 		t.Errorf("%+v, %v", sum, err)
 	}
 }

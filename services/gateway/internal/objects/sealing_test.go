@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/internal/clientkey"
 	"hangar.example/hangar.git/services/internal/seal"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
@@ -155,9 +156,9 @@ func TestMissingKey(t *testing.T) {
 			}
 		}
 
-		page, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 9})
-		if err != nil || page.Objects[0].ETag != "" || page.Objects[0].Size != 100_000 {
-			t.Errorf("got %+v, %v; want 100000 bytes and no ETag", page, err)
+		page := require.Value(w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 9}))(t)
+		if listed, err := page.Object(0); err != nil || listed.ETag != "" || listed.Size != 100_000 {
+			t.Errorf("got %+v, %v; want 100000 bytes and no ETag", listed, err)
 		}
 
 		w.put(t, "other", content0(10))

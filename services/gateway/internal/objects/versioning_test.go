@@ -116,7 +116,7 @@ func TestVersions(t *testing.T) {
 	want("no such key", "")
 	want("a delete marker", d.VersionID)
 	want(large+"2", second)
-	if l, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 10}); err != nil || len(l.Objects) > 0 {
+	if l, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 10}); err != nil || l.Count > 0 {
 		t.Errorf("a deleted object is listed: %+v, %v", l, err)
 	}
 

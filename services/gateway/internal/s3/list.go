@@ -82,7 +82,7 @@ func (a *API) listObjects(c *call) (*httpd.Response, error) {
 	if page.More && l.in.Delimiter != "" {
 		l.x.Key("NextMarker", page.Next, l.urlEncode)
 	}
-	return l.finish(a, &page), nil
+	return l.finish(a, &page)
 }
 
 func (a *API) listObjectsV2(c *call) (*httpd.Response, error) {
@@ -114,11 +114,11 @@ func (a *API) listObjectsV2(c *call) (*httpd.Response, error) {
 	} else if start != "" {
 		l.x.Key("StartAfter", start, l.urlEncode)
 	}
-	l.x.Int("KeyCount", int64(len(page.Objects)+len(page.Prefixes)))
+	l.x.Int("KeyCount", int64(page.Count+len(page.Prefixes)))
 	if page.More {
 		l.x.Element("NextContinuationToken", makeToken(page.Next))
 	}
-	return l.finish(a, &page), nil
+	return l.finish(a, &page)
 }
 
 // page asks the store, which is spared a question whose answer is known.
@@ -142,18 +142,22 @@ func (l *listing) begin(root string) {
 	}
 }
 
-func (l *listing) finish(a *API, page *objects.Listing) *httpd.Response {
+func (l *listing) finish(a *API, page *objects.Listing) (*httpd.Response, error) {
 	l.x.Bool("IsTruncated", page.More)
-	for i := range page.Objects {
-		l.entry(a, "Contents", page.Objects, i)
+	for i := range page.Count {
+		o, err := page.Object(i)
+		if err != nil {
+			return nil, err
+		}
+		l.entry(a, "Contents", &o, i)
 	}
 	writePrefixes(l.x, page.Prefixes, l.urlEncode)
-	return l.c.respondWithPooled(l.x)
+	return l.c.respondWithPooled(l.x), nil
 }
 
-// entry writes an object, a version or a delete marker.
-func (l *listing) entry(a *API, element string, page []objects.Info, i int) {
-	x, o := l.x, &page[i]
+// entry writes an object, a version or a delete marker, which has the index i in its page.
+func (l *listing) entry(a *API, element string, o *objects.Info, i int) {
+	x := l.x
 	x.Start(element)
 	x.Key("Key", o.Key, l.urlEncode)
 	if l.versions {
@@ -245,7 +249,7 @@ func (a *API) listVersions(c *call) (*httpd.Response, error) {
 			return nil, err
 		}
 	}
-	if err := l.readMetadata(page.Versions); err != nil {
+	if err := l.readMetadata(func() ([]objects.Info, error) { return page.Versions, nil }); err != nil {
 		return nil, err
 	}
 	l.begin("ListVersionsResult")
@@ -262,7 +266,7 @@ func (a *API) listVersions(c *call) (*httpd.Response, error) {
 		if page.Versions[i].DeleteMarker {
 			element = "DeleteMarker"
 		}
-		l.entry(a, element, page.Versions, i)
+		l.entry(a, element, &page.Versions[i], i)
 	}
 	writePrefixes(x, page.Prefixes, l.urlEncode)
 	return c.respondWithPooled(x), nil

@@ -36,9 +36,13 @@ type listedMetadata struct {
 // readMetadata fetches the metadata and tags of the listed objects, if the request asks for them.
 // The listing index has no metadata, so each object is read separately, unless the request asks only for
 // tags and locks.
-func (l *listing) readMetadata(entries []objects.Info) error {
+func (l *listing) readMetadata(listed func() ([]objects.Info, error)) error {
 	if l.c.query.get(metadataParam) != "true" {
 		return nil
+	}
+	entries, err := listed()
+	if err != nil {
+		return err
 	}
 
 	l.metadata = make([]listedMetadata, len(entries))

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
@@ -234,9 +235,10 @@ func FuzzText(f *testing.F) {
 }
 
 func BenchmarkListing(b *testing.B) {
-	page := objects.Listing{More: true, Next: "x"}
+	var all []objects.Info
+	page := objects.Listing{More: true, Next: "x", Count: maxPage, Object: func(i int) (objects.Info, error) { return all[i], nil }}
 	for i := range maxPage {
-		page.Objects = append(page.Objects, objects.Info{
+		all = append(all, objects.Info{
 			Location: objects.Location{Key: fmt.Sprintf("some/folder/file-%08d.jpg", i)}, Size: 123456, ETag: strings.Repeat("a", 32)})
 	}
 	a := New(Options{Owner: "owner"})
@@ -244,7 +246,7 @@ func BenchmarkListing(b *testing.B) {
 	for b.Loop() {
 		l := listing{c: c}
 		l.begin("ListBucketResult")
-		l.finish(a, &page).Stream.Close()
+		require.Value(l.finish(a, &page))(b).Stream.Close()
 	}
 	b.ReportMetric(float64(maxPage)*float64(b.N)/b.Elapsed().Seconds(), "keys/s")
 }
