@@ -53,7 +53,8 @@ func scrapeConfig(t *testing.T, addrs map[string][]string) []byte {
 	}
 
 	require.NoError(t, yaml.Unmarshal(shipped(t, "prometheus.yml"), &config))
-	config.Global["scrape_interval"], config.Global["evaluation_interval"] = "2s", "1s"
+	// The interval is also the timeout of a scrape, which runs health checks of up to two seconds.
+	config.Global["scrape_interval"], config.Global["evaluation_interval"] = "3s", "1s"
 	services := regexp.MustCompile("gateway|admin|meta|blocks|nats")
 	for i := range config.Jobs {
 		job := &config.Jobs[i]

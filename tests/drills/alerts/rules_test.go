@@ -139,6 +139,9 @@ func restartNATS(t *testing.T, p *prometheus) {
 
 	s.Stop()
 	p.fires()
+	if _, report := get(t, "http://"+ops+"/health"); !strings.Contains(report, "not connected to NATS") {
+		t.Errorf("the health report does not name the cause: %s", report)
+	}
 	s.Restart()
 }
 
