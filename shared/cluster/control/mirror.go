@@ -193,7 +193,7 @@ func (m *Mirror) Run(ctx context.Context) error {
 			at = at.fromStart()
 		}
 		m.goWithout(ctx, err, started)
-		if time.Since(began) > minPollInterval {
+		if time.Since(began) > minPollInterval || errors.Is(err, errRestored) { // the outage is over
 			retry.Reset()
 		}
 		level := slog.LevelWarn
