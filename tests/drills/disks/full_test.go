@@ -86,6 +86,14 @@ func TestFullArrayIsRebuiltAndGrows(t *testing.T) {
 func TestArrayGrowsAfterRefusedUploads(t *testing.T) {
 	harness.Long(t)
 	m, disks := startFull(t, 300_000, 128)
+
+	// Each disk will give up about a quarter of its blocks. That must be clearly more than the rows that it
+	// has refused and will then receive, or the grown array is full again.
+	for _, d := range disks[:3] {
+		d.LeaveFree(128 + 40)
+	}
+	m.fill(300_000)
+
 	for i, mib := range []int{6, 14, 30} {
 		disks[i].LeaveFree(64 + mib)
 	}
