@@ -64,7 +64,7 @@ func TestControlStateOfAReturnedDiskIsMerged(t *testing.T) {
 
 	m.Stop()
 	plugStale()
-	returning := []string{filepath.Join(t.TempDir(), "second"), filepath.Join(t.TempDir(), "third")}
+	returning := []string{paths[1] + " former", paths[2] + " former"}
 	for i, path := range paths[1:] { // blank disks take their places
 		require.NoError(t, os.Rename(path, returning[i]))
 		require.NoError(t, os.Mkdir(path, 0o700))
