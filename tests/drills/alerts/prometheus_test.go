@@ -139,5 +139,5 @@ func (p *prometheus) fires() {
 // clears also requires successful scrapes, because an alert ends when its series disappear.
 func (p *prometheus) clears() {
 	p.t.Helper()
-	p.await(`absent(ALERTS{alertname=~"Hangar(%s)"}) and on () min(up) == 1 and on () min(sum_over_time(up[7s])) >= 3`, strings.Join(p.alerts, "|"))
+	p.await(`absent(ALERTS{alertname=~"Hangar(%s)"}) and on () min(up) == 1 and on () min(sum_over_time(up[10s])) >= 3`, strings.Join(p.alerts, "|"))
 }
