@@ -52,6 +52,8 @@ type site struct {
 	// The zero values use the real network.
 	host   host.Host
 	client http.Client
+	// lag delays all that NATS sends to the processes that connect from now on.
+	lag time.Duration
 }
 
 // fellows are machines that a test makes up.
@@ -207,7 +209,7 @@ func (s *site) join(service string, await func(context.Context, uint64) error) (
 // connect connects a node to the broker, and has it follow the control state.
 func (s *site) connect(id object.NodeID) (*rpc.Conn, *control.Mirror) {
 	s.t.Helper()
-	conn, err := rpc.Connect(s.ctx(), rpc.Options{InProcess: s.srv.InProcess(), Node: id, Logger: quiet})
+	conn, err := rpc.Connect(s.ctx(), rpc.Options{InProcess: laggingNATS{s.srv.InProcess(), s.lag}, Node: id, Logger: quiet})
 	if err != nil {
 		s.t.Fatal(err)
 	}

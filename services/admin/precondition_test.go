@@ -3,9 +3,13 @@ package admin_test
 import (
 	"bytes"
 	"encoding/json"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -115,6 +119,48 @@ func TestPreconditionsCoverSequencesOfChanges(t *testing.T) {
 	for _, malformed := range []string{"yesterday", "-1", "1,", strings.Repeat("1,", 100) + "1"} {
 		if a := s.changeAt(malformed, mine, quota(9)); a.status != 400 {
 			t.Errorf("the revision %q: got %d, want 400", malformed, a.status)
+		}
+	}
+}
+
+// laggingNATS delays each read from its connections.
+type laggingNATS struct {
+	nats.InProcessConnProvider
+	lag time.Duration
+}
+
+func (l laggingNATS) InProcessConn() (net.Conn, error) {
+	conn, err := l.InProcessConnProvider.InProcessConn()
+	return laggingConn{conn, l.lag}, err
+}
+
+type laggingConn struct {
+	net.Conn
+	lag time.Duration
+}
+
+func (c laggingConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	time.Sleep(c.lag)
+	return n, err
+}
+
+func TestRevisionIncludesTheChangesThatAResponseShows(t *testing.T) {
+	s := start(t)
+	s.boot()
+	bucket := s.want(200, "POST", "/v2/CreateBucket", m{"globalAlias": "photos"}).json["id"].(string)
+	first := s.url
+	s.lag = 20 * time.Millisecond
+	lagging := s.another()
+
+	for i, read := range [][2]string{{"GET", "GetBucketInfo?id=" + bucket}, {"POST", "GetApplyState"}, {"POST", "PreviewClusterLayoutChanges"}} {
+		s.url = first // MarkApplied waits for no mirror
+		s.want(200, "POST", "/v2/MarkApplied", m{"file": "f", "bucketId": bucket, "add": []string{read[1]}})
+		s.url = lagging
+		seen := s.want(200, read[0], "/v2/"+read[1], m{}).header.Get(adminv2.HeaderRevision)
+		s.url = first
+		if a := s.changeAt(seen, "UpdateBucket?id="+bucket, m{"settings": m{"maxObjects": i + 1}}); a.status != 200 {
+			t.Errorf("a change after %s: got %d %v, want 200", read[1], a.status, a.json)
 		}
 	}
 }

@@ -21,7 +21,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -39,6 +38,8 @@ type operation struct {
 	serve               func(call) (any, error)
 	// changesNothing is set by read and query. See readOnlyOperations.
 	changesNothing bool
+	// newest is set by the function of that name.
+	newest bool
 	// skipsSurvey marks a periodic request, which must not make an idle cluster list its processes.
 	skipsSurvey bool
 }
@@ -91,19 +92,10 @@ func slow(o operation) operation {
 	return o
 }
 
-// newest has an operation tell of control state that is as new as its question. While
-// there is none to be had it tells what is known, but not that something does not
-// exist.
+// newest makes an operation wait for the changes that were complete when its request arrived. While the
+// control state is unreachable, the operation answers from the cached state, but never with "not found".
 func newest(o operation) operation {
-	serve := o.serve
-	o.serve = func(c call) (any, error) {
-		late := c.s.ops.Mirror.FreshAt(c.ctx, c.Context().Time())
-		answer, err := serve(c)
-		if late != nil && fault.Is(err, fault.NotFound) {
-			return nil, late
-		}
-		return answer, err
-	}
+	o.newest = true
 	return o
 }
 

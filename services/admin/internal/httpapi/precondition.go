@@ -3,6 +3,7 @@ package httpapi
 import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 // serveOnBase serves a request under its precondition, if it has one, and names the revision of the
@@ -12,11 +13,11 @@ func serveOnBase(c call) (any, error) {
 		return c.op.serve(c)
 	}
 
-	// The preview reads the store, and not the mirror. A lagging mirror's revision would make it look outdated.
-	if c.op.Name == "PreviewClusterLayoutChanges" {
-		if err := c.s.ops.Mirror.FreshAt(c.ctx, c.Context().Time()); err != nil {
-			return nil, err
-		}
+	// The mirror catches up first. With an older revision, the client's next change would count as outdated
+	// by a write that this response already shows.
+	var unreachable error
+	if c.op.newest {
+		unreachable = c.s.ops.Mirror.FreshAt(c.ctx, c.Context().Time())
 	}
 
 	base := control.NewBase(c.s.ops.View().Revision)
@@ -31,5 +32,8 @@ func serveOnBase(c call) (any, error) {
 	c.ctx = control.WithBase(c.ctx, base)
 	answer, err := c.op.serve(c)
 	c.Set(adminv2.HeaderRevision, base.String())
+	if unreachable != nil && fault.Is(err, fault.NotFound) {
+		return nil, unreachable
+	}
 	return answer, err
 }
