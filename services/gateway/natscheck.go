@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -14,9 +13,6 @@ import (
 // probeRow is never written.
 var probeRow = metaapi.RowKey{Table: metaapi.Logs, Bucket: metaapi.LogBucket("health"), Key: "probe"}
 
-// probeTimeout is shorter than the timeout of a health check, so that the report names the cause.
-const probeTimeout = 1500 * time.Millisecond
-
 // natsCheck returns the health check "nats". Without NATS, a gateway serves objects as long as it has
 // direct connections and has missed no change of permissions. A read on a client's terms shows both.
 func (g *Gateway) natsCheck(connected func() bool) telemetry.Check {
@@ -25,8 +21,6 @@ func (g *Gateway) natsCheck(connected func() bool) telemetry.Check {
 			return nil
 		}
 
-		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-		defer cancel()
 		rows := metaapi.Scope{Admission: viewAdmission{g.deps.View()}}.Bind(g.deps.Rows)
 		if _, err := rows.Get(ctx, probeRow); err != nil {
 			return fmt.Errorf("not connected to NATS, and cannot read metadata without it: %w", err)

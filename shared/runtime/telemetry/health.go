@@ -12,8 +12,12 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-// checkTimeout bounds each health check.
-const checkTimeout = 2 * time.Second
+const (
+	// checkTimeout bounds each health check.
+	checkTimeout = 2 * time.Second
+	// checkGrace is the time in which a check whose context has ended can still report the cause.
+	checkGrace = 250 * time.Millisecond
+)
 
 // Check returns nil when what it looks at works, else one line that says what
 // does not. An error of kind StorageFull says that it serves reads still. Its ctx
@@ -118,8 +122,10 @@ func (h *Health) check(ctx context.Context, strict bool) Report {
 		maps.Copy(checks, h.strict)
 	}
 	h.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout+checkGrace)
 	defer cancel()
+	checkCtx, cancelChecks := context.WithTimeout(ctx, checkTimeout)
+	defer cancelChecks()
 
 	type result struct {
 		name string
@@ -127,7 +133,7 @@ func (h *Health) check(ctx context.Context, strict bool) Report {
 	}
 	results := make(chan result, len(checks))
 	for name, check := range checks {
-		go func() { results <- result{name, check(ctx)} }()
+		go func() { results <- result{name, check(checkCtx)} }()
 	}
 	report := Report{Status: "ok", Checks: make(map[string]string, len(checks))}
 	for name := range checks {

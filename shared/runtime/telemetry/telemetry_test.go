@@ -124,6 +124,20 @@ func TestStuckCheckDoesNotHideTheOthers(t *testing.T) {
 	})
 }
 
+func TestCheckThatTimesOutNamesTheCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := NewHealth()
+		h.Register("slow", func(ctx context.Context) error {
+			<-ctx.Done()
+			time.Sleep(time.Millisecond)
+			return errors.New("no quorum")
+		})
+		if r := h.Check(t.Context()); r.OK() || r.Checks["slow"] != "no quorum" {
+			t.Errorf("%+v", r)
+		}
+	})
+}
+
 func TestLogCarriesTheTrace(t *testing.T) {
 	var out bytes.Buffer
 	log, err := newLogger(&out, Config{LogFormat: "json", LogLevel: slog.LevelInfo})
