@@ -28,6 +28,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/acmecert/acmetest"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/harness/natsproxy"
 )
 
 // ruleDrills maps alert names, without the prefix Hangar, to a drill that causes and repairs their fault.
@@ -36,7 +37,8 @@ var ruleDrills = map[string]func(*testing.T, *prometheus){
 
 	"NoGateway":                    hangGateway,
 	"BarrierTimeouts":              revokeKeyWithoutQuorum,
-	"ProcessFailing NATSFlapping":  restartNATS,
+	"ProcessFailing":               stopNATS,
+	"NATSFlapping":                 cutNATSConnection,
 	"BackupFailed":                 unmountBackupDisk,
 	"DirectoryFailing DiskFailing": unplugDataDisk,
 	"DiskFilling":                  reserveWholeDisk,
@@ -124,19 +126,36 @@ func revokeKeyWithoutQuorum(t *testing.T, p *prometheus) {
 	c.Signal("meta-3", syscall.SIGCONT)
 }
 
-func restartNATS(t *testing.T, p *prometheus) {
-	nats, ops := harness.FreeAddr(t), harness.FreeAddr(t)
-	s := harness.Start(t, "HANGAR_NATS_LISTEN="+nats, "HANGAR_NATS_TOKEN=token")
+// scrapeGateway starts a separate gateway that Prometheus scrapes, and returns its ops address.
+func scrapeGateway(t *testing.T, p *prometheus, natsURL string) string {
+	ops := harness.FreeAddr(t)
 	harness.Run(t, []string{
-		"HANGAR_NATS_URL=nats://" + nats, "HANGAR_NATS_TOKEN=token", "HANGAR_OPS_ADDR=" + ops,
+		"HANGAR_NATS_URL=" + natsURL, "HANGAR_NATS_TOKEN=token", "HANGAR_OPS_ADDR=" + ops,
 		"HANGAR_S3_ADDR=" + harness.FreeAddr(t), "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=",
 	}, harness.Bin(t, "gateway"))
 	p.scrape(map[string][]string{"gateway": {ops}})
+	return ops
+}
+
+func startWithNATS(t *testing.T) (s *harness.Server, natsURL string) {
+	addr := harness.FreeAddr(t)
+	return harness.Start(t, "HANGAR_NATS_LISTEN="+addr, "HANGAR_NATS_TOKEN=token"), "nats://" + addr
+}
+
+func cutNATSConnection(t *testing.T, p *prometheus) {
+	_, url := startWithNATS(t)
+	proxy := natsproxy.Start(t, url)
+	scrapeGateway(t, p, proxy.URL())
 	for i := range 4 {
-		restartWith(s)
+		proxy.Disconnect()
 		p.await("hangar_nats_reconnects_total > %d", i)
 	}
+	p.fires()
+}
 
+func stopNATS(t *testing.T, p *prometheus) {
+	s, url := startWithNATS(t)
+	ops := scrapeGateway(t, p, url)
 	s.Stop()
 	p.fires()
 	if _, report := get(t, "http://"+ops+"/health"); !strings.Contains(report, "not connected to NATS") {

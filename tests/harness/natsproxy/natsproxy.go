@@ -95,14 +95,21 @@ func (p *Proxy) Release() error {
 	return nil
 }
 
+// Disconnect closes all connections. Clients may connect again.
+func (p *Proxy) Disconnect() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for c := range p.conns {
+		c.close()
+	}
+}
+
 func (p *Proxy) stop() {
 	_ = p.ln.Close() // which ends accept
 	p.mu.Lock()
 	p.over = true
-	for c := range p.conns {
-		c.close()
-	}
 	p.mu.Unlock()
+	p.Disconnect()
 	p.ended.Wait()
 }
 
