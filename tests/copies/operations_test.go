@@ -397,7 +397,8 @@ func (w *world) link(from, to int, deletes bool, flags ...string) {
 		flags = append(flags, "--deletes")
 	}
 
-	l.from.replicate(bucketName, l.to.server, flags...)
+	// Any store may enable encryption, before or after its target does.
+	l.from.replicate(bucketName, l.to.server, append(flags, "--accept-plaintext")...)
 	w.links = append(w.links, l)
 	slices.SortStableFunc(w.links, func(a, b link) int { return strings.Compare(a.from.name, b.from.name) })
 
