@@ -366,7 +366,7 @@ func (w *world) importBucket(int) {
 	// S3 lists times in whole seconds, so an import cannot order two writes within one second.
 	time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
 	// Without the state of earlier runs, an import also copies the versions that the target has deleted.
-	out, err := to.try("import", from.s3URL, bucketName, "--reset", "--accept-missing", "--accept-newer") // replication rules are not imported
+	out, err := to.try("import", from.s3URL, bucketName, "--reset", "--accept-missing", "--accept-newer", "--accept-plaintext") // replication rules are not imported
 	differs := strings.Contains(out, "has not followed every change") || strings.Contains(out, "lacks the state of the earlier import")
 	if err != nil && !differs { // the differences are checked below
 		failf("import into %s: %w\n%s", to.name, err, out)

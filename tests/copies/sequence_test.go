@@ -163,16 +163,16 @@ func TestSequences(t *testing.T) {
 
 // failedOnce holds sequences that have found a bug, as regression tests.
 var failedOnce = map[string]string{
-	"restored version shares its content": "buckets 4, put 3, backup 0, delete 0, restore 1, lock 0, put 0, delete-version 2",
-	"restore rolls a target back":         "buckets 2, put 0, replicate 0, backup 0, put 0, put 1",
-	"a later backup hides the newer data": "buckets 0, put 1, replicate 2, backup 0, put 0, new-store 0, backup 0, restore 0, backup 0",
-	"a copy from before versioning":       "buckets 1, put 0, backup 0, replicate 0, versioning 0, delete-version 0, restore 1",
-	"encryption during the first copy":    "buckets 1, bulk 0, replicate 7, encrypt 0, compare 0",
-	"an encrypted source, a plain target": "buckets 2, replicate 41, encrypt 47, put 22, two-way 9",
-	"import of new metadata":              "buckets 1, put 44, import 4, copy 11, import 35",
-	"only the target has new metadata":    "buckets 1, put 35, replicate 19, put 4, backup 37, versioning 3, delete-version 25, copy 35",
-	"a null replica beside a plain copy":  "buckets 1, put 41, chain 36, versioning 7, tag 18, versioning 37, put 11",
-	"two null versions in one second":     "buckets 3, replicate 0, backup 26, put 23, versioning 46, put 33, backup 26, put 33",
+	"restored version shares its content":  "buckets 4, put 3, backup 0, delete 0, restore 1, lock 0, put 0, delete-version 2",
+	"restore rolls a target back":          "buckets 2, put 0, replicate 0, backup 0, put 0, put 1",
+	"a later backup hides the newer data":  "buckets 0, put 1, replicate 2, backup 0, put 0, new-store 0, backup 0, restore 0, backup 0",
+	"a copy from before versioning":        "buckets 1, put 0, backup 0, replicate 0, versioning 0, delete-version 0, restore 1",
+	"encryption during the first copy":     "buckets 1, bulk 0, replicate 7, encrypt 0, compare 0",
+	"an encrypted source and plain copies": "buckets 2, replicate 41, encrypt 47, put 22, two-way 9, import 16",
+	"import of new metadata":               "buckets 1, put 44, import 4, copy 11, import 35",
+	"only the target has new metadata":     "buckets 1, put 35, replicate 19, put 4, backup 37, versioning 3, delete-version 25, copy 35",
+	"a null replica beside a plain copy":   "buckets 1, put 41, chain 36, versioning 7, tag 18, versioning 37, put 11",
+	"two null versions in one second":      "buckets 3, replicate 0, backup 26, put 23, versioning 46, put 33, backup 26, put 33",
 }
 
 func TestSequencesThatFailed(t *testing.T) {
