@@ -294,7 +294,7 @@ packages-test: ## the Debian package in a Debian of its own: installed, used, up
 	@$(MAKE) --no-print-directory packages PROCESSORS=$$(dpkg --print-architecture | sed s/armhf/armv7/)
 	@GO=$(GO) tests/packages/test.sh
 	$(SAY) "Hangar from git"
-	@cd tests && HANGAR_LONG=1 $(GO) test -count=1 -v ./install
+	@cd tests && HANGAR_LONG=1 $(GO) test -count=1 -timeout=1h -v ./install
 
 publish-test: ## publish the last commit to a local registry, and store a file with the pulled container and Compose cluster; needs root, dockerd, Compose 2, helm and docker-registry
 	@$(MAKE) --no-print-directory release BIN=$(BIN)/publish-test REGISTRY=localhost:5000/Owner/Hangar RELEASE_GO=local PROCESSORS=$$($(GO) env GOARCH)
