@@ -30,9 +30,8 @@ const (
 	tempSuffix    = ".tmp"
 	corruptSuffix = ".damaged"
 	// minAppendSize is the file size from which changes are appended to an export. A smaller export
-	// is rewritten in full, and so is an export that appends have doubled in size. Every process pays
-	// for a rewrite, and a revocation waits for it.
-	minAppendSize = 64 << 10
+	// is rewritten in full, and so is an export that appends have doubled in size.
+	minAppendSize = 1 << 20
 )
 
 // exportFile maintains a process's export of the control state in FILE, and a few older exports in

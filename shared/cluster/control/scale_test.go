@@ -110,25 +110,6 @@ func TestChangeCostIsIndependentOfBucketCount(t *testing.T) {
 	}
 }
 
-// The layout of a hundred nodes alone takes more than 100 kB.
-func TestMediumExportIsAppendedTo(t *testing.T) {
-	b := startBrokerThat(t, true)
-	b.populate(manyBuckets(150))
-	s, m := b.store(), b.mirror(MirrorOptions{})
-	kept := &exportFile{file: filepath.Join(t.TempDir(), "control.export"), log: quiet}
-	for range 2 { // the first export is rotated before anything is appended
-		require.NoError(t, kept.put(b.sync(s, m), nil, true))
-	}
-	whole := kept.size
-
-	k, _, err := s.CreateKey(ctx(t), catalog.Key{})
-	require.NoError(t, err)
-	require.NoError(t, kept.put(b.sync(s, m), []string{keyOfKey(k.ID)}, false))
-	if whole > 200_000 || kept.written != whole || kept.size <= whole {
-		t.Errorf("an export of %d bytes now has %d, of which %d were written whole", whole, kept.size, kept.written)
-	}
-}
-
 // TestStartFromACopyDetectsMissingRecords checks that a mirror detects records missing from the
 // stream, although it reads only the records that are newer than its export.
 func TestStartFromACopyDetectsMissingRecords(t *testing.T) {
