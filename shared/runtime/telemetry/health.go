@@ -124,7 +124,8 @@ func (h *Health) check(ctx context.Context, strict bool) Report {
 	h.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout+checkGrace)
 	defer cancel()
-	checkCtx, cancelChecks := context.WithTimeout(ctx, checkTimeout)
+	deadline, _ := ctx.Deadline() // an earlier one if this report is itself a check
+	checkCtx, cancelChecks := context.WithDeadline(ctx, deadline.Add(-checkGrace))
 	defer cancelChecks()
 
 	type result struct {

@@ -135,6 +135,12 @@ func TestCheckThatTimesOutNamesTheCause(t *testing.T) {
 		if r := h.Check(t.Context()); r.OK() || r.Checks["slow"] != "no quorum" {
 			t.Errorf("%+v", r)
 		}
+
+		outer := NewHealth()
+		outer.Register("service", func(ctx context.Context) error { return errors.New(h.Check(ctx).Checks["slow"]) })
+		if r := outer.Check(t.Context()); r.Checks["service"] != "no quorum" {
+			t.Errorf("nested: %+v", r)
+		}
 	})
 }
 
