@@ -26,8 +26,9 @@ type Copy struct {
 	File     string // path of the export; may be empty
 	Revision catalog.Revision
 	Cluster  string // cluster id; empty if the export has no cluster record
-	state    *state
-	whole    bool // false if the file ends in an incomplete section: see readExport
+	// Whole is false if the last section of the file is incomplete or corrupt, and was left out.
+	Whole bool
+	state *state
 	// changed lists the keys of the records that are newer in memory than in the export file. If
 	// changedAll is true, the list is incomplete.
 	changed    []string
@@ -74,7 +75,7 @@ func DecodeCopy(r io.Reader) (*Copy, error) {
 	if head.Markers != nil {
 		s.complete = s.revision
 	}
-	return &Copy{Revision: s.revision, Cluster: s.cluster.ID, state: s, whole: whole}, nil
+	return &Copy{Revision: s.revision, Cluster: s.cluster.ID, state: s, Whole: whole}, nil
 }
 
 // Members returns the storage nodes of the layout in the export.

@@ -71,7 +71,7 @@ func (s *exportFile) load(known *Copy) (*Copy, error) {
 	switch {
 	case err == nil:
 		s.cluster, s.revision, s.washes = c.Cluster, c.Revision, c.state.keyring.stored.Washes
-		if info, err := os.Stat(s.file); err == nil && c.whole && c.state.complete > 0 {
+		if info, err := os.Stat(s.file); err == nil && c.Whole && c.state.complete > 0 {
 			s.written, s.size = info.Size(), info.Size()
 		}
 		return c, nil

@@ -105,7 +105,7 @@ func TestChangeCostIsIndependentOfBucketCount(t *testing.T) {
 	if err := os.Truncate(kept.file, kept.size-3); err != nil {
 		t.Fatal(err)
 	}
-	if c, err := ReadCopy(kept.file); err != nil || c.whole || c.Revision != view.Revision {
+	if c, err := ReadCopy(kept.file); err != nil || c.Whole || c.Revision != view.Revision {
 		t.Errorf("a copy without its end: %+v, %v", c, err)
 	}
 }

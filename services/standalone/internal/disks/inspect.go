@@ -11,11 +11,8 @@ import (
 	"sync"
 
 	"hangar.example/hangar.git/internal/osfile"
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/services/standalone/internal/subprocess"
-	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/runtime/process"
 )
 
 // directory describes the content of a path.
@@ -93,15 +90,4 @@ func Readable(paths []string) (readable []string) {
 		}
 	}
 	return readable
-}
-
-// verify checks the directory's copy of the server's files.
-func (d directory) verify() error {
-	if _, err := control.ReadCopy(filepath.Join(d.path, process.ControlCopy)); err != nil && d.manifest.HasControl {
-		return err
-	}
-	if _, err := datadir.ReadAccess(d.path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
 }

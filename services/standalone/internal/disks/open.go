@@ -288,42 +288,28 @@ func (s *Set) load(store string, all []directory) error {
 		return err
 	}
 
-	var corrupt error
-	for _, source := range byAge(all, store) {
-		if err := bounded(source.verify); err != nil {
-			corrupt = cmp.Or(corrupt, err)
-			continue
-		}
-
-		s.m = *source.manifest
-		s.locate(all)
-		// A minority of the disks may have missed changes of keys and buckets.
-		if found := s.m.count((*disk).online); found == 0 || 2*found < len(s.m.Disks) && source.path != s.Dir {
-			if found == 0 {
-				return errors.Join(fmt.Errorf("only 0 of the store's %d disks are there: mount them", len(s.m.Disks)), readErrors(all))
-			}
-			tooFew := fmt.Errorf("only %d of the store's %d disks are there: mount the others. If they are lost, run: hangar --data %s recover %s", found, len(s.m.Disks), shell.Path(s.Dir), strings.Join(quoteEach(s.m.pathsIn(all, new(manifest))), " "))
-			return errors.Join(tooFew, readErrors(all))
-		}
-		if corrupt != nil {
-			s.Notices = append(s.Notices, fmt.Sprintf("The server's files were restored from %s, because another copy is corrupt: %v", source.path, corrupt))
-		}
-		if 2*s.m.count((*disk).online) == len(s.m.Disks) && source.path != s.Dir {
-			s.Notices = append(s.Notices, "Buckets and keys were restored from half of the disks, and lack any change that only the others have.")
-		}
-		return s.restoreFiles(source.path)
+	source, corrupt := newestIntact(all, store)
+	if source == nil {
+		return fmt.Errorf("no disk has an intact copy of the control state: %w", corrupt)
 	}
-	return fmt.Errorf("no disk has an intact copy of the control state: %w", corrupt)
-}
 
-// byAge returns the directories with a manifest of the store, newest first. Retired nodes count
-// first, so that a removed disk cannot overtake the others by running alone.
-func byAge(all []directory, store string) []directory {
-	all = slices.DeleteFunc(slices.Clone(all), func(d directory) bool { return d.manifest == nil || d.manifest.Store != store })
-	slices.SortStableFunc(all, func(a, b directory) int {
-		return cmp.Or(cmp.Compare(len(b.manifest.Retired), len(a.manifest.Retired)), cmp.Compare(b.manifest.Generation, a.manifest.Generation))
-	})
-	return all
+	s.m = *source.manifest
+	s.locate(all)
+	// A minority of the disks may have missed changes of keys and buckets.
+	if found := s.m.count((*disk).online); found == 0 || 2*found < len(s.m.Disks) && source.path != s.Dir {
+		if found == 0 {
+			return errors.Join(fmt.Errorf("only 0 of the store's %d disks are there: mount them", len(s.m.Disks)), readErrors(all))
+		}
+		tooFew := fmt.Errorf("only %d of the store's %d disks are there: mount the others. If they are lost, run: hangar --data %s recover %s", found, len(s.m.Disks), shell.Path(s.Dir), strings.Join(quoteEach(s.m.pathsIn(all, new(manifest))), " "))
+		return errors.Join(tooFew, readErrors(all))
+	}
+	if corrupt != nil {
+		s.Notices = append(s.Notices, fmt.Sprintf("The server's files were restored from %s, because another copy is corrupt: %v", source.path, corrupt))
+	}
+	if 2*s.m.count((*disk).online) == len(s.m.Disks) && source.path != s.Dir {
+		s.Notices = append(s.Notices, "Buckets and keys were restored from half of the disks, and lack any change that only the others have.")
+	}
+	return s.restoreFiles(source.path)
 }
 
 // locate gives each disk its current path. A missing disk is expected at its former path or, if the

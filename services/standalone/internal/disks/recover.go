@@ -58,17 +58,14 @@ func RestoreDataDir(dir string, paths []string) (source string, err error) {
 		return "", err
 	}
 
-	err = errors.New("none of the paths is a disk of a store")
-	for _, from := range byAge(all, store) {
-		if err = from.verify(); err != nil {
-			continue
-		}
-		if err := cmp.Or(os.MkdirAll(dir, 0o700), s.restoreFiles(from.path)); err != nil {
-			return "", err
-		}
-		s.m = *from.manifest
-		_, err = s.save()
-		return from.path, err
+	from, corrupt := newestIntact(all, store)
+	if from == nil {
+		return "", cmp.Or(corrupt, errors.New("none of the paths is a disk of a store"))
 	}
-	return "", err
+	if err := cmp.Or(os.MkdirAll(dir, 0o700), s.restoreFiles(from.path)); err != nil {
+		return "", err
+	}
+	s.m = *from.manifest
+	_, err = s.save()
+	return from.path, err
 }
