@@ -17,7 +17,7 @@ const tagApply = "Apply"
 // applyOperations returns the Admin API operations that were added for `hangar apply` and `hangar import`.
 func applyOperations() []operation {
 	return []operation{
-		newest(unaudited(large(write("GetApplyState", tagApply, "All buckets and access keys at one moment, and whether their secrets equal the given ones. An extension.", getApplyState)))),
+		synced(unaudited(large(write("GetApplyState", tagApply, "All buckets and access keys at one moment, and whether their secrets equal the given ones. An extension.", getApplyState)))),
 		write("MarkApplied", tagApply, "Records which parts of a bucket or an access key hangar apply has created. An extension.", markApplied),
 		unaudited(write("ReadImportLog", tagApply, "A page of the log in which hangar import keeps the state of a bucket's objects. An extension.", readImportLog)),
 		unaudited(slow(largeChecked(write("UpdateImportLog", tagApply, "Appends to the log of an import, or deletes its oldest segments. An extension.", updateImportLog)))),

@@ -38,8 +38,9 @@ type operation struct {
 	serve               func(call) (any, error)
 	// changesNothing is set by read and query. See readOnlyOperations.
 	changesNothing bool
-	// newest is set by the function of that name.
-	newest bool
+	// newest and synced make the mirror catch up before the operation runs. If it cannot, an operation
+	// with newest answers from the cached state, and one with synced fails.
+	newest, synced bool
 	// skipsSurvey marks a periodic request, which must not make an idle cluster list its processes.
 	skipsSurvey bool
 }
@@ -96,6 +97,13 @@ func slow(o operation) operation {
 // control state is unreachable, the operation answers from the cached state, but never with "not found".
 func newest(o operation) operation {
 	o.newest = true
+	return o
+}
+
+// synced is for a read whose revision a client needs for its next change. It waits while the mirror
+// reconnects, as after a move of the control state.
+func synced(o operation) operation {
+	o.synced = true
 	return o
 }
 
@@ -194,7 +202,7 @@ func (s *Server) run(c *fiber.Ctx, o operation) error {
 	if err := checkParameters(c, o.Parameters); err != nil {
 		return err
 	}
-	if o.changesControl() {
+	if o.changesControl() || o.synced {
 		if err := s.ops.Machines.CheckControl(ctx, c.Context().Time()); err != nil {
 			return err
 		}

@@ -19,6 +19,11 @@ func serveOnBase(c call) (any, error) {
 	if c.op.newest {
 		unreachable = c.s.ops.Mirror.FreshAt(c.ctx, c.Context().Time())
 	}
+	if c.op.synced {
+		if _, err := c.s.ops.Store.Sync(c.ctx, c.s.ops.Mirror); err != nil {
+			return nil, err
+		}
+	}
 
 	base := control.NewBase(c.s.ops.View().Revision)
 	if text := c.Get(adminv2.HeaderIfRevision); text != "" {

@@ -79,7 +79,7 @@ func operations() []operation {
 		read("GetClusterLayout", tagLayout, "The current layout and the staged changes.", getClusterLayout),
 		read("GetClusterLayoutHistory", tagLayout, "Recent versions of the layout.", getClusterLayoutHistory),
 		auditBody(write("UpdateClusterLayout", tagLayout, "Stages changes of roles and parameters.", updateClusterLayout)),
-		newest(query("PreviewClusterLayoutChanges", tagLayout, "Previews the staged changes.", previewClusterLayoutChanges, atMbit)),
+		synced(query("PreviewClusterLayoutChanges", tagLayout, "Previews the staged changes.", previewClusterLayoutChanges, atMbit)),
 		auditBody(write("ApplyClusterLayout", tagLayout, "Applies the staged changes. Fails if the version is not the next one.", applyClusterLayout)),
 		write("RevertClusterLayout", tagLayout, "Drops the staged changes.", revertClusterLayout),
 		auditBody(write("ClusterLayoutSkipDeadNodes", tagLayout, "Lets a change continue without nodes that are down.", clusterLayoutSkipDeadNodes)),

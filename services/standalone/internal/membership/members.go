@@ -54,9 +54,6 @@ func (p peers) List(ctx context.Context) (all []admin.Machine, _ error) {
 		}
 		x.Joining = !x.Up && !x.Control && m.Unpublished()
 		x.ControlReady = x.Control && x.Up && presence.HostedEdition == group.Edition && slices.Contains(current, x.ID)
-		if x.Here && p.local.Mirror.Stalled() != nil { // a request that follows the end of a move would still fail here
-			x.ControlReady = false
-		}
 		for _, id := range up.Dependents(m.ID) {
 			x.Dependents = append(x.Dependents, id.String())
 		}
