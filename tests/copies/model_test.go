@@ -58,7 +58,7 @@ type store struct {
 	// The field `lost` lists the versions that were lost with the disks and were in no backup.
 	lost []version
 	// The field `deleted` lists the versions that were deliberately deleted in this store. A
-	// replication source sends deleted versions again only during hangar replicate compare --force.
+	// replication source does not send them again, even after this store was restored from a backup.
 	deleted []version
 	// The flag `overwritten` means that restore --overwrite has run, which writes old content with a
 	// new time.
@@ -91,7 +91,6 @@ type backup struct {
 	clock    int
 	kind     kind
 	versions []version
-	deleted  []version
 	links    []link
 	clones   []clone
 }

@@ -268,10 +268,7 @@ func (w *world) lifecycle(n int) {
 func (w *world) makeBackup(int) {
 	s := w.store(0)
 	s.hangar("backup", s.path("backup"), "--new")
-	w.backup = &backup{
-		clock: w.clock, kind: s.kind, versions: slices.Clone(s.versions), deleted: slices.Clone(s.deleted),
-		links: slices.Clone(w.links), clones: slices.Clone(w.clones),
-	}
+	w.backup = &backup{clock: w.clock, kind: s.kind, versions: slices.Clone(s.versions), links: slices.Clone(w.links), clones: slices.Clone(w.clones)}
 	w.checked = true
 }
 
@@ -338,7 +335,7 @@ func (w *world) newStore(int) {
 		s.lost = nil // no replication target is left to report the lost versions
 	}
 
-	s.deleted, w.clones = slices.Clone(w.backup.deleted), slices.Clone(w.backup.clones)
+	w.clones = slices.Clone(w.backup.clones)
 	s.wipe()
 	s.useDisk(w.disk)
 	s.start()

@@ -169,6 +169,7 @@ var failedOnce = map[string]string{
 	"a copy from before versioning":        "buckets 1, put 0, backup 0, replicate 0, versioning 0, delete-version 0, restore 1",
 	"encryption during the first copy":     "buckets 1, bulk 0, replicate 7, encrypt 0, compare 0",
 	"an encrypted source and plain copies": "buckets 2, replicate 41, encrypt 47, put 22, two-way 9, import 16",
+	"a deletion outlasts an older backup":  "buckets 5, two-way 30, backup 30, put 20, replicate 20, delete-version 16",
 	"a deletion outlasts a restore":        "buckets 5, two-way 30, put 20, replicate 20, delete-version 16, backup 30",
 	"import of new metadata":               "buckets 1, put 44, import 4, copy 11, import 35",
 	"only the target has new metadata":     "buckets 1, put 35, replicate 19, put 4, backup 37, versioning 3, delete-version 25, copy 35",
