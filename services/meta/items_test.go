@@ -145,8 +145,9 @@ func (f *fleet) itemsAsTheyAre(c *metaclient.Client, keys int) map[string]map[st
 	for k := range keys {
 		key := fmt.Sprint("key ", k)
 		all[key] = map[string]string{}
-		e := metaapi.IndexEntry{Key: key}
+		var e metaapi.IndexEntry
 		f.eventually("listing", func(ctx context.Context) error {
+			e = metaapi.IndexEntry{Key: key}
 			page, err := c.ScanKey(ctx, metaapi.KeyRange{Table: metaapi.Items, Bucket: object.BucketID{3}, Key: key, Reverse: k%2 == 0, Limit: 1000})
 			if err != nil {
 				return err
