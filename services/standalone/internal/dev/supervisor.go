@@ -40,6 +40,13 @@ type running struct {
 
 // start runs p with its output in a log file beside its data.
 func (s *supervisor) start(ctx context.Context, p *Process) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.startLocked(ctx, p)
+}
+
+// startLocked is start for a caller that holds mu, so that stop sees every process that runs.
+func (s *supervisor) startLocked(ctx context.Context, p *Process) error {
 	log, err := os.OpenFile(filepath.Join(s.dir, p.Name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
@@ -68,13 +75,7 @@ func (s *supervisor) start(ctx context.Context, p *Process) error {
 	if err := <-started; err != nil {
 		return fmt.Errorf("start %s: %w: are the binaries built (make build)?", p.Name, err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	p.PID = cmd.Process.Pid
-	if s.stopping {
-		_ = cmd.Process.Kill() // started again when it was too late: stop does not know it
-		return nil
-	}
 	// One that is started again keeps its place: what needs it is stopped before it.
 	if i := slices.IndexFunc(s.running, func(o *running) bool { return o.p == p }); i >= 0 {
 		s.running[i] = r
@@ -97,14 +98,13 @@ func (s *supervisor) ended(ctx context.Context, r *running, why error) {
 		return
 	}
 	s.mu.Lock()
-	stopping = s.stopping
-	s.mu.Unlock()
-	if stopping {
+	defer s.mu.Unlock()
+	if s.stopping {
 		return
 	}
-	err := s.start(ctx, r.p)
+	err := s.startLocked(ctx, r.p)
 	if err == nil {
-		err = s.save()
+		err = datadir.Write(s.dir, datadir.ClusterFile, s.cluster)
 	}
 	if err != nil {
 		fmt.Fprintf(s.out, "%s: %v\n", r.p.Name, err)
