@@ -104,7 +104,7 @@ func (s *supervisor) ended(ctx context.Context, r *running, why error) {
 	}
 	err := s.startLocked(ctx, r.p)
 	if err == nil {
-		err = datadir.Write(s.dir, datadir.ClusterFile, s.cluster)
+		err = s.saveLocked()
 	}
 	if err != nil {
 		fmt.Fprintf(s.out, "%s: %v\n", r.p.Name, err)
@@ -114,6 +114,11 @@ func (s *supervisor) ended(ctx context.Context, r *running, why error) {
 func (s *supervisor) save() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.saveLocked()
+}
+
+// saveLocked writes the cluster file. The caller holds mu.
+func (s *supervisor) saveLocked() error {
 	return datadir.Write(s.dir, datadir.ClusterFile, s.cluster)
 }
 
