@@ -15,7 +15,7 @@ import (
 const (
 	// checkTimeout bounds each health check.
 	checkTimeout = 2 * time.Second
-	// checkGrace is the time in which a check whose context has ended can still report the cause.
+	// checkGrace is the extra time that a report waits for the error of a check that has timed out.
 	checkGrace = 250 * time.Millisecond
 )
 

@@ -100,8 +100,8 @@ func newest(o operation) operation {
 	return o
 }
 
-// synced is for a read whose revision a client needs for its next change. It waits while the mirror
-// reconnects, as after a move of the control state.
+// synced makes a read wait until the mirror has caught up, even while the mirror reconnects after a move
+// of the control state. Clients can then send the response's revision as the precondition of a change.
 func synced(o operation) operation {
 	o.synced = true
 	return o
