@@ -90,7 +90,6 @@ func TestSites(t *testing.T) {
 	_, err := s3.PutObject(t.Context(), &sdk.PutObjectInput{Bucket: aws.String("blog.example.org"), Key: aws.String("sent"), WebsiteRedirectLocation: aws.String("/posts/")})
 	require.NoError(t, err)
 	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	t.Cleanup(client.CloseIdleConnections)
 
 	for _, v := range []struct {
 		method, host, path string
