@@ -9,13 +9,16 @@ import (
 const (
 	// minBatchBytes is the least write that waits for others.
 	minBatchBytes = 256 << 10
-	// A stream may wait for others for firstWait, and as long as it has waited for its own data, within
-	// these bounds. Meanwhile its socket's buffer fills. So a slow stream hardly notices, and a fast one beside
-	// slow ones hardly waits.
+	// A stream may wait for others for firstWait, as long as it has waited for its own data, and for the
+	// refunds of its batches, within these bounds. Meanwhile its socket's buffer fills. So a slow stream
+	// hardly notices, and a fast one beside slow ones hardly waits.
 	minWait, firstWait, maxWait = time.Millisecond, 20 * time.Millisecond, 40 * time.Millisecond
 	// period is the interval in which a stream must write to count as active.
 	period = 250 * time.Millisecond
 )
+
+// cpus is read at startup, because servers later raise GOMAXPROCS above the number of CPUs.
+var cpus = runtime.GOMAXPROCS(0)
 
 // Batcher collects the writes of concurrent streams until they fill the lanes. It does so only
 // while there are more active streams than CPUs, because one stream is faster on a CPU of its own.
@@ -33,7 +36,21 @@ type Batcher struct {
 type batch struct {
 	md5, sha256 []Write
 	streams     int
-	done        chan struct{}
+	// refund is the time for which the CPUs were busy with the other writes, from each stream's view.
+	// Waiting that long has cost nothing. Without it, the streams of a saturated server, whose data is
+	// always ready, would run out of credit and hash alone.
+	refund time.Duration
+	done   chan struct{}
+}
+
+// hash performs the writes, and wakes their streams.
+func (b *batch) hash() {
+	began := time.Now()
+	MD5.WriteAll(b.md5)
+	SHA256.WriteAll(b.sha256)
+	perWrite := 2 * time.Since(began) // receiving and storing a write take about as long as hashing it
+	b.refund = perWrite * time.Duration(b.streams-1) / time.Duration(cpus)
+	close(b.done)
 }
 
 // Stream computes the hashes of one stream of data. It belongs to one goroutine.
@@ -63,11 +80,10 @@ func (s *Stream) Write(data []byte) {
 	s.credit = min(s.credit+time.Since(s.lastBatch), maxWait)
 	joined, complete := s.batcher.join(s, md5, sha256)
 	if complete || s.await(joined) {
-		MD5.WriteAll(joined.md5)
-		SHA256.WriteAll(joined.sha256)
-		close(joined.done)
+		joined.hash()
 	}
 	<-joined.done
+	s.credit += joined.refund
 	s.lastBatch = time.Now()
 }
 
@@ -136,7 +152,7 @@ func (b *Batcher) join(s *Stream, md5, sha256 []Write) (joined *batch, complete 
 	joined.streams++
 
 	active := b.active(s)
-	complete = joined.streams >= min(Lanes, active) || active <= runtime.GOMAXPROCS(0)
+	complete = joined.streams >= min(Lanes, active) || active <= cpus
 	if complete {
 		b.open = nil
 	}

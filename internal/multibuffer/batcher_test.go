@@ -5,7 +5,6 @@ import (
 	"crypto/md5"
 	"crypto/sha256"
 	"math/rand/v2"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,8 +12,9 @@ import (
 	"time"
 )
 
-// countKernelBytes replaces MD5 with a copy that counts the bytes per lane of its kernel.
-func countKernelBytes(t *testing.T) *atomic.Int64 {
+// countKernelBytes replaces MD5 with a copy that counts the bytes per lane of its kernel. The kernel
+// also sleeps, so that minBatchBytes take the given time.
+func countKernelBytes(t *testing.T, perBatch time.Duration) *atomic.Int64 {
 	original := MD5
 	if original.kernel.run == nil {
 		t.Skip("this CPU has no kernel")
@@ -23,6 +23,7 @@ func countKernelBytes(t *testing.T) *atomic.Int64 {
 	counting := *original
 	counting.kernel.run = func(state *vectors, data *[Lanes]*byte, n int, constants *[64]uint32) {
 		count.Add(int64(n))
+		time.Sleep(perBatch * time.Duration(n) / minBatchBytes)
 		original.kernel.run(state, data, n, constants)
 	}
 	MD5 = &counting
@@ -49,7 +50,7 @@ func TestConcurrentStreamsGetTheirOwnHashes(t *testing.T) {
 	content := randomBytes(8 * minBatchBytes)
 	var b Batcher
 	var streams sync.WaitGroup
-	for seed := range uint64(2*Lanes + runtime.GOMAXPROCS(0)) {
+	for seed := range uint64(2*Lanes + cpus) {
 		streams.Go(func() {
 			rnd := rand.New(rand.NewPCG(seed, 0))
 			data := content[rnd.IntN(2*minBatchBytes):]
@@ -73,8 +74,8 @@ func TestConcurrentStreamsGetTheirOwnHashes(t *testing.T) {
 
 func TestManyStreamsFillTheLanes(t *testing.T) {
 	const blocks = 20
-	hashed := countKernelBytes(t)
-	count := 2*Lanes + runtime.GOMAXPROCS(0)
+	hashed := countKernelBytes(t, 0)
+	count := 2*Lanes + cpus
 	synctest.Test(t, func(*testing.T) {
 		var b Batcher
 		var streams sync.WaitGroup
@@ -84,17 +85,66 @@ func TestManyStreamsFillTheLanes(t *testing.T) {
 		streams.Wait()
 	})
 
+	checkLanes(t, count*blocks, hashed)
+}
+
+func checkLanes(t *testing.T, writes int, hashed *atomic.Int64) {
+	t.Helper()
 	// Writes that bypass the kernel would raise this figure above Lanes.
-	if lanes := float64(count*blocks*minBatchBytes) / float64(hashed.Load()); lanes < Lanes-2 || lanes > Lanes+0.5 {
+	if lanes := float64(writes*minBatchBytes) / float64(hashed.Load()); lanes < Lanes-2 || lanes > Lanes+0.5 {
 		t.Errorf("%.1f bytes were written for each byte per lane, want about %d", lanes, Lanes)
 	}
+}
+
+func setCPUs(t *testing.T, n int) {
+	original := cpus
+	cpus = n
+	t.Cleanup(func() { cpus = original })
+}
+
+// The data of these streams arrives at once, so only refunds let them wait.
+func TestStreamsOfASaturatedServerFillTheLanes(t *testing.T) {
+	const count, blocks = 2 * Lanes, 100
+	setCPUs(t, 2)
+	hashed := countKernelBytes(t, 2*time.Millisecond)
+	synctest.Test(t, func(*testing.T) {
+		var b Batcher
+		var streams sync.WaitGroup
+		for range count {
+			streams.Go(func() { upload(&b, blocks, time.Microsecond) })
+		}
+		streams.Wait()
+	})
+	checkLanes(t, count*blocks, hashed)
+}
+
+func TestAFastStreamBesideSlowOnesHardlyWaitsOnIdleCPUs(t *testing.T) {
+	const blocks, hashing, pause = 200, 2 * time.Millisecond, time.Millisecond
+	setCPUs(t, 16)
+	countKernelBytes(t, hashing)
+	synctest.Test(t, func(t *testing.T) {
+		var b Batcher
+		var slow sync.WaitGroup
+		for i := range 50 { // a write every 2 ms, which fills the lanes in 14 ms
+			slow.Go(func() {
+				time.Sleep(time.Duration(i) * 2 * time.Millisecond)
+				upload(&b, 20, 100*time.Millisecond)
+			})
+		}
+		time.Sleep(period)
+
+		if waited, limit := upload(&b, blocks, pause), firstWait+blocks*(hashing+pause); waited > limit {
+			t.Errorf("the fast stream's writes took %v, want at most %v", waited, limit)
+		}
+		slow.Wait()
+	})
 }
 
 func TestStreamsWithCPUsOfTheirOwnNeverWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var b Batcher
 		var streams sync.WaitGroup
-		for i := range runtime.GOMAXPROCS(0) {
+		for i := range cpus {
 			streams.Go(func() {
 				for range 5 { // an upload that has ended is not waited for
 					if waited := upload(&b, 3, time.Duration(5+i)*time.Millisecond); waited != 0 {
@@ -111,7 +161,7 @@ func TestAbandonedStreamsDelayOthersOnlyBriefly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var b Batcher
 		var streams sync.WaitGroup
-		for range 2*Lanes + runtime.GOMAXPROCS(0) {
+		for range 2*Lanes + cpus {
 			streams.Go(func() {
 				s := b.NewStream()
 				s.MD5 = MD5.New()
