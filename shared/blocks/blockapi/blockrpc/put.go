@@ -69,6 +69,9 @@ func (w *write) store(ctx context.Context, buf []byte, named func(object.Hash)) 
 	if own {
 		c.Recycle(buf)
 	}
+	if b.Encoding == blockapi.Plain {
+		b.DataSum = plainSum // a node in this process stores it with the block
+	}
 
 	named(b.Hash)
 	w.what, w.block = "store block", b
