@@ -3,6 +3,7 @@ package disks
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -43,7 +44,11 @@ func newestIntact(all []directory, store string) (best *directory, corrupt error
 			}
 			continue
 		}
-		if best == nil || c.Revision > bestCopy.Revision {
+		switch {
+		case best == nil:
+			best, bestCopy = &d, c
+		case c.Revision > bestCopy.Revision:
+			corrupt = cmp.Or(corrupt, fmt.Errorf("the last section of %s is incomplete or corrupt", filepath.Join(best.path, process.ControlCopy)))
 			best, bestCopy = &d, c
 		}
 		if c.Whole {
