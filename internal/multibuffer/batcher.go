@@ -10,9 +10,11 @@ const (
 	// minBatchBytes is the least write that waits for others.
 	minBatchBytes = 256 << 10
 	// A stream may wait for others for firstWait, as long as it has waited for its own data, and for the
-	// refunds of its batches, within these bounds. Meanwhile its socket's buffer fills. So a slow stream
+	// refunds of complete batches, within these bounds. Meanwhile its socket's buffer fills. So a slow stream
 	// hardly notices, and a fast one beside slow ones hardly waits.
 	minWait, firstWait, maxWait = time.Millisecond, 20 * time.Millisecond, 40 * time.Millisecond
+	// futileCost is how many times a wait is charged if no other stream has come.
+	futileCost = 5
 	// period is the interval in which a stream must write to count as active.
 	period = 250 * time.Millisecond
 )
@@ -36,20 +38,22 @@ type Batcher struct {
 type batch struct {
 	md5, sha256 []Write
 	streams     int
-	// refund is the time for which the CPUs were busy with the other writes, from each stream's view.
-	// Waiting that long has cost nothing. Without it, the streams of a saturated server, whose data is
-	// always ready, would run out of credit and hash alone.
+	// refund estimates for how long the other writes could keep all CPUs busy, in which case waiting
+	// has cost nothing. Without it, the streams of a saturated server, whose data is always ready,
+	// would run out of credit and hash alone.
 	refund time.Duration
 	done   chan struct{}
 }
 
 // hash performs the writes, and wakes their streams.
-func (b *batch) hash() {
+func (b *batch) hash(complete bool) {
 	began := time.Now()
 	MD5.WriteAll(b.md5)
 	SHA256.WriteAll(b.sha256)
-	perWrite := 2 * time.Since(began) // receiving and storing a write take about as long as hashing it
-	b.refund = perWrite * time.Duration(b.streams-1) / time.Duration(cpus)
+	if complete {
+		perWrite := 2 * time.Since(began) // about the time to receive, hash and store one write alone
+		b.refund = perWrite * time.Duration(b.streams-1) / time.Duration(cpus)
+	}
 	close(b.done)
 }
 
@@ -80,7 +84,7 @@ func (s *Stream) Write(data []byte) {
 	s.credit = min(s.credit+time.Since(s.lastBatch), maxWait)
 	joined, complete := s.batcher.join(s, md5, sha256)
 	if complete || s.await(joined) {
-		joined.hash()
+		joined.hash(complete)
 	}
 	<-joined.done
 	s.credit += joined.refund
@@ -113,7 +117,11 @@ func (s *Stream) await(joined *batch) (taken bool) {
 	case <-timeout.C:
 		taken = s.batcher.take(joined)
 	}
-	s.credit = max(s.credit-time.Since(began), 0)
+	waited := time.Since(began)
+	s.credit = max(s.credit-waited, 0)
+	if taken && joined.streams == 1 {
+		s.credit -= (futileCost - 1) * min(waited, firstWait)
+	}
 	return taken
 }
 

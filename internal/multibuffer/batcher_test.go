@@ -74,6 +74,7 @@ func TestConcurrentStreamsGetTheirOwnHashes(t *testing.T) {
 
 func TestManyStreamsFillTheLanes(t *testing.T) {
 	const blocks = 20
+	setCPUs(t, 2)
 	hashed := countKernelBytes(t, 0)
 	count := 2*Lanes + cpus
 	synctest.Test(t, func(*testing.T) {
@@ -118,26 +119,30 @@ func TestStreamsOfASaturatedServerFillTheLanes(t *testing.T) {
 	checkLanes(t, count*blocks, hashed)
 }
 
-func TestAFastStreamBesideSlowOnesHardlyWaitsOnIdleCPUs(t *testing.T) {
-	const blocks, hashing, pause = 200, 2 * time.Millisecond, time.Millisecond
-	setCPUs(t, 16)
+func TestAFastStreamBesideSlowOnesHardlyWaits(t *testing.T) {
+	const blocks, hashing, pause, slowPause = 400, 2 * time.Millisecond, 2 * time.Millisecond, 100 * time.Millisecond
 	countKernelBytes(t, hashing)
-	synctest.Test(t, func(t *testing.T) {
-		var b Batcher
-		var slow sync.WaitGroup
-		for i := range 50 { // a write every 2 ms, which fills the lanes in 14 ms
-			slow.Go(func() {
-				time.Sleep(time.Duration(i) * 2 * time.Millisecond)
-				upload(&b, 20, 100*time.Millisecond)
-			})
-		}
-		time.Sleep(period)
+	for _, c := range []struct{ cpus, slow int }{{2, 2}, {2, 3}, {2, 6}, {16, 20}} {
+		setCPUs(t, c.cpus)
+		synctest.Test(t, func(t *testing.T) {
+			var b Batcher
+			var slow sync.WaitGroup
+			for i := range c.slow {
+				slow.Go(func() { upload(&b, 20, slowPause+time.Duration(i)*time.Millisecond) })
+			}
+			time.Sleep(period)
 
-		if waited, limit := upload(&b, blocks, pause), firstWait+blocks*(hashing+pause); waited > limit {
-			t.Errorf("the fast stream's writes took %v, want at most %v", waited, limit)
-		}
-		slow.Wait()
-	})
+			// Only shared batches take time to hash, and each has a write of a slow stream.
+			began := time.Now()
+			writing := upload(&b, blocks, pause)
+			total := time.Since(began)
+			waited := writing - hashing*time.Duration(c.slow)*(total/slowPause)
+			if waited > total/4 {
+				t.Errorf("%+v: the fast stream waited for %v of %v, want at most a quarter", c, waited, total)
+			}
+			slow.Wait()
+		})
+	}
 }
 
 func TestStreamsWithCPUsOfTheirOwnNeverWait(t *testing.T) {
