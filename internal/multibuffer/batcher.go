@@ -9,11 +9,12 @@ import (
 const (
 	// minBatchBytes is the least write that waits for others.
 	minBatchBytes = 256 << 10
-	// A stream may wait for others for firstWait, as long as it has waited for its own data, and for the
-	// refunds of complete batches, within these bounds. Meanwhile its socket's buffer fills. So a slow stream
-	// hardly notices, and a fast one beside slow ones hardly waits.
+	// A stream's credit for waiting starts at firstWait. It grows by the time that the stream waits for its
+	// own data, and by the refunds of complete batches, up to maxWait. Below minWait, the stream does not
+	// wait. The socket's buffer fills during a wait, so a slow stream hardly notices.
 	minWait, firstWait, maxWait = time.Millisecond, 20 * time.Millisecond, 40 * time.Millisecond
-	// futileCost is how many times a wait is charged if no other stream has come.
+	// futileCost is how many times a wait of up to firstWait is charged if no other stream has joined the
+	// batch. The credit can become negative, so a fast stream beside slow streams hardly waits.
 	futileCost = 5
 	// period is the interval in which a stream must write to count as active.
 	period = 250 * time.Millisecond
@@ -38,9 +39,9 @@ type Batcher struct {
 type batch struct {
 	md5, sha256 []Write
 	streams     int
-	// refund estimates for how long the other writes could keep all CPUs busy, in which case waiting
-	// has cost nothing. Without it, the streams of a saturated server, whose data is always ready,
-	// would run out of credit and hash alone.
+	// refund is added to the credit of each stream. It estimates how long the other writes keep all CPUs
+	// busy, because waiting is free while the CPUs are busy. On a saturated server, no stream waits for
+	// its data, so all streams would otherwise run out of credit and hash alone.
 	refund time.Duration
 	done   chan struct{}
 }

@@ -103,7 +103,8 @@ func setCPUs(t *testing.T, n int) {
 	t.Cleanup(func() { cpus = original })
 }
 
-// The data of these streams arrives at once, so only refunds let them wait.
+// The data of these streams arrives at once, so only refunds let them wait. The pause must not be zero:
+// hashing alone takes no simulated time, so the first streams could finish before the others start.
 func TestStreamsOfASaturatedServerFillTheLanes(t *testing.T) {
 	const count, blocks = 2 * Lanes, 100
 	setCPUs(t, 2)
