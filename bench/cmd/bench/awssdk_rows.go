@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -21,8 +23,13 @@ type sdkRow struct {
 	// prepare is not measured. It runs once, or before every turn if the row consumes its objects.
 	prepare  prepareFunc
 	consumes bool
-	// unsupportedBy names the binaries of the peers that lack the request.
+	// unsupportedBy names the binaries of the peers that lack the request, or need a further setup for it. It
+	// may also name the baseline.
 	unsupportedBy []string
+}
+
+func (row sdkRow) supportedBy(v server) bool {
+	return !slices.Contains(row.unsupportedBy, cmp.Or(v.program, v.name))
 }
 
 type prepareFunc func(*awsClient) (load.Work, error)
@@ -30,6 +37,8 @@ type prepareFunc func(*awsClient) (load.Work, error)
 const (
 	batchKeys     = 100
 	deleteBatches = 4
+
+	headRow, uploadRow = "HEAD of 30 kB", "upload, random"
 )
 
 // sdkRows ends with the deletions, so that their deferred work counts toward no other row.
@@ -37,27 +46,36 @@ func sdkRows() []sdkRow {
 	small := func(name string, prepare prepareFunc, unsupportedBy ...string) sdkRow {
 		return sdkRow{name: name, clients: sdkClients, limit: 1 << 30, prepare: prepare, unsupportedBy: unsupportedBy}
 	}
-	large := func(name string, limit int64, prepare prepareFunc) sdkRow {
-		return sdkRow{name: name, clients: 1, limit: limit, perMiB: true, prepare: prepare}
+	large := func(name string, limit int64, prepare prepareFunc, unsupportedBy ...string) sdkRow {
+		return sdkRow{name: name, clients: 1, limit: limit, perMiB: true, prepare: prepare, unsupportedBy: unsupportedBy}
 	}
 	random := newBodies(largeParts, partSize)
 	logs := newLogBodies(largeParts, partSize)
 	return []sdkRow{
 		small("GET 4 KiB", getSmall),
-		small("GET 4 KiB with a session policy", getWithSessionPolicy, "garage"),
-		small("HEAD of 30 kB", headSmall),
+		small("GET 4 KiB with a session policy", getWithSessionPolicy, "garage", "weed", baselineName),
+		small(headRow, headSmall),
 		small("GET a range of 8 KiB", readLarge(random, getShortRange)),
 		small("list a folder of 5 keys", listFolder),
-		small("ListObjectVersions, 100 keys of 2 versions", listVersions, "garage"),
-		{name: "K2V range of 1,000 items", clients: 4, limit: 1 << 30, prepare: readItemRange, unsupportedBy: []string{"minio"}},
+		small("ListObjectVersions, 100 keys of 2 versions", listVersions, "garage", baselineName),
+		{name: "K2V range of 1,000 items", clients: 4, limit: 1 << 30, prepare: readItemRange, unsupportedBy: []string{"minio", "weed", baselineName}},
 		large("download, random", 1<<30, readLarge(random, download)),
 		large("download, logs", 1<<30, readLarge(logs, download)),
-		large("upload, random", 4, uploadLarge(random)),
+		large(uploadRow, 4, uploadLarge(random)),
 		large("upload, logs", 4, uploadLarge(logs)),
-		large("multipart copy (rename)", 4, readLarge(random, copyLarge)),
+		large("multipart copy (rename)", 4, readLarge(random, copyLarge), baselineName),
 		small("PUT 4 KiB", putSmall),
-		{name: "DeleteObjects, 100 keys", clients: deleteBatches, limit: deleteBatches, prepare: deleteMany, consumes: true},
+		{name: "DeleteObjects, 100 keys", clients: deleteBatches, limit: deleteBatches, prepare: deleteMany, consumes: true, unsupportedBy: []string{baselineName}},
 	}
+}
+
+// rowsWithoutSHA returns the rows in which SHA-256 matters most.
+func rowsWithoutSHA() []sdkRow {
+	rows := slices.DeleteFunc(sdkRows(), func(row sdkRow) bool { return row.name != headRow && row.name != uploadRow })
+	for i := range rows {
+		rows[i].name += withoutSHA
+	}
+	return rows
 }
 
 // newLogBodies is newBodies with the lines of an access log in JSON.

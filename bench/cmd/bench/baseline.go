@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"os"
+	"slices"
 
 	"hangar.example/hangar.git/bench/internal/bare"
 )
@@ -14,6 +16,8 @@ import (
 // balancer have processes of their own. They run in the server's directory.
 const (
 	baselineCommand = "serve-baseline" // ADDRESS
+	gatewayCommand  = "serve-gateway"  // ADDRESS NODE...
+	nodeCommand     = "serve-node"     // ADDRESS
 	balancerCommand = "serve-balancer" // ADDRESS SERVER...
 
 	baselineName = "baseline"
@@ -25,25 +29,49 @@ func baselineServer() server {
 	}}
 }
 
+// baselineCluster is a gateway that serves plain HTTP, and three nodes that it reaches over TLS.
+func baselineCluster() server {
+	return server{name: baselineName, https: true, start: func(ctx context.Context, s *side, _ options) error {
+		nodes, err := addresses(ctx, 3)
+		if err != nil {
+			return err
+		}
+		for i, addr := range nodes {
+			if err := s.runSelf(ctx, fmt.Sprint("node-", i+1), nodeCommand, addr); err != nil {
+				return err
+			}
+			if err := s.await(ctx, func() error { return listens(ctx, addr) }); err != nil {
+				return err
+			}
+		}
+		s.tls = nil
+		return s.runOwn(ctx, gatewayCommand, nodes...)
+	}}
+}
+
 // runOwn starts one of the commands above, and directs the side's client to it.
 func (s *side) runOwn(ctx context.Context, command string, args ...string) error {
 	at, err := addresses(ctx, 1)
 	if err != nil {
 		return err
 	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	if err := s.run(ctx, command, peerEnv(s), self, append([]string{command, at[0]}, args...)...); err != nil {
+	if err := s.runSelf(ctx, command, append([]string{command, at[0]}, args...)...); err != nil {
 		return err
 	}
 	return s.makeBucket(ctx, at[0])
 }
 
+func (s *side) runSelf(ctx context.Context, name string, args ...string) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	return s.run(ctx, name, peerEnv(s), self, args...)
+}
+
 // serveOwn runs one of the commands above.
 func serveOwn(args []string) error {
-	if len(args) < 2 || args[0] != baselineCommand && args[0] != balancerCommand {
+	if len(args) < 2 || !slices.Contains([]string{baselineCommand, gatewayCommand, nodeCommand, balancerCommand}, args[0]) {
 		return errors.New("unexpected arguments: see -help")
 	}
 	ln, err := new(net.ListenConfig).Listen(context.Background(), "tcp", args[1])
@@ -57,13 +85,20 @@ func serveOwn(args []string) error {
 			return err
 		}
 	}
-	if args[0] == balancerCommand {
+	switch args[0] {
+	case balancerCommand:
 		return bare.Balance(ln, conf, args[2:])
+	case gatewayCommand:
+		return bare.Serve(ln, nil, &bare.Replicas{Nodes: args[2:], TLS: conf})
 	}
 
-	file, err := os.Create("objects")
+	file, err := os.CreateTemp(".", "objects")
 	if err != nil {
 		return err
 	}
-	return errors.Join(bare.Serve(ln, conf, file), file.Close())
+	defer file.Close()
+	if args[0] == nodeCommand {
+		return bare.ServeNode(ln, conf, bare.File{File: file})
+	}
+	return bare.Serve(ln, conf, bare.File{File: file})
 }

@@ -26,51 +26,71 @@ type costs struct {
 	err          error
 }
 
+// costTable collects the results of the section. Its first server is compared with the peers.
+type costTable struct {
+	servers []server
+	rows    [][]string
+	peaks   []int64
+}
+
 // reportServices compares the CPU time and the internal traffic of requests on clusters. A failure
 // costs only its own cell, or its server's column.
 func reportServices(ctx context.Context, o options) error {
-	behindGateway := server{name: "Garage, gateway and 3 nodes", program: "garage", start: garageCluster{replicas: 3, gateways: 1}.start}
-	behindBalancer := server{name: "MinIO, balancer and 4 nodes", program: "minio", https: true, start: startMinIO(4, 4)}
-	wanted, failures := chosen(o, "services$| and . nodes$", append(serviceServers(), behindGateway, behindBalancer)...)
-	var running []server
-	var sides []*side
-	for _, v := range wanted {
+	peers := []server{
+		{name: "Garage, gateway and 3 nodes", program: "garage", start: garageCluster{replicas: 3, gateways: 1}.start},
+		{name: "MinIO, balancer and 4 nodes", program: "minio", https: true, start: startMinIO(4, 4)},
+		{name: "SeaweedFS, gateway and 3 nodes", program: "weed", https: true, start: weedCluster{replicas: 3}.start},
+	}
+	all, err := chosen(o, "services$| and . nodes$", append(serviceServers(), peers...)...)
+	if err != nil {
+		return err
+	}
+
+	t := &costTable{servers: append(all, baselineCluster()), peaks: make([]int64, len(all)+1)}
+	failures := t.measure(ctx, o, sdkRows(), nil)
+	if hasSHAInstructions() {
+		failures = errors.Join(failures, t.measure(ctx, o, rowsWithoutSHA(), disableSHA))
+	}
+	return errors.Join(failures, o.publish(servicesSection, o.turnsCaption()+t.String()+versionsParagraph(ctx, o, all)))
+}
+
+// measure starts all servers, and adds some rows. Garage takes no part if the servers are changed.
+func (t *costTable) measure(ctx context.Context, o options, rows []sdkRow, change func(*server)) (failures error) {
+	rows = slices.DeleteFunc(rows, func(row sdkRow) bool { return !o.runs(workload{name: row.name}) })
+	if len(rows) == 0 {
+		return nil
+	}
+
+	sides := make([]*side, len(t.servers)) // nil for a server that does not run
+	for i, v := range t.servers {
+		if change != nil {
+			if v.program == "garage" {
+				continue
+			}
+			change(&v)
+		}
 		s, err := v.open(ctx, o)
 		if err != nil {
 			failures = errors.Join(failures, err)
 			continue
 		}
 		defer s.stop()
-		running = append(running, v)
-		sides = append(sides, s)
-	}
-	if len(sides) == 0 {
-		return failures
+		sides[i] = s
 	}
 
-	rows := [][]string{append(costHeader(sides), "CPU time ÷ best peer's")}
-	peaks := make([]int64, len(sides))
-	for _, row := range sdkRows() {
-		if !o.runs(workload{name: row.name}) || ctx.Err() != nil {
-			continue
+	for _, row := range rows {
+		if ctx.Err() != nil {
+			break
 		}
-		results := row.measure(ctx, o, running, sides)
-		rows = append(rows, append(row.cells(sides, results), ratioToBestPeer(results)))
+		results := row.measure(ctx, o, t.servers, sides)
+		t.add(row, results)
 		for i, r := range results {
-			peaks[i] = max(peaks[i], r.peak)
 			if r.err != nil {
 				failures = errors.Join(failures, fmt.Errorf("%s: %s: %w", sides[i].name, row.name, r.err))
 			}
 		}
 	}
-
-	memory := make([]string, len(rows[0]))
-	memory[0] = "peak memory"
-	for i, peak := range peaks {
-		memory[i+1] = commas(int(peak/mib)) + " MiB"
-	}
-	text := o.turnsCaption() + table(append(rows, memory)) + versionsParagraph(ctx, o, running)
-	return errors.Join(failures, o.publish(servicesSection, text))
+	return failures
 }
 
 // measure lets the servers take turns. Each round begins with another server.
@@ -81,7 +101,7 @@ func (row sdkRow) measure(ctx context.Context, o options, all []server, sides []
 		for turn := range sides {
 			i := (round + turn) % len(sides)
 			r := &results[i]
-			if r.err != nil || slices.Contains(row.unsupportedBy, all[i].program) {
+			if sides[i] == nil || r.err != nil || !row.supportedBy(all[i]) {
 				continue
 			}
 			if round == 0 || row.consumes {
@@ -145,56 +165,51 @@ func (s *side) usage() (cpu time.Duration, traffic int64, err error) {
 	return cpu, traffic, err
 }
 
-func costHeader(sides []*side) []string {
-	cpu := []string{""}
-	var traffic []string
-	for _, s := range sides {
-		cpu = append(cpu, s.name)
-		if s.network != nil {
-			traffic = append(traffic, "traffic of "+s.name)
-		}
-	}
-	return append(cpu, traffic...)
-}
-
-// cells returns the row's medians, in the order of costHeader.
-func (row sdkRow) cells(sides []*side, results []costs) []string {
-	cpu := []string{row.name}
+// add appends a row with the medians of all servers, the traffic of the first, and its ratios.
+func (t *costTable) add(row sdkRow, results []costs) {
+	cells := []string{row.name}
 	if row.perMiB {
-		cpu[0] += ", per MiB"
+		cells[0] += ", per MiB"
 	}
 
-	var traffic []string
+	var peers, baseline []float64
 	for i, r := range results {
-		moved := ""
+		v := t.servers[i]
+		t.peaks[i] = max(t.peaks[i], r.peak)
 		switch {
 		case r.err != nil:
-			cpu = append(cpu, failedCell)
+			cells = append(cells, failedCell)
 		case len(r.cpu) == 0:
-			cpu = append(cpu, "not supported")
+			cells = append(cells, "")
 		default:
-			cpu = append(cpu, short(time.Duration(middle(r.cpu))))
-			moved = thousands(middle(r.traffic)/1e3) + " kB"
-		}
-		if sides[i].network != nil {
-			traffic = append(traffic, moved)
+			cells = append(cells, short(time.Duration(middle(r.cpu))))
+			if i > 0 && v.program != "" {
+				peers = append(peers, middle(r.cpu))
+			} else if v.name == baselineName {
+				baseline = append(baseline, middle(r.cpu))
+			}
 		}
 	}
-	return append(cpu, traffic...)
+
+	comparisons := make([]string, 3)
+	if first := results[0]; first.err == nil && len(first.cpu) > 0 {
+		comparisons[0] = thousands(middle(first.traffic)/1e3) + " kB"
+		for i, others := range [][]float64{peers, baseline} {
+			if len(others) > 0 {
+				comparisons[i+1] = ratio(middle(first.cpu), slices.Min(others))
+			}
+		}
+	}
+	t.rows = append(t.rows, append(cells, comparisons...))
 }
 
-// ratioToBestPeer divides the first server's CPU time by the least of the others, if there is one.
-func ratioToBestPeer(results []costs) string {
-	var medians []float64
-	for i, r := range results {
-		if r.err == nil && len(r.cpu) > 0 {
-			medians = append(medians, middle(r.cpu))
-		} else if i == 0 {
-			return ""
-		}
+// String returns the table in Markdown.
+func (t *costTable) String() string {
+	header, memory := []string{""}, []string{"peak memory"}
+	for i, v := range t.servers {
+		header = append(header, v.name)
+		memory = append(memory, commas(int(t.peaks[i]/mib))+" MiB")
 	}
-	if len(medians) < 2 {
-		return ""
-	}
-	return ratio(medians[0], slices.Min(medians[1:]))
+	header = append(header, "Hangar's traffic", "CPU time ÷ best peer's", "CPU time ÷ baseline's")
+	return table(slices.Concat([][]string{header}, t.rows, [][]string{append(memory, "", "", "")}))
 }

@@ -50,13 +50,20 @@ func oneProcessVariants(ctx context.Context, o options) []variant {
 		}, signed, named(warpMixed))},
 		{", HTTPS", named(warpGet), func(v *server) { v.https = true }},
 	}
-	if !strings.Contains(procField("/proc/cpuinfo", "flags"), "sha_ni") {
+	if !hasSHAInstructions() {
 		return variants
 	}
-	return append(variants, variant{", no SHA instructions", slices.Concat(workloadsNamed("HEAD"), signed, named(warpMixed)), func(v *server) {
-		v.env = append(v.env, "GODEBUG=cpu.sha=off")
-	}})
+	return append(variants, variant{withoutSHA, slices.Concat(workloadsNamed("HEAD"), signed, named(warpMixed)), disableSHA})
 }
+
+// withoutSHA ends the names of the rows that are measured after disableSHA.
+const withoutSHA = ", no SHA instructions"
+
+func hasSHAInstructions() bool {
+	return strings.Contains(procField("/proc/cpuinfo", "flags"), "sha_ni")
+}
+
+func disableSHA(v *server) { v.env = append(v.env, "GODEBUG=cpu.sha=off") }
 
 // signedPutWork is putWork with minio-go, which signs each chunk of 64 KiB.
 func signedPutWork(ctx context.Context, size, clients int) func(*load.Client) load.Work {

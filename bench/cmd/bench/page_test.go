@@ -147,13 +147,20 @@ func TestConfidenceIntervalOfTheMedian(t *testing.T) {
 }
 
 func TestAFailureHidesOnlyItsOwnCosts(t *testing.T) {
-	sides := []*side{{network: &namespace{}}, {network: &namespace{}}, {}}
 	measured := costs{cpu: []float64{9e6, 1e6, 2e6}, traffic: []float64{1500, 9000, 1000}}
-	failed := measured
-	failed.err = os.ErrDeadlineExceeded
+	failed := costs{cpu: []float64{1}, err: os.ErrDeadlineExceeded}
+	slow := costs{cpu: []float64{8e6}}
+	fast := costs{cpu: []float64{1e6}}
 
-	got := sdkRow{name: "GET"}.cells(sides, []costs{failed, measured, {}})
-	if want := []string{"GET", "failed", "2 ms", "not supported", "", "1.5 kB"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	table := costTable{servers: []server{{}, {program: "garage"}, {program: "minio"}, {program: "weed"}, baselineCluster()}, peaks: make([]int64, 5)}
+	table.add(sdkRow{name: "GET"}, []costs{measured, failed, slow, {}, fast})
+	table.add(sdkRow{name: "PUT"}, []costs{failed, measured, slow, {}, fast})
+
+	want := [][]string{
+		{"GET", "2 ms", "failed", "8 ms", "", "1 ms", "1.5 kB", "0.25", "2.00"},
+		{"PUT", "failed", "2 ms", "8 ms", "", "1 ms", "", "", ""},
+	}
+	if !slices.EqualFunc(table.rows, want, slices.Equal) {
+		t.Errorf("got %q, want %q", table.rows, want)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -84,7 +83,7 @@ func servers() []server {
 		}},
 		{name: "MinIO, 4 drives", baseline: fourDisks, program: "minio", start: startMinIO(1, 4)},
 		{name: oneCopy, start: topology{gateways: 1, nodes: 1, copies: 1}.start},
-		{name: "SeaweedFS, 4 processes", baseline: oneCopy, program: "weed", start: startSeaweedFSApart},
+		{name: "SeaweedFS, 4 processes", baseline: oneCopy, program: "weed", start: weedCluster{replicas: 1}.start},
 		{name: threeCopies, node: "blocks-3", start: topology{gateways: 1, nodes: 3, copies: 3}.start},
 		{name: "Hangar, 3 machines", start: startMachines},
 		{name: "Garage, 3 nodes", baseline: threeCopies, program: "garage", node: "garage-3", start: garageCluster{replicas: 3}.start},
@@ -436,95 +435,6 @@ func startMinIO(processes, driveCount int) func(context.Context, *side, options)
 		}
 		return s.makeBucket(ctx, at[0])
 	}
-}
-
-// weedAddress formats an address in SeaweedFS's notation, host:port.grpcPort.
-func weedAddress(http, grpc string) string { return http + "." + port(grpc) }
-
-func port(addr string) string {
-	_, port, _ := net.SplitHostPort(addr) // a listener's address is always valid
-	return port
-}
-
-// weedKeys writes SeaweedFS's S3 credentials file.
-func (s *side) weedKeys() (path string, err error) {
-	path = filepath.Join(s.dir, "s3.json")
-	return path, os.WriteFile(path, fmt.Appendf(nil,
-		`{"identities":[{"name":"bench","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin","Read","Write","List","Tagging"]}]}`,
-		keyID, secret), 0o600)
-}
-
-// startSeaweedFS runs all of SeaweedFS in one process.
-func startSeaweedFS(sync bool) func(context.Context, *side, options) error {
-	return func(ctx context.Context, s *side, o options) error {
-		at, err := addresses(ctx, 8)
-		if err != nil {
-			return err
-		}
-
-		keys, err := s.weedKeys()
-		if err != nil {
-			return err
-		}
-
-		weed := filepath.Join(o.peers, "weed")
-		args := []string{"server", "-dir=" + s.dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
-			"-master.peers=none", "-master.telemetry=false", "-master.port=" + port(at[0]), "-master.port.grpc=" + port(at[1]),
-			"-volume.max=100", "-volume.preStopSeconds=0", "-volume.port=" + port(at[2]), "-volume.port.grpc=" + port(at[3]),
-			"-filer", "-filer.port=" + port(at[4]), "-filer.port.grpc=" + port(at[5]), "-filer.localSocket=" + filepath.Join(s.dir, "filer.sock"),
-			"-s3", "-s3.port=" + port(at[6]), "-s3.port.grpc=" + port(at[7]),
-			"-s3.config=" + keys, "-s3.localSocket=" + filepath.Join(s.dir, "s3.sock")}
-		if s.tls != nil {
-			args = append(args, "-s3.cert.file="+certificateFile, "-s3.key.file="+keyFile)
-		}
-
-		if err := s.run(ctx, "weed", peerEnv(s), weed, append(args, withoutCatalogs(ctx, weed, "-s3.")...)...); err != nil {
-			return err
-		}
-		if err := s.makeBucket(ctx, at[6]); err != nil || !sync {
-			return err
-		}
-
-		cmd := exec.CommandContext(ctx, weed, "shell", "-master="+weedAddress(at[0], at[1]), "-filer="+weedAddress(at[4], at[5]))
-		cmd.Env = peerEnv(s)
-		cmd.Dir = s.dir
-		cmd.Stdin = strings.NewReader("fs.configure -locationPrefix=/buckets/ -fsync -apply\n")
-		if output, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(output, []byte(`"fsync"`)) {
-			return errors.Join(fmt.Errorf("fs.configure printed %s", output), err)
-		}
-		return nil
-	}
-}
-
-// startSeaweedFSApart runs a master, a volume server, a filer and a gateway.
-func startSeaweedFSApart(ctx context.Context, s *side, o options) error {
-	at, err := addresses(ctx, 8)
-	if err != nil {
-		return err
-	}
-
-	keys, err := s.weedKeys()
-	if err != nil {
-		return err
-	}
-
-	weed := filepath.Join(o.peers, "weed")
-	master, filer := weedAddress(at[0], at[1]), weedAddress(at[4], at[5])
-	for i, args := range [][]string{
-		{"master", "-ip=127.0.0.1", "-mdir=" + s.dir, "-peers=none", "-telemetry=false"},
-		{"volume", "-ip=127.0.0.1", "-dir=" + s.dir, "-master=" + master, "-max=100", "-preStopSeconds=0"},
-		{"filer", "-ip=127.0.0.1", "-defaultStoreDir=" + s.dir, "-master=" + master, "-localSocket=" + filepath.Join(s.dir, "filer.sock")},
-		append([]string{"s3", "-filer=" + filer, "-config=" + keys, "-localSocket=" + filepath.Join(s.dir, "s3.sock")}, withoutCatalogs(ctx, weed, "-")...),
-	} {
-		args = append(args, "-ip.bind=127.0.0.1", "-port="+port(at[2*i]), "-port.grpc="+port(at[2*i+1]))
-		if err := s.run(ctx, "weed-"+args[0], peerEnv(s), weed, args...); err != nil {
-			return err
-		}
-		if err := s.await(ctx, func() error { return listens(ctx, at[2*i+1]) }); err != nil {
-			return err
-		}
-	}
-	return s.makeBucket(ctx, at[6])
 }
 
 // listens returns an error unless addr accepts connections.

@@ -1,18 +1,15 @@
 // Package bare is the baseline of the benchmarks: the least work with which a Go program can answer
 // their S3 requests. It computes the hashes of an upload, syncs it and verifies it when it is read.
-// It has no authentication, no durable index, no deduplication and no replication.
+// It has no authentication, no durable index, no compression and no deduplication, and does not
+// survive failures.
 package bare
 
 import (
-	"bufio"
 	"crypto/tls"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,10 +17,8 @@ import (
 	"sync/atomic"
 
 	"github.com/valyala/fasthttp"
-	"github.com/zeebo/xxh3"
 
 	"hangar.example/hangar.git/internal/multibuffer"
-	"hangar.example/hangar.git/internal/osfile"
 )
 
 const (
@@ -36,10 +31,11 @@ const (
 
 var blocks = sync.Pool{New: func() any { return new([blockBytes]byte) }}
 
+// object is an object or a part of a multipart upload.
 type object struct {
 	size   int
 	etag   string
-	pieces []piece
+	pieces []piece // all but the last have pieceBytes
 }
 
 type piece struct {
@@ -49,18 +45,19 @@ type piece struct {
 }
 
 type server struct {
-	file    *os.File
-	end     atomic.Int64 // of the file
+	storage Storage
+	end     atomic.Int64 // of the data in storage
 	batcher multibuffer.Batcher
 
 	mu      sync.RWMutex // guards the fields below
 	objects map[string]*object
-	sorted  []string // the keys of objects, or nil after a change
+	sorted  []string                   // the keys of objects, or nil after a change
+	parts   map[string]map[int]*object // by key and part number
 }
 
-// Serve stores the objects of one bucket in a file. It serves HTTPS unless conf is nil.
-func Serve(ln net.Listener, conf *tls.Config, file *os.File) error {
-	s := &server{file: file, objects: map[string]*object{}}
+// Serve stores the objects of one bucket. It serves HTTPS unless conf is nil.
+func Serve(ln net.Listener, conf *tls.Config, storage Storage) error {
+	s := &server{storage: storage, objects: map[string]*object{}, parts: map[string]map[int]*object{}}
 	if conf != nil {
 		ln = tls.NewListener(batchingListener{ln}, conf)
 	}
@@ -83,6 +80,8 @@ func (s *server) serve(c *fasthttp.RequestCtx) error {
 		return nil // the bucket exists
 	case c.IsPut():
 		return s.put(c, key)
+	case c.IsPost():
+		return s.multipart(c, key)
 	case c.IsDelete():
 		s.set(key, nil)
 		c.SetStatusCode(http.StatusNoContent)
@@ -104,123 +103,12 @@ func (s *server) set(key string, o *object) {
 	}
 }
 
-func (s *server) put(c *fasthttp.RequestCtx, key string) error {
-	body, size := c.RequestBodyStream(), c.Request.Header.ContentLength()
-	if decoded := c.Request.Header.Peek("X-Amz-Decoded-Content-Length"); decoded != nil {
-		var err error
-		if size, err = fasthttp.ParseUint(decoded); err != nil {
-			return err
-		}
-		body = &signedChunks{src: bufio.NewReader(body)}
-	}
-
-	block := blocks.Get().(*[blockBytes]byte)
-	defer blocks.Put(block)
-	hashes := s.batcher.NewStream()
-	hashes.MD5 = multibuffer.MD5.New()
-	o := &object{size: size}
-	for left := size; left > 0; left -= blockBytes {
-		data := block[:min(left, blockBytes)]
-		if _, err := io.ReadFull(body, data); err != nil {
-			return err
-		}
-		hashes.Write(data)
-		if err := s.append(o, data); err != nil {
-			return err
-		}
-	}
-	hashes.End()
-	if err := osfile.SyncData(s.file); err != nil {
+// list answers ListObjectsV2 without a delimiter. Keys must need no escapes.
+func (s *server) list(c *fasthttp.RequestCtx) error {
+	if err := s.storage.Lookup(); err != nil {
 		return err
 	}
 
-	if size > blockBytes { // reusing the pages is cheaper than touching new ones
-		for written := range slices.Chunk(o.pieces, blockBytes/pieceBytes) {
-			osfile.DropCache(s.file, written[0].offset, blockBytes)
-		}
-	}
-	o.etag = fmt.Sprintf(`"%x"`, hashes.MD5.Sum(nil))
-	s.set(key, o)
-	c.Response.Header.Set("ETag", o.etag)
-	return nil
-}
-
-func (s *server) append(o *object, data []byte) error {
-	start := s.end.Add(int64(len(data))) - int64(len(data))
-	for at := 0; at < len(data); at += pieceBytes {
-		p := data[at:min(at+pieceBytes, len(data))]
-		o.pieces = append(o.pieces, piece{start + int64(at), len(p), xxh3.Hash(p)})
-	}
-	_, err := s.file.WriteAt(data, start)
-	return err
-}
-
-func (s *server) get(c *fasthttp.RequestCtx, key string) error {
-	s.mu.RLock()
-	o := s.objects[key]
-	s.mu.RUnlock()
-	if o == nil {
-		c.SetStatusCode(http.StatusNotFound)
-		return nil
-	}
-
-	c.Response.Header.Set("ETag", o.etag)
-	c.Response.Header.Set("Last-Modified", modified)
-	if c.IsHead() {
-		c.Response.Header.SetContentLength(o.size)
-		return nil
-	}
-
-	first, last := 0, o.size-1
-	if wanted := c.Request.Header.Peek("Range"); wanted != nil {
-		var err error
-		if first, last, err = fasthttp.ParseByteRange(wanted, o.size); err != nil {
-			return err
-		}
-		c.SetStatusCode(http.StatusPartialContent)
-		c.Response.Header.SetContentRange(first, last, o.size)
-	}
-	c.SetBodyStream(&download{s.file, c.Conn(), o, first, last + 1}, last+1-first)
-	return nil
-}
-
-// download sends a range of an object.
-type download struct {
-	file     *os.File
-	conn     net.Conn
-	object   *object
-	from, to int
-}
-
-// Read implements io.Reader, which fasthttp requires beside WriteTo.
-func (*download) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
-
-// WriteTo implements io.WriterTo.
-func (d *download) WriteTo(w io.Writer) (sent int64, err error) {
-	block := blocks.Get().(*[blockBytes]byte)
-	defer blocks.Put(block)
-	for at := d.from; at < d.to; at = d.from + int(sent) {
-		p := d.object.pieces[at/pieceBytes]
-		data := block[:p.size]
-		if _, err := d.file.ReadAt(data, p.offset); err != nil {
-			return sent, err
-		}
-		if xxh3.Hash(data) != p.sum {
-			return sent, errors.New("wrong checksum")
-		}
-
-		data = data[at%pieceBytes:]
-		data = data[:min(len(data), d.to-at)]
-		if err := writeBatched(d.conn, w, data); err != nil {
-			return sent, err
-		}
-		sent += int64(len(data))
-	}
-	return sent, nil
-}
-
-// list answers ListObjectsV2 without a delimiter. Keys must need no escapes.
-func (s *server) list(c *fasthttp.RequestCtx) error {
 	args := c.QueryArgs()
 	prefix := string(args.Peek("prefix"))
 	limit := args.GetUintOrZero("max-keys")

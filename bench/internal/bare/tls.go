@@ -1,10 +1,10 @@
 package bare
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"io"
+	"math"
 	"net"
 
 	"hangar.example/hangar.git/internal/connlimit"
@@ -20,16 +20,18 @@ func (l batchingListener) Accept() (net.Conn, error) {
 	return tlsbatch.Wrap(c), err
 }
 
-// writeBatched writes data to w, which leads to conn.
-func writeBatched(conn net.Conn, w io.Writer, data []byte) error {
-	batch, ok := connlimit.Find[*tlsbatch.Conn](conn)
-	if !ok {
-		_, err := w.Write(data)
-		return err
+// writeBatched writes some slices to w, which leads to conn.
+func writeBatched(conn net.Conn, w io.Writer, data ...[]byte) (err error) {
+	if batch, ok := connlimit.Find[*tlsbatch.Conn](conn); ok {
+		batch.Out.Announce(math.MaxInt)
+		defer func() { err = errors.Join(err, batch.Out.Flush()) }()
 	}
-	batch.Out.Announce(len(data))
-	_, err := w.Write(data)
-	return errors.Join(err, batch.Out.Flush())
+	for _, p := range data {
+		if _, err := w.Write(p); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Balance is the cheapest load balancer: it passes each plain connection to the next of some TLS
@@ -47,15 +49,11 @@ func Balance(ln net.Listener, conf *tls.Config, servers []string) error {
 // relay ends at the first error, which the client sees as a closed connection.
 func relay(client net.Conn, conf *tls.Config, addr string) {
 	defer client.Close()
-	raw, err := new(net.Dialer).DialContext(context.Background(), "tcp", addr)
+	server, err := dialTLS(addr, conf)
 	if err != nil {
 		return
 	}
-	server := tls.Client(tlsbatch.Wrap(raw), conf)
 	defer server.Close()
-	if server.HandshakeContext(context.Background()) != nil { // a batched write would hold the handshake back
-		return
-	}
 
 	go func() {
 		defer server.Close()
