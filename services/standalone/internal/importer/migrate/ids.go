@@ -110,10 +110,11 @@ func (h history) differenceByID(have history, expiresNoncurrent bool, now time.T
 
 // mayBeEarlierCopy reports whether an import may have copied v to w under another id. The ETags of such
 // a copy can differ, but then the time in its id shows that it was written after its modification time.
+// Hangar gives no UUID to a copy, so a version with one has kept the id that it had in the source.
 func mayBeEarlierCopy(v, w version) bool {
 	name, _ := record.ParseVersionName(w.ID)
 	byClient := time.UnixMicro(int64(name.Serial)).Sub(w.Modified).Abs() < 2*time.Second
-	return !v.Marker && v.SameWrite(&w.Version) && (v.ETag == w.ETag || !byClient)
+	return !name.IsUUID() && !v.Marker && v.SameWrite(&w.Version) && (v.ETag == w.ETag || !byClient)
 }
 
 // syncByID copies the versions of an object that the target lacks, and keeps their ids. The
