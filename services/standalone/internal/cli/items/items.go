@@ -1,5 +1,5 @@
 // Package items is `hangar k2v`: the items of K2V on the command line. It uses
-// the client that everybody can use (hangar/client/k2v), over the K2V API and
+// the client that everybody can use (client/k2v), over the K2V API and
 // with an S3 key; the Admin API is not asked.
 package items
 

@@ -91,7 +91,7 @@ Keep a copy on paper. Without the key, the data that it encrypts is lost.`,
 				return err
 			}
 
-			what := "Servers encrypt with it once they are started with\n\n  HANGAR_SEAL_KEY_FILE=" + path
+			what := "To encrypt backups, give this file as their keyFile or --key-file. To encrypt the store,\nstart its servers with\n\n  HANGAR_SEAL_KEY_FILE=" + path
 			if !first {
 				what = "It is the last key in " + path + ". Restart all gateways and admin processes with this\nfile. Then retire the old key with hangar seal key retire ID."
 			}
