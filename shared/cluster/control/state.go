@@ -38,17 +38,18 @@ type state struct {
 	// after the state has caught up with the stream for the first time.
 	changed []string
 
-	cluster catalog.Cluster
-	layout  *catalog.Layout
-	staged  *catalog.StagedLayout
-	history *catalog.History
-	lease   *catalog.Lease
-	ages    *catalog.Ages
-	lines   *catalog.Lines
-	backlog *catalog.Backlog
-	keyring *keyring // never nil
-	markers Markers
-	hadKeys bool // see View.HadKeys
+	cluster  catalog.Cluster
+	layout   *catalog.Layout
+	staged   *catalog.StagedLayout
+	history  *catalog.History
+	lease    *catalog.Lease
+	ages     *catalog.Ages
+	lines    *catalog.Lines
+	backlog  *catalog.Backlog
+	keyring  *keyring // never nil
+	markers  Markers
+	defaults Defaults
+	hadKeys  bool // see View.HadKeys
 }
 
 func newState(log *slog.Logger) *state {
@@ -254,7 +255,8 @@ func (s *state) applySingleton(key string, value []byte, marker bool) (err error
 		return err
 	case keyDefaults:
 		d, err := decodeUnless[Defaults](marker, value)
-		s.hadKeys = s.hadKeys || d != nil && len(d.Keys) > 0
+		s.defaults = valueOf(d)
+		s.hadKeys = s.hadKeys || len(s.defaults.Keys) > 0
 		return err
 	case "key":
 		s.hadKeys = true
@@ -273,7 +275,7 @@ func decodeUnless[T any](marker bool, value []byte) (*T, error) {
 func (s *state) snapshot(old *View) *View {
 	v := &View{
 		Revision: s.revision, Access: s.access, Cluster: s.cluster, Layout: s.layout, Staged: s.staged,
-		History: s.history, Lease: s.lease, Ages: s.ages, Lines: s.lines, HadKeys: s.hadKeys,
+		History: s.history, Lease: s.lease, Ages: s.ages, Lines: s.lines, Defaults: s.defaults, HadKeys: s.hadKeys,
 		records: s.records.Clone(), index: s.index.Clone(), keys: old.keys, buckets: old.buckets, aliases: old.aliases,
 		nameCache: new(sync.Map), found: new(lookups), Backlog: s.backlog, keyring: s.keyring, roots: old.roots, verifier: old.verifier,
 	}

@@ -32,6 +32,8 @@ type View struct {
 	Ages    *catalog.Ages
 	Lines   *catalog.Lines
 	Backlog *catalog.Backlog
+	// Defaults tells which configured keys and buckets must not be created again.
+	Defaults Defaults
 	// HadKeys is true if the cluster has ever had an access key.
 	HadKeys bool
 

@@ -54,12 +54,12 @@ func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyStat
 
 	out := adminv2.ApplyState{Buckets: []adminv2.ApplyBucket{}, Keys: []adminv2.ApplyKey{}, EventTargets: s.EventTargets, HasRootKey: s.HasRootKey}
 	out.ClusterID = s.View.Cluster.ID
-	out.RevokedKeys = s.Defaults.Revoked
+	out.RevokedKeys = s.View.Defaults.Revoked
 	out.Grants = iam.Grants(s.View)
 	for _, k := range s.View.Keys() {
 		out.Keys = append(out.Keys, adminv2.ApplyKey{
 			Info: wire.DescribeKey(s.View, k, c.s.ops.Now(), false), Secret: given.match("", k.ID, k.Secret), Applied: k.Applied,
-			Default: slices.Contains(s.Defaults.Keys, k.ID), Owner: k.IsOwner(), Attached: k.Governed() || k.Person() != nil,
+			Default: slices.Contains(s.View.Defaults.Keys, k.ID), Owner: k.IsOwner(), Attached: k.Governed() || k.Person() != nil,
 		})
 	}
 

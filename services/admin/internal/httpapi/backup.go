@@ -70,6 +70,7 @@ func exportControlRecords(c call, _ nothing) (out adminapi.ControlRecords, err e
 	if after := c.Query("after"); err == nil && after != "" {
 		out.Records, out.More = backups.RecordsAfter(out.Records, after)
 		if !out.More {
+			out.Revocations = c.s.ops.Setup.Revocations()
 			out.Restores, err = c.s.ops.Backups.Restores(c.ctx)
 			out.Standby = cluster.InStandby()
 			out.Copied = cluster.Standby.Copied

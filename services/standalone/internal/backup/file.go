@@ -103,13 +103,16 @@ type Backup struct {
 	Omitted    int64    `json:"omitted,omitempty"`
 	// Control holds the records of the control state, including secrets.
 	Control []control.Record `json:"control,omitempty"`
-	Buckets []Contents       `json:"buckets,omitempty"`
+	// Revocations is empty in the backups of releases up to 1.3.
+	Revocations adminapi.Revocations `json:"revocations,omitzero"`
+	Buckets     []Contents           `json:"buckets,omitempty"`
 }
 
 // Summary returns a copy of b without the control state, which holds secrets, and without the row
 // files.
 func (b Backup) Summary() *Backup {
 	b.Control, b.Buckets = nil, nil
+	b.Revocations = adminapi.Revocations{}
 	return &b
 }
 

@@ -156,6 +156,9 @@ func (r *restoreRun) run(ctx context.Context) error {
 	}
 
 	r.recordGaps(buckets)
+	if err := r.importRevocations(ctx); err != nil {
+		return err
+	}
 	if err := r.importRecords(ctx, records); err != nil {
 		return err
 	}

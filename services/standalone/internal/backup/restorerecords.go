@@ -13,6 +13,20 @@ import (
 // maxRecordsPerRequest keeps a request within its timeout, although the store syncs each record.
 const maxRecordsPerRequest = 200
 
+// importRevocations makes a new store delete the configured keys that the original had deleted.
+func (r *restoreRun) importRevocations(ctx context.Context) error {
+	revocations := r.backup.Revocations
+	if r.options.Bucket != "" || len(revocations.Revoked)+len(revocations.Absent) == 0 {
+		return nil
+	}
+
+	answer, err := r.to.importRecords(ctx, adminapi.ControlRecords{Cluster: r.backup.Cluster, Records: []control.Record{}, Revocations: revocations})
+	for _, id := range answer.Revoked {
+		r.log.Record(keyRevoked, ledger.Item{Name: id})
+	}
+	return err
+}
+
 // importRecords restores the control state in batches, one kind of record after the other.
 func (r *restoreRun) importRecords(ctx context.Context, records []control.Record) error {
 	for _, stage := range control.Stages(records) {

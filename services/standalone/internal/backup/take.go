@@ -242,6 +242,7 @@ func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
 	b.DateInDoubt = store.TimeInDoubt
 	b.DateConfirmed = !store.TimeInDoubt && !store.ConfirmedTime.IsZero()
 	b.Cluster, b.Region, b.Control = store.Cluster, store.Region, store.Records
+	b.Revocations = store.Revocations
 	b.noteRestores(store.Restores)
 	t.confirmTime(b.Began, *store.ConfirmedTime)
 	b.Confirmed = new(t.confirmed)

@@ -18,7 +18,6 @@ import (
 type ApplySnapshot struct {
 	// View has every change that was complete before the call.
 	View         *control.View
-	Defaults     control.Defaults
 	EventTargets []string
 	// HasRootKey reports whether any process can encrypt objects.
 	HasRootKey bool
@@ -32,8 +31,7 @@ func (o *Ops) ApplySnapshot(ctx context.Context) (s ApplySnapshot, err error) {
 	}
 	s.EventTargets = o.Notifications.Targets(ctx)
 	s.HasRootKey = s.View.Seals().Seals() || slices.ContainsFunc(o.Fleet.Cached(), func(n ops.Node) bool { return len(n.Seals) > 0 })
-	s.Defaults, err = o.Store.Defaults(ctx)
-	return s, err
+	return s, nil
 }
 
 // maxAppliedBytes bounds the list of parts that `hangar apply` has created, because every process

@@ -45,6 +45,8 @@ func printPromotion(p *terminal.Page, done adminv2.Promotion) {
 func (j *job) printStandby(p *terminal.Page, bucket string) {
 	p.Line()
 	if bucket == "" {
+		p.Line("If keys were deleted, disabled or rotated after this backup, do that again here.")
+		p.Line()
 		p.Line("This store is in standby, because this may be a drill. Replication, events, lifecycle rules,")
 		p.Line("heartbeats, certificate orders and the original's backups are suspended.")
 	} else {
