@@ -18,7 +18,7 @@ func (s *Service) migration() *migration.Migration {
 		Cluster:        s.ops.Cluster,
 		CheckProcesses: s.checkMigratable,
 		Steps: []migration.Step{
-			{Name: "regenerate the policies of folder keys", Pending: keys.HasOldFolders, Run: s.ops.Keys.MigrateFolders},
+			{Name: "regenerate the policies of folder keys", Pending: new(keys.FolderCheck).Pending, Run: s.ops.Keys.MigrateFolders},
 			{Name: "add PollBackups to the scopes of admin tokens", Pending: keys.HasOldScopes, Run: s.ops.Keys.MigrateScopes},
 			{Name: "withdraw ungranted built-in policies", Pending: s.ops.IAM.HasUngranted, Run: s.ops.IAM.WithdrawUngranted},
 			{Name: "withdraw ungranted access keys from people", Pending: s.sso.HasUngrantedKeys, Run: s.sso.WithdrawUngrantedKeys},

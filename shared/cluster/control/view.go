@@ -161,6 +161,18 @@ func (v *View) Keys() []*catalog.Key {
 	return decodeAll[catalog.Key](v, prefixKey, packedRecord.exists)
 }
 
+// KeysChangedSince lists the access keys that an earlier view lacks or has in another state. That view
+// may be nil.
+func (v *View) KeysChangedSince(old *View) []*catalog.Key {
+	if old == nil {
+		return v.Keys()
+	}
+	return decodeAll[catalog.Key](v, prefixKey, func(s packedRecord) bool {
+		before, _ := get(old.records, s.key())
+		return s.exists() && s != before
+	})
+}
+
 // KeysNamed returns the sorted ids of the access keys that have exactly this name.
 func (v *View) KeysNamed(name string) []string {
 	ids := slices.Collect(scanIndex(v.index, keyNamePrefix(name)))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -55,12 +56,40 @@ func migratedFolder(v *control.View, k *catalog.Key) (f policy.Folder, outdated 
 	return f, outdated
 }
 
-// HasOldFolders reports whether MigrateFolders has a key to change.
-func HasOldFolders(v *control.View) bool {
-	return slices.ContainsFunc(v.Keys(), func(k *catalog.Key) bool {
-		_, outdated := migratedFolder(v, k)
-		return outdated
-	})
+// FolderCheck finds the keys that MigrateFolders would change. It runs after every change of the control
+// state, so it decodes only the keys that can have become outdated. The zero value is ready, and safe
+// for concurrent use.
+type FolderCheck struct {
+	mu      sync.Mutex
+	checked *control.View // the last view without an outdated key
+	unbound []string      // its keys whose folder names a missing bucket, which may yet be created
+}
+
+// Pending reports whether MigrateFolders has a key to change.
+func (c *FolderCheck) Pending(v *control.View) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	candidates := v.KeysChangedSince(c.checked)
+	for _, id := range c.unbound {
+		if k := v.Key(id); k != nil {
+			candidates = append(candidates, k)
+		}
+	}
+
+	var unbound []string
+	for _, k := range candidates {
+		f, outdated := migratedFolder(v, k)
+		if outdated {
+			return true
+		}
+		if _, err := object.ParseBucketID(f.Bucket); f.Bucket != "" && err != nil {
+			unbound = append(unbound, k.ID)
+		}
+	}
+	slices.Sort(unbound)
+	c.checked, c.unbound = v, slices.Compact(unbound)
+	return false
 }
 
 // MigrateFolders replaces the policies that earlier releases generated for folders. The new policy

@@ -27,6 +27,12 @@ func TestMigrateFolders(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	var check FolderCheck
+	pending := func() bool { return check.Pending(require.Value(b.Store.Sync(t.Context(), b.Mirror))(t)) }
+	if pending() {
+		t.Error("the migration is pending without keys")
+	}
+
 	key := func(text string) string {
 		d, err := policy.ForKey([]byte(text))
 		if err != nil {
@@ -51,7 +57,7 @@ func TestMigrateFolders(t *testing.T) {
 	edited := strings.NewReplacer("BUCKET", "photos", "s3:GetObject*", "s3:GetObject").Replace(reader)
 	own := map[string]string{key(written): written, key(edited): edited}
 
-	if !HasOldFolders(require.Value(b.Store.Sync(t.Context(), b.Mirror))(t)) {
+	if !pending() {
 		t.Error("the old policies are not found")
 	}
 	for range 2 {
@@ -69,8 +75,20 @@ func TestMigrateFolders(t *testing.T) {
 				t.Errorf("a user's policy became %s (a folder: %t), want %s", d, isFolder, want)
 			}
 		}
-		if HasOldFolders(v) {
+		if pending() {
 			t.Error("the migration is still pending")
 		}
+	}
+
+	v := b.View()
+	added := key(written)
+	if changed := require.Value(b.Store.Sync(t.Context(), b.Mirror))(t).KeysChangedSince(v); len(changed) != 1 || changed[0].ID != added {
+		t.Errorf("the next check would decode %d keys, want only the new one", len(changed))
+	}
+
+	_, _, err = b.Store.CreateBucket(t.Context(), control.NewBucket{Name: "none"})
+	require.NoError(t, err)
+	if !pending() {
+		t.Error("an unchanged key is not bound to the new bucket of its folder")
 	}
 }
