@@ -429,6 +429,10 @@ func startMinIO(processes, driveCount int) func(context.Context, *side, options)
 				if err := s.makeBucket(ctx, addr); err != nil {
 					return err
 				}
+				// A node creates buckets before it has connected to enough drives for objects.
+				if err := s.await(ctx, func() error { return fill("first", 10, 4*kib)(s.client) }); err != nil {
+					return err
+				}
 			}
 			s.tls = nil
 			return s.runOwn(ctx, balancerCommand, at...)
