@@ -24,7 +24,7 @@ type sdkRow struct {
 	prepare  prepareFunc
 	consumes bool
 	// unsupportedBy names the binaries of the peers that lack the request, or need a further setup for it. It
-	// may also name the baseline.
+	// names the baseline also if that does needless work: whole pieces for a range, a sync for each write.
 	unsupportedBy []string
 }
 
@@ -55,7 +55,7 @@ func sdkRows() []sdkRow {
 		small("GET 4 KiB", getSmall),
 		small("GET 4 KiB with a session policy", getWithSessionPolicy, "garage", "weed", baselineName),
 		small(headRow, headSmall),
-		small("GET a range of 8 KiB", readLarge(random, getShortRange)),
+		small("GET a range of 8 KiB", readLarge(random, getShortRange), baselineName),
 		small("list a folder of 5 keys", listFolder),
 		small("ListObjectVersions, 100 keys of 2 versions", listVersions, "garage", baselineName),
 		{name: "K2V range of 1,000 items", clients: 4, limit: 1 << 30, prepare: readItemRange, unsupportedBy: []string{"minio", "weed", baselineName}},
@@ -64,7 +64,7 @@ func sdkRows() []sdkRow {
 		large(uploadRow, 4, uploadLarge(random)),
 		large("upload, logs", 4, uploadLarge(logs)),
 		large("multipart copy (rename)", 4, readLarge(random, copyLarge), baselineName),
-		small("PUT 4 KiB", putSmall),
+		small("PUT 4 KiB", putSmall, baselineName),
 		{name: "DeleteObjects, 100 keys", clients: deleteBatches, limit: deleteBatches, prepare: deleteMany, consumes: true, unsupportedBy: []string{baselineName}},
 	}
 }

@@ -28,13 +28,14 @@ type costs struct {
 
 // costTable collects the results of the section. Its first server is compared with the peers.
 type costTable struct {
-	servers []server
-	rows    [][]string
-	peaks   []int64
+	servers  []server
+	rows     [][]string
+	peaks    []int64
+	failures error // of single cells
 }
 
-// reportServices compares the CPU time and the internal traffic of requests on clusters. A failure
-// costs only its own cell, or its server's column.
+// reportServices compares the CPU time and the internal traffic of requests on clusters. A failed
+// request costs only its own cell.
 func reportServices(ctx context.Context, o options) error {
 	peers := []server{
 		{name: "Garage, gateway and 3 nodes", program: "garage", start: garageCluster{replicas: 3, gateways: 1}.start},
@@ -47,32 +48,32 @@ func reportServices(ctx context.Context, o options) error {
 	}
 
 	t := &costTable{servers: append(all, baselineCluster()), peaks: make([]int64, len(all)+1)}
-	failures := t.measure(ctx, o, sdkRows(), nil)
-	if hasSHAInstructions() {
-		failures = errors.Join(failures, t.measure(ctx, o, rowsWithoutSHA(), disableSHA))
+	if err := t.measure(ctx, o, sdkRows(), nil); err != nil {
+		return err
 	}
-	return errors.Join(failures, o.publish(servicesSection, o.turnsCaption()+t.String()+versionsParagraph(ctx, o, all)))
+	if hasSHAInstructions() {
+		if err := t.measure(ctx, o, rowsWithoutSHA(), disableSHA); err != nil {
+			return err
+		}
+	}
+	return errors.Join(t.failures, o.publish(servicesSection, o.turnsCaption()+t.String()+versionsParagraph(ctx, o, all)))
 }
 
-// measure starts all servers, and adds some rows. Garage takes no part if the servers are changed.
-func (t *costTable) measure(ctx context.Context, o options, rows []sdkRow, change func(*server)) (failures error) {
+// measure starts all servers, and adds some rows.
+func (t *costTable) measure(ctx context.Context, o options, rows []sdkRow, change func(*server)) error {
 	rows = slices.DeleteFunc(rows, func(row sdkRow) bool { return !o.runs(workload{name: row.name}) })
 	if len(rows) == 0 {
 		return nil
 	}
 
-	sides := make([]*side, len(t.servers)) // nil for a server that does not run
+	sides := make([]*side, len(t.servers))
 	for i, v := range t.servers {
 		if change != nil {
-			if v.program == "garage" {
-				continue
-			}
 			change(&v)
 		}
 		s, err := v.open(ctx, o)
 		if err != nil {
-			failures = errors.Join(failures, err)
-			continue
+			return err
 		}
 		defer s.stop()
 		sides[i] = s
@@ -86,11 +87,11 @@ func (t *costTable) measure(ctx context.Context, o options, rows []sdkRow, chang
 		t.add(row, results)
 		for i, r := range results {
 			if r.err != nil {
-				failures = errors.Join(failures, fmt.Errorf("%s: %s: %w", sides[i].name, row.name, r.err))
+				t.failures = errors.Join(t.failures, fmt.Errorf("%s: %s: %w", sides[i].name, row.name, r.err))
 			}
 		}
 	}
-	return failures
+	return nil
 }
 
 // measure lets the servers take turns. Each round begins with another server.
@@ -101,7 +102,7 @@ func (row sdkRow) measure(ctx context.Context, o options, all []server, sides []
 		for turn := range sides {
 			i := (round + turn) % len(sides)
 			r := &results[i]
-			if sides[i] == nil || r.err != nil || !row.supportedBy(all[i]) {
+			if r.err != nil || !row.supportedBy(all[i]) {
 				continue
 			}
 			if round == 0 || row.consumes {

@@ -20,8 +20,7 @@ const signedPut = "PUT 10MiB, signed"
 type variant struct {
 	suffix    string
 	workloads []workload
-	// change is nil for the servers as they are. Garage takes no part in other variants: it has no
-	// HTTPS, and is not written in Go.
+	// change is nil for the servers as they are.
 	change func(*server)
 }
 
@@ -56,7 +55,8 @@ func oneProcessVariants(ctx context.Context, o options) []variant {
 	return append(variants, variant{withoutSHA, slices.Concat(workloadsNamed("HEAD"), signed, named(warpMixed)), disableSHA})
 }
 
-// withoutSHA ends the names of the rows that are measured after disableSHA.
+// withoutSHA ends the names of the rows that are measured after disableSHA. Garage, which is not written
+// in Go, still uses the instructions.
 const withoutSHA = ", no SHA instructions"
 
 func hasSHAInstructions() bool {
@@ -118,10 +118,10 @@ func (c *comparison) measureVariant(ctx context.Context, v variant) error {
 	var sides []*side
 	for _, srv := range c.servers {
 		if v.change != nil {
-			if srv.program == "garage" {
-				continue
-			}
 			v.change(&srv)
+		}
+		if srv.https && srv.program == "garage" { // it has no HTTPS
+			continue
 		}
 		s, err := srv.open(ctx, c.o)
 		if err != nil {
