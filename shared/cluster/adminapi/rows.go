@@ -69,12 +69,13 @@ type (
 		// Revocations accompanies the last page of an export, and may be imported without records.
 		Revocations Revocations `json:"revocations,omitzero"`
 	}
-	// Revocations lists the ids of deleted access keys that a configuration could create again.
+	// Revocations lists the ids of the access keys of apply files and default keys, whose configured
+	// secret may have been revoked.
 	Revocations struct {
-		// Revoked has the keys of apply files that were deleted by hand. Some have a successor.
+		// Withdrawn has the keys that were deleted, replaced, rotated or disabled, or have expired.
+		Withdrawn []string `json:"withdrawn,omitempty"`
+		// Revoked is as in control.Defaults.
 		Revoked []string `json:"revoked,omitempty"`
-		// Absent has those of Revoked without a successor, and the deleted default keys.
-		Absent []string `json:"absent,omitempty"`
 	}
 	// Restores is a cluster's record of the restores into it.
 	Restores struct {
@@ -106,9 +107,6 @@ type (
 		// Replaced names the empty buckets from the cluster's configuration that were deleted, so that
 		// the backup's buckets could have their names.
 		Replaced []string `json:"replaced,omitempty"`
-		// Revoked has the ids of the keys from the cluster's configuration that were deleted, because the
-		// backup's cluster had deleted them.
-		Revoked []string `json:"revoked,omitempty"`
 	}
 	// KeptRecord describes an existing record that differs from the backup in the listed Fields. If
 	// applying the backup's settings failed, the field Why holds the error.

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
@@ -16,6 +17,12 @@ type Defaults struct {
 	Buckets []string `json:"buckets,omitempty"` // by global alias
 	// Revoked has the ids of the keys that an apply file declared and that were deleted by hand.
 	Revoked []string `json:"revoked,omitempty"`
+}
+
+// listsKey reports whether a record is that of an access key which has been deleted if it is missing.
+func (d Defaults) listsKey(record string) bool {
+	id, isKey := strings.CutPrefix(record, prefixKey)
+	return isKey && (slices.Contains(d.Keys, id) || slices.Contains(d.Revoked, id))
 }
 
 // SetRevoked adds an id to Defaults.Revoked, or removes it.

@@ -3,7 +3,6 @@ package control
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -176,7 +175,7 @@ func (s *Store) WasKey(ctx context.Context, id string) (bool, error) {
 		return k == nil && rev > 0, err
 	}
 	d, err := s.Defaults(ctx)
-	return slices.Contains(d.Keys, id), err
+	return d.listsKey(keyOfKey(id)), err
 }
 
 // DeleteKey removes a key, then its rights on buckets; v must be fresh (Sync).

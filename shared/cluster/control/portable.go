@@ -114,6 +114,11 @@ func (s *Store) Adopt(ctx context.Context, records []Record, revive bool) (out A
 		}
 	}
 
+	defaults, err := s.Defaults(ctx)
+	if err != nil {
+		return out, err
+	}
+
 	markRestored := sync.OnceValue(func() error { return s.markRestored(ctx) })
 	for _, r := range records {
 		if r.Key == keyKeyring { // the keyring is sorted first, because it decrypts the secrets of the other records
@@ -139,7 +144,7 @@ func (s *Store) Adopt(ctx context.Context, records []Record, revive bool) (out A
 				out.Kept = append(out.Kept, Kept{r.Key, fields})
 			}
 			continue
-		case now.rev > 0 && !revive:
+		case !revive && (now.rev > 0 || defaults.listsKey(r.Key)):
 			out.Deleted = append(out.Deleted, r.Key)
 			continue
 		}

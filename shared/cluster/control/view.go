@@ -173,6 +173,15 @@ func (v *View) KeysChangedSince(old *View) []*catalog.Key {
 	})
 }
 
+// ConfiguredKeys lists the default keys and the keys of apply files.
+func (v *View) ConfiguredKeys() []*catalog.Key {
+	isDefault := func(id string) bool { return slices.Contains(v.Defaults.Keys, id) }
+	found := decodeAll[catalog.Key](v, prefixKey, func(s packedRecord) bool {
+		return s.exists() && (isDefault(s.key()[len(prefixKey):]) || bytes.Contains(s.value(), []byte(`"applied":`)))
+	})
+	return slices.DeleteFunc(found, func(k *catalog.Key) bool { return len(k.Applied) == 0 && !isDefault(k.ID) })
+}
+
 // KeysNamed returns the sorted ids of the access keys that have exactly this name.
 func (v *View) KeysNamed(name string) []string {
 	ids := slices.Collect(scanIndex(v.index, keyNamePrefix(name)))

@@ -77,9 +77,7 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p.Buckets.Blocks = o.Blocks
 	p.Layouts = &layouts.Ops{Cluster: c, Driver: o.Driver, Members: o.Machines}
 	p.Machines = &machines.Ops{Cluster: c, Members: o.Machines, Layouts: p.Layouts}
-	p.Setup = &setup.Ops{
-		Cluster: c, Buckets: p.Buckets, Keys: p.Keys, Layouts: p.Layouts, Notifications: p.Notifications, Remotes: p.Remotes, IAM: p.IAM,
-	}
+	p.Setup = &setup.Ops{Cluster: c, Buckets: p.Buckets, Layouts: p.Layouts, Notifications: p.Notifications, Remotes: p.Remotes, IAM: p.IAM}
 	p.Loss = &loss.Finder{Cluster: c, Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks}
 	p.ControlMerge = &controlmerge.Ops{Cluster: c, Buckets: p.Buckets, IAM: p.IAM, RetireRoot: p.Seals.RetireRoot}
 	p.Recovery = &recovery.Ops{

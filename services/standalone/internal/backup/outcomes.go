@@ -51,7 +51,6 @@ var (
 	recordDeleted   = skipped("deleted since the backup, and not restored without --revive")
 	recordDiffers   = skipped("not as in the backup")
 	bucketReplaced  = skipped("empty, and replaced by the backup's bucket; HANGAR_APPLY_FILE applies to it at the next start")
-	keyRevoked      = skipped("of the keys from this store's configuration deleted, as in the backup")
 	newerPartial    = skipped("of the newer backups ignored, since this store made them during a restore")
 	newerMisdated   = skipped("of the backups ignored, since a wrong clock may have dated them; --backup NUMBER restores one")
 	itemChanged     = skipped("of the K2V items changed since the backup, and kept; only a restore into an empty store brings them back")

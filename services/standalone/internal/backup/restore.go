@@ -156,10 +156,7 @@ func (r *restoreRun) run(ctx context.Context) error {
 	}
 
 	r.recordGaps(buckets)
-	if err := r.importRevocations(ctx); err != nil {
-		return err
-	}
-	if err := r.importRecords(ctx, records); err != nil {
+	if err := r.importControl(ctx, records); err != nil {
 		return err
 	}
 

@@ -13,21 +13,27 @@ import (
 // maxRecordsPerRequest keeps a request within its timeout, although the store syncs each record.
 const maxRecordsPerRequest = 200
 
-// importRevocations makes a new store delete the configured keys that the original had deleted.
-func (r *restoreRun) importRevocations(ctx context.Context) error {
-	revocations := r.backup.Revocations
-	if r.options.Bucket != "" || len(revocations.Revoked)+len(revocations.Absent) == 0 {
-		return nil
+// importControl restores the control state. The buckets come last, after the keys have been checked.
+func (r *restoreRun) importControl(ctx context.Context, records []control.Record) error {
+	var access, buckets []control.Record
+	for _, saved := range records {
+		if control.IsBucket(saved.Key) || strings.HasPrefix(saved.Key, "alias.") {
+			buckets = append(buckets, saved)
+		} else {
+			access = append(access, saved)
+		}
 	}
 
-	answer, err := r.to.importRecords(ctx, adminapi.ControlRecords{Cluster: r.backup.Cluster, Records: []control.Record{}, Revocations: revocations})
-	for _, id := range answer.Revoked {
-		r.log.Record(keyRevoked, ledger.Item{Name: id})
+	if err := r.importRecords(ctx, access); err != nil {
+		return err
 	}
-	return err
+	if err := r.importRevocations(ctx); err != nil {
+		return err
+	}
+	return r.importRecords(ctx, buckets)
 }
 
-// importRecords restores the control state in batches, one kind of record after the other.
+// importRecords restores records in batches, one kind after the other.
 func (r *restoreRun) importRecords(ctx context.Context, records []control.Record) error {
 	for _, stage := range control.Stages(records) {
 		stage = slices.DeleteFunc(stage, func(saved control.Record) bool {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
@@ -50,45 +51,101 @@ func (s *server) expectKeys(t *testing.T, want, wantRevoked []string) {
 	}
 }
 
-func TestRestoreRepeatsTheDeletionOfConfiguredKeys(t *testing.T) {
+func TestRestoreKeepsConfiguredKeysDeleted(t *testing.T) {
 	t.Parallel()
-	file := declareKeys(t)
+	ctx, file := t.Context(), declareKeys(t)
 	old := start(t, file)
 	old.s3(t, "PUT", "photos/a", "a")
+	earlier := old.firstBackup(t)
 	old.deleteKey(t, "leaked")
 	old.deleteKey(t, keyID)
 	p := old.firstBackup(t)
 
-	for name, env := range map[string][]string{"with the file": {file}, "without the file": nil} {
-		t.Run(name, func(t *testing.T) {
-			s := start(t, env...)
-			require.NoError(t, restore(t.Context(), s.Store, p, backup.RestoreOptions{}))
+	t.Run("with the file", func(t *testing.T) {
+		s := start(t, file)
+		for range 2 {
+			wantFailure(t, restore(ctx, s.Store, p, backup.RestoreOptions{}), "disabled: "+keyID+", leaked. ")
+		}
+		if content, ok := s.request(t, "leaked", "GET", "photos/a", ""); ok {
+			t.Errorf("the deleted key reads %q", content)
+		}
+
+		s.deleteKey(t, "leaked")
+		s.deleteKey(t, keyID)
+		require.NoError(t, restore(ctx, s.Store, p, backup.RestoreOptions{}))
+		s.expectKeys(t, []string{"kept"}, []string{"leaked"})
+		if content, _ := s.request(t, "kept", "GET", "photos/a", ""); content != "a" {
+			t.Errorf("the remaining key reads %q", content)
+		}
+	})
+
+	t.Run("without the file, and then an earlier backup", func(t *testing.T) {
+		s := start(t)
+		s.deleteKey(t, keyID)
+		for _, from := range []backup.Repository{p, earlier} {
+			require.NoError(t, restore(ctx, s.Store, from, backup.RestoreOptions{}))
 			s.expectKeys(t, []string{"kept"}, []string{"leaked"})
-			if content, _ := s.request(t, "kept", "GET", "photos/a", ""); content != "a" {
-				t.Errorf("the remaining key reads %q", content)
+		}
+	})
+
+	for name, o := range map[string]backup.RestoreOptions{"one bucket": {Bucket: "photos"}, "--revive": {Revive: true}} {
+		t.Run(name, func(t *testing.T) {
+			s := start(t, file)
+			require.NoError(t, restore(ctx, s.Store, p, o))
+			s.expectKeys(t, []string{keyID, "kept", "leaked"}, map[bool][]string{true: {"leaked"}}[o.Revive])
+		})
+	}
+}
+
+func TestRestoreStopsAtTheOldSecretOfAConfiguredKey(t *testing.T) {
+	t.Parallel()
+	for name, revoke := range map[string]func(*testing.T, *server){
+		"rotated": func(t *testing.T, s *server) {
+			require.NoError(t, adminclient.RenewKey(adminv2.KeyRenewal{KeepSeconds: new(int64)}).With("id", "leaked").Send(t.Context(), s.API))
+		},
+		"expired": func(t *testing.T, s *server) {
+			require.NoError(t, adminclient.UpdateKey(adminv2.KeyChange{Expiration: new(time.Unix(1, 0))}).With("id", "leaked").Send(t.Context(), s.API))
+		},
+		"replaced": func(t *testing.T, s *server) {
+			s.deleteKey(t, "leaked")
+			s.createAgain(t, "leaked")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			file := declareKeys(t)
+			old, s := start(t, file), start(t, file)
+			old.s3(t, "PUT", "photos/a", "a")
+			revoke(t, old)
+			p := old.firstBackup(t)
+
+			wantFailure(t, restore(t.Context(), s.Store, p, backup.RestoreOptions{}), "disabled: leaked. If they have their old secrets")
+			s.deleteKey(t, "leaked")
+			require.NoError(t, restore(t.Context(), s.Store, p, backup.RestoreOptions{Revive: true}))
+			s.expect(t, model{"photos/a": "a"})
+			s.expectKeys(t, []string{keyID, "kept", "leaked"}, []string{"leaked"})
+			if answer, _ := s.request(t, "leaked", "GET", "photos/a", ""); answer == "a" {
+				t.Error("the old secret reads the restored object")
 			}
 		})
 	}
+}
 
-	t.Run("one bucket", func(t *testing.T) {
-		s := start(t, file)
-		require.NoError(t, restore(t.Context(), s.Store, p, backup.RestoreOptions{Bucket: "photos"}))
-		s.expectKeys(t, []string{keyID, "kept", "leaked"}, nil)
-	})
+func (s *server) createAgain(t *testing.T, id string) {
+	t.Helper()
+	s.admin(t, "POST", "SetKeySecret", adminv2.KeySecret{AccessKeyID: id, SecretAccessKey: "another-" + secret, Create: true}, nil)
 }
 
 func TestRestoreKeepsAKeyThatWasCreatedAgainOnPurpose(t *testing.T) {
 	t.Parallel()
 	file := declareKeys(t)
-	old, promoted := start(t, file), start(t, file)
+	old, standby := start(t, file), start(t, file)
 	old.deleteKey(t, "leaked")
+	standby.deleteKey(t, "leaked")
 	p := old.firstBackup(t)
-	require.NoError(t, restore(t.Context(), promoted.Store, p, backup.RestoreOptions{}))
-	promoted.admin(t, "POST", "PromoteStore", nil, nil)
 
-	for _, s := range []*server{old, promoted} {
-		s.admin(t, "POST", "SetKeySecret", adminv2.KeySecret{AccessKeyID: "leaked", SecretAccessKey: "another-" + secret, Create: true}, nil)
-		s.admin(t, "POST", "MarkApplied", adminv2.AppliedChange{File: "hangar.yaml", AccessKeyID: "leaked", Add: []string{"key"}}, nil)
+	for _, s := range []*server{old, standby} {
+		s.createAgain(t, "leaked")
 		require.NoError(t, restore(t.Context(), s.Store, p, backup.RestoreOptions{}))
 		s.expectKeys(t, []string{keyID, "kept", "leaked"}, []string{"leaked"})
 	}

@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/iam"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/buckets"
-	"hangar.example/hangar.git/services/admin/internal/ops/keys"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/services/admin/internal/ops/notifications"
 	"hangar.example/hangar.git/services/admin/internal/ops/remotes"
@@ -24,7 +23,6 @@ import (
 type Ops struct {
 	*ops.Cluster
 	Buckets       *buckets.Ops
-	Keys          *keys.Ops
 	Layouts       *layouts.Ops
 	Notifications *notifications.Ops
 	Remotes       *remotes.Ops

@@ -28,7 +28,7 @@ func (o *Ops) PortableRecords(ctx context.Context) ([]control.Record, error) {
 // get the backup's settings only if in.Settings is true, because the backup's lifecycle rules may
 // have caused the data loss.
 func (o *Ops) AdoptRecords(ctx context.Context, in adminapi.ControlRecords) (out adminapi.ImportedRecords, r ops.Receipt, err error) {
-	if out.Revoked, err = o.adoptRevocations(ctx, in.Cluster, in.Revocations); err != nil {
+	if err := o.adoptRevocations(ctx, in.Revocations); err != nil {
 		return out, r, err
 	}
 	if out.Replaced, err = o.reclaimNames(ctx, in); err != nil {
