@@ -49,7 +49,7 @@ func (r *Replicas) acquire() (*session, error) {
 	return s, nil
 }
 
-// dialTLS returns a connection whose writes can be batched.
+// dialTLS opens a TLS connection that supports writeBatched.
 func dialTLS(addr string, conf *tls.Config) (*tls.Conn, error) {
 	raw, err := new(net.Dialer).DialContext(context.Background(), "tcp", addr)
 	if err != nil {

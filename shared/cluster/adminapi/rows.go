@@ -69,8 +69,8 @@ type (
 		// Revocations accompanies the last page of an export, and may be imported without records.
 		Revocations Revocations `json:"revocations,omitzero"`
 	}
-	// Revocations lists the ids of the access keys of apply files and default keys, whose configured
-	// secret may have been revoked.
+	// Revocations lists configured access keys by id: default keys, and the keys of apply files. The
+	// configuration may still hold a revoked secret for each listed key.
 	Revocations struct {
 		// Withdrawn has the keys that were deleted, replaced, rotated or disabled, or have expired.
 		Withdrawn []string `json:"withdrawn,omitempty"`

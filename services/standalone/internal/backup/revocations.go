@@ -11,8 +11,8 @@ import (
 )
 
 // importRevocations passes the revocations of configured keys on to another store. That store's apply
-// file or variables may already have created those keys, with revoked secrets or with new ones. Only the
-// operator knows which, so the restore then stops.
+// file or variables may already have created those keys, and Hangar cannot tell a revoked secret from
+// a new secret. So the restore stops at such a key, unless RestoreOptions.Revive is set.
 func (r *restoreRun) importRevocations(ctx context.Context) error {
 	saved := r.backup.Revocations
 	if r.options.Bucket != "" || len(saved.Withdrawn) == 0 {
