@@ -24,6 +24,8 @@ const (
 	// QuickWrites means that the store accepts several writes to one key within a second, and keeps
 	// their order.
 	QuickWrites = "quick-writes"
+	// LetterCase means that keys which differ only in upper and lower case name different objects.
+	LetterCase = "letter-case"
 
 	// The store accepts these headers in an upload.
 	tagHeader, lockHeader, checksumHeader, conditionHeader = "tag-header", "lock-header", "checksum-header", "condition-header"
