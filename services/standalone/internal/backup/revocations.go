@@ -26,8 +26,10 @@ func (r *restoreRun) importRevocations(ctx context.Context) error {
 	if store.Cluster == r.backup.Cluster || slices.Contains(store.Replaced, r.backup.Cluster) {
 		return nil // the store has its own, newer revocations
 	}
-	if err := r.checkWithdrawnKeys(store); err != nil && !r.options.Revive {
-		return err
+	if !r.options.Revive {
+		if err := r.checkWithdrawnKeys(store); err != nil {
+			return err
+		}
 	}
 
 	_, err = r.to.importRecords(ctx, adminapi.ControlRecords{Cluster: r.backup.Cluster, Records: []control.Record{}, Revocations: saved})
@@ -36,19 +38,23 @@ func (r *restoreRun) importRevocations(ctx context.Context) error {
 
 // checkWithdrawnKeys returns an error if the store has a key that the backup has revoked.
 func (r *restoreRun) checkWithdrawnKeys(store adminapi.ControlRecords) error {
+	existing, err := namesOf(store.Records)
+	if err != nil {
+		return err
+	}
+
 	var ids []string
 	advice := "repeat the restore"
 	for _, id := range r.backup.Revocations.Withdrawn {
-		key := "key." + id
 		if _, inBackup := r.names.keysCreated[id]; inBackup {
-			if r.hasOtherCredentials(key) {
+			if r.hasOtherCredentials("key." + id) {
 				ids = append(ids, id)
 				advice = "repeat the restore with --revive, which brings them back as in the backup"
 			}
 			continue
 		}
 
-		exists := slices.ContainsFunc(store.Records, func(record control.Record) bool { return record.Key == key })
+		_, exists := existing.keysCreated[id]
 		if exists && !slices.Contains(store.Revocations.Revoked, id) { // else created again on purpose
 			ids = append(ids, id)
 		}
