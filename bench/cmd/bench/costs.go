@@ -66,18 +66,11 @@ func (t *costTable) measure(ctx context.Context, o options, rows []sdkRow, chang
 		return nil
 	}
 
-	sides := make([]*side, len(t.servers))
-	for i, v := range t.servers {
-		if change != nil {
-			change(&v)
-		}
-		s, err := v.open(ctx, o)
-		if err != nil {
-			return err
-		}
-		defer s.stop()
-		sides[i] = s
+	sides, err := openAll(ctx, o, t.servers, change)
+	if err != nil {
+		return err
 	}
+	defer stopAll(sides)
 
 	for _, row := range rows {
 		if ctx.Err() != nil {

@@ -115,21 +115,11 @@ func (c *comparison) measureVariant(ctx context.Context, v variant) error {
 		return nil
 	}
 
-	var sides []*side
-	for _, srv := range c.servers {
-		if v.change != nil {
-			v.change(&srv)
-		}
-		if srv.https && srv.program == "garage" { // it has no HTTPS
-			continue
-		}
-		s, err := srv.open(ctx, c.o)
-		if err != nil {
-			return err
-		}
-		defer s.stop()
-		sides = append(sides, s)
+	sides, err := openAll(ctx, c.o, c.servers, v.change)
+	if err != nil {
+		return err
 	}
+	defer stopAll(sides)
 
 	for _, w := range wanted {
 		fmt.Fprintf(os.Stderr, "running %s…\n", w.name)

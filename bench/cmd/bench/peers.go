@@ -128,6 +128,32 @@ func chosen(o options, usual string, extra ...server) ([]server, error) {
 	return all, nil
 }
 
+// openAll starts servers side by side, after applying the optional change to each. The caller stops them.
+func openAll(ctx context.Context, o options, servers []server, change func(*server)) (sides []*side, err error) {
+	for _, v := range servers {
+		if change != nil {
+			change(&v)
+		}
+		if v.https && v.program == "garage" { // it has no HTTPS
+			continue
+		}
+
+		s, err := v.open(ctx, o)
+		if err != nil {
+			stopAll(sides)
+			return nil, err
+		}
+		sides = append(sides, s)
+	}
+	return sides, nil
+}
+
+func stopAll(sides []*side) {
+	for _, s := range slices.Backward(sides) {
+		s.stop()
+	}
+}
+
 // open starts a server in a new directory under o.dir and writes a few objects, because some stores
 // allocate their files at the first write.
 func (v server) open(ctx context.Context, o options) (*side, error) {
