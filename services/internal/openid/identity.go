@@ -42,24 +42,21 @@ func (id *Identity) Name() string {
 	return fmt.Sprintf(shorten, id.Subject)
 }
 
-// NameClaims are the claims whose values belong to one person: see catalog.PersonName.
-var NameClaims = []string{"preferred_username", "email"}
-
-// Names returns the display name and the values of NameClaims, sorted.
+// Names returns the display name and the values of catalog.NameClaims, sorted.
 func (id *Identity) Names() []string {
 	all := []string{id.Name()}
-	for _, claim := range NameClaims {
+	for _, claim := range catalog.NameClaims {
 		all = append(all, id.Values(claim)...)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
-// WithoutNames returns the identity without the NameClaims that have a contested value.
+// WithoutNames returns the identity without the name claims that have a contested value.
 func (id *Identity) WithoutNames(contested func(name string) bool) *Identity {
 	reduced := *id
 	reduced.claims = maps.Clone(id.claims)
-	for _, claim := range NameClaims {
+	for _, claim := range catalog.NameClaims {
 		values := id.Values(claim)
 		if claim == id.config.KeyClaim || claim == id.config.Options.PolicyClaim { // it is read as a list
 			for _, name := range names(id.claims[claim]) {
@@ -128,15 +125,25 @@ func names(claim any) []string {
 	return nil
 }
 
+// KeyDirectory is the part of a control.View that finds access keys.
+type KeyDirectory interface {
+	Key(id string) *catalog.Key
+	KeysNamed(name string) (ids []string)
+}
+
 // Keys selects the usable access keys that the user's claim names, in the order of the claim.
-func (id *Identity) Keys(all []*catalog.Key, now time.Time) (named []*catalog.Key) {
+func (id *Identity) Keys(v KeyDirectory, now time.Time) (named []*catalog.Key) {
 	if !id.config.GrantsKeys() {
 		return nil
 	}
 
+	seen := map[string]bool{}
 	for _, name := range names(id.claims[id.config.KeyClaim]) {
-		for _, k := range all {
-			if (k.ID == name || k.Name == name) && id.config.CanSelect(k) && !k.Expired(now) && !slices.Contains(named, k) {
+		ids := append(v.KeysNamed(name), name)
+		slices.Sort(ids)
+		for _, keyID := range ids {
+			if k := v.Key(keyID); k != nil && !seen[keyID] && id.config.CanSelect(k) && !k.Expired(now) {
+				seen[keyID] = true
 				named = append(named, k)
 			}
 		}

@@ -46,6 +46,22 @@ type Person struct {
 	Links []ShareLink `json:"links,omitempty"`
 }
 
+// NameClaims are the claims whose values belong to one person: see PersonName.
+var NameClaims = []string{"preferred_username", "email"}
+
+// NamesInUse returns the sorted names on which the person's access may depend. p may be nil.
+func (p *Person) NamesInUse() []string {
+	if p == nil {
+		return nil
+	}
+	names := slices.Clone(p.Folders)
+	for _, claim := range NameClaims {
+		names = append(names, p.Claims[claim]...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // ShareLink is the record of a person's presigned URL, which works only while the record exists.
 type ShareLink struct {
 	ID string `json:"id"`

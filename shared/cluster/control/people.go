@@ -15,10 +15,39 @@ const (
 	prefixPersonName  = "people.name."
 )
 
-// keyOfPersonName ignores letter case. It hashes the name, whose length the provider decides.
-func keyOfPersonName(name string) string {
+// nameDigest ignores letter case. It hashes the name, whose length the provider decides.
+func nameDigest(name string) string {
 	sum := sha256.Sum256([]byte(strings.ToLower(name)))
-	return prefixPersonName + hex.EncodeToString(sum[:16])
+	return hex.EncodeToString(sum[:16])
+}
+
+func keyOfPersonName(name string) string { return prefixPersonName + nameDigest(name) }
+func nameUserPrefix(name string) string  { return indexNameUser + nameDigest(name) }
+func personPrefix(name string) string    { return indexSubject + nameDigest(name) }
+func ownedNamePrefix(id string) string   { return indexOwnedName + id + indexSeparator }
+
+// indexPerson returns the index entries of the person of an access key, if it has one.
+func indexPerson(k *catalog.Key) (index []string) {
+	p := k.Person()
+	if p == nil {
+		return nil
+	}
+	for _, name := range p.NamesInUse() {
+		index = append(index, nameUserPrefix(name)+k.ID)
+	}
+	return append(index, personPrefix(p.Subject)+k.ID)
+}
+
+// indexPersonName returns the index entries of the record of a name.
+func indexPersonName(value []byte) (index []string, err error) {
+	n, err := decodeRecord[catalog.PersonName](value)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range n.Owners {
+		index = append(index, ownedNamePrefix(id)+n.Name)
+	}
+	return index, nil
 }
 
 // People returns the records of the OpenID Connect users, ordered by id.
@@ -43,14 +72,19 @@ func (v *View) PersonName(name string) *catalog.PersonName {
 }
 
 // NamesOf returns the sorted names that the person with the given key id owns.
-func (v *View) NamesOf(keyID string) (names []string) {
-	for _, n := range byName[catalog.PersonName](v, prefixPersonName) {
-		if slices.Contains(n.Owners, keyID) {
-			names = append(names, n.Name)
-		}
-	}
-	slices.Sort(names)
-	return names
+func (v *View) NamesOf(keyID string) []string {
+	return slices.Collect(scanIndex(v.index, ownedNamePrefix(keyID)))
+}
+
+// PeopleUsingName returns the sorted key ids of the people who use a name, in any letter case: see
+// catalog.Person.NamesInUse.
+func (v *View) PeopleUsingName(name string) []string {
+	return slices.Collect(scanIndex(v.index, nameUserPrefix(name)))
+}
+
+// PeopleWithSubject returns the sorted key ids of the people who have a subject, in any letter case.
+func (v *View) PeopleWithSubject(subject string) []string {
+	return slices.Collect(scanIndex(v.index, personPrefix(subject)))
 }
 
 // UpdatePersonName applies change to the record of a name. A new record is passed as the zero value.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -122,6 +123,9 @@ const (
 	indexMember       = "m" // access key id → name of a group that lists it
 	indexKeyName      = "k" // name of an access key → its id
 	indexOwner        = "o" // → id of an access key of the root user
+	indexNameUser     = "u" // digest of a name → key id of a person who uses it
+	indexSubject      = "s" // digest of a subject → key id of its person
+	indexOwnedName    = "w" // key id of a person → a name that the person owns
 	indexSeparator    = "\x00"
 )
 
@@ -149,6 +153,7 @@ func indexRecord(key string, value []byte) (flags byte, index []string, err erro
 			return 0, nil, err
 		}
 
+		index = indexPerson(k)
 		if k.Name != "" {
 			index = append(index, keyNamePrefix(k.Name)+k.ID)
 		}
@@ -201,6 +206,11 @@ func indexRecord(key string, value []byte) (flags byte, index []string, err erro
 	case "policy":
 		_, err := decodeRecord[catalog.NamedPolicy](value)
 		return 0, nil, err
+	case "people":
+		if strings.HasPrefix(key, prefixPersonName) {
+			index, err = indexPersonName(value)
+			return 0, index, err
+		}
 	case "group":
 		g, err := decodeRecord[catalog.Group](value)
 		if err == nil && escapeName(unescapeName(name)) != name {

@@ -48,7 +48,7 @@ func (s *Server) describePerson(v *control.View, record *catalog.Key) adminv2.Pe
 			out.Contested = append(out.Contested, name)
 		}
 	}
-	for _, name := range iam.NamesInUse(p) {
+	for _, name := range p.NamesInUse() {
 		if n := v.PersonName(name); n != nil && len(n.Owners) > 1 {
 			out.Shared = append(out.Shared, name)
 		}

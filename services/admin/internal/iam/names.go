@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -18,15 +17,6 @@ import (
 // maxNames bounds the records that one person can create by changing names at the provider.
 const maxNames = 100
 
-// NamesInUse returns the names on which the access of a person may depend.
-func NamesInUse(p *catalog.Person) []string {
-	names := slices.Clone(p.Folders)
-	for _, claim := range openid.NameClaims {
-		names = append(names, p.Claims[claim]...)
-	}
-	return sortedSet(names)
-}
-
 // NameOwners returns the key ids of the owners of a name. A name without a record, as in a backup
 // of release 1.2, belongs to the people who use it, or else to the person with that subject, because
 // policies also name folders by ${jwt:sub}.
@@ -34,27 +24,11 @@ func NameOwners(v *control.View, name string) []string {
 	if n := v.PersonName(name); n != nil {
 		return n.Owners
 	}
-	if users := usersByName(v)[strings.ToLower(name)]; len(users) > 0 {
+	if users := v.PeopleUsingName(name); len(users) > 0 {
 		return users
 	}
-	for _, k := range v.People() {
-		if strings.EqualFold(k.Person().Subject, name) {
-			return []string{k.ID}
-		}
-	}
-	return nil
-}
-
-// usersByName maps each name in use, in lower case, to the key ids of its users.
-func usersByName(v *control.View) map[string][]string {
-	users := map[string][]string{}
-	for _, k := range v.People() {
-		for _, name := range NamesInUse(k.Person()) {
-			name = strings.ToLower(name)
-			users[name] = sortedSet(append(users[name], k.ID))
-		}
-	}
-	return users
+	ids := v.PeopleWithSubject(name)
+	return ids[:min(len(ids), 1)]
 }
 
 // IsContested reports whether a name belongs to another person than the one with the given key id.
@@ -70,8 +44,11 @@ func DistinctName(name, id string) string { return fmt.Sprintf("%s (%s)", name, 
 // outcome. Of concurrent sign-ins with one name, the first write wins. v must be fresh.
 func (m *Manager) ReserveNames(ctx context.Context, v *control.View, id string, names []string) (*control.View, error) {
 	// A restored backup may have people whose names have no record, and would be free after a rename.
-	if err := m.recordExistingNames(ctx, v); err != nil {
-		return nil, err
+	unrecorded := func(name string) bool { return v.PersonName(name) == nil && len(v.PeopleUsingName(name)) > 0 }
+	if slices.ContainsFunc(slices.Concat(names, v.Key(id).Person().NamesInUse()), unrecorded) {
+		if err := m.recordExistingNames(ctx, v); err != nil {
+			return nil, err
+		}
 	}
 
 	free := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return len(NameOwners(v, name)) > 0 })
@@ -100,7 +77,14 @@ func (m *Manager) ReserveNames(ctx context.Context, v *control.View, id string, 
 // recordExistingNames creates the missing records of names in use. Nothing tells which of several users
 // had a name first, so all of them keep it until the operator reassigns it.
 func (m *Manager) recordExistingNames(ctx context.Context, v *control.View) error {
-	for name, users := range usersByName(v) {
+	var names []string
+	for _, k := range v.People() {
+		for _, name := range k.Person().NamesInUse() {
+			names = append(names, strings.ToLower(name))
+		}
+	}
+
+	for _, name := range sortedSet(names) {
 		if v.PersonName(name) != nil {
 			continue
 		}
@@ -108,7 +92,7 @@ func (m *Manager) recordExistingNames(ctx context.Context, v *control.View) erro
 			if n.Name != "" {
 				return catalog.ErrUnchanged
 			}
-			*n = catalog.PersonName{Name: name, Owners: users}
+			*n = catalog.PersonName{Name: name, Owners: v.PeopleUsingName(name)}
 			return nil
 		})
 		if err != nil {
@@ -126,7 +110,7 @@ func (m *Manager) ReassignName(ctx context.Context, name, id string) error {
 		return err
 	}
 
-	users := usersByName(v)[strings.ToLower(name)]
+	users := v.PeopleUsingName(name)
 	if v.PersonName(name) == nil && len(NameOwners(v, name)) == 0 {
 		return fault.New(fault.Invalid, "nobody has signed in with the name %.200q", name)
 	}
@@ -155,13 +139,13 @@ func (r *resolver) dropLostNames(k *catalog.Key) {
 		n := r.view.PersonName(name)
 		return n != nil && !slices.Contains(n.Owners, k.ID)
 	}
-	if k.Person() == nil || !slices.ContainsFunc(NamesInUse(k.Person()), isLost) {
+	if k.Person() == nil || !slices.ContainsFunc(k.Person().NamesInUse(), isLost) {
 		return
 	}
 
 	p := *k.Person()
 	p.Folders = slices.DeleteFunc(slices.Clone(p.Folders), isLost)
-	if slices.ContainsFunc(NamesInUse(&p), isLost) {
+	if slices.ContainsFunc(p.NamesInUse(), isLost) {
 		p = catalog.Person{Issuer: p.Issuer, Subject: p.Subject, Name: p.Name, Issued: p.Issued, Folders: p.Folders, Withdrawn: p.Withdrawn}
 	}
 	if isLost(p.Name) {

@@ -40,7 +40,7 @@ func (s *Service) describe(v *control.View, user *openid.Identity) catalog.Perso
 			p.AdminGroups = append(p.AdminGroups, g.Group)
 		}
 	}
-	for _, k := range user.Keys(v.Keys(), s.IAM.Now()) {
+	for _, k := range user.Keys(v, s.IAM.Now()) {
 		p.Keys = append(p.Keys, k.ID)
 	}
 
@@ -62,7 +62,7 @@ func (s *Service) addPolicies(v *control.View, user *openid.Identity, p *catalog
 	for _, g := range iam.ProviderGroups(v, p.Groups) {
 		attached = append(attached, g.Policies...)
 	}
-	claims := append([]string{"sub"}, openid.NameClaims...)
+	claims := append([]string{"sub"}, catalog.NameClaims...)
 	for _, name := range attached {
 		if named := policies[name]; named != nil {
 			claims = append(claims, policy.ClaimNames(named.Text)...)

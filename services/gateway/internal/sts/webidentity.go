@@ -37,7 +37,7 @@ func identityError(err error) error {
 
 // peopleDirectory is the part of a control.View that maps claims to access.
 type peopleDirectory interface {
-	Keys() []*catalog.Key
+	openid.KeyDirectory
 	PersonName(name string) *catalog.PersonName
 	HasProviderGroups() bool
 }
@@ -98,7 +98,7 @@ func (s *Service) namedKey(v peopleDirectory, user *openid.Identity, role string
 		return n != nil && len(n.Owners) > 0 && !slices.Contains(n.Owners, id)
 	})
 
-	named := user.Keys(v.Keys(), s.Now())
+	named := user.Keys(v, s.Now())
 	if len(named) == 0 {
 		return nil, webapi.Fail(accessDenied, "The web identity token grants no access. %s", user.ExplainNoAccess())
 	}
