@@ -33,6 +33,7 @@ var foldings = []folding{
 		return slices.ContainsFunc(strings.Split(key, "/"), func(s string) bool { return s == "." || s == ".." })
 	}, withSuffixes("/./a", "/a")},
 	{backslash, func(key string) bool { return strings.Contains(key, `\`) }, withSuffixes(`\a`, "/a")},
+	{letterCase, func(key string) bool { return key != strings.ToLower(key) }, withSuffixes("A", "a")},
 	{unicodeForms, func(key string) bool { return !norm.NFC.IsNormalString(key) || !norm.NFD.IsNormalString(key) }, withSuffixes("e\u0301", "\u00e9")},
 }
 

@@ -19,7 +19,6 @@ import (
 // A probe tests a feature of the store by writing a one-byte object, and then removes that object.
 
 const (
-	probeName    = ".hangar-probe-"
 	probeContent = "?"
 	// probeRetention is the Object Lock retention period of a probe object.
 	probeRetention = 5 * time.Second
@@ -51,7 +50,7 @@ func (b *Bucket) probeKey() string {
 	const maxPrefixBytes = 900
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return strings.ToValidUTF8(b.prefix[:min(len(b.prefix), maxPrefixBytes)], "") + probeName + rand.Text()
+	return strings.ToValidUTF8(b.prefix[:min(len(b.prefix), maxPrefixBytes)], "") + ".hangar-probe-" + rand.Text()
 }
 
 func newProbeReplica() *Replica {
@@ -276,17 +275,6 @@ func (b *Bucket) readProbe(ctx context.Context, o *Object) error {
 	err = b.ensureTags(ctx, o, there)
 	if err == nil && !b.Lacks(Tags) {
 		b.learn(Tags, true)
-	}
-	return cmp.Or(err, b.probeLetterCase(ctx, o.Key))
-}
-
-// probeLetterCase looks an existing probe object up with its name in upper case. The prefix stays
-// unchanged, because the access key may be limited to it.
-func (b *Bucket) probeLetterCase(ctx context.Context, key string) error {
-	name := strings.LastIndex(key, probeName)
-	other, err := b.Head(ctx, key[:name]+strings.ToUpper(key[name:]), "")
-	if err == nil {
-		b.learn(LetterCase, other == nil)
 	}
 	return err
 }

@@ -24,13 +24,12 @@ const (
 	// QuickWrites means that the store accepts several writes to one key within a second, and keeps
 	// their order.
 	QuickWrites = "quick-writes"
-	// LetterCase means that keys which differ only in upper and lower case name different objects.
-	LetterCase = "letter-case"
 
 	// The store accepts these headers in an upload.
 	tagHeader, lockHeader, checksumHeader, conditionHeader = "tag-header", "lock-header", "checksum-header", "condition-header"
 	// The store treats keys of these forms as different from their normalized forms.
 	leadingSlash, doubleSlash, dotSegments, backslash, unicodeForms = "leading-slash", "double-slash", "dot-segments", "backslash", "unicode-forms"
+	letterCase                                                      = "letter-case"
 )
 
 // Traits returns the known features of the store. The caller must not modify the map.
@@ -78,6 +77,7 @@ var limitations = []struct{ feature, text string }{
 	{doubleSlash, `Keys that contain "//" are not copied: the target would rename them`},
 	{dotSegments, `Keys with a segment "." or ".." are not copied: the target would rename them`},
 	{backslash, `Keys that contain "\" are not copied: the target would rename them`},
+	{letterCase, "Keys with upper-case letters are not copied: the target ignores case, so Photo.jpg would overwrite photo.jpg"},
 	{unicodeForms, "Of keys that differ only in Unicode normalization, one is copied: the target takes them for the same"},
 }
 

@@ -268,12 +268,7 @@ func (o *Ops) probeRemote(ctx context.Context, b *catalog.Bucket, r *catalog.Rem
 			return err
 		}
 	}
-
 	set.Limitations = limitations(ctx, b, target)
-	if target.Lacks(remote.LetterCase) {
-		return fault.New(fault.Invalid, "%s ignores upper and lower case in keys, so Photo.jpg would overwrite photo.jpg there. "+
-			"Choose another target, or put that store's data on a case-sensitive file system", r.URL())
-	}
 	return nil
 }
 
