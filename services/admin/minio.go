@@ -20,6 +20,12 @@ func (s *Service) EnsureNamedKey(ctx context.Context, name string) (bool, error)
 	return s.ops.Seals.EnsureNamedKey(ctx, name)
 }
 
+// NoteDefaultBucket records that the configuration has created a bucket. While it is empty, a restore
+// may replace it.
+func (s *Service) NoteDefaultBucket(ctx context.Context, name string) error {
+	return s.ops.Store.NoteDefaults(ctx, "", name)
+}
+
 // Owner describes the root user, whose access key has all permissions: see Service.Own.
 type Owner = setup.Owner
 

@@ -41,7 +41,7 @@ func NewSetup(start *minio.Start, job *takeover.Job) Setup {
 		}
 
 		for _, b := range start.DefaultBuckets {
-			if err := createDefaultBucket(ctx, t, b); err != nil {
+			if err := createDefaultBucket(ctx, t, adm, b); err != nil {
 				notices = append(notices, fmt.Sprintf("MINIO_DEFAULT_BUCKETS: %s: %v", b.Name, err))
 			}
 		}
@@ -68,7 +68,7 @@ func ensureNamedKey(ctx context.Context, adm *admin.Service, name string) error 
 
 // createDefaultBucket creates a bucket from MINIO_DEFAULT_BUCKETS. An existing bucket is left
 // unchanged, because its owner may have made it private.
-func createDefaultBucket(ctx context.Context, t takeover.Target, b minio.DefaultBucket) error {
+func createDefaultBucket(ctx context.Context, t takeover.Target, adm *admin.Service, b minio.DefaultBucket) error {
 	bucket, err := t.S3.Open(b.Name)
 	if err != nil {
 		return err
@@ -82,7 +82,10 @@ func createDefaultBucket(ctx context.Context, t takeover.Target, b minio.Default
 	if err := resp.Body.Close(); err != nil || resp.StatusCode != http.StatusNotFound {
 		return err
 	}
-	if err := takeover.Put(ctx, t.S3, b.Name, nil, nil); err != nil || b.Policy == "" {
+	if err := takeover.Put(ctx, t.S3, b.Name, nil, nil); err != nil {
+		return err
+	}
+	if err := adm.NoteDefaultBucket(ctx, b.Name); err != nil || b.Policy == "" {
 		return err
 	}
 	return takeover.Put(ctx, t.S3, b.Name, url.Values{"policy": {""}}, []byte(b.Policy))
