@@ -66,16 +66,26 @@ type (
 		TimeInDoubt bool      `json:"timeInDoubt,omitempty"`
 		// FeatureLevel is the cluster's feature level, on the last page.
 		FeatureLevel feature.Level `json:"featureLevel,omitempty"`
-		// Revocations accompanies the last page of an export, and may be imported without records.
+		// Revocations accompanies the last page of an export.
 		Revocations Revocations `json:"revocations,omitzero"`
+		// Revoke, in an import, repeats the revocations of another cluster before the records are imported.
+		Revoke *Revoke `json:"revoke,omitempty"`
+	}
+	// Revoke holds revocations from a backup, and the backup's records of the keys that they name.
+	Revoke struct {
+		Revocations Revocations      `json:"revocations"`
+		Keys        []control.Record `json:"keys,omitempty"`
+		// DryRun changes nothing, and only reports the keys that accept a revoked secret.
+		DryRun bool `json:"dryRun,omitempty"`
 	}
 	// Revocations lists configured access keys by id: default keys, and the keys of apply files. The
 	// configuration may still hold a revoked secret for each listed key.
 	Revocations struct {
 		// Withdrawn has the keys that were deleted, replaced, rotated or disabled, or have expired.
 		Withdrawn []string `json:"withdrawn,omitempty"`
-		// Revoked is as in control.Defaults.
-		Revoked []string `json:"revoked,omitempty"`
+		// Revoked and Secrets are control.Defaults.Revoked and RevokedSecrets.
+		Revoked []string            `json:"revoked,omitempty"`
+		Secrets map[string][]string `json:"secrets,omitempty"`
 	}
 	// Restores is a cluster's record of the restores into it.
 	Restores struct {
@@ -107,6 +117,8 @@ type (
 		// Replaced names the empty buckets from the cluster's configuration that were deleted, so that
 		// the backup's buckets could have their names.
 		Replaced []string `json:"replaced,omitempty"`
+		// Revoked has the ids of the access keys that had a secret which the backup's cluster has revoked.
+		Revoked []string `json:"revoked,omitempty"`
 	}
 	// KeptRecord describes an existing record that differs from the backup in the listed Fields. If
 	// applying the backup's settings failed, the field Why holds the error.

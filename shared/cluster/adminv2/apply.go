@@ -21,6 +21,8 @@ type SecretMatch string
 const (
 	SecretSame      SecretMatch = "same"
 	SecretDifferent SecretMatch = "different"
+	// SecretRevoked means that the secret differs, and is an earlier one that was revoked by hand.
+	SecretRevoked SecretMatch = "revoked"
 	// SecretUnreadable means that the admin process lacks the root key that decrypts the secret.
 	SecretUnreadable SecretMatch = "unreadable"
 )
@@ -53,7 +55,7 @@ type ApplyTarget struct {
 // ApplyKey is an access key in an ApplyState.
 type ApplyKey struct {
 	Info     KeyInfo           `json:"info"`
-	Secret   SecretMatch       `json:"secret,omitempty" jsonschema:"same, different or unreadable; absent if the request had no secret for it"`
+	Secret   SecretMatch       `json:"secret,omitempty" jsonschema:"same, different, revoked or unreadable; absent if the request had no secret for it"`
 	Applied  map[string]string `json:"applied,omitempty" jsonschema:"the parts that hangar apply created, each with the name of its file"`
 	Default  bool              `json:"default,omitempty" jsonschema:"the key is the store's first key, or HANGAR_DEFAULT_ACCESS_KEY"`
 	Owner    bool              `json:"owner,omitempty" jsonschema:"the key is MinIO's root user"`

@@ -17,6 +17,8 @@ type Defaults struct {
 	Buckets []string `json:"buckets,omitempty"` // by global alias
 	// Revoked has the ids of the keys that an apply file declared and that were deleted by hand.
 	Revoked []string `json:"revoked,omitempty"`
+	// RevokedSecrets has, by key id, the fingerprints of the secrets that were revoked by hand, oldest first.
+	RevokedSecrets map[string][]string `json:"revokedSecrets,omitempty"`
 }
 
 // listsKey reports whether a record is that of an access key which has been deleted if it is missing.

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -73,7 +74,9 @@ type Kept struct {
 }
 
 // incidental lists the bookkeeping fields that are ignored when two records are compared.
-var incidental = []string{"created", "state", "stateSince", "guarded", "ruleTags", "prefixHistoryFrom", "sessions", "parents"}
+var incidental = []string{
+	"created", "renewed", "rotations", "applied", "state", "stateSince", "guarded", "ruleTags", "prefixHistoryFrom", "sessions", "parents",
+}
 
 // differing returns the names of the fields in which two records differ.
 func differing(a, b json.RawMessage) (fields []string, err error) {
@@ -242,6 +245,21 @@ func DecodeAlias(r Record) (*catalog.Alias, error) { return decodeRecord[catalog
 
 // DecodeBucket reads the record of a bucket.
 func DecodeBucket(r Record) (*catalog.Bucket, error) { return decodeRecord[catalog.Bucket](r.Value) }
+
+// DecodeKey decodes the record of an access key, and decrypts its secrets: see Unopened.
+func (v *View) DecodeKey(r Record) (*catalog.Key, error) {
+	k, err := decodeRecord[catalog.Key](r.Value)
+	if err == nil {
+		openSecrets(v.Seals(), r.Key, k)
+	}
+	return k, err
+}
+
+// KeyID returns the id of the access key that a record holds, or false for any other record.
+func (r Record) KeyID() (string, bool) {
+	name, isKey := strings.CutPrefix(r.Key, prefixKey)
+	return unescapeName(name), isKey
+}
 
 // IsBucket reports whether key is the key of a bucket record.
 func IsBucket(key string) bool {

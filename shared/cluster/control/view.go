@@ -175,11 +175,10 @@ func (v *View) KeysChangedSince(old *View) []*catalog.Key {
 
 // ConfiguredKeys lists the default keys and the keys of apply files.
 func (v *View) ConfiguredKeys() []*catalog.Key {
-	isDefault := func(id string) bool { return slices.Contains(v.Defaults.Keys, id) }
 	found := decodeAll[catalog.Key](v, prefixKey, func(s packedRecord) bool {
-		return s.exists() && (isDefault(s.key()[len(prefixKey):]) || bytes.Contains(s.value(), []byte(`"applied":`)))
+		return s.exists() && (v.Defaults.hasID(unescapeName(s.key()[len(prefixKey):])) || bytes.Contains(s.value(), []byte(`"applied":`)))
 	})
-	return slices.DeleteFunc(found, func(k *catalog.Key) bool { return len(k.Applied) == 0 && !isDefault(k.ID) })
+	return slices.DeleteFunc(found, func(k *catalog.Key) bool { return !v.Defaults.isConfigured(k) })
 }
 
 // KeysNamed returns the sorted ids of the access keys that have exactly this name.

@@ -41,6 +41,14 @@ func (g givenSecrets) match(url, keyID, stored string) adminv2.SecretMatch {
 	return adminv2.SecretDifferent
 }
 
+func (g givenSecrets) matchKey(v *control.View, k *catalog.Key) adminv2.SecretMatch {
+	match := g.match("", k.ID, k.Secret)
+	if match == adminv2.SecretDifferent && v.Defaults.WasRevoked(k.ID, g[[2]string{"", k.ID}]) {
+		return adminv2.SecretRevoked
+	}
+	return match
+}
+
 func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyState, _ error) {
 	s, err := c.s.ops.Setup.ApplySnapshot(c.ctx)
 	if err != nil {
@@ -58,7 +66,7 @@ func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyStat
 	out.Grants = iam.Grants(s.View)
 	for _, k := range s.View.Keys() {
 		out.Keys = append(out.Keys, adminv2.ApplyKey{
-			Info: wire.DescribeKey(s.View, k, c.s.ops.Now(), false), Secret: given.match("", k.ID, k.Secret), Applied: k.Applied,
+			Info: wire.DescribeKey(s.View, k, c.s.ops.Now(), false), Secret: given.matchKey(s.View, k), Applied: k.Applied,
 			Default: slices.Contains(s.View.Defaults.Keys, k.ID), Owner: k.IsOwner(), Attached: k.Governed() || k.Person() != nil,
 		})
 	}

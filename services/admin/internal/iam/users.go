@@ -50,6 +50,13 @@ func (m *Manager) CreateKey(ctx context.Context, v *control.View, k catalog.Key)
 
 // UpdateUser sets the status of a user's access key, and its secret unless that is empty. Errors: NotFound.
 func (m *Manager) UpdateUser(ctx context.Context, id, secret string, disabled bool) error {
+	v := m.View()
+	if k := v.Key(id); k != nil && secret != "" && secret != k.Secret {
+		if err := m.Store.NoteRevocation(ctx, v, k); err != nil {
+			return err
+		}
+	}
+
 	_, rev, err := m.Store.UpdateKey(ctx, id, func(k *catalog.Key) error {
 		if err := CheckUser(k); err != nil {
 			return err

@@ -166,6 +166,12 @@ func TestSecretsFollowTheFileButNotPastARotation(t *testing.T) {
 
 	s.env["SECRET_APP"] = *rotated.SecretAccessKey
 	s.expect(file, plain)
+	s.env["SECRET_APP"] = secondSecret
+	if result, err := s.try(file, plain); err != nil || len(result.Failures) != 1 || !strings.Contains(result.Failures[0], "revoked by hand") {
+		t.Fatalf("got %+v, %v; want one failure about the revoked secret", result, err)
+	}
+	s.expectS3(403, "app", secondSecret, http.MethodGet, "photos")
+
 	s.env["SECRET_APP"] = firstSecret
 	s.expect(file, plain, "~ key app: secret")
 }

@@ -121,18 +121,23 @@ func (r *resource) planSecret(k *adminv2.ApplyKey, secret string) {
 	}
 
 	unseenRotation := rotation != "" && k.Applied[rotation] == ""
+	differs := k.Secret == adminv2.SecretDifferent || k.Secret == adminv2.SecretRevoked
+	onPurpose := slices.Contains(r.options.Recreate, id)
 	switch {
 	case k.Secret == adminv2.SecretSame && unseenRotation:
 		r.record(rotation)
 	case k.Secret == adminv2.SecretUnreadable:
 		r.failUnreadable("secret")
-	case k.Secret == adminv2.SecretDifferent && unseenRotation:
+	case differs && unseenRotation:
 		r.failures = append(r.failures, fmt.Sprintf("%s: the file's secret was not applied, because the key was rotated by hand at %s: "+
 			"give the file the current secret (hangar key info %s --show-secret)", r.label, k.Info.Renewed.UTC().Format(time.RFC3339), shell.Quote(id)))
-	case k.Secret == adminv2.SecretDifferent && unseenDeletion && !slices.Contains(r.options.Recreate, id):
+	case differs && unseenDeletion && !onPurpose:
 		r.failures = append(r.failures, fmt.Sprintf("%s: the file's secret was not applied, because an earlier key with this id was deleted by hand: "+
 			"give the file the current secret (hangar key info %[2]s --show-secret), or a new one and run hangar apply with --recreate-key %[2]s", r.label, shell.Quote(id)))
-	case k.Secret == adminv2.SecretDifferent:
+	case k.Secret == adminv2.SecretRevoked && !onPurpose:
+		r.failures = append(r.failures, fmt.Sprintf("%s: the file's secret was not applied, because it was revoked by hand: "+
+			"give the file the current secret (hangar key info %s --show-secret), or a new one", r.label, shell.Quote(id)))
+	case differs:
 		r.add(phaseRevoke, r.call(adminclient.SetKeySecret(adminv2.KeySecret{AccessKeyID: id, SecretAccessKey: secret}).Request),
 			Change{Action: Update, Resource: r.label, Field: "secret"})
 	}

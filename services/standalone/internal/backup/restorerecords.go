@@ -13,24 +13,24 @@ import (
 // maxRecordsPerRequest keeps a request within its timeout, although the store syncs each record.
 const maxRecordsPerRequest = 200
 
-// importControl restores the control state. The buckets come last, after the keys have been checked.
+// importControl restores the control state. The revocations need the keyring, and precede all other records.
 func (r *restoreRun) importControl(ctx context.Context, records []control.Record) error {
-	var access, buckets []control.Record
+	var keyring, others []control.Record
 	for _, saved := range records {
-		if control.IsBucket(saved.Key) || strings.HasPrefix(saved.Key, "alias.") {
-			buckets = append(buckets, saved)
+		if control.IsKeyring(saved.Key) {
+			keyring = append(keyring, saved)
 		} else {
-			access = append(access, saved)
+			others = append(others, saved)
 		}
 	}
 
-	if err := r.importRecords(ctx, access); err != nil {
+	if err := r.importRecords(ctx, keyring); err != nil {
 		return err
 	}
 	if err := r.importRevocations(ctx); err != nil {
 		return err
 	}
-	return r.importRecords(ctx, buckets)
+	return r.importRecords(ctx, others)
 }
 
 // importRecords restores records in batches, one kind after the other.

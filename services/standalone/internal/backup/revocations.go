@@ -6,73 +6,69 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
-// importRevocations passes the revocations of configured keys on to another store. That store's apply
-// file or variables may already have created those keys, and Hangar cannot tell a revoked secret from
-// a new secret. So the restore stops at such a key, unless RestoreOptions.Revive is set.
+// maxRevocationsPerRequest keeps a request short, although fingerprints are slow to compute.
+const maxRevocationsPerRequest = 20
+
+// importRevocations repeats the revocations of configured keys in another store, whose apply file or
+// variables may have created those keys with their old secrets. The restore of one bucket changes no
+// keys, so it stops at such a key, unless RestoreOptions.Revive is set.
 func (r *restoreRun) importRevocations(ctx context.Context) error {
-	saved := r.backup.Revocations
-	if r.options.Bucket != "" || len(saved.Withdrawn) == 0 {
+	oneBucket := r.options.Bucket != ""
+	if oneBucket && r.options.Revive {
 		return nil
 	}
 
-	store, err := r.to.records(ctx, beforeAllRecords)
-	if err != nil {
-		return err
+	keys := map[string]control.Record{}
+	for _, record := range r.backup.Control {
+		if id, isKey := record.KeyID(); isKey {
+			keys[id] = record
+		}
 	}
-	if store.Cluster == r.backup.Cluster || slices.Contains(store.Replaced, r.backup.Cluster) {
-		return nil // the store has its own, newer revocations
-	}
-	if !r.options.Revive {
-		if err := r.checkWithdrawnKeys(store); err != nil {
+
+	var affected []string
+	for ids := range slices.Chunk(r.backup.Revocations.Withdrawn, maxRevocationsPerRequest) {
+		r.lock.renew(ctx)
+		revoke := selectRevocations(r.backup.Revocations, keys, ids)
+		revoke.DryRun = oneBucket
+		answer, err := r.to.importRecords(ctx, adminapi.ControlRecords{Cluster: r.backup.Cluster, Records: []control.Record{}, Revoke: &revoke})
+		if err != nil {
 			return err
 		}
+		affected = append(affected, answer.Revoked...)
 	}
 
-	_, err = r.to.importRecords(ctx, adminapi.ControlRecords{Cluster: r.backup.Cluster, Records: []control.Record{}, Revocations: saved})
-	return err
+	if oneBucket && len(affected) > 0 {
+		return fmt.Errorf("the bucket was not restored, because access keys of this store have secrets that the original has revoked: %s. "+
+			"Run hangar key rotate ID --keep 0 for each, and repeat the restore", strings.Join(affected, ", "))
+	}
+	for _, id := range affected {
+		item := ledger.Item{Name: id, Detail: "deleted"}
+		if _, inBackup := keys[id]; inBackup {
+			item.Detail = "now as in the backup"
+		}
+		r.log.Record(secretRevoked, item)
+	}
+	return nil
 }
 
-// checkWithdrawnKeys returns an error if the store has a key that the backup has revoked.
-func (r *restoreRun) checkWithdrawnKeys(store adminapi.ControlRecords) error {
-	existing, err := namesOf(store.Records)
-	if err != nil {
-		return err
-	}
-
-	var ids []string
-	advice := "repeat the restore"
-	for _, id := range r.backup.Revocations.Withdrawn {
-		if _, inBackup := r.names.keysCreated[id]; inBackup {
-			if r.hasOtherCredentials("key." + id) {
-				ids = append(ids, id)
-				advice = "repeat the restore with --revive, which brings them back as in the backup"
-			}
-			continue
+// selectRevocations returns the request that repeats the revocations of some keys.
+func selectRevocations(all adminapi.Revocations, keys map[string]control.Record, ids []string) (out adminapi.Revoke) {
+	out.Revocations = adminapi.Revocations{Withdrawn: ids, Secrets: map[string][]string{}}
+	for _, id := range ids {
+		if secrets := all.Secrets[id]; len(secrets) > 0 {
+			out.Revocations.Secrets[id] = secrets
 		}
-
-		_, exists := existing.keysCreated[id]
-		if exists && !slices.Contains(store.Revocations.Revoked, id) { // else created again on purpose
-			ids = append(ids, id)
+		if slices.Contains(all.Revoked, id) {
+			out.Revocations.Revoked = append(out.Revocations.Revoked, id)
+		}
+		if record, exists := keys[id]; exists {
+			out.Keys = append(out.Keys, record)
 		}
 	}
-	if len(ids) == 0 {
-		return nil
-	}
-
-	return fmt.Errorf("no bucket was restored, because this store has access keys that the original had deleted, rotated or disabled: %s. "+
-		"If they have their old secrets, run hangar key delete for each, and %s. If their secrets are new, keep them with --revive",
-		strings.Join(ids, ", "), advice)
-}
-
-// hasOtherCredentials reports whether a key's secret or validity differs from the backup's.
-func (r *restoreRun) hasOtherCredentials(key string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.ContainsFunc(r.differing, func(d Differing) bool {
-		return d.What == r.names.record(key) && (slices.Contains(d.Fields, "secret") || slices.Contains(d.Fields, "expiration"))
-	})
+	return out
 }

@@ -150,7 +150,13 @@ func (o *Ops) deleteKey(ctx context.Context, id string, revoked bool) (ops.Recei
 	if err != nil {
 		return ops.Receipt{}, err
 	}
-	if k := v.Key(id); k != nil && len(k.Applied) > 0 {
+	k := v.Key(id)
+	if revoked {
+		if err := o.Store.NoteRevocation(ctx, v, k); err != nil {
+			return ops.Receipt{}, err
+		}
+	}
+	if k != nil && len(k.Applied) > 0 {
 		if err := o.Store.SetRevoked(ctx, id, revoked); err != nil {
 			return ops.Receipt{}, err
 		}
@@ -168,6 +174,14 @@ func (o *Ops) deleteKey(ctx context.Context, id string, revoked bool) (ops.Recei
 // RenewKey rotates the secret of an access key, and keeps the old secret valid for the given grace
 // period.
 func (o *Ops) RenewKey(ctx context.Context, id string, keep time.Duration) (*catalog.Key, ops.Receipt, error) {
+	v, err := o.Store.Sync(ctx, o.Mirror)
+	if err == nil {
+		err = o.Store.NoteRevocation(ctx, v, v.Key(id))
+	}
+	if err != nil {
+		return nil, ops.Receipt{}, err
+	}
+
 	renewed, rev, err := o.Store.RenewKey(ctx, id, o.Now(), keep)
 	receipt, err := o.Done(ctx, rev, err)
 	return renewed, receipt, err

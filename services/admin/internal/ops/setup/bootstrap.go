@@ -177,8 +177,8 @@ func (o *Ops) bootKey(ctx context.Context, v *control.View, in BootstrapInput, o
 	if o.lacksKey(out.Key) {
 		return nil // the start goes on, and names the key that is missing
 	}
-	if out.Key.Secret != in.SecretKey && !out.Key.Renewed.IsZero() {
-		o.Log.WarnContext(ctx, "the configured secret of the default access key is outdated: the key has been rotated", "key", in.AccessKey)
+	if out.Key.Secret != in.SecretKey && (!out.Key.Renewed.IsZero() || v.Defaults.WasRevoked(in.AccessKey, in.SecretKey)) {
+		o.Log.WarnContext(ctx, "the configured secret of the default access key is outdated: the key has been rotated or replaced", "key", in.AccessKey)
 	} else if out.Key.Secret != in.SecretKey {
 		o.Log.WarnContext(ctx, "the default access key now has the configured secret, and its old secret is revoked", "key", in.AccessKey)
 		out.Key, _, err = o.Store.UpdateKey(ctx, in.AccessKey, func(k *catalog.Key) error {

@@ -28,8 +28,10 @@ func (o *Ops) PortableRecords(ctx context.Context) ([]control.Record, error) {
 // get the backup's settings only if in.Settings is true, because the backup's lifecycle rules may
 // have caused the data loss.
 func (o *Ops) AdoptRecords(ctx context.Context, in adminapi.ControlRecords) (out adminapi.ImportedRecords, r ops.Receipt, err error) {
-	if err := o.adoptRevocations(ctx, in.Revocations); err != nil {
-		return out, r, err
+	if in.Revoke != nil && in.Cluster != o.View().Cluster.ID { // a cluster's own revocations are newer than its backups
+		if out.Revoked, err = o.repeatRevocations(ctx, *in.Revoke); err != nil {
+			return out, r, err
+		}
 	}
 	if out.Replaced, err = o.reclaimNames(ctx, in); err != nil {
 		return out, r, err

@@ -73,7 +73,7 @@ the selected data is back.`,
 	f.IntVar(&o.Number, "backup", 0, "use the backup with this number")
 	f.StringVar(&asOf, "as-of", "", "use the last backup before this time, such as 2027-01-31T12:00:00Z, or at least this old, such as 2d (default: the newest)")
 	f.StringVar(&o.Bucket, "bucket", "", "only the objects of this bucket, by name or id")
-	f.BoolVar(&o.Revive, "revive", false, "also restore access keys, admin tokens and buckets that were deleted in this cluster, and keep its keys that the backup has revoked")
+	f.BoolVar(&o.Revive, "revive", false, "also restore access keys, admin tokens and buckets that were deleted in this cluster; with --bucket, restore although a key has a revoked secret")
 	f.BoolVar(&o.Settings, "settings", false, "also restore the settings of existing buckets, such as lifecycle rules, policy and versioning")
 	f.StringVar(&o.Prefix, "prefix", "", "only objects with this key prefix; needs --bucket")
 	f.BoolVar(&o.Overwrite, "overwrite", false, "replace objects that have changed since the backup; needs --bucket")
