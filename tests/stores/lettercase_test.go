@@ -1,11 +1,13 @@
 package stores
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"hangar.example/hangar.git/internal/test/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -34,4 +36,22 @@ func TestNoCopyOverwritesAnotherAtACaseInsensitiveTarget(t *testing.T) {
 	if got := *head(t, c, to, "photo.jpg").ContentLength; got != int64(len(want)) {
 		t.Errorf("the copy of photo.jpg has %d bytes, want %d", got, len(want))
 	}
+}
+
+func TestAFullTargetGetsTheDeletionOfAnUpperCaseKey(t *testing.T) {
+	t.Parallel()
+	server := harness.Start(t)
+	c := harness.SDK(server.S3)
+	bucket := makeBucket(t, c, "copy", false, false)
+	put(t, c, bucket, "Photo.jpg", nil)
+
+	url := standIn(t, server.S3, func(x *exchange, next func() reply) reply {
+		if x.uploads() {
+			return refuse(http.StatusBadRequest, "XMinioAdminBucketQuotaExceeded", "Bucket quota exceeded")
+		}
+		return next()
+	})
+	s := &store{key: aws.Credentials{AccessKeyID: harness.AccessKey, SecretAccessKey: harness.SecretKey}}
+	release := require.Value(s.open(t, url, bucket).Reserve(t.Context(), "Photo.jpg"))(t)
+	release()
 }

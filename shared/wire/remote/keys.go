@@ -51,7 +51,7 @@ func (b *Bucket) Reserve(ctx context.Context, key string) (release func(), err e
 		if !f.affects(key) {
 			continue
 		}
-		switch apart, err := b.has(f.feature, func() error { return b.probeFolding(ctx, f) }); {
+		switch apart, err := b.has(f.feature, func() error { return b.testFolding(ctx, f, key) }); {
 		case err != nil:
 			return nil, err
 		case apart:
@@ -62,6 +62,20 @@ func (b *Bucket) Reserve(ctx context.Context, key string) (release func(), err e
 		}
 	}
 	return release, nil
+}
+
+// testFolding learns whether the store keeps keys of a form apart. Upper-case letters are so common that
+// a full store must get their deletions, so an existing object is tried before a probe object is written.
+func (b *Bucket) testFolding(ctx context.Context, f folding, key string) error {
+	if f.feature == letterCase {
+		own, ownErr := b.Head(ctx, key, "")
+		other, otherErr := b.Head(ctx, strings.ToLower(key), "")
+		if ownErr == nil && otherErr == nil && own != nil && other == nil {
+			b.learn(letterCase, true)
+			return nil
+		}
+	}
+	return b.probeFolding(ctx, f)
 }
 
 // reserveSpelling fails if the store resolves a key to an existing object that has a different
