@@ -75,6 +75,10 @@ type (
 	Revoke struct {
 		Revocations Revocations      `json:"revocations"`
 		Keys        []control.Record `json:"keys,omitempty"`
+		// AsOf is the time of the backup. After a request with Last, the cluster ignores the revocations
+		// of the same origin up to that time.
+		AsOf time.Time `json:"asOf"`
+		Last bool      `json:"last,omitempty"`
 		// DryRun changes nothing, and only reports the keys that accept a revoked secret.
 		DryRun bool `json:"dryRun,omitempty"`
 	}
@@ -83,7 +87,7 @@ type (
 	Revocations struct {
 		// Withdrawn has the keys that were deleted, replaced, rotated or disabled, or have expired.
 		Withdrawn []string `json:"withdrawn,omitempty"`
-		// Revoked and Secrets are control.Defaults.Revoked and RevokedSecrets.
+		// Revoked is as in control.Defaults, and Secrets joins its RevokedSecrets and ReplacedSecrets.
 		Revoked []string            `json:"revoked,omitempty"`
 		Secrets map[string][]string `json:"secrets,omitempty"`
 	}

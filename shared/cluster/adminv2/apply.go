@@ -35,7 +35,7 @@ type ApplyState struct {
 	EventTargets []string      `json:"eventTargets,omitempty" jsonschema:"the configured targets of event notifications, as KIND:NAME"`
 	HasRootKey   bool          `json:"hasRootKey" jsonschema:"whether objects can be encrypted at rest"`
 	Grants       []GroupGrant  `json:"grants,omitempty"`
-	RevokedKeys  []string      `json:"revokedKeys,omitempty" jsonschema:"ids of keys that a file declared and that were deleted by hand; they may exist again"`
+	RevokedKeys  []string      `json:"revokedKeys,omitempty" jsonschema:"ids of keys that a file declared and that were deleted by hand, which may exist again, and of missing keys whose given secret was revoked"`
 }
 
 // ApplyBucket is a bucket in an ApplyState.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
@@ -19,6 +20,11 @@ type Defaults struct {
 	Revoked []string `json:"revoked,omitempty"`
 	// RevokedSecrets has, by key id, the fingerprints of the secrets that were revoked by hand, oldest first.
 	RevokedSecrets map[string][]string `json:"revokedSecrets,omitempty"`
+	// ReplacedSecrets is the same for the secrets that the configuration has replaced. It may return to
+	// them, so they count as revoked only in a store that restores a backup.
+	ReplacedSecrets map[string][]string `json:"replacedSecrets,omitempty"`
+	// RevokedAsOf has, by cluster id, the time of the newest backup whose revocations were repeated here.
+	RevokedAsOf map[string]time.Time `json:"revokedAsOf,omitempty"`
 }
 
 // listsKey reports whether a record is that of an access key which has been deleted if it is missing.

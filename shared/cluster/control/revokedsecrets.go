@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
+	"time"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
@@ -48,30 +49,58 @@ func (s *Store) NoteRevocation(ctx context.Context, v *View, k *catalog.Key) err
 	if k == nil || !v.Defaults.isConfigured(k) {
 		return nil
 	}
-	return s.AddRevokedSecrets(ctx, k.ID, []string{Fingerprint(k.ID, k.Secret)})
+	return s.AddRevokedSecrets(ctx, k.ID, Fingerprint(k.ID, k.Secret))
 }
 
-// AddRevokedSecrets adds to Defaults.RevokedSecrets. Beyond maxRevokedSecrets it drops the oldest ones,
-// except the first, which a forgotten copy of the configuration most likely has.
-func (s *Store) AddRevokedSecrets(ctx context.Context, id string, fingerprints []string) error {
-	_, err := upsert(ctx, s, keyDefaults, func(d *Defaults) error {
-		all := slices.Clone(d.RevokedSecrets[id])
-		for _, f := range fingerprints {
-			if !slices.Contains(all, f) {
-				all = append(all, f)
-			}
-		}
-		if excess := len(all) - maxRevokedSecrets; excess > 0 {
-			all = slices.Delete(all, 1, 1+excess)
-		}
+// NoteReplacement is NoteRevocation for a secret that the configuration replaces.
+func (s *Store) NoteReplacement(ctx context.Context, v *View, k *catalog.Key) error {
+	if k == nil || !v.Defaults.isConfigured(k) {
+		return nil
+	}
+	fingerprint := Fingerprint(k.ID, k.Secret)
+	_, err := upsert(ctx, s, keyDefaults, func(d *Defaults) error { return addFingerprints(&d.ReplacedSecrets, k.ID, fingerprint) })
+	return err
+}
 
-		if slices.Equal(all, d.RevokedSecrets[id]) {
+// AddRevokedSecrets adds to Defaults.RevokedSecrets.
+func (s *Store) AddRevokedSecrets(ctx context.Context, id string, fingerprints ...string) error {
+	_, err := upsert(ctx, s, keyDefaults, func(d *Defaults) error { return addFingerprints(&d.RevokedSecrets, id, fingerprints...) })
+	return err
+}
+
+// addFingerprints extends the list of a key. Beyond maxRevokedSecrets it drops the oldest entries, except
+// the first, which a forgotten copy of the configuration most likely has.
+func addFingerprints(lists *map[string][]string, id string, fingerprints ...string) error {
+	all := slices.Clone((*lists)[id])
+	for _, f := range fingerprints {
+		if !slices.Contains(all, f) {
+			all = append(all, f)
+		}
+	}
+	if excess := len(all) - maxRevokedSecrets; excess > 0 {
+		all = slices.Delete(all, 1, 1+excess)
+	}
+
+	if slices.Equal(all, (*lists)[id]) {
+		return catalog.ErrUnchanged
+	}
+	if *lists == nil {
+		*lists = map[string][]string{}
+	}
+	(*lists)[id] = all
+	return nil
+}
+
+// SetRevokedAsOf advances an entry of Defaults.RevokedAsOf.
+func (s *Store) SetRevokedAsOf(ctx context.Context, cluster string, at time.Time) error {
+	_, err := upsert(ctx, s, keyDefaults, func(d *Defaults) error {
+		if !at.After(d.RevokedAsOf[cluster]) {
 			return catalog.ErrUnchanged
 		}
-		if d.RevokedSecrets == nil {
-			d.RevokedSecrets = map[string][]string{}
+		if d.RevokedAsOf == nil {
+			d.RevokedAsOf = map[string]time.Time{}
 		}
-		d.RevokedSecrets[id] = all
+		d.RevokedAsOf[cluster] = at
 		return nil
 	})
 	return err

@@ -49,6 +49,18 @@ func (g givenSecrets) matchKey(v *control.View, k *catalog.Key) adminv2.SecretMa
 	return match
 }
 
+// revokedKeys returns the ids of the keys that were deleted by hand, and of the missing keys whose given
+// secret was revoked by hand.
+func revokedKeys(v *control.View, given []adminv2.Credential) []string {
+	ids := slices.Clone(v.Defaults.Revoked)
+	for _, c := range given {
+		if c.URL == "" && v.Key(c.AccessKeyID) == nil && !slices.Contains(ids, c.AccessKeyID) && v.Defaults.WasRevoked(c.AccessKeyID, c.SecretAccessKey) {
+			ids = append(ids, c.AccessKeyID)
+		}
+	}
+	return ids
+}
+
 func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyState, _ error) {
 	s, err := c.s.ops.Setup.ApplySnapshot(c.ctx)
 	if err != nil {
@@ -62,7 +74,7 @@ func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyStat
 
 	out := adminv2.ApplyState{Buckets: []adminv2.ApplyBucket{}, Keys: []adminv2.ApplyKey{}, EventTargets: s.EventTargets, HasRootKey: s.HasRootKey}
 	out.ClusterID = s.View.Cluster.ID
-	out.RevokedKeys = s.View.Defaults.Revoked
+	out.RevokedKeys = revokedKeys(s.View, in.Credentials)
 	out.Grants = iam.Grants(s.View)
 	for _, k := range s.View.Keys() {
 		out.Keys = append(out.Keys, adminv2.ApplyKey{

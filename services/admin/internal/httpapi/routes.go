@@ -150,7 +150,7 @@ func operations() []operation {
 		write("DeleteAdminToken", tagToken, "Revokes an admin token.", deleteAdminToken, idParam),
 
 		write("ExportControlRecords", tagBackup, "Exports the stored records of buckets, aliases, admin tokens, and keys with their secrets. hangar backup and hangar restore use this group of operations, which are extensions.", exportControlRecords, afterRecord),
-		large(write("ImportControlRecords", tagBackup, "Imports exported records; existing records are kept.", importControlRecords)),
+		large(write("ImportControlRecords", tagBackup, "Imports exported records; existing records are kept, except keys with a secret that the exporting cluster has revoked.", importControlRecords)),
 		unaudited(write("ExportRowHeads", tagBackup, "Lists a page of the rows in one table of a bucket.", exportRowHeads)),
 		unaudited(large(write("ExportRows", tagBackup, "Reads rows.", exportRows))),
 		large(write("ImportRows", tagBackup, "Writes rows, bypassing quotas and permissions. The data that they reference must exist.", importRows)),

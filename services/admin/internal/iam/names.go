@@ -46,7 +46,7 @@ func (m *Manager) ReserveNames(ctx context.Context, v *control.View, id string, 
 	// A restored backup may have people whose names have no record, and would be free after a rename.
 	unrecorded := func(name string) bool { return v.PersonName(name) == nil && len(v.PeopleUsingName(name)) > 0 }
 	if slices.ContainsFunc(slices.Concat(names, v.Key(id).Person().NamesInUse()), unrecorded) {
-		if err := m.recordExistingNames(ctx, v); err != nil {
+		if err := m.RecordExistingNames(ctx, v); err != nil {
 			return nil, err
 		}
 	}
@@ -74,9 +74,9 @@ func (m *Manager) ReserveNames(ctx context.Context, v *control.View, id string, 
 	return m.Store.Sync(ctx, m.Mirror)
 }
 
-// recordExistingNames creates the missing records of names in use. Nothing tells which of several users
+// RecordExistingNames creates the missing records of names in use. Nothing tells which of several users
 // had a name first, so all of them keep it until the operator reassigns it.
-func (m *Manager) recordExistingNames(ctx context.Context, v *control.View) error {
+func (m *Manager) RecordExistingNames(ctx context.Context, v *control.View) error {
 	var names []string
 	for _, k := range v.People() {
 		for _, name := range k.Person().NamesInUse() {

@@ -291,7 +291,7 @@ func (m *Manager) recomputeWithPeople(ctx context.Context, ids []string, rev cat
 // It first records the names of people from before level 20.
 func (m *Manager) RecomputeAll(ctx context.Context) error {
 	v := m.Mirror.View()
-	if err := m.recordExistingNames(ctx, v); err != nil {
+	if err := m.RecordExistingNames(ctx, v); err != nil {
 		return err
 	}
 

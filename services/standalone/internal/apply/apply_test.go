@@ -176,6 +176,20 @@ func TestSecretsFollowTheFileButNotPastARotation(t *testing.T) {
 	s.expect(file, plain, "~ key app: secret")
 }
 
+func TestAPrunedKeyDoesNotReturnWithARevokedSecret(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.apply(appKey, plain)
+	s.post("RenewKey", url.Values{"id": {"app"}}, adminv2.KeyRenewal{KeepSeconds: new(int64(0))})
+	s.post("DeleteKey", url.Values{"id": {"app"}, "pruned": {"true"}}, nil)
+	if result, err := s.try(appKey, plain); err != nil || len(result.Failures) != 1 || !strings.Contains(result.Failures[0], "not created again") {
+		t.Fatalf("got %+v, %v; want one failure about the revoked secret", result, err)
+	}
+
+	s.env["SECRET_APP"] = secondSecret
+	s.expect(appKey, plain, "+ key app")
+}
+
 func TestADeletedKeyReturnsOnlyOnRequest(t *testing.T) {
 	t.Parallel()
 	s := start(t)

@@ -39,7 +39,7 @@ func (p *planner) isRevoked(id string) bool {
 
 func (p *planner) planKey(id string, want *applyfile.Key) error {
 	if p.isRevoked(id) {
-		p.failures = append(p.failures, fmt.Sprintf("key %s was not created again, because it was deleted by hand: "+
+		p.failures = append(p.failures, fmt.Sprintf("key %s was not created again, because it was deleted by hand or its secret was revoked: "+
 			"remove it from the file, or give it a new secret and run hangar apply with --recreate-key %s", id, shell.Quote(id)))
 		if want.Folder != nil && p.store.buckets[want.Folder.Bucket] != nil { // the file still refers to it
 			p.usedBuckets[p.store.buckets[want.Folder.Bucket].Info.ID] = true

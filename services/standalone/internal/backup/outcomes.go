@@ -49,7 +49,7 @@ var (
 	rowRepaired     = done("repaired")
 	rowChanged      = skipped("changed since the backup, and kept; --bucket and --overwrite replace them")
 	recordDeleted   = skipped("deleted since the backup, and not restored without --revive")
-	secretRevoked   = skipped("of this store's keys had a secret that the original has revoked; correct the apply file or the variables")
+	secretRevoked   = skipped("of this store's keys deleted, rotated or disabled, as the original had revoked their secrets; correct the apply file or the variables")
 	recordDiffers   = skipped("not as in the backup")
 	bucketReplaced  = skipped("empty, and replaced by the backup's bucket; HANGAR_APPLY_FILE applies to it at the next start")
 	newerPartial    = skipped("of the newer backups ignored, since this store made them during a restore")

@@ -31,10 +31,13 @@ func (r *restoreRun) importRevocations(ctx context.Context) error {
 	}
 
 	var affected []string
-	for ids := range slices.Chunk(r.backup.Revocations.Withdrawn, maxRevocationsPerRequest) {
+	for left, more := r.backup.Revocations.Withdrawn, true; more; {
+		n := min(len(left), maxRevocationsPerRequest)
+		revoke := selectRevocations(r.backup.Revocations, keys, left[:n])
+		left, more = left[n:], n < len(left)
+		revoke.AsOf, revoke.Last, revoke.DryRun = r.backup.Began, !more, oneBucket
+
 		r.lock.renew(ctx)
-		revoke := selectRevocations(r.backup.Revocations, keys, ids)
-		revoke.DryRun = oneBucket
 		answer, err := r.to.importRecords(ctx, adminapi.ControlRecords{Cluster: r.backup.Cluster, Records: []control.Record{}, Revoke: &revoke})
 		if err != nil {
 			return err
@@ -44,14 +47,10 @@ func (r *restoreRun) importRevocations(ctx context.Context) error {
 
 	if oneBucket && len(affected) > 0 {
 		return fmt.Errorf("the bucket was not restored, because access keys of this store have secrets that the original has revoked: %s. "+
-			"Run hangar key rotate ID --keep 0 for each, and repeat the restore", strings.Join(affected, ", "))
+			"Run hangar key rotate ID --keep 0 for each, and repeat the restore, or pass --revive to let those secrets read the bucket", strings.Join(affected, ", "))
 	}
 	for _, id := range affected {
-		item := ledger.Item{Name: id, Detail: "deleted"}
-		if _, inBackup := keys[id]; inBackup {
-			item.Detail = "now as in the backup"
-		}
-		r.log.Record(secretRevoked, item)
+		r.log.Record(secretRevoked, ledger.Item{Name: id})
 	}
 	return nil
 }

@@ -165,6 +165,10 @@ func TestRestoreReplacesTheOldSecretOfAConfiguredKey(t *testing.T) {
 	t.Parallel()
 	for name, replace := range map[string]func(*testing.T, *server) string{
 		"rotated": func(t *testing.T, s *server) string { return s.rotateKey(t, "leaked") },
+		"configured": func(t *testing.T, s *server) string {
+			s.admin(t, "POST", "SetKeySecret", adminv2.KeySecret{AccessKeyID: "leaked", SecretAccessKey: "new-" + secret}, nil)
+			return "new-" + secret
+		},
 		"created again": func(t *testing.T, s *server) string {
 			s.createAgain(t, "leaked", "new-"+secret)
 			return "new-" + secret
@@ -229,4 +233,34 @@ func TestRestoreKeepsASecretThatTheOriginalHasSetAgain(t *testing.T) {
 			t.Errorf("the secret is %s", got)
 		}
 	}
+}
+
+func TestAnOlderBackupRevokesNothing(t *testing.T) {
+	t.Parallel()
+	old, file := startOriginal(t)
+	old.deleteKey(t, "leaked")
+	old.disableKey(t, "kept", true)
+	older := old.firstBackup(t)
+	old.admin(t, "POST", "SetKeySecret", adminv2.KeySecret{AccessKeyID: "leaked", SecretAccessKey: secret, Create: true}, nil)
+	old.disableKey(t, "kept", false)
+
+	s := start(t, file)
+	s.restoreAll(t, old.firstBackup(t))
+	require.NoError(t, restore(t.Context(), s.Store, older, backup.RestoreOptions{Bucket: "photos"}))
+	s.restoreAll(t, older)
+	s.expectKeys(t, []string{keyID, "kept", "leaked"}, nil)
+	s.expectAccess(t, "kept", true)
+}
+
+func TestRestoreEndsAGracePeriodWithTheOriginal(t *testing.T) {
+	t.Parallel()
+	old, file := startOriginal(t)
+	require.NoError(t, adminclient.RenewKey(adminv2.KeyRenewal{}).With("id", "leaked").Send(t.Context(), old.API))
+	s := start(t, file)
+	s.restoreAll(t, old.firstBackup(t))
+	s.expectAccess(t, "leaked", true)
+
+	require.NoError(t, adminclient.EndOldSecret.With("id", "leaked").Send(t.Context(), old.API))
+	s.restoreAll(t, old.firstBackup(t))
+	s.expectAccess(t, "leaked", false)
 }

@@ -94,6 +94,13 @@ func (o *Ops) CreateChosenKey(ctx context.Context, id, secret string) (ops.Recei
 // SetSecret does not change Key.Renewed, so that a configured secret can be distinguished from a
 // rotated secret.
 func (o *Ops) SetSecret(ctx context.Context, id, secret string) (ops.Receipt, error) {
+	v := o.View()
+	if k := v.Key(id); k != nil && k.Secret != secret {
+		if err := o.Store.NoteReplacement(ctx, v, k); err != nil {
+			return ops.Receipt{}, err
+		}
+	}
+
 	_, rev, err := o.Store.UpdateKey(ctx, id, func(k *catalog.Key) error {
 		switch {
 		case k.IsOwner():

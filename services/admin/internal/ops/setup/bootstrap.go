@@ -181,6 +181,9 @@ func (o *Ops) bootKey(ctx context.Context, v *control.View, in BootstrapInput, o
 		o.Log.WarnContext(ctx, "the configured secret of the default access key is outdated: the key has been rotated or replaced", "key", in.AccessKey)
 	} else if out.Key.Secret != in.SecretKey {
 		o.Log.WarnContext(ctx, "the default access key now has the configured secret, and its old secret is revoked", "key", in.AccessKey)
+		if err := o.Store.NoteReplacement(ctx, v, out.Key); err != nil {
+			return err
+		}
 		out.Key, _, err = o.Store.UpdateKey(ctx, in.AccessKey, func(k *catalog.Key) error {
 			k.Secret = in.SecretKey
 			return nil

@@ -28,8 +28,8 @@ func (o *Ops) PortableRecords(ctx context.Context) ([]control.Record, error) {
 // get the backup's settings only if in.Settings is true, because the backup's lifecycle rules may
 // have caused the data loss.
 func (o *Ops) AdoptRecords(ctx context.Context, in adminapi.ControlRecords) (out adminapi.ImportedRecords, r ops.Receipt, err error) {
-	if in.Revoke != nil && in.Cluster != o.View().Cluster.ID { // a cluster's own revocations are newer than its backups
-		if out.Revoked, err = o.repeatRevocations(ctx, *in.Revoke); err != nil {
+	if in.Revoke != nil {
+		if out.Revoked, err = o.repeatRevocations(ctx, in.Cluster, *in.Revoke); err != nil {
 			return out, r, err
 		}
 	}
@@ -47,6 +47,12 @@ func (o *Ops) AdoptRecords(ctx context.Context, in adminapi.ControlRecords) (out
 	r.Everywhere = true
 	if done.Revision > 0 {
 		if r, err = o.Settle(ctx, done.Revision); err != nil {
+			return out, r, err
+		}
+	}
+
+	if done.Written > 0 && slices.ContainsFunc(in.Records, o.isPerson) { // a backup of release 1.2 has no records of names
+		if err := o.IAM.RecordExistingNames(ctx, o.View()); err != nil {
 			return out, r, err
 		}
 	}
@@ -71,6 +77,11 @@ func (o *Ops) AdoptRecords(ctx context.Context, in adminapi.ControlRecords) (out
 		}
 	}
 	return out, r, nil
+}
+
+func (o *Ops) isPerson(r control.Record) bool {
+	id, isKey := r.KeyID()
+	return isKey && o.View().Key(id).Person() != nil
 }
 
 // sameTargets reports whether a bucket has the same replication targets as its record in a backup.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -17,8 +18,14 @@ import (
 func (o *Ops) Revocations() adminapi.Revocations {
 	v := o.View()
 	d := v.Defaults
+	secrets := map[string][]string{}
+	maps.Copy(secrets, d.RevokedSecrets)
+	for id, replaced := range d.ReplacedSecrets {
+		secrets[id] = slices.Concat(replaced, secrets[id])
+	}
+
 	withdrawn := slices.DeleteFunc(slices.Clone(d.Keys), func(id string) bool { return v.Key(id) != nil })
-	withdrawn = slices.AppendSeq(append(withdrawn, d.Revoked...), maps.Keys(d.RevokedSecrets))
+	withdrawn = slices.AppendSeq(append(withdrawn, d.Revoked...), maps.Keys(secrets))
 	for _, k := range v.ConfiguredKeys() {
 		if k.Expired(o.Now()) {
 			withdrawn = append(withdrawn, k.ID)
@@ -26,7 +33,7 @@ func (o *Ops) Revocations() adminapi.Revocations {
 	}
 
 	slices.Sort(withdrawn)
-	return adminapi.Revocations{Withdrawn: slices.Compact(withdrawn), Revoked: d.Revoked, Secrets: d.RevokedSecrets}
+	return adminapi.Revocations{Withdrawn: slices.Compact(withdrawn), Revoked: d.Revoked, Secrets: secrets}
 }
 
 // revocation holds what a backup says about one configured key.
@@ -38,14 +45,39 @@ type revocation struct {
 	secrets []string
 	// declared means that the key was deleted by hand although an apply file declared it.
 	declared bool
+	// disabled means that the key was disabled or had expired at the time of the backup.
+	disabled bool
+}
+
+// revokes reports whether the original had revoked a secret, and has not set it again on purpose.
+func (r revocation) revokes(secret string) bool {
+	return len(r.secrets) > 0 && (r.saved == nil || r.saved.Secret != secret) && slices.Contains(r.secrets, control.Fingerprint(r.id, secret))
+}
+
+// disables reports whether the original had disabled the secret of a usable key. Without the root key,
+// any secret may be that one.
+func (r revocation) disables(k *catalog.Key, now time.Time) bool {
+	return r.disabled && !k.Expired(now) && (k.Secret == r.saved.Secret || control.Unopened(r.saved.Secret))
+}
+
+// endsGracePeriod reports whether a key still accepts a previous secret, unlike in the original.
+func (r revocation) endsGracePeriod(k *catalog.Key, now time.Time) bool {
+	former := k.FormerAt(now)
+	if former == nil || r.saved != nil && r.saved.FormerAt(now) != nil && r.saved.Former.Secret == former.Secret {
+		return false
+	}
+	return r.revokes(former.Secret)
 }
 
 // repeatRevocations revokes the secrets that the cluster of a backup had revoked, and keeps this
 // cluster's configuration from setting them again. It returns the ids of the keys that had such a secret.
-func (o *Ops) repeatRevocations(ctx context.Context, in adminapi.Revoke) (affected []string, err error) {
+func (o *Ops) repeatRevocations(ctx context.Context, origin string, in adminapi.Revoke) (affected []string, err error) {
 	v, err := o.Store.Sync(ctx, o.Mirror)
 	if err != nil {
 		return nil, err
+	}
+	if origin == v.Cluster.ID || !in.AsOf.After(v.Defaults.RevokedAsOf[origin]) {
+		return nil, nil // this cluster's keys are newer, and a revocation may have been undone on purpose
 	}
 
 	saved := map[string]*catalog.Key{}
@@ -58,8 +90,9 @@ func (o *Ops) repeatRevocations(ctx context.Context, in adminapi.Revoke) (affect
 	}
 
 	for _, id := range in.Revocations.Withdrawn {
-		r := revocation{id, saved[id], in.Revocations.Secrets[id], slices.Contains(in.Revocations.Revoked, id)}
-		found, err := o.repeatRevocation(ctx, v, r, in.DryRun)
+		r := revocation{id: id, saved: saved[id], secrets: in.Revocations.Secrets[id], declared: slices.Contains(in.Revocations.Revoked, id)}
+		r.disabled = r.saved != nil && r.saved.Expired(in.AsOf)
+		found, err := o.repeatRevocation(ctx, v.Key(id), r, in.DryRun)
 		if err != nil {
 			return nil, fmt.Errorf("revoking the old secret of the access key %s: %w", id, err)
 		}
@@ -67,43 +100,37 @@ func (o *Ops) repeatRevocations(ctx context.Context, in adminapi.Revoke) (affect
 			affected = append(affected, id)
 		}
 	}
-	return affected, nil
+	if in.Last && !in.DryRun {
+		err = o.Store.SetRevokedAsOf(ctx, origin, catalog.Earlier(in.AsOf, o.Now().UTC())) // a future date would hide later backups
+	}
+	return affected, err
 }
 
-func (o *Ops) repeatRevocation(ctx context.Context, v *control.View, r revocation, dryRun bool) (affected bool, err error) {
-	k := v.Key(r.id)
-	if k != nil && k.IsOwner() || r.saved != nil && control.Unopened(r.saved.Secret) {
-		return false, nil // each start sets the root user's secret, and the restore reports a missing root key
+// repeatRevocation applies a revocation to this cluster's key k, which may be nil.
+func (o *Ops) repeatRevocation(ctx context.Context, k *catalog.Key, r revocation, dryRun bool) (affected bool, err error) {
+	if k != nil && k.IsOwner() { // each start sets its secret
+		return false, nil
 	}
 
-	revoked := slices.Clone(r.secrets)
-	if r.saved != nil && len(revoked) > 0 { // the original may have set a secret again on purpose
-		current := control.Fingerprint(r.id, r.saved.Secret)
-		revoked = slices.DeleteFunc(revoked, func(f string) bool { return f == current })
-	}
-	affected = k != nil && len(revoked) > 0 && slices.Contains(revoked, control.Fingerprint(r.id, k.Secret))
-
-	// A disabling is repeated only once, so that a later restore leaves a key that was enabled here.
-	if r.saved != nil && r.saved.Expired(o.Now()) {
-		if mark := fmt.Sprint("disabled ", r.saved.Generation()); !slices.Contains(v.Defaults.RevokedSecrets[r.id], mark) {
-			revoked = append(revoked, mark)
-			affected = affected || k != nil && k.Secret == r.saved.Secret && !k.Expired(o.Now())
-		}
-	}
+	now := o.Now()
+	current := k != nil && (r.revokes(k.Secret) || r.disables(k, now))
+	affected = current || k != nil && r.endsGracePeriod(k, now)
 	if dryRun {
-		return affected && !k.Expired(o.Now()), nil
+		return affected && !k.Expired(now), nil
 	}
 
 	switch {
-	case r.saved == nil && (k == nil || affected):
-		err = o.keepDeleted(ctx, r, affected)
+	case r.saved == nil && (k == nil || current):
+		err = o.keepDeleted(ctx, r, current)
+	case current:
+		err = o.copyCredentials(ctx, r)
 	case affected:
-		err = o.copyCredentials(ctx, r.saved)
+		_, _, err = o.IAM.Keys.EndOldSecret(ctx, r.id)
 	}
 	if err != nil {
 		return false, err
 	}
-	return affected, o.Store.AddRevokedSecrets(ctx, r.id, revoked)
+	return affected, o.Store.AddRevokedSecrets(ctx, r.id, r.secrets...)
 }
 
 // keepDeleted deletes a key if it exists, and keeps the configuration from creating it.
@@ -119,15 +146,15 @@ func (o *Ops) keepDeleted(ctx context.Context, r revocation, exists bool) error 
 	return o.Store.NoteDefaults(ctx, r.id, "")
 }
 
-// copyCredentials gives a key the secrets of a backup's key, and disables it if that key is disabled or
-// has expired. A new secret counts as a rotation, which the configuration does not undo.
-func (o *Ops) copyCredentials(ctx context.Context, saved *catalog.Key) error {
-	now := o.Now()
+// copyCredentials gives a key the secrets of a backup's key, and disables it if that key was
+// unusable. A new secret counts as a rotation, which the configuration does not undo.
+func (o *Ops) copyCredentials(ctx context.Context, r revocation) error {
+	saved, now := r.saved, o.Now()
 	_, rev, err := o.Store.UpdateKey(ctx, saved.ID, func(k *catalog.Key) error {
 		if k.Secret != saved.Secret {
 			k.Secret, k.Former, k.Renewed = saved.Secret, saved.FormerAt(now), now.UTC()
 		}
-		if saved.Expired(now) {
+		if r.disabled {
 			k.SetExpiration(saved.Expires(now), now)
 			k.Disable(saved.Disabled(), now)
 		}
