@@ -36,7 +36,7 @@ func (o *Ops) Revocations() adminapi.Revocations {
 	return adminapi.Revocations{Withdrawn: slices.Compact(withdrawn), Revoked: d.Revoked, Secrets: secrets}
 }
 
-// revocation holds what a backup says about one configured key.
+// revocation is a backup's record of the revocations of one configured key.
 type revocation struct {
 	id string
 	// saved is the backup's key, or nil if it was deleted.
